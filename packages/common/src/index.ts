@@ -43,3 +43,4 @@ export {
 export { syncLevel } from './sync-level';
 export { UnsettledStarts } from './unsettled-starts';
 export { findFreePorts, isPortFree } from './free-ports';
+export { syncDirectory, writeDurably } from './durable-file';

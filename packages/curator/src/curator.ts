@@ -29,6 +29,9 @@ import { walkBuckets } from './tasks/walk-buckets';
 import { TourSchedule } from './tour-schedule';
 
 const RETRY_DELAY_MS = 5_000;
+/** Tasks wake on this beat, so that their queries share a message and a ReadIndex round. */
+const BEAT_MS = 1_000;
+const TIMER_SLACK_MS = 5;
 const BACKFILLS_IN_PARALLEL = DEFAULT_GROUP_PLAN_OPTIONS.backfillsMax;
 const FINDING_AGAIN_MS = 10 * 60_000;
 
@@ -68,7 +71,9 @@ async function runPeriodically(context: CuratorContext, task: Task): Promise<voi
       if (isExpected) logger.info({ task: task.name, error }, 'task interrupted; will retry');
       else logger.error({ task: task.name, error }, 'task failed');
     }
-    await clock.sleep(pauseMs, signal).catch(() => undefined);
+    pauseMs -= clock.monotonicMs() % Math.min(pauseMs, BEAT_MS);
+    // A timer that fires a little early must not run the task twice on one beat.
+    await clock.sleep(pauseMs + TIMER_SLACK_MS, signal).catch(() => undefined);
   }
 }
 

@@ -27,6 +27,8 @@ const STALL_MS = 750;
  */
 const STALL_AGAIN_MS = 250;
 const GROUP_WAIT_MS = 1_000;
+/** Without a reason, each abort builds an exception with a stack trace. */
+const RELEASED = new StoreError('CANCELLED');
 
 interface ShardRead {
   readonly reader: ShardReader;
@@ -142,7 +144,7 @@ export class StripeReader {
   /** Frees the memory when no read writes into it any more. Never throws. */
   release(): void {
     offAbort(this.#parent, this.#cancel);
-    this.#abort.abort();
+    this.#abort.abort(RELEASED);
     void this.#running
       .then(() => this.#giveUpReads())
       .then(() => {

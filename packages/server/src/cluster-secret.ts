@@ -2,10 +2,9 @@ import { hkdfSync } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { parseConfig, requireStrongCredentials, StoreError } from '@azimuth/common';
+import { parseConfig, requireStrongCredentials, StoreError, writeDurably } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 
-import { writeDurably } from './durable-file';
 import { serverConfigSchema } from './server-config';
 import type { ServerConfig } from './server-config';
 

@@ -13,6 +13,7 @@ import { wantedSeat } from './wanted-seat';
 
 const WATCH_MS = 10_000;
 const RETRY_MS = 500;
+const WAITS_FOR_NODE = 'the start of its metadata node';
 
 /**
  * Follows the metadata nodes of the cluster until `signal` aborts. Stores their addresses for the
@@ -36,6 +37,7 @@ export async function keepSeat(context: ServerContext, signal: AbortSignal): Pro
       if (answer.kind === 'unchanged') continue;
       const { metadataNodes = [] } = answer.map;
       if (metadataNodes.length > 0) await follow(context, metadataNodes, client);
+      if (nodes.waitsFor === WAITS_FOR_NODE) nodes.waitsFor = null;
       since = answer.version;
     } catch (error) {
       // The roles report a cluster that they cannot reach.
@@ -63,7 +65,10 @@ async function follow(
     seat: entry?.state === 'voter' ? 'taken' : entry?.state === 'joining' ? 'joining' : seat,
   });
   if (entry !== undefined) {
-    if (!nodes.names.includes('metadata')) await startNode(context, 'metadata');
+    if (nodes.names.includes('metadata')) return;
+    // The cluster counts on this node, so the server is not ready while its start fails.
+    nodes.waitsFor ??= WAITS_FOR_NODE;
+    await startNode(context, 'metadata');
     return;
   }
   if (nodes.names.includes('metadata')) {

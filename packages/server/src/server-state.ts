@@ -3,11 +3,16 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 
-import { NODE_CONFIG_SHAPE, parseConfig, required, StoreError } from '@azimuth/common';
+import {
+  NODE_CONFIG_SHAPE,
+  parseConfig,
+  required,
+  StoreError,
+  writeDurably,
+} from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { z } from 'zod';
 
-import { writeDurably } from './durable-file';
 import type { ServerConfig } from './server-config';
 
 const clusterSchema = z.object({

@@ -1,5 +1,7 @@
-import { closeSync, existsSync, fsyncSync, openSync, rmSync } from 'node:fs';
+import { closeSync, existsSync, openSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+
+import { syncDirectory } from '@azimuth/common';
 
 /**
  * The file `state.closed` exists when all state machines were closed and are durable. While in use
@@ -26,13 +28,4 @@ export function takeStateClosed(dataDirectory: string): boolean {
   rmSync(markPath(dataDirectory));
   syncDirectory(dataDirectory);
   return true;
-}
-
-function syncDirectory(directory: string): void {
-  const descriptor = openSync(directory, 'r');
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
 }

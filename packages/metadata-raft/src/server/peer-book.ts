@@ -1,7 +1,8 @@
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { SettingsPrecedence } from '@azimuth/clients';
+import { writeDurably } from '@azimuth/common';
 import type { MetadataNodeEntry } from '@azimuth/proto';
 
 import type { RaftPeer } from '../transport/rpc-transport';
@@ -64,31 +65,13 @@ export class PeerBook {
     if (JSON.stringify(peers) === JSON.stringify(this.#peers)) return false;
     this.#peers = peers;
     this.#index = index;
-    this.#keep({ index, peers });
+    writeDurably(join(this.#directory, FILE_NAME), JSON.stringify({ index, peers } satisfies Kept));
     return true;
   }
 
   /** Returns `node` with its address in this book. */
   located(node: MetadataNodeEntry): MetadataNodeEntry {
     return { ...node, ...this.#peers.find(({ nodeId }) => nodeId === node.nodeId) };
-  }
-
-  #keep(kept: Kept): void {
-    const path = join(this.#directory, FILE_NAME);
-    const file = openSync(`${path}.new`, 'w');
-    try {
-      writeFileSync(file, JSON.stringify(kept));
-      fsyncSync(file);
-    } finally {
-      closeSync(file);
-    }
-    renameSync(`${path}.new`, path);
-    const directory = openSync(this.#directory, 'r');
-    try {
-      fsyncSync(directory);
-    } finally {
-      closeSync(directory);
-    }
   }
 
   #placeOf(node: MetadataNodeEntry, isReplayed: boolean): RaftPeer {

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 
 import type { AbstractIterator } from 'abstract-level';
 import { Level } from 'level';
-import { hasCode, StoreError, syncLevel } from '@azimuth/common';
+import { hasCode, StoreError, syncDirectory, syncLevel } from '@azimuth/common';
 
 import type {
   Checkpoints,
@@ -262,13 +262,4 @@ function removeStore(directory: string): void {
   // Removed last, so that after a crash in between the store still has the mark.
   rmSync(join(directory, DAMAGED_MARK_NAME), { force: true });
   syncDirectory(directory);
-}
-
-function syncDirectory(directory: string): void {
-  const descriptor = openSync(directory, 'r');
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
 }

@@ -1,6 +1,6 @@
 import type { ShardAttributes } from '@azimuth/clients';
 import { PAGE_BYTES, PAGE_CHECKSUM_BYTES, pageChecksum } from '@azimuth/clients';
-import { StoreError } from '@azimuth/common';
+import { required, StoreError } from '@azimuth/common';
 
 import type { DiskFile } from '../disk/disk';
 import { isSystemError } from '../disk/disk';
@@ -36,6 +36,8 @@ export class SegmentShardReader implements ShardReader {
   /** End of the last page in the range. The whole page must be read to verify it. */
   readonly #pagesEndBytes: number;
   #buffer: Buffer | null;
+  /** The only piece of a small shard, which was read together with its header and table. */
+  #readAhead: Buffer | null = null;
   #positionBytes: number;
   #isClosed = false;
 
@@ -64,21 +66,40 @@ export class SegmentShardReader implements ShardReader {
     const firstPage = range.offsetBytes / PAGE_BYTES;
     const endPage = pageCount(end);
     const table = Buffer.alloc((endPage - firstPage) * PAGE_CHECKSUM_BYTES);
-    const header = Buffer.alloc(RECORD_HEADER_BYTES);
-    const tableAt = location.offsetBytes + RECORD_HEADER_BYTES + shardSizeBytes;
-    try {
-      await Promise.all([
-        readOrCorrupt(source, header, location.offsetBytes),
-        readOrCorrupt(source, table, tableAt + firstPage * PAGE_CHECKSUM_BYTES),
-      ]);
-      if (!isHeaderOf(header, location, source.diskId)) throw corrupt(source, 'record header');
-    } catch (error) {
-      source.release();
-      throw error;
-    }
     const exact = { offsetBytes: range.offsetBytes, lengthBytes: end - range.offsetBytes };
     const endBytes = Math.min(endPage * PAGE_BYTES, shardSizeBytes);
-    return new SegmentShardReader(source, exact, { endBytes, table });
+    const reader = new SegmentShardReader(source, exact, { endBytes, table });
+    try {
+      const header = await reader.#readHeaderAndTable();
+      if (!isHeaderOf(header, location, source.diskId)) throw corrupt(source, 'record header');
+    } catch (error) {
+      reader.close();
+      throw error;
+    }
+    return reader;
+  }
+
+  /** Fills `table` and returns the header. A whole shard that fits in the buffer takes one call. */
+  async #readHeaderAndTable(): Promise<Buffer> {
+    const source = this.#source;
+    const { offsetBytes, attributes } = source.location;
+    const tableFrom = RECORD_HEADER_BYTES + attributes.shardSizeBytes;
+    const tableEnd = tableFrom + this.table.byteLength;
+    const isWhole = this.#pagesEndBytes - this.#offsetBytes === attributes.shardSizeBytes;
+    if (isWhole && tableEnd <= READ_PIECE_BYTES) {
+      const record = required(this.#buffer, 'buffer').subarray(0, tableEnd);
+      await readOrCorrupt(source, record, offsetBytes);
+      record.copy(this.table, 0, tableFrom);
+      this.#readAhead = record.subarray(RECORD_HEADER_BYTES, tableFrom);
+      return record.subarray(0, RECORD_HEADER_BYTES);
+    }
+    const header = Buffer.alloc(RECORD_HEADER_BYTES);
+    const skippedBytes = (this.#offsetBytes / PAGE_BYTES) * PAGE_CHECKSUM_BYTES;
+    await Promise.all([
+      readOrCorrupt(source, header, offsetBytes),
+      readOrCorrupt(source, this.table, offsetBytes + tableFrom + skippedBytes),
+    ]);
+    return header;
   }
 
   get attributes(): ShardAttributes {
@@ -89,9 +110,9 @@ export class SegmentShardReader implements ShardReader {
     if (this.#positionBytes >= this.#pagesEndBytes || this.#buffer === null) return null;
     const from = this.#positionBytes;
     const lengthBytes = Math.min(READ_PIECE_BYTES, this.#pagesEndBytes - from);
-    const piece = this.#buffer.subarray(0, lengthBytes);
+    const piece = this.#readAhead ?? this.#buffer.subarray(0, lengthBytes);
     const fileOffset = this.#source.location.offsetBytes + RECORD_HEADER_BYTES + from;
-    await readOrCorrupt(this.#source, piece, fileOffset);
+    if (this.#readAhead === null) await readOrCorrupt(this.#source, piece, fileOffset);
     const tableFrom = ((from - this.#offsetBytes) / PAGE_BYTES) * PAGE_CHECKSUM_BYTES;
     if (findBadPage(piece, this.table.subarray(tableFrom)) >= 0) {
       throw corrupt(this.#source, 'shard bytes');

@@ -81,6 +81,8 @@ export interface SegmentStoreOptions {
 const FENCED_MARKER_PATH = 'fenced';
 const OPEN_FILES_MAX = 256;
 const IDLE_BUFFERS_MAX = 32;
+/** A smaller upload would waste most of a pooled buffer, and its own buffer costs little. */
+const POOLED_UPLOAD_BYTES_MIN = READ_PIECE_BYTES / 4;
 export const LIST_LIMIT_MAX = 10_000;
 
 /**
@@ -369,7 +371,10 @@ export class SegmentStore implements ShardStore, ScrubSource {
   }
 
   #sharedTarget(head: RecordHead, release: () => void): UploadTarget {
-    const bytes = Buffer.allocUnsafe(head.attributes.shardSizeBytes);
+    const sizeBytes = head.attributes.shardSizeBytes;
+    const isPooled = sizeBytes >= POOLED_UPLOAD_BYTES_MIN && sizeBytes <= READ_PIECE_BYTES;
+    const buffer = isPooled ? this.#pool.take() : Buffer.allocUnsafe(sizeBytes);
+    const bytes = buffer.subarray(0, sizeBytes);
     let filledBytes = 0;
     return {
       room: () => bytes.subarray(filledBytes),
@@ -379,6 +384,8 @@ export class SegmentStore implements ShardStore, ScrubSource {
       },
       commit: async (table) => {
         await this.#commit(head, table, () => this.#append(head, [bytes], table));
+        // Only here: the socket of a discarded upload may still write into the buffer.
+        if (isPooled) this.#pool.give(buffer);
         release();
       },
       discard: () => {

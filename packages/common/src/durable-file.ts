@@ -5,13 +5,17 @@ import { dirname, join } from 'node:path';
 export function writeDurably(path: string, content: string): void {
   writeFileSync(`${path}.new`, content, { mode: 0o600, flush: true });
   renameSync(`${path}.new`, path);
+  syncDirectory(dirname(path));
   // The directory may be new too.
-  for (const directory of [dirname(path), join(dirname(path), '..')]) {
-    const descriptor = openSync(directory, 'r');
-    try {
-      fsyncSync(descriptor);
-    } finally {
-      closeSync(descriptor);
-    }
+  syncDirectory(join(dirname(path), '..'));
+}
+
+/** Makes the names in a directory durable. Blocks the thread, so it is not for the data path. */
+export function syncDirectory(directory: string): void {
+  const descriptor = openSync(directory, 'r');
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
   }
 }
