@@ -49,6 +49,7 @@ const ARROWS = {
     'rpc',
     's3-client',
   ],
+  kubernetes: ['common', 'proto', 's3-client'],
   server: [
     'clients',
     'common',
@@ -64,16 +65,16 @@ const ARROWS = {
   'game-day': ['common', 'dev-cluster', 'placement', 's3-client'],
   cli: [
     'bucket-rules',
-    'common',
     'clients',
-    'erasure',
+    'common',
+    'dev-cluster',
+    'game-day',
+    'kubernetes',
     'placement',
     'proto',
     'rpc',
     's3-client',
     'server',
-    'dev-cluster',
-    'game-day',
   ],
 };
 

@@ -19,6 +19,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, region: r, zone: a }
             exp_annotations:
+              runbook_url: docs/operations/failures.md
               summary: nothing in zone a of r answers
               action: New writes go to reduced groups over the zones left. Do not stop another node.
 
@@ -37,6 +38,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, region: r, group: index-0 }
             exp_annotations:
+              runbook_url: docs/operations/metadata-nodes.md
               summary: metadata group index-0 of r has no leader
               action: A majority of its metadata nodes must be up and able to reach each other.
 
@@ -55,6 +57,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, region: r }
             exp_annotations:
+              runbook_url: docs/operations/repair.md
               summary: 7 shards are missing in r and wait for repair
               action: Normal for a while after a node or zone was out. It must fall; see the curator.
       - eval_time: 40m
@@ -75,6 +78,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, region: r, node: a-metadata-1 }
             exp_annotations:
+              runbook_url: docs/operations/failures.md#full-metadata-volumes
               summary: the metadata volume of a-metadata-1 is short of room
               action: With a majority of them short, writes are refused. Delete objects or enlarge the volumes.
 
@@ -103,5 +107,6 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, region: r }
             exp_annotations:
+              runbook_url: docs/operations/failures.md
               summary: 5% of S3 requests in r fail with 5xx
               action: By operation and gateway on the dashboard; the gateway logs have the causes.

@@ -39,6 +39,7 @@ const EXPECTED: Readonly<Record<string, readonly string[]>> = {
     'prom-client',
     'zod',
   ],
+  kubernetes: ['@grpc/grpc-js', 'zod'],
   placement: [],
   proto: ['@grpc/grpc-js', '@grpc/proto-loader', 'msgpackr'],
   'replication-worker': ['prom-client', 'zod'],

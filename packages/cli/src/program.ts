@@ -12,6 +12,7 @@ import { explainCommand } from './commands/explain';
 import { gameDayCommand } from './commands/game-day';
 import { addGatewayOptions, settingsOf } from './commands/gateway-options';
 import type { RoleFlags } from './commands/gateway-options';
+import { cosiCommand, rolloutCommand } from './commands/kubernetes';
 import { lifecycleCommand } from './commands/lifecycle';
 import { addMetadataCommands } from './commands/metadata';
 import { planCommand } from './commands/plan';
@@ -49,6 +50,8 @@ export function createProgram(context: CliContext): Command {
   for (const scope of ['zone', 'node', 'disk'] as const) {
     program.addCommand(topologyCommand(scope, context));
   }
+  program.addCommand(rolloutCommand(context));
+  program.addCommand(cosiCommand(context));
   program.addCommand(bucketCommand(context));
   program.addCommand(repairCommand(context));
   program.addCommand(regionCommand(context));

@@ -7,7 +7,7 @@ import { renderError } from './output/error-text';
 import { describeError, logProcessEvents } from './process-events';
 import type { LogEvent } from './process-events';
 
-const CLOSE_TIMEOUT_MS = 10_000;
+const CLOSE_TIMEOUT_MS = 60_000;
 /**
  * How far the heap may grow before V8 marks all of it again, as a percentage of its previous size.
  *

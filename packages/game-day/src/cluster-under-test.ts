@@ -19,11 +19,12 @@ import type {
   ProcessDocument,
   RegionDocument,
 } from '@azimuth/dev-cluster';
+import type { S3Endpoint } from '@azimuth/s3-client';
 
 import type { ClusterInspector } from './cluster-inspector';
+import { STATUS_PAUSE_MS, waitUntilProtected } from './tested-cluster';
+import type { TestedCluster } from './tested-cluster';
 
-const PROTECTED_TIMEOUT_MS = 180_000;
-const STATUS_PAUSE_MS = 500;
 const LEADER_TIMEOUT_MS = 15_000;
 const FAULTS_NOTICED_MS = 300;
 
@@ -36,7 +37,7 @@ export interface ClusterUnderTestOptions {
 }
 
 /** A development cluster, with methods to inject faults and to repair them. */
-export class ClusterUnderTest {
+export class ClusterUnderTest implements TestedCluster {
   readonly #options: ClusterUnderTestOptions;
   readonly #all: readonly ProcessDocument[];
   #failing: readonly string[] = [];
@@ -186,25 +187,13 @@ export class ClusterUnderTest {
     }
   }
 
-  /**
-   * Resolves when no shard is missing and no group is degraded.
-   *
-   * @throws StoreError TIMEOUT after 3 minutes.
-   */
-  async waitUntilProtected(): Promise<void> {
-    const { clock, inspector } = this.#options;
-    const deadlineMs = clock.monotonicMs() + PROTECTED_TIMEOUT_MS;
-    for (;;) {
-      const { shardsMissing, placementGroups, backlog } = await inspector.status();
-      const isWhole = placementGroups.degraded === 0 && backlog.restripeEntries === 0;
-      if (shardsMissing === 0 && isWhole) return;
-      if (clock.monotonicMs() > deadlineMs) {
-        throw new StoreError('TIMEOUT', {
-          reason: `shards are still missing: ${shardsMissing ?? 'an unknown number'}`,
-        });
-      }
-      await clock.sleep(STATUS_PAUSE_MS);
-    }
+  waitUntilProtected(): Promise<void> {
+    return waitUntilProtected(this.#options.inspector, this.#options.clock);
+  }
+
+  endpoint(): S3Endpoint {
+    const { endpoint, name, accessKey, secretKey } = this.region();
+    return { url: endpoint, region: name, accessKey, secretKey };
   }
 
   async #setFaults(faults: Faults, names: readonly string[]): Promise<void> {

@@ -3,8 +3,7 @@ import { join } from 'node:path';
 
 import { counted, seededRandom, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
-import { S3Session } from '@azimuth/s3-client';
-import type { S3Call } from '@azimuth/s3-client';
+import { Provisioner } from '@azimuth/s3-client';
 
 import type { ClusterInspector } from './cluster-inspector';
 import { ClusterUnderTest } from './cluster-under-test';
@@ -17,6 +16,7 @@ import type { Scenario } from './scenario';
 import { chooseScenarios, missingFlags } from './scenario-choice';
 import { rounds } from './scenarios';
 import type { Progress } from './scenarios';
+import type { TestedCluster } from './tested-cluster';
 
 const SETUP_TIMEOUT_MS = 10_000;
 
@@ -53,12 +53,23 @@ export interface GameDayContext {
  * @throws StoreError INVALID_ARGUMENT for an unknown scenario, UNAVAILABLE for a named scenario
  *   that the cluster does not support.
  */
-export async function runGameDay(plan: GameDayPlan, context: GameDayContext): Promise<boolean> {
+export function runGameDay(plan: GameDayPlan, context: GameDayContext): Promise<boolean> {
+  return runScenarios(plan, context, (random) => {
+    const cluster = new ClusterUnderTest({ ...context, directory: plan.directory, random });
+    return { cluster, scenarios: supportedScenarios(plan, cluster, context) };
+  });
+}
+
+/** The course of a game day on any cluster. `open` gets the seeded source of random choices. */
+export async function runScenarios<Cluster extends TestedCluster>(
+  plan: GameDayPlan,
+  context: GameDayContext,
+  open: (random: Random) => { cluster: Cluster; scenarios: readonly Scenario<Cluster>[] },
+): Promise<boolean> {
   const { inspector, regions, clock, print } = context;
   const seed = plan.seed ?? context.random.below(2 ** 31);
   const random = seededRandom(seed);
-  const cluster = new ClusterUnderTest({ directory: plan.directory, inspector, clock, random });
-  const scenarios = supportedScenarios(plan, cluster, context);
+  const { cluster, scenarios } = open(random);
   const startedAt = new Date(clock.wallMs()).toISOString();
   const results = [...earlierResults(plan)];
   const progress: Progress = {
@@ -110,52 +121,24 @@ function supportedScenarios(
   });
 }
 
-async function runOne(
-  scenario: Scenario,
+async function runOne<Cluster extends TestedCluster>(
+  scenario: Scenario<Cluster>,
   bucket: string,
-  options: Omit<RunOptions, 'bucket' | 'versionedBucket'>,
+  options: Omit<RunOptions<Cluster>, 'bucket' | 'versionedBucket'>,
 ): Promise<ScenarioResult> {
   const versionedBucket = `${bucket}-versions`;
   await options.cluster.waitUntilProtected();
   if (scenario.run !== undefined) {
     return scenario.run({ ...options, bucket, versionedBucket });
   }
-  await createBuckets(bucket, versionedBucket, options);
-  return runScenario(scenario, { ...options, bucket, versionedBucket });
-}
-
-const ENABLE_VERSIONING =
-  '<VersioningConfiguration xmlns="http://s3.amazonaws.com/doc/2006-03-01/">' +
-  '<Status>Enabled</Status></VersioningConfiguration>';
-
-async function createBuckets(
-  bucket: string,
-  versionedBucket: string,
-  { cluster, clock }: Pick<RunOptions, 'cluster' | 'clock'>,
-): Promise<void> {
-  const { endpoint, name, accessKey, secretKey } = cluster.region();
-  const session = new S3Session({ url: endpoint, region: name, accessKey, secretKey }, clock, {
-    silentMsMax: SETUP_TIMEOUT_MS,
-  });
-  const calls: readonly S3Call[] = [
-    { method: 'PUT', path: `/${bucket}` },
-    { method: 'PUT', path: `/${versionedBucket}` },
-    {
-      method: 'PUT',
-      path: `/${versionedBucket}`,
-      query: 'versioning=',
-      body: Buffer.from(ENABLE_VERSIONING),
-    },
-  ];
-  for (const call of calls) {
-    const { status } = await session.send(call);
-    if (status !== 200)
-      throw new StoreError('UNAVAILABLE', {
-        reason: `the test bucket could not be created: HTTP ${status}`,
-        path: call.path,
-      });
+  const store = new Provisioner(options.cluster.endpoint(), options.clock);
+  try {
+    await store.createBucket(bucket);
+    await store.createBucket(versionedBucket, { isVersioned: true });
+  } finally {
+    store.close();
   }
-  session.close();
+  return runScenario(scenario, { ...options, bucket, versionedBucket });
 }
 
 async function describe(inspector: ClusterInspector): Promise<string> {

@@ -1,13 +1,12 @@
 import type { Clock } from '@azimuth/common';
 import { S3Session } from '@azimuth/s3-client';
-import type { S3Endpoint } from '@azimuth/s3-client';
 
-import type { ClusterUnderTest } from './cluster-under-test';
 import { History } from './history';
 import { outageOf } from './outage';
 import type { Scenario } from './scenario';
 import { plainResult } from './scenario-result';
 import type { RunOptions, ScenarioResult } from './scenario-result';
+import type { TestedCluster } from './tested-cluster';
 import { Workload } from './workload';
 import type { RequestFailure, RequestKind } from './workload';
 
@@ -16,14 +15,14 @@ const READ_BACK_ATTEMPTS = 5;
 const READ_BACK_PAUSE_MS = 1_000;
 
 /** Runs a workload before, during and after a fault, and checks every promise. */
-export async function runScenario(
-  scenario: Scenario,
-  options: RunOptions,
+export async function runScenario<Cluster extends TestedCluster>(
+  scenario: Scenario<Cluster>,
+  options: RunOptions<Cluster>,
 ): Promise<ScenarioResult> {
   const { cluster, clock, clientCount, phaseSeconds } = options;
-  await cluster.separate(scenario.separates ?? []);
+  await cluster.separate?.(scenario.separates ?? []);
   const history = new History();
-  const endpoint = endpointOf(cluster);
+  const endpoint = cluster.endpoint();
   const sessions = Array.from(
     { length: clientCount },
     () => new S3Session(endpoint, clock, { silentMsMax: REQUEST_TIMEOUT_MS }),
@@ -88,17 +87,12 @@ export async function runScenario(
 }
 
 /** The result for a scenario that could not finish. It counts as a failure. */
-export function brokenOffResult(scenario: Scenario, error: unknown): ScenarioResult {
+export function brokenOffResult(scenario: Scenario<never>, error: unknown): ScenarioResult {
   const reason = error instanceof Error ? error.message : String(error);
   return {
     ...plainResult(scenario),
     violations: [`the scenario could not be completed: ${reason}`],
   };
-}
-
-function endpointOf(cluster: ClusterUnderTest): S3Endpoint {
-  const { endpoint, name, accessKey, secretKey } = cluster.region();
-  return { url: endpoint, region: name, accessKey, secretKey };
 }
 
 function countOf(workload: Workload, kind: RequestKind): number {
@@ -136,7 +130,7 @@ async function readBack(
 /** Verifies all shards that the workload left: each storage node reads the shards in its slots. */
 async function verifyShards(
   history: History,
-  { inspector, bucket, versionedBucket }: RunOptions,
+  { inspector, bucket, versionedBucket }: RunOptions<unknown>,
 ): Promise<{ readonly verified: number; readonly violations: readonly string[] }> {
   const violations: string[] = [];
   let verified = 0;

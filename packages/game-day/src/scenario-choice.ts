@@ -32,12 +32,19 @@ export function chooseScenarios(names: readonly string[] | null): readonly Scena
   const pairs = PAIRS.map(({ first, second, keepsService }) =>
     pairOf(find(first), find(second), keepsService),
   );
-  const every = [...SCENARIOS, ...pairs];
+  return pickScenarios([...SCENARIOS, ...pairs], names);
+}
+
+/** @throws StoreError INVALID_ARGUMENT for a name that is not in `every` */
+export function pickScenarios<Cluster>(
+  every: readonly Scenario<Cluster>[],
+  names: readonly string[] | null,
+): readonly Scenario<Cluster>[] {
   if (names === null) return every;
   return names.map((name) => {
     const found = every.find((each) => each.name === name);
     if (found === undefined) {
-      const known = scenarioNames().join(', ');
+      const known = every.map((each) => each.name).join(', ');
       throw new StoreError('INVALID_ARGUMENT', {
         reason: `there is no scenario ${name}`,
         hint: `choose from ${known}`,

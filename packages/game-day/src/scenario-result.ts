@@ -12,8 +12,8 @@ export interface OutageLimits {
   readonly write: number;
 }
 
-export interface RunOptions {
-  readonly cluster: ClusterUnderTest;
+export interface RunOptions<Cluster = ClusterUnderTest> {
+  readonly cluster: Cluster;
   readonly inspector: ClusterInspector;
   readonly regions: RegionSwitch;
   readonly bucket: string;

@@ -5,7 +5,7 @@ import type { OutageLimits, RunOptions, ScenarioResult } from './scenario-result
 export type ScenarioNeed = 'links' | 'delays' | 'faults' | 'regions';
 
 /** A fault, and its repair. */
-export interface Scenario {
+export interface Scenario<Cluster = ClusterUnderTest> {
   readonly name: string;
   /** Describes the fault in one sentence for the report. */
   readonly story: string;
@@ -17,10 +17,10 @@ export interface Scenario {
   readonly needs: readonly ScenarioNeed[];
   /** Roles whose nodes must leave the servers of their zones before the scenario begins. */
   readonly separates?: readonly string[];
-  inject(cluster: ClusterUnderTest): Promise<void>;
-  heal(cluster: ClusterUnderTest): Promise<void>;
+  inject(cluster: Cluster): Promise<void>;
+  heal(cluster: Cluster): Promise<void>;
   /** Replaces the usual course: workload, fault, repair and the checks of P1 to P4. */
-  run?(options: RunOptions): Promise<ScenarioResult>;
+  run?(options: RunOptions<Cluster>): Promise<ScenarioResult>;
 }
 
 /** P3: after the loss of a zone, reads work again within 5 s and writes within 10 s. */

@@ -2,16 +2,19 @@ import { LINK_SCENARIOS, NODE_FAULT_SCENARIOS } from './link-scenarios';
 import { REGION_FAILOVER } from './region-failover';
 import { ZONE_LOSS } from './scenario';
 import type { Scenario } from './scenario';
+import type { TestedCluster } from './tested-cluster';
+
+export const CALM: Scenario<TestedCluster> = {
+  name: 'calm',
+  story: 'No fault, for comparison with the other scenarios. No request may fail.',
+  needs: [],
+  outageMsMax: { read: 0, write: 0 },
+  inject: () => Promise.resolve(),
+  heal: () => Promise.resolve(),
+};
 
 export const SCENARIOS: readonly Scenario[] = [
-  {
-    name: 'calm',
-    story: 'No fault, for comparison with the other scenarios. No request may fail.',
-    needs: [],
-    outageMsMax: { read: 0, write: 0 },
-    inject: () => Promise.resolve(),
-    heal: () => Promise.resolve(),
-  },
+  CALM,
   {
     name: 'zone-kill',
     story: 'All processes in the zone of the root leader are killed.',
@@ -160,11 +163,11 @@ export interface Progress {
  * Yields each scenario once. With a target, it repeats them under new names until that many
  * operations are checked, or until a whole round adds none. Skips scenarios that have already run.
  */
-export function* rounds(
-  scenarios: readonly Scenario[],
+export function* rounds<Cluster>(
+  scenarios: readonly Scenario<Cluster>[],
   target: number | null,
   { checked, hasRun }: Progress,
-): Generator<Scenario> {
+): Generator<Scenario<Cluster>> {
   for (let round = 1; round <= (target === null ? 1 : ROUNDS_MAX); round += 1) {
     const before = checked();
     let count = 0;

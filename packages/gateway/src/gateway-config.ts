@@ -43,7 +43,7 @@ export const gatewayConfigSchema = z.object({
    */
   httpsPort: portSchema.optional(),
   /**
-   * PEM files: the certificate with those of its issuers, and its key. A reload reads both again.
+   * PEM files: the certificate with those of its issuers, and its key. They are read again on change.
    */
   httpsCertificate: z.string().min(1).optional(),
   httpsKey: z.string().min(1).optional(),
@@ -92,6 +92,11 @@ export const gatewayConfigSchema = z.object({
    * histories, not for production.
    */
   tellsLogPositions: booleanSchema.default(false),
+  /**
+   * How long a gateway still serves after SIGTERM, so that load balancers can take it out. It is
+   * not ready in this time, and asks clients to close their connections.
+   */
+  lameDuckMs: z.coerce.number().int().min(0).max(20_000).default(0),
   drainMs: z.coerce.number().int().min(0).default(5_000),
 });
 

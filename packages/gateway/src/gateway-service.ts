@@ -25,7 +25,7 @@ import { keepEndingStuckRequests } from './http/stuck-requests';
 import { WebsiteEndpoint } from './http/website-endpoint';
 import { destinationInspector } from './s3/configuration/destination-inspector';
 import { OPERATIONS } from './s3/operations';
-import { loadServerCertificate } from './server-certificate';
+import { loadServerCertificate, watchCertificate } from './server-certificate';
 
 export interface GatewayParts {
   readonly metadata: MetadataClient;
@@ -104,12 +104,21 @@ export async function startGateway(
       adminPort: admin.port,
     };
     logger.info({ ...ports, region: config.region }, 'gateway started');
+    const renew = (): void => {
+      if (tlsServer !== null) renewCertificate(tlsServer, config, logger);
+    };
+    const stopWatching = watchCertificate(config, renew);
     return {
       ...ports,
-      close: closeAll,
+      async close() {
+        stopWatching();
+        for (const each of servers) each.beginDrain();
+        if (config.lameDuckMs > 0) await parts.clock.sleep(config.lameDuckMs);
+        await closeAll();
+      },
       reload() {
         identity.reload();
-        if (tlsServer !== null) renewCertificate(tlsServer, config, logger);
+        renew();
       },
     };
   } catch (error) {

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, unwatchFile, watchFile } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 
 import { StoreError } from '@azimuth/common';
@@ -31,4 +31,19 @@ export function loadServerCertificate({
       error,
     );
   }
+}
+
+/**
+ * Calls `onChange` when one of the files changes, until the returned function is called. It polls,
+ * because Kubernetes replaces a secret by switching a link to its directory.
+ */
+export function watchCertificate(
+  { httpsCertificate, httpsKey }: Pick<GatewayConfig, 'httpsCertificate' | 'httpsKey'>,
+  onChange: () => void,
+): () => void {
+  const paths = [httpsCertificate, httpsKey].filter((path) => path !== undefined);
+  for (const path of paths) watchFile(path, { persistent: false }, onChange);
+  return () => {
+    for (const path of paths) unwatchFile(path, onChange);
+  };
 }

@@ -165,3 +165,4 @@ export type {
   LifecycleProgress,
   Restore,
 } from './records/lifecycle-records';
+export { loadDefinition } from './load';

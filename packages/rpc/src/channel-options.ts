@@ -49,6 +49,8 @@ export const CLIENT_CHANNEL_OPTIONS: ChannelOptions = {
   'grpc-node.flow_control_window': RECEIVE_WINDOW_BYTES,
   'grpc.use_local_subchannel_pool': 1,
   'grpc.enable_http_proxy': 0,
+  // A restarted pod has a new address. By default, grpc-js keeps the old one for 30 s.
+  'grpc.dns_min_time_between_resolutions_ms': 500,
   'grpc.initial_reconnect_backoff_ms': 50,
   'grpc.min_reconnect_backoff_ms': 50,
   'grpc.max_reconnect_backoff_ms': 1_000,

@@ -3,3 +3,4 @@ export type { S3Credentials } from './s3-request-signer';
 export { encodeKey, encodeValue, S3Session } from './s3-session';
 export type { S3Answer, S3Call, S3Endpoint, StreamedBody } from './s3-session';
 export { withTrailingChecksum } from './trailing-checksum';
+export { Provisioner } from './provisioning';

@@ -1,6 +1,6 @@
 import { networkInterfaces } from 'node:os';
 
-import { listOf, NODE_CONFIG_SHAPE, parseConfig } from '@azimuth/common';
+import { listOf, NODE_CONFIG_SHAPE, parseConfig, StoreError } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import { z } from 'zod';
 
@@ -41,6 +41,8 @@ export const serverConfigSchema = z.object({
     .string()
     .regex(/^[a-z0-9][a-z0-9-]{0,55}$/)
     .optional(),
+  /** The zone that the platform reports for this machine; empty when it reports none. */
+  topologyZone: z.string().default(''),
   /** Other servers, each with its S3 port. Only the first start reads this. */
   join: listOf(address).default([]),
   /** The first secret issues this server's certificates. The others are trusted too. */
@@ -71,6 +73,12 @@ export type ServerConfig = Readonly<z.infer<typeof serverConfigSchema>> & {
 /** @throws StoreError INVALID_ARGUMENT with the name of each wrong setting */
 export function parseServerConfig(sources: ConfigSources): ServerConfig {
   const config = parseConfig(serverConfigSchema, sources);
+  const { zone, topologyZone } = config;
+  if (zone !== undefined && topologyZone !== '' && zone !== topologyZone) {
+    throw new StoreError('INVALID_ARGUMENT', {
+      reason: `this server belongs to zone ${zone}, but runs on a machine in zone ${topologyZone}`,
+    });
+  }
   return {
     ...config,
     host: config.host ?? addressOfMachine(),

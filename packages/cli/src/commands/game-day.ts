@@ -1,19 +1,25 @@
+import { podApi, PodFaults } from '@azimuth/kubernetes';
+import { rootSecretsOf } from '@azimuth/server';
 import { Command, InvalidArgumentError } from 'commander';
 
 import type { CliContext } from '../cli-context';
 import { runAgainstCluster } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
+
 import type {
   ClusterInspector,
+  DeployedCluster,
   GameDayContext,
   GameDayPlan,
   RegionSwitch,
 } from '@azimuth/game-day';
-import { runGameDay, scenarioNames } from '@azimuth/game-day';
+import { runDeployedGameDay, runGameDay, scenarioNames } from '@azimuth/game-day';
+
 import { explain } from '../object-explanation';
 import { withRegions } from '../region-access';
 import { PAIRED_BUCKET } from '../region-pair';
 import { failOver, switchOver } from '../region-switch';
+import { positive } from './positive';
 import { collectStatus } from './status';
 
 const CLIENTS = 16;
@@ -24,6 +30,7 @@ interface GameDayFlags {
   readonly data: string;
   readonly scenario?: readonly string[];
   readonly all: boolean;
+  readonly kubernetes: boolean;
   readonly seconds: number;
   readonly clients: number;
   readonly operations?: number;
@@ -34,7 +41,7 @@ interface GameDayFlags {
 
 export function gameDayCommand(context: CliContext): Command {
   return new Command('gameday')
-    .summary('inject faults into a development cluster and check its guarantees')
+    .summary('inject faults into a test cluster and check its guarantees')
     .description(
       'Injects faults into a development cluster while clients write, read, delete and list ' +
         'objects. Then it checks that the answers are linearizable, that every body matches its ' +
@@ -43,6 +50,11 @@ export function gameDayCommand(context: CliContext): Command {
         `Scenarios: ${scenarioNames().join(', ')}.`,
     )
     .option('--data <dir>', 'directory of a running development cluster', '.azimuth')
+    .option(
+      '--kubernetes',
+      'test the Helm release of this controller pod: calm, zone-kill, zone-freeze',
+      false,
+    )
     .option('--scenario <name...>', 'scenarios to run; a+b runs two at the same time')
     .option('--all', 'run every scenario and every pair', false)
     .option(
@@ -65,13 +77,25 @@ export function gameDayCommand(context: CliContext): Command {
     .option('--seed <number>', 'seed of all random choices (default: random)', positive)
     .option('--report <dir>', 'directory for report.md, report.json and timeline.svg')
     .option('--resume', 'run only the scenarios that the report in --report lacks', false)
-    .action((flags: GameDayFlags) =>
-      runAgainstCluster({ data: flags.data }, context, async (access) => {
-        if (!(await runGameDay(planOf(flags), gameDayContext(access, flags.data, context)))) {
-          process.exitCode = 1;
-        }
-      }),
-    );
+    .action((flags: GameDayFlags) => {
+      const release = flags.kubernetes ? releaseOf(context) : null;
+      const data = flags.kubernetes ? context.env['AZIMUTH_DATA'] : flags.data;
+      return runAgainstCluster({ data }, context, async (access) => {
+        const [plan, tools] = [planOf(flags), gameDayContext(access, flags.data, context)];
+        const hasPassed = await (release === null
+          ? runGameDay(plan, tools)
+          : runDeployedGameDay(release, plan, tools));
+        if (!hasPassed) process.exitCode = 1;
+      });
+    });
+}
+
+function releaseOf({ env, clock }: CliContext): DeployedCluster {
+  const { AZIMUTH_POD: pod = '', AZIMUTH_ENDPOINT: url = '' } = env;
+  return {
+    faults: new PodFaults(podApi(env), pod, clock),
+    endpoint: { ...rootSecretsOf({ env }), url },
+  };
 }
 
 function planOf(flags: GameDayFlags): GameDayPlan {
@@ -123,10 +147,4 @@ function clientCount(text: string): number {
   const value = positive(text);
   if (value <= CLIENTS_MAX) return value;
   throw new InvalidArgumentError(`write at most ${CLIENTS_MAX}`);
-}
-
-function positive(text: string): number {
-  const value = Number(text);
-  if (Number.isSafeInteger(value) && value > 0) return value;
-  throw new InvalidArgumentError('write a positive integer');
 }

@@ -1,11 +1,12 @@
 import { Command } from 'commander';
 import { counted, StoreError } from '@azimuth/common';
-import { leavingIntent } from '@azimuth/placement';
+import { intentKey, leavingIntent } from '@azimuth/placement';
 import type { IntentKind, IntentScope, TopologyChange } from '@azimuth/placement';
 
 import { requireMap, runAgainstCluster } from '../cluster-access';
 import type { ClusterAccess, ClusterLocation } from '../cluster-access';
 import { renderForecast, renderProgress } from '../output/topology-text';
+import { protectionGap } from '../protection-gap';
 import {
   commitChange,
   disksOfScope,
@@ -16,12 +17,15 @@ import {
 import { setZoneMayLead, waitForLeadersToLeave } from '../zone-leaders';
 import type { CliContext } from '../cli-context';
 import { located } from './located';
+import { collectStatus } from './status';
 
 interface TopologyFlags extends ClusterLocation {
   readonly dryRun: boolean;
   readonly wait: boolean;
   readonly json: boolean;
 }
+
+const PROTECTION_POLL_MS = 1_000;
 
 const ARGUMENT: Readonly<Record<IntentScope, string>> = {
   disk: 'id of the disk, or the first characters of it',
@@ -110,6 +114,8 @@ async function runChange(
     if (problems.length > 0) process.exitCode = 2;
     return;
   }
+  const before = (await requireMap(cluster)).intents?.get(intentKey(change.scope, change.name));
+  const endsMaintenance = before?.kind === 'maintenance' && change.kind === null;
   const forecast = await commitChange(cluster, change);
   const { moves, opened } = forecast;
   context.print(
@@ -126,6 +132,20 @@ async function runChange(
       context.print(flags.json ? JSON.stringify(progress) : renderProgress(progress));
     },
   });
+  if (endsMaintenance) await waitForProtection(cluster, flags, context);
+}
+
+async function waitForProtection(
+  cluster: ClusterAccess,
+  { json }: TopologyFlags,
+  { clock, print }: CliContext,
+): Promise<void> {
+  for (let last = ''; ; await clock.sleep(PROTECTION_POLL_MS)) {
+    const waitsFor = protectionGap(await collectStatus(cluster, clock));
+    if (waitsFor === null) return;
+    if (waitsFor !== last) print(json ? JSON.stringify({ waitsFor }) : `waiting for ${waitsFor}`);
+    last = waitsFor;
+  }
 }
 
 /**

@@ -63,7 +63,9 @@ export interface GatewayServer {
   readonly port: number;
   /** Applies to new connections. @throws when key and certificate do not fit. */
   setCertificate(certificate: ServerCertificate): void;
-  /** True from the first call of `close`. */
+  /** Still accepts connections, but ends each of them after its next answer. */
+  beginDrain(): void;
+  /** True from the first call of `beginDrain` or `close`. */
   readonly isDraining: boolean;
   /** Accepts nothing new, gives requests in flight `drainMs` to end, then cuts them off. */
   close(): Promise<void>;
@@ -99,19 +101,21 @@ export async function startGatewayServer(
   const { clock, certificate } = options;
   const server = createHttpServer(options);
   let isDraining = false;
+  let closing: Promise<void> | null = null;
   const open = new OpenConnections(options);
   const serve = (expectsContinue: boolean) => {
     return (request: IncomingMessage, response: ServerResponse): void => {
       const connection = open.of(request.socket);
       if (connection === undefined || connection.isRefused) return;
       const own = request.socket instanceof HttpConnection ? request.socket : null;
+      if (isDraining) response.shouldKeepAlive = false;
       open.beginAnswer(connection, response);
       own?.beginAnswer(response);
       response.on('finish', () => {
         open.endAnswer(connection, response);
         own?.endAnswer(response);
         // During a drain, end the connection: a kept one would delay `close`.
-        if (isDraining) request.socket.destroySoon();
+        if (closing !== null) request.socket.destroySoon();
       });
       void handler.serve(request, response, expectsContinue);
     };
@@ -138,11 +142,13 @@ export async function startGatewayServer(
   limitConnections(server, open);
   await listen(server, options);
 
-  let closing: Promise<void> | null = null;
   return {
     port: (server.address() as AddressInfo).port,
     get isDraining() {
       return isDraining;
+    },
+    beginDrain() {
+      isDraining = true;
     },
     setCertificate(renewed) {
       if (server instanceof TlsServer) server.setSecureContext(tlsOptions(renewed));

@@ -1,0 +1,196 @@
+# First alerts. `critical`: data is at risk or clients fail now. `warning`: look at it today.
+groups:
+  - name: azimuth-availability
+    rules:
+      - alert: AzimuthNodeDown
+        expr: up{job="azimuth"} == 0
+        for: 30s
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/operations/failures.md
+          summary: '{{ $labels.role }} {{ $labels.node }} in zone {{ $labels.zone }} does not answer'
+          action: Start it again, or replace it; `azimuth status` shows what is degraded meanwhile.
+
+      - alert: AzimuthZoneDown
+        expr: sum by (region, zone) (up{job="azimuth"}) == 0
+        for: 15s
+        labels: { severity: critical }
+        annotations:
+          runbook_url: docs/operations/failures.md
+          summary: 'nothing in zone {{ $labels.zone }} of {{ $labels.region }} answers'
+          action: New writes go to reduced groups over the zones left. Do not stop another node.
+
+      - alert: AzimuthRaftGroupWithoutLeader
+        expr: max by (region, group) (azimuth_raft_has_leader) == 0
+        for: 15s
+        labels: { severity: critical }
+        annotations:
+          runbook_url: docs/operations/metadata-nodes.md
+          summary: 'metadata group {{ $labels.group }} of {{ $labels.region }} has no leader'
+          action: A majority of its metadata nodes must be up and able to reach each other.
+
+      - alert: AzimuthGatewayViewStale
+        expr: azimuth_gateway_cluster_view_age_seconds > 5
+        for: 15s
+        labels: { severity: critical }
+        annotations:
+          runbook_url: docs/operations/failures.md#links-that-are-cut
+          summary: 'gateway {{ $labels.node }} has lost the root group and refuses writes'
+          action: See AzimuthRaftGroupWithoutLeader; else the network between it and the metadata nodes.
+
+      - alert: AzimuthGatewayCutOff
+        expr: azimuth_gateway_leader_silence_seconds > 5
+        for: 15s
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/operations/failures.md#links-that-are-cut
+          summary: 'gateway {{ $labels.node }} does not reach a metadata leader that other nodes reach'
+          action: Its log names the leader. Heal the network between them, or move the leader.
+
+      - alert: AzimuthS3Errors
+        expr: |
+          sum by (region) (rate(azimuth_s3_requests_total{status=~"5.."}[2m]))
+            / sum by (region) (rate(azimuth_s3_requests_total[2m])) > 0.01
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          runbook_url: docs/operations/failures.md
+          summary: '{{ $value | humanizePercentage }} of S3 requests in {{ $labels.region }} fail with 5xx'
+          action: By operation and gateway on the dashboard; the gateway logs have the causes.
+
+  - name: azimuth-durability
+    rules:
+      - alert: AzimuthShardsMissing
+        expr: sum by (region) (max by (region, group) (azimuth_metadata_missing_shards)) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/operations/repair.md
+          summary: '{{ $value }} shards are missing in {{ $labels.region }} and wait for repair'
+          action: Normal for a while after a node or zone was out. It must fall; see the curator.
+
+      - alert: AzimuthRepairStalled
+        expr: |
+          sum by (region) (max by (region, group) (azimuth_metadata_missing_shards)) > 0
+            and sum by (region) (increase(azimuth_curator_shards_rebuilt_total[15m])) == 0
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          runbook_url: docs/operations/repair.md
+          summary: 'shards are missing in {{ $labels.region }} and none was rebuilt for 15 minutes'
+          action: Is a curator leading (azimuth_curator_is_leader)? Its log says why it does not go on.
+
+      - alert: AzimuthNoCurator
+        expr: sum by (region) (azimuth_curator_is_leader) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/operations/repair.md
+          summary: 'no curator holds the lease in {{ $labels.region }}: nothing is repaired or collected'
+          action: At least one curator must be up and reach the root group.
+
+      - alert: AzimuthProtectionReduced
+        expr: |
+          sum by (region) (max by (region, group) (azimuth_metadata_outbox_entries{kind="restripe"})) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/operations/repair.md
+          summary: '{{ $value }} blobs in {{ $labels.region }} are kept with reduced protection'
+          action: They are re-striped once the nodes that were out are back. Bring those back.
+
+      - alert: AzimuthDiskFenced
+        expr: azimuth_storage_disk_fenced == 1
+        labels: { severity: critical }
+        annotations:
+          runbook_url: docs/operations/topology.md
+          summary: 'an fsync failed on disk {{ $labels.disk }} of {{ $labels.node }}; it is read-only now'
+          action: Replace the disk. It is never written again, restart or not.
+
+      - alert: AzimuthScrubFindings
+        expr: azimuth_storage_findings > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/operations/failures.md#damage-that-nobody-has-read-yet
+          summary: '{{ $value }} damaged shards on disk {{ $labels.disk }} of {{ $labels.node }}'
+          action: They are rebuilt from other zones. When they come back, replace the disk.
+
+      - alert: AzimuthRaftReplicaDamaged
+        expr: azimuth_raft_is_damaged == 1
+        labels: { severity: critical }
+        annotations:
+          runbook_url: docs/operations/metadata-nodes.md
+          summary: '{{ $labels.node }} lost acknowledged log entries of {{ $labels.group }} and abstains'
+          action: One more metadata node lost now may stop the group. Check the disk, then rejoin it.
+
+  - name: azimuth-capacity
+    rules:
+      - alert: AzimuthMetadataVolumeLow
+        expr: azimuth_metadata_volume_free_bytes < 2 * azimuth_metadata_volume_needed_bytes
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/operations/failures.md#full-metadata-volumes
+          summary: 'the metadata volume of {{ $labels.node }} has {{ $value | humanize1024 }}B left'
+          action: Enlarge it, or delete objects, before writes are refused.
+
+      - alert: AzimuthMetadataVolumeFull
+        expr: azimuth_metadata_volume_shortage > 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          runbook_url: docs/operations/failures.md#full-metadata-volumes
+          summary: 'the metadata volume of {{ $labels.node }} is short of room'
+          action: With a majority of them short, writes are refused. Delete objects or enlarge the volumes.
+
+      - alert: AzimuthDiskSpaceLow
+        expr: azimuth_storage_disk_used_bytes / azimuth_storage_disk_capacity_bytes > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/operations/topology.md
+          summary: 'disk {{ $labels.disk }} of {{ $labels.node }} is {{ $value | humanizePercentage }} full'
+          action: Add disks before it is refused; repair after a lost node needs room on the others.
+
+      - alert: AzimuthDiskFull
+        expr: azimuth_storage_disk_full == 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          runbook_url: docs/operations/topology.md
+          summary: 'disk {{ $labels.disk }} of {{ $labels.node }} takes no new shards'
+          action: Groups with a slot on it take no new blobs. Add space or delete data.
+
+  - name: azimuth-replication
+    rules:
+      - alert: AzimuthReplicationBehind
+        # NaN, an unknown age, is the only value that differs from itself.
+        expr: >-
+          azimuth_replication_seconds_behind > 900 or
+          azimuth_replication_seconds_behind != azimuth_replication_seconds_behind
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/operations/replication.md
+          summary: 'copies of {{ $labels.bucket }} to {{ $labels.destination }} are more than 15 minutes behind'
+          action: These changes exist only in this region. Check the link, the workers and the other region.
+
+      - alert: AzimuthReplicationFailed
+        expr: azimuth_replication_failed_operations > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/operations/replication.md
+          summary: '{{ $value }} copies of {{ $labels.bucket }} to {{ $labels.destination }} have failed'
+          action: Run `azimuth replication status` for the reason.
+
+  - name: azimuth-lifecycle
+    rules:
+      - alert: AzimuthLifecycleBehind
+        expr: azimuth_lifecycle_lag_seconds > 86400
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/operations/lifecycle.md
+          summary: 'the lifecycle pass of {{ $labels.bucket }} takes longer than a day'
+          action: Objects expire and move late. Look for failed actions in `azimuth status`.

@@ -1,0 +1,121 @@
+# `npm run chart:gen` writes README.md and values.schema.json from this file.
+
+# One StatefulSet for each zone: one zone, or three and more. Each has `name`, `replicas` and optionally `storageClassName` and `nodeSelector`. Without a selector, the name is the value of the node label `topology.kubernetes.io/zone`.
+zones:
+  - { name: zone-a, replicas: 1 }
+  - { name: zone-b, replicas: 1 }
+  - { name: zone-c, replicas: 1 }
+# The S3 region. Fixed at the installation.
+region: us-east-1
+# Data shards + parity shards. Fixed at the installation. 4+2 needs two disks in each of three zones.
+profile: 2+1
+
+image:
+  # Build it from deploy/Dockerfile and push it to your registry.
+  repository: localhost/azimuth
+  # Default: the appVersion of the chart.
+  tag: ''
+  # As in a container.
+  pullPolicy: IfNotPresent
+  # As `imagePullSecrets` of a pod.
+  pullSecrets: []
+
+# A Secret with the key `clusterSecret`, and optionally `rootKey`, `accessKey` and `secretKey`. Without it, the chart creates one. Argo CD and `helm template` need your own.
+existingSecret: ''
+# A Secret with the root credentials in `accessKey` and `secretKey`. Default: the Secret above.
+rootCredentialsSecret: ''
+
+# For zones without their own. It should have `volumeBindingMode: WaitForFirstConsumer`.
+storageClassName: ''
+disks:
+  # Volumes for shards in each pod. Fixed at the installation.
+  count: 1
+  # Size of each. When you raise it, the controller expands the claims.
+  size: 100Gi
+metadata:
+  # The volume for metadata and for objects of up to 8 KiB, in each pod. It can grow too.
+  size: 20Gi
+  # Runs the metadata nodes in pods of their own. Fixed at the installation.
+  separate: false
+gateways:
+  # Serves S3 from one Deployment in each zone, instead of the servers.
+  separate: false
+  # Pods in each zone.
+  replicas: 2
+  # Leaves `replicas` out of the Deployments, so that an autoscaler can own that field.
+  autoscaled: false
+
+# Of each server, gateway and metadata pod.
+resources:
+  requests: { cpu: 500m, memory: 1Gi }
+  limits: { memory: 4Gi }
+# Further settings of `azimuth server`, as in its `--config` file.
+settings: {}
+# Further variables, as `env` of a container. Use them for settings with secrets.
+extraEnv: []
+# As `volumes` of a pod.
+extraVolumes: []
+# As `volumeMounts` of a container.
+extraVolumeMounts: []
+# A change restarts the pods, zone by zone.
+podAnnotations: {}
+# Further tolerations of all pods.
+tolerations: []
+# Of all pods.
+priorityClassName: ''
+# How long a pod may take to replay its log.
+startupSeconds: 1800
+# The DNS domain of the Kubernetes cluster.
+clusterDomain: cluster.local
+
+service:
+  # Type of the S3 Service. Its ports are 9000 and, with TLS, 9443.
+  type: ClusterIP
+  # For a load balancer.
+  annotations: {}
+
+tls:
+  # A `kubernetes.io/tls` Secret for HTTPS. Pods load a renewed certificate without a restart.
+  existingSecret: ''
+  # An `issuerRef` of cert-manager, which then creates that Secret.
+  issuerRef: {}
+  # Names in that certificate, besides those of the Service.
+  dnsNames: []
+
+controller:
+  # Upgrades one zone at a time. Without it, an upgrade restarts all zones at once. A cluster with one zone has none.
+  enabled: true
+  # Of the controller and the COSI driver.
+  resources:
+    requests: { cpu: 50m, memory: 128Mi }
+    limits: { memory: 1Gi }
+
+gameDay:
+  # Allows `azimuth gameday --kubernetes` to kill and freeze servers.
+  enabled: false
+
+cosi:
+  # Serves BucketClaims and BucketAccesses. Needs the CRDs and the controller of COSI v1alpha1.
+  enabled: false
+  # The provisioner sidecar of the COSI project.
+  sidecarImage: gcr.io/k8s-staging-sig-storage/objectstorage-sidecar:v20240513-v0.1.0-35-gefb3255
+
+networkPolicy:
+  # Opens the internal ports only to the pods of this release.
+  enabled: true
+  # Peers that may use S3, as `from` of an ingress rule. Default: all.
+  clients: []
+  # Peers that may read the metrics.
+  monitors:
+    - namespaceSelector: {}
+
+monitoring:
+  # Creates a ServiceMonitor, a PrometheusRule and a ConfigMap with the Grafana dashboard.
+  enabled: false
+  # Labels by which your Prometheus selects them.
+  labels: {}
+  # Where you publish the directory docs/. The alerts link to their runbooks there.
+  docsUrl: docs
+
+# Not used. Helm passes it to every subchart.
+global: {}

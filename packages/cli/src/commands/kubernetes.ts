@@ -1,0 +1,148 @@
+import { createLogger, hasCode, StoreError } from '@azimuth/common';
+import type { Clock, Service } from '@azimuth/common';
+import { planRelease, podApi, runController, startCosiDriver } from '@azimuth/kubernetes';
+import type { StoreControl } from '@azimuth/kubernetes';
+import { rootSecretsOf, runServer } from '@azimuth/server';
+import { Command } from 'commander';
+
+import type { CliContext } from '../cli-context';
+import { openCluster, requireMap } from '../cluster-access';
+import type { ClusterAccess } from '../cluster-access';
+import type { DiskStatus } from '../cluster-status';
+import { protectionGap } from '../protection-gap';
+import { runRoleProcess } from '../role-process';
+import { commitChange, progressOf } from '../topology-change';
+import { setZoneMayLead } from '../zone-leaders';
+import { positive } from './positive';
+import { collectStatus } from './status';
+
+const POLL_MS = 1_000;
+
+export function rolloutCommand(context: CliContext): Command {
+  const command = new Command('rollout')
+    .summary('show or await the upgrade of a Helm release')
+    .description(
+      'Says whether all pods are up to date and protection is full. Exits with 2 when not. Run it ' +
+        'in the pod of the controller: kubectl exec deploy/azimuth-controller -- azimuth rollout',
+    )
+    .option('--wait', 'print each step until the upgrade is done', false)
+    .option('--timeout <seconds>', 'stop waiting after this time', positive, 3_600)
+    .action((flags: { readonly wait: boolean; readonly timeout: number }) =>
+      followRollout(context, flags.wait ? flags.timeout : 0),
+    );
+  command
+    .command('controller')
+    .description('upgrade the pods zone by zone; the Helm chart runs this')
+    .action(() => runService(context, () => Promise.resolve(startController(context))));
+  return command;
+}
+
+export function cosiCommand(context: CliContext): Command {
+  return new Command('cosi')
+    .description('run the driver for BucketClaims and BucketAccesses; the Helm chart runs this')
+    .requiredOption('--name <name>', 'driverName of the BucketClasses')
+    .requiredOption('--endpoint <url>', 'S3 endpoint that applications use')
+    .option('--socket <path>', 'Unix socket for the sidecar', '/var/lib/cosi/cosi.sock')
+    .action((flags: Readonly<Record<'name' | 'endpoint' | 'socket', string>>) => {
+      const endpoint = { ...rootSecretsOf({ env: context.env }), url: flags.endpoint };
+      return runService(context, () =>
+        startCosiDriver({ ...flags, endpoint, clock: context.clock }),
+      );
+    });
+}
+
+function runService({ clock }: CliContext, start: () => Promise<Service>): Promise<void> {
+  return runRoleProcess({
+    start,
+    exitWithParent: false,
+    schedule: (delayMs, callback) => clock.schedule(delayMs, callback),
+  });
+}
+
+async function followRollout(context: CliContext, seconds: number): Promise<never> {
+  const { clock, env, print } = context;
+  const [api, store] = [podApi(env), storeControl(context)];
+  const deadlineMs = clock.monotonicMs() + 1000 * seconds;
+  for (let last = ''; ; await clock.sleep(POLL_MS)) {
+    const { isDone, text } = await planRelease(api, store).catch((error: unknown) => {
+      if (!hasCode(error, 'UNAVAILABLE')) throw error;
+      return { isDone: false, text: error.message };
+    });
+    if (text !== last) print(text);
+    last = text;
+    if (isDone || clock.monotonicMs() >= deadlineMs) process.exit(isDone ? 0 : 2);
+  }
+}
+
+function startController(context: CliContext): Service {
+  const { clock, env } = context;
+  const parts = {
+    api: podApi(env),
+    store: storeControl(context),
+    clock,
+    logger: createLogger('info', { role: 'controller' }),
+  };
+  // A server without roles joins the cluster, and gives this pod an admin identity and its probes.
+  // The controller does not wait for it, because it must also replace servers that cannot start.
+  void runServer({ env, flags: { roles: [] } });
+  const stopped = new AbortController();
+  const running = runController(parts, stopped.signal);
+  return {
+    close() {
+      stopped.abort();
+      return running;
+    },
+  };
+}
+
+/** Opens the cluster as soon as this pod has joined it. */
+function storeControl(context: CliContext): StoreControl {
+  let opened: ClusterAccess | undefined;
+  const cluster = (): ClusterAccess =>
+    (opened ??= openCluster({ data: context.env['AZIMUTH_DATA'] }, context));
+  return {
+    async state() {
+      try {
+        return await stateOf(cluster(), context.clock);
+      } catch (error) {
+        if (!(error instanceof StoreError)) throw error;
+        return {
+          gap: 'an answer of the cluster',
+          maintainedZone: null,
+          isVacated: false,
+          hurtZones: [],
+        };
+      }
+    },
+    async vacate(name) {
+      await commitChange(cluster(), { scope: 'zone', name, kind: 'maintenance' });
+      await setZoneMayLead(cluster(), name, false);
+    },
+    async resume(name) {
+      // The maintenance ends last, so that a successor repeats both.
+      await setZoneMayLead(cluster(), name, true);
+      await commitChange(cluster(), { scope: 'zone', name, kind: null });
+    },
+  };
+}
+
+async function stateOf(cluster: ClusterAccess, clock: Clock): ReturnType<StoreControl['state']> {
+  const map = await requireMap(cluster);
+  const status = await collectStatus(cluster, clock);
+  const name = status.zones.find(({ intent }) => intent === 'maintenance')?.zone ?? null;
+  const isInService = ({ intent }: DiskStatus): boolean =>
+    intent === null || intent === 'maintenance';
+  const down = [
+    ...status.storage.filter(({ state, disks }) => state !== 'up' && disks.some(isInService)),
+    ...status.metadata.filter(({ isReachable }) => !isReachable),
+  ];
+  return {
+    gap: protectionGap(status),
+    maintainedZone: name,
+    isVacated:
+      name !== null &&
+      progressOf(map, { scope: 'zone', name, kind: 'maintenance' }).isDone &&
+      status.metadata.every(({ zone, leads }) => zone !== name || leads.length === 0),
+    hurtZones: down.map(({ zone }) => zone),
+  };
+}

@@ -1,0 +1,37 @@
+import { StoreError } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
+import type { S3Endpoint } from '@azimuth/s3-client';
+
+import type { ClusterInspector } from './cluster-inspector';
+
+const PROTECTED_TIMEOUT_MS = 180_000;
+export const STATUS_PAUSE_MS = 500;
+
+/** What the course of every scenario needs of its cluster. */
+export interface TestedCluster {
+  endpoint(): S3Endpoint;
+  /** `sinceMs` itself, followed by the times of all faults that were injected since then. */
+  faultsSince(sinceMs: number): readonly number[];
+  waitUntilProtected(): Promise<void>;
+  separate?(roles: readonly string[]): Promise<void>;
+}
+
+/**
+ * Resolves when no shard is missing and no group is degraded.
+ *
+ * @throws StoreError TIMEOUT after 3 minutes.
+ */
+export async function waitUntilProtected(inspector: ClusterInspector, clock: Clock): Promise<void> {
+  const deadlineMs = clock.monotonicMs() + PROTECTED_TIMEOUT_MS;
+  for (;;) {
+    const { shardsMissing, placementGroups, backlog } = await inspector.status();
+    const isWhole = placementGroups.degraded === 0 && backlog.restripeEntries === 0;
+    if (shardsMissing === 0 && isWhole) return;
+    if (clock.monotonicMs() > deadlineMs) {
+      throw new StoreError('TIMEOUT', {
+        reason: `shards are still missing: ${shardsMissing ?? 'an unknown number'}`,
+      });
+    }
+    await clock.sleep(STATUS_PAUSE_MS);
+  }
+}

@@ -1,0 +1,105 @@
+import { readFileSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import { request } from 'node:https';
+import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
+
+import { StoreError } from '@azimuth/common';
+import type { ConfigSources } from '@azimuth/common';
+
+import type { Pod, Resources } from './kubernetes-objects';
+
+const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
+const TIMEOUT_MS = 10_000;
+const API_GROUPS: Readonly<Record<keyof Resources, string>> = {
+  pods: 'api/v1',
+  persistentvolumeclaims: 'api/v1',
+  statefulsets: 'apis/apps/v1',
+  deployments: 'apis/apps/v1',
+  poddisruptionbudgets: 'apis/policy/v1',
+};
+
+/** The objects of one Helm release. Each method throws StoreError UNAVAILABLE with the reason. */
+export interface KubernetesApi {
+  /** The labels of all objects of the release. */
+  readonly labels: Readonly<Record<string, string>>;
+  list<Name extends keyof Resources>(resource: Name): Promise<readonly Resources[Name][]>;
+  /** `path` is empty, `/NAME` or `/NAME/SUBRESOURCE`. A PATCH is a strategic merge. */
+  send(
+    method: 'POST' | 'PUT' | 'PATCH' | 'DELETE',
+    resource: keyof Resources,
+    path: string,
+    body: object,
+  ): Promise<unknown>;
+}
+
+/**
+ * Opens the API with the service account of this pod.
+ *
+ * @throws StoreError INVALID_ARGUMENT outside the pod of the controller
+ * @see https://kubernetes.io/docs/tasks/run-application/access-api-from-pod/
+ */
+export function podApi(env: NonNullable<ConfigSources['env']>): KubernetesApi {
+  const {
+    KUBERNETES_SERVICE_HOST: host,
+    KUBERNETES_SERVICE_PORT: port,
+    AZIMUTH_RELEASE: release,
+  } = env;
+  if (host === undefined || release === undefined) {
+    throw new StoreError('INVALID_ARGUMENT', {
+      reason: 'this command runs in the pod of the rollout controller',
+      hint: 'put `kubectl exec deploy/azimuth-controller --` before it',
+    });
+  }
+  // The kubelet renews these files, so each request reads them.
+  const read = (name: string): string => readFileSync(join(ACCOUNT, name), 'utf8');
+  const send = async (
+    method: string,
+    resource: keyof Resources,
+    rest: string,
+    body?: object,
+  ): Promise<unknown> => {
+    const path = `/${API_GROUPS[resource]}/namespaces/${read('namespace')}/${resource}${rest}`;
+    const text = body === undefined ? '' : JSON.stringify(body);
+    const headers = {
+      authorization: `Bearer ${read('token')}`,
+      'content-type': `application/${method === 'PATCH' ? 'strategic-merge-patch+' : ''}json`,
+      'content-length': Buffer.byteLength(text),
+    };
+    const signal = AbortSignal.timeout(TIMEOUT_MS);
+    try {
+      const response = await new Promise<IncomingMessage>((resolve, reject) => {
+        request({ host, port, method, path, headers, signal, ca: read('ca.crt') }, resolve)
+          .on('error', reject)
+          .end(text);
+      });
+      const answer = (await json(response)) as { readonly message?: string };
+      if ((response.statusCode ?? 500) >= 300) throw new Error(answer.message);
+      return answer;
+    } catch (error) {
+      throw new StoreError('UNAVAILABLE', {
+        reason: `Kubernetes API: ${(error as Error).message}`,
+      });
+    }
+  };
+  const labels = { 'app.kubernetes.io/name': 'azimuth', 'app.kubernetes.io/instance': release };
+  const selector = encodeURIComponent(
+    Object.entries(labels)
+      .map((label) => label.join('='))
+      .join(),
+  );
+  return {
+    labels,
+    send,
+    list: async (resource) =>
+      ((await send('GET', resource, `?labelSelector=${selector}`)) as { items: never[] }).items,
+  };
+}
+
+/** Deletes exactly this pod, and never its successor with the same name. */
+export async function deletePod(
+  api: KubernetesApi,
+  { name, uid }: Pick<Pod['metadata'], 'name' | 'uid'>,
+): Promise<void> {
+  await api.send('DELETE', 'pods', `/${name}`, { preconditions: { uid } });
+}

@@ -1,0 +1,23 @@
+#!/bin/bash
+# Copies a built checkout into DIR, with only the files and dependencies that run in production.
+# The image and the Debian package both contain this directory.
+#
+# Usage: scripts/assemble.sh DIR
+set -euo pipefail
+mkdir "${1:?name a new directory}"
+target=$(realpath "$1")
+cd "$(dirname "$0")/.."
+cp -r --parents .npmrc package.json package-lock.json proto packages/cli/bin \
+  packages/*/package.json packages/*/dist "$target"
+cd "$target"
+npm ci --omit=dev --ignore-scripts --workspace @azimuth/cli
+# The serial number and the time would make two builds of one commit differ.
+npm sbom --sbom-format cyclonedx --omit=dev --package-lock-only --workspace @azimuth/cli | node -e '
+  const sbom = JSON.parse(fs.readFileSync(0));
+  delete sbom.serialNumber;
+  delete sbom.metadata.timestamp;
+  fs.writeFileSync("sbom.cdx.json", JSON.stringify(sbom));'
+rm -r packages/testkit .npmrc package-lock.json
+find . -type f \( -name '*.map' -o -name '*.ts' -o -name '*.[cm]ts' \) -delete
+chmod -R u=rwX,go=rX .
+find . -exec touch --no-dereference --date "@${SOURCE_DATE_EPOCH:-0}" {} +

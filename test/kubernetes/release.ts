@@ -1,0 +1,149 @@
+/** The release under test, through kubectl and helm. */
+import { execFile, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { setTimeout as pause } from 'node:timers/promises';
+import { promisify } from 'node:util';
+
+import { CHART } from '../../scripts/gen-chart';
+import type { LoadResult } from './load';
+
+export const NAMESPACE = 'azimuth-test';
+export const ZONES = ['zone-a', 'zone-b', 'zone-c'];
+/** Without KUBECONFIG, the test builds a cluster whose power and cables it controls. */
+export const IS_OWN_CLUSTER = process.env['KUBECONFIG'] === undefined;
+export const CREDENTIALS = {
+  accessKey: 'KUBERNETESTEST',
+  secretKey: randomBytes(20).toString('hex'),
+};
+const COMMAND_TIMEOUT_MS = 30 * 60_000;
+
+export async function run(program: string, args: readonly string[], input = ''): Promise<string> {
+  const running = promisify(execFile)(program, args, {
+    timeout: COMMAND_TIMEOUT_MS,
+    maxBuffer: 2 ** 26,
+  });
+  running.child.stdin!.on('error', () => undefined).end(input);
+  const { stdout } = await running.catch((error: unknown) => {
+    throw new Error(`${String(error)}${(error as { stdout: string }).stdout.slice(-2_000)}`);
+  });
+  return stdout.trim();
+}
+
+const scriptPath = (name: string): string => join(__dirname, 'cluster', name);
+const toolPath = (name: string): string => (IS_OWN_CLUSTER ? scriptPath(name) : name);
+const tool = (name: string) => (line: string, input?: object) =>
+  run(toolPath(name), ['-n', NAMESPACE, ...line.split(' ')], JSON.stringify(input));
+
+export const script = (name: string, ...args: string[]): Promise<string> =>
+  run(scriptPath(name), args);
+export const kubectl = tool('kubectl');
+export const helm = tool('helm');
+export const azimuth = (line: string): Promise<string> =>
+  kubectl(`exec deploy/azimuth-controller -- azimuth ${line}`);
+export const apply = (...items: object[]): Promise<string> =>
+  kubectl('apply -f -', { apiVersion: 'v1', kind: 'List', items });
+
+export async function until(
+  what: string,
+  holds: () => Promise<unknown>,
+  seconds = 300,
+): Promise<void> {
+  let last: unknown = '';
+  for (
+    const endMs = performance.now() + 1000 * seconds;
+    performance.now() < endMs;
+    await pause(1_000)
+  ) {
+    try {
+      if ((await holds()) !== false) return;
+    } catch (error) {
+      last = error;
+    }
+  }
+  throw new Error(`not within ${seconds} s: ${what} ${String(last)}`);
+}
+
+export class Release {
+  readonly image: string;
+  /** The certificates that the clients trust. */
+  trusted = '';
+  #values: object;
+
+  constructor(image: string) {
+    const [, repository, tag] = /^(.+):([^:]+)$/.exec(image)!;
+    this.image = image;
+    this.#values = { image: { repository, tag } };
+  }
+
+  /** Installs or upgrades the release with these values and all earlier ones. */
+  async change(values: object): Promise<void> {
+    const all = { ...this.#values, ...values };
+    await run(
+      toolPath('helm'),
+      ['-n', NAMESPACE, 'upgrade', '--install', 'azimuth', CHART, '-f', '-'],
+      JSON.stringify(all),
+    );
+    this.#values = all;
+  }
+
+  /** The pod of the controller may be replaced while the command runs in it. */
+  settle(): Promise<void> {
+    return until('the rollout', () => azimuth('rollout --wait --timeout 400'), 400);
+  }
+
+  /** Runs `action` while the client in zone-a works, and counts the zones that are not ready. */
+  async underLoad(
+    action: () => Promise<unknown>,
+  ): Promise<LoadResult & { unreadyZonesMax: number }> {
+    const target = {
+      ...CREDENTIALS,
+      region: 'us-east-1',
+      url: 'https://azimuth:9443',
+      ca: this.trusted,
+    };
+    const source = readFileSync(join(__dirname, 'load.ts'), 'utf8');
+    const load = follow(
+      'exec -i client -- node --input-type=module-typescript -e',
+      source,
+      JSON.stringify(target),
+    );
+    const pods = follow('get statefulsets --watch --no-headers');
+    const unreadyZonesMax = countUnreadyZones(pods.lines);
+    try {
+      if ((await load.lines.next()).value !== 'started')
+        throw new Error('the client did not start');
+      await action();
+    } finally {
+      load.child.stdin!.end();
+      pods.child.kill();
+    }
+    const result = JSON.parse(String((await load.lines.next()).value)) as LoadResult;
+    return { ...result, unreadyZonesMax: await unreadyZonesMax };
+  }
+}
+
+function follow(
+  line: string,
+  ...more: string[]
+): { child: ChildProcess; lines: AsyncIterableIterator<string> } {
+  const child = spawn(toolPath('kubectl'), ['-n', NAMESPACE, ...line.split(' '), ...more], {
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  return { child, lines: createInterface(child.stdout)[Symbol.asyncIterator]() };
+}
+
+async function countUnreadyZones(lines: AsyncIterable<string>): Promise<number> {
+  const unready = new Set<string | undefined>();
+  let most = 0;
+  for await (const line of lines) {
+    const [name, ready, wanted] = line.split(/[\s/]+/);
+    if (ready === wanted) unready.delete(name);
+    else unready.add(name);
+    most = Math.max(most, unready.size);
+  }
+  return most;
+}
