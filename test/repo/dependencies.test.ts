@@ -40,6 +40,7 @@ const EXPECTED: Readonly<Record<string, readonly string[]>> = {
     'zod',
   ],
   kubernetes: ['@grpc/grpc-js', 'zod'],
+  encryption: ['koffi', 'zod'],
   placement: [],
   proto: ['@grpc/grpc-js', '@grpc/proto-loader', 'msgpackr'],
   'replication-worker': ['prom-client', 'zod'],

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 
 const ROOT = resolve(__dirname, '../..');
 /** `V-14`, `KC-3`; not the elliptic curve P-256. */
-const LABEL = /\b(?:V|S|P|C|M|KC|K|G|Q|R|O|L)-\d{1,2}\b/g;
+const LABEL = /\b(?:V|S|P|C|M|KC|K|G|Q|R|O|L|E|I|N)-\d{1,2}\b/g;
 
 it('defines every S3 rule that is cited, once', () => {
   const page = readFileSync(join(ROOT, 'docs/s3-rules.md'), 'utf8');

@@ -3,6 +3,7 @@ import type { BucketRecord } from '@azimuth/proto';
 
 import type { AccessControlList } from './access-control-list';
 import type { CorsRule } from './cors';
+import type { BucketEncryption } from './encryption';
 import type { LifecycleConfiguration } from './lifecycle';
 import type { ObjectLockConfiguration } from './object-lock';
 import type { ObjectOwnership } from './object-ownership';
@@ -27,6 +28,7 @@ export interface BucketConfigurations {
   readonly 'request-payment': RequestPayer;
   readonly accelerate: 'Enabled' | 'Suspended';
   readonly website: WebsiteConfiguration;
+  readonly encryption: BucketEncryption;
   readonly lifecycle: LifecycleConfiguration;
   readonly 'object-lock': ObjectLockConfiguration;
   readonly replication: ReplicationConfiguration;

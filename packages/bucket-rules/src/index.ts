@@ -85,3 +85,11 @@ export {
 export { hasSizeFilter } from './object-filter';
 export type { FilteredVersion, ObjectFilter } from './object-filter';
 export { needsRestore, requestedRestore, RESTORE_DAYS_MAX, restoreSecondsOf } from './restore';
+export {
+  bucketKeysOf,
+  DEFAULT_ENCRYPTION,
+  encryptionOf,
+  modeOfAlgorithm,
+  SSE_ALGORITHMS,
+} from './encryption';
+export type { BucketEncryption, BucketKey } from './encryption';

@@ -201,6 +201,8 @@ export function lifecycleStamp(head: VersionHead): string {
     accessTier,
     accessedMs,
     restore?.tier,
+    // A copy of the plain bytes must not replace encrypted ones.
+    ...(head.encryption === undefined ? [] : ['encrypted']),
   ]);
 }
 

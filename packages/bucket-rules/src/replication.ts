@@ -1,4 +1,10 @@
-import type { BucketRecord, ReplicationState, VersionHead } from '@azimuth/proto';
+import { usesKms } from '@azimuth/proto';
+import type {
+  BucketRecord,
+  ReplicationState,
+  VersionEncryption,
+  VersionHead,
+} from '@azimuth/proto';
 
 import { DEFAULT_STORAGE_CLASS, isArchived } from './storage-class';
 import { storedConfiguration } from './stored-configuration';
@@ -33,7 +39,7 @@ export interface ReplicationRule {
   readonly copiesReplicaModifications?: boolean | undefined;
   /** Never true, because the gateway refuses that: existing objects are copied by an operator. */
   readonly copiesExistingObjects?: boolean | undefined;
-  /** Never true, because no object is encrypted with a key of KMS. */
+  /** True when versions with SSE-KMS and DSSE-KMS are copied too. */
   readonly copiesKmsObjects?: boolean | undefined;
 }
 
@@ -46,6 +52,8 @@ export interface ReplicationDestination {
   readonly storageClass?: string | undefined;
   /** True when replicas belong to the owner of the destination bucket. */
   readonly overridesOwner?: true | undefined;
+  /** The KMS key of such replicas, in the other region. */
+  readonly kmsKeyId?: string | undefined;
   readonly hasMetrics?: boolean | undefined;
   /** True when the metrics state that events tell of copies that take longer than 15 minutes. */
   readonly hasEventThreshold?: true | undefined;
@@ -74,7 +82,7 @@ export function targetSecretPurpose(bucketId: string, destination: string): stri
 type ReplicatedVersion = Pick<
   VersionHead,
   'key' | 'tags' | 'replica' | 'isDeleteMarker' | 'accessTier'
-> & { readonly storageClass?: string };
+> & { readonly storageClass?: string; readonly encryption?: Pick<VersionEncryption, 'mode'> };
 
 /** The copies of a version that rules ask for, by destination. */
 export type RequestedCopies = Pick<VersionHead, 'replication'>;
@@ -101,8 +109,10 @@ export function matchingRules(
 ): readonly ReplicationRule[] {
   const { replica, storageClass = DEFAULT_STORAGE_CLASS, accessTier } = version;
   if (replica !== undefined || isArchived({ storageClass, accessTier })) return [];
-  return chosenRules(bucket, version).filter(
-    (rule) => !version.isDeleteMarker || copiesMarkers(rule),
+  return chosenRules(bucket, version).filter((rule) =>
+    version.isDeleteMarker
+      ? copiesMarkers(rule)
+      : !usesKms(version.encryption?.mode) || rule.copiesKmsObjects === true,
   );
 }
 

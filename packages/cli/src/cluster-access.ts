@@ -123,3 +123,12 @@ export async function runAgainstCluster(
   }
   process.exit();
 }
+
+/** @throws StoreError INVALID_ARGUMENT when the admin settings have no root key */
+export function requireRootKey({ rootKey }: Pick<ClusterAccess, 'rootKey'>): Buffer {
+  if (rootKey !== null) return rootKey;
+  throw new StoreError('INVALID_ARGUMENT', {
+    reason: 'this command needs the root key',
+    hint: 'set AZIMUTH_CLUSTER_SECRET as for the server, or rootKey in the admin settings',
+  });
+}

@@ -205,6 +205,7 @@ function openVerdict(status: Status): Verdict | null {
  */
 const NOT_COMPARED: ReadonlySet<string> = new Set([
   'changed',
+  'encryption',
   'replication',
   'replica',
   ...TIERING_ATTRIBUTES,

@@ -12,6 +12,7 @@ import { explainCommand } from './commands/explain';
 import { gameDayCommand } from './commands/game-day';
 import { addGatewayOptions, settingsOf } from './commands/gateway-options';
 import type { RoleFlags } from './commands/gateway-options';
+import { encryptCommand, kmsCommand } from './commands/kms';
 import { cosiCommand, rolloutCommand } from './commands/kubernetes';
 import { lifecycleCommand } from './commands/lifecycle';
 import { addMetadataCommands } from './commands/metadata';
@@ -56,6 +57,8 @@ export function createProgram(context: CliContext): Command {
   program.addCommand(repairCommand(context));
   program.addCommand(regionCommand(context));
   program.addCommand(auditCommand(context));
+  program.addCommand(kmsCommand(context));
+  program.addCommand(encryptCommand(context));
   program.addCommand(lifecycleCommand(context));
   program.addCommand(storageClassCommand(context));
   for (const role of ROLES) program.addCommand(roleCommand(role, context));

@@ -61,7 +61,7 @@ async function connect(from: PairedRegion, to: PairedRegion, clock: Clock): Prom
       name: `from-${from.document.name}`,
       path: '/replication/',
       bucket: PAIRED_BUCKET,
-      actions: ['s3:*'],
+      actions: ['s3:*', 'kms:GenerateDataKey', 'kms:Decrypt'],
     };
     const credentials = await inRegion(to, clock, (store) => store.createUser(sender));
     const place = { bucket: PAIRED_BUCKET, destination: PAIRED_BUCKET };

@@ -152,14 +152,11 @@ export function progressOf(map: ClusterMap, change: TopologyChange): TopologyPro
   };
 }
 
-/** True when each kind of group still has a writable group without a slot on these disks. */
+/** True when a group of copies, which takes bodies of any size, has no slot on these disks. */
 function writesElsewhere(groups: readonly PlacementGroup[], ids: ReadonlySet<DiskId>): boolean {
   const isElsewhere = ({ state, slots, zone }: PlacementGroup): boolean =>
     state === 'active' && zone === undefined && !slots.some((diskId) => ids.has(diskId));
-  const kinds = new Set(groups.map(({ profile }) => kindOfProfile(profile)));
-  return [...kinds].every((kind) =>
-    groups.some((group) => kindOfProfile(group.profile) === kind && isElsewhere(group)),
-  );
+  return groups.some((group) => kindOfProfile(group.profile) === 'replica' && isElsewhere(group));
 }
 
 /** Reports each change of the progress until the topology change is complete. */

@@ -15,7 +15,15 @@ const POLL_MS = 1_000;
 export async function walkBucket(
   cluster: { readonly metadata: MetadataClient },
   { bucket, purpose }: { readonly bucket: string; readonly purpose: WalkPurpose },
-  { clock, timeLimitMs }: { readonly clock: Clock; readonly timeLimitMs: number },
+  {
+    clock,
+    timeLimitMs,
+    onProgress,
+  }: {
+    readonly clock: Clock;
+    readonly timeLimitMs: number;
+    readonly onProgress?: (result: string) => void;
+  },
 ): Promise<WalkRecord> {
   const { metadata } = cluster;
   const { bucketId } = await bucketNamed(cluster, bucket);
@@ -29,9 +37,11 @@ export async function walkBucket(
         hint: 'it continues; run the command again to wait for it',
       });
     }
+    const { result }: WalkRecord = walk;
     await clock.sleep(POLL_MS);
     walk = await metadata.queryRoot('GetWalk', key);
     if (walk === null) throw new StoreError('BUCKET_NOT_FOUND', { bucket });
+    if (walk.result !== result) onProgress?.(walk.result);
   }
   return walk;
 }

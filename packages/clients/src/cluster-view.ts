@@ -15,6 +15,8 @@ export interface ClusterView {
   bucket(name: string, signal?: AbortSignal): Promise<BucketRecord | null>;
   /** All buckets of the last answer. */
   buckets(): Iterable<BucketRecord>;
+  /** The documents of the last answer, by name. A change replaces the map. See `Documents`. */
+  documents(): ReadonlyMap<string, string>;
   /** The identities of the last answer. Empty in processes that are not gateways. */
   identities(): IdentitySnapshot;
   /** Milliseconds since the root leader last confirmed this view. */

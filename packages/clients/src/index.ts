@@ -45,3 +45,5 @@ export { LocalNodes } from './local-nodes';
 export type { LocalAccess, LocalShards } from './local-nodes';
 export { ownProcess } from './node-host';
 export type { NodeEndpoints, NodeHost } from './node-host';
+export { Documents } from './documents';
+export type { DocumentAccess } from './documents';

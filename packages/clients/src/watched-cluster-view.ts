@@ -51,6 +51,7 @@ export class WatchedClusterView implements ClosableClusterView {
   #map: ClusterMap | null = null;
   #buckets: ReadonlyMap<string, BucketRecord> = new Map();
   #identities = IdentityTable.of(0, []);
+  #documents: ReadonlyMap<string, string> = new Map();
   /**
    * When we sent the question whose answer confirmed the view. The view cannot be older than that.
    */
@@ -87,6 +88,10 @@ export class WatchedClusterView implements ClosableClusterView {
 
   buckets(): Iterable<BucketRecord> {
     return this.#buckets.values();
+  }
+
+  documents(): ReadonlyMap<string, string> {
+    return this.#documents;
   }
 
   identities(): IdentitySnapshot {
@@ -153,10 +158,12 @@ export class WatchedClusterView implements ClosableClusterView {
     if (result.kind === 'full') {
       this.#map = mapOfDocument(result.map, result.version);
       this.#buckets = new Map(result.map.buckets.map((bucket) => [bucket.name, bucket]));
+      this.#documents = new Map(result.map.documents);
       const { identityRevision, identities } = result.map;
       this.#identities = IdentityTable.of(identityRevision, identities);
     } else {
       this.#map = applyDelta(this.map(), result.map, result.version);
+      this.#documents = changeDocuments(this.#documents, result.map);
       this.#buckets = changeBuckets(this.#buckets, result.map);
       this.#identities = this.#identities.changed(result.map);
     }
@@ -213,6 +220,14 @@ function changed<Key, Entry>(
   for (const key of removed) entries.delete(key);
   for (const entry of present) entries.set(nameOf(entry), entry);
   return entries;
+}
+
+function changeDocuments(
+  before: ReadonlyMap<string, string>,
+  { documents = [], removedDocuments = [] }: ClusterMapDelta,
+): ReadonlyMap<string, string> {
+  if (documents.length + removedDocuments.length === 0) return before;
+  return new Map([...before, ...documents].filter(([name]) => !removedDocuments.includes(name)));
 }
 
 function changeBuckets(

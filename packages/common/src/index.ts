@@ -22,7 +22,15 @@ export { collectProcessMetrics } from './process-metrics';
 export { seededRandom, systemRandom } from './random';
 export type { Random } from './random';
 export { ReserveFile } from './reserve-file';
-export { openSealedText, ROOT_KEY_BYTES, sealText } from './sealed-text';
+export {
+  formatRootKey,
+  openSealedBytes,
+  openSealedText,
+  ROOT_KEY_BYTES,
+  sealBytes,
+  sealText,
+  splitRootKey,
+} from './sealed-text';
 export { Semaphore } from './semaphore';
 export { SharedPlaces } from './shared-places';
 export {
@@ -33,7 +41,14 @@ export {
   StoreError,
 } from './store-error';
 export type { ErrorDetail, StoreErrorCode } from './store-error';
-export { listenHostOf, listOf, NODE_CONFIG_SHAPE, portSchema } from './node-config';
+export {
+  listenHostOf,
+  jsonOf,
+  listOf,
+  secretSchema,
+  NODE_CONFIG_SHAPE,
+  portSchema,
+} from './node-config';
 export type { BulkMode, MetadataPeer, Service } from './node-config';
 export {
   ACCESS_KEY_LENGTH_MIN,
@@ -44,3 +59,4 @@ export { syncLevel } from './sync-level';
 export { UnsettledStarts } from './unsettled-starts';
 export { findFreePorts, isPortFree } from './free-ports';
 export { syncDirectory, writeDurably } from './durable-file';
+export { withTimeout } from './with-timeout';

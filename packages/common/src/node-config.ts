@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs';
+
 import { z } from 'zod';
 
 const port = z.coerce.number().int().min(0).max(65535);
@@ -15,6 +17,17 @@ export type MetadataPeer = z.infer<typeof metadataPeerSchema>;
 export const bulkModeSchema = z.enum(['crc', 'secure', 'insecure-plain']);
 export type BulkMode = z.infer<typeof bulkModeSchema>;
 
+/** A secret, or `file:PATH` for the content of a file. */
+export const secretSchema = z.string().transform((text, context) => {
+  if (!text.startsWith('file:')) return text;
+  try {
+    return readFileSync(text.slice('file:'.length), 'utf8').trim();
+  } catch {
+    context.addIssue(`cannot read ${text}`);
+    return z.NEVER;
+  }
+});
+
 /** The settings that every role has; a role's schema extends this shape. */
 export const NODE_CONFIG_SHAPE = {
   clusterId: z.string().regex(/^[0-9a-f]{32}$/),
@@ -31,13 +44,12 @@ export const NODE_CONFIG_SHAPE = {
   logLevel: z.enum(['debug', 'info', 'warn', 'error', 'silent']).default('info'),
   bulkMode: bulkModeSchema.default('crc'),
   /**
-   * 32 random bytes in base64. They encrypt secrets in the metadata, such as the credentials of
-   * replication targets. Every node that needs such secrets has the same key.
+   * 32 random bytes in base64. They encrypt the keyring and other secrets in the metadata.
+   * Gateways, curators and replication workers have the same key. A rotation needs `NEW,OLD`.
    */
-  rootKey: z
-    .string()
-    .regex(/^[A-Za-z0-9+/]{43}=$/, '32 bytes in base64')
-    .transform((text) => Buffer.from(text, 'base64'))
+  rootKey: secretSchema
+    .pipe(z.string().regex(/^[A-Za-z0-9+/]{43}=(,[A-Za-z0-9+/]{43}=)*$/, '32 bytes in base64'))
+    .transform((text) => Buffer.concat(text.split(',').map((key) => Buffer.from(key, 'base64'))))
     .optional(),
   /** `host:port` of another node -> `host:port` under which this node reaches it. */
   addressMap: z.record(z.string(), z.string().regex(/^.+:\d{1,5}$/)).default({}),
@@ -64,6 +76,18 @@ export function listOf<Item extends z.ZodType>(item: Item): z.ZodPreprocess<z.Zo
     (value) => (typeof value === 'string' ? value.split(',').filter((text) => text !== '') : value),
     z.array(item),
   );
+}
+
+/** Accepts JSON text in the environment, and the value itself in a file. */
+export function jsonOf<Value extends z.ZodType>(schema: Value): z.ZodPreprocess<Value> {
+  return z.preprocess((value): unknown => {
+    try {
+      return typeof value === 'string' ? JSON.parse(value) : value;
+    } catch {
+      // No schema accepts null.
+      return null;
+    }
+  }, schema);
 }
 
 /** A running role. `close` drains, stops and releases everything; it is safe to call twice. */

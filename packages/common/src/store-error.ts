@@ -63,6 +63,13 @@ export const STORE_ERROR_CODES = {
   DELETE_MARKER: false,
   /** A retention or a legal hold protects the version. */
   OBJECT_LOCKED: false,
+  KMS_KEY_NOT_FOUND: false,
+  KMS_KEY_DISABLED: false,
+  KMS_KEY_PENDING_DELETION: false,
+  /** The key server does not answer, or this node lacks the root key. */
+  KMS_UNAVAILABLE: true,
+  /** A ciphertext was changed, or belongs to another key or context. */
+  DECRYPTION_FAILED: false,
   CANCELLED: false,
   INTERNAL: false,
 } as const satisfies Record<string, boolean>;

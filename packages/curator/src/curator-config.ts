@@ -1,4 +1,5 @@
 import { NODE_CONFIG_SHAPE } from '@azimuth/common';
+import { KEY_SERVER_SHAPE } from '@azimuth/encryption';
 import { BLOB_COMMIT_AGE_MAX_MS, ORPHAN_AGE_MIN_MS } from '@azimuth/proto';
 import { z } from 'zod';
 
@@ -8,6 +9,7 @@ const HOUR_MS = 3_600_000;
 /** Settings of a curator. The ages are safety margins; only tests may lower them. */
 export const curatorConfigSchema = z.object({
   ...NODE_CONFIG_SHAPE,
+  ...KEY_SERVER_SHAPE,
   /** Pause after each piece of work, as a multiple of the work's duration. */
   tranquility: z.coerce.number().min(0).max(100).default(0.25),
   /** Memory for stripes that are rebuilt or copied at the same time. */

@@ -1,6 +1,7 @@
 import type { ClusterView, MetadataClient, StorageClient } from '@azimuth/clients';
 import type { Clock, Logger, Pace, Random, Semaphore } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
+import type { ObjectKeys } from '@azimuth/encryption';
 import type { Codec } from '@azimuth/erasure';
 import { indexGroupOfSlot } from '@azimuth/placement';
 import { indexSlotOfKey } from '@azimuth/proto';
@@ -38,6 +39,7 @@ export interface CuratorContext {
   readonly codec: Codec;
   /** For transitions. It has its own memory, so that they never delay a repair. */
   readonly dataPath: DataPath;
+  readonly keys: ObjectKeys;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

@@ -3,6 +3,7 @@ import { Lease, ownProcess, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import { listenHostOf, Pace, Semaphore } from '@azimuth/common';
 import type { Clock, Logger, Random, Service } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
+import { ObjectKeys } from '@azimuth/encryption';
 import { createCodec } from '@azimuth/erasure';
 import type { Registry } from 'prom-client';
 
@@ -60,6 +61,7 @@ export async function startCurator(
       zone: config.zone,
       codec: createCodec({ arenaBytes: TRANSITION_MEMORY_BYTES }),
     }),
+    keys: new ObjectKeys(config, parts),
     throttle: new Throttle(clock, config.tranquility),
     repairPace: new Pace(clock, {
       bytesPerSecond: config.repairBytesPerSecond,

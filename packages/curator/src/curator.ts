@@ -6,6 +6,7 @@ import type { IndexQueries } from '@azimuth/proto';
 
 import { indexGroups } from './curator-context';
 import type { CuratorContext } from './curator-context';
+import { ENCRYPTION_JOBS } from './encryption-walks';
 import { RetrySchedule } from './retry-schedule';
 import { backfillGroup, groupsToBackfill } from './tasks/backfill';
 import { findMissingShards } from './tasks/find-missing-shards';
@@ -117,6 +118,8 @@ function createTasks(context: CuratorContext): readonly Task[] {
     { name: 'buckets', intervalMs: 30_000, run: finishBucketDeletions },
     { name: 'event-logs', intervalMs: 60_000, run: removeEventLogs },
     { name: 'walks', intervalMs: 2_000, run: walkBuckets },
+    { name: 'encryption', intervalMs: 3_000, run: (c) => walkBuckets(c, ENCRYPTION_JOBS) },
+    { name: 'keys', intervalMs: 60_000, run: maintainKeys },
     { name: 'lifecycle', intervalMs: 1_000, run: (c) => passes.run(c) },
     { name: 'restores', intervalMs: 1_000, run: settleRestores },
     { name: 'retire', intervalMs: 5_000, run: (c) => retireGroups(c, sealed) },
@@ -166,6 +169,11 @@ async function runStrayTours(context: CuratorContext, schedule: TourSchedule): P
     await collectStrays(context, group);
     schedule.done(context, group.pgId);
   }
+}
+
+async function maintainKeys(context: CuratorContext): Promise<void> {
+  const destroyed = await context.keys.kms.keyring.maintain(context.leaderNowMs());
+  for (const keyId of destroyed) context.logger.warn({ keyId }, 'KMS key destroyed');
 }
 
 async function countOutboxes(context: CuratorContext): Promise<void> {

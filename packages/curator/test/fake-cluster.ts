@@ -9,6 +9,7 @@ import type {
 import { Pace, seededRandom, Semaphore, silentLogger, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
+import { ObjectKeys } from '@azimuth/encryption';
 import { createCodec, encodeShards, reconstructShards } from '@azimuth/erasure';
 import { isDiskReadable, stripeLayout } from '@azimuth/placement';
 import type { ClusterMap, DiskState, NodeState, PlacementGroup, Profile } from '@azimuth/placement';
@@ -22,6 +23,7 @@ import type {
   RepairRecord,
   RepairReport,
 } from '@azimuth/proto';
+import { TEST_ROOT_KEY } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 
 import type { CuratorContext, CuratorSettings } from '../src/curator-context';
@@ -221,6 +223,10 @@ export class FakeCluster {
       clock,
       random: this.random,
       logger: silentLogger,
+      keys: new ObjectKeys(
+        { rootKey: TEST_ROOT_KEY },
+        { metadata: this.#metadata(), view: this.#view(), clock },
+      ),
       metrics: createCuratorMetrics(new Registry()),
       throttle: new Throttle(clock, 0),
       repairPace: new Pace(clock, { bytesPerSecond: 1e12, operationsPerSecond: 1e9 }),
@@ -264,6 +270,7 @@ export class FakeCluster {
       map: () => this.map,
       bucket: (name) => Promise.resolve(this.buckets.find((b) => b.name === name) ?? null),
       buckets: () => this.buckets,
+      documents: () => new Map(),
       identities: () => IdentityTable.of(0, []),
       ageMs: () => 0,
       waitForChange: () => Promise.resolve(),

@@ -7,6 +7,8 @@ export type DigestAlgorithm = ChecksumAlgorithm;
 export interface WriteOptions {
   /** Exact length of the body. The source must deliver exactly this many bytes. */
   readonly sizeBytes: number;
+  /** The length without the tags of an encryption. It selects how the body is stored. */
+  readonly nominalBytes?: number;
   /** Index slot of the key (`indexSlotOfKey`). It becomes a part of the blob id. */
   readonly indexSlot: number;
   /** Digests to compute while the body is stored. */

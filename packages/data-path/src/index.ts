@@ -3,4 +3,5 @@ export { BodyDigests } from './checksum';
 export type { DataPath, DigestAlgorithm, WriteOptions, WrittenBody } from './data-path';
 export { createDataPath } from './erasure-data-path';
 export type { ErasureDataPath } from './erasure-data-path';
-export { rewriteBody } from './rewrite-body';
+export { joinData, rewriteBody } from './rewrite-body';
+export { ciphertextOf, encryptedDataPath } from './encrypted-data-path';

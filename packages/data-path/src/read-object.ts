@@ -32,6 +32,7 @@ export async function readObject(
 ): Promise<void> {
   const { range, signal } = request;
   assert(range.from >= 0 && range.from <= range.to, 'invalid range');
+  if (body.streams !== undefined) throw new StoreError('DECRYPTION_FAILED', { reason: 'no key' });
   let blobStart = 0;
   for (const blob of body.blobs) {
     const from = Math.max(range.from, blobStart) - blobStart;
@@ -70,7 +71,10 @@ async function readBlob(
   const endStripe = Math.floor((range.to - 1) / stripeBytes) + 1;
   const open = (firstStripe: number): OpenWindow => {
     const count = context.readPool.isTight ? 1 : WINDOW_STRIPES_MAX;
-    const end = Math.min(endStripe, firstStripe + count);
+    // The tags of an encrypted body of a round size make a tiny last stripe. It joins this window.
+    const isTailNext =
+      firstStripe + count === layout.fullStripes && layout.tailBlockBytes < PAGE_BYTES;
+    const end = Math.min(endStripe, firstStripe + count + Number(isTailNext));
     const window = shardWindow(blob, layout, { range, firstStripe, endStripe: end });
     const reader = new StripeReader(context, window, signal);
     const isRead = reader.read();

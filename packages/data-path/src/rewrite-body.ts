@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto';
 
-import { StoreError } from '@azimuth/common';
+import { assert, StoreError } from '@azimuth/common';
 import type { ByteSource } from '@azimuth/common';
-import type { BlobRef, CommittedData, MissingShards, VersionBody } from '@azimuth/proto';
+import { joinedStreams } from '@azimuth/proto';
+import type { CommittedData, VersionBody } from '@azimuth/proto';
 
 import { compressedSource } from './compressed-blob';
 import type { RangeReader } from './compressed-blob';
@@ -15,6 +16,8 @@ const PACKS_MAX = 10_000;
 export interface RewriteOptions extends Omit<WriteOptions, 'digests' | 'isBlob'> {
   /** True compresses the blobs for which it pays. */
   readonly isCompressed: boolean;
+  /** The data path of the copy, when it encrypts otherwise than the path of the body. */
+  readonly target?: DataPath;
 }
 
 /**
@@ -28,31 +31,44 @@ export async function rewriteBody(
   body: VersionBody,
   options: RewriteOptions,
 ): Promise<CommittedData> {
-  const { sizeBytes, signal } = options;
+  const { sizeBytes, signal, target = dataPath } = options;
   const packBytes = Math.max(PACK_BYTES, Math.ceil(sizeBytes / PACKS_MAX));
-  const blobs: BlobRef[] = [];
-  const missing: MissingShards[] = [];
-  let mapVersion = Infinity;
+  const packs: CommittedData[] = [];
   try {
     for (let start = 0; start < sizeBytes; start += packBytes) {
       const read: RangeReader = ({ from, to }, sink) =>
         dataPath.read(body, { from: start + from, to: start + to }, sink, signal);
-      const pack = await writePack(dataPath, read, Math.min(packBytes, sizeBytes - start), options);
-      blobs.push(...pack.blobs);
-      missing.push(...pack.missing);
-      mapVersion = Math.min(mapVersion, pack.mapVersion ?? 0);
+      packs.push(await writePack(target, read, Math.min(packBytes, sizeBytes - start), options));
     }
-    const copy = { inline: null, blobs, parts: null };
-    if ((await digestOf(dataPath, copy, options)) !== (await digestOf(dataPath, body, options))) {
+    const copy = joinData(packs);
+    if (
+      (await digestOf(target, { ...copy, parts: null }, options)) !==
+      (await digestOf(dataPath, body, options))
+    ) {
       throw new StoreError('CHECKSUM_MISMATCH', {
         reason: 'the new copy differs from the old one',
       });
     }
-    return { inline: null, blobs, missing, mapVersion };
+    return copy;
   } catch (error) {
-    dataPath.discard(blobs);
+    dataPath.discard(packs.flatMap(({ blobs }) => blobs));
     throw error;
   }
+}
+
+/** Joins the results of several writes, which must all be blobs, to the data of one body. */
+export function joinData(parts: readonly CommittedData[]): CommittedData {
+  assert(
+    parts.every(({ inline }) => inline === null),
+    'a body is inline or in blobs',
+  );
+  return {
+    inline: null,
+    blobs: parts.flatMap((part) => part.blobs),
+    missing: parts.flatMap((part) => part.missing),
+    mapVersion: Math.min(...parts.map((part) => part.mapVersion ?? 0)),
+    ...joinedStreams(parts),
+  };
 }
 
 async function writePack(
@@ -72,8 +88,9 @@ async function writePack(
     digests: [],
     isBlob: true,
   });
-  return compressed === null
-    ? data
+  if (compressed === null) return data;
+  return data.streams !== undefined
+    ? { ...data, streams: data.streams.map((stream) => ({ ...stream, plainBytes })) }
     : { ...data, blobs: data.blobs.map((blob) => ({ ...blob, plainBytes })) };
 }
 

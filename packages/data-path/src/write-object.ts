@@ -25,19 +25,19 @@ export async function writeObject(
 ): Promise<WrittenBody> {
   if (options.signal?.aborted === true) throw new StoreError('CANCELLED');
   const { settings } = context.view.map();
-  const { sizeBytes } = options;
+  const { sizeBytes, nominalBytes = sizeBytes } = options;
   const bodyDigests = await BodyDigests.open(options.digests);
-  if (sizeBytes <= settings.inlineBytesMax && options.isBlob !== true) {
+  if (nominalBytes <= settings.inlineBytesMax && options.isBlob !== true) {
     // Inline bytes are stored in the metadata, which also has fewer replicas during an outage.
     if (options.outagePolicy === 'strict') requireWholeGroup(context.view.map(), 'erasure');
     const inline = await readInline(source, sizeBytes, bodyDigests);
     const data = { inline, blobs: [], missing: [] };
     return { data, sizeBytes, digests: await bodyDigests.finish() };
   }
-  const kind = sizeBytes <= settings.replicaBytesMax ? 'replica' : 'erasure';
+  const kind = nominalBytes <= settings.replicaBytesMax ? 'replica' : 'erasure';
   const bufferedMax = BUFFERED_STRIPES * settings.erasureProfile.k * settings.blockBytes;
   const write =
-    sizeBytes <= Math.max(bufferedMax, settings.replicaBytesMax) ? writeBuffered : writeStreamed;
+    nominalBytes <= Math.max(bufferedMax, settings.replicaBytesMax) ? writeBuffered : writeStreamed;
   const { blob, missing, mapVersion } = await write(context, source, {
     ...options,
     kind,

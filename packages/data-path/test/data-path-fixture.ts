@@ -49,6 +49,10 @@ export class TestView implements ClusterView {
     return [];
   }
 
+  documents(): ReadonlyMap<string, string> {
+    return new Map();
+  }
+
   identities(): IdentitySnapshot {
     return IdentityTable.of(0, []);
   }

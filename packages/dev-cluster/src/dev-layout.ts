@@ -253,9 +253,8 @@ function roleConfig(plan: DevRegionPlan, node: DevNode): Record<string, unknown>
         ...gatewaySettings(plan.gateway),
       };
     case 'replication':
-      return { rootKey: plan.rootKey };
     case 'curator':
-      return {};
+      return { rootKey: plan.rootKey };
   }
 }
 

@@ -1,4 +1,5 @@
-import { listOf, NODE_CONFIG_SHAPE, portSchema } from '@azimuth/common';
+import { jsonOf, listOf, NODE_CONFIG_SHAPE, portSchema } from '@azimuth/common';
+import { KEY_SERVER_SHAPE } from '@azimuth/encryption';
 import { z } from 'zod';
 
 import { parseIpRange } from './auth/policy/ip-range';
@@ -16,18 +17,12 @@ const booleanSchema = z.preprocess(
   z.boolean(),
 );
 
-/** Returns null for text that is not JSON. No schema accepts null. */
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    return null;
-  }
-}
-
 /** Settings of a gateway. */
 export const gatewayConfigSchema = z.object({
   ...NODE_CONFIG_SHAPE,
+  ...KEY_SERVER_SHAPE,
+  /** False stores an object in clear unless its request or its bucket asks for encryption. */
+  encryptByDefault: booleanSchema.default(true),
   /** Port for S3 requests. 0 picks a free port. */
   httpPort: portSchema.default(0),
   region: regionSchema.default('us-east-1'),
@@ -56,12 +51,7 @@ export const gatewayConfigSchema = z.object({
   /** File that declares accounts and users. See docs/operations/identities.md. */
   identitiesFile: z.string().min(1).optional(),
   /** Identity providers for AssumeRoleWithWebIdentity. */
-  oidc: z
-    .preprocess(
-      (value) => (typeof value === 'string' ? parseJson(value) : value),
-      tokenIssuersSchema,
-    )
-    .default([]),
+  oidc: jsonOf(tokenIssuersSchema).default([]),
   /** PEM file of authorities to trust for identity providers, in addition to those of Node.js. */
   oidcAuthorities: z.string().min(1).optional(),
   /** Allows identity providers at `http:` URLs on loopback addresses, for tests. */

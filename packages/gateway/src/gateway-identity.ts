@@ -1,6 +1,7 @@
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import { requireStrongCredentials } from '@azimuth/common';
 import type { Clock, Logger, Random } from '@azimuth/common';
+import { ObjectKeys } from '@azimuth/encryption';
 
 import type { AccountDirectory } from './auth/accounts';
 import { accountDirectory } from './auth/accounts';
@@ -13,6 +14,7 @@ import type { GatewayConfig } from './gateway-config';
 import { iamService } from './iam/iam-service';
 import { IdentitiesFile } from './iam/identities-file';
 import { IdentityCommitter } from './iam/identity-committer';
+import { isKmsRequest, serveKms } from './kms/kms-api';
 import { QueryApi } from './query/query-api';
 import { fetchProviderDocument } from './sts/fetch-provider-document';
 import { IdentityProviders } from './sts/identity-providers';
@@ -31,7 +33,9 @@ export interface GatewayIdentity {
   readonly accounts: AccountDirectory;
   readonly authenticator: Authenticator;
   readonly authorizer: Authorizer;
-  readonly queryApi: QueryApi;
+  readonly keys: ObjectKeys;
+  /** Serves IAM, STS and KMS. */
+  readonly queryApi: Pick<QueryApi, 'serve'>;
   /** Reads the files of identities and of keys again. Faults in them are logged. */
   reload(): void;
   close(): Promise<void>;
@@ -61,6 +65,15 @@ export function openIdentity(config: GatewayConfig, parts: IdentityParts): Gatew
     iamService({ ...parts, committer, authorizer, allowsHttpProviders: config.oidcLoopbackHttp }),
     stsService({ ...parts, committer, authorizer, region, providers, root }),
   ];
+  const keys = new ObjectKeys(config, parts);
+  const queryApi = new QueryApi({ authenticator, services, logger });
+  const kmsApi = {
+    ...parts,
+    authenticator,
+    authorizer,
+    kms: keys.kms,
+    operatorAccountId: root.accountId,
+  };
   const file =
     identitiesFile === undefined
       ? null
@@ -74,7 +87,11 @@ export function openIdentity(config: GatewayConfig, parts: IdentityParts): Gatew
     accounts,
     authenticator,
     authorizer,
-    queryApi: new QueryApi({ authenticator, services, logger }),
+    keys,
+    queryApi: {
+      serve: (request) =>
+        isKmsRequest(request) ? serveKms(request, kmsApi) : queryApi.serve(request),
+    },
     reload() {
       file?.reload();
       try {

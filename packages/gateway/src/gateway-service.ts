@@ -196,12 +196,23 @@ function pipelineOptionsOf(
   identity: GatewayIdentity,
 ): PipelineOptions {
   const { metadata, view, leaders, dataPath, clock, random, registry } = parts;
-  const { accounts, authenticator, authorizer, queryApi } = identity;
-  const { region, rootKey = null } = config;
+  const { accounts, authenticator, authorizer, queryApi, keys } = identity;
+  const { region, encryptByDefault, rootKey = null } = config;
   const destinations = destinationInspector(rootKey, clock);
   return {
     operations: OPERATIONS,
-    context: { metadata, view, dataPath, clock, random, region, accounts, destinations },
+    context: {
+      metadata,
+      view,
+      dataPath,
+      clock,
+      random,
+      region,
+      accounts,
+      destinations,
+      keys,
+      encryptByDefault,
+    },
     leaders,
     authenticator,
     authorizer,

@@ -12,6 +12,7 @@ import {
   parseConfig,
   requireStrongCredentials,
   steppedClock,
+  StoreError,
   systemClock,
   systemRandom,
 } from '@azimuth/common';
@@ -46,6 +47,12 @@ export async function runGateway(
 ): Promise<GatewayService> {
   const config = parseConfig(gatewayConfigSchema, sources);
   requireStrongCredentials(config.accessKey, config.secretKey);
+  if (config.encryptByDefault && config.rootKey === undefined) {
+    throw new StoreError('INVALID_ARGUMENT', {
+      reason: 'the setting rootKey is missing, so objects cannot be encrypted',
+      hint: 'see docs/operations/encryption.md, or set encryptByDefault to false',
+    });
+  }
   const connections = openConnections(config, nodeHost.local.accessFor('gateway', config));
   let closing: Promise<void> | null = null;
   try {

@@ -16,3 +16,4 @@ export type { KeyValueStore } from './state-machine/key-value-store';
 export { MemoryKeyValueStore } from './state-machine/memory-key-value-store';
 export { RootCommandSet } from './state-machine/root-commands';
 export { queryRoot, watchResult } from './state-machine/root-queries';
+export { APPLY_VERSION } from './state-machine/group-state-machine';

@@ -23,6 +23,7 @@ import { FindingsLog } from './server/findings-log';
 import { createMetadataMetrics } from './server/metadata-metrics';
 import { MetadataNode } from './server/metadata-node';
 import type { MetadataNodeOptions } from './server/metadata-node';
+import { APPLY_VERSION } from './state-machine/group-state-machine';
 
 const profileSchema = z.object({ k: z.number().int().min(1), m: z.number().int().min(0) });
 
@@ -172,6 +173,7 @@ function nodeOptions(
     // Older clusters were created without this field.
     ...(config.survive === 'zone' ? {} : { survive: config.survive }),
     ...(lifecycleDaySeconds === undefined ? {} : { lifecycleDaySeconds }),
+    applyVersion: APPLY_VERSION,
     ...(config.canGrow ? { canGrow: true } : {}),
   };
   return {

@@ -303,7 +303,8 @@ function writeProblem(
   const profile = kind === 'erasure' ? erasureProfile : replicaProfile;
   if (kindOfProfile(profile) !== kind) return null;
   if (change.kind === 'maintenance') {
-    if (reducedProfile(disksInService(after), profile, kind) !== null) return null;
+    // Two disks are too few for an erasure code. Large bodies then become copies, as in an outage.
+    if (reducedProfile(disksInService(after), replicaProfile, 'replica') !== null) return null;
     return `${kind} writes could not survive a zone loss with the remaining zones`;
   }
   const isNormal = ({ isReduced, zone, profile: shape }: PlacementGroup): boolean =>

@@ -43,6 +43,7 @@ export {
   decodeReplicaHeader,
   decodeWholeBody,
   encodeReplicaHeader,
+  ETAG_KEY_HEADER,
   REPLICA_HEADER,
 } from './records/replica-header';
 export type { ReplicaAttributes, SentHead } from './records/replica-header';
@@ -129,7 +130,13 @@ export type {
 export { isTakenWith, VOLUME_ROOMS } from './records/volume-room';
 export type { VolumeRoom, VolumeStatus } from './records/volume-room';
 export { REPLICATION_WALKS, WALK_PURPOSES } from './records/walk-records';
-export type { BucketUsage, CopyRequests, WalkPurpose, WalkRecord } from './records/walk-records';
+export type {
+  BucketUsage,
+  EncryptionProgress,
+  CopyRequests,
+  WalkPurpose,
+  WalkRecord,
+} from './records/walk-records';
 export {
   metadataService,
   MetadataStub,
@@ -166,3 +173,17 @@ export type {
   Restore,
 } from './records/lifecycle-records';
 export { loadDefinition } from './load';
+export {
+  encryptedSize,
+  isUpgraded,
+  joinedStreams,
+  PACKAGE_BYTES,
+  PACKAGE_TAG_BYTES,
+  requireUpgraded,
+  usesKms,
+} from './records/encryption-records';
+export type {
+  EncryptedStream,
+  EncryptionMode,
+  VersionEncryption,
+} from './records/encryption-records';

@@ -9,6 +9,7 @@ import type { ByteBudget } from './byte-budget';
 import type { CopyTask } from './copy-queue';
 import { DestinationError } from './destination/destination';
 import type { Destination, VersionContent } from './destination/destination';
+import type { ContentRequest } from './version-content';
 
 /** Memory for a large version: some of its parts are sent at the same time. */
 const COPY_MEMORY_BYTES = 16 * 1024 * 1024;
@@ -20,7 +21,7 @@ export interface CopyContext {
   readonly name: string;
   readonly destination: Destination;
   readonly rules: readonly ReplicationRule[];
-  readonly contentOf: (body: VersionBody) => VersionContent;
+  readonly contentOf: (version: Omit<ContentRequest, 'bucket'>) => Promise<VersionContent>;
   /** Memory for the bytes that come from storage nodes. */
   readonly memory: ByteBudget;
   /** The latest recovery point of the destination, which travels with each copy; 0 for none. */
@@ -122,7 +123,12 @@ async function send(context: CopyContext, { head, body, state }: OpenVersion): P
   if (head.replica !== undefined) throw new DestinationError('version', 'DstVersionNotFound');
   // nobody can read an archived object before it is restored.
   if (needsRestore(head)) throw new DestinationError('version', 'SrcObjectNotEligible');
-  const content = contentOf(body ?? { inline: null, blobs: [], parts: null });
+  const kmsKeyId = context.rules.find(({ id }) => id === state.rule)?.destination.kmsKeyId;
+  const content = await contentOf({
+    head,
+    kmsKeyId,
+    body: body ?? { inline: null, blobs: [], parts: null },
+  });
   const blobBytes = sumOf((body?.blobs ?? []).map(({ sizeBytes }) => sizeBytes));
   const release = await memory.take(Math.min(blobBytes, COPY_MEMORY_BYTES), signal);
   try {

@@ -1,4 +1,5 @@
 import { NODE_CONFIG_SHAPE } from '@azimuth/common';
+import { KEY_SERVER_SHAPE } from '@azimuth/encryption';
 import { z } from 'zod';
 
 import { parseBandwidthPeriod } from './bandwidth';
@@ -21,6 +22,7 @@ const periodsSchema = z.preprocess(
 /** Settings of a replication worker. */
 export const replicationConfigSchema = z.object({
   ...NODE_CONFIG_SHAPE,
+  ...KEY_SERVER_SHAPE,
   /** Name of this region. */
   region: z
     .string()

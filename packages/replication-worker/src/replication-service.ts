@@ -1,24 +1,25 @@
 import type { ClusterView, MetadataClient, NodeHost } from '@azimuth/clients';
 import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
-import { listenHostOf } from '@azimuth/common';
+import { listenHostOf, StoreError } from '@azimuth/common';
 import type { Clock, Logger, Random, Service } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
-import type { VersionBody } from '@azimuth/proto';
+import { ObjectKeys } from '@azimuth/encryption';
 import type { Registry } from 'prom-client';
 
 import { Bandwidth } from './bandwidth';
 import { ByteBudget } from './byte-budget';
-import type { Destination, VersionContent } from './destination/destination';
+import type { Destination } from './destination/destination';
 import type { ReplicationConfig } from './replication-config';
 import { createReplicationMetrics } from './replication-metrics';
 import { ReplicationWorker } from './replication-worker';
+import { openContent } from './version-content';
 import type { WantedStream } from './wanted-streams';
 import { WorkerGroup } from './worker-group';
 
 interface ReplicationParts {
   readonly metadata: MetadataClient;
   readonly view: ClusterView;
-  readonly dataPath: Pick<DataPath, 'read'>;
+  readonly dataPath: DataPath;
   readonly openDestination: (wanted: WantedStream) => Destination;
   readonly clock: Clock;
   readonly random: Random;
@@ -39,12 +40,17 @@ export async function startReplication(
   const workers = new WorkerGroup({ ...parts, nodeId: config.nodeId });
   const { bytesPerSecond = null, bandwidthPeriods: periods } = config;
   const bandwidth = new Bandwidth({ bytesPerSecond, periods }, clock, () => workers.size);
+  const keys = new ObjectKeys(config, parts);
   const stopped = new AbortController();
   const worker: ReplicationWorker = new ReplicationWorker(
     {
       ...parts,
       workers,
-      contentOf: (body) => contentOf(body, dataPath, bandwidth),
+      contentOf: async (name, version) => {
+        const bucket = await view.bucket(name);
+        if (bucket === null) throw new StoreError('BUCKET_NOT_FOUND', { name });
+        return openContent({ ...version, bucket }, { dataPath, keys, bandwidth });
+      },
       // The data path uses half of it for reads.
       memory: new ByteBudget(config.bodyMemoryBytes / 2),
       copiesMax: config.copiesPerDestinationMax,
@@ -69,27 +75,5 @@ export async function startReplication(
       await running;
       await admin.close();
     },
-  };
-}
-
-function contentOf(
-  body: VersionBody,
-  dataPath: Pick<DataPath, 'read'>,
-  bandwidth: Bandwidth,
-): VersionContent {
-  return {
-    parts: body.parts,
-    read: (from, to, signal) => ({
-      readInto: (sink) =>
-        dataPath.read(
-          body,
-          { from, to },
-          (chunk) => {
-            const isFree = bandwidth.take(chunk.length, signal);
-            return isFree === undefined ? sink(chunk) : isFree.then(() => sink(chunk));
-          },
-          signal,
-        ),
-    }),
   };
 }

@@ -3,7 +3,6 @@ import { EventConsumer, readReplicationBacklog, recoveryPointOf } from '@azimuth
 import type { CallOptions, EventCursor, MetadataClient } from '@azimuth/clients';
 import { AssertionError, backoffMs, hasCode } from '@azimuth/common';
 import type { Clock, Logger, Random } from '@azimuth/common';
-import type { VersionBody } from '@azimuth/proto';
 
 import { beginWalks } from './begin-walks';
 import type { CopyWalk } from './begin-walks';
@@ -17,6 +16,7 @@ import { DestinationError } from './destination/destination';
 import type { Destination, VersionContent } from './destination/destination';
 import type { EventLogWatch } from './event-log-watch';
 import type { ReplicationMetrics } from './replication-metrics';
+import type { ContentRequest } from './version-content';
 import { Wakeup } from './wakeup';
 
 /** Events in memory for each index group. */
@@ -41,7 +41,10 @@ export interface StreamContext {
   readonly metadata: MetadataClient;
   /** The watch of each index group. */
   readonly logs: ReadonlyMap<string, EventLogWatch>;
-  readonly contentOf: (body: VersionBody) => VersionContent;
+  readonly contentOf: (
+    bucket: string,
+    version: Omit<ContentRequest, 'bucket'>,
+  ) => Promise<VersionContent>;
   readonly memory: ByteBudget;
   /** Most copies at a time. */
   readonly copiesMax: number;
@@ -125,7 +128,7 @@ export class ReplicationStream {
       name,
       rules,
       destination,
-      contentOf,
+      contentOf: (version) => contentOf(source.bucket, version),
       memory,
       signal,
       completeMs: () => this.#completeMs,

@@ -44,7 +44,8 @@ async function sentHead(chosen: Partial<ReplicationDestination>): Promise<Versio
     name: 'copy',
     destination: { putVersion: put } as unknown as Destination,
     rules: [rule],
-    contentOf: () => ({ parts: null, read: () => ({ readInto: () => Promise.resolve() }) }),
+    contentOf: () =>
+      Promise.resolve({ parts: null, read: () => ({ readInto: () => Promise.resolve() }) }),
     memory: new ByteBudget(1),
     completeMs: () => 7,
     signal: new AbortController().signal,

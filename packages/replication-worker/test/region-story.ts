@@ -148,7 +148,8 @@ class MortalProcess {
         view: region.view,
         workers: new WorkerGroup({ ...shared, nodeId }),
         openDestination: open,
-        contentOf: () => ({ parts: null, read: () => ({ readInto: () => Promise.resolve() }) }),
+        contentOf: () =>
+          Promise.resolve({ parts: null, read: () => ({ readInto: () => Promise.resolve() }) }),
         memory: new ByteBudget(1),
         copiesMax: 8,
         metrics: createReplicationMetrics(new Registry(), () => worker.progress()),

@@ -86,7 +86,11 @@ export class Provisioner {
     bucket,
     actions,
   }: BucketUser): Promise<Pick<S3Endpoint, 'accessKey' | 'secretKey'>> {
-    const Resource = [`arn:aws:s3:::${bucket}`, `arn:aws:s3:::${bucket}/*`];
+    const Resource = [
+      `arn:aws:s3:::${bucket}`,
+      `arn:aws:s3:::${bucket}/*`,
+      'arn:aws:kms:*:*:key/*',
+    ];
     const policy = {
       Version: '2012-10-17',
       Statement: { Effect: 'Allow', Action: actions, Resource },

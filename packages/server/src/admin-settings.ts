@@ -1,3 +1,4 @@
+import { formatRootKey } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 
 import { findKeys, requireKeys } from './cluster-secret';
@@ -20,7 +21,7 @@ export function adminSettingsOf(
   return {
     ...cluster,
     tlsDirectory: tlsDirectory(data, 'admin'),
-    rootKey: keys?.rootKey.toString('base64'),
+    rootKey: keys === null ? undefined : formatRootKey(keys.rootKey),
   };
 }
 

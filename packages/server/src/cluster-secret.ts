@@ -39,7 +39,7 @@ export function findKeys(config: ServerConfig): ClusterKeys | null {
   const [secret] = secrets;
   if (secret === undefined) return null;
   const {
-    rootKey = derive(secret, 'root key'),
+    rootKey = Buffer.concat(secrets.map((each) => derive(each, 'root key'))),
     accessKey = `AZ${derive(secret, 'access key').toString('hex', 0, 9).toUpperCase()}`,
     secretKey = derive(secret, 'secret key').toString('hex', 0, 20),
   } = config;

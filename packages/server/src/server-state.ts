@@ -7,6 +7,7 @@ import {
   NODE_CONFIG_SHAPE,
   parseConfig,
   required,
+  splitRootKey,
   StoreError,
   writeDurably,
 } from '@azimuth/common';
@@ -35,7 +36,7 @@ const stateSchema = z.object({
   seat: z.enum(['none', 'founding', 'joining', 'taken', 'retired']),
   /** Null until the server has founded or joined a cluster. */
   cluster: clusterSchema.nullable(),
-  /** A hash of the root key, which shows a start with a wrong secret. */
+  /** The hashes of the root keys, with commas. A start needs at least one of these keys. */
   rootKeyHash: z.string(),
 });
 
@@ -68,7 +69,9 @@ export class StateFile {
   constructor(config: ServerConfig, rootKey: Buffer, random: Random) {
     const { data } = config;
     const kept = readState(data);
-    const rootKeyHash = createHash('sha256').update(rootKey).digest('hex');
+    const rootKeyHash = splitRootKey(rootKey)
+      .map((key) => createHash('sha256').update(key).digest('hex'))
+      .join();
     const zone = config.zone ?? kept?.zone ?? 'a';
     const name = config.name ?? kept?.name ?? defaultName(zone, config);
     const metadataId = `${name}-${random.bytes(SUFFIX_BYTES).toString('hex')}`;
@@ -84,6 +87,7 @@ export class StateFile {
     }
     requireSame(kept, fresh);
     this.#state = kept;
+    this.change({ rootKeyHash });
     if (kept.seat !== 'taken' || hasLog) return;
     if (kept.cluster.metadataPeers.length < 3) {
       refuse(`the Raft log in ${metadataDirectory(data)} is missing`, 'mount or restore it');
@@ -120,7 +124,7 @@ function requireSame(kept: ServerState, wanted: ServerState): void {
     if (kept[key] === wanted[key]) continue;
     refuse(`this server has the ${key} ${kept[key]}, not ${wanted[key]}`, `omit --${key}`);
   }
-  if (kept.rootKeyHash !== wanted.rootKeyHash) {
+  if (!kept.rootKeyHash.split(',').some((hash) => wanted.rootKeyHash.includes(hash))) {
     refuse('the cluster secret or the root key has changed', 'use those of the last start');
   }
 }

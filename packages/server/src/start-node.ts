@@ -1,5 +1,7 @@
 import { join } from 'node:path';
 
+import { formatRootKey } from '@azimuth/common';
+
 import type { NodeRole } from './roles';
 import { identityOf, tlsDirectory } from './server-certificates';
 import { PORT_OFFSETS } from './server-config';
@@ -23,7 +25,7 @@ export function startNode(context: ServerContext, role: NodeRole): Promise<void>
     listenHost: config.listenHost,
     adminPort: 0,
     tlsDirectory: tlsDirectory(config.data, role),
-    rootKey: keys.rootKey.toString('base64'),
+    rootKey: formatRootKey(keys.rootKey),
     ...roleSettings(context, role),
   };
   return nodes.start(role, role, { ...sources, flags });

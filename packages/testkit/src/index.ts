@@ -21,3 +21,5 @@ export { canMountVolumes, mountSmallVolume } from './small-volume';
 export type { SmallVolume } from './small-volume';
 export { freePort } from './free-port';
 export { ServerProcess } from './server-process';
+export { TEST_ROOT_KEY } from './root-key';
+export { APPLY_VERSION } from '@azimuth/metadata-raft';

@@ -229,6 +229,10 @@ class MemoryClusterView implements ClusterView {
     return this.#commands.state.all('bucket');
   }
 
+  documents(): ReadonlyMap<string, string> {
+    return new Map(this.#commands.state.all('document'));
+  }
+
   identities(): IdentitySnapshot {
     const { state } = this.#commands;
     const { identityRevision } = state.counters;

@@ -3,6 +3,7 @@ import { silentLogger, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
 import type { ErasureDataPath } from '@azimuth/data-path';
+import { ObjectKeys } from '@azimuth/encryption';
 import type { Codec } from '@azimuth/erasure';
 import { isRefused, OPERATIONS } from '@azimuth/gateway';
 
@@ -56,6 +57,8 @@ export class LocalGateway {
       random,
       dataPath: this.dataPath,
       region: 'here',
+      keys: new ObjectKeys({}, options),
+      encryptByDefault: false,
       accounts: accountDirectory(view, OWNER),
       destinations: { inspect: () => Promise.resolve('missing') },
     };

@@ -21,6 +21,8 @@ JSON
 version = 3
 root = "$node/containerd"
 state = "$node/run/containerd"
+[plugins."io.containerd.nri.v1.nri"]
+  disable = true # the three nodes would race for its one socket
 [grpc]
   address = "$node/run/containerd.sock"
 [plugins."io.containerd.cri.v1.images".pinned_images]
@@ -78,7 +80,8 @@ mount --bind $node/containers /var/log/containers
 mount --bind $node/disks /disks
 containerd -c $node/containerd.toml >$LOG/containerd-$zone.log 2>&1 &
 until ctr -a $node/run/containerd.sock version >/dev/null 2>&1; do sleep 0.2; done
-for image in $CACHE/images/*.tar; do ctr -a $node/run/containerd.sock -n k8s.io images import "\$image" >/dev/null; done
+[ -e $node/has-images ] || for image in $CACHE/images/*.tar; do ctr -a $node/run/containerd.sock -n k8s.io images import "\$image" >/dev/null; done
+touch $node/has-images
 kube-proxy --kubeconfig=$PKI/proxy.kubeconfig --hostname-override=node-$zone --proxy-mode=iptables \
   --cluster-cidr=10.244.0.0/16 --conntrack-max-per-core=0 --conntrack-tcp-timeout-established=0 \
   --conntrack-tcp-timeout-close-wait=0 >$LOG/proxy-$zone.log 2>&1 &

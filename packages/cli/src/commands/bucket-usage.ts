@@ -44,7 +44,10 @@ export function addUsage(command: Command, context: CliContext): void {
 }
 
 /** Returns the sum over all index groups. */
-async function countStoredVersions(cluster: ClusterAccess, bucketId: string): Promise<number> {
+export async function countStoredVersions(
+  cluster: ClusterAccess,
+  bucketId: string,
+): Promise<number> {
   const groups = indexGroupsOf(await requireMap(cluster));
   const counts = await mapLimited(groups, PARALLEL_MAX, (group) =>
     cluster.metadata.queryIndex(group, 'CountVersions', { bucketId }),

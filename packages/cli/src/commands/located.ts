@@ -1,6 +1,10 @@
 import { Option } from 'commander';
 import type { Command } from 'commander';
 
+import type { CliContext } from '../cli-context';
+import { requireMap, runAgainstCluster } from '../cluster-access';
+import type { ClusterAccess } from '../cluster-access';
+
 /** Adds the options that say which cluster a command is for. */
 export function located(command: Command): Command {
   return locatedInRole(command).option(
@@ -18,4 +22,18 @@ export function locatedInRole(command: Command): Command {
         .default('.azimuth'),
     )
     .option('--region <name>', 'region of the development cluster (default: the first)');
+}
+
+/** Gives a command its action, which runs once the cluster map has arrived. */
+export function onCluster(
+  command: Command,
+  context: CliContext,
+  run: (cluster: ClusterAccess, args: readonly string[], flags: never) => Promise<void> | void,
+): Command {
+  return located(command).action(() =>
+    runAgainstCluster(command.opts(), context, async (cluster) => {
+      await requireMap(cluster);
+      await run(cluster, command.args, command.opts() as never);
+    }),
+  );
 }

@@ -1,4 +1,4 @@
-import { readSettings } from '@azimuth/common';
+import { formatRootKey, readSettings } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
 import { ROLES, rootSecretsOf, runListedNodes, runServer } from '@azimuth/server';
 import type { RunningServer } from '@azimuth/server';
@@ -45,7 +45,7 @@ export function serverCommand(context: CliContext): Command {
   command
     .command('root-key')
     .description('print the key that encrypts the secrets in the metadata')
-    .action(() => context.print(rootSecretsOf(sources()).rootKey.toString('base64')));
+    .action(() => context.print(formatRootKey(rootSecretsOf(sources()).rootKey)));
   return addGatewayOptions(command).action(({ exitWithParent }: RoleFlags) =>
     runRoleProcess({
       start: () => start(sources()),

@@ -5,10 +5,10 @@ import {
   spreadOf,
   storageClassOf,
 } from '@azimuth/bucket-rules';
-import { StoreError } from '@azimuth/common';
-import { rewriteBody } from '@azimuth/data-path';
+import { required, StoreError } from '@azimuth/common';
+import { ciphertextOf, rewriteBody } from '@azimuth/data-path';
 import { groupClassOf } from '@azimuth/placement';
-import { indexSlotOfKey } from '@azimuth/proto';
+import { encryptedSize, indexSlotOfKey } from '@azimuth/proto';
 import type { BlobRef, BucketRecord, CommittedData, VersionHead } from '@azimuth/proto';
 
 import { indexGroupOfKey } from '../curator-context';
@@ -21,12 +21,12 @@ import type { CuratorContext } from '../curator-context';
  * @throws StoreError PRECONDITION_FAILED when the version is gone; the errors of `rewriteBody`
  */
 export async function transitionCopy(
-  { metadata, view, dataPath, signal }: CuratorContext,
+  { metadata, view, dataPath, keys, signal }: CuratorContext,
   bucket: BucketRecord,
   head: VersionHead,
   target: Pick<VersionHead, 'storageClass' | 'accessTier'>,
 ): Promise<CommittedData | null> {
-  const { key, versionId, sizeBytes } = head;
+  const { key, versionId } = head;
   const { bucketId } = bucket;
   const query = { bucketId, key, versionId, withBody: true };
   const found = await metadata.queryIndex(indexGroupOfKey({ view }, query), 'GetVersion', query, {
@@ -36,9 +36,13 @@ export async function transitionCopy(
     throw new StoreError('PRECONDITION_FAILED', { condition: 'lifecycle' });
   }
   const map = view.map();
-  const storageClass = storageClassOf(target);
-  const spread = spreadOf(storageClass);
-  const isCompressed = isArchived(target);
+  const placement = placementOf(bucket, { ...head, accessTier: undefined, ...target });
+  const { storageClass, spread, isCompressed } = placement;
+  const {
+    body,
+    head: { encryption },
+  } = found;
+  const hasPackedStream = body.streams?.some(({ plainBytes }) => plainBytes !== undefined) === true;
   const isPacked = isArchived(head) && head.transitionedMs !== undefined;
   const isInPlace = ({ pgId, plainBytes }: BlobRef): boolean => {
     const group = map.groups.get(pgId);
@@ -46,17 +50,34 @@ export async function transitionCopy(
       group !== undefined &&
       group.storageClass === groupClassOf(map, storageClass) &&
       (group.zone === undefined) === (spread === 'zones') &&
-      (isCompressed ? isPacked : plainBytes === undefined)
+      (isCompressed ? isPacked : plainBytes === undefined && !hasPackedStream)
     );
   };
-  if (found.body.blobs.every(isInPlace)) return null;
-  return rewriteBody(dataPath, found.body, {
-    sizeBytes,
-    indexSlot: indexSlotOfKey(bucketId, key),
+  if (body.blobs.every(isInPlace)) return null;
+  const options = { ...placement, signal };
+  if (encryption === undefined) return rewriteBody(dataPath, body, options);
+  // Only plain bytes compress. The curator uses no key of a client, so other versions stay whole.
+  if (encryption.mode === 'SSE-S3' && (isCompressed || hasPackedStream)) {
+    return rewriteBody(
+      (await keys.open({ bucket, key }, encryption)).over(dataPath),
+      body,
+      options,
+    );
+  }
+  const streams = required(body.streams, 'streams');
+  const stored = { ...options, sizeBytes: encryptedSize(streams), isCompressed: false };
+  return { ...(await rewriteBody(dataPath, ciphertextOf(body), stored)), streams };
+}
+
+/** Where and how the bytes of a version belong. */
+export function placementOf(bucket: BucketRecord, head: VersionHead) {
+  const storageClass = storageClassOf(head);
+  return {
+    sizeBytes: head.sizeBytes,
+    indexSlot: indexSlotOfKey(bucket.bucketId, head.key),
     outagePolicy: outagePolicyOf(bucket),
     storageClass,
-    spread,
-    isCompressed,
-    signal,
-  });
+    spread: spreadOf(storageClass),
+    isCompressed: isArchived(head),
+  };
 }

@@ -47,12 +47,12 @@ const NO_VERSIONS: VersionPage = { versions: [], isKeyComplete: true };
  * group, so another curator continues where this one stopped. For the order and completeness of the
  * versions, see `walkVersions`.
  */
-export async function walkBuckets(context: CuratorContext): Promise<void> {
+export async function walkBuckets(context: CuratorContext, jobs = JOBS): Promise<void> {
   const { metadata, signal, logger } = context;
-  const query = { limit: WALKS_MAX, purposes: Object.keys(JOBS) };
+  const query = { limit: WALKS_MAX, purposes: Object.keys(jobs) };
   const walks = await metadata.queryRoot('ListRunningWalks', query, { signal });
   await mapLimited(walks, WALKS_IN_PARALLEL, async (walk) => {
-    await takeTurn(context, walk, required(JOBS[walk.purpose], 'job')).catch((error: unknown) => {
+    await takeTurn(context, walk, required(jobs[walk.purpose], 'job')).catch((error: unknown) => {
       signal.throwIfAborted();
       // The bucket was deleted, and the walk with it.
       if (hasCode(error, 'NOT_FOUND')) return;

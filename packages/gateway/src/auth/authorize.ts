@@ -1,6 +1,7 @@
 import type { BucketRecord, UploadRecord, VersionHead } from '@azimuth/proto';
 
 import { S3Error } from '../message/s3-error';
+import type { PrincipalMatch } from './policy/policy-principal';
 import type { Principal } from './principal';
 import { Turns } from './turns';
 
@@ -19,6 +20,12 @@ export interface AccessTarget {
   readonly isUnknown?: boolean;
   /** ARN of the resource, for actions of other services than S3. */
   readonly arn?: string;
+  /** Set for a KMS key. Its policy or a grant must allow the action, even to its own account. */
+  readonly kmsKey?: {
+    readonly accountId: string;
+    readonly policy: string;
+    readonly grant: PrincipalMatch;
+  };
   /**
    * The stored version. It is looked up only when a rule needs its ACL or its tags. Absent for
    * actions on buckets. Null when there is no such version.

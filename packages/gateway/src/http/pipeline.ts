@@ -15,6 +15,7 @@ import { ANONYMOUS } from '../auth/principal';
 import { parseTimestamp } from '../auth/sigv4';
 import type { RequestHead } from '../message/request-head';
 import { parseRequestHead } from '../message/request-head';
+import type { RequestNotes } from '../message/request-notes';
 import type { S3Response } from '../message/response';
 import { invalidRequest, S3Error, toS3Error } from '../message/s3-error';
 import { errorDocument } from '../message/xml/error-document';
@@ -56,8 +57,8 @@ export interface PipelineOptions {
   readonly leaders: Pick<LeaderWatch, 'silentMs'>;
   readonly authenticator: Authenticator;
   readonly authorizer: Authorizer;
-  /** Serves IAM and STS. */
-  readonly queryApi: QueryApi;
+  /** Serves IAM, STS and KMS. */
+  readonly queryApi: Pick<QueryApi, 'serve'>;
   /** Domains under which buckets are subdomains. */
   readonly domains: readonly string[];
   /** Proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` are believed. */
@@ -91,6 +92,7 @@ interface Exchange {
   /** Log positions at which the metadata answers hold. Null unless `tellsLogPositions` is set. */
   readonly positions: LogPosition[] | null;
   readonly place: RequestPlace;
+  readonly notes: RequestNotes;
 }
 
 /**
@@ -181,6 +183,7 @@ export class Pipeline {
       head: null,
       positions: this.#options.tellsLogPositions ? [] : null,
       place: new RequestPlace(this.#places),
+      notes: {},
     };
     // Connections are often reset. Without listeners, the error would end the process.
     request.on('error', ignore);
@@ -336,6 +339,7 @@ export class Pipeline {
       head,
       body,
       facts: { nowMs, headers, query, signature: null, ...client },
+      notes: exchange.notes,
       signal: abort.signal,
       onAction: (name) => {
         exchange.operation = name;

@@ -104,6 +104,9 @@ export const S3_ERRORS = {
   InvalidTag: [400, 'The TagKey you have provided is invalid'],
   InvalidToken: [400, 'The provided token is malformed or otherwise invalid.'],
   InvalidURI: [400, "Couldn't parse the specified URI."],
+  'KMS.DisabledException': [400, 'The KMS key is disabled.'],
+  'KMS.KMSInvalidStateException': [400, 'The KMS key is pending deletion.'],
+  'KMS.NotFoundException': [400, 'The KMS key does not exist.'],
   KeyTooLongError: [400, 'Your key is too long'],
   MalformedACLError: [
     400,
@@ -279,6 +282,7 @@ export function invalidRequest(message: string): S3Error {
 /** Errors of which a client learns what it can do. Fewer requests would not help (S-4). */
 const SHOWN_AS_UNAVAILABLE: ReadonlyMap<string, S3ErrorOptions> = new Map([
   ['ZONE_OUT', {}],
+  ['KMS_UNAVAILABLE', { message: 'The key management service is not available. Try again.' }],
   [
     'DISK_FULL',
     {
@@ -311,6 +315,9 @@ export function toS3Error(error: unknown): S3Error {
   if (unavailable !== undefined) {
     return new S3Error('ServiceUnavailable', {}, { ...unavailable, cause: error });
   }
+  const ofKms = KMS_REFUSALS.get(error.code);
+  if (ofKms !== undefined)
+    return new S3Error(ofKms, {}, { message: String(error.detail['reason']), cause: error });
   switch (error.code) {
     case 'PRECONDITION_FAILED':
       return new S3Error(
@@ -342,6 +349,12 @@ export function toS3Error(error: unknown): S3Error {
         : new S3Error('InternalError', {}, { cause: error });
   }
 }
+
+const KMS_REFUSALS: ReadonlyMap<string, S3ErrorCode> = new Map([
+  ['KMS_KEY_NOT_FOUND', 'KMS.NotFoundException'],
+  ['KMS_KEY_DISABLED', 'KMS.DisabledException'],
+  ['KMS_KEY_PENDING_DELETION', 'KMS.KMSInvalidStateException'],
+]);
 
 /** Errors that are not retryable inside the cluster, but that a client should retry. */
 const SHOWN_AS_SLOW_DOWN: ReadonlySet<string> = new Set([

@@ -9,6 +9,7 @@ import type { RequestFacts } from '../auth/authorize';
 import type { Principal } from '../auth/principal';
 import { parseSignature } from '../auth/signed-request';
 import type { RequestHead } from '../message/request-head';
+import type { RequestNotes } from '../message/request-notes';
 import type { S3Response } from '../message/response';
 import { queryDocument, queryErrorDocument } from './query-document';
 import { QueryError, toQueryError } from './query-error';
@@ -26,6 +27,7 @@ export interface QueryRequest {
   readonly head: RequestHead;
   readonly body: ByteSource;
   readonly facts: RequestFacts;
+  readonly notes: RequestNotes;
   readonly signal: AbortSignal;
   /** Called when the action is known, for metrics and logs. */
   readonly onAction: (name: string) => void;
@@ -78,6 +80,8 @@ export class QueryApi {
         throw new QueryError('InvalidAction', message);
       }
       request.onAction(action);
+      request.notes.service = service.name;
+      request.notes.parameters = targetsOf(parameters);
       const caller = this.#authenticate(request, service, action, form.sha256Hex);
       request.onCaller(caller);
       const { facts, signal } = request;
@@ -121,6 +125,7 @@ export class QueryApi {
 
   #refusal(error: QueryError, service: QueryService | null, request: QueryRequest): S3Response {
     const { requestId, signal } = request;
+    request.notes.errorCode = error.code;
     if (error.status >= 500 && !signal.aborted) {
       const fields = { requestId, code: error.code, error: error.cause ?? error };
       if (error.code === 'ServiceFailure') this.#options.logger.error(fields, 'request failed');
@@ -131,6 +136,28 @@ export class QueryApi {
     const headers = error.status === 503 ? { ...TEXT_XML, 'retry-after': '1' } : TEXT_XML;
     return { status: error.status, headers, body: { kind: 'xml', document } };
   }
+}
+
+const TARGETS = [
+  'UserName',
+  'GroupName',
+  'RoleName',
+  'RoleArn',
+  'RoleSessionName',
+  'PolicyName',
+  'PolicyArn',
+  'AccessKeyId',
+];
+const TARGET_LENGTH_MAX = 256;
+
+/** CloudTrail begins these names with a small letter. */
+function targetsOf(parameters: QueryParameters): Readonly<Record<string, string | undefined>> {
+  return Object.fromEntries(
+    TARGETS.map((name) => [
+      name.charAt(0).toLowerCase() + name.slice(1),
+      parameters.optional(name)?.slice(0, TARGET_LENGTH_MAX),
+    ]),
+  );
 }
 
 const TEXT_XML = { 'content-type': 'text/xml' };
@@ -149,7 +176,7 @@ interface Form {
 }
 
 /** Reads the parameters, from the body of a POST or from the query of a GET. */
-async function readForm({ head, body }: QueryRequest): Promise<Form> {
+export async function readForm({ head, body }: QueryRequest): Promise<Form> {
   const chunks: Buffer[] = [];
   let sizeBytes = 0;
   await body.readInto((chunk) => {

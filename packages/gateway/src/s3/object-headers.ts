@@ -15,17 +15,11 @@ export const STORED_HEADERS = [
  * Headers that ask for features that we do not have. We must not ignore them, because the client
  * would rely on the feature.
  */
-const UNIMPLEMENTED_PREFIXES = ['x-amz-server-side-encryption'] as const;
 const UNIMPLEMENTED_HEADERS = [
   'x-amz-write-offset-bytes',
   // A PUT replaces the whole object (RFC 9110, section 14.5).
   'content-range',
 ] as const;
-
-/** Accepted values: they ask for the behaviour that we have anyway. */
-const DEFAULTS: ReadonlyMap<string, string> = new Map([
-  ['x-amz-server-side-encryption-bucket-key-enabled', 'false'],
-]);
 
 /**
  * Refuses headers for unsupported features.
@@ -33,12 +27,6 @@ const DEFAULTS: ReadonlyMap<string, string> = new Map([
  * @throws S3Error NotImplemented with the header named.
  */
 export function refuseUnimplementedHeaders(headers: Headers): void {
-  for (const [name, value] of headers) {
-    if (!name.startsWith('x-amz-') || DEFAULTS.get(name) === value) continue;
-    if (UNIMPLEMENTED_PREFIXES.some((prefix) => name.startsWith(prefix))) {
-      throw new S3Error('NotImplemented', { Header: name });
-    }
-  }
   for (const name of UNIMPLEMENTED_HEADERS) {
     // Some SDKs send an empty header. It asks for nothing.
     if (nonEmpty(headers.get(name)) !== null) throw new S3Error('NotImplemented', { Header: name });

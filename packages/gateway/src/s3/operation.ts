@@ -1,6 +1,7 @@
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import type { Clock, Random } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
+import type { ObjectKeys } from '@azimuth/encryption';
 
 import type { AccountDirectory } from '../auth/accounts';
 import type { S3Response } from '../message/response';
@@ -17,6 +18,8 @@ export interface OperationContext {
   readonly region: string;
   readonly accounts: AccountDirectory;
   readonly destinations: DestinationInspector;
+  readonly keys: ObjectKeys;
+  readonly encryptByDefault: boolean;
 }
 
 /**

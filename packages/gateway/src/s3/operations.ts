@@ -35,6 +35,7 @@ import { putObjectLegalHold } from './object/put-object-legal-hold';
 import { putObjectRetention } from './object/put-object-retention';
 import { putObjectTagging } from './object/put-object-tagging';
 import { restoreObject } from './object/restore-object';
+import { updateObjectEncryption } from './object/update-object-encryption';
 import type { Operation } from './operation';
 
 /** An operation of the S3 API that this gateway knows but answers with 501 NotImplemented. */
@@ -84,15 +85,12 @@ const SUPPORTED: readonly Operation[] = [
   putObjectRetention,
   putObjectTagging,
   restoreObject,
+  updateObjectEncryption,
   uploadPart,
   uploadPartCopy,
 ];
 
-const PLANNED = [
-  'PutBucketEncryption',
-  'PutBucketInventoryConfiguration',
-  'UpdateObjectEncryption',
-] as const;
+const PLANNED = ['PutBucketInventoryConfiguration'] as const;
 
 const DIRECTORY_BUCKETS =
   'it is for directory buckets, and all buckets here are general purpose ones';

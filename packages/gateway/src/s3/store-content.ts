@@ -1,6 +1,7 @@
 import { outagePolicyOf, spreadOf } from '@azimuth/bucket-rules';
 import { hasCode, required } from '@azimuth/common';
-import type { WriteOptions, WrittenBody } from '@azimuth/data-path';
+import type { DataPath, WriteOptions, WrittenBody } from '@azimuth/data-path';
+import type { DataKey } from '@azimuth/encryption';
 import type { ChecksumAlgorithm, CommittedData, StoredChecksum } from '@azimuth/proto';
 
 import { S3Error } from '../message/s3-error';
@@ -13,7 +14,10 @@ import type { S3Request } from './request';
 /** The source of the bytes of a new version or part. */
 export interface ContentSource {
   /** Writes the bytes to the data path. */
-  readonly write: (options: Omit<WriteOptions, 'sizeBytes'>) => Promise<WrittenBody>;
+  readonly write: (
+    dataPath: DataPath,
+    options: Omit<WriteOptions, 'sizeBytes'>,
+  ) => Promise<WrittenBody>;
   /** Refuses written bytes that are not the bytes that the client meant, by an error. */
   readonly check?: (digests: WrittenBody['digests']) => void | Promise<void>;
 }
@@ -22,15 +26,17 @@ export interface ContentSource {
 export function contentOfRequest(
   { body }: S3Request,
   { sizeBytes, expected }: { readonly sizeBytes: number; readonly expected: ExpectedDigests },
-  { dataPath }: OperationContext,
 ): ContentSource {
   return {
-    write: (options) => dataPath.write(body.source, { ...options, sizeBytes }),
+    write: (dataPath, options) => dataPath.write(body.source, { ...options, sizeBytes }),
     check: (digests) => verifyDigests(expected, digests, body.trailers()),
   };
 }
 
 export interface ContentOptions {
+  /** Null stores the bytes in clear. */
+  readonly dataKey: DataKey | null;
+  readonly partNumber?: number;
   readonly storageClass: string;
   /** Algorithm of the checksum to store; null for none. */
   readonly algorithm: ChecksumAlgorithm | null;
@@ -55,24 +61,28 @@ export interface StoredContent {
 export async function storeContent(
   source: ContentSource,
   { bucket, indexSlot }: ObjectLocation,
-  { storageClass, algorithm, signal }: ContentOptions,
+  { storageClass, algorithm, dataKey, partNumber, signal }: ContentOptions,
   { dataPath }: OperationContext,
 ): Promise<StoredContent> {
-  const { data, sizeBytes, digests } = await source.write({
-    indexSlot,
-    outagePolicy: outagePolicyOf(bucket),
-    spread: spreadOf(storageClass),
-    storageClass,
-    digests: digestsToCompute(algorithm),
-    signal,
-  });
+  const { data, sizeBytes, digests } = await source.write(
+    dataKey?.over(dataPath, partNumber) ?? dataPath,
+    {
+      indexSlot,
+      outagePolicy: outagePolicyOf(bucket),
+      spread: spreadOf(storageClass),
+      storageClass,
+      digests: digestsToCompute(algorithm),
+      signal,
+    },
+  );
   try {
     await source.check?.(digests);
   } catch (error) {
     dataPath.discard(data.blobs);
     throw error;
   }
-  const etag = required(digests.get('MD5'), 'MD5 digest').toString('hex');
+  const md5 = required(digests.get('MD5'), 'MD5 digest').toString('hex');
+  const etag = dataKey?.etagOf(md5) ?? md5;
   return { data, sizeBytes, etag, checksum: fullObjectChecksum(algorithm, digests) };
 }
 

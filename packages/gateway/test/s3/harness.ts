@@ -1,6 +1,8 @@
 import type { Random } from '@azimuth/common';
 import { seededRandom } from '@azimuth/common';
-import { MemoryMetadataClient } from '@azimuth/testkit';
+import { ObjectKeys } from '@azimuth/encryption';
+import { APPLY_VERSION } from '@azimuth/testkit';
+import { MemoryMetadataClient, TEST_ROOT_KEY } from '@azimuth/testkit';
 
 import { accountDirectory } from '../../src/auth/accounts';
 import type { RequestAccess } from '../../src/auth/authorize';
@@ -55,6 +57,7 @@ export interface Call {
   /** Replaces the length of `body`. */
   readonly sizeBytes?: number | null;
   readonly principal?: Principal;
+  readonly isSecure?: boolean;
   /** By default everything is allowed. */
   readonly access?: RequestAccess;
   readonly authenticateForm?: S3Request['authenticateForm'];
@@ -107,6 +110,8 @@ export class Harness {
       clock,
       random,
       region,
+      keys: new ObjectKeys({ rootKey: TEST_ROOT_KEY }, { metadata, view, clock }),
+      encryptByDefault: true,
       accounts,
       destinations: {
         inspect: (destination) => {
@@ -129,6 +134,7 @@ export class Harness {
       replicaBytesMax: 131_072,
       blockBytes: 65_536,
       indexGroups,
+      applyVersion: APPLY_VERSION,
     };
     const metadata = await MemoryMetadataClient.create({ settings, ...tools });
     return new Harness(metadata, tools, region);
@@ -215,7 +221,7 @@ function makeRequest(call: Call): Omit<S3Request, 'bucketRecord' | 'decision'> {
     access: call.access ?? FULL_ACCESS,
     authenticateForm: call.authenticateForm ?? anonymousForm,
     sourceIp: '127.0.0.1',
-    isSecure: false,
+    isSecure: call.isSecure ?? false,
     origin: 'http://localhost:9000',
     body: {
       sizeBytes: call.sizeBytes === undefined ? body.byteLength : call.sizeBytes,

@@ -2,8 +2,10 @@ import { IAMClient } from '@aws-sdk/client-iam';
 import { S3Client } from '@aws-sdk/client-s3';
 import { STSClient } from '@aws-sdk/client-sts';
 import type { Logger } from '@azimuth/common';
-import { parseConfig, seededRandom, systemClock } from '@azimuth/common';
-import { MemoryMetadataClient } from '@azimuth/testkit';
+import { formatRootKey, parseConfig, seededRandom, systemClock } from '@azimuth/common';
+import { ObjectKeys } from '@azimuth/encryption';
+import { APPLY_VERSION } from '@azimuth/testkit';
+import { MemoryMetadataClient, TEST_ROOT_KEY } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 
 import { gatewayConfigSchema } from '../../src/gateway-config';
@@ -81,6 +83,7 @@ export class ClusterGateway {
       replicaBytesMax: 131_072,
       blockBytes: 65_536,
       indexGroups: 1,
+      applyVersion: APPLY_VERSION,
     };
     const metadata = await MemoryMetadataClient.create({ settings, clock, random });
     const log = new LogLines();
@@ -95,6 +98,7 @@ export class ClusterGateway {
         accessKey: ROOT.accessKeyId,
         secretKey: ROOT.secretAccessKey,
         drainMs: 10,
+        rootKey: formatRootKey(TEST_ROOT_KEY),
         ...change,
       },
     });
@@ -118,15 +122,24 @@ export class ClusterGateway {
   }
 
   s3(credentials: Keys = ROOT): S3Client {
-    return this.#keep(new S3Client({ ...this.#settings(credentials), forcePathStyle: true }));
+    return this.#keep(new S3Client({ ...this.settings(credentials), forcePathStyle: true }));
   }
 
   iam(credentials: Keys = ROOT): IAMClient {
-    return this.#keep(new IAMClient(this.#settings(credentials)));
+    return this.#keep(new IAMClient(this.settings(credentials)));
   }
 
   sts(credentials: Keys = ROOT): STSClient {
-    return this.#keep(new STSClient(this.#settings(credentials)));
+    return this.#keep(new STSClient(this.settings(credentials)));
+  }
+
+  /** The keys as another process of the cluster has them. */
+  keys(): ObjectKeys {
+    const { metadata } = this;
+    return new ObjectKeys(
+      { rootKey: TEST_ROOT_KEY },
+      { metadata, view: metadata.view, clock: systemClock },
+    );
   }
 
   async close(): Promise<void> {
@@ -134,7 +147,7 @@ export class ClusterGateway {
     await this.service.close();
   }
 
-  #settings(credentials: Keys): {
+  settings(credentials: Keys): {
     readonly region: string;
     readonly endpoint: string;
     readonly credentials: Keys;

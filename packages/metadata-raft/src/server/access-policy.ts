@@ -15,6 +15,8 @@ const ALLOWED: Partial<Record<Role, ReadonlySet<string>>> = {
     'CommitVersion',
     'DeleteVersion',
     'UpdateVersion',
+    'SetEncryption',
+    'SetDocument',
     'RestoreVersion',
     'NoteAccess',
     'CreateUpload',

@@ -8,6 +8,7 @@ import type {
   SessionRequest,
 } from '@azimuth/proto';
 
+import { APPLY_VERSION } from '../state-machine/group-state-machine';
 import type { RootCommandSet } from '../state-machine/root-commands';
 import type { GroupEndpoint } from './group-endpoint';
 import { planIntent } from './metadata-intent';
@@ -94,6 +95,13 @@ export class MembershipReconciler {
       await root.propose('ChangeMetadataNodes', { expected: [], put: founders(), remove: [] });
       return;
     }
+    const applyVersion = commonApplyVersion(nodes, statuses);
+    if (
+      applyVersion === APPLY_VERSION &&
+      applyVersion > (root.commands.state.map().settings.applyVersion ?? 0)
+    ) {
+      await root.propose('RaiseApplyVersion', { applyVersion });
+    }
     const groups = viewsOf(statuses);
     const leaders = groups.map(({ group, leader }) => `${group}=${leader}`).join();
     if (leaders !== this.#leaders) this.#steadySinceMs = clock.monotonicMs();
@@ -133,6 +141,17 @@ export class MembershipReconciler {
     if (isNormal || this.#rounds.isClosed) return;
     this.#options.logger.warn({ error }, 'cannot change the metadata nodes yet; will retry');
   }
+}
+
+/** The lowest version of the nodes. A node that does not answer may have any version. */
+export function commonApplyVersion(
+  nodes: readonly Pick<MetadataNodeEntry, 'nodeId'>[],
+  statuses: readonly MetadataStatus[],
+): number {
+  const versions = new Map(
+    statuses.map(({ nodeId, groups }) => [nodeId, groups[0]?.integrity?.applyVersion]),
+  );
+  return Math.min(...nodes.map(({ nodeId }) => versions.get(nodeId) ?? 0));
 }
 
 /** Returns one view for each group, from the leader with the latest term. */

@@ -52,6 +52,7 @@ const SETTLING_COMMANDS: ReadonlySet<string> = new Set<RootCommandName>([
   'RemoveBucket',
   'CommitIdentities',
   'SetStorageClass',
+  'SetDocument',
 ]);
 
 const RANGE_QUERIES: ReadonlySet<string> = new Set<IndexQueryName>([

@@ -2,7 +2,7 @@ import { hasPendingCopy, INTELLIGENT_TIERING, lifecycleStamp } from '@azimuth/bu
 import { required, StoreError } from '@azimuth/common';
 import type { CommittedData, IndexCommands, LifecycleEffect, VersionHead } from '@azimuth/proto';
 
-import { checkSize } from './blob-ledger';
+import { checkEncryption, checkSize } from './blob-ledger';
 import { LIFECYCLE } from './command-context';
 import type { CommandContext } from './command-context';
 import { addressOf, versionOwner } from './index-state';
@@ -70,18 +70,20 @@ function stillApplies(
 }
 
 /** The old blobs become garbage in the same apply in which the new ones get their reference. */
-function replaceData(
+export function replaceData(
   { versions, blobs, fences }: IndexState,
   at: KeyAddress,
-  { sequence, sizeBytes }: VersionHead,
+  head: VersionHead,
   data: CommittedData,
   { nowMs }: CommandContext,
 ): void {
+  const { sequence, sizeBytes } = head;
   checkSize(sizeBytes, data);
+  checkEncryption(head, data);
   blobs.check(at, data.blobs, nowMs);
   fences.check(data);
   const old = required(versions.body(at, sequence), 'body');
-  versions.putBody(at, sequence, { inline: data.inline, blobs: data.blobs, parts: old.parts });
+  versions.putBody(at, sequence, { ...data, parts: old.parts });
   blobs.release(old.blobs, nowMs);
   blobs.add(data, versionOwner(at, sequence), nowMs);
 }

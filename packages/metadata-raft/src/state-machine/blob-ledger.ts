@@ -2,10 +2,11 @@ import { StoreError } from '@azimuth/common';
 import {
   BLOB_COMMIT_AGE_MAX_MS,
   createdMsOfBlob,
+  encryptedSize,
   indexSlotOfBlob,
   indexSlotOfKey,
 } from '@azimuth/proto';
-import type { BlobOwner, BlobRef, CommittedData } from '@azimuth/proto';
+import type { BlobOwner, BlobRef, CommittedData, VersionAttributes } from '@azimuth/proto';
 
 import type { CheckedStore } from './checked-store';
 import type { Outbox } from './outbox';
@@ -104,12 +105,26 @@ function refusal(reason: string, blobId: string): StoreError {
 }
 
 /** @throws StoreError INVALID_ARGUMENT when the data does not have the size that the record gives */
-export function checkSize(sizeBytes: number, { inline, blobs }: CommittedData): void {
+export function checkSize(sizeBytes: number, { inline, blobs, streams }: CommittedData): void {
   const actualBytes = blobs.reduce(
     (sum, blob) => sum + (blob.plainBytes ?? blob.sizeBytes),
     inline?.length ?? 0,
   );
-  if (actualBytes !== sizeBytes || (inline !== null && blobs.length > 0)) {
+  const isWhole =
+    streams === undefined
+      ? actualBytes === sizeBytes
+      : actualBytes === encryptedSize(streams) &&
+        sizeBytes === streams.reduce((sum, each) => sum + (each.plainBytes ?? each.sizeBytes), 0);
+  if (!isWhole || (inline !== null && blobs.length > 0)) {
     throw new StoreError('INVALID_ARGUMENT', { sizeBytes, actualBytes });
   }
+}
+
+/** @throws StoreError INVALID_ARGUMENT for plain data with a key, or encrypted data without one */
+export function checkEncryption(
+  { encryption }: Pick<VersionAttributes, 'encryption'>,
+  { streams }: CommittedData,
+): void {
+  if ((encryption === undefined) === (streams === undefined)) return;
+  throw new StoreError('INVALID_ARGUMENT', { reason: 'the data does not match its encryption' });
 }

@@ -20,7 +20,7 @@ import { StoreError } from '@azimuth/common';
 import { z } from 'zod';
 
 import { identityChange } from './identity-schema';
-import { isCount, isHexId, isObjectKey, isPlainCommit } from './plain-commit';
+import { isCount, isHexId, isObjectKey, isPlainCommit, isStream } from './plain-commit';
 
 /**
  * The schema of every command, checked before the command is logged. Every replica applies a logged
@@ -93,6 +93,7 @@ const blob = z.object({
 });
 const missing = z.object({ blobId, shardIndexes });
 const data = z.object({
+  streams: z.array(z.custom(isStream)).max(PART_NUMBER_MAX).optional(),
   inline: bytes.nullable(),
   blobs: z.array(blob).max(PART_NUMBER_MAX),
   missing: z.array(missing).max(PART_NUMBER_MAX),
@@ -142,6 +143,7 @@ const settings = z.object({
   survive: z.enum(['zone', 'zone+1']).optional(),
   lifecycleDaySeconds: count.min(1).optional(),
   canGrow: z.boolean().optional(),
+  applyVersion: count.optional(),
 });
 const group = z.object({
   profile,
@@ -268,6 +270,12 @@ const ROOT_ARGS: Readonly<Record<RootCommandName, z.ZodType>> = {
     }),
   }),
   RequestCensus: z.object({}),
+  RaiseApplyVersion: z.object({ applyVersion: count }),
+  SetDocument: z.object({
+    name: text.min(1),
+    document: document.nullable(),
+    expected: document.nullable(),
+  }),
   BeginWalk: z.object({ bucket: name, bucketId: hexId, purpose: z.enum(WALK_PURPOSES) }),
   SaveWalk: z.object({
     bucketId: hexId,
@@ -345,6 +353,14 @@ const INDEX_ARGS: Readonly<Record<IndexCommandName, z.ZodType>> = {
     delayMs: count.max(RESTORE_DELAY_MS_MAX),
     days: count.max(RESTORE_DAYS_MAX),
     dayMs: count.min(1).max(DAY_MS),
+  }),
+  SetEncryption: z.object({
+    ...address,
+    versionId: text,
+    stamp: text,
+    expectedKey: text.nullable(),
+    encryption: attributes.encryption.nonoptional(),
+    data: data.nullable(),
   }),
   SettleRestore: z.object({ ...address, versionId: text }),
   NoteAccess: z.object({ ...address, versionId: text }),

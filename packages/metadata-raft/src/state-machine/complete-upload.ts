@@ -1,4 +1,5 @@
 import { StoreError } from '@azimuth/common';
+import { joinedStreams } from '@azimuth/proto';
 import type { BlobRef, IndexCommands, PartRecord, VersionBody, VersionPart } from '@azimuth/proto';
 
 import type { CommandContext } from './command-context';
@@ -84,5 +85,5 @@ function joinParts(chosen: readonly PartRecord[]): VersionBody {
       checksum: part.checksum?.value ?? null,
     });
   }
-  return { inline, blobs, parts };
+  return { inline, blobs, parts, ...joinedStreams(chosen) };
 }

@@ -27,9 +27,10 @@ const NO_PAGE = new Uint8Array(0);
  * fields; 6: texts of refusals; 7: order of replicas, counts of copies in other regions; 8: fence
  * of a passive region, times of replicas; 9: repeated and deleted replicas;
  * 10: conditions of a bucket's configurations and versioning; 11: landmarks, and places of versions
- * from earlier releases; 12: recovery points, Object Lock, lifecycle and restores.
+ * from earlier releases; 12: recovery points, Object Lock, lifecycle and restores;
+ * 13: encryption, documents, quotas and details of events.
  */
-export const APPLY_VERSION = 12;
+export const APPLY_VERSION = 13;
 /** Marks a digest chain whose entries were applied by more than one version. */
 const MIXED_VERSIONS = 0;
 /**

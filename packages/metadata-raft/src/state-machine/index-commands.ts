@@ -3,7 +3,7 @@ import { plainAttributes } from '@azimuth/proto';
 import type { Command, IndexCommandName, IndexCommands, VersionBody } from '@azimuth/proto';
 
 import { applyLifecycle } from './apply-lifecycle';
-import { checkSize } from './blob-ledger';
+import { checkEncryption, checkSize } from './blob-ledger';
 import type { CheckedStore } from './checked-store';
 import type { CommandContext } from './command-context';
 import { completeUpload } from './complete-upload';
@@ -15,6 +15,7 @@ import { LockRefusal } from './lock-trail';
 import { acceptRepeatedCopy } from './repeated-copy';
 import { replaceBlob } from './replace-blob';
 import { noteAccess, restoreVersion, settleRestore } from './restore-commands';
+import { setEncryption } from './set-encryption';
 import { updateVersion } from './update-version';
 import { NULL_VERSION_ID } from './version-id';
 import type { KeyAddress } from './version-store';
@@ -44,6 +45,7 @@ export class IndexCommandSet implements CommandSet {
       UpdateVersion: (args, context) => updateVersion(this.state, args, context),
       ApplyLifecycle: (args, context) => applyLifecycle(this.state, args, context),
       RestoreVersion: (args, context) => restoreVersion(this.state, args, context),
+      SetEncryption: (args, context) => setEncryption(this.state, args, context),
       SettleRestore: (args, context) => settleRestore(this.state, args, context),
       NoteAccess: (args, context) => noteAccess(this.state, args, context),
       CreateUpload: (args, context) => this.#createUpload(args, context),
@@ -74,7 +76,7 @@ export class IndexCommandSet implements CommandSet {
 
   abandon(command: Command, { nowMs }: CommandContext, refusal: StoreError): void {
     if (refusal instanceof LockRefusal) this.state.locks.append(refusal.decision);
-    if (['CommitVersion', 'CommitPart', 'ApplyLifecycle'].includes(command.name)) {
+    if (['CommitVersion', 'CommitPart', 'ApplyLifecycle', 'SetEncryption'].includes(command.name)) {
       const { data } = command.args as Args<'CommitVersion' | 'CommitPart' | 'ApplyLifecycle'>;
       this.state.blobs.abandon(data?.blobs ?? [], nowMs);
     } else if (command.name === 'ReplaceBlob') {
@@ -105,6 +107,7 @@ export class IndexCommandSet implements CommandSet {
     this.state.usage.checkOpen(args.bucketId);
     this.state.region.check(draft.replica);
     checkSize(draft.sizeBytes, data);
+    checkEncryption(draft, data);
     this.state.blobs.check(at, data.blobs, context.nowMs);
     this.state.fences.check(data);
     if (args.precondition !== null || args.decidedOn !== undefined) {
@@ -117,7 +120,7 @@ export class IndexCommandSet implements CommandSet {
       this.state.blobs.abandon(data.blobs, context.nowMs);
       return earlier;
     }
-    const body: VersionBody = { inline: data.inline, blobs: data.blobs, parts: null };
+    const body: VersionBody = { parts: null, ...data };
     const result = this.state.putVersion(at, args, { draft, partsCount: 0, body }, context);
     this.state.blobs.add(data, versionOwner(at, result.sequence), context.nowMs);
     return result;
@@ -178,7 +181,9 @@ export class IndexCommandSet implements CommandSet {
     const { nowMs } = context;
     const at = addressOf(args);
     this.state.usage.checkOpen(args.bucketId);
-    this.state.region.check(this.state.uploads.require(at, uploadId).replica);
+    const upload = this.state.uploads.require(at, uploadId);
+    this.state.region.check(upload.replica);
+    checkEncryption(upload, data);
     checkSize(part.sizeBytes, data);
     if ((data.inline === null ? 0 : 1) + data.blobs.length !== 1) {
       throw new StoreError('INVALID_ARGUMENT', { reason: 'a part is inline or one blob' });
@@ -189,8 +194,7 @@ export class IndexCommandSet implements CommandSet {
     this.state.uploads.putPart(at, uploadId, {
       ...part,
       lastModifiedMs: nowMs,
-      inline: data.inline,
-      blobs: data.blobs,
+      ...data,
     });
     const owner = {
       bucketId: at.bucketId,

@@ -35,8 +35,10 @@ export function isPlainCommit(args: unknown): boolean {
 }
 
 function isInline(data: unknown): boolean {
-  if (!isObjectOf(data, DATA_FIELDS)) return false;
-  const { inline, blobs, missing } = data;
+  if (!isObject(data)) return false;
+  const { inline, blobs, missing, streams } = data;
+  const isEncrypted = Array.isArray(streams) && streams.length === 1 && isStream(streams[0]);
+  if (!isObjectOf(data, DATA_FIELDS + Number(isEncrypted))) return false;
   return inline instanceof Uint8Array && isEmptyArray(blobs) && isEmptyArray(missing);
 }
 
@@ -46,6 +48,12 @@ function isPlainDraft(draft: unknown): boolean {
     PLAIN_DRAFT_CHECKS.every(([name, isValid]) => isValid(draft[name])) &&
     Object.keys(draft).every((name) => Object.hasOwn(PLAIN_DRAFT, name))
   );
+}
+
+export function isStream(stream: unknown): boolean {
+  if (!isObject(stream)) return false;
+  const { number, sizeBytes, nonce, plainBytes = 0 } = stream;
+  return isCount(number) && isCount(sizeBytes) && isCount(plainBytes) && isText(nonce);
 }
 
 export function isHexId(value: unknown): value is string {

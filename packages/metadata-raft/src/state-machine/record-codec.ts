@@ -183,40 +183,65 @@ function blobOfFields(fields: BlobFields): BlobRef {
 }
 
 /**
- * Encodes `[inline, blobs, parts]`. The inline bytes are a separate piece, so that they are not
- * copied.
+ * Encodes `[inline, blobs, parts]`, with `streams` as a fourth element when the body is encrypted.
+ * The inline bytes are a separate piece, so that they are not copied.
  */
 export function encodeBody(body: VersionBody): readonly Uint8Array[] {
   const { inline, blobs, parts } = body;
-  if (inline === null) return [encodeRecord([null, blobs.map(blobFields), parts])];
+  const more = streamFields(body);
+  if (inline === null) return [encodeRecord([null, blobs.map(blobFields), parts, ...more])];
   const isPlain = blobs.length === 0 && parts === null;
   const rest = isPlain
     ? [NO_BLOBS_NO_PARTS]
     : [encodeRecord(blobs.map(blobFields)), encodeRecord(parts)];
-  return [headOfInline(inline.length), inline, ...rest];
+  return [
+    headOfInline(0x93 + more.length, inline.length),
+    inline,
+    ...rest,
+    ...more.map(encodeRecord),
+  ];
 }
 
-/**
- * The start of an array with three elements, the first with this many bytes, as `encodeRecord`
- * writes it.
- */
-function headOfInline(lengthBytes: number): Buffer {
-  if (lengthBytes < 0x100) return Buffer.from([0x93, 0xc4, lengthBytes]);
+type StreamFields = [number: number, sizeBytes: number, nonce: string, plainBytes: number | null];
+
+function streamFields({ streams }: Pick<VersionBody, 'streams'>): StreamFields[][] {
+  if (streams === undefined) return [];
+  return [
+    streams.map((each) => [each.number, each.sizeBytes, each.nonce, each.plainBytes ?? null]),
+  ];
+}
+
+function streamsOfFields(fields: StreamFields[] | undefined): Pick<VersionBody, 'streams'> {
+  if (fields === undefined) return {};
+  return {
+    streams: fields.map(([number, sizeBytes, nonce, plainBytes]) => ({
+      number,
+      sizeBytes,
+      nonce,
+      ...(plainBytes !== null && { plainBytes }),
+    })),
+  };
+}
+
+/** The start of an array whose first element has this many bytes, as `encodeRecord` writes it. */
+function headOfInline(arrayByte: number, lengthBytes: number): Buffer {
+  if (lengthBytes < 0x100) return Buffer.from([arrayByte, 0xc4, lengthBytes]);
   if (lengthBytes < 0x10000) {
-    return Buffer.from([0x93, 0xc5, lengthBytes >>> 8, lengthBytes & 0xff]);
+    return Buffer.from([arrayByte, 0xc5, lengthBytes >>> 8, lengthBytes & 0xff]);
   }
-  const head = Buffer.from([0x93, 0xc6, 0, 0, 0, 0]);
+  const head = Buffer.from([arrayByte, 0xc6, 0, 0, 0, 0]);
   head.writeUInt32BE(lengthBytes, 2);
   return head;
 }
 
 export function decodeBody(content: Buffer): VersionBody {
-  const [inline, blobs, parts] = decodeRecord(content) as [
+  const [inline, blobs, parts, streams] = decodeRecord(content) as [
     Uint8Array | null,
     BlobFields[],
     VersionBody['parts'],
+    StreamFields[]?,
   ];
-  return { inline, blobs: blobs.map(blobOfFields), parts };
+  return { inline, blobs: blobs.map(blobOfFields), parts, ...streamsOfFields(streams) };
 }
 
 /** A blob in use, with the version or part that uses it. */
@@ -337,7 +362,7 @@ export function decodeUpload(
 export function encodePart(part: PartRecord): Buffer {
   const { partNumber, etag, sizeBytes, lastModifiedMs, checksum } = part;
   const first = [partNumber, etag, sizeBytes, lastModifiedMs, checksum];
-  const second = [part.inline, part.blobs.map(blobFields)];
+  const second = [part.inline, part.blobs.map(blobFields), ...streamFields(part)];
   return joinTwo(encodeRecord(first), encodeRecord(second));
 }
 
@@ -351,8 +376,17 @@ export function decodePartSummary(content: Buffer): PartSummary {
 }
 
 export function decodePart(content: Buffer): PartRecord {
-  const [inline, blobs] = decodeRecord(splitTwo(content)[1]) as [Uint8Array | null, BlobFields[]];
-  return { ...decodePartSummary(content), inline, blobs: blobs.map(blobOfFields) };
+  const [inline, blobs, streams] = decodeRecord(splitTwo(content)[1]) as [
+    Uint8Array | null,
+    BlobFields[],
+    StreamFields[]?,
+  ];
+  return {
+    ...decodePartSummary(content),
+    inline,
+    blobs: blobs.map(blobOfFields),
+    ...streamsOfFields(streams),
+  };
 }
 
 function joinTwo(first: Buffer, second: Buffer): Buffer {

@@ -18,6 +18,7 @@ import type { BucketRecord, Command, RootCommandName, RootCommands } from '@azim
 import type { CheckedStore } from './checked-store';
 import type { CommandContext } from './command-context';
 import type { Counters } from './counters';
+import { raiseApplyVersion, setDocument } from './document-commands';
 import type { CommandSet } from './group-state-machine';
 import {
   changeConfiguration,
@@ -80,6 +81,8 @@ export class RootCommandSet implements CommandSet {
     RemoveZone: (args, context) => removeZone(this.state, args, context),
     ChangeMetadataNodes: (args, context) => changeMetadataNodes(this.state, args, context),
     RegisterMetadataNode: (args, context) => registerMetadataNode(this.state, args, context),
+    SetDocument: (args, context) => setDocument(this.state, args, context),
+    RaiseApplyVersion: (args, context) => raiseApplyVersion(this.state, args, context),
     SetStorageClass: (args, context) => setStorageClass(this.state, args, context),
     SetRegionMode: (args, context) => this.#setRegionMode(args, context),
     AcquireLease: (args, context) => this.#acquireLease(args, context),

@@ -27,6 +27,7 @@ const BUCKETS_LIMIT_MAX = 10_000;
 const HANDLERS: Handlers = {
   GetBucket: (state, { name }) => state.get('bucket', name),
   ListBuckets: listBuckets,
+  GetDocument: (state, { name }) => state.get('document', name)?.[1] ?? null,
   GetLease: (state, { name }) => state.get('lease', name),
   ListLeases: (state, { prefix }) =>
     [...state.all('lease')].filter(({ name }) => name.startsWith(prefix)),
@@ -90,12 +91,13 @@ function fullDocument(state: RootState, withIdentities: boolean): ClusterMapDocu
     intents: [...state.all('intent')],
     regionState: state.get('region', ''),
     buckets: [...state.all('bucket')],
+    documents: [...state.all('document')],
     identities: withIdentities ? [...state.all('identity')] : [],
     identityRevision: state.counters.identityRevision,
   };
 }
 
-type WatchedKind = 'node' | 'disk' | 'group' | 'intent' | 'bucket' | 'identity';
+type WatchedKind = 'node' | 'disk' | 'group' | 'intent' | 'bucket' | 'identity' | 'document';
 
 function delta(
   state: RootState,
@@ -113,6 +115,7 @@ function delta(
   const groups = pick('group');
   const intents = pick('intent');
   const buckets = pick('bucket');
+  const documents = pick('document');
   const identities = withIdentities ? pick('identity') : { present: [], removed: [] };
   return {
     nodes: nodes.present,
@@ -127,6 +130,8 @@ function delta(
     regionState: state.get('region', ''),
     buckets: buckets.present,
     removedBuckets: buckets.removed,
+    documents: documents.present,
+    removedDocuments: documents.removed,
     identities: identities.present,
     removedIdentities: identities.removed.map(identityOf),
     identityRevision: state.counters.identityRevision,

@@ -39,6 +39,7 @@ interface RootRecords {
   /** Named `kind/name`. */
   readonly identity: IdentityEntry;
   readonly walk: WalkRecord;
+  readonly document: readonly [name: string, text: string];
   /** One record without a name. */
   readonly region: RegionState;
 }
@@ -58,6 +59,7 @@ const LETTERS: Readonly<Record<RootKind, string>> = {
   intent: 'T',
   identity: 'I',
   walk: 'W',
+  document: 'O',
   region: 'R',
 };
 const KINDS = Object.keys(LETTERS) as RootKind[];
@@ -84,6 +86,7 @@ export class RootState {
     intent: new Map(),
     identity: new Map(),
     walk: new Map(),
+    document: new Map(),
     region: new Map(),
   };
   /** Kinds whose records in memory are not sorted by name yet. */

@@ -140,6 +140,7 @@ export class IndexModel {
       case 'ApplyLifecycle':
       case 'RestoreVersion':
       case 'SettleRestore':
+      case 'SetEncryption':
       case 'NoteAccess':
       case 'SetEventConsumer':
       case 'AdvanceEventConsumer':

@@ -1,3 +1,4 @@
+import type { VersionEncryption } from './encryption-records';
 import type { LifecycleCondition, LifecycleEffect, Restore } from './lifecycle-records';
 import type {
   Actor,
@@ -93,7 +94,7 @@ interface DecidedAddress extends ObjectAddress {
 }
 
 /** The data of a new version or part, as stored by the data path. */
-export interface CommittedData {
+export interface CommittedData extends Pick<VersionBody, 'streams'> {
   readonly inline: Uint8Array | null;
   readonly blobs: readonly BlobRef[];
   readonly missing: readonly MissingShards[];
@@ -299,6 +300,17 @@ export interface RootCommands {
    * INVALID_ARGUMENT with `detail.reason` when the disks cannot hold the placement.
    */
   readonly SetStorageClass: Of<ClassSettings & { readonly storageClass: string }, null>;
+  /** Records that every metadata node applies entries with this version. It never goes back. */
+  RaiseApplyVersion: Of<{ readonly applyVersion: number }, null>;
+  /**
+   * Compare-and-set of a document of the cluster: a JSON text that all watchers get, such as a key
+   * of the keyring. Null means none. Errors: PRECONDITION_FAILED; INVALID_ARGUMENT with
+   * `detail.limit`, or while the cluster is not upgraded.
+   */
+  SetDocument: Of<
+    { readonly name: string; readonly document: string | null; readonly expected: string | null },
+    null
+  >;
   /** Takes or renews a lease. Returns the lease with its present holder. */
   readonly AcquireLease: Of<
     { readonly name: string; readonly holder: string; readonly ttlMs: number },
@@ -441,6 +453,20 @@ export interface IndexCommands {
         readonly dayMs: number;
       },
     { readonly isReady: boolean }
+  >;
+  /**
+   * Compare-and-set: wraps the data key of a version anew, or replaces its plain bytes by encrypted
+   * `data`. Errors: PRECONDITION_FAILED, BUCKET_FENCED, and those of the data in `CommitVersion`.
+   */
+  SetEncryption: Of<
+    VersionAddress & {
+      /** The `lifecycleStamp` and the wrapped key of the version that the author has read. */
+      readonly stamp: string;
+      readonly expectedKey: string | null;
+      readonly encryption: VersionEncryption;
+      readonly data: CommittedData | null;
+    },
+    null
   >;
   /** Completes or ends the restore of a version, if that is due by the log's time. */
   readonly SettleRestore: Of<VersionAddress, null>;
@@ -636,7 +662,8 @@ export interface RootQueries {
     { readonly after: string | null; readonly prefix: string; readonly limit: number },
     { readonly buckets: readonly BucketRecord[]; readonly isTruncated: boolean }
   >;
-  readonly GetLease: Of<{ readonly name: string }, LeaseRecord | null>;
+  readonly GetDocument: Of<{ readonly name: string }, string | null>;
+  GetLease: Of<{ readonly name: string }, LeaseRecord | null>;
   /** The leases whose name begins with `prefix`, also those that have expired. */
   readonly ListLeases: Of<{ readonly prefix: string }, readonly LeaseRecord[]>;
   readonly GetRepair: Of<Record<string, never>, RepairRecord | null>;

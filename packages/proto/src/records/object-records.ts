@@ -1,5 +1,6 @@
 import type { BlobId, Profile } from '@azimuth/placement';
 
+import type { EncryptedStream } from './encryption-records';
 import { fieldsExcept } from './fields-except';
 import type { VersionAttributes } from './version-attributes';
 
@@ -71,6 +72,8 @@ export interface VersionPart {
 export interface VersionBody {
   readonly inline: Uint8Array | null;
   readonly blobs: readonly BlobRef[];
+  /** Set when the bytes are encrypted. */
+  readonly streams?: readonly EncryptedStream[];
   /** Null unless CompleteMultipartUpload created the version. */
   readonly parts: readonly VersionPart[] | null;
 }
@@ -165,7 +168,7 @@ export function attributesOf(record: VersionAttributes): VersionAttributes {
   return fieldsExcept(record, OTHER_FIELD_NAMES) as unknown as VersionAttributes;
 }
 
-export interface PartRecord {
+export interface PartRecord extends Pick<VersionBody, 'streams'> {
   readonly partNumber: number;
   readonly etag: string;
   readonly sizeBytes: number;

@@ -12,6 +12,9 @@ import type { ReplicaOrigin, VersionAttributes } from './version-attributes';
  * header whose name begins with `x-amz-`.
  */
 export const REPLICA_HEADER = 'x-amz-azimuth-replica';
+/** The key of an ETag that is not an MD5, in base64. With it, a replica gets the same ETag. */
+export const ETAG_KEY_HEADER = 'x-amz-azimuth-etag-key';
+
 /** The `owner` of a replica that belongs to the owner of the destination bucket (R-15). */
 export const BUCKET_OWNER = 'bucket-owner';
 const DECODED_BYTES_MAX = 64 * 1024;
@@ -30,8 +33,14 @@ export function encodeReplicaHeader(sent: SentHead, region: string, isInParts = 
   const { completeMs, ...head } = sent;
   const { versionId, sequence, lastModifiedMs } = head;
   const replica = head.replica ?? { region, versionId, sequence, lastModifiedMs, completeMs };
-  // The states of other copies, and a restore, mean nothing to the reader.
-  const attributes = { ...attributesOf(head), replication: undefined, restore: undefined, replica };
+  // The states of other copies, a restore and the wrapped key mean nothing to the reader.
+  const attributes = {
+    ...attributesOf(head),
+    replication: undefined,
+    restore: undefined,
+    encryption: undefined,
+    replica,
+  };
   const { sizeBytes, etag, checksum, partsCount } = head;
   const whole = isInParts && partsCount === 0 ? { sizeBytes, etag, checksum } : undefined;
   return deflateRawSync(JSON.stringify({ ...attributes, whole })).toString('base64url');
@@ -43,7 +52,7 @@ export function decodeReplicaHeader(text: string): ReplicaAttributes | null {
   if (fields === null) return null;
   const isValid = Object.entries(ATTRIBUTE_CHECKS).every(([name, check]) => check(fields[name]));
   // A head has other fields too. They describe the bytes, and only the bytes decide them.
-  return isValid && fields['replica'] !== undefined
+  return isValid && fields['replica'] !== undefined && fields['encryption'] === undefined
     ? (attributesOf(fields as unknown as VersionAttributes) as ReplicaAttributes)
     : null;
 }

@@ -129,6 +129,8 @@ export type WatchResult =
 
 /** The encoded form of a cluster map, with arrays instead of maps. */
 export interface ClusterMapDocument {
+  /** See `SetDocument`. Absent in answers of older nodes. */
+  readonly documents?: readonly (readonly [name: string, text: string])[];
   readonly settings: ClusterMap['settings'];
   readonly nodes: readonly (ClusterMap['nodes'] extends ReadonlyMap<string, infer N> ? N : never)[];
   readonly disks: readonly (ClusterMap['disks'] extends ReadonlyMap<string, infer D> ? D : never)[];
@@ -149,6 +151,8 @@ export interface ClusterMapDocument {
 }
 
 export interface ClusterMapDelta {
+  readonly documents?: ClusterMapDocument['documents'];
+  readonly removedDocuments?: readonly string[];
   readonly nodes: ClusterMapDocument['nodes'];
   readonly disks: ClusterMapDocument['disks'];
   readonly groups: ClusterMapDocument['groups'];

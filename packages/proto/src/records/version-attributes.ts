@@ -1,3 +1,5 @@
+import { ENCRYPTION_MODES } from './encryption-records';
+import type { VersionEncryption } from './encryption-records';
 import { isName, isStoredAcl, isStringRecord, isTagRecord, isText } from './field-checks';
 import type { VersionTiering } from './lifecycle-records';
 import { RETENTION_MODES } from './lock-records';
@@ -24,6 +26,8 @@ export interface VersionAttributes extends VersionLock, VersionTiering {
    * Access control list as JSON text that the gateway created. Null grants everything to the owner.
    */
   readonly acl: string | null;
+  /** Absent when the bytes are stored in clear. */
+  readonly encryption?: VersionEncryption;
   /** Set when the version is a copy of a version in another region. */
   readonly replica?: ReplicaOrigin;
   /**
@@ -82,6 +86,7 @@ export const ATTRIBUTE_CHECKS: {
   userMetadata: isStringRecord,
   tags: isTagRecord,
   acl: isStoredAcl,
+  encryption: (value) => value === undefined || isEncryption(value),
   replica: (value) => value === undefined || isReplicaOrigin(value),
   replication: (value) => value === undefined || isReplication(value),
   changed: (value) => value === undefined || isAttributeChange(value),
@@ -132,6 +137,18 @@ function isReplicationState(value: unknown): boolean {
     isName(rule) &&
     ['PENDING', 'COMPLETED', 'FAILED'].includes(status as string) &&
     (reason === undefined || isName(reason))
+  );
+}
+
+function isEncryption(value: unknown): boolean {
+  if (!isFields(value)) return false;
+  const { mode, wrappedKey, bucketKey = 0, keyArn = '', context = {} } = value;
+  return (
+    ENCRYPTION_MODES.some((each) => each === mode) &&
+    isText(wrappedKey) &&
+    Number.isSafeInteger(bucketKey) &&
+    isText(keyArn) &&
+    isStringRecord(context)
   );
 }
 

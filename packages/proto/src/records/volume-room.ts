@@ -72,6 +72,9 @@ const LEAST_ROOMS: { readonly [Name in keyof Commands]: LeastRoom<Commands[Name]
   BeginWalk: ({ purpose }) => (purpose.startsWith('lifecycle') ? 'scarce' : 'ample'),
   SetStorageClass: 'short',
   SaveWalk: 'scarce',
+  RaiseApplyVersion: 'scarce',
+  SetDocument: 'short',
+  SetEncryption: ({ data }) => (data === null ? 'short' : 'ample'),
 
   CommitVersion: 'ample',
   // Without `versionId` the command may create a delete marker, which is one more record.

@@ -22,6 +22,8 @@ export const WALK_PURPOSES = [
   ...REPLICATION_WALKS,
   'lifecycle-survey',
   'lifecycle',
+  'encrypt',
+  'rewrap',
 ] as const;
 export type WalkPurpose = (typeof WALK_PURPOSES)[number];
 
@@ -62,4 +64,13 @@ export interface BucketUsage {
 export interface CopyRequests {
   readonly versions: number;
   readonly bytes: number;
+}
+
+/** The result of the walks `encrypt` and `rewrap`, in versions. */
+export interface EncryptionProgress {
+  readonly seen: number;
+  readonly changed: number;
+  readonly failed: number;
+  /** The error code of the last failure. */
+  readonly reason?: string;
 }

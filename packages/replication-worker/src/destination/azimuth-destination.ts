@@ -1,6 +1,11 @@
 import { hasLock } from '@azimuth/bucket-rules';
 import type { Clock } from '@azimuth/common';
-import { encodeReplicaHeader, plainAttributes, REPLICA_HEADER } from '@azimuth/proto';
+import {
+  encodeReplicaHeader,
+  ETAG_KEY_HEADER,
+  plainAttributes,
+  REPLICA_HEADER,
+} from '@azimuth/proto';
 import type { SentHead, VersionHead } from '@azimuth/proto';
 
 import type { Destination, VersionContent } from './destination';
@@ -43,7 +48,11 @@ export class AzimuthDestination implements Destination {
       await this.#putInParts(head, content, signal);
       return;
     }
-    const headers = { ...digestHeaders(head), ...this.#replicaHeader(head) };
+    const headers = {
+      ...digestHeaders(head, content),
+      ...this.#encryptionHeaders(content),
+      ...this.#replicaHeader(head),
+    };
     const body = { sizeBytes, source: content.read(0, sizeBytes, signal) };
     await this.#bucket.request('PutObject', { method: 'PUT', key, headers, body }, signal);
   }
@@ -51,7 +60,10 @@ export class AzimuthDestination implements Destination {
   /** Looks for the version first, because a second copy would cost much. */
   async #putInParts(head: SentHead, content: VersionContent, signal: AbortSignal): Promise<void> {
     if (await this.putAttributes(head, signal)) return;
-    const headers = { [REPLICA_HEADER]: encodeReplicaHeader(head, this.#region, true) };
+    const headers = {
+      ...this.#encryptionHeaders(content),
+      [REPLICA_HEADER]: encodeReplicaHeader(head, this.#region, true),
+    };
     const { partBytes } = this.#sizes;
     const version = { head, content, headers, partBytes, isContinued: true };
     await new MultipartCopy(this.#bucket, version, signal).run();
@@ -88,6 +100,14 @@ export class AzimuthDestination implements Destination {
 
   close(): void {
     this.#bucket.close();
+  }
+
+  #encryptionHeaders(content: VersionContent): Readonly<Record<string, string>> {
+    const etagKey = content.kms?.dataKey.etagKey;
+    return {
+      ...this.#bucket.encryptionHeaders(content),
+      ...(etagKey && { [ETAG_KEY_HEADER]: etagKey.toString('base64') }),
+    };
   }
 
   #replicaHeader(head: SentHead): Readonly<Record<string, string>> {

@@ -30,6 +30,9 @@ const CODES: ReadonlyMap<string, readonly [scope: ErrorScope, reason: string]> =
   ['ObjectLockMissing', ['bucket', 'DstBucketObjectLockConfigMissing']],
   // The copy would replace a locked version with the id `null`.
   ['ObjectLocked', ['version', 'DstPutObjectNotPermitted']],
+  ['KMS.NotFoundException', ['version', 'DstKmsKeyNotFound']],
+  ['KMS.DisabledException', ['version', 'DstKmsKeyInvalidState']],
+  ['KMS.KMSInvalidStateException', ['version', 'DstKmsKeyInvalidState']],
   ['InvalidAccessKeyId', ['bucket', 'AssumeRoleNotPermitted']],
   ['SignatureDoesNotMatch', ['bucket', 'AssumeRoleNotPermitted']],
   ['AuthorizationHeaderMalformed', ['bucket', 'AssumeRoleNotPermitted']],

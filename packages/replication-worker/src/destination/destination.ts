@@ -1,4 +1,5 @@
 import type { ByteSource } from '@azimuth/data-path';
+import type { DataKey } from '@azimuth/encryption';
 import type { SentHead, VersionHead, VersionPart } from '@azimuth/proto';
 
 /**
@@ -24,6 +25,12 @@ export interface Destination {
 export interface VersionContent {
   /** As in `VersionBody`. */
   readonly parts: readonly VersionPart[] | null;
+  /** Set for a version with SSE-KMS or DSSE-KMS. */
+  readonly kms?: {
+    /** The headers that ask for the KMS key of the copy. */
+    readonly headers: Readonly<Record<string, string>>;
+    readonly dataKey: Pick<DataKey, 'etagKey' | 'md5Of'>;
+  };
   /** Bytes [from, to). Every byte is verified against the checksums of the storage nodes. */
   read(from: number, to: number, signal: AbortSignal): ByteSource;
 }

@@ -110,7 +110,9 @@ export class MultipartCopy {
     const { partNumber, from, to, digests } = part;
     const body = { sizeBytes: to - from, source: content.read(from, to, this.#signal) };
     const isKnown = digests !== null;
-    const sent = isKnown ? { headers: digestHeaders(digests), body } : await withDigest(head, body);
+    const sent = isKnown
+      ? { headers: digestHeaders(digests, content), body }
+      : await withDigest(head, body);
     const query = `partNumber=${String(partNumber)}&${upload}`;
     const call = { method: 'PUT', key: head.key, query, ...sent } as const;
     const { headers } = await this.#bucket.request('UploadPart', call, this.#signal);

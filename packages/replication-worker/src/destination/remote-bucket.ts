@@ -4,6 +4,8 @@ import { StoreError } from '@azimuth/common';
 import { encodeKey, S3Session } from '@azimuth/s3-client';
 import type { S3Answer, S3Call } from '@azimuth/s3-client';
 
+import { DestinationError } from './destination';
+import type { VersionContent } from './destination';
 import { failureOfAnswer, failureOfTransfer } from './destination-failure';
 import type { SentOperation } from './destination-failure';
 
@@ -36,11 +38,13 @@ const SILENT_MS_MAX = 30_000;
 /** Sends requests about one bucket of another store. */
 export class RemoteBucket {
   readonly #path: string;
+  readonly #url: URL;
   readonly #session: S3Session;
 
   constructor({ bucket, target, secretKey }: DestinationPlace, clock: Clock) {
     const { endpoint: url, region, accessKey } = target;
     this.#path = `/${bucket}`;
+    this.#url = new URL(url);
     const limits = { silentMsMax: SILENT_MS_MAX, socketsMax: SOCKETS_MAX };
     this.#session = new S3Session({ url, region, accessKey, secretKey }, clock, limits);
   }
@@ -63,6 +67,18 @@ export class RemoteBucket {
     signal: AbortSignal,
   ): Promise<RemoteAnswer> {
     return requireDone(operation, await this.ask(call, signal));
+  }
+
+  /**
+   * Returns the headers that encrypt the copy of this content.
+   *
+   * @throws DestinationError when bytes that a KMS key protects would cross a network in clear
+   */
+  encryptionHeaders({ kms }: VersionContent): Readonly<Record<string, string>> {
+    const { protocol, hostname } = this.#url;
+    const isPrivate = protocol === 'https:' || /^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname);
+    if (kms !== undefined && !isPrivate) throw new DestinationError('version', 'DstNeedsHttps');
+    return kms?.headers ?? {};
   }
 
   close(): void {

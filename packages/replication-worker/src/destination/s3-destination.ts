@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 
 import { isHeld } from '@azimuth/bucket-rules';
 import type { Clock } from '@azimuth/common';
+import { usesKms } from '@azimuth/proto';
 import type { VersionHead, VersionLock } from '@azimuth/proto';
 import { encodeValue } from '@azimuth/s3-client';
 
@@ -38,7 +39,11 @@ export class S3Destination implements Destination {
     const { key, sizeBytes, partsCount } = head;
     const isLarge = sizeBytes >= LARGE_BYTES_MIN;
     if (isLarge && (await this.#findCopy(head, signal)) !== null) return;
-    const headers = { ...attributeHeaders(head), ...lockHeaders(head, this.#clock.wallMs()) };
+    const headers = {
+      ...this.#bucket.encryptionHeaders(content),
+      ...attributeHeaders(head),
+      ...lockHeaders(head, this.#clock.wallMs()),
+    };
     if (partsCount > 0) {
       const version = { head, content, headers, partBytes: sizeBytes, isContinued: false };
       await new MultipartCopy(this.#bucket, version, signal).run();
@@ -48,7 +53,7 @@ export class S3Destination implements Destination {
     const call = {
       method: 'PUT',
       key,
-      headers: { ...headers, ...digestHeaders(head) },
+      headers: { ...headers, ...digestHeaders(head, content) },
       body,
     } as const;
     const answer = await this.#bucket.request('PutObject', call, signal);
@@ -94,7 +99,10 @@ export class S3Destination implements Destination {
     const { body } = await this.#bucket.request('ListObjectVersions', call, signal);
     for (const [, version = ''] of body.toString().matchAll(/<Version>(.*?)<\/Version>/gs)) {
       const isSame = decodedKey(textOf(version, 'Key')) === key;
-      if (!isSame || unquoted(textOf(version, 'ETag')) !== etag) continue;
+      // With a KMS key, each store makes its own ETag (E-5).
+      const mayBeCopy =
+        usesKms(head.encryption?.mode) || unquoted(textOf(version, 'ETag')) === etag;
+      if (!isSame || !mayBeCopy) continue;
       const versionId = textOf(version, 'VersionId');
       if (await this.#isCopy(versionId, head, signal)) return versionId;
     }

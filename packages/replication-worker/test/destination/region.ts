@@ -158,7 +158,13 @@ export class Region {
     range = { from: 0, to: head.sizeBytes },
   ): Promise<Buffer> {
     const chunks: Buffer[] = [];
-    await this.gateway.dataPath.read(required(body, 'body'), range, (chunk) => {
+    const { dataPath, metadata } = this.gateway;
+    const object = {
+      bucket: required(await metadata.view.bucket(BUCKET), 'bucket'),
+      key: head.key,
+    };
+    const dataKey = await this.gateway.keys().open(object, required(head.encryption, 'encryption'));
+    await dataKey.over(dataPath).read(required(body, 'body'), range, (chunk) => {
       chunks.push(Buffer.from(chunk));
       return undefined;
     });
@@ -179,7 +185,9 @@ export async function expectCopy(
   const { versionId, sequence, lastModifiedMs } = head;
   const receivedMs = expect.any(Number) as number;
   const replica = { region: 'one', versionId, sequence, lastModifiedMs, receivedMs };
-  expect(copied.head).toEqual({ ...head, replica });
+  // Each region has its own keys.
+  const encryption = head.encryption && expect.objectContaining({ mode: head.encryption.mode });
+  expect(copied.head).toEqual({ ...head, replica, encryption });
   if (body === null) return;
   // Without a checksum of the whole version, nobody is told those of its parts.
   const unseen = head.checksum === null ? { checksum: null } : {};

@@ -15,6 +15,7 @@ import type { AclRule } from './acl-access';
 import { aclRuleOf, matchAcl } from './acl-access';
 import { conditionContext } from './condition-keys';
 import { decideAccess } from './decide-access';
+import type { AccessCase } from './decide-access';
 import type { OpenStatements } from './evaluate-policy';
 import { IdentityPolicyIndex } from './identity-policies';
 import type { IdentityPolicies } from './identity-policies';
@@ -153,7 +154,20 @@ export class PolicyAuthorizer implements Authorizer {
       isInitiator: initiator === 'direct',
       grant: initiator === 'none' ? this.#matchAcl(applicable, principal, object) : initiator,
       isOwnerGranted: isOwnerGranted(applicable, object),
+      ...this.#rulesOfKey(request),
     });
+  }
+
+  /** The policy of a KMS key takes the place of a bucket policy, and its grants that of an ACL. */
+  #rulesOfKey({ target: { kmsKey }, principal }: AccessRequest): Partial<AccessCase> | null {
+    if (kmsKey === undefined) return null;
+    const { policy, accountId, grant } = kmsKey;
+    return {
+      bucketPolicy: this.#cache.compile(policy, 'resource'),
+      isOwner: accountId === principal.accountId,
+      isOwnerGranted: grant !== 'none',
+      grant,
+    };
   }
 
   /**
@@ -221,7 +235,7 @@ function isPlainlyOwn({ principal, target }: AccessRequest): boolean {
   if (principal.kind !== 'root') return false;
   if (principal.session !== null && principal.session.policies.length > 0) return false;
   const { bucket } = target;
-  if (bucket === null) return true;
+  if (bucket === null) return target.kmsKey === undefined;
   return (
     bucket.owner === principal.canonicalId &&
     bucket.configurations[POLICY] === undefined &&

@@ -262,3 +262,13 @@ export function childText(parent: XmlElement, name: string): string | null {
 export function childrenNamed(parent: XmlElement, name: string): readonly XmlElement[] {
   return parent.children.filter((child) => child.name === name);
 }
+
+/** All descendants with this path of names. */
+export function elementsAt(parent: XmlElement, ...path: readonly string[]): readonly XmlElement[] {
+  return path.reduce((found, name) => found.flatMap((each) => childrenNamed(each, name)), [parent]);
+}
+
+/** The text of the first descendant with this path of names. */
+export function textAt(parent: XmlElement, ...path: readonly string[]): string | undefined {
+  return elementsAt(parent, ...path)[0]?.text;
+}

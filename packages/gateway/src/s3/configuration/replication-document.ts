@@ -9,9 +9,16 @@ import { isBucketName } from '../../message/bucket-name';
 import { invalidArgument, invalidRequest, S3Error } from '../../message/s3-error';
 import { NO_TAGS, OBJECT_TAG_LIMIT, parseTagSet, tagElements } from '../../message/tags';
 import type { XmlElement } from '../../message/xml/xml-element';
-import { childText, malformedXml, parseXml, requireRoot } from '../../message/xml/xml-element';
+import {
+  childText,
+  malformedXml,
+  parseXml,
+  requireRoot,
+  textAt,
+} from '../../message/xml/xml-element';
 import type { XmlFragment } from '../../message/xml/xml-writer';
 import { element, optionalElement, textElement, xmlDocument } from '../../message/xml/xml-writer';
+import { nonEmpty } from '../object-headers';
 import type { ElementShape } from './element-shape';
 import { ANY_TEXT, filter, required, requireShape, text } from './element-shape';
 
@@ -222,8 +229,8 @@ function parseDestination(
       'Account must be specified if the Owner in AccessControlTranslation has a value',
     );
   }
-  refuseKmsKey(found, copiesKmsObjects);
   return {
+    kmsKeyId: parseKmsKey(found, copiesKmsObjects),
     bucket: parseBucketArn(childText(found, 'Bucket') ?? ''),
     account,
     storageClass: parseStorageClass(childText(found, 'StorageClass')),
@@ -247,22 +254,25 @@ function parseStorageClass(storageClass: string | null): string | undefined {
   return storageClass;
 }
 
-/** no object here is encrypted with a key of KMS, so no replica can be. */
-function refuseKmsKey(destination: XmlElement, copiesKmsObjects: boolean | undefined): void {
+/** Only the other region can tell whether the key exists. */
+function parseKmsKey(
+  destination: XmlElement,
+  copiesKmsObjects: boolean | undefined,
+): string | undefined {
   const encryption = child(destination, 'EncryptionConfiguration');
   if (encryption !== ABSENT && copiesKmsObjects === undefined) {
     throw invalidRequest(
       'SseKmsEncryptedObjects must be specified if EncryptionConfiguration is present.',
     );
   }
-  if (encryption !== ABSENT) {
-    throw notImplemented('ReplicaKmsKeyID', 'Objects are not encrypted with keys of KMS here.');
-  }
-  if (copiesKmsObjects === true) {
+  const keyId = nonEmpty(textAt(encryption, 'ReplicaKmsKeyID')) ?? undefined;
+  if (copiesKmsObjects === true && keyId === undefined) {
     throw invalidRequest(
       'ReplicaKmsKeyID must be specified if SseKmsEncryptedObjects tag is present.',
     );
   }
+  if (keyId === undefined || /^[\w:/-]+$/.test(keyId)) return keyId;
+  throw invalidArgument('Invalid ReplicaKmsKeyID ARN.', 'ReplicaKmsKeyID', keyId);
 }
 
 /** S3 Replication Time Control needs metrics with the same status. */
@@ -360,6 +370,9 @@ function renderDestination(destination: ReplicationDestination): XmlFragment {
     overridesOwner === true
       ? element('AccessControlTranslation', [textElement('Owner', 'Destination')])
       : null,
+    destination.kmsKeyId === undefined
+      ? null
+      : element('EncryptionConfiguration', [textElement('ReplicaKmsKeyID', destination.kmsKeyId)]),
     renderSwitch('ReplicationTime', hasTimeControl, element('Time', [minutes])),
     renderSwitch(
       'Metrics',

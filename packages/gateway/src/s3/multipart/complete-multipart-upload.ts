@@ -21,6 +21,7 @@ import {
   CHECKSUM_ALGORITHMS,
   parseChecksumType,
 } from '../checksum-headers';
+import { encryptionHeaders, parseCustomerKey } from '../encryption-headers';
 import { expirationHeaders } from '../lifecycle-headers';
 import { quoteEtag, refuseUnimplementedHeaders } from '../object-headers';
 import type { NewVersion } from '../object/commit-version';
@@ -32,6 +33,7 @@ import { parseWritePrecondition } from '../precondition';
 import type { S3Request } from '../request';
 import { readDocument } from '../request-document';
 import { noSuchUpload, uploadIdOf } from '../upload-id';
+import { requireCustomerKey } from '../version-key';
 import type { CompletedPart } from './completion-checksum';
 import { missingChecksum, multipartChecksum, multipartEtag } from './completion-checksum';
 import type { NamedPart } from './completion-document';
@@ -65,6 +67,8 @@ export const completeMultipartUpload: Operation = {
     // it (M-6).
     if (stored !== null) {
       requireUploader(stored.upload, location, request);
+      if (parseCustomerKey(request) !== null)
+        await requireCustomerKey(location, stored.upload, request, context);
       await refuseEarlyAt(location, precondition, request, context);
     }
     const draft =
@@ -82,6 +86,7 @@ export const completeMultipartUpload: Operation = {
       status: 200,
       headers: {
         ...uploadedVersion(bucket, result.versionId),
+        ...encryptionHeaders(draft, headers),
         // A repeated completion does not know the tags and the size.
         ...(stored && expirationHeaders(bucket, { ...draft, ...result }, context)),
       },

@@ -2,6 +2,7 @@ import { refuseVersionId } from '../../message/version-id';
 import { textElement, xmlDocument } from '../../message/xml/xml-writer';
 import { requireWritableObject } from '../bucket-access';
 import { parseUploadChecksum } from '../checksum-headers';
+import { encryptionHeaders } from '../encryption-headers';
 import { abortHeaders } from '../lifecycle-headers';
 import { attributesOfNewObject } from '../object/new-object';
 import { receivedReplica } from '../object/received-replica';
@@ -9,6 +10,7 @@ import type { Operation } from '../operation';
 import { parseAttributes } from '../version-attributes';
 import { refuseConditions } from '../precondition';
 import { newUploadId } from '../upload-id';
+import { createVersionKey } from '../version-key';
 import { createReplicaUpload } from './create-replica-upload';
 import { initiatorOf } from './upload-initiator';
 
@@ -27,8 +29,10 @@ export const createMultipartUpload: Operation = {
     const { bucket, key } = location;
     const replica = await receivedReplica(request, location, 's3:ReplicateObject', context);
 
+    const envelope = await createVersionKey(location, request, context);
     const draft = {
       ...location.address,
+      ...(envelope && { encryption: envelope.encryption }),
       checksumAlgorithm: checksum.algorithm,
       checksumType: checksum.type,
       ...(replica ?? attributesOfNewObject(given, location, request, context)),
@@ -46,7 +50,10 @@ export const createMultipartUpload: Operation = {
             { signal },
           )
         : await createReplicaUpload(draft, { replica, location, request }, context);
-    const headers = abortHeaders(bucket, upload, context);
+    const headers = {
+      ...abortHeaders(bucket, upload, context),
+      ...encryptionHeaders(upload, request.headers),
+    };
     if (checksum.algorithm !== null) headers['x-amz-checksum-algorithm'] = checksum.algorithm;
     if (checksum.type !== null) headers['x-amz-checksum-type'] = checksum.type;
     const document = xmlDocument('InitiateMultipartUploadResult', [

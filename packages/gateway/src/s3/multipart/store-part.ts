@@ -1,12 +1,15 @@
 import { hasCode } from '@azimuth/common';
 import type { ChecksumAlgorithm, StoredChecksum, UploadRecord } from '@azimuth/proto';
 
+import { invalidRequest, toS3Error } from '../../message/s3-error';
 import type { ObjectLocation } from '../bucket-access';
+import { refuseEncryptionChoice } from '../encryption-headers';
 import type { OperationContext } from '../operation';
 import type { S3Request } from '../request';
 import type { ContentSource } from '../store-content';
 import { commitOrDiscard, storeContent } from '../store-content';
 import { noSuchUpload } from '../upload-id';
+import { openVersionKey } from '../version-key';
 
 /** A part that a request wants to store. */
 export interface PartIntent {
@@ -30,11 +33,22 @@ export interface StoredPart {
 export async function storePart(
   location: ObjectLocation,
   { upload, partNumber, source, algorithm }: PartIntent,
-  { signal }: S3Request,
+  request: S3Request,
   context: OperationContext,
 ): Promise<StoredPart> {
   const { uploadId, storageClass } = upload;
-  const options = { storageClass, algorithm, signal };
+  const { headers, signal } = request;
+  refuseEncryptionChoice(headers);
+  const dataKey = await openVersionKey(location, upload, request, context).catch(
+    (error: unknown) => {
+      if (upload.encryption?.mode !== 'SSE-C' || toS3Error(error).code !== 'AccessDenied')
+        throw error;
+      throw invalidRequest(
+        'The provided encryption parameters did not match the ones used originally.',
+      );
+    },
+  );
+  const options = { storageClass, algorithm, dataKey, partNumber, signal };
   const { data, ...content } = await storeContent(source, location, options, context);
   const args = { ...location.address, uploadId, part: { partNumber, ...content }, data };
   try {

@@ -5,6 +5,7 @@ import { refuseVersionId } from '../../message/version-id';
 import { textElement, optionalElement, xmlDocument } from '../../message/xml/xml-writer';
 import { isVersioned, requireWritableObject } from '../bucket-access';
 import { checksumElement } from '../checksum-headers';
+import { encryptionHeaders } from '../encryption-headers';
 import { isoDate } from '../http-date';
 import { quoteEtag, refuseUnimplementedHeaders } from '../object-headers';
 import { copiedContent, requireCopySource } from '../object/copied-version';
@@ -30,13 +31,14 @@ export const uploadPartCopy: Operation = {
     const target = await requireWritableObject(request, context);
     const upload = await requireUpload(target, request, context);
     requireUploader(upload, target, request);
-    const { version, location } = await requireCopySource(source, request, context);
+    const copied = await requireCopySource(source, request, context);
+    const { version, location } = copied;
     const range = parseCopySourceRange(headers, version.head.sizeBytes);
 
     const part = {
       upload,
       partNumber,
-      source: copiedContent(version, range, context),
+      source: copiedContent(copied, range),
       algorithm: upload.checksumAlgorithm,
     };
     const { etag, checksum, lastModifiedMs } = await storePart(target, part, request, context);
@@ -49,9 +51,12 @@ export const uploadPartCopy: Operation = {
     ]);
     return {
       status: 200,
-      headers: isVersioned(location.bucket)
-        ? { 'x-amz-copy-source-version-id': version.head.versionId }
-        : {},
+      headers: {
+        ...(isVersioned(location.bucket) && {
+          'x-amz-copy-source-version-id': version.head.versionId,
+        }),
+        ...encryptionHeaders(upload, headers),
+      },
       body: { kind: 'xml', document },
     };
   },

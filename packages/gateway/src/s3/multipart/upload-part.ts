@@ -6,6 +6,7 @@ import { refuseVersionId } from '../../message/version-id';
 import { requireWritableObject } from '../bucket-access';
 import type { ExpectedDigests } from '../checksum-headers';
 import { checksumHeader, parseExpectedDigests } from '../checksum-headers';
+import { encryptionHeaders } from '../encryption-headers';
 import { quoteEtag, refuseUnimplementedHeaders } from '../object-headers';
 import { requireUploader } from '../object/received-replica';
 import { requireDigestForLock } from '../object/version-lock';
@@ -37,7 +38,7 @@ export const uploadPart: Operation = {
     const part = {
       upload,
       partNumber,
-      source: contentOfRequest(request, { sizeBytes, expected }, context),
+      source: contentOfRequest(request, { sizeBytes, expected }),
       algorithm: partAlgorithm(upload, expected),
     };
     const { etag, checksum } = await storePart(location, part, request, context);
@@ -48,6 +49,7 @@ export const uploadPart: Operation = {
         // Leave out the type: only the upload decides whether the whole checksum is COMPOSITE.
         ...(checksum === null ? {} : { [checksumHeader(checksum.algorithm)]: checksum.value }),
         'content-length': '0',
+        ...encryptionHeaders(upload, headers),
       },
     };
   },

@@ -1,6 +1,6 @@
 import { needsRestore } from '@azimuth/bucket-rules';
 import { required } from '@azimuth/common';
-import type { ByteSource } from '@azimuth/data-path';
+import type { ByteSource, DataPath } from '@azimuth/data-path';
 import type { BucketRecord } from '@azimuth/proto';
 
 import type { CopySource } from '../../message/copy-source';
@@ -12,16 +12,19 @@ import type { ObjectLocation } from '../bucket-access';
 import { locateObject, requireBucketNamed } from '../bucket-access';
 import type { ReadableVersion } from '../current-version';
 import { decisionOn, findVersion } from '../current-version';
-import { refuseEncryptionOfSource } from '../encryption-headers';
+import { parseCustomerKey, SOURCE_CUSTOMER } from '../encryption-headers';
 import type { OperationContext } from '../operation';
 import { evaluateReadConditions, parseReadConditions, preconditionFailed } from '../precondition';
 import type { S3Request } from '../request';
 import type { ContentSource } from '../store-content';
+import { openVersionKey } from '../version-key';
 import { requireReading } from './read-permission';
 import { noteRead, notRestored } from './tiered-read';
 
 export interface CopiedVersion {
   readonly source: CopySource;
+  /** Reads the plain bytes of the version. */
+  readonly dataPath: DataPath;
   readonly version: ReadableVersion;
   readonly location: ObjectLocation;
 }
@@ -52,7 +55,14 @@ export async function requireCopySource(
     throw notCopyable(source, version !== null);
   }
 
-  refuseEncryptionOfSource(headers);
+  const customerKey = parseCustomerKey(request, SOURCE_CUSTOMER);
+  const dataKey = await openVersionKey(
+    found.location,
+    found.version.head,
+    request,
+    context,
+    customerKey,
+  );
   const outcome = evaluateReadConditions(
     parseReadConditions(headers, 'x-amz-copy-source-'),
     found.version.head,
@@ -67,10 +77,10 @@ export async function requireCopySource(
       : new S3Error('ObjectNotInActiveTierError');
   }
   await noteRead(found.location, head, context);
-  return { source, ...found };
+  return { source, dataPath: dataKey?.over(context.dataPath) ?? context.dataPath, ...found };
 }
 
-type FoundVersion = Omit<CopiedVersion, 'source'>;
+type FoundVersion = Omit<CopiedVersion, 'source' | 'dataPath'>;
 
 function copyable(location: ObjectLocation, version: ReadableVersion | null): FoundVersion | null {
   return version === null || version.head.isDeleteMarker ? null : { version, location };
@@ -119,20 +129,19 @@ function notCopyable({ key, versionId }: CopySource, isDeleteMarker: boolean): S
 
 /** The bytes of the source as the content of another version or part. */
 export function copiedContent(
-  { body }: ReadableVersion,
+  { version: { body }, dataPath }: CopiedVersion,
   range: ByteRange,
-  { dataPath }: OperationContext,
 ): ContentSource {
   const sourceBody = required(body, 'version body');
   return {
-    write(options) {
+    write(target, options) {
       const bytes: ByteSource = {
         async readInto(sink) {
           if (range.from === range.to) return;
           await dataPath.read(sourceBody, range, sink, options.signal);
         },
       };
-      return dataPath.write(bytes, { ...options, sizeBytes: range.to - range.from });
+      return target.write(bytes, { ...options, sizeBytes: range.to - range.from });
     },
   };
 }

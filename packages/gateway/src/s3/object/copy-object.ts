@@ -13,6 +13,7 @@ import type { ObjectLocation } from '../bucket-access';
 import { isVersioned, requireWritableObject } from '../bucket-access';
 import { checksumElements, parseChecksumAlgorithm } from '../checksum-headers';
 import { findVersion } from '../current-version';
+import { choosesEncryption, encryptionHeaders } from '../encryption-headers';
 import { isoDate } from '../http-date';
 import { expirationHeaders } from '../lifecycle-headers';
 import { checkAnnotationDirective, parseCopyDirective, quoteEtag } from '../object-headers';
@@ -60,7 +61,7 @@ export const copyObject: Operation = {
       tags: tagging === 'REPLACE' ? given.tags : await copiedTags(copied, target, request),
     };
     const written = {
-      source: copiedContent(version, { from: 0, to: head.sizeBytes }, context),
+      source: copiedContent(copied, { from: 0, to: head.sizeBytes }),
       attributes: attributesOfNewObject(attributes, target, request, context),
       algorithm,
       precondition,
@@ -77,6 +78,7 @@ export const copyObject: Operation = {
         ...(isVersioned(target.bucket) ? { 'x-amz-version-id': stored.versionId } : {}),
         ...(isVersioned(location.bucket) ? { 'x-amz-copy-source-version-id': head.versionId } : {}),
         ...expirationHeaders(target.bucket, stored, context),
+        ...encryptionHeaders(stored, headers),
       },
       body: { kind: 'xml', document },
     };
@@ -100,6 +102,11 @@ async function refuseCopyToItself(
 ): Promise<void> {
   const isSame = location.bucket.bucketId === target.bucket.bucketId && location.key === target.key;
   if (!isSame) return;
+  if (
+    choosesEncryption(request.headers, target.bucket) ||
+    (head.encryption?.mode ?? 'SSE-S3') !== 'SSE-S3'
+  )
+    return;
   if (parseRedirectLocation(request.headers) !== null) return;
   // A storage class in the request counts as a change, even when the object has this class already.
   if (parseStorageClass(request.headers) !== null) return;

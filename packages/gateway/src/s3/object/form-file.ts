@@ -1,5 +1,5 @@
-import { assert } from '@azimuth/common';
-import { BodyDigests } from '@azimuth/data-path';
+import { required } from '@azimuth/common';
+import { BodyDigests, joinData } from '@azimuth/data-path';
 import type { ByteSink, ByteSource, WriteOptions, WrittenBody } from '@azimuth/data-path';
 import type { CommittedData } from '@azimuth/proto';
 
@@ -67,19 +67,8 @@ export async function writeFormFile(
     context.dataPath.discard(parts.flatMap(({ blobs }) => blobs));
     throw error;
   }
-  return { data: joined(parts), digests: await bodyDigests.finish(), sizeBytes: file.sizeBytes };
-}
-
-function joined(parts: readonly CommittedData[]): CommittedData {
-  const inline = parts.map((part) => part.inline).find((bytes) => bytes !== null) ?? null;
-  assert(inline === null || parts.length === 1, 'a body is inline or in blobs');
-  if (parts.length === 1) return parts[0] as CommittedData;
-  return {
-    inline,
-    blobs: parts.flatMap((part) => part.blobs),
-    missing: parts.flatMap((part) => part.missing),
-    mapVersion: Math.min(...parts.map((part) => part.mapVersion ?? 0)),
-  };
+  const data = parts.length === 1 ? required(parts[0], 'data') : joinData(parts);
+  return { data, digests: await bodyDigests.finish(), sizeBytes: file.sizeBytes };
 }
 
 function tooLarge(sizeBytes: number, range: FileSizeRange): S3Error {

@@ -9,10 +9,11 @@ import { isVersioned, requireObject } from '../bucket-access';
 import { checksumElement, checksumElements } from '../checksum-headers';
 import type { ReadableVersion } from '../current-version';
 import { requireVersion } from '../current-version';
-import { refuseEncryptionOfRead } from '../encryption-headers';
+import { refuseEncryptionChoice } from '../encryption-headers';
 import { httpDate } from '../http-date';
 import { PAGE_LENGTH_MAX } from '../listing';
 import type { Operation } from '../operation';
+import { requireCustomerKey } from '../version-key';
 
 const ATTRIBUTES = ['ETag', 'Checksum', 'ObjectParts', 'StorageClass', 'ObjectSize'] as const;
 type Attribute = (typeof ATTRIBUTES)[number];
@@ -38,8 +39,9 @@ export const getObjectAttributes: Operation = {
     const withBody = wanted.has('ObjectParts');
     const lookUp = { versionId, withBody, decision, signal };
     const version = await requireVersion(location, lookUp, context);
-    refuseEncryptionOfRead(headers);
+    refuseEncryptionChoice(headers);
     const { head } = version;
+    await requireCustomerKey(location, head, request, context);
     const checksum = checksumElements(withoutPartsCount(head.checksum));
     const document = xmlDocument('GetObjectAttributesResponse', [
       wanted.has('ETag') ? textElement('ETag', head.etag) : null,

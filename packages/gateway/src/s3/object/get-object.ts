@@ -1,5 +1,6 @@
 import { hasLock, isMonitored, needsRestore } from '@azimuth/bucket-rules';
 import { hasCode, required } from '@azimuth/common';
+import type { DataPath } from '@azimuth/data-path';
 
 import type { S3Response } from '../../message/response';
 import { versionIdOf } from '../../message/version-id';
@@ -7,13 +8,14 @@ import type { ObjectLocation } from '../bucket-access';
 import { isVersioned, requireObject } from '../bucket-access';
 import type { ReadableVersion } from '../current-version';
 import { requireVersion } from '../current-version';
-import { refuseEncryptionOfRead } from '../encryption-headers';
+import { encryptionHeaders, refuseEncryptionChoice } from '../encryption-headers';
 import { expirationHeaders } from '../lifecycle-headers';
 import { parseResponseOverrides } from '../object-headers';
 import type { Operation, OperationContext } from '../operation';
 import { evaluateReadConditions, parseReadConditions, preconditionFailed } from '../precondition';
 import { versionHeaders } from '../version-attributes';
 import type { S3Request } from '../request';
+import { openVersionKey } from '../version-key';
 import { notModified } from './not-modified';
 import type { ObjectSelection } from './object-selection';
 import { selectBytes } from './object-selection';
@@ -39,7 +41,7 @@ export const getObject: Operation = {
     const lookUp = { versionId, withBody: true, decision, signal };
 
     let version = await requireVersion(location, lookUp, context);
-    refuseEncryptionOfRead(request.headers);
+    refuseEncryptionChoice(request.headers);
     for (let lookups = 1; ; lookups += 1) {
       try {
         return await answer(version, { request, location, overrides }, context);
@@ -68,6 +70,7 @@ async function answer(
   context: OperationContext,
 ): Promise<S3Response> {
   const { head } = version;
+  const dataKey = await openVersionKey(location, head, request, context);
   const conditions = parseReadConditions(request.headers);
   const outcome = evaluateReadConditions(conditions, head, context.clock.wallMs());
   if (outcome.kind === 'failed') throw preconditionFailed(outcome.condition);
@@ -82,10 +85,16 @@ async function answer(
     ...(hasLock(head) && (await shownLock(location, head, request))),
     ...(!request.query.has('versionId') && expirationHeaders(location.bucket, head, context)),
     ...zoneHeaders(version, context),
+    ...encryptionHeaders(head, request.headers),
     ...overrides,
     ...selection.headers,
   };
-  const body = await openBody(version, selection, request, context);
+  const body = await openBody(
+    version,
+    selection,
+    request,
+    dataKey?.over(context.dataPath) ?? context.dataPath,
+  );
   return { status: selection.status, headers, body };
 }
 
@@ -93,19 +102,19 @@ async function openBody(
   version: ReadableVersion,
   { range }: ObjectSelection,
   { signal }: S3Request,
-  context: OperationContext,
+  dataPath: DataPath,
 ): Promise<NonNullable<S3Response['body']>> {
   const sizeBytes = range.to - range.from;
   if (sizeBytes === 0) return { kind: 'bytes', sizeBytes, write: async () => {} };
   const body = required(version.body, 'version body');
   if (body.blobs.length === 0) {
-    // The bytes were loaded with the version, so the read cannot fail or wait.
+    // The bytes were loaded with the version, so the read does not wait.
     return {
       kind: 'bytes',
       sizeBytes,
-      write: (sink) => context.dataPath.read(body, range, sink, signal),
+      write: (sink) => dataPath.read(body, range, sink, signal),
     };
   }
-  const write = await primeRead((sink) => context.dataPath.read(body, range, sink, signal), signal);
+  const write = await primeRead((sink) => dataPath.read(body, range, sink, signal), signal);
   return { kind: 'bytes', sizeBytes, write };
 }

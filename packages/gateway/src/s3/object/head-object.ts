@@ -3,12 +3,13 @@ import { hasLock } from '@azimuth/bucket-rules';
 import { versionIdOf } from '../../message/version-id';
 import { isVersioned, requireObject } from '../bucket-access';
 import { requireVersion } from '../current-version';
-import { refuseEncryptionOfRead } from '../encryption-headers';
+import { encryptionHeaders, refuseEncryptionChoice } from '../encryption-headers';
 import { expirationHeaders } from '../lifecycle-headers';
 import { parseResponseOverrides } from '../object-headers';
 import type { Operation } from '../operation';
 import { evaluateReadConditions, parseReadConditions, preconditionFailed } from '../precondition';
 import { versionHeaders } from '../version-attributes';
+import { requireCustomerKey } from '../version-key';
 import { notModified } from './not-modified';
 import { selectBytes } from './object-selection';
 import { shownTagCount } from './tag-count';
@@ -30,11 +31,12 @@ export const headObject: Operation = {
     // Any other HEAD needs only the head.
     const lookUp = { versionId, withBody: query.has('partNumber'), decision, signal };
     let version = await requireVersion(location, lookUp, context);
-    refuseEncryptionOfRead(headers);
+    refuseEncryptionChoice(headers);
     if (version.body === null && mayBeInOneZone(version, context)) {
       version = await requireVersion(location, { ...lookUp, withBody: true }, context);
     }
     const { head } = version;
+    await requireCustomerKey(location, head, request, context);
     const outcome = evaluateReadConditions(
       parseReadConditions(headers),
       head,
@@ -52,6 +54,7 @@ export const headObject: Operation = {
         ...(hasLock(head) && (await shownLock(location, head, request))),
         ...(versionId === null && expirationHeaders(location.bucket, head, context)),
         ...zoneHeaders(version, context),
+        ...encryptionHeaders(head, headers),
         ...overrides,
         ...selection.headers,
       },

@@ -3,6 +3,7 @@ import type { VersionAttributes } from '@azimuth/proto';
 
 import { aclOfNewObject } from '../acl/object-acl';
 import type { ObjectLocation } from '../bucket-access';
+import { requestedEncryption } from '../encryption-headers';
 import type { OperationContext } from '../operation';
 import type { S3Request } from '../request';
 import type { GivenAttributes } from '../version-attributes';
@@ -24,6 +25,7 @@ export function attributesOfNewObject(
     tags: given.tags,
     storageClass: given.storageClass,
     isDeleteMarker: false,
+    encryption: requestedEncryption(request, bucket),
   };
   return {
     ...given,

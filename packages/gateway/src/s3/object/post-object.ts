@@ -11,6 +11,7 @@ import type { ObjectLocation } from '../bucket-access';
 import { requireBucket, requireWritableObject, uploadedVersion } from '../bucket-access';
 import { checksumResponseHeaders, parseExpectedDigests, verifyDigests } from '../checksum-headers';
 import { decisionOn } from '../current-version';
+import { encryptionHeaders } from '../encryption-headers';
 import { expirationHeaders } from '../lifecycle-headers';
 import { quoteEtag } from '../object-headers';
 import type { Operation, OperationContext } from '../operation';
@@ -149,7 +150,8 @@ async function store(
   const given = parseAttributes(request.headers);
   const expected = parseExpectedDigests(request);
   const source: ContentSource = {
-    write: (options) => writeFormFile(form, { requestBytes, range }, options, context),
+    write: (dataPath, options) =>
+      writeFormFile(form, { requestBytes, range }, options, { ...context, dataPath }),
     async check(digests) {
       await passRest(form);
       verifyDigests(expected, digests, new Map());
@@ -183,6 +185,7 @@ function answer(
     etag,
     location: url,
     ...checksumResponseHeaders(stored.checksum),
+    ...encryptionHeaders(stored, request.headers),
     ...uploadedVersion(bucket, stored.versionId),
     ...expirationHeaders(bucket, stored, context),
   };

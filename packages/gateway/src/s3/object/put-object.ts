@@ -1,6 +1,7 @@
 import { refuseVersionId } from '../../message/version-id';
 import { requireWritableObject, uploadedVersion } from '../bucket-access';
 import { checksumResponseHeaders, parseExpectedDigests } from '../checksum-headers';
+import { encryptionHeaders } from '../encryption-headers';
 import { expirationHeaders } from '../lifecycle-headers';
 import { quoteEtag } from '../object-headers';
 import type { Operation } from '../operation';
@@ -29,7 +30,7 @@ export const putObject: Operation = {
     const location = await requireWritableObject(request, context);
     const replica = await receivedReplica(request, location, 's3:ReplicateObject', context);
     const version = {
-      source: contentOfRequest(request, { sizeBytes, expected }, context),
+      source: contentOfRequest(request, { sizeBytes, expected }),
       attributes: replica ?? attributesOfNewObject(given, location, request, context),
       algorithm: expected.checksum?.algorithm ?? null,
       precondition,
@@ -43,6 +44,7 @@ export const putObject: Operation = {
         etag: quoteEtag(etag),
         'content-length': '0',
         ...checksumResponseHeaders(checksum),
+        ...encryptionHeaders(stored, headers),
         ...uploadedVersion(location.bucket, versionId),
         ...expirationHeaders(location.bucket, stored, context),
       },

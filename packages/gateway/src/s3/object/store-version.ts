@@ -4,6 +4,7 @@ import type {
   CommitVersionResult,
   StoredChecksum,
   VersionAttributes,
+  VersionEncryption,
   WritePrecondition,
 } from '@azimuth/proto';
 
@@ -12,6 +13,7 @@ import type { OperationContext } from '../operation';
 import type { S3Request } from '../request';
 import type { ContentSource } from '../store-content';
 import { commitOrDiscard, storeContent } from '../store-content';
+import { createVersionKey } from '../version-key';
 import { commitVersion } from './commit-version';
 import { refuseEarlyAt } from './conditional-commit';
 
@@ -26,6 +28,7 @@ export interface VersionIntent {
 
 export interface StoredVersion extends CommitVersionResult, FilteredVersion {
   readonly etag: string;
+  readonly encryption: VersionEncryption | undefined;
   readonly checksum: StoredChecksum | null;
 }
 
@@ -43,9 +46,10 @@ export async function storeVersion(
 ): Promise<StoredVersion> {
   await refuseEarlyAt(location, precondition, request, context);
   const { signal } = request;
-  const options = { storageClass: attributes.storageClass, algorithm, signal };
+  const { dataKey = null, encryption } = (await createVersionKey(location, request, context)) ?? {};
+  const options = { storageClass: attributes.storageClass, algorithm, dataKey, signal };
   const { data, ...content } = await storeContent(source, location, options, context);
-  const draft = { key: location.key, ...content, ...attributes };
+  const draft = { key: location.key, ...content, ...attributes, ...(encryption && { encryption }) };
   const committed = await commitOrDiscard(data, context, () =>
     commitVersion(
       { location, draft, precondition, request },
@@ -55,5 +59,5 @@ export async function storeVersion(
     ),
   );
   const { key, tags, sizeBytes, etag, checksum } = draft;
-  return { key, tags, sizeBytes, etag, checksum, ...committed };
+  return { key, tags, sizeBytes, etag, checksum, encryption, ...committed };
 }

@@ -1,0 +1,83 @@
+import { hasCode, StoreError } from '@azimuth/common';
+import { requireUpgraded } from '@azimuth/proto';
+
+import type { ClusterView } from './cluster-view';
+import type { MetadataClient } from './metadata-client';
+
+const ATTEMPTS_MAX = 20;
+
+export interface DocumentAccess {
+  readonly metadata: Pick<MetadataClient, 'root' | 'queryRoot'>;
+  readonly view: Pick<ClusterView, 'map' | 'documents'>;
+}
+
+/** The documents of one kind in the root group, such as the keys of the keyring. */
+export class Documents<Value> {
+  readonly #access: DocumentAccess;
+  readonly #prefix: string;
+  readonly #parsed = new WeakMap<object, ReadonlyMap<string, Value>>();
+
+  constructor(access: DocumentAccess, kind: string) {
+    this.#access = access;
+    this.#prefix = `${kind}/`;
+  }
+
+  /** The documents in the view of this process, in the order of their names. */
+  all(): ReadonlyMap<string, Value> {
+    const texts = this.#access.view.documents();
+    let values = this.#parsed.get(texts);
+    if (values === undefined) {
+      const own = [...texts]
+        .filter(([name]) => name.startsWith(this.#prefix))
+        .sort(([a], [b]) => (a < b ? -1 : 1));
+      values = new Map(
+        own.map(([name, text]) => [name.slice(this.#prefix.length), JSON.parse(text) as Value]),
+      );
+      this.#parsed.set(texts, values);
+    }
+    return values;
+  }
+
+  /** Asks the leader when the view lacks the document, so that a new one is found at once. */
+  async find(name: string): Promise<Value | null> {
+    return this.all().get(name) ?? this.read(name);
+  }
+
+  /** A linearizable read. */
+  async read(name: string): Promise<Value | null> {
+    return JSON.parse((await this.#text(name)) ?? 'null') as Value | null;
+  }
+
+  /**
+   * Replaces a document; null removes it. Calls `change` again when another change came first.
+   *
+   * @throws the errors of `change` and of the command `SetDocument`
+   */
+  async update<Next extends Value | null>(
+    name: string,
+    change: (value: Value | null) => Next,
+  ): Promise<Next> {
+    for (let attempt = 1; ; attempt += 1) {
+      const expected = await this.#text(name);
+      const next = change(JSON.parse(expected ?? 'null') as Value | null);
+      const document = next === null ? null : JSON.stringify(next);
+      if (document === expected) return next;
+      try {
+        await this.#access.metadata.root('SetDocument', {
+          name: this.#prefix + name,
+          document,
+          expected,
+        });
+        return next;
+      } catch (error) {
+        if (!hasCode(error, 'PRECONDITION_FAILED')) throw error;
+        if (attempt === ATTEMPTS_MAX) throw new StoreError('OVERLOADED', error.detail, error);
+      }
+    }
+  }
+
+  #text(name: string): Promise<string | null> {
+    requireUpgraded(this.#access.view.map().settings);
+    return this.#access.metadata.queryRoot('GetDocument', { name: this.#prefix + name });
+  }
+}

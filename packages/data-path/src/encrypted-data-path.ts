@@ -1,0 +1,81 @@
+import { StoreError, systemRandom } from '@azimuth/common';
+import type { ByteSource } from '@azimuth/common';
+import { encryptedSize } from '@azimuth/proto';
+import type { EncryptedStream, VersionBody } from '@azimuth/proto';
+
+import { BodyDigests } from './checksum';
+import { decompressingReader } from './compressed-blob';
+import type { DataPath } from './data-path';
+import { decryptingReader, encryptingSink } from './packages';
+import type { BodyKey } from './packages';
+
+/**
+ * A data path for the body of one version. Digests describe the plain bytes. The erasure code and
+ * the page checksums see only ciphertext, so repair and scrub need no key (E-10).
+ *
+ * @param firstNumber the number of the first stream that is written: the part number, or 0.
+ */
+export function encryptedDataPath(stored: DataPath, keys: BodyKey, firstNumber = 0): DataPath {
+  let nextNumber = firstNumber;
+  return {
+    async write(source, options) {
+      const { sizeBytes } = options;
+      // Never from a seeded generator: a nonce that repeats would reveal the bytes.
+      const stream = {
+        number: nextNumber,
+        sizeBytes,
+        nonce: systemRandom.bytes(8).toString('hex'),
+      };
+      nextNumber += 1;
+      const digests = await BodyDigests.open(options.digests);
+      const readInto: ByteSource['readInto'] = (sink) => {
+        const encrypt = encryptingSink(keys, stream, sink);
+        return source.readInto((chunk) => {
+          digests.update(chunk);
+          return encrypt(chunk);
+        });
+      };
+      const sizes = { sizeBytes: encryptedSize([stream]), nominalBytes: sizeBytes, digests: [] };
+      const { data } = await stored.write({ readInto }, Object.assign({}, options, sizes));
+      return { data: { streams: [stream], ...data }, sizeBytes, digests: await digests.finish() };
+    },
+    async read(body, range, sink, signal) {
+      const packages = ciphertextOf(body);
+      let [plainStart, storedStart] = [0, 0];
+      for (const stream of orderedStreams(body)) {
+        const { plainBytes } = stream;
+        const sizeBytes = plainBytes ?? stream.sizeBytes;
+        const part = {
+          from: Math.max(0, range.from - plainStart),
+          to: Math.min(sizeBytes, range.to - plainStart),
+        };
+        if (part.from < part.to) {
+          const read = decryptingReader(keys, stream, ({ from, to }, into) =>
+            stored.read(packages, { from: storedStart + from, to: storedStart + to }, into, signal),
+          );
+          await (plainBytes === undefined ? read : decompressingReader(read, plainBytes))(
+            part,
+            sink,
+          );
+        }
+        plainStart += sizeBytes;
+        storedStart += encryptedSize([stream]);
+      }
+      if (plainStart < range.to)
+        throw new StoreError('DECRYPTION_FAILED', { sizeBytes: plainStart });
+    },
+    discard: (blobs) => stored.discard(blobs),
+  };
+}
+
+/** Each package is bound to the number of its stream, so this check finds swapped parts. */
+function orderedStreams({ streams = [] }: VersionBody): readonly EncryptedStream[] {
+  if (streams.every(({ number }, index) => number > (streams[index - 1]?.number ?? -1)))
+    return streams;
+  throw new StoreError('DECRYPTION_FAILED', { reason: 'parts out of order' });
+}
+
+/** An encrypted body as its stored bytes, for callers that copy them without a key. */
+export function ciphertextOf({ inline, blobs }: VersionBody): VersionBody {
+  return { inline, blobs, parts: null };
+}

@@ -1,0 +1,152 @@
+/**
+ * The format of an encrypted stream (E-10): packages of 64 KiB in AES-256-GCM, each followed by its
+ * tag. The nonce is the stream's 8 bytes and the index of the package (u32, big-endian). The
+ * associated data is a final flag (u8), the stream's number (u32) and the name of the object.
+ *
+ * @see Hoang et al., "Online Authenticated-Encryption and its Nonce-Reuse Misuse-Resistance", 7
+ */
+import { createCipheriv, createDecipheriv } from 'node:crypto';
+import type { Cipher, CipherGCM, DecipherGCM } from 'node:crypto';
+
+import { StoreError } from '@azimuth/common';
+import type { ByteSink } from '@azimuth/common';
+import { encryptedSize, PACKAGE_BYTES, PACKAGE_TAG_BYTES } from '@azimuth/proto';
+import type { EncryptedStream } from '@azimuth/proto';
+
+import { wrongLength } from './body-length';
+import type { RangeReader } from './compressed-blob';
+
+const STORED_PACKAGE_BYTES = PACKAGE_BYTES + PACKAGE_TAG_BYTES;
+/** Verified packages are passed on together, because each write to a socket has a fixed cost. */
+const BATCH_BYTES = 8 * PACKAGE_BYTES;
+
+/** The keys of one version. */
+export interface BodyKey {
+  readonly key: Buffer;
+  /** For DSSE-KMS: the independent key of an inner layer in AES-256-CTR. */
+  readonly innerKey: Buffer | null;
+  /** Bucket id and object key. */
+  readonly name: string;
+}
+
+/** Computes the inputs of the ciphers for each package of a stream. */
+class Framing {
+  readonly #keys: BodyKey;
+  readonly #sizeBytes: number;
+  /** The nonce, and 4 zero bytes for the block counter of the inner layer. */
+  readonly #counter = Buffer.alloc(16);
+  readonly #associated: Buffer;
+
+  constructor(keys: BodyKey, { number, nonce, sizeBytes }: EncryptedStream) {
+    this.#keys = keys;
+    this.#sizeBytes = sizeBytes;
+    this.#counter.write(nonce, 0, 8, 'hex');
+    this.#associated = Buffer.from(`\0\0\0\0\0${keys.name}`);
+    this.#associated.writeUInt32BE(number, 1);
+  }
+
+  open<Outer extends CipherGCM | DecipherGCM>(
+    index: number,
+    create: (key: Buffer, nonce: Buffer) => Outer,
+  ): OpenPackage<Outer> {
+    const { key, innerKey } = this.#keys;
+    const restBytes = this.#sizeBytes - index * PACKAGE_BYTES;
+    if (restBytes <= 0) throw wrongLength(this.#sizeBytes);
+    this.#counter.writeUInt32BE(index, 8);
+    this.#associated[0] = Number(restBytes <= PACKAGE_BYTES);
+    const outer = create(key, this.#counter.subarray(0, 12));
+    outer.setAAD(this.#associated);
+    const inner = innerKey && createCipheriv('aes-256-ctr', innerKey, this.#counter);
+    return { outer, inner, missingBytes: Math.min(restBytes, PACKAGE_BYTES) };
+  }
+}
+
+interface OpenPackage<Outer> {
+  readonly outer: Outer;
+  readonly inner: Cipher | null;
+  missingBytes: number;
+}
+
+/** Returns a sink for the plain bytes of a stream, which pushes the packages into `sink`. */
+export function encryptingSink(keys: BodyKey, stream: EncryptedStream, sink: ByteSink): ByteSink {
+  const framing = new Framing(keys, stream);
+  let index = 0;
+  let current: OpenPackage<CipherGCM> | null = null;
+  return async (chunk) => {
+    for (let from = 0; from < chunk.length;) {
+      const open = (current ??= framing.open(index, (key, nonce) =>
+        createCipheriv('aes-256-gcm', key, nonce),
+      ));
+      const piece = chunk.subarray(from, from + open.missingBytes);
+      from += piece.length;
+      open.missingBytes -= piece.length;
+      await sink(open.outer.update(open.inner?.update(piece) ?? piece));
+      if (open.missingBytes > 0) return;
+      open.outer.final();
+      await sink(open.outer.getAuthTag());
+      current = null;
+      index += 1;
+    }
+  };
+}
+
+/**
+ * Returns a reader of the plain bytes, given a reader of the packages. It reads only the packages
+ * in the range, and pushes no byte before its tag is verified. It rejects with DECRYPTION_FAILED.
+ */
+export function decryptingReader(
+  keys: BodyKey,
+  stream: EncryptedStream,
+  read: RangeReader,
+): RangeReader {
+  return async ({ from, to }, sink) => {
+    const [first, end] = [Math.floor(from / PACKAGE_BYTES), Math.ceil(to / PACKAGE_BYTES)];
+    const framing = new Framing(keys, stream);
+    let batchFrom = first * PACKAGE_BYTES;
+    const batch = Buffer.allocUnsafe(
+      Math.min(BATCH_BYTES, stream.sizeBytes - batchFrom, (end - first) * PACKAGE_BYTES),
+    );
+    const tag = Buffer.alloc(PACKAGE_TAG_BYTES);
+    let [index, batchBytes, tagBytes] = [first, 0, 0];
+    let current: OpenPackage<DecipherGCM> | null = null;
+    const stored = {
+      from: first * STORED_PACKAGE_BYTES,
+      to: Math.min(end * STORED_PACKAGE_BYTES, encryptedSize([stream])),
+    };
+    await read(stored, async (chunk) => {
+      for (let at = 0; at < chunk.length;) {
+        const open = (current ??= framing.open(index, (key, nonce) =>
+          createDecipheriv('aes-256-gcm', key, nonce),
+        ));
+        const piece = chunk.subarray(at, at + (open.missingBytes || PACKAGE_TAG_BYTES - tagBytes));
+        at += piece.length;
+        if (open.missingBytes > 0) {
+          const plain = open.outer.update(piece);
+          batchBytes += (open.inner?.update(plain) ?? plain).copy(batch, batchBytes);
+          open.missingBytes -= piece.length;
+          continue;
+        }
+        tag.set(piece, tagBytes);
+        tagBytes += piece.length;
+        if (tagBytes < PACKAGE_TAG_BYTES) return;
+        verify(open.outer, tag, index);
+        [current, tagBytes, index] = [null, 0, index + 1];
+        if (batchBytes < batch.length && index < end) continue;
+        await sink(
+          batch.subarray(Math.max(0, from - batchFrom), Math.min(batchBytes, to - batchFrom)),
+        );
+        batchFrom += batchBytes;
+        batchBytes = 0;
+      }
+    });
+    if (index < end) throw new StoreError('DECRYPTION_FAILED', { missingPackage: index });
+  };
+}
+
+function verify(decipher: DecipherGCM, tag: Buffer, index: number): void {
+  try {
+    decipher.setAuthTag(tag).final();
+  } catch (error) {
+    throw new StoreError('DECRYPTION_FAILED', { package: index }, error);
+  }
+}

@@ -1,0 +1,48 @@
+import { jsonOf, StoreError } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
+import { z } from 'zod';
+
+import { awsDriver, awsSchema } from './aws-driver';
+import { CachedDriver } from './cached-driver';
+import type { KeyDriver } from './key-driver';
+import { pkcs11Driver, pkcs11Schema } from './pkcs11-driver';
+import { vaultDriver, vaultSchema } from './vault-driver';
+
+const SHARED = {
+  /** The key that protects SSE-S3 and `alias/aws/s3`. Default: they stay in the keyring. */
+  defaultKey: z.string().min(1).optional(),
+  /** For how long known keys keep working while the server does not answer. */
+  cacheSeconds: z.number().min(0).max(86_400).default(300),
+};
+
+const keyServerSchema = z.discriminatedUnion('driver', [
+  vaultSchema.extend(SHARED),
+  awsSchema.extend(SHARED),
+  pkcs11Schema.extend(SHARED),
+]);
+export type KeyServerConfig = z.infer<typeof keyServerSchema>;
+
+/** The setting of each role that opens keys. See docs/operations/encryption.md. */
+export const KEY_SERVER_SHAPE = { keyServer: jsonOf(keyServerSchema).optional() };
+
+/** Connects at the first call. Without a server, every call fails with KMS_UNAVAILABLE. */
+export function openDriver(config: KeyServerConfig | undefined, clock: Clock): KeyDriver {
+  if (config !== undefined)
+    return new CachedDriver(driverOf(config, clock), 1000 * config.cacheSeconds, clock);
+  const refuse = (): Promise<never> =>
+    Promise.reject(
+      new StoreError('KMS_UNAVAILABLE', { reason: 'the setting keyServer is missing' }),
+    );
+  return { generate: refuse, unwrap: refuse };
+}
+
+function driverOf(config: KeyServerConfig, clock: Clock): KeyDriver {
+  switch (config.driver) {
+    case 'vault':
+      return vaultDriver(config);
+    case 'aws':
+      return awsDriver(config, clock);
+    case 'pkcs11':
+      return pkcs11Driver(config);
+  }
+}

@@ -1,0 +1,92 @@
+import { openSealedBytes, sealBytes, StoreError } from '@azimuth/common';
+
+import type { KeyDriver } from './drivers/key-driver';
+import { formatKeyId, keyNotFound, requireEnabled } from './keyring';
+import type { KeyRecord, Keyring } from './keyring';
+
+/**
+ * A ciphertext is: format (1 byte), key id (16), length of the locator (u16), locator, sealed
+ * bytes. The locator names the AES key that sealed them. It is the version of the material in
+ * decimal, or a data key that the key server has wrapped.
+ */
+const FORMAT = 1;
+const LOCATOR_AT = 19;
+
+export type EncryptionContext = Readonly<Record<string, string>>;
+
+/**
+ * Encrypts short secrets with KMS keys. It checks the state of a key, but no permission. Errors:
+ * KMS_KEY_NOT_FOUND, KMS_KEY_DISABLED, KMS_KEY_PENDING_DELETION, KMS_UNAVAILABLE,
+ * DECRYPTION_FAILED.
+ */
+export class Kms {
+  readonly keyring: Keyring;
+  readonly driver: KeyDriver;
+
+  constructor(keyring: Keyring, driver: KeyDriver) {
+    this.keyring = keyring;
+    this.driver = driver;
+  }
+
+  async encrypt(key: KeyRecord, secret: Buffer, context: EncryptionContext): Promise<Buffer> {
+    requireEnabled(key);
+    const version = key.materials.length - 1;
+    const { plaintext, wrapped: locator } =
+      key.externalKey === undefined
+        ? { plaintext: this.keyring.material(key, version), wrapped: Buffer.from(String(version)) }
+        : await this.driver.generate(key.externalKey);
+    const head = Buffer.alloc(LOCATOR_AT, FORMAT);
+    head.write(key.keyId.replaceAll('-', ''), 1, 'hex');
+    head.writeUInt16BE(locator.length, LOCATOR_AT - 2);
+    return Buffer.concat([
+      head,
+      locator,
+      sealBytes(plaintext, purposeOf(key, locator, context), secret),
+    ]);
+  }
+
+  /** The key that made a ciphertext. */
+  async keyOf(ciphertext: Buffer): Promise<KeyRecord> {
+    const keyId = keyIdOfCiphertext(ciphertext);
+    const key = await this.keyring.keys.find(keyId);
+    if (key === null) throw keyNotFound(keyId);
+    return key;
+  }
+
+  async decrypt(ciphertext: Buffer, context: EncryptionContext): Promise<Buffer> {
+    const key = await this.keyOf(ciphertext);
+    requireEnabled(key);
+    const end = LOCATOR_AT + ciphertext.readUInt16BE(LOCATOR_AT - 2);
+    const locator = ciphertext.subarray(LOCATOR_AT, end);
+    const secret = openSealedBytes(
+      await this.#locate(key, locator),
+      purposeOf(key, locator, context),
+      ciphertext.subarray(end),
+    );
+    if (secret === null) throw new StoreError('DECRYPTION_FAILED', { keyId: key.keyId });
+    return secret;
+  }
+
+  async #locate(key: KeyRecord, locator: Buffer): Promise<Buffer> {
+    if (key.externalKey !== undefined) return this.driver.unwrap(key.externalKey, locator);
+    const version = Number(locator.toString());
+    // Another process may have seen a rotation first.
+    const newest = version < key.materials.length ? key : await this.keyring.keys.read(key.keyId);
+    return this.keyring.material(newest ?? key, version);
+  }
+}
+
+/** @throws StoreError DECRYPTION_FAILED for bytes that are not a ciphertext */
+export function keyIdOfCiphertext(ciphertext: Buffer): string {
+  if (ciphertext.length < LOCATOR_AT || ciphertext[0] !== FORMAT)
+    throw new StoreError('DECRYPTION_FAILED');
+  return formatKeyId(ciphertext.subarray(1));
+}
+
+function purposeOf({ keyId }: KeyRecord, locator: Buffer, context: EncryptionContext): string {
+  return JSON.stringify([
+    keyId,
+    locator.toString('base64'),
+    Object.entries(context).sort(([a], [b]) => (a < b ? -1 : 1)),
+  ]);
+}

@@ -1,0 +1,134 @@
+import type { DocumentAccess } from '@azimuth/clients';
+import { openSealedBytes, required, sealBytes, StoreError } from '@azimuth/common';
+import { requireUpgraded, usesKms } from '@azimuth/proto';
+import type { BucketRecord, EncryptionMode, VersionEncryption } from '@azimuth/proto';
+
+import { BucketKeys } from './bucket-keys';
+import { DataKey } from './data-key';
+import { openDriver } from './drivers/open-driver';
+import type { KeyServerConfig } from './drivers/open-driver';
+import { Keyring } from './keyring';
+import type { KeyRecord, KeyringOptions } from './keyring';
+import { Kms } from './kms';
+import type { EncryptionContext } from './kms';
+
+interface ObjectName {
+  readonly bucket: BucketRecord;
+  readonly key: string;
+}
+
+/** The key that wraps a data key. */
+export type Wrapping =
+  | { readonly mode: 'SSE-S3' }
+  | { readonly mode: 'SSE-C'; readonly customerKey: Buffer }
+  | {
+      readonly mode: 'SSE-KMS' | 'DSSE-KMS';
+      readonly kmsKey: KeyRecord;
+      readonly usesBucketKey: boolean;
+      readonly context?: EncryptionContext | undefined;
+    };
+
+/** A data key, and the form in which it is stored. */
+export interface Envelope {
+  readonly dataKey: DataKey;
+  readonly encryption: VersionEncryption;
+}
+
+/** Creates, wraps and opens the data keys of versions. Errors: those of `Kms`. */
+export class ObjectKeys {
+  readonly kms: Kms;
+  readonly bucketKeys: BucketKeys;
+  readonly #view: DocumentAccess['view'];
+
+  constructor(
+    {
+      rootKey,
+      keyServer,
+    }: Pick<KeyringOptions, 'rootKey'> & { readonly keyServer?: KeyServerConfig | undefined },
+    { metadata, view, clock }: Pick<KeyringOptions, 'metadata' | 'view' | 'clock'>,
+  ) {
+    const options = { metadata, view, clock, rootKey, defaultExternalKey: keyServer?.defaultKey };
+    this.kms = new Kms(new Keyring(options), openDriver(keyServer, clock));
+    this.bucketKeys = new BucketKeys(this.kms, options);
+    this.#view = view;
+  }
+
+  async create(
+    object: ObjectName,
+    wrapping: Wrapping,
+    etagKey: Buffer | null = null,
+  ): Promise<Envelope> {
+    requireUpgraded(this.#view.map().settings);
+    const dataKey = DataKey.create(nameOf(object), wrapping.mode, etagKey);
+    return { dataKey, encryption: await this.wrap(object, dataKey, wrapping) };
+  }
+
+  async wrap(
+    object: ObjectName,
+    { secret, name }: DataKey,
+    wrapping: Wrapping,
+  ): Promise<VersionEncryption> {
+    const { mode } = wrapping;
+    const seal = (key: Buffer, context?: EncryptionContext): string =>
+      sealBytes(key, purposeOf(name, mode, context), secret).toString('base64');
+    if (mode === 'SSE-C') return { mode, wrappedKey: seal(wrapping.customerKey) };
+    if (mode === 'SSE-S3') {
+      const { position, key } = required(
+        await this.bucketKeys.current(object.bucket, null),
+        'bucket key',
+      );
+      return { mode, wrappedKey: seal(key), bucketKey: position };
+    }
+    const { kmsKey, usesBucketKey, context } = wrapping;
+    const shown = { mode, keyArn: kmsKey.arn, ...(context && { context }) };
+    const bucketKey = usesBucketKey ? await this.bucketKeys.current(object.bucket, kmsKey) : null;
+    if (bucketKey !== null)
+      return { ...shown, wrappedKey: seal(bucketKey.key, context), bucketKey: bucketKey.position };
+    const wrapped = await this.kms.encrypt(kmsKey, secret, kmsContextOf(object, false, context));
+    return { ...shown, wrappedKey: wrapped.toString('base64') };
+  }
+
+  /** @throws StoreError DECRYPTION_FAILED also for a wrong or missing `customerKey` */
+  async open(
+    object: ObjectName,
+    { mode, wrappedKey, bucketKey, context }: VersionEncryption,
+    customerKey: Buffer | null = null,
+  ): Promise<DataKey> {
+    const [name, wrapped] = [nameOf(object), Buffer.from(wrappedKey, 'base64')];
+    if (usesKms(mode) && bucketKey === undefined) {
+      return new DataKey(
+        await this.kms.decrypt(wrapped, kmsContextOf(object, false, context)),
+        name,
+      );
+    }
+    const key =
+      bucketKey === undefined ? customerKey : await this.bucketKeys.at(object.bucket, bucketKey);
+    const secret = key && openSealedBytes(key, purposeOf(name, mode, context), wrapped);
+    if (secret === null) throw new StoreError('DECRYPTION_FAILED', { reason: 'wrong key' });
+    return new DataKey(secret, name);
+  }
+}
+
+/** The encryption context that policies and grants see (E-6). */
+export function kmsContextOf(
+  { bucket, key }: ObjectName,
+  usesBucketKey: boolean,
+  context: EncryptionContext = {},
+): EncryptionContext {
+  return {
+    ...context,
+    'aws:s3:arn': `arn:aws:s3:::${bucket.name}${usesBucketKey ? '' : `/${key}`}`,
+  };
+}
+
+function nameOf({ bucket, key }: ObjectName): string {
+  return `${bucket.bucketId}/${key}`;
+}
+
+function purposeOf(
+  name: string,
+  mode: EncryptionMode,
+  context: EncryptionContext | undefined,
+): string {
+  return `${mode} ${JSON.stringify(context ?? null)} ${name}`;
+}

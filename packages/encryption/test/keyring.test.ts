@@ -1,0 +1,116 @@
+import { seededRandom } from '@azimuth/common';
+import { MemoryMetadataClient, VirtualClock } from '@azimuth/testkit';
+
+import { ObjectKeys } from '../src/object-keys';
+
+const [OLD, NEW] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
+const SECRET = Buffer.from('secret');
+const NEW_KEY = { accountId: '111122223333', description: '', policy: '{}', tags: {} };
+
+async function openCluster(applyVersion = 13) {
+  const [clock, profile] = [new VirtualClock(), { k: 1, m: 0 }];
+  const sizes = {
+    inlineBytesMax: 8192,
+    replicaBytesMax: 131_072,
+    blockBytes: 65_536,
+    indexGroups: 1,
+  };
+  const settings = {
+    clusterId: 'c'.repeat(32),
+    region: 'here',
+    zones: ['a'],
+    erasureProfile: profile,
+    replicaProfile: profile,
+    applyVersion,
+    ...sizes,
+  };
+  const metadata = await MemoryMetadataClient.create({ settings, clock, random: seededRandom(1) });
+  const bucket = await metadata.root('CreateBucket', {
+    name: 'b',
+    bucketId: 'b'.repeat(32),
+    owner: 'o',
+    versioning: 'unversioned',
+    configurations: {},
+  });
+  const node = (...rootKeys: Buffer[]): ObjectKeys =>
+    new ObjectKeys({ rootKey: Buffer.concat(rootKeys) }, { metadata, view: metadata.view, clock });
+  return { metadata, node, object: { bucket, key: 'k' } };
+}
+
+it('gives gateways that race one bucket key, which an old record of the bucket finds too', async () => {
+  const { node, object } = await openCluster();
+  const envelopes = await Promise.all(
+    [1, 2, 3].map(() => node(OLD).create(object, { mode: 'SSE-S3' })),
+  );
+  for (const { dataKey, encryption } of envelopes) {
+    expect(encryption.bucketKey).toBe(0);
+    expect((await node(OLD).open(object, encryption)).secret).toEqual(dataKey.secret);
+  }
+});
+
+it.each([true, false])(
+  'binds a data key to its object and its context (bucket key: %s)',
+  async (usesBucketKey) => {
+    const { node, object } = await openCluster();
+    const keys = node(OLD);
+    const kmsKey = await keys.kms.keyring.create(NEW_KEY);
+    const { encryption } = await keys.create(object, {
+      mode: 'SSE-KMS',
+      kmsKey,
+      usesBucketKey,
+      context: { team: 'a' },
+    });
+    await expect(keys.open({ ...object, key: 'other' }, encryption)).rejects.toThrow(
+      'DECRYPTION_FAILED',
+    );
+    await expect(keys.open(object, { ...encryption, context: { team: 'b' } })).rejects.toThrow(
+      'DECRYPTION_FAILED',
+    );
+  },
+);
+
+it('destroys a key and its aliases at its date, and not before', async () => {
+  const { kms } = (await openCluster()).node(OLD);
+  const key = await kms.keyring.create(NEW_KEY);
+  const ciphertext = await kms.encrypt(key, SECRET, {});
+  await kms.keyring.aliases.update('name', () => key.keyId);
+  await kms.keyring.change(key.keyId, () => ({
+    ...key,
+    state: 'PendingDeletion',
+    deletionMs: 100,
+  }));
+  expect(await kms.keyring.maintain(99)).toEqual([]);
+  expect(await kms.keyring.maintain(100)).toEqual([key.keyId]);
+  expect(kms.keyring.aliases.all().size).toBe(0);
+  await expect(kms.decrypt(ciphertext, {})).rejects.toThrow('KMS_KEY_NOT_FOUND');
+});
+
+it('rotates a key once in its period, and still decrypts', async () => {
+  const { kms } = (await openCluster()).node(OLD);
+  const key = await kms.keyring.create(NEW_KEY);
+  const ciphertext = await kms.encrypt(key, SECRET, {});
+  await kms.keyring.change(key.keyId, () => ({ ...key, rotation: { days: 90, nextMs: 100 } }));
+  for (const nowMs of [99, 100, 101]) await kms.keyring.maintain(nowMs);
+  expect((await kms.keyOf(ciphertext)).materials).toHaveLength(2);
+  expect(await kms.decrypt(ciphertext, {})).toEqual(SECRET);
+});
+
+it('E-11: another root key opens and adds nothing, until the keyring is resealed', async () => {
+  const { node } = await openCluster();
+  const key = await node(OLD).kms.keyring.create(NEW_KEY);
+  const ciphertext = await node(OLD).kms.encrypt(key, SECRET, {});
+  await expect(node(NEW).kms.decrypt(ciphertext, {})).rejects.toThrow('root key');
+  await expect(node(NEW).kms.keyring.create(NEW_KEY)).rejects.toThrow('root key');
+  const { keyring } = node(NEW, OLD).kms;
+  await keyring.change(key.keyId, (each) => keyring.resealed(each));
+  expect(await node(NEW).kms.decrypt(ciphertext, {})).toEqual(SECRET);
+  await expect(node(OLD).kms.decrypt(ciphertext, {})).rejects.toThrow('root key');
+});
+
+it('encrypts nothing while a metadata node runs an older release', async () => {
+  const { node, object, metadata } = await openCluster(12);
+  const create = () => node(OLD).create(object, { mode: 'SSE-C', customerKey: NEW });
+  await expect(create()).rejects.toThrow('older release');
+  await metadata.root('RaiseApplyVersion', { applyVersion: 13 });
+  await create();
+});

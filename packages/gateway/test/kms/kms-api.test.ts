@@ -1,0 +1,224 @@
+import { IAM } from '@aws-sdk/client-iam';
+import { KMS } from '@aws-sdk/client-kms';
+import { S3 } from '@aws-sdk/client-s3';
+
+import { allow, ClusterGateway, refusalOf, ROOT } from '../support/cluster-gateway';
+
+const [Bucket, Key, Body] = ['vault', 'k', 'secret'];
+const Plaintext = Buffer.from(Body);
+const EncryptionContext = { team: 'a', floor: '1' };
+let gateway: ClusterGateway;
+let kms: KMS;
+let s3: S3;
+let KeyId: string;
+
+const clientsOf = (keys = ROOT) => ({
+  kms: new KMS(gateway.settings(keys)),
+  s3: new S3({ ...gateway.settings(keys), forcePathStyle: true }),
+});
+const put = (client = s3, BucketKeyEnabled = false) =>
+  client.putObject({
+    Bucket,
+    Key,
+    Body,
+    ServerSideEncryption: 'aws:kms',
+    SSEKMSKeyId: KeyId,
+    BucketKeyEnabled,
+  });
+const get = async (client = s3) =>
+  (await client.getObject({ Bucket, Key })).Body!.transformToString();
+
+async function user(UserName: string, ...actions: string[]) {
+  const iam = new IAM(gateway.settings(ROOT));
+  const { User } = await iam.createUser({ UserName });
+  await iam.putUserPolicy({
+    UserName,
+    PolicyName: 'p',
+    PolicyDocument: allow(['s3:*', ...actions]),
+  });
+  const { AccessKey } = await iam.createAccessKey({ UserName });
+  return {
+    arn: User!.Arn!,
+    ...clientsOf({
+      accessKeyId: AccessKey!.AccessKeyId!,
+      secretAccessKey: AccessKey!.SecretAccessKey!,
+    }),
+  };
+}
+
+beforeEach(async () => {
+  gateway = await ClusterGateway.start();
+  ({ kms, s3 } = clientsOf());
+  KeyId = (await kms.createKey({})).KeyMetadata!.Arn!;
+  await s3.createBucket({ Bucket, ObjectLockEnabledForBucket: true });
+});
+afterEach(() => gateway.close());
+
+it('decrypts only with the same key and context, also after a rotation and a ReEncrypt', async () => {
+  const other = (await kms.createKey({})).KeyMetadata!.KeyId;
+  const { CiphertextBlob, Plaintext: dataKey } = await kms.generateDataKey({
+    KeyId,
+    KeySpec: 'AES_256',
+    EncryptionContext,
+  });
+  await kms.rotateKeyOnDemand({ KeyId });
+  expect((await kms.listKeyRotations({ KeyId })).Rotations).toMatchObject([
+    { RotationType: 'ON_DEMAND' },
+  ]);
+  expect(
+    await kms.decrypt({ CiphertextBlob, EncryptionContext: { floor: '1', team: 'a' } }),
+  ).toMatchObject({ KeyId, Plaintext: dataKey });
+  expect(await refusalOf(kms.decrypt({ CiphertextBlob }))).toBe('InvalidCiphertextException');
+  expect(await refusalOf(kms.decrypt({ CiphertextBlob: Plaintext }))).toBe(
+    'InvalidCiphertextException',
+  );
+  expect(await refusalOf(kms.decrypt({ CiphertextBlob, EncryptionContext, KeyId: other }))).toBe(
+    'IncorrectKeyException',
+  );
+  const moved = await kms.reEncrypt({
+    CiphertextBlob,
+    SourceEncryptionContext: EncryptionContext,
+    DestinationKeyId: other,
+  });
+  expect(
+    (await kms.decrypt({ CiphertextBlob: moved.CiphertextBlob, KeyId: other })).Plaintext,
+  ).toEqual(dataKey);
+});
+
+it('names keys by aliases, and lists them in pages', async () => {
+  const [AliasName, other] = ['alias/main', (await kms.createKey({})).KeyMetadata!.Arn];
+  await kms.createAlias({ AliasName, TargetKeyId: KeyId });
+  expect(await refusalOf(kms.createAlias({ AliasName, TargetKeyId: other }))).toBe(
+    'AlreadyExistsException',
+  );
+  await kms.updateAlias({ AliasName, TargetKeyId: other });
+  expect(
+    (await kms.encrypt({ KeyId: (await kms.listAliases({})).Aliases![0]!.AliasArn, Plaintext }))
+      .KeyId,
+  ).toBe(other);
+  await kms.deleteAlias({ AliasName });
+  expect(await refusalOf(kms.describeKey({ KeyId: AliasName }))).toBe('NotFoundException');
+  const { NextMarker } = await kms.listKeys({ Limit: 1 });
+  expect(await kms.listKeys({ Marker: NextMarker })).toMatchObject({
+    Keys: [{}],
+    Truncated: false,
+  });
+});
+
+it.each([true, false])(
+  'the state of a key decides at once about its objects (bucket key: %s)',
+  async (hasBucketKey) => {
+    const refusals = async () => [
+      await refusalOf(get()),
+      await refusalOf(put(s3, hasBucketKey)),
+      `KMS.${await refusalOf(kms.encrypt({ KeyId, Plaintext }))}`,
+    ];
+    await put(s3, hasBucketKey);
+    await kms.scheduleKeyDeletion({ KeyId, PendingWindowInDays: 7 });
+    expect(await refusals()).toEqual(Array(3).fill('KMS.KMSInvalidStateException'));
+    await kms.cancelKeyDeletion({ KeyId });
+    await gateway.keys().kms.keyring.maintain(Number.MAX_SAFE_INTEGER);
+    expect(await refusals()).toEqual(Array(3).fill('KMS.DisabledException'));
+    await kms.enableKey({ KeyId });
+    expect(await get()).toBe(Body);
+    const { DeletionDate } = await kms.scheduleKeyDeletion({ KeyId });
+    await gateway.keys().kms.keyring.maintain(DeletionDate!.getTime() + 1);
+    expect(await refusals()).toEqual(Array(3).fill('KMS.NotFoundException'));
+  },
+);
+
+it('needs a permission on the key, besides the one on the object', async () => {
+  const [writer, reader] = [
+    await user('writer', 'kms:GenerateDataKey'),
+    await user('reader', 'kms:Decrypt'),
+  ];
+  await put(writer.s3);
+  expect(await get(reader.s3)).toBe(Body);
+  expect(await refusalOf(get(writer.s3))).toBe('AccessDenied');
+  expect(await refusalOf(put(reader.s3))).toBe('AccessDenied');
+  expect(
+    await refusalOf(writer.s3.copyObject({ Bucket, Key: 'copy', CopySource: `${Bucket}/${Key}` })),
+  ).toBe('AccessDenied');
+  expect(await refusalOf(reader.kms.disableKey({ KeyId }))).toBe('AccessDeniedException');
+  expect(await refusalOf(reader.kms.createKey({}))).toBe('AccessDeniedException');
+});
+
+it('lets the account use its managed key, but only through S3', async () => {
+  const { s3: client } = await user('plain');
+  const { SSEKMSKeyId } = await client.putObject({
+    Bucket,
+    Key,
+    Body,
+    ServerSideEncryption: 'aws:kms',
+  });
+  expect(await get(client)).toBe(Body);
+  expect(await refusalOf(kms.scheduleKeyDeletion({ KeyId: SSEKMSKeyId }))).toBe(
+    'AccessDeniedException',
+  );
+});
+
+it('lets a key policy shut out even the root, but not by mistake', async () => {
+  const keeper = await user('keeper');
+  const Policy = JSON.stringify({
+    Statement: [
+      { Effect: 'Allow', Principal: { AWS: keeper.arn }, Action: 'kms:*', Resource: '*' },
+    ],
+  });
+  await put();
+  expect(await refusalOf(kms.putKeyPolicy({ KeyId, Policy }))).toBe(
+    'MalformedPolicyDocumentException',
+  );
+  await kms.putKeyPolicy({ KeyId, Policy, BypassPolicyLockoutSafetyCheck: true });
+  expect(await refusalOf(get())).toBe('AccessDenied');
+  expect(await get(keeper.s3)).toBe(Body);
+  expect((await keeper.kms.getKeyPolicy({ KeyId })).Policy).toBe(Policy);
+});
+
+it('grants operations within a context, until the grant is revoked', async () => {
+  const guest = await user('guest');
+  const Constraints = {
+    EncryptionContextSubset: { 'aws:s3:arn': `arn:aws:s3:::${Bucket}/${Key}` },
+  };
+  const { GrantId } = await kms.createGrant({
+    KeyId,
+    GranteePrincipal: guest.arn,
+    Operations: ['Decrypt'],
+    Constraints,
+  });
+  await put(s3, true);
+  // E-6: with a bucket key, the context names the bucket.
+  expect(await refusalOf(get(guest.s3))).toBe('AccessDenied');
+  await put();
+  expect(await get(guest.s3)).toBe(Body);
+  expect((await kms.listGrants({ KeyId })).Grants).toMatchObject([{ GranteePrincipal: guest.arn }]);
+  await kms.revokeGrant({ KeyId, GrantId });
+  expect(await refusalOf(get(guest.s3))).toBe('AccessDenied');
+});
+
+it('E-9: moves an object to a KMS key in place, unless it is locked', async () => {
+  const update = () =>
+    s3.updateObjectEncryption({ Bucket, Key, ObjectEncryption: { SSEKMS: { KMSKeyArn: KeyId } } });
+  const { ETag, VersionId } = await s3.putObject({ Bucket, Key, Body });
+  await update();
+  expect(await s3.headObject({ Bucket, Key })).toMatchObject({
+    ETag,
+    VersionId,
+    SSEKMSKeyId: KeyId,
+  });
+  expect(await get()).toBe(Body);
+  await s3.putObjectLegalHold({ Bucket, Key, LegalHold: { Status: 'ON' } });
+  expect(await refusalOf(update())).toBe('AccessDenied');
+});
+
+it('refuses strangers and bad input', async () => {
+  expect(await refusalOf(clientsOf({ ...ROOT, secretAccessKey: 'wrong' }).kms.listKeys({}))).toBe(
+    'InvalidSignatureException',
+  );
+  expect(await refusalOf(kms.createKey({ KeySpec: 'RSA_2048' }))).toBe('ValidationException');
+  expect(await refusalOf(kms.scheduleKeyDeletion({ KeyId, PendingWindowInDays: 1 }))).toBe(
+    'ValidationException',
+  );
+  expect(await refusalOf(kms.encrypt({ KeyId, Plaintext: Buffer.alloc(4_097) }))).toBe(
+    'ValidationException',
+  );
+});

@@ -1,0 +1,70 @@
+/** Records of server-side encryption. See docs/decisions/0023-encryption.md. */
+import { StoreError } from '@azimuth/common';
+import type { ClusterSettings } from '@azimuth/placement';
+
+export const ENCRYPTION_MODES = ['SSE-S3', 'SSE-KMS', 'DSSE-KMS', 'SSE-C'] as const;
+export type EncryptionMode = (typeof ENCRYPTION_MODES)[number];
+
+/** How a version or an upload is encrypted. */
+export interface VersionEncryption {
+  readonly mode: EncryptionMode;
+  /** The data key in base64, wrapped by the bucket key, else by the KMS key or the client's key. */
+  readonly wrappedKey: string;
+  /** The position of the bucket key in the list of the bucket. */
+  readonly bucketKey?: number;
+  /** ARN of the KMS key of SSE-KMS and DSSE-KMS. */
+  readonly keyArn?: string;
+  /** The client's encryption context. */
+  readonly context?: Readonly<Record<string, string>>;
+}
+
+/** The encrypted bytes of one request. The streams of a body lie one after the other. */
+export interface EncryptedStream {
+  /** The part number, or a count from 0. It ascends within a body. */
+  readonly number: number;
+  /** The number of bytes before the encryption. */
+  readonly sizeBytes: number;
+  /** 8 random bytes in hex. A part that is uploaded again has the same key, but other nonces. */
+  readonly nonce: string;
+  /** Set for a compressed stream: the number of bytes of the object that it holds. */
+  readonly plainBytes?: number;
+}
+
+/** A stream consists of packages of this many bytes, each followed by its tag. */
+export const PACKAGE_BYTES = 64 * 1024;
+export const PACKAGE_TAG_BYTES = 16;
+
+/** The number of bytes that these streams take on the disks, before the erasure code. */
+export function encryptedSize(streams: readonly Pick<EncryptedStream, 'sizeBytes'>[]): number {
+  return streams.reduce(
+    (sum, { sizeBytes }) =>
+      sum + sizeBytes + Math.ceil(sizeBytes / PACKAGE_BYTES) * PACKAGE_TAG_BYTES,
+    0,
+  );
+}
+
+/** The streams of bodies that are joined, as a field of the joined body. */
+export function joinedStreams(
+  bodies: readonly { readonly streams?: readonly EncryptedStream[] }[],
+): { readonly streams?: readonly EncryptedStream[] } {
+  const streams = bodies.flatMap((body) => body.streams ?? []);
+  return streams.length === 0 ? {} : { streams };
+}
+
+export function usesKms(mode: EncryptionMode | undefined): boolean {
+  return mode === 'SSE-KMS' || mode === 'DSSE-KMS';
+}
+
+/**
+ * False during the upgrade from a release without encryption and documents. Its metadata nodes
+ * would refuse entries that newer ones apply, and its gateways would serve ciphertext.
+ */
+export function isUpgraded({ applyVersion = 0 }: ClusterSettings): boolean {
+  return applyVersion >= 13;
+}
+
+/** @throws StoreError UNAVAILABLE */
+export function requireUpgraded(settings: ClusterSettings): void {
+  if (isUpgraded(settings)) return;
+  throw new StoreError('UNAVAILABLE', { reason: 'some metadata nodes still run an older release' });
+}

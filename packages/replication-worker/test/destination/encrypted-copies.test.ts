@@ -1,0 +1,65 @@
+import { PutBucketEncryptionCommand, PutObjectCommand } from '@aws-sdk/client-s3';
+import { systemClock } from '@azimuth/common';
+
+import { AzimuthDestination } from '../../src/destination/azimuth-destination';
+import type { DestinationPlace } from '../../src/destination/remote-bucket';
+import { openContent } from '../../src/version-content';
+import { BUCKET, expectCopy, Region } from './region';
+import type { StoredVersion } from './region';
+
+const { signal } = new AbortController();
+let one: Region;
+let two: Region;
+let place: DestinationPlace;
+
+beforeEach(async () => {
+  [one, two] = [await Region.start(), await Region.start()];
+  place = await two.target('azimuth');
+  const Rules = [{ ApplyServerSideEncryptionByDefault: { SSEAlgorithm: 'aws:kms' as const } }];
+  await one.s3.send(
+    new PutBucketEncryptionCommand({
+      Bucket: BUCKET,
+      ServerSideEncryptionConfiguration: { Rules },
+    }),
+  );
+  await one.s3.send(new PutObjectCommand({ Bucket: BUCKET, Key: 'whole', Body: 'secret' }));
+});
+afterEach(() => Promise.all([one.close(), two.close()]));
+
+async function copy(
+  { head, body }: StoredVersion,
+  kmsKeyId: string | undefined,
+  endpoint = place.target.endpoint,
+): Promise<void> {
+  const bucket = (await one.gateway.metadata.view.bucket(BUCKET))!;
+  const sources = {
+    dataPath: one.gateway.dataPath,
+    keys: one.gateway.keys(),
+    bandwidth: { take: () => undefined },
+  };
+  const content = await openContent({ bucket, head, body: body!, kmsKeyId }, sources);
+  const destination = new AzimuthDestination(
+    { ...place, target: { ...place.target, endpoint } },
+    systemClock,
+  );
+  await destination.putVersion(head, content, signal).finally(() => destination.close());
+}
+
+it('R-8: a copy has the key of its destination, and the ETag of its source', async () => {
+  for (const version of [await one.version('whole'), await one.putInParts('parts')]) {
+    await copy(version, 'alias/aws/s3');
+    await expectCopy([one, two], version);
+  }
+});
+
+it.each([
+  ['SrcObjectNotEligible', undefined, undefined],
+  ['DstKmsKeyNotFound', 'alias/none', undefined],
+  ['DstNeedsHttps', 'alias/aws/s3', 'http://s3.example'],
+])('makes no copy with less protection: %s', async (reason, kmsKeyId, endpoint) => {
+  await expect(copy(await one.version('whole'), kmsKeyId, endpoint)).rejects.toMatchObject({
+    scope: 'version',
+    reason,
+  });
+  expect(await two.find('whole')).toBeNull();
+});
