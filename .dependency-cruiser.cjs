@@ -22,6 +22,7 @@ const ARROWS = {
     'data-path',
     'encryption',
     'erasure',
+    'notifications',
     'placement',
     'proto',
     'rpc',
@@ -54,6 +55,7 @@ const ARROWS = {
   ],
   kubernetes: ['common', 'proto', 's3-client'],
   encryption: ['bucket-rules', 'clients', 'common', 'data-path', 'proto', 's3-client'],
+  notifications: ['bucket-rules', 'clients', 'common', 'proto'],
   server: [
     'clients',
     'common',
@@ -74,7 +76,9 @@ const ARROWS = {
     'dev-cluster',
     'encryption',
     'game-day',
+    'gateway',
     'kubernetes',
+    'notifications',
     'placement',
     'proto',
     'rpc',
@@ -101,6 +105,7 @@ const GATEWAY_ROOMS = {
   kms: ['message', 'auth', 'query'],
   s3: ['message', 'auth', 'iam'],
   http: ['message', 'auth', 'query', 's3'],
+  reports: ['message', 'auth', 's3'],
 };
 
 const gatewayRooms = Object.entries(GATEWAY_ROOMS).map(([name, targets]) => ({

@@ -55,15 +55,18 @@ const DEVIATIONS = `## Where Azimuth differs on purpose
   above the inline limit is lost with that zone, and not readable while it is out (503
   \`ServiceUnavailable\`). \`GET\` and \`HEAD\` name the zone in \`x-azimuth-zone\`. See
   [topology](operations/topology.md#objects-in-one-zone).
-- **Archive classes** (\`GLACIER\`, \`DEEP_ARCHIVE\`) are refused: nothing is archived yet. The other storage classes
-  are kept and returned; their bytes are stored as those of \`STANDARD\`.
-- **Encryption and object lock** headers are refused.
+- **Encryption** uses the keyring of the cluster, which speaks the KMS protocol. Versions with SSE-C are not replicated.
+  See [encryption](operations/encryption.md).
+- **Inventories** show one moment and are sorted by key. The first one is written at once. ORC is refused.
+  See [inventory](operations/inventory.md).
+- **Notifications** go to targets that an operator has created, and keep the order of each key.
+  See [notifications](operations/notifications.md).
 - **POST forms** hold at most 1 MiB beside their file (AWS: 20 KB before it).
 - **\`DELETE\` takes conditions** on size and \`Last-Modified\` in every bucket (AWS: in directory buckets).
 - **New buckets** have ACLs disabled and all of Block Public Access on, also for accounts and tools
   that are older than these defaults of AWS.
 - **\`aws-exec-read\`** grants nothing beyond the owner: there is no Amazon EC2 here.
-- **Acceleration, requester pays, analytics, metrics and tiering configurations** are checked, kept
+- **Acceleration, requester pays, analytics and metrics configurations** are checked, kept
   and returned. Requester pays refuses those who did not agree to pay, and bills nobody; the others
   change nothing.
 - **MFA delete** cannot be enabled, because there are no MFA devices.
@@ -94,26 +97,19 @@ function supportedRow({ name, limitation }: Pick<Operation, 'name' | 'limitation
 }
 
 function reasons(refused: readonly RefusedOperation[]): string {
-  return refused
-    .filter(({ refusal }) => refusal === 'not-planned')
-    .map(({ name, reason }) => `${rows([name])}: ${reason ?? 'not planned'}`)
-    .join('\n');
+  return refused.map(({ name, reason }) => `${rows([name])}: ${reason}`).join('\n');
 }
 
 async function page(): Promise<string> {
   const operations = [...OPERATIONS.values()];
   const supported = operations.filter((operation) => !isRefused(operation));
   const refused = operations.filter(isRefused);
-  const named = (refusal: 'planned' | 'not-planned'): readonly string[] =>
-    refused.filter((operation) => operation.refusal === refusal).map(({ name }) => name);
   const text = [
     INTRODUCTION,
     `## Supported (${supported.length})\n`,
     `${supported.map(supportedRow).join('\n')}\n`,
     DEVIATIONS,
-    `## Refused for now: on the roadmap (${named('planned').length})\n`,
-    `${rows(named('planned'))}\n`,
-    `## Refused: not planned (${named('not-planned').length})\n`,
+    `## Refused: not planned (${refused.length})\n`,
     'Retired by AWS, or parts of AWS services that have no place in a store of your own.\n',
     `${reasons(refused)}\n`,
   ].join('\n');

@@ -30,7 +30,7 @@ const EXPECTED: Readonly<Record<string, readonly string[]>> = {
   'dev-cluster': [],
   erasure: [],
   'game-day': [],
-  gateway: ['prom-client', 'zod'],
+  gateway: ['hyparquet-writer', 'prom-client', 'zod'],
   'metadata-raft': [
     '@grpc/grpc-js',
     '@node-rs/crc32',
@@ -41,6 +41,14 @@ const EXPECTED: Readonly<Record<string, readonly string[]>> = {
   ],
   kubernetes: ['@grpc/grpc-js', 'zod'],
   encryption: ['koffi', 'zod'],
+  notifications: [
+    '@nats-io/jetstream',
+    '@nats-io/transport-node',
+    '@platformatic/kafka',
+    '@redis/client',
+    'amqplib',
+    'zod',
+  ],
   placement: [],
   proto: ['@grpc/grpc-js', '@grpc/proto-loader', 'msgpackr'],
   'replication-worker': ['prom-client', 'zod'],

@@ -5,9 +5,12 @@ import type { AccessControlList } from './access-control-list';
 import type { CorsRule } from './cors';
 import type { BucketEncryption } from './encryption';
 import type { LifecycleConfiguration } from './lifecycle';
+import type { LoggingConfiguration } from './logging';
+import type { NotificationConfiguration } from './notification';
 import type { ObjectLockConfiguration } from './object-lock';
 import type { ObjectOwnership } from './object-ownership';
 import type { PublicAccessBlock } from './public-access-block';
+import type { Quota } from './quota';
 import type { ReplicationConfiguration, ReplicationTarget } from './replication';
 import type { RequestPayer } from './request-payment';
 import { storedConfiguration } from './stored-configuration';
@@ -29,6 +32,10 @@ export interface BucketConfigurations {
   readonly accelerate: 'Enabled' | 'Suspended';
   readonly website: WebsiteConfiguration;
   readonly encryption: BucketEncryption;
+  readonly logging: LoggingConfiguration;
+  readonly notification: NotificationConfiguration;
+  /** Set by `azimuth quota`. S3 has no operation for it. */
+  readonly quota: Quota;
   readonly lifecycle: LifecycleConfiguration;
   readonly 'object-lock': ObjectLockConfiguration;
   readonly replication: ReplicationConfiguration;

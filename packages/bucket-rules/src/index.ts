@@ -93,3 +93,17 @@ export {
   SSE_ALGORITHMS,
 } from './encryption';
 export type { BucketEncryption, BucketKey } from './encryption';
+export type { LoggingConfiguration } from './logging';
+export {
+  EVENT_BRIDGE,
+  EVENT_NAMES,
+  matchesEvent,
+  notificationOf,
+  notificationTargetsOf,
+  rulesOverlap,
+  targetOfArn,
+} from './notification';
+export type { NotificationConfiguration, NotificationRule } from './notification';
+export { ACCOUNT_QUOTAS, exceedsQuota } from './quota';
+export type { Quota } from './quota';
+export { storedConfiguration } from './stored-configuration';

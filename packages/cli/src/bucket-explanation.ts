@@ -1,4 +1,5 @@
 import { outagePolicyOf } from '@azimuth/bucket-rules';
+import { indexGroupsOf } from '@azimuth/clients';
 import { mapLimited } from '@azimuth/common';
 import { weakestLosses } from '@azimuth/placement';
 import type { ClusterMap } from '@azimuth/placement';
@@ -16,7 +17,7 @@ import {
 import type { DurabilityAnswers, LossStatement, RepairAnswers } from './durability-statement';
 import type { BucketExplanation } from './explanation';
 import { bucketNamed, explainedCluster } from './object-explanation';
-import { collectRepairs, indexGroupsOf } from './repair-answers';
+import { collectRepairs } from './repair-answers';
 
 const ANSWER_TIMEOUT_MS = 5_000;
 /** Maximum versions to list in each index group, in one query. */

@@ -1,12 +1,11 @@
 import { bucketKeysOf, isLocked } from '@azimuth/bucket-rules';
-import { walkVersions } from '@azimuth/clients';
+import { indexGroupsOf, walkVersions } from '@azimuth/clients';
 import type { MetadataClient } from '@azimuth/clients';
 import { required } from '@azimuth/common';
 import { keyIdOfCiphertext } from '@azimuth/encryption';
 import type { KeyRecord } from '@azimuth/encryption';
 
 import type { ClusterAccess } from './cluster-access';
-import { indexGroupsOf } from './repair-answers';
 
 /** The data of one bucket that nobody can read without a key. */
 export interface KeyImpact {

@@ -10,12 +10,10 @@ import {
   parseLifecycleProgress,
 } from '@azimuth/bucket-rules';
 import type { PlannedVersion } from '@azimuth/bucket-rules';
-import { walkUploads, walkVersions } from '@azimuth/clients';
+import { indexGroupsOf, walkUploads, walkVersions } from '@azimuth/clients';
 import type { MetadataClient } from '@azimuth/clients';
 import type { ClusterMap } from '@azimuth/placement';
 import type { BucketRecord, LifecycleProgress } from '@azimuth/proto';
-
-import { indexGroupsOf } from './repair-answers';
 
 /** One action that lifecycle would take. */
 export interface PreviewLine {

@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 import { StoreError, systemClock, systemRandom } from '@azimuth/common';
 
+import type { CliContext } from './cli-context';
 import { renderError } from './output/error-text';
 import { createProgram } from './program';
 
@@ -8,7 +9,7 @@ import { createProgram } from './program';
 // continues.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
 
-const program = createProgram({
+const context: CliContext = {
   clock: systemClock,
   random: systemRandom,
   env: process.env,
@@ -21,13 +22,15 @@ const program = createProgram({
         else reject(error);
       });
     }),
-});
+};
 
-program.parseAsync().catch((error: unknown) => {
-  const lines =
-    error instanceof StoreError
-      ? renderError(error)
-      : [`azimuth: ${String((error as Error).stack ?? error)}`];
-  process.stderr.write(`${lines.join('\n')}\n`);
-  process.exit(1);
-});
+createProgram(context, process.argv[2])
+  .then((program) => program.parseAsync())
+  .catch((error: unknown) => {
+    const lines =
+      error instanceof StoreError
+        ? renderError(error)
+        : [`azimuth: ${String((error as Error).stack ?? error)}`];
+    process.stderr.write(`${lines.join('\n')}\n`);
+    process.exit(1);
+  });

@@ -4,7 +4,6 @@ import { ROLES, startRole } from '@azimuth/server';
 import type { NodeRole } from '@azimuth/server';
 import { Command } from 'commander';
 
-import { auditCommand } from './commands/audit';
 import { bucketCommand } from './commands/bucket';
 import { devCommand } from './commands/dev';
 import type { CliContext } from './cli-context';
@@ -34,8 +33,8 @@ const ROLE_SUMMARY: Readonly<Record<NodeRole, string>> = {
   replication: 'run a replication worker, which copies versions to buckets in other regions',
 };
 
-/** Creates the complete command line program. */
-export function createProgram(context: CliContext): Command {
+/** Creates the command line program. It has at least the command `wanted`. */
+export async function createProgram(context: CliContext, wanted?: string): Promise<Command> {
   const program = new Command('azimuth')
     .description(
       'Azimuth is an S3-compatible object store that loses no data when a whole zone fails.',
@@ -56,12 +55,17 @@ export function createProgram(context: CliContext): Command {
   program.addCommand(bucketCommand(context));
   program.addCommand(repairCommand(context));
   program.addCommand(regionCommand(context));
-  program.addCommand(auditCommand(context));
   program.addCommand(kmsCommand(context));
   program.addCommand(encryptCommand(context));
   program.addCommand(lifecycleCommand(context));
   program.addCommand(storageClassCommand(context));
   for (const role of ROLES) program.addCommand(roleCommand(role, context));
+  if (program.commands.some((command) => command.name() === wanted)) return program;
+  // These load the gateway, which would add a third to the start of every other command.
+  program.addCommand((await import('./commands/audit.js')).auditCommand(context));
+  program.addCommand((await import('./commands/inventory.js')).inventoryCommand(context));
+  program.addCommand((await import('./commands/notification.js')).notificationCommand(context));
+  program.addCommand((await import('./commands/quota.js')).quotaCommand(context));
   return program;
 }
 

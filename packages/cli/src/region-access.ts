@@ -1,4 +1,5 @@
 import { replicationTargetsOf } from '@azimuth/bucket-rules';
+import { indexGroupsOf } from '@azimuth/clients';
 import { mapLimited, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import { readClusterDocument } from '@azimuth/dev-cluster';
@@ -9,7 +10,6 @@ import type { BucketRecord, CopyBacklog, RootQueries } from '@azimuth/proto';
 import { openCluster, requireMap } from './cluster-access';
 import type { ClusterAccess } from './cluster-access';
 import type { Backlog, RegionAccess, RecoveryPoint } from './region-switch';
-import { indexGroupsOf } from './repair-answers';
 
 const ANSWER_TIMEOUT_MS = 5_000;
 const BUCKETS_PAGE_MAX = 1_000;

@@ -1,5 +1,4 @@
 import { mapLimited } from '@azimuth/common';
-import type { ClusterMap } from '@azimuth/placement';
 import type { BlobOwner, OutboxEntry, RootQueries } from '@azimuth/proto';
 
 import type { ClusterAccess } from './cluster-access';
@@ -10,11 +9,6 @@ const ENTRIES_MAX = 200;
 const BUCKETS_PAGE_MAX = 1_000;
 const BUCKETS_MAX = 10_000;
 const PARALLEL_MAX = 8;
-
-/** The Raft groups of object metadata. */
-export function indexGroupsOf({ settings }: Pick<ClusterMap, 'settings'>): string[] {
-  return Array.from({ length: settings.indexGroups }, (_, i) => `index-${i}`);
-}
 
 /**
  * Reads the oldest repair work of each index group, and the objects that it affects. Null when an

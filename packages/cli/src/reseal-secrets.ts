@@ -1,7 +1,8 @@
 import { replicationTargetsOf, targetSecretPurpose } from '@azimuth/bucket-rules';
 import type { DocumentAccess } from '@azimuth/clients';
-import { openSealedText, sealText } from '@azimuth/common';
+import { openSealedText, sealText, systemClock } from '@azimuth/common';
 import type { Keyring } from '@azimuth/encryption';
+import { targetPurpose, Targets } from '@azimuth/notifications';
 
 import type { ClusterAccess } from './cluster-access';
 
@@ -16,6 +17,14 @@ export async function resealSecrets(
   let count = 0;
   for (const keyId of keyring.keys.all().keys()) {
     await keyring.keys.update(keyId, (key) => key && keyring.resealed(key));
+    count += 1;
+  }
+  const { records } = new Targets({ ...cluster, clock: systemClock });
+  for (const name of records.all().keys()) {
+    await records.update(
+      name,
+      (target) => target && { ...target, sealedUrl: reseal(targetPurpose(name), target.sealedUrl) },
+    );
     count += 1;
   }
   for (const bucket of [...cluster.view.buckets()]) {

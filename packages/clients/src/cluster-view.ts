@@ -13,6 +13,8 @@ export interface ClusterView {
    * is found at once.
    */
   bucket(name: string, signal?: AbortSignal): Promise<BucketRecord | null>;
+  /** The bucket in the last answer. It asks nobody. */
+  knownBucket(name: string): BucketRecord | null;
   /** All buckets of the last answer. */
   buckets(): Iterable<BucketRecord>;
   /** The documents of the last answer, by name. A change replaces the map. See `Documents`. */

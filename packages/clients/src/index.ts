@@ -47,3 +47,7 @@ export { ownProcess } from './node-host';
 export type { NodeEndpoints, NodeHost } from './node-host';
 export { Documents } from './documents';
 export type { DocumentAccess } from './documents';
+export { readUsage, recountUsage, startMeters } from './bucket-usage';
+export { indexGroupsOf } from './index-groups';
+export { readEventLogs } from './read-event-logs';
+export { scanVersions } from './scan-versions';

@@ -86,6 +86,10 @@ export class WatchedClusterView implements ClosableClusterView {
     return lookup;
   }
 
+  knownBucket(name: string): BucketRecord | null {
+    return this.#buckets.get(name) ?? null;
+  }
+
   buckets(): Iterable<BucketRecord> {
     return this.#buckets.values();
   }

@@ -60,3 +60,4 @@ export { UnsettledStarts } from './unsettled-starts';
 export { findFreePorts, isPortFree } from './free-ports';
 export { syncDirectory, writeDurably } from './durable-file';
 export { withTimeout } from './with-timeout';
+export { formatUuid } from './uuid';

@@ -1,3 +1,4 @@
+import { indexGroupsOf } from '@azimuth/clients';
 import type { ClusterView, MetadataClient, StorageClient } from '@azimuth/clients';
 import type { Clock, Logger, Pace, Random, Semaphore } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
@@ -66,8 +67,7 @@ export interface CuratorContext {
 
 /** All index groups of the cluster. */
 export function indexGroups(context: CuratorContext): readonly string[] {
-  const { indexGroups: count } = context.view.map().settings;
-  return Array.from({ length: count }, (_, index) => `index-${index}`);
+  return indexGroupsOf(context.view.map());
 }
 
 export function indexGroupOfKey(

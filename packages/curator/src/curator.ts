@@ -16,6 +16,7 @@ import { emptyGroups } from './tasks/empty-groups';
 import { finishBucketDeletions } from './tasks/finish-bucket-deletion';
 import { LifecyclePasses } from './tasks/lifecycle-passes';
 import { measureReplication } from './tasks/measure-replication';
+import { meterBuckets } from './tasks/meter-buckets';
 import { proveGroups } from './tasks/prove-groups';
 import { repairOutbox } from './tasks/repair-outbox';
 import { collectStrays } from './tasks/collect-strays';
@@ -99,6 +100,7 @@ function createTasks(context: CuratorContext): readonly Task[] {
   const candidates = new OrphanCandidates();
   const sealed = new SealedGroups();
   const passes = new LifecyclePasses();
+  const metered = new Set<string>();
   const reporter = new ProgressReporter();
   context.progress.forget();
   // The names are labels of the metrics, so they stay.
@@ -119,6 +121,7 @@ function createTasks(context: CuratorContext): readonly Task[] {
     { name: 'event-logs', intervalMs: 60_000, run: removeEventLogs },
     { name: 'walks', intervalMs: 2_000, run: walkBuckets },
     { name: 'encryption', intervalMs: 3_000, run: (c) => walkBuckets(c, ENCRYPTION_JOBS) },
+    { name: 'meters', intervalMs: 1_000, run: (c) => meterBuckets(c, metered) },
     { name: 'keys', intervalMs: 60_000, run: maintainKeys },
     { name: 'lifecycle', intervalMs: 1_000, run: (c) => passes.run(c) },
     { name: 'restores', intervalMs: 1_000, run: settleRestores },

@@ -270,6 +270,7 @@ export class FakeCluster {
       map: () => this.map,
       bucket: (name) => Promise.resolve(this.buckets.find((b) => b.name === name) ?? null),
       buckets: () => this.buckets,
+      knownBucket: () => null,
       documents: () => new Map(),
       identities: () => IdentityTable.of(0, []),
       ageMs: () => 0,

@@ -45,6 +45,10 @@ export class TestView implements ClusterView {
     return Promise.resolve(null);
   }
 
+  knownBucket(): null {
+    return null;
+  }
+
   buckets(): readonly [] {
     return [];
   }

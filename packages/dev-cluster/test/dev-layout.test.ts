@@ -74,11 +74,10 @@ describe('layout of a development cluster (architecture: one of each a zone)', (
     expect(JSON.parse(peers[0]!)).toHaveLength(3);
   });
 
-  it('gives the root credentials and the root key to gateways alone', () => {
+  it('gives the root credentials to gateways alone, and no root key to nodes with disks', () => {
     for (const [nodeId, config] of configs) {
-      for (const secret of [plan.secretKey, plan.rootKey]) {
-        expect(JSON.stringify(config).includes(secret)).toBe(nodeId.includes('gateway'));
-      }
+      expect(JSON.stringify(config).includes(plan.secretKey)).toBe(nodeId.includes('gateway'));
+      expect(JSON.stringify(config).includes(plan.rootKey)).toBe(/gateway|curator/.test(nodeId));
     }
   });
 

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { DAY_MS } from '@azimuth/bucket-rules';
 import { Documents } from '@azimuth/clients';
 import type { DocumentAccess } from '@azimuth/clients';
-import { openSealedText, sealText, StoreError, systemRandom } from '@azimuth/common';
+import { formatUuid, openSealedText, sealText, StoreError, systemRandom } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 const KEY_BYTES = 32;
@@ -115,7 +115,7 @@ export class Keyring {
 
   /** Returns the existing key when `id` is taken. */
   create(fields: NewKey, id = systemRandom.bytes(16)): Promise<KeyRecord> {
-    const keyId = formatKeyId(id);
+    const keyId = formatUuid(id);
     const arn = `${this.arnPrefix}${fields.accountId}:key/${keyId}`;
     const createdMs = this.#options.clock.wallMs();
     const key: KeyRecord = {
@@ -213,7 +213,7 @@ export class Keyring {
       .update(JSON.stringify([view.map().settings.clusterId, accountId, externalKey]))
       .digest();
     return (
-      this.keys.all().get(formatKeyId(id)) ??
+      this.keys.all().get(formatUuid(id)) ??
       this.create(
         {
           accountId,
@@ -256,11 +256,6 @@ function managedPolicy(accountId: string): string {
     },
   ];
   return JSON.stringify({ Version: '2012-10-17', Statement });
-}
-
-/** The first 16 bytes in the form of a UUID. */
-export function formatKeyId(id: Buffer): string {
-  return id.toString('hex', 0, 16).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }
 
 export function keyNotFound(name: string): StoreError {

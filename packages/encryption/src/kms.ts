@@ -1,7 +1,7 @@
-import { openSealedBytes, sealBytes, StoreError } from '@azimuth/common';
+import { formatUuid, openSealedBytes, sealBytes, StoreError } from '@azimuth/common';
 
 import type { KeyDriver } from './drivers/key-driver';
-import { formatKeyId, keyNotFound, requireEnabled } from './keyring';
+import { keyNotFound, requireEnabled } from './keyring';
 import type { KeyRecord, Keyring } from './keyring';
 
 /**
@@ -80,7 +80,7 @@ export class Kms {
 export function keyIdOfCiphertext(ciphertext: Buffer): string {
   if (ciphertext.length < LOCATOR_AT || ciphertext[0] !== FORMAT)
     throw new StoreError('DECRYPTION_FAILED');
-  return formatKeyId(ciphertext.subarray(1));
+  return formatUuid(ciphertext.subarray(1));
 }
 
 function purposeOf({ keyId }: KeyRecord, locator: Buffer, context: EncryptionContext): string {

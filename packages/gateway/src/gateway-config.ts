@@ -23,6 +23,8 @@ export const gatewayConfigSchema = z.object({
   ...KEY_SERVER_SHAPE,
   /** False stores an object in clear unless its request or its bucket asks for encryption. */
   encryptByDefault: booleanSchema.default(true),
+  /** How long access logs and audit events wait for their delivery. A crash loses them. */
+  logIntervalMs: z.coerce.number().int().min(0).max(600_000).default(30_000),
   /** Port for S3 requests. 0 picks a free port. */
   httpPort: portSchema.default(0),
   region: regionSchema.default('us-east-1'),
@@ -38,7 +40,7 @@ export const gatewayConfigSchema = z.object({
    */
   httpsPort: portSchema.optional(),
   /**
-   * PEM files: the certificate with those of its issuers, and its key. They are read again on change.
+   * PEM files: the certificate with those of its issuers, and its key. Changes are picked up.
    */
   httpsCertificate: z.string().min(1).optional(),
   httpsKey: z.string().min(1).optional(),

@@ -1,10 +1,12 @@
 import { createHash } from 'node:crypto';
 
-import { ownProcess, WATCH_AGE_MAX_MS } from '@azimuth/clients';
+import { ACCOUNT_QUOTAS } from '@azimuth/bucket-rules';
+import { Documents, ownProcess, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import type { ClusterView, LeaderWatch, MetadataClient, NodeHost } from '@azimuth/clients';
 import type { Clock, Logger, Random, Service } from '@azimuth/common';
 import { listenHostOf } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
+import { Targets } from '@azimuth/notifications';
 import { regionStateOf } from '@azimuth/placement';
 import type { Registry } from 'prom-client';
 
@@ -23,7 +25,9 @@ import { startGatewayServer } from './http/server';
 import type { SlowReaders } from './http/slow-readers';
 import { keepEndingStuckRequests } from './http/stuck-requests';
 import { WebsiteEndpoint } from './http/website-endpoint';
+import { Reports } from './reports/reports';
 import { destinationInspector } from './s3/configuration/destination-inspector';
+import type { OperationContext } from './s3/operation';
 import { OPERATIONS } from './s3/operations';
 import { loadServerCertificate, watchCertificate } from './server-certificate';
 
@@ -68,35 +72,37 @@ export async function startGateway(
 ): Promise<GatewayService> {
   const { registry, logger } = parts;
   const identity = openIdentity(config, parts);
+  const context = operationContextOf(config, parts, identity);
+  const reports = new Reports(
+    {
+      context,
+      nodeId: config.nodeId,
+      hostId: hostIdOf(config),
+      logger: limitedWarnings(logger, parts.clock),
+    },
+    config.logIntervalMs,
+    registry,
+  );
   let servers: readonly GatewayServer[] = [];
   let admin: AdminServer | null = null;
   let stopEnding: () => void = () => undefined;
   const closeAll = async (): Promise<void> => {
     stopEnding();
     await Promise.all(servers.map((each) => each.close()));
+    await reports.close();
     await admin?.close();
     await identity.close();
   };
   try {
-    const { pipeline, ...started } = await startServers(config, parts, identity);
+    const { pipeline, ...started } = await startServers(
+      config,
+      pipelineOptionsOf(config, parts, identity, context, reports),
+    );
     const { server, tlsServer, websiteServer } = started;
     stopEnding = keepEndingStuckRequests(pipeline, parts.clock);
     servers = [server, tlsServer, websiteServer].filter((each) => each !== null);
-    admin = await nodeHost.serveAdmin(
-      {
-        registry,
-        isLive: () => true,
-        isReady: () => !server.isDraining && !pipeline.isCutOff,
-        waitsFor: 'a leader of the metadata that it can reach',
-        conditions: {
-          '/active': () =>
-            !server.isDraining && !pipeline.isCutOff && takesWrites(parts.view)
-              ? null
-              : 'this region to become active',
-        },
-      },
-      { host: listenHostOf(config), port: config.adminPort },
-    );
+    const isReady = (): boolean => !server.isDraining && !pipeline.isCutOff;
+    admin = await serveAdmin(config, parts, nodeHost, isReady);
     const ports = {
       httpPort: server.port,
       httpsPort: tlsServer?.port ?? null,
@@ -127,6 +133,26 @@ export async function startGateway(
   }
 }
 
+function serveAdmin(
+  config: GatewayConfig,
+  { registry, view }: GatewayParts,
+  nodeHost: NodeHost,
+  isReady: () => boolean,
+): Promise<AdminServer> {
+  return nodeHost.serveAdmin(
+    {
+      registry,
+      isLive: () => true,
+      isReady,
+      waitsFor: 'a leader of the metadata that it can reach',
+      conditions: {
+        '/active': () => (isReady() && takesWrites(view) ? null : 'this region to become active'),
+      },
+    },
+    { host: listenHostOf(config), port: config.adminPort },
+  );
+}
+
 /** True while the region takes the writes of clients, as far as this gateway knows. */
 function takesWrites(view: ClusterView): boolean {
   return view.ageMs() <= WATCH_AGE_MAX_MS && regionStateOf(view.map()).mode === 'active';
@@ -142,12 +168,10 @@ interface GatewayServers {
 /** Starts one pipeline for HTTP and HTTPS, and the website endpoint, as far as configured. */
 async function startServers(
   config: GatewayConfig,
-  parts: GatewayParts,
-  identity: GatewayIdentity,
+  pipelineOptions: PipelineOptions,
 ): Promise<GatewayServers> {
   const { httpsPort } = config;
   const certificate = httpsPort === undefined ? null : loadServerCertificate(config);
-  const pipelineOptions = pipelineOptionsOf(config, parts, identity);
   const { hostId, requestIds, trustedProxies, clock, logger } = pipelineOptions;
   const pipeline = new Pipeline(pipelineOptions);
   const options: ServerOptions = {
@@ -190,29 +214,40 @@ async function startServers(
   }
 }
 
+function operationContextOf(
+  { region, encryptByDefault, rootKey }: GatewayConfig,
+  { metadata, view, dataPath, clock, random }: GatewayParts,
+  { accounts, authorizer, keys }: GatewayIdentity,
+): OperationContext {
+  return {
+    metadata,
+    view,
+    dataPath,
+    clock,
+    random,
+    region,
+    accounts,
+    authorizer,
+    keys,
+    encryptByDefault,
+    destinations: destinationInspector(rootKey ?? null, clock),
+    targets: new Targets({ metadata, view, clock, rootKey }),
+    accountQuotas: new Documents({ metadata, view }, ACCOUNT_QUOTAS),
+  };
+}
+
 function pipelineOptionsOf(
   config: GatewayConfig,
   parts: GatewayParts,
-  identity: GatewayIdentity,
+  { authenticator, authorizer, queryApi }: GatewayIdentity,
+  context: OperationContext,
+  reports: Reports,
 ): PipelineOptions {
-  const { metadata, view, leaders, dataPath, clock, random, registry } = parts;
-  const { accounts, authenticator, authorizer, queryApi, keys } = identity;
-  const { region, encryptByDefault, rootKey = null } = config;
-  const destinations = destinationInspector(rootKey, clock);
+  const { leaders, clock, random, registry } = parts;
   return {
     operations: OPERATIONS,
-    context: {
-      metadata,
-      view,
-      dataPath,
-      clock,
-      random,
-      region,
-      accounts,
-      destinations,
-      keys,
-      encryptByDefault,
-    },
+    context,
+    onServed: (served) => reports.record(served),
     leaders,
     authenticator,
     authorizer,

@@ -4,3 +4,17 @@ export type { GatewayService } from './gateway-service';
 export { runGateway } from './main';
 export { OPERATIONS, isRefused } from './s3/operations';
 export type { RefusedOperation } from './s3/operations';
+export { TRAIL_NAME, trailDocuments } from './reports/audit-trail';
+export type { TrailSettings } from './reports/audit-trail';
+export {
+  AUDIT_SCHEDULE_NAME,
+  auditBuckets,
+  auditSchedules,
+  readAccounts,
+} from './reports/bucket-audit';
+export type { AuditedBucket } from './reports/bucket-audit';
+export { baselineSchema, SEVERITIES } from './reports/bucket-findings';
+export type { Baseline } from './reports/bucket-findings';
+export { lastRunOf, requestInventory } from './reports/inventory-schedule';
+export { verifyTrail } from './reports/trail-chain';
+export { inventoriesOf } from './s3/configuration/inventory';

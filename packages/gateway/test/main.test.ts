@@ -3,8 +3,9 @@ import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { systemClock } from '@azimuth/common';
+import { formatRootKey, systemClock } from '@azimuth/common';
 import { createAuthority, issueCertificate } from '@azimuth/rpc';
+import { TEST_ROOT_KEY } from '@azimuth/testkit';
 
 import { runGateway } from '../src/main';
 import { sha256, signHeaders } from './support/sigv4-signer';
@@ -35,6 +36,7 @@ afterAll(() => {
 function configFile(change: Readonly<Record<string, unknown>> = {}): string {
   const file = join(directory, 'config.json');
   const config = {
+    rootKey: formatRootKey(TEST_ROOT_KEY),
     clusterId: CLUSTER,
     nodeId: 'gateway-a',
     zone: 'a',

@@ -187,3 +187,7 @@ export type {
   EncryptionMode,
   VersionEncryption,
 } from './records/encryption-records';
+export { SCAN_HOLD_MS, sumAmounts, sumUsages } from './records/usage-records';
+export type { Amount, MeteredUsage } from './records/usage-records';
+export { DETAILED_CONSUMER } from './records/event-records';
+export type { EventDetails, EventRequest } from './records/event-records';

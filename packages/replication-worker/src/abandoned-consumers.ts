@@ -1,8 +1,7 @@
-import { EventConsumer, WATCH_AGE_MAX_MS } from '@azimuth/clients';
+import { EventConsumer, readEventLogs, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import type { Logger } from '@azimuth/common';
 
-import { readEventLogs } from './read-event-logs';
 import { consumerName, destinationOfConsumer } from './replication-stream';
 
 interface Consumer {

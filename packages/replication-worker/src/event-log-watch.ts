@@ -1,8 +1,8 @@
+import { readEventLogs } from '@azimuth/clients';
 import type { MetadataClient } from '@azimuth/clients';
 import { AssertionError, StoreError } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 
-import { readEventLogs } from './read-event-logs';
 import { Wakeup } from './wakeup';
 
 /** Pause between two looks while events come, and while none come. */

@@ -225,6 +225,10 @@ class MemoryClusterView implements ClusterView {
     return Promise.resolve(this.#commands.state.get('bucket', name));
   }
 
+  knownBucket(name: string): BucketRecord | null {
+    return this.#commands.state.get('bucket', name) ?? null;
+  }
+
   buckets(): Iterable<BucketRecord> {
     return this.#commands.state.all('bucket');
   }

@@ -1,3 +1,5 @@
+import { ACCOUNT_QUOTAS } from '@azimuth/bucket-rules';
+import { Documents } from '@azimuth/clients';
 import type { ClusterView, MetadataClient, StorageClient } from '@azimuth/clients';
 import { silentLogger, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
@@ -6,6 +8,7 @@ import type { ErasureDataPath } from '@azimuth/data-path';
 import { ObjectKeys } from '@azimuth/encryption';
 import type { Codec } from '@azimuth/erasure';
 import { isRefused, OPERATIONS } from '@azimuth/gateway';
+import { Targets } from '@azimuth/notifications';
 
 import { accountDirectory } from '../../../packages/gateway/src/auth/accounts';
 import { ANONYMOUS, rootOfAccount } from '../../../packages/gateway/src/auth/principal';
@@ -59,6 +62,9 @@ export class LocalGateway {
       region: 'here',
       keys: new ObjectKeys({}, options),
       encryptByDefault: false,
+      authorizer: { isAllowed: () => true },
+      targets: new Targets({ metadata, view, clock }),
+      accountQuotas: new Documents({ metadata, view }, ACCOUNT_QUOTAS),
       accounts: accountDirectory(view, OWNER),
       destinations: { inspect: () => Promise.resolve('missing') },
     };
@@ -101,6 +107,7 @@ function requestOf({
 }: GatewayCall): Omit<S3Request, 'bucketRecord'> {
   const access = { require: () => Promise.resolve(), isAllowed: () => Promise.resolve(true) };
   return {
+    notes: {},
     requestId: 'R',
     method: 'ANY',
     bucket,

@@ -1,5 +1,6 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 
+import { indexGroupsOf } from '@azimuth/clients';
 import { counted, StoreError } from '@azimuth/common';
 import type { LockDecision } from '@azimuth/proto';
 import { Command } from 'commander';
@@ -11,7 +12,8 @@ import type { ClusterAccess, ClusterLocation } from '../cluster-access';
 import { readLockTrail, verifyLockTrail } from '../lock-audit';
 import type { TrailAnchor } from '../lock-audit';
 import { bucketNamed } from '../object-explanation';
-import { indexGroupsOf } from '../repair-answers';
+import { addBucketAudit } from './audit-buckets';
+import { addAuditTrail } from './audit-trail';
 import { located } from './located';
 
 const anchorsSchema = z.record(
@@ -19,9 +21,13 @@ const anchorsSchema = z.record(
   z.object({ length: z.number().int(), hash: z.string() }),
 );
 
-/** `azimuth audit`: the trail of Object Lock decisions. */
+/** `azimuth audit`. Its commands `verify` and `log` are for the decisions of Object Lock. */
 export function auditCommand(context: CliContext): Command {
-  const command = new Command('audit').summary('read and check the trail of Object Lock decisions');
+  const command = new Command('audit').summary(
+    'check the settings of buckets, the requests, and the decisions of Object Lock',
+  );
+  addBucketAudit(command, context);
+  addAuditTrail(command, context);
   located(command.command('verify'))
     .summary('check that no lock was broken and no decision was changed')
     .description(
@@ -33,7 +39,7 @@ export function auditCommand(context: CliContext): Command {
       runAgainstCluster(flags, context, (cluster) => verify(cluster, flags.anchors, context)),
     );
   located(command.command('log'))
-    .summary('print the decisions, one line of JSON each')
+    .summary('print the decisions of Object Lock, one line of JSON each')
     .argument('[bucket]', 'default: all buckets, also deleted ones')
     .action((name: string | undefined, flags: ClusterLocation) =>
       runAgainstCluster(flags, context, async (cluster) => {

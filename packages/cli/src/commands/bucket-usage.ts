@@ -1,3 +1,4 @@
+import { indexGroupsOf } from '@azimuth/clients';
 import type { Command } from 'commander';
 import { mapLimited } from '@azimuth/common';
 import type { BucketUsage } from '@azimuth/proto';
@@ -6,7 +7,6 @@ import type { CliContext } from '../cli-context';
 import { requireMap, runAgainstCluster } from '../cluster-access';
 import type { ClusterAccess, ClusterLocation } from '../cluster-access';
 import { renderUsage } from '../output/usage-text';
-import { indexGroupsOf } from '../repair-answers';
 import { walkBucket } from '../walk-bucket';
 import { located } from './located';
 

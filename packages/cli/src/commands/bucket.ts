@@ -1,6 +1,6 @@
 import { Argument, Command } from 'commander';
 import type { BucketConfigurationName } from '@azimuth/bucket-rules';
-import { EventConsumer, listEventConsumers } from '@azimuth/clients';
+import { EventConsumer, indexGroupsOf, listEventConsumers } from '@azimuth/clients';
 import type { OutagePolicy } from '@azimuth/placement';
 
 import { requireMap, runAgainstCluster } from '../cluster-access';
@@ -9,7 +9,6 @@ import type { CliContext } from '../cli-context';
 import { followBucket } from '../follow-bucket';
 import { bucketNamed } from '../object-explanation';
 import { renderTable } from '../output/table';
-import { indexGroupsOf } from '../repair-answers';
 import { addUsage } from './bucket-usage';
 import { located } from './located';
 

@@ -1,3 +1,4 @@
+import { indexGroupsOf } from '@azimuth/clients';
 import { Command } from 'commander';
 import { StoreError } from '@azimuth/common';
 import type { RepairRecord } from '@azimuth/proto';
@@ -9,7 +10,7 @@ import { askMetadataNodes, rootLeaderOf } from '../metadata-answers';
 import { outagesOf, waitingShare } from '../outages';
 import { renderRepair } from '../output/repair-text';
 import type { RepairOutlook } from '../output/repair-text';
-import { collectRepairs, indexGroupsOf } from '../repair-answers';
+import { collectRepairs } from '../repair-answers';
 import { located } from './located';
 
 const ANSWER_TIMEOUT_MS = 5_000;

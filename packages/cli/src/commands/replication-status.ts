@@ -1,3 +1,4 @@
+import { indexGroupsOf } from '@azimuth/clients';
 import type { Command } from 'commander';
 import { replicationOf } from '@azimuth/bucket-rules';
 import { counted, StoreError } from '@azimuth/common';
@@ -9,7 +10,6 @@ import type { CliContext } from '../cli-context';
 import { bucketNamed } from '../object-explanation';
 import { renderReplication } from '../output/replication-text';
 import { renderBytes } from '../output/table';
-import { indexGroupsOf } from '../repair-answers';
 import { replicationReports } from '../replication-status';
 import { walkBucket } from '../walk-bucket';
 import { locatedInRole } from './located';

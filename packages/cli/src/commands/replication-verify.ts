@@ -1,3 +1,4 @@
+import { indexGroupsOf } from '@azimuth/clients';
 import type { Command } from 'commander';
 import { counted, StoreError } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/proto';
@@ -7,7 +8,6 @@ import type { ClusterAccess, ClusterLocation } from '../cluster-access';
 import type { CliContext } from '../cli-context';
 import type { Verdict } from '../compare-versions';
 import { bucketNamed } from '../object-explanation';
-import { indexGroupsOf } from '../repair-answers';
 import { destinationsOf, verifyCopies } from '../verify-copies';
 import { locatedInRole } from './located';
 

@@ -1,3 +1,4 @@
+import { indexGroupsOf } from '@azimuth/clients';
 import { Command } from 'commander';
 import { mapLimited } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
@@ -10,7 +11,7 @@ import { summarizeCluster, unreadableSlots } from '../cluster-status';
 import type { ClusterStatus } from '../cluster-status';
 import { collectLifecycle } from '../lifecycle-status';
 import { askMetadataNodes } from '../metadata-answers';
-import { collectRepairs, indexGroupsOf } from '../repair-answers';
+import { collectRepairs } from '../repair-answers';
 import { renderStatus } from '../output/status-text';
 import type { ScrubAnswer } from '../scrub-status';
 import type { CliContext } from '../cli-context';

@@ -28,6 +28,8 @@ export interface Principal {
   readonly tags: Readonly<Record<string, string>>;
   /** Set for temporary credentials. Null for keys that do not expire. */
   readonly session: PrincipalSession | null;
+  /** Set when the cluster itself delivers an object: `logging.s3.amazonaws.com`. */
+  readonly service?: string;
 }
 
 export interface PrincipalSession {

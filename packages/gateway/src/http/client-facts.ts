@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http';
+import type { TLSSocket } from 'node:tls';
 
 import type { IpRange } from '../auth/policy/ip-range';
 import { isInRange, normalizedIp, parseIpRange } from '../auth/policy/ip-range';
@@ -10,6 +11,7 @@ export interface ClientFacts {
   readonly isSecure: boolean;
   /** Such as `1.3`. Absent unless TLS ends at this gateway. */
   readonly tlsVersion?: string;
+  readonly cipher?: string | undefined;
 }
 
 /**
@@ -25,7 +27,11 @@ export function clientFacts(
   const peer = normalizedIp(socket.remoteAddress ?? '');
   const isEncrypted = 'encrypted' in socket && socket.encrypted === true;
   if (!isTrusted(peer, trustedProxies)) {
-    return { sourceIp: peer, isSecure: isEncrypted, ...(isEncrypted ? tlsVersionOf(socket) : {}) };
+    return {
+      sourceIp: peer,
+      isSecure: isEncrypted,
+      ...(isEncrypted ? tlsFactsOf(socket as TLSSocket) : {}),
+    };
   }
   const scheme = lastOf(headers.get('x-forwarded-proto'));
   return {
@@ -60,9 +66,7 @@ function lastOf(header: string | undefined): string | null {
 }
 
 /** `TLSv1.3` → `1.3` */
-function tlsVersionOf(socket: IncomingMessage['socket']): { readonly tlsVersion?: string } {
-  const { getProtocol } = socket as { readonly getProtocol?: () => string | null };
-  const protocol: string | null | undefined = getProtocol?.call(socket);
-  const version = protocol?.replace(/^TLSv/, '');
-  return version === undefined ? {} : { tlsVersion: version };
+function tlsFactsOf(socket: Partial<TLSSocket>): Pick<ClientFacts, 'tlsVersion' | 'cipher'> {
+  const tlsVersion = socket.getProtocol?.()?.replace(/^TLSv/, '');
+  return tlsVersion === undefined ? {} : { tlsVersion, cipher: socket.getCipher?.().name };
 }

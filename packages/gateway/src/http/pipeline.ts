@@ -1,10 +1,12 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
+import { notificationOf } from '@azimuth/bucket-rules';
 import type { LeaderWatch } from '@azimuth/clients';
 import { CUT_OFF_AGE_MS } from '@azimuth/clients';
 import type { Clock, Logger } from '@azimuth/common';
 import { AssertionError, hasCode, StoreError } from '@azimuth/common';
 import { REPLICA_HEADER } from '@azimuth/proto';
+import type { EventRequest } from '@azimuth/proto';
 
 import type { Authenticator } from '../auth/authenticate';
 import type { Authorizer, RequestFacts, SignatureFacts } from '../auth/authorize';
@@ -27,7 +29,9 @@ import type { Operation, OperationContext } from '../s3/operation';
 import type { RefusedOperation } from '../s3/operations';
 import { isRefused } from '../s3/operations';
 import type { FormSender, RequestBody, S3Request, SignedForm } from '../s3/request';
+import type { ServedRequest } from '../s3/served-request';
 import { clientFacts } from './client-facts';
+import type { ClientFacts } from './client-facts';
 import { bodyStreamOf } from './http-connection';
 import type { MinimumProgress } from './incoming-body';
 import { IncomingBody } from './incoming-body';
@@ -39,7 +43,7 @@ import { RequestPlace, RequestPlaces } from './request-place';
 import { endAnswer, writeResponse } from './response-writer';
 import { routeRequest } from './router';
 import type { SlowReaders } from './slow-readers';
-import { formatPositions, witnessedMetadata } from './witnessed-metadata';
+import { attributedMetadata, formatPositions, witnessedMetadata } from './witnessed-metadata';
 import type { LogPosition } from './witnessed-metadata';
 
 /** Largest body for an operation that needs none. It is read, verified and dropped. */
@@ -74,6 +78,7 @@ export interface PipelineOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: RequestMetrics;
+  readonly onServed: (served: ServedRequest) => void;
 }
 
 /** One request while the pipeline serves it. */
@@ -93,6 +98,11 @@ interface Exchange {
   readonly positions: LogPosition[] | null;
   readonly place: RequestPlace;
   readonly notes: RequestNotes;
+  client: ClientFacts | null;
+  principal: Principal;
+  signature: SignatureFacts | null;
+  answer: S3Response | null;
+  answeredMs: number;
 }
 
 /**
@@ -184,6 +194,11 @@ export class Pipeline {
       positions: this.#options.tellsLogPositions ? [] : null,
       place: new RequestPlace(this.#places),
       notes: {},
+      client: null,
+      principal: ANONYMOUS,
+      signature: null,
+      answer: null,
+      answeredMs: startedMs,
     };
     // Connections are often reset. Without listeners, the error would end the process.
     request.on('error', ignore);
@@ -206,17 +221,40 @@ export class Pipeline {
       this.#inFlight.delete(exchange);
       exchange.place.leave();
       metrics.setInFlight(this.#inFlight.size);
-      const durationMs = clock.monotonicMs() - startedMs;
-      const status = response.destroyed ? 0 : response.statusCode;
-      const { operation } = exchange;
-      const receivedBytes = body.receivedBytes;
-      metrics.record({ operation, status, durationMs, receivedBytes, sentBytes });
-      this.#options.logger.debug(
-        { requestId, operation, status, durationMs, receivedBytes, sentBytes },
-        'request served',
-      );
+      this.#record(exchange, startedMs, sentBytes);
     }
     if (!response.writableEnded && !response.destroyed) await this.#readRest(exchange);
+  }
+
+  #record(exchange: Exchange, startedMs: number, sentBytes: number): void {
+    const { clock, metrics, logger, onServed } = this.#options;
+    const { request, requestId, response, operation, head, client } = exchange;
+    const { principal, signature, notes, answer } = exchange;
+    const { receivedBytes } = exchange.body;
+    const durationMs = clock.monotonicMs() - startedMs;
+    const status = response.destroyed ? 0 : response.statusCode;
+    metrics.record({ operation, status, durationMs, receivedBytes, sentBytes });
+    logger.debug(
+      { requestId, operation, status, durationMs, receivedBytes, sentBytes },
+      'request served',
+    );
+    if (head === null || client === null) return;
+    const turnAroundMs = exchange.answeredMs - startedMs;
+    onServed({
+      request,
+      requestId,
+      head,
+      operation,
+      principal,
+      signature,
+      client,
+      notes,
+      answer,
+      durationMs,
+      turnAroundMs,
+      receivedBytes,
+      sentBytes,
+    });
   }
 
   /**
@@ -242,40 +280,56 @@ export class Pipeline {
       // The reason of the abort is more exact than the errors that follow from it.
       const { signal } = exchange.abort;
       const s3Error = toS3Error(signal.aborted ? signal.reason : error);
+      exchange.notes.errorCode = s3Error.code;
       if (s3Error.status >= 500) this.#logFailure(exchange, s3Error);
       if (exchange.response.destroyed) return 0;
       return this.#write(exchange, this.#errorResponse(exchange, s3Error));
     }
   }
 
-  async #handle(exchange: Exchange): Promise<S3Response> {
-    const { operations, authenticator, authorizer, domains, clock } = this.#options;
-    const context = this.#contextOf(exchange);
-    const { request, requestId } = exchange;
+  #handle(exchange: Exchange): Promise<S3Response> {
+    const { context, domains, clock, trustedProxies } = this.#options;
+    const { request } = exchange;
     // Check this before any work: under overload, a refusal must cost almost nothing.
     this.#places.shared.requireAny();
     const { method = '', url = '', rawHeaders } = request;
     const head = parseRequestHead({ method, url, rawHeaders }, domains);
+    const client = clientFacts(request, head.headers, trustedProxies);
     exchange.head = head;
+    exchange.client = client;
     if (method === 'OPTIONS') {
       exchange.operation = 'Preflight';
       exchange.place.takeFor(ANONYMOUS);
       return answerPreflight(head, context.view);
     }
     const nowMs = clock.wallMs();
-    if (isQueryRequest(head)) return this.#handleQuery(exchange, head, nowMs);
+    return isQueryRequest(head)
+      ? this.#handleQuery(exchange, head, client, nowMs)
+      : this.#handleS3(exchange, head, client, nowMs);
+  }
+
+  async #handleS3(
+    exchange: Exchange,
+    head: RequestHead,
+    client: ClientFacts,
+    nowMs: number,
+  ): Promise<S3Response> {
+    const { operations, authenticator, authorizer } = this.#options;
+    const { requestId, notes } = exchange;
+    const context = this.#contextOf(exchange);
     const authenticated = await authenticator.authenticate(head, nowMs);
     const operationName = routeRequest(head);
     const operation = operations.get(operationName);
     // Set it only now, so that only names of the API become label values.
     exchange.operation = operationName;
     const { principal, signature } = authenticated;
+    exchange.principal = principal;
+    exchange.signature = signature;
     const isForm = operationName === 'PostObject' && principal.kind === 'anonymous';
     if (isForm) exchange.place.awaitSender(exchange.body);
     else exchange.place.takeFor(principal);
-    const { query, rawQuery, headers } = head;
+    const { method, query, rawQuery, headers } = head;
     const { signal } = exchange.abort;
-    const client = clientFacts(request, headers, this.#options.trustedProxies);
     // Known fields come first: V8 takes 3 µs for fields after a spread, and almost nothing here.
     const facts = { nowMs, headers, query, signature, ...client };
     const attempt = { operation: operationName, head, principal, facts, signal };
@@ -288,6 +342,7 @@ export class Pipeline {
 
     const authenticateForm = (form: SignedForm): FormSender => {
       const sender = formSender(form, { authenticator, authorizer, facts });
+      exchange.principal = sender.principal;
       exchange.place.takeFor(sender.principal);
       return sender;
     };
@@ -310,10 +365,11 @@ export class Pipeline {
       isSecure: client.isSecure,
       origin: `${client.isSecure ? 'https' : 'http'}://${headers.get('host') ?? ''}`,
       body: await prepareBody(operation, body),
+      notes,
       signal,
     };
     try {
-      const answer = await operation.handle(s3Request, context);
+      const answer = await operation.handle(s3Request, attributed(context, exchange, s3Request));
       const charged = chargedHeaders(bucketRecord, s3Request);
       return charged === null ? answer : { ...answer, headers: { ...answer.headers, ...charged } };
     } catch (error) {
@@ -329,10 +385,14 @@ export class Pipeline {
   }
 
   /** Serves IAM and STS: requests for the root of the endpoint that are not S3 requests. */
-  #handleQuery(exchange: Exchange, head: RequestHead, nowMs: number): Promise<S3Response> {
-    const { request, requestId, body, abort, place } = exchange;
+  #handleQuery(
+    exchange: Exchange,
+    head: RequestHead,
+    client: ClientFacts,
+    nowMs: number,
+  ): Promise<S3Response> {
+    const { requestId, body, abort, place } = exchange;
     const { query, headers } = head;
-    const client = clientFacts(request, headers, this.#options.trustedProxies);
     place.awaitSender(body);
     return this.#options.queryApi.serve({
       requestId,
@@ -344,7 +404,10 @@ export class Pipeline {
       onAction: (name) => {
         exchange.operation = name;
       },
-      onCaller: (caller) => place.takeFor(caller ?? ANONYMOUS),
+      onCaller: (caller) => {
+        exchange.principal = caller ?? ANONYMOUS;
+        place.takeFor(exchange.principal);
+      },
     });
   }
 
@@ -367,6 +430,8 @@ export class Pipeline {
     }
     const isHead = request.method === 'HEAD';
     const { clock, slowReaders } = this.#options;
+    exchange.answer = answer;
+    exchange.answeredMs = clock.monotonicMs();
     return writeResponse(response, answer, { isHead, baseHeaders, clock, slowReaders });
   }
 
@@ -424,6 +489,24 @@ export class Pipeline {
       logger.warn(fields, 'request failed');
     }
   }
+}
+
+/** In a bucket with notifications, the events of a request say who has sent it. */
+function attributed(
+  context: OperationContext,
+  exchange: Exchange,
+  { bucketRecord, requestId, sourceIp }: S3Request,
+): OperationContext {
+  if (bucketRecord === null || notificationOf(bucketRecord) === null) return context;
+  const { operation } = exchange;
+  // The sender of a form is known only after its fields.
+  const origin = (): EventRequest => ({
+    operation,
+    requestId,
+    sourceIp,
+    principalId: exchange.principal.userId,
+  });
+  return { ...context, metadata: attributedMetadata(context.metadata, origin) };
 }
 
 function ignore(): void {

@@ -10,16 +10,19 @@ import { parseHeaders } from '../message/headers';
 import { decodePercent } from '../message/percent-encoding';
 import type { RequestHead } from '../message/request-head';
 import { bucketOfHost } from '../message/request-head';
+import type { RequestNotes } from '../message/request-notes';
 import { resolveTarget } from '../message/request-target';
 import type { S3Response } from '../message/response';
 import { S3Error, toS3Error } from '../message/s3-error';
 import { answerPreflight, crossOriginHeaders } from '../s3/cross-origin';
 import type { Operation } from '../s3/operation';
 import { isRefused } from '../s3/operations';
+import { NO_BODY } from '../s3/request';
 import type { S3Request } from '../s3/request';
 import type { WebsiteObjects } from '../s3/website/website';
 import { answerWebsite, pageOf, requireWebsite } from '../s3/website/website';
 import { clientFacts } from './client-facts';
+import type { ClientFacts } from './client-facts';
 import type { PipelineOptions } from './pipeline';
 import { concealMissing, requireOperationAccess } from './request-access';
 import { writeResponse } from './response-writer';
@@ -38,6 +41,7 @@ export type WebsiteEndpointOptions = Pick<
   | 'clock'
   | 'logger'
   | 'metrics'
+  | 'onServed'
 >;
 
 /** The headers of a reader that apply to an object. All others are dropped. */
@@ -57,6 +61,9 @@ interface Visit {
   readonly signal: AbortSignal;
   /** Null until the request is parsed. */
   head: RequestHead | null;
+  client: ClientFacts | null;
+  answer: S3Response | null;
+  readonly notes: RequestNotes;
 }
 
 /** The bucket and the key that a request names, and the path below which the keys begin. */
@@ -91,7 +98,15 @@ export class WebsiteEndpoint {
     const startedMs = clock.monotonicMs();
     const abort = new AbortController();
     const requestId = requestIds.next();
-    const visit: Visit = { request, requestId, signal: abort.signal, head: null };
+    const visit: Visit = {
+      request,
+      requestId,
+      signal: abort.signal,
+      head: null,
+      client: null,
+      answer: null,
+      notes: {},
+    };
     request.on('error', ignore);
     response.on('error', ignore);
     response.on('close', () => {
@@ -113,6 +128,21 @@ export class WebsiteEndpoint {
       const operation = 'Website';
       metrics.record({ operation, status, durationMs, receivedBytes: 0, sentBytes });
       logger.debug({ requestId, operation, status, durationMs, sentBytes }, 'request served');
+      const { head, client } = visit;
+      if (head !== null && client !== null) {
+        this.#options.onServed({
+          ...visit,
+          head,
+          client,
+          operation,
+          principal: ANONYMOUS,
+          signature: null,
+          durationMs,
+          turnAroundMs: durationMs,
+          receivedBytes: 0,
+          sentBytes,
+        });
+      }
     }
   }
 
@@ -120,13 +150,15 @@ export class WebsiteEndpoint {
     const { hostId, logger } = this.#options;
     const { requestId } = visit;
     try {
-      return await this.#write(visit, response, await this.#handle(visit));
+      visit.answer = await this.#handle(visit);
+      return await this.#write(visit, response, visit.answer);
     } catch (thrown) {
       if (response.headersSent) throw thrown;
       const error = toS3Error(thrown);
       if (error.status >= 500) logger.warn({ requestId, error: thrown }, 'website request failed');
-      const page = pageOf(error, { requestId, hostId, customError: null });
-      return this.#write(visit, response, page);
+      visit.notes.errorCode = error.code;
+      visit.answer = pageOf(error, { requestId, hostId, customError: null });
+      return this.#write(visit, response, visit.answer);
     }
   }
 
@@ -141,6 +173,7 @@ export class WebsiteEndpoint {
     const address = await this.#address(url, headers, domains);
     const { bucket: bucketName, basePath, key } = address;
     visit.head = headOf(method, address, key, headers);
+    visit.client = clientFacts(request, headers, this.#options.trustedProxies);
     if (method === 'OPTIONS') return answerPreflight(visit.head, context.view);
     if (method !== 'GET' && method !== 'HEAD') {
       const allow = { allow: 'GET, HEAD, OPTIONS' };
@@ -149,8 +182,7 @@ export class WebsiteEndpoint {
     const bucket = await context.view.bucket(bucketName, signal);
     if (bucket === null) throw new S3Error('NoSuchBucket', { BucketName: bucketName });
     const website = requireWebsite(bucketConfiguration(bucket, 'website'), bucketName);
-    const { isSecure } = clientFacts(request, headers, this.#options.trustedProxies);
-    const scheme = isSecure ? 'https' : 'http';
+    const scheme = visit.client.isSecure ? 'https' : 'http';
     const at = { scheme, host: headers.get('host') ?? '', basePath, key } as const;
     const objects = this.#objects(visit, address, headers);
     return answerWebsite(website, at, objects, { requestId, hostId });
@@ -228,12 +260,8 @@ export class WebsiteEndpoint {
       sourceIp: client.sourceIp,
       isSecure: client.isSecure,
       origin: '',
-      body: {
-        sizeBytes: 0,
-        source: { readInto: () => Promise.resolve() },
-        trailers: () => NO_HEADERS,
-        announcedTrailers: [],
-      },
+      body: NO_BODY,
+      notes: {},
       signal,
     };
     try {

@@ -1,4 +1,5 @@
 import type { CallOptions, MetadataClient } from '@azimuth/clients';
+import type { EventRequest } from '@azimuth/proto';
 
 /** The position in the log of an index group at which an answer of the metadata holds. */
 export interface LogPosition {
@@ -27,10 +28,29 @@ export function witnessedMetadata(
     onLogIndex: (logIndex) => onPosition({ name, group, logIndex }),
   });
   return {
+    ...delegating(metadata),
     index: (group, name, args, options) =>
       metadata.index(group, name, args, witnessing(name, group, options)),
     queryIndex: (group, name, args, options) =>
       metadata.queryIndex(group, name, args, witnessing(name, group, options)),
+  };
+}
+
+/** Returns a metadata client whose commands name their S3 request, for notifications. */
+export function attributedMetadata(
+  metadata: MetadataClient,
+  origin: () => EventRequest,
+): MetadataClient {
+  return {
+    ...delegating(metadata),
+    index: (group, name, args, options) =>
+      metadata.index(group, name, { request: origin(), ...args }, options),
+  };
+}
+
+function delegating(metadata: MetadataClient): Omit<MetadataClient, 'index'> {
+  return {
+    queryIndex: (group, name, args, options) => metadata.queryIndex(group, name, args, options),
     root: (name, args, options) => metadata.root(name, args, options),
     queryRoot: (name, args, options) => metadata.queryRoot(name, args, options),
     heartbeat: (heartbeat, options) => metadata.heartbeat(heartbeat, options),

@@ -5,4 +5,21 @@ export interface RequestNotes {
   errorCode?: string;
   /** The parameters that name the targets of the request. */
   parameters?: Readonly<Record<string, string | undefined>>;
+  /** The body of a request that has a document. */
+  document?: Buffer;
+  /** The key of a form. */
+  key?: string;
+  /** The size of the version or part that was written. */
+  sizeBytes?: number;
+  /** The source of a copy, or the entries of DeleteObjects. */
+  others?: TouchedObject[];
+}
+
+export interface TouchedObject {
+  readonly bucket: string;
+  readonly key: string;
+  readonly versionId: string | null;
+  /** Default: the outcome of the request. */
+  readonly status?: number;
+  readonly errorCode?: string;
 }

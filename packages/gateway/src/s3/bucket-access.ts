@@ -1,5 +1,5 @@
 import { paysForRequests } from '@azimuth/bucket-rules';
-import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
+import { indexGroupsOf, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import { required, StoreError } from '@azimuth/common';
 import { indexGroupOfSlot, regionStateOf } from '@azimuth/placement';
 import type { BucketRecord } from '@azimuth/proto';
@@ -175,8 +175,7 @@ export function locateObject(
 
 /** Every index group of the cluster. */
 export function indexGroups(context: OperationContext): readonly string[] {
-  const { indexGroups: count } = context.view.map().settings;
-  return Array.from({ length: count }, (_, index) => indexGroupOfSlot(index, count));
+  return indexGroupsOf(context.view.map());
 }
 
 function requireKey(request: S3Request): string {

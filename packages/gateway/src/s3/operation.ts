@@ -1,9 +1,12 @@
-import type { ClusterView, MetadataClient } from '@azimuth/clients';
+import type { Quota } from '@azimuth/bucket-rules';
+import type { ClusterView, Documents, MetadataClient } from '@azimuth/clients';
 import type { Clock, Random } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import type { ObjectKeys } from '@azimuth/encryption';
+import type { Targets } from '@azimuth/notifications';
 
 import type { AccountDirectory } from '../auth/accounts';
+import type { Authorizer } from '../auth/authorize';
 import type { S3Response } from '../message/response';
 import type { DestinationInspector } from './configuration/destination-inspector';
 import type { S3Request } from './request';
@@ -20,6 +23,9 @@ export interface OperationContext {
   readonly destinations: DestinationInspector;
   readonly keys: ObjectKeys;
   readonly encryptByDefault: boolean;
+  readonly authorizer: Authorizer;
+  readonly targets: Targets;
+  readonly accountQuotas: Documents<Quota>;
 }
 
 /**

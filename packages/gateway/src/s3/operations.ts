@@ -41,12 +41,8 @@ import type { Operation } from './operation';
 /** An operation of the S3 API that this gateway knows but answers with 501 NotImplemented. */
 export interface RefusedOperation {
   readonly name: string;
-  /**
-   * `planned`: on the roadmap · `not-planned`: belongs to AWS services that Azimuth will not have.
-   */
-  readonly refusal: 'planned' | 'not-planned';
   /** Why it is not planned, as a part of a sentence. */
-  readonly reason: string | null;
+  readonly reason: string;
 }
 
 const SUPPORTED: readonly Operation[] = [
@@ -90,8 +86,6 @@ const SUPPORTED: readonly Operation[] = [
   uploadPartCopy,
 ];
 
-const PLANNED = ['PutBucketInventoryConfiguration'] as const;
-
 const DIRECTORY_BUCKETS =
   'it is for directory buckets, and all buckets here are general purpose ones';
 const METADATA_TABLES = 'metadata tables belong to S3 Tables';
@@ -117,10 +111,8 @@ const NOT_PLANNED: Readonly<Record<string, string>> = {
 export const OPERATIONS: ReadonlyMap<string, Operation | RefusedOperation> = new Map(
   [
     ...SUPPORTED,
-    ...PLANNED.map((name): RefusedOperation => ({ name, refusal: 'planned', reason: null })),
     ...Object.entries(NOT_PLANNED).map(([name, reason]): RefusedOperation => ({
       name,
-      refusal: 'not-planned',
       reason,
     })),
   ]
@@ -129,5 +121,5 @@ export const OPERATIONS: ReadonlyMap<string, Operation | RefusedOperation> = new
 );
 
 export function isRefused(operation: Operation | RefusedOperation): operation is RefusedOperation {
-  return 'refusal' in operation;
+  return 'reason' in operation;
 }

@@ -46,6 +46,7 @@ export async function readDocument(request: S3Request, options: DocumentOptions)
     computed.set(algorithm, await digestBytes(algorithm, document));
   }
   verifyDigests(expected, computed, request.body.trailers());
+  request.notes.document = document;
   return document;
 }
 

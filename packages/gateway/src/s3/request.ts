@@ -7,6 +7,7 @@ import type { SignedPolicy, SignedPolicyV2 } from '../auth/signed-policy';
 import type { VersionDecision } from '../auth/version-decision';
 import type { Headers } from '../message/headers';
 import type { Query, RawParameter } from '../message/query';
+import type { RequestNotes } from '../message/request-notes';
 
 /** A request after parsing, authentication and authorization. Only `http/` sees `req` and `res`. */
 export interface S3Request {
@@ -40,6 +41,7 @@ export interface S3Request {
   /** `http://host:port`, as the client addressed us. */
   readonly origin: string;
   readonly body: RequestBody;
+  readonly notes: RequestNotes;
   /** Aborts when the client goes away, or when the gateway gives up the request. */
   readonly signal: AbortSignal;
 }
@@ -69,3 +71,10 @@ export interface RequestBody {
   /** Names announced by `x-amz-trailer`. */
   readonly announcedTrailers: readonly string[];
 }
+
+export const NO_BODY: RequestBody = {
+  sizeBytes: 0,
+  source: { readInto: () => Promise.resolve() },
+  trailers: () => new Map(),
+  announcedTrailers: [],
+};

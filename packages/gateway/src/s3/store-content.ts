@@ -13,6 +13,8 @@ import type { S3Request } from './request';
 
 /** The source of the bytes of a new version or part. */
 export interface ContentSource {
+  /** Absent when only the end of the bytes tells it. */
+  readonly sizeBytes?: number;
   /** Writes the bytes to the data path. */
   readonly write: (
     dataPath: DataPath,
@@ -28,6 +30,7 @@ export function contentOfRequest(
   { sizeBytes, expected }: { readonly sizeBytes: number; readonly expected: ExpectedDigests },
 ): ContentSource {
   return {
+    sizeBytes,
     write: (dataPath, options) => dataPath.write(body.source, { ...options, sizeBytes }),
     check: (digests) => verifyDigests(expected, digests, body.trailers()),
   };
@@ -98,23 +101,26 @@ export async function commitOrDiscard<Result>(
   try {
     return await commit();
   } catch (error) {
-    if (
-      // The permission was withdrawn meanwhile.
-      error instanceof S3Error ||
-      hasCode(
-        error,
-        'BUCKET_FENCED',
-        'PRECONDITION_FAILED',
-        'KEY_NOT_FOUND',
-        'UPLOAD_NOT_FOUND',
-        'INVALID_ARGUMENT',
-        'QUORUM_NOT_REACHED',
-        'VERSION_CHANGED',
-        'OBJECT_LOCKED',
-      )
-    ) {
-      dataPath.discard(data.blobs);
-    }
+    if (isCertainRefusal(error)) dataPath.discard(data.blobs);
     throw error;
   }
+}
+
+/** True when a commit that failed with this error will never take effect. */
+export function isCertainRefusal(error: unknown): boolean {
+  // An S3Error says that the permission was withdrawn meanwhile, or that a quota is used up.
+  return (
+    error instanceof S3Error ||
+    hasCode(
+      error,
+      'BUCKET_FENCED',
+      'PRECONDITION_FAILED',
+      'KEY_NOT_FOUND',
+      'UPLOAD_NOT_FOUND',
+      'INVALID_ARGUMENT',
+      'QUORUM_NOT_REACHED',
+      'VERSION_CHANGED',
+      'OBJECT_LOCKED',
+    )
+  );
 }

@@ -185,7 +185,10 @@ const BUCKET_SAMPLES: readonly Sample[] = [
     '<AbacStatus><Status>Disabled</Status></AbacStatus>',
     false,
   ),
-  ...configuration(['BucketEncryption', 'EncryptionConfiguration', 'encryption'], null),
+  ...configuration(
+    ['BucketEncryption', 'EncryptionConfiguration', 'encryption'],
+    '<ServerSideEncryptionConfiguration/>',
+  ),
   ...configuration(['BucketReplication', 'ReplicationConfiguration', 'replication'], REPLICATION),
   sample('GetBucketLifecycleConfiguration', 'GetLifecycleConfiguration', at('GET', '?lifecycle')),
   sample(
@@ -278,6 +281,11 @@ const OBJECT_SAMPLES: readonly Sample[] = [
   sample('GetObjectLegalHold', 'GetObjectLegalHold', at('GET', '/read?legal-hold')),
   sample('PutObjectRetention', 'PutObjectRetention', at('PUT', '/read?retention', '<Retention/>')),
   sample('PutObjectLegalHold', 'PutObjectLegalHold', at('PUT', '/read?legal-hold', '<LegalHold/>')),
+  sample(
+    'UpdateObjectEncryption',
+    'UpdateObjectEncryption',
+    at('PUT', '/read?encryption', '<ObjectEncryption/>'),
+  ),
   sample('RestoreObject', 'RestoreObject', at('POST', '/read?restore')),
   sample('PutObject', 'PutObject', at('PUT', '/written', 'x')),
   sample('PutObject', 'PutObject', at('PUT', '/written?versionId=null', 'x')),

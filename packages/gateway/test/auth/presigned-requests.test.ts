@@ -82,11 +82,11 @@ describe('presigned requests', () => {
   });
 
   it('PUT refuses what it would refuse in a header', async () => {
-    const ServerSideEncryption = 'aws:kms';
+    const ServerSideEncryption = 'aws:fsx';
     const command = new PutObjectCommand({ Bucket, Key: 'refused', ServerSideEncryption });
     const options = { hoistableHeaders: new Set(['x-amz-server-side-encryption']) };
     const answer = await use(command, { method: 'PUT', body: 'x' }, options);
-    expect(answer).toMatchObject({ status: 501, code: 'NotImplemented' });
+    expect(answer).toMatchObject({ status: 400, code: 'InvalidArgument' });
     await expect(read('refused')).rejects.toMatchObject({ name: 'NoSuchKey' });
   });
 

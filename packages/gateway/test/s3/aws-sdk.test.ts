@@ -39,14 +39,10 @@ describe('the AWS SDK', () => {
 
   beforeAll(async () => {
     const harness = await Harness.create(3, REGION);
-    const operations = [...OPERATIONS.values()]
-      .filter((operation): operation is Operation => !isRefused(operation))
-      .map((operation) => ({
-        ...operation,
-        handle: (...[request]: Parameters<Operation['handle']>) =>
-          operation.handle(request, harness.context),
-      }));
-    gateway = await startTestGateway({ operations });
+    const operations = [...OPERATIONS.values()].filter(
+      (operation): operation is Operation => !isRefused(operation),
+    );
+    gateway = await startTestGateway({ operations, context: harness.context });
     client = new S3Client({
       endpoint: gateway.url,
       region: REGION,

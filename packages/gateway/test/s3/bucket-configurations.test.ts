@@ -232,11 +232,11 @@ describe('request payment and acceleration', () => {
   });
 });
 
-describe('what is not configurable yet', () => {
+describe('configurations whose absence is no error', () => {
   it.each([
     ['BucketLogging', 'BucketLoggingStatus', 'LoggingEnabled'],
     ['BucketNotificationConfiguration', 'NotificationConfiguration', 'QueueConfiguration'],
-  ])('%s is empty, and only that can be put', async (name, root, element) => {
+  ])('%s is emptyat first', async (name, root, element) => {
     const harness = await made();
     expect(documentOf(await harness.send(`Get${name}`))).toMatchObject({
       name: root,
@@ -244,8 +244,7 @@ describe('what is not configurable yet', () => {
     });
     expect(await put(harness, `Put${name}`, `<${root}/>`)).toMatchObject({ status: 200 });
     const refused = await put(harness, `Put${name}`, `<${root}><${element}/></${root}>`);
-    expect(refused).toMatchObject({ status: 501, code: 'NotImplemented' });
-    expect(refused.message).toContain(element);
+    expect(refused.code).toBe('MalformedXML');
   });
 });
 

@@ -1,11 +1,15 @@
+import { ACCOUNT_QUOTAS } from '@azimuth/bucket-rules';
+import { Documents } from '@azimuth/clients';
 import type { Random } from '@azimuth/common';
 import { seededRandom } from '@azimuth/common';
 import { ObjectKeys } from '@azimuth/encryption';
+import { Targets } from '@azimuth/notifications';
 import { APPLY_VERSION } from '@azimuth/testkit';
 import { MemoryMetadataClient, TEST_ROOT_KEY } from '@azimuth/testkit';
 
 import { accountDirectory } from '../../src/auth/accounts';
 import type { RequestAccess } from '../../src/auth/authorize';
+import { PolicyAuthorizer } from '../../src/auth/policy/policy-authorizer';
 import type { Principal } from '../../src/auth/principal';
 import { ANONYMOUS, rootOfAccount } from '../../src/auth/principal';
 import type { S3Response } from '../../src/message/response';
@@ -82,6 +86,8 @@ export class Harness {
   readonly metadata: MemoryMetadataClient;
   readonly context: OperationContext;
   viewAgeMs = 0;
+  /** Receives the messages of all notification targets. */
+  publish: (body: string) => Promise<void> = () => Promise.resolve();
   /** The buckets in other regions, by name. */
   readonly destinationStates = new Map<string, DestinationState>();
   readonly inspected: InspectedDestination[] = [];
@@ -112,6 +118,19 @@ export class Harness {
       region,
       keys: new ObjectKeys({ rootKey: TEST_ROOT_KEY }, { metadata, view, clock }),
       encryptByDefault: true,
+      authorizer: new PolicyAuthorizer({ view, accounts, region }),
+      targets: new Targets({
+        metadata,
+        view,
+        clock,
+        rootKey: TEST_ROOT_KEY,
+        connect: () =>
+          Promise.resolve({
+            publish: (message) => this.publish(message.body),
+            close: () => Promise.resolve(),
+          }),
+      }),
+      accountQuotas: new Documents({ metadata, view }, ACCOUNT_QUOTAS),
       accounts,
       destinations: {
         inspect: (destination) => {
@@ -211,6 +230,7 @@ function makeRequest(call: Call): Omit<S3Request, 'bucketRecord' | 'decision'> {
   const trailers = new Map(Object.entries(call.trailers ?? {}));
   return {
     requestId: 'TEST',
+    notes: {},
     method: 'TEST',
     bucket: call.bucket === undefined ? BUCKET : call.bucket,
     key: call.key ?? null,

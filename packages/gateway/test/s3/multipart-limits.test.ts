@@ -18,6 +18,7 @@ function etagOf(partNumber: number): string {
 
 /** Stores parts as UploadPart would, but without 50 GB of bytes. */
 async function uploadAll(harness: Harness, checksum: string): Promise<string> {
+  Object.assign(harness.context, { encryptByDefault: false });
   const created = await harness.send('CreateMultipartUpload', {
     key: 'k',
     headers: { 'x-amz-checksum-algorithm': ALGORITHM },

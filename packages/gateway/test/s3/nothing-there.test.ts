@@ -13,7 +13,6 @@ beforeEach(async () => {
 
 describe('what cannot be here is answered as what is not there', () => {
   it.each([
-    ['GetBucketEncryption', 404, 'ServerSideEncryptionConfigurationNotFoundError'],
     ['GetBucketInventoryConfiguration', 404, 'NoSuchConfiguration'],
     ['GetBucketLifecycleConfiguration', 404, 'NoSuchLifecycleConfiguration'],
     ['GetBucketMetadataConfiguration', 404, 'MetadataConfigurationNotFound'],
@@ -112,16 +111,6 @@ describe('annotations', () => {
 });
 
 describe('a request for what is so anyway succeeds', () => {
-  it.each([['x-amz-server-side-encryption-bucket-key-enabled', 'false', 'true']])(
-    '%s: %s, not %s',
-    async (name, usual, unusual) => {
-      const put = (value: string): Promise<unknown> =>
-        harness.put('new', 'x', { headers: { [name]: value } });
-      expect(await put(usual)).toMatchObject({ status: 200 });
-      expect(await put(unusual)).toMatchObject({ status: 501, detail: { Header: name } });
-    },
-  );
-
   it('access by the tags of a bucket is off, and can be switched off', async () => {
     const state = documentOf(await harness.send('GetBucketAbac'));
     expect(text(state, 'Status')).toBe('Disabled');

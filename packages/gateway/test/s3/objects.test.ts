@@ -42,6 +42,7 @@ describe('PutObject and GetObject', () => {
       'accept-ranges': 'bytes',
       'last-modified': 'Fri, 02 Jan 2026 03:04:05 GMT',
       'content-length': '5000',
+      'x-amz-server-side-encryption': 'AES256',
     };
     const get = await harness.get('some/key');
     expect(get.status).toBe(200);
@@ -87,8 +88,6 @@ describe('PutObject and GetObject', () => {
   });
 
   it.each([
-    ['x-amz-server-side-encryption', 'AES256', 501, 'NotImplemented'],
-    ['x-amz-server-side-encryption-customer-algorithm', 'AES256', 501, 'NotImplemented'],
     ['x-amz-object-lock-mode', 'GOVERNANCE', 400, 'InvalidArgument'],
     ['x-amz-tagging', 'a=b', 200, null],
     ['x-amz-website-redirect-location', '/x', 200, null],

@@ -58,7 +58,7 @@ describe('S3 errors', () => {
     const codes = Object.entries(STORE_ERROR_CODES);
     for (const [code, isRetryable] of codes) {
       const error = toS3Error(new StoreError(code as StoreErrorCode));
-      const isOut = code === 'ZONE_OUT' || code === 'DISK_FULL';
+      const isOut = ['ZONE_OUT', 'DISK_FULL', 'KMS_UNAVAILABLE'].includes(code);
       const shown = isOut ? 'ServiceUnavailable' : 'SlowDown';
       if (isRetryable) expect(error).toMatchObject({ code: shown, status: 503 });
     }

@@ -607,7 +607,7 @@ describe('malformed forms', () => {
     [{ key: 'k', 'x-amz-website-redirect-location': 'x' }, 'InvalidRedirectLocation'],
     [{ key: 'k', Key: 'other' }, 'InvalidArgument'],
     [{ key: 'k', 'Content-Type': 'x'.repeat(8200) }, 'RequestHeaderSectionTooLarge'],
-    [{ key: 'k', 'x-amz-server-side-encryption': 'AES256' }, 'NotImplemented'],
+    [{ key: 'k', 'x-amz-server-side-encryption': 'AES128' }, 'InvalidArgument'],
   ])('G-12, G-13: %j → %s', async (fields, code) => {
     const harness = await ready();
     expect((await post(harness, { fields })).code).toBe(code);

@@ -265,14 +265,6 @@ describe('a replication configuration that is refused', () => {
 
   it.each([
     [
-      'ReplicaKmsKeyID',
-      rule({
-        source: `<SourceSelectionCriteria>${KMS}</SourceSelectionCriteria>`,
-        destination:
-          '<EncryptionConfiguration><ReplicaKmsKeyID>k</ReplicaKmsKeyID></EncryptionConfiguration>',
-      }),
-    ],
-    [
       'ExistingObjectReplication',
       rule({
         source: '<ExistingObjectReplication><Status>Enabled</Status></ExistingObjectReplication>',

@@ -138,6 +138,7 @@ export async function startTestGateway(options: TestGatewayOptions = {}): Promis
     options.context?.view ?? viewOfEveryBucket(credential.principal.canonicalId, options.viewAgeMs);
   const authenticator = new Authenticator(singleCredentialStore(credential), REGION);
   const pipeline = new Pipeline({
+    onServed: () => undefined,
     operations: new Map(
       [...store.operations, ...(options.operations ?? [])].map((each) => [each.name, each]),
     ),

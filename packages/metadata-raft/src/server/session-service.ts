@@ -24,6 +24,7 @@ import { queryRoot, watchResult } from '../state-machine/root-queries';
 import { checkAccess } from './access-policy';
 import type { GroupEndpoint } from './group-endpoint';
 import type { ControllerOptions } from './controller';
+import { HeldAnswers } from './held-answers';
 import type { NodeMonitor } from './node-monitor';
 import type { FindingsLog } from './findings-log';
 import { integrityOf, membershipOf } from './integrity-guard';
@@ -62,6 +63,7 @@ const RANGE_QUERIES: ReadonlySet<string> = new Set<IndexQueryName>([
   'ListUploads',
   'ListOutbox',
   'ReadEvents',
+  'CountScan',
   'GetCopyBacklog',
   'ListDueRestores',
 ]);
@@ -90,6 +92,7 @@ export interface SessionServiceOptions {
 export class SessionService {
   readonly #options: SessionServiceOptions;
   readonly #watchers: WatcherProgress;
+  readonly #held: HeldAnswers;
   readonly #ranges = new RangeQueue();
   #requests = 0;
   #watches = 0;
@@ -97,6 +100,7 @@ export class SessionService {
   constructor(options: SessionServiceOptions) {
     this.#options = options;
     this.#watchers = new WatcherProgress(options.clock);
+    this.#held = new HeldAnswers(options.clock);
     options.root.group.onLeadershipChange(({ role, term }) => {
       // Before the first term, no gateway can have a view from another leader.
       if (role === 'leader' && term > 1) this.#watchers.lead();
@@ -175,6 +179,8 @@ export class SessionService {
     if (group === 'root' && SETTLING_COMMANDS.has(command.name)) {
       await this.#watchers.settled(this.#options.root.commands.state.counters.mapVersion);
     }
+    const held = this.#held.endOf(command);
+    if (held !== undefined) await held;
     if (wantsIndex !== true) return answer;
     return encodeRecord({ ...(decodeRecord(answer) as SessionResponse), logIndex });
   }
@@ -206,6 +212,7 @@ export class SessionService {
       await endpoint.confirm();
       onConfirmed();
       const { state } = endpoint.commands;
+      if (name === 'OpenScan') this.#held.hold(args as never);
       const read = (): unknown => queryIndex(state, name as IndexQueryName, args as never);
       return await (RANGE_QUERIES.has(name) ? this.#ranges.run(read) : read());
     } catch (error) {

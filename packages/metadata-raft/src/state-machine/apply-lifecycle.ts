@@ -32,8 +32,9 @@ export function applyLifecycle(state: IndexState, args: Args, entry: CommandCont
   const { head } = version;
   if (effect.kind === 'transition') {
     if (data !== null) replaceData(state, at, head, data, context);
-    state.versions.replaceHead(at, version, transitioned(head, effect, context));
-    state.events.append('transitioned', at, head, context);
+    const moved = transitioned(head, effect, context);
+    state.versions.replaceHead(at, version, moved);
+    state.events.append('transitioned', at, moved, context);
   } else if (effect.kind === 'delete') {
     state.deleteVersion(at, versionId, context);
   } else {

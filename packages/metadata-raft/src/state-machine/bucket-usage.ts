@@ -1,8 +1,10 @@
 import { StoreError } from '@azimuth/common';
 import { decodeRecord, encodeRecord } from '@azimuth/proto';
-import type { IndexCommands, ReplicaOrigin } from '@azimuth/proto';
+import type { IndexCommands, MeteredUsage, ReplicaOrigin } from '@azimuth/proto';
 
 import type { CheckedStore } from './checked-store';
+import { newMeter, readMeter, withBytes } from './meter';
+import type { Meter } from './meter';
 import { bucketBytes, plainKey } from './record-keys';
 
 /** The state of a bucket in this group: its fence, and how many versions and uploads are here. */
@@ -14,6 +16,8 @@ export interface BucketUsage {
   readonly uploads: number;
   /** The latest `ReplicaOrigin.completeMs` of each region that sends replicas. */
   readonly recoveryPoints: RecoveryPoints;
+  /** A command starts it, so that all replicas begin to count at the same entry. */
+  readonly meter?: Meter | undefined;
 }
 
 type RecoveryPoints = readonly (readonly [region: string, completeMs: number])[];
@@ -24,6 +28,7 @@ const REGIONS_MAX = 16;
 interface UsageChange {
   readonly versions?: number;
   readonly uploads?: number;
+  readonly bytes?: number;
   /** The origin of the version that is added. */
   readonly replica?: ReplicaOrigin | undefined;
 }
@@ -68,25 +73,39 @@ export class BucketUsageStore {
     return changed;
   }
 
-  add(bucketId: string, change: UsageChange): void {
-    if ((change.versions ?? 0) === 0 && (change.uploads ?? 0) === 0) return;
+  metered(bucketId: string, nowMs: number): MeteredUsage {
     const usage = this.read(bucketId);
+    return { versions: usage.versions, ...readMeter(meterOf(usage), nowMs) };
+  }
+
+  /** Starts the meter if the bucket has none. */
+  changeMeter(bucketId: string, change: (meter: Meter) => Meter): Meter {
+    const usage = this.read(bucketId);
+    const meter = change(meterOf(usage));
+    this.#write(bucketId, { ...usage, meter });
+    return meter;
+  }
+
+  add(bucketId: string, change: UsageChange, nowMs: number): void {
+    const usage = this.read(bucketId);
+    if (change.versions === undefined && change.uploads === undefined && usage.meter === undefined)
+      return;
     this.#write(bucketId, {
       fenceMark: usage.fenceMark,
       versions: usage.versions + (change.versions ?? 0),
       uploads: usage.uploads + (change.uploads ?? 0),
       recoveryPoints: withRecoveryPoint(usage.recoveryPoints, change.replica),
+      meter: usage.meter && withBytes(usage.meter, change.bytes ?? 0, nowMs),
     });
   }
 
   #write(bucketId: string, usage: BucketUsage): void {
-    const { fenceMark, versions, uploads, recoveryPoints } = usage;
-    const counts = [fenceMark, versions, uploads];
+    const { fenceMark, versions, uploads, recoveryPoints, meter } = usage;
+    const fields: unknown[] = [fenceMark, versions, uploads];
+    if (meter !== undefined) fields.push(recoveryPoints, meter);
+    else if (recoveryPoints.length > 0) fields.push(recoveryPoints);
     this.#last = { bucketId, usage };
-    this.#records.put(
-      this.#keyOf(bucketId),
-      encodeRecord(recoveryPoints.length === 0 ? counts : [...counts, recoveryPoints]),
-    );
+    this.#records.put(this.#keyOf(bucketId), encodeRecord(fields));
   }
 
   #keyOf(bucketId: string): Buffer {
@@ -107,8 +126,12 @@ function withRecoveryPoint(
   return [...latest].slice(-REGIONS_MAX);
 }
 
-function decodeUsage(content: Buffer): BucketUsage {
-  const fields = decodeRecord(content) as [number, number, number, RecoveryPoints?];
-  const [fenceMark, versions, uploads, recoveryPoints = []] = fields;
-  return { fenceMark, versions, uploads, recoveryPoints };
+function meterOf({ meter, versions, uploads }: BucketUsage): Meter {
+  return meter ?? newMeter(versions + uploads === 0);
+}
+
+export function decodeUsage(content: Buffer): BucketUsage {
+  const fields = decodeRecord(content) as [number, number, number, RecoveryPoints?, Meter?];
+  const [fenceMark, versions, uploads, recoveryPoints = [], meter] = fields;
+  return { fenceMark, versions, uploads, recoveryPoints, meter };
 }

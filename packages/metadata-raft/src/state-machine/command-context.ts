@@ -1,4 +1,4 @@
-import type { Actor } from '@azimuth/proto';
+import type { Actor, EventRequest } from '@azimuth/proto';
 
 /**
  * Log index and time of the entry of a command. The time comes from the log, never from the
@@ -12,7 +12,8 @@ export interface CommandContext {
   /** False when a release that orders versions by log index may have applied this entry too. */
   readonly hasTimedIds?: boolean;
   /** The author that the command names. */
-  readonly actor?: Actor;
+  readonly actor?: Actor | undefined;
+  readonly request?: EventRequest | undefined;
 }
 
 /** The author of lifecycle actions. It can bypass no lock (O-24). */

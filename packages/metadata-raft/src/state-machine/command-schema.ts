@@ -110,6 +110,9 @@ const etags = z.array(text).max(1_000).nullable();
 const precondition = z.object({ ifMatch: etags, ifNoneMatch: etags }).nullable();
 const address = { bucketId: hexId, key };
 const decided = {
+  request: z
+    .strictObject({ operation: name, requestId: name, principalId: text, sourceIp: text })
+    .optional(),
   actor: z.object({ name: text, bypassesGovernance: z.boolean() }).optional(),
   decidedOn: z.object({ isDeleteMarker: z.boolean(), owner, tags, acl }).nullable().optional(),
 };
@@ -403,6 +406,13 @@ const INDEX_ARGS: Readonly<Record<IndexCommandName, z.ZodType>> = {
   FenceRegion: z.object({ mode: regionMode, epoch: count }),
   SetEventConsumer: z.object({ bucketId: hexId, consumer: name, isActive: z.boolean() }),
   AdvanceEventConsumer: z.object({ bucketId: hexId, consumer: name, position: count }),
+  StartMeter: z.object({ bucketId: hexId }),
+  CorrectMeter: z.object({ bucketId: hexId, revision: count, bytes: z.int() }),
+  ReserveRoom: z.object({
+    bucketId: hexId,
+    id: name,
+    amount: z.object({ bytes: count, versions: count }).nullable(),
+  }),
   AcknowledgeOutbox: z.object({ ids: z.array(name).max(10_000) }),
   ReportMissingShards: z.object({ missing: z.array(missing).max(10_000) }),
   ReplaceBlob: z.object({

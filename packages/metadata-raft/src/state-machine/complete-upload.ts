@@ -6,6 +6,7 @@ import type { CommandContext } from './command-context';
 import { addressOf, versionOwner } from './index-state';
 import type { IndexState } from './index-state';
 import { acceptRepeatedCopy } from './repeated-copy';
+import { sizeOfParts } from './upload-store';
 import { checkDecision, checkWritePrecondition } from './write-precondition';
 
 type Args = IndexCommands['CompleteUpload']['args'];
@@ -26,7 +27,7 @@ export function completeUpload(state: IndexState, args: Args, context: CommandCo
   const isWhole = upload.whole !== undefined;
   const body = isWhole ? { ...joined, parts: null } : joined;
   const partsCount = isWhole ? 0 : chosen.length;
-  const sizeBytes = chosen.reduce((sum, part) => sum + part.sizeBytes, 0);
+  const sizeBytes = sizeOfParts(chosen);
   if (sizeBytes !== draft.sizeBytes) throw new StoreError('INVALID_ARGUMENT', { sizeBytes });
   const current = state.versions.current(at)?.head ?? null;
   checkDecision(args, current);
@@ -44,7 +45,7 @@ export function completeUpload(state: IndexState, args: Args, context: CommandCo
   }
   const result = { ...commit, etag: draft.etag, checksum: draft.checksum };
   state.uploads.end(at, upload, result, context.nowMs);
-  state.usage.add(args.bucketId, { uploads: -1 });
+  state.usage.add(args.bucketId, { uploads: -1, bytes: -sizeOfParts(stored) }, context.nowMs);
   return result;
 }
 

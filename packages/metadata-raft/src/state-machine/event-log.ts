@@ -1,12 +1,13 @@
 import { StoreError } from '@azimuth/common';
 import type {
+  EventDetails,
   EventLogSummary,
   IndexCommands,
   VersionEvent,
   VersionEventKind,
   VersionHead,
 } from '@azimuth/proto';
-import { decodeRecord, encodeRecord } from '@azimuth/proto';
+import { decodeRecord, DETAILED_CONSUMER, encodeRecord } from '@azimuth/proto';
 
 import type { CheckedStore } from './checked-store';
 import { LIFECYCLE } from './command-context';
@@ -98,13 +99,17 @@ export class EventLog {
   append(
     event: VersionEventKind,
     at: KeyAddress,
-    { versionId, sequence }: Pick<VersionHead, 'versionId' | 'sequence'>,
-    { nowMs, actor }: CommandContext,
+    head: VersionHead,
+    context: CommandContext,
   ): void {
     const log = this.#logs.get(at.bucketId);
     if (log === undefined || log.consumers.size === 0) return;
-    const fields = [event, at.key, versionId, sequence, nowMs];
-    const content = encodeRecord(actor === LIFECYCLE ? [...fields, LIFECYCLE.name] : fields);
+    const fields: unknown[] = [event, at.key, head.versionId, head.sequence, context.nowMs];
+    const cause = context.actor === LIFECYCLE ? LIFECYCLE.name : null;
+    if ([...log.consumers.keys()].some((name) => name.startsWith(DETAILED_CONSUMER)))
+      fields.push(cause, detailsOf(head, context));
+    else if (cause !== null) fields.push(cause);
+    const content = encodeRecord(fields);
     this.#records.put(eventKey(at.bucketId, log.next), content);
     const size = log.next - log.first;
     const { perBucket, perGroup } = this.#limits;
@@ -211,6 +216,21 @@ export class EventLog {
   }
 }
 
+function detailsOf(
+  { sizeBytes, etag, storageClass, accessTier, restore }: VersionHead,
+  { index, request }: CommandContext,
+): EventDetails {
+  return {
+    logIndex: index,
+    sizeBytes,
+    etag,
+    storageClass,
+    accessTier,
+    restoredUntilMs: restore?.expiresMs,
+    request,
+  };
+}
+
 function summaryOf(bucketId: string, { first, next, consumers }: BucketLog): EventLogSummary {
   const positions = [...consumers].map(([name, position]) => ({ name, position }));
   return { bucketId, first, next, consumers: positions };
@@ -223,14 +243,24 @@ function eventKey(bucketId: string, position: number): Buffer {
 }
 
 function decodeEvent(key: Buffer, content: Buffer): VersionEvent {
-  const [event, objectKey, versionId, sequence, timeMs, cause] = decodeRecord(content) as [
+  const [event, objectKey, versionId, sequence, timeMs, cause, details] = decodeRecord(content) as [
     VersionEventKind,
     string,
     string,
     number,
     number,
-    'lifecycle'?,
+    ('lifecycle' | null)?,
+    EventDetails?,
   ];
   const position = Number(key.readBigUInt64BE(1 + BUCKET_ID_BYTES));
-  return { position, event, key: objectKey, versionId, sequence, timeMs, ...(cause && { cause }) };
+  return {
+    position,
+    event,
+    key: objectKey,
+    versionId,
+    sequence,
+    timeMs,
+    ...(cause && { cause }),
+    ...(details && { details }),
+  };
 }

@@ -12,11 +12,13 @@ import type { EventLogLimits } from './event-log';
 import type { CommandSet } from './group-state-machine';
 import { addressOf, IndexState, versionOwner } from './index-state';
 import { LockRefusal } from './lock-trail';
+import { corrected, withReservation } from './meter';
 import { acceptRepeatedCopy } from './repeated-copy';
 import { replaceBlob } from './replace-blob';
 import { noteAccess, restoreVersion, settleRestore } from './restore-commands';
 import { setEncryption } from './set-encryption';
 import { updateVersion } from './update-version';
+import { sizeOfParts } from './upload-store';
 import { NULL_VERSION_ID } from './version-id';
 import type { KeyAddress } from './version-store';
 import {
@@ -59,6 +61,17 @@ export class IndexCommandSet implements CommandSet {
         this.state.events.setConsumer(bucketId, consumer, isActive),
       AdvanceEventConsumer: ({ bucketId, consumer, position }) =>
         this.state.events.advance(bucketId, consumer, position),
+      StartMeter: ({ bucketId }) => ({
+        isExact: this.state.usage.changeMeter(bucketId, (meter) => meter).revision > 0,
+      }),
+      CorrectMeter: (args) => {
+        this.state.usage.changeMeter(args.bucketId, (meter) => corrected(meter, args));
+        return null;
+      },
+      ReserveRoom: (args, { nowMs }) => {
+        this.state.usage.changeMeter(args.bucketId, (meter) => withReservation(meter, args, nowMs));
+        return { nowMs };
+      },
       AcknowledgeOutbox: (args) => this.#acknowledgeOutbox(args),
       ReportMissingShards: (args, context) => this.#reportMissingShards(args, context),
       ReplaceBlob: (args, context) => replaceBlob(this.state, args, context),
@@ -70,8 +83,11 @@ export class IndexCommandSet implements CommandSet {
       throw new StoreError('INVALID_ARGUMENT', { command: command.name });
     }
     const handler = this.#handlers[command.name as IndexCommandName];
-    const { actor } = command.args as Pick<CommandContext, 'actor'>;
-    return handler(command.args as never, actor === undefined ? context : { ...context, actor });
+    const { actor, request } = command.args as Pick<CommandContext, 'actor' | 'request'>;
+    return handler(
+      command.args as never,
+      (actor ?? request) === undefined ? context : { ...context, actor, request },
+    );
   }
 
   abandon(command: Command, { nowMs }: CommandContext, refusal: StoreError): void {
@@ -86,11 +102,13 @@ export class IndexCommandSet implements CommandSet {
 
   evict(nowMs: number): void {
     this.state.uploads.evict(nowMs);
+    this.state.scans.evict(nowMs);
     this.state.deletedReplicas.evict(nowMs);
   }
 
   load(): Promise<void> {
     this.state.uploads.reload();
+    this.state.scans.closeAll();
     this.state.deletedReplicas.reload();
     this.state.usage.reload();
     this.state.region.reload();
@@ -172,7 +190,7 @@ export class IndexCommandSet implements CommandSet {
     }
     const upload = { ...args.upload, initiatedMs: context.nowMs };
     this.state.uploads.add(at, upload);
-    this.state.usage.add(at.bucketId, { uploads: 1 });
+    this.state.usage.add(at.bucketId, { uploads: 1 }, context.nowMs);
     return upload;
   }
 
@@ -204,6 +222,11 @@ export class IndexCommandSet implements CommandSet {
       partNumber: part.partNumber,
     };
     this.state.blobs.add(data, owner, nowMs);
+    this.state.usage.add(
+      at.bucketId,
+      { bytes: part.sizeBytes - (replaced?.sizeBytes ?? 0) },
+      nowMs,
+    );
     if (replaced !== null) this.state.blobs.release(replaced.blobs, nowMs);
     return { lastModifiedMs: nowMs };
   }
@@ -211,11 +234,10 @@ export class IndexCommandSet implements CommandSet {
   #abortUpload(args: Args<'AbortUpload'>, { nowMs }: CommandContext): null {
     const at = addressOf(args);
     const upload = this.state.uploads.require(at, args.uploadId);
-    for (const { blobs } of this.state.uploads.parts(at, args.uploadId)) {
-      this.state.blobs.release(blobs, nowMs);
-    }
+    const parts = this.state.uploads.parts(at, args.uploadId);
+    for (const { blobs } of parts) this.state.blobs.release(blobs, nowMs);
     this.state.uploads.end(at, upload, null, nowMs);
-    this.state.usage.add(args.bucketId, { uploads: -1 });
+    this.state.usage.add(args.bucketId, { uploads: -1, bytes: -sizeOfParts(parts) }, nowMs);
     return null;
   }
 

@@ -3,6 +3,7 @@ import { countOutboxEntries } from '@azimuth/proto';
 import type { IndexQueries, IndexQueryName, UploadRecord } from '@azimuth/proto';
 
 import { copyBacklog } from './copy-backlog';
+import { countScan } from './frozen-scans';
 import type { IndexState } from './index-state';
 import { addressOf } from './index-state';
 import { listObjects } from './list-objects';
@@ -35,7 +36,17 @@ export const QUERY_LIMIT_MAX = 1_000;
 const HANDLERS: Handlers = {
   GetVersion: getVersion,
   ListObjects: (state, args) => listObjects(state.records, args),
-  ListVersions: (state, args) => listVersions(state.records, args),
+  ListVersions: ({ records, scans }, args) =>
+    args.scanId === undefined
+      ? listVersions(records, args)
+      : scans.read(args.scanId, (range) => listVersions(records, args, range)),
+  OpenScan: ({ scans }, { scanId }) => scans.open(scanId),
+  CloseScan: ({ scans }, { scanId }) => scans.close(scanId),
+  CountScan: ({ scans }, args) => scans.read(args.scanId, (range) => countScan(range, args)),
+  GetUsage: ({ usage }, { bucketIds, nowMs }) =>
+    bucketIds
+      .slice(0, boundedLimit(bucketIds.length))
+      .map((bucketId) => usage.metered(bucketId, nowMs)),
   GetUpload: (state, args) => state.uploads.find(addressOf(args), args.uploadId),
   ListParts: listParts,
   ListUploads: listUploads,

@@ -22,6 +22,7 @@ import type { Counters } from './counters';
 import { DeletedReplicas } from './deleted-replicas';
 import { EventLog } from './event-log';
 import type { EventLogLimits } from './event-log';
+import { FrozenScans } from './frozen-scans';
 import { GroupFences } from './group-fences';
 import { LockTrail } from './lock-trail';
 import { Outbox } from './outbox';
@@ -65,10 +66,12 @@ export class IndexState {
   readonly fences: GroupFences;
   readonly region: RegionFence;
   readonly locks: LockTrail;
+  readonly scans: FrozenScans;
 
   constructor(records: CheckedStore, counters: Counters, eventLimits?: EventLogLimits) {
     this.records = records;
     this.counters = counters;
+    this.scans = new FrozenScans(records);
     this.versions = new VersionStore(records);
     this.uploads = new UploadStore(records, counters);
     this.deletedReplicas = new DeletedReplicas(records, counters);
@@ -121,7 +124,11 @@ export class IndexState {
       context,
     );
     this.insertVersion(at, head, version.body, context);
-    this.usage.add(at.bucketId, { versions: 1, replica: draft.replica });
+    this.usage.add(
+      at.bucketId,
+      { versions: 1, bytes: head.sizeBytes, replica: draft.replica },
+      context.nowMs,
+    );
     this.events.append('created', at, head, context);
     return identity;
   }
@@ -150,7 +157,7 @@ export class IndexState {
       ...origin,
     };
     this.insertVersion(at, marker, null, context);
-    this.usage.add(at.bucketId, { versions: 1, replica: attributes?.replica });
+    this.usage.add(at.bucketId, { versions: 1, replica: attributes?.replica }, context.nowMs);
     this.events.append('marker-created', at, marker, context);
     return identity.versionId;
   }
@@ -252,7 +259,7 @@ export class IndexState {
     const isAllowed = !isLocked(before, context.nowMs, context.actor?.bypassesGovernance);
     this.locks.enforce(at, { versionId, action: 'delete', isAllowed, before, after: {} }, context);
     const body = this.versions.remove(at, version);
-    this.usage.add(at.bucketId, { versions: -1 });
+    this.usage.add(at.bucketId, { versions: -1, bytes: -before.sizeBytes }, context.nowMs);
     if (isEarlyDelete(before, context.nowMs)) this.counters.earlyDeletes += 1;
     if (body !== null) this.blobs.release(body.blobs, context.nowMs);
     return version.head;

@@ -37,17 +37,21 @@ const ROWS_BYTES_MAX = 1024 * 1024;
  *
  * @throws StoreError INVALID_ARGUMENT, STATE_CORRUPT
  */
-export async function listVersions(records: CheckedStore, args: Args): Promise<Result> {
+export async function listVersions(
+  records: CheckedStore,
+  args: Args,
+  frozen?: CheckedRange,
+): Promise<Result> {
   if (args.limit < 0 || args.limit > LIST_LIMIT_MAX) {
     throw new StoreError('INVALID_ARGUMENT', { limit: args.limit });
   }
   checkPosition(args.after);
-  const scan = new VersionScan(records, args);
+  const scan = new VersionScan(records, args, frozen);
   try {
     if (args.limit > 0) while (await scan.step());
     return scan.result();
   } finally {
-    await scan.close();
+    if (frozen === undefined) await scan.close();
   }
 }
 
@@ -79,7 +83,7 @@ class VersionScan {
   #last: string | Pair | null = null;
   #isTruncated = false;
 
-  constructor(records: CheckedStore, args: Args) {
+  constructor(records: CheckedStore, args: Args, frozen: CheckedRange | undefined) {
     this.#versions = new VersionStore(records);
     this.#args = args;
     this.#prefix = Buffer.from(args.prefix);
@@ -87,7 +91,7 @@ class VersionScan {
     this.#after = args.after === null ? null : Buffer.from(args.after.key);
     const from = this.#positionOf('k', this.#prefix);
     const olderFrom = this.#positionOf('v', this.#prefix);
-    this.#range = records.range({ from, to: pastPrefix(olderFrom) });
+    this.#range = frozen ?? records.range({ from, to: pastPrefix(olderFrom) });
     this.#rows = args.withRows === true ? new ListRowWriter() : null;
     this.#current = new RecordCursor(this.#range, from, pastPrefix(from));
     this.#older = new RecordCursor(this.#range, olderFrom, pastPrefix(olderFrom));
@@ -178,6 +182,9 @@ class VersionScan {
   #markedSequence(key: Buffer, current: StoredVersion): number {
     const versionId = this.#args.after?.versionId ?? null;
     if (versionId === null || this.#after === null || !key.equals(this.#after)) return Infinity;
+    // In a frozen scan, the id `null` may belong to another version by now.
+    if (versionId === NULL_VERSION_ID && current.nullSequence > 0) return current.nullSequence;
+    if (versionId === current.head.versionId) return current.head.sequence;
     const at = addressOf({ bucketId: this.#args.bucketId, key: current.head.key });
     const found = this.#versions.find(at, versionId);
     return found?.head.sequence ?? endOfPlace(versionId, current);

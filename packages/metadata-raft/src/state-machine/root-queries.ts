@@ -23,10 +23,13 @@ type Handlers = {
 };
 
 const BUCKETS_LIMIT_MAX = 10_000;
+const PUBLIC_IDENTITIES: readonly IdentityKind[] = ['account', 'user', 'group', 'role', 'policy'];
 
 const HANDLERS: Handlers = {
   GetBucket: (state, { name }) => state.get('bucket', name),
   ListBuckets: listBuckets,
+  ListIdentities: (state) =>
+    [...state.all('identity')].filter(({ kind }) => PUBLIC_IDENTITIES.includes(kind)),
   GetDocument: (state, { name }) => state.get('document', name)?.[1] ?? null,
   GetLease: (state, { name }) => state.get('lease', name),
   ListLeases: (state, { prefix }) =>

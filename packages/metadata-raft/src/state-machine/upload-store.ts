@@ -120,3 +120,7 @@ export class UploadStore {
 function partKey(at: KeyAddress, uploadId: string, partNumber: number): Buffer {
   return recordKey('p', at.address, partSuffix(uploadId, partNumber));
 }
+
+export function sizeOfParts(parts: readonly PartRecord[]): number {
+  return parts.reduce((sum, part) => sum + part.sizeBytes, 0);
+}

@@ -1,6 +1,5 @@
 import fc from 'fast-check';
-
-import type { VersionEvent } from '@azimuth/proto';
+import type { VersionEvent, VersionHead } from '@azimuth/proto';
 
 import { CheckedStore } from '../../src/state-machine/checked-store';
 import { CONSUMERS_MAX, EventLog } from '../../src/state-machine/event-log';
@@ -148,7 +147,10 @@ describe('a log that nobody reads', () => {
     const at = addressOf({ bucketId, key: 'a' });
     for (let n = 0; n < count; n += 1) {
       index += 1;
-      log.append('created', at, { versionId: 'null', sequence: index }, { index, nowMs: index });
+      log.append('created', at, { versionId: 'null', sequence: index } as VersionHead, {
+        index,
+        nowMs: index,
+      });
     }
     await records.write();
   }

@@ -141,6 +141,9 @@ export class IndexModel {
       case 'RestoreVersion':
       case 'SettleRestore':
       case 'SetEncryption':
+      case 'StartMeter':
+      case 'CorrectMeter':
+      case 'ReserveRoom':
       case 'NoteAccess':
       case 'SetEventConsumer':
       case 'AdvanceEventConsumer':

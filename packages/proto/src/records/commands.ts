@@ -24,7 +24,7 @@ import type {
 
 import type { BucketRecord, LeaseRecord } from './bucket-records';
 import type { EventLogSummary, VersionEvent } from './event-records';
-import type { IdentityChange } from './identity-records';
+import type { IdentityChange, IdentityEntry } from './identity-records';
 import type {
   BlobOwner,
   BlobRef,
@@ -41,6 +41,7 @@ import type {
 } from './object-records';
 import type { OutboxEntry, OutboxEntryCounts, OutboxKind } from './outbox-records';
 import type { RepairRecord, RepairReport } from './repair-records';
+import type { Amount, MeteredUsage } from './usage-records';
 import type { AttributeChange, ReplicationState, VersionAttributes } from './version-attributes';
 import type { VersionTraits } from './version-traits';
 import type { WalkRecord } from './walk-records';
@@ -301,13 +302,13 @@ export interface RootCommands {
    */
   readonly SetStorageClass: Of<ClassSettings & { readonly storageClass: string }, null>;
   /** Records that every metadata node applies entries with this version. It never goes back. */
-  RaiseApplyVersion: Of<{ readonly applyVersion: number }, null>;
+  readonly RaiseApplyVersion: Of<{ readonly applyVersion: number }, null>;
   /**
    * Compare-and-set of a document of the cluster: a JSON text that all watchers get, such as a key
    * of the keyring. Null means none. Errors: PRECONDITION_FAILED; INVALID_ARGUMENT with
    * `detail.limit`, or while the cluster is not upgraded.
    */
-  SetDocument: Of<
+  readonly SetDocument: Of<
     { readonly name: string; readonly document: string | null; readonly expected: string | null },
     null
   >;
@@ -458,7 +459,7 @@ export interface IndexCommands {
    * Compare-and-set: wraps the data key of a version anew, or replaces its plain bytes by encrypted
    * `data`. Errors: PRECONDITION_FAILED, BUCKET_FENCED, and those of the data in `CommitVersion`.
    */
-  SetEncryption: Of<
+  readonly SetEncryption: Of<
     VersionAddress & {
       /** The `lifecycleStamp` and the wrapped key of the version that the author has read. */
       readonly stamp: string;
@@ -548,6 +549,24 @@ export interface IndexCommands {
   readonly AdvanceEventConsumer: Of<
     { readonly bucketId: string; readonly consumer: string; readonly position: number },
     { readonly next: number }
+  >;
+  /** Begins to count the bytes of a bucket, unless the group does so already. */
+  readonly StartMeter: Of<{ readonly bucketId: string }, { readonly isExact: boolean }>;
+  /**
+   * Adds the difference that a recount has found. Errors: PRECONDITION_FAILED when another
+   * correction came after the scan that showed `revision`.
+   */
+  readonly CorrectMeter: Of<
+    { readonly bucketId: string; readonly revision: number; readonly bytes: number },
+    null
+  >;
+  /**
+   * Reserves room under a quota for a minute, or releases it with null (Q-5). Returns the time of
+   * the log. Errors: INVALID_ARGUMENT with `detail.limit`.
+   */
+  readonly ReserveRoom: Of<
+    { readonly bucketId: string; readonly id: string; readonly amount: Amount | null },
+    { readonly nowMs: number }
   >;
   /** Removes outbox entries whose work is done. Unknown ids are ignored. */
   readonly AcknowledgeOutbox: Of<{ readonly ids: readonly string[] }, null>;
@@ -662,8 +681,10 @@ export interface RootQueries {
     { readonly after: string | null; readonly prefix: string; readonly limit: number },
     { readonly buckets: readonly BucketRecord[]; readonly isTruncated: boolean }
   >;
+  /** All identities but access keys and token keys, which are secret. */
+  readonly ListIdentities: Of<Record<string, never>, readonly IdentityEntry[]>;
   readonly GetDocument: Of<{ readonly name: string }, string | null>;
-  GetLease: Of<{ readonly name: string }, LeaseRecord | null>;
+  readonly GetLease: Of<{ readonly name: string }, LeaseRecord | null>;
   /** The leases whose name begins with `prefix`, also those that have expired. */
   readonly ListLeases: Of<{ readonly prefix: string }, readonly LeaseRecord[]>;
   readonly GetRepair: Of<Record<string, never>, RepairRecord | null>;
@@ -707,6 +728,8 @@ export interface IndexQueries {
       readonly after: VersionPosition | null;
       readonly limit: number;
       readonly withHeads?: boolean;
+      /** Lists the frozen state of this scan. Errors: NOT_FOUND. */
+      readonly scanId?: string;
       /** As for `ListObjects`. A page with large heads may end before the limit. */
       readonly withRows?: boolean;
     },
@@ -782,6 +805,29 @@ export interface IndexQueries {
   readonly HasTieredVersions: Of<{ readonly bucketId: string }, boolean>;
   /** The stored number of versions and delete markers of a bucket in this group. */
   readonly CountVersions: Of<{ readonly bucketId: string }, number>;
+  /** One answer for each bucket, in the same order. */
+  readonly GetUsage: Of<
+    { readonly bucketIds: readonly string[]; readonly nowMs: number },
+    readonly MeteredUsage[]
+  >;
+  /**
+   * Freezes the state for later queries with this id. A scan lives in the memory of the leader, so
+   * it ends with a leadership, and after ten minutes without a query.
+   */
+  readonly OpenScan: Of<
+    { readonly scanId: string; readonly bucketId: string; readonly isHeld: boolean },
+    null
+  >;
+  readonly CloseScan: Of<{ readonly scanId: string }, null>;
+  /** Counts a page of the versions and parts in a scan. One page has the meter. Errors: NOT_FOUND. */
+  readonly CountScan: Of<
+    { readonly scanId: string; readonly bucketId: string; readonly from: Uint8Array | null },
+    {
+      readonly counted: Amount;
+      readonly meter: (Amount & { readonly revision: number }) | null;
+      readonly next: Uint8Array | null;
+    }
+  >;
   readonly CountOutbox: Of<
     Record<string, never>,
     OutboxEntryCounts & {

@@ -1,3 +1,5 @@
+import type { AccessTier } from './lifecycle-records';
+
 /** Records of the event log: what happened to the versions of a bucket. */
 export type VersionEventKind =
   | 'created'
@@ -32,6 +34,30 @@ export interface VersionEvent {
   readonly timeMs: number;
   /** Set when lifecycle made the change, and no client (L-24). */
   readonly cause?: 'lifecycle';
+  readonly details?: EventDetails;
+}
+
+/** While a bucket has a consumer whose name begins like this, its events have details. */
+export const DETAILED_CONSUMER = 'notify:';
+
+/** The facts for a notification. The version may be gone by the time of its delivery. */
+export interface EventDetails {
+  /** Orders the events of a key (N-7). */
+  readonly logIndex: number;
+  readonly sizeBytes: number;
+  readonly etag: string;
+  readonly storageClass: string;
+  readonly accessTier?: AccessTier | undefined;
+  readonly restoredUntilMs?: number | undefined;
+  readonly request?: EventRequest | undefined;
+}
+
+/** The S3 request behind a change. Any index command may carry it in the argument `request`. */
+export interface EventRequest {
+  readonly operation: string;
+  readonly requestId: string;
+  readonly principalId: string;
+  readonly sourceIp: string;
 }
 
 /**

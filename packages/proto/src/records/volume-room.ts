@@ -74,6 +74,9 @@ const LEAST_ROOMS: { readonly [Name in keyof Commands]: LeastRoom<Commands[Name]
   SaveWalk: 'scarce',
   RaiseApplyVersion: 'scarce',
   SetDocument: 'short',
+  StartMeter: 'short',
+  CorrectMeter: 'scarce',
+  ReserveRoom: 'short',
   SetEncryption: ({ data }) => (data === null ? 'short' : 'ample'),
 
   CommitVersion: 'ample',

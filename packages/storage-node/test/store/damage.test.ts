@@ -131,8 +131,8 @@ describe('damage on the disk', () => {
     'keeps no finding of a record that a %s had done away with before a slow reader met its damage',
     async (change) => {
       const { machine, store, first, path } = await twoShards();
-      const read = await store.openRead(first.id, { offsetBytes: 0, lengthBytes: 70_000 });
       machine.disk.flip(path, HEADER + RECORD_HEADER + 4_000);
+      const read = await store.openRead(first.id, { offsetBytes: 0, lengthBytes: 70_000 });
       if (change === 'repair') await putShard(store, first);
       else await store.delete(first.id);
       expect(await code(read.next())).toBe('SHARD_CORRUPT');
@@ -169,7 +169,7 @@ describe('damage on the disk', () => {
       open: async (...args: Parameters<typeof disk.open>) => {
         const file = await disk.open(...args);
         return args[1] === 'read' && args[0].startsWith('segments/')
-          ? naughty(file, { method: 'read', nth: 3, error: eio })
+          ? naughty(file, { method: 'read', nth: 1, error: eio })
           : file;
       },
     };

@@ -43,6 +43,7 @@ export interface PrincipalNames {
   readonly ids: readonly string[];
   /** ARN of the identity provider that confirms a web identity. Null for all other callers. */
   readonly provider: string | null;
+  readonly service?: string | undefined;
 }
 
 export function namesOf(principal: Principal, roleArn: string | null): PrincipalNames {
@@ -55,6 +56,7 @@ export function namesOf(principal: Principal, roleArn: string | null): Principal
     arns: kind === 'anonymous' ? [] : roleArn === null ? [arn] : [arn, roleArn],
     ids: kind === 'user' || kind === 'assumed-role' ? [userId, entityIdOf(principal)] : [],
     provider: null,
+    service: principal.service,
   };
 }
 
@@ -94,7 +96,7 @@ function matchOne(principal: PolicyPrincipal, names: PrincipalNames): PrincipalM
     case 'federated':
       return directIf(names.provider !== null && principal.provider === names.provider);
     case 'service':
-      return 'none';
+      return directIf(principal.service === names.service);
   }
 }
 

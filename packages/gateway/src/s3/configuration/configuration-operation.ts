@@ -67,6 +67,7 @@ export function putOperation<Name extends BucketConfigurationName>(
       value: BucketConfigurations[Name] | null,
       bucket: BucketRecord,
       request: S3Request,
+      context: OperationContext,
     ) => Promise<void>;
   },
 ): Operation {
@@ -81,7 +82,7 @@ export function putOperation<Name extends BucketConfigurationName>(
       const document = await readDocument(request, { bytesMax, integrity });
       if (document.byteLength === 0) throw new S3Error('MissingRequestBodyError');
       const value = parse(document, bucket, request, context);
-      await authorize?.(value, bucket, request);
+      await authorize?.(value, bucket, request, context);
       await changeConfiguration(bucket, configuration, value, context);
       const headers = value === null ? undefined : spec.headersOf?.(value);
       return { status: statusFor?.(request) ?? 200, headers: headers ?? {} };

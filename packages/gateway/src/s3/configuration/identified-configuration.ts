@@ -6,7 +6,7 @@ import { childText, parseXml, requireRoot } from '../../message/xml/xml-element'
 import { element, optionalElement, textElement, xmlDocument } from '../../message/xml/xml-writer';
 import { requireBucket } from '../bucket-access';
 import { decodeToken, encodeToken } from '../listing';
-import type { Operation } from '../operation';
+import type { Operation, OperationContext } from '../operation';
 import type { S3Request } from '../request';
 import { readDocument } from '../request-document';
 import { changeDocument } from './bucket-change';
@@ -28,7 +28,14 @@ interface IdentifiedKind {
   readonly listRoot: string;
   readonly shape: ElementShape;
   /** Checks rules that a shape cannot express. @throws S3Error */
-  readonly check?: (root: XmlElement) => void;
+  readonly check?: (
+    root: XmlElement,
+    bucket: BucketRecord,
+    request: S3Request,
+    context: OperationContext,
+  ) => void | Promise<void>;
+  /** Of a PUT that succeeds; default 200. */
+  readonly putStatus?: number;
 }
 
 /** The operations on a kind of configuration: Get, Put, Delete and List. */
@@ -81,14 +88,14 @@ function putIdentified(kind: IdentifiedKind): Operation {
       if (documentId !== id) {
         throw invalidArgument('The id of the request and of its document differ', 'Id', documentId);
       }
-      kind.check?.(parsed);
+      await kind.check?.(parsed, bucket, request, context);
       const name = `${kind.prefix}/${id}`;
       const isNew = bucket.configurations[name] === undefined;
       if (isNew && idsOf(bucket, kind).length >= CONFIGURATIONS_MAX) {
         throw new S3Error('TooManyConfigurations');
       }
       await changeDocument(bucket, name, JSON.stringify(parsed), context);
-      return { status: 200 };
+      return { status: kind.putStatus ?? 200 };
     },
   };
 }

@@ -1,24 +1,130 @@
-import { xmlDocument } from '../../message/xml/xml-writer';
-import { requireBucket } from '../bucket-access';
-import type { Operation } from '../operation';
-import { xmlResponse } from './configuration-operation';
-import { acceptsNothing } from './nothing-configured';
+import { defaultRetentionOf, encryptionOf } from '@azimuth/bucket-rules';
+import type { LoggingConfiguration } from '@azimuth/bucket-rules';
+import { usesKms } from '@azimuth/proto';
+import type { BucketRecord } from '@azimuth/proto';
 
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketLogging.html */
-const getBucketLogging: Operation = {
-  name: 'GetBucketLogging',
-  body: 'none',
+import { isBucketName } from '../../message/bucket-name';
+import { checkKeyLength } from '../../message/object-key';
+import { S3Error } from '../../message/s3-error';
+import { elementsAt, parseXml, requireRoot, textAt } from '../../message/xml/xml-element';
+import { element, textElement, xmlDocument } from '../../message/xml/xml-writer';
+import { requireMayDeliver } from '../object/deliver-object';
+import type { Delivery } from '../object/deliver-object';
+import type { Operation, OperationContext } from '../operation';
+import type { S3Request } from '../request';
+import { getOperation, putOperation } from './configuration-operation';
+import { ANY_TEXT, elements, required, requireShape, text } from './element-shape';
+import type { ElementShape } from './element-shape';
 
-  async handle(request, context) {
-    await requireBucket(request, context);
-    return xmlResponse(xmlDocument('BucketLoggingStatus', []));
+const KEY_FORMAT: ElementShape = {
+  kind: 'choice',
+  members: {
+    SimplePrefix: { shape: elements({}) },
+    PartitionedPrefix: {
+      shape: elements({ PartitionDateSource: { shape: text(/^(?:EventTime|DeliveryTime)$/) } }),
+    },
   },
 };
-
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketLogging.html */
-const putBucketLogging = acceptsNothing({
-  name: 'PutBucketLogging',
-  root: 'BucketLoggingStatus',
+const SHAPE = elements({
+  LoggingEnabled: {
+    shape: elements({
+      TargetBucket: required(ANY_TEXT),
+      TargetPrefix: { shape: ANY_TEXT },
+      TargetGrants: { shape: elements({}) },
+      TargetObjectKeyFormat: { shape: KEY_FORMAT },
+    }),
+  },
 });
 
-export const LOGGING_OPERATIONS: readonly Operation[] = [getBucketLogging, putBucketLogging];
+/** The longest key of a log after its prefix. */
+const LOG_NAME_LENGTH = 160;
+
+/** The delivery of the logs of a bucket. Its key is their prefix. */
+export function logDelivery(
+  source: BucketRecord,
+  { bucket, prefix }: LoggingConfiguration,
+): Delivery {
+  const headers = { 'content-type': 'text/plain', 'x-amz-expected-bucket-owner': source.owner };
+  return { service: 'logging.s3.amazonaws.com', source, bucket, key: prefix, headers };
+}
+
+/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketLogging.html */
+export const LOGGING_OPERATIONS: readonly Operation[] = [
+  getOperation({
+    name: 'GetBucketLogging',
+    configuration: 'logging',
+    absent: () => xmlDocument('BucketLoggingStatus', []),
+    render: ({ bucket, prefix, keyFormat }) =>
+      xmlDocument('BucketLoggingStatus', [
+        element('LoggingEnabled', [
+          textElement('TargetBucket', bucket),
+          textElement('TargetPrefix', prefix),
+          keyFormat === undefined
+            ? null
+            : element('TargetObjectKeyFormat', [
+                keyFormat === 'Simple'
+                  ? element('SimplePrefix', [])
+                  : element('PartitionedPrefix', [textElement('PartitionDateSource', keyFormat)]),
+              ]),
+        ]),
+      ]),
+  }),
+  {
+    ...putOperation({
+      name: 'PutBucketLogging',
+      configuration: 'logging',
+      integrity: 'checked',
+      parse: parseLogging,
+      authorize: requireTarget,
+    }),
+    limitation: 'without TargetGrants',
+  },
+];
+
+function parseLogging(document: Buffer): LoggingConfiguration | null {
+  const root = requireRoot(parseXml(document), 'BucketLoggingStatus');
+  if (elementsAt(root, 'LoggingEnabled', 'TargetGrants', 'Grant').length > 0) {
+    throw new S3Error(
+      'NotImplemented',
+      {},
+      {
+        message: 'This server does not implement TargetGrants. Use a policy of the target bucket.',
+      },
+    );
+  }
+  requireShape(root, SHAPE);
+  const [enabled] = root.children;
+  if (enabled === undefined) return null;
+  const prefix = textAt(enabled, 'TargetPrefix') ?? '';
+  checkKeyLength(prefix + '-'.repeat(LOG_NAME_LENGTH));
+  const format = elementsAt(enabled, 'TargetObjectKeyFormat')[0]?.children[0];
+  const date = format?.children[0]?.text === 'EventTime' ? 'EventTime' : 'DeliveryTime';
+  return {
+    bucket: textAt(enabled, 'TargetBucket') ?? '',
+    prefix,
+    keyFormat: format && (format.name === 'SimplePrefix' ? 'Simple' : date),
+  };
+}
+
+/** I-7. */
+async function requireTarget(
+  logging: LoggingConfiguration | null,
+  source: BucketRecord,
+  request: S3Request,
+  context: OperationContext,
+): Promise<void> {
+  if (logging === null) return;
+  const target = isBucketName(logging.bucket)
+    ? await context.view.bucket(logging.bucket, request.signal)
+    : null;
+  const refusal = (message: string): S3Error =>
+    new S3Error('InvalidTargetBucketForLogging', { TargetBucket: logging.bucket }, { message });
+  if (target === null) throw refusal('The target bucket for logging does not exist');
+  if (target.owner !== source.owner)
+    throw refusal('The owner for the bucket to be logged and the target bucket must be the same.');
+  if (defaultRetentionOf(target) != null)
+    throw refusal('The target bucket must not have a default retention.');
+  if (usesKms(encryptionOf(target).mode))
+    throw refusal('The default encryption of the target bucket must be SSE-S3.');
+  await requireMayDeliver(logDelivery(source, logging), request, context);
+}

@@ -30,6 +30,7 @@ import { refuseEarlyAt } from '../object/conditional-commit';
 import { requireUploader } from '../object/received-replica';
 import type { Operation, OperationContext } from '../operation';
 import { parseWritePrecondition } from '../precondition';
+import { withinQuota } from '../quota';
 import type { S3Request } from '../request';
 import { readDocument } from '../request-document';
 import { noSuchUpload, uploadIdOf } from '../upload-id';
@@ -73,7 +74,13 @@ export const completeMultipartUpload: Operation = {
     }
     const draft =
       stored === null ? repeatedDraft(location) : await completedDraft(stored, named, expected);
-    const result = await complete({ location, draft, precondition, request }, named, context);
+    // The bytes of the parts count already.
+    const result = await withinQuota(
+      location,
+      { bytes: 0, versions: Number(stored !== null) },
+      context,
+      () => complete({ location, draft, precondition, request }, named, context),
+    );
     const { bucket, key } = location;
     const body = xmlDocument('CompleteMultipartUploadResult', [
       textElement('Location', `${request.origin}/${bucket.name}/${encodePath(key)}`),

@@ -5,6 +5,7 @@ import { invalidRequest, toS3Error } from '../../message/s3-error';
 import type { ObjectLocation } from '../bucket-access';
 import { refuseEncryptionChoice } from '../encryption-headers';
 import type { OperationContext } from '../operation';
+import { refuseOverQuota, withinQuota } from '../quota';
 import type { S3Request } from '../request';
 import type { ContentSource } from '../store-content';
 import { commitOrDiscard, storeContent } from '../store-content';
@@ -39,6 +40,7 @@ export async function storePart(
   const { uploadId, storageClass } = upload;
   const { headers, signal } = request;
   refuseEncryptionChoice(headers);
+  await refuseOverQuota(location, { bytes: source.sizeBytes ?? 0, versions: 0 }, context);
   const dataKey = await openVersionKey(location, upload, request, context).catch(
     (error: unknown) => {
       if (upload.encryption?.mode !== 'SSE-C' || toS3Error(error).code !== 'AccessDenied')
@@ -51,9 +53,12 @@ export async function storePart(
   const options = { storageClass, algorithm, dataKey, partNumber, signal };
   const { data, ...content } = await storeContent(source, location, options, context);
   const args = { ...location.address, uploadId, part: { partNumber, ...content }, data };
+  request.notes.sizeBytes = content.sizeBytes;
   try {
     const { lastModifiedMs } = await commitOrDiscard(data, context, () =>
-      context.metadata.index(location.group, 'CommitPart', args, { signal }),
+      withinQuota(location, { bytes: content.sizeBytes, versions: 0 }, context, () =>
+        context.metadata.index(location.group, 'CommitPart', args, { signal }),
+      ),
     );
     return { etag: content.etag, checksum: content.checksum, lastModifiedMs };
   } catch (error) {

@@ -46,6 +46,8 @@ export async function requireCopySource(
   const expectedOwner = headers.get('x-amz-source-expected-bucket-owner');
   const bucket = await requireBucketNamed(source.bucket, expectedOwner, request, context);
   const { versionId } = source;
+  // For the log of the source bucket, also when the copy is refused.
+  request.notes.others = [{ bucket: bucket.name, key: source.key, versionId }];
   const location = locateObject(bucket, source.key, context);
   const version = await findReadable(location, versionId, request, context);
   const found = copyable(location, version) ?? (await findSpaced(bucket, source, request, context));
@@ -134,6 +136,7 @@ export function copiedContent(
 ): ContentSource {
   const sourceBody = required(body, 'version body');
   return {
+    sizeBytes: range.to - range.from,
     write(target, options) {
       const bytes: ByteSource = {
         async readInto(sink) {

@@ -110,6 +110,8 @@ async function deleteEntry(
   { bucket, isQuiet, request }: Deletion,
   context: OperationContext,
 ): Promise<XmlFragment | null> {
+  const others = (request.notes.others ??= []);
+  const touched = { bucket: bucket.name, key: entry.key, versionId: entry.versionId };
   try {
     checkKeyLength(entry.key);
     const versionId = entry.versionId === null ? null : parseVersionId(entry.versionId);
@@ -117,6 +119,7 @@ async function deleteEntry(
     const decision = await requireDeletion(location, versionId, request, context);
     const deletion = { versionId, conditions: parseConditions(entry) };
     const deleted = await deleteVersion(location, deletion, { ...request, decision }, context);
+    others.push({ status: 204, ...touched });
     if (isQuiet) return null;
     return element('Deleted', [
       textElement('Key', entry.key),
@@ -127,6 +130,7 @@ async function deleteEntry(
   } catch (error) {
     if (error instanceof AssertionError) throw error;
     const refusal = toS3Error(error);
+    others.push({ status: refusal.status, errorCode: refusal.code, ...touched });
     return element('Error', [
       textElement('Key', entry.key),
       optionalElement('VersionId', entry.versionId),

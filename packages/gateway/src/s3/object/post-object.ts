@@ -95,6 +95,7 @@ async function authorizeUpload(
   context: OperationContext,
 ): Promise<Upload> {
   const key = requireFormKey(fields);
+  request.notes.key = key;
   const headers = headersOfForm(fields, request.headers);
   const sender = request.authenticateForm({ signed: signedPolicyOf(fields), headers });
   const range = checkPolicy(fields, request, context);

@@ -10,6 +10,7 @@ import type {
 
 import type { ObjectLocation } from '../bucket-access';
 import type { OperationContext } from '../operation';
+import { refuseOverQuota, withinQuota } from '../quota';
 import type { S3Request } from '../request';
 import type { ContentSource } from '../store-content';
 import { commitOrDiscard, storeContent } from '../store-content';
@@ -45,18 +46,22 @@ export async function storeVersion(
   context: OperationContext,
 ): Promise<StoredVersion> {
   await refuseEarlyAt(location, precondition, request, context);
+  await refuseOverQuota(location, { bytes: source.sizeBytes ?? 0, versions: 1 }, context);
   const { signal } = request;
   const { dataKey = null, encryption } = (await createVersionKey(location, request, context)) ?? {};
   const options = { storageClass: attributes.storageClass, algorithm, dataKey, signal };
   const { data, ...content } = await storeContent(source, location, options, context);
   const draft = { key: location.key, ...content, ...attributes, ...(encryption && { encryption }) };
-  const committed = await commitOrDiscard(data, context, () =>
+  const commit = (): Promise<CommitVersionResult> =>
     commitVersion(
       { location, draft, precondition, request },
       (args) =>
         context.metadata.index(location.group, 'CommitVersion', { ...args, data }, { signal }),
       context,
-    ),
+    );
+  request.notes.sizeBytes = draft.sizeBytes;
+  const committed = await commitOrDiscard(data, context, () =>
+    withinQuota(location, { bytes: draft.sizeBytes, versions: 1 }, context, commit),
   );
   const { key, tags, sizeBytes, etag, checksum } = draft;
   return { key, tags, sizeBytes, etag, checksum, encryption, ...committed };

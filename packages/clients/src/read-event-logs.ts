@@ -1,5 +1,6 @@
-import type { MetadataClient } from '@azimuth/clients';
 import type { EventLogSummary } from '@azimuth/proto';
+
+import type { MetadataClient } from './metadata-client';
 
 const LOGS_LIMIT = 1_000;
 

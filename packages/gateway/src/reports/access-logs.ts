@@ -1,0 +1,178 @@
+import { bucketConfiguration, DAY_MS, lifecycleOf } from '@azimuth/bucket-rules';
+import type { LoggingConfiguration } from '@azimuth/bucket-rules';
+import { mapLimited } from '@azimuth/common';
+import { notificationConsumer } from '@azimuth/notifications';
+import type { Subscription } from '@azimuth/notifications';
+import type { BucketRecord } from '@azimuth/proto';
+
+import { toS3Error } from '../message/s3-error';
+import { logDelivery } from '../s3/configuration/logging';
+import { deliverObject } from '../s3/object/deliver-object';
+import type { OperationContext } from '../s3/operation';
+import type { ServedRequest } from '../s3/served-request';
+import { entryOfEvent, entryOfObject, entryOfRequest, formatLogLine } from './access-log-line';
+import type { LogEntry } from './access-log-line';
+import { reasonOf } from './report-context';
+import type { ReportContext } from './report-context';
+
+const MIB = 1024 * 1024;
+/** A file of this size is delivered before its time. */
+const FILE_BYTES = 4 * MIB;
+/** Beyond these limits, lines are dropped and counted. */
+const BUCKET_BYTES_MAX = 16 * MIB;
+const ALL_BYTES_MAX = 64 * MIB;
+const KEPT_MS_MAX = 3_600_000;
+const RETRY_MS = 5_000;
+const DELIVERIES_IN_PARALLEL = 4;
+
+interface LogFile {
+  readonly source: BucketRecord;
+  readonly logging: LoggingConfiguration;
+  readonly firstMs: number;
+  readonly lines: string[];
+  sizeBytes: number;
+  dueMs: number;
+  /** Set at the first attempt. Then the file takes no more lines, so a retry makes no duplicate. */
+  key?: string;
+}
+
+/** Collects the access logs of one gateway in memory, and delivers them (I-7). */
+export class AccessLogs {
+  readonly #reports: ReportContext;
+  readonly #intervalMs: number;
+  /** By the id of the source bucket, oldest first. */
+  readonly #files = new Map<string, LogFile[]>();
+  #sizeBytes = 0;
+
+  constructor(reports: ReportContext, intervalMs: number) {
+    this.#reports = reports;
+    this.#intervalMs = intervalMs;
+  }
+
+  record(served: ServedRequest): void {
+    const { hostId, context } = this.#reports;
+    const timeMs = context.clock.wallMs() - served.durationMs;
+    this.#add(served.head.bucket, timeMs, () => entryOfRequest(served, hostId));
+    for (const object of served.notes.others ?? [])
+      this.#add(object.bucket, timeMs, () => entryOfObject(served, object, hostId));
+  }
+
+  /** The actions of lifecycle rules come from the event log, because no request causes them. */
+  subscriptionsOf(bucket: BucketRecord): Subscription[] {
+    if (bucketConfiguration(bucket, 'logging') === null || lifecycleOf(bucket) === null) return [];
+    return [
+      {
+        bucketId: bucket.bucketId,
+        consumer: notificationConsumer(':access-log'),
+        handle: (events) => {
+          for (const event of events)
+            this.#add(bucket.name, event.timeMs, () => entryOfEvent(event));
+          return Promise.resolve();
+        },
+        onGap: () => this.#reports.count('access-log', 'dropped'),
+      },
+    ];
+  }
+
+  /** Delivers the files that are due, or all of them when the gateway stops. */
+  async flush(signal: AbortSignal, isLast = false): Promise<void> {
+    const nowMs = this.#reports.context.clock.wallMs();
+    const due = [...this.#files.values()].flat().filter(({ dueMs }) => isLast || dueMs <= nowMs);
+    await mapLimited(due, DELIVERIES_IN_PARALLEL, (file) => this.#deliver(file, nowMs, signal));
+  }
+
+  #add(name: string | null, timeMs: number, entryOf: () => LogEntry | null): void {
+    const source = name === null ? null : this.#reports.context.view.knownBucket(name);
+    const logging = source && bucketConfiguration(source, 'logging');
+    const entry = logging && entryOf();
+    if (source === null || logging === null || entry === null) return;
+    const files = this.#files.get(source.bucketId) ?? [];
+    if (
+      this.#sizeBytes > ALL_BYTES_MAX ||
+      files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) > BUCKET_BYTES_MAX
+    ) {
+      this.#reports.count('access-log', 'dropped');
+      return;
+    }
+    let file = files.findLast((each) => takesLine(each, source, timeMs));
+    if (file === undefined) {
+      file = {
+        source,
+        logging,
+        firstMs: timeMs,
+        lines: [],
+        sizeBytes: 0,
+        dueMs: timeMs + this.#intervalMs,
+      };
+      this.#files.set(source.bucketId, [...files, file]);
+    }
+    const line = formatLogLine(source, timeMs, entry);
+    file.lines.push(line);
+    file.sizeBytes += line.length;
+    this.#sizeBytes += line.length;
+    if (file.sizeBytes >= FILE_BYTES) file.dueMs = 0;
+  }
+
+  async #deliver(file: LogFile, nowMs: number, signal: AbortSignal): Promise<void> {
+    const { context, count, logger } = this.#reports;
+    const { source, logging, lines } = file;
+    file.key ??= keyOf(file, nowMs, context);
+    try {
+      await deliverObject(
+        { ...logDelivery(source, logging), key: file.key },
+        Buffer.from(lines.join('')),
+        context,
+        signal,
+      );
+      count('access-log', 'delivered');
+    } catch (error) {
+      count('access-log', 'failed');
+      logger.warn(
+        { bucket: source.name, target: logging.bucket, reason: reasonOf(error) },
+        'cannot deliver an access log',
+      );
+      file.dueMs = nowMs + RETRY_MS;
+      // The logs for a target that refuses them must not take the memory of other buckets.
+      if (toS3Error(error).status >= 500 && nowMs - file.firstMs < KEPT_MS_MAX) return;
+      count('access-log', 'dropped', lines.length);
+    }
+    const others = this.#files.get(source.bucketId)?.filter((each) => each !== file) ?? [];
+    if (others.length === 0) this.#files.delete(source.bucketId);
+    else this.#files.set(source.bucketId, others);
+    this.#sizeBytes -= file.sizeBytes;
+  }
+}
+
+function takesLine(
+  { key, source, firstMs }: LogFile,
+  bucket: BucketRecord,
+  timeMs: number,
+): boolean {
+  return (
+    key === undefined &&
+    source.configurations['logging'] === bucket.configurations['logging'] &&
+    Math.floor(firstMs / DAY_MS) === Math.floor(timeMs / DAY_MS)
+  );
+}
+
+function keyOf(
+  { source, logging: { prefix, keyFormat = 'Simple' }, firstMs }: LogFile,
+  nowMs: number,
+  { accounts, region, random }: OperationContext,
+): string {
+  const time = new Date(
+    keyFormat === 'EventTime' ? Math.floor(firstMs / DAY_MS) * DAY_MS : nowMs,
+  ).toISOString();
+  const name = `${time.slice(0, 19).replace(/[T:]/g, '-')}-${random.bytes(8).toString('hex').toUpperCase()}`;
+  if (keyFormat === 'Simple') return prefix + name;
+  return (
+    prefix +
+    [
+      accounts.byCanonicalId(source.owner)?.accountId,
+      region,
+      source.name,
+      ...time.slice(0, 10).split('-'),
+      name,
+    ].join('/')
+  );
+}

@@ -1,0 +1,198 @@
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
+
+import { Documents } from '@azimuth/clients';
+import type { DocumentAccess } from '@azimuth/clients';
+import { formatUuid, StoreError, writeDurably } from '@azimuth/common';
+
+import type { ServedRequest } from '../s3/served-request';
+import { deliverToChosen, reasonOf } from './report-context';
+import type { ChosenBucket, ReportContext } from './report-context';
+import { EMPTY_CHAIN, nextTrailFile } from './trail-chain';
+import type { ChainAnchor, ChainEnd, TrailFile } from './trail-chain';
+import { isDataEvent, isReadOnly, trailEvent } from './trail-event';
+
+/** Brokers refuse messages of more than 1 MiB by default. */
+const FILE_LENGTH = 256 * 1024;
+const WAITING_LENGTH_MAX = 64 * 1024 * 1024;
+const ANCHORS_MAX = 5_000;
+export const TRAIL_NAME = 'default';
+
+export interface TrailSettings {
+  /** Changes with the destination, and so begins new chains. */
+  readonly trailId: string;
+  readonly destination:
+    | { readonly bucket: ChosenBucket }
+    | { readonly directory: string }
+    | { readonly target: string };
+  readonly dataEvents: 'none' | 'writes' | 'all';
+}
+
+export function trailDocuments(access: DocumentAccess): {
+  readonly settings: Documents<TrailSettings>;
+  readonly anchors: Documents<ChainAnchor>;
+} {
+  return {
+    settings: new Documents(access, 'audit-trail'),
+    anchors: new Documents(access, 'audit-chain'),
+  };
+}
+
+interface Chain {
+  readonly id: string;
+  readonly trailId: string;
+  end: ChainEnd;
+  /** A retry sends the same text, so the chain never forks. */
+  unsent: (TrailFile & { readonly records: number; readonly droppedEvents: number }) | null;
+}
+
+/** Collects the audit events of one gateway in memory, and delivers them as a chain of files. */
+export class AuditTrail {
+  readonly #reports: ReportContext;
+  readonly #documents: ReturnType<typeof trailDocuments>;
+  readonly #intervalMs: number;
+  readonly #waiting: string[] = [];
+  #waitingLength = 0;
+  #droppedEvents = 0;
+  #dueMs = Infinity;
+  /** As of the last event, so that turning the trail off loses none. */
+  #settings: TrailSettings | null = null;
+  #chain: Chain | null = null;
+
+  constructor(reports: ReportContext, intervalMs: number) {
+    this.#reports = reports;
+    this.#documents = trailDocuments(reports.context);
+    this.#intervalMs = intervalMs;
+  }
+
+  record(served: ServedRequest): void {
+    const settings = this.#documents.settings.all().get(TRAIL_NAME);
+    if (settings === undefined || !isWanted(served, settings)) return;
+    const { clock, random, region, view, accounts } = this.#reports.context;
+    const isChange =
+      !isDataEvent(served) && !isReadOnly(served) && served.notes.errorCode === undefined;
+    this.#settings = settings;
+    // A flood of other requests must not hide a change of permissions.
+    if (this.#waitingLength > WAITING_LENGTH_MAX / (isChange ? 1 : 2)) {
+      this.#droppedEvents += 1;
+      this.#reports.count('audit-trail', 'dropped');
+      return;
+    }
+    const timeMs = clock.wallMs();
+    const ownerId = accounts.byCanonicalId(
+      view.knownBucket(served.head.bucket ?? '')?.owner ?? '',
+    )?.accountId;
+    const text = JSON.stringify(
+      trailEvent(served, { eventId: formatUuid(random.bytes(16)), timeMs, region, ownerId }),
+    );
+    this.#waiting.push(text);
+    this.#waitingLength += text.length;
+    this.#dueMs =
+      isChange || this.#waitingLength > FILE_LENGTH
+        ? 0
+        : Math.min(this.#dueMs, timeMs + this.#intervalMs);
+  }
+
+  /** Delivers the events when they are due, or when the gateway stops. */
+  async flush(signal: AbortSignal, isLast = false): Promise<void> {
+    const { context, count, logger } = this.#reports;
+    if (this.#settings === null || (!isLast && context.clock.wallMs() < this.#dueMs)) return;
+    const settings = this.#documents.settings.all().get(TRAIL_NAME) ?? this.#settings;
+    this.#dueMs = Infinity;
+    try {
+      const chain = await this.#chainOf(settings);
+      for (let left = this.#waiting.length; left > 0;) {
+        chain.unsent ??= this.#nextFile(chain);
+        const { end, records, droppedEvents } = chain.unsent;
+        // First the anchor: a crash then shows as a missing file, not as a forged one.
+        await this.#anchor(chain, end, false);
+        await this.#send(settings, chain.id, chain.unsent, signal);
+        count('audit-trail', 'delivered');
+        for (const text of this.#waiting.splice(0, records)) this.#waitingLength -= text.length;
+        this.#droppedEvents -= droppedEvents;
+        [chain.end, chain.unsent, left] = [end, null, left - records];
+      }
+      if (isLast) await this.#anchor(chain, chain.end, true);
+    } catch (error) {
+      this.#dueMs = 0;
+      count('audit-trail', 'failed');
+      logger.warn(
+        { events: this.#waiting.length, reason: reasonOf(error) },
+        'cannot deliver audit events',
+      );
+    }
+  }
+
+  async #chainOf({ trailId }: TrailSettings): Promise<Chain> {
+    if (this.#chain?.trailId === trailId) return this.#chain;
+    if (this.#chain !== null) await this.#anchor(this.#chain, this.#chain.end, true);
+    const { anchors } = this.#documents;
+    const oldest = [...anchors.all()]
+      .sort(([, a], [, b]) => b.timeMs - a.timeMs)
+      .slice(ANCHORS_MAX);
+    for (const [id] of oldest) await anchors.update(id, () => null);
+    const { nodeId, context } = this.#reports;
+    this.#chain = {
+      id: `${nodeId}-${context.random.bytes(6).toString('hex')}`,
+      trailId,
+      end: EMPTY_CHAIN,
+      unsent: null,
+    };
+    return this.#chain;
+  }
+
+  #nextFile({ id, end }: Chain): NonNullable<Chain['unsent']> {
+    let length = 0;
+    const records =
+      this.#waiting.findIndex((text) => (length += text.length) > FILE_LENGTH) + 1 ||
+      this.#waiting.length;
+    const droppedEvents = this.#droppedEvents;
+    const file = nextTrailFile(
+      { id, previous: end, droppedEvents },
+      this.#waiting.slice(0, records),
+      this.#reports.context.clock.wallMs(),
+    );
+    return { ...file, records, droppedEvents };
+  }
+
+  async #anchor({ id, trailId }: Chain, end: ChainEnd, isClosed: boolean): Promise<void> {
+    await this.#documents.anchors.update(id, () => ({ ...end, trailId, isClosed }));
+  }
+
+  async #send(
+    { destination }: TrailSettings,
+    chainId: string,
+    { text, end }: TrailFile,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { context } = this.#reports;
+    const id = `${chainId}-${String(end.length).padStart(10, '0')}`;
+    const day = new Date(end.timeMs).toISOString().slice(0, 10).replaceAll('-', '/');
+    if ('bucket' in destination) {
+      await deliverToChosen(
+        destination.bucket,
+        `audit-trail/${context.region}/${day}/${id}.json.gz`,
+        await promisify(gzip)(text),
+        context,
+        signal,
+      );
+    } else if ('directory' in destination) {
+      await mkdir(join(destination.directory, day), { recursive: true, mode: 0o700 });
+      writeDurably(join(destination.directory, day, `${id}.json`), text);
+    } else {
+      const target = context.targets.records.all().get(destination.target);
+      if (target === undefined) throw new StoreError('NOT_FOUND', destination);
+      await context.targets.publish(destination.target, target, { id, key: chainId, body: text });
+    }
+  }
+}
+
+/** As in CloudTrail, a request with a wrong signature is no event. The access log has it. */
+function isWanted(served: ServedRequest, { dataEvents }: TrailSettings): boolean {
+  if (served.operation === 'Unknown' || served.operation === 'Preflight') return false;
+  return (
+    !isDataEvent(served) || dataEvents === 'all' || (dataEvents === 'writes' && !isReadOnly(served))
+  );
+}

@@ -1,0 +1,38 @@
+export const BROKER_TIMEOUT_MS = 10_000;
+
+export interface Message {
+  /** The same in every attempt, so that receivers can drop repetitions. */
+  readonly id: string;
+  /** Messages with the same key keep their order. */
+  readonly key: string;
+  /** JSON. */
+  readonly body: string;
+}
+
+export interface BrokerAddress {
+  /** With the credentials. */
+  readonly url: URL;
+  /** The topic of Kafka, the subject of NATS, the routing key of AMQP or the stream of Redis. */
+  readonly topic: string;
+}
+
+/** One connection. It neither retries nor reconnects: after an error, its owner opens a new one. */
+export interface Broker {
+  /** Resolves when the receiver has confirmed the message. */
+  publish(message: Message): Promise<unknown>;
+  close(): unknown;
+}
+
+/** The receiver works, but will never take this message. */
+export class MessageRefused extends Error {}
+
+export function credentialsOf(url: URL): { readonly username: string; readonly password: string } {
+  return { username: decodeURIComponent(url.username), password: decodeURIComponent(url.password) };
+}
+
+/** Client libraries hide the useful part of an error in its cause. */
+export function describeFailure(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const cause: unknown = error instanceof AggregateError ? error.errors[0] : error.cause;
+  return cause instanceof Error ? `${error.message}: ${cause.message}` : error.message;
+}

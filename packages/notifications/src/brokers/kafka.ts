@@ -1,0 +1,29 @@
+import { z } from 'zod';
+
+import { credentialsOf } from './broker';
+import type { Broker, BrokerAddress } from './broker';
+
+const mechanismSchema = z.enum(['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512']);
+
+/** The key of a message selects its partition. All in-sync replicas confirm it. */
+export async function connectKafka({ url, topic }: BrokerAddress): Promise<Broker> {
+  const { Producer, ProduceAcks, stringSerializers } = await import('@platformatic/kafka');
+  const mechanism = mechanismSchema.parse(url.searchParams.get('mechanism') ?? 'PLAIN');
+  const producer = new Producer({
+    clientId: 'azimuth',
+    bootstrapBrokers: [url.host, ...url.searchParams.getAll('broker')],
+    serializers: stringSerializers,
+    retries: 0,
+    ...(url.protocol === 'kafka+tls:' && { tls: {}, tlsServerName: true }),
+    ...(url.username !== '' && { sasl: { mechanism, ...credentialsOf(url) } }),
+  });
+  producer.on('error', () => undefined);
+  return {
+    publish: ({ id, key, body }) =>
+      producer.send({
+        acks: ProduceAcks.ALL,
+        messages: [{ topic, key, value: body, headers: { id } }],
+      }),
+    close: () => producer.close(),
+  };
+}

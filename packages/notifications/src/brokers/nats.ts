@@ -1,0 +1,24 @@
+import { BROKER_TIMEOUT_MS, credentialsOf } from './broker';
+import type { Broker, BrokerAddress } from './broker';
+
+/** Publishes to JetStream. A stream must cover the subject; it drops repetitions by their id. */
+export async function connectNats({ url, topic }: BrokerAddress): Promise<Broker> {
+  const [{ connect }, { jetstream }] = await Promise.all([
+    import('@nats-io/transport-node'),
+    import('@nats-io/jetstream'),
+  ]);
+  const { username, password } = credentialsOf(url);
+  const connection = await connect({
+    servers: [url.host, ...url.searchParams.getAll('broker')],
+    reconnect: false,
+    timeout: BROKER_TIMEOUT_MS,
+    ...(url.protocol === 'nats+tls:' && { tls: {} }),
+    ...(password !== '' &&
+      (username === '' ? { token: password } : { user: username, pass: password })),
+  });
+  const stream = jetstream(connection);
+  return {
+    publish: ({ id, body }) => stream.publish(topic, body, { msgID: id }),
+    close: () => connection.close(),
+  };
+}

@@ -1,0 +1,8 @@
+export { Dispatcher, removeAbandonedConsumers } from './dispatcher';
+export type { Subscription } from './dispatcher';
+export { testMessage } from './messages';
+export { notificationConsumer, Notifier } from './notifier';
+export { PROTOCOLS } from './brokers/connect';
+export { targetPurpose, Targets } from './targets';
+export type { TargetRecord } from './targets';
+export { describeFailure } from './brokers/broker';

@@ -1,0 +1,222 @@
+/**
+ * Turns the events of a bucket into the messages of S3 and EventBridge. Pure.
+ *
+ * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/notification-content-structure.html
+ * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/ev-events.html
+ */
+import { createHash } from 'node:crypto';
+
+import {
+  EVENT_BRIDGE,
+  isArchived,
+  matchesEvent,
+  notificationOf,
+  targetOfArn,
+} from '@azimuth/bucket-rules';
+import { formatUuid } from '@azimuth/common';
+import type { BucketRecord, EventDetails, VersionEvent, VersionEventKind } from '@azimuth/proto';
+
+import type { Message } from './brokers/broker';
+import type { TargetRecord } from './targets';
+
+/** The requester of changes that no client has asked for. */
+const SERVICE = 's3.amazonaws.com';
+const CREATIONS: Readonly<Record<string, string>> = {
+  PostObject: 'Post',
+  CopyObject: 'Copy',
+  CompleteMultipartUpload: 'CompleteMultipartUpload',
+};
+const PLAIN_NAMES: Readonly<Partial<Record<VersionEventKind, string>>> = {
+  'acl-changed': 'ObjectAcl:Put',
+  'restore-requested': 'ObjectRestore:Post',
+  'restore-completed': 'ObjectRestore:Completed',
+  'restore-expired': 'ObjectRestore:Delete',
+  'copy-failed': 'Replication:OperationFailedReplication',
+  'copy-overdue': 'Replication:OperationMissedThreshold',
+  'copy-arrived-late': 'Replication:OperationReplicatedAfterThreshold',
+};
+/** By the name of an event, or by its family. EventBridge has no events of replication. */
+const DETAIL_TYPES: Readonly<Record<string, string>> = {
+  ObjectCreated: 'Object Created',
+  ObjectRemoved: 'Object Deleted',
+  LifecycleExpiration: 'Object Deleted',
+  LifecycleTransition: 'Object Storage Class Changed',
+  IntelligentTiering: 'Object Access Tier Changed',
+  ObjectAcl: 'Object ACL Updated',
+  'ObjectRestore:Post': 'Object Restore Initiated',
+  'ObjectRestore:Completed': 'Object Restore Completed',
+  'ObjectRestore:Delete': 'Object Restore Expired',
+  'ObjectTagging:Put': 'Object Tags Added',
+  'ObjectTagging:Delete': 'Object Tags Deleted',
+};
+
+export interface EventSource {
+  readonly bucket: BucketRecord;
+  readonly accountId: string;
+  readonly region: string;
+}
+
+type Occurrence = EventSource &
+  VersionEvent &
+  EventDetails & { readonly name: string; readonly id: string };
+
+/** The message of an event for a target; null when the rules of the bucket send none there. */
+export function messageOf(
+  source: EventSource,
+  event: VersionEvent,
+  target: string,
+  format: TargetRecord['format'],
+): Message | null {
+  const { bucket } = source;
+  const { details, key } = event;
+  const [name, configuration] = [details && eventNameOf(event, details), notificationOf(bucket)];
+  if (details === undefined || name === undefined || configuration === null) return null;
+  const rule = configuration.rules.find(
+    (each) => targetOfArn(each.arn) === target && matchesEvent(each, name, key),
+  );
+  if (rule === undefined && !(configuration.hasEventBridge && target === EVENT_BRIDGE)) return null;
+  const id = formatUuid(
+    createHash('sha256')
+      .update(JSON.stringify([bucket.bucketId, key, details.logIndex, name, target]))
+      .digest(),
+  );
+  const occurrence = { ...source, ...event, ...details, name, id };
+  const body =
+    rule !== undefined && format === 's3'
+      ? { Records: [s3Record(occurrence, rule.id)] }
+      : bridgeEvent(occurrence);
+  return body && { id, key: `${bucket.name}/${key}`, body: JSON.stringify(body) };
+}
+
+/** N-4. */
+export function testMessage(bucket: string, requestId: string, nowMs: number): Message {
+  const body = {
+    Service: 'Amazon S3',
+    Event: 's3:TestEvent',
+    Time: new Date(nowMs),
+    Bucket: bucket,
+    RequestId: requestId,
+    HostId: '',
+  };
+  return { id: requestId, key: bucket, body: JSON.stringify(body) };
+}
+
+/** N-1, N-2. */
+function eventNameOf({ event, cause }: VersionEvent, details: EventDetails): string | undefined {
+  const operation = details.request?.operation ?? '';
+  const removal = cause === 'lifecycle' ? 'LifecycleExpiration' : 'ObjectRemoved';
+  switch (event) {
+    case 'created':
+      return `ObjectCreated:${CREATIONS[operation] ?? 'Put'}`;
+    case 'deleted':
+      return `${removal}:Delete`;
+    case 'marker-created':
+      return `${removal}:DeleteMarkerCreated`;
+    case 'tags-changed':
+      return operation === 'DeleteObjectTagging' ? 'ObjectTagging:Delete' : 'ObjectTagging:Put';
+    case 'transitioned':
+      if (details.accessTier === undefined) return 'LifecycleTransition';
+      return isArchived(details) ? 'IntelligentTiering' : undefined;
+    default:
+      return PLAIN_NAMES[event];
+  }
+}
+
+function objectOf({ bucket, event, versionId, sizeBytes, etag, logIndex }: Occurrence) {
+  const isRemoval = event === 'deleted' || event === 'marker-created';
+  return {
+    size: isRemoval ? undefined : sizeBytes,
+    eTag: isRemoval ? undefined : etag,
+    versionId: bucket.versioning === 'unversioned' ? undefined : versionId,
+    sequencer: logIndex.toString(16).toUpperCase().padStart(18, '0'),
+  };
+}
+
+function s3Record(occurrence: Occurrence, configurationId: string): object {
+  const { name, bucket, request, storageClass, accessTier, restoredUntilMs = 0 } = occurrence;
+  const isOld = /^Object(Created|Removed|Restore:(Post|Completed))/.test(name);
+  const extras: Readonly<Record<string, object>> = {
+    'ObjectRestore:Completed': {
+      glacierEventData: {
+        restoreEventData: {
+          lifecycleRestorationExpiryTime: new Date(restoredUntilMs),
+          lifecycleRestoreStorageClass: storageClass,
+        },
+      },
+    },
+    LifecycleTransition: {
+      lifecycleEventData: { transitionEventData: { destinationStorageClass: storageClass } },
+    },
+    IntelligentTiering: { intelligentTieringEventData: { destinationAccessTier: accessTier } },
+  };
+  // N-6.
+  const key = new URLSearchParams({ '': occurrence.key })
+    .toString()
+    .slice(1)
+    .replaceAll('%2F', '/');
+  return {
+    eventVersion: isOld ? '2.1' : name.startsWith('Replication') ? '2.2' : '2.3',
+    eventSource: 'aws:s3',
+    awsRegion: occurrence.region,
+    eventTime: new Date(occurrence.timeMs),
+    eventName: name,
+    userIdentity: { principalId: request?.principalId ?? SERVICE },
+    requestParameters: { sourceIPAddress: request?.sourceIp ?? SERVICE },
+    responseElements: { 'x-amz-request-id': request?.requestId ?? '', 'x-amz-id-2': '' },
+    s3: {
+      s3SchemaVersion: '1.0',
+      configurationId,
+      bucket: {
+        name: bucket.name,
+        ownerIdentity: { principalId: occurrence.accountId },
+        arn: `arn:aws:s3:::${bucket.name}`,
+      },
+      object: { key, ...objectOf(occurrence) },
+    },
+    ...extras[name],
+  };
+}
+
+function bridgeEvent(occurrence: Occurrence): object | null {
+  const { name, bucket, key, request, storageClass, restoredUntilMs = 0 } = occurrence;
+  const [family = '', verb] = name.split(':');
+  const type = DETAIL_TYPES[name] ?? DETAIL_TYPES[family];
+  if (type === undefined) return null;
+  const { size, eTag, versionId, sequencer } = objectOf(occurrence);
+  const deletion = {
+    'deletion-type': verb === 'Delete' ? 'Permanently Deleted' : 'Delete Marker Created',
+  };
+  const extras: Readonly<Record<string, object>> = {
+    ObjectCreated: {
+      reason: verb === 'Post' ? 'POST Object' : (request?.operation ?? 'PutObject'),
+    },
+    ObjectRemoved: { reason: 'DeleteObject', ...deletion },
+    LifecycleExpiration: { reason: 'Lifecycle Expiration', ...deletion },
+    LifecycleTransition: { 'destination-storage-class': storageClass },
+    IntelligentTiering: { 'destination-access-tier': occurrence.accessTier },
+    ObjectRestore: {
+      'source-storage-class': storageClass,
+      ...(verb === 'Completed' && { 'restore-expiry-time': new Date(restoredUntilMs) }),
+    },
+  };
+  const { requestId, principalId = SERVICE, sourceIp } = request ?? {};
+  return {
+    version: '0',
+    id: occurrence.id,
+    'detail-type': type,
+    source: 'aws.s3',
+    account: occurrence.accountId,
+    time: `${new Date(occurrence.timeMs).toISOString().slice(0, 19)}Z`,
+    region: occurrence.region,
+    resources: [`arn:aws:s3:::${bucket.name}`],
+    detail: {
+      version: '0',
+      bucket: { name: bucket.name },
+      object: { key, size, etag: eTag, 'version-id': versionId, sequencer },
+      'request-id': requestId,
+      requester: principalId,
+      'source-ip-address': sourceIp,
+      ...extras[family],
+    },
+  };
+}

@@ -1,0 +1,37 @@
+/** Records of usage and quotas. See docs/decisions/0024-scans-quotas-and-reports.md. */
+
+export interface Amount {
+  /** Of all versions, and of the parts of open uploads. */
+  readonly bytes: number;
+  /** With delete markers. */
+  readonly versions: number;
+}
+
+/** The usage of a bucket in one index group, or the sum over several. */
+export interface MeteredUsage extends Amount {
+  /** False until a recount has added the bytes from before the meter. */
+  readonly isExact: boolean;
+  /** The change of `bytes` in the last seven days. */
+  readonly weekBytes: number;
+  /** The room that writes in progress have reserved. */
+  readonly reserved: Amount;
+}
+
+/** After `OpenScan` with `isHeld`, the leader delays its answers to the bucket's writes so long. */
+export const SCAN_HOLD_MS = 250;
+
+export function sumAmounts(amounts: readonly Amount[]): Amount {
+  return amounts.reduce(
+    (sum, each) => ({ bytes: sum.bytes + each.bytes, versions: sum.versions + each.versions }),
+    { bytes: 0, versions: 0 },
+  );
+}
+
+export function sumUsages(usages: readonly MeteredUsage[]): MeteredUsage {
+  return {
+    ...sumAmounts(usages),
+    isExact: usages.every(({ isExact }) => isExact),
+    weekBytes: usages.reduce((sum, { weekBytes }) => sum + weekBytes, 0),
+    reserved: sumAmounts(usages.map(({ reserved }) => reserved)),
+  };
+}
