@@ -18,6 +18,7 @@ module.exports = {
     project('integration', ['test/{integration,conformance}/**/*.test.ts']),
     project('chaos', ['test/chaos/*.test.ts']),
     project('chaos-long', ['test/chaos/long/*.test.ts']),
+    project('services', ['test/services/*.test.ts']),
   ],
   testTimeout: 120_000,
   // Jest leaves one core to whoever watches; nobody watches here.

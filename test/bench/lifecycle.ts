@@ -12,7 +12,7 @@ import { wholeNumberOption } from '../../scripts/number-option';
 import { pause } from '../chaos/eventually';
 import { TestRegion } from '../regions/two-regions';
 import { BenchClient } from './s3-client';
-import { fill, runCell } from './workload';
+import { fill, listRate, runCell } from './workload';
 import type { BenchRun } from './workload';
 
 const BUCKET = 'lifecycle';
@@ -51,7 +51,7 @@ async function measure(cluster: DevCluster): Promise<void> {
       return latency.getValueAtPercentile(99) / 1_000;
     });
   for (let round = 0; round < ROUNDS; round += 1) {
-    const listed = await listRate(client);
+    const listed = await listRate(run, keys);
     const calmMs = await p99Ms();
     const before = await evaluatedCount(cluster);
     await putNewRule(client);
@@ -68,23 +68,6 @@ async function measure(cluster: DevCluster): Promise<void> {
     }
   }
   await client.close();
-}
-
-/** Keys per second of one client that reads all pages. */
-async function listRate(client: BenchClient): Promise<number> {
-  const startMs = performance.now();
-  let query = 'list-type=2';
-  for (;;) {
-    const { text } = await client.call({
-      method: 'GET',
-      path: `/${BUCKET}`,
-      query,
-      keepText: true,
-    });
-    const token = /<NextContinuationToken>([^<]+)/.exec(text)?.[1];
-    if (token === undefined) return (1_000 * keys) / (performance.now() - startMs);
-    query = `continuation-token=${encodeURIComponent(token)}&list-type=2`;
-  }
 }
 
 /** The rule matches every object, and none is due. It gets a new id each time. */

@@ -148,13 +148,15 @@ function programOf(checkout: string): string {
 }
 
 /** Three servers with two disks each, as 4+2. */
-const azimuth: Store = {
+export const azimuth: Store = {
   name: 'Azimuth',
   start(site) {
     const env = {
       AZIMUTH_CLUSTER_SECRET: randomBytes(32).toString('hex'),
       AZIMUTH_JOIN: MACHINES.map((n) => `${HOST}:${site.port(n)}`).join(),
       AZIMUTH_HOST: HOST,
+      // The other stores do not encrypt either.
+      AZIMUTH_ENCRYPT_BY_DEFAULT: 'false',
       AZIMUTH_ACCESS_KEY: KEYS.accessKey,
       AZIMUTH_SECRET_KEY: KEYS.secretKey,
     };

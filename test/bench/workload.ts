@@ -240,3 +240,20 @@ export function sizeName(sizeBytes: number): string {
   if (sizeBytes >= 1 << 10) return `${sizeBytes / (1 << 10)} KiB`;
   return `${sizeBytes} B`;
 }
+
+/** Keys per second of one client that reads all pages. */
+export async function listRate({ client, bucket }: BenchRun, keys: number): Promise<number> {
+  const startMs = performance.now();
+  let query = 'list-type=2';
+  for (;;) {
+    const { text } = await client.succeed({
+      method: 'GET',
+      path: `/${bucket}`,
+      query,
+      keepText: true,
+    });
+    const token = /<NextContinuationToken>([^<]+)/.exec(text)?.[1];
+    if (token === undefined) return (1_000 * keys) / (performance.now() - startMs);
+    query = `continuation-token=${encodeURIComponent(token)}&list-type=2`;
+  }
+}

@@ -25,6 +25,10 @@ export class ServerProcess {
     this.port = port;
   }
 
+  get pid(): number | undefined {
+    return this.#child?.pid;
+  }
+
   get address(): string {
     return `127.0.0.1:${this.port}`;
   }

@@ -13,14 +13,12 @@ beforeEach(async () => {
 
 describe('what cannot be here is answered as what is not there', () => {
   it.each([
-    ['GetBucketInventoryConfiguration', 404, 'NoSuchConfiguration'],
     ['GetBucketLifecycleConfiguration', 404, 'NoSuchLifecycleConfiguration'],
     ['GetBucketMetadataConfiguration', 404, 'MetadataConfigurationNotFound'],
     ['GetBucketMetadataTableConfiguration', 404, 'MetadataConfigurationNotFound'],
     ['GetBucketReplication', 404, 'ReplicationConfigurationNotFoundError'],
     ['GetObjectLockConfiguration', 404, 'ObjectLockConfigurationNotFoundError'],
     ['DeleteBucketEncryption', 204, null],
-    ['DeleteBucketInventoryConfiguration', 404, 'NoSuchConfiguration'],
     ['DeleteBucketLifecycle', 204, null],
     ['DeleteBucketMetadataConfiguration', 204, null],
     ['DeleteBucketMetadataTableConfiguration', 204, null],

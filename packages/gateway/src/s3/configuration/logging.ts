@@ -1,4 +1,4 @@
-import { defaultRetentionOf, encryptionOf } from '@azimuth/bucket-rules';
+import { encryptionOf, objectLockOf } from '@azimuth/bucket-rules';
 import type { LoggingConfiguration } from '@azimuth/bucket-rules';
 import { usesKms } from '@azimuth/proto';
 import type { BucketRecord } from '@azimuth/proto';
@@ -106,7 +106,7 @@ function parseLogging(document: Buffer): LoggingConfiguration | null {
   };
 }
 
-/** I-7. */
+/** I-7, O-22. */
 async function requireTarget(
   logging: LoggingConfiguration | null,
   source: BucketRecord,
@@ -122,8 +122,7 @@ async function requireTarget(
   if (target === null) throw refusal('The target bucket for logging does not exist');
   if (target.owner !== source.owner)
     throw refusal('The owner for the bucket to be logged and the target bucket must be the same.');
-  if (defaultRetentionOf(target) != null)
-    throw refusal('The target bucket must not have a default retention.');
+  if (objectLockOf(target) !== null) throw refusal('The target bucket must not have Object Lock.');
   if (usesKms(encryptionOf(target).mode))
     throw refusal('The default encryption of the target bucket must be SSE-S3.');
   await requireMayDeliver(logDelivery(source, logging), request, context);

@@ -1,0 +1,59 @@
+import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { InventoryOptionalField } from '@aws-sdk/client-s3';
+
+import { SingleServer } from '../integration/single-server';
+import { installed } from './service';
+
+const [Bucket, Id, Key] = ['listed', 'all', 'a "long", strange\nkey ü'];
+let server: SingleServer;
+
+afterEach(() => server.remove());
+
+it('DuckDB reads a Parquet inventory with every optional field', async () => {
+  const env = {
+    ...process.env,
+    PYTHONPATH: installed('duckdb', 'pip install -q --target duckdb duckdb==1.4.1'),
+  };
+  server = await SingleServer.start();
+  const { s3 } = server;
+  await s3.createBucket({ Bucket, ObjectLockEnabledForBucket: true });
+  await s3.putObject({
+    Bucket,
+    Key,
+    Body: 'hello',
+    ObjectLockMode: 'GOVERNANCE',
+    ObjectLockRetainUntilDate: new Date('2099-01-01Z'),
+  });
+  await s3.deleteObject({ Bucket, Key });
+  await s3.putBucketInventoryConfiguration({
+    Bucket,
+    Id,
+    InventoryConfiguration: {
+      Id,
+      IsEnabled: true,
+      IncludedObjectVersions: 'All',
+      Filter: { Prefix: 'a' },
+      Schedule: { Frequency: 'Daily' },
+      OptionalFields: Object.values(InventoryOptionalField),
+      Destination: { S3BucketDestination: { Bucket: `arn:aws:s3:::${Bucket}`, Format: 'Parquet' } },
+    },
+  });
+  await server.azimuth('inventory', 'run', Bucket, Id);
+  const [file] = await server.keys(Bucket, `${Bucket}/${Id}/data/`);
+  writeFileSync(join(server.directory, 'data.parquet'), await server.read(Bucket, file!));
+
+  const query =
+    "select key, is_latest, size, e_tag, year(object_lock_retain_until_date), encryption_status from 'data.parquet'";
+  const rows = execFileSync(
+    'python3',
+    ['-c', `import duckdb, json; print(json.dumps(duckdb.sql("${query}").fetchall()))`],
+    { env, cwd: server.directory },
+  );
+  expect(JSON.parse(rows.toString())).toEqual([
+    [Key, true, null, null, null, null],
+    [Key, false, 5, '5d41402abc4b2a76b9719d911017c592', 2099, 'SSE-S3'],
+  ]);
+}, 600_000);

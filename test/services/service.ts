@@ -1,0 +1,73 @@
+/** Installs and runs the real servers of `npm run test:services`. Linux only. */
+import { execFileSync, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { soon } from '../chaos/eventually';
+
+const CACHE = join(__dirname, '../../node_modules/.cache/services');
+
+/** Returns the path of a file. If it is missing, a shell command in the cache installs it. */
+export function installed(file: string, command: string): string {
+  const path = file.startsWith('/') ? file : join(CACHE, file);
+  mkdirSync(CACHE, { recursive: true });
+  if (!existsSync(path))
+    execFileSync('sh', ['-ec', command], {
+      cwd: CACHE,
+      stdio: ['ignore', 2, 2],
+      env: { ...process.env, GOBIN: CACHE },
+    });
+  return path;
+}
+
+/** A test does not install packages of the system. It names the one that is missing. */
+export function fromDebian(path: string, name: string): string {
+  if (!existsSync(path)) throw new Error(`${path} is missing: apt-get install ${name}`);
+  return path;
+}
+
+/** A server with a directory that outlasts its restarts. */
+export class Service {
+  readonly directory = mkdtempSync(join(tmpdir(), 'azimuth-service-'));
+  readonly port: number;
+  #child: ChildProcess | null = null;
+
+  constructor(port: number) {
+    this.port = port;
+  }
+
+  async start(
+    program: string,
+    args: readonly string[],
+    env: Readonly<Record<string, string>> = {},
+  ): Promise<void> {
+    this.#child = spawn(program, args, {
+      cwd: this.directory,
+      env: { ...process.env, HOME: this.directory, ...env },
+      detached: true,
+      stdio: 'ignore',
+    });
+    await soon(120_000, async () => {
+      const socket = connect(this.port, '127.0.0.1');
+      await once(socket, 'connect');
+      socket.destroy();
+    });
+  }
+
+  async kill(): Promise<void> {
+    const child = this.#child;
+    this.#child = null;
+    if (child?.exitCode !== null) return;
+    process.kill(-child.pid!, 'SIGKILL');
+    await once(child, 'exit');
+  }
+
+  async remove(): Promise<void> {
+    await this.kill();
+    rmSync(this.directory, { recursive: true, force: true, maxRetries: 10 });
+  }
+}
