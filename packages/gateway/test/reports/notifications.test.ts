@@ -1,0 +1,154 @@
+import { setImmediate } from 'node:timers/promises';
+
+import { listEventConsumers } from '@azimuth/clients';
+import { sealText, silentLogger } from '@azimuth/common';
+import { Dispatcher, Notifier, targetPurpose } from '@azimuth/notifications';
+import type { TargetRecord } from '@azimuth/notifications';
+import { TEST_ROOT_KEY } from '@azimuth/testkit';
+
+import { BUCKET, OWNER, STRANGER } from '../s3/harness';
+import { openReports, signal, TARGET } from './report-harness';
+
+const PUT = 'PutBucketNotificationConfiguration';
+const rule = (event = 'ObjectCreated:*', name = 'Prefix', value = '', target = 'queue'): string =>
+  `<QueueConfiguration><Queue>arn:aws:sqs:::${target}</Queue><Event>s3:${event}</Event><Filter><S3Key><FilterRule><Name>${name}</Name><Value>${value}</Value></FilterRule></S3Key></Filter></QueueConfiguration>`;
+const having = (...rules: string[]) => ({
+  body: `<NotificationConfiguration>${rules.join('')}</NotificationConfiguration>`,
+});
+
+let at: Awaited<ReturnType<typeof openReports>>;
+let dispatcher: Dispatcher;
+let received: string[];
+let deadLetters: string[];
+let refuses: (body: string) => boolean;
+
+const setTarget = (change: Partial<TargetRecord> = {}, name = 'queue') =>
+  at.s3.context.targets.records.update(name, (): TargetRecord => ({
+    sealedUrl: sealText(TEST_ROOT_KEY, targetPurpose(name), 'http://hook'),
+    shownUrl: '',
+    topic: '',
+    format: 's3',
+    accounts: [OWNER.accountId],
+    ...change,
+  }));
+
+beforeEach(async () => {
+  at = await openReports();
+  [received, deadLetters, refuses] = [[], [], () => false];
+  at.s3.publish = (body) =>
+    refuses(body) ? Promise.reject(new Error('away')) : Promise.resolve(void received.push(body));
+  const parts = { ...at.s3.context, logger: silentLogger };
+  const notifier = new Notifier({
+    ...parts,
+    count: () => undefined,
+    writeDeadLetter: (_bucket, _key, body) => Promise.resolve(void deadLetters.push(body)),
+  });
+  dispatcher = new Dispatcher({
+    ...parts,
+    subscriptions: () =>
+      notifier.subscriptionsOf({ bucket: at.bucket(), accountId: OWNER.accountId, region: 'here' }),
+  });
+  await setTarget();
+});
+
+async function pass(seconds: number): Promise<void> {
+  for (let n = 0; n < seconds; n += 1) {
+    await dispatcher.dispatch(signal);
+    await setImmediate();
+    at.s3.clock.advance(1_000);
+  }
+}
+
+it('N-2, N-4, N-6, N-7: sends a test event, and then the events that match', async () => {
+  await at.s3.put('a/before', '');
+  await at.s3.setVersioning('enabled');
+  await at.succeed(PUT, having(rule('ObjectCreated:Put', 'prefix', 'a/')));
+  const versionId = (await at.s3.put('a/red flower', 'hello')).headers['x-amz-version-id'];
+  await at.s3.put('b/other', '');
+  await at.s3.send('DeleteObject', { key: 'a/red flower', query: { versionId: versionId! } });
+  await pass(10);
+  expect(received.map((body) => JSON.parse(body) as unknown)).toMatchObject([
+    { Event: 's3:TestEvent', Bucket: BUCKET },
+    {
+      Records: [
+        {
+          eventVersion: '2.1',
+          eventName: 'ObjectCreated:Put',
+          s3: { object: { key: 'a/red+flower', size: 5, versionId } },
+        },
+      ],
+    },
+  ]);
+  expect(received[1]).toMatch(/"sequencer":"[\dA-F]{18}"/);
+});
+
+it('N-5: keeps the order of each key while half of the attempts fail', async () => {
+  await at.succeed(PUT, having(rule()));
+  refuses = () => at.s3.random.bytes(1)[0]! < 128;
+  const sizes = [...Array(20).keys()];
+  for (const size of sizes) for (const key of 'abcd') await at.s3.put(key, 'x'.repeat(size));
+  await pass(200);
+  for (const key of 'abcd')
+    expect(
+      Array.from(
+        received.join().matchAll(new RegExp(`"key":"${key}","size":(\\d+)`, 'g')),
+        ([, size]) => Number(size),
+      ),
+    ).toEqual(sizes);
+});
+
+it('turns old events into dead letters, while another target goes on', async () => {
+  await setTarget({ deadLetters: { ...at.bucket(TARGET), afterMs: 60_000 } });
+  await setTarget({}, 'eventbridge');
+  await at.succeed(PUT, having(rule(), '<EventBridgeConfiguration/>'));
+  refuses = (body) => body.includes('Records');
+  await at.s3.put('k', '');
+  await pass(50);
+  expect(JSON.parse(received[1]!)).toMatchObject({
+    source: 'aws.s3',
+    'detail-type': 'Object Created',
+    detail: { object: { key: 'k' } },
+  });
+  expect(deadLetters).toEqual([]);
+  await pass(30);
+  expect(deadLetters).toEqual([expect.stringContaining('"reason":"away"')]);
+  expect([...dispatcher.backlog.values()]).toEqual([0, 0]);
+});
+
+it('sends nothing to the target of another account, even without validation', async () => {
+  await setTarget({ accounts: [STRANGER.accountId] });
+  expect((await at.s3.send(PUT, having(rule()))).code).toBe('InvalidArgument');
+  await at.succeed(PUT, {
+    ...having(rule()),
+    headers: { 'x-amz-skip-destination-validation': 'true' },
+  });
+  await at.s3.put('k', '');
+  await pass(10);
+  expect(received).toEqual([]);
+});
+
+it('N-3: returns a document that can be put again, and an empty one ends the event log', async () => {
+  await at.succeed(
+    PUT,
+    having(rule(undefined, 'suffix', '.jpg'), rule(undefined, 'suffix', '.png')),
+  );
+  const before = at.bucket();
+  await at.succeed(PUT, { body: (await at.s3.send('GetBucketNotificationConfiguration')).bytes });
+  expect(at.bucket()).toEqual(before);
+  await at.succeed(PUT, having());
+  expect(await listEventConsumers(at.s3.metadata, { ...before, indexGroups: ['index-0'] })).toEqual(
+    [],
+  );
+});
+
+it.each([
+  ['Configurations overlap', [rule(), rule('ObjectCreated:Copy', 'suffix', '.jpg')]],
+  ['The event is not supported', [rule('ObjectAccessed:*')]],
+  ['either prefix or suffix', [rule(undefined, 'infix')]],
+  ['The ARN could not be parsed', [rule(undefined, 'prefix', '', 'a b')]],
+  ['Unable to validate', [rule()]],
+])('N-3, N-4: %s', async (message, rules) => {
+  refuses = () => true;
+  expect((await at.s3.send(PUT, having(...rules))).message).toContain(message);
+  expect(at.bucket().configurations).not.toHaveProperty('notification');
+});

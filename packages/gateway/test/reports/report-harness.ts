@@ -1,0 +1,86 @@
+import { silentLogger } from '@azimuth/common';
+
+import { parseRequestHead } from '../../src/message/request-head';
+import type { ReportContext } from '../../src/reports/report-context';
+import type { ServedRequest } from '../../src/s3/served-request';
+import { BUCKET, documentOf, Harness, OWNER, STRANGER, texts } from '../s3/harness';
+import type { Call } from '../s3/harness';
+
+export const TARGET = 'target';
+export const { signal } = new AbortController();
+
+/** Two accounts, and two buckets of the first. */
+export async function openReports() {
+  const s3 = await Harness.create();
+  const { accountId, canonicalId, displayName } = STRANGER;
+  const record = {
+    accountId,
+    canonicalId,
+    displayName,
+    email: '',
+    createdMs: 0,
+    isDeclared: false,
+    publicAccessBlock: null,
+  };
+  await s3.metadata.root('CommitIdentities', {
+    expectedRevision: 0,
+    changes: [{ kind: 'account', name: accountId, record }],
+  });
+  for (const name of [BUCKET, TARGET]) await s3.bucket(name);
+  const counts = { delivered: 0, failed: 0, dropped: 0 };
+  const reports: ReportContext = {
+    context: s3.context,
+    nodeId: 'gateway',
+    hostId: 'HOST',
+    logger: silentLogger,
+    count: (_report, outcome, amount = 1) => (counts[outcome] += amount),
+  };
+  const succeed = async (name: string, call: Call): Promise<void> =>
+    expect((await s3.send(name, call)).message).toBeNull();
+  /** The objects of the target, by key. */
+  const delivered = async (): Promise<Map<string, Buffer>> => {
+    const keys = texts(
+      documentOf(await s3.send('ListObjectsV2', { bucket: TARGET })),
+      'Contents',
+      'Key',
+    );
+    return new Map(
+      await Promise.all(
+        keys.map(async (key) => [key, (await s3.get(key, { bucket: TARGET })).bytes] as const),
+      ),
+    );
+  };
+  return {
+    s3,
+    reports,
+    counts,
+    succeed,
+    delivered,
+    bucket: (name = BUCKET) => s3.context.view.knownBucket(name)!,
+  };
+}
+
+export function served(
+  line: string,
+  change: Partial<ServedRequest> = {},
+  headers: string[] = [],
+): ServedRequest {
+  const [method = '', path = ''] = line.split(' ');
+  const url = `/${BUCKET}${path}`;
+  return {
+    request: { url, httpVersion: '1.1' },
+    requestId: 'ID',
+    head: parseRequestHead({ method, url, rawHeaders: ['Host', 's3.test', ...headers] }, []),
+    operation: 'GetObject',
+    principal: OWNER,
+    signature: { version: 'AWS4-HMAC-SHA256', type: 'REST-HEADER', ageMs: 0, contentSha256: '' },
+    client: { sourceIp: '192.0.2.3' },
+    notes: {},
+    answer: { status: 200 },
+    durationMs: 7,
+    turnAroundMs: 3,
+    receivedBytes: 0,
+    sentBytes: 0,
+    ...change,
+  };
+}
