@@ -72,8 +72,10 @@ export class Release {
   /** The certificates that the clients trust. */
   trusted = '';
   #values: object;
+  readonly #name: string;
 
-  constructor(image: string) {
+  constructor(image: string, name = 'azimuth') {
+    this.#name = name;
     const [, repository, tag] = /^(.+):([^:]+)$/.exec(image)!;
     this.image = image;
     this.#values = { image: { repository, tag } };
@@ -84,7 +86,7 @@ export class Release {
     const all = { ...this.#values, ...values };
     await run(
       toolPath('helm'),
-      ['-n', NAMESPACE, 'upgrade', '--install', 'azimuth', CHART, '-f', '-'],
+      ['-n', NAMESPACE, 'upgrade', '--install', this.#name, CHART, '-f', '-'],
       JSON.stringify(all),
     );
     this.#values = all;

@@ -1,8 +1,10 @@
 /** The life of a release. The steps follow the pages in docs/operations/kubernetes/. */
 import { equal, ok, rejects } from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 
 import { newCertificate, putSecret } from './fixtures';
+import { loseRegion } from './lose-region';
 import { apply, azimuth, helm, kubectl, NAMESPACE, script, until, ZONES } from './release';
 import type { Release } from './release';
 
@@ -37,10 +39,12 @@ export const STEPS: readonly Step[] = [
   { name: 'expand the disks', needsOwnCluster: true, run: expand },
   { name: 'replace the volumes of a server', run: replaceVolumes },
   { name: 'restore from volumes and secret', run: restore },
+  { name: 'rotate the cluster secret and the root key', run: rotateSecret },
   { name: 'upgrade without the controller', run: upgradeAtOnce },
   { name: 'add a server and a zone', run: grow },
   { name: 'undo a broken upgrade, and upgrade again', run: undo },
   { name: 'scale separate gateways', run: scaleGateways },
+  { name: 'lose a region', run: loseRegion },
 ];
 
 async function install(release: Release): Promise<string> {
@@ -171,6 +175,23 @@ async function restore(release: Release): Promise<string> {
   });
   equal(load.wrong, 0);
   return 'after an uninstall and a new install, the client read all its objects';
+}
+
+async function rotateSecret(release: Release): Promise<string> {
+  const name = await kubectl(
+    'get pod azimuth-zone-a-0 -o jsonpath={..env[?(@.name=="AZIMUTH_CLUSTER_SECRET")]..secretKeyRef.name}',
+  );
+  const old = atob(await kubectl(`get secret ${name} -o jsonpath={.data.clusterSecret}`));
+  const next = randomBytes(32).toString('hex');
+  const load = await release.underLoad(async () => {
+    for (const [step, secrets] of [[old, next], [next, old], [next]].entries()) {
+      if (secrets.length === 1) await azimuth('kms reseal');
+      await putSecret(`keys-${step}`, { clusterSecret: secrets.join() });
+      await release.change({ existingSecret: `keys-${step}` });
+      await release.settle();
+    }
+  });
+  return requireNoFailure(load);
 }
 
 async function upgradeAtOnce(release: Release): Promise<string> {

@@ -194,3 +194,22 @@ groups:
           runbook_url: docs/operations/lifecycle.md
           summary: 'the lifecycle pass of {{ $labels.bucket }} takes longer than a day'
           action: Objects expire and move late. Look for failed actions in `azimuth status`.
+
+  - name: azimuth-reports
+    rules:
+      - alert: AzimuthNotificationsBehind
+        expr: max by (target) (azimuth_gateway_notification_backlog_events) > 10000
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/operations/notifications.md
+          summary: '{{ $value }} events wait for the target {{ $labels.target }}'
+          action: Run `azimuth notification target test`. A full event log drops its oldest events.
+
+      - alert: AzimuthReportsFail
+        expr: sum by (report, outcome) (increase(azimuth_gateway_reports_total{outcome!="delivered"}[2h])) > 0
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/operations/audit.md
+          summary: '{{ $labels.report }}: {{ $labels.outcome }}'
+          action: Search the logs of the gateways for "cannot deliver" and "cannot write an inventory".

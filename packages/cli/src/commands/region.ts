@@ -1,12 +1,13 @@
-import { Command, InvalidArgumentError } from 'commander';
+import { Argument, Command, InvalidArgumentError } from 'commander';
 
 import type { CliContext } from '../cli-context';
 import { describeBacklog, renderRegions, renderSwitch } from '../output/region-text';
 import type { RegionStatus } from '../output/region-text';
-import { runAgainstRegions } from '../region-access';
+import { ClusterRegion, runAgainstRegions } from '../region-access';
 import type { RegionsLocation } from '../region-access';
 import { failOver, switchOver } from '../region-switch';
 import type { RegionAccess, SwitchReport } from '../region-switch';
+import { onCluster } from './located';
 
 interface RegionFlags extends RegionsLocation {
   readonly json: boolean;
@@ -29,7 +30,31 @@ export function regionCommand(context: CliContext): Command {
   command.addCommand(statusCommand(context));
   command.addCommand(failoverCommand(context));
   command.addCommand(failbackCommand(context));
+  command.addCommand(setCommand(context));
   return command;
+}
+
+function setCommand(context: CliContext): Command {
+  const command = new Command('set')
+    .summary('make one region active or passive, without access to the others')
+    .addArgument(new Argument('<mode>').choices(['active', 'passive']))
+    .option('--from <region>', 'also print the recovery points of the copies from this region');
+  return onCluster(
+    command,
+    context,
+    async (cluster, [mode], { from }: { readonly from?: string }) => {
+      const region = new ClusterRegion({ ...cluster, region: cluster.view.map().settings.region });
+      await region.setMode(mode === 'active' ? 'active' : 'passive');
+      context.print(`${region.name} is ${mode}; no other region has changed`);
+      for (const { bucket, completeMs } of from === undefined
+        ? []
+        : await region.recoveryPoints(from)) {
+        context.print(
+          `${bucket}: ${completeMs === 0 ? 'no recovery point' : `complete until ${new Date(completeMs).toISOString()}`}`,
+        );
+      }
+    },
+  );
 }
 
 function statusCommand(context: CliContext): Command {

@@ -6,8 +6,10 @@
 import {
   aclOf,
   expirationOf,
+  idleSinceMs,
   INTELLIGENT_TIERING,
   isHeld,
+  isMonitored,
   lifecycleOf,
   ownershipOf,
   privateAcl,
@@ -99,6 +101,13 @@ function optionalColumns(bucket: BucketRecord, dayMs: number): Definitions<Optio
       ({ acl, owner }) => (hasAcls ? aclCell(aclOf(acl, owner)) : ownersAcl),
     ],
     ObjectOwner: ['text', ({ owner }) => (hasAcls ? owner : bucket.owner)],
+    IntelligentTieringReferenceDate: [
+      'time',
+      (head) => (isMonitored(head) ? idleSinceMs(head, dayMs) : null),
+    ],
+    // No version here has an event hold.
+    ObjectLockEventHoldStatus: ['text', () => null],
+    ObjectLockEventHoldDuration: ['text', () => null],
     LifecycleExpirationDate: [
       'time',
       (head, isLatest) => {

@@ -6,7 +6,10 @@ import { S3Error } from '../message/s3-error';
 import { deliverObject } from '../s3/object/deliver-object';
 import type { OperationContext } from '../s3/operation';
 
-/** What all background work of a gateway needs. */
+export const REPORT_KINDS = ['inventory', 'access-log', 'audit-trail', 'bucket-audit'] as const;
+export const REPORT_OUTCOMES = ['delivered', 'failed', 'dropped'] as const;
+
+/** The dependencies of the background work of a gateway. */
 export interface ReportContext {
   readonly context: OperationContext;
   readonly nodeId: string;
@@ -14,8 +17,8 @@ export interface ReportContext {
   readonly logger: Logger;
   /** `dropped` counts lines or events, the other outcomes count deliveries. */
   readonly count: (
-    report: 'inventory' | 'access-log' | 'audit-trail' | 'bucket-audit',
-    outcome: 'delivered' | 'failed' | 'dropped',
+    report: (typeof REPORT_KINDS)[number],
+    outcome: (typeof REPORT_OUTCOMES)[number],
     amount?: number,
   ) => void;
 }

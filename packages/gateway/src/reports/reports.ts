@@ -14,7 +14,7 @@ import { AuditTrail } from './audit-trail';
 import { auditSchedules, writeDueAudit } from './bucket-audit';
 import type { AuditSchedule } from './bucket-audit';
 import { writeDueInventories } from './inventory-schedule';
-import { deliverToChosen, reasonOf } from './report-context';
+import { deliverToChosen, reasonOf, REPORT_KINDS, REPORT_OUTCOMES } from './report-context';
 import type { ReportContext } from './report-context';
 
 const BEAT_MS = 1_000;
@@ -48,6 +48,9 @@ export class Reports {
       ...parts,
       count: (report, outcome, amount = 1) => reports.inc({ report, outcome }, amount),
     };
+    // An alert sees the first failure only when its counter has been at zero.
+    for (const report of REPORT_KINDS)
+      for (const outcome of REPORT_OUTCOMES) reports.inc({ report, outcome }, 0);
     this.#logs = new AccessLogs(this.#reports, logIntervalMs);
     this.#trail = new AuditTrail(this.#reports, logIntervalMs);
     this.#schedules = auditSchedules(context);

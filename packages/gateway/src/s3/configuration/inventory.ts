@@ -29,6 +29,9 @@ const OPTIONAL_FIELDS = [
   'ObjectAccessControlList',
   'ObjectOwner',
   'LifecycleExpirationDate',
+  'IntelligentTieringReferenceDate',
+  'ObjectLockEventHoldStatus',
+  'ObjectLockEventHoldDuration',
 ] as const;
 export type OptionalField = (typeof OPTIONAL_FIELDS)[number];
 
