@@ -15,6 +15,7 @@ import type { EncryptedStream } from '@azimuth/proto';
 
 import { wrongLength } from './body-length';
 import type { RangeReader } from './compressed-blob';
+import { freeBuffer } from './free-buffer';
 
 const STORED_PACKAGE_BYTES = PACKAGE_BYTES + PACKAGE_TAG_BYTES;
 /** Verified packages are passed on together, because each write to a socket has a fixed cost. */
@@ -80,7 +81,9 @@ export function encryptingSink(keys: BodyKey, stream: EncryptedStream, sink: Byt
       const piece = chunk.subarray(from, from + open.missingBytes);
       from += piece.length;
       open.missingBytes -= piece.length;
-      await sink(open.outer.update(open.inner?.update(piece) ?? piece));
+      const sealed = open.outer.update(open.inner?.update(piece) ?? piece);
+      await sink(sealed);
+      freeBuffer(sealed);
       if (open.missingBytes > 0) return;
       open.outer.final();
       await sink(open.outer.getAuthTag());
@@ -123,6 +126,7 @@ export function decryptingReader(
         if (open.missingBytes > 0) {
           const plain = open.outer.update(piece);
           batchBytes += (open.inner?.update(plain) ?? plain).copy(batch, batchBytes);
+          freeBuffer(plain);
           open.missingBytes -= piece.length;
           continue;
         }
@@ -139,6 +143,7 @@ export function decryptingReader(
         batchBytes = 0;
       }
     });
+    freeBuffer(batch);
     if (index < end) throw new StoreError('DECRYPTION_FAILED', { missingPackage: index });
   };
 }
