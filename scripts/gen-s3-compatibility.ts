@@ -55,10 +55,10 @@ const DEVIATIONS = `## Where Azimuth differs on purpose
   above the inline limit is lost with that zone, and not readable while it is out (503
   \`ServiceUnavailable\`). \`GET\` and \`HEAD\` name the zone in \`x-azimuth-zone\`. See
   [topology](operations/topology.md#objects-in-one-zone).
-- **Encryption** uses the keyring of the cluster, which speaks the KMS protocol. Versions with SSE-C are not replicated.
-  See [encryption](operations/encryption.md).
-- **Inventories** show one moment and are sorted by key. The first one is written at once. ORC is refused.
-  See [inventory](operations/inventory.md).
+- **Encryption** uses the keyring of the cluster, which speaks the KMS protocol.
+  Versions with SSE-C are not replicated. See [encryption](operations/encryption.md).
+- **Inventories** show one moment and are sorted by key. The first one is written at once.
+  ORC is refused. See [inventory](operations/inventory.md).
 - **Notifications** go to targets that an operator has created, and keep the order of each key.
   See [notifications](operations/notifications.md).
 - **POST forms** hold at most 1 MiB beside their file (AWS: 20 KB before it).

@@ -10,8 +10,8 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'a write whose outcome is unknown is discarded',
     file: 'packages/gateway/src/s3/store-content.ts',
-    find: "        'BUCKET_FENCED',",
-    replace: "        'BUCKET_FENCED',\n        'OUTCOME_UNKNOWN',",
+    find: "      'BUCKET_FENCED',",
+    replace: "      'BUCKET_FENCED',\n      'OUTCOME_UNKNOWN',",
     by: [crashes('put-replicated')],
   },
   {

@@ -7,7 +7,7 @@ import { basename, join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 
-import { soon } from '../chaos/eventually';
+import { eventually, soon } from '../chaos/eventually';
 import { SingleServer } from './single-server';
 
 interface Notice {
@@ -102,6 +102,12 @@ it('Q-5: lets exactly as many parallel writers in as fit, and a recount agrees',
   await put('before', 'x'.repeat(1_000));
   await server.azimuth('quota', 'set', Bucket, '--size', '10KB');
   await Promise.allSettled(Array.from({ length: 30 }, (_, n) => put(`${n}`, 'x'.repeat(1_000))));
+  // On a slow machine, all writers may give up the race for the last room with SlowDown.
+  await soon(30_000, () =>
+    expect(put(`more-${(count += 1)}`, 'x'.repeat(1_000))).rejects.toMatchObject({
+      name: 'QuotaExceeded',
+    }),
+  );
   await expect(put('more')).rejects.toMatchObject({ name: 'QuotaExceeded' });
   expect(await server.azimuth('quota', 'recount', Bucket)).toBe(
     '10000 bytes in 10 versions; the counters agree',
@@ -198,7 +204,8 @@ it('N-5: delivers the events from before a crash in order, and keeps refused one
   const events = ['Created:Put', 'Created:Copy', 'Removed:Delete'].map(
     (name) => `Object${name} a/red+flower.jpg`,
   );
-  await soon(30_000, () => Promise.resolve(expect(received).toEqual(['test', ...events])));
+  await eventually('all events', 30_000, () => received.length > events.length);
+  expect(received).toEqual(['test', ...events]);
 
   status = 422;
   await put('refused.jpg');

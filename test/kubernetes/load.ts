@@ -58,13 +58,14 @@ async function get(path = paths[randomInt(paths.length)]!): Promise<boolean> {
 }
 
 async function repeat(method: 'GET' | 'PUT', request: () => Promise<boolean>): Promise<void> {
-  for (let lastMs = performance.now(); !process.stdin.readableEnded; await pause(THINK_MS)) {
+  for (let lastMs = performance.now(); !process.stdin.readableEnded;) {
     const hasSucceeded = await request();
     result.gapSeconds[method] = Math.max(
       result.gapSeconds[method],
       (performance.now() - lastMs) / 1000,
     );
     if (hasSucceeded) lastMs = performance.now();
+    await pause(THINK_MS);
   }
 }
 

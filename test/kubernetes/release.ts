@@ -53,16 +53,13 @@ export async function until(
   seconds = 300,
 ): Promise<void> {
   let last: unknown = '';
-  for (
-    const endMs = performance.now() + 1000 * seconds;
-    performance.now() < endMs;
-    await pause(1_000)
-  ) {
+  for (const endMs = performance.now() + 1000 * seconds; performance.now() < endMs;) {
     try {
       if ((await holds()) !== false) return;
     } catch (error) {
       last = error;
     }
+    await pause(1_000);
   }
   throw new Error(`not within ${seconds} s: ${what} ${String(last)}`);
 }

@@ -4,14 +4,14 @@ import { ZONE_LOSS } from './scenario';
 import type { Scenario } from './scenario';
 import type { TestedCluster } from './tested-cluster';
 
-export const CALM: Scenario<TestedCluster> = {
+export const CALM = {
   name: 'calm',
   story: 'No fault, for comparison with the other scenarios. No request may fail.',
   needs: [],
   outageMsMax: { read: 0, write: 0 },
   inject: () => Promise.resolve(),
   heal: () => Promise.resolve(),
-};
+} satisfies Scenario<TestedCluster>;
 
 export const SCENARIOS: readonly Scenario[] = [
   CALM,

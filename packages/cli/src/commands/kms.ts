@@ -84,6 +84,14 @@ export function kmsCommand(context: CliContext): Command {
       for (const name of names) await convertBucket(cluster, name, 'rewrap', context);
     },
   );
+  addRootKeyCommands(add, context);
+  return command;
+}
+
+function addRootKeyCommands(
+  add: (usage: string, description: string, run: KeyringAction) => Command,
+  { print }: CliContext,
+): void {
   add(
     'reseal',
     'seal all secrets with the first root key, so that the others can go',
@@ -122,7 +130,6 @@ export function kmsCommand(context: CliContext): Command {
       );
     },
   );
-  return command;
 }
 
 export function encryptCommand(context: CliContext): Command {

@@ -63,7 +63,7 @@ async function followRollout(context: CliContext, seconds: number): Promise<neve
   const { clock, env, print } = context;
   const [api, store] = [podApi(env), storeControl(context)];
   const deadlineMs = clock.monotonicMs() + 1000 * seconds;
-  for (let last = ''; ; await clock.sleep(POLL_MS)) {
+  for (let last = ''; ;) {
     const { isDone, text } = await planRelease(api, store).catch((error: unknown) => {
       if (!hasCode(error, 'UNAVAILABLE')) throw error;
       return { isDone: false, text: error.message };
@@ -71,6 +71,7 @@ async function followRollout(context: CliContext, seconds: number): Promise<neve
     if (text !== last) print(text);
     last = text;
     if (isDone || clock.monotonicMs() >= deadlineMs) process.exit(isDone ? 0 : 2);
+    await clock.sleep(POLL_MS);
   }
 }
 

@@ -33,7 +33,7 @@ export function onCluster(
   return located(command).action(() =>
     runAgainstCluster(command.opts(), context, async (cluster) => {
       await requireMap(cluster);
-      await run(cluster, command.args, command.opts() as never);
+      await run(cluster, command.args, command.opts<never>());
     }),
   );
 }

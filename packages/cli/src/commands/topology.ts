@@ -140,11 +140,12 @@ async function waitForProtection(
   { json }: TopologyFlags,
   { clock, print }: CliContext,
 ): Promise<void> {
-  for (let last = ''; ; await clock.sleep(PROTECTION_POLL_MS)) {
+  for (let last = ''; ;) {
     const waitsFor = protectionGap(await collectStatus(cluster, clock));
     if (waitsFor === null) return;
     if (waitsFor !== last) print(json ? JSON.stringify({ waitsFor }) : `waiting for ${waitsFor}`);
     last = waitsFor;
+    await clock.sleep(PROTECTION_POLL_MS);
   }
 }
 

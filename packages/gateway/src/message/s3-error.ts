@@ -320,6 +320,10 @@ export function toS3Error(error: unknown): S3Error {
   const ofKms = KMS_REFUSALS.get(error.code);
   if (ofKms !== undefined)
     return new S3Error(ofKms, {}, { message: String(error.detail['reason']), cause: error });
+  return ofStoreError(error);
+}
+
+function ofStoreError(error: StoreError): S3Error {
   switch (error.code) {
     case 'PRECONDITION_FAILED':
       return new S3Error(

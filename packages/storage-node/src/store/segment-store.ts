@@ -1,5 +1,4 @@
 import { crc32c } from '@node-rs/crc32';
-
 import type { ShardAttributes, ShardListEntry } from '@azimuth/clients';
 import type { Clock, Logger, Random } from '@azimuth/common';
 import { hasCode, StoreError } from '@azimuth/common';
@@ -43,6 +42,7 @@ import { BufferPool } from './buffer-pool';
 import { compareTarget } from './compare-target';
 import { DamageReports } from './damage-reports';
 import { KeyedMutex } from './keyed-mutex';
+import { memoryTarget } from './memory-target';
 import { recoverStore } from './recover-store';
 import { isSameAttributes, READ_PIECE_BYTES, SegmentShardReader } from './segment-shard-reader';
 import type {
@@ -81,8 +81,6 @@ export interface SegmentStoreOptions {
 const FENCED_MARKER_PATH = 'fenced';
 const OPEN_FILES_MAX = 256;
 const IDLE_BUFFERS_MAX = 32;
-/** A smaller upload would waste most of a pooled buffer, and its own buffer costs little. */
-const POOLED_UPLOAD_BYTES_MIN = READ_PIECE_BYTES / 4;
 export const LIST_LIMIT_MAX = 10_000;
 
 /**
@@ -371,28 +369,9 @@ export class SegmentStore implements ShardStore, ScrubSource {
   }
 
   #sharedTarget(head: RecordHead, release: () => void): UploadTarget {
-    const sizeBytes = head.attributes.shardSizeBytes;
-    const isPooled = sizeBytes >= POOLED_UPLOAD_BYTES_MIN && sizeBytes <= READ_PIECE_BYTES;
-    const buffer = isPooled ? this.#pool.take() : Buffer.allocUnsafe(sizeBytes);
-    const bytes = buffer.subarray(0, sizeBytes);
-    let filledBytes = 0;
-    return {
-      room: () => bytes.subarray(filledBytes),
-      fill: (count) => {
-        filledBytes += count;
-        return undefined;
-      },
-      commit: async (table) => {
-        await this.#commit(head, table, () => this.#append(head, [bytes], table));
-        // Only here: the socket of a discarded upload may still write into the buffer.
-        if (isPooled) this.#pool.give(buffer);
-        release();
-      },
-      discard: () => {
-        release();
-        return Promise.resolve();
-      },
-    };
+    return memoryTarget(head.attributes.shardSizeBytes, this.#pool, release, (bytes, table) =>
+      this.#commit(head, table, () => this.#append(head, [bytes], table)),
+    );
   }
 
   async #ownTarget(head: RecordHead, release: () => void): Promise<UploadTarget> {
