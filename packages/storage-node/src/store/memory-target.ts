@@ -10,7 +10,7 @@ export function memoryTarget(
   sizeBytes: number,
   pool: BufferPool,
   release: () => void,
-  store: (bytes: Buffer, table: Buffer) => Promise<void>,
+  store: (bytes: Buffer, table: Buffer) => Promise<unknown>,
 ): UploadTarget {
   const isPooled = sizeBytes >= POOLED_BYTES_MIN && sizeBytes <= READ_PIECE_BYTES;
   const buffer = isPooled ? pool.take() : Buffer.allocUnsafe(sizeBytes);
