@@ -198,12 +198,26 @@ it('N-5: delivers the events from before a crash in order, and keeps refused one
   await put('notes.txt');
   await put(Key);
   await server.s3.copyObject({ Bucket, Key, CopySource: `${Bucket}/notes.txt` });
+  const { UploadId } = await server.s3.createMultipartUpload({ Bucket, Key });
+  const { ETag } = await server.s3.uploadPart({ Bucket, Key, UploadId, PartNumber: 1, Body: 'x' });
+  await server.s3.completeMultipartUpload({
+    Bucket,
+    Key,
+    UploadId,
+    MultipartUpload: { Parts: [{ PartNumber: 1, ETag }] },
+  });
+  await expect(server.s3.deleteBucket({ Bucket })).rejects.toMatchObject({
+    name: 'BucketNotEmpty',
+  });
   await server.s3.deleteObject({ Bucket, Key });
   await server.restart({}, 'SIGKILL');
   status = 200;
-  const events = ['Created:Put', 'Created:Copy', 'Removed:Delete'].map(
-    (name) => `Object${name} a/red+flower.jpg`,
-  );
+  const events = [
+    'Created:Put',
+    'Created:Copy',
+    'Created:CompleteMultipartUpload',
+    'Removed:Delete',
+  ].map((name) => `Object${name} a/red+flower.jpg`);
   await eventually('all events', 30_000, () => received.length > events.length);
   expect(received).toEqual(['test', ...events]);
 

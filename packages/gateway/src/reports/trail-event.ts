@@ -3,6 +3,7 @@
  *
  * @see https://docs.aws.amazon.com/awscloudtrail/latest/userguide/cloudtrail-event-reference-record-contents.html
  */
+import type { TouchedObject } from '../message/request-notes';
 import type { ServedRequest } from '../s3/served-request';
 
 const DATA_OF_BUCKETS = /^(?:ListObject|DeleteObjects|PostObject|HeadBucket|Website)/;
@@ -17,6 +18,7 @@ const PARAMETERS = ['versionId', 'uploadId', 'partNumber', 'prefix', 'id'];
 const HEADERS = ['x-amz-acl', 'x-amz-copy-source', 'x-amz-bypass-governance-retention'];
 /** The largest bucket policy. */
 const DOCUMENT_BYTES_MAX = 20 * 1024;
+const OBJECTS_BYTES_MAX = 200 * 1024;
 
 export function isDataEvent({ head, operation }: ServedRequest): boolean {
   return head.key !== null || DATA_OF_BUCKETS.test(operation);
@@ -67,7 +69,7 @@ export function trailEvent(
       httpStatusCode: answer?.status,
       bytesTransferredIn: served.receivedBytes,
       bytesTransferredOut: served.sentBytes,
-      objects: notes.others,
+      ...(notes.others && listedObjects(notes.others)),
     },
     requestID: served.requestId,
     eventID: eventId,
@@ -82,6 +84,15 @@ export function trailEvent(
         ? undefined
         : { tlsVersion: `TLSv${client.tlsVersion}`, cipherSuite: client.cipher },
   };
+}
+
+/** An event that is too large for its receiver would hold up the whole trail. */
+function listedObjects(all: readonly TouchedObject[]): object {
+  let sizeBytes = 0;
+  const objects = all.filter(
+    (each) => (sizeBytes += Buffer.byteLength(JSON.stringify(each))) <= OBJECTS_BYTES_MAX,
+  );
+  return { objects, omittedObjects: all.length - objects.length };
 }
 
 function parametersOf(served: ServedRequest): object {
