@@ -341,6 +341,10 @@ export class HttpConnection extends Duplex {
     return this.#socket instanceof TLSSocket;
   }
 
+  getCipher(): { readonly name?: string } {
+    return this.#socket instanceof TLSSocket ? this.#socket.getCipher() : {};
+  }
+
   getProtocol(): string | null {
     return this.#socket instanceof TLSSocket ? this.#socket.getProtocol() : null;
   }
