@@ -163,13 +163,11 @@ export const KEY_ACTIONS: KmsActions = {
   }),
   ListKeyRotations: kmsAction({ KeyId, ...PAGING }, async (input, call) => {
     const { arn, materials } = await ownKey(call, input.KeyId);
-    const rotations = materials
-      .slice(1)
-      .map(({ createdMs, cause }) => ({
-        KeyId: arn,
-        RotationDate: createdMs / 1000,
-        RotationType: cause,
-      }));
+    const rotations = materials.slice(1).map(({ createdMs, cause }) => ({
+      KeyId: arn,
+      RotationDate: createdMs / 1000,
+      RotationType: cause,
+    }));
     return page('Rotations', rotations, ({ RotationDate }) => RotationDate.toFixed(3), input);
   }),
   TagResource: kmsAction({ KeyId, Tags }, (input, call) =>
