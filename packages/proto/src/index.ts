@@ -189,5 +189,5 @@ export type {
 } from './records/encryption-records';
 export { SCAN_HOLD_MS, sumAmounts, sumUsages } from './records/usage-records';
 export type { Amount, MeteredUsage } from './records/usage-records';
-export { DETAILED_CONSUMER } from './records/event-records';
+export { DETAILED_CONSUMER, REPORTS_LEASE } from './records/event-records';
 export type { EventDetails, EventRequest } from './records/event-records';

@@ -3,7 +3,7 @@ import type { Documents } from '@azimuth/clients';
 import { StoreError, withTimeout } from '@azimuth/common';
 import { Dispatcher, Notifier, removeAbandonedConsumers } from '@azimuth/notifications';
 import type { Subscription } from '@azimuth/notifications';
-import { DETAILED_CONSUMER } from '@azimuth/proto';
+import { DETAILED_CONSUMER, REPORTS_LEASE } from '@azimuth/proto';
 import { Counter, Gauge } from 'prom-client';
 import type { Registry } from 'prom-client';
 
@@ -126,7 +126,7 @@ export class Reports {
     const lease = new Lease({
       ...context,
       logger,
-      name: 'reports',
+      name: REPORTS_LEASE,
       holder: `${nodeId}/${random.bytes(4).toString('hex')}`,
     });
     let neededUntilMs = -Infinity;

@@ -1,4 +1,5 @@
 import { StoreError } from '@azimuth/common';
+import { DETAILED_CONSUMER, REPORTS_LEASE } from '@azimuth/proto';
 import type { IndexCommandName, RootCommandName, SessionRequest } from '@azimuth/proto';
 import type { PeerIdentity, Role } from '@azimuth/rpc';
 
@@ -55,6 +56,7 @@ export function checkAccess(request: SessionRequest, peer: PeerIdentity): void {
     requireRole(request.kind, 'admin', peer);
   } else if (request.kind === 'propose') {
     checkCommandAccess(request.command.name, request.command.args, peer);
+    if (peer.role === 'gateway') checkGatewayScope(request.command.name, request.command.args);
   } else if (request.kind === 'watch') {
     // Identities contain secrets. Only gateways get them, because they verify signatures with them.
     if (request.withIdentities && peer.role !== 'gateway') {
@@ -63,6 +65,16 @@ export function checkAccess(request: SessionRequest, peer: PeerIdentity): void {
   } else if (peer.role === 'storage' && (request.kind === 'query' || request.kind === 'witness')) {
     throw new StoreError('PERMISSION_DENIED', { request: request.kind });
   }
+}
+
+/** A gateway must not stop the curator with its lease, or make replication skip events. */
+function checkGatewayScope(command: string, args: unknown): void {
+  const { name, consumer } = (args ?? {}) as { name?: unknown; consumer?: unknown };
+  const isOthers =
+    command === 'AcquireLease'
+      ? name !== REPORTS_LEASE
+      : command.endsWith('EventConsumer') && !String(consumer).startsWith(DETAILED_CONSUMER);
+  if (isOthers) throw new StoreError('PERMISSION_DENIED', { command, role: 'gateway' });
 }
 
 function requireRole(request: string, role: Role, peer: PeerIdentity): void {

@@ -58,7 +58,7 @@ describe('access of peers', () => {
     );
   });
 
-  it.each(['RemoveGroup', 'AcquireLease', 'SetDiskState', 'ReplaceBlob'])(
+  it.each(['RemoveGroup', 'AcquireLease', 'AdvanceEventConsumer', 'SetDiskState', 'ReplaceBlob'])(
     'a gateway may not propose %s',
     (name) => expect(allowedRoles(propose(name))).not.toContain('gateway'),
   );

@@ -39,6 +39,8 @@ export interface VersionEvent {
 
 /** While a bucket has a consumer whose name begins like this, its events have details. */
 export const DETAILED_CONSUMER = 'notify:';
+/** The gateway with this lease runs those consumers, and writes inventories and audits. */
+export const REPORTS_LEASE = 'reports';
 
 /** The facts for a notification. The version may be gone by the time of its delivery. */
 export interface EventDetails {
