@@ -20,11 +20,12 @@ export class LifecycleStory {
 
   private constructor(s3: Harness) {
     this.s3 = s3;
-    const { metadata, view, dataPath, clock } = s3.context;
+    const { metadata, view, dataPath, keys, clock } = s3.context;
     const logger = { ...silentLogger, warn: (...line: unknown[]) => this.warnings.push(line) };
     const leaderNowMs = (): number => clock.wallMs();
     this.curator = {
       ...new FakeCluster([]).context(),
+      keys,
       metadata,
       view,
       dataPath,
