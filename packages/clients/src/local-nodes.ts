@@ -1,8 +1,9 @@
 import { StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import type { PeerIdentity, Role, SessionHandler } from '@azimuth/rpc';
+import type { PeerIdentity, Role, SessionClient, SessionHandler } from '@azimuth/rpc';
 
 import type { MetadataSession } from './session-table';
+import { SilentPeers } from './silent-peers';
 import type { StorageClient } from './storage-client';
 
 /** The transfers of a storage node in this process. */
@@ -15,6 +16,7 @@ export type LocalShards = Pick<StorageClient, 'openShard' | 'readShard'>;
 export class LocalNodes {
   readonly metadata = new Map<string, SessionHandler>();
   readonly storage = new Map<string, (caller: Role) => LocalShards>();
+  readonly silentPeers = new SilentPeers();
 
   /** Returns these nodes as one caller sees them. */
   accessFor(role: Role, { clusterId, zone, nodeId }: Omit<PeerIdentity, 'role'>): LocalAccess {
@@ -27,17 +29,26 @@ export interface LocalAccess {
   readonly caller: PeerIdentity;
 }
 
-/** Calls the metadata node `nodeId` directly while it runs in this process, and else `remote`. */
+/**
+ * Calls the metadata node `nodeId` directly while it runs in this process, and else `remote`. Calls
+ * fail with UNAVAILABLE while the node is silent, so that the caller asks another one.
+ */
 export function localFirstSession(
   nodeId: string,
-  remote: MetadataSession,
+  remote: Pick<SessionClient, 'call' | 'abandonCalls' | 'close'>,
   { nodes, caller }: LocalAccess,
   clock: Clock,
 ): MetadataSession {
   const pending = new Set<(error: Error) => void>();
   let isClosed = false;
+  const stopListening = nodes.silentPeers.listen((silent) => {
+    if (silent === nodeId) remote.abandonCalls();
+  });
   return {
     call(body, timeoutMs) {
+      if (nodes.silentPeers.has(nodeId) && !isClosed) {
+        return Promise.reject(new StoreError('UNAVAILABLE', { peer: nodeId, sent: false }));
+      }
       const handle = nodes.metadata.get(nodeId);
       if (handle === undefined || isClosed) return remote.call(body, timeoutMs);
       return new Promise((resolve, reject) => {
@@ -62,6 +73,7 @@ export function localFirstSession(
     },
     close() {
       isClosed = true;
+      stopListening();
       remote.close();
       for (const fail of pending) fail(new StoreError('CANCELLED', { sent: true }));
     },

@@ -23,7 +23,7 @@ import type { DataPathContext } from './data-path-context';
 /** How long a write waits for the last shards when the others are already zone-safe. */
 const STRAGGLER_WAIT_MS = 500;
 /** How often a write in progress checks whether its nodes are still up. */
-const NODE_CHECK_INTERVAL_MS = 250;
+const NODE_CHECK_INTERVAL_MS = 50;
 
 /** Errors that do not show a fault of the disk. */
 const NOT_THE_DISK: readonly StoreErrorCode[] = ['CANCELLED', 'OVERLOADED', 'INTERNAL'];

@@ -19,6 +19,7 @@ import { z } from 'zod';
 
 import { openFileVolume } from './disk/file-volume';
 import { VolumeReserve } from './disk/volume-reserve';
+import { SILENCE_MS } from './driver/metadata-driver';
 import { FindingsLog } from './server/findings-log';
 import { createMetadataMetrics } from './server/metadata-metrics';
 import { MetadataNode } from './server/metadata-node';
@@ -47,6 +48,8 @@ const metadataConfigSchema = z.object({
   replicaBytesMax: z.number().int().min(0).default(131_072),
   blockBytes: z.number().int().min(4_096).default(262_144),
   heartbeatTimeoutMs: z.number().int().min(100).default(3_000),
+  /** The others replace a leader, and probe the storage nodes of its zone, after this silence. */
+  peerSilenceMs: z.coerce.number().int().min(400).default(SILENCE_MS),
   /**
    * Within this period, the node reads all stored data once and compares it with the other
    * replicas.
@@ -188,6 +191,7 @@ function nodeOptions(
     peers: config.metadataPeers,
     settings,
     heartbeatTimeoutMs: config.heartbeatTimeoutMs,
+    peerSilenceMs: config.peerSilenceMs,
     scrubPeriodMs: config.scrubPeriodMs,
     findings: new FindingsLog(systemClock),
     snapshotLogBytes: config.snapshotLogBytes,

@@ -20,6 +20,7 @@ export type { SessionHandler } from './serve-session';
 export { FRAMES_BYTES_MAX, SessionClient } from './session-client';
 export type { SessionClientOptions } from './session-client';
 export { toServiceError, toStoreError } from './status';
-export { refusesConnections } from './refuses-connections';
+export { probePort } from './probe-port';
+export type { PortState } from './probe-port';
 export type { Address } from './address-map';
 export { askIdentity } from './ask-identity';

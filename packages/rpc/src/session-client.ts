@@ -118,6 +118,11 @@ export class SessionClient {
     });
   }
 
+  /** Fails the calls in flight with UNAVAILABLE, and keeps the connection. */
+  abandonCalls(): void {
+    this.#failAll((sent) => new StoreError('UNAVAILABLE', { peer: this.#address(), sent }));
+  }
+
   /** Ends the stream. Calls in flight reject with CANCELLED. */
   close(): void {
     if (this.#state.kind === 'closed') return;

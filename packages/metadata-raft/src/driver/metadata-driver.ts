@@ -21,6 +21,7 @@ import type { GroupHost } from './group-host';
 import { GroupRecovery, isMajority } from './group-recovery';
 import type { GroupRecoveryOptions } from './group-recovery';
 import type { GroupParts } from './group-snapshots';
+import { PeerSilence } from './peer-silence';
 import { DriverGroup } from './raft-group';
 import { markForRebuild } from './rebuild-marks';
 import { SnapshotStore } from './snapshot-store';
@@ -41,6 +42,10 @@ export interface MetadataDriverOptions extends GroupRecoveryOptions {
   readonly defer?: (callback: () => void) => void;
   readonly raft?: RaftConfig;
   readonly tickMs?: number;
+  /** A peer that misses its heartbeats for this long is suspected. Default: `SILENCE_MS`. */
+  readonly silenceMs?: number;
+  /** Called when the suspicion of a peer begins and ends. */
+  readonly onSilence?: (peer: NodeId, isSilent: boolean) => void;
   readonly compactionBytesMin?: number;
   /** A leader with a longer log refuses proposals. Default: six times `compactionBytesMin`. */
   readonly logBytesMax?: number;
@@ -51,6 +56,8 @@ export interface MetadataDriverOptions extends GroupRecoveryOptions {
 }
 
 const TICK_MS = 100;
+/** Three heartbeats. */
+export const SILENCE_MS = 600;
 /** The time in which all followers notice that the connections of their leader have ended. */
 const EARLY_ELECTION_MS = 10;
 /** The voters campaign one after the other, so that they do not split the votes. */
@@ -81,6 +88,7 @@ export class MetadataDriver implements TransportReceiver {
   readonly #options: MetadataDriverOptions;
   readonly #defer: (callback: () => void) => void;
   readonly #groups = new Map<string, DriverGroup>();
+  readonly #silence: PeerSilence;
   #storage: Wal | null = null;
   #snapshots: SnapshotStore | null = null;
   #condition: WalOpening['condition'] = 'created';
@@ -97,6 +105,11 @@ export class MetadataDriver implements TransportReceiver {
     assert(isFounder || options.whenEmpty === 'join', 'this node is not a voter');
     this.#options = options;
     this.#defer = options.defer ?? ((callback) => void setImmediate(callback));
+    const { silenceMs = SILENCE_MS, tickMs = TICK_MS } = options;
+    this.#silence = new PeerSilence(Math.ceil(silenceMs / tickMs), (peer, isSilent) => {
+      if (isSilent) this.disconnected(peer);
+      options.onSilence?.(peer, isSilent);
+    });
   }
 
   /** Adds a group before {@link start}. Every voter must have the same groups. */
@@ -220,6 +233,7 @@ export class MetadataDriver implements TransportReceiver {
           );
           continue;
         }
+        this.#silence.hear(message.from);
         if (this.#isTooMuch(message)) continue;
         group.node.step(message);
         group.noteStatus();
@@ -334,6 +348,9 @@ export class MetadataDriver implements TransportReceiver {
   #tick(): void {
     this.#ticks += 1;
     for (const group of this.#groups.values()) group.tick();
+    const leaders = Array.from(this.#groups.values(), ({ node }) => node.leader);
+    const isLeading = leaders.includes(this.#options.nodeId);
+    this.#silence.tick((peer) => isLeading || leaders.includes(peer));
     if (this.#ticks % TICKS_PER_CHECKPOINT === 0) {
       this.#isCheckpointDue = true;
       for (const name of this.#storage?.groupsToCompact() ?? []) {

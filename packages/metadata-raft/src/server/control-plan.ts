@@ -1,6 +1,6 @@
 import { spreadOf, STORAGE_CLASSES } from '@azimuth/bucket-rules';
 import { DEFAULT_GROUP_PLAN_OPTIONS, planGroups } from '@azimuth/placement';
-import type { ClusterMap, GroupPlanOptions } from '@azimuth/placement';
+import type { ClusterMap, GroupPlanOptions, StorageNodeEntry } from '@azimuth/placement';
 import type { RootCommandName, RootCommands } from '@azimuth/proto';
 
 import type { NodeSighting } from './node-monitor';
@@ -19,6 +19,9 @@ export interface ControlInput {
   readonly sightings: ReadonlyMap<string, NodeSighting>;
   /** Incarnations whose process is known to have ended. */
   readonly ended?: ReadonlySet<string>;
+  /** The incarnations in one zone that did not answer a probe while its metadata node was silent. */
+  readonly probed?:
+    { readonly startedMs: number; readonly silent: ReadonlySet<string> } | undefined;
   /** When the leader first saw each incarnation in the map. Its silence counts from then. */
   readonly registeredMs?: ReadonlyMap<string, number>;
   readonly nowMs: number;
@@ -33,6 +36,10 @@ export interface ControlInput {
 const HOLD_DOWN_MAX_MS = 60_000;
 /** This many restarts cause no hold-down, for example one restart by an operator. */
 const RESTARTS_FORGIVEN = 1;
+/** The result of a probe is valid for this long, which is enough for an election. */
+const PROBE_VALID_MS = 1_500;
+/** A node that was down this often recently gets the whole time-out. */
+const QUICK_DOWNS_MAX = 2;
 
 /**
  * Plans the commands that the root leader should propose now for nodes and disks. Pure.
@@ -47,6 +54,8 @@ const RESTARTS_FORGIVEN = 1;
  * C4 A node that is down without a known start time is marked down again. Otherwise its grace
  *    period would never end.
  * C5 A node whose process has ended is down at once. Only later heartbeats bring it back.
+ * C6 A node that fails a probe while the metadata node of its zone is silent is down at once. It
+ *    may only be overloaded. So this rule never takes out a second zone, nor a node that flaps.
  */
 export function planNodes(input: ControlInput): PlannedCommand[] {
   const { map, sightings, nowMs } = input;
@@ -60,11 +69,7 @@ export function planNodes(input: ControlInput): PlannedCommand[] {
     const silentMs = nowMs - Math.max(lastSeenMs, registeredMs, input.listeningSinceMs);
     const down = { nodeId, incarnation, state: 'down' } as const;
     if (node.state === 'up') {
-      const reason = reasonToMarkDown(
-        input,
-        { incarnation, silentMs },
-        isCurrent ? sighting : null,
-      );
+      const reason = reasonToMarkDown(input, node, silentMs, isCurrent ? sighting : null);
       if (reason !== null) commands.push({ name: 'SetNodeState', args: down, reason });
     } else if (isCurrent && nowMs - lastSeenMs <= input.heartbeatTimeoutMs) {
       if (lastSeenMs < sighting.lastDownMs) continue;
@@ -81,12 +86,30 @@ export function planNodes(input: ControlInput): PlannedCommand[] {
 
 function reasonToMarkDown(
   input: ControlInput,
-  { incarnation, silentMs }: { readonly incarnation: string; readonly silentMs: number },
+  node: StorageNodeEntry,
+  silentMs: number,
   sighting: NodeSighting | null,
 ): string | null {
-  if (input.ended?.has(incarnation) === true) return 'it refuses connections';
+  if (input.ended?.has(node.incarnation) === true) return 'it refuses connections';
+  if (isFrozen(input, node, sighting)) return 'it does not answer a probe';
   if (silentMs > input.heartbeatTimeoutMs) return 'no heartbeat';
   return sighting !== null && isRestarting(input, sighting) ? 'it restarts repeatedly' : null;
+}
+
+/** C6. */
+function isFrozen(
+  { probed, map, nowMs }: ControlInput,
+  node: StorageNodeEntry,
+  sighting: NodeSighting | null,
+): boolean {
+  if (probed?.silent.has(node.incarnation) !== true) return false;
+  if (nowMs - probed.startedMs > PROBE_VALID_MS) return false;
+  if (
+    sighting !== null &&
+    (sighting.lastSeenMs >= probed.startedMs || sighting.downs >= QUICK_DOWNS_MAX)
+  )
+    return false;
+  return [...map.nodes.values()].every(({ zone, state }) => zone === node.zone || state !== 'down');
 }
 
 /** C3. */

@@ -2,9 +2,10 @@ import { hasCode } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 import { awaitsZones } from '@azimuth/placement';
 import type { ClusterMap, ClusterSettings, StorageNodeEntry } from '@azimuth/placement';
+import type { PortState } from '@azimuth/rpc';
 
 import { planNodes, planPlacement } from './control-plan';
-import type { PlannedCommand } from './control-plan';
+import type { ControlInput, PlannedCommand } from './control-plan';
 import type { GroupEndpoint } from './group-endpoint';
 import type { NodeMonitor } from './node-monitor';
 import { RoundLoop } from './round-loop';
@@ -30,8 +31,8 @@ export interface ControllerOptions {
   readonly steadyMs: number;
   /** After a node is down for this long, its slots move, unless its whole zone is down. */
   readonly nodeGraceMs: number;
-  /** True when the process of the node has certainly ended. Never rejects. */
-  readonly refusesConnections: (node: StorageNodeEntry) => Promise<boolean>;
+  /** Checks whether the process of the node runs. Never rejects. */
+  readonly probe: (node: StorageNodeEntry) => Promise<PortState>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -48,6 +49,8 @@ export class Controller {
   #registeredMs: ReadonlyMap<string, number> = new Map();
   /** Incarnations that refused a connection since the last round. */
   #ended = new Set<string>();
+  /** The last probe of a suspected zone. */
+  #probed: ControlInput['probed'];
   #knownNodes = 0;
   #lastJoinMs = 0;
   /** The last map for which there was nothing to plan. */
@@ -75,13 +78,31 @@ export class Controller {
 
   /** Checks whether the process of a storage node has ended, without waiting for its silence. */
   suspect(nodeId: string): void {
-    const { root, clock, refusesConnections } = this.#options;
+    const { root, clock, probe } = this.#options;
     if (!root.isLeader || this.#rounds.isClosed) return;
     const node = root.commands.state.get('node', nodeId);
     if (node?.state !== 'up') return;
     void clock.sleep(PROBE_DELAY_MS).then(async () => {
-      if (!(await refusesConnections(node))) return;
+      if ((await probe(node)) !== 'refuses') return;
       this.#ended.add(node.incarnation);
+      this.wake();
+    });
+  }
+
+  /**
+   * Probes the storage nodes of a zone whose metadata node is silent. Followers do this too, so that
+   * the winner of the election has the result at once.
+   */
+  suspectZone(zone: string): void {
+    const { root, clock, probe } = this.#options;
+    if (this.#rounds.isClosed) return;
+    const startedMs = clock.monotonicMs();
+    const nodes = [...root.commands.state.all('node')].filter(
+      (node) => node.zone === zone && node.state === 'up',
+    );
+    void Promise.all(nodes.map(probe)).then((states) => {
+      const silent = nodes.filter((_, index) => states[index] !== 'answers');
+      this.#probed = { startedMs, silent: new Set(silent.map(({ incarnation }) => incarnation)) };
       this.wake();
     });
   }
@@ -123,6 +144,7 @@ export class Controller {
         sightings: monitor.sightings,
         registeredMs: this.#noteRegistrations(state.map()),
         ended,
+        probed: this.#probed,
         nowMs: clock.monotonicMs(),
         listeningSinceMs,
         heartbeatTimeoutMs: this.#options.heartbeatTimeoutMs,

@@ -10,7 +10,7 @@ import type { MetadataNodeEntry, VolumeStatus } from '@azimuth/proto';
 import {
   dialedAddress,
   peerOf,
-  refusesConnections,
+  probePort,
   serveSession,
   SessionClient,
   startRpcServer,
@@ -45,6 +45,8 @@ import type { SessionServiceOptions } from './session-service';
 
 /** A node that was silent must send steady heartbeats for this long before it counts as up. */
 const STEADY_MS = 1_000;
+/** How long a suspected storage node has to answer a probe. */
+const PROBE_MS = 200;
 /** Enough time for the others to elect a leader without this node and to catch up with its log. */
 const HOLDERS_TIMEOUT_MS = 10_000;
 
@@ -61,6 +63,8 @@ export interface MetadataNodeOptions {
   readonly peers: readonly MetadataPeer[];
   readonly settings: ClusterSettings;
   readonly heartbeatTimeoutMs: number;
+  /** Another metadata node is suspected when it misses its heartbeats for this long. */
+  readonly peerSilenceMs: number;
   /** A group gets a new snapshot after this many log bytes since the last one. */
   readonly snapshotLogBytes: number;
   /** After a node is down for this long, its slots move to other nodes of its zone. */
@@ -173,8 +177,8 @@ export class MetadataNode {
       monitor,
       settings: options.settings,
       ...control,
-      refusesConnections: ({ host, bulkPort: port }) =>
-        refusesConnections(dialedAddress(options.tls.addressMap, { host, port })),
+      probe: ({ host, bulkPort: port }) =>
+        probePort(dialedAddress(options.tls.addressMap, { host, port }), PROBE_MS, clock),
       clock,
       logger,
     });
@@ -254,6 +258,10 @@ export class MetadataNode {
       isHeldByOthers: (group, tail) => askHolders(options, book.peers, group, tail),
       onFinding: (finding) => options.findings.add(finding),
       volume: options.reserve,
+      silenceMs: options.peerSilenceMs,
+      onSilence: (peer, isSilent) => {
+        if (node !== null) node.#onSilence(peer, isSilent);
+      },
       onFatal: (error) => node?.fail(error),
     });
     const network = { book, transport, client };
@@ -328,6 +336,7 @@ export class MetadataNode {
     await this.#network.client.close();
     await this.#server?.close();
     await this.#driver.close();
+    this.#options.local.nodes.silentPeers.clear();
     await this.#closeState();
     this.#starts.settle();
   }
@@ -343,6 +352,16 @@ export class MetadataNode {
     } catch (error) {
       logger.warn({ error }, 'state could not be made durable; the next start rebuilds it');
     }
+  }
+
+  /** The whole machine or zone of a silent peer may be frozen or cut off. */
+  #onSilence(peer: string, isSilent: boolean): void {
+    const { local, logger } = this.#options;
+    local.nodes.silentPeers.set(peer, isSilent);
+    const entry = this.root.commands.state.get('metadata', peer);
+    if (!isSilent || entry === null) return;
+    logger.info({ peer }, 'metadata node missed its heartbeats');
+    this.#controller.suspectZone(entry.zone);
   }
 
   #rebuild(group: string, error: StoreError): void {

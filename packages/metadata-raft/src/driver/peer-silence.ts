@@ -1,0 +1,44 @@
+import type { NodeId } from '../core/message';
+
+/**
+ * A suspicion ends after this many ticks. The time-outs have taken over by then, and a peer that
+ * has returned as a follower sends nothing to the other followers.
+ */
+export const SUSPICION_TICKS = 20;
+
+/**
+ * Suspects peers that have missed several heartbeats. It counts ticks and not time, so a stall of
+ * this process makes no peer look silent.
+ */
+export class PeerSilence {
+  readonly #ticksMax: number;
+  readonly #onChange: (peer: NodeId, isSilent: boolean) => void;
+  /** The ticks since the last message of each peer. Each silence is reported only once. */
+  readonly #ticks = new Map<NodeId, number>();
+
+  constructor(ticksMax: number, onChange: (peer: NodeId, isSilent: boolean) => void) {
+    this.#ticksMax = ticksMax;
+    this.#onChange = onChange;
+  }
+
+  hear(peer: NodeId): void {
+    const wasSilent = (this.#ticks.get(peer) ?? 0) >= this.#ticksMax;
+    this.#ticks.set(peer, 0);
+    if (wasSilent) this.#onChange(peer, false);
+  }
+
+  /** @param isExpected true for a peer that should send heartbeats to this node, or answer ours */
+  tick(isExpected: (peer: NodeId) => boolean): void {
+    for (const [peer, before] of this.#ticks) {
+      if (before < this.#ticksMax && !isExpected(peer)) {
+        this.#ticks.set(peer, 0);
+      } else if (before + 1 < this.#ticksMax + SUSPICION_TICKS) {
+        this.#ticks.set(peer, before + 1);
+        if (before + 1 === this.#ticksMax) this.#onChange(peer, true);
+      } else {
+        this.#ticks.delete(peer);
+        this.#onChange(peer, false);
+      }
+    }
+  }
+}
