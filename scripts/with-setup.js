@@ -51,7 +51,7 @@ function installIfNeeded() {
 }
 
 function start(args) {
-  const program = join(ROOT, 'packages', 'cli', 'dist', 'main.js');
+  const program = join(ROOT, 'packages', 'cli', 'bin', 'azimuth.js');
   const data = args.some((arg) => arg === '--data' || arg.startsWith('--data='))
     ? []
     : ['--data', '.azimuth'];

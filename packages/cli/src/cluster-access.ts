@@ -6,7 +6,7 @@ import { adminConfigPath } from '@azimuth/dev-cluster';
 import type { ClusterMap } from '@azimuth/placement';
 import { loadTlsMaterial } from '@azimuth/rpc';
 import { adminSettingsOf } from '@azimuth/server';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { createStorageInspector } from './storage-inspector';
 import type { StorageInspector } from './storage-inspector';

@@ -5,7 +5,14 @@ import { crc32, crc32c } from '@node-rs/crc32';
 
 import { crc64 } from './crc64';
 import type { DigestAlgorithm } from './data-path';
+import { Md5Lanes } from './md5-lanes';
 import { openXxHash } from './xx-hash';
+
+const LANE_BYTES_MIN = 256 * 1024;
+
+let lanes: Md5Lanes | undefined;
+/** The MD5 of the latest large body, until it is finished. */
+let latest: Digest | null = null;
 
 interface Digest {
   update(bytes: Uint8Array): void;
@@ -23,9 +30,10 @@ export class BodyDigests {
     this.#digests = digests;
   }
 
-  static async open(algorithms: Iterable<DigestAlgorithm>): Promise<BodyDigests> {
+  /** @param sizeBytes the expected size, which only selects the faster method */
+  static async open(algorithms: Iterable<DigestAlgorithm>, sizeBytes = 0): Promise<BodyDigests> {
     const digests = new Map<DigestAlgorithm, Digest>();
-    for (const name of new Set(algorithms)) digests.set(name, await openDigest(name));
+    for (const name of new Set(algorithms)) digests.set(name, await openDigest(name, sizeBytes));
     return new BodyDigests(digests);
   }
 
@@ -41,10 +49,10 @@ export class BodyDigests {
   }
 }
 
-function openDigest(algorithm: DigestAlgorithm): Digest | Promise<Digest> {
+function openDigest(algorithm: DigestAlgorithm, sizeBytes: number): Digest | Promise<Digest> {
   switch (algorithm) {
     case 'MD5':
-      return hashDigest('md5');
+      return sizeBytes < LANE_BYTES_MIN ? hashDigest('md5') : largeMd5Digest();
     case 'SHA1':
       return hashDigest('sha1');
     case 'SHA256':
@@ -64,6 +72,19 @@ function openDigest(algorithm: DigestAlgorithm): Digest | Promise<Digest> {
     default:
       return unreachable(algorithm);
   }
+}
+
+/** OpenSSL is faster for a single upload, and the lanes are faster for uploads that overlap. */
+function largeMd5Digest(): Digest {
+  const digest = latest === null ? hashDigest('md5') : (lanes ??= new Md5Lanes()).open();
+  latest = digest;
+  return {
+    update: (bytes) => digest.update(bytes),
+    finish() {
+      if (latest === digest) latest = null;
+      return digest.finish();
+    },
+  };
 }
 
 function hashDigest(name: string): Digest {

@@ -27,7 +27,7 @@ export function encryptedDataPath(stored: DataPath, keys: BodyKey, firstNumber =
         nonce: systemRandom.bytes(8).toString('hex'),
       };
       nextNumber += 1;
-      const digests = await BodyDigests.open(options.digests);
+      const digests = await BodyDigests.open(options.digests, sizeBytes);
       const readInto: ByteSource['readInto'] = (sink) => {
         const encrypt = encryptingSink(keys, stream, sink);
         return source.readInto((chunk) => {

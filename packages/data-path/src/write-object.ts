@@ -26,7 +26,7 @@ export async function writeObject(
   if (options.signal?.aborted === true) throw new StoreError('CANCELLED');
   const { settings } = context.view.map();
   const { sizeBytes, nominalBytes = sizeBytes } = options;
-  const bodyDigests = await BodyDigests.open(options.digests);
+  const bodyDigests = await BodyDigests.open(options.digests, sizeBytes);
   if (nominalBytes <= settings.inlineBytesMax && options.isBlob !== true) {
     // Inline bytes are stored in the metadata, which also has fewer replicas during an outage.
     if (options.outagePolicy === 'strict') requireWholeGroup(context.view.map(), 'erasure');

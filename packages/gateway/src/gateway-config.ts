@@ -1,6 +1,6 @@
 import { jsonOf, listOf, NODE_CONFIG_SHAPE, portSchema } from '@azimuth/common';
 import { KEY_SERVER_SHAPE } from '@azimuth/encryption';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { parseIpRange } from './auth/policy/ip-range';
 import { tokenIssuersSchema } from './sts/identity-providers';

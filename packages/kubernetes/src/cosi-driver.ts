@@ -8,7 +8,7 @@ import { Provisioner } from '@azimuth/s3-client';
 import type { S3Endpoint } from '@azimuth/s3-client';
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
 import type { handleUnaryCall, ServiceDefinition } from '@grpc/grpc-js';
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** The driver changes no other users. */
 const USER_PREFIX = 'cosi-';

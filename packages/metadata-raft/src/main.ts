@@ -15,7 +15,7 @@ import type { ConfigSources, Service } from '@azimuth/common';
 import { DEFAULT_GROUP_PLAN_OPTIONS } from '@azimuth/placement';
 import type { ClusterSettings } from '@azimuth/placement';
 import { loadTlsMaterial } from '@azimuth/rpc';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { openFileVolume } from './disk/file-volume';
 import { VolumeReserve } from './disk/volume-reserve';

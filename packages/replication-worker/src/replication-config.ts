@@ -1,6 +1,6 @@
 import { NODE_CONFIG_SHAPE } from '@azimuth/common';
 import { KEY_SERVER_SHAPE } from '@azimuth/encryption';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { parseBandwidthPeriod } from './bandwidth';
 

@@ -1,6 +1,6 @@
 import { createLogger, NODE_CONFIG_SHAPE, parseConfig, startAdminServer } from '@azimuth/common';
 import type { Service } from '@azimuth/common';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { NodeSet } from './node-set';
 import { ROLES } from './roles';

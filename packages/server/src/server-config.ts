@@ -2,7 +2,7 @@ import { networkInterfaces } from 'node:os';
 
 import { listOf, NODE_CONFIG_SHAPE, parseConfig, StoreError } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { ROLES } from './roles';
 

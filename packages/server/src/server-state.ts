@@ -12,7 +12,7 @@ import {
   writeDurably,
 } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import type { ServerConfig } from './server-config';
 

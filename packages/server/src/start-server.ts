@@ -8,7 +8,7 @@ import type { RunningServer } from './run-server';
 /** Linux keeps the files of this directory in memory. */
 const MEMORY_DIRECTORY = '/dev/shm';
 /** The built file. The path is correct from both `src/` and `dist/`. */
-const THREAD = join(__dirname, '..', 'dist', 'server-thread.js');
+const THREAD = join(__dirname, '..', 'dist', 'server-thread.bundle.js');
 
 export interface TestServerOptions {
   /**

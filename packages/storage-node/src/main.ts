@@ -11,7 +11,7 @@ import {
   systemRandom,
 } from '@azimuth/common';
 import { loadTlsMaterial } from '@azimuth/rpc';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { startStorageNode } from './storage-node';
 import type { StorageNode } from './storage-node';

@@ -16,7 +16,7 @@ import type { ControlAction, ProcessDocument, RegionDocument } from '@azimuth/de
 import { freePort } from './free-port';
 
 /** The built command line program. The path is correct from both `src/` and `dist/`. */
-export const PROGRAM = join(__dirname, '..', '..', 'cli', 'dist', 'main.js');
+export const PROGRAM = join(__dirname, '..', '..', 'cli', 'bin', 'azimuth.js');
 const START_TIMEOUT_MS = 150_000;
 const STOP_TIMEOUT_MS = 25_000;
 const POLL_MS = 100;

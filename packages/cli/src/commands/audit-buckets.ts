@@ -10,7 +10,7 @@ import {
 import type { AuditedBucket, Baseline } from '@azimuth/gateway';
 import type { Command } from 'commander';
 import { InvalidArgumentError, Option } from 'commander';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import type { CliContext } from '../cli-context';
 import type { ClusterAccess } from '../cluster-access';

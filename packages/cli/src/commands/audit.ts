@@ -4,7 +4,7 @@ import { indexGroupsOf } from '@azimuth/clients';
 import { counted, StoreError } from '@azimuth/common';
 import type { LockDecision } from '@azimuth/proto';
 import { Command } from 'commander';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import type { CliContext } from '../cli-context';
 import { requireMap, runAgainstCluster } from '../cluster-access';

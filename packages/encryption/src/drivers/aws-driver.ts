@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { secretSchema, StoreError } from '@azimuth/common';
 import type { Clock, StoreErrorCode } from '@azimuth/common';
 import { S3Session } from '@azimuth/s3-client';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { dataKeySchema, KEY_SERVER_TIMEOUT_MS } from './key-driver';
 import type { KeyDriver } from './key-driver';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 
 export const KEY_SERVER_TIMEOUT_MS = 3_000;
 

@@ -1,6 +1,6 @@
 import { jsonOf, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { awsDriver, awsSchema } from './aws-driver';
 import { CachedDriver } from './cached-driver';

@@ -1,5 +1,5 @@
 import { required, secretSchema, Semaphore, StoreError, systemRandom } from '@azimuth/common';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { keyNotFound } from '../keyring';
 import { CKR, CryptokiError, loadCryptoki } from './cryptoki';

@@ -1,5 +1,5 @@
 import { secretSchema, StoreError } from '@azimuth/common';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { keyNotFound } from '../keyring';
 import { dataKeySchema, KEY_SERVER_TIMEOUT_MS } from './key-driver';

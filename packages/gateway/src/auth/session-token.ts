@@ -4,7 +4,7 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import type { Random } from '@azimuth/common';
 import { assert } from '@azimuth/common';
 import type { TokenKeyRecord } from '@azimuth/proto';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { S3Error } from '../message/s3-error';
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 
 import { hasCode, requireStrongCredentials, StoreError } from '@azimuth/common';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { policyArn } from '../auth/arn';
 import { builtInPolicies } from '../auth/managed-policies';

@@ -1,6 +1,6 @@
 import { requireEnabled } from '@azimuth/encryption';
 import type { KeyRecord } from '@azimuth/encryption';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import {
   KeyId,

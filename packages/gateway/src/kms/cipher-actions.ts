@@ -1,5 +1,5 @@
 import { systemRandom } from '@azimuth/common';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import type { KeyUse } from '../auth/key-access';
 import { allowedKey, Context, KeyId, kmsAction, KmsError } from './kms-action';

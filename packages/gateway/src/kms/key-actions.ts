@@ -1,7 +1,7 @@
 import { DAY_MS } from '@azimuth/bucket-rules';
 import { requireEnabled } from '@azimuth/encryption';
 import type { KeyRecord } from '@azimuth/encryption';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { S3Error } from '../message/s3-error';
 import {

@@ -1,6 +1,6 @@
 import { requireEnabled } from '@azimuth/encryption';
 import type { KeyRecord, Kms } from '@azimuth/encryption';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import type { RequestAccess } from '../auth/authorize';
 import { NO_BUCKET, requireKeyAccess } from '../auth/key-access';

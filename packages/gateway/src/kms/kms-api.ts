@@ -3,7 +3,7 @@ import type { ClusterView } from '@azimuth/clients';
 import { AssertionError, jsonOf, StoreError } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import type { Kms } from '@azimuth/encryption';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import type { Authenticator } from '../auth/authenticate';
 import { accessOf } from '../auth/authorize';

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { systemRandom } from '@azimuth/common';
 import { requireEnabled } from '@azimuth/encryption';
 import type { KeyRecord } from '@azimuth/encryption';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { requireKeyAccess } from '../auth/key-access';
 import type { GuardedKey } from '../auth/key-access';

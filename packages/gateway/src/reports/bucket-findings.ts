@@ -2,7 +2,7 @@
 import { exceedsQuota, SSE_ALGORITHMS } from '@azimuth/bucket-rules';
 import type { Quota } from '@azimuth/bucket-rules';
 import type { MeteredUsage } from '@azimuth/proto';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { EVERYBODY } from './bucket-reach';
 import type { Reach } from './bucket-reach';

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 
 import { counted, jsonOf } from '@azimuth/common';
-import { z } from 'zod';
+import * as z from 'zod';
 
 const endSchema = z.object({ length: z.int().min(0), hash: z.string(), timeMs: z.number() });
 const fileSchema = z.object({

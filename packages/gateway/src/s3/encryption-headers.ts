@@ -6,7 +6,7 @@ import { jsonOf } from '@azimuth/common';
 import type { EncryptionContext } from '@azimuth/encryption';
 import { usesKms } from '@azimuth/proto';
 import type { BucketRecord, VersionEncryption } from '@azimuth/proto';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import type { Headers } from '../message/headers';
 import { invalidArgument, invalidRequest, S3Error } from '../message/s3-error';

@@ -1,5 +1,5 @@
 import type { ListPosition } from '@azimuth/proto';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import type { Query } from '../message/query';
 import { invalidArgument } from '../message/s3-error';

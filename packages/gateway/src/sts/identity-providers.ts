@@ -6,7 +6,7 @@ import type { Clock, Logger } from '@azimuth/common';
 import { StoreError } from '@azimuth/common';
 import type { OidcProviderRecord } from '@azimuth/proto';
 import { identityName } from '@azimuth/proto';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import type { FetchProviderDocument, FetchRules } from './fetch-provider-document';
 import { IssuerKeys } from './issuer-keys';

@@ -1,6 +1,6 @@
 import type { Clock, Logger } from '@azimuth/common';
 import { Semaphore, StoreError } from '@azimuth/common';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { QueryError } from '../query/query-error';
 import type { FetchProviderDocument, FetchRules } from './fetch-provider-document';

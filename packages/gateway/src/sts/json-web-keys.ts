@@ -2,7 +2,7 @@ import { createPublicKey } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
 
 import { StoreError } from '@azimuth/common';
-import { z } from 'zod';
+import * as z from 'zod';
 
 const KEYS_MAX = 64;
 const RSA_BITS_MIN = 2_048;

@@ -1,6 +1,6 @@
 import { verify } from 'node:crypto';
 
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { QueryError } from '../query/query-error';
 import type { TokenKey } from './json-web-keys';

@@ -54,7 +54,7 @@ export class Controller {
   #knownNodes = 0;
   #lastJoinMs = 0;
   /** The last map for which there was nothing to plan. */
-  #restedMap: ClusterMap | null = null;
+  #rested: { readonly map: ClusterMap; readonly isSettled: boolean } | null = null;
 
   constructor(options: ControllerOptions) {
     this.#options = options;
@@ -173,9 +173,9 @@ export class Controller {
     const isSettled = quietMs >= SETTLE_MS;
     // Without a new map, only the grace periods of nodes that are down can change the plan.
     const isAnyDown = [...map.nodes.values()].some(({ state }) => state === 'down');
-    if (map === this.#restedMap && !isAnyDown) return [];
+    if (map === this.#rested?.map && isSettled === this.#rested.isSettled && !isAnyDown) return [];
     const plan = planPlacement(map, { isSettled, nowMs: root.nowMs(), nodeGraceMs });
-    this.#restedMap = plan.length === 0 && isSettled ? map : null;
+    this.#rested = plan.length === 0 ? { map, isSettled } : null;
     return plan;
   }
 

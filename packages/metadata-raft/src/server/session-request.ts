@@ -1,7 +1,7 @@
 import { StoreError } from '@azimuth/common';
 import { decodeRecord } from '@azimuth/proto';
 import type { SessionRequest } from '@azimuth/proto';
-import { z } from 'zod';
+import * as z from 'zod';
 
 const count = z.number().min(0).max(Number.MAX_SAFE_INTEGER);
 const TEXT_LENGTH_MAX = 256;

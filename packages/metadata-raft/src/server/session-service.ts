@@ -39,7 +39,9 @@ const WATCH_MS_MAX = 10_000;
 /**
  * Watches end at multiples of this time, so that watches with the same end share one confirmation.
  */
-const WATCH_GRID_MS = 250;
+const WATCH_GRID_MS = 1_000;
+/** Timers fire a little early. The watch would then wait again, and need another confirmation. */
+const TIMER_SLACK_MS = 5;
 
 /**
  * The answer to these commands waits until the gateways have the change: see {@link
@@ -266,12 +268,13 @@ export class SessionService {
     const { commands } = root;
     const waitMsBounded = Math.min(Math.max(0, waitMs), WATCH_MS_MAX);
     let deadlineMs = clock.monotonicMs() + waitMsBounded;
-    if (waitMsBounded > WATCH_GRID_MS) deadlineMs -= deadlineMs % WATCH_GRID_MS;
+    if (waitMsBounded >= WATCH_GRID_MS) deadlineMs -= deadlineMs % WATCH_GRID_MS;
     for (;;) {
       const waitableMs = deadlineMs - clock.monotonicMs();
       const isCurrent = isInitialized(commands) && commands.state.counters.mapVersion === since;
       // No confirmation is needed before the wait, because nothing is answered before it.
-      if (waitableMs > 0 && isCurrent && root.isLeader) await this.#nextChange(waitableMs);
+      if (waitableMs > 0 && isCurrent && root.isLeader)
+        await this.#nextChange(waitableMs + TIMER_SLACK_MS);
       await root.confirm();
       const result = isInitialized(commands) ? watchResult(commands, request) : null;
       const leftMs = deadlineMs - clock.monotonicMs();

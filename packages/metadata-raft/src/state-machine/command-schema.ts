@@ -17,7 +17,7 @@ import {
   WALK_PURPOSES,
 } from '@azimuth/proto';
 import { StoreError } from '@azimuth/common';
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { identityChange } from './identity-schema';
 import { isCount, isHexId, isObjectKey, isPlainCommit, isStream } from './plain-commit';

@@ -1,6 +1,6 @@
 import type { IdentityChange, IdentityKind } from '@azimuth/proto';
 import { IDENTITY_KINDS } from '@azimuth/proto';
-import { z } from 'zod';
+import * as z from 'zod';
 
 /**
  * The schema of identities. The gateway that creates a policy also checks the content of the

@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { S3Error } from '../../message/s3-error';
 

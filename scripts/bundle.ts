@@ -1,0 +1,40 @@
+/**
+ * Joins the program and its libraries into one file. Node needs a second to load them as 1,500
+ * files, and in one scope a call between packages needs no getter.
+ */
+import { join } from 'node:path';
+
+import { buildSync } from 'esbuild';
+
+/** Native modules find their binaries by their own path. */
+const NATIVE = ['@node-rs/crc32', 'level', 'koffi', 'msgpackr-extract'];
+/** Most servers never load these, so they should not parse them either. */
+const RARELY_USED = [
+  '@nats-io/*',
+  '@platformatic/kafka',
+  '@redis/client',
+  'amqplib',
+  'hyparquet-writer',
+];
+
+buildSync({
+  absWorkingDir: join(__dirname, '..', 'packages'),
+  // Each bundle lies in a `dist/`, so that paths from `__dirname` stay correct.
+  entryPoints: {
+    'cli/dist/main.bundle': './cli/src/main.ts',
+    'server/dist/server-thread.bundle': './server/src/server-thread.ts',
+  },
+  outdir: '.',
+  bundle: true,
+  platform: 'node',
+  target: 'node20',
+  conditions: ['source'],
+  external: [...NATIVE, ...RARELY_USED],
+  // Names stay, for stack traces and profiles. Without comments the text is ASCII, which V8 keeps in
+  // half the memory.
+  minifyWhitespace: true,
+  legalComments: 'linked',
+  lineLimit: 200,
+  sourcemap: true,
+  sourcesContent: false,
+});
