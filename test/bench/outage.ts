@@ -21,6 +21,8 @@ export const FAULTS = [
 export interface Gap {
   /** The longest time in which no request succeeded. */
   readonly seconds: number;
+  /** The duration of the slowest request that ended after the fault. */
+  readonly slowestSeconds: number;
   readonly failed: number;
 }
 
@@ -55,7 +57,7 @@ async function gapOf(
   faultMs: number,
   endMs: number,
 ): Promise<Gap> {
-  let [lastMs, longestMs, failed] = [faultMs, 0, 0];
+  let [lastMs, longestMs, slowestMs, failed] = [faultMs, 0, 0, 0];
   const succeeded = (): void => {
     const nowMs = Math.max(faultMs, Math.min(performance.now(), endMs));
     longestMs = Math.max(longestMs, nowMs - lastMs);
@@ -63,13 +65,19 @@ async function gapOf(
   };
   const work = async (): Promise<void> => {
     while (performance.now() < endMs) {
+      const startedMs = Math.max(faultMs, performance.now());
       await request().then(succeeded, (error: unknown) => {
         failed += 1;
         if (failed === 1) process.stderr.write(`  first failure: ${String(error)}\n`);
       });
+      slowestMs = Math.max(slowestMs, performance.now() - startedMs);
       await pause(THINK_MS);
     }
   };
   await Promise.all(Array.from({ length: CLIENTS }, work));
-  return { seconds: Math.max(longestMs, endMs - lastMs) / 1000, failed };
+  return {
+    seconds: Math.max(longestMs, endMs - lastMs) / 1000,
+    slowestSeconds: slowestMs / 1000,
+    failed,
+  };
 }

@@ -129,6 +129,7 @@ async function compareOutages(stores: readonly Store[], seconds: number): Promis
         name,
         read.seconds.toFixed(2),
         write.seconds.toFixed(2),
+        Math.max(read.slowestSeconds, write.slowestSeconds).toFixed(2),
         `${read.failed + write.failed}`,
       ]);
     }
@@ -138,6 +139,7 @@ async function compareOutages(stores: readonly Store[], seconds: number): Promis
       `one machine out for ${seconds} s`,
       's without a read',
       's without a write',
+      'slowest request, s',
       'failed requests',
     ],
     rows,

@@ -143,7 +143,7 @@ export async function withStore<T>(
   }
 }
 
-function programOf(checkout: string): string {
+export function programOf(checkout: string): string {
   return join(checkout, 'packages', 'cli', 'bin', 'azimuth.js');
 }
 
@@ -255,9 +255,16 @@ const seaweedfs: Store = {
       join(PROGRAMS, 'weed'),
       SEAWEEDFS,
     ]);
+    // By default, gRPC adds 10,000 to a port. An outgoing connection may have taken that one.
     const run = (command: string, port: number, ...flags: string[]): number =>
-      site.run(program, [command, `-ip=${HOST}`, `-port=${port}`, ...flags]);
-    const master = `-master=${HOST}:${site.port(0, 2)}`;
+      site.run(program, [
+        command,
+        `-ip=${HOST}`,
+        `-port=${port}`,
+        `-port.grpc=${port + 1}`,
+        ...flags,
+      ]);
+    const master = `-master=${HOST}:${site.port(0, 2)}.${site.port(0, 3)}`;
     const config = join(site.directory, 's3.json');
     const { accessKey, secretKey } = KEYS;
     const identities = [
@@ -268,7 +275,14 @@ const seaweedfs: Store = {
       },
     ];
     writeFileSync(config, JSON.stringify({ identities }));
-    const s3 = ['-s3', `-s3.port=${site.port(0)}`, `-s3.config=${config}`];
+    const s3 = [
+      '-s3',
+      `-s3.port=${site.port(0)}`,
+      `-s3.port.grpc=${site.port(0, 1)}`,
+      '-s3.port.iceberg=0',
+      '-s3.port.lance=0',
+      `-s3.config=${config}`,
+    ];
     const central = [
       run(
         'master',

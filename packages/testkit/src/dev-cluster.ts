@@ -119,6 +119,8 @@ export interface DevCluster {
 export interface DevClusterStart {
   /** Default: a new directory, which `stop` removes. */
   readonly directory?: string;
+  /** The program of another build. Default: `PROGRAM`. */
+  readonly program?: string;
   /** Default: a free port. */
   readonly port?: number;
   /** More arguments for `azimuth dev`. */
@@ -140,11 +142,15 @@ export async function startDevCluster(options: DevClusterStart = {}): Promise<De
   if (options.directory === undefined) ownDirectories.add(directory);
   const port = options.port ?? (await freePort(2 * REGION_PORT_STEP));
   const args = ['dev', '--data', directory, '--port', `${port}`, '--exit-with-parent'];
-  const launcher = spawn(process.execPath, [PROGRAM, ...args, ...(options.args ?? [])], {
-    stdio: ['pipe', 'pipe', 'pipe'],
-    // Use a separate process group, so that all its processes can be killed at once.
-    detached: true,
-  });
+  const launcher = spawn(
+    process.execPath,
+    [options.program ?? PROGRAM, ...args, ...(options.args ?? [])],
+    {
+      stdio: ['pipe', 'pipe', 'pipe'],
+      // Use a separate process group, so that all its processes can be killed at once.
+      detached: true,
+    },
+  );
   launchers.add(launcher);
   const ended = new Promise<void>((resolve) => {
     launcher.once('exit', () => {

@@ -245,20 +245,28 @@ export class MetadataDriver implements TransportReceiver {
   /** Elects new leaders for the groups that `from` led, without waiting for the election timeout. */
   disconnected(from: NodeId): void {
     if (this.#state !== 'running') return;
-    const { clock, nodeId } = this.#options;
     for (const { node } of this.#groups.values()) {
-      if (!node.forgetLeader(from)) continue;
-      const voters = node.membership().configuration.voters.filter((id) => id !== from);
-      const rank = voters.filter((id) => id < nodeId).length;
-      // Later and slower rounds follow a split vote, or a pre-vote that came too early.
-      for (const slowness of [1, 2, 4]) {
-        const turn = 2 * voters.length * (slowness - 1) + rank * slowness;
-        clock.schedule(EARLY_ELECTION_MS + turn * EARLY_ELECTION_STEP_MS, () => {
-          if (this.#state !== 'running' || node.leader !== null) return;
-          this.#guard(() => node.campaign());
-          this.#wake();
-        });
-      }
+      if (node.forgetLeader(from)) this.#campaignEarly(node, from);
+    }
+  }
+
+  /** Call this when the peers can reach this node. They refuse its pre-vote if they have a leader. */
+  seekLeaders(): void {
+    for (const { node } of this.#groups.values()) this.#campaignEarly(node, null);
+  }
+
+  #campaignEarly(node: RaftNode, lost: NodeId | null): void {
+    const { clock, nodeId } = this.#options;
+    const voters = node.membership().configuration.voters.filter((id) => id !== lost);
+    const rank = voters.filter((id) => id < nodeId).length;
+    // Later and slower rounds follow a split vote, or a pre-vote that came too early.
+    for (const slowness of [1, 2, 4]) {
+      const turn = 2 * voters.length * (slowness - 1) + rank * slowness;
+      clock.schedule(EARLY_ELECTION_MS + turn * EARLY_ELECTION_STEP_MS, () => {
+        if (this.#state !== 'running' || node.leader !== null) return;
+        this.#guard(() => node.campaign());
+        this.#wake();
+      });
     }
   }
 

@@ -278,6 +278,7 @@ export class MetadataNode {
       this.#network.transport.registration,
     ]);
     local.nodes.metadata.set(nodeId, (body, peer) => this.service.handle(body, peer));
+    this.#driver.seekLeaders();
     this.#time.start();
     this.#controller.start();
     this.guard.start();

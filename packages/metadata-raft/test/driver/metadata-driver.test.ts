@@ -105,6 +105,38 @@ describe('metadata driver over real files', () => {
     }
   });
 
+  describe('without waiting for the election timeout', () => {
+    /** Starts n1 as the leader of two followers whose election timeout never comes. */
+    async function startBehindLeader(silenceMs: number): Promise<readonly Node[]> {
+      const raft = {
+        ...DEFAULT_RAFT_CONFIG,
+        electionTimeoutTicksMin: 1e6,
+        electionTimeoutTicksMax: 2e6,
+      };
+      const followers = await Promise.all(
+        ['n2', 'n3'].map((id) => cluster.start(id, { raft, silenceMs })),
+      );
+      await cluster.start('n1');
+      await eventually(() => followers.every(({ group }) => group.leader() === 'n1'));
+      return followers;
+    }
+
+    it('replaces a leader that misses its heartbeats', async () => {
+      await startBehindLeader(200);
+      await cluster.stop('n1');
+      expect((await cluster.leader()).id).not.toBe('n1');
+    });
+
+    it('replaces a leader whose connections end', async () => {
+      const followers = await startBehindLeader(3_600_000);
+      await cluster.stop('n1');
+      // The messages on their way arrive before the end of a connection.
+      await new Promise(setImmediate);
+      for (const { driver } of followers) driver.disconnected('n1');
+      expect((await cluster.leader()).id).not.toBe('n1');
+    });
+  });
+
   it('lets a follower apply in large batches, and a leader at once', async () => {
     const leader = await cluster.start('n1');
     const follower = await cluster.start('n2', { tickMs: 3_600_000 });

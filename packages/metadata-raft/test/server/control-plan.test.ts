@@ -152,6 +152,40 @@ describe('plan of the root leader for nodes', () => {
     );
   });
 
+  describe('C6: a node that fails a probe', () => {
+    function planAfterProbe({ states = {}, heardMs = 9_000, nowMs = 10_000, downs = 0 }) {
+      const map = mapOf(states);
+      const nodes = new Map(map.nodes).set('b-1', {
+        ...map.nodes.get('b-1')!,
+        incarnation: 'probed',
+      });
+      const monitor = heard({ 'b-1': [heardMs] }, 'probed');
+      const sightings = new Map([
+        ['b-1', { ...monitor.sightings.get('b-1')!, steadySinceMs: 0, downs }],
+      ]);
+      const probed = { startedMs: 9_800, silent: new Set(['probed']) };
+      return planNodes(
+        input({ map: { ...map, nodes }, sightings, probed, nowMs, listeningSinceMs: 9_900 }),
+      );
+    }
+
+    it.each([
+      ['under a new leader', {}],
+      ['beside a node of its zone that is down', { states: { 'b-2': 'down' } }],
+    ])('is down at once %s', (_, story) => {
+      expect(planAfterProbe(story)).toMatchObject([{ args: { nodeId: 'b-1', state: 'down' } }]);
+    });
+
+    it.each([
+      ['it has sent a heartbeat since', { heardMs: 9_900 }],
+      ['the probe is old', { nowMs: 11_400 }],
+      ['a node of another zone is down', { states: { 'c-1': 'down' } }],
+      ['it flaps', { downs: 2 }],
+    ])('stays up when %s', (_, story) => {
+      expect(planAfterProbe(story)).toEqual([]);
+    });
+  });
+
   it('C1: a node that has just registered has the whole time-out for its first heartbeat', () => {
     const known = { map: mapOf(), sightings: new Map(), registeredMs: new Map([['i1', 60_000]]) };
     expect(planNodes(input({ ...known, nowMs: 62_000 }))).toEqual([]);

@@ -1,0 +1,40 @@
+import { PeerSilence, SUSPICION_TICKS } from '../../src/driver/peer-silence';
+
+function story() {
+  const changes: boolean[] = [];
+  const silence = new PeerSilence(6, (_, isSilent) => changes.push(isSilent));
+  const tick = (count: number, isExpected = true): void => {
+    for (let done = 0; done < count; done += 1) silence.tick(() => isExpected);
+  };
+  silence.hear('peer');
+  return { changes, silence, tick };
+}
+
+describe('the silence of a peer', () => {
+  it('is reported after its missed heartbeats, and ends with its next message', () => {
+    const { changes, silence, tick } = story();
+    tick(5);
+    expect(changes).toEqual([]);
+    tick(1);
+    expect(changes).toEqual([true]);
+    silence.hear('peer');
+    tick(5);
+    expect(changes).toEqual([true, false]);
+  });
+
+  it('does not count between two followers', () => {
+    const { changes, tick } = story();
+    tick(100, false);
+    tick(5);
+    expect(changes).toEqual([]);
+  });
+
+  it('outlasts the election, then ends by itself, and is not reported again', () => {
+    const { changes, tick } = story();
+    tick(6);
+    tick(SUSPICION_TICKS - 1, false);
+    expect(changes).toEqual([true]);
+    tick(100);
+    expect(changes).toEqual([true, false]);
+  });
+});
