@@ -125,6 +125,8 @@ function moveAway(input: MetadataPlanInput, view: GroupView): MetadataStep | nul
 }
 
 function evenOut(input: MetadataPlanInput): MetadataStep | null {
+  // `root` has little work. Beside the only index group, it shares the messages of its heartbeats.
+  if (input.groups.filter(({ group }) => group !== 'root').length < 2) return null;
   if (input.groups.length < input.groupCount) return null;
   for (const view of input.groups) {
     const from = input.nodes.find(({ nodeId }) => nodeId === view.leader);

@@ -162,6 +162,20 @@ describe('the plan of metadata nodes', () => {
     ]);
   });
 
+  it('leaves root beside the only index group', () => {
+    const voters = ['a1', 'b1', 'c1'];
+    const groups = ['index-0', 'root'].map((group) => view(group, 'a1', voters));
+    expect(
+      planMetadata(
+        input(
+          voters.map((id) => node(id)),
+          groups,
+          true,
+        ),
+      ),
+    ).toEqual([]);
+  });
+
   it('evens leaders out over zones and nodes, and comes to rest (P3)', () => {
     const nodes = ['a1', 'a2', 'b1', 'b2', 'c1'].map((nodeId) => node(nodeId));
     const voters = nodes.map(({ nodeId }) => nodeId);
