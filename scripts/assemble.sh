@@ -18,6 +18,6 @@ npm sbom --sbom-format cyclonedx --omit=dev --package-lock-only --workspace @azi
   delete sbom.metadata.timestamp;
   fs.writeFileSync("sbom.cdx.json", JSON.stringify(sbom));'
 rm -r packages/testkit .npmrc package-lock.json
-find . -type f \( -name '*.map' -o -name '*.ts' -o -name '*.[cm]ts' \) -delete
+find . -type f \( -name '*.map' -o -name '*.ts' -o -name '*.[cm]ts' \) ! -name 'main.bundle.*' -delete
 chmod -R u=rwX,go=rX .
 find . -exec touch --no-dereference --date "@${SOURCE_DATE_EPOCH:-0}" {} +

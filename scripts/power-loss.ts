@@ -189,6 +189,8 @@ class PowerLoss implements Run {
 
   async runCycle(cycle: number): Promise<void> {
     const cluster = this.#requireCluster();
+    // Every second cut meets two servers beside a zone with a process for each node.
+    if (cycle % 2 === 0) await cluster.zone('separate', 'b');
     const random = seededRandom(this.#seed + cycle);
     const workload = new Workload(cluster, BUCKET, this.#seed + cycle * 1_000);
     this.#workloads.push(workload);

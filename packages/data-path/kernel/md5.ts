@@ -34,8 +34,10 @@ function advance<T>(lengthBytes: usize, isPair: bool): void {
   for (let offset: usize = 0; offset < lengthBytes; offset += 64) {
     take<T>(SOURCES, offset, WORDS);
     if (isPair) take<T>(SOURCES + size, offset, WORDS + SET_BYTES);
-    let a = load<T>(STATES), b = load<T>(STATES, 32), c = load<T>(STATES, 64), d = load<T>(STATES, 96);
-    let e = load<T>(second), f = load<T>(second, 32), g = load<T>(second, 64), h = load<T>(second, 96);
+    let a = load<T>(STATES), b = load<T>(STATES, 32);
+    let c = load<T>(STATES, 64), d = load<T>(STATES, 96);
+    let e = load<T>(second), f = load<T>(second, 32);
+    let g = load<T>(second, 64), h = load<T>(second, 96);
     // Short loops keep the two sets interleaved. In straight code, V8 11 separates them again.
     for (let k = SINES + 0, w = WORDS; k < SINES + 64; k += 16, w += 4 * size) {
       a = step<T>(1, a, b, c, d, load<T>(w, 0 * size), k + 0, 7);

@@ -11,6 +11,9 @@ import type { DataPathContext } from './data-path-context';
 import { StripeWriter } from './stripe-writer';
 import type { WrittenBlob } from './stripe-writer';
 
+/** See W3 of `StripeWriter`. A failure here makes the client send the whole body again. */
+const PATIENCE_MS = 3_000;
+
 /** Stores a body stripe by stripe. One stripe is filled while the previous one is sent. */
 export async function writeStreamed(
   context: DataPathContext,
@@ -30,7 +33,7 @@ export async function writeStreamed(
   };
   const chosen = await chooseGroup(context, request);
   const blobId = newBlobId(indexSlot, context.clock.wallMs(), context.random);
-  const writer = new StripeWriter(context, chosen, { blobId, sizeBytes }, signal);
+  const writer = new StripeWriter(context, chosen, { blobId, sizeBytes }, signal, PATIENCE_MS);
   const pipeline = new StripePipeline(context, writer, options.bodyDigests);
   try {
     await source.readInto((chunk) => pipeline.push(chunk));

@@ -63,7 +63,8 @@ export interface Stripe {
  * W2: it fails at once when the shards that have not failed cannot reach W1 any more.
  * W3: it does not wait for a shard whose node the leader has marked down. A frozen node does not
  *     reset its connections, and the time-outs are longer than the leader needs to open groups
- *     without it.
+ *     without it. A write that cannot be repeated first gives the shard `patienceMs` to make
+ *     progress, because a short stall is enough to be marked down.
  * W4: a shard does not count when its slot has moved to another disk meanwhile, because readers
  *     look for it there. A shard whose slot is moving is reported as missing, because the move may
  *     have copied the slot before the shard was there. For the same reason no shard counts in a
@@ -81,6 +82,9 @@ export class StripeWriter {
   readonly #tails = new Map<number, Promise<void>>();
   /** Indexes of the durable shards. */
   readonly #acked = new Set<number>();
+  readonly #patienceMs: number;
+  /** When each shard last took a block. */
+  readonly #progressMs: number[] = [];
   readonly #cancel = (): void => this.#fail(new StoreError('CANCELLED'));
   #cancelNodeCheck: (() => void) | null = null;
   #failure: StoreError | null = null;
@@ -91,12 +95,14 @@ export class StripeWriter {
     chosen: ChosenGroup,
     blob: { readonly blobId: string; readonly sizeBytes: number },
     signal: AbortSignal | undefined,
+    patienceMs = 0,
   ) {
     const { map, group } = chosen;
     const { blockBytes } = map.settings;
     this.#context = context;
     this.#chosen = chosen;
     this.#signal = signal;
+    this.#patienceMs = patienceMs;
     this.blob = {
       blobId: blob.blobId,
       pgId: group.pgId,
@@ -184,6 +190,7 @@ export class StripeWriter {
     );
     this.#writers.set(shardIndex, writer);
     this.#tails.set(shardIndex, Promise.resolve());
+    this.#progressMs[shardIndex] = this.#context.clock.monotonicMs();
   }
 
   /** Never rejects: a failed shard is dropped and the others continue. */
@@ -191,6 +198,7 @@ export class StripeWriter {
     if (!this.#writers.has(shardIndex)) return;
     try {
       await writer.write(block);
+      this.#progressMs[shardIndex] = this.#context.clock.monotonicMs();
     } catch (error) {
       this.#drop(shardIndex, error);
     }
@@ -256,6 +264,8 @@ export class StripeWriter {
     for (const shardIndex of [...this.#writers.keys()]) {
       const diskId = required(this.#chosen.group.slots[shardIndex], 'disk of the slot');
       if (this.#acked.has(shardIndex) || isDiskReadable(map, diskId)) continue;
+      const progressMs = required(this.#progressMs[shardIndex], 'progress of the shard');
+      if (this.#context.clock.monotonicMs() - progressMs < this.#patienceMs) continue;
       this.#drop(shardIndex, new StoreError('UNAVAILABLE', { diskId, reason: 'its node is down' }));
     }
   }

@@ -250,6 +250,17 @@ describe('the acknowledgement rule', () => {
     expect(fixture.clock.monotonicMs() - startedMs).toBeLessThan(2_000);
   });
 
+  it('W3: a streamed body outlasts a stall for which the leader has marked a zone down', async () => {
+    const fixture = makeFixture({ map: makeMap(makeGroups().slice(0, 2)) });
+    for (const disk of ['c0', 'c1'])
+      fixture.storage.faults.set(disk, { kind: 'slow', delayMs: 1_500 });
+    fixture.clock.schedule(800, () => {
+      fixture.view.current = withoutZoneC(fixture.view.current);
+    });
+    const { data } = await fixture.write(makeBody(4 * STRIPE));
+    expect(data).toMatchObject({ blobs: [{ isReduced: false }], missing: [] });
+  });
+
   it('a buffered body moves to a reduced group once the leader opens one', async () => {
     const fixture = makeFixture({ map: makeMap(makeGroups().slice(0, 2)) });
     const lost = { kind: 'refuse', code: 'UNAVAILABLE' } as const;

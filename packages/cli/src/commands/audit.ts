@@ -1,7 +1,7 @@
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 
 import { indexGroupsOf } from '@azimuth/clients';
-import { counted, StoreError } from '@azimuth/common';
+import { counted, StoreError, writeDurably } from '@azimuth/common';
 import type { LockDecision } from '@azimuth/proto';
 import { Command } from 'commander';
 import * as z from 'zod';
@@ -79,10 +79,7 @@ async function verify(
   }
   print(problems === 0 ? 'the lock trail is intact' : `found ${counted(problems, 'problem')}`);
   if (problems > 0) process.exitCode = 1;
-  else if (file !== undefined) {
-    writeFileSync(`${file}.new`, `${JSON.stringify(anchors)}\n`, { flush: true });
-    renameSync(`${file}.new`, file);
-  }
+  else if (file !== undefined) writeDurably(file, `${JSON.stringify(anchors)}\n`);
 }
 
 function readAnchors(file: string): Record<string, TrailAnchor> {

@@ -90,8 +90,8 @@ export class Controller {
   }
 
   /**
-   * Probes the storage nodes of a zone whose metadata node is silent. Followers do this too, so that
-   * the winner of the election has the result at once.
+   * Probes the storage nodes of a zone whose metadata node is silent. Followers do this too, so
+   * that the winner of the election has the result at once.
    */
   suspectZone(zone: string): void {
     const { root, clock, probe } = this.#options;
