@@ -17,13 +17,8 @@ x-server: &server
   restart: unless-stopped
   stop_grace_period: 60s
   healthcheck:
-    test:
-      [
-        CMD,
-        node,
-        -e,
-        "fetch('http://127.0.0.1:9004/readyz').then(({ ok }) => process.exit(ok ? 0 : 1))",
-      ]
+    # Without spaces, because Podman 4 splits the arguments at them.
+    test: [CMD, node, -e, "fetch('http://127.0.0.1:9004/readyz').then(r=>process.exit(r.ok?0:1))"]
     interval: 10s
     start_period: 10m
 
