@@ -77,6 +77,7 @@ export class GroupSnapshots {
     this.#newest = newest;
     // A follower that is far behind needs the missing snapshot file, so make a new one.
     this.#isForced = newest === null && log.snapshotIndex() > 0;
+    if (newest?.index === group.stateMachine.lastApplied()) group.stateMachine.resumeChanges?.();
   }
 
   // Compaction.
@@ -171,6 +172,29 @@ export class GroupSnapshots {
     // Drop the snapshot when the one that it builds on was damaged or was replaced by the leader's.
     const isUseless = mark.baseIndex !== null && this.#newest?.index !== mark.baseIndex;
     if (snapshot !== null && !this.#group.isClosed && !isUseless) this.#cutLog(snapshot, isForced);
+  }
+
+  /**
+   * Saves the changes since the last snapshot after the group has closed. They are only in memory,
+   * so the next start would otherwise need a full snapshot. Never rejects.
+   */
+  async saveLastChanges(): Promise<void> {
+    const { name, stateMachine } = this.#group;
+    const { snapshots, logger } = this.#host;
+    const index = stateMachine.lastApplied();
+    const baseIndex = snapshots.newest(name)?.index;
+    if (baseIndex === undefined || this.#newest === null || this.#host.room() !== 'ample') return;
+    try {
+      const term = this.#node.termOf(index);
+      if (term === null) return;
+      const mark = { index, term, baseIndex, configuration: this.#node.configurationAt(index) };
+      const changes = stateMachine.createChanges?.(baseIndex) ?? null;
+      if (changes === null) return;
+      await snapshots.save(name, mark, changes.chunks);
+      await stateMachine.releaseCheckpoints?.(index);
+    } catch (error) {
+      logger.warn({ group: name, error }, 'cannot save a last snapshot; the log has its entries');
+    }
   }
 
   /** Gives up a merge, and resolves when no snapshot is being saved. */

@@ -107,7 +107,7 @@ export class MetadataDriver implements TransportReceiver {
     this.#defer = options.defer ?? ((callback) => void setImmediate(callback));
     const { silenceMs = SILENCE_MS, tickMs = TICK_MS } = options;
     this.#silence = new PeerSilence(Math.ceil(silenceMs / tickMs), (peer, isSilent) => {
-      if (isSilent) this.disconnected(peer);
+      if (isSilent) this.#replaceLeader(peer);
       options.onSilence?.(peer, isSilent);
     });
   }
@@ -242,9 +242,14 @@ export class MetadataDriver implements TransportReceiver {
     });
   }
 
-  /** Elects new leaders for the groups that `from` led, without waiting for the election timeout. */
   disconnected(from: NodeId): void {
     if (this.#state !== 'running') return;
+    this.#silence.excuse(from);
+    this.#replaceLeader(from);
+  }
+
+  /** Elects new leaders for the groups that `from` led, without waiting for the election timeout. */
+  #replaceLeader(from: NodeId): void {
     for (const { node } of this.#groups.values()) {
       if (node.forgetLeader(from)) this.#campaignEarly(node, from);
     }
@@ -293,11 +298,13 @@ export class MetadataDriver implements TransportReceiver {
   async close(): Promise<void> {
     if (this.#state === 'closed') return;
     const wasFailed = this.#state === 'failed';
+    const running = this.#state === 'running' ? [...this.#groups.values()] : [];
     this.#state = 'closed';
     this.#cancelTick?.();
     await this.#options.transport.close();
     for (const group of this.#groups.values()) await group.close();
     await this.#syncing;
+    for (const group of running) await group.snapshots.saveLastChanges();
     if (wasFailed) await this.#storage?.abandon();
     else await this.#storage?.close();
   }

@@ -27,6 +27,11 @@ export class PeerSilence {
     if (wasSilent) this.#onChange(peer, false);
   }
 
+  /** A peer that has ended its connection is not frozen, so its silence says nothing of its zone. */
+  excuse(peer: NodeId): void {
+    if ((this.#ticks.get(peer) ?? 0) < this.#ticksMax) this.#ticks.delete(peer);
+  }
+
   /** @param isExpected true for a peer that should send heartbeats to this node, or answer ours */
   tick(isExpected: (peer: NodeId) => boolean): void {
     for (const [peer, before] of this.#ticks) {

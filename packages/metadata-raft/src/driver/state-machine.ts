@@ -39,6 +39,10 @@ export interface StateMachine {
    * to that index, if these changes are known and a smaller snapshot is worth it.
    */
   createSnapshot(baseIndex: LogIndex | null): Promise<StateMachineSnapshot>;
+  /** Like `createSnapshot`, but returns null instead of a full snapshot. */
+  createChanges?(baseIndex: LogIndex): StateMachineSnapshot | null;
+  /** Says that a stored snapshot has the present state, so the next one may build on it. */
+  resumeChanges?(): void;
   /**
    * Merges a full snapshot and the snapshots of changes that follow it, oldest first, into one.
    * Required when the state machine makes snapshots of changes.

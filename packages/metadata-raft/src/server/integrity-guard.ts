@@ -18,6 +18,9 @@ const STEP_MS = 1_000;
 const IDLE_MS = 15_000;
 /** Speed limit of a tour. The state of a metadata node is small. */
 const TOUR_BYTES_PER_SECOND = 16 * 1024 * 1024;
+/** A step takes longer while clients keep the thread busy. The pause after it grows with it. */
+const PAUSE_FACTOR = 12;
+const PAUSE_MS_MAX = 250;
 
 type Endpoint = GroupEndpoint<RootCommandSet> | GroupEndpoint<IndexCommandSet>;
 
@@ -140,7 +143,7 @@ export class IntegrityGuard {
     for (const { name, machine } of this.#options.endpoints) {
       if (this.#isIdleAndDue(name, machine.lastApplied())) machine.stateScan.begin();
       try {
-        await machine.stateScan.read((bytes) => this.#pace(bytes));
+        await machine.stateScan.read(this.#pacer());
       } catch (error) {
         if (!hasCode(error, 'STATE_CORRUPT')) throw error;
         this.#options.onCorrupt(name, error);
@@ -151,7 +154,7 @@ export class IntegrityGuard {
   /** Reads log, votes and snapshots once and verifies their checksums. */
   async tour(): Promise<void> {
     const { driver, clock } = this.#options;
-    const pace = (bytes: number): Promise<void> => this.#pace(bytes);
+    const pace = this.#pacer();
     driver.verifyVotes();
     await driver.verifyLog(pace);
     await driver.verifySnapshots(pace);
@@ -200,8 +203,18 @@ export class IntegrityGuard {
     }
   }
 
-  async #pace(bytes: number): Promise<void> {
-    await this.#options.clock.sleep((bytes / TOUR_BYTES_PER_SECOND) * 1_000, this.#stop.signal);
+  /** Returns the pause after each step of one scan or tour. */
+  #pacer(): (bytes: number) => Promise<void> {
+    const { clock } = this.#options;
+    let resumedMs = clock.monotonicMs();
+    return async (bytes) => {
+      const yieldMs = Math.min(PAUSE_MS_MAX, PAUSE_FACTOR * (clock.monotonicMs() - resumedMs));
+      await clock.sleep(
+        Math.max(yieldMs, (bytes / TOUR_BYTES_PER_SECOND) * 1_000),
+        this.#stop.signal,
+      );
+      resumedMs = clock.monotonicMs();
+    };
   }
 }
 

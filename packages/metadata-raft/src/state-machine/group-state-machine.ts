@@ -225,15 +225,26 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   /** @throws StoreError STATE_CORRUPT when the state is known to be damaged */
   createSnapshot(baseIndex: number | null = null): Promise<StateMachineSnapshot> {
     if (this.#isDamaged) return Promise.reject(new StoreError('STATE_CORRUPT'));
+    const changes = baseIndex === null ? null : this.createChanges(baseIndex);
+    return Promise.resolve(
+      changes ?? this.#snapshotOf(snapshotChunks(this.#store, this.#lastApplied), null),
+    );
+  }
+
+  createChanges(baseIndex: number): StateMachineSnapshot | null {
+    if (this.#isDamaged) return null;
+    const chunks = changedChunks(this.#store, baseIndex, this.#lastApplied);
+    return chunks === null ? null : this.#snapshotOf(chunks, baseIndex);
+  }
+
+  resumeChanges(): void {
+    this.#store.separation?.resumeChanges(this.#lastApplied);
+  }
+
+  #snapshotOf(chunks: AsyncIterable<Buffer>, baseIndex: number | null): StateMachineSnapshot {
     const lastIncludedIndex = this.#lastApplied;
-    const changes =
-      baseIndex === null ? null : changedChunks(this.#store, baseIndex, lastIncludedIndex);
-    const chunks = changes ?? snapshotChunks(this.#store, lastIncludedIndex);
-    return Promise.resolve({
-      lastIncludedIndex,
-      baseIndex: changes === null ? null : baseIndex,
-      chunks: this.#soundChunks(chunks, this.#store.checkpoints?.begin(lastIncludedIndex)),
-    });
+    const completeCheckpoint = this.#store.checkpoints?.begin(lastIncludedIndex);
+    return { lastIncludedIndex, baseIndex, chunks: this.#soundChunks(chunks, completeCheckpoint) };
   }
 
   mergedSnapshot(parts: readonly AsyncIterable<Buffer>[]): AsyncIterable<Buffer> {

@@ -64,6 +64,8 @@ export interface ValueSeparation {
    * snapshots are obsolete.
    */
   freezeChanges(since: number, index: number): FrozenView | null;
+  /** Says that the store equals the snapshot up to `index`, and collects changes from now on. */
+  resumeChanges(index: number): void;
   /** @throws StoreError STATE_CORRUPT */
   read(reference: ValueReference): Buffer;
   /** Called when all snapshots up to an index below `index` are gone. */

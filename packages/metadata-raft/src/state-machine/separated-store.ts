@@ -47,6 +47,9 @@ const EVERYTHING: KeyRange = { from: Buffer.from([0x00]), to: Buffer.from([0xff]
 const NOTHING: KeyRange = { from: Buffer.from([0x00]), to: Buffer.from([0x00]) };
 const FORMAT_KEY = Buffer.from([0xff, 0, 0, 0, 0]);
 const FORMAT = Buffer.from([1]);
+/** → [records u48, obsolete records u48] in the snapshots. Earlier releases skip this record. */
+const CHAIN_KEY = Buffer.from([0xff, 0, 0, 0, 0, 1]);
+const CHAIN_BYTES = 12;
 const READ_SIZE = 1_000;
 /** With fewer dead records, a chain of snapshots is not worth replacing by a full one. */
 const DEAD_RECORDS_MIN = 1_000;
@@ -87,6 +90,7 @@ export class SeparatedStore implements KeyValueStore {
   readonly #changes: RecentChanges;
   /** Number of all records and of obsolete records in the last full snapshot and its successors. */
   #chain = { count: 0, deadCount: 0 };
+  #storedChainCount = 0;
   /** The files that these snapshots hold. Their holds are released together. */
   #heldByChain = new Set<number>();
   #walk: { readonly file: ValueFile; offset: number } | null = null;
@@ -113,6 +117,7 @@ export class SeparatedStore implements KeyValueStore {
     return {
       freeze: (index) => this.#freeze(index),
       freezeChanges: (since, index) => this.#freezeChanges(since, index),
+      resumeChanges: (index) => this.#changes.restart(index),
       read: (reference) => this.#files.read(reference),
       release: (index) => this.#release(index),
     };
@@ -221,6 +226,10 @@ export class SeparatedStore implements KeyValueStore {
     try {
       if (this.#base.get(FORMAT_KEY)?.equals(FORMAT) !== true) return false;
       await this.#loadFileRecords();
+      const chain = this.#base.get(CHAIN_KEY);
+      if (chain?.length === CHAIN_BYTES) {
+        this.#chain = { count: chain.readUIntLE(0, 6), deadCount: chain.readUIntLE(6, 6) };
+      }
       return true;
     } catch (error) {
       if (hasCode(error, 'STATE_CORRUPT')) return false;
@@ -310,6 +319,14 @@ export class SeparatedStore implements KeyValueStore {
       batch.push({ key: fileRecordKey(file.number), value });
     }
     this.#touched.clear();
+    // Without these counts, a few deletions after a restart would look like most of the state.
+    if (this.#chain.count !== this.#storedChainCount) {
+      this.#storedChainCount = this.#chain.count;
+      const value = Buffer.alloc(CHAIN_BYTES);
+      value.writeUIntLE(this.#chain.count, 0, 6);
+      value.writeUIntLE(this.#chain.deadCount, 6, 6);
+      batch.push({ key: CHAIN_KEY, value });
+    }
     // Noted before the write, because after a failed write this store is not used any more.
     for (const operation of batch) if (isOfState(operation.key)) this.#changes.note(operation);
     await this.#base.write(batch);

@@ -85,6 +85,8 @@ class Lonely {
 
   /** Nothing that was not synced is believed. */
   async cutPower(): Promise<void> {
+    // A power cut leaves no time for a last snapshot.
+    this.machine.createChanges = () => null;
     await this.driver.close();
     this.base = new MemoryKeyValueStore();
     await this.start();
@@ -167,12 +169,7 @@ describe('the log and the snapshots of a group', () => {
         keys += 1;
       }
     };
-    // A small whole snapshot would be replaced by itself.
-    await putUntil(() => keys > 200);
-    // The first snapshot after a restart is a whole one.
-    await node.cutPower();
-    await putUntil(({ length }) => length === 1);
-    await putUntil(({ length }) => length === 2);
+    await putUntil((names) => names.length === 2 && !names.some((name) => name.endsWith('.part')));
     const [whole, before] = await node.names('snapshot-');
     node.log.flipLive(whole!, 60);
     const open = node.log.open.bind(node.log);

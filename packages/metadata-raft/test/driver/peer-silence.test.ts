@@ -22,6 +22,13 @@ describe('the silence of a peer', () => {
     expect(changes).toEqual([true, false]);
   });
 
+  it('does not count after it has ended its connection', () => {
+    const { changes, silence, tick } = story();
+    silence.excuse('peer');
+    tick(100);
+    expect(changes).toEqual([]);
+  });
+
   it('does not count between two followers', () => {
     const { changes, tick } = story();
     tick(100, false);

@@ -169,6 +169,18 @@ describe('snapshots of changes', () => {
       expect(await kinds(2, (key) => put(key, 'small'))).toEqual([false, false]);
     });
 
+    it('not for a few deletions after a restart', async () => {
+      const replica = await Replica.open();
+      for (let key = 0; key < 2 * OBJECTS; key += 1) await replica.step(put(key, 'small'));
+      await replica.snapshot();
+      await replica.step(put(0));
+      await replica.snapshot();
+      await replica.reopen();
+      replica.machine.resumeChanges();
+      for (let key = 0; key < OBJECTS / 3; key += 1) await replica.step(put(key, 'delete'));
+      expect(await replica.snapshot()).toBe(true);
+    });
+
     it('as soon as most of their records were deleted', async () => {
       expect(await kinds(1, (key) => put(key, 'delete'))).toEqual([false]);
     });
