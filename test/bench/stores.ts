@@ -259,7 +259,7 @@ const seaweedfs: Store = {
         `-port.grpc=${port + 1}`,
         ...flags,
       ]);
-    const master = `-master=${HOST}:${site.port(0, 2)}.${site.port(0, 3)}`;
+    const master = `-master=${HOST}:${portOf(0, 2)}`;
     const config = join(site.directory, 's3.json');
     const { accessKey, secretKey } = KEYS;
     const identities = [
@@ -281,15 +281,15 @@ const seaweedfs: Store = {
     const central = [
       run(
         'master',
-        site.port(0, 2),
+        portOf(0, 2),
         `-mdir=${site.folder('master')}`,
         '-defaultReplication=002',
         '-volumeSizeLimitMB=1000',
       ),
-      run('filer', site.port(0, 4), master, `-defaultStoreDir=${site.folder('filer')}`, ...s3),
+      run('filer', portOf(0, 4), master, `-defaultStoreDir=${site.folder('filer')}`, ...s3),
     ];
     const machines = MACHINES.map((n) => [
-      run('volume', site.port(n, 6), master, `-dir=${site.folder(`${n}`)}`, '-max=60'),
+      run('volume', portOf(n, 6), master, `-dir=${site.folder(`${n}`)}`, '-max=60'),
       ...(n === 0 ? central : []),
     ]);
     return Promise.resolve({ endpoints: site.endpoints.slice(0, 1), machines });

@@ -44,6 +44,7 @@ export interface ControllerOptions {
 export class Controller {
   readonly #options: ControllerOptions;
   readonly #rounds: RoundLoop;
+  readonly #createdMs: number;
   #listeningSinceMs: number | null = null;
   #lastRoundMs = 0;
   #registeredMs: ReadonlyMap<string, number> = new Map();
@@ -58,6 +59,7 @@ export class Controller {
 
   constructor(options: ControllerOptions) {
     this.#options = options;
+    this.#createdMs = options.clock.monotonicMs();
     this.#rounds = new RoundLoop({
       intervalMs: ROUND_MS,
       clock: options.clock,
@@ -122,8 +124,11 @@ export class Controller {
     this.#lastRoundMs = startedMs;
     if (this.#listeningSinceMs === null) {
       monitor.clear();
-      // Storage nodes may have died together with the last leader.
-      for (const { nodeId } of root.commands.state.all('node')) this.suspect(nodeId);
+      // Storage nodes may have died together with the last leader. After a start of the whole
+      // cluster, they are only still opening their disks.
+      if (startedMs - this.#createdMs > this.#options.heartbeatTimeoutMs) {
+        for (const { nodeId } of root.commands.state.all('node')) this.suspect(nodeId);
+      }
       this.#lastJoinMs = startedMs;
     }
     if (this.#listeningSinceMs === null || isStalled) this.#listeningSinceMs = startedMs;
