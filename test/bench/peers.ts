@@ -22,6 +22,7 @@ const HELP = `npm run bench:peers -- [options]
 `;
 const [KIB, MIB] = [2 ** 10, 2 ** 20];
 const IDLE_SECONDS = 15;
+const TURNS = 3;
 const cellsOf = (sizeBytes: number, concurrency: number, ...operations: Operation[]): Cell[] =>
   operations.map((operation) => ({ operation, sizeBytes, concurrency }));
 const CELLS = [
@@ -65,9 +66,7 @@ async function main(): Promise<string> {
 }
 
 async function compareWork(stores: readonly Store[], timing: Timing): Promise<string> {
-  const all: Figures[] = [];
-  for (const store of stores)
-    all.push(await withStore(store, (running) => measure(store, running, timing)));
+  const all = await withStores(stores, (running) => measureInTurns(running, timing));
   const [first, ...others] = all;
   const names = stores.map(({ name }) => name);
   return markdownTable(
@@ -87,33 +86,49 @@ async function compareWork(stores: readonly Store[], timing: Timing): Promise<st
   );
 }
 
-async function measure({ name }: Store, store: RunningStore, timing: Timing): Promise<Figures> {
-  const processes = store.machines.flat().map((pid) => ({ role: 'server', pid }));
-  const memory = (): string => (memoryBytesOf(processes) / MIB).toFixed(0);
-  await pause(1000 * IDLE_SECONDS);
-  const idle = (await measureIdle(processes, IDLE_SECONDS)).get('server')!;
-  const costs = [(100 * idle).toFixed(1), memory()];
-  const client = new BenchClient(
-    store.target,
-    Math.max(...CELLS.map(({ concurrency }) => concurrency)),
-  );
-  const run = {
-    ...timing,
-    client,
+function withStores<T>(
+  [first, ...others]: readonly Store[],
+  use: (running: readonly RunningStore[]) => Promise<T>,
+): Promise<T> {
+  if (first === undefined) return use([]);
+  return withStore(first, (running) => withStores(others, (rest) => use([running, ...rest])));
+}
+
+/** A shared machine changes its speed within minutes, so the stores take short turns in each row. */
+async function measureInTurns(stores: readonly RunningStore[], timing: Timing): Promise<Figures[]> {
+  const runs = stores.map(({ target, machines }) => ({
+    client: new BenchClient(target, Math.max(...CELLS.map(({ concurrency }) => concurrency))),
     bucket: BUCKET,
-    processes: () => processes,
+    processes: () => machines.flat().map((pid) => ({ role: 'server', pid })),
     written: new Map<number, number>(),
-  };
-  const rates: number[] = [];
-  for (const cell of CELLS) {
-    process.stderr.write(`${name}: ${nameOf(cell)}\n`);
-    const result = await runCell(run, cell, () => undefined);
-    process.stderr.write(renderFailures([result]));
-    if (result.errors > 0) process.exitCode = 1;
-    rates.push(result.operations / cpuSecondsOf(result));
+    secondsPerCell: timing.secondsPerCell / TURNS,
+    totals: CELLS.map(() => ({ operations: 0, cpuSeconds: 0 })),
+  }));
+  const memories = (): string[] =>
+    runs.map((run) => (memoryBytesOf(run.processes()) / MIB).toFixed(0));
+  await pause(1000 * IDLE_SECONDS);
+  const idle = await Promise.all(runs.map((run) => measureIdle(run.processes(), IDLE_SECONDS)));
+  const costs = [idle.map((each) => (100 * each.get('server')!).toFixed(1)), memories()];
+  for (const [row, cell] of CELLS.entries()) {
+    process.stderr.write(`${nameOf(cell)}\n`);
+    for (let turn = 0; turn < TURNS; turn += 1) {
+      const warmUpSeconds = turn === 0 ? timing.warmUpSeconds : 0;
+      for (const [column, run] of runs.entries()) {
+        const result = await runCell({ ...run, warmUpSeconds }, cell, () => undefined);
+        run.totals[row]!.operations += result.operations;
+        run.totals[row]!.cpuSeconds += cpuSecondsOf(result);
+        if (result.errors === 0) continue;
+        process.stderr.write(`store ${column + 1}: ${renderFailures([result])}`);
+        process.exitCode = 1;
+      }
+    }
   }
-  await client.close();
-  return { rates, costs: [...costs, memory()] };
+  costs.push(memories());
+  await Promise.all(runs.map(({ client }) => client.close()));
+  return runs.map(({ totals }, column) => ({
+    rates: totals.map(({ operations, cpuSeconds }) => operations / cpuSeconds),
+    costs: costs.map((row) => row[column]!),
+  }));
 }
 
 async function compareOutages(stores: readonly Store[], seconds: number): Promise<string> {
