@@ -45,7 +45,6 @@ test('no restart costs a full snapshot, and the snapshots alone restore every ob
 
   for (const path of filesNamed(/^checkpoint-\d+$/)) rmSync(path, { recursive: true });
   await start();
-  const read = async (Key: string) =>
-    (await server.s3.getObject({ Bucket, Key })).Body!.transformToString();
+  const read = async (Key: string) => (await server.read(Bucket, Key)).toString();
   expect(await mapLimited(keys, 8, read)).toEqual(keys.map(bodyOf));
 });

@@ -130,8 +130,7 @@ export class SeparatedStore implements KeyValueStore {
     const restore = async (index: number): Promise<boolean> => {
       await this.clear();
       const isRestored = (await checkpoints.restore(index)) && (await this.#load());
-      if (isRestored) this.#changes.restart(index);
-      else await this.clear();
+      if (!isRestored) await this.clear();
       return isRestored;
     };
     return { ...checkpoints, restore };
