@@ -1,15 +1,22 @@
 /**
  * Crashes the process on a bug. Always on, also in production: a process that has found a bug in
- * itself must stop before it acknowledges anything. Do not use it for bad input: throw a
- * `StoreError` or an `S3Error`.
+ * itself must stop before it acknowledges anything. Only a gateway, which stores nothing, ends just
+ * the request. Do not use it for bad input: throw a `StoreError` or an `S3Error`.
  */
 export function assert(condition: unknown, message = 'assertion failed'): asserts condition {
   if (condition !== true && !condition) throw new AssertionError(message);
 }
 
-/** Thrown by {@link assert}. Nothing catches it: the process ends. */
+/** Thrown by {@link assert}. */
 export class AssertionError extends Error {
   override readonly name = 'AssertionError';
+}
+
+/** True for a failed assertion, and for the errors that JavaScript throws for wrong code. */
+export function isBug(error: unknown): error is Error {
+  return [AssertionError, TypeError, RangeError, ReferenceError].some(
+    (kind) => error instanceof kind,
+  );
 }
 
 /** Marks the end of an exhaustive switch; the type checker refuses a forgotten case. */

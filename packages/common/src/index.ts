@@ -1,6 +1,6 @@
 export { startAdminServer } from './admin-server';
 export type { AdminEndpoints } from './admin-server';
-export { assert, AssertionError, required, unreachable } from './assert';
+export { assert, AssertionError, isBug, required, unreachable } from './assert';
 export { backoffMs } from './backoff';
 export type { BackoffOptions } from './backoff';
 export type { ByteSink, ByteSource } from './byte-source';
@@ -56,6 +56,7 @@ export {
   SECRET_KEY_LENGTH_MIN,
 } from './strong-credentials';
 export { syncLevel } from './sync-level';
+export { claimUncaught, containUncaught, throwUncaught } from './uncaught';
 export { UnsettledStarts } from './unsettled-starts';
 export { findFreePorts, isPortFree } from './free-ports';
 export { syncDirectory, writeDurably } from './durable-file';

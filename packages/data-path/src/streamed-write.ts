@@ -75,6 +75,8 @@ class StripePipeline {
   }
 
   push(chunk: Uint8Array): Promise<void> | undefined {
+    // A decoder may still hold bytes when its source fails. Nobody would free their stripe.
+    if (this.#abort.signal.aborted) throw new StoreError('CANCELLED');
     if (chunk.length > this.#missingBytes) throw wrongLength(this.#writer.layout.sizeBytes);
     const stripe = this.#stripe;
     if (stripe !== null && chunk.length < stripe.dataBytes - stripe.filledBytes) {

@@ -11,6 +11,7 @@ import { regionStateOf } from '@azimuth/placement';
 import type { Registry } from 'prom-client';
 
 import { parseIpRange } from './auth/policy/ip-range';
+import type { ErrorBoundary } from './message/error-boundary';
 import type { GatewayConfig } from './gateway-config';
 import type { GatewayIdentity } from './gateway-identity';
 import { openIdentity } from './gateway-identity';
@@ -41,6 +42,7 @@ export interface GatewayParts {
   readonly random: Random;
   readonly logger: Logger;
   readonly registry: Registry;
+  readonly boundary: ErrorBoundary;
 }
 
 export interface GatewayService extends Service {
@@ -78,6 +80,7 @@ export async function startGateway(
       context,
       nodeId: config.nodeId,
       hostId: hostIdOf(config),
+      boundary: parts.boundary,
       logger: limitedWarnings(logger, parts.clock),
     },
     config.logIntervalMs,
@@ -172,7 +175,7 @@ async function startServers(
 ): Promise<GatewayServers> {
   const { httpsPort } = config;
   const certificate = httpsPort === undefined ? null : loadServerCertificate(config);
-  const { hostId, requestIds, trustedProxies, clock, logger } = pipelineOptions;
+  const { hostId, requestIds, trustedProxies, clock, logger, boundary } = pipelineOptions;
   const pipeline = new Pipeline(pipelineOptions);
   const options: ServerOptions = {
     host: listenHostOf(config),
@@ -187,6 +190,7 @@ async function startServers(
     requestIds,
     clock,
     logger,
+    boundary,
   };
   const started: GatewayServer[] = [];
   const start = async (
@@ -263,6 +267,7 @@ function pipelineOptionsOf(
     clock,
     logger: limitedWarnings(parts.logger, clock),
     metrics: new RequestMetrics(registry),
+    boundary: parts.boundary,
   };
 }
 

@@ -7,6 +7,7 @@ import {
 } from '@azimuth/clients';
 import type { ClusterView, LeaderWatch, LocalAccess } from '@azimuth/clients';
 import {
+  claimUncaught,
   createLogger,
   openFaults,
   parseConfig,
@@ -24,11 +25,15 @@ import { loadTlsMaterial } from '@azimuth/rpc';
 import { Counter, Gauge, Registry } from 'prom-client';
 
 import { DamageReporter } from './damage-reporter';
+import { ErrorBoundary } from './message/error-boundary';
 import type { GatewayConfig } from './gateway-config';
 import { gatewayConfigSchema } from './gateway-config';
 import type { GatewayParts, GatewayService } from './gateway-service';
 import { startGateway } from './gateway-service';
 import { SlowReaders } from './http/slow-readers';
+
+/** Packages that no other role runs. */
+const OWN_PACKAGES = ['gateway', 'notifications'];
 
 /** The parts of a gateway that are not its servers, and the function that closes them all. */
 interface Connections {
@@ -79,7 +84,9 @@ function openConnections(config: GatewayConfig, local: LocalAccess): Connections
   const random = systemRandom;
   const logger = createLogger(config.logLevel, { role: 'gateway', nodeId, zone });
   const faults = openFaults(config, { clock: systemClock, logger });
-  const clock = steppedClock(systemClock, faults);
+  const registry = new Registry();
+  const boundary = new ErrorBoundary(logger, registry);
+  const clock = boundary.guardTimers(steppedClock(systemClock, faults));
   const tls = loadTlsMaterial(config.tlsDirectory, config.addressMap);
   const metadata = createMetadataClient({
     peers: metadataPeers,
@@ -106,10 +113,21 @@ function openConnections(config: GatewayConfig, local: LocalAccess): Connections
     onShardDamaged: (blob, shardIndex) => damage.report(blob, shardIndex),
     onReadPressure: () => slowReaders.cutSlowest(),
   });
-  const registry = new Registry();
   registerGauges(registry, dataPath, { view, leaders });
+  const endClaim = claimUncaught(OWN_PACKAGES, (error) => boundary.report('uncaught', error));
   return {
-    parts: { metadata, view, leaders, dataPath, slowReaders, clock, random, logger, registry },
+    parts: {
+      metadata,
+      view,
+      leaders,
+      dataPath,
+      slowReaders,
+      clock,
+      random,
+      logger,
+      registry,
+      boundary,
+    },
     async close() {
       // Discards in flight still need the storage nodes.
       await dataPath.idle();
@@ -119,6 +137,7 @@ function openConnections(config: GatewayConfig, local: LocalAccess): Connections
       await storage.close();
       await metadata.close();
       faults?.close();
+      endClaim();
     },
   };
 }

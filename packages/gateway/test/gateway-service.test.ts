@@ -13,6 +13,7 @@ import type { GatewayConfig } from '../src/gateway-config';
 import type { GatewayParts, GatewayService } from '../src/gateway-service';
 import { startGateway } from '../src/gateway-service';
 import { SlowReaders } from '../src/http/slow-readers';
+import { ErrorBoundary } from '../src/message/error-boundary';
 
 const SECRET = 'canary-secret-9f3a7c';
 
@@ -60,6 +61,7 @@ async function start(config = configOf()): Promise<Fixture> {
   const logger = new LogLines();
   const view: Fixture['view'] = { ageOfViewMs: 0, mode: 'active' };
   const leaders = { silentMs: 0 };
+  const registry = new Registry();
   const parts: GatewayParts = {
     // Requests of these tests end before either of them is needed.
     metadata: {} as MetadataClient,
@@ -78,7 +80,8 @@ async function start(config = configOf()): Promise<Fixture> {
     clock: systemClock,
     random: seededRandom(1),
     logger,
-    registry: new Registry(),
+    registry,
+    boundary: new ErrorBoundary(logger, registry),
   };
   return { gateway: await startGateway(config, parts), logger, view, leaders };
 }

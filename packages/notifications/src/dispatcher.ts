@@ -1,6 +1,6 @@
 import { EventConsumer, indexGroupsOf, readEventLogs } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
-import { AssertionError } from '@azimuth/common';
+import { isBug } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import { DETAILED_CONSUMER } from '@azimuth/proto';
 import type { EventLogSummary, VersionEvent } from '@azimuth/proto';
@@ -24,6 +24,8 @@ interface DispatcherOptions {
   /** The subscriptions of the present configurations. */
   readonly subscriptions: () => readonly Subscription[];
   readonly logger: Logger;
+  /** Hears of a bug that ended the round of a reader. */
+  readonly onBug: (error: Error) => void;
 }
 
 interface Reader {
@@ -117,8 +119,8 @@ export class Dispatcher {
         : log.register({ signal })
     )
       .catch((error: unknown) => {
-        if (error instanceof AssertionError) throw error;
-        if (!signal.aborted)
+        if (isBug(error)) this.#options.onBug(error);
+        else if (!signal.aborted)
           this.#options.logger.info(
             { bucketId, consumer, error },
             'cannot read events; will retry',
@@ -161,7 +163,7 @@ function waitingEvents(logs: readonly EventLogSummary[]): ReadonlyMap<string, nu
  * is registered shortly before its configuration. Returns the suspects for the next call.
  */
 export async function removeAbandonedConsumers(
-  { metadata, view, subscriptions }: DispatcherOptions,
+  { metadata, view, subscriptions }: Omit<DispatcherOptions, 'onBug'>,
   suspects: ReadonlySet<string>,
   signal: AbortSignal,
 ): Promise<ReadonlySet<string>> {

@@ -206,6 +206,14 @@ groups:
           summary: '{{ $value }} events wait for the target {{ $labels.target }}'
           action: Run `azimuth notification target test`. A full event log drops its oldest events.
 
+      - alert: AzimuthGatewayInternalErrors
+        expr: sum by (scope) (increase(azimuth_gateway_internal_errors_total[1h])) > 0
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/decisions/0022-one-server.md
+          summary: 'A gateway had an unexpected error: {{ $labels.scope }}'
+          action: Search the logs of the gateways for "internal error", and report the stack trace.
+
       - alert: AzimuthReportsFail
         expr: sum by (report, outcome) (increase(azimuth_gateway_reports_total{outcome!="delivered"}[2h])) > 0
         labels: { severity: warning }

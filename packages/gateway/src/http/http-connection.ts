@@ -7,6 +7,7 @@ import { TLSSocket } from 'node:tls';
 import { assert } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
+import type { ErrorBoundary } from '../message/error-boundary';
 import type { ParserError } from './raw-target';
 import { repairedRequest } from './raw-target';
 import type { WaitingRoom } from './waiting-room';
@@ -66,6 +67,7 @@ interface BodyPhase {
 
 export interface WireOptions {
   readonly clock: Clock;
+  readonly boundary: ErrorBoundary;
   /** Holds connections that we have ended while the client may still be sending. */
   readonly lingering: WaitingRoom;
   /** Starts HTTP: at once, and again after a body that the parser has not seen. */
@@ -108,13 +110,20 @@ export class WireConnection {
   constructor(accepted: Socket, options: WireOptions, begun?: Buffer) {
     this.#options = options;
     const callback = (count: number, bytes: Uint8Array): boolean => {
-      this.#isStopped = !this.#receive(count, bytes);
+      try {
+        this.#isStopped = !this.#receive(count, bytes);
+      } catch (error) {
+        options.boundary.report('connection', error);
+        this.#isStopped = true;
+        this.#socket.destroy();
+      }
       return !this.#isStopped;
     };
     this.#socket =
       accepted instanceof TLSSocket
         ? takeFromParser(accepted, callback)
         : takeOver(accepted, { buffer: () => this.#nextBuffer(), callback });
+    options.boundary.guardEvents(this.#socket, () => this.#socket.destroy());
     this.#socket.on('error', (error) => this.#end((http) => http.destroy(error)));
     this.#socket.on('drain', () => this.#end((http) => http.emit('drain')));
     this.#socket.on('end', () => this.#onEnd());
@@ -244,6 +253,7 @@ export class WireConnection {
 
   #begin(): HttpConnection {
     const http = new HttpConnection(this, this.#socket);
+    this.#options.boundary.guardEvents(http, () => this.#socket.destroy());
     this.#phase = { kind: 'http', http };
     // Clears the timeout of the wait between two requests.
     http.setTimeout(0);

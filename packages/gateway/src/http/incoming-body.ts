@@ -134,7 +134,7 @@ export class IncomingBody implements ByteSource {
           if (wait === undefined) return;
           isSinkBusy = true;
           request.pause();
-          wait.then(onSinkReady, finish);
+          wait.then(onSinkReady).catch(finish);
         } catch (error) {
           finish(error as Error);
         }

@@ -4,7 +4,7 @@ import { notificationOf } from '@azimuth/bucket-rules';
 import type { LeaderWatch } from '@azimuth/clients';
 import { CUT_OFF_AGE_MS } from '@azimuth/clients';
 import type { Clock, Logger } from '@azimuth/common';
-import { AssertionError, hasCode, StoreError } from '@azimuth/common';
+import { hasCode, isBug, StoreError } from '@azimuth/common';
 import { REPLICA_HEADER } from '@azimuth/proto';
 import type { EventRequest } from '@azimuth/proto';
 
@@ -15,6 +15,7 @@ import type { IpRange } from '../auth/policy/ip-range';
 import type { Principal } from '../auth/principal';
 import { ANONYMOUS } from '../auth/principal';
 import { parseTimestamp } from '../auth/sigv4';
+import type { ErrorBoundary } from '../message/error-boundary';
 import type { RequestHead } from '../message/request-head';
 import { parseRequestHead } from '../message/request-head';
 import type { RequestNotes } from '../message/request-notes';
@@ -78,6 +79,7 @@ export interface PipelineOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: RequestMetrics;
+  readonly boundary: ErrorBoundary;
   readonly onServed: (served: ServedRequest) => void;
 }
 
@@ -167,7 +169,7 @@ export class Pipeline {
     }
   }
 
-  /** Serves one request; never rejects. */
+  /** Serves one request. Rejects only for a bug. */
   async serve(
     request: IncomingMessage,
     response: ServerResponse,
@@ -227,12 +229,15 @@ export class Pipeline {
   }
 
   #record(exchange: Exchange, startedMs: number, sentBytes: number): void {
-    const { clock, metrics, logger, onServed } = this.#options;
+    const { clock, metrics, logger, boundary, onServed } = this.#options;
     const { request, requestId, response, operation, head, client } = exchange;
     const { principal, signature, notes, answer } = exchange;
     const { receivedBytes } = exchange.body;
     const durationMs = clock.monotonicMs() - startedMs;
     const status = response.destroyed ? 0 : response.statusCode;
+    if ('internalError' in notes) {
+      boundary.report('request', notes.internalError, { requestId, operation });
+    }
     metrics.record({ operation, status, durationMs, receivedBytes, sentBytes });
     logger.debug(
       { requestId, operation, status, durationMs, receivedBytes, sentBytes },
@@ -279,7 +284,7 @@ export class Pipeline {
       if (exchange.response.headersSent) throw error;
       // The reason of the abort is more exact than the errors that follow from it.
       const { signal } = exchange.abort;
-      const s3Error = toS3Error(signal.aborted ? signal.reason : error);
+      const s3Error = toS3Error(signal.aborted && !isBug(error) ? signal.reason : error);
       exchange.notes.errorCode = s3Error.code;
       if (s3Error.status >= 500) this.#logFailure(exchange, s3Error);
       if (exchange.response.destroyed) return 0;
@@ -478,11 +483,10 @@ export class Pipeline {
     const cause = error.cause ?? error;
     const fields = { requestId, operation, code: error.code, error: cause };
     const { signal } = exchange.abort;
-    if (signal.aborted && hasCode(signal.reason, 'CANCELLED')) {
+    if (signal.aborted && hasCode(signal.reason, 'CANCELLED') && !isBug(cause)) {
       logger.debug(fields, 'request abandoned');
     } else if (error.code === 'InternalError') {
-      logger.error(fields, 'request failed with an internal error');
-      if (error.cause instanceof AssertionError) rethrowUncaught(error.cause);
+      exchange.notes.internalError = cause;
     } else if (hasCode(cause, 'OVERLOADED')) {
       logger.warn({ requestId, operation, ...cause.detail }, 'request refused');
     } else {
@@ -511,13 +515,6 @@ function attributed(
 
 function ignore(): void {
   // We act on the 'close' event that follows.
-}
-
-/** A broken invariant ends the process, as everywhere else. The client gets its 500 first. */
-function rethrowUncaught(error: AssertionError): void {
-  setImmediate(() => {
-    throw error;
-  });
 }
 
 function clientGone(): StoreError {

@@ -2,11 +2,13 @@ import { createServer, STATUS_CODES } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
+import { Readable } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 
 import type { Clock, Logger } from '@azimuth/common';
 
 import type { IpRange } from '../auth/policy/ip-range';
+import type { ErrorBoundary } from '../message/error-boundary';
 import type { S3ErrorCode } from '../message/s3-error';
 import { S3Error } from '../message/s3-error';
 import { errorDocument } from '../message/xml/error-document';
@@ -37,6 +39,7 @@ export interface ServerOptions {
   readonly requestIds: RequestIds;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly boundary: ErrorBoundary;
   /** The server uses HTTPS with this certificate, and plain HTTP without one. */
   readonly certificate?: ServerCertificate;
 }
@@ -49,7 +52,7 @@ export interface ServerCertificate {
 
 /** Handles the requests of a server: the pipeline of S3, or the website endpoint. */
 export interface RequestHandler {
-  /** Serves one request; never rejects. */
+  /** Serves one request. Rejects only for a bug. */
   serve(
     request: IncomingMessage,
     response: ServerResponse,
@@ -98,7 +101,7 @@ export async function startGatewayServer(
   handler: RequestHandler,
   options: ServerOptions,
 ): Promise<GatewayServer> {
-  const { clock, certificate } = options;
+  const { clock, certificate, boundary } = options;
   const server = createHttpServer(options);
   let isDraining = false;
   let closing: Promise<void> | null = null;
@@ -117,7 +120,7 @@ export async function startGatewayServer(
         // During a drain, end the connection: a kept one would delay `close`.
         if (closing !== null) request.socket.destroySoon();
       });
-      void handler.serve(request, response, expectsContinue);
+      serveGuarded(handler, { request, response, expectsContinue }, boundary);
     };
   };
   server.on('request', serve(false));
@@ -129,7 +132,8 @@ export async function startGatewayServer(
     stayMsMax: LINGERING_MS_MAX,
     clock,
   });
-  const repair = repairOf(server, open, { clock, lingering });
+  const wire = { clock, lingering, boundary };
+  const repair = repairOf(server, open, wire);
   server.on('clientError', (error: ParserError, socket: Socket) => {
     if (!repair(error, socket)) refuseMalformed(error, socket, open.of(socket), options);
   });
@@ -137,10 +141,10 @@ export async function startGatewayServer(
     socket.destroySoon = () => lingeringEnd(socket, lingering);
   });
   // TLS decrypts into its own buffers.
-  const connections =
-    certificate === undefined ? readIntoOwnBuffers(server, { clock, lingering }) : [];
+  const connections = certificate === undefined ? readIntoOwnBuffers(server, wire) : [];
   limitConnections(server, open);
   await listen(server, options);
+  boundary.guardEvents(server, destroyStreams);
 
   return {
     port: (server.address() as AddressInfo).port,
@@ -161,6 +165,28 @@ export async function startGatewayServer(
       return closing;
     },
   };
+}
+
+/** A bug in the handler, or in a listener of its request, ends only this connection. */
+function serveGuarded(
+  handler: RequestHandler,
+  exchange: { request: IncomingMessage; response: ServerResponse; expectsContinue: boolean },
+  boundary: ErrorBoundary,
+): void {
+  const { request, response, expectsContinue } = exchange;
+  const { socket } = request;
+  const end = (): void => void socket.destroy();
+  boundary.guardEvents(request, end);
+  boundary.guardEvents(response, end);
+  handler.serve(request, response, expectsContinue).catch((error: unknown) => {
+    boundary.report('request', error);
+    end();
+  });
+}
+
+/** Ends the sockets and requests among the values of an event of the server. */
+function destroyStreams(values: readonly unknown[]): void {
+  for (const value of values) if (value instanceof Readable) value.destroy();
 }
 
 /**

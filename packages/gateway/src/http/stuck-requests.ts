@@ -22,8 +22,8 @@ export function keepEndingStuckRequests(
     cancel = clock.schedule(INTERVAL_MS, () => {
       const nowMs = clock.monotonicMs();
       if (nowMs - dueMs > INTERVAL_MS) attentiveSinceMs = nowMs;
-      if (nowMs - attentiveSinceMs >= ATTENTIVE_MS_MIN) pipeline.endStuckRequests();
       wait();
+      if (nowMs - attentiveSinceMs >= ATTENTIVE_MS_MIN) pipeline.endStuckRequests();
     });
   };
   wait();

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
 import { bucketConfiguration } from '@azimuth/bucket-rules';
-import { assert, limitReached, required, StoreError } from '@azimuth/common';
+import { assert, isBug, limitReached, required, StoreError } from '@azimuth/common';
 
 import { accessOf } from '../auth/authorize';
 import { ANONYMOUS } from '../auth/principal';
@@ -41,6 +41,7 @@ export type WebsiteEndpointOptions = Pick<
   | 'clock'
   | 'logger'
   | 'metrics'
+  | 'boundary'
   | 'onServed'
 >;
 
@@ -92,9 +93,9 @@ export class WebsiteEndpoint {
     }
   }
 
-  /** Serves one request; never rejects. */
+  /** Serves one request. Rejects only for a bug. */
   async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { clock, metrics, requestIds, logger } = this.#options;
+    const { clock, metrics, requestIds, logger, boundary } = this.#options;
     const startedMs = clock.monotonicMs();
     const abort = new AbortController();
     const requestId = requestIds.next();
@@ -120,7 +121,8 @@ export class WebsiteEndpoint {
     } catch (error) {
       // The headers are sent. Only a closed connection can tell that the answer is incomplete.
       response.destroy();
-      logger.debug({ requestId, error }, 'website request cut off');
+      if (isBug(error)) boundary.report('request', error, { requestId });
+      else logger.debug({ requestId, error }, 'website request cut off');
     } finally {
       this.#visits.delete(abort);
       const status = response.writableEnded && !response.destroyed ? response.statusCode : 0;
@@ -147,7 +149,7 @@ export class WebsiteEndpoint {
   }
 
   async #answer(visit: Visit, response: ServerResponse): Promise<number> {
-    const { hostId, logger } = this.#options;
+    const { hostId, logger, boundary } = this.#options;
     const { requestId } = visit;
     try {
       visit.answer = await this.#handle(visit);
@@ -155,7 +157,9 @@ export class WebsiteEndpoint {
     } catch (thrown) {
       if (response.headersSent) throw thrown;
       const error = toS3Error(thrown);
-      if (error.status >= 500) logger.warn({ requestId, error: thrown }, 'website request failed');
+      if (error.code === 'InternalError') boundary.report('request', thrown, { requestId });
+      else if (error.status >= 500)
+        logger.warn({ requestId, error: thrown }, 'website request failed');
       visit.notes.errorCode = error.code;
       visit.answer = pageOf(error, { requestId, hostId, customError: null });
       return this.#write(visit, response, visit.answer);

@@ -1,6 +1,6 @@
 import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import type { ClusterView } from '@azimuth/clients';
-import { AssertionError, jsonOf, StoreError } from '@azimuth/common';
+import { isBug, jsonOf, StoreError } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import type { Kms } from '@azimuth/encryption';
 import * as z from 'zod';
@@ -54,7 +54,7 @@ export function isKmsRequest({ head }: QueryRequest): boolean {
 }
 
 /**
- * Serves the JSON protocol of AWS KMS for the keyring. Rejects only for a broken invariant.
+ * Serves the JSON protocol of AWS KMS for the keyring. Answers errors too.
  *
  * @see https://docs.aws.amazon.com/kms/latest/APIReference/API_Operations.html
  */
@@ -68,9 +68,9 @@ export async function serveKms(request: QueryRequest, options: KmsApiOptions): P
   try {
     return answer(200, await run(request, options));
   } catch (error) {
-    if (error instanceof AssertionError) throw error;
     const { status, type, message } = refusalOf(error);
-    if (status >= 500) options.logger.warn({ requestId, error }, 'request failed');
+    if (isBug(error)) request.notes.internalError = error;
+    else if (status >= 500) options.logger.warn({ requestId, error }, 'request failed');
     request.notes.errorCode = `${type}Exception`;
     return answer(status, { __type: request.notes.errorCode, message });
   }

@@ -3,6 +3,8 @@ export interface RequestNotes {
   /** `iam`, `sts` or `kms`; absent for S3. */
   service?: string;
   errorCode?: string;
+  /** An unexpected error that the client saw as an internal error. */
+  internalError?: unknown;
   /** The parameters that name the targets of the request. */
   parameters?: Readonly<Record<string, string | undefined>>;
   /** The body of a request that has a document. */

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 
 import type { Logger } from '@azimuth/common';
-import { AssertionError } from '@azimuth/common';
+import { isBug } from '@azimuth/common';
 import type { ByteSource } from '@azimuth/data-path';
 
 import type { Authenticator } from '../auth/authenticate';
@@ -66,7 +66,7 @@ export class QueryApi {
     this.#options = options;
   }
 
-  /** Rejects only for a broken invariant. */
+  /** Answers errors too. */
   async serve(request: QueryRequest): Promise<S3Response> {
     let service: QueryService | null = null;
     try {
@@ -89,7 +89,6 @@ export class QueryApi {
       const document = queryDocument(action, service.namespace, result, request.requestId);
       return { status: 200, headers: TEXT_XML, body: { kind: 'xml', document } };
     } catch (error) {
-      if (error instanceof AssertionError) throw error;
       return this.#refusal(toQueryError(error), service, request);
     }
   }
@@ -126,10 +125,11 @@ export class QueryApi {
   #refusal(error: QueryError, service: QueryService | null, request: QueryRequest): S3Response {
     const { requestId, signal } = request;
     request.notes.errorCode = error.code;
-    if (error.status >= 500 && !signal.aborted) {
-      const fields = { requestId, code: error.code, error: error.cause ?? error };
-      if (error.code === 'ServiceFailure') this.#options.logger.error(fields, 'request failed');
-      else this.#options.logger.warn(fields, 'request failed');
+    const cause = error.cause ?? error;
+    if (error.code === 'ServiceFailure' && (isBug(cause) || !signal.aborted)) {
+      request.notes.internalError = cause;
+    } else if (error.status >= 500 && !signal.aborted) {
+      this.#options.logger.warn({ requestId, code: error.code, error: cause }, 'request failed');
     }
     const namespace = service?.namespace ?? this.#options.services[0]?.namespace ?? '';
     const document = queryErrorDocument(error, namespace, requestId);

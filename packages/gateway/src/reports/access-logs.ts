@@ -128,7 +128,7 @@ export class AccessLogs {
     } catch (error) {
       count('access-log', 'failed');
       logger.warn(
-        { bucket: source.name, target: logging.bucket, reason: reasonOf(error) },
+        { bucket: source.name, target: logging.bucket, reason: reasonOf(error, this.#reports) },
         'cannot deliver an access log',
       );
       file.dueMs = nowMs + RETRY_MS;

@@ -119,7 +119,7 @@ export class AuditTrail {
       this.#dueMs = 0;
       count('audit-trail', 'failed');
       logger.warn(
-        { events: this.#waiting.length, reason: reasonOf(error) },
+        { events: this.#waiting.length, reason: reasonOf(error, this.#reports) },
         'cannot deliver audit events',
       );
     }

@@ -60,9 +60,10 @@ export async function requestInventory(
 
 /** Writes the inventories that are due, one after the other. */
 export async function writeDueInventories(
-  { context, logger, count }: ReportContext,
+  reports: ReportContext,
   signal: AbortSignal,
 ): Promise<void> {
+  const { context, logger, count } = reports;
   const { view, clock } = context;
   for (const bucket of [...view.buckets()]) {
     const ids = inventoriesOf(bucket).map(({ id }) => id);
@@ -79,7 +80,7 @@ export async function writeDueInventories(
         !isInventoryDue(inventory, clock.wallMs(), dayMsOf(view.map().settings))
       )
         continue;
-      const run = await attempt(inventory, context, signal);
+      const run = await attempt(inventory, reports, signal);
       count('inventory', run.failure === undefined ? 'delivered' : 'failed');
       if (run.failure === undefined)
         logger.info({ bucket: bucket.name, id, ...run.written }, 'inventory written');
@@ -100,9 +101,10 @@ export async function writeDueInventories(
 
 async function attempt(
   inventory: Inventory,
-  context: OperationContext,
+  reports: ReportContext,
   signal: AbortSignal,
 ): Promise<InventoryRun> {
+  const { context } = reports;
   const [stamp, last] = [stampOf(inventory), lastRunOf(inventory)];
   try {
     return { stamp, written: await writeInventory(inventory, context, signal) };
@@ -112,7 +114,7 @@ async function attempt(
     return {
       stamp,
       written: last?.written,
-      failure: { atMs: context.clock.wallMs(), count, reason: reasonOf(error) },
+      failure: { atMs: context.clock.wallMs(), count, reason: reasonOf(error, reports) },
     };
   }
 }

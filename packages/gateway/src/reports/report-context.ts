@@ -1,7 +1,8 @@
-import { AssertionError } from '@azimuth/common';
+import { isBug } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/proto';
 
+import type { ErrorBoundary } from '../message/error-boundary';
 import { S3Error } from '../message/s3-error';
 import { deliverObject } from '../s3/object/deliver-object';
 import type { OperationContext } from '../s3/operation';
@@ -15,6 +16,7 @@ export interface ReportContext {
   readonly nodeId: string;
   readonly hostId: string;
   readonly logger: Logger;
+  readonly boundary: ErrorBoundary;
   /** `dropped` counts lines or events, the other outcomes count deliveries. */
   readonly count: (
     report: (typeof REPORT_KINDS)[number],
@@ -48,9 +50,9 @@ export async function deliverToChosen(
   );
 }
 
-/** Describes the failure of a delivery. A broken invariant is thrown again. */
-export function reasonOf(error: unknown): string {
-  if (error instanceof AssertionError) throw error;
+/** Describes the failure of a delivery. A bug is also logged and counted. */
+export function reasonOf(error: unknown, { boundary }: ReportContext): string {
+  if (isBug(error)) boundary.report('background', error);
   return (error instanceof S3Error ? `${error.code}: ${error.message}` : String(error)).slice(
     0,
     300,

@@ -61,7 +61,12 @@ export class Reports {
       writeDeadLetter: (bucket, key, body) =>
         deliverToChosen(bucket, key, Buffer.from(body), context, signal),
     });
-    this.#dispatcher = new Dispatcher({ ...context, logger, subscriptions: this.#subscriptions });
+    this.#dispatcher = new Dispatcher({
+      ...context,
+      logger,
+      subscriptions: this.#subscriptions,
+      onBug: (error) => parts.boundary.report('background', error),
+    });
     this.#flushing = Promise.all(
       [this.#logs, this.#trail].map((log) =>
         this.#repeat('logs', BEAT_MS, signal, () => log.flush(signal)),
@@ -121,7 +126,7 @@ export class Reports {
 
   /** A cluster without such work pays for no lease. */
   async #keepLease(signal: AbortSignal): Promise<void> {
-    const { context, logger, nodeId } = this.#reports;
+    const { context, logger, boundary, nodeId } = this.#reports;
     const { clock, random } = context;
     const lease = new Lease({
       ...context,
@@ -133,8 +138,12 @@ export class Reports {
     const keep = async (): Promise<boolean> => {
       await clock.sleep(BEAT_MS, signal).catch(() => undefined);
       if (signal.aborted) return false;
-      if (this.#hasWork()) neededUntilMs = clock.monotonicMs() + AFTER_WORK_MS;
-      if (clock.monotonicMs() < neededUntilMs) await lease.renew(signal);
+      try {
+        if (this.#hasWork()) neededUntilMs = clock.monotonicMs() + AFTER_WORK_MS;
+        if (clock.monotonicMs() < neededUntilMs) await lease.renew(signal);
+      } catch (error) {
+        boundary.report('background', error);
+      }
       return lease.isHeld;
     };
     while (!signal.aborted) {
@@ -180,14 +189,16 @@ export class Reports {
   ): Promise<void> {
     const { context, logger } = this.#reports;
     const onFailure = (error: unknown): number => {
-      const reason = reasonOf(error);
+      const reason = reasonOf(error, this.#reports);
       if (!signal.aborted) logger.warn({ task, reason }, 'background task failed; will retry');
       return FAILURE_PAUSE_MS;
     };
     while (!signal.aborted) {
-      await context.clock
-        .sleep(await run().then(() => intervalMs, onFailure), signal)
-        .catch(() => undefined);
+      // `run` may also throw before it returns a promise.
+      const pauseMs = await Promise.resolve()
+        .then(run)
+        .then(() => intervalMs, onFailure);
+      await context.clock.sleep(pauseMs, signal).catch(() => undefined);
     }
   }
 }

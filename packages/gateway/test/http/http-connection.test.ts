@@ -5,13 +5,15 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { connect } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 
-import { seededRandom, systemClock } from '@azimuth/common';
+import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
 import fc from 'fast-check';
+import { Registry } from 'prom-client';
 
 import { bodyStreamOf, readIntoOwnBuffers } from '../../src/http/http-connection';
 import { DEFAULT_MINIMUM_PROGRESS, IncomingBody } from '../../src/http/incoming-body';
 import { WaitingRoom } from '../../src/http/waiting-room';
 import { WireBody } from '../../src/http/wire-body';
+import { ErrorBoundary } from '../../src/message/error-boundary';
 import { S3Error } from '../../src/message/s3-error';
 
 const KIB = 1024;
@@ -43,7 +45,8 @@ async function open(pauseEvery = 0): Promise<Subject> {
     },
   };
   const lingering = new WaitingRoom({ placesMax: 10, stayMsMax: 10_000, clock: systemClock });
-  const connections = readIntoOwnBuffers(server, { clock: systemClock, lingering });
+  const boundary = new ErrorBoundary(silentLogger, new Registry());
+  const connections = readIntoOwnBuffers(server, { clock: systemClock, lingering, boundary });
   server.on('request', (request, response) => {
     void answer(subject, { request, response, pauseEvery });
   });

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 
 import { listEventConsumers } from '@azimuth/clients';
-import { sealText, silentLogger } from '@azimuth/common';
+import { sealText, silentLogger, throwUncaught } from '@azimuth/common';
 import { Dispatcher, Notifier, targetPurpose } from '@azimuth/notifications';
 import type { TargetRecord } from '@azimuth/notifications';
 import { TEST_ROOT_KEY } from '@azimuth/testkit';
@@ -44,6 +44,7 @@ beforeEach(async () => {
     writeDeadLetter: (_bucket, _key, body) => Promise.resolve(void deadLetters.push(body)),
   });
   dispatcher = new Dispatcher({
+    onBug: throwUncaught,
     ...parts,
     subscriptions: () =>
       notifier.subscriptionsOf({ bucket: at.bucket(), accountId: OWNER.accountId, region: 'here' }),

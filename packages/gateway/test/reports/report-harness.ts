@@ -1,5 +1,7 @@
 import { silentLogger } from '@azimuth/common';
+import { Registry } from 'prom-client';
 
+import { ErrorBoundary } from '../../src/message/error-boundary';
 import { parseRequestHead } from '../../src/message/request-head';
 import type { ReportContext } from '../../src/reports/report-context';
 import type { ServedRequest } from '../../src/s3/served-request';
@@ -33,6 +35,7 @@ export async function openReports() {
     nodeId: 'gateway',
     hostId: 'HOST',
     logger: silentLogger,
+    boundary: new ErrorBoundary(silentLogger, new Registry()),
     count: (_report, outcome, amount = 1) => (counts[outcome] += amount),
   };
   const succeed = async (name: string, call: Call): Promise<void> =>

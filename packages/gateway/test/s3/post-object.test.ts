@@ -675,6 +675,19 @@ describe('large files of forms', () => {
     expect(await harness.get('k')).toMatchObject({ code: 'NoSuchKey' });
   });
 
+  it.each([1, 4_000, 8_150, 8_200, 8_260, 29_000])(
+    'limits: %d bytes too many after the last boundary are refused, wherever the file is cut',
+    async (excessBytes) => {
+      const harness = await ready();
+      const form = encodeForm({ fields: { key: 'k' }, file: Buffer.alloc(30_000) });
+      const allowedBytes = FORM_BYTES_MAX - (form.length - 30_000);
+      const body = Buffer.concat([form, Buffer.alloc(allowedBytes + excessBytes)]);
+      const reply = await post(harness, {}, { body });
+      expect(reply).toMatchObject({ status: 400, code: 'MaxPostPreDataLengthExceededError' });
+      expect(harness.dataPath.blobs.size).toBe(0);
+    },
+  );
+
   it('limits: many variables and a long name make no more of a form than a form may be', async () => {
     const harness = await ready();
     const access = new RecordedAccess();

@@ -8,6 +8,7 @@ import { APPLY_VERSION } from '@azimuth/testkit';
 import { MemoryMetadataClient, TEST_ROOT_KEY } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 
+import { ErrorBoundary } from '../../src/message/error-boundary';
 import { gatewayConfigSchema } from '../../src/gateway-config';
 import type { GatewayService } from '../../src/gateway-service';
 import { startGateway } from '../../src/gateway-service';
@@ -103,6 +104,7 @@ export class ClusterGateway {
       },
     });
     const dataPath = new MemoryDataPath(random, () => clock.wallMs());
+    const registry = new Registry();
     const service = await startGateway(config, {
       metadata,
       view: metadata.view,
@@ -112,7 +114,8 @@ export class ClusterGateway {
       clock,
       random,
       logger: log,
-      registry: new Registry(),
+      registry,
+      boundary: new ErrorBoundary(log, registry),
     });
     return new ClusterGateway(service, { metadata, dataPath }, log);
   }

@@ -13,6 +13,7 @@ import { accountDirectory } from '../../src/auth/accounts';
 import { Authenticator } from '../../src/auth/authenticate';
 import { clusterRootPrincipal, singleCredentialStore } from '../../src/auth/credentials';
 import { PolicyAuthorizer } from '../../src/auth/policy/policy-authorizer';
+import { ErrorBoundary } from '../../src/message/error-boundary';
 import type { MinimumProgress } from '../../src/http/incoming-body';
 import { DEFAULT_MINIMUM_PROGRESS } from '../../src/http/incoming-body';
 import { Pipeline } from '../../src/http/pipeline';
@@ -137,7 +138,9 @@ export async function startTestGateway(options: TestGatewayOptions = {}): Promis
   const view =
     options.context?.view ?? viewOfEveryBucket(credential.principal.canonicalId, options.viewAgeMs);
   const authenticator = new Authenticator(singleCredentialStore(credential), REGION);
+  const boundary = new ErrorBoundary(silentLogger, registry);
   const pipeline = new Pipeline({
+    boundary,
     onServed: () => undefined,
     operations: new Map(
       [...store.operations, ...(options.operations ?? [])].map((each) => [each.name, each]),
@@ -167,6 +170,7 @@ export async function startTestGateway(options: TestGatewayOptions = {}): Promis
   const server = await startGatewayServer(pipeline, {
     host: '127.0.0.1',
     port: 0,
+    boundary,
     connectionsMax: 200,
     connectionsPerAddressMax: options.connectionsPerAddressMax ?? 200,
     trustedProxies: [],

@@ -1,6 +1,13 @@
 import { checksumTableBytes, PageChecksums } from '@azimuth/clients';
 import type { LocalShards, ShardAddress, ShardWriter } from '@azimuth/clients';
-import { assert, offAbort, onAbort, StoreError } from '@azimuth/common';
+import {
+  assert,
+  AssertionError,
+  offAbort,
+  onAbort,
+  StoreError,
+  throwUncaught,
+} from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 import type { ShardId } from '../segment/shard-id';
@@ -79,6 +86,8 @@ class Transfer {
   }
 
   readonly fail = (error: unknown): void => {
+    // The caller would take a broken invariant of this node for a failed disk, and go on.
+    if (error instanceof AssertionError) throwUncaught(error);
     if (this.failure !== null) return;
     this.failure = error instanceof StoreError ? error : new StoreError('INTERNAL', {}, error);
     this.end();

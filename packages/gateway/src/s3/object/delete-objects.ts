@@ -1,5 +1,5 @@
 import { objectLockOf } from '@azimuth/bucket-rules';
-import { AssertionError, mapLimited } from '@azimuth/common';
+import { mapLimited } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/proto';
 
 import type { VersionDecision } from '../../auth/version-decision';
@@ -128,8 +128,8 @@ async function deleteEntry(
       deleted.isDeleteMarker ? optionalElement('DeleteMarkerVersionId', deleted.versionId) : null,
     ]);
   } catch (error) {
-    if (error instanceof AssertionError) throw error;
     const refusal = toS3Error(error);
+    if (refusal.code === 'InternalError') request.notes.internalError = error;
     others.push({ status: refusal.status, errorCode: refusal.code, ...touched });
     return element('Error', [
       textElement('Key', entry.key),

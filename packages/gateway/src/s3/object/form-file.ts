@@ -23,7 +23,7 @@ export interface FormFileLimits {
  * and goes into a second blob.
  *
  * @throws S3Error EntityTooLarge as soon as the file is too large, EntityTooSmall,
- *   MalformedPOSTRequest.
+ *   MalformedPOSTRequest, MaxPostPreDataLengthExceededError.
  */
 export async function writeFormFile(
   form: PostFormReader,
@@ -48,15 +48,17 @@ export async function writeFormFile(
       parts.push((await context.dataPath.write(source, write)).data);
     }
     const rest = await file.readRest();
-    if (rest.length > 0 || parts.length === 0) {
-      const source: ByteSource = {
-        async readInto(sink) {
-          await sink(rest);
-        },
-      };
-      const write = { ...options, sizeBytes: rest.length, digests: [] };
-      parts.push((await context.dataPath.write(source, write)).data);
+    // As in `readExactly`: the rest of the form is longer than its limit.
+    if (parts.length > 0 && rest.length <= inlineBytesMax) {
+      throw new S3Error('MaxPostPreDataLengthExceededError');
     }
+    const source: ByteSource = {
+      async readInto(sink) {
+        await sink(rest);
+      },
+    };
+    const write = { ...options, sizeBytes: rest.length, digests: [] };
+    parts.push((await context.dataPath.write(source, write)).data);
     if (file.sizeBytes < range.minBytes) {
       throw new S3Error('EntityTooSmall', {
         ProposedSize: file.sizeBytes,

@@ -1,0 +1,66 @@
+import type { EventEmitter } from 'node:events';
+
+import type { Clock, LogFields, Logger } from '@azimuth/common';
+import { Counter } from 'prom-client';
+import type { Registry } from 'prom-client';
+
+const SCOPES = ['request', 'connection', 'background', 'uncaught'] as const;
+
+/**
+ * Keeps the bugs of a gateway from ending its process, in which metadata and storage may run too. A
+ * gateway stores nothing, so it is enough to end the request, the connection or the round of
+ * background work (docs/decisions/0022-one-server.md).
+ */
+export class ErrorBoundary {
+  readonly #logger: Logger;
+  readonly #errors: Counter<'scope'>;
+
+  constructor(logger: Logger, registry: Registry) {
+    this.#logger = logger;
+    this.#errors = new Counter({
+      name: 'azimuth_gateway_internal_errors_total',
+      help: 'Failed assertions and other unexpected errors, by what they ended.',
+      labelNames: ['scope'],
+      registers: [registry],
+    });
+    // An alert sees the first error only when its counter has been at zero.
+    for (const scope of SCOPES) this.#errors.inc({ scope }, 0);
+  }
+
+  /** Logs and counts an unexpected error. The caller ends the work that it came from. */
+  report(scope: (typeof SCOPES)[number], error: unknown, fields: LogFields = {}): void {
+    this.#errors.inc({ scope });
+    this.#logger.error({ scope, error, ...fields }, 'internal error');
+  }
+
+  /** Reports what a listener of `emitter` throws, and then calls `end` with the event's values. */
+  guardEvents(emitter: EventEmitter, end: (values: readonly unknown[]) => void): void {
+    const emit = emitter.emit.bind(emitter);
+    emitter.emit = (event: string | symbol, ...values: unknown[]): boolean => {
+      try {
+        return emit(event, ...values);
+      } catch (error) {
+        this.report('connection', error, { event: String(event) });
+        end(values);
+        return true;
+      }
+    };
+  }
+
+  /** Returns a clock that reports what the callbacks of its timers throw. */
+  guardTimers(clock: Clock): Clock {
+    return {
+      wallMs: () => clock.wallMs(),
+      monotonicMs: () => clock.monotonicMs(),
+      sleep: (delayMs, signal) => clock.sleep(delayMs, signal),
+      schedule: (delayMs, callback) =>
+        clock.schedule(delayMs, () => {
+          try {
+            callback();
+          } catch (error) {
+            this.report('background', error);
+          }
+        }),
+    };
+  }
+}

@@ -1,0 +1,89 @@
+import { assert } from '@azimuth/common';
+import { Registry } from 'prom-client';
+
+import { formatTimestamp } from '../../src/auth/sigv4';
+import { ErrorBoundary } from '../../src/message/error-boundary';
+import type { Operation } from '../../src/s3/operation';
+import { LogLines } from '../support/cluster-gateway';
+import { ManualClock } from '../support/manual-clock';
+import { sha256, signHeaders } from '../support/sigv4-signer';
+import type { TestGateway } from '../support/test-gateway';
+import {
+  ACCESS_KEY,
+  operation,
+  REGION,
+  SECRET_KEY,
+  send,
+  startTestGateway,
+} from '../support/test-gateway';
+
+const bug = (): never => assert(false, 'a bug') as never;
+
+async function countOf(registry: Registry): Promise<number> {
+  const metric = await registry.getSingleMetric('azimuth_gateway_internal_errors_total')!.get();
+  return metric.values.reduce((sum, { value }) => sum + value, 0);
+}
+
+describe('a bug in a gateway', () => {
+  let gateway: TestGateway | undefined;
+  afterEach(() => gateway?.close());
+
+  function call(method: string, body = Buffer.alloc(0)): Promise<number | string> {
+    const request = { method, target: '/bucket/key', payloadHash: sha256(body) };
+    const signer = { accessKeyId: ACCESS_KEY, secretKey: SECRET_KEY, region: REGION };
+    const headers = signHeaders(
+      { ...request, headers: { host: gateway!.host } },
+      { ...signer, timestamp: formatTimestamp(Date.now()) },
+    );
+    return send(gateway!, { ...request, headers, body }).then(
+      ({ status }) => status,
+      () => 'cut',
+    );
+  }
+
+  const cases: [string, Parameters<typeof operation>[2], number | string][] = [
+    ['a handler', bug, 500],
+    ['the sink of a body', ({ body }) => body.source.readInto(bug).then(bug), 500],
+    [
+      'an answer that has begun',
+      (): Awaited<ReturnType<Operation['handle']>> => ({
+        status: 200,
+        body: {
+          kind: 'bytes',
+          sizeBytes: 100_000,
+          write: async (sink) => void (await sink(Buffer.alloc(10))),
+        },
+      }),
+      'cut',
+    ],
+  ];
+  it.each(cases)('in %s ends that request, and is counted', async (_where, handle, outcome) => {
+    gateway = await startTestGateway({ operations: [operation('PutObject', 'stream', handle)] });
+    expect(await call('PUT', Buffer.from('body'))).toBe(outcome);
+    expect(await call('GET')).toBe(404);
+    expect(await countOf(gateway.registry)).toBe(1);
+    expect(gateway.pipeline.requestsInFlight).toBe(0);
+  });
+
+  it('in a listener of a request ends that connection', async () => {
+    gateway = await startTestGateway();
+    const { pipeline } = gateway;
+    const serve = pipeline.serve.bind(pipeline);
+    pipeline.serve = (request, response, expectsContinue) => {
+      if (request.method !== 'PUT') return serve(request, response, expectsContinue);
+      request.on('data', bug);
+      return Promise.resolve();
+    };
+    expect(await call('PUT', Buffer.from('body'))).toBe('cut');
+    expect(await call('GET')).toBe(404);
+    expect(await countOf(gateway.registry)).toBe(1);
+  });
+
+  it('in a timer is logged with its stack', async () => {
+    const [log, registry, clock] = [new LogLines(), new Registry(), new ManualClock()];
+    new ErrorBoundary(log, registry).guardTimers(clock).schedule(1, bug);
+    clock.advance(1);
+    expect(log.lines).toEqual([expect.stringMatching(/^internal error .*a bug.*error-boundary/)]);
+    expect(await countOf(registry)).toBe(1);
+  });
+});
