@@ -1,7 +1,7 @@
 /**
  * Decides whether an error that nobody caught ends the process. The roles of a server share one
- * thread, so only the stack trace tells whose error it is. `AsyncLocalStorage` would slow down every
- * promise of the process, and would follow a call from the gateway into the metadata node.
+ * thread, so only the stack trace tells whose error it is. `AsyncLocalStorage` would slow down
+ * every promise of the process, and would follow a call from the gateway into the metadata node.
  */
 import { readFileSync } from 'node:fs';
 import { SourceMap } from 'node:module';

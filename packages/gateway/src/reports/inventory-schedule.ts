@@ -6,7 +6,6 @@ import type { MetadataClient } from '@azimuth/clients';
 import { changeDocument } from '../s3/configuration/bucket-change';
 import { inventoriesOf } from '../s3/configuration/inventory';
 import type { Inventory } from '../s3/configuration/inventory';
-import type { OperationContext } from '../s3/operation';
 import { reasonOf } from './report-context';
 import type { ReportContext } from './report-context';
 import { writeInventory } from './write-inventory';
