@@ -1,32 +1,36 @@
 /**
- * Floods a gateway of a development cluster with one kind of request after the other. Each kind
- * should cost the gateway almost nothing. Meanwhile the script measures the requests of a regular
- * client.
+ * Attacks a development cluster in one way after the other, without credentials and as a hostile
+ * tenant. Meanwhile the script measures the requests, the replication and the events of another
+ * tenant. See docs/abuse.md.
  *
- * Usage: npm run abuse -- [--seconds N] [--only FLOOD]
+ * Usage: npm run abuse -- [--seconds N] [--only ATTACK]
  *
- * Exits with 1 when a request of the regular client failed, or when its p99 latency reached one
+ * Exits with 1 when something of the regular tenant failed, or when its p99 latency reached one
  * second.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
 import { startDevCluster } from '@azimuth/testkit';
+import type { DevCluster } from '@azimuth/testkit';
 
-import { BenchClient } from '../test/bench/s3-client';
-import type { Flood, FloodTarget } from './abuse/floods';
-import { FLOODS, slowPolicy } from './abuse/floods';
-import type { ClientReport } from './abuse/regular-client';
+import type { Attack, Scene } from './abuse/attack';
+import { CRAFTED_REQUESTS } from './abuse/crafted-requests';
+import { Deliveries } from './abuse/deliveries';
+import { FLOODS } from './abuse/floods';
 import { RegularClient } from './abuse/regular-client';
-import { namedChoices } from './named-choices';
+import { HOSTILE, identitiesDocument, REGULAR, sendAll } from './abuse/tenant';
+import { containsName, namedChoices } from './named-choices';
 import { wholeNumberOption } from './number-option';
 
+const ATTACKS: readonly Attack[] = [...FLOODS, ...CRAFTED_REQUESTS];
 const P99_MS_MAX = 1_000;
-const BUCKET = 'abuse';
-const POLICY_BUCKET = 'abuse-policy';
 const REPORT_INTERVAL_MS = 500;
-/** The flood runs for this time before we measure. */
+/** The attack runs for this time before we measure. */
 const WARM_UP_SECONDS = 3;
 
 async function main(): Promise<void> {
@@ -34,96 +38,128 @@ async function main(): Promise<void> {
     options: {
       seconds: { type: 'string', default: '20' },
       only: { type: 'string' },
-      /** Internal options of the process that sends a flood: the kind of flood, and its target. */
-      flood: { type: 'string' },
-      target: { type: 'string', default: '{}' },
+      /** Internal options of the process that sends an attack. */
+      attack: { type: 'string' },
+      scene: { type: 'string', default: '{}' },
     },
   });
-  if (values.flood !== undefined) {
-    send(values.flood, JSON.parse(values.target) as FloodTarget);
-    return;
-  }
+  if (values.attack !== undefined) return send(values.attack, JSON.parse(values.scene) as Scene);
   const seconds = wholeNumberOption('seconds', values.seconds, 1);
-  const floods = namedChoices('only', values.only, FLOODS);
-  // One zone is enough, because we flood only one gateway. Further processes would only use CPU
+  const attacks = namedChoices('only', values.only, ATTACKS, containsName);
+  const directory = mkdtempSync(join(tmpdir(), 'azimuth-abuse-'));
+  const identities = join(directory, 'identities.json');
+  writeFileSync(identities, identitiesDocument());
+  // One zone is enough, because we attack only one gateway. Further processes would only use CPU
   // time.
-  const cluster = await startDevCluster({ args: ['--zones', '1'] });
+  const cluster = await startDevCluster({
+    args: ['--zones', '1', '--regions', '2', '--identities', identities],
+  });
   try {
-    const { region, accessKey, secretKey, gateways } = cluster;
-    const endpoint = gateways[0]!.url;
-    const target = { region, accessKey, secretKey, endpoints: [endpoint] };
-    await prepare(target);
-    const port = Number(new URL(endpoint).port);
-    const flooded = { ...target, port, bucket: BUCKET, policyBucket: POLICY_BUCKET };
-    process.stdout.write(
-      '| flood | sent | requests | failed | p50 | p99 | slowest |\n' +
-        '| --- | --- | --- | --- | --- | --- | --- |\n',
-    );
-    for (const flood of [null, ...floods]) {
-      const client = new RegularClient(target, BUCKET);
-      await client.work(WARM_UP_SECONDS);
-      const flooding = flood === null ? null : await begin(flood, flooded);
-      await client.work(WARM_UP_SECONDS);
-      const report = await client.work(seconds);
-      tell(flood?.name ?? 'none', flooding?.stop() ?? 0, report);
-      await client.close();
-    }
+    await attackInTurn(attacks, cluster, seconds);
   } finally {
     await cluster.stop();
+    rmSync(directory, { recursive: true });
   }
 }
 
-async function prepare(target: ConstructorParameters<typeof BenchClient>[0]): Promise<void> {
-  const client = new BenchClient(target, 1);
-  const policy = Buffer.from(slowPolicy(POLICY_BUCKET));
-  for (const call of [
-    { method: 'PUT', path: `/${BUCKET}` },
-    { method: 'PUT', path: `/${POLICY_BUCKET}` },
-    { method: 'PUT', path: `/${POLICY_BUCKET}`, query: 'policy=', body: policy },
-  ]) {
-    const { status, text } = await client.call(call);
-    if (status >= 300) throw new Error(`${call.path} answered ${String(status)}: ${text}`);
+async function attackInTurn(
+  attacks: readonly Attack[],
+  cluster: DevCluster,
+  seconds: number,
+): Promise<void> {
+  const { url } = cluster.gateways[0]!;
+  const at = { region: cluster.region, endpoints: [url] };
+  const [hostile, regular] = [
+    { ...HOSTILE, ...at },
+    { ...REGULAR, ...at },
+  ];
+  const scene = { port: Number(new URL(url).port), hostile, regular };
+  const deliveries = new Deliveries(regular, cluster);
+  // The command takes long enough for the gateway to commit the accounts.
+  await cluster.waitUntilProtected(60_000);
+  for (const tenant of [hostile, regular]) {
+    await sendAll(tenant, [{ method: 'PUT', path: `/${tenant.name}` }]);
   }
+  try {
+    await deliveries.open();
+    process.stdout.write(
+      '| attack | sent | requests | failed | p50 | p99 | slowest | replica | event |\n' +
+        `${'| --- '.repeat(9)}|\n`,
+    );
+    for (const attack of [null, ...attacks]) {
+      await measure(attack, { scene, cluster, deliveries }, seconds);
+    }
+  } finally {
+    await deliveries.close();
+  }
+}
+
+async function measure(
+  attack: Attack | null,
+  { scene, cluster, deliveries }: { scene: Scene; cluster: DevCluster; deliveries: Deliveries },
+  seconds: number,
+): Promise<void> {
+  const pidsOf = (): string => String(cluster.processes().map(({ pid }) => pid));
+  const pids = pidsOf();
+  const client = new RegularClient(scene.regular);
+  await attack?.prepare?.(scene, cluster);
+  await client.work(WARM_UP_SECONDS);
+  const sender = attack === null ? null : await begin(attack, scene);
+  const early = await client.work(WARM_UP_SECONDS);
+  const [report, delivered] = await Promise.all([client.work(seconds), deliveries.watch(seconds)]);
+  const { sent = 0, hasFailed = false } = sender?.stop() ?? {};
   await client.close();
+  const failures = [...early.failures, ...report.failures, ...delivered.failures];
+  if (hasFailed) failures.push('the attacker got a wrong answer');
+  if (pidsOf() !== pids) failures.push('a server ended');
+  await attack?.check?.(scene, cluster).catch((error: unknown) => failures.push(String(error)));
+
+  const name = attack?.name ?? 'none';
+  const { requests, p50Ms, p99Ms, slowestMs } = report;
+  const times = [p50Ms, p99Ms, slowestMs, delivered.replicaMs, delivered.eventMs];
+  const cells = [
+    name,
+    sent,
+    requests,
+    failures.length,
+    ...times.map((ms) => `${ms.toFixed(0)} ms`),
+  ];
+  process.stdout.write(`| ${cells.join(' | ')} |\n`);
+  for (const failure of new Set(failures)) process.stderr.write(`${name}: ${failure}\n`);
+  if (failures.length > 0 || p99Ms >= P99_MS_MAX) process.exitCode = 1;
 }
 
 /**
- * Starts the flood and resolves when requests flow. It runs in its own process, so that its CPU
+ * Starts the attack and resolves when requests flow. It runs in its own process, so that its CPU
  * time does not slow down the regular client.
  */
-async function begin(flood: Flood, target: FloodTarget): Promise<{ stop(): number }> {
+async function begin(
+  attack: Attack,
+  scene: Scene,
+): Promise<{ stop(): { sent: number; hasFailed: boolean } }> {
   let sent = 0;
-  const sender = fork(__filename, ['--flood', flood.name, '--target', JSON.stringify(target)]);
+  const sender = fork(__filename, ['--attack', attack.name, '--scene', JSON.stringify(scene)]);
   sender.on('message', (count) => (sent = Number(count)));
-  while (sent === 0) {
-    if (sender.exitCode !== null) throw new Error(`the sender of ${flood.name} ended`);
-    await Promise.race([once(sender, 'message'), once(sender, 'exit')]);
+  const ended = once(sender, 'exit');
+  while (sent === 0 && sender.exitCode === null) {
+    await Promise.race([once(sender, 'message'), ended]);
   }
   return {
     stop() {
       sender.kill('SIGKILL');
-      return sent;
+      return { sent, hasFailed: sender.exitCode !== null };
     },
   };
 }
 
-function send(name: string, target: FloodTarget): void {
+async function send(name: string, scene: Scene): Promise<void> {
   let sent = 0;
-  FLOODS.find((flood) => flood.name === name)?.start(target, () => (sent += 1));
   setInterval(() => process.send?.(sent), REPORT_INTERVAL_MS);
   process.on('disconnect', () => process.exit());
-}
-
-function tell(flood: string, sent: number, report: ClientReport): void {
-  const { requests, failures, p50Ms, p99Ms, slowestMs } = report;
-  const times = [p50Ms, p99Ms, slowestMs].map((ms) => `${ms.toFixed(0)} ms`).join(' | ');
-  const counts = [sent, requests, failures.length].map(String).join(' | ');
-  process.stdout.write(`| ${flood} | ${counts} | ${times} |\n`);
-  for (const failure of new Set(failures)) process.stderr.write(`${flood}: ${failure}\n`);
-  if (failures.length > 0 || p99Ms >= P99_MS_MAX) process.exitCode = 1;
+  await ATTACKS.find((attack) => attack.name === name)?.start(scene, () => (sent += 1));
 }
 
 main().catch((error: unknown) => {
   process.stderr.write(`${error instanceof Error ? (error.stack ?? '') : String(error)}\n`);
-  process.exitCode = 1;
+  process.exit(1);
 });

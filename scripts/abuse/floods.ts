@@ -1,24 +1,14 @@
 import { S3RequestSigner } from '@azimuth/s3-client';
-import type { S3Credentials } from '@azimuth/s3-client';
 import { createHash } from 'node:crypto';
 import { Agent, request } from 'node:http';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 
-export interface FloodTarget extends S3Credentials {
-  /** Port of a gateway on 127.0.0.1. */
-  readonly port: number;
-  readonly bucket: string;
-  /** The policy of this bucket has patterns that are slow to match. */
-  readonly policyBucket: string;
-}
+import type { Attack, Scene } from './attack';
+import { documentCall, sendAll } from './tenant';
 
-export interface Flood {
-  readonly name: string;
-  /** Sends until its process ends. Calls `onSent` for each connection or request. */
-  readonly start: (target: FloodTarget, onSent: () => void) => void;
-}
-
+/** The policy of this bucket has patterns that are slow to match. */
+const POLICY_BUCKET = 'hostile-policy';
 /** Linux accepts all of these addresses on loopback. The regular client uses 127.0.0.1. */
 const ADDRESSES = ['127.0.0.2', '127.0.0.3', '127.0.0.4', '127.0.0.5'];
 const REOPEN_MS = 200;
@@ -29,12 +19,12 @@ const SLOW_KEYS = 20;
 const KEY_CHARACTERS = 1_000;
 
 /** Kinds of requests that blocked a gateway for other clients, from issue reports and reviews. */
-export const FLOODS: readonly Flood[] = [
+export const FLOODS: readonly Attack[] = [
   {
     name: 'refused-uploads',
     start(target, onSent) {
       const sockets = keepOpen(target, { count: 1_060, addresses: ADDRESSES, onSent }, (socket) => {
-        const head = `PUT /${target.bucket}/k HTTP/1.1\r\nhost: localhost\r\n`;
+        const head = `PUT /${target.regular.name}/k HTTP/1.1\r\nhost: localhost\r\n`;
         socket.write(`${head}content-length: ${String(2 ** 30)}\r\n\r\n`);
       });
       const piece = Buffer.alloc(TRICKLE_BYTES);
@@ -45,7 +35,7 @@ export const FLOODS: readonly Flood[] = [
     name: 'half-sent-forms',
     start(target, onSent) {
       keepOpen(target, { count: 300, addresses: ADDRESSES, onSent }, (socket) => {
-        const head = `POST /${target.bucket} HTTP/1.1\r\nhost: localhost\r\n`;
+        const head = `POST /${target.regular.name} HTTP/1.1\r\nhost: localhost\r\n`;
         const type = 'content-type: multipart/form-data; boundary=b\r\n';
         const field = '--b\r\nContent-Disposition: form-data; name="key"\r\n\r\n';
         socket.write(`${head}${type}content-length: 200000\r\n\r\n${field}`);
@@ -54,20 +44,24 @@ export const FLOODS: readonly Flood[] = [
   },
   {
     name: 'anonymous-documents',
-    start({ port, bucket }, onSent) {
+    start({ port, regular }, onSent) {
       const object = '<Object><Key>a</Key></Object>';
       const objects = object.repeat(Math.floor((DOCUMENT_BYTES - 100) / object.length));
       const body = Buffer.from(`<Delete>${objects}</Delete>`);
-      const post = { port, path: `/${bucket}?delete`, body, headers: () => ({}) };
+      const post = { port, path: `/${regular.name}?delete`, body, headers: () => ({}) };
       for (let count = 0; count < 8; count += 1) postAgain(post, onSent);
     },
   },
   {
     name: 'wildcard-policies',
-    start(target, onSent) {
-      const { port, policyBucket } = target;
-      const signer = new S3RequestSigner(target);
-      const signed = { method: 'POST', path: `/${policyBucket}`, query: 'delete=' };
+    prepare: ({ hostile }) =>
+      sendAll(hostile, [
+        { method: 'PUT', path: `/${POLICY_BUCKET}` },
+        documentCall('PUT', `/${POLICY_BUCKET}`, 'policy', slowPolicy(POLICY_BUCKET)),
+      ]),
+    start({ port, hostile }, onSent) {
+      const signer = new S3RequestSigner(hostile);
+      const signed = { method: 'POST', path: `/${POLICY_BUCKET}`, query: 'delete=' };
       const keys = Array.from({ length: SLOW_KEYS }, (_, index) =>
         String(index).padStart(KEY_CHARACTERS, 'a'),
       );
@@ -75,7 +69,7 @@ export const FLOODS: readonly Flood[] = [
       const body = Buffer.from(`<Delete>${objects}</Delete>`);
       const headers = (): Record<string, string> =>
         signer.headers(signed, `127.0.0.1:${String(port)}`, Date.now());
-      const post = { port, path: `/${policyBucket}?delete=`, body, headers };
+      const post = { port, path: `/${POLICY_BUCKET}?delete=`, body, headers };
       for (let count = 0; count < 4; count += 1) postAgain(post, onSent);
     },
   },
@@ -93,7 +87,7 @@ export const FLOODS: readonly Flood[] = [
  * A policy that denies keys that do not exist. A naive matcher would try every split of a key for
  * its patterns.
  */
-export function slowPolicy(bucket: string): string {
+function slowPolicy(bucket: string): string {
   const patterns = Array.from(
     { length: 90 },
     (_, index) => `arn:aws:s3:::${bucket}/${'*a'.repeat(40)}*b${String(index)}`,
@@ -110,7 +104,7 @@ interface Crowd {
 
 /** Keeps `count` connections open. Replaces each connection that the server closes. */
 function keepOpen(
-  { port }: FloodTarget,
+  { port }: Scene,
   { count, addresses, onSent }: Crowd,
   begin: (socket: Socket) => void,
 ): ReadonlySet<Socket> {

@@ -1,11 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { Client } from 'minio';
-
 import { BenchClient } from '../../test/bench/s3-client';
-import type { S3Target } from '../../test/bench/s3-client';
+import type { Tenant } from './tenant';
+import { signForm } from './tenant';
 
-export interface ClientReport {
+interface ClientReport {
   readonly requests: number;
   /** The failed requests, with their reasons. */
   readonly failures: readonly string[];
@@ -23,14 +22,14 @@ const BODY = Buffer.alloc(16 * 1024, 'x');
  * time.
  */
 export class RegularClient {
-  readonly #target: S3Target;
+  readonly #tenant: Tenant;
   readonly #bucket: string;
   readonly #client: BenchClient;
 
-  constructor(target: S3Target, bucket: string) {
-    this.#target = target;
-    this.#bucket = bucket;
-    this.#client = new BenchClient(target, WORKERS);
+  constructor(tenant: Tenant) {
+    this.#tenant = tenant;
+    this.#bucket = tenant.name;
+    this.#client = new BenchClient(tenant, WORKERS);
   }
 
   async work(seconds: number): Promise<ClientReport> {
@@ -73,27 +72,12 @@ export class RegularClient {
 
   /** Signs a form once. Returns a function that uploads it. */
   async #signedForm(): Promise<() => Promise<number>> {
-    const { accessKey, secretKey, region, endpoints } = this.#target;
-    const { hostname, port } = new URL(endpoints[0]!);
-    const client = new Client({
-      endPoint: hostname,
-      port: Number(port),
-      useSSL: false,
-      pathStyle: true,
-      accessKey,
-      secretKey,
-      region,
-    });
-    const policy = client.newPostPolicy();
-    policy.setBucket(this.#bucket);
-    policy.setKey('from-a-form');
-    policy.setExpires(new Date(Date.now() + 3_600_000));
-    const { postURL, formData } = await client.presignedPostPolicy(policy);
+    const { url, fields } = await signForm(this.#tenant);
     return async () => {
       const form = new FormData();
-      for (const [name, value] of Object.entries(formData)) form.append(name, String(value));
+      for (const [name, value] of fields) form.append(name, value);
       form.append('file', new Blob([BODY]));
-      const answer = await fetch(postURL, { method: 'POST', body: form });
+      const answer = await fetch(url, { method: 'POST', body: form });
       await answer.arrayBuffer();
       return answer.status;
     };
