@@ -73,6 +73,29 @@ describe('the lock trail', () => {
     expect(await problemsOf(trail, { length: 2, hash: trail[1]!.hash })).toBe('');
   });
 
+  it('T4: grows only with the logarithm of the refusals for a version', async () => {
+    const own = await Harness.create(1);
+    await own.send('CreateBucket', { headers: { 'x-amz-bucket-object-lock-enabled': 'true' } });
+    const headers = { 'x-amz-checksum-crc32': 'AAAAAA==', 'x-amz-object-lock-legal-hold': 'ON' };
+    for (const [key, attempts] of [
+      ['flooded', 200],
+      ['other', 1],
+    ] as const) {
+      const versionId = (await own.put(key, '', { headers })).headers['x-amz-version-id']!;
+      for (let n = 0; n < attempts; n += 1)
+        expect((await own.send('DeleteObject', { key, query: { versionId } })).status).toBe(403);
+    }
+    const { entries } = await own.metadata.queryIndex(GROUP, 'ReadLockTrail', {
+      position: 11,
+      limit: 9,
+    });
+    expect(entries.map(({ decision }) => JSON.parse(decision) as unknown)).toMatchObject([
+      ...[16, 32, 64, 128].map((refusals) => ({ key: 'flooded', refusals })),
+      { key: 'other', action: 'create' },
+      { key: 'other', isAllowed: false },
+    ]);
+  });
+
   it.each([
     ['a missing entry', () => trail.toSpliced(1, 1), 'entry 1: the hash does not match'],
     ['a missing end', () => trail.slice(0, 2), 'cut or rewritten'],

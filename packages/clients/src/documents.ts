@@ -5,6 +5,8 @@ import type { ClusterView } from './cluster-view';
 import type { MetadataClient } from './metadata-client';
 
 const ATTEMPTS_MAX = 20;
+/** Three quarters of the limit of `SetDocument`, so that the system can still add to a document. */
+const ACCOUNT_DOCUMENT_BYTES_MAX = 192 * 1024;
 
 export interface DocumentAccess {
   readonly metadata: Pick<MetadataClient, 'root' | 'queryRoot'>;
@@ -51,22 +53,29 @@ export class Documents<Value> {
   /**
    * Replaces a document; null removes it. Calls `change` again when another change came first.
    *
+   * @param payerOf returns the id of the account whose share must have room for the change.
+   *   Without one, the change uses the reserve, so no tenant may be able to repeat its growth.
    * @throws the errors of `change` and of the command `SetDocument`
    */
   async update<Next extends Value | null>(
     name: string,
     change: (value: Value | null) => Next,
+    payerOf?: (next: Value, before: Value | null) => string | undefined,
   ): Promise<Next> {
     for (let attempt = 1; ; attempt += 1) {
       const expected = await this.#text(name);
-      const next = change(JSON.parse(expected ?? 'null') as Value | null);
+      const before = JSON.parse(expected ?? 'null') as Value | null;
+      const next = change(before);
       const document = next === null ? null : JSON.stringify(next);
       if (document === expected) return next;
+      const account = next === null ? undefined : payerOf?.(next as Value, before);
+      if (account !== undefined) checkSize(document ?? '', expected ?? '');
       try {
         await this.#access.metadata.root('SetDocument', {
           name: this.#prefix + name,
           document,
           expected,
+          account,
         });
         return next;
       } catch (error) {
@@ -80,4 +89,9 @@ export class Documents<Value> {
     requireUpgraded(this.#access.view.map().settings);
     return this.#access.metadata.queryRoot('GetDocument', { name: this.#prefix + name });
   }
+}
+
+function checkSize(document: string, before: string): void {
+  if (Buffer.byteLength(document) > Math.max(ACCOUNT_DOCUMENT_BYTES_MAX, Buffer.byteLength(before)))
+    throw new StoreError('INVALID_ARGUMENT', { limit: 'size of one key' });
 }

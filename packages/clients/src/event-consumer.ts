@@ -11,6 +11,8 @@ interface EventSource {
   readonly bucketId: string;
   /** Name of the consumer. */
   readonly name: string;
+  /** The owner of the bucket. `register` needs it, because the events count against its share. */
+  readonly owner?: string;
 }
 
 /** What a consumer does. Every call may be repeated after a failure, with the same arguments. */
@@ -42,15 +44,17 @@ export class EventConsumer {
   readonly #indexGroups: readonly string[];
   readonly #bucketId: string;
   readonly #name: string;
+  readonly #owner: string | undefined;
 
   constructor(
     metadata: Pick<MetadataClient, 'index' | 'queryIndex'>,
-    { indexGroups, bucketId, name }: EventSource,
+    { indexGroups, bucketId, name, owner }: EventSource,
   ) {
     this.#metadata = metadata;
     this.#indexGroups = indexGroups;
     this.#bucketId = bucketId;
     this.#name = name;
+    this.#owner = owner;
   }
 
   /** Registers the consumer for all changes from now on. Later calls change nothing. */
@@ -141,7 +145,7 @@ export class EventConsumer {
   }
 
   async #setActive(group: string, isActive: boolean, options: CallOptions): Promise<number> {
-    const args = { bucketId: this.#bucketId, consumer: this.#name, isActive };
+    const args = { bucketId: this.#bucketId, consumer: this.#name, isActive, owner: this.#owner };
     const { leftover } = await this.#metadata.index(group, 'SetEventConsumer', args, options);
     return leftover;
   }

@@ -9,6 +9,8 @@ export type { Clock } from './clock';
 export { environmentName, parseConfig, readSettings } from './config';
 export type { ConfigSources } from './config';
 export { counted } from './counted';
+export { FairJobs } from './fair-jobs';
+export { FairSemaphore } from './fair-semaphore';
 export { NO_FAULTS, openFaults, steppedClock } from './faults';
 export type { Faults, FaultSource } from './faults';
 export { createLogger, silentLogger } from './logger';
@@ -33,8 +35,11 @@ export {
 } from './sealed-text';
 export { Semaphore } from './semaphore';
 export { SharedPlaces } from './shared-places';
+export { SharedRoom } from './shared-room';
+export type { Claim } from './shared-room';
 export {
   hasCode,
+  isLimitExceeded,
   isStoreErrorCode,
   limitReached,
   STORE_ERROR_CODES,

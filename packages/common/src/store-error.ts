@@ -99,6 +99,11 @@ export function limitReached(limit: string, inUse: number, max: number): StoreEr
   return new StoreError('OVERLOADED', { limit, inUse, max });
 }
 
+/** True for the refusal of a command by a limit on what is stored. `detail.limit` names it. */
+export function isLimitExceeded(error: unknown): error is StoreError {
+  return hasCode(error, 'INVALID_ARGUMENT') && error.detail['limit'] !== undefined;
+}
+
 export function isStoreErrorCode(code: string): code is StoreErrorCode {
   return Object.hasOwn(STORE_ERROR_CODES, code);
 }

@@ -1,5 +1,5 @@
 import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
-import { AssertionError, hasCode, mapLimited, StoreError } from '@azimuth/common';
+import { AssertionError, FairJobs, hasCode, mapLimited, StoreError } from '@azimuth/common';
 import { DEFAULT_GROUP_PLAN_OPTIONS } from '@azimuth/placement';
 import { OUTBOX_KIND_NAMES } from '@azimuth/proto';
 import type { IndexQueries } from '@azimuth/proto';
@@ -27,7 +27,7 @@ import { ProgressReporter } from './tasks/report-progress';
 import { restripeOutbox } from './tasks/restripe-outbox';
 import { retireGroups, SealedGroups } from './tasks/retire-groups';
 import { settleRestores } from './tasks/settle-restores';
-import { walkBuckets } from './tasks/walk-buckets';
+import { WALK_SLOTS, walkBuckets } from './tasks/walk-buckets';
 import { TourSchedule } from './tour-schedule';
 
 const RETRY_DELAY_MS = 5_000;
@@ -40,7 +40,9 @@ const FINDING_AGAIN_MS = 10 * 60_000;
 interface Task {
   readonly name: string;
   readonly intervalMs: number;
-  run(context: CuratorContext): Promise<void>;
+  /** For a task that offers jobs of tenants, and does not wait for them. */
+  readonly turns?: FairJobs;
+  run(context: CuratorContext): Promise<void> | void;
 }
 
 /**
@@ -51,6 +53,7 @@ interface Task {
 export async function runTasks(context: CuratorContext): Promise<void> {
   const tasks = createTasks(context);
   await Promise.all(tasks.map((task) => runPeriodically(context, task)));
+  for (const { turns } of tasks) await turns?.settled();
   // The next holder of the lease exports these. Our last values would keep an alert firing.
   for (const gauge of Object.values(context.metrics.replication)) gauge.reset();
   context.metrics.lifecycle.lagSeconds.reset();
@@ -119,16 +122,25 @@ function createTasks(context: CuratorContext): readonly Task[] {
     { name: 'findings', intervalMs: 5_000, run: (c) => reportFindings(c, findings) },
     { name: 'buckets', intervalMs: 30_000, run: finishBucketDeletions },
     { name: 'event-logs', intervalMs: 60_000, run: removeEventLogs },
-    { name: 'walks', intervalMs: 2_000, run: walkBuckets },
-    { name: 'encryption', intervalMs: 3_000, run: (c) => walkBuckets(c, ENCRYPTION_JOBS) },
+    inTurns('walks', 2_000, walkBuckets),
+    inTurns('encryption', 3_000, (c, turns) => walkBuckets(c, turns, ENCRYPTION_JOBS)),
     { name: 'meters', intervalMs: 1_000, run: (c) => meterBuckets(c, metered) },
     { name: 'keys', intervalMs: 60_000, run: maintainKeys },
-    { name: 'lifecycle', intervalMs: 1_000, run: (c) => passes.run(c) },
+    inTurns('lifecycle', 1_000, (c, turns) => passes.offer(c, turns)),
     { name: 'restores', intervalMs: 1_000, run: settleRestores },
     { name: 'retire', intervalMs: 5_000, run: (c) => retireGroups(c, sealed) },
     { name: 'count', intervalMs: 2_000, run: countOutboxes },
     { name: 'replication', intervalMs: 5_000, run: measureReplication },
   ];
+}
+
+function inTurns(
+  name: string,
+  intervalMs: number,
+  offer: (context: CuratorContext, turns: FairJobs) => Promise<void> | void,
+): Task {
+  const turns = new FairJobs(WALK_SLOTS);
+  return { name, intervalMs, turns, run: (context) => offer(context, turns) };
 }
 
 /**

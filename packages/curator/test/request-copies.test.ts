@@ -3,8 +3,7 @@ import { StoreError } from '@azimuth/common';
 import type { CopyRequests, ReplicationState, VersionEvent } from '@azimuth/proto';
 
 import { measureReplication } from '../src/tasks/measure-replication';
-import { walkBuckets } from '../src/tasks/walk-buckets';
-import { BUCKET, WalkStory } from './walk-story';
+import { BUCKET, giveTurns, WalkStory } from './walk-story';
 
 const { bucketId } = BUCKET;
 const CONSUMER = 'replication:copy';
@@ -141,7 +140,7 @@ describe('walks that ask for copies', () => {
         },
       }) as typeof context.metadata,
     };
-    await walkBuckets(busy);
+    await giveTurns(busy);
     expect(await story.walk('replication-backfill')).toMatchObject({ afterKey: null });
     expect(await story.finish('replication-backfill')).toMatchObject({ versions: 6 });
   });
@@ -151,7 +150,7 @@ describe('walks that ask for copies', () => {
     for (const key of ['a', 'b', 'c', 'd']) await story.put(key, 'enabled', state('PENDING'));
     await story.begin('replication-pending');
     story.beforePage = () => story.endTurn();
-    await walkBuckets(story.context());
+    await giveTurns(story.context());
     const { afterKey } = (await story.walk('replication-pending'))!;
     expect(afterKey).not.toBeNull();
     expect(await story.finish('replication-pending')).toBeDefined();

@@ -3,9 +3,8 @@ import type { Random } from '@azimuth/common';
 import { compareKeys } from '@azimuth/proto';
 import type { BucketUsage } from '@azimuth/proto';
 
-import { walkBuckets } from '../src/tasks/walk-buckets';
 import { walkVersions } from '../src/walk-versions';
-import { BUCKET, WalkStory } from './walk-story';
+import { BUCKET, giveTurns, WalkStory } from './walk-story';
 
 const KEYS = ['a', 'a/b', 'b', 'c', 'é', '\uffee', '\u{1f600}'];
 
@@ -80,7 +79,7 @@ describe('a walk over the versions of a bucket', () => {
     };
     const positions = new Set<string | null>();
     while ((await story.walk('usage'))?.finishedMs === null) {
-      await walkBuckets(story.context());
+      await giveTurns(story.context());
       positions.add((await story.walk('usage'))!.afterKey);
     }
     expect(positions.size).toBeGreaterThan(2);
@@ -97,10 +96,10 @@ describe('a walk over the versions of a bucket', () => {
     await story.begin('usage');
     story.beforePage = async () => {
       story.beforePage = () => Promise.resolve();
-      await walkBuckets(story.context());
+      await giveTurns(story.context());
       await story.put('new');
     };
-    await walkBuckets(story.context());
+    await giveTurns(story.context());
     expect(await usageOf(story)).toMatchObject({ objects: KEYS.length });
   });
 
@@ -116,7 +115,7 @@ describe('a walk over the versions of a bucket', () => {
       await story.metadata.root('RemoveBucket', { ...bucket, mark });
       story.beforePage = () => Promise.resolve();
     };
-    await walkBuckets(story.context());
+    await giveTurns(story.context());
     expect(await story.walk('usage')).toBeNull();
   });
 
@@ -131,13 +130,13 @@ describe('a walk over the versions of a bucket', () => {
     let place = story;
     const context = story.context(() => place);
     story.beforePage = () => story.endTurn();
-    await walkBuckets(context);
+    await giveTurns(context);
     const { afterKey } = (await story.walk('usage'))!;
     expect(afterKey).not.toBeNull();
     story.beforePage = () => Promise.resolve((place = later));
-    await walkBuckets(context);
+    await giveTurns(context);
     expect((await story.walk('usage'))!.afterKey).toBe(afterKey);
-    await walkBuckets(context);
+    await giveTurns(context);
     expect(await usageOf(story)).toMatchObject({ objects: 50 });
   });
 });

@@ -1,3 +1,4 @@
+import { FairJobs } from '@azimuth/common';
 import { indexSlotOfKey } from '@azimuth/proto';
 import type {
   IndexQueries,
@@ -10,7 +11,7 @@ import type {
 import { MemoryMetadataClient } from '@azimuth/testkit';
 
 import type { CuratorContext } from '../src/curator-context';
-import { walkBuckets } from '../src/tasks/walk-buckets';
+import { WALK_SLOTS, walkBuckets } from '../src/tasks/walk-buckets';
 import { FakeCluster } from './fake-cluster';
 
 export const BUCKET = { bucket: 'photos', bucketId: '00112233445566778899aabbccddeeff' };
@@ -20,6 +21,13 @@ const PAGE_VERSIONS = 3;
 const LONG_MS = 60_000;
 
 type PageArgs = IndexQueries['ListVersions']['args'];
+
+/** Gives each running walk one turn. */
+export async function giveTurns(context: CuratorContext): Promise<void> {
+  const turns = new FairJobs(WALK_SLOTS);
+  await walkBuckets(context, turns);
+  await turns.settled();
+}
 
 /** The real state machines of the metadata, and a hook before each page that a curator reads. */
 export class WalkStory {
@@ -62,6 +70,7 @@ export class WalkStory {
     const view = {
       ...this.#cluster.context().view,
       map: () => place().metadata.view.map(),
+      knownBucket: (name: string) => this.metadata.view.knownBucket(name),
       buckets: () => this.metadata.view.buckets(),
     };
     return { ...this.#cluster.context(), metadata, view };
@@ -128,7 +137,7 @@ export class WalkStory {
   async finish<Result>(purpose: WalkPurpose): Promise<Result> {
     await this.begin(purpose);
     for (;;) {
-      await walkBuckets(this.context());
+      await giveTurns(this.context());
       const walk = await this.walk(purpose);
       if (walk?.finishedMs !== null) return JSON.parse(walk!.result) as Result;
     }

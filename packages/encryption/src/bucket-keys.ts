@@ -1,6 +1,13 @@
 import { bucketKeysOf } from '@azimuth/bucket-rules';
 import type { BucketKey } from '@azimuth/bucket-rules';
-import { hasCode, mapLimited, required, StoreError, systemRandom } from '@azimuth/common';
+import {
+  hasCode,
+  isLimitExceeded,
+  mapLimited,
+  required,
+  StoreError,
+  systemRandom,
+} from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/proto';
 
 import type { KeyRecord, KeyringOptions } from './keyring';
@@ -30,7 +37,7 @@ export class BucketKeys {
     this.#options = options;
   }
 
-  /** The key for new versions under a KMS key, or with null for SSE-S3. Null in a full bucket. */
+  /** The key for new versions under a KMS key, or with null for SSE-S3. Null without room for it. */
   async current(
     bucket: BucketRecord,
     kmsKey: KeyRecord | null,
@@ -50,9 +57,13 @@ export class BucketKeys {
         this.#creating.get(name) ??
         this.#change(bucket, add).finally(() => this.#creating.delete(name));
       this.#creating.set(name, creating);
-      keys = await creating;
+      keys = await creating.catch((error: unknown) => {
+        if (kmsKey !== null && isLimitExceeded(error)) return [];
+        throw error;
+      });
     }
     const position = keys.findIndex(isCurrent);
+    if (position < 0) return null;
     return { position, key: await this.#open(bucket, required(keys[position], 'bucket key')) };
   }
 

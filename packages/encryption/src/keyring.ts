@@ -130,15 +130,22 @@ export class Keyring {
     return this.keys.update(
       keyId,
       (existing) => existing ?? (key.externalKey === undefined ? this.rotated(key) : key),
+      // An account has one managed key, and its first `aws:kms` upload must not fail.
+      () => (key.isManaged === true ? undefined : key.accountId),
     );
   }
 
   /** @throws StoreError KMS_KEY_NOT_FOUND; the errors of `change` */
   change(keyId: string, change: (key: KeyRecord) => KeyRecord): Promise<KeyRecord> {
-    return this.keys.update(keyId, (key) => {
-      if (key === null) throw keyNotFound(keyId);
-      return change(key);
-    });
+    return this.keys.update(
+      keyId,
+      (key) => {
+        if (key === null) throw keyNotFound(keyId);
+        return change(key);
+      },
+      // An account without room can still disable a key, or schedule its deletion.
+      (next, before) => (next.state === before?.state ? next.accountId : undefined),
+    );
   }
 
   /** Returns the key with new material. The old material still decrypts. */

@@ -16,5 +16,6 @@ export type { AuditedBucket } from './reports/bucket-audit';
 export { baselineSchema, SEVERITIES } from './reports/bucket-findings';
 export type { Baseline } from './reports/bucket-findings';
 export { lastRunOf, requestInventory } from './reports/inventory-schedule';
-export { verifyTrail } from './reports/trail-chain';
+export type { ChainAnchor } from './reports/trail-chain';
+export { findStops, verifyTrail } from './reports/trail-chain';
 export { inventoriesOf } from './s3/configuration/inventory';

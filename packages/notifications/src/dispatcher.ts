@@ -5,13 +5,23 @@ import type { Logger } from '@azimuth/common';
 import { DETAILED_CONSUMER } from '@azimuth/proto';
 import type { EventLogSummary, VersionEvent } from '@azimuth/proto';
 
-/** Each reader holds one batch of events. A dead target takes only its own readers. */
-const READERS_PER_CONSUMER_MAX = 8;
+/**
+ * Each reader holds one batch of events. A dead target takes only its own readers, and an account
+ * gets its first reader of a target however many the other accounts hold.
+ */
+const READERS_OF_ACCOUNT_MAX = 8;
+const READERS_OF_TARGET_MAX = 32;
+/** Stands for all blocked subscriptions. Tenants choose their names, so those are no labels. */
+const BLOCKED = `${DETAILED_CONSUMER}:blocked`;
 
 /** A consumer of the events of one bucket. */
 export interface Subscription {
   readonly bucketId: string;
+  /** The owner of the bucket. */
+  readonly owner: string;
   readonly consumer: string;
+  /** True while the target is missing, or not for this account. The events wait in the log. */
+  readonly isBlocked: boolean;
   /** Resolves when all events are handled. A batch may come again after a failure. */
   handle(events: readonly VersionEvent[], signal: AbortSignal): Promise<void>;
   /** Called when the log has dropped events that this consumer had not handled. */
@@ -37,12 +47,17 @@ interface Reader {
 const idOf = ({ bucketId, consumer }: Pick<Subscription, 'bucketId' | 'consumer'>): string =>
   `${bucketId} ${consumer}`;
 
+const targetOf = ({ consumer, isBlocked }: Subscription): string =>
+  isBlocked ? BLOCKED : consumer;
+
 /** Hands the event logs to their subscriptions (N-5). One process of a cluster runs it. */
 export class Dispatcher {
-  /** The events that wait, by consumer, as of the last round. */
+  /** The events that wait, by consumer or `BLOCKED`, as of the last round. */
   backlog: ReadonlyMap<string, number> = new Map();
   readonly #options: DispatcherOptions;
   readonly #readers = new Map<string, Reader>();
+  /** The number of readers by target, and by target and owner. */
+  readonly #counts = new Map<string, number>();
   /** For each log with a backlog, the round in which it last had a reader. */
   #servedRounds = new Map<string, number>();
   #round = 0;
@@ -62,18 +77,16 @@ export class Dispatcher {
     signal.throwIfAborted();
     const wanted = new Map(subscriptions().map((each) => [idOf(each), each]));
     for (const { subscription, abort } of this.#readers.values())
-      if (!wanted.has(idOf(subscription))) abort.abort();
+      if (wanted.get(idOf(subscription))?.isBlocked !== subscription.isBlocked) abort.abort();
     const backlog = new Map<string, number>();
     const due = groups.flatMap((group, index) => {
       if (logs[index] == null) return [];
       const waiting = waitingEvents(logs[index]);
       return [...wanted].flatMap(([id, subscription]) => {
-        backlog.set(
-          subscription.consumer,
-          (backlog.get(subscription.consumer) ?? 0) + (waiting.get(id) ?? 0),
-        );
+        const target = targetOf(subscription);
+        backlog.set(target, (backlog.get(target) ?? 0) + (waiting.get(id) ?? 0));
         const name = `${group} ${id}`;
-        return waiting.get(id) === 0
+        return waiting.get(id) === 0 || (subscription.isBlocked && waiting.has(id))
           ? []
           : [
               {
@@ -101,22 +114,19 @@ export class Dispatcher {
   }
 
   #start(name: string, group: string, subscription: Subscription, isRegistered: boolean): void {
-    const { bucketId, consumer } = subscription;
-    const peers = [...this.#readers.values()].filter(
-      (reader) => reader.subscription.consumer === consumer,
-    );
-    if (this.#readers.has(name) || peers.length >= READERS_PER_CONSUMER_MAX) return;
+    const { bucketId, owner, consumer } = subscription;
+    if (this.#readers.has(name) || !this.#hasRoom(subscription)) return;
+    this.#count(subscription, 1);
     const abort = new AbortController();
     const { signal } = abort;
     const log = new EventConsumer(this.#options.metadata, {
       indexGroups: [group],
       bucketId,
+      owner,
       name: consumer,
     });
     const ended = (
-      isRegistered
-        ? this.#readBatch(log, group, idOf(subscription), signal)
-        : log.register({ signal })
+      isRegistered ? this.#readBatch(log, group, subscription, signal) : log.register({ signal })
     )
       .catch((error: unknown) => {
         if (isBug(error)) this.#options.onBug(error);
@@ -126,26 +136,53 @@ export class Dispatcher {
             'cannot read events; will retry',
           );
       })
-      .finally(() => this.#readers.delete(name));
+      .finally(() => {
+        this.#readers.delete(name);
+        this.#count(subscription, -1);
+      });
     this.#readers.set(name, { subscription, abort, ended });
     this.#servedRounds.set(name, this.#round);
+  }
+
+  #hasRoom(subscription: Subscription): boolean {
+    const [ofTarget = 0, ofAccount = 0] = poolsOf(subscription).map((pool) =>
+      this.#counts.get(pool),
+    );
+    return (
+      ofAccount === 0 || (ofAccount < READERS_OF_ACCOUNT_MAX && ofTarget < READERS_OF_TARGET_MAX)
+    );
+  }
+
+  #count(subscription: Subscription, change: 1 | -1): void {
+    for (const pool of poolsOf(subscription)) {
+      const count = (this.#counts.get(pool) ?? 0) + change;
+      if (count === 0) this.#counts.delete(pool);
+      else this.#counts.set(pool, count);
+    }
   }
 
   async #readBatch(
     log: EventConsumer,
     group: string,
-    id: string,
+    { bucketId, consumer }: Subscription,
     signal: AbortSignal,
   ): Promise<void> {
     const cursor = await log.open(group, { signal });
     const { events, isGap } = await cursor.read({ signal });
     // After the read: older rules could drop an event that a new rule asks for.
-    const subscription = this.#options.subscriptions().find((each) => idOf(each) === id);
-    if (subscription === undefined) return;
+    const subscription = this.#options
+      .subscriptions()
+      .find((each) => each.bucketId === bucketId && each.consumer === consumer);
+    if (subscription === undefined || subscription.isBlocked) return;
     if (isGap) subscription.onGap();
     await subscription.handle(events, signal);
     await cursor.advance(cursor.position, { signal });
   }
+}
+
+function poolsOf(subscription: Subscription): readonly [ofTarget: string, ofAccount: string] {
+  const target = targetOf(subscription);
+  return [target, `${target} ${subscription.owner}`];
 }
 
 function waitingEvents(logs: readonly EventLogSummary[]): ReadonlyMap<string, number> {

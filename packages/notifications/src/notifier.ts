@@ -49,7 +49,9 @@ export class Notifier {
     const { bucket } = source;
     return notificationTargetsOf(notificationOf(bucket)).map((target) => ({
       bucketId: bucket.bucketId,
+      owner: bucket.owner,
       consumer: notificationConsumer(target),
+      isBlocked: this.#options.targets.find(target, source.accountId) === null,
       handle: async (events, signal) => {
         const byKey = new Map<string, VersionEvent[]>();
         for (const event of events) byKey.set(event.key, [...(byKey.get(event.key) ?? []), event]);

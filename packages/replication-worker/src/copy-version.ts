@@ -1,11 +1,11 @@
 import { needsRestore } from '@azimuth/bucket-rules';
+import type { FairSemaphore } from '@azimuth/common';
 import type { ReplicationRule } from '@azimuth/bucket-rules';
 import type { MetadataClient } from '@azimuth/clients';
 import { hasCode } from '@azimuth/common';
 import { BUCKET_OWNER } from '@azimuth/proto';
 import type { ReplicationState, VersionBody, VersionHead } from '@azimuth/proto';
 
-import type { ByteBudget } from './byte-budget';
 import type { CopyTask } from './copy-queue';
 import { DestinationError } from './destination/destination';
 import type { Destination, VersionContent } from './destination/destination';
@@ -17,13 +17,14 @@ const COPY_MEMORY_BYTES = 16 * 1024 * 1024;
 export interface CopyContext {
   readonly metadata: Pick<MetadataClient, 'index' | 'queryIndex'>;
   readonly bucketId: string;
+  readonly owner: string;
   /** Name of the destination bucket. */
   readonly name: string;
   readonly destination: Destination;
   readonly rules: readonly ReplicationRule[];
   readonly contentOf: (version: Omit<ContentRequest, 'bucket'>) => Promise<VersionContent>;
   /** Memory for the bytes that come from storage nodes. */
-  readonly memory: ByteBudget;
+  readonly memory: FairSemaphore;
   /** The latest recovery point of the destination, which travels with each copy; 0 for none. */
   readonly completeMs: () => number;
   readonly signal: AbortSignal;
@@ -106,7 +107,7 @@ async function findOpenVersion(
 }
 
 async function send(context: CopyContext, { head, body, state }: OpenVersion): Promise<void> {
-  const { destination, contentOf, memory, signal } = context;
+  const { destination, contentOf, memory, owner, signal } = context;
   const sent = {
     ...withOverrides(head, context.rules, state.rule),
     completeMs: context.completeMs(),
@@ -130,7 +131,7 @@ async function send(context: CopyContext, { head, body, state }: OpenVersion): P
     body: body ?? { inline: null, blobs: [], parts: null },
   });
   const blobBytes = sumOf((body?.blobs ?? []).map(({ sizeBytes }) => sizeBytes));
-  const release = await memory.take(Math.min(blobBytes, COPY_MEMORY_BYTES), signal);
+  const release = await memory.acquire(owner, Math.min(blobBytes, COPY_MEMORY_BYTES), signal);
   try {
     await destination.putVersion(sent, content, signal);
   } finally {

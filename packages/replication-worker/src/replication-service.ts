@@ -1,13 +1,12 @@
 import type { ClusterView, MetadataClient, NodeHost } from '@azimuth/clients';
 import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
-import { listenHostOf, StoreError } from '@azimuth/common';
+import { FairSemaphore, listenHostOf, StoreError } from '@azimuth/common';
 import type { Clock, Logger, Random, Service } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import { ObjectKeys } from '@azimuth/encryption';
 import type { Registry } from 'prom-client';
 
 import { Bandwidth } from './bandwidth';
-import { ByteBudget } from './byte-budget';
 import type { Destination } from './destination/destination';
 import type { ReplicationConfig } from './replication-config';
 import { createReplicationMetrics } from './replication-metrics';
@@ -15,6 +14,9 @@ import { ReplicationWorker } from './replication-worker';
 import { openContent } from './version-content';
 import type { WantedStream } from './wanted-streams';
 import { WorkerGroup } from './worker-group';
+
+/** Limits the copies of a worker. One account gets half of them. */
+const DESTINATIONS_AT_FULL_SPEED = 8;
 
 interface ReplicationParts {
   readonly metadata: MetadataClient;
@@ -52,7 +54,10 @@ export async function startReplication(
         return openContent({ ...version, bucket }, { dataPath, keys, bandwidth });
       },
       // The data path uses half of it for reads.
-      memory: new ByteBudget(config.bodyMemoryBytes / 2),
+      memory: new FairSemaphore({ permits: config.bodyMemoryBytes / 2, share: 3 / 4 }),
+      copies: new FairSemaphore({
+        permits: DESTINATIONS_AT_FULL_SPEED * config.copiesPerDestinationMax,
+      }),
       copiesMax: config.copiesPerDestinationMax,
       metrics: createReplicationMetrics(registry, () => worker.progress()),
     },

@@ -2,11 +2,10 @@ import type { ReplicationRule } from '@azimuth/bucket-rules';
 import { EventConsumer, readReplicationBacklog, recoveryPointOf } from '@azimuth/clients';
 import type { CallOptions, EventCursor, MetadataClient } from '@azimuth/clients';
 import { AssertionError, backoffMs, hasCode } from '@azimuth/common';
-import type { Clock, Logger, Random } from '@azimuth/common';
+import type { Clock, FairSemaphore, Logger, Random } from '@azimuth/common';
 
 import { beginWalks } from './begin-walks';
 import type { CopyWalk } from './begin-walks';
-import type { ByteBudget } from './byte-budget';
 import { CongestionWindow } from './congestion-window';
 import { CopyQueue } from './copy-queue';
 import type { CopyTask } from './copy-queue';
@@ -32,6 +31,8 @@ const THRESHOLD_CHECK_MS = 30_000;
 export interface StreamSource {
   readonly bucket: string;
   readonly bucketId: string;
+  /** The owner of the bucket. The streams of one owner have one share of the worker. */
+  readonly owner: string;
   /** Name of the destination bucket. */
   readonly name: string;
   readonly rules: readonly ReplicationRule[];
@@ -45,8 +46,10 @@ export interface StreamContext {
     bucket: string,
     version: Omit<ContentRequest, 'bucket'>,
   ) => Promise<VersionContent>;
-  readonly memory: ByteBudget;
-  /** Most copies at a time. */
+  /** Bytes of memory, and copies at a time, for all streams together. */
+  readonly memory: FairSemaphore;
+  readonly copies: FairSemaphore;
+  /** Most copies of one stream at a time. */
   readonly copiesMax: number;
   readonly metrics: ReplicationMetrics;
   readonly clock: Clock;
@@ -117,7 +120,7 @@ export class ReplicationStream {
     },
   ) {
     const { metadata, contentOf, memory, logs } = context;
-    const { bucketId, name, rules } = source;
+    const { bucketId, owner, name, rules } = source;
     this.#source = source;
     this.#retriesFailed = retriesFailed;
     this.#context = context;
@@ -125,6 +128,7 @@ export class ReplicationStream {
     this.#copying = {
       metadata,
       bucketId,
+      owner,
       name,
       rules,
       destination,
@@ -138,6 +142,7 @@ export class ReplicationStream {
     this.#consumer = new EventConsumer(metadata, {
       indexGroups,
       bucketId,
+      owner,
       name: consumerName(name),
     });
   }
@@ -283,9 +288,10 @@ export class ReplicationStream {
   }
 
   async #copy(task: CopyTask): Promise<void> {
-    const { metrics } = this.#context;
+    const { metrics, copies } = this.#context;
     await this.#checkThreshold(task);
-    const outcome = await copyVersion(this.#copying, task);
+    const release = await copies.acquire(this.#source.owner, 1, this.#signal);
+    const outcome = await copyVersion(this.#copying, task).finally(release);
     if (outcome.kind === 'copied') {
       this.#probes = 0;
       metrics.operations.inc();

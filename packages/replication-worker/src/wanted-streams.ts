@@ -22,14 +22,14 @@ export function wantedStreams(record: BucketRecord): readonly WantedStream[] {
   if (record.configurations['replication'] === undefined) return [];
   const known = computed.get(record);
   if (known !== undefined) return known;
-  const { name: bucket, bucketId, configurations } = record;
+  const { name: bucket, bucketId, owner, configurations } = record;
   const rules = replicationOf(record)?.rules ?? [];
   const targets = replicationTargetsOf(record);
   const documents = `${configurations['replication']}\n${configurations['replication-targets'] ?? ''}`;
   const destinations = new Set(rules.map(({ destination }) => destination.bucket));
   const streams = [...destinations].map((name) => ({
     id: `${bucketId}/${name}`,
-    source: { bucket, bucketId, name, rules },
+    source: { bucket, bucketId, owner, name, rules },
     target: targets[name] ?? null,
     documents,
   }));

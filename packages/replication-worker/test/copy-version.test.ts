@@ -1,9 +1,9 @@
 import type { ReplicationDestination } from '@azimuth/bucket-rules';
 import type { MetadataClient } from '@azimuth/clients';
+import { FairSemaphore } from '@azimuth/common';
 import { BUCKET_OWNER, plainAttributes } from '@azimuth/proto';
 import type { SentHead, VersionHead } from '@azimuth/proto';
 
-import { ByteBudget } from '../src/byte-budget';
 import { copyVersion } from '../src/copy-version';
 import type { Destination } from '../src/destination/destination';
 
@@ -46,7 +46,8 @@ async function sentHead(chosen: Partial<ReplicationDestination>): Promise<Versio
     rules: [rule],
     contentOf: () =>
       Promise.resolve({ parts: null, read: () => ({ readInto: () => Promise.resolve() }) }),
-    memory: new ByteBudget(1),
+    owner: 'me',
+    memory: new FairSemaphore({ permits: 1 }),
     completeMs: () => 7,
     signal: new AbortController().signal,
   };

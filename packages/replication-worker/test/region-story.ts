@@ -1,7 +1,7 @@
 import { requestedCopies } from '@azimuth/bucket-rules';
 import type { ReplicationConfiguration } from '@azimuth/bucket-rules';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
-import { seededRandom, silentLogger, StoreError } from '@azimuth/common';
+import { FairSemaphore, seededRandom, silentLogger, StoreError } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { indexGroupOfSlot } from '@azimuth/placement';
 import { indexSlotOfKey, plainAttributes } from '@azimuth/proto';
@@ -9,7 +9,6 @@ import type { BucketRecord, SentHead, VersionHead } from '@azimuth/proto';
 import { MemoryMetadataClient, VirtualClock } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 
-import { ByteBudget } from '../src/byte-budget';
 import { DestinationError } from '../src/destination/destination';
 import type { Destination, ErrorScope } from '../src/destination/destination';
 import { createReplicationMetrics } from '../src/replication-metrics';
@@ -150,7 +149,8 @@ class MortalProcess {
         openDestination: open,
         contentOf: () =>
           Promise.resolve({ parts: null, read: () => ({ readInto: () => Promise.resolve() }) }),
-        memory: new ByteBudget(1),
+        memory: new FairSemaphore({ permits: 1 }),
+        copies: new FairSemaphore({ permits: 2_048 }),
         copiesMax: 8,
         metrics: createReplicationMetrics(new Registry(), () => worker.progress()),
       },

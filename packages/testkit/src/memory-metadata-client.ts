@@ -234,7 +234,7 @@ class MemoryClusterView implements ClusterView {
   }
 
   documents(): ReadonlyMap<string, string> {
-    return new Map(this.#commands.state.all('document'));
+    return new Map([...this.#commands.state.all('document')].map(([name, text]) => [name, text]));
   }
 
   identities(): IdentitySnapshot {

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 
 import type { LifecycleStep } from '@azimuth/bucket-rules';
+import { FairJobs } from '@azimuth/common';
 
 import { RetrySchedule } from '../../../packages/curator/src/retry-schedule';
 import { findMissingShards } from '../../../packages/curator/src/tasks/find-missing-shards';
@@ -202,7 +203,11 @@ async function deadSegments(cluster: CrashCluster): Promise<void> {
   await perform(cluster, garbage);
 }
 
-const lifecycle = task((context) => new LifecyclePasses().run(context));
+const lifecycle = task((context) => {
+  const turns = new FairJobs(1);
+  new LifecyclePasses().offer(context, turns);
+  return turns.settled();
+});
 
 /** Prepares an object for which a lifecycle step is due. GLACIER_IR has groups of its own. */
 function dueFor(step: LifecycleStep): Story['prepare'] {

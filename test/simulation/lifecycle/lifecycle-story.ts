@@ -1,6 +1,6 @@
 import { DAY_MS } from '@azimuth/bucket-rules';
 import type { LifecycleRule } from '@azimuth/bucket-rules';
-import { silentLogger } from '@azimuth/common';
+import { FairJobs, silentLogger } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/proto';
 
 import { LifecyclePasses } from '../../../packages/curator/src/tasks/lifecycle-passes';
@@ -73,7 +73,9 @@ export class LifecycleStory {
   async after(days: number): Promise<readonly string[]> {
     this.s3.clock.advance(Math.round(days * DAY_MS));
     await settleRestores(this.curator);
-    await this.#passes.run(this.curator);
+    const turns = new FairJobs(1);
+    this.#passes.offer(this.curator, turns);
+    await turns.settled();
     const { bucketId } = await this.bucket();
     const query = {
       bucketId,

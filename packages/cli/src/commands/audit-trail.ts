@@ -3,8 +3,8 @@ import { join, resolve } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 
 import { counted, StoreError } from '@azimuth/common';
-import { TRAIL_NAME, trailDocuments, verifyTrail } from '@azimuth/gateway';
-import type { TrailSettings } from '@azimuth/gateway';
+import { findStops, TRAIL_NAME, trailDocuments, verifyTrail } from '@azimuth/gateway';
+import type { ChainAnchor, TrailSettings } from '@azimuth/gateway';
 import { Targets } from '@azimuth/notifications';
 import type { Command } from 'commander';
 import { InvalidArgumentError, Option } from 'commander';
@@ -16,6 +16,9 @@ import { onCluster } from './located';
 import { targetNamed } from './notification';
 
 const FILE_BYTES_MAX = 64 * 1024 * 1024;
+/** A gateway looks for a probe each second. */
+const PROBE_WAIT_MS = 10_000;
+const TRAIL_IS_OFF = 'the trail is off; pass --until to check the time when it was on';
 
 interface TrailFlags extends Pick<TrailSettings, 'dataEvents'> {
   readonly bucket?: string;
@@ -30,7 +33,9 @@ export function addAuditTrail(command: Command, context: CliContext): void {
   onCluster(trail.command('set'), context, async (cluster, _none, flags: TrailFlags) => {
     const { dataEvents } = flags;
     const destination = await destinationOf(cluster, flags, context);
-    await trailDocuments(cluster).settings.update(TRAIL_NAME, () => ({
+    await trailDocuments(cluster).settings.update(TRAIL_NAME, (present) => ({
+      // Above the probes of a trail that was removed.
+      probe: Math.max(Math.floor(context.clock.wallMs()), (present?.probe ?? 0) + 1),
       trailId: JSON.stringify(destination),
       destination,
       dataEvents,
@@ -59,7 +64,7 @@ export function addAuditTrail(command: Command, context: CliContext): void {
   onCluster(trail.command('verify <directory>'), context, (cluster, [directory = ''], flags) =>
     verify(cluster, directory, flags, context),
   )
-    .summary('find the files that are missing or changed in a copy of the trail')
+    .summary('check that the trail runs, and that no file is missing or changed in a copy of it')
     .option('--since <time>', 'earlier files may have expired', parseTime)
     .option('--until <time>', 'later files are not in the copy', parseTime);
 }
@@ -84,23 +89,20 @@ async function destinationOf(
   return { target };
 }
 
-function verify(
+async function verify(
   cluster: ClusterAccess,
   directory: string,
   { since = 0, until = Infinity }: { readonly since?: number; readonly until?: number },
-  { print }: CliContext,
-): void {
+  context: CliContext,
+): Promise<void> {
+  const { print } = context;
   if (!existsSync(directory)) throw new StoreError('NOT_FOUND', { directory });
-  const documents = trailDocuments(cluster);
-  const [anchors, settings] = [documents.anchors.all(), documents.settings.all().get(TRAIL_NAME)];
-  const chains = new Map(
-    [...anchors].filter(([, { trailId }]) => trailId === (settings?.trailId ?? trailId)),
-  );
-  const { events, problems } = verifyTrail(
-    readFiles(directory),
-    chains,
-    (timeMs) => timeMs >= since && timeMs <= until,
-  );
+  const isExpected = (timeMs: number): boolean => timeMs >= since && timeMs <= until;
+  // Before the probe, because the copy cannot have the files that are written meanwhile.
+  const chains = chainsOf(cluster);
+  const { events, problems: faults } = verifyTrail(readFiles(directory), chains, isExpected);
+  const stops = await probeTrail(cluster, isExpected, context);
+  const problems = [...faults, ...(stops ?? (until === Infinity ? [TRAIL_IS_OFF] : []))];
   for (const [id, { length, timeMs, isClosed }] of chains) {
     const note = timeMs > until ? '; its end is after --until and was not checked' : '';
     if (timeMs >= since)
@@ -111,6 +113,31 @@ function verify(
   for (const problem of problems) print(problem);
   print(`${counted(events, 'event')}, ${counted(problems.length, 'problem')}`);
   if (problems.length > 0) process.exitCode = 1;
+}
+
+function chainsOf(cluster: ClusterAccess): ReadonlyMap<string, ChainAnchor> {
+  const { anchors, settings } = trailDocuments(cluster);
+  const present = settings.all().get(TRAIL_NAME)?.trailId;
+  return new Map([...anchors.all()].filter(([, { trailId }]) => trailId === (present ?? trailId)));
+}
+
+/** Asks the gateways to confirm that they write the trail. Null when the trail is off. */
+async function probeTrail(
+  cluster: ClusterAccess,
+  isExpected: (timeMs: number) => boolean,
+  { clock }: CliContext,
+): Promise<readonly string[] | null> {
+  const settings = await trailDocuments(cluster).settings.update(
+    TRAIL_NAME,
+    (present) => present && { ...present, probe: present.probe + 1 },
+  );
+  if (settings === null) return null;
+  const endMs = clock.monotonicMs() + PROBE_WAIT_MS;
+  for (;;) {
+    const stops = findStops(chainsOf(cluster), settings.probe, isExpected);
+    if (stops.length === 0 || clock.monotonicMs() >= endMs) return stops;
+    await cluster.view.waitForChange(endMs - clock.monotonicMs());
+  }
 }
 
 function* readFiles(directory: string): Generator<readonly [string, string]> {

@@ -110,7 +110,11 @@ function addConsumers(command: Command, context: CliContext): void {
 async function eventSource(
   cluster: ClusterAccess,
   bucket: string,
-): Promise<{ readonly bucketId: string; readonly indexGroups: readonly string[] }> {
-  const { bucketId } = await bucketNamed(cluster, bucket);
-  return { bucketId, indexGroups: indexGroupsOf(await requireMap(cluster)) };
+): Promise<{
+  readonly bucketId: string;
+  readonly owner: string;
+  readonly indexGroups: readonly string[];
+}> {
+  const { bucketId, owner } = await bucketNamed(cluster, bucket);
+  return { bucketId, owner, indexGroups: indexGroupsOf(await requireMap(cluster)) };
 }

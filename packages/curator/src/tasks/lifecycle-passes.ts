@@ -6,7 +6,8 @@ import {
   midnightAfter,
   parseLifecycleProgress,
 } from '@azimuth/bucket-rules';
-import { mapLimited, StoreError } from '@azimuth/common';
+import { AssertionError, StoreError } from '@azimuth/common';
+import type { FairJobs } from '@azimuth/common';
 import type { BucketRecord, WalkPurpose, WalkRecord } from '@azimuth/proto';
 
 import { indexGroups } from '../curator-context';
@@ -14,7 +15,6 @@ import type { CuratorContext } from '../curator-context';
 import { LifecycleTurn, rulesDigest } from '../lifecycle/lifecycle-turn';
 import { takeTurn } from './walk-buckets';
 
-const BUCKETS_IN_PARALLEL = 2;
 /** The least time between two passes on the same day. */
 const PAUSE_MS_MIN = 5_000;
 /** Passes beside the daily one take at most this share of the time. */
@@ -37,28 +37,35 @@ interface Rest {
  */
 export class LifecyclePasses {
   /** By bucket name. Only saves queries. */
-  #rests = new Map<string, Rest>();
+  readonly #rests = new Map<string, Rest>();
 
-  /** Gives one turn to each bucket with work. */
-  async run(context: CuratorContext): Promise<void> {
-    const { view, metrics, logger, signal } = context;
-    const rests = new Map<string, Rest>();
-    await mapLimited([...view.buckets()], BUCKETS_IN_PARALLEL, async (bucket) => {
-      const rules = rulesDigest(bucket);
-      const rest = this.#rests.get(bucket.name);
-      const isResting = rest?.rules === rules && rest.untilMs > context.leaderNowMs();
-      const untilMs = isResting
-        ? rest.untilMs
-        : await advance(context, bucket).catch((error: unknown) => {
-            if (!(error instanceof StoreError) || signal.aborted) throw error;
-            logger.info({ bucket: bucket.name, error }, 'lifecycle pass interrupted; will retry');
-            return 0;
-          });
-      rests.set(bucket.name, { rules, untilMs });
+  /** Offers one turn to each bucket with work. */
+  offer(context: CuratorContext, turns: FairJobs): void {
+    const { view, metrics } = context;
+    for (const bucket of view.buckets()) {
+      const { name, owner } = bucket;
+      const rest = this.#rests.get(name);
+      const isResting = rest?.rules === rulesDigest(bucket) && rest.untilMs > context.leaderNowMs();
+      if (!isResting) turns.offer(owner, name, () => this.#takeTurn(context, name));
+    }
+    for (const bucket of this.#rests.keys()) {
+      if (view.knownBucket(bucket) !== null) continue;
+      this.#rests.delete(bucket);
+      metrics.lifecycle.lagSeconds.remove({ bucket });
+    }
+  }
+
+  async #takeTurn(context: CuratorContext, name: string): Promise<void> {
+    const { view, logger, signal } = context;
+    const bucket = view.knownBucket(name);
+    if (bucket === null || signal.aborted) return;
+    const untilMs = await advance(context, bucket).catch((error: unknown) => {
+      if (error instanceof AssertionError) throw error;
+      const level = error instanceof StoreError || signal.aborted ? 'info' : 'error';
+      logger[level]({ bucket: name, error }, 'lifecycle pass interrupted; will retry');
+      return 0;
     });
-    for (const bucket of this.#rests.keys())
-      if (!rests.has(bucket)) metrics.lifecycle.lagSeconds.remove({ bucket });
-    this.#rests = rests;
+    this.#rests.set(name, { rules: rulesDigest(bucket), untilMs });
   }
 }
 

@@ -1,5 +1,6 @@
 import type { VersionPage } from '@azimuth/clients';
-import { hasCode, mapLimited, required, StoreError } from '@azimuth/common';
+import { AssertionError, hasCode, required, StoreError } from '@azimuth/common';
+import type { FairJobs } from '@azimuth/common';
 import type { WalkPurpose, WalkRecord } from '@azimuth/proto';
 
 import { addToUsage } from '../bucket-usage';
@@ -8,8 +9,9 @@ import type { CuratorContext } from '../curator-context';
 import { areConsumersNear, requestCopies } from '../request-copies';
 import { walkVersions } from '../walk-versions';
 
-const WALKS_MAX = 100;
-const WALKS_IN_PARALLEL = 2;
+const WALKS_OF_ACCOUNT_MAX = 100;
+/** Walks of one task at a time. One account gets half of them. */
+export const WALK_SLOTS = 4;
 /** After this time, a walk stores its progress and the next one gets its turn. */
 const TURN_MS = 10_000;
 
@@ -43,26 +45,36 @@ const JOBS: Readonly<Partial<Record<WalkPurpose, WalkJob>>> = {
 const NO_VERSIONS: VersionPage = { versions: [], isKeyComplete: true };
 
 /**
- * Gives every running walk over the versions of a bucket one turn. The progress is in the root
+ * Offers every running walk over the versions of a bucket one turn. The progress is in the root
  * group, so another curator continues where this one stopped. For the order and completeness of the
  * versions, see `walkVersions`.
  */
-export async function walkBuckets(context: CuratorContext, jobs = JOBS): Promise<void> {
-  const { metadata, signal, logger } = context;
-  const query = { limit: WALKS_MAX, purposes: Object.keys(jobs) };
+export async function walkBuckets(
+  context: CuratorContext,
+  turns: FairJobs,
+  jobs = JOBS,
+): Promise<void> {
+  const { metadata, view, signal, logger } = context;
+  const query = { limit: WALKS_OF_ACCOUNT_MAX, purposes: Object.keys(jobs) };
   const walks = await metadata.queryRoot('ListRunningWalks', query, { signal });
-  await mapLimited(walks, WALKS_IN_PARALLEL, async (walk) => {
-    await takeTurn(context, walk, required(jobs[walk.purpose], 'job')).catch((error: unknown) => {
-      signal.throwIfAborted();
-      // The bucket was deleted, and the walk with it.
-      if (hasCode(error, 'NOT_FOUND')) return;
-      const { bucketId, purpose } = walk;
-      logger.warn(
-        { bucketId, purpose, error },
-        'cannot read all versions of a bucket yet; will retry',
-      );
+  for (const { bucket = '', bucketId, purpose } of walks) {
+    turns.offer(view.knownBucket(bucket)?.owner ?? '', `${bucketId}/${purpose}`, async () => {
+      try {
+        // The last turn may have ended since the list was made.
+        const walk = await metadata.queryRoot('GetWalk', { bucketId, purpose }, { signal });
+        if (walk?.finishedMs === null)
+          await takeTurn(context, walk, required(jobs[purpose], 'job'));
+      } catch (error) {
+        if (error instanceof AssertionError) throw error;
+        // NOT_FOUND: the bucket was deleted, and the walk with it.
+        if (signal.aborted || hasCode(error, 'NOT_FOUND')) return;
+        logger.warn(
+          { bucketId, purpose, error },
+          'cannot read all versions of a bucket yet; will retry',
+        );
+      }
     });
-  });
+  }
 }
 
 /**

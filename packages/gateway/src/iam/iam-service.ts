@@ -37,6 +37,7 @@ export function iamService(options: IamServiceOptions): QueryService {
       const outcome = await options.committer.commit<IamOutcome>(
         (snapshot) => action.run(callOn(snapshot)),
         call.signal,
+        call.caller?.accountId,
       );
       return outcome.result;
     },

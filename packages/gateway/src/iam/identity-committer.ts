@@ -1,19 +1,19 @@
 import type { IdentitySnapshot } from '@azimuth/clients';
-import { Semaphore } from '@azimuth/common';
+import { FairSemaphore } from '@azimuth/common';
 
 import { commitIdentities } from './identity-commit';
 import type { IdentityCommitOptions, IdentityPlan } from './identity-commit';
 
-/** How many changes may wait for their turn. */
+/** How many changes of one account may wait for their turn. */
 const WAITING_MAX = 256;
 
 /**
  * Commits changes one after the other. So the changes of one gateway never conflict with each
- * other, however many arrive at once.
+ * other, however many arrive at once. Accounts take turns.
  */
 export class IdentityCommitter {
   readonly #options: IdentityCommitOptions;
-  readonly #turns = new Semaphore(1, WAITING_MAX);
+  readonly #turns = new FairSemaphore({ permits: 1, waitingMax: WAITING_MAX });
 
   constructor(options: IdentityCommitOptions) {
     this.#options = options;
@@ -23,15 +23,21 @@ export class IdentityCommitter {
     return this.#options.view;
   }
 
-  /** Like `commitIdentities`. @throws StoreError also OVERLOADED */
+  /**
+   * Like `commitIdentities`.
+   *
+   * @param accountId the account that asks; empty for the system.
+   * @throws StoreError also OVERLOADED
+   */
   async commit<Plan extends IdentityPlan>(
     plan: (snapshot: IdentitySnapshot) => Plan,
     signal: AbortSignal,
+    accountId = '',
   ): Promise<Plan> {
     // A plan without changes does not have to wait.
     const planned = plan(this.view.identities());
     if (planned.changes.length === 0) return planned;
-    const release = await this.#turns.acquire();
+    const release = await this.#turns.acquire(accountId);
     try {
       signal.throwIfAborted();
       return await commitIdentities(plan, { ...this.#options, signal });

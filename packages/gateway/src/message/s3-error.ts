@@ -320,6 +320,10 @@ export function toS3Error(error: unknown): S3Error {
   const ofKms = KMS_REFUSALS.get(error.code);
   if (ofKms !== undefined)
     return new S3Error(ofKms, {}, { message: String(error.detail['reason']), cause: error });
+  if (error.code === 'INVALID_ARGUMENT' && typeof error.detail['limit'] === 'string') {
+    const message = `A limit is reached: ${error.detail['limit']}.`;
+    return new S3Error('InvalidRequest', {}, { message, cause: error });
+  }
   return ofStoreError(error);
 }
 

@@ -1,6 +1,6 @@
 import { bucketConfiguration, DAY_MS, lifecycleOf } from '@azimuth/bucket-rules';
 import type { LoggingConfiguration } from '@azimuth/bucket-rules';
-import { mapLimited } from '@azimuth/common';
+import { FairJobs, SharedRoom } from '@azimuth/common';
 import { notificationConsumer } from '@azimuth/notifications';
 import type { Subscription } from '@azimuth/notifications';
 import type { BucketRecord } from '@azimuth/proto';
@@ -23,9 +23,10 @@ const BUCKET_BYTES_MAX = 16 * MIB;
 const ALL_BYTES_MAX = 64 * MIB;
 const KEPT_MS_MAX = 3_600_000;
 const RETRY_MS = 5_000;
-const DELIVERIES_IN_PARALLEL = 4;
+const DELIVERY_SLOTS = 8;
 
 interface LogFile {
+  readonly id: string;
   readonly source: BucketRecord;
   readonly logging: LoggingConfiguration;
   readonly firstMs: number;
@@ -42,7 +43,9 @@ export class AccessLogs {
   readonly #intervalMs: number;
   /** By the id of the source bucket, oldest first. */
   readonly #files = new Map<string, LogFile[]>();
-  #sizeBytes = 0;
+  readonly #room = new SharedRoom(ALL_BYTES_MAX);
+  readonly #deliveries = new FairJobs(DELIVERY_SLOTS);
+  #lastId = 0;
 
   constructor(reports: ReportContext, intervalMs: number) {
     this.#reports = reports;
@@ -63,7 +66,9 @@ export class AccessLogs {
     return [
       {
         bucketId: bucket.bucketId,
+        owner: bucket.owner,
         consumer: notificationConsumer(':access-log'),
+        isBlocked: false,
         handle: (events) => {
           for (const event of events)
             this.#add(bucket.name, event.timeMs, () => entryOfEvent(event));
@@ -74,11 +79,20 @@ export class AccessLogs {
     ];
   }
 
-  /** Delivers the files that are due, or all of them when the gateway stops. */
-  async flush(signal: AbortSignal, isLast = false): Promise<void> {
+  /** Begins to deliver the files that are due, or all of them. */
+  deliver(signal: AbortSignal, isAll = false): void {
     const nowMs = this.#reports.context.clock.wallMs();
-    const due = [...this.#files.values()].flat().filter(({ dueMs }) => isLast || dueMs <= nowMs);
-    await mapLimited(due, DELIVERIES_IN_PARALLEL, (file) => this.#deliver(file, nowMs, signal));
+    for (const file of [...this.#files.values()].flat()) {
+      if (isAll || file.dueMs <= nowMs)
+        this.#deliveries.offer(file.source.owner, file.id, () => this.#deliver(file, signal));
+    }
+  }
+
+  /** As `deliver`, and waits for the end. */
+  async flush(signal: AbortSignal, isAll = false): Promise<void> {
+    await this.#deliveries.settled();
+    this.deliver(signal, isAll);
+    await this.#deliveries.settled();
   }
 
   #add(name: string | null, timeMs: number, entryOf: () => LogEntry | null): void {
@@ -87,8 +101,9 @@ export class AccessLogs {
     const entry = logging && entryOf();
     if (source === null || logging === null || entry === null) return;
     const files = this.#files.get(source.bucketId) ?? [];
+    const line = formatLogLine(source, timeMs, entry);
     if (
-      this.#sizeBytes > ALL_BYTES_MAX ||
+      !this.#room.fits(source.owner, line.length) ||
       files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) > BUCKET_BYTES_MAX
     ) {
       this.#reports.count('access-log', 'dropped');
@@ -96,7 +111,9 @@ export class AccessLogs {
     }
     let file = files.findLast((each) => takesLine(each, source, timeMs));
     if (file === undefined) {
+      this.#lastId += 1;
       file = {
+        id: String(this.#lastId),
         source,
         logging,
         firstMs: timeMs,
@@ -106,18 +123,18 @@ export class AccessLogs {
       };
       this.#files.set(source.bucketId, [...files, file]);
     }
-    const line = formatLogLine(source, timeMs, entry);
     file.lines.push(line);
     file.sizeBytes += line.length;
-    this.#sizeBytes += line.length;
+    this.#room.add(source.owner, line.length);
     if (file.sizeBytes >= FILE_BYTES) file.dueMs = 0;
   }
 
-  async #deliver(file: LogFile, nowMs: number, signal: AbortSignal): Promise<void> {
+  async #deliver(file: LogFile, signal: AbortSignal): Promise<void> {
     const { context, count, logger } = this.#reports;
+    const nowMs = context.clock.wallMs();
     const { source, logging, lines } = file;
-    file.key ??= keyOf(file, nowMs, context);
     try {
+      file.key ??= keyOf(file, nowMs, context);
       await deliverObject(
         { ...logDelivery(source, logging), key: file.key },
         Buffer.from(lines.join('')),
@@ -133,13 +150,14 @@ export class AccessLogs {
       );
       file.dueMs = nowMs + RETRY_MS;
       // The logs for a target that refuses them must not take the memory of other buckets.
-      if (toS3Error(error).status >= 500 && nowMs - file.firstMs < KEPT_MS_MAX) return;
+      const isTemporary = signal.aborted || toS3Error(error).status >= 500;
+      if (isTemporary && nowMs - file.firstMs < KEPT_MS_MAX) return;
       count('access-log', 'dropped', lines.length);
     }
     const others = this.#files.get(source.bucketId)?.filter((each) => each !== file) ?? [];
     if (others.length === 0) this.#files.delete(source.bucketId);
     else this.#files.set(source.bucketId, others);
-    this.#sizeBytes -= file.sizeBytes;
+    this.#room.add(source.owner, -file.sizeBytes);
   }
 }
 

@@ -5,7 +5,7 @@ import { gzip } from 'node:zlib';
 
 import { Documents } from '@azimuth/clients';
 import type { DocumentAccess } from '@azimuth/clients';
-import { formatUuid, StoreError, writeDurably } from '@azimuth/common';
+import { formatUuid, SharedRoom, StoreError, writeDurably } from '@azimuth/common';
 
 import type { ServedRequest } from '../s3/served-request';
 import { deliverToChosen, reasonOf } from './report-context';
@@ -28,6 +28,8 @@ export interface TrailSettings {
     | { readonly directory: string }
     | { readonly target: string };
   readonly dataEvents: 'none' | 'writes' | 'all';
+  /** A number that only grows. Each gateway whose trail works copies it into its anchor. */
+  readonly probe: number;
 }
 
 export function trailDocuments(access: DocumentAccess): {
@@ -44,6 +46,8 @@ interface Chain {
   readonly id: string;
   readonly trailId: string;
   end: ChainEnd;
+  /** The last probe after which a delivery has succeeded, or none was due. */
+  probe: number;
   /** A retry sends the same text, so the chain never forks. */
   unsent: (TrailFile & { readonly records: number; readonly droppedEvents: number }) | null;
 }
@@ -53,7 +57,8 @@ export class AuditTrail {
   readonly #reports: ReportContext;
   readonly #documents: ReturnType<typeof trailDocuments>;
   readonly #intervalMs: number;
-  readonly #waiting: string[] = [];
+  readonly #waiting: { readonly accountId: string; readonly text: string }[] = [];
+  readonly #room = new SharedRoom(WAITING_LENGTH_MAX);
   #waitingLength = 0;
   #droppedEvents = 0;
   #dueMs = Infinity;
@@ -74,12 +79,6 @@ export class AuditTrail {
     const isChange =
       !isDataEvent(served) && !isReadOnly(served) && served.notes.errorCode === undefined;
     this.#settings = settings;
-    // A flood of other requests must not hide a change of permissions.
-    if (this.#waitingLength > WAITING_LENGTH_MAX / (isChange ? 1 : 2)) {
-      this.#droppedEvents += 1;
-      this.#reports.count('audit-trail', 'dropped');
-      return;
-    }
     const timeMs = clock.wallMs();
     const ownerId = accounts.byCanonicalId(
       view.knownBucket(served.head.bucket ?? '')?.owner ?? '',
@@ -87,7 +86,15 @@ export class AuditTrail {
     const text = JSON.stringify(
       trailEvent(served, { eventId: formatUuid(random.bytes(16)), timeMs, region, ownerId }),
     );
-    this.#waiting.push(text);
+    const { accountId } = served.principal;
+    // A flood must hide neither the events of other accounts nor a change of permissions.
+    if (!this.#room.fits(accountId, text.length, isChange ? 'upkeep' : 'share')) {
+      this.#droppedEvents += 1;
+      this.#reports.count('audit-trail', 'dropped');
+      return;
+    }
+    this.#waiting.push({ accountId, text });
+    this.#room.add(accountId, text.length);
     this.#waitingLength += text.length;
     this.#dueMs =
       isChange || this.#waitingLength > FILE_LENGTH
@@ -95,26 +102,20 @@ export class AuditTrail {
         : Math.min(this.#dueMs, timeMs + this.#intervalMs);
   }
 
-  /** Delivers the events when they are due, or when the gateway stops. */
+  /** Delivers the events when they are due, or when the gateway stops. Answers a probe. */
   async flush(signal: AbortSignal, isLast = false): Promise<void> {
     const { context, count, logger } = this.#reports;
-    if (this.#settings === null || (!isLast && context.clock.wallMs() < this.#dueMs)) return;
     const settings = this.#documents.settings.all().get(TRAIL_NAME) ?? this.#settings;
-    this.#dueMs = Infinity;
+    if (settings === null) return;
+    const isDue = this.#waiting.length > 0 && (isLast || context.clock.wallMs() >= this.#dueMs);
+    const isProbed = this.#probe() > (this.#chain?.probe ?? 0);
+    if (!isDue && !isProbed && !(isLast && this.#chain !== null)) return;
     try {
       const chain = await this.#chainOf(settings);
-      for (let left = this.#waiting.length; left > 0;) {
-        chain.unsent ??= this.#nextFile(chain);
-        const { end, records, droppedEvents } = chain.unsent;
-        // First the anchor: a crash then shows as a missing file, not as a forged one.
-        await this.#anchor(chain, end, false);
-        await this.#send(settings, chain.id, chain.unsent, signal);
-        count('audit-trail', 'delivered');
-        for (const text of this.#waiting.splice(0, records)) this.#waitingLength -= text.length;
-        this.#droppedEvents -= droppedEvents;
-        [chain.end, chain.unsent, left] = [end, null, left - records];
-      }
-      if (isLast) await this.#anchor(chain, chain.end, true);
+      if (isDue) await this.#deliver(chain, settings, signal);
+      const probe = this.#probe();
+      await this.#anchor({ ...chain, probe }, chain.end, isLast);
+      chain.probe = probe;
     } catch (error) {
       this.#dueMs = 0;
       count('audit-trail', 'failed');
@@ -123,6 +124,28 @@ export class AuditTrail {
         'cannot deliver audit events',
       );
     }
+  }
+
+  async #deliver(chain: Chain, settings: TrailSettings, signal: AbortSignal): Promise<void> {
+    this.#dueMs = Infinity;
+    for (let left = this.#waiting.length; left > 0;) {
+      chain.unsent ??= this.#nextFile(chain);
+      const { end, records, droppedEvents } = chain.unsent;
+      // First the anchor: a crash then shows as a missing file, not as a forged one.
+      await this.#anchor(chain, end, false);
+      await this.#send(settings, chain.id, chain.unsent, signal);
+      this.#reports.count('audit-trail', 'delivered');
+      for (const { accountId, text } of this.#waiting.splice(0, records)) {
+        this.#waitingLength -= text.length;
+        this.#room.add(accountId, -text.length);
+      }
+      this.#droppedEvents -= droppedEvents;
+      [chain.end, chain.unsent, chain.probe, left] = [end, null, this.#probe(), left - records];
+    }
+  }
+
+  #probe(): number {
+    return this.#documents.settings.all().get(TRAIL_NAME)?.probe ?? 0;
   }
 
   async #chainOf({ trailId }: TrailSettings): Promise<Chain> {
@@ -137,7 +160,8 @@ export class AuditTrail {
     this.#chain = {
       id: `${nodeId}-${context.random.bytes(6).toString('hex')}`,
       trailId,
-      end: EMPTY_CHAIN,
+      end: { ...EMPTY_CHAIN, timeMs: context.clock.wallMs() },
+      probe: 0,
       unsent: null,
     };
     return this.#chain;
@@ -146,19 +170,19 @@ export class AuditTrail {
   #nextFile({ id, end }: Chain): NonNullable<Chain['unsent']> {
     let length = 0;
     const records =
-      this.#waiting.findIndex((text) => (length += text.length) > FILE_LENGTH) + 1 ||
+      this.#waiting.findIndex(({ text }) => (length += text.length) > FILE_LENGTH) + 1 ||
       this.#waiting.length;
     const droppedEvents = this.#droppedEvents;
     const file = nextTrailFile(
       { id, previous: end, droppedEvents },
-      this.#waiting.slice(0, records),
+      this.#waiting.slice(0, records).map(({ text }) => text),
       this.#reports.context.clock.wallMs(),
     );
     return { ...file, records, droppedEvents };
   }
 
-  async #anchor({ id, trailId }: Chain, end: ChainEnd, isClosed: boolean): Promise<void> {
-    await this.#documents.anchors.update(id, () => ({ ...end, trailId, isClosed }));
+  async #anchor({ id, trailId, probe }: Chain, end: ChainEnd, isClosed: boolean): Promise<void> {
+    await this.#documents.anchors.update(id, () => ({ ...end, trailId, isClosed, probe }));
   }
 
   async #send(

@@ -2,7 +2,10 @@ import { createHash } from 'node:crypto';
 
 import { dayMsOf, storedConfiguration } from '@azimuth/bucket-rules';
 import type { MetadataClient } from '@azimuth/clients';
+import { FairJobs, hasCode } from '@azimuth/common';
+import type { BucketRecord } from '@azimuth/proto';
 
+import { toS3Error } from '../message/s3-error';
 import { changeDocument } from '../s3/configuration/bucket-change';
 import { inventoriesOf } from '../s3/configuration/inventory';
 import type { Inventory } from '../s3/configuration/inventory';
@@ -12,6 +15,10 @@ import { writeInventory } from './write-inventory';
 import type { WrittenInventory } from './write-inventory';
 
 const RUN_PREFIX = 'inventory-run/';
+/** Inventories at a time. Each holds a file in memory, and a scan in each index group. */
+const SLOTS = 4;
+/** The pause of an inventory whose outcome cannot be stored. */
+const UNSTORED_PAUSE_MS = 10_000;
 const RETRY_MS = { first: 2_000, max: 3_600_000 };
 /** The first of January 1970 was a Thursday, and a week begins on Sunday (I-1). */
 const DAYS_SINCE_SUNDAY = 4;
@@ -28,18 +35,17 @@ export function lastRunOf({ id, delivery }: Inventory): InventoryRun | null {
   return storedConfiguration(delivery.source, RUN_PREFIX + id) as InventoryRun | null;
 }
 
-export function isInventoryDue(inventory: Inventory, nowMs: number, dayMs: number): boolean {
+/** The time from which the inventory is due; Infinity for one that is disabled. */
+function inventoryDueMs(inventory: Inventory, dayMs: number): number {
   const run = lastRunOf(inventory);
-  if (!inventory.isEnabled) return false;
-  if (run?.stamp !== stampOf(inventory)) return true;
+  if (!inventory.isEnabled) return Infinity;
+  if (run?.stamp !== stampOf(inventory)) return 0;
   const { written, failure } = run;
   if (failure !== undefined)
-    return (
-      nowMs - failure.atMs >= Math.min(RETRY_MS.first * 2 ** (failure.count - 1), RETRY_MS.max)
-    );
-  const periodOf = (timeMs: number): number =>
-    Math.floor((timeMs / dayMs + DAYS_SINCE_SUNDAY) / (inventory.isWeekly ? 7 : 1));
-  return periodOf(nowMs) > periodOf(written?.startedMs ?? 0);
+    return failure.atMs + Math.min(RETRY_MS.first * 2 ** (failure.count - 1), RETRY_MS.max);
+  const days = inventory.isWeekly ? 7 : 1;
+  const period = Math.floor(((written?.startedMs ?? 0) / dayMs + DAYS_SINCE_SUNDAY) / days);
+  return ((period + 1) * days - DAYS_SINCE_SUNDAY) * dayMs;
 }
 
 /** Makes an inventory due now. */
@@ -57,44 +63,82 @@ export async function requestInventory(
   });
 }
 
-/** Writes the inventories that are due, one after the other. */
-export async function writeDueInventories(
-  reports: ReportContext,
-  signal: AbortSignal,
-): Promise<void> {
-  const { context, logger, count } = reports;
-  const { view, clock } = context;
-  for (const bucket of [...view.buckets()]) {
-    const ids = inventoriesOf(bucket).map(({ id }) => id);
-    for (const name of Object.keys(bucket.configurations)) {
-      if (name.startsWith(RUN_PREFIX) && !ids.includes(name.slice(RUN_PREFIX.length)))
-        await changeDocument(bucket, name, null, context);
+/** Writes the inventories that are due. Accounts take turns. */
+export class InventorySchedule {
+  readonly #reports: ReportContext;
+  readonly #jobs = new FairJobs(SLOTS);
+  /** The due times by id. They are computed once for each state of a bucket, not each second. */
+  readonly #dueTimes = new WeakMap<BucketRecord, Map<string, number>>();
+
+  constructor(reports: ReportContext) {
+    this.#reports = reports;
+  }
+
+  /** Begins the work that is due, and does not wait for it. */
+  offer(signal: AbortSignal): void {
+    const { view, clock } = this.#reports.context;
+    const nowMs = clock.wallMs();
+    for (const bucket of view.buckets()) {
+      const { name, owner } = bucket;
+      for (const [id, dueMs] of this.#dueTimesOf(bucket)) {
+        if (dueMs <= nowMs)
+          this.#jobs.offer(owner, `${name}/${id}`, () => this.#run(name, id, signal));
+      }
     }
-    for (const id of ids) {
-      // The inventories before this one may have taken hours.
-      const current = view.knownBucket(bucket.name);
-      const inventory = current && inventoriesOf(current).find((each) => each.id === id);
-      if (
-        inventory == null ||
-        !isInventoryDue(inventory, clock.wallMs(), dayMsOf(view.map().settings))
-      )
-        continue;
-      const run = await attempt(inventory, reports, signal);
-      count('inventory', run.failure === undefined ? 'delivered' : 'failed');
-      if (run.failure === undefined)
-        logger.info({ bucket: bucket.name, id, ...run.written }, 'inventory written');
-      else
-        logger.warn(
-          { bucket: bucket.name, id, reason: run.failure.reason },
-          'cannot write an inventory; will retry',
-        );
-      await changeDocument(
-        inventory.delivery.source,
-        RUN_PREFIX + id,
-        JSON.stringify(run),
-        context,
+  }
+
+  settled(): Promise<void> {
+    return this.#jobs.settled();
+  }
+
+  /** The outcome of an inventory that was deleted is due at once, for its removal. */
+  #dueTimesOf(bucket: BucketRecord): Map<string, number> {
+    let times = this.#dueTimes.get(bucket);
+    if (times === undefined) {
+      const dayMs = dayMsOf(this.#reports.context.view.map().settings);
+      const runs = Object.keys(bucket.configurations).filter((name) => name.startsWith(RUN_PREFIX));
+      times = new Map(runs.map((name) => [name.slice(RUN_PREFIX.length), 0]));
+      for (const each of inventoriesOf(bucket)) times.set(each.id, inventoryDueMs(each, dayMs));
+      this.#dueTimes.set(bucket, times);
+    }
+    return times;
+  }
+
+  async #run(name: string, id: string, signal: AbortSignal): Promise<void> {
+    const { context, logger } = this.#reports;
+    const { view, clock } = context;
+    // The inventories before this one may have taken hours.
+    const bucket = view.knownBucket(name);
+    if (bucket === null || signal.aborted) return;
+    if ((this.#dueTimesOf(bucket).get(id) ?? Infinity) > clock.wallMs()) return;
+    const inventory = inventoriesOf(bucket).find((each) => each.id === id);
+    try {
+      const run = inventory === undefined ? null : await this.#write(inventory, signal);
+      await changeDocument(bucket, RUN_PREFIX + id, run && JSON.stringify(run), context);
+    } catch (error) {
+      if (hasCode(error, 'CANCELLED')) return;
+      // An account that has used up its room must not get the same inventory again and again.
+      const pauseMs = toS3Error(error).status < 500 ? RETRY_MS.max : UNSTORED_PAUSE_MS;
+      this.#dueTimesOf(view.knownBucket(name) ?? bucket).set(id, clock.wallMs() + pauseMs);
+      logger.warn(
+        { bucket: name, id, reason: reasonOf(error, this.#reports) },
+        'cannot store the outcome of an inventory; will retry',
       );
     }
+  }
+
+  async #write(inventory: Inventory, signal: AbortSignal): Promise<InventoryRun> {
+    const { logger, count } = this.#reports;
+    const names = { bucket: inventory.delivery.source.name, id: inventory.id };
+    const run = await attempt(inventory, this.#reports, signal);
+    count('inventory', run.failure === undefined ? 'delivered' : 'failed');
+    if (run.failure === undefined) logger.info({ ...names, ...run.written }, 'inventory written');
+    else
+      logger.warn(
+        { ...names, reason: run.failure.reason },
+        'cannot write an inventory; will retry',
+      );
+    return run;
   }
 }
 

@@ -13,7 +13,7 @@ import { AccessLogs } from './access-logs';
 import { AuditTrail } from './audit-trail';
 import { auditSchedules, writeDueAudit } from './bucket-audit';
 import type { AuditSchedule } from './bucket-audit';
-import { writeDueInventories } from './inventory-schedule';
+import { InventorySchedule } from './inventory-schedule';
 import { deliverToChosen, reasonOf, REPORT_KINDS, REPORT_OUTCOMES } from './report-context';
 import type { ReportContext } from './report-context';
 
@@ -33,12 +33,15 @@ export class Reports {
   readonly #reports: ReportContext;
   readonly #logs: AccessLogs;
   readonly #trail: AuditTrail;
+  readonly #inventories: InventorySchedule;
   readonly #notifier: Notifier;
   readonly #dispatcher: Dispatcher;
   readonly #schedules: Documents<AuditSchedule>;
   readonly #stop = new AbortController();
   readonly #flushing: Promise<unknown>;
   readonly #leading: Promise<void>;
+  /** As of one version of the cluster map. */
+  #subscribed: { readonly version: number; readonly all: readonly Subscription[] } | null = null;
 
   constructor(parts: Omit<ReportContext, 'count'>, logIntervalMs: number, registry: Registry) {
     const { context, logger } = parts;
@@ -53,6 +56,7 @@ export class Reports {
       for (const outcome of REPORT_OUTCOMES) reports.inc({ report, outcome }, 0);
     this.#logs = new AccessLogs(this.#reports, logIntervalMs);
     this.#trail = new AuditTrail(this.#reports, logIntervalMs);
+    this.#inventories = new InventorySchedule(this.#reports);
     this.#schedules = auditSchedules(context);
     this.#notifier = new Notifier({
       ...context,
@@ -67,11 +71,10 @@ export class Reports {
       subscriptions: this.#subscriptions,
       onBug: (error) => parts.boundary.report('background', error),
     });
-    this.#flushing = Promise.all(
-      [this.#logs, this.#trail].map((log) =>
-        this.#repeat('logs', BEAT_MS, signal, () => log.flush(signal)),
-      ),
-    );
+    this.#flushing = Promise.all([
+      this.#repeat('logs', BEAT_MS, signal, () => this.#logs.deliver(signal)),
+      this.#repeat('logs', BEAT_MS, signal, () => this.#trail.flush(signal)),
+    ]);
     this.#leading = this.#keepLease(signal);
   }
 
@@ -100,6 +103,13 @@ export class Reports {
   }
 
   readonly #subscriptions = (): readonly Subscription[] => {
+    const { version } = this.#reports.context.view.map();
+    if (this.#subscribed?.version !== version)
+      this.#subscribed = { version, all: this.#subscribe() };
+    return this.#subscribed.all;
+  };
+
+  #subscribe(): readonly Subscription[] {
     const { view, accounts, region } = this.#reports.context;
     return [...view.buckets()]
       .filter(
@@ -113,7 +123,7 @@ export class Reports {
         }),
         ...this.#logs.subscriptionsOf(bucket),
       ]);
-  };
+  }
 
   #hasWork(): boolean {
     const { view } = this.#reports.context;
@@ -153,7 +163,7 @@ export class Reports {
       const work = this.#lead(term.signal);
       while (await keep());
       term.abort(new StoreError('CANCELLED'));
-      await Promise.all([this.#dispatcher.stop(), work]);
+      await Promise.all([this.#dispatcher.stop(), work, this.#inventories.settled()]);
     }
   }
 
@@ -172,9 +182,7 @@ export class Reports {
           signal,
         );
       }),
-      this.#repeat('inventories', BEAT_MS, signal, () =>
-        writeDueInventories(this.#reports, signal),
-      ),
+      this.#repeat('inventories', BEAT_MS, signal, () => this.#inventories.offer(signal)),
       this.#repeat('bucket audit', BEAT_MS, signal, () =>
         writeDueAudit(this.#schedules, this.#reports, signal),
       ),
@@ -185,7 +193,7 @@ export class Reports {
     task: string,
     intervalMs: number,
     signal: AbortSignal,
-    run: () => Promise<void>,
+    run: () => Promise<void> | void,
   ): Promise<void> {
     const { context, logger } = this.#reports;
     const onFailure = (error: unknown): number => {

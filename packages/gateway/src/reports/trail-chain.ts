@@ -19,6 +19,8 @@ export interface ChainAnchor extends ChainEnd {
   readonly trailId: string;
   /** False while the gateway runs, and after its crash. */
   readonly isClosed: boolean;
+  /** The last probe that the gateway has answered. */
+  readonly probe: number;
 }
 
 export interface TrailFile {
@@ -86,6 +88,34 @@ export function verifyTrail(
       : [`${placeOf(id, length)} from ${new Date(timeMs).toJSON()} is missing`];
   });
   return { events, problems: [...problems, ...broken] };
+}
+
+/**
+ * Finds the signs that the trail has stopped. An open chain must have answered the probe, unless
+ * its gateway has crashed and begun a later chain. Otherwise complete files would prove nothing.
+ *
+ * @param isExpected false for a time that the check is not about.
+ */
+export function findStops(
+  anchors: ReadonlyMap<string, ChainAnchor>,
+  probe: number,
+  isExpected: (timeMs: number) => boolean = () => true,
+): readonly string[] {
+  const gatewayOf = (id: string): string => id.slice(0, id.lastIndexOf('-'));
+  const latest = new Map(
+    [...anchors]
+      .sort(([, a], [, b]) => a.timeMs - b.timeMs)
+      .map((each) => [gatewayOf(each[0]), each]),
+  );
+  const open = [...latest.values()].filter(([, { isClosed }]) => !isClosed);
+  const stops = open
+    .filter(([, anchor]) => anchor.probe < probe && isExpected(anchor.timeMs))
+    .map(
+      ([id, { timeMs }]) =>
+        `chain ${id} has stopped after ${new Date(timeMs).toJSON()}: its gateway is down, or cannot deliver`,
+    );
+  const isRunning = open.some(([, anchor]) => anchor.probe >= probe);
+  return stops.length > 0 || isRunning ? stops : ['the trail has stopped: no gateway writes it'];
 }
 
 function hashOf(text: string): string {

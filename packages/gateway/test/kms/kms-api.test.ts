@@ -85,6 +85,24 @@ it('decrypts only with the same key and context, also after a rotation and a ReE
   ).toEqual(dataKey);
 });
 
+it('refuses an account whose keys fill its share, and still serves what it has', async () => {
+  const refusals = [];
+  for (const length of [8_192, 500, 0]) {
+    const fields = { accountId: KeyId.split(':')[4]!, policy: '', tags: {} };
+    const { keyring } = gateway.keys().kms;
+    const description = '\u0001'.repeat(length);
+    while (await keyring.create({ ...fields, description }).catch(() => null));
+    refusals.push(await refusalOf(kms.createKey({ Description: description })));
+  }
+  refusals.push(await refusalOf(kms.updateKeyDescription({ KeyId, Description: 'x'.repeat(999) })));
+  const AliasName = `alias/${'x'.repeat(250)}`;
+  refusals.push(await refusalOf(kms.createAlias({ AliasName, TargetKeyId: KeyId })));
+  expect(new Set(refusals)).toEqual(new Set(['LimitExceededException']));
+  await s3.putObject({ Bucket, Key, Body, ServerSideEncryption: 'aws:kms' });
+  await kms.disableKey({ KeyId });
+  await kms.scheduleKeyDeletion({ KeyId });
+});
+
 it('names keys by aliases, and lists them in pages', async () => {
   const [AliasName, other] = ['alias/main', (await kms.createKey({})).KeyMetadata!.Arn];
   await kms.createAlias({ AliasName, TargetKeyId: KeyId });

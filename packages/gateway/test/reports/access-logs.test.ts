@@ -80,6 +80,24 @@ it('keeps a bounded number of lines through an outage, and counts the others', a
   expect(at.counts).toEqual({ failed: 1, delivered: 1, dropped: 5_000 - lines });
 });
 
+it('keeps the lines of one account while another fills its share', async () => {
+  const flood = ['User-Agent', 'x'.repeat(8_000)];
+  const from = (bucket: string, headers: string[]) => {
+    const request = served('GET /k', {}, headers);
+    return { ...request, head: { ...request.head, bucket } };
+  };
+  for (let n = 0; n < 5; n += 1) {
+    const call = { bucket: `hostile-${n}`, principal: STRANGER };
+    await at.succeed('CreateBucket', call);
+    await at.succeed('PutBucketLogging', { ...call, ...loggingTo(call.bucket) });
+    const request = from(call.bucket, flood);
+    for (let line = 0; line < 2_000; line += 1) logs.record(request);
+  }
+  const { dropped } = at.counts;
+  logs.record(from(BUCKET, flood));
+  expect(at.counts.dropped).toBe(dropped);
+});
+
 it('I-7: gives no log to another account, even one that takes the name of the target', async () => {
   await at.succeed('DeleteBucket', { bucket: TARGET });
   expect((await at.s3.send('PutBucketLogging', loggingTo(TARGET))).code).toBe(

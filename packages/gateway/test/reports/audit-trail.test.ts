@@ -2,7 +2,8 @@ import { gunzipSync } from 'node:zlib';
 
 import { AuditTrail, TRAIL_NAME, trailDocuments } from '../../src/reports/audit-trail';
 import type { TrailSettings } from '../../src/reports/audit-trail';
-import { verifyTrail } from '../../src/reports/trail-chain';
+import { findStops, verifyTrail } from '../../src/reports/trail-chain';
+import { STRANGER } from '../s3/harness';
 import { openReports, served, signal, TARGET } from './report-harness';
 
 const CHANGE = served('PUT ?policy', {
@@ -11,16 +12,19 @@ const CHANGE = served('PUT ?policy', {
 });
 const REQUESTS = [CHANGE, served('PUT /k', { operation: 'PutObject' }), served('GET /k')];
 
+async function open(dataEvents: TrailSettings['dataEvents']) {
+  const at = await openReports();
+  const { settings, anchors } = trailDocuments(at.s3.context);
+  const destination = { bucket: at.bucket(TARGET) };
+  const setProbe = (probe: number) =>
+    settings.update(TRAIL_NAME, () => ({ trailId: 't', destination, dataEvents, probe }));
+  await setProbe(1);
+  return { ...at, anchors, setProbe, trail: new AuditTrail(at.reports, 0) };
+}
+
 /** Each request gets a file. The first attempt to deliver it fails. */
 async function record(dataEvents: TrailSettings['dataEvents']) {
-  const { s3, reports, bucket, delivered } = await openReports();
-  const { settings, anchors } = trailDocuments(s3.context);
-  await settings.update(TRAIL_NAME, () => ({
-    trailId: 't',
-    destination: { bucket: bucket(TARGET) },
-    dataEvents,
-  }));
-  const trail = new AuditTrail(reports, 0);
+  const { s3, delivered, anchors, trail } = await open(dataEvents);
   for (const request of REQUESTS) {
     trail.record(request);
     s3.viewAgeMs = 60_000;
@@ -64,4 +68,30 @@ it.each([0, 1, 2])('shows that file %i is missing, changed or forged', async (in
   expect(verify([...files, file.replace('gateway-', 'other-')]).problems).toContain(
     'the cluster has no record of 3',
   );
+});
+
+it('keeps the events of one account while another floods it', async () => {
+  const { trail, counts } = await open('all');
+  const flood = { ...CHANGE, principal: STRANGER, notes: { document: Buffer.alloc(20_000, 'x') } };
+  while (counts.dropped === 0) trail.record(flood);
+  for (const request of REQUESTS) trail.record(request);
+  expect(counts.dropped).toBe(1);
+});
+
+it('shows that it has stopped, until its gateway delivers again', async () => {
+  const { s3, reports, succeed, anchors, setProbe, trail } = await open('none');
+  const stopsAfter = async (probe: number, running: AuditTrail | null) => {
+    s3.clock.advance(1_000);
+    await setProbe(probe);
+    await running?.flush(signal);
+    return findStops(anchors.all(), probe).join();
+  };
+  expect(await stopsAfter(2, null)).toContain('no gateway writes it');
+  expect(await stopsAfter(3, trail)).toBe('');
+  expect(await stopsAfter(4, null)).toMatch(/^chain gateway-\w+ has stopped/);
+  const restarted = new AuditTrail(reports, 0);
+  expect(await stopsAfter(5, restarted)).toBe('');
+  await succeed('DeleteBucket', { bucket: TARGET });
+  restarted.record(CHANGE);
+  expect(await stopsAfter(6, restarted)).toContain('has stopped');
 });

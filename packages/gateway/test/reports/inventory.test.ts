@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
 
 import { DAY_MS } from '@azimuth/bucket-rules';
 import { scanVersions } from '@azimuth/clients';
 
 import { S3Error } from '../../src/message/s3-error';
-import { lastRunOf, writeDueInventories } from '../../src/reports/inventory-schedule';
+import { InventorySchedule, lastRunOf } from '../../src/reports/inventory-schedule';
 import { writeInventory } from '../../src/reports/write-inventory';
 import { inventoriesOf } from '../../src/s3/configuration/inventory';
 import { BUCKET, OWNER, STRANGER } from '../s3/harness';
@@ -26,7 +27,9 @@ beforeEach(async () => (at = await openReports()));
 
 async function run(from = '', to = '') {
   await at.succeed(PUT, { query, body: DOCUMENT.replace(from, to) });
-  await writeDueInventories(at.reports, signal);
+  const schedule = new InventorySchedule(at.reports);
+  schedule.offer(signal);
+  await schedule.settled();
   return lastRunOf(inventoriesOf(at.bucket())[0]!)!;
 }
 
@@ -101,6 +104,27 @@ it.each([
     expect(at.counts.delivered).toBe(total);
     at.s3.clock.advance(DAY_MS);
   }
+});
+
+it('is written while the inventories of another account never end', async () => {
+  const hostile = { bucket: 'hostile', principal: STRANGER };
+  await at.succeed('CreateBucket', hostile);
+  for (const id of 'abcdef') {
+    const body = DOCUMENT.replace('<Id>i<', `<Id>${id}<`).replace(TARGET, hostile.bucket);
+    await at.succeed(PUT, { ...hostile, query: { id }, body });
+  }
+  const { metadata } = at.s3;
+  const queryIndex = metadata.queryIndex.bind(metadata);
+  metadata.queryIndex = (group, name, args) =>
+    name === 'OpenScan' && JSON.stringify(args).includes(at.bucket(hostile.bucket).bucketId)
+      ? new Promise(() => undefined)
+      : queryIndex(group, name, args);
+  const schedule = new InventorySchedule(at.reports);
+  schedule.offer(signal);
+  await at.succeed(PUT, { query, body: DOCUMENT });
+  schedule.offer(signal);
+  while (at.counts.delivered === 0) await setImmediate();
+  expect(await at.delivered()).toHaveProperty('size', 3);
 });
 
 it('encrypts its files with the key that it names', async () => {

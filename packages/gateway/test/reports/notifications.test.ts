@@ -47,7 +47,10 @@ beforeEach(async () => {
     onBug: throwUncaught,
     ...parts,
     subscriptions: () =>
-      notifier.subscriptionsOf({ bucket: at.bucket(), accountId: OWNER.accountId, region: 'here' }),
+      [...parts.view.buckets()].flatMap((bucket) => {
+        const { accountId } = bucket.owner === OWNER.canonicalId ? OWNER : STRANGER;
+        return notifier.subscriptionsOf({ bucket, accountId, region: 'here' });
+      }),
   });
   await setTarget();
 });
@@ -126,6 +129,37 @@ it('sends nothing to the target of another account, even without validation', as
   await at.s3.put('k', '');
   await pass(10);
   expect(received).toEqual([]);
+});
+
+it.each([
+  ['that they may not use', [OWNER.accountId]],
+  ['that refuses their events', ['*']],
+])('serves an account while 40 buckets of another name a target %s', async (_, accounts) => {
+  await setTarget({ accounts });
+  refuses = (body) => body.includes('hostile');
+  const headers = { 'x-amz-skip-destination-validation': 'true' };
+  for (let n = 0; n < 40; n += 1) {
+    const call = { bucket: `hostile-${n}`, principal: STRANGER };
+    await at.succeed('CreateBucket', call);
+    await at.succeed(PUT, { ...call, ...having(rule()), headers });
+    await at.s3.put('k', '', call);
+  }
+  await pass(2);
+  await at.succeed(PUT, { ...having(rule()), headers });
+  await at.s3.put('k', '');
+  await pass(2);
+  expect(received).toEqual([expect.stringContaining('ObjectCreated:Put')]);
+});
+
+it('sends the waiting events when the account gets the right to use the target', async () => {
+  await at.succeed(PUT, having(rule()));
+  await setTarget({ accounts: [] });
+  await at.s3.put('k', '');
+  await pass(2);
+  expect([...dispatcher.backlog]).toEqual([[expect.stringMatching(/:blocked$/), 1]]);
+  await setTarget();
+  await pass(2);
+  expect(received.at(-1)).toContain('ObjectCreated:Put');
 });
 
 it('N-3: returns a document that can be put again, and an empty one ends the event log', async () => {

@@ -278,6 +278,7 @@ const ROOT_ARGS: Readonly<Record<RootCommandName, z.ZodType>> = {
     name: text.min(1),
     document: document.nullable(),
     expected: document.nullable(),
+    account: name.optional(),
   }),
   BeginWalk: z.object({ bucket: name, bucketId: hexId, purpose: z.enum(WALK_PURPOSES) }),
   SaveWalk: z.object({
@@ -404,7 +405,12 @@ const INDEX_ARGS: Readonly<Record<IndexCommandName, z.ZodType>> = {
   FenceBucket: z.object({ bucketId: hexId, isFenced: z.boolean(), mark: count }),
   FenceGroup: z.object({ pgId: count, mapVersion: count }),
   FenceRegion: z.object({ mode: regionMode, epoch: count }),
-  SetEventConsumer: z.object({ bucketId: hexId, consumer: name, isActive: z.boolean() }),
+  SetEventConsumer: z.object({
+    bucketId: hexId,
+    consumer: name,
+    isActive: z.boolean(),
+    owner: name.optional(),
+  }),
   AdvanceEventConsumer: z.object({ bucketId: hexId, consumer: name, position: count }),
   StartMeter: z.object({ bucketId: hexId }),
   CorrectMeter: z.object({ bucketId: hexId, revision: count, bytes: z.int() }),

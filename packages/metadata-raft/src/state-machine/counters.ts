@@ -15,8 +15,6 @@ export const COUNTER_NAMES = [
   'lastPgId',
   'mapVersion',
   'identityRevision',
-  'identityBytes',
-  'configurationBytes',
   'ledgerPageHead',
   'ledgerPageTail',
   'deletedReplicaHead',

@@ -1,4 +1,4 @@
-import { StoreError } from '@azimuth/common';
+import { SharedRoom, StoreError } from '@azimuth/common';
 import type {
   EventDetails,
   EventLogSummary,
@@ -33,6 +33,8 @@ export interface EventLogLimits {
 type EventLeftover = IndexCommands['SetEventConsumer']['result'];
 
 interface BucketLog {
+  /** The account that the events count against. */
+  readonly owner: string;
   /** Position of the oldest event in the log. */
   readonly first: number;
   /** Position of the next event. */
@@ -47,27 +49,29 @@ interface BucketLog {
  * E1 An event is written in the apply that changes the version. A bucket without consumers has no
  *    log and costs nothing.
  * E2 Positions have no gaps. An event is removed once every consumer has passed it.
- * E3 The number of events is limited for each bucket and for the group, so that a consumer that
- *    has stopped cannot fill the volume. In a full group, each log that grows loses its oldest
- *    events. A consumer whose position is before `first` has missed events and must compare the
- *    whole bucket.
+ * E3 The number of events is limited for each bucket and for each account, so that a consumer
+ *    that has stopped cannot fill the volume. When an account has used up its share of the group,
+ *    each of its logs that grows loses its oldest events.
+ *    A consumer whose position is before `first` has missed events and must compare the whole
+ *    bucket.
  */
 export class EventLog {
   readonly #records: CheckedStore;
   readonly #limits: EventLogLimits;
   readonly #logs = new Map<string, BucketLog>();
   /** Events of all buckets. */
-  #kept = 0;
+  readonly #room: SharedRoom;
 
   constructor(records: CheckedStore, limits = DEFAULT_LIMITS) {
     this.#records = records;
     this.#limits = limits;
+    this.#room = new SharedRoom(limits.perGroup);
   }
 
   /** Reads the logs into memory, so that a commit does not have to ask the store for a log. */
   async load(): Promise<void> {
     this.#logs.clear();
-    this.#kept = 0;
+    this.#room.clear();
     const range = this.#records.range({
       from: Buffer.from('f', 'latin1'),
       to: Buffer.from('g', 'latin1'),
@@ -77,13 +81,19 @@ export class EventLog {
         const pairs = await range.next(READ_SIZE);
         if (pairs.length === 0) return;
         for (const [key, content] of pairs) {
-          const [first, next, consumers] = decodeRecord(content) as [
+          const [first, next, consumers, owner] = decodeRecord(content) as [
             number,
             number,
             [consumer: string, position: number][],
+            string,
           ];
-          this.#logs.set(key.toString('hex', 1), { first, next, consumers: new Map(consumers) });
-          this.#kept += next - first;
+          this.#logs.set(key.toString('hex', 1), {
+            owner,
+            first,
+            next,
+            consumers: new Map(consumers),
+          });
+          this.#room.add(owner, next - first);
         }
       }
     } finally {
@@ -112,8 +122,7 @@ export class EventLog {
     const content = encodeRecord(fields);
     this.#records.put(eventKey(at.bucketId, log.next), content);
     const size = log.next - log.first;
-    const { perBucket, perGroup } = this.#limits;
-    const excess = this.#kept < perGroup ? size + 1 - perBucket : size;
+    const excess = this.#room.fits(log.owner, 1) ? size + 1 - this.#limits.perBucket : size;
     this.#write(at.bucketId, { ...log, next: log.next + 1 }, REMOVED_PER_EVENT_MAX, excess);
   }
 
@@ -123,8 +132,13 @@ export class EventLog {
    *
    * @throws StoreError INVALID_ARGUMENT when the bucket has `CONSUMERS_MAX` consumers.
    */
-  setConsumer(bucketId: string, consumer: string, isActive: boolean): EventLeftover {
-    const log = this.#logs.get(bucketId) ?? { first: 0, next: 0, consumers: new Map() };
+  setConsumer(
+    bucketId: string,
+    consumer: string,
+    isActive: boolean,
+    owner = bucketId,
+  ): EventLeftover {
+    const log = this.#logs.get(bucketId) ?? { owner, first: 0, next: 0, consumers: new Map() };
     const consumers = new Map(log.consumers);
     if (!isActive) consumers.delete(consumer);
     else if (!consumers.has(consumer)) {
@@ -204,13 +218,13 @@ export class EventLog {
     const kept = log.next - first;
     const isAbandoned = log.consumers.size === 0;
     const before = this.#logs.get(bucketId);
-    this.#kept += kept - (before === undefined ? 0 : before.next - before.first);
+    this.#room.add(log.owner, kept - (before === undefined ? 0 : before.next - before.first));
     if (kept === 0 && isAbandoned) {
       this.#logs.delete(bucketId);
       this.#records.delete(key);
     } else {
       this.#logs.set(bucketId, { ...log, first });
-      this.#records.put(key, encodeRecord([first, log.next, [...log.consumers]]));
+      this.#records.put(key, encodeRecord([first, log.next, [...log.consumers], log.owner]));
     }
     return { leftover: isAbandoned ? kept : 0 };
   }

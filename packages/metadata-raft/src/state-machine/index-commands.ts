@@ -57,8 +57,8 @@ export class IndexCommandSet implements CommandSet {
       FenceBucket: (args) => this.#fenceBucket(args),
       FenceGroup: (args) => this.#fenceGroup(args),
       FenceRegion: (args) => this.#fenceRegion(args),
-      SetEventConsumer: ({ bucketId, consumer, isActive }) =>
-        this.state.events.setConsumer(bucketId, consumer, isActive),
+      SetEventConsumer: ({ bucketId, consumer, isActive, owner }) =>
+        this.state.events.setConsumer(bucketId, consumer, isActive, owner),
       AdvanceEventConsumer: ({ bucketId, consumer, position }) =>
         this.state.events.advance(bucketId, consumer, position),
       StartMeter: ({ bucketId }) => ({
@@ -91,7 +91,7 @@ export class IndexCommandSet implements CommandSet {
   }
 
   abandon(command: Command, { nowMs }: CommandContext, refusal: StoreError): void {
-    if (refusal instanceof LockRefusal) this.state.locks.append(refusal.decision);
+    if (refusal instanceof LockRefusal) this.state.locks.noteRefusal(refusal.decision);
     if (['CommitVersion', 'CommitPart', 'ApplyLifecycle', 'SetEncryption'].includes(command.name)) {
       const { data } = command.args as Args<'CommitVersion' | 'CommitPart' | 'ApplyLifecycle'>;
       this.state.blobs.abandon(data?.blobs ?? [], nowMs);

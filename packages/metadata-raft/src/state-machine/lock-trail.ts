@@ -6,9 +6,10 @@ import type { Actor, IndexQueries, LockDecision, LockTrailEntry } from '@azimuth
 import type { CheckedStore } from './checked-store';
 import type { CommandContext } from './command-context';
 import type { Counters } from './counters';
-import { sequenceKey } from './record-keys';
+import { encodeAddress, sequenceKey, uploadSuffix } from './record-keys';
 import type { KeyAddress } from './version-store';
 
+const REFUSALS_IN_FULL = 10;
 const NO_ACTOR: Actor = { name: 'unknown', bypassesGovernance: false };
 
 /** The refusal of a command by a lock. The trail gets its decision after the refusal. */
@@ -28,6 +29,9 @@ export class LockRefusal extends StoreError {
  * T2 The hash of an entry covers the hash of the entry before it. So one saved hash proves all
  *    entries up to it.
  * T3 A version without lock attributes has no entries and costs nothing.
+ * T4 Of the refusals for a version since its last allowed change, the first `REFUSALS_IN_FULL` get
+ *    an entry, and then each that doubles their number. A refusal costs its sender nothing, so it
+ *    must not cost the volume anything either. A flood hides no attempt on another version.
  */
 export class LockTrail {
   readonly #records: CheckedStore;
@@ -67,10 +71,21 @@ export class LockTrail {
       after: lockOf(after),
     };
     if (!isAllowed) throw new LockRefusal(decision);
-    this.append(decision);
+    if (action !== 'create') this.#records.delete(refusalsKey(decision));
+    this.#append(decision);
   }
 
-  append(decision: LockDecision): void {
+  /** Counts the refusal of a command, and records it as T4 says. */
+  noteRefusal(decision: LockDecision): void {
+    const key = refusalsKey(decision);
+    const content = this.#records.get(key);
+    const refusals = (content === null ? 0 : (decodeRecord(content) as number)) + 1;
+    this.#records.put(key, encodeRecord(refusals));
+    if (refusals <= REFUSALS_IN_FULL) this.#append(decision);
+    else if ((refusals & (refusals - 1)) === 0) this.#append({ ...decision, refusals });
+  }
+
+  #append(decision: LockDecision): void {
     const position = this.#counters.lockDecisions;
     const text = JSON.stringify(decision);
     const hash = lockTrailHash(position === 0 ? '' : this.#entry(position - 1).hash, text);
@@ -92,6 +107,10 @@ export class LockTrail {
     const [decision, hash] = decodeRecord(content) as [string, string];
     return { decision, hash };
   }
+}
+
+function refusalsKey({ bucketId, key, versionId }: LockDecision): Buffer {
+  return Buffer.concat([Buffer.from('ar'), encodeAddress(bucketId, key), uploadSuffix(versionId)]);
 }
 
 function entryKey(position: number): Buffer {

@@ -18,6 +18,7 @@ import { assert } from '@azimuth/common';
  *   c command              result             x queue seq            expiring records, oldest first
  *   x p page               pages of results   g placement group      fence
  *   s                      fence of the region a l seq               lock trail
+ *   a r bucket key id      how often a lock has refused commands for a version
  *   i bucket               has tiered data    j time bucket key ~seq next step of a restore
  *   m                      applied index, time, counters (`#` while a snapshot is installed)
  *

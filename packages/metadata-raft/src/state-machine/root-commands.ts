@@ -20,16 +20,12 @@ import type { CommandContext } from './command-context';
 import type { Counters } from './counters';
 import { raiseApplyVersion, setDocument } from './document-commands';
 import type { CommandSet } from './group-state-machine';
-import {
-  changeConfiguration,
-  checkConfigurations,
-  requireRoomForBucket,
-  sizeBytesOf,
-} from './bucket-configurations';
+import { changeConfiguration, checkConfigurations, claimOf } from './bucket-configurations';
 import { commitIdentities } from './commit-identities';
 import { changeMetadataNodes, registerMetadataNode } from './metadata-nodes';
 import { registerNode } from './register-node';
 import { reportRepair, requestCensus } from './repair-record';
+import { bucketCharge } from './root-room';
 import { RootState } from './root-state';
 import {
   addZone,
@@ -133,14 +129,8 @@ export class RootCommandSet implements CommandSet {
   #createBucket(args: Args<'CreateBucket'>, context: CommandContext): BucketRecord {
     const existing = this.state.get('bucket', args.name);
     if (existing !== null) throw new StoreError('BUCKET_EXISTS', { owner: existing.owner });
-    requireRoomForBucket(this.state.count('bucket'));
     const { versioning = 'unversioned', configurations = {} } = args;
-    const { counters } = this.state;
-    counters.configurationBytes = checkConfigurations(
-      counters.configurationBytes,
-      {},
-      configurations,
-    );
+    checkConfigurations(configurations);
     const bucket: BucketRecord = {
       name: args.name,
       bucketId: args.bucketId,
@@ -151,6 +141,7 @@ export class RootCommandSet implements CommandSet {
       deletingSinceMs: null,
       deletionMark: 0,
     };
+    this.state.room.require([], [bucketCharge(bucket)], 'share');
     this.state.put('bucket', bucket.name, bucket, context.index);
     return bucket;
   }
@@ -170,13 +161,11 @@ export class RootCommandSet implements CommandSet {
       throw new StoreError('PRECONDITION_FAILED', { versioning: bucket.versioning });
     }
     const configurations = changeConfiguration(before, args.configuration, args.document);
-    const { counters } = this.state;
-    counters.configurationBytes = checkConfigurations(
-      counters.configurationBytes,
-      before,
-      configurations,
-    );
-    this.state.put('bucket', args.name, { ...bucket, configurations }, index);
+    checkConfigurations(configurations);
+    const changed = { ...bucket, configurations };
+    const claim = claimOf(args.configuration);
+    this.state.room.require([bucketCharge(bucket)], [bucketCharge(changed)], claim);
+    this.state.put('bucket', args.name, changed, index);
     return null;
   }
 
@@ -215,7 +204,6 @@ export class RootCommandSet implements CommandSet {
     if (bucket.deletingSinceMs === null || bucket.deletionMark !== mark) {
       throw new StoreError('INVALID_ARGUMENT', { reason: 'the mark was taken back', mark });
     }
-    this.state.counters.configurationBytes -= sizeBytesOf(bucket.configurations);
     this.state.delete('bucket', name, index);
     removeWalks(this.state, bucketId, index);
     return null;

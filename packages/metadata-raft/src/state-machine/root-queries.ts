@@ -36,11 +36,7 @@ const HANDLERS: Handlers = {
     [...state.all('lease')].filter(({ name }) => name.startsWith(prefix)),
   GetRepair: (state) => state.get('repair', REPAIR_RECORD),
   GetWalk: (state, args) => state.get('walk', walkName(args)),
-  ListRunningWalks: (state, { limit, purposes = WALK_PURPOSES }) =>
-    [...state.all('walk')]
-      .filter(({ finishedMs, purpose }) => finishedMs === null && purposes.includes(purpose))
-      .sort((a, b) => a.revision - b.revision)
-      .slice(0, limit),
+  ListRunningWalks: listRunningWalks,
 };
 
 /** @throws StoreError INVALID_ARGUMENT */
@@ -64,6 +60,22 @@ function listBuckets(state: RootState, args: Args<'ListBuckets'>): Result<'ListB
   // Bucket names are ASCII, where the order of strings is the order of bytes.
   found.sort((a, b) => (a.name < b.name ? -1 : 1));
   return { buckets: found.slice(0, limit), isTruncated: limit > 0 && found.length > limit };
+}
+
+function listRunningWalks(
+  state: RootState,
+  { limit, purposes = WALK_PURPOSES }: Args<'ListRunningWalks'>,
+): Result<'ListRunningWalks'> {
+  const counts = new Map<string | undefined, number>();
+  return [...state.all('walk')]
+    .filter(({ finishedMs, purpose }) => finishedMs === null && purposes.includes(purpose))
+    .sort((a, b) => a.revision - b.revision)
+    .filter(({ bucket = '' }) => {
+      const owner = state.get('bucket', bucket)?.owner;
+      const count = (counts.get(owner) ?? 0) + 1;
+      counts.set(owner, count);
+      return count <= limit;
+    });
 }
 
 /** Returns the changes that a watcher needs after version `since`. */
@@ -94,7 +106,7 @@ function fullDocument(state: RootState, withIdentities: boolean): ClusterMapDocu
     intents: [...state.all('intent')],
     regionState: state.get('region', ''),
     buckets: [...state.all('bucket')],
-    documents: [...state.all('document')],
+    documents: [...state.all('document')].map(([name, text]) => [name, text]),
     identities: withIdentities ? [...state.all('identity')] : [],
     identityRevision: state.counters.identityRevision,
   };
@@ -133,7 +145,7 @@ function delta(
     regionState: state.get('region', ''),
     buckets: buckets.present,
     removedBuckets: buckets.removed,
-    documents: documents.present,
+    documents: documents.present.map(([name, text]) => [name, text]),
     removedDocuments: documents.removed,
     identities: identities.present,
     removedIdentities: identities.removed.map(identityOf),

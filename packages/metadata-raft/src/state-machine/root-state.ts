@@ -20,6 +20,8 @@ import type {
 
 import type { CheckedStore } from './checked-store';
 import type { Counters } from './counters';
+import { bucketCharge, documentCharge, identityCharge, RootRoom } from './root-room';
+import type { Charge, DocumentRecord } from './root-room';
 import type { WatchLog } from './watch-log';
 
 /**
@@ -38,8 +40,10 @@ interface RootRecords {
   readonly intent: Intent;
   /** Named `kind/name`. */
   readonly identity: IdentityEntry;
+  /** By account: the log index of the last change to its identities. */
+  readonly revision: number;
   readonly walk: WalkRecord;
-  readonly document: readonly [name: string, text: string];
+  readonly document: DocumentRecord;
   /** One record without a name. */
   readonly region: RegionState;
 }
@@ -58,11 +62,20 @@ const LETTERS: Readonly<Record<RootKind, string>> = {
   metadata: 'M',
   intent: 'T',
   identity: 'I',
+  revision: 'V',
   walk: 'W',
   document: 'O',
   region: 'R',
 };
 const KINDS = Object.keys(LETTERS) as RootKind[];
+/** The kinds of records that tenants can add. */
+const CHARGES: { readonly [Kind in RootKind]?: (record: RootRecords[Kind]) => Charge } = {
+  bucket: bucketCharge,
+  identity: identityCharge,
+  document: documentCharge,
+};
+/** Only its holder uses a lease, and those who need the others have queries. */
+const UNWATCHED: readonly RootKind[] = ['lease', 'repair', 'revision', 'walk'];
 const READ_SIZE = 1_000;
 
 /**
@@ -72,6 +85,7 @@ const READ_SIZE = 1_000;
  */
 export class RootState {
   readonly counters: Counters;
+  readonly room = new RootRoom();
   readonly #records: CheckedStore;
   readonly #watchLog: WatchLog;
   readonly #mirror: Mirror = {
@@ -85,6 +99,7 @@ export class RootState {
     metadata: new Map(),
     intent: new Map(),
     identity: new Map(),
+    revision: new Map(),
     walk: new Map(),
     document: new Map(),
     region: new Map(),
@@ -101,10 +116,6 @@ export class RootState {
 
   get<Kind extends RootKind>(kind: Kind, name: string): RootRecords[Kind] | null {
     return this.#mirror[kind].get(name) ?? null;
-  }
-
-  count(kind: RootKind): number {
-    return this.#mirror[kind].size;
   }
 
   /**
@@ -124,12 +135,15 @@ export class RootState {
   ): void {
     const mirror = this.#mirror[kind];
     if (!mirror.has(name)) this.#unordered.add(kind);
+    this.#count(kind, name, -1);
     mirror.set(name, record);
+    this.#count(kind, name, 1);
     this.#records.put(rootKey(kind, name), encodeRecord(record));
     this.#changed(kind, name, index);
   }
 
   delete(kind: RootKind, name: string, index: number): void {
+    this.#count(kind, name, -1);
     if (!this.#mirror[kind].delete(name)) return;
     this.#records.delete(rootKey(kind, name));
     this.#changed(kind, name, index);
@@ -168,7 +182,11 @@ export class RootState {
   }
 
   async load(): Promise<void> {
-    for (const kind of KINDS) await this.#loadKind(kind);
+    this.room.clear();
+    for (const kind of KINDS) {
+      await this.#loadKind(kind);
+      for (const name of this.#mirror[kind].keys()) this.#count(kind, name, 1);
+    }
     this.#map = null;
     // Last, because woken watchers read at once. Earlier they would read records of another index.
     this.#watchLog.restart(this.counters.mapVersion);
@@ -206,9 +224,14 @@ export class RootState {
     return this.#mirror[kind];
   }
 
+  #count<Kind extends RootKind>(kind: Kind, name: string, sign: 1 | -1): void {
+    const record = this.get(kind, name);
+    const charge = record === null ? undefined : CHARGES[kind]?.(record);
+    if (charge !== undefined) this.room.count(charge, sign);
+  }
+
   #changed(kind: RootKind, name: string, index: number): void {
-    // Watchers do not need these: only its holder uses a lease, and the others have queries.
-    if (kind === 'lease' || kind === 'repair' || kind === 'walk') return;
+    if (UNWATCHED.includes(kind)) return;
     this.#map = null;
     this.counters.mapVersion = index;
     this.#watchLog.add(index, kind, name);

@@ -14,10 +14,6 @@ function put(driver: RootDriver, configuration: string, document: string | null)
   return driver.run('SetBucketConfiguration', { ...AT, configuration, document });
 }
 
-function bytesOf(driver: RootDriver): number {
-  return driver.machine.counters.configurationBytes;
-}
-
 describe('configurations of a bucket', () => {
   it('are put, replaced, removed, and there from the start', async () => {
     const store = new MemoryKeyValueStore();
@@ -34,11 +30,9 @@ describe('configurations of a bucket', () => {
     await put(driver, 'objectLock', null);
     await put(driver, 'never-there', null);
     expect(bucketOf(driver)?.configurations).toEqual({ cors: '[2]' });
-    expect(bytesOf(driver)).toBe('cors[2]'.length);
 
     const again = await RootDriver.open(store);
     expect(bucketOf(again)).toEqual(bucketOf(driver));
-    expect(bytesOf(again)).toBe(bytesOf(driver));
   });
 
   it('are changed only from the document that was expected, where one is', async () => {
@@ -102,23 +96,5 @@ describe('configurations of a bucket', () => {
     expect(
       await driver.run('CreateBucket', newBucket({ name: 'more', configurations })),
     ).toMatchObject(REFUSED);
-  });
-
-  it('are bounded over all buckets, and what goes with a bucket makes room', async () => {
-    const driver = await openCluster();
-    const document = 'x'.repeat(256 * 1024);
-    const names = Array.from({ length: 15 }, (_, number) => [`a/${number}`, document]);
-    const configurations: unknown = Object.fromEntries(names);
-    const create = (name: string) =>
-      driver.run('CreateBucket', newBucket({ name, configurations }));
-    for (let number = 0; number < 8; number += 1) {
-      expect(await create(`b${number}`)).toMatchObject({ ok: true });
-    }
-    expect(await create('one-more')).toMatchObject(REFUSED);
-    const at = { name: 'b0', bucketId: AT.bucketId };
-    const marked = await driver.run('MarkBucketDeleting', { ...at, isDeleting: true });
-    const { mark } = (marked as { result: { mark: number } }).result;
-    await driver.run('RemoveBucket', { ...at, mark });
-    expect(await create('one-more')).toMatchObject({ ok: true });
   });
 });

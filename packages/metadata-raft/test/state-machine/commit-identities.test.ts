@@ -128,14 +128,23 @@ describe('identities', () => {
     expect(await revisionAfter(driver, second, [])).toBe(second);
   });
 
+  it('of one account are not held up by changes in another', async () => {
+    const driver = await openCluster();
+    const other = { ...SAMPLES['user'], accountId: '210987654321' } as never;
+    await revisionAfter(driver, 0, [change('user', '2/bob', other)]);
+    await revisionAfter(driver, 0, [change('user', '1/alice')]);
+    expect(await commit(driver, 0, [change('user', '2/bob', null)])).toMatchObject({
+      code: 'PRECONDITION_FAILED',
+    });
+  });
+
   it('of one name: the last change in a command counts', async () => {
     const driver = await openCluster();
     await revisionAfter(driver, 0, [change('group', 'g'), change('group', 'g', null)]);
     expect(identityOf(driver, 'group/g')).toBeNull();
-    expect(driver.machine.counters.identityBytes).toBe(0);
   });
 
-  it('come back after a restart, with their revision and size', async () => {
+  it('come back after a restart, with their revision', async () => {
     const store = new MemoryKeyValueStore();
     const driver = await openCluster(store);
     const revision = await revisionAfter(driver, 0, [change('access-key', 'AKIA1')]);
@@ -143,7 +152,6 @@ describe('identities', () => {
     expect(identityOf(again, 'access-key/AKIA1')).toEqual(SAMPLES['access-key']);
     expect(again.machine.counters).toEqual(driver.machine.counters);
     await revisionAfter(again, revision, [change('access-key', 'AKIA1', null)]);
-    expect(again.machine.counters.identityBytes).toBe(0);
   });
 
   it('are told to watchers who ask for them, and to no other', async () => {
@@ -187,8 +195,8 @@ describe('identities', () => {
     expect(await commit(driver, 0, [sized('p', 3)])).toMatchObject(refused);
     expect(driver.machine.counters.identityRevision).toBe(0);
     let revision = 0;
-    // 16 MiB hold 83 policies of 200 kB.
-    for (let number = 0; number < 83; number += 1) {
+    // The share of an account, 4 MiB, holds 20 policies of 200 kB.
+    for (let number = 0; number < 20; number += 1) {
       revision = await revisionAfter(driver, revision, [sized(`p${number}`, 2)]);
     }
     expect(await commit(driver, revision, [sized('more', 2)])).toMatchObject(refused);

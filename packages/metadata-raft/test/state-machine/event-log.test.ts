@@ -168,19 +168,23 @@ describe('a log that nobody reads', () => {
     expect(log.find(BUCKET_ID)).toEqual({ bucketId: BUCKET_ID, first: 2, next: 5, consumers });
   });
 
-  it('cannot fill the group, and takes no events from a bucket that stands still', async () => {
-    const still = 'f'.repeat(32);
-    const log = new EventLog(records, { perBucket: 100, perGroup: 10 });
-    for (const bucketId of [still, BUCKET_ID]) log.setConsumer(bucketId, 'slow', true);
+  it('takes only the share of its account, and no events from other logs', async () => {
+    const [still, other] = ['f'.repeat(32), 'e'.repeat(32)];
+    const limits = { perBucket: 100, perGroup: 40 };
+    const log = new EventLog(records, limits);
+    for (const bucketId of [still, BUCKET_ID]) log.setConsumer(bucketId, 'slow', true, 'hostile');
+    log.setConsumer(other, 'slow', true, 'honest');
     await append(log, still, 4);
     await append(log, BUCKET_ID, 50);
     expect(await positions(log, still)).toEqual([0, 1, 2, 3]);
     expect((await positions(log, BUCKET_ID)).length).toBeLessThanOrEqual(6);
     expect((await positions(log, BUCKET_ID)).at(-1)).toBe(49);
-    const again = new EventLog(records, { perBucket: 100, perGroup: 10 });
+    const again = new EventLog(records, limits);
     await again.load();
     await append(again, BUCKET_ID, 50);
     expect((await positions(again, BUCKET_ID)).length).toBeLessThanOrEqual(6);
+    await append(again, other, 10);
+    expect(await positions(again, other)).toHaveLength(10);
   });
 
   it('is removed in steps after its last consumer has left', async () => {

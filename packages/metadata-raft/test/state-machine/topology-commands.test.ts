@@ -67,7 +67,7 @@ describe('topology commands', () => {
     const { state, watchLog } = follower.machine.commands;
     const heard: [number, number][] = [];
     const listen = (): void => {
-      heard.push([state.counters.mapVersion, state.count('node')]);
+      heard.push([state.counters.mapVersion, [...state.all('node')].length]);
       watchLog.onChange(listen);
     };
     watchLog.onChange(listen);

@@ -151,8 +151,8 @@ export interface RootCommands {
   >;
   /**
    * Changes identities, all or none. The author computed the changes from revision
-   * `expectedRevision`. Errors: PRECONDITION_FAILED with `detail.revision` when another change came
-   * first. The author must then read the identities and compute the changes again.
+   * `expectedRevision`. Errors: PRECONDITION_FAILED with `detail.revision` when another change in the
+   * same account came first. The author must then compute the changes again.
    */
   readonly CommitIdentities: Of<
     { readonly expectedRevision: number; readonly changes: readonly IdentityChange[] },
@@ -305,11 +305,17 @@ export interface RootCommands {
   readonly RaiseApplyVersion: Of<{ readonly applyVersion: number }, null>;
   /**
    * Compare-and-set of a document of the cluster: a JSON text that all watchers get, such as a key
-   * of the keyring. Null means none. Errors: PRECONDITION_FAILED; INVALID_ARGUMENT with
-   * `detail.limit`, or while the cluster is not upgraded.
+   * of the keyring. Null means none. With `account`, the document counts against the share of that
+   * account from now on. Without, the change may use the reserve of the system. Errors:
+   * PRECONDITION_FAILED; INVALID_ARGUMENT with `detail.limit`, or before the cluster is upgraded.
    */
   readonly SetDocument: Of<
-    { readonly name: string; readonly document: string | null; readonly expected: string | null },
+    {
+      readonly name: string;
+      readonly document: string | null;
+      readonly expected: string | null;
+      readonly account?: string | undefined;
+    },
     null
   >;
   /** Takes or renews a lease. Returns the lease with its present holder. */
@@ -534,10 +540,16 @@ export interface IndexCommands {
   /**
    * Registers a consumer for the future changes to the versions of a bucket, or removes it.
    * `leftover` is the number of events that no consumer needs: repeat the removal until it is 0.
+   * The events count against the share of `owner`, the canonical id of the owner of the bucket.
    * Errors: INVALID_ARGUMENT for too many consumers.
    */
   readonly SetEventConsumer: Of<
-    { readonly bucketId: string; readonly consumer: string; readonly isActive: boolean },
+    {
+      readonly bucketId: string;
+      readonly consumer: string;
+      readonly isActive: boolean;
+      readonly owner?: string | undefined;
+    },
     { readonly leftover: number }
   >;
   /**
@@ -689,7 +701,7 @@ export interface RootQueries {
   readonly ListLeases: Of<{ readonly prefix: string }, readonly LeaseRecord[]>;
   readonly GetRepair: Of<Record<string, never>, RepairRecord | null>;
   readonly GetWalk: Of<Pick<WalkRecord, 'bucketId' | 'purpose'>, WalkRecord | null>;
-  /** The running walks, at most `limit`. The walk whose progress is oldest comes first. */
+  /** The running walks, at most `limit` of each account. The oldest progress comes first. */
   readonly ListRunningWalks: Of<
     { readonly limit: number; readonly purposes?: readonly string[] },
     readonly WalkRecord[]

@@ -48,6 +48,8 @@ export interface LockDecision {
   readonly before: VersionLock;
   /** The lock that the command asked for. Empty for `delete`. */
   readonly after: VersionLock;
+  /** Set when the trail has left out refusals for the version: how many there were until now. */
+  readonly refusals?: number;
 }
 
 /** An entry of the lock trail of an index group. */

@@ -1,6 +1,6 @@
 import { objectLockOf } from '@azimuth/bucket-rules';
 import type { BucketConfigurations } from '@azimuth/bucket-rules';
-import { hasCode, required } from '@azimuth/common';
+import { hasCode, isLimitExceeded, required } from '@azimuth/common';
 
 import { requestTags } from '../../auth/request-tags';
 import { isBucketName } from '../../message/bucket-name';
@@ -55,18 +55,13 @@ export const createBucket: Operation = {
         { signal: request.signal },
       );
     } catch (error) {
-      if (isFull(error)) throw new S3Error('TooManyBuckets', {}, { cause: error });
+      if (isLimitExceeded(error)) throw new S3Error('TooManyBuckets', {}, { cause: error });
       if (!hasCode(error, 'BUCKET_EXISTS')) throw error;
       await acceptExisting(name, request, context);
     }
     return created(name);
   },
 };
-
-/** True when the cluster has no room for another bucket or its configurations. */
-function isFull(error: unknown): boolean {
-  return hasCode(error, 'INVALID_ARGUMENT') && error.detail['limit'] !== undefined;
-}
 
 /** Policies may have conditions on the tags, which are in the body. */
 async function requireCreation(

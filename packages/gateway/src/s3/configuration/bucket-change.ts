@@ -20,8 +20,8 @@ const ATTEMPTS_MAX = 20;
  * client that has put a configuration relies on it, so the old one must not answer its next
  * request.
  *
- * @throws S3Error NoSuchBucket, MaxMessageLengthExceeded, SlowDown; OperationAborted when the
- *   configuration needs versioning, which was suspended meanwhile.
+ * @throws S3Error NoSuchBucket, MaxMessageLengthExceeded, TooManyConfigurations, SlowDown;
+ *   OperationAborted when the configuration needs versioning, which was suspended meanwhile.
  */
 export function changeConfiguration<Name extends BucketConfigurationName>(
   bucket: BucketRecord,
@@ -143,6 +143,10 @@ async function translated(name: string, change: () => Promise<unknown>): Promise
   } catch (error) {
     if (hasCode(error, 'BUCKET_NOT_FOUND')) {
       throw new S3Error('NoSuchBucket', { BucketName: name }, { cause: error });
+    }
+    if (hasCode(error, 'INVALID_ARGUMENT') && error.detail['isShared'] === true) {
+      const message = 'The account has used up its room for the configurations of buckets.';
+      throw new S3Error('TooManyConfigurations', {}, { message, cause: error });
     }
     // The document is the only argument that a client can make too large.
     if (hasCode(error, 'INVALID_ARGUMENT')) {

@@ -218,13 +218,14 @@ async function openTargets(
 }
 
 function consumerOf(
-  { bucketId }: BucketRecord,
+  { bucketId, owner }: BucketRecord,
   target: string,
   context: OperationContext,
 ): EventConsumer {
   return new EventConsumer(context.metadata, {
     indexGroups: indexGroups(context),
     bucketId,
+    owner,
     name: notificationConsumer(target),
   });
 }

@@ -1,0 +1,68 @@
+/**
+ * The title under which something takes room:
+ * - `share`: an account asks for it.
+ * - `upkeep`: Azimuth needs it to serve what the account has already. It may exceed the share.
+ * - `reserve`: the operator or the system needs it. Only for amounts that no tenant can inflate.
+ */
+export type Claim = 'share' | 'upkeep' | 'reserve';
+
+/** Parts of the capacity. */
+const SHARE_MAX = 1 / 4;
+const SHARE_MIN = 1 / 1024;
+const SHARED = 3 / 4;
+const RESERVED = 1 / 8;
+const UPKEEP_FACTOR = 3 / 2;
+
+/**
+ * A capacity that all accounts share, in any unit. Pure. See docs/operations/shared-limits.md.
+ *
+ * R1 An account holds at most a quarter.
+ * R2 An account holds no more than is still free of the first three quarters. So the shares shrink
+ *    as the room fills, and each greedy account leaves as much as it takes.
+ * R3 In spite of R2, an account may hold 1/1024, so that a new account can begin in a full room.
+ * R4 The last eighth is the reserve of the system.
+ *
+ * @see Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches",
+ *   1998, for R2
+ */
+export class SharedRoom {
+  readonly #capacity: number;
+  /** Accounts that hold nothing are not in the map. */
+  readonly #held = new Map<string, number>();
+  #used = 0;
+
+  constructor(capacity: number) {
+    this.#capacity = capacity;
+  }
+
+  heldBy(account: string): number {
+    return this.#held.get(account) ?? 0;
+  }
+
+  /** True when the account may hold `growth` more. Without growth, that is always so. */
+  fits(account: string, growth: number, claim: Claim = 'share'): boolean {
+    if (growth <= 0) return true;
+    const capacity = this.#capacity;
+    const used = this.#used + growth;
+    if (claim === 'reserve') return used <= capacity;
+    if (used > capacity * (1 - RESERVED)) return false;
+    const share = Math.min(
+      capacity * SHARE_MAX,
+      Math.max(capacity * SHARE_MIN, capacity * SHARED - used),
+    );
+    return this.heldBy(account) + growth <= share * (claim === 'upkeep' ? UPKEEP_FACTOR : 1);
+  }
+
+  /** Counts a change, whether it fits or not. A negative amount gives room back. */
+  add(account: string, amount: number): void {
+    const held = this.heldBy(account) + amount;
+    if (held === 0) this.#held.delete(account);
+    else this.#held.set(account, held);
+    this.#used += amount;
+  }
+
+  clear(): void {
+    this.#held.clear();
+    this.#used = 0;
+  }
+}

@@ -1,0 +1,73 @@
+import { setImmediate } from 'node:timers/promises';
+
+import { FairJobs } from '../src/fair-jobs';
+import { FairSemaphore } from '../src/fair-semaphore';
+import type { FairSemaphoreOptions } from '../src/fair-semaphore';
+
+/** The first letter of a caller is its account. */
+function open(options: FairSemaphoreOptions) {
+  const semaphore = new FairSemaphore(options);
+  const begun: string[] = [];
+  const take = async (caller: string, permits = 1, signal?: AbortSignal): Promise<() => void> => {
+    const release = await semaphore.acquire(caller.charAt(0), permits, signal);
+    begun.push(caller);
+    return release;
+  };
+  return { begun, take };
+}
+
+describe('a fair semaphore', () => {
+  it('F1: lets accounts take turns, however many callers each has', async () => {
+    const { begun, take } = open({ permits: 1 });
+    const callers = ['a1', 'a2', 'a3', 'a4', 'b1', 'b2', 'c1'];
+    await Promise.all(callers.map(async (caller) => (await take(caller))()));
+    expect(begun).toEqual(['a1', 'a2', 'b1', 'c1', 'a3', 'b2', 'a4']);
+  });
+
+  it('F2: keeps permits for others while work never ends', async () => {
+    const { begun, take } = open({ permits: 8 });
+    for (const account of 'abcd') for (let n = 0; n < 9; n += 1) void take(account);
+    await setImmediate();
+    expect(begun.join('')).toBe('aaaabbcd');
+  });
+
+  it('lets a caller that is too large run alone, and nobody overtake it', async () => {
+    const { begun, take } = open({ permits: 10 });
+    const first = await take('a', 4);
+    const waiting = [take('b', 99), take('c', 1)];
+    await setImmediate();
+    expect(begun).toEqual(['a']);
+    first();
+    for (const each of waiting) (await each)();
+    expect(begun).toEqual(['a', 'b', 'c']);
+  });
+
+  it('goes on to the next caller when one gives up', async () => {
+    const { take } = open({ permits: 10 });
+    const giving = new AbortController();
+    await take('a', 5);
+    const [large, small] = [take('b', 10, giving.signal), take('c', 5)];
+    giving.abort();
+    await expect(large).rejects.toThrow('CANCELLED');
+    (await small)();
+  });
+
+  it('refuses only the account whose queue is full', async () => {
+    const { take } = open({ permits: 1, waitingMax: 1 });
+    const first = await take('a1');
+    const waiting = [take('a2'), take('b1')];
+    await expect(take('a3')).rejects.toThrow('OVERLOADED');
+    first();
+    for (const each of waiting) (await each)();
+  });
+});
+
+it('runs a job that is offered again and again once at a time', async () => {
+  const jobs = new FairJobs(4);
+  let runs = 0;
+  for (let round = 0; round < 2; round += 1) {
+    for (let n = 0; n < 3; n += 1) jobs.offer('a', 'job', () => Promise.resolve(void (runs += 1)));
+    await jobs.settled();
+  }
+  expect(runs).toBe(2);
+});
