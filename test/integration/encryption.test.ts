@@ -11,14 +11,14 @@ import { SingleServer } from './single-server';
 const Bucket = 'secrets';
 /** Inline, replicated and erasure-coded. */
 const SIZES = [200, 20_000, 1_500_000];
-const [OLD_KEY, NEW_KEY] = [randomBytes(32), randomBytes(32)];
+const ROOT_KEY = randomBytes(32);
 
 let server: SingleServer;
 let written: Map<string, Buffer>;
 
 beforeEach(async () => {
   server = await SingleServer.start({
-    AZIMUTH_ROOT_KEY: formatRootKey(OLD_KEY),
+    AZIMUTH_ROOT_KEY: formatRootKey(ROOT_KEY),
     AZIMUTH_ENCRYPT_BY_DEFAULT: 'false',
     AZIMUTH_LIFECYCLE_DAY_SECONDS: '1',
     AZIMUTH_LOG_LEVEL: 'debug',
@@ -69,7 +69,7 @@ function leaked(secrets: Iterable<readonly [string, Buffer]>): string[] {
   return [...secrets].filter(([, bytes]) => isIn(bytes.subarray(0, 24))).map(([name]) => name);
 }
 
-it('leaves no byte and no key in clear, through the rotation of every level of keys', async () => {
+it('leaves no byte and no key in clear, through the rotation of the keys below the root key', async () => {
   const { kms } = server;
   const KeyId = (await kms.createKey({})).KeyMetadata!.Arn!;
   // They prove that the scan finds what is there.
@@ -87,9 +87,7 @@ it('leaves no byte and no key in clear, through the rotation of every level of k
   expect(await server.azimuth('kms', 'impact', KeyId)).toMatch(/secrets +12 +0 +5160600/);
   await server.azimuth('kms', 'rotate', KeyId);
   expect(await server.azimuth('kms', 'rewrap')).toContain('16 re-wrapped, 0 failed');
-  await server.restart({ AZIMUTH_ROOT_KEY: [NEW_KEY, OLD_KEY].map(formatRootKey).join() });
-  await server.azimuth('kms', 'reseal');
-  await server.restart({ AZIMUTH_ROOT_KEY: formatRootKey(NEW_KEY) }, 'SIGKILL');
+  await server.restart({}, 'SIGKILL');
   await expectAllObjects();
   await server.azimuth('kms', 'backup', 'keyring.json');
   expect(await server.azimuth('kms', 'restore', 'keyring.json')).toContain('restored 0 keys');
@@ -99,7 +97,7 @@ it('leaves no byte and no key in clear, through the rotation of every level of k
     expect(server.read(Bucket, 'bucket-key/200')).rejects.toThrow(/disabled/),
   );
   await server.process.stop('SIGTERM');
-  expect(leaked([...written, ['old root key', OLD_KEY], ['root key', NEW_KEY]])).toEqual(plain);
+  expect(leaked([...written, ['root key', ROOT_KEY]])).toEqual(plain);
 });
 
 it('encrypts plain versions online, and archives and restores them afterwards', async () => {

@@ -81,7 +81,7 @@ describe('a metadata cluster of three nodes', () => {
       const bucket = await other.view.bucket(at.name);
       expect(bucket?.configurations['cors'] ?? null).toBe(document);
     }
-    const record = { keyId: 'k', secret: 's', createdMs: 1 };
+    const record = { keyId: 'k', sealedSecret: 's', createdMs: 1 };
     const changes = [{ kind: 'token-key' as const, name: 'k', record }];
     const { revision } = await metadata.root('CommitIdentities', { expectedRevision: 0, changes });
     for (const { view } of [author, other]) {

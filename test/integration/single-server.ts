@@ -55,7 +55,13 @@ export class SingleServer {
 
   /** Returns the output of a command. Rejects with the output when the command fails. */
   azimuth(...args: string[]): Promise<string> {
-    const options = { env: { ...this.#env, AZIMUTH_DATA: this.process.data }, cwd: this.directory };
+    return this.azimuthWith({}, ...args);
+  }
+
+  /** As `azimuth`, in a shell whose variables differ from those of the server. */
+  azimuthWith(change: NodeJS.ProcessEnv, ...args: string[]): Promise<string> {
+    const env = { ...this.#env, AZIMUTH_DATA: this.process.data, ...change };
+    const options = { env, cwd: this.directory };
     return new Promise((resolve, reject) => {
       execFile(process.execPath, [PROGRAM, ...args], options, (error, stdout, stderr) =>
         error === null ? resolve(stdout.trim()) : reject(new Error(stdout + stderr)),

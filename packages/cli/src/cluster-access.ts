@@ -3,8 +3,10 @@ import type { ClusterView, MetadataAdministration } from '@azimuth/clients';
 import { NODE_CONFIG_SHAPE, parseConfig, silentLogger, StoreError } from '@azimuth/common';
 import type { Clock, ConfigSources, MetadataPeer, Random } from '@azimuth/common';
 import { adminConfigPath } from '@azimuth/dev-cluster';
+import { RootKey } from '@azimuth/encryption';
 import type { ClusterMap } from '@azimuth/placement';
 import { loadTlsMaterial } from '@azimuth/rpc';
+import type { TlsMaterial } from '@azimuth/rpc';
 import { adminSettingsOf } from '@azimuth/server';
 import * as z from 'zod';
 
@@ -13,7 +15,7 @@ import type { StorageInspector } from './storage-inspector';
 
 const adminConfigSchema = z.object({
   clusterId: NODE_CONFIG_SHAPE.clusterId,
-  tlsDirectory: NODE_CONFIG_SHAPE.tlsDirectory,
+  tlsDirectory: NODE_CONFIG_SHAPE.tlsDirectory.unwrap(),
   metadataPeers: NODE_CONFIG_SHAPE.metadataPeers,
   rootKey: NODE_CONFIG_SHAPE.rootKey,
   region: z.string().optional(),
@@ -27,6 +29,8 @@ export interface ClusterLocation {
   readonly data?: string | undefined;
   readonly region?: string | undefined;
   readonly config?: string | undefined;
+  /** The settings of a server, instead of `data`. */
+  readonly server?: ConfigSources;
 }
 
 /** Access to the cluster with the `admin` identity. */
@@ -35,7 +39,7 @@ export interface ClusterAccess {
   readonly view: ClusterView;
   readonly storage: StorageInspector;
   readonly metadataPeers: readonly MetadataPeer[];
-  /** Null when the admin settings do not have it. */
+  /** Not proven; see `requireRootKey`. Null when the admin settings do not have it. */
   readonly rootKey: Buffer | null;
   /** Name of the region. Null when the admin settings do not have it. */
   readonly region: string | null;
@@ -49,13 +53,24 @@ interface AccessSources extends Pick<ConfigSources, 'env'> {
   readonly random: Random;
 }
 
-function adminSources(
-  { config, data = '.azimuth', region }: ClusterLocation,
-  env: ConfigSources['env'],
-): ConfigSources {
-  if (config !== undefined) return { file: config };
-  const flags = adminSettingsOf(data, env);
-  return flags === null ? { file: adminConfigPath(data, region) } : { flags };
+type AdminSettings = Omit<z.infer<typeof adminConfigSchema>, 'tlsDirectory' | 'rootKey'> & {
+  readonly tls: TlsMaterial;
+  readonly rootKey?: Buffer | undefined;
+};
+
+function adminSettings(
+  { config, data = '.azimuth', region, server }: ClusterLocation,
+  env: ConfigSources['env'] = {},
+): AdminSettings {
+  const ofServer =
+    config === undefined ? adminSettingsOf(server ?? { flags: { data }, env }) : null;
+  if (ofServer !== null) return ofServer;
+  if (server !== undefined)
+    throw new StoreError('NOT_FOUND', { reason: 'no server has a cluster in this data directory' });
+  const settings = parseConfig(adminConfigSchema, {
+    file: config ?? adminConfigPath(data, region),
+  });
+  return { ...settings, tls: loadTlsMaterial(settings.tlsDirectory) };
 }
 
 /** @throws StoreError NOT_FOUND, INVALID_ARGUMENT, UNAUTHENTICATED */
@@ -63,11 +78,7 @@ export function openCluster(
   location: ClusterLocation,
   { clock, random, env }: AccessSources,
 ): ClusterAccess {
-  const { clusterId, tlsDirectory, metadataPeers, rootKey, region } = parseConfig(
-    adminConfigSchema,
-    adminSources(location, env),
-  );
-  const tls = loadTlsMaterial(tlsDirectory);
+  const { clusterId, tls, metadataPeers, rootKey, region } = adminSettings(location, env);
   const sources = { clock, random, logger: silentLogger };
   const metadata = createMetadataClient({ peers: metadataPeers, tls, clusterId, ...sources });
   const view = createClusterView({ metadata, ...sources });
@@ -124,11 +135,19 @@ export async function runAgainstCluster(
   process.exit();
 }
 
-/** @throws StoreError INVALID_ARGUMENT when the admin settings have no root key */
-export function requireRootKey({ rootKey }: Pick<ClusterAccess, 'rootKey'>): Buffer {
-  if (rootKey !== null) return rootKey;
-  throw new StoreError('INVALID_ARGUMENT', {
-    reason: 'this command needs the root key',
-    hint: 'set AZIMUTH_CLUSTER_SECRET as for the server, or rootKey in the admin settings',
-  });
+/**
+ * Proves the root key of the admin settings against the cluster. Returns the keys that the cluster
+ * needs; the one that seals comes first.
+ *
+ * @throws StoreError KMS_UNAVAILABLE for a missing or wrong key; UNAVAILABLE without a proof
+ */
+export async function requireRootKey(cluster: ClusterAccess): Promise<Buffer> {
+  await requireMap(cluster);
+  const rootKey = new RootKey(cluster, cluster.rootKey);
+  for (let waitedMs = 0; rootKey.record === null; waitedMs += VIEW_POLL_MS) {
+    if (waitedMs >= MAP_TIMEOUT_MS)
+      throw new StoreError('UNAVAILABLE', { reason: 'no gateway has recorded the root key yet' });
+    await cluster.view.waitForChange(VIEW_POLL_MS);
+  }
+  return rootKey.sealing();
 }

@@ -19,7 +19,7 @@ export interface ClusterView {
   buckets(): Iterable<BucketRecord>;
   /** The documents of the last answer, by name. A change replaces the map. See `Documents`. */
   documents(): ReadonlyMap<string, string>;
-  /** The identities of the last answer. Empty in processes that are not gateways. */
+  /** The identities of the last answer. Empty unless the view was made `withIdentities`. */
   identities(): IdentitySnapshot;
   /** Milliseconds since the root leader last confirmed this view. */
   ageMs(): number;

@@ -43,7 +43,7 @@ export { readReplicationBacklog, recoveryPointOf } from './replication-backlog';
 export { walkUploads } from './walk-uploads';
 export { LocalNodes } from './local-nodes';
 export type { LocalAccess, LocalShards } from './local-nodes';
-export { ownProcess } from './node-host';
+export { ownProcess, tlsOfNode } from './node-host';
 export type { NodeEndpoints, NodeHost } from './node-host';
 export { Documents } from './documents';
 export type { DocumentAccess } from './documents';

@@ -1,5 +1,7 @@
-import { collectProcessMetrics, startAdminServer } from '@azimuth/common';
+import { collectProcessMetrics, startAdminServer, StoreError } from '@azimuth/common';
 import type { AdminEndpoints } from '@azimuth/common';
+import { loadTlsMaterial } from '@azimuth/rpc';
+import type { AddressMap, TlsMaterial } from '@azimuth/rpc';
 import type { Registry } from 'prom-client';
 
 import { LocalNodes } from './local-nodes';
@@ -12,6 +14,8 @@ export interface NodeEndpoints extends AdminEndpoints {
 /** The process around a node. A node has a process of its own, or shares one with other nodes. */
 export interface NodeHost {
   readonly local: LocalNodes;
+  /** The identity that the host gives to the node, instead of files. */
+  readonly tls?: TlsMaterial | undefined;
   /** Publishes the metrics and the health of the node until `close`. */
   serveAdmin(
     endpoints: NodeEndpoints,
@@ -28,4 +32,15 @@ export function ownProcess(): NodeHost {
       return startAdminServer(endpoints, listen);
     },
   };
+}
+
+/** @throws StoreError INVALID_ARGUMENT, UNAUTHENTICATED: no node starts without an identity */
+export function tlsOfNode(
+  config: { readonly tlsDirectory?: string | undefined; readonly addressMap: AddressMap },
+  { tls }: NodeHost,
+): TlsMaterial {
+  const { tlsDirectory, addressMap } = config;
+  if (tls !== undefined) return { ...tls, addressMap };
+  if (tlsDirectory !== undefined) return loadTlsMaterial(tlsDirectory, addressMap);
+  throw new StoreError('INVALID_ARGUMENT', { reason: 'the setting tlsDirectory is missing' });
 }

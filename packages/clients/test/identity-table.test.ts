@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { IdentityTable } from '../src/identity-table';
 
 function entry(kind: IdentityKind, name: string, createdMs = 0): IdentityEntry {
-  return { kind, name, record: { keyId: name, secret: kind, createdMs } };
+  return { kind, name, record: { keyId: name, sealedSecret: kind, createdMs } };
 }
 
 const UNCHANGED = { identities: [], removedIdentities: [] };

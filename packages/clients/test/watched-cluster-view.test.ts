@@ -8,7 +8,7 @@ import { createClusterView } from '../src/watched-cluster-view';
 const EMPTY = { nodes: [], disks: [], groups: [], buckets: [] };
 const NOTHING_REMOVED = { removedGroups: [], removedBuckets: [], removedIdentities: [] };
 const KEY = { kind: 'token-key', name: 'k' } as const;
-const RECORD = { keyId: 'k', secret: 's', createdMs: 1 };
+const RECORD = { keyId: 'k', sealedSecret: 's', createdMs: 1 };
 
 function full(version: number, changes: Partial<ClusterMapDocument> = {}): WatchResult {
   const settings = { region: 'r' } as ClusterMapDocument['settings'];

@@ -32,6 +32,7 @@ export {
   sealBytes,
   sealText,
   splitRootKey,
+  tryOpenText,
 } from './sealed-text';
 export { Semaphore } from './semaphore';
 export { SharedPlaces } from './shared-places';

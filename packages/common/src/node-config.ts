@@ -38,8 +38,8 @@ export const NODE_CONFIG_SHAPE = {
   /** The address to listen on. Default: `host`. */
   listenHost: z.string().min(1).optional(),
   adminPort: port.default(0),
-  /** Directory with ca.pem, node.pem and node-key.pem. A node does not start without them. */
-  tlsDirectory: z.string().min(1),
+  /** Directory with ca.pem, node.pem and node-key.pem. Only `azimuth server` needs none. */
+  tlsDirectory: z.string().min(1).optional(),
   metadataPeers: z.array(metadataPeerSchema).min(1),
   logLevel: z.enum(['debug', 'info', 'warn', 'error', 'silent']).default('info'),
   bulkMode: bulkModeSchema.default('crc'),

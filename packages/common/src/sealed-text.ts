@@ -73,13 +73,20 @@ export function sealText(rootKey: Buffer, purpose: string, text: string): string
  *   another purpose.
  */
 export function openSealedText(rootKey: Buffer, purpose: string, sealed: string): string {
+  const text = tryOpenText(rootKey, purpose, sealed);
+  if (text !== null) return text;
+  throw new StoreError('INVALID_ARGUMENT', {
+    reason: 'a stored secret cannot be decrypted',
+    hint: 'use the root key that it was stored with, or store the secret again',
+  });
+}
+
+/** As `openSealedText`, but returns null instead of the error. */
+export function tryOpenText(rootKey: Buffer, purpose: string, sealed: string): string | null {
   const bytes = Buffer.from(sealed, 'base64url');
   for (const key of splitRootKey(rootKey)) {
     const text = bytes[0] === VERSION ? openSealedBytes(key, purpose, bytes.subarray(1)) : null;
     if (text !== null) return text.toString();
   }
-  throw new StoreError('INVALID_ARGUMENT', {
-    reason: 'a stored secret cannot be decrypted',
-    hint: 'use the root key that it was stored with, or store the secret again',
-  });
+  return null;
 }

@@ -3,7 +3,7 @@ import { Lease, ownProcess, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import { listenHostOf, Pace, Semaphore } from '@azimuth/common';
 import type { Clock, Logger, Random, Service } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
-import { ObjectKeys } from '@azimuth/encryption';
+import { awaitedRootKey, ObjectKeys, watchRootKey } from '@azimuth/encryption';
 import { createCodec } from '@azimuth/erasure';
 import type { Registry } from 'prom-client';
 
@@ -79,12 +79,15 @@ export async function startCurator(
   };
   const stopped = new AbortController();
   const work = new LeasedWork(shared);
+  const { rootKey } = shared.keys.kms.keyring;
   const admin = await nodeHost.serveAdmin(
     {
       registry,
       isLive: () => true,
-      isReady: () => view.ageMs() <= WATCH_AGE_MAX_MS,
-      waitsFor: 'the cluster map, which the leader of root has',
+      isReady: () => view.ageMs() <= WATCH_AGE_MAX_MS && awaitedRootKey(rootKey) === null,
+      get waitsFor() {
+        return awaitedRootKey(rootKey) ?? 'the cluster map, which the leader of root has';
+      },
     },
     { host: listenHostOf(config), port: config.adminPort },
   );
@@ -93,10 +96,12 @@ export async function startCurator(
     if (isHeld) work.start();
     else work.stop();
   }, stopped.signal);
+  const stopWatching = watchRootKey(rootKey, { ...parts, role: 'curator', nodeId: config.nodeId });
   logger.info({ adminPort: admin.port }, 'curator started');
   return {
     adminPort: admin.port,
     async close() {
+      stopWatching();
       stopped.abort();
       await keeping;
       await work.ended;

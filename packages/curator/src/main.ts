@@ -3,6 +3,7 @@ import {
   createMetadataClient,
   createStorageClient,
   ownProcess,
+  tlsOfNode,
 } from '@azimuth/clients';
 import {
   createLogger,
@@ -13,7 +14,6 @@ import {
   systemRandom,
 } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
-import { loadTlsMaterial } from '@azimuth/rpc';
 import { Registry } from 'prom-client';
 
 import { curatorConfigSchema } from './curator-config';
@@ -33,7 +33,7 @@ export async function runCurator(
 ): Promise<CuratorService> {
   const config = parseConfig(curatorConfigSchema, sources);
   const { clusterId, nodeId, zone, bulkMode } = config;
-  const tls = loadTlsMaterial(config.tlsDirectory, config.addressMap);
+  const tls = tlsOfNode(config, nodeHost);
   const logger = createLogger(config.logLevel, { role: 'curator', nodeId, zone });
   const registry = new Registry();
   const local = nodeHost.local.accessFor('curator', config);

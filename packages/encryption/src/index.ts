@@ -6,3 +6,5 @@ export { Keyring, keyNotFound, requireEnabled } from './keyring';
 export type { KeyGrant, KeyRecord } from './keyring';
 export { kmsContextOf, ObjectKeys } from './object-keys';
 export type { Envelope, Wrapping } from './object-keys';
+export { RootKey } from './root-key';
+export { awaitedRootKey, ROOT_KEY_REPORT_MS, watchRootKey } from './watch-root-key';

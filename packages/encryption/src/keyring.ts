@@ -6,6 +6,8 @@ import type { DocumentAccess } from '@azimuth/clients';
 import { formatUuid, openSealedText, sealText, StoreError, systemRandom } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
+import { RootKey } from './root-key';
+
 const KEY_BYTES = 32;
 const KEY_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 const ARN = /^arn:aws:kms:([a-z0-9-]+):(\d{12}):(?:key\/(.+)|(alias\/.+))$/;
@@ -74,10 +76,12 @@ export class Keyring {
   readonly keys: Documents<KeyRecord>;
   /** `ACCOUNT:alias/NAME` → key id. */
   readonly aliases: Documents<string>;
+  readonly rootKey: RootKey;
   readonly #options: KeyringOptions;
 
   constructor(options: KeyringOptions) {
     this.#options = options;
+    this.rootKey = new RootKey(options, options.rootKey);
     this.keys = new Documents(options, 'kms-key');
     this.aliases = new Documents(options, 'kms-alias');
   }
@@ -162,7 +166,7 @@ export class Keyring {
     };
   }
 
-  /** Returns the key with all its material sealed by the first root key. */
+  /** Returns the key with all its material sealed by the root key that seals now. */
   resealed(key: KeyRecord): KeyRecord {
     const materials = key.materials.map((each, version) => ({
       ...each,
@@ -173,7 +177,7 @@ export class Keyring {
 
   /** @throws StoreError KMS_UNAVAILABLE without the right root key; DECRYPTION_FAILED */
   material({ keyId, materials }: KeyRecord, version: number): Buffer {
-    const [material, rootKey] = [materials[version], this.#rootKey()];
+    const [material, rootKey] = [materials[version], this.rootKey.opening()];
     if (material === undefined) throw new StoreError('DECRYPTION_FAILED', { keyId, version });
     try {
       return Buffer.from(openSealedText(rootKey, `kms-key:${keyId}`, material.sealed), 'base64');
@@ -236,14 +240,7 @@ export class Keyring {
   }
 
   #seal({ keyId }: KeyRecord, material: Buffer): string {
-    return sealText(this.#rootKey(), `kms-key:${keyId}`, material.toString('base64'));
-  }
-
-  #rootKey(): Buffer {
-    const { rootKey } = this.#options;
-    if (rootKey == null)
-      throw new StoreError('KMS_UNAVAILABLE', { reason: 'the setting rootKey is missing' });
-    return rootKey;
+    return sealText(this.rootKey.sealing(), `kms-key:${keyId}`, material.toString('base64'));
   }
 }
 

@@ -83,10 +83,11 @@ export function keyIdOfCiphertext(ciphertext: Buffer): string {
   return formatUuid(ciphertext.subarray(1));
 }
 
+/** A context is a set of pairs. No store has to keep their order. */
+export function sortedPairs(context: EncryptionContext = {}): readonly (readonly string[])[] {
+  return Object.entries(context).sort(([a], [b]) => (a < b ? -1 : 1));
+}
+
 function purposeOf({ keyId }: KeyRecord, locator: Buffer, context: EncryptionContext): string {
-  return JSON.stringify([
-    keyId,
-    locator.toString('base64'),
-    Object.entries(context).sort(([a], [b]) => (a < b ? -1 : 1)),
-  ]);
+  return JSON.stringify([keyId, locator.toString('base64'), sortedPairs(context)]);
 }

@@ -9,7 +9,7 @@ import { openDriver } from './drivers/open-driver';
 import type { KeyServerConfig } from './drivers/open-driver';
 import { Keyring } from './keyring';
 import type { KeyRecord, KeyringOptions } from './keyring';
-import { Kms } from './kms';
+import { Kms, sortedPairs } from './kms';
 import type { EncryptionContext } from './kms';
 
 interface ObjectName {
@@ -130,5 +130,5 @@ function purposeOf(
   mode: EncryptionMode,
   context: EncryptionContext | undefined,
 ): string {
-  return `${mode} ${JSON.stringify(context ?? null)} ${name}`;
+  return `${mode} ${JSON.stringify(sortedPairs(context))} ${name}`;
 }

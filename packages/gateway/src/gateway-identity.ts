@@ -1,7 +1,7 @@
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import { requireStrongCredentials } from '@azimuth/common';
 import type { Clock, Logger, Random } from '@azimuth/common';
-import { ObjectKeys } from '@azimuth/encryption';
+import { ObjectKeys, watchRootKey } from '@azimuth/encryption';
 
 import type { AccountDirectory } from './auth/accounts';
 import { accountDirectory } from './auth/accounts';
@@ -49,11 +49,13 @@ export function openIdentity(config: GatewayConfig, parts: IdentityParts): Gatew
   const { accessKey, secretKey, region, clusterId, identitiesFile } = config;
   requireStrongCredentials(accessKey, secretKey);
   const { view, logger } = parts;
+  const keys = new ObjectKeys(config, parts);
+  const { rootKey } = keys.kms.keyring;
   const committer = new IdentityCommitter(parts);
   const clusterRoot = clusterRootPrincipal(clusterId);
   const accounts = accountDirectory(view, clusterRoot);
   const root = { accessKeyId: accessKey, secretKey, accountId: clusterRoot.accountId };
-  const credentials = identityCredentialStore({ view, accounts, root });
+  const credentials = identityCredentialStore({ view, accounts, root, rootKey });
   const authenticator = new Authenticator(credentials, region, {
     otherRegions: config.otherRegions,
     allowsSignatureV2: config.allowSignatureV2,
@@ -61,12 +63,12 @@ export function openIdentity(config: GatewayConfig, parts: IdentityParts): Gatew
   });
   const authorizer = new PolicyAuthorizer({ view, accounts, region });
   const providers = new IdentityProviders(config, { ...parts, fetch: fetchProviderDocument });
+  const shared = { ...parts, committer, authorizer, rootKey };
   const services = [
-    iamService({ ...parts, committer, authorizer, allowsHttpProviders: config.oidcLoopbackHttp }),
-    stsService({ ...parts, committer, authorizer, region, providers, root }),
+    iamService({ ...shared, allowsHttpProviders: config.oidcLoopbackHttp }),
+    stsService({ ...shared, region, providers, root }),
   ];
-  const keys = new ObjectKeys(config, parts);
-  const queryApi = new QueryApi({ authenticator, services, logger });
+  const queryApi = new QueryApi({ authenticator, services, view, logger });
   const kmsApi = {
     ...parts,
     authenticator,
@@ -78,11 +80,11 @@ export function openIdentity(config: GatewayConfig, parts: IdentityParts): Gatew
     identitiesFile === undefined
       ? null
       : new IdentitiesFile({
-          ...parts,
-          committer,
+          ...shared,
           path: identitiesFile,
           rootAccessKeyId: accessKey,
         });
+  const stopWatching = watchRootKey(rootKey, { ...parts, role: 'gateway', nodeId: config.nodeId });
   return {
     accounts,
     authenticator,
@@ -100,6 +102,9 @@ export function openIdentity(config: GatewayConfig, parts: IdentityParts): Gatew
         logger.error({ error }, 'keys of an identity provider refused; the old ones stay');
       }
     },
-    close: () => file?.close() ?? Promise.resolve(),
+    async close() {
+      stopWatching();
+      await file?.close();
+    },
   };
 }

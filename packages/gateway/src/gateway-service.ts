@@ -6,6 +6,7 @@ import type { ClusterView, LeaderWatch, MetadataClient, NodeHost } from '@azimut
 import type { Clock, Logger, Random, Service } from '@azimuth/common';
 import { listenHostOf } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
+import { awaitedRootKey } from '@azimuth/encryption';
 import { Targets } from '@azimuth/notifications';
 import { regionStateOf } from '@azimuth/placement';
 import type { Registry } from 'prom-client';
@@ -104,8 +105,11 @@ export async function startGateway(
     const { server, tlsServer, websiteServer } = started;
     stopEnding = keepEndingStuckRequests(pipeline, parts.clock);
     servers = [server, tlsServer, websiteServer].filter((each) => each !== null);
-    const isReady = (): boolean => !server.isDraining && !pipeline.isCutOff;
-    admin = await serveAdmin(config, parts, nodeHost, isReady);
+    const whyNotReady = (): string | null =>
+      server.isDraining || pipeline.isCutOff
+        ? 'a leader of the metadata that it can reach'
+        : awaitedRootKey(identity.keys.kms.keyring.rootKey);
+    admin = await serveAdmin(config, parts, nodeHost, whyNotReady);
     const ports = {
       httpPort: server.port,
       httpsPort: tlsServer?.port ?? null,
@@ -140,14 +144,17 @@ function serveAdmin(
   config: GatewayConfig,
   { registry, view }: GatewayParts,
   nodeHost: NodeHost,
-  isReady: () => boolean,
+  whyNotReady: () => string | null,
 ): Promise<AdminServer> {
+  const isReady = (): boolean => whyNotReady() === null;
   return nodeHost.serveAdmin(
     {
       registry,
       isLive: () => true,
       isReady,
-      waitsFor: 'a leader of the metadata that it can reach',
+      get waitsFor() {
+        return whyNotReady() ?? '';
+      },
       conditions: {
         '/active': () => (isReady() && takesWrites(view) ? null : 'this region to become active'),
       },

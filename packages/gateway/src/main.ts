@@ -3,9 +3,10 @@ import {
   createMetadataClient,
   createStorageClient,
   ownProcess,
+  tlsOfNode,
   watchLeaders,
 } from '@azimuth/clients';
-import type { ClusterView, LeaderWatch, LocalAccess } from '@azimuth/clients';
+import type { ClusterView, LeaderWatch, NodeHost } from '@azimuth/clients';
 import {
   claimUncaught,
   createLogger,
@@ -21,7 +22,6 @@ import type { ConfigSources } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
 import type { ErasureDataPath } from '@azimuth/data-path';
 import { createCodec } from '@azimuth/erasure';
-import { loadTlsMaterial } from '@azimuth/rpc';
 import { Counter, Gauge, Registry } from 'prom-client';
 
 import { DamageReporter } from './damage-reporter';
@@ -52,13 +52,13 @@ export async function runGateway(
 ): Promise<GatewayService> {
   const config = parseConfig(gatewayConfigSchema, sources);
   requireStrongCredentials(config.accessKey, config.secretKey);
-  if (config.encryptByDefault && config.rootKey === undefined) {
+  if (config.rootKey === undefined) {
     throw new StoreError('INVALID_ARGUMENT', {
-      reason: 'the setting rootKey is missing, so objects cannot be encrypted',
-      hint: 'see docs/operations/encryption.md, or set encryptByDefault to false',
+      reason: 'the setting rootKey is missing, so secrets cannot be sealed or opened',
+      hint: 'see docs/operations/encryption.md',
     });
   }
-  const connections = openConnections(config, nodeHost.local.accessFor('gateway', config));
+  const connections = openConnections(config, nodeHost);
   let closing: Promise<void> | null = null;
   try {
     const gateway = await startGateway(config, connections.parts, nodeHost);
@@ -79,7 +79,7 @@ export async function runGateway(
   }
 }
 
-function openConnections(config: GatewayConfig, local: LocalAccess): Connections {
+function openConnections(config: GatewayConfig, nodeHost: NodeHost): Connections {
   const { clusterId, nodeId, zone, bulkMode, metadataPeers } = config;
   const random = systemRandom;
   const logger = createLogger(config.logLevel, { role: 'gateway', nodeId, zone });
@@ -87,7 +87,8 @@ function openConnections(config: GatewayConfig, local: LocalAccess): Connections
   const registry = new Registry();
   const boundary = new ErrorBoundary(logger, registry);
   const clock = boundary.guardTimers(steppedClock(systemClock, faults));
-  const tls = loadTlsMaterial(config.tlsDirectory, config.addressMap);
+  const tls = tlsOfNode(config, nodeHost);
+  const local = nodeHost.local.accessFor('gateway', config);
   const metadata = createMetadataClient({
     peers: metadataPeers,
     tls,

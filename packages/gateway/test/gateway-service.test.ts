@@ -74,7 +74,7 @@ async function start(config = configOf()): Promise<Fixture> {
       bucket: () => Promise.resolve(null),
       knownBucket: () => null,
       buckets: () => [],
-      documents: () => new Map(),
+      documents: () => new Map([['root-key/cluster', '{"needed":[]}']]),
     } as unknown as ClusterView,
     leaders: { silentMs: () => leaders.silentMs, close: () => undefined },
     clock: systemClock,

@@ -6,7 +6,9 @@ import {
 } from '@aws-sdk/client-iam';
 import { CreateBucketCommand, ListBucketsCommand } from '@aws-sdk/client-s3';
 import { AssumeRoleCommand, GetCallerIdentityCommand } from '@aws-sdk/client-sts';
+import { TEST_ROOT_KEY } from '@azimuth/testkit';
 
+import { openTokenKey } from '../src/auth/session-token';
 import { allow, ClusterGateway, refusalOf, ROOT, trust } from './support/cluster-gateway';
 
 let gateway: ClusterGateway;
@@ -23,7 +25,7 @@ async function text(port: number, path: string, init?: RequestInit): Promise<str
 }
 
 describe('secrets (table rows 18 and 41)', () => {
-  it('are in no log, no metric, no answer and no error, whatever was asked', async () => {
+  it('are in no log, no metric, no stored record, no answer and no error, whatever was asked', async () => {
     const iam = gateway.iam();
     const { Account } = await gateway.sts().send(new GetCallerIdentityCommand({}));
     await iam.send(new CreateUserCommand({ UserName: 'alice' }));
@@ -48,7 +50,7 @@ describe('secrets (table rows 18 and 41)', () => {
       ROOT.secretAccessKey,
       alice.secretAccessKey,
       Credentials?.SecretAccessKey ?? '',
-      ...tokenKeys.map(({ secret }) => secret),
+      ...tokenKeys.map((key) => openTokenKey(key, TEST_ROOT_KEY)!.secret),
     ];
     expect(new Set(secrets).size).toBe(4);
 
@@ -73,6 +75,7 @@ describe('secrets (table rows 18 and 41)', () => {
     for (const path of ['/metrics', '/readyz', '/env', '/debug']) {
       seen += await text(adminPort, path);
     }
+    seen += JSON.stringify([tokenKeys, gateway.metadata.view.identities().list('access-key', '')]);
     seen += gateway.log.lines.join('\n');
 
     expect(refusals).toEqual(['SignatureDoesNotMatch', 'SignatureDoesNotMatch']);

@@ -47,7 +47,7 @@ export interface CosiOptions {
   readonly name: string;
   /** Path of the Unix socket that the sidecar calls. */
   readonly socket: string;
-  /** The address that applications use, with the root credentials. */
+  /** The address that applications use, with credentials that may create buckets and users. */
   readonly endpoint: S3Endpoint;
   readonly clock: Clock;
 }

@@ -1,4 +1,4 @@
-import { ownProcess } from '@azimuth/clients';
+import { ownProcess, tlsOfNode } from '@azimuth/clients';
 import {
   createLogger,
   hasCode,
@@ -14,7 +14,6 @@ import {
 import type { ConfigSources, Service } from '@azimuth/common';
 import { DEFAULT_GROUP_PLAN_OPTIONS } from '@azimuth/placement';
 import type { ClusterSettings } from '@azimuth/placement';
-import { loadTlsMaterial } from '@azimuth/rpc';
 import * as z from 'zod';
 
 import { openFileVolume } from './disk/file-volume';
@@ -119,7 +118,8 @@ export async function runMetadata(
     logger,
   });
   const local = nodeHost.local.accessFor('metadata', config);
-  const options = nodeOptions(config, { logger, local, onFatal, faults, reserve });
+  const tls = tlsOfNode(config, nodeHost);
+  const options = nodeOptions(config, { logger, local, tls, onFatal, faults, reserve });
   const restart = async (): Promise<void> => {
     try {
       const failed = node;
@@ -160,7 +160,7 @@ export async function runMetadata(
 
 function nodeOptions(
   config: MetadataConfig,
-  wiring: Pick<MetadataNodeOptions, 'logger' | 'local' | 'onFatal' | 'faults' | 'reserve'>,
+  wiring: Pick<MetadataNodeOptions, 'logger' | 'local' | 'tls' | 'onFatal' | 'faults' | 'reserve'>,
 ): MetadataNodeOptions {
   const { lifecycleDaySeconds } = config;
   const settings: ClusterSettings = {
@@ -195,7 +195,6 @@ function nodeOptions(
     scrubPeriodMs: config.scrubPeriodMs,
     findings: new FindingsLog(systemClock),
     snapshotLogBytes: config.snapshotLogBytes,
-    tls: loadTlsMaterial(config.tlsDirectory, config.addressMap),
     clock: steppedClock(systemClock, wiring.faults),
     nodeGraceMs: config.nodeGraceMs,
     random: systemRandom,

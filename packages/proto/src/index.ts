@@ -68,7 +68,7 @@ export type { ListFields, OtherFields } from './records/list-rows';
 export { haveSameTraits, traitsOf } from './records/version-traits';
 export type { VersionTraits } from './records/version-traits';
 export type { CensusRecord, RepairRecord, RepairReport } from './records/repair-records';
-export { IDENTITY_KINDS, identityName } from './records/identity-records';
+export { accessKeyPurpose, IDENTITY_KINDS, identityName } from './records/identity-records';
 export type {
   AccessKeyRecord,
   AccountRecord,

@@ -3,6 +3,7 @@ import {
   createMetadataClient,
   createStorageClient,
   ownProcess,
+  tlsOfNode,
 } from '@azimuth/clients';
 import {
   createLogger,
@@ -15,7 +16,6 @@ import {
 import type { ConfigSources, Service } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
 import { createCodec } from '@azimuth/erasure';
-import { loadTlsMaterial } from '@azimuth/rpc';
 import { Registry } from 'prom-client';
 
 import type { Destination } from './destination/destination';
@@ -36,7 +36,7 @@ export async function runReplication(
 ): Promise<Service> {
   const config = parseConfig(replicationConfigSchema, sources);
   const { clusterId, nodeId, zone, region, rootKey, bulkMode, metadataPeers: peers } = config;
-  const tls = loadTlsMaterial(config.tlsDirectory, config.addressMap);
+  const tls = tlsOfNode(config, nodeHost);
   const logger = createLogger(config.logLevel, { role: 'replication', nodeId, zone });
   const registry = new Registry();
   const local = nodeHost.local.accessFor('replication', config);

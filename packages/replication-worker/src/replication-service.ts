@@ -3,7 +3,7 @@ import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import { FairSemaphore, listenHostOf, StoreError } from '@azimuth/common';
 import type { Clock, Logger, Random, Service } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
-import { ObjectKeys } from '@azimuth/encryption';
+import { awaitedRootKey, ObjectKeys, watchRootKey } from '@azimuth/encryption';
 import type { Registry } from 'prom-client';
 
 import { Bandwidth } from './bandwidth';
@@ -63,19 +63,28 @@ export async function startReplication(
     },
     stopped.signal,
   );
+  const { rootKey } = keys.kms.keyring;
   const admin = await nodeHost.serveAdmin(
     {
       registry,
       isLive: () => true,
-      isReady: () => view.ageMs() <= WATCH_AGE_MAX_MS,
-      waitsFor: 'the cluster map, which the leader of root has',
+      isReady: () => view.ageMs() <= WATCH_AGE_MAX_MS && awaitedRootKey(rootKey) === null,
+      get waitsFor() {
+        return awaitedRootKey(rootKey) ?? 'the cluster map, which the leader of root has';
+      },
     },
     { host: listenHostOf(config), port: config.adminPort },
   );
   const running = worker.run();
+  const stopWatching = watchRootKey(rootKey, {
+    ...parts,
+    role: 'replication',
+    nodeId: config.nodeId,
+  });
   logger.info({ adminPort: admin.port }, 'replication worker started');
   return {
     async close() {
+      stopWatching();
       stopped.abort();
       await running;
       await admin.close();

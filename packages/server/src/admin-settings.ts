@@ -1,44 +1,58 @@
-import { formatRootKey } from '@azimuth/common';
+import { StoreError } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
+import type { TlsMaterial } from '@azimuth/rpc';
 
-import { findKeys, requireKeys } from './cluster-secret';
+import { credentialsHash, requireKeys, secretsOf } from './cluster-secret';
 import type { ClusterKeys } from './cluster-secret';
-import { tlsDirectory } from './server-certificates';
+import { requireCertificates, tlsOfRole } from './server-certificates';
 import { parseServerConfig } from './server-config';
 import { readState } from './server-state';
+import type { KnownCluster } from './server-state';
 
 /**
- * Returns the settings with which the command line opens the cluster of the server in `data`; null
- * when no server has a cluster there.
+ * Returns what the command line needs to open the cluster of the server with these settings; null
+ * when no server has a cluster in its directory. The root key is not proven.
+ *
+ * @throws StoreError INVALID_ARGUMENT, UNAUTHENTICATED without the cluster secret of that server
  */
 export function adminSettingsOf(
-  data: string,
-  env: ConfigSources['env'] = {},
-): Readonly<Record<string, unknown>> | null {
-  const cluster = readState(data)?.cluster;
+  sources: ConfigSources,
+): (KnownCluster & { readonly tls: TlsMaterial; readonly rootKey: Buffer }) | null {
+  const config = parseServerConfig(sources);
+  const cluster = readState(config.data)?.cluster;
   if (cluster == null) return null;
-  const keys = findKeys(parseServerConfig({ flags: { data }, env }));
-  return {
-    ...cluster,
-    tlsDirectory: tlsDirectory(data, 'admin'),
-    rootKey: keys === null ? undefined : formatRootKey(keys.rootKey),
-  };
+  const keys = requireKeys(config);
+  return { ...cluster, tls: tlsOfRole(config.data, keys, 'admin'), rootKey: keys.rootKey };
+}
+
+/** Returns the cluster secret of the server, as the setting. @throws as `adminSettingsOf` */
+export function clusterSecretOf(sources: ConfigSources): string {
+  const config = parseServerConfig(sources);
+  requireCertificates(config.data, requireKeys(config));
+  return secretsOf(config).join();
+}
+
+type RootCredentials = Pick<ClusterKeys, 'accessKey' | 'secretKey'> & { readonly region: string };
+
+/** Returns the root credentials that these settings give. They are not proven. */
+export function rootCredentialsOf(sources: ConfigSources): RootCredentials {
+  const config = parseServerConfig(sources);
+  const { accessKey, secretKey } = requireKeys(config);
+  return { accessKey, secretKey, region: readState(config.data)?.cluster?.region ?? config.region };
 }
 
 /**
- * Returns the root credentials and the root key of the server with these settings.
+ * Returns the root credentials with which the gateway of the server has last started.
  *
- * @throws StoreError INVALID_ARGUMENT without a cluster secret
+ * @throws StoreError as `adminSettingsOf`; INVALID_ARGUMENT when the settings give other ones
  */
-export function rootSecretsOf(
-  sources: ConfigSources,
-): Omit<ClusterKeys, 'authoritySeeds'> & { readonly region: string } {
+export function provenCredentialsOf(sources: ConfigSources): RootCredentials {
   const config = parseServerConfig(sources);
-  const { accessKey, secretKey, rootKey } = requireKeys(config);
-  return {
-    accessKey,
-    secretKey,
-    rootKey,
-    region: readState(config.data)?.cluster?.region ?? config.region,
-  };
+  const keys = requireKeys(config);
+  const started = requireCertificates(config.data, keys).credentialsHash;
+  if (started === credentialsHash(keys)) return rootCredentialsOf(sources);
+  throw new StoreError('INVALID_ARGUMENT', {
+    reason: `the server has ${started === null ? 'no gateway' : 'other root credentials than these settings give'}`,
+    hint: 'ask a server with a gateway, and set AZIMUTH_ACCESS_KEY and AZIMUTH_SECRET_KEY as for it',
+  });
 }

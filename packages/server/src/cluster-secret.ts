@@ -1,43 +1,89 @@
-import { hkdfSync } from 'node:crypto';
+import { createHmac, hkdfSync } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { parseConfig, requireStrongCredentials, StoreError, writeDurably } from '@azimuth/common';
+import {
+  parseConfig,
+  requireStrongCredentials,
+  sealText,
+  splitRootKey,
+  StoreError,
+  tryOpenText,
+  writeDurably,
+} from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 
 import { serverConfigSchema } from './server-config';
 import type { ServerConfig } from './server-config';
 
+const FILE = 'cluster-secret';
+/** A sealed secret is this prefix, and one sealed text for each root key, with colons. */
+const SEALED = 'sealed:';
+
 /** The keys that all servers of a cluster share. They derive them from the cluster secret. */
 export interface ClusterKeys {
   /** Private keys of the trusted certificate authorities. The first one signs. */
   readonly authoritySeeds: readonly Buffer[];
+  /** Seals the certificates in a data directory. It has the form of a root key. */
+  readonly fileKey: Buffer;
   readonly rootKey: Buffer;
   readonly accessKey: string;
   readonly secretKey: string;
 }
 
-export function secretPath(data: string): string {
-  return join(data, 'cluster-secret');
+function secretPath(data: string): string {
+  return join(data, FILE);
 }
 
 /** Gives a new cluster a secret, unless it has one. A secret from the settings is never stored. */
-export function createSecret({ data, clusterSecret }: ServerConfig, random: Random): void {
-  if (clusterSecret.length > 0 || existsSync(secretPath(data))) return;
-  writeDurably(secretPath(data), `${random.bytes(32).toString('hex')}\n`);
+export function createSecret(config: ServerConfig, random: Random): void {
+  if (config.clusterSecret.length > 0 || existsSync(secretPath(config.data))) return;
+  writeSecret(config, random.bytes(32).toString('hex'));
 }
 
 /**
- * Derives the keys that the settings do not name, with HKDF (RFC 5869). Returns null when neither
- * the settings nor the data directory have a cluster secret.
- *
- * @throws StoreError INVALID_ARGUMENT for a secret or credentials that are easy to guess
+ * Seals the secret in the data directory with the root key of the settings, which must be proven.
+ * Returns false when the settings have none, so that the secret stays in clear.
  */
-export function findKeys(config: ServerConfig): ClusterKeys | null {
-  const secrets =
-    config.clusterSecret.length > 0 ? config.clusterSecret : storedSecrets(config.data);
+export function sealStoredSecret(config: ServerConfig): boolean {
+  const stored = storedText(config.data);
+  if (stored === null) return true;
+  if (config.rootKey === undefined) return false;
+  const secret = stored.startsWith(SEALED) ? tryOpen(stored, config.rootKey) : stored;
+  if (secret !== null) writeSecret(config, secret);
+  return true;
+}
+
+/** Returns the cluster secrets in clear, from the settings or else from the data directory. */
+export function secretsOf({ data, clusterSecret, rootKey }: ServerConfig): readonly string[] {
+  const parse = (text: string | null): readonly string[] =>
+    parseConfig(serverConfigSchema, { flags: { data, clusterSecret: text ?? [] } }).clusterSecret;
+  return (clusterSecret.length > 0 ? clusterSecret : parse(storedText(data))).flatMap((secret) => {
+    if (!secret.startsWith(SEALED)) return secret;
+    const text = rootKey === undefined ? null : tryOpen(secret, rootKey);
+    if (text !== null) return parse(text);
+    throw new StoreError('INVALID_ARGUMENT', {
+      reason: `the cluster secret is sealed, and the root key is ${rootKey === undefined ? 'missing' : 'wrong'}`,
+      hint: 'set AZIMUTH_ROOT_KEY as at the last start of the server; to change it, name both keys: NEW,OLD',
+    });
+  });
+}
+
+/**
+ * Derives the keys that the settings do not name, with HKDF (RFC 5869).
+ *
+ * @throws StoreError INVALID_ARGUMENT without a cluster secret, and for a secret or credentials
+ *   that are easy to guess
+ */
+export function requireKeys(config: ServerConfig): ClusterKeys {
+  const secrets = secretsOf(config);
   const [secret] = secrets;
-  if (secret === undefined) return null;
+  if (secret === undefined) {
+    throw new StoreError('INVALID_ARGUMENT', {
+      reason: 'the cluster secret is missing',
+      hint: `set AZIMUTH_CLUSTER_SECRET as for the servers, or copy the file ${FILE} of the first server to ${secretPath(config.data)}`,
+    });
+  }
   const {
     rootKey = Buffer.concat(secrets.map((each) => derive(each, 'root key'))),
     accessKey = `AZ${derive(secret, 'access key').toString('hex', 0, 9).toUpperCase()}`,
@@ -45,23 +91,32 @@ export function findKeys(config: ServerConfig): ClusterKeys | null {
   } = config;
   requireStrongCredentials(accessKey, secretKey);
   const authoritySeeds = secrets.map((each) => derive(each, 'certificate authority'));
-  return { authoritySeeds, rootKey, accessKey, secretKey };
+  const fileKey = Buffer.concat(secrets.map((each) => derive(each, 'data directory')));
+  return { authoritySeeds, fileKey, rootKey, accessKey, secretKey };
 }
 
-/** @throws StoreError INVALID_ARGUMENT as `findKeys`, and without a cluster secret */
-export function requireKeys(config: ServerConfig): ClusterKeys {
-  const keys = findKeys(config);
-  if (keys !== null) return keys;
-  throw new StoreError('INVALID_ARGUMENT', {
-    reason: 'the cluster secret is missing',
-    hint: `copy the file cluster-secret of the first server to ${secretPath(config.data)}, or set AZIMUTH_CLUSTER_SECRET`,
-  });
+/** Names the root credentials. Without the cluster secret, nobody can test a guess against it. */
+export function credentialsHash({ fileKey, accessKey, secretKey }: ClusterKeys): string {
+  return createHmac('sha256', fileKey)
+    .update(JSON.stringify([accessKey, secretKey]))
+    .digest('hex');
 }
 
-function storedSecrets(data: string): readonly string[] {
-  if (!existsSync(secretPath(data))) return [];
-  const clusterSecret = readFileSync(secretPath(data), 'utf8').trim();
-  return parseConfig(serverConfigSchema, { flags: { data, clusterSecret } }).clusterSecret;
+function storedText(data: string): string | null {
+  return existsSync(secretPath(data)) ? readFileSync(secretPath(data), 'utf8').trim() : null;
+}
+
+/** Each root key seals a copy, so that a rotation can go on or back. */
+function writeSecret({ data, rootKey }: ServerConfig, secret: string): void {
+  const copies = rootKey && splitRootKey(rootKey).map((key) => sealText(key, FILE, secret));
+  writeDurably(secretPath(data), `${copies === undefined ? secret : SEALED + copies.join(':')}\n`);
+}
+
+function tryOpen(sealed: string, rootKey: Buffer): string | null {
+  const copies = sealed.slice(SEALED.length).split(':');
+  return (
+    copies.map((copy) => tryOpenText(rootKey, FILE, copy)).find((text) => text !== null) ?? null
+  );
 }
 
 function derive(secret: string, purpose: string): Buffer {

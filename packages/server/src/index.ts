@@ -1,4 +1,9 @@
-export { adminSettingsOf, rootSecretsOf } from './admin-settings';
+export {
+  adminSettingsOf,
+  clusterSecretOf,
+  provenCredentialsOf,
+  rootCredentialsOf,
+} from './admin-settings';
 export { ROLES, startRole } from './roles';
 export type { NodeRole } from './roles';
 export { runListedNodes } from './listed-nodes';

@@ -2,10 +2,9 @@ import { createMetadataClient } from '@azimuth/clients';
 import type { MetadataAdministration } from '@azimuth/clients';
 import { hasCode } from '@azimuth/common';
 import type { MetadataNodeEntry } from '@azimuth/proto';
-import { loadTlsMaterial } from '@azimuth/rpc';
 
 import { peerOf } from './first-step';
-import { identityOf, tlsDirectory } from './server-certificates';
+import { identityOf, tlsOfRole } from './server-certificates';
 import { ownPeer } from './server-context';
 import type { ServerContext } from './server-context';
 import { startNode } from './start-node';
@@ -25,7 +24,7 @@ export async function keepSeat(context: ServerContext, signal: AbortSignal): Pro
     ...context,
     clusterId: state.cluster.clusterId,
     peers: state.cluster.metadataPeers,
-    tls: loadTlsMaterial(tlsDirectory(config.data, 'admin')),
+    tls: tlsOfRole(config.data, context.keys, 'admin'),
     local: nodes.local.accessFor('admin', identityOf(state, 'admin')),
   });
   let since = 0;

@@ -2,6 +2,7 @@ import { LocalNodes } from '@azimuth/clients';
 import type { NodeEndpoints } from '@azimuth/clients';
 import { collectProcessMetrics, startAdminServer } from '@azimuth/common';
 import type { AdminEndpoints, ConfigSources, Service } from '@azimuth/common';
+import type { TlsMaterial } from '@azimuth/rpc';
 import { AggregatorRegistry, Registry } from 'prom-client';
 
 import { ROLES, startRole } from './roles';
@@ -31,11 +32,17 @@ export class NodeSet {
   }
 
   /** Starts a node. It gets an admin port of its own only if its settings name one. */
-  async start(name: string, role: NodeRole, sources: ConfigSources): Promise<void> {
+  async start(
+    name: string,
+    role: NodeRole,
+    sources: ConfigSources,
+    tls?: TlsMaterial,
+  ): Promise<void> {
     const node: HostedNode = { role, service: null, endpoints: null };
     this.#nodes.set(name, node);
     node.service = await startRole(role, sources, {
       local: this.local,
+      tls,
       serveAdmin: async (endpoints, listen) => {
         const registry = this.#metricsOf(() => [endpoints]);
         const own =

@@ -10,6 +10,7 @@ import {
 } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
 
+import { adoptRootKey } from './adopt-root-key';
 import { createSecret, requireKeys } from './cluster-secret';
 import { findCluster } from './find-cluster';
 import { keepSeat } from './metadata-seat';
@@ -42,12 +43,12 @@ export async function runServer(sources: ConfigSources): Promise<RunningServer> 
   const config = parseServerConfig(sources);
   await requireFreePorts(config);
   const context = openContext(sources, config);
-  const { keys, state, nodes, clock } = context;
+  const { keys, state, nodes } = context;
   const listen = { host: config.listenHost, port: config.port + PORT_OFFSETS.admin };
   const admin = await startAdminServer(nodes.endpoints(), listen);
   try {
     if (state.current.cluster === null) await findCluster(context);
-    await ensureCertificates(config.data, state, keys, clock);
+    await ensureCertificates(context);
     const hasSeat = !['none', 'retired'].includes(state.current.seat);
     for (const role of ROLES) {
       if (role === 'metadata' ? hasSeat : config.roles.includes(role))
@@ -60,7 +61,10 @@ export async function runServer(sources: ConfigSources): Promise<RunningServer> 
   }
   nodes.waitsFor = null;
   const stopped = new AbortController();
-  const seat = keepSeat(context, stopped.signal);
+  const seat = Promise.all([
+    keepSeat(context, stopped.signal),
+    adoptRootKey(context, stopped.signal),
+  ]);
   let closing: Promise<void> | undefined;
   return {
     endpoint: `http://${config.host}:${config.port}`,

@@ -1,19 +1,30 @@
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { required } from '@azimuth/common';
+import { required, sealText, StoreError, tryOpenText, writeDurably } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { deriveAuthority, issueCertificate } from '@azimuth/rpc';
 import type { PeerIdentity, Role, TlsMaterial } from '@azimuth/rpc';
 
+import { credentialsHash } from './cluster-secret';
 import type { ClusterKeys } from './cluster-secret';
 import { ROLES } from './roles';
+import type { ServerContext } from './server-context';
 import type { StateFile } from './server-state';
 
 /** A start in a later period issues new certificates. They are valid for more than two years. */
 const RENEWAL_MS = 30 * 86_400_000;
-const FILES = { 'ca.pem': 'caPem', 'node.pem': 'certPem', 'node-key.pem': 'keyPem' } as const;
+const FILE = 'certificates.sealed';
+
+/** What the last start of a server has left for the next one, and for the command line. */
+interface Certificates {
+  /** All that the certificates depend on. */
+  readonly issuedFor: string;
+  readonly pems: readonly (readonly [Role, ca: string, certificate: string, key: string])[];
+  /** Names the root credentials of the server's gateway; null without a gateway. */
+  readonly credentialsHash: string | null;
+}
 
 export type Issue = (identity: PeerIdentity) => Promise<TlsMaterial>;
 
@@ -28,48 +39,55 @@ export async function openIssuer({ authoritySeeds }: ClusterKeys, clock: Clock):
   });
 }
 
-export function tlsDirectory(data: string, role: Role): string {
-  return join(data, 'tls', role);
-}
-
 export function identityOf({ current, cluster }: StateFile, role: Role): PeerIdentity {
   const nodeId = role === 'metadata' ? current.metadataId : current.name;
   return { clusterId: cluster.clusterId, zone: current.zone, role, nodeId };
 }
 
 /**
- * Gives each role and the command line a certificate in the data directory. The files are a cache
- * that shortens the start. A hash shows whether they are whole and up to date.
+ * Gives each role and the command line a certificate. The file is a cache that shortens the start.
+ * The cluster secret seals it, so a copy of the data directory has no identity in the cluster.
  */
-export async function ensureCertificates(
-  data: string,
-  state: StateFile,
-  keys: ClusterKeys,
-  clock: Clock,
-): Promise<void> {
+export async function ensureCertificates(context: ServerContext): Promise<void> {
+  const { config, state, keys, clock } = context;
   const identities = [...ROLES, 'admin' as const].map((role) => identityOf(state, role));
-  const paths = identities.flatMap(({ role }) =>
-    Object.keys(FILES).map((name) => join(tlsDirectory(data, role), name)),
-  );
   const period = Math.floor(clock.wallMs() / RENEWAL_MS);
-  const hash = (): string =>
-    createHash('sha256')
-      .update(JSON.stringify([identities, keys.authoritySeeds, period, paths.map(textOf)]))
-      .digest('hex');
-  const hashPath = join(data, 'tls', 'hash');
-  if (textOf(hashPath) === hash()) return;
+  const seeds = createHash('sha256').update(Buffer.concat(keys.authoritySeeds)).digest('hex');
+  const issuedFor = JSON.stringify([identities, seeds, period]);
+  const hash = config.roles.includes('gateway') ? credentialsHash(keys) : null;
+  const kept = readCertificates(config.data, keys);
+  if (kept?.issuedFor === issuedFor && kept.credentialsHash === hash) return;
   const issue = await openIssuer(keys, clock);
-  for (const identity of identities) {
-    const directory = tlsDirectory(data, identity.role);
-    const tls = await issue(identity);
-    mkdirSync(directory, { recursive: true, mode: 0o700 });
-    for (const [name, field] of Object.entries(FILES)) {
-      writeFileSync(join(directory, name), tls[field], { mode: 0o600 });
-    }
-  }
-  writeFileSync(hashPath, hash());
+  const pems = await Promise.all(
+    identities.map(async (identity) => {
+      const { caPem, certPem, keyPem } = await issue(identity);
+      return [identity.role, String(caPem), String(certPem), String(keyPem)] as const;
+    }),
+  );
+  const certificates: Certificates = { issuedFor, pems, credentialsHash: hash };
+  writeDurably(join(config.data, FILE), sealText(keys.fileKey, FILE, JSON.stringify(certificates)));
 }
 
-function textOf(path: string): string {
-  return existsSync(path) ? readFileSync(path, 'utf8') : '';
+/** @throws StoreError UNAUTHENTICATED unless the server in `data` last started with this secret */
+export function requireCertificates(data: string, keys: ClusterKeys): Certificates {
+  const certificates = readCertificates(data, keys);
+  if (certificates !== null) return certificates;
+  throw new StoreError('UNAUTHENTICATED', {
+    reason: `no server has started in ${data} with this cluster secret`,
+    hint: 'set AZIMUTH_CLUSTER_SECRET as for the server',
+  });
+}
+
+/** @throws StoreError as `requireCertificates` */
+export function tlsOfRole(data: string, keys: ClusterKeys, role: Role): TlsMaterial {
+  const pems = requireCertificates(data, keys).pems.find(([each]) => each === role);
+  const [, ca, certificate, key] = required(pems, 'certificate');
+  return { caPem: Buffer.from(ca), certPem: Buffer.from(certificate), keyPem: Buffer.from(key) };
+}
+
+/** Returns null for a file that is missing, damaged, or sealed with another secret. */
+function readCertificates(data: string, { fileKey }: ClusterKeys): Certificates | null {
+  const path = join(data, FILE);
+  const text = existsSync(path) ? tryOpenText(fileKey, FILE, readFileSync(path, 'utf8')) : null;
+  return text === null ? null : (JSON.parse(text) as Certificates);
 }

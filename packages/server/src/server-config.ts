@@ -1,6 +1,6 @@
 import { networkInterfaces } from 'node:os';
 
-import { listOf, NODE_CONFIG_SHAPE, parseConfig, StoreError } from '@azimuth/common';
+import { listOf, NODE_CONFIG_SHAPE, parseConfig, secretSchema, StoreError } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import * as z from 'zod';
 
@@ -46,7 +46,9 @@ export const serverConfigSchema = z.object({
   /** Other servers, each with its S3 port. Only the first start reads this. */
   join: listOf(address).default([]),
   /** The first secret issues this server's certificates. The others are trusted too. */
-  clusterSecret: listOf(z.string().min(32, 'at least 32 random characters')).default([]),
+  clusterSecret: listOf(
+    secretSchema.pipe(z.string().min(32, 'at least 32 random characters')),
+  ).default([]),
   rootKey: NODE_CONFIG_SHAPE.rootKey,
   accessKey: z.string().optional(),
   secretKey: z.string().optional(),

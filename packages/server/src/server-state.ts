@@ -36,7 +36,7 @@ const stateSchema = z.object({
   seat: z.enum(['none', 'founding', 'joining', 'taken', 'retired']),
   /** Null until the server has founded or joined a cluster. */
   cluster: clusterSchema.nullable(),
-  /** The hashes of the root keys, with commas. A start needs at least one of these keys. */
+  /** The hashes of the last proven root keys, with commas. A start needs one of these keys. */
   rootKeyHash: z.string(),
 });
 
@@ -48,6 +48,12 @@ const SUFFIX_BYTES = 3;
 /** Returns the name of the server that runs a metadata node. */
 export function serverNameOf(metadataId: string): string {
   return metadataId.slice(0, -(1 + 2 * SUFFIX_BYTES));
+}
+
+export function hashOfRootKey(rootKey: Buffer): string {
+  return splitRootKey(rootKey)
+    .map((key) => createHash('sha256').update(key).digest('hex'))
+    .join();
 }
 
 export function metadataDirectory(data: string): string {
@@ -69,9 +75,7 @@ export class StateFile {
   constructor(config: ServerConfig, rootKey: Buffer, random: Random) {
     const { data } = config;
     const kept = readState(data);
-    const rootKeyHash = splitRootKey(rootKey)
-      .map((key) => createHash('sha256').update(key).digest('hex'))
-      .join();
+    const rootKeyHash = hashOfRootKey(rootKey);
     const zone = config.zone ?? kept?.zone ?? 'a';
     const name = config.name ?? kept?.name ?? defaultName(zone, config);
     const metadataId = `${name}-${random.bytes(SUFFIX_BYTES).toString('hex')}`;
@@ -82,12 +86,13 @@ export class StateFile {
       if (hasLog) refuse(`${data} has metadata, but no server.json`, 'restore that file');
       // Other founders may have seen the id already.
       this.#state = kept?.name === name ? { ...fresh, metadataId: kept.metadataId } : fresh;
+      // Only a server that founds a cluster alone knows that its root key is right.
+      if (config.join.length > 0) this.#state = { ...this.#state, rootKeyHash: '' };
       this.#write(this.#state);
       return;
     }
     requireSame(kept, fresh);
     this.#state = kept;
-    this.change({ rootKeyHash });
     if (kept.seat !== 'taken' || hasLog) return;
     if (kept.cluster.metadataPeers.length < 3) {
       refuse(`the Raft log in ${metadataDirectory(data)} is missing`, 'mount or restore it');
@@ -125,7 +130,10 @@ function requireSame(kept: ServerState, wanted: ServerState): void {
     refuse(`this server has the ${key} ${kept[key]}, not ${wanted[key]}`, `omit --${key}`);
   }
   if (!kept.rootKeyHash.split(',').some((hash) => wanted.rootKeyHash.includes(hash))) {
-    refuse('the cluster secret or the root key has changed', 'use those of the last start');
+    refuse(
+      'the cluster secret or the root key has changed',
+      'use those of the last start; to change one, name both: NEW,OLD',
+    );
   }
 }
 

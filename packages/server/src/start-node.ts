@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { formatRootKey } from '@azimuth/common';
 
 import type { NodeRole } from './roles';
-import { identityOf, tlsDirectory } from './server-certificates';
+import { identityOf, tlsOfRole } from './server-certificates';
 import { PORT_OFFSETS } from './server-config';
 import { ownPeer } from './server-context';
 import type { ServerContext } from './server-context';
@@ -24,11 +24,10 @@ export function startNode(context: ServerContext, role: NodeRole): Promise<void>
     host: config.host,
     listenHost: config.listenHost,
     adminPort: 0,
-    tlsDirectory: tlsDirectory(config.data, role),
     rootKey: formatRootKey(keys.rootKey),
     ...roleSettings(context, role),
   };
-  return nodes.start(role, role, { ...sources, flags });
+  return nodes.start(role, role, { ...sources, flags }, tlsOfRole(config.data, keys, role));
 }
 
 function roleSettings({ config, keys, state }: ServerContext, role: NodeRole): object {

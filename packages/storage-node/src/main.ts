@@ -1,4 +1,4 @@
-import { createMetadataClient, ownProcess } from '@azimuth/clients';
+import { createMetadataClient, ownProcess, tlsOfNode } from '@azimuth/clients';
 import type { ConfigSources, Service } from '@azimuth/common';
 import {
   createLogger,
@@ -10,7 +10,6 @@ import {
   systemClock,
   systemRandom,
 } from '@azimuth/common';
-import { loadTlsMaterial } from '@azimuth/rpc';
 import * as z from 'zod';
 
 import { startStorageNode } from './storage-node';
@@ -82,7 +81,7 @@ export async function runStorage(
   const config = parseConfig(storageConfigSchema, sources);
   const { nodeId, zone, clusterId, metadataPeers } = config;
   const logger = createLogger(config.logLevel, { role: 'storage', nodeId, zone });
-  const tls = loadTlsMaterial(config.tlsDirectory, config.addressMap);
+  const tls = tlsOfNode(config, nodeHost);
   const faults = openFaults(config, { clock: systemClock, logger });
   const clock = steppedClock(systemClock, faults);
   const shared = { clock, random: systemRandom, logger };

@@ -266,12 +266,15 @@ async function waitUntilProtected(
   throw new Error(`not protected after ${timeoutMs} ms: ${JSON.stringify(last)}`);
 }
 
-export function runProgram(args: readonly string[]): Promise<string> {
+export function runProgram(
+  args: readonly string[],
+  env: Readonly<Record<string, string>> = {},
+): Promise<string> {
   return new Promise((resolve, reject) => {
     execFile(
       process.execPath,
       [PROGRAM, ...args],
-      { maxBuffer: ANSWER_BYTES_MAX },
+      { maxBuffer: ANSWER_BYTES_MAX, env: { ...process.env, ...env } },
       (error, stdout, stderr) => {
         if (error === null) resolve(stdout);
         else reject(new Error(`azimuth ${args.join(' ')}: ${stderr}`, { cause: error }));

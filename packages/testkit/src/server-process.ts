@@ -17,6 +17,7 @@ export class ServerProcess {
   readonly port: number;
   /** The end of what the server has printed. */
   output = '';
+  #env: Readonly<Record<string, string>> = {};
   #child: ChildProcess | null = null;
   #ended: Promise<unknown> = Promise.resolve();
 
@@ -45,6 +46,7 @@ export class ServerProcess {
       { env },
     );
     this.#child = child;
+    this.#env = env;
     this.#ended = once(child, 'close');
     for (const stream of [child.stdout, child.stderr]) {
       stream.on('data', (chunk: Buffer) => {
@@ -67,6 +69,8 @@ export class ServerProcess {
   }
 
   async status(): Promise<DevStatus> {
-    return JSON.parse(await runProgram(['status', '--json', '--data', this.data])) as DevStatus;
+    return JSON.parse(
+      await runProgram(['status', '--json', '--data', this.data], this.#env),
+    ) as DevStatus;
   }
 }

@@ -64,7 +64,7 @@ export class RootWorkload {
 
   #change(): IdentityChange {
     const keyId = this.#oneOf(USERS);
-    const record = { keyId, secret: 's', createdMs: this.#random.below(99) };
+    const record = { keyId, sealedSecret: 's', createdMs: this.#random.below(99) };
     return { kind: 'token-key', name: keyId, record: this.#random.below(3) === 0 ? null : record };
   }
 

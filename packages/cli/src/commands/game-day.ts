@@ -1,5 +1,5 @@
 import { podApi, PodFaults } from '@azimuth/kubernetes';
-import { rootSecretsOf } from '@azimuth/server';
+import { rootCredentialsOf } from '@azimuth/server';
 import { Command, InvalidArgumentError } from 'commander';
 
 import type { CliContext } from '../cli-context';
@@ -94,7 +94,7 @@ function releaseOf({ env, clock }: CliContext): DeployedCluster {
   const { AZIMUTH_POD: pod = '', AZIMUTH_ENDPOINT: url = '' } = env;
   return {
     faults: new PodFaults(podApi(env), pod, clock),
-    endpoint: { ...rootSecretsOf({ env }), url },
+    endpoint: { ...rootCredentialsOf({ env }), url },
   };
 }
 

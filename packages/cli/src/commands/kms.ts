@@ -7,6 +7,7 @@ import { requireUpgraded } from '@azimuth/proto';
 import type { EncryptionProgress } from '@azimuth/proto';
 import { Command } from 'commander';
 
+import { changeIdentities } from '../change-identities';
 import type { CliContext } from '../cli-context';
 import { requireRootKey } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
@@ -66,7 +67,8 @@ export function kmsCommand(context: CliContext): Command {
   add(
     'rotate <key>',
     'give a key new material; `rewrap` then moves existing data to it',
-    async (keyring, name) => {
+    async (keyring, name, cluster) => {
+      await requireRootKey(cluster);
       const { keyId, externalKey } = keyNamed(keyring, name);
       if (externalKey !== undefined)
         throw new StoreError('INVALID_ARGUMENT', {
@@ -80,6 +82,7 @@ export function kmsCommand(context: CliContext): Command {
     'rewrap [bucket]',
     'rotate the bucket keys and re-wrap all data keys; default: all buckets',
     async (_keyring, bucket, cluster) => {
+      await requireRootKey(cluster);
       const names = bucket === '' ? [...cluster.view.buckets()].map(({ name }) => name) : [bucket];
       for (const name of names) await convertBucket(cluster, name, 'rewrap', context);
     },
@@ -90,22 +93,36 @@ export function kmsCommand(context: CliContext): Command {
 
 function addRootKeyCommands(
   add: (usage: string, description: string, run: KeyringAction) => Command,
-  { print }: CliContext,
+  { clock, print }: CliContext,
 ): void {
   add(
     'reseal',
-    'seal all secrets with the first root key, so that the others can go',
+    'seal all secrets with the first root key of the settings, so that the others can go',
     async (keyring, _none, cluster) => {
+      await requireRootKey(cluster);
+      const count = await resealSecrets(cluster, keyring, clock);
       print(
-        `sealed ${counted(await resealSecrets(cluster, keyring, requireRootKey(cluster)), 'secret')} with the first root key`,
+        `sealed ${counted(count, 'secret')} with the root key ${keyring.rootKey.held[0] ?? ''}`,
       );
+      print('Sessions that began before end when the servers no longer have the other keys.');
+    },
+  );
+  add(
+    'rotate-token-key',
+    'replace the key of session tokens; all sessions end at once',
+    async (_keyring, _none, cluster) => {
+      await requireRootKey(cluster);
+      const count = await changeIdentities(cluster.metadata, ({ kind, name }) =>
+        kind === 'token-key' ? { kind, name, record: null } : null,
+      );
+      print(`removed ${counted(count, 'token key')}; the next session gets a new one`);
     },
   );
   add(
     'backup <file>',
     'write the keyring, sealed by the root key, to a file',
-    (keyring, file, cluster) => {
-      writeDurably(file, `${backUpKeyring(keyring, requireRootKey(cluster))}\n`);
+    async (keyring, file, cluster) => {
+      writeDurably(file, `${backUpKeyring(keyring, await requireRootKey(cluster))}\n`);
       print(`wrote ${counted(keyring.keys.all().size, 'key')} to ${file}`);
       print(
         'The root key is NOT in this file. Without it, nobody can read the file or any object.',
@@ -117,9 +134,11 @@ function addRootKeyCommands(
     'add the keys of a backup that the keyring lacks',
     async (keyring, file, cluster) => {
       if (!existsSync(file)) throw new StoreError('NOT_FOUND', { file });
+      await requireRootKey(cluster);
+      // The backup may have an earlier root key, which the cluster no longer needs.
       const restored = await restoreKeyring(
         keyring,
-        requireRootKey(cluster),
+        keyring.rootKey.opening(),
         readFileSync(file, 'utf8'),
       );
       print(

@@ -1,9 +1,10 @@
-import { createLogger, hasCode, StoreError } from '@azimuth/common';
+import { createLogger, hasCode, parseConfig, StoreError } from '@azimuth/common';
 import type { Clock, Service } from '@azimuth/common';
 import { planRelease, podApi, runController, startCosiDriver } from '@azimuth/kubernetes';
 import type { StoreControl } from '@azimuth/kubernetes';
-import { rootSecretsOf, runServer } from '@azimuth/server';
+import { runServer } from '@azimuth/server';
 import { Command } from 'commander';
+import * as z from 'zod';
 
 import type { CliContext } from '../cli-context';
 import { openCluster, requireMap } from '../cluster-access';
@@ -17,6 +18,12 @@ import { positive } from './positive';
 import { collectStatus } from './status';
 
 const POLL_MS = 1_000;
+/** The driver is a client of S3 and IAM, so it needs no secret of the cluster. */
+const cosiSchema = z.object({
+  accessKey: z.string().min(1),
+  secretKey: z.string().min(1),
+  region: z.string().default('us-east-1'),
+});
 
 export function rolloutCommand(context: CliContext): Command {
   const command = new Command('rollout')
@@ -44,7 +51,7 @@ export function cosiCommand(context: CliContext): Command {
     .requiredOption('--endpoint <url>', 'S3 endpoint that applications use')
     .option('--socket <path>', 'Unix socket for the sidecar', '/var/lib/cosi/cosi.sock')
     .action((flags: Readonly<Record<'name' | 'endpoint' | 'socket', string>>) => {
-      const endpoint = { ...rootSecretsOf({ env: context.env }), url: flags.endpoint };
+      const endpoint = { ...parseConfig(cosiSchema, { env: context.env }), url: flags.endpoint };
       return runService(context, () =>
         startCosiDriver({ ...flags, endpoint, clock: context.clock }),
       );

@@ -112,8 +112,9 @@ async function setTarget(
   if (unknown !== undefined) throw refusal(`there is no account ${unknown}`);
   const bucket =
     flags.deadLetters === undefined ? undefined : await bucketNamed(cluster, flags.deadLetters);
+  const rootKey = await requireRootKey(cluster);
   await new Targets({ ...cluster, clock }).records.update(name, () => ({
-    sealedUrl: sealText(requireRootKey(cluster), targetPurpose(name), url.href),
+    sealedUrl: sealText(rootKey, targetPurpose(name), url.href),
     shownUrl: `${url.protocol}//${url.host}`,
     topic,
     format,

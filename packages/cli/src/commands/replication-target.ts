@@ -4,7 +4,7 @@ import { Option } from 'commander';
 import type { Command } from 'commander';
 import { StoreError } from '@azimuth/common';
 
-import { runAgainstCluster } from '../cluster-access';
+import { requireRootKey, runAgainstCluster } from '../cluster-access';
 import type { ClusterLocation } from '../cluster-access';
 import type { CliContext } from '../cli-context';
 import { renderTable } from '../output/table';
@@ -83,7 +83,14 @@ function addSet(target: Command, context: CliContext): void {
       const secretKey = readSecretKey(flags, context);
       return runAgainstCluster(flags, context, async (cluster) => {
         const place = { bucket, destination };
-        await setTarget(cluster, place, { endpoint, region, kind, accessKey, secretKey });
+        const rootKey = await requireRootKey(cluster);
+        await setTarget({ ...cluster, rootKey }, place, {
+          endpoint,
+          region,
+          kind,
+          accessKey,
+          secretKey,
+        });
         context.print(`bucket ${bucket}: rules may copy to ${destination} at ${endpoint}`);
       });
     });

@@ -1,10 +1,17 @@
 import { formatRootKey, readSettings } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
-import { ROLES, rootSecretsOf, runListedNodes, runServer } from '@azimuth/server';
+import {
+  clusterSecretOf,
+  provenCredentialsOf,
+  ROLES,
+  runListedNodes,
+  runServer,
+} from '@azimuth/server';
 import type { RunningServer } from '@azimuth/server';
 import { Command } from 'commander';
 
 import type { CliContext } from '../cli-context';
+import { requireRootKey, runAgainstCluster } from '../cluster-access';
 import { runRoleProcess } from '../role-process';
 import { addGatewayOptions, settingsOf } from './gateway-options';
 import type { RoleFlags } from './gateway-options';
@@ -41,11 +48,21 @@ export function serverCommand(context: CliContext): Command {
   command
     .command('credentials')
     .description('print the root credentials as variables for the AWS tools')
-    .action(() => context.print(exportLine(rootSecretsOf(sources()))));
+    .action(() => context.print(exportLine(provenCredentialsOf(sources()))));
   command
     .command('root-key')
-    .description('print the key that encrypts the secrets in the metadata')
-    .action(() => context.print(formatRootKey(rootSecretsOf(sources()).rootKey)));
+    .description(
+      'print the key that encrypts the secrets in the metadata; needs the running cluster',
+    )
+    .action(() =>
+      runAgainstCluster({ server: sources() }, context, async (cluster) =>
+        context.print(formatRootKey(await requireRootKey(cluster))),
+      ),
+    );
+  command
+    .command('cluster-secret')
+    .description('print the secret that admits a server to the cluster')
+    .action(() => context.print(clusterSecretOf(sources())));
   return addGatewayOptions(command).action(({ exitWithParent }: RoleFlags) =>
     runRoleProcess({
       start: () => start(sources()),

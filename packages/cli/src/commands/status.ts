@@ -13,6 +13,7 @@ import { collectLifecycle } from '../lifecycle-status';
 import { askMetadataNodes } from '../metadata-answers';
 import { collectRepairs } from '../repair-answers';
 import { renderStatus } from '../output/status-text';
+import { rootKeyFaults } from '../root-key-faults';
 import type { ScrubAnswer } from '../scrub-status';
 import type { CliContext } from '../cli-context';
 import { located } from './located';
@@ -40,11 +41,12 @@ export function statusCommand(context: CliContext): Command {
         const status = await collectStatus(cluster, context.clock);
         const nowMs = context.clock.wallMs();
         const lifecycle = await collectLifecycle(cluster, nowMs).catch(() => null);
+        const keyFaults = rootKeyFaults(cluster, nowMs);
         const lines = flags.json
-          ? [JSON.stringify({ ...status, lifecycle })]
-          : renderStatus(status, nowMs, lifecycle ?? []);
+          ? [JSON.stringify({ ...status, lifecycle, keyFaults })]
+          : [...keyFaults, ...renderStatus(status, nowMs, lifecycle ?? [])];
         for (const line of lines) context.print(line);
-        if (status.shardsMissing === null) process.exitCode = 2;
+        if (status.shardsMissing === null || keyFaults.length > 0) process.exitCode = 2;
       }),
     );
 }

@@ -1,6 +1,9 @@
+import { CUT_OFF_AGE_MS } from '@azimuth/clients';
 import type { ClusterView, IdentitySnapshot } from '@azimuth/clients';
+import { StoreError, tryOpenText } from '@azimuth/common';
+import type { RootKey } from '@azimuth/encryption';
 import type { RoleRecord, UserRecord } from '@azimuth/proto';
-import { identityName } from '@azimuth/proto';
+import { accessKeyPurpose, identityName } from '@azimuth/proto';
 
 import { S3Error } from '../message/s3-error';
 import type { Account, AccountDirectory } from './accounts';
@@ -8,7 +11,7 @@ import type { Credential, CredentialStore } from './credentials';
 import { managedPolicyDocument } from './managed-policies';
 import type { Principal, PrincipalSession } from './principal';
 import { principalOfRole, principalOfUser, rootOfAccount } from './principal';
-import { openSessionToken } from './session-token';
+import { openSessionToken, openTokenKey } from './session-token';
 import type { SessionContent } from './session-token';
 
 /** How many credentials of one snapshot we keep. Beyond that, we look all of them up again. */
@@ -18,7 +21,8 @@ const NOTHING_ALLOWED =
   '{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"*","Resource":"*"}]}';
 
 export interface IdentityCredentialOptions {
-  readonly view: Pick<ClusterView, 'identities'>;
+  readonly view: Pick<ClusterView, 'identities' | 'ageMs'>;
+  readonly rootKey: RootKey;
   readonly accounts: AccountDirectory;
   /** The key from the configuration. It belongs to the root of the cluster's own account. */
   readonly root: {
@@ -47,16 +51,30 @@ export function identityCredentialStore(options: IdentityCredentialOptions): Cre
           ? longTermCredential(accessKeyId, snapshot, options)
           : sessionCredential(accessKeyId, sessionToken, { snapshot, ...options });
       // Do not keep unknown keys: an attacker can invent any number of them.
-      if (credential !== null) found.set(name, credential);
+      if (credential === null) requireCertainty(options);
+      else found.set(name, credential);
       return credential;
     },
   };
 }
 
+/**
+ * Clients do not retry with credentials that were called invalid. So only a gateway that knows all
+ * credentials may say that.
+ *
+ * @throws StoreError UNAVAILABLE, KMS_UNAVAILABLE
+ */
+function requireCertainty({ view, rootKey }: IdentityCredentialOptions): void {
+  if (view.ageMs() > CUT_OFF_AGE_MS)
+    throw new StoreError('UNAVAILABLE', { reason: 'old cluster view' });
+  if (rootKey.missing().length > 0)
+    throw new StoreError('KMS_UNAVAILABLE', { reason: 'wrong root key' });
+}
+
 function longTermCredential(
   accessKeyId: string,
   snapshot: IdentitySnapshot,
-  { accounts, root }: IdentityCredentialOptions,
+  { accounts, root, rootKey }: IdentityCredentialOptions,
 ): Credential | null {
   // Check this first: no stored key may replace the key from the configuration.
   if (accessKeyId === root.accessKeyId) {
@@ -67,7 +85,10 @@ function longTermCredential(
   if (record?.isActive !== true) return null;
   const account = accounts.byAccountId(record.accountId);
   if (account === null) return null;
-  const { secretKey, userName } = record;
+  const { sealedSecretKey, userName } = record;
+  const secretKey = tryOpenText(rootKey.opening(), accessKeyPurpose(record), sealedSecretKey);
+  if (secretKey === null)
+    throw new StoreError('KMS_UNAVAILABLE', { reason: 'the root key does not open an access key' });
   if (userName === null) return { accessKeyId, secretKey, principal: rootOfAccount(account) };
   const user = snapshot.get('user', identityName(record.accountId, userName));
   if (user === null) return null;
@@ -84,14 +105,18 @@ function sessionCredential(
   sessionToken: string,
   sources: SessionSources,
 ): Credential {
-  const { snapshot, accounts } = sources;
-  const content = openSessionToken(sessionToken, accessKeyId, (keyId) =>
-    snapshot.get('token-key', keyId),
-  );
+  const { snapshot, accounts, rootKey } = sources;
+  const content = openSessionToken(sessionToken, accessKeyId, (keyId) => {
+    const record = snapshot.get('token-key', keyId);
+    const key = record && openTokenKey(record, rootKey.opening());
+    if (key === null) requireCertainty(sources);
+    return key;
+  });
   const account = accounts.byAccountId(content.accountId);
   const principal = account === null ? null : sessionPrincipal(content, account, snapshot);
-  if (principal === null) throw new S3Error('InvalidToken');
-  return { accessKeyId, secretKey: content.secretKey, principal };
+  if (principal !== null) return { accessKeyId, secretKey: content.secretKey, principal };
+  requireCertainty(sources);
+  throw new S3Error('InvalidToken');
 }
 
 /** Returns null for a session whose user or role is gone, even if another one has its name. */

@@ -2,7 +2,7 @@ import { createCipheriv, createDecipheriv } from 'node:crypto';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 
 import type { Random } from '@azimuth/common';
-import { assert } from '@azimuth/common';
+import { assert, sealText, tryOpenText } from '@azimuth/common';
 import type { TokenKeyRecord } from '@azimuth/proto';
 import * as z from 'zod';
 
@@ -51,7 +51,23 @@ const contentSchema = z.object({
 /** The content of a token. */
 export type SessionContent = Readonly<z.infer<typeof contentSchema>>;
 
-export function makeTokenKey(random: Random, nowMs: number): TokenKeyRecord {
+/** A token key in clear. `secret` is 32 bytes in base64. */
+export type SessionKey = Omit<TokenKeyRecord, 'sealedSecret'> & { readonly secret: string };
+
+export function sealTokenKey({ secret, ...key }: SessionKey, rootKey: Buffer): TokenKeyRecord {
+  return { ...key, sealedSecret: sealText(rootKey, `token-key:${key.keyId}`, secret) };
+}
+
+/** Null when another root key has sealed it. So no session outlives the root key of its time. */
+export function openTokenKey(
+  { sealedSecret, ...key }: TokenKeyRecord,
+  rootKey: Buffer,
+): SessionKey | null {
+  const secret = tryOpenText(rootKey, `token-key:${key.keyId}`, sealedSecret);
+  return secret === null ? null : { ...key, secret };
+}
+
+export function makeTokenKey(random: Random, nowMs: number): SessionKey {
   return {
     keyId: random.bytes(KEY_ID_BYTES).toString('hex'),
     secret: random.bytes(KEY_BYTES).toString('base64'),
@@ -61,7 +77,7 @@ export function makeTokenKey(random: Random, nowMs: number): TokenKeyRecord {
 
 /** Returns null when the content does not fit into a token, because its policies are too large. */
 export function sealSessionToken(
-  key: TokenKeyRecord,
+  key: SessionKey,
   accessKeyId: string,
   content: SessionContent,
   random: Random,
@@ -85,7 +101,7 @@ export function sealSessionToken(
 export function openSessionToken(
   token: string,
   accessKeyId: string,
-  keyOf: (keyId: string) => TokenKeyRecord | null,
+  keyOf: (keyId: string) => SessionKey | null,
 ): SessionContent {
   const bytes = decodeToken(token);
   const header = bytes.subarray(0, HEADER_BYTES);

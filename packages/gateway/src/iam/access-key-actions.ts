@@ -1,3 +1,5 @@
+import { sealText } from '@azimuth/common';
+import { accessKeyPurpose } from '@azimuth/proto';
 import type { AccessKeyRecord } from '@azimuth/proto';
 
 import { element, optionalElement, textElement } from '../message/xml/xml-writer';
@@ -18,16 +20,17 @@ const createAccessKey: IamAction = {
   name: 'CreateAccessKey',
   resource: ownResource,
   run(call) {
-    const { account, random, nowMs } = call;
+    const { account, random, rootKey, nowMs } = call;
     const name = userNameOrOwn(call);
     // Use the name of the stored user, so that the key has the same spelling.
     const userName = name === null ? null : account.requireUser(name).userName;
     requireRoom(keysOf(account, userName).length, ACCESS_KEYS_PER_USER_MAX, 'AccessKeysPerUser');
+    const accessKeyId = `AKIA${randomLetters(random, ID_RANDOM_LENGTH)}`;
+    const secretKey = random.bytes(SECRET_BYTES).toString('base64');
+    const holder = { accessKeyId, accountId: account.accountId, userName };
     const record: AccessKeyRecord = {
-      accessKeyId: `AKIA${randomLetters(random, ID_RANDOM_LENGTH)}`,
-      secretKey: random.bytes(SECRET_BYTES).toString('base64'),
-      accountId: account.accountId,
-      userName,
+      ...holder,
+      sealedSecretKey: sealText(rootKey.sealing(), accessKeyPurpose(holder), secretKey),
       isActive: true,
       createdMs: nowMs,
       isDeclared: false,
@@ -41,7 +44,7 @@ const createAccessKey: IamAction = {
           textElement('AccessKeyId', record.accessKeyId),
           statusElement(record),
           // The secret is shown only here, and never again.
-          textElement('SecretAccessKey', record.secretKey),
+          textElement('SecretAccessKey', secretKey),
           dateElement('CreateDate', nowMs),
         ]),
       ],

@@ -1,4 +1,5 @@
 import type { Random } from '@azimuth/common';
+import type { RootKey } from '@azimuth/encryption';
 import type { IdentityChange } from '@azimuth/proto';
 
 import type { Conditions } from '../auth/authorize';
@@ -14,6 +15,7 @@ export interface IamCall {
   readonly account: AccountIdentities;
   readonly nowMs: number;
   readonly random: Random;
+  readonly rootKey: RootKey;
   /** OpenID Connect providers may have `http:` URLs. This is for tests. */
   readonly allowsHttpProviders: boolean;
 }

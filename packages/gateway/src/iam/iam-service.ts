@@ -1,5 +1,6 @@
 import type { IdentitySnapshot } from '@azimuth/clients';
 import type { Random } from '@azimuth/common';
+import type { RootKey } from '@azimuth/encryption';
 
 import type { Authorizer, RequestFacts } from '../auth/authorize';
 import { QueryError } from '../query/query-error';
@@ -13,6 +14,7 @@ export interface IamServiceOptions {
   readonly committer: IdentityCommitter;
   readonly authorizer: Authorizer;
   readonly random: Random;
+  readonly rootKey: RootKey;
   readonly allowsHttpProviders: boolean;
 }
 
@@ -48,11 +50,11 @@ export function iamService(options: IamServiceOptions): QueryService {
 function iamCall(
   { caller, parameters, facts }: QueryCall,
   snapshot: IdentitySnapshot,
-  { random, allowsHttpProviders }: IamServiceOptions,
+  { random, rootKey, allowsHttpProviders }: IamServiceOptions,
 ): IamCall {
   if (caller === null) throw new QueryError('MissingAuthenticationToken');
   const account = new AccountIdentities(snapshot, caller.accountId);
-  return { caller, parameters, account, nowMs: facts.nowMs, random, allowsHttpProviders };
+  return { caller, parameters, account, nowMs: facts.nowMs, random, rootKey, allowsHttpProviders };
 }
 
 /** @throws QueryError AccessDenied with the caller, the action and the resource, as on AWS. */

@@ -3,6 +3,7 @@ import { readFileSync, statSync } from 'node:fs';
 import type { ClusterView } from '@azimuth/clients';
 import { backoffMs, hasCode, StoreError } from '@azimuth/common';
 import type { Clock, Logger, Random } from '@azimuth/common';
+import type { RootKey } from '@azimuth/encryption';
 
 import type { DeclaredIdentities } from './declared-identities';
 import { parseDeclaredIdentities } from './declared-identities';
@@ -18,6 +19,7 @@ export interface IdentitiesFileOptions {
   /** The access key id from the configuration. A file must not declare the same id. */
   readonly rootAccessKeyId: string;
   readonly committer: IdentityCommitter;
+  readonly rootKey: RootKey;
   readonly view: Pick<ClusterView, 'ageMs'>;
   readonly clock: Clock;
   readonly random: Random;
@@ -100,7 +102,7 @@ export class IdentitiesFile {
 
   /** Returns false when the cluster could not be asked. The caller must then try again. */
   async #apply(declared: DeclaredIdentities): Promise<boolean> {
-    const { logger, clock, random, view, committer } = this.#options;
+    const { logger, clock, random, view, committer, rootKey } = this.#options;
     // Before the first answer of the watch, all identities would seem to be missing.
     if (view.ageMs() === Number.POSITIVE_INFINITY) return false;
     let count = 0;
@@ -112,6 +114,7 @@ export class IdentitiesFile {
               snapshot,
               nowMs: clock.wallMs(),
               random,
+              rootKey: rootKey.sealing(),
             }).slice(0, CHANGES_PER_COMMIT_MAX),
           }),
           this.#abort.signal,

@@ -1,9 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import type { IdentitySnapshot } from '@azimuth/clients';
+import { sealText, tryOpenText } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import type { IdentityChange, IdentityKind, IdentityRecords } from '@azimuth/proto';
-import { identityName } from '@azimuth/proto';
+import { accessKeyPurpose, identityName } from '@azimuth/proto';
 
 import { bindPrincipals, principalIdOf, principalNames } from '../auth/policy/bound-principals';
 import type { DeclaredAccount, DeclaredIdentities } from './declared-identities';
@@ -16,6 +17,7 @@ interface Sources {
   readonly snapshot: IdentitySnapshot;
   readonly nowMs: number;
   readonly random: Random;
+  readonly rootKey: Buffer;
 }
 
 type Desired = Map<string, IdentityChange>;
@@ -164,16 +166,21 @@ function desire<Kind extends IdentityKind>(
 function desireKeys(
   keys: DeclaredAccount['keys'],
   holder: { readonly accountId: string; readonly userName: string | null },
-  { snapshot, nowMs }: Sources,
+  { snapshot, nowMs, rootKey }: Sources,
   desired: Desired,
 ): void {
   for (const { accessKey: accessKeyId, secretKey } of keys) {
+    const existing = snapshot.get('access-key', accessKeyId);
+    const purpose = accessKeyPurpose({ accessKeyId, ...holder });
+    // Each sealing gives another text, which would look like a change.
+    const isSame =
+      existing !== null && tryOpenText(rootKey, purpose, existing.sealedSecretKey) === secretKey;
     desire(desired, 'access-key', accessKeyId, {
       accessKeyId,
-      secretKey,
+      sealedSecretKey: isSame ? existing.sealedSecretKey : sealText(rootKey, purpose, secretKey),
       ...holder,
       isActive: true,
-      createdMs: snapshot.get('access-key', accessKeyId)?.createdMs ?? nowMs,
+      createdMs: existing?.createdMs ?? nowMs,
       isDeclared: true,
     });
   }

@@ -1,15 +1,15 @@
 import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import type { ClusterView } from '@azimuth/clients';
-import { isBug, jsonOf, StoreError } from '@azimuth/common';
+import { isBug, StoreError } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import type { Kms } from '@azimuth/encryption';
-import * as z from 'zod';
 
 import type { Authenticator } from '../auth/authenticate';
 import { accessOf } from '../auth/authorize';
 import type { Authorizer } from '../auth/authorize';
 import { principalIds } from '../auth/policy/bound-principals';
 import type { S3Response } from '../message/response';
+import { parseStrictJson } from '../message/strict-json';
 import { readForm } from '../query/query-api';
 import type { QueryRequest } from '../query/query-api';
 import { QueryError, toQueryError } from '../query/query-error';
@@ -23,7 +23,6 @@ const TARGET_PREFIX = 'TrentService.';
 const ACTIONS = new Map(
   Object.entries({ ...KEY_ACTIONS, ...KEY_POLICY_ACTIONS, ...ALIAS_ACTIONS, ...CIPHER_ACTIONS }),
 );
-const inputSchema = jsonOf(z.unknown());
 
 /** The names of errors in the KMS API, by the codes of StoreError and QueryError. */
 const ERROR_TYPES: ReadonlyMap<string, string> = new Map([
@@ -81,7 +80,7 @@ async function run(
   { authenticator, authorizer, kms, view, operatorAccountId }: KmsApiOptions,
 ): Promise<object> {
   const { head, facts, notes } = request;
-  const { text, sha256Hex } = await readForm(request);
+  const { bytes, sha256Hex } = await readForm(request);
   const action = (head.headers.get('x-amz-target') ?? '').slice(TARGET_PREFIX.length);
   const handler = ACTIONS.get(action);
   if (handler === undefined)
@@ -94,7 +93,7 @@ async function run(
   // A gateway that is cut off would not know that a key was disabled.
   if (view.ageMs() > WATCH_AGE_MAX_MS)
     throw new StoreError('UNAVAILABLE', { reason: 'old cluster view' });
-  return handler(inputSchema.parse(text), {
+  return handler(parseStrictJson(bytes), {
     action,
     principal,
     access: accessOf(authorizer, principal, facts),

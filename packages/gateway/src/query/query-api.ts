@@ -1,7 +1,9 @@
 import { createHash } from 'node:crypto';
 
+import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
+import type { ClusterView } from '@azimuth/clients';
 import type { Logger } from '@azimuth/common';
-import { isBug } from '@azimuth/common';
+import { isBug, StoreError } from '@azimuth/common';
 import type { ByteSource } from '@azimuth/data-path';
 
 import type { Authenticator } from '../auth/authenticate';
@@ -41,6 +43,7 @@ export interface QueryRequest {
 export interface QueryApiOptions {
   readonly authenticator: Authenticator;
   readonly services: readonly QueryService[];
+  readonly view: Pick<ClusterView, 'ageMs'>;
   readonly logger: Logger;
 }
 
@@ -84,6 +87,9 @@ export class QueryApi {
       request.notes.parameters = targetsOf(parameters);
       const caller = this.#authenticate(request, service, action, form.sha256Hex);
       request.onCaller(caller);
+      // An old view would deny that a user exists, or give a session to one who is gone.
+      if (this.#options.view.ageMs() > WATCH_AGE_MAX_MS)
+        throw new StoreError('UNAVAILABLE', { reason: 'old cluster view' });
       const { facts, signal } = request;
       const result = await service.call({ action, parameters, caller, facts, signal });
       const document = queryDocument(action, service.namespace, result, request.requestId);
@@ -172,6 +178,7 @@ function scopeServiceOf(head: RequestHead): string | null {
 
 interface Form {
   readonly text: string;
+  readonly bytes: Buffer;
   readonly sha256Hex: string;
 }
 
@@ -189,7 +196,7 @@ export async function readForm({ head, body }: QueryRequest): Promise<Form> {
   const sha256Hex = createHash('sha256').update(bytes).digest('hex');
   if (head.method === 'GET') {
     const own = head.rawQuery.filter(({ name }) => !name.toLowerCase().startsWith('x-amz-'));
-    return { text: own.map(({ name, value }) => `${name}=${value}`).join('&'), sha256Hex };
+    return { text: own.map(({ name, value }) => `${name}=${value}`).join('&'), bytes, sha256Hex };
   }
-  return { text: bytes.toString('utf8'), sha256Hex };
+  return { text: bytes.toString('utf8'), bytes, sha256Hex };
 }

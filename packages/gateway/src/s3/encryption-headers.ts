@@ -2,7 +2,6 @@ import { createHash } from 'node:crypto';
 
 import { encryptionOf, modeOfAlgorithm, SSE_ALGORITHMS } from '@azimuth/bucket-rules';
 import type { BucketEncryption } from '@azimuth/bucket-rules';
-import { jsonOf } from '@azimuth/common';
 import type { EncryptionContext } from '@azimuth/encryption';
 import { usesKms } from '@azimuth/proto';
 import type { BucketRecord, VersionEncryption } from '@azimuth/proto';
@@ -10,6 +9,7 @@ import * as z from 'zod';
 
 import type { Headers } from '../message/headers';
 import { invalidArgument, invalidRequest, S3Error } from '../message/s3-error';
+import { parseStrictJson } from '../message/strict-json';
 import { nonEmpty } from './object-headers';
 import type { S3Request } from './request';
 
@@ -22,7 +22,7 @@ export const SOURCE_CUSTOMER = 'x-amz-copy-source-server-side-encryption-custome
 const KEY_BYTES = 32;
 const CONTEXT_LENGTH_MAX = 2_048;
 const WITH_CUSTOMER_KEYS = 'Requests specifying Server Side Encryption with Customer provided keys';
-const contextSchema = jsonOf(z.record(z.string(), z.string()));
+const contextSchema = z.record(z.string(), z.string());
 
 type SecuredHeaders = Pick<S3Request, 'headers' | 'isSecure'>;
 
@@ -92,8 +92,11 @@ function parseMode(headers: Headers): BucketEncryption['mode'] | undefined {
 
 function parseContext(text: string | undefined): EncryptionContext | undefined {
   if (text === undefined) return undefined;
-  const { data } = contextSchema.safeParse(Buffer.from(text, 'base64').toString());
-  if (data !== undefined && text.length <= CONTEXT_LENGTH_MAX) return data;
+  // The answer repeats the text in a header, also when a form has sent it.
+  if (text.length <= CONTEXT_LENGTH_MAX && /^[A-Za-z0-9+/]*={0,2}$/.test(text)) {
+    const { data } = contextSchema.safeParse(parseStrictJson(Buffer.from(text, 'base64')));
+    if (data !== undefined) return data;
+  }
   throw invalidArgument(
     `The header '${CONTEXT}' shall be Base64-encoded UTF-8 string holding JSON which represents a string-string map`,
     CONTEXT,

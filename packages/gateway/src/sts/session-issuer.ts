@@ -1,11 +1,13 @@
 import { deflateRawSync } from 'node:zlib';
 
 import type { IdentitySnapshot } from '@azimuth/clients';
+import { ROOT_KEY_BYTES } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
-import type { IdentityChange, TokenKeyRecord } from '@azimuth/proto';
+import type { RootKey } from '@azimuth/encryption';
+import type { IdentityChange } from '@azimuth/proto';
 
-import { makeTokenKey, sealSessionToken } from '../auth/session-token';
-import type { SessionContent } from '../auth/session-token';
+import { makeTokenKey, openTokenKey, sealSessionToken, sealTokenKey } from '../auth/session-token';
+import type { SessionContent, SessionKey } from '../auth/session-token';
 import { randomLetters } from '../iam/iam-action';
 import type { IdentityCommitter } from '../iam/identity-committer';
 import { QueryError } from '../query/query-error';
@@ -20,6 +22,7 @@ const SECRET_BYTES = 30;
 
 export interface SessionIssuerOptions {
   readonly committer: IdentityCommitter;
+  readonly rootKey: RootKey;
   readonly random: Random;
 }
 
@@ -68,7 +71,7 @@ export async function issueSession(
   const { random } = options;
   const { nowMs, durationSeconds, ...content } = request;
   const { key } = await options.committer.commit(
-    (snapshot) => planTokenKey(snapshot, nowMs, random),
+    (snapshot) => planTokenKey(snapshot, nowMs, random, options.rootKey.sealing()),
     signal,
   );
   const accessKeyId = `ASIA${randomLetters(random, ID_RANDOM_LENGTH)}`;
@@ -86,21 +89,24 @@ export async function issueSession(
 }
 
 /**
- * Returns the newest key, or a new one when there is none or the newest is too old. A new key also
- * removes the keys whose tokens have all expired.
+ * Returns the newest key, or a new one when there is none, or the newest is too old or has an
+ * earlier root key. A new key also removes the keys whose tokens have all expired.
  */
 export function planTokenKey(
   snapshot: IdentitySnapshot,
   nowMs: number,
   random: Random,
-): { readonly key: TokenKeyRecord; readonly changes: readonly IdentityChange[] } {
+  rootKey: Buffer,
+): { readonly key: SessionKey; readonly changes: readonly IdentityChange[] } {
   const keys = [...snapshot.list('token-key', '')].sort((a, b) => b.createdMs - a.createdMs);
-  const [newest] = keys;
-  if (newest !== undefined && nowMs - newest.createdMs < KEY_AGE_MS_MAX) {
+  const newest = keys[0] && openTokenKey(keys[0], rootKey.subarray(0, ROOT_KEY_BYTES));
+  if (newest != null && nowMs - newest.createdMs < KEY_AGE_MS_MAX) {
     return { key: newest, changes: [] };
   }
-  const key = makeTokenKey(random, nowMs);
-  const changes: IdentityChange[] = [{ kind: 'token-key', name: key.keyId, record: key }];
+  const key = makeTokenKey(random, Math.max(nowMs, (keys[0]?.createdMs ?? 0) + 1));
+  const changes: IdentityChange[] = [
+    { kind: 'token-key', name: key.keyId, record: sealTokenKey(key, rootKey) },
+  ];
   for (const { keyId, createdMs } of keys) {
     if (nowMs - createdMs > KEY_KEPT_MS) {
       changes.push({ kind: 'token-key', name: keyId, record: null });

@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
 
 import type { BucketConfigurationName } from '@azimuth/bucket-rules';
-import { required } from '@azimuth/common';
+import { required, sealText } from '@azimuth/common';
 import type { IdentityChange, UserRecord } from '@azimuth/proto';
-import { identityName } from '@azimuth/proto';
+import { accessKeyPurpose, identityName } from '@azimuth/proto';
+import { TEST_ROOT_KEY } from '@azimuth/testkit';
 import type { MemoryMetadataClient } from '@azimuth/testkit';
 
 import { clusterRootPrincipal } from '../../src/auth/credentials';
@@ -129,7 +130,18 @@ export class AccountGateway {
     const key = (accessKeyId: string, accountId: string, userName: string | null) => ({
       kind: 'access-key' as const,
       name: accessKeyId,
-      record: { ...common, accessKeyId, secretKey: SECRET, accountId, userName, isActive: true },
+      record: {
+        ...common,
+        accessKeyId,
+        sealedSecretKey: sealText(
+          TEST_ROOT_KEY,
+          accessKeyPurpose({ accessKeyId, accountId, userName }),
+          SECRET,
+        ),
+        accountId,
+        userName,
+        isActive: true,
+      },
     });
     await this.commit([
       {

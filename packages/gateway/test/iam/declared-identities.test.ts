@@ -44,6 +44,7 @@ const planFor = (
 ): readonly IdentityChange[] =>
   planDeclaredIdentities(parseDeclaredIdentities(JSON.stringify(file)), {
     ...tools,
+    rootKey: Buffer.alloc(32, 1),
     nowMs,
     snapshot: identitiesOf(changes),
   });
@@ -101,7 +102,7 @@ describe('the plan', () => {
       name: 'AKIAOFBOB',
       record: {
         accessKeyId: 'AKIAOFBOB',
-        secretKey: 's',
+        sealedSecretKey: 's',
         accountId: ACCOUNT.id,
         userName: 'bob',
         isActive: true,

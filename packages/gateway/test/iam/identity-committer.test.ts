@@ -8,7 +8,7 @@ import { ClusterGateway } from '../support/cluster-gateway';
 import { identitiesOf } from '../support/identities';
 
 const put = (name: string): IdentityChange => {
-  const record: TokenKeyRecord = { keyId: name, secret: 's', createdMs: 1 };
+  const record: TokenKeyRecord = { keyId: name, sealedSecret: 's', createdMs: 1 };
   return { kind: 'token-key', name, record };
 };
 

@@ -54,6 +54,18 @@ beforeEach(async () => {
 });
 afterEach(() => gateway.close());
 
+it('reads an object with any context that it has accepted, and refuses the others', async () => {
+  const context = { 2: '":', 1: '\\', '': '\0', é: '😀', line: '\u2028' };
+  const SSEKMSEncryptionContext = Buffer.from(JSON.stringify(context)).toString('base64');
+  for (const BucketKeyEnabled of [false, true]) {
+    const choice = { SSEKMSKeyId: KeyId, SSEKMSEncryptionContext, BucketKeyEnabled };
+    await s3.putObject({ Bucket, Key, Body, ServerSideEncryption: 'aws:kms', ...choice });
+    expect(await get()).toBe(Body);
+  }
+  const illFormed = kms.encrypt({ KeyId, Plaintext, EncryptionContext: { a: '\ud800' } });
+  expect(await refusalOf(illFormed)).toBe('ValidationException');
+});
+
 it('decrypts only with the same key and context, also after a rotation and a ReEncrypt', async () => {
   const other = (await kms.createKey({})).KeyMetadata!.KeyId;
   const { CiphertextBlob, Plaintext: dataKey } = await kms.generateDataKey({

@@ -110,6 +110,18 @@ it.each<[string, Call, string]>([
     secure({ [SSE]: 'aws:kms', [`${SSE}-context`]: btoa('[1]') }),
     'InvalidArgument',
   ],
+  ...[
+    btoa('{"a":"\\ud800"}'),
+    btoa('{"\\udc00":"a"}'),
+    btoa('{"a":"\xff"}'),
+    btoa('{"a":"1","\\u0061":"2"}'),
+    btoa('{"__proto__":"a"}'),
+    `${btoa('{"a":"b"}')}\n`,
+  ].map((text): [string, ReturnType<typeof secure>, string] => [
+    `the context ${text}`,
+    secure({ [SSE]: 'aws:kms', [`${SSE}-context`]: text }),
+    'InvalidArgument',
+  ]),
   [
     'KMS without a signature',
     { headers: { [SSE]: 'aws:kms' }, principal: ANONYMOUS },

@@ -149,7 +149,12 @@ export async function startTestGateway(options: TestGatewayOptions = {}): Promis
     context: options.context ?? ({ region: REGION, view } as OperationContext),
     leaders: { silentMs: options.leaderSilentMs ?? (() => 0) },
     authenticator,
-    queryApi: new QueryApi({ authenticator, services: [], logger: silentLogger }),
+    queryApi: new QueryApi({
+      authenticator,
+      services: [],
+      view: { ageMs: () => 0 },
+      logger: silentLogger,
+    }),
     authorizer: new PolicyAuthorizer({
       view,
       accounts: accountDirectory(view, credential.principal),

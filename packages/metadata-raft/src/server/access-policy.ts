@@ -1,6 +1,6 @@
 import { StoreError } from '@azimuth/common';
 import { DETAILED_CONSUMER, REPORTS_LEASE } from '@azimuth/proto';
-import type { IndexCommandName, RootCommandName, SessionRequest } from '@azimuth/proto';
+import type { Command, IndexCommandName, RootCommandName, SessionRequest } from '@azimuth/proto';
 import type { PeerIdentity, Role } from '@azimuth/rpc';
 
 /** The commands that a role may propose. A role without an entry may propose all of them. */
@@ -34,11 +34,15 @@ const ALLOWED: Partial<Record<Role, ReadonlySet<string>>> = {
   replication: new Set<RootCommandName | IndexCommandName>([
     'AcquireLease',
     'BeginWalk',
+    'SetDocument',
     'SetEventConsumer',
     'AdvanceEventConsumer',
     'UpdateVersion',
   ]),
 };
+
+/** Gateways verify signatures, workers ask key policies, and operators reseal the secrets. */
+const READS_IDENTITIES: readonly Role[] = ['gateway', 'replication', 'admin'];
 
 /**
  * Checks whether the peer may send this request. A storage node may act only for the node that its
@@ -56,10 +60,10 @@ export function checkAccess(request: SessionRequest, peer: PeerIdentity): void {
     requireRole(request.kind, 'admin', peer);
   } else if (request.kind === 'propose') {
     checkCommandAccess(request.command.name, request.command.args, peer);
+    if (peer.role === 'replication') checkWorkerScope(request.command, peer);
     if (peer.role === 'gateway') checkGatewayScope(request.command.name, request.command.args);
   } else if (request.kind === 'watch') {
-    // Identities contain secrets. Only gateways get them, because they verify signatures with them.
-    if (request.withIdentities && peer.role !== 'gateway') {
+    if (request.withIdentities && !READS_IDENTITIES.includes(peer.role)) {
       throw new StoreError('PERMISSION_DENIED', { request: 'identities', role: peer.role });
     }
   } else if (peer.role === 'storage' && (request.kind === 'query' || request.kind === 'witness')) {
@@ -77,6 +81,13 @@ function checkGatewayScope(command: string, args: unknown): void {
   if (isOthers) throw new StoreError('PERMISSION_DENIED', { command, role: 'gateway' });
 }
 
+/** The only document of a replication worker is its report of its root keys. */
+function checkWorkerScope({ name: command, args }: Command, { role, nodeId }: PeerIdentity): void {
+  const { name } = (args ?? {}) as { name?: unknown };
+  if (command === 'SetDocument' && name !== `root-key-report/${role}/${nodeId}`)
+    throw new StoreError('PERMISSION_DENIED', { command, role });
+}
+
 function requireRole(request: string, role: Role, peer: PeerIdentity): void {
   if (peer.role !== role) throw new StoreError('PERMISSION_DENIED', { request, role: peer.role });
 }
@@ -86,7 +97,7 @@ function checkCommandAccess(name: string, args: unknown, peer: PeerIdentity): vo
   if (allowed !== undefined && !allowed.has(name)) {
     throw new StoreError('PERMISSION_DENIED', { command: name, role: peer.role });
   }
-  if (name === 'CommitIdentities' && peer.role !== 'gateway') {
+  if (name === 'CommitIdentities' && peer.role !== 'gateway' && peer.role !== 'admin') {
     throw new StoreError('PERMISSION_DENIED', { command: name, role: peer.role });
   }
   if (name === 'ChangeMetadataNodes' || name === 'RegisterMetadataNode') {

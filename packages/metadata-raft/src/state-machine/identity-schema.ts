@@ -15,6 +15,7 @@ const DOCUMENT_LENGTH_MAX = 131_072;
 const LIST_LENGTH_MAX = 1_000;
 const POLICY_VERSIONS_MAX = 5;
 
+const sealed = z.string().min(1).max(4_096);
 const name = z.string().min(1).max(NAME_LENGTH_MAX);
 const text = z.string().max(TEXT_LENGTH_MAX);
 const document = z.string().max(DOCUMENT_LENGTH_MAX);
@@ -78,7 +79,7 @@ const RECORDS: Readonly<Record<IdentityKind, z.ZodType>> = {
   }),
   'access-key': z.object({
     accessKeyId: name,
-    secretKey: name,
+    sealedSecretKey: sealed,
     accountId: name,
     userName: name.nullable(),
     isActive: z.boolean(),
@@ -92,7 +93,7 @@ const RECORDS: Readonly<Record<IdentityKind, z.ZodType>> = {
     thumbprints: names,
     createdMs: count,
   }),
-  'token-key': z.object({ keyId: name, secret: name, createdMs: count }),
+  'token-key': z.object({ keyId: name, sealedSecret: sealed, createdMs: count }),
 };
 
 const removal = z.object({ kind: z.enum(IDENTITY_KINDS), name, record: z.null() });

@@ -34,11 +34,15 @@ function propose(name: string, args: unknown = {}): SessionRequest {
 }
 
 describe('access of peers', () => {
-  it('identities, which carry secrets, are told to gateways alone and changed by them alone', () => {
+  it('identities are told only to roles that decide on access or reseal them', () => {
     const watch = { kind: 'watch', since: 0, waitMs: 0 } as const;
-    expect(allowedRoles({ ...watch, withIdentities: true })).toEqual(['gateway']);
+    expect(allowedRoles({ ...watch, withIdentities: true })).toEqual([
+      'gateway',
+      'replication',
+      'admin',
+    ]);
     expect(allowedRoles({ ...watch, withIdentities: false })).toEqual(ROLES);
-    expect(allowedRoles(propose('CommitIdentities'))).toEqual(['gateway']);
+    expect(allowedRoles(propose('CommitIdentities'))).toEqual(['gateway', 'admin']);
   });
 
   it.each(['SetBucketConfiguration', 'CreateBucket', 'UpdateVersion', 'CommitVersion'])(

@@ -59,7 +59,7 @@ const SAMPLES: Readonly<Record<string, IdentityChange['record']>> = {
   },
   'access-key': {
     accessKeyId: 'AKIA1',
-    secretKey: 'secret',
+    sealedSecretKey: 'secret',
     accountId: '123456789012',
     userName: null,
     isActive: true,
@@ -73,7 +73,7 @@ const SAMPLES: Readonly<Record<string, IdentityChange['record']>> = {
     thumbprints: [],
     createdMs: 1,
   },
-  'token-key': { keyId: 'k', secret: 's', createdMs: 1 },
+  'token-key': { keyId: 'k', sealedSecret: 's', createdMs: 1 },
 };
 
 function change(kind: string, name: string, record = SAMPLES[kind] ?? null): IdentityChange {

@@ -85,14 +85,23 @@ export interface PolicyRecord {
 
 export interface AccessKeyRecord {
   readonly accessKeyId: string;
-  /** Needed to verify signatures, so it cannot be stored as a hash. Never logged. */
-  readonly secretKey: string;
+  /** Sealed by the root key for {@link accessKeyPurpose}. A hash could not verify signatures. */
+  readonly sealedSecretKey: string;
   readonly accountId: string;
   /** Null for a key of the account's root. */
   readonly userName: string | null;
   readonly isActive: boolean;
   readonly createdMs: number;
   readonly isDeclared: boolean;
+}
+
+/** What a secret key is sealed for. Nobody can move it to another account, or to the root. */
+export function accessKeyPurpose({
+  accessKeyId,
+  accountId,
+  userName,
+}: Pick<AccessKeyRecord, 'accessKeyId' | 'accountId' | 'userName'>): string {
+  return `access-key:${accountId}:${userName === null ? 'root' : 'user'}:${accessKeyId}`;
 }
 
 export interface OidcProviderRecord {
@@ -110,8 +119,8 @@ export interface OidcProviderRecord {
  */
 export interface TokenKeyRecord {
   readonly keyId: string;
-  /** 32 bytes in base64. Never logged. */
-  readonly secret: string;
+  /** 32 bytes in base64, sealed by the root key. */
+  readonly sealedSecret: string;
   readonly createdMs: number;
 }
 

@@ -1,0 +1,86 @@
+import { createHash } from 'node:crypto';
+
+import { Documents } from '@azimuth/clients';
+import type { DocumentAccess } from '@azimuth/clients';
+import { splitRootKey, StoreError } from '@azimuth/common';
+
+const RECORD = 'cluster';
+
+/** Which root keys have sealed the secrets in the metadata. The first gateway writes it. */
+export interface RootKeyRecord {
+  /** Fingerprints. The first key seals. Others are listed until a reseal has ended. */
+  readonly needed: readonly string[];
+  /** A new value asks every node for a {@link RootKeyReport}. */
+  readonly rollCall?: string | undefined;
+}
+
+/** The root keys of one node. It reports them at a roll call, and while it lacks one. */
+export interface RootKeyReport {
+  readonly held: readonly string[];
+  readonly rollCall?: string | undefined;
+  readonly timeMs: number;
+}
+
+/**
+ * The root keys in the settings of this process, checked against those that the cluster needs.
+ *
+ * R1 The cluster decides which key seals, not the order in the settings. So a process with a new
+ *    key cannot store what the others cannot open.
+ * R2 A process that lacks a needed key seals nothing.
+ */
+export class RootKey {
+  /** By `ROLE/NODE`. */
+  readonly reports: Documents<RootKeyReport>;
+  readonly #records: Documents<RootKeyRecord>;
+  /** By fingerprint, in the order of the settings. */
+  readonly #keys: ReadonlyMap<string, Buffer>;
+
+  constructor(access: DocumentAccess, rootKey: Buffer | null | undefined) {
+    this.#records = new Documents(access, 'root-key');
+    this.reports = new Documents(access, 'root-key-report');
+    const keys = rootKey == null ? [] : splitRootKey(rootKey);
+    this.#keys = new Map(keys.map((key) => [fingerprintOf(key), key]));
+  }
+
+  /** The fingerprints of the keys in the settings. */
+  get held(): readonly string[] {
+    return [...this.#keys.keys()];
+  }
+
+  /** As the view has it; null before the first gateway has run. */
+  get record(): RootKeyRecord | null {
+    return this.#records.all().get(RECORD) ?? null;
+  }
+
+  change(change: (record: RootKeyRecord | null) => RootKeyRecord): Promise<RootKeyRecord> {
+    return this.#records.update(RECORD, change);
+  }
+
+  /** The fingerprints of the needed keys that are not among `held`. */
+  missing(held = this.held): readonly string[] {
+    return (this.record?.needed ?? []).filter((fingerprint) => !held.includes(fingerprint));
+  }
+
+  /** All keys of the settings, for `openSealedText`. @throws StoreError KMS_UNAVAILABLE */
+  opening(): Buffer {
+    if (this.#keys.size > 0) return Buffer.concat([...this.#keys.values()]);
+    throw new StoreError('KMS_UNAVAILABLE', { reason: 'the setting rootKey is missing' });
+  }
+
+  /** The keys that the cluster needs, for `sealText`. @throws StoreError KMS_UNAVAILABLE (R2) */
+  sealing(): Buffer {
+    const { record } = this;
+    if (record === null) return this.opening();
+    if (this.missing().length === 0)
+      return Buffer.concat(record.needed.flatMap((each) => this.#keys.get(each) ?? []));
+    throw new StoreError('KMS_UNAVAILABLE', {
+      reason: `the cluster needs the root key ${record.needed.join()}, but the settings give ${this.held.join() || 'none'}`,
+      hint: 'set AZIMUTH_ROOT_KEY as for the servers; until `azimuth kms reseal` has ended, name both keys: NEW,OLD',
+    });
+  }
+}
+
+/** Names a key in messages and records. It reveals nothing of 32 random bytes. */
+function fingerprintOf(key: Buffer): string {
+  return createHash('sha256').update('azimuth root key').update(key).digest('hex').slice(0, 16);
+}

@@ -1,0 +1,27 @@
+import { sealStoredSecret } from './cluster-secret';
+import type { ServerContext } from './server-context';
+import { hashOfRootKey } from './server-state';
+
+const POLL_MS = 50;
+
+/**
+ * Binds the data directory to the root key of this start, once the server is ready with it. So a
+ * start with a wrong key changes nothing, and the key of the last good start still works.
+ */
+export async function adoptRootKey(context: ServerContext, signal: AbortSignal): Promise<void> {
+  const { config, keys, state, nodes, clock, logger } = context;
+  while (nodes.whyNotReady() !== null) {
+    await clock.sleep(POLL_MS, signal).catch(() => undefined);
+    if (signal.aborted) return;
+  }
+  try {
+    state.change({ rootKeyHash: hashOfRootKey(keys.rootKey) });
+    if (sealStoredSecret(config)) return;
+    logger.warn(
+      { hint: 'see "Keep the secret off the disk" in docs/operations/server.md' },
+      'the cluster secret is in the data directory, so a copy of it controls the cluster',
+    );
+  } catch (error) {
+    logger.warn({ error }, 'cannot record the root key in the data directory');
+  }
+}
