@@ -11,6 +11,32 @@ const PURE = [
 ];
 /** The only files that may read the wall clock, entropy, timers or the environment. */
 const EDGES = ['packages/common/src/{clock,random,config}.ts', 'packages/*/src/main.ts'];
+/** The code that handles names which tenants choose. */
+const TENANT_FACING = [
+  'packages/{bucket-rules,clients,curator,encryption,gateway,notifications}/src/**',
+  'packages/{cli,replication-worker}/src/**',
+  'packages/metadata-raft/src/state-machine/**',
+];
+
+/** `tags[name]` finds a function when the name is `constructor`, and `z.record` drops a name. */
+const namesAreData = {
+  create(context) {
+    const { getTypeAtLocation } = context.sourceCode.parserServices;
+    const isAnyString = (type) =>
+      type.isUnion() ? type.types.some(isAnyString) : type.intrinsicName === 'string';
+    const report = (node, message) => context.report({ node, message });
+    return {
+      'MemberExpression[computed=true]'(node) {
+        const isWrite = node.parent.type === 'AssignmentExpression' && node.parent.left === node;
+        if (isWrite || !isAnyString(getTypeAtLocation(node.property))) return;
+        report(node, 'The name may be an inherited one: use lookUp (common/dictionary.ts).');
+      },
+      "MemberExpression[object.name='z'][property.name='record']"(node) {
+        report(node, 'Use dictionaryOf (common/dictionary.ts).');
+      },
+    };
+  },
+};
 
 module.exports = defineConfig(
   globalIgnores(['**/dist/**', '**/gen/**', 'packages/*/kernel/**', '**/*.js', '**/*.cjs']),
@@ -72,6 +98,20 @@ module.exports = defineConfig(
             "CallExpression[callee.property.name='addEventListener'][arguments.0.value='abort']",
           message: 'Many may wait for one signal: use onAbort (common/on-abort.ts).',
         },
+      ],
+    },
+  },
+  {
+    files: TENANT_FACING,
+    plugins: { azimuth: { rules: { 'names-are-data': namesAreData } } },
+    rules: { 'azimuth/names-are-data': 'error' },
+  },
+  {
+    files: ['packages/metadata-raft/src/state-machine/*-schema.ts'],
+    rules: {
+      'no-restricted-properties': [
+        'error',
+        { property: 'object', message: 'Nothing unknown may get into the log: use strictObject.' },
       ],
     },
   },

@@ -1,3 +1,4 @@
+import { lookUp } from '@azimuth/common';
 import type { VersionHead } from '@azimuth/proto';
 
 /** Selects objects. An absent field selects all. Sizes are in bytes and exclusive (L-2, L-3). */
@@ -19,7 +20,7 @@ export function matchesFilter(
     version.sizeBytes > largerThan &&
     version.sizeBytes < smallerThan &&
     (tags === undefined ||
-      Object.entries(tags).every(([name, value]) => version.tags[name] === value))
+      Object.entries(tags).every(([name, value]) => lookUp(version.tags, name) === value))
   );
 }
 

@@ -1,3 +1,4 @@
+import { lookUp } from '@azimuth/common';
 import { usesKms } from '@azimuth/proto';
 import type {
   BucketRecord,
@@ -137,7 +138,7 @@ function chosenRules(
     const isMatch =
       rule.isEnabled &&
       key.startsWith(rule.prefix) &&
-      Object.entries(rule.tags).every(([name, value]) => tags[name] === value);
+      Object.entries(rule.tags).every(([name, value]) => lookUp(tags, name) === value);
     if (!isMatch) continue;
     const other = chosen.get(rule.destination.bucket);
     if (other === undefined || (rule.priority ?? 0) > (other.priority ?? 0)) {

@@ -1,3 +1,4 @@
+import { lookUp } from '@azimuth/common';
 import type { ClusterSettings } from '@azimuth/placement';
 import { RESTORE_TIERS } from '@azimuth/proto';
 import type { IndexCommands, Restore, VersionHead } from '@azimuth/proto';
@@ -20,7 +21,7 @@ export function restoreSecondsOf(
   storageClass: string,
   tier: Restore['tier'],
 ): number {
-  return classes?.[storageClass]?.restoreSeconds?.[tier] ?? DEFAULT_SECONDS[tier];
+  return lookUp(classes, storageClass)?.restoreSeconds?.[tier] ?? DEFAULT_SECONDS[tier];
 }
 
 /** S-5: true when clients cannot read the bytes of the version now. */

@@ -1,3 +1,4 @@
+import { lookUp } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/proto';
 
 const parsed = new WeakMap<BucketRecord, Map<string, unknown>>();
@@ -8,7 +9,7 @@ const parsed = new WeakMap<BucketRecord, Map<string, unknown>>();
  * configuration may state its type.
  */
 export function storedConfiguration(bucket: BucketRecord, name: string): unknown {
-  const document = bucket.configurations[name];
+  const document = lookUp(bucket.configurations, name);
   if (document === undefined) return null;
   let byName = parsed.get(bucket);
   if (byName === undefined) {

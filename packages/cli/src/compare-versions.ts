@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 
 import { coversRetention } from '@azimuth/bucket-rules';
 import type { ReplicationRule } from '@azimuth/bucket-rules';
+import { lookUp } from '@azimuth/common';
 import {
   BUCKET_OWNER,
   compareKeys,
@@ -191,7 +192,7 @@ function verdictOfSingle({ our, their }: Pair, places: ComparedPlaces): Verdict 
 }
 
 function statusOf({ replication }: VersionHead, { destination }: ComparedPlaces): Status {
-  return replication?.[destination]?.status;
+  return lookUp(replication, destination)?.status;
 }
 
 function openVerdict(status: Status): Verdict | null {
@@ -258,7 +259,7 @@ function expectedCopy(
   head: VersionHead,
   { region, destination, rules }: ComparedPlaces,
 ): ReplicaAttributes {
-  const id = head.replication?.[destination]?.rule;
+  const id = lookUp(head.replication, destination)?.rule;
   const { storageClass = head.storageClass, overridesOwner = false } =
     rules.find((rule) => rule.id === id)?.destination ?? {};
   const owner = overridesOwner ? BUCKET_OWNER : head.owner;

@@ -1,3 +1,4 @@
+import { lookUp } from '@azimuth/common';
 import {
   describeLosses,
   describeReason,
@@ -156,7 +157,7 @@ export function profileDurability(
     const { zones, survival } = groupDurability(map, group);
     known.rows.push(survival.losses);
     for (const { zone, slots } of zones) {
-      known.slots[zone] = Math.max(known.slots[zone] ?? 0, slots);
+      known.slots[zone] = Math.max(lookUp(known.slots, zone) ?? 0, slots);
     }
     byProfile.set(key, known);
   }

@@ -1,6 +1,6 @@
 import { replicationTargetsOf } from '@azimuth/bucket-rules';
 import { indexGroupsOf } from '@azimuth/clients';
-import { mapLimited, StoreError } from '@azimuth/common';
+import { lookUp, mapLimited, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import { readClusterDocument } from '@azimuth/dev-cluster';
 import { regionStateOf } from '@azimuth/placement';
@@ -129,7 +129,7 @@ export class ClusterRegion implements RegionAccess {
       const answers = await mapLimited(groups, PARALLEL_MAX, (group) =>
         this.#cluster.metadata.queryIndex(group, 'GetRecoveryPoints', { bucketId }),
       );
-      const completeMs = Math.max(...answers.map((points) => points[from] ?? 0));
+      const completeMs = Math.max(...answers.map((points) => lookUp(points, from) ?? 0));
       times.push({ bucket: name, from, completeMs });
     }
     return times;

@@ -1,3 +1,4 @@
+import { lookUp } from '@azimuth/common';
 import type { PlacementGroup, StorageNodeEntry } from '@azimuth/placement';
 import { StorageStub } from '@azimuth/proto';
 import type { StorageStubClient } from '@azimuth/proto';
@@ -96,7 +97,7 @@ export function createStorageInspector(tls: TlsMaterial, clusterId: string): Sto
           (options, done) => stubOf(node).VerifyShards(request, options, done),
           timeout,
         );
-        return PRESENCE_OF[verdicts[0] ?? ''] ?? 'unreachable';
+        return lookUp(PRESENCE_OF, verdicts[0] ?? '') ?? 'unreachable';
       } catch {
         return 'unreachable';
       }

@@ -2,7 +2,7 @@ import { replicationOf, replicationTargetsOf, targetSecretPurpose } from '@azimu
 import type { ReplicationTarget } from '@azimuth/bucket-rules';
 import { walkVersions } from '@azimuth/clients';
 import type { MetadataClient } from '@azimuth/clients';
-import { openSealedText, StoreError } from '@azimuth/common';
+import { lookUp, openSealedText, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { BucketRecord, VersionHead } from '@azimuth/proto';
 import { S3Session } from '@azimuth/s3-client';
@@ -77,7 +77,7 @@ async function* versionsHere(
 }
 
 function requireTarget(bucket: BucketRecord, destination: string): ReplicationTarget {
-  const target = replicationTargetsOf(bucket)[destination];
+  const target = lookUp(replicationTargetsOf(bucket), destination);
   if (target === undefined) {
     throw new StoreError('INVALID_ARGUMENT', {
       reason: `bucket ${bucket.name} has no target for ${destination}`,
@@ -103,6 +103,6 @@ function secretKeyOf(
     });
   }
   const purpose = targetSecretPurpose(bucket.bucketId, destination);
-  const sealed = replicationTargetsOf(bucket)[destination]?.sealedSecretKey ?? '';
+  const sealed = lookUp(replicationTargetsOf(bucket), destination)?.sealedSecretKey ?? '';
   return openSealedText(rootKey, purpose, sealed);
 }

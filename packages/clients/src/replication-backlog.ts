@@ -1,4 +1,4 @@
-import { mapLimited } from '@azimuth/common';
+import { lookUp, mapLimited } from '@azimuth/common';
 import { REPLICATION_WALKS } from '@azimuth/proto';
 import type { CopyBacklog, PendingCopy, RuleBacklog, WalkRecord } from '@azimuth/proto';
 
@@ -99,7 +99,7 @@ function sumByRule(rules: readonly RuleBacklog[]): readonly RuleBacklog[] {
 function addBacklogs(a: RuleBacklog, b: RuleBacklog): RuleBacklog {
   const failed: Record<string, number> = { ...a.failed };
   for (const [reason, versions] of Object.entries(b.failed)) {
-    failed[reason] = (failed[reason] ?? 0) + versions;
+    failed[reason] = (lookUp(failed, reason) ?? 0) + versions;
   }
   return {
     ...a,

@@ -4,6 +4,8 @@ import type { AddressInfo } from 'node:net';
 
 import type { Registry } from 'prom-client';
 
+import { lookUp } from './dictionary';
+
 /** What a process answers on its admin port. */
 export interface AdminEndpoints {
   readonly registry: Pick<Registry, 'metrics' | 'contentType'>;
@@ -34,8 +36,8 @@ export async function startAdminServer(
   };
   const server = createServer((request, response) => {
     const path = request.url?.split('?')[0] ?? '/';
-    const document = endpoints.documents?.[path];
-    const condition = conditions[path];
+    const document = lookUp(endpoints.documents, path);
+    const condition = lookUp(conditions, path);
     if (request.method !== 'GET') {
       response.writeHead(405).end();
     } else if (path === '/metrics') {

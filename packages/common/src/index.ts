@@ -9,6 +9,8 @@ export type { Clock } from './clock';
 export { environmentName, parseConfig, readSettings } from './config';
 export type { ConfigSources } from './config';
 export { counted } from './counted';
+export { dictionaryOf, isDictionary, lookUp } from './dictionary';
+export type { Dictionary } from './dictionary';
 export { FairJobs } from './fair-jobs';
 export { FairSemaphore } from './fair-semaphore';
 export { NO_FAULTS, openFaults, steppedClock } from './faults';

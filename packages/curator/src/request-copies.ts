@@ -1,6 +1,6 @@
 import { matchingRules, replicationOf } from '@azimuth/bucket-rules';
 import type { VersionPage } from '@azimuth/clients';
-import { hasCode, mapLimited, StoreError } from '@azimuth/common';
+import { hasCode, lookUp, mapLimited, StoreError } from '@azimuth/common';
 import type {
   BucketRecord,
   CopyRequests,
@@ -41,7 +41,7 @@ const CHOICES: Readonly<
   },
   'replication-backfill': (bucket, head) =>
     matchingRules(bucket, head)
-      .filter(({ destination }) => head.replication?.[destination.bucket] === undefined)
+      .filter(({ destination }) => lookUp(head.replication, destination.bucket) === undefined)
       .map(({ id, destination }) => [destination.bucket, { rule: id, status: 'PENDING' }]),
 };
 

@@ -1,4 +1,5 @@
 import type { ShardAddress, ShardAttributes } from '@azimuth/clients';
+import { lookUp } from '@azimuth/common';
 import type { DiskId, StorageNodeEntry } from '@azimuth/placement';
 import { StorageStub } from '@azimuth/proto';
 import type { StorageStubClient } from '@azimuth/proto';
@@ -109,7 +110,7 @@ class RpcStorageControl implements StorageControl {
       (options, done) => this.#stub(node).VerifyShards(request, options, done),
       { timeoutMs: VERIFY_TIMEOUT_MS, signal },
     );
-    return shards.map((_, index) => VERDICTS[response.verdicts[index] ?? ''] ?? 'unknown');
+    return shards.map((_, index) => lookUp(VERDICTS, response.verdicts[index] ?? '') ?? 'unknown');
   }
 
   async rebuildShard(

@@ -3,6 +3,7 @@ import type { BucketKey } from '@azimuth/bucket-rules';
 import {
   hasCode,
   isLimitExceeded,
+  lookUp,
   mapLimited,
   required,
   StoreError,
@@ -121,7 +122,7 @@ export class BucketKeys {
       const keys = await change(bucketKeysOf(record));
       const [document, expected] = [
         JSON.stringify(keys),
-        record.configurations[place.configuration] ?? null,
+        lookUp(record.configurations, place.configuration) ?? null,
       ];
       try {
         if (document !== expected)

@@ -13,7 +13,7 @@ import {
   notificationOf,
   targetOfArn,
 } from '@azimuth/bucket-rules';
-import { formatUuid } from '@azimuth/common';
+import { formatUuid, lookUp } from '@azimuth/common';
 import type { BucketRecord, EventDetails, VersionEvent, VersionEventKind } from '@azimuth/proto';
 
 import type { Message } from './brokers/broker';
@@ -107,7 +107,7 @@ function eventNameOf({ event, cause }: VersionEvent, details: EventDetails): str
   const removal = cause === 'lifecycle' ? 'LifecycleExpiration' : 'ObjectRemoved';
   switch (event) {
     case 'created':
-      return `ObjectCreated:${CREATIONS[operation] ?? 'Put'}`;
+      return `ObjectCreated:${lookUp(CREATIONS, operation) ?? 'Put'}`;
     case 'deleted':
       return `${removal}:Delete`;
     case 'marker-created':
@@ -173,14 +173,14 @@ function s3Record(occurrence: Occurrence, configurationId: string): object {
       },
       object: { key, ...objectOf(occurrence) },
     },
-    ...extras[name],
+    ...lookUp(extras, name),
   };
 }
 
 function bridgeEvent(occurrence: Occurrence): object | null {
   const { name, bucket, key, request, storageClass, restoredUntilMs = 0 } = occurrence;
   const [family = '', verb] = name.split(':');
-  const type = DETAIL_TYPES[name] ?? DETAIL_TYPES[family];
+  const type = lookUp(DETAIL_TYPES, name) ?? lookUp(DETAIL_TYPES, family);
   if (type === undefined) return null;
   const { size, eTag, versionId, sequencer } = objectOf(occurrence);
   const deletion = {
@@ -216,7 +216,7 @@ function bridgeEvent(occurrence: Occurrence): object | null {
       'request-id': requestId,
       requester: principalId,
       'source-ip-address': sourceIp,
-      ...extras[family],
+      ...lookUp(extras, family),
     },
   };
 }

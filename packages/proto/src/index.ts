@@ -37,7 +37,7 @@ export type {
   VersionPosition,
 } from './records/commands';
 export { fieldsExcept } from './records/fields-except';
-export { isText } from './records/field-checks';
+export { hasOnly, isName, isText, isTextUpTo } from './records/field-checks';
 export {
   BUCKET_OWNER,
   decodeReplicaHeader,
@@ -47,7 +47,12 @@ export {
   REPLICA_HEADER,
 } from './records/replica-header';
 export type { ReplicaAttributes, SentHead } from './records/replica-header';
-export { ATTRIBUTE_CHECKS, isAttributeChange, plainAttributes } from './records/version-attributes';
+export {
+  ATTRIBUTE_CHECKS,
+  isAttributeChange,
+  plainAttributes,
+  REPLICA_AHEAD_MS_MAX,
+} from './records/version-attributes';
 export type {
   AttributeChange,
   ReplicaOrigin,
@@ -154,7 +159,7 @@ export type { RaftClient as RaftStubClient } from './gen/azimuth/raft/v1/Raft';
 export type { SnapshotChunk__Output as SnapshotChunk } from './gen/azimuth/raft/v1/SnapshotChunk';
 export type { SnapshotResult__Output as SnapshotResult } from './gen/azimuth/raft/v1/SnapshotResult';
 export type { StorageClient as StorageStubClient } from './gen/azimuth/storage/v1/Storage';
-export { lockTrailHash, RETENTION_MODES } from './records/lock-records';
+export { HOLD_REGIONS_MAX, lockTrailHash, RETENTION_MODES } from './records/lock-records';
 export type {
   Actor,
   DefaultRetention,

@@ -2,7 +2,7 @@ import { needsRestore } from '@azimuth/bucket-rules';
 import type { FairSemaphore } from '@azimuth/common';
 import type { ReplicationRule } from '@azimuth/bucket-rules';
 import type { MetadataClient } from '@azimuth/clients';
-import { hasCode } from '@azimuth/common';
+import { hasCode, lookUp } from '@azimuth/common';
 import { BUCKET_OWNER } from '@azimuth/proto';
 import type { ReplicationState, VersionBody, VersionHead } from '@azimuth/proto';
 
@@ -102,7 +102,7 @@ async function findOpenVersion(
   const found = await metadata.queryIndex(group, 'GetVersion', query, { signal });
   // The id `null` can pass to another version. That one has an event of its own.
   if (found?.head.sequence !== sequence) return null;
-  const state = found.head.replication?.[name];
+  const state = lookUp(found.head.replication, name);
   return state === undefined || state.status === 'COMPLETED' ? null : { ...found, state };
 }
 

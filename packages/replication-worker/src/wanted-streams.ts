@@ -1,5 +1,6 @@
 import { replicationOf, replicationTargetsOf } from '@azimuth/bucket-rules';
 import type { ReplicationTarget } from '@azimuth/bucket-rules';
+import { lookUp } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/proto';
 
 import type { StreamSource } from './replication-stream';
@@ -30,7 +31,7 @@ export function wantedStreams(record: BucketRecord): readonly WantedStream[] {
   const streams = [...destinations].map((name) => ({
     id: `${bucketId}/${name}`,
     source: { bucket, bucketId, owner, name, rules },
-    target: targets[name] ?? null,
+    target: lookUp(targets, name) ?? null,
     documents,
   }));
   computed.set(record, streams);

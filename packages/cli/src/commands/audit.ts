@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 
 import { indexGroupsOf } from '@azimuth/clients';
-import { counted, StoreError, writeDurably } from '@azimuth/common';
+import { counted, dictionaryOf, lookUp, StoreError, writeDurably } from '@azimuth/common';
 import type { LockDecision } from '@azimuth/proto';
 import { Command } from 'commander';
 import * as z from 'zod';
@@ -16,7 +16,7 @@ import { addBucketAudit } from './audit-buckets';
 import { addAuditTrail } from './audit-trail';
 import { located } from './located';
 
-const anchorsSchema = z.record(
+const anchorsSchema = dictionaryOf(
   z.string(),
   z.object({ length: z.number().int(), hash: z.string() }),
 );
@@ -70,7 +70,7 @@ async function verify(
   for (const group of indexGroupsOf(await requireMap(cluster))) {
     const end = await verifyLockTrail(cluster.metadata, {
       group,
-      anchor: anchors[group],
+      anchor: lookUp(anchors, group),
       clock,
       report,
     });

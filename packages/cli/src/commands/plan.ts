@@ -1,3 +1,4 @@
+import { lookUp } from '@azimuth/common';
 import { Command, InvalidArgumentError } from 'commander';
 import { readClusterDocument } from '@azimuth/dev-cluster';
 import type { Profile } from '@azimuth/placement';
@@ -185,7 +186,7 @@ const UNIT_BYTES: Readonly<Record<string, number>> = {
 
 function bytes(text: string): number {
   const [, number = '', unit = ''] = /^(\d+(?:\.\d+)?) ?([KMGT]i?B)?$/.exec(text) ?? [];
-  const value = Number(number) * (UNIT_BYTES[unit] ?? Number.NaN);
+  const value = Number(number) * (lookUp(UNIT_BYTES, unit) ?? Number.NaN);
   if (number !== '' && value > 0) return value;
   throw new InvalidArgumentError('write a size such as 16TB, 8TiB or 100000000');
 }

@@ -1,3 +1,4 @@
+import { lookUp } from '@azimuth/common';
 import type { LifecycleProgress } from '@azimuth/proto';
 
 import type { PreviewLine } from '../lifecycle-preview';
@@ -25,7 +26,7 @@ export function renderLifecycle(statuses: readonly LifecycleStatus[]): string[] 
     state,
     `${Math.round(lagSeconds)} s`,
     progress.versions,
-    ...OUTCOMES.map((outcome) => progress.actions[outcome] ?? 0),
+    ...OUTCOMES.map((outcome) => lookUp(progress.actions, outcome) ?? 0),
   ]);
   const warnings = statuses.flatMap(({ bucket, massExpiry }) =>
     massExpiry === null ? [] : describeMassExpiry(bucket, massExpiry),

@@ -13,7 +13,7 @@ import {
 } from '@azimuth/bucket-rules';
 import type { LifecycleAction, PlannedVersion } from '@azimuth/bucket-rules';
 import { walkUploads, WATCH_AGE_MAX_MS } from '@azimuth/clients';
-import { hasCode, mapLimited, StoreError } from '@azimuth/common';
+import { hasCode, lookUp, mapLimited, StoreError } from '@azimuth/common';
 import type { BucketRecord, VersionHead } from '@azimuth/proto';
 
 import { indexGroupOfKey, indexGroups } from '../curator-context';
@@ -70,7 +70,7 @@ export class LifecycleTurn implements WalkJob {
     const progress = addToProgress(parseLifecycleProgress(result), planned, nowMs);
     const actions = { ...progress.actions };
     const count = (outcome: string): void => {
-      actions[outcome] = (actions[outcome] ?? 0) + 1;
+      actions[outcome] = (lookUp(actions, outcome) ?? 0) + 1;
       context.metrics.lifecycle.actions.inc({ outcome });
     };
     if (purpose === 'lifecycle') {

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 
+import { lookUp } from '@azimuth/common';
 import type { EncryptionContext, KeyRecord } from '@azimuth/encryption';
 
 import { S3Error } from '../message/s3-error';
@@ -71,7 +72,7 @@ function matchGrants(
         constraints;
       const isMet =
         isDeepStrictEqual(equal, context) &&
-        Object.entries(subset).every(([name, value]) => context[name] === value);
+        Object.entries(subset).every(([name, value]) => lookUp(context, name) === value);
       return operations.includes(operation) && (isMet || operation === 'DescribeKey');
     })
     .map(({ grantee }) => grantee);

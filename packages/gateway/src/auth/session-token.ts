@@ -2,7 +2,7 @@ import { createCipheriv, createDecipheriv } from 'node:crypto';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 
 import type { Random } from '@azimuth/common';
-import { assert, sealText, tryOpenText } from '@azimuth/common';
+import { assert, dictionaryOf, sealText, tryOpenText } from '@azimuth/common';
 import type { TokenKeyRecord } from '@azimuth/proto';
 import * as z from 'zod';
 
@@ -42,9 +42,9 @@ const contentSchema = z.object({
   /** Policies that limit the session: documents, and ARNs of managed policies. */
   policies: z.array(z.string()),
   policyArns: z.array(z.string()),
-  claims: z.record(z.string(), z.string()),
+  claims: dictionaryOf(z.string(), z.string()),
   /** Absent in tokens of versions without session tags. */
-  tags: z.record(z.string(), z.string()).default({}),
+  tags: dictionaryOf(z.string(), z.string()).default({}),
   transitiveTagKeys: z.array(z.string()).readonly().default([]),
 });
 

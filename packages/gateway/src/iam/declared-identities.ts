@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-import { hasCode, requireStrongCredentials, StoreError } from '@azimuth/common';
+import { dictionaryOf, hasCode, requireStrongCredentials, StoreError } from '@azimuth/common';
 import * as z from 'zod';
 
 import { policyArn } from '../auth/arn';
@@ -31,7 +31,7 @@ const path = z
 
 function document(kind: PolicyKind): z.ZodType<string> {
   return z
-    .union([z.string(), z.record(z.string(), z.unknown())])
+    .union([z.string(), dictionaryOf(z.string(), z.unknown())])
     .transform((value) => (typeof value === 'string' ? value : JSON.stringify(value)))
     .superRefine((text, context) => {
       try {
@@ -61,11 +61,11 @@ const keys = z
 
 const policies = {
   /** Inline policies by name. */
-  policies: z.record(name(POLICY_NAME), document('identity')).default({}),
+  policies: dictionaryOf(name(POLICY_NAME), document('identity')).default({}),
   /** ARNs of managed policies. */
   attachedPolicies: z.array(z.string()).default([]),
 };
-const tags = z.record(z.string(), z.string()).default({});
+const tags = dictionaryOf(z.string(), z.string()).default({});
 
 const user = z.strictObject({
   name: name(USER_NAME),

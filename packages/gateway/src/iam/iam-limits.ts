@@ -27,8 +27,7 @@ export const TRUST_POLICY_LENGTH_MAX = 2_048;
 export const SESSION_SECONDS_MIN = 3_600;
 export const SESSION_SECONDS_MAX = 43_200;
 
-/** Excludes `__proto__`, the only name that a JavaScript object cannot have as a property. */
-const NAME = /^(?!__proto__$)[\w+=,.@-]+$/;
+const NAME = /^[\w+=,.@-]+$/;
 export const USER_NAME: TextRule = { lengthMax: 64, pattern: NAME };
 export const GROUP_NAME: TextRule = { lengthMax: 128, pattern: NAME };
 export const ROLE_NAME: TextRule = { lengthMax: 64, pattern: NAME };
@@ -55,7 +54,7 @@ export const ROLE_DESCRIPTION: TextRule = {
 export const POLICY_DESCRIPTION: TextRule = { lengthMin: 0, lengthMax: 1_000 };
 export const TAG_KEY: TextRule = {
   lengthMax: 128,
-  pattern: /^(?!__proto__$)[\p{L}\p{Z}\p{N}_.:/=+\-@]+$/u,
+  pattern: /^[\p{L}\p{Z}\p{N}_.:/=+\-@]+$/u,
 };
 export const TAG_VALUE: TextRule = {
   lengthMin: 0,

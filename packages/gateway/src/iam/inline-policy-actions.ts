@@ -1,3 +1,5 @@
+import { lookUp } from '@azimuth/common';
+
 import { textElement } from '../message/xml/xml-writer';
 import { textList } from '../query/query-document';
 import { QueryError } from '../query/query-error';
@@ -71,9 +73,7 @@ function actionsOf<Holder extends HolderRecord>(kind: HolderKind<Holder>): reado
 }
 
 function requirePolicy(holder: HolderRecord, name: string): string {
-  const document = Object.hasOwn(holder.inlinePolicies, name)
-    ? holder.inlinePolicies[name]
-    : undefined;
+  const document = lookUp(holder.inlinePolicies, name);
   if (document !== undefined) return document;
   throw new QueryError('NoSuchEntity', `The policy with name ${name} cannot be found.`);
 }

@@ -86,11 +86,13 @@ export function withHeaderParameters(received: Headers, query: Query): Headers {
  *   end the header in an answer that repeats it.
  */
 export function headerText(name: string, value: string): string {
-  if (
-    !/^[!#$%&'*+.^_`|~0-9a-z-]+$/.test(name) ||
-    /[\u0000-\u0008\u000a-\u001f\u007f]/.test(value)
-  ) {
-    throw invalidArgument('This cannot be a header', name, value);
-  }
+  if (!isHeader(name, value)) throw invalidArgument('This cannot be a header', name, value);
   return Buffer.from(value.trim(), 'utf8').toString('latin1');
+}
+
+/** True for a lower-case token and a value without control characters (RFC 9110, section 5). */
+export function isHeader(name: string, value: string): boolean {
+  return (
+    /^[!#$%&'*+.^_`|~0-9a-z-]+$/.test(name) && !/[\u0000-\u0008\u000a-\u001f\u007f]/.test(value)
+  );
 }

@@ -115,12 +115,11 @@ export function checkTagCount(count: number, { tagsMax, message }: TagLimit): vo
   if (count > tagsMax) throw new S3Error('BadRequest', {}, { message });
 }
 
-function checkedTags(tags: readonly Tag[], limit: TagLimit): ObjectTags {
+/** @throws S3Error InvalidTag, BadRequest */
+export function checkedTags(tags: readonly Tag[], limit: TagLimit): ObjectTags {
   checkTagCount(tags.length, limit);
   for (const [key, value] of tags) {
-    // A record cannot have the key `__proto__`. Refusing it is better than changing it.
-    const isKey = key !== '' && key !== '__proto__' && isShort(key, KEY_LENGTH_MAX);
-    if (!isKey || !ALLOWED.test(key)) {
+    if (key === '' || !isShort(key, KEY_LENGTH_MAX) || !ALLOWED.test(key)) {
       throw invalidTag('The TagKey you have provided is invalid', { TagKey: key });
     }
     if (key.toLowerCase().startsWith(RESERVED_PREFIX)) {

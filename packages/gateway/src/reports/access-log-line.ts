@@ -3,6 +3,7 @@
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/LogFormat.html
  */
+import { lookUp } from '@azimuth/common';
 import type { BucketRecord, VersionEvent, VersionEventKind } from '@azimuth/proto';
 
 import type { TouchedObject } from '../message/request-notes';
@@ -161,7 +162,7 @@ export function entryOfEvent({
   const operations: Partial<Record<VersionEventKind, string>> = {
     deleted: 'S3.EXPIRE.OBJECT',
     'marker-created': 'S3.CREATE.DELETEMARKER',
-    transitioned: `S3.TRANSITION${TRANSITIONS[details?.storageClass ?? ''] ?? ''}.OBJECT`,
+    transitioned: `S3.TRANSITION${lookUp(TRANSITIONS, details?.storageClass ?? '') ?? ''}.OBJECT`,
   };
   const operation = operations[event];
   if (cause !== 'lifecycle' || operation === undefined) return null;

@@ -1,6 +1,7 @@
 /** Judges the facts of a bucket, by good practice and by the operator's baseline. Pure. */
 import { exceedsQuota, SSE_ALGORITHMS } from '@azimuth/bucket-rules';
 import type { Quota } from '@azimuth/bucket-rules';
+import { lookUp } from '@azimuth/common';
 import type { MeteredUsage } from '@azimuth/proto';
 import * as z from 'zod';
 
@@ -172,7 +173,7 @@ const CHECKS: Readonly<
     return [
       'critical',
       `the state of its KMS key is ${state}`,
-      mends[state] ?? MENDS.encryption(name, 'SSE-KMS'),
+      lookUp(mends, state) ?? MENDS.encryption(name, 'SSE-KMS'),
     ];
   },
   durability: ({ durability }) =>

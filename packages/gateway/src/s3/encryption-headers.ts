@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 
 import { encryptionOf, modeOfAlgorithm, SSE_ALGORITHMS } from '@azimuth/bucket-rules';
 import type { BucketEncryption } from '@azimuth/bucket-rules';
+import { dictionaryOf } from '@azimuth/common';
 import type { EncryptionContext } from '@azimuth/encryption';
 import { usesKms } from '@azimuth/proto';
 import type { BucketRecord, VersionEncryption } from '@azimuth/proto';
@@ -22,7 +23,7 @@ export const SOURCE_CUSTOMER = 'x-amz-copy-source-server-side-encryption-custome
 const KEY_BYTES = 32;
 const CONTEXT_LENGTH_MAX = 2_048;
 const WITH_CUSTOMER_KEYS = 'Requests specifying Server Side Encryption with Customer provided keys';
-const contextSchema = z.record(z.string(), z.string());
+const contextSchema = dictionaryOf(z.string(), z.string());
 
 type SecuredHeaders = Pick<S3Request, 'headers' | 'isSecure'>;
 

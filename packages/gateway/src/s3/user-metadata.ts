@@ -20,8 +20,7 @@ export function parseUserMetadata(headers: Headers): VersionAttributes['userMeta
   for (const [name, value] of headers) {
     if (!name.startsWith(METADATA_PREFIX)) continue;
     const key = name.slice(METADATA_PREFIX.length);
-    // A record cannot have the key `__proto__`. Refusing it is better than changing it.
-    if (key === '' || key === '__proto__') {
+    if (key === '') {
       throw invalidArgument('The name of this metadata header is not supported', name, value);
     }
     sizeBytes += key.length + value.length;

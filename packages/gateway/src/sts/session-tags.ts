@@ -1,3 +1,4 @@
+import { dictionaryOf } from '@azimuth/common';
 import * as z from 'zod';
 
 import type { Conditions } from '../auth/authorize';
@@ -32,13 +33,13 @@ const tagKeys = z.union([z.string().transform((key) => [key]), z.array(z.string(
 const claimsSchema = z.object({
   [CLAIM]: z
     .object({
-      principal_tags: z.record(z.string(), tagValue).default({}),
+      principal_tags: dictionaryOf(z.string(), tagValue).default({}),
       transitive_tag_keys: tagKeys.default([]),
     })
     .default({ principal_tags: {}, transitive_tag_keys: [] }),
   [FLAT_TRANSITIVE]: tagKeys.default([]),
 });
-const flatTagsSchema = z.record(z.string(), tagValue);
+const flatTagsSchema = dictionaryOf(z.string(), tagValue);
 
 /**
  * Returns the tags of a verified token. One claim contains all of them, or each tag has its own

@@ -160,12 +160,6 @@ describe('object tags', () => {
       'The TagValue you have provided is invalid',
     ],
     [
-      'a key that no record holds',
-      taggingOf(['__proto__', 'v']),
-      'InvalidTag',
-      'The TagKey you have provided is invalid',
-    ],
-    [
       'a tag without value',
       '<Tagging><TagSet><Tag><Key>a</Key></Tag></TagSet></Tagging>',
       'MalformedXML',

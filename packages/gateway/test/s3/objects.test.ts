@@ -100,7 +100,7 @@ describe('PutObject and GetObject', () => {
     ['x-amz-object-lock-legal-hold', 'ON', 400, 'InvalidRequest'],
     ['x-amz-storage-class', 'standard', 400, 'InvalidStorageClass'],
     ['x-amz-acl', 'public-read', 400, 'AccessControlListNotSupported'],
-    ['x-amz-meta-__proto__', 'x', 400, 'InvalidArgument'],
+    ['x-amz-meta-__proto__', 'x', 200, null],
     ['x-amz-meta-', 'x', 400, 'InvalidArgument'],
     ['x-amz-grant-read', `id="${STRANGER.canonicalId}"`, 400, 'InvalidArgument'],
     ['x-amz-grant-read', `id="${OWNER.canonicalId}"`, 400, 'AccessControlListNotSupported'],

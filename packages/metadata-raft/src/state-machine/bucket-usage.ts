@@ -16,13 +16,22 @@ export interface BucketUsage {
   readonly uploads: number;
   /** The latest `ReplicaOrigin.completeMs` of each region that sends replicas. */
   readonly recoveryPoints: RecoveryPoints;
+  /** The latest time in the order of a version that was deleted by its id (O2). */
+  readonly deletedMs: number;
   /** A command starts it, so that all replicas begin to count at the same entry. */
   readonly meter?: Meter | undefined;
 }
 
 type RecoveryPoints = readonly (readonly [region: string, completeMs: number])[];
+type UsageFields = [number, number, number, RecoveryPoints, number, Meter?];
 
-const UNUSED: BucketUsage = { fenceMark: 0, versions: 0, uploads: 0, recoveryPoints: [] };
+const UNUSED: BucketUsage = {
+  fenceMark: 0,
+  versions: 0,
+  uploads: 0,
+  recoveryPoints: [],
+  deletedMs: 0,
+};
 const REGIONS_MAX = 16;
 
 interface UsageChange {
@@ -92,6 +101,7 @@ export class BucketUsageStore {
       return;
     this.#write(bucketId, {
       fenceMark: usage.fenceMark,
+      deletedMs: usage.deletedMs,
       versions: usage.versions + (change.versions ?? 0),
       uploads: usage.uploads + (change.uploads ?? 0),
       recoveryPoints: withRecoveryPoint(usage.recoveryPoints, change.replica),
@@ -99,11 +109,15 @@ export class BucketUsageStore {
     });
   }
 
+  noteDeletion(bucketId: string, orderTimeMs: number): void {
+    const usage = this.read(bucketId);
+    if (orderTimeMs > usage.deletedMs) this.#write(bucketId, { ...usage, deletedMs: orderTimeMs });
+  }
+
   #write(bucketId: string, usage: BucketUsage): void {
-    const { fenceMark, versions, uploads, recoveryPoints, meter } = usage;
-    const fields: unknown[] = [fenceMark, versions, uploads];
-    if (meter !== undefined) fields.push(recoveryPoints, meter);
-    else if (recoveryPoints.length > 0) fields.push(recoveryPoints);
+    const { fenceMark, versions, uploads, recoveryPoints, deletedMs, meter } = usage;
+    const fields: UsageFields = [fenceMark, versions, uploads, recoveryPoints, deletedMs];
+    if (meter !== undefined) fields.push(meter);
     this.#last = { bucketId, usage };
     this.#records.put(this.#keyOf(bucketId), encodeRecord(fields));
   }
@@ -131,7 +145,7 @@ function meterOf({ meter, versions, uploads }: BucketUsage): Meter {
 }
 
 export function decodeUsage(content: Buffer): BucketUsage {
-  const fields = decodeRecord(content) as [number, number, number, RecoveryPoints?, Meter?];
-  const [fenceMark, versions, uploads, recoveryPoints = [], meter] = fields;
-  return { fenceMark, versions, uploads, recoveryPoints, meter };
+  const fields = decodeRecord(content) as UsageFields;
+  const [fenceMark, versions, uploads, recoveryPoints, deletedMs, meter] = fields;
+  return { fenceMark, versions, uploads, recoveryPoints, deletedMs, meter };
 }

@@ -5,44 +5,55 @@ import {
   STORAGE_CLASSES,
 } from '@azimuth/bucket-rules';
 import { SHARDS_PER_BLOB_MAX } from '@azimuth/placement';
-import type { Command, IndexCommandName, RootCommandName, VersionAttributes } from '@azimuth/proto';
+import type { IndexCommandName, RootCommandName, VersionAttributes } from '@azimuth/proto';
 import {
   ACCESS_TIERS,
   ATTRIBUTE_CHECKS,
   COMMAND_VERSION,
+  hasOnly,
   isAttributeChange,
   isBlobId,
+  isName,
+  isText,
+  isTextUpTo,
   RESTORE_TIERS,
   RETENTION_MODES,
   WALK_PURPOSES,
 } from '@azimuth/proto';
-import { StoreError } from '@azimuth/common';
+import { dictionaryOf, lookUp, StoreError } from '@azimuth/common';
 import * as z from 'zod';
 
 import { identityChange } from './identity-schema';
-import { isCount, isHexId, isObjectKey, isPlainCommit, isStream } from './plain-commit';
+import {
+  isCount,
+  isHexId,
+  isInlineBytes,
+  isObjectKey,
+  isPlainCommit,
+  isStream,
+} from './plain-commit';
 
 /**
  * The schema of every command, checked before the command is logged. Every replica applies a logged
  * command, today and at every replay, so a logged command must never be able to stop a replica.
+ * Each field has a limit, and a field that the schema does not know is refused.
  */
-const TEXT_LENGTH_MAX = 8_192;
 const PART_NUMBER_MAX = 10_000;
 /** S3 allows 20 KiB for the largest kind of document, and a thousand rules for another kind. */
 const DOCUMENT_LENGTH_MAX = 256 * 1024;
 const IDENTITY_CHANGES_MAX = 1_000;
 
 const hexId = z.string().regex(/^[0-9a-f]{32}$/);
-const name = z.string().min(1).max(256);
-const text = z.string().max(TEXT_LENGTH_MAX);
+const name = z.custom<string>(isName);
+const text = z.custom<string>(isText);
 const count = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
 // Plain functions for the fields of every commit: Zod needed half the time of the check for
 // them.
 const key = z.custom<string>(isObjectKey);
 const uploadId = z.string().regex(/^[\x21-\x7e]{1,128}$/);
 const blobId = z.string().refine(isBlobId);
-const bytes = z.instanceof(Uint8Array);
-const document = z.string().max(DOCUMENT_LENGTH_MAX);
+const bytes = z.custom(isInlineBytes);
+const document = z.custom<string>((value) => isTextUpTo(value, DOCUMENT_LENGTH_MAX));
 
 const attributes = Object.fromEntries(
   Object.entries(ATTRIBUTE_CHECKS).map(([field, isValid]) => {
@@ -51,7 +62,9 @@ const attributes = Object.fromEntries(
   }),
 ) as unknown as Readonly<Record<keyof VersionAttributes, z.ZodType>>;
 const { owner, tags, acl, replica, replication, retention, legalHold } = attributes;
-const defaultRetention = z.object({ mode: z.enum(RETENTION_MODES), periodMs: count }).optional();
+const defaultRetention = z
+  .strictObject({ mode: z.enum(RETENTION_MODES), periodMs: count })
+  .optional();
 const states = z.custom((value) => value !== undefined && ATTRIBUTE_CHECKS.replication(value));
 
 const versioning = z.enum(['unversioned', 'enabled', 'suspended']);
@@ -68,9 +81,9 @@ const checksumAlgorithm = z.enum([
   'XXHASH128',
 ]);
 const checksumType = z.enum(['FULL_OBJECT', 'COMPOSITE']);
-const checksum = z.object({ algorithm: checksumAlgorithm, type: checksumType, value: text });
+const checksum = z.strictObject({ algorithm: checksumAlgorithm, type: checksumType, value: text });
 const profile = z
-  .object({ k: z.number().int().min(1), m: z.number().int().min(0) })
+  .strictObject({ k: z.number().int().min(1), m: z.number().int().min(0) })
   .refine(({ k, m }) => k + m <= SHARDS_PER_BLOB_MAX);
 const shardIndexes = z
   .array(
@@ -82,7 +95,7 @@ const shardIndexes = z
   )
   .max(SHARDS_PER_BLOB_MAX);
 
-const blob = z.object({
+const blob = z.strictObject({
   blobId,
   pgId: count,
   sizeBytes: count,
@@ -91,15 +104,15 @@ const blob = z.object({
   isReduced: z.boolean(),
   plainBytes: count.optional(),
 });
-const missing = z.object({ blobId, shardIndexes });
-const data = z.object({
+const missing = z.strictObject({ blobId, shardIndexes });
+const data = z.strictObject({
   streams: z.array(z.custom(isStream)).max(PART_NUMBER_MAX).optional(),
   inline: bytes.nullable(),
   blobs: z.array(blob).max(PART_NUMBER_MAX),
   missing: z.array(missing).max(PART_NUMBER_MAX),
   mapVersion: count.optional(),
 });
-const draft = z.object({
+const draft = z.strictObject({
   key,
   sizeBytes: count,
   etag: text,
@@ -107,24 +120,27 @@ const draft = z.object({
   ...attributes,
 });
 const etags = z.array(text).max(1_000).nullable();
-const precondition = z.object({ ifMatch: etags, ifNoneMatch: etags }).nullable();
+const precondition = z.strictObject({ ifMatch: etags, ifNoneMatch: etags }).nullable();
 const address = { bucketId: hexId, key };
 const decided = {
   request: z
     .strictObject({ operation: name, requestId: name, principalId: text, sourceIp: text })
     .optional(),
-  actor: z.object({ name: text, bypassesGovernance: z.boolean() }).optional(),
-  decidedOn: z.object({ isDeleteMarker: z.boolean(), owner, tags, acl }).nullable().optional(),
+  actor: z.strictObject({ name: text, bypassesGovernance: z.boolean() }).optional(),
+  decidedOn: z
+    .strictObject({ isDeleteMarker: z.boolean(), owner, tags, acl })
+    .nullable()
+    .optional(),
 };
 
 const diskState = z.enum(['online', 'full', 'fenced', 'lost']);
-const disk = z.object({
+const disk = z.strictObject({
   diskId: name,
   capacityBytes: count,
   state: diskState,
   pool: name.optional(),
 });
-const node = z.object({
+const node = z.strictObject({
   nodeId: name,
   zone: name,
   host: name,
@@ -133,7 +149,7 @@ const node = z.object({
   adminPort: count,
   incarnation: name,
 });
-const settings = z.object({
+const settings = z.strictObject({
   clusterId: name,
   region: name,
   zones: z.array(name).max(64),
@@ -148,7 +164,7 @@ const settings = z.object({
   canGrow: z.boolean().optional(),
   applyVersion: count.optional(),
 });
-const group = z.object({
+const group = z.strictObject({
   profile,
   slots: z.array(name).max(SHARDS_PER_BLOB_MAX),
   isReduced: z.boolean(),
@@ -163,7 +179,7 @@ const metadataAddress = {
   host: name,
   port: z.number().int().min(1).max(65_535),
 };
-const metadataNode = z.object({
+const metadataNode = z.strictObject({
   ...metadataAddress,
   incarnation: name.nullable(),
   state: z.enum(['voter', 'joining', 'leaving']),
@@ -173,7 +189,7 @@ const intentScope = z.enum(['disk', 'node', 'zone']);
 const intentKind = z.enum(['drain', 'replace', 'retire', 'maintenance']);
 /** Far more than anyone changes at a time. Every answer to a first watch contains all of them. */
 const INTENTS_MAX = 1_000;
-const slotMove = z.object({ pgId: count, slot: count, targetDiskId: name });
+const slotMove = z.strictObject({ pgId: count, slot: count, targetDiskId: name });
 
 const regionMode = z.enum(['active', 'passive']);
 const storageClass = z.enum([...STORAGE_CLASSES.keys()]);
@@ -181,15 +197,15 @@ const restoreTier = z.enum(RESTORE_TIERS);
 const RESTORE_DELAY_MS_MAX = 7 * DAY_MS;
 
 const ROOT_ARGS: Readonly<Record<RootCommandName, z.ZodType>> = {
-  InitializeCluster: z.object({ settings }),
-  CreateBucket: z.object({
+  InitializeCluster: z.strictObject({ settings }),
+  CreateBucket: z.strictObject({
     name,
     bucketId: hexId,
     owner: text,
     versioning,
-    configurations: z.record(name, document),
+    configurations: dictionaryOf(name, document),
   }),
-  SetBucketConfiguration: z.object({
+  SetBucketConfiguration: z.strictObject({
     name,
     bucketId: hexId,
     configuration: name,
@@ -197,62 +213,66 @@ const ROOT_ARGS: Readonly<Record<RootCommandName, z.ZodType>> = {
     expected: document.nullable().optional(),
     versioning: versioning.optional(),
   }),
-  CommitIdentities: z.object({
+  CommitIdentities: z.strictObject({
     expectedRevision: count,
     changes: z.array(identityChange).max(IDENTITY_CHANGES_MAX),
   }),
-  SetBucketVersioning: z.object({
+  SetBucketVersioning: z.strictObject({
     name,
     bucketId: hexId.optional(),
     versioning,
     without: z.array(name).max(10).optional(),
   }),
   MarkBucketDeleting: z.discriminatedUnion('isDeleting', [
-    z.object({ name, bucketId: hexId, isDeleting: z.literal(true) }),
-    z.object({ name, bucketId: hexId, isDeleting: z.literal(false), mark: count }),
+    z.strictObject({ name, bucketId: hexId, isDeleting: z.literal(true) }),
+    z.strictObject({ name, bucketId: hexId, isDeleting: z.literal(false), mark: count }),
   ]),
-  RemoveBucket: z.object({ name, bucketId: hexId, mark: count }),
-  RegisterNode: z.object({ node, disks: z.array(disk).max(1_000) }),
-  SetNodeState: z.object({ nodeId: name, incarnation: name, state: z.enum(['up', 'down']) }),
-  SetDiskState: z.object({ diskId: name, state: diskState }),
-  OpenGroups: z.object({ groups: z.array(group).max(1_000) }),
-  SealGroup: z.object({ pgId: count, isSealed: z.boolean() }),
+  RemoveBucket: z.strictObject({ name, bucketId: hexId, mark: count }),
+  RegisterNode: z.strictObject({ node, disks: z.array(disk).max(1_000) }),
+  SetNodeState: z.strictObject({ nodeId: name, incarnation: name, state: z.enum(['up', 'down']) }),
+  SetDiskState: z.strictObject({ diskId: name, state: diskState }),
+  OpenGroups: z.strictObject({ groups: z.array(group).max(1_000) }),
+  SealGroup: z.strictObject({ pgId: count, isSealed: z.boolean() }),
   BeginBackfill: slotMove,
   FinishBackfill: slotMove,
-  RemoveGroup: z.object({ pgId: count }),
-  SetIntent: z.object({
+  RemoveGroup: z.strictObject({ pgId: count }),
+  SetIntent: z.strictObject({
     scope: intentScope,
     name,
     kind: intentKind.nullable(),
     others: z.array(z.string().max(300)).max(INTENTS_MAX),
   }),
-  ConfirmEmptied: z.object({ pgId: count }),
-  ConfirmDrained: z.object({ diskId: name }),
-  RemoveDisk: z.object({ diskId: name }),
-  RemoveNode: z.object({ nodeId: name }),
-  AddZone: z.object({ zone: name }),
-  RemoveZone: z.object({ zone: name }),
-  ChangeMetadataNodes: z.object({
+  ConfirmEmptied: z.strictObject({ pgId: count }),
+  ConfirmDrained: z.strictObject({ diskId: name }),
+  RemoveDisk: z.strictObject({ diskId: name }),
+  RemoveNode: z.strictObject({ nodeId: name }),
+  AddZone: z.strictObject({ zone: name }),
+  RemoveZone: z.strictObject({ zone: name }),
+  ChangeMetadataNodes: z.strictObject({
     expected: z.array(metadataNode).max(METADATA_NODES_MAX),
     put: z.array(metadataNode).max(METADATA_NODES_MAX),
     remove: z.array(name).max(METADATA_NODES_MAX),
   }),
-  RegisterMetadataNode: z.object({
+  RegisterMetadataNode: z.strictObject({
     ...metadataAddress,
     incarnation: name,
     isRejoining: z.boolean(),
   }),
-  SetStorageClass: z.object({
+  SetStorageClass: z.strictObject({
     storageClass,
-    placement: z.object({ profile, pool: name.optional() }).optional(),
+    placement: z.strictObject({ profile, pool: name.optional() }).optional(),
     restoreSeconds: z
       .partialRecord(restoreTier, count.max(RESTORE_DELAY_MS_MAX / 1_000))
       .optional(),
   }),
-  SetRegionMode: z.object({ mode: regionMode, expectedEpoch: count }),
-  AcquireLease: z.object({ name, holder: name, ttlMs: z.number().int().min(1).max(3_600_000) }),
-  ReportRepair: z.object({
-    report: z.object({
+  SetRegionMode: z.strictObject({ mode: regionMode, expectedEpoch: count }),
+  AcquireLease: z.strictObject({
+    name,
+    holder: name,
+    ttlMs: z.number().int().min(1).max(3_600_000),
+  }),
+  ReportRepair: z.strictObject({
+    report: z.strictObject({
       holder: name,
       shardsToDo: count,
       bytesToDo: count,
@@ -260,7 +280,7 @@ const ROOT_ARGS: Readonly<Record<RootCommandName, z.ZodType>> = {
       groupsUnproven: count,
       blobsAtRisk: z.array(count).max(32),
       census: z
-        .object({
+        .strictObject({
           startedMs: count,
           finishedMs: count.nullable(),
           groupsTotal: count,
@@ -272,16 +292,16 @@ const ROOT_ARGS: Readonly<Record<RootCommandName, z.ZodType>> = {
         .nullable(),
     }),
   }),
-  RequestCensus: z.object({}),
-  RaiseApplyVersion: z.object({ applyVersion: count }),
-  SetDocument: z.object({
-    name: text.min(1),
+  RequestCensus: z.strictObject({}),
+  RaiseApplyVersion: z.strictObject({ applyVersion: count }),
+  SetDocument: z.strictObject({
+    name: text.refine((value) => value !== ''),
     document: document.nullable(),
     expected: document.nullable(),
     account: name.optional(),
   }),
-  BeginWalk: z.object({ bucket: name, bucketId: hexId, purpose: z.enum(WALK_PURPOSES) }),
-  SaveWalk: z.object({
+  BeginWalk: z.strictObject({ bucket: name, bucketId: hexId, purpose: z.enum(WALK_PURPOSES) }),
+  SaveWalk: z.strictObject({
     bucketId: hexId,
     purpose: z.enum(WALK_PURPOSES),
     revision: count,
@@ -292,7 +312,7 @@ const ROOT_ARGS: Readonly<Record<RootCommandName, z.ZodType>> = {
 };
 
 const INDEX_ARGS: Readonly<Record<IndexCommandName, z.ZodType>> = {
-  CommitVersion: z.object({
+  CommitVersion: z.strictObject({
     ...address,
     ...decided,
     versioning,
@@ -301,46 +321,48 @@ const INDEX_ARGS: Readonly<Record<IndexCommandName, z.ZodType>> = {
     data,
     precondition,
   }),
-  DeleteVersion: z.object({
+  DeleteVersion: z.strictObject({
     ...address,
     ...decided,
     versioning,
     versionId: text.nullable(),
     owner: text,
     precondition,
-    marker: z.object({ replica, replication }).optional(),
+    marker: z.strictObject({ replica, replication }).optional(),
   }),
-  UpdateVersion: z.object({
+  UpdateVersion: z.strictObject({
     ...address,
     ...decided,
     versionId: text.nullable(),
     sequence: count.optional(),
     change: z.union([name, z.custom(isAttributeChange)]).optional(),
     replicaCopies: replication,
-    replication: z.object({ states, changedMs: count, changedRegion: name.optional() }).optional(),
+    replication: z
+      .strictObject({ states, changedMs: count, changedRegion: name.optional() })
+      .optional(),
     tags: tags.optional(),
     acl: acl.optional(),
     retention: retention.nullable().optional(),
     isHeld: z.boolean().optional(),
-    remoteLock: z.object({ retention, legalHold }).optional(),
+    remoteLock: z.strictObject({ retention, legalHold }).optional(),
   }),
-  ApplyLifecycle: z.object({
+  ApplyLifecycle: z.strictObject({
     ...address,
     versionId: text,
     versioning,
     stamp: text,
     dueMs: z.number(),
     effect: z.discriminatedUnion('kind', [
-      z.object({ kind: z.enum(['delete', 'add-marker']) }),
-      z.object({
+      z.strictObject({ kind: z.enum(['delete', 'add-marker']) }),
+      z.strictObject({
         kind: z.literal('transition'),
         storageClass,
         accessTier: z.enum(ACCESS_TIERS).optional(),
       }),
     ]),
     condition: z.discriminatedUnion('place', [
-      z.object({ place: z.enum(['any', 'current', 'only']) }),
-      z.object({
+      z.strictObject({ place: z.enum(['any', 'current', 'only']) }),
+      z.strictObject({
         place: z.literal('noncurrent'),
         sinceMsMax: z.number(),
         newerMin: count.max(NEWER_VERSIONS_MAX),
@@ -348,7 +370,7 @@ const INDEX_ARGS: Readonly<Record<IndexCommandName, z.ZodType>> = {
     ]),
     data: data.nullable(),
   }),
-  RestoreVersion: z.object({
+  RestoreVersion: z.strictObject({
     ...address,
     ...decided,
     versionId: text.nullable(),
@@ -358,7 +380,7 @@ const INDEX_ARGS: Readonly<Record<IndexCommandName, z.ZodType>> = {
     days: count.max(RESTORE_DAYS_MAX),
     dayMs: count.min(1).max(DAY_MS),
   }),
-  SetEncryption: z.object({
+  SetEncryption: z.strictObject({
     ...address,
     versionId: text,
     stamp: text,
@@ -366,24 +388,26 @@ const INDEX_ARGS: Readonly<Record<IndexCommandName, z.ZodType>> = {
     encryption: attributes.encryption.nonoptional(),
     data: data.nullable(),
   }),
-  SettleRestore: z.object({ ...address, versionId: text }),
-  NoteAccess: z.object({ ...address, versionId: text }),
-  CreateUpload: z.object({
-    upload: z.object({
+  SettleRestore: z.strictObject({ ...address, versionId: text }),
+  NoteAccess: z.strictObject({ ...address, versionId: text }),
+  CreateUpload: z.strictObject({
+    upload: z.strictObject({
       ...address,
       uploadId,
       initiator: text.optional(),
       initiatorId: text.optional(),
       checksumAlgorithm: checksumAlgorithm.nullable(),
       checksumType: checksumType.nullable(),
-      whole: z.object({ sizeBytes: count, etag: text, checksum: checksum.nullable() }).optional(),
+      whole: z
+        .strictObject({ sizeBytes: count, etag: text, checksum: checksum.nullable() })
+        .optional(),
       ...attributes,
     }),
   }),
-  CommitPart: z.object({
+  CommitPart: z.strictObject({
     ...address,
     uploadId,
-    part: z.object({
+    part: z.strictObject({
       partNumber: z.number().int().min(1).max(PART_NUMBER_MAX),
       etag: text,
       sizeBytes: count,
@@ -391,37 +415,39 @@ const INDEX_ARGS: Readonly<Record<IndexCommandName, z.ZodType>> = {
     }),
     data,
   }),
-  CompleteUpload: z.object({
+  CompleteUpload: z.strictObject({
     ...address,
     ...decided,
     uploadId,
     versioning,
     draft,
     defaultRetention,
-    parts: z.array(z.object({ partNumber: z.number().int(), etag: text })).max(PART_NUMBER_MAX),
+    parts: z
+      .array(z.strictObject({ partNumber: z.number().int(), etag: text }))
+      .max(PART_NUMBER_MAX),
     precondition,
   }),
-  AbortUpload: z.object({ ...address, uploadId }),
-  FenceBucket: z.object({ bucketId: hexId, isFenced: z.boolean(), mark: count }),
-  FenceGroup: z.object({ pgId: count, mapVersion: count }),
-  FenceRegion: z.object({ mode: regionMode, epoch: count }),
-  SetEventConsumer: z.object({
+  AbortUpload: z.strictObject({ ...address, uploadId }),
+  FenceBucket: z.strictObject({ bucketId: hexId, isFenced: z.boolean(), mark: count }),
+  FenceGroup: z.strictObject({ pgId: count, mapVersion: count }),
+  FenceRegion: z.strictObject({ mode: regionMode, epoch: count }),
+  SetEventConsumer: z.strictObject({
     bucketId: hexId,
     consumer: name,
     isActive: z.boolean(),
     owner: name.optional(),
   }),
-  AdvanceEventConsumer: z.object({ bucketId: hexId, consumer: name, position: count }),
-  StartMeter: z.object({ bucketId: hexId }),
-  CorrectMeter: z.object({ bucketId: hexId, revision: count, bytes: z.int() }),
-  ReserveRoom: z.object({
+  AdvanceEventConsumer: z.strictObject({ bucketId: hexId, consumer: name, position: count }),
+  StartMeter: z.strictObject({ bucketId: hexId }),
+  CorrectMeter: z.strictObject({ bucketId: hexId, revision: count, bytes: z.int() }),
+  ReserveRoom: z.strictObject({
     bucketId: hexId,
     id: name,
-    amount: z.object({ bytes: count, versions: count }).nullable(),
+    amount: z.strictObject({ bytes: count, versions: count }).nullable(),
   }),
-  AcknowledgeOutbox: z.object({ ids: z.array(name).max(10_000) }),
-  ReportMissingShards: z.object({ missing: z.array(missing).max(10_000) }),
-  ReplaceBlob: z.object({
+  AcknowledgeOutbox: z.strictObject({ ids: z.array(name).max(10_000) }),
+  ReportMissingShards: z.strictObject({ missing: z.array(missing).max(10_000) }),
+  ReplaceBlob: z.strictObject({
     oldBlobId: blobId,
     blob,
     missing: z.array(missing).max(32),
@@ -429,12 +455,14 @@ const INDEX_ARGS: Readonly<Record<IndexCommandName, z.ZodType>> = {
   }),
 };
 
-const envelope = z.object({
+const envelope = z.strictObject({
   version: z.literal(COMMAND_VERSION),
   name: z.string(),
   commandId: hexId,
   issuedMs: count,
+  args: z.unknown(),
 });
+const ENVELOPE_FIELDS = Object.keys(envelope.shape);
 
 /**
  * Checks a command before it is logged.
@@ -445,8 +473,7 @@ export function checkCommand(kind: 'root' | 'index', command: unknown): void {
   if (!isEnvelope(command)) checkShape(envelope, command);
   const { name: commandName, args } = command as { name: string; args?: unknown };
   if (kind === 'index' && commandName === 'CommitVersion' && isPlainCommit(args)) return;
-  const schemas: Readonly<Record<string, z.ZodType>> = kind === 'root' ? ROOT_ARGS : INDEX_ARGS;
-  const schema = Object.hasOwn(schemas, commandName) ? schemas[commandName] : undefined;
+  const schema = lookUp<z.ZodType>(kind === 'root' ? ROOT_ARGS : INDEX_ARGS, commandName);
   if (schema === undefined) throw new StoreError('INVALID_ARGUMENT', { command: commandName });
   checkShape(schema, args);
 }
@@ -455,13 +482,12 @@ export function checkCommand(kind: 'root' | 'index', command: unknown): void {
  * Checks the envelope without Zod. A refused envelope then goes through the schema for the reason.
  */
 function isEnvelope(command: unknown): boolean {
-  if (typeof command !== 'object' || command === null) return false;
-  const fields = command as Readonly<Partial<Record<keyof Command, unknown>>>;
   return (
-    fields.version === COMMAND_VERSION &&
-    typeof fields.name === 'string' &&
-    isHexId(fields.commandId) &&
-    isCount(fields.issuedMs)
+    hasOnly(command, ENVELOPE_FIELDS) &&
+    command['version'] === COMMAND_VERSION &&
+    typeof command['name'] === 'string' &&
+    isHexId(command['commandId']) &&
+    isCount(command['issuedMs'])
   );
 }
 

@@ -1,3 +1,4 @@
+import { lookUp } from '@azimuth/common';
 import type { CopyBacklog, PendingCopy } from '@azimuth/proto';
 
 import { CopyCounts } from './copy-counts';
@@ -43,7 +44,7 @@ async function oldestPending(
     for (const { key, versionId, sequence, timeMs: sinceMs } of page) {
       const head = versions.find(addressOf({ bucketId, key }), versionId)?.head;
       if (head?.sequence !== sequence) continue;
-      const isPending = head.replication?.[destination]?.status === 'PENDING';
+      const isPending = lookUp(head.replication, destination)?.status === 'PENDING';
       if (isPending) return { destination, key, versionId, sinceMs };
     }
     const last = page.at(-1);

@@ -19,7 +19,6 @@ export const COUNTER_NAMES = [
   'ledgerPageTail',
   'deletedReplicaHead',
   'deletedReplicaTail',
-  'deletedMs',
   'lockDecisions',
   'earlyDeletes',
 ] as const;

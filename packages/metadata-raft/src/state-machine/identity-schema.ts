@@ -1,5 +1,6 @@
-import type { IdentityChange, IdentityKind } from '@azimuth/proto';
-import { IDENTITY_KINDS } from '@azimuth/proto';
+import { dictionaryOf } from '@azimuth/common';
+import type { IdentityKind } from '@azimuth/proto';
+import { IDENTITY_KINDS, isText, isTextUpTo } from '@azimuth/proto';
 import * as z from 'zod';
 
 /**
@@ -7,7 +8,6 @@ import * as z from 'zod';
  * policy.
  */
 const NAME_LENGTH_MAX = 512;
-const TEXT_LENGTH_MAX = 8_192;
 /**
  * IAM's limits for a holder are 6,144 to 10,240 characters, so a single document is never larger.
  */
@@ -16,24 +16,24 @@ const LIST_LENGTH_MAX = 1_000;
 const POLICY_VERSIONS_MAX = 5;
 
 const sealed = z.string().min(1).max(4_096);
-const name = z.string().min(1).max(NAME_LENGTH_MAX);
-const text = z.string().max(TEXT_LENGTH_MAX);
-const document = z.string().max(DOCUMENT_LENGTH_MAX);
+const name = z.custom<string>((value) => value !== '' && isTextUpTo(value, NAME_LENGTH_MAX));
+const text = z.custom<string>(isText);
+const document = z.custom<string>((value) => isTextUpTo(value, DOCUMENT_LENGTH_MAX));
 const count = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
 const names = z.array(name).max(LIST_LENGTH_MAX);
-const tags = z.record(text, text);
+const tags = dictionaryOf(text, text);
 
 const holder = {
   accountId: name,
   path: text,
   createdMs: count,
   isDeclared: z.boolean(),
-  inlinePolicies: z.record(name, document),
+  inlinePolicies: dictionaryOf(name, document),
   attachedPolicyArns: names,
 };
 
 const RECORDS: Readonly<Record<IdentityKind, z.ZodType>> = {
-  account: z.object({
+  account: z.strictObject({
     accountId: name,
     canonicalId: name,
     displayName: text,
@@ -42,7 +42,7 @@ const RECORDS: Readonly<Record<IdentityKind, z.ZodType>> = {
     isDeclared: z.boolean(),
     publicAccessBlock: document.nullable(),
   }),
-  user: z.object({
+  user: z.strictObject({
     ...holder,
     userName: name,
     userId: name,
@@ -50,8 +50,8 @@ const RECORDS: Readonly<Record<IdentityKind, z.ZodType>> = {
     permissionsBoundaryArn: text.nullable(),
     tags,
   }),
-  group: z.object({ ...holder, groupName: name, groupId: name }),
-  role: z.object({
+  group: z.strictObject({ ...holder, groupName: name, groupId: name }),
+  role: z.strictObject({
     ...holder,
     roleName: name,
     roleId: name,
@@ -62,7 +62,7 @@ const RECORDS: Readonly<Record<IdentityKind, z.ZodType>> = {
     permissionsBoundaryArn: text.nullable(),
     tags,
   }),
-  policy: z.object({
+  policy: z.strictObject({
     accountId: name,
     policyName: name,
     policyId: name,
@@ -73,11 +73,11 @@ const RECORDS: Readonly<Record<IdentityKind, z.ZodType>> = {
     isDeclared: z.boolean(),
     defaultVersionId: name,
     versions: z
-      .array(z.object({ versionId: name, document, createdMs: count }))
+      .array(z.strictObject({ versionId: name, document, createdMs: count }))
       .max(POLICY_VERSIONS_MAX),
     tags,
   }),
-  'access-key': z.object({
+  'access-key': z.strictObject({
     accessKeyId: name,
     sealedSecretKey: sealed,
     accountId: name,
@@ -86,21 +86,19 @@ const RECORDS: Readonly<Record<IdentityKind, z.ZodType>> = {
     createdMs: count,
     isDeclared: z.boolean(),
   }),
-  'oidc-provider': z.object({
+  'oidc-provider': z.strictObject({
     accountId: name,
     url: text,
     clientIds: names,
     thumbprints: names,
     createdMs: count,
   }),
-  'token-key': z.object({ keyId: name, sealedSecret: sealed, createdMs: count }),
+  'token-key': z.strictObject({ keyId: name, sealedSecret: sealed, createdMs: count }),
 };
 
-const removal = z.object({ kind: z.enum(IDENTITY_KINDS), name, record: z.null() });
+const change = z.strictObject({ kind: z.enum(IDENTITY_KINDS), name, record: z.unknown() });
 
-export const identityChange: z.ZodType<IdentityChange> = z.custom<IdentityChange>((value) => {
-  if (removal.safeParse(value).success) return true;
-  const { kind, name: recordName, record } = (value ?? {}) as Partial<IdentityChange>;
-  const schema = kind !== undefined && Object.hasOwn(RECORDS, kind) ? RECORDS[kind] : undefined;
-  return name.safeParse(recordName).success && schema?.safeParse(record).success === true;
-});
+/** A change without a record removes the identity. */
+export const identityChange = change.refine(
+  ({ kind, record }) => record === null || RECORDS[kind].safeParse(record).success,
+);

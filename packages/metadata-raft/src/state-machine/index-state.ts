@@ -202,7 +202,8 @@ export class IndexState {
   ): VersionPlace {
     if (replica !== undefined) return this.#placeOfReplica(at, versioning, replica, context);
     const newest = this.versions.current(at)?.head;
-    const { parts, sequence } = nextOrder(at.bucketId, newest, this.counters.deletedMs, context);
+    const { deletedMs } = this.usage.read(at.bucketId);
+    const { parts, sequence } = nextOrder(at.bucketId, newest, deletedMs, context);
     const versionId =
       versioning === 'enabled' ? encodeVersionId(parts.timeMs, parts.sequence) : NULL_VERSION_ID;
     const identity = { versionId, sequence, lastModifiedMs: context.nowMs };
@@ -239,9 +240,7 @@ export class IndexState {
     this.deletedReplicas.add(at, versionId, removed, context.nowMs);
     if (removed === null) return null;
     // O2: other regions can still have the version.
-    if (context.hasTimedIds !== false) {
-      this.counters.deletedMs = Math.max(this.counters.deletedMs, orderTimeOf(removed));
-    }
+    if (context.hasTimedIds !== false) this.usage.noteDeletion(at.bucketId, orderTimeOf(removed));
     this.events.append('deleted', at, removed, context);
     return removed;
   }

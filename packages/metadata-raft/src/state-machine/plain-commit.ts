@@ -1,4 +1,5 @@
-import { ATTRIBUTE_CHECKS, isText } from '@azimuth/proto';
+import { isDictionary, lookUp } from '@azimuth/common';
+import { ATTRIBUTE_CHECKS, hasOnly, isText, isTextUpTo } from '@azimuth/proto';
 
 /**
  * A fast check, without Zod, for the most common commit: an inline object without conditions and
@@ -6,10 +7,12 @@ import { ATTRIBUTE_CHECKS, isText } from '@azimuth/proto';
  * accepts, the general check accepts too. All other commits, for example with an unknown field, go
  * to the general check.
  */
-const COMMIT_FIELDS = 6;
-const DATA_FIELDS = 3;
+const COMMIT_FIELDS = ['bucketId', 'key', 'versioning', 'draft', 'data', 'precondition'];
+const DATA_FIELDS = ['inline', 'blobs', 'missing', 'streams'];
+const STREAM_FIELDS = ['number', 'sizeBytes', 'nonce', 'plainBytes'];
 const KEY_BYTES_MAX = 1_024;
-const LOST_SURROGATE = /\p{Surrogate}/u;
+/** Twice the largest `inlineBytesMax`, which leaves room for the tags of the encryption. */
+const INLINE_BYTES_MAX = 128 * 1024;
 const HEX_ID = /^[0-9a-f]{32}$/;
 const PLAIN_DRAFT: Readonly<Record<string, (value: unknown) => boolean>> = {
   key: isObjectKey,
@@ -20,10 +23,8 @@ const PLAIN_DRAFT: Readonly<Record<string, (value: unknown) => boolean>> = {
 };
 const PLAIN_DRAFT_CHECKS = Object.entries(PLAIN_DRAFT);
 
-type Fields = Readonly<Record<string, unknown>>;
-
 export function isPlainCommit(args: unknown): boolean {
-  if (!isObjectOf(args, COMMIT_FIELDS) || args['precondition'] !== null) return false;
+  if (!hasOnly(args, COMMIT_FIELDS) || args['precondition'] !== null) return false;
   const { bucketId, key, versioning, draft, data } = args;
   return (
     isHexId(bucketId) &&
@@ -35,23 +36,26 @@ export function isPlainCommit(args: unknown): boolean {
 }
 
 function isInline(data: unknown): boolean {
-  if (!isObject(data)) return false;
-  const { inline, blobs, missing, streams } = data;
-  const isEncrypted = Array.isArray(streams) && streams.length === 1 && isStream(streams[0]);
-  if (!isObjectOf(data, DATA_FIELDS + Number(isEncrypted))) return false;
-  return inline instanceof Uint8Array && isEmptyArray(blobs) && isEmptyArray(missing);
+  if (!hasOnly(data, DATA_FIELDS)) return false;
+  const { inline, blobs, missing, streams = [] } = data;
+  const isOneStream = Array.isArray(streams) && streams.length <= 1 && streams.every(isStream);
+  return isOneStream && isInlineBytes(inline) && isEmptyArray(blobs) && isEmptyArray(missing);
 }
 
 function isPlainDraft(draft: unknown): boolean {
   return (
-    isObject(draft) &&
-    PLAIN_DRAFT_CHECKS.every(([name, isValid]) => isValid(draft[name])) &&
+    isDictionary(draft) &&
+    PLAIN_DRAFT_CHECKS.every(([name, isValid]) => isValid(lookUp(draft, name))) &&
     Object.keys(draft).every((name) => Object.hasOwn(PLAIN_DRAFT, name))
   );
 }
 
+export function isInlineBytes(value: unknown): boolean {
+  return value instanceof Uint8Array && value.length <= INLINE_BYTES_MAX;
+}
+
 export function isStream(stream: unknown): boolean {
-  if (!isObject(stream)) return false;
+  if (!hasOnly(stream, STREAM_FIELDS)) return false;
   const { number, sizeBytes, nonce, plainBytes = 0 } = stream;
   return isCount(number) && isCount(sizeBytes) && isCount(plainBytes) && isText(nonce);
 }
@@ -65,22 +69,11 @@ export function isCount(value: unknown): value is number {
 }
 
 export function isObjectKey(value: unknown): boolean {
-  if (typeof value !== 'string' || value.length === 0) return false;
-  return Buffer.byteLength(value) <= KEY_BYTES_MAX && !LOST_SURROGATE.test(value);
+  return (
+    value !== '' && isTextUpTo(value, KEY_BYTES_MAX) && Buffer.byteLength(value) <= KEY_BYTES_MAX
+  );
 }
 
 function isEmptyArray(value: unknown): boolean {
   return Array.isArray(value) && value.length === 0;
-}
-
-/**
- * True for an object with exactly this many fields. If the caller then finds as many known fields,
- * there are no unknown ones.
- */
-function isObjectOf(value: unknown, fieldCount: number): value is Fields {
-  return isObject(value) && Object.keys(value).length === fieldCount;
-}
-
-function isObject(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null;
 }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 
-import { StoreError } from '@azimuth/common';
+import { lookUp, StoreError } from '@azimuth/common';
 import {
   isToBeEmptied,
   isUnfitTarget,
@@ -149,7 +149,7 @@ export class RootCommandSet implements CommandSet {
   #setBucketConfiguration(args: Args<'SetBucketConfiguration'>, { index }: CommandContext): null {
     const bucket = this.#requireBucket(args.name, args.bucketId);
     const before = bucket.configurations;
-    const current = before[args.configuration] ?? null;
+    const current = lookUp(before, args.configuration) ?? null;
     if (current === args.document) return null;
     if (args.configuration === 'object-lock' && args.document === null) {
       throw new StoreError('INVALID_ARGUMENT', { reason: 'Object Lock cannot be turned off' });

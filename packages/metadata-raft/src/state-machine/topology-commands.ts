@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 
-import { StoreError } from '@azimuth/common';
+import { lookUp, StoreError } from '@azimuth/common';
 import {
   classProblem,
   intentKey,
@@ -177,7 +177,7 @@ export function setStorageClass(
   { index }: CommandContext,
 ): null {
   const map = state.map();
-  const old = map.settings.classes?.[storageClass];
+  const old = lookUp(map.settings.classes, storageClass);
   const chosen = {
     placement: placement ?? old?.placement,
     restoreSeconds: { ...old?.restoreSeconds, ...restoreSeconds },

@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import { changeHold, lockOf, mayChangeRetention, mergeLocks } from '@azimuth/bucket-rules';
-import { StoreError } from '@azimuth/common';
+import { lookUp, StoreError } from '@azimuth/common';
+import { HOLD_REGIONS_MAX } from '@azimuth/proto';
 import type {
   AttributeChange,
   IndexCommands,
@@ -76,7 +77,12 @@ function decideLock(
 ): Pick<LockDecision, 'after' | 'isAllowed'> | null {
   if (remoteLock !== undefined) {
     const after = mergeLocks(head, remoteLock, nowMs);
-    return isDeepStrictEqual(after, lockOf(head)) ? null : { after, isAllowed: true };
+    if (isDeepStrictEqual(after, lockOf(head))) return null;
+    // Each merge could add counters, and the head would grow without end.
+    if (Object.keys(after.legalHold ?? {}).length > HOLD_REGIONS_MAX) {
+      throw new StoreError('PRECONDITION_FAILED', { condition: 'replica: too many legal holds' });
+    }
+    return { after, isAllowed: true };
   }
   if (retention === undefined && isHeld === undefined) return null;
   if (typeof change !== 'string') {
@@ -124,7 +130,7 @@ function isRequest({ status, isOverdue }: ReplicationState): boolean {
 /** The events of S3 replication. A copy that arrives in time has none. */
 function copyOutcomes(before: VersionHead, after: VersionHead): readonly VersionEventKind[] {
   return Object.entries(after.replication ?? {}).flatMap(([name, state]): VersionEventKind[] => {
-    const old = before.replication?.[name];
+    const old = lookUp(before.replication, name);
     if (state.status === 'FAILED' && old?.status !== 'FAILED') return ['copy-failed'];
     if (old?.isOverdue === true) return state.status === 'COMPLETED' ? ['copy-arrived-late'] : [];
     return state.isOverdue === true ? ['copy-overdue'] : [];
@@ -172,7 +178,7 @@ function withStates(head: VersionHead, update: ReplicationUpdate | undefined): V
     changedMs === (head.changed?.timeMs ?? 0) && changedRegion === head.changed?.region;
   const accepted = Object.entries(update.states).filter(
     ([destination, state]) =>
-      isRequest(state) || (isCopied && mayFollow(state, head.replication?.[destination])),
+      isRequest(state) || (isCopied && mayFollow(state, lookUp(head.replication, destination))),
   );
   if (accepted.length === 0) return head;
   return { ...head, replication: { ...head.replication, ...Object.fromEntries(accepted) } };

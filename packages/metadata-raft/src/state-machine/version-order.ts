@@ -1,3 +1,4 @@
+import { REPLICA_AHEAD_MS_MAX } from '@azimuth/proto';
 import type { ReplicaOrigin, VersionHead } from '@azimuth/proto';
 
 import type { CommandContext } from './command-context';
@@ -13,9 +14,10 @@ import type { StoredVersion } from './record-codec';
  *
  * O1 Every region computes the same place from an id. So a version is found by its id alone, and a
  *    replica that arrives late or twice still gets its own place.
- * O2 A version gets a greater time than the newest version of its key, and than every version that
- *    was deleted by its id. So the newest version that one region wrote stays the current one, also
- *    with a slow clock, and in a region that still has the deleted versions.
+ * O2 A version gets a greater time than the newest version of its key, and than every version of its
+ *    bucket that was deleted by its id. So the newest version that one region wrote stays the
+ *    current one, also with a slow clock, and in a region that still has the deleted versions. A
+ *    tenant chooses the times of replicas, so no time passes from one bucket to another.
  * O3 Two regions whose bits are equal can write versions with the same place. The first version
  *    that arrives gets the sequence in the middle. The others go above it when their id is newer,
  *    else below it. So all regions end with the same order. Three regions always have enough
@@ -35,8 +37,6 @@ export const TIMED_SEQUENCE_MIN = TIME_MS_MIN * SEQUENCES_PER_MS;
 /** Distinguishes the ids that have bits of the bucket (O4). */
 const BUCKET_ID_MARK = 2 ** 52;
 const BUCKET_VALUES = SEQUENCES_PER_MS / SEQUENCES_PER_PLACE;
-/** A replica from a clock that is further ahead would also push all later versions into the future. */
-const AHEAD_MS_MAX = 24 * 3_600_000;
 
 /** What all regions know of a version. */
 type VersionIdentity = Pick<ReplicaOrigin, 'versionId' | 'sequence' | 'lastModifiedMs'>;
@@ -72,8 +72,11 @@ export function placeOfReplica(replica: ReplicaOrigin, nowMs: number): number | 
   const { versionId } = replica;
   if (versionId !== NULL_VERSION_ID && decodeVersionId(versionId) === null) return null;
   const place = placeOf(replica);
-  const latest = (nowMs + AHEAD_MS_MAX) * SEQUENCES_PER_MS;
-  return place < TIMED_SEQUENCE_MIN || place > latest ? null : place;
+  const latestMs = nowMs + REPLICA_AHEAD_MS_MAX;
+  // The whole place must be timed, because the replica may get any sequence in it (O3).
+  const isTimed = place - HALF_PLACE >= TIMED_SEQUENCE_MIN;
+  const isAhead = place > latestMs * SEQUENCES_PER_MS || replica.lastModifiedMs > latestMs;
+  return isTimed && !isAhead ? place : null;
 }
 
 /**

@@ -93,6 +93,14 @@ describe('the check of commands', () => {
     expect(() => checkCommand('root', command)).toThrow('INVALID_ARGUMENT');
   });
 
+  it.each([[[]], [['args']], [['args', 'draft']], [['args', 'data']]])(
+    'lets no unknown field into the log, at %j',
+    (path) => {
+      const command = withChanged([...path, 'future'], 1);
+      expect(() => checkCommand('index', command)).toThrow('INVALID_ARGUMENT');
+    },
+  );
+
   it('is no weaker on the quick way: what it accepts the schema accepts', () => {
     let refused = 0;
     for (const path of placesIn(plainCommit())) {

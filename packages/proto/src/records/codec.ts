@@ -3,9 +3,13 @@ import { Packr } from 'msgpackr';
 /**
  * MessagePack without extensions for classes or shared structures. Equal values with equal
  * insertion order therefore have equal bytes on every replica. Decoded bytes are Buffer views of
- * the input.
+ * the input. The names in a map are data: `toJSON` is no hook, and `__proto__` stays as it is.
  */
-const packr = new Packr({ useRecords: false, mapsAsObjects: true, moreTypes: false });
+const OPTIONS = { useRecords: false, moreTypes: false, useToJSON: false };
+const packr = new Packr({ ...OPTIONS, mapsAsObjects: true });
+/** `packr` renames `__proto__`. This one keeps it, but it returns Maps and is slower. */
+const exactPackr = new Packr({ ...OPTIONS, mapsAsObjects: false });
+const PROTO = Buffer.from('__proto__');
 
 export function encodeRecord(value: unknown): Buffer {
   return packr.pack(value);
@@ -16,5 +20,16 @@ export function encodeRecord(value: unknown): Buffer {
  * over TLS.
  */
 export function decodeRecord(bytes: Uint8Array): unknown {
-  return packr.unpack(bytes);
+  return mayNameProto(bytes) ? withObjects(exactPackr.unpack(bytes)) : packr.unpack(bytes);
+}
+
+function mayNameProto(bytes: Uint8Array): boolean {
+  if (bytes.length <= PROTO.length) return false;
+  return (Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes)).includes(PROTO);
+}
+
+function withObjects(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withObjects);
+  if (!(value instanceof Map)) return value;
+  return Object.fromEntries(Array.from(value, ([name, each]) => [name, withObjects(each)]));
 }

@@ -2,45 +2,63 @@
  * Checks of single fields, without a schema library: most commands have these fields, and a schema
  * took half of the time of their check.
  */
+import { isDictionary } from '@azimuth/common';
+import type { Dictionary } from '@azimuth/common';
+
 const TEXT_LENGTH_MAX = 8_192;
 const NAME_LENGTH_MAX = 256;
+/** Names and values together. The headers of a request have 8 KiB at most. */
+const DICTIONARY_LENGTH_MAX = 16_384;
 /** S3 allows ten tags on an object. This limit only keeps version heads small. */
 const TAGS_MAX = 50;
 const TAG_NAME_LENGTH_MAX = 256;
 const TAG_VALUE_LENGTH_MAX = 512;
 /** Room for a hundred grants with all their names. */
 const ACL_LENGTH_MAX = 32_768;
+const LONE_SURROGATE = /\p{Surrogate}/u;
+
+/** True for a text that survives UTF-8. JSON can spell half a surrogate pair, and UTF-8 cannot. */
+export function isTextUpTo(value: unknown, lengthMax: number): value is string {
+  return typeof value === 'string' && value.length <= lengthMax && !LONE_SURROGATE.test(value);
+}
 
 export function isText(value: unknown): value is string {
-  return typeof value === 'string' && value.length <= TEXT_LENGTH_MAX;
+  return isTextUpTo(value, TEXT_LENGTH_MAX);
 }
 
 export function isName(value: unknown): value is string {
-  return typeof value === 'string' && value.length > 0 && value.length <= NAME_LENGTH_MAX;
+  return value !== '' && isTextUpTo(value, NAME_LENGTH_MAX);
 }
 
-export function isStringRecord(value: unknown): boolean {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
-  for (const [field, content] of Object.entries(value)) {
-    if (field.length > TEXT_LENGTH_MAX || !isText(content)) return false;
+/** True for an object that has no other fields than these. The caller checks their values. */
+export function hasOnly(value: unknown, names: readonly string[]): value is Dictionary<unknown> {
+  return isDictionary(value) && Object.keys(value).every((name) => names.includes(name));
+}
+
+export function isStringRecord(value: unknown): value is Dictionary {
+  if (!isDictionary(value)) return false;
+  let length = 0;
+  for (const [name, content] of Object.entries(value)) {
+    if (!isText(name) || !isText(content)) return false;
+    length += name.length + content.length;
   }
-  return true;
+  return length <= DICTIONARY_LENGTH_MAX;
 }
 
 /** True for the tags of an object: few and short. */
 export function isTagRecord(value: unknown): boolean {
-  if (!isStringRecord(value)) return false;
-  const tags = Object.entries(value as Readonly<Record<string, string>>);
+  if (!isDictionary(value)) return false;
+  const tags = Object.entries(value);
   return (
     tags.length <= TAGS_MAX &&
     tags.every(
       ([name, content]) =>
-        name.length <= TAG_NAME_LENGTH_MAX && content.length <= TAG_VALUE_LENGTH_MAX,
+        isTextUpTo(name, TAG_NAME_LENGTH_MAX) && isTextUpTo(content, TAG_VALUE_LENGTH_MAX),
     )
   );
 }
 
 /** True for the text of an access control list, and for null. */
 export function isStoredAcl(value: unknown): boolean {
-  return value === null || (typeof value === 'string' && value.length <= ACL_LENGTH_MAX);
+  return value === null || isTextUpTo(value, ACL_LENGTH_MAX);
 }

@@ -16,6 +16,9 @@ export interface Retention {
  */
 export type LegalHold = Readonly<Record<string, number>>;
 
+/** A {@link LegalHold} takes counters from at most this many regions. */
+export const HOLD_REGIONS_MAX = 32;
+
 /** The Object Lock attributes of a version. */
 export interface VersionLock {
   readonly retention?: Retention | undefined;

@@ -1,8 +1,11 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 
-import { isName } from './field-checks';
+import { isDictionary, lookUp } from '@azimuth/common';
+
+import { hasOnly, isName } from './field-checks';
+import { fieldsExcept } from './fields-except';
 import { attributesOf } from './object-records';
-import type { StoredChecksum, VersionHead, WholeBody } from './object-records';
+import type { VersionHead, WholeBody } from './object-records';
 import { ATTRIBUTE_CHECKS } from './version-attributes';
 import type { ReplicaOrigin, VersionAttributes } from './version-attributes';
 
@@ -18,6 +21,9 @@ export const ETAG_KEY_HEADER = 'x-amz-azimuth-etag-key';
 /** The `owner` of a replica that belongs to the owner of the destination bucket (R-15). */
 export const BUCKET_OWNER = 'bucket-owner';
 const DECODED_BYTES_MAX = 64 * 1024;
+/** The states of other copies, a restore and the wrapped key mean nothing in another region. */
+const LOCAL_FIELDS: ReadonlySet<string> = new Set(['replication', 'restore', 'encryption']);
+const SENT_FIELDS = [...Object.keys(fieldsExcept(ATTRIBUTE_CHECKS, LOCAL_FIELDS)), 'whole'];
 
 export type ReplicaAttributes = VersionAttributes & { readonly replica: ReplicaOrigin };
 
@@ -33,55 +39,51 @@ export function encodeReplicaHeader(sent: SentHead, region: string, isInParts = 
   const { completeMs, ...head } = sent;
   const { versionId, sequence, lastModifiedMs } = head;
   const replica = head.replica ?? { region, versionId, sequence, lastModifiedMs, completeMs };
-  // The states of other copies, a restore and the wrapped key mean nothing to the reader.
-  const attributes = {
-    ...attributesOf(head),
-    replication: undefined,
-    restore: undefined,
-    encryption: undefined,
-    replica,
-  };
+  const attributes = { ...fieldsExcept(attributesOf(head), LOCAL_FIELDS), replica };
   const { sizeBytes, etag, checksum, partsCount } = head;
   const whole = isInParts && partsCount === 0 ? { sizeBytes, etag, checksum } : undefined;
   return deflateRawSync(JSON.stringify({ ...attributes, whole })).toString('base64url');
 }
 
-/** Returns the attributes for a replica; null when the text is not a valid value. */
+/**
+ * Returns the attributes for a replica; null when the text is not a valid value. Any tenant can
+ * send it, so a field that we do not know makes it invalid.
+ */
 export function decodeReplicaHeader(text: string): ReplicaAttributes | null {
   const fields = parseFields(text);
-  if (fields === null) return null;
-  const isValid = Object.entries(ATTRIBUTE_CHECKS).every(([name, check]) => check(fields[name]));
-  // A head has other fields too. They describe the bytes, and only the bytes decide them.
-  return isValid && fields['replica'] !== undefined && fields['encryption'] === undefined
-    ? (attributesOf(fields as unknown as VersionAttributes) as ReplicaAttributes)
-    : null;
+  if (!hasOnly(fields, SENT_FIELDS) || fields['replica'] === undefined) return null;
+  const checks = Object.entries(ATTRIBUTE_CHECKS);
+  if (!checks.every(([name, check]) => check(lookUp(fields, name)))) return null;
+  return attributesOf(fields as unknown as VersionAttributes) as ReplicaAttributes;
 }
 
 /** Returns what the header of an upload tells about all bytes; null when it tells nothing valid. */
 export function decodeWholeBody(text: string): WholeBody | null {
-  const whole = parseFields(text)?.['whole'] as Partial<WholeBody> | undefined;
-  if (typeof whole !== 'object') return null;
+  const fields = parseFields(text);
+  const whole = isDictionary(fields) ? fields['whole'] : null;
+  if (!hasOnly(whole, ['sizeBytes', 'etag', 'checksum'])) return null;
   const { sizeBytes, etag, checksum = null } = whole;
   const isValid =
-    Number.isSafeInteger(sizeBytes) && /^[0-9a-f]{32}$/.test(String(etag)) && isChecksum(checksum);
+    Number.isSafeInteger(sizeBytes) &&
+    isName(etag) &&
+    /^[0-9a-f]{32}$/.test(etag) &&
+    isChecksum(checksum);
   return isValid ? ({ sizeBytes, etag, checksum } as WholeBody) : null;
 }
 
-function isChecksum(checksum: Partial<StoredChecksum> | null): boolean {
-  if (checksum === null) return true;
+function isChecksum(checksum: unknown): boolean {
+  if (!hasOnly(checksum, ['algorithm', 'type', 'value'])) return checksum === null;
   const { algorithm, type, value } = checksum;
   return isName(algorithm) && type === 'FULL_OBJECT' && isName(value);
 }
 
-function parseFields(text: string): Readonly<Record<string, unknown>> | null {
-  let value: unknown;
+function parseFields(text: string): unknown {
   try {
     const bytes = inflateRawSync(Buffer.from(text, 'base64url'), {
       maxOutputLength: DECODED_BYTES_MAX,
     });
-    value = JSON.parse(bytes.toString('utf8'));
+    return JSON.parse(bytes.toString('utf8'));
   } catch {
     return null;
   }
-  return typeof value === 'object' ? (value as Readonly<Record<string, unknown>> | null) : null;
 }

@@ -1,8 +1,10 @@
+import { isDictionary } from '@azimuth/common';
+
 import { ENCRYPTION_MODES } from './encryption-records';
 import type { VersionEncryption } from './encryption-records';
-import { isName, isStoredAcl, isStringRecord, isTagRecord, isText } from './field-checks';
+import { hasOnly, isName, isStoredAcl, isStringRecord, isTagRecord, isText } from './field-checks';
 import type { VersionTiering } from './lifecycle-records';
-import { RETENTION_MODES } from './lock-records';
+import { HOLD_REGIONS_MAX, RETENTION_MODES } from './lock-records';
 import type { VersionLock } from './lock-records';
 
 /**
@@ -10,7 +12,7 @@ import type { VersionLock } from './lock-records';
  *
  * Drafts, uploads, commands, stored records and heads carry the attributes as a whole and do not
  * list them. So a new attribute is declared only here, with its check. It must be optional, because
- * older versions do not have it. The state machine stores it without knowing it.
+ * older versions do not have it. A leader refuses an attribute that it does not know.
  */
 export interface VersionAttributes extends VersionLock, VersionTiering {
   readonly storageClass: string;
@@ -41,6 +43,12 @@ export interface VersionAttributes extends VersionLock, VersionTiering {
    */
   readonly changed?: AttributeChange;
 }
+
+/**
+ * How far the clock of another region may be ahead. A replica from further in the future would
+ * stay above all that is written to its key until then.
+ */
+export const REPLICA_AHEAD_MS_MAX = 24 * 3_600_000;
 
 /** What a replica keeps of the version that it is a copy of. */
 export interface ReplicaOrigin {
@@ -99,15 +107,16 @@ export const ATTRIBUTE_CHECKS: {
   restore: (value) => value === undefined,
 };
 
-/** The limit of `Date`. */
-const TIME_MS_MAX = 8.64e15;
+/** The end of the year 9999 in every time zone. No request can name a later date. */
+const TIME_MS_MAX = Date.UTC(10_000, 0, 2);
 
 function isTime(value: unknown): boolean {
   return Number.isSafeInteger(value) && (value as number) >= 0 && (value as number) <= TIME_MS_MAX;
 }
 
 function isReplicaOrigin(value: unknown): boolean {
-  if (!isFields(value)) return false;
+  const times = ['lastModifiedMs', 'receivedMs', 'completeMs'];
+  if (!hasOnly(value, ['region', 'versionId', 'sequence', ...times])) return false;
   const { region, versionId, sequence, lastModifiedMs, receivedMs = 0, completeMs = 0 } = value;
   const isInOrder = Number.isSafeInteger(sequence) && (sequence as number) >= 0;
   return (
@@ -122,7 +131,7 @@ function isReplicaOrigin(value: unknown): boolean {
 const DESTINATIONS_MAX = 1_000;
 
 function isReplication(value: unknown): boolean {
-  if (!isFields(value)) return false;
+  if (!isDictionary(value)) return false;
   const states = Object.entries(value);
   return (
     states.length <= DESTINATIONS_MAX &&
@@ -131,17 +140,18 @@ function isReplication(value: unknown): boolean {
 }
 
 function isReplicationState(value: unknown): boolean {
-  if (!isFields(value)) return false;
-  const { rule, status, reason } = value;
+  if (!hasOnly(value, ['rule', 'status', 'reason', 'isOverdue'])) return false;
+  const { rule, status, reason, isOverdue = true } = value;
   return (
-    isName(rule) &&
+    isText(rule) &&
     ['PENDING', 'COMPLETED', 'FAILED'].includes(status as string) &&
-    (reason === undefined || isName(reason))
+    (reason === undefined || isName(reason)) &&
+    isOverdue === true
   );
 }
 
 function isEncryption(value: unknown): boolean {
-  if (!isFields(value)) return false;
+  if (!hasOnly(value, ['mode', 'wrappedKey', 'bucketKey', 'keyArn', 'context'])) return false;
   const { mode, wrappedKey, bucketKey = 0, keyArn = '', context = {} } = value;
   return (
     ENCRYPTION_MODES.some((each) => each === mode) &&
@@ -154,28 +164,24 @@ function isEncryption(value: unknown): boolean {
 
 function isRetention(value: unknown): boolean {
   return (
-    isFields(value) &&
+    hasOnly(value, ['mode', 'untilMs']) &&
     RETENTION_MODES.some((mode) => mode === value['mode']) &&
     isTime(value['untilMs'])
   );
 }
 
 function isLegalHold(value: unknown): boolean {
-  if (!isFields(value)) return false;
+  if (!isDictionary(value)) return false;
   const counters = Object.entries(value);
   return (
-    counters.length <= DESTINATIONS_MAX &&
+    counters.length <= HOLD_REGIONS_MAX &&
     counters.every(([region, count]) => isName(region) && isTime(count))
   );
 }
 
 /** True for the record of a change of tags or ACL. */
 export function isAttributeChange(value: unknown): value is AttributeChange {
-  return isFields(value) && isTime(value['timeMs']) && isName(value['region']);
-}
-
-function isFields(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null;
+  return hasOnly(value, ['timeMs', 'region']) && isTime(value['timeMs']) && isName(value['region']);
 }
 
 /** The attributes of a version for which nobody chose any, such as a delete marker. */

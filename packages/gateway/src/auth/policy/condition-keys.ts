@@ -1,4 +1,5 @@
 import { DAY_MS, isHeld } from '@azimuth/bucket-rules';
+import { lookUp } from '@azimuth/common';
 import type { VersionHead, VersionLock } from '@azimuth/proto';
 
 import { COPY_SOURCE_HEADER, copySourceNames, parseCopySource } from '../../message/copy-source';
@@ -144,7 +145,7 @@ function valuesOf(
 ): readonly string[] | undefined {
   if (conditions === undefined) return undefined;
   for (const name of Object.keys(conditions)) {
-    if (name.toLowerCase() === key) return conditions[name];
+    if (name.toLowerCase() === key) return lookUp(conditions, name);
   }
   return undefined;
 }

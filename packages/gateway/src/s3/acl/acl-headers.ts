@@ -1,4 +1,5 @@
 import type { AccessControlList, AclPermission, Grant } from '@azimuth/bucket-rules';
+import { lookUp } from '@azimuth/common';
 
 import type { AccountDirectory } from '../../auth/accounts';
 import type { Headers } from '../../message/headers';
@@ -83,7 +84,7 @@ function parseGrantees(
   while (at < text.length) {
     GRANTEE.lastIndex = at;
     const match = GRANTEE.exec(text);
-    const naming = NAMINGS[match?.[1]?.toLowerCase() ?? ''];
+    const naming = lookUp(NAMINGS, match?.[1]?.toLowerCase() ?? '');
     if (match === null || naming === undefined) {
       throw invalidArgument('Argument format not recognized', header, text);
     }

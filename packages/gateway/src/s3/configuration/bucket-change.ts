@@ -1,6 +1,6 @@
 import type { BucketConfigurationName, BucketConfigurations } from '@azimuth/bucket-rules';
 import { bucketConfiguration } from '@azimuth/bucket-rules';
-import { hasCode } from '@azimuth/common';
+import { hasCode, lookUp } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/proto';
 
 import { S3Error } from '../../message/s3-error';
@@ -80,7 +80,7 @@ export async function changeDocument(
   context: OperationContext,
 ): Promise<void> {
   await requireFreshView(context);
-  const expected = bucket.configurations[configuration] ?? null;
+  const expected = lookUp(bucket.configurations, configuration) ?? null;
   if (expected === document) return;
   const { name, bucketId } = bucket;
   const change = { name, bucketId, configuration, document };
@@ -107,7 +107,8 @@ function otherDocument(
   return seen(
     name,
     (record) =>
-      record?.bucketId !== bucketId || (record.configurations[configuration] ?? null) !== expected,
+      record?.bucketId !== bucketId ||
+      (lookUp(record.configurations, configuration) ?? null) !== expected,
     context,
   );
 }

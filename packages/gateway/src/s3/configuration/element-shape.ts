@@ -1,3 +1,5 @@
+import { lookUp } from '@azimuth/common';
+
 import type { XmlElement } from '../../message/xml/xml-element';
 import { childrenOf, malformedXml } from '../../message/xml/xml-element';
 import type { XmlFragment } from '../../message/xml/xml-writer';
@@ -31,7 +33,7 @@ export function requireShape(found: XmlElement, shape: ElementShape): void {
     if (count > countMax || (isRequired && count === 0)) throw malformedXml();
   }
   for (const child of children) {
-    const member = members[child.name];
+    const member = lookUp(members, child.name);
     if (member !== undefined) requireShape(child, member.shape);
   }
 }

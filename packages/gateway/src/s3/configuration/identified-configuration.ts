@@ -1,3 +1,4 @@
+import { lookUp } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/proto';
 
 import { invalidArgument, S3Error } from '../../message/s3-error';
@@ -90,7 +91,7 @@ function putIdentified(kind: IdentifiedKind): Operation {
       }
       await kind.check?.(parsed, bucket, request, context);
       const name = `${kind.prefix}/${id}`;
-      const isNew = bucket.configurations[name] === undefined;
+      const isNew = lookUp(bucket.configurations, name) === undefined;
       if (isNew && idsOf(bucket, kind).length >= CONFIGURATIONS_MAX) {
         throw new S3Error('TooManyConfigurations');
       }

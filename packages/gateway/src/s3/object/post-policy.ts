@@ -1,5 +1,6 @@
 import { Buffer } from 'node:buffer';
 
+import { dictionaryOf } from '@azimuth/common';
 import * as z from 'zod';
 
 import { S3Error } from '../../message/s3-error';
@@ -31,7 +32,7 @@ const PAIR = z.tuple([z.string(), z.string().startsWith('$').min(2), z.string()]
 /** AWS accepts the limits as numbers and as strings. */
 const BOUND = z.union([z.number().int().min(0), z.string().regex(/^[0-9]{1,15}$/)]);
 const RANGE = z.tuple([z.string().regex(/^content-length-range$/i), BOUND, BOUND]);
-const EXACT = z.record(z.string(), z.union([z.string(), z.number(), z.boolean()]));
+const EXACT = dictionaryOf(z.string(), z.union([z.string(), z.number(), z.boolean()]));
 const POLICY = z.object({
   expiration: z
     .string()

@@ -24,6 +24,7 @@ import { newObjectTarget } from '../access-target';
 import type { ObjectLocation } from '../bucket-access';
 import type { OperationContext } from '../operation';
 import type { S3Request } from '../request';
+import { invalidAttributeOf } from './check-replica';
 import { requireLockBucket } from './version-lock';
 
 /**
@@ -53,6 +54,10 @@ export async function receivedReplica(
   const sent = decodeReplicaHeader(text);
   if (sent === null) {
     throw invalidArgument('The description of the replica is not valid', REPLICA_HEADER, text);
+  }
+  const invalid = invalidAttributeOf(sent, clock.wallMs());
+  if (invalid !== null) {
+    throw invalidArgument(`The replica has invalid attributes: ${invalid}`, REPLICA_HEADER, text);
   }
   const attributes = fieldsExcept(sent, TIERING_ATTRIBUTES) as unknown as ReplicaAttributes;
   if (hasLock(attributes)) await requireLocking(attributes, location, access, clock.wallMs());
