@@ -25,9 +25,14 @@ export class MetadataCluster {
   #authority: AuthorityMaterial | null = null;
 
   async start(): Promise<void> {
+    await this.prepare();
+    await Promise.all(this.peers.map(({ nodeId }) => this.startNode(nodeId)));
+  }
+
+  /** Makes one node for each zone. Does not start them. */
+  async prepare(): Promise<void> {
     this.#authority = await createAuthority(CLUSTER_ID, systemClock);
     for (const zone of ZONES) this.peers.push(await this.makeNode(`${zone}-metadata-1`, zone));
-    await Promise.all(this.peers.map(({ nodeId }) => this.startNode(nodeId)));
   }
 
   /** Creates the certificate and chooses the port of a node. Does not start it. */

@@ -10,8 +10,8 @@ import type {
   VolumeStatus,
 } from '@azimuth/proto';
 
-import { groupsLedBy, rootLeaderOf } from './metadata-answers';
-import type { KnownMetadataNode } from './metadata-answers';
+import { groupsLedBy, haltedGroups, rootLeaderOf } from './metadata-answers';
+import type { HaltedGroup, KnownMetadataNode } from './metadata-answers';
 import { byRaftGroup, durabilityStatement } from './durability-statement';
 import type { DurabilityStatement, RepairAnswers } from './durability-statement';
 import { outagesOf, waitingShare } from './outages';
@@ -63,6 +63,7 @@ export interface ClusterStatus {
   readonly findings: readonly (MetadataFinding & { readonly nodeId: string })[];
   /** Replicas that do not vote until they have recovered their lost data. */
   readonly damagedReplicas: readonly { readonly nodeId: string; readonly group: string }[];
+  readonly haltedGroups: readonly HaltedGroup[];
   readonly repair: RepairRecord | null;
   /** Progress of the scrub tours; empty without a cluster map. */
   readonly scrub: readonly ScrubZoneStatus[];
@@ -181,6 +182,7 @@ export function summarizeCluster(answers: ClusterAnswers): ClusterStatus {
         .filter(({ integrity }) => integrity?.isDamaged === true)
         .map(({ group }) => ({ nodeId, group })),
     ),
+    haltedGroups: haltedGroups(statuses),
     repair: answers.repair,
     scrub: map === null ? [] : summarizeScrub(map, answers.scrubs),
     shardsMissing: isKnown

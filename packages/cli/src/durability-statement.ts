@@ -259,7 +259,11 @@ export function metadataDurability({
   return names.sort(byRaftGroup).map((name) => {
     const isLive = (nodeId: string): boolean =>
       statuses.some(
-        (status) => status.nodeId === nodeId && status.groups.some(({ group }) => group === name),
+        (status) =>
+          status.nodeId === nodeId &&
+          status.groups.some(
+            ({ group, failedEntry }) => group === name && failedEntry === undefined,
+          ),
       );
     const live = metadataNodes.filter(({ nodeId }) => isLive(nodeId));
     const zones = [...new Set(metadataNodes.map(({ zone }) => zone))].sort();

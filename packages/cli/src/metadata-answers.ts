@@ -1,4 +1,4 @@
-import type { MetadataNodeEntry, MetadataStatus } from '@azimuth/proto';
+import type { FailedEntry, MetadataNodeEntry, MetadataStatus } from '@azimuth/proto';
 
 import type { ClusterAccess } from './cluster-access';
 
@@ -48,4 +48,30 @@ export function groupsLedBy(
   return (statuses.find((status) => status.nodeId === nodeId)?.groups ?? [])
     .filter(({ role }) => role === 'leader')
     .map(({ group }) => group);
+}
+
+/** An entry that some replicas of a group cannot apply. */
+export interface HaltedGroup extends FailedEntry {
+  readonly group: string;
+  readonly nodeIds: readonly string[];
+  /** True when the leader is among them, so that the group serves nothing. */
+  readonly isLeaderHalted: boolean;
+}
+
+export function haltedGroups(statuses: readonly MetadataStatus[]): readonly HaltedGroup[] {
+  const halted = new Map<string, HaltedGroup>();
+  for (const { nodeId, groups } of statuses) {
+    for (const { group, role, failedEntry } of groups) {
+      if (failedEntry === undefined) continue;
+      const id = `${group} ${failedEntry.index}`;
+      const { nodeIds = [], isLeaderHalted = false } = halted.get(id) ?? {};
+      halted.set(id, {
+        ...failedEntry,
+        group,
+        nodeIds: [...nodeIds, nodeId],
+        isLeaderHalted: isLeaderHalted || role === 'leader',
+      });
+    }
+  }
+  return [...halted.values()];
 }

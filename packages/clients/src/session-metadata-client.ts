@@ -12,6 +12,7 @@ import { COMMAND_VERSION, decodeRecord, encodeRecord } from '@azimuth/proto';
 import type {
   BlobWitness,
   BlobWitnesses,
+  FailedEntry,
   GroupLeader,
   HeartbeatResult,
   IndexCommandName,
@@ -99,6 +100,12 @@ export interface MetadataAdministration extends WatchingMetadataClient {
   lead(group: string, target: string, options?: CallOptions): Promise<void>;
   /** Changes the members of a group. @throws StoreError as `RaftGroup.changeMembership` */
   changeMembers(request: MembersRequest, options?: CallOptions): Promise<void>;
+  /**
+   * Makes all replicas of `group` skip an entry that they cannot apply.
+   *
+   * @throws StoreError PRECONDITION_FAILED unless the leader and a majority have halted there
+   */
+  skipEntry(group: string, entry: FailedEntry, options?: CallOptions): Promise<void>;
   /** @throws StoreError INVALID_ARGUMENT (`reason`) when the change would cost a quorum */
   intend(
     intent: MetadataIntent,
@@ -230,6 +237,15 @@ export class SessionMetadataClient implements MetadataAdministration {
 
   async changeMembers(request: MembersRequest, options?: CallOptions): Promise<void> {
     await this.#ask(request.group, { kind: 'members', ...request }, options);
+  }
+
+  async skipEntry(
+    group: string,
+    { index, term }: FailedEntry,
+    options?: CallOptions,
+  ): Promise<void> {
+    // The leader first asks its peers, and one of them may be down.
+    await this.#ask(group, { kind: 'skip', group, index, term }, options, STATUS_TIMEOUT_MS);
   }
 
   intend(

@@ -122,6 +122,7 @@ export type {
   DiskStatistics,
   HeartbeatResult,
   MetadataFinding,
+  FailedEntry,
   GroupLeader,
   MetadataStatus,
   StorageSighting,

@@ -123,6 +123,14 @@ groups:
           runbook_url: docs/operations/metadata-nodes.md
           summary: '{{ $labels.node }} lost acknowledged log entries of {{ $labels.group }} and abstains'
           action: One more metadata node lost now may stop the group. Check the disk, then rejoin it.
+      - alert: AzimuthRaftReplicaHalted
+        expr: azimuth_raft_is_halted == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          runbook_url: docs/operations/metadata-nodes.md
+          summary: '{{ $labels.node }} cannot apply a log entry of {{ $labels.group }}'
+          action: Run azimuth status. If the whole group has halted, it names the command that skips the entry.
 
   - name: azimuth-capacity
     rules:

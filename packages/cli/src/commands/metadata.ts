@@ -14,6 +14,7 @@ import { askMetadataNodes, groupsLedBy, rootLeaderOf } from '../metadata-answers
 import { renderTable } from '../output/table';
 import type { CliContext } from '../cli-context';
 import { locatedInRole } from './located';
+import { addSkipCommand } from './metadata-skip';
 
 const ANSWER_TIMEOUT_MS = 5_000;
 const WAIT_TIMEOUT_MS = 300_000;
@@ -32,7 +33,7 @@ interface Flags extends ClusterLocation {
   readonly node?: readonly MetadataNodeAddress[];
 }
 
-/** Adds `azimuth metadata list|add|remove|replace|transfer` to the command of the role. */
+/** Adds `azimuth metadata list|add|remove|replace|transfer|skip` to the command of the role. */
 export function addMetadataCommands(role: Command, context: CliContext): void {
   locatedInRole(role.command('list'))
     .description('list the metadata nodes and the Raft groups that they lead')
@@ -88,6 +89,7 @@ export function addMetadataCommands(role: Command, context: CliContext): void {
       const flags = self.optsWithGlobals<Flags>();
       return change({ ...flags, wait: false }, context, leadIntent(flags));
     });
+  addSkipCommand(role, context);
 }
 
 function addChange(command: Command): Command {

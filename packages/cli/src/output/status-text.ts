@@ -120,8 +120,9 @@ const FINDINGS_SHOWN_MAX = 5;
 const REMEDIES = { local: 'from its own disk', peers: 'from its peers' } as const;
 
 /** Renders the metadata findings; empty when there are none. */
-function renderFindings({ findings, damagedReplicas }: ClusterStatus): string[] {
+function renderFindings({ findings, damagedReplicas, haltedGroups }: ClusterStatus): string[] {
   const lines = [
+    ...haltedGroups.flatMap(renderHalt),
     ...damagedReplicas.map(
       ({ nodeId, group }) => `${nodeId} rebuilds its replica of ${group} and cannot vote yet`,
     ),
@@ -130,6 +131,17 @@ function renderFindings({ findings, damagedReplicas }: ClusterStatus): string[] 
   const hidden = findings.length - FINDINGS_SHOWN_MAX;
   if (hidden > 0) lines.push(`and ${counted(hidden, 'earlier finding')}`);
   return lines.length === 0 ? [] : ['metadata findings:', ...lines.map((line) => `  ${line}`), ''];
+}
+
+function renderHalt(halt: ClusterStatus['haltedGroups'][number]): string[] {
+  const { group, index, command, error, nodeIds, isLeaderHalted } = halt;
+  return [
+    `${group} has halted at entry ${index} on ${nodeIds.join(', ')}`,
+    `  ${command}: ${error}`,
+    isLeaderHalted
+      ? `  to go on without this entry, run: azimuth metadata skip ${group} ${index}`
+      : '  a replica that a majority has left behind is rebuilt by itself',
+  ];
 }
 
 function renderFinding(finding: ClusterStatus['findings'][number]): string {

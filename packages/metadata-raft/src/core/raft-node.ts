@@ -346,12 +346,12 @@ export class RaftNode {
     finishRepair(state);
   }
 
-  /** The next entries for the state machine: committed, and durable on this node. */
-  committedEntries(bytesMax: number): readonly Entry[] {
-    const { log, lastApplied } = this.#state;
+  /** The entries for the state machine that follow `after`: committed, and durable on this node. */
+  committedEntries(bytesMax: number, after = this.#state.lastApplied): readonly Entry[] {
+    const { log } = this.#state;
     if (isSnapshotNeeded(this.#state) !== null) return [];
     const end = Math.min(log.commitIndex, log.stableIndex) + 1;
-    return log.slice(lastApplied + 1, end, bytesMax, Number.MAX_SAFE_INTEGER);
+    return log.slice(after + 1, end, bytesMax, Number.MAX_SAFE_INTEGER);
   }
 
   /** The number of entries that {@link committedEntries} can still return. */

@@ -24,6 +24,7 @@ import type { GroupParts } from './group-snapshots';
 import { PeerSilence } from './peer-silence';
 import { DriverGroup } from './raft-group';
 import { markForRebuild } from './rebuild-marks';
+import { SkippedEntries } from './skipped-entries';
 import { SnapshotStore } from './snapshot-store';
 import type { RaftGroup, StateMachine } from './state-machine';
 
@@ -169,7 +170,8 @@ export class MetadataDriver implements TransportReceiver {
     await recovery.forgetMarked(this.#groups);
     for (const group of this.#groups.values()) {
       const configuration = await recovery.recover(group);
-      this.#startGroup(group, { host, log: wal.group(group.name) }, configuration);
+      const skipped = await SkippedEntries.open(disk, group.name);
+      this.#startGroup(group, { host, log: wal.group(group.name) }, configuration, skipped);
     }
     this.#state = 'running';
     transport.start(this);
@@ -336,6 +338,7 @@ export class MetadataDriver implements TransportReceiver {
     group: DriverGroup,
     { host, log }: Omit<GroupParts, 'node'>,
     configuration: ConfigurationRecord,
+    skipped: SkippedEntries,
   ): void {
     const { nodeId, random, raft = DEFAULT_RAFT_CONFIG } = this.#options;
     const node = new RaftNode({
@@ -347,7 +350,7 @@ export class MetadataDriver implements TransportReceiver {
       hardState: log.hardState(),
       lastApplied: group.stateMachine.lastApplied(),
     });
-    group.run({ host, node, log }, host.snapshots.newest(group.name));
+    group.run({ host, node, log }, host.snapshots.newest(group.name), skipped);
     // No other node can vote. Waiting for the election timeout would only delay the start.
     if (isMajority(nodeId, node.membership().configuration)) node.campaign();
   }

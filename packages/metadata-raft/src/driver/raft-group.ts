@@ -1,6 +1,6 @@
 import { StoreError, assert, required } from '@azimuth/common';
 import { VOLUME_ROOMS } from '@azimuth/proto';
-import type { VolumeRoom } from '@azimuth/proto';
+import type { FailedEntry, VolumeRoom } from '@azimuth/proto';
 
 import { isConfigurationEntry } from '../core/configuration-entry';
 import type { MembershipTarget } from '../core/membership';
@@ -8,12 +8,16 @@ import type { Entry, LogIndex, NodeId, Term } from '../core/message';
 import type { RaftMembership, RaftNode } from '../core/raft-node';
 import type { GroupWrite } from '../log/log-storage';
 
+import { ApplyError } from './apply-error';
+import { isMajority } from './group-recovery';
 import { GroupSnapshots } from './group-snapshots';
 import type { GroupParts, SnapshotOwner } from './group-snapshots';
 import { IDLE_MEMBERSHIP, IDLE_STATUS } from './idle-group';
 import { MembershipChange } from './membership-change';
 import { PendingProposals } from './pending-proposals';
 import { PendingReads } from './pending-reads';
+import { decodeSkip, encodeSkip } from './skipped-entries';
+import type { EntryId, SkippedEntries } from './skipped-entries';
 import type { StoredSnapshot } from './snapshot-store';
 import type { RaftGroup, RaftGroupStatus, StateMachine } from './state-machine';
 
@@ -22,18 +26,28 @@ const APPLY_BYTES_MAX = 1024 * 1024;
 const FOLLOWER_APPLY_ENTRIES = 64;
 const NO_COMMAND = new Uint8Array(0);
 
-/** The entry for the state machine. The state machine does not handle changes of membership. */
-function commandOf(entry: Entry): Entry {
-  return isConfigurationEntry(entry.data) ? { ...entry, data: NO_COMMAND } : entry;
-}
-
 interface Running extends GroupParts {
   readonly snapshots: GroupSnapshots;
+  readonly skipped: SkippedEntries;
   /** The last entry and the term of this node when it started. */
   readonly start: { readonly index: LogIndex; readonly term: Term };
 }
 
-/** One group on this node: its Raft node, its state machine, and the callers that wait for them. */
+interface Halt {
+  readonly entry: FailedEntry;
+  /** The committed entries up to this one do not skip it. */
+  searchedIndex: LogIndex;
+}
+
+/**
+ * One group on this node: its Raft node, its state machine, and the callers that wait for them.
+ *
+ * H1 A replica that cannot apply an entry halts before it. It refuses reads and commands, but still
+ *    votes and stores entries. It must not go on by itself, because others may apply the entry.
+ * H2 Only a later committed entry, which an operator asks for, makes it skip that entry.
+ * H3 A replica that has applied an entry which the others skip halts too. `IntegrityGuard` rebuilds
+ *    a replica that has halted while a majority went on.
+ */
 export class DriverGroup implements RaftGroup, SnapshotOwner {
   readonly name: string;
   readonly stateMachine: StateMachine;
@@ -46,6 +60,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
   #applying: Promise<void> | null = null;
   /** A tick found committed entries. Apply them now, however few they are. */
   #isApplyOverdue = false;
+  #halt: Halt | null = null;
   #isClosed = false;
 
   constructor(name: string, stateMachine: StateMachine) {
@@ -54,11 +69,12 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
   }
 
   /** Starts the group once its log is open and the state machine matches the log. */
-  run(parts: GroupParts, snapshot: StoredSnapshot | null): void {
+  run(parts: GroupParts, snapshot: StoredSnapshot | null, skipped: SkippedEntries): void {
     assert(this.#running === null, 'a group starts once');
     const { node, log } = parts;
     const start = { index: log.lastIndex(), term: node.term };
-    this.#running = { ...parts, snapshots: new GroupSnapshots(this, parts, snapshot), start };
+    const snapshots = new GroupSnapshots(this, parts, snapshot);
+    this.#running = { ...parts, snapshots, skipped, start };
     this.noteStatus();
   }
 
@@ -78,17 +94,35 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
 
   propose(data: Buffer, onApplied?: (index: LogIndex) => void): Promise<unknown> {
     assert(data.length > 0, 'an empty entry is the no-op');
-    const refusal = this.#refusal() ?? this.#overload();
+    const refusal = this.#refusal() ?? this.#halted() ?? this.#overload();
     if (refusal !== null) return Promise.reject(refusal);
     this.#require().host.wake();
     return this.#proposals.enqueue(data, onApplied);
   }
 
   readIndex(): Promise<void> {
-    const refusal = this.#refusal();
+    const refusal = this.#refusal() ?? this.#halted();
     if (refusal !== null) return Promise.reject(refusal);
     this.#require().host.wake();
     return this.#reads.enqueue();
+  }
+
+  failedEntry(): FailedEntry | null {
+    return this.#halt?.entry ?? null;
+  }
+
+  async skipEntry(entry: EntryId): Promise<void> {
+    const refusal = this.#refusal();
+    if (refusal !== null) throw refusal;
+    const { host, skipped } = this.#require();
+    if (skipped.has(entry)) return;
+    const failed = this.failedEntry();
+    if (failed?.index !== entry.index || failed.term !== entry.term) {
+      const reason = `the leader of ${this.name} has not halted at entry ${entry.index}`;
+      throw new StoreError('PRECONDITION_FAILED', { reason });
+    }
+    host.wake();
+    await this.#proposals.enqueue(encodeSkip(entry));
   }
 
   status(): RaftGroupStatus {
@@ -243,9 +277,14 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
       const snapshotIndex = node.snapshotToInstall;
       if (snapshotIndex !== null) {
         await snapshots.install(snapshotIndex);
+        this.#halt = null;
         continue;
       }
       if (!this.#areEntriesDue()) break;
+      if (this.#halt !== null) {
+        await this.#searchSkip(this.#halt);
+        continue;
+      }
       const entries = node.committedEntries(APPLY_BYTES_MAX);
       if (entries.length === 0) break;
       this.#isApplyOverdue = false;
@@ -271,20 +310,90 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
   #areEntriesDue(): boolean {
     const { node } = this.#require();
     const count = node.committedEntriesCount;
+    if (this.#halt !== null)
+      return this.stateMachine.lastApplied() + count > this.#halt.searchedIndex;
     if (count === 0) return false;
     return node.role === 'leader' || this.#isApplyOverdue || count >= FOLLOWER_APPLY_ENTRIES;
   }
 
-  async #applyEntries(entries: readonly Entry[]): Promise<void> {
+  async #applyEntries(committed: readonly Entry[]): Promise<void> {
     const { node } = this.#require();
-    const last = required(entries.at(-1), 'last entry').index;
-    const results = await this.stateMachine.apply(entries.map(commandOf));
-    assert(results.length === entries.length, 'one result an entry');
+    const contradicted = await this.#noteSkips(committed);
+    const entries = committed.filter(({ index }) => index < (contradicted?.index ?? Infinity));
+    const { results, failure } = await this.#tryToApply(entries);
+    const applied = entries.slice(0, results.length);
+    const last = applied.at(-1)?.index ?? node.status().lastApplied;
+    assert(failure !== null || results.length === entries.length, 'one result an entry');
     assert(this.stateMachine.lastApplied() === last, 'the state machine skipped an entry');
     node.applied(last);
-    for (const [position, entry] of entries.entries()) {
+    for (const [position, entry] of applied.entries()) {
       this.#proposals.settle(entry, results[position]);
     }
+    if (failure !== null) this.#haltAt(failure.entry, failure.cause);
+    else if (contradicted !== null) this.#haltAt(contradicted, null);
+  }
+
+  async #tryToApply(
+    entries: readonly Entry[],
+  ): Promise<{ readonly results: readonly unknown[]; readonly failure: ApplyError | null }> {
+    try {
+      const commands = entries.map((entry) => this.#commandOf(entry));
+      return {
+        results: commands.length === 0 ? [] : await this.stateMachine.apply(commands),
+        failure: null,
+      };
+    } catch (error) {
+      if (!(error instanceof ApplyError)) throw error;
+      return { results: error.results, failure: error };
+    }
+  }
+
+  /** The entry for the state machine, which handles neither changes of membership nor skips. */
+  #commandOf(entry: Entry): Entry {
+    const isCommand = !isConfigurationEntry(entry.data) && decodeSkip(entry) === null;
+    return isCommand && !this.#require().skipped.has(entry)
+      ? entry
+      : { ...entry, data: NO_COMMAND };
+  }
+
+  /** Marks what `entries` say to skip. Returns the first of them that comes too late for that (H3). */
+  async #noteSkips(entries: readonly Entry[]): Promise<FailedEntry | null> {
+    const { node, skipped } = this.#require();
+    for (const entry of entries) {
+      const target = decodeSkip(entry);
+      if (target === null || skipped.has(target)) continue;
+      const isApplied = target.index <= this.stateMachine.lastApplied();
+      // The state of the only voter is right by definition.
+      if (isApplied && isMajority(node.id, node.membership().configuration)) continue;
+      await skipped.add(target);
+      if (!isApplied) continue;
+      const error = `this replica has applied entry ${target.index}, which the others skip`;
+      return { index: entry.index, term: entry.term, command: 'skip', error };
+    }
+    return null;
+  }
+
+  /** H1. */
+  #haltAt(entry: FailedEntry, error: unknown): void {
+    this.#halt = { entry, searchedIndex: entry.index };
+    const fields = { group: this.name, entry, error };
+    this.#require().host.logger.error(fields, 'cannot apply a log entry; the replica has halted');
+    this.#proposals.rejectAll(new StoreError('OUTCOME_UNKNOWN', { group: this.name }));
+    this.#reads.rejectAll(required(this.#halted(), 'halt'));
+  }
+
+  /** H2. */
+  async #searchSkip(halt: Halt): Promise<void> {
+    const { node, host, skipped } = this.#require();
+    const entries = node.committedEntries(APPLY_BYTES_MAX, halt.searchedIndex);
+    halt.searchedIndex = required(entries.at(-1), 'last entry').index;
+    if (!entries.some((entry) => decodeSkip(entry)?.index === halt.entry.index)) return;
+    await skipped.add(halt.entry);
+    host.logger.warn(
+      { group: this.name, entry: halt.entry },
+      'an operator has skipped a log entry',
+    );
+    this.#halt = null;
   }
 
   #settleReads(): void {
@@ -297,6 +406,14 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
       return new StoreError('UNAVAILABLE', { reason: 'the group is not running' });
     }
     return this.#running.node.role === 'leader' ? null : this.#notLeader();
+  }
+
+  #halted(): StoreError | null {
+    if (this.#halt === null) return null;
+    return new StoreError('UNAVAILABLE', {
+      reason: `the metadata group ${this.name} has halted at entry ${this.#halt.entry.index}`,
+      hint: 'run `azimuth status`',
+    });
   }
 
   #overload(): StoreError | null {

@@ -8,8 +8,13 @@ const PREFIX = 'condemned-';
  * state and its snapshots cannot be trusted. The mark is durable before the node stops. The next
  * start then drops the group and fetches it from a leader.
  */
-export async function markForRebuild(disk: LogDisk, group: string): Promise<void> {
-  const file = await disk.open(`${PREFIX}${group}`);
+export function markForRebuild(disk: LogDisk, group: string): Promise<void> {
+  return createMark(disk, `${PREFIX}${group}`);
+}
+
+/** Creates an empty file, durably. */
+export async function createMark(disk: LogDisk, name: string): Promise<void> {
+  const file = await disk.open(name);
   await file.sync();
   await file.close();
   await disk.syncDirectory();

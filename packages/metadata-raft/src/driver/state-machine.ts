@@ -1,4 +1,4 @@
-import type { MetadataFinding, VolumeRoom } from '@azimuth/proto';
+import type { FailedEntry, MetadataFinding, VolumeRoom } from '@azimuth/proto';
 
 import type { MembershipTarget } from '../core/membership';
 import type { LogIndex, NodeId, Term } from '../core/message';
@@ -31,7 +31,9 @@ export interface StateMachine {
   lastApplied(): LogIndex;
   /**
    * Applies `entries`, which directly follow `lastApplied`. Returns one result per entry, in order.
-   * A refused command is a result, not an exception. An exception stops the process.
+   * A refused command is a result, not an exception.
+   *
+   * @throws ApplyError halts this replica of the group. Any other exception stops the node.
    */
   apply(entries: readonly CommittedEntry[]): Promise<readonly unknown[]>;
   /**
@@ -117,6 +119,15 @@ export interface RaftGroup {
    * @throws StoreError NOT_LEADER; UNAVAILABLE when no quorum confirms in time.
    */
   readIndex(): Promise<void>;
+  /** The entry at which this replica has halted; null while it applies entries. */
+  failedEntry(): FailedEntry | null;
+  /**
+   * Makes every replica skip the entry at which this one has halted. Does nothing when the entry
+   * was skipped before.
+   *
+   * @throws StoreError PRECONDITION_FAILED: this replica has not halted there; as `propose`
+   */
+  skipEntry(entry: Pick<FailedEntry, 'index' | 'term'>): Promise<void>;
   status(): RaftGroupStatus;
   leader(): NodeId | null;
   /** True when the entry at `index` was in the log when this node started, so it is applied again. */

@@ -56,7 +56,7 @@ export function checkAccess(request: SessionRequest, peer: PeerIdentity): void {
     if (!isSelf) throw new StoreError('PERMISSION_DENIED', { request: 'heartbeat' });
   } else if (request.kind === 'lead' || request.kind === 'members') {
     requireRole(request.kind, 'metadata', peer);
-  } else if (request.kind === 'intent') {
+  } else if (request.kind === 'intent' || request.kind === 'skip') {
     requireRole(request.kind, 'admin', peer);
   } else if (request.kind === 'propose') {
     checkCommandAccess(request.command.name, request.command.args, peer);

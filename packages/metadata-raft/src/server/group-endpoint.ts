@@ -131,6 +131,12 @@ export class GroupEndpoint<T extends CommandSet> {
     return this.group.readIndex();
   }
 
+  /** Call this right before a read. @throws StoreError UNAVAILABLE */
+  requireReadable(): void {
+    if (!this.machine.isRollingBack) return;
+    throw new StoreError('UNAVAILABLE', { reason: 'the replica is rolling back an entry' });
+  }
+
   notLeader(): StoreError {
     const leader = this.group.leader();
     return new StoreError('NOT_LEADER', leader === null ? {} : { leader });

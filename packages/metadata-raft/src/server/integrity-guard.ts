@@ -4,8 +4,11 @@ import type { GroupMembership, MetadataStatus, ReplicaIntegrity } from '@azimuth
 
 import type { RaftMembership } from '../core/raft-node';
 import type { MetadataDriver } from '../driver/metadata-driver';
+import type { EntryId } from '../driver/skipped-entries';
 import type { GroupEndpoint } from './group-endpoint';
 import type { FindingsLog } from './findings-log';
+import { majorityPast, requireMajorityHalted } from './halted-replicas';
+import type { Replicas } from './halted-replicas';
 import { isHeldByOthers, leadersOf } from './log-holders';
 import { judgeReplica } from './replica-verdict';
 import type { ReplicaVerdict } from './replica-verdict';
@@ -54,6 +57,7 @@ export interface IntegrityGuardOptions {
  *    this replica acknowledged may exist on only one other disk.
  * G3 A node does nothing that would make it abstain while a replica of another node is damaged. One
  *    damaged replica at a time can always be rebuilt.
+ * G4 A replica that has halted at an entry which a majority got past counts as outvoted.
  */
 export class IntegrityGuard {
   readonly #options: IntegrityGuardOptions;
@@ -124,18 +128,65 @@ export class IntegrityGuard {
       }
       const verdict = judgeReplica(nodeId, replicas, voters.length);
       verdicts.set(endpoint.name, verdict);
-      if (verdict.kind === 'agrees') continue;
-      logger.error({ group: endpoint.name, ...verdict }, 'metadata replicas differ');
+      const isLeftBehind = await this.#stepAsideIfLeftBehind(endpoint, peers);
+      if (verdict.kind !== 'agrees') {
+        logger.error({ group: endpoint.name, ...verdict }, 'metadata replicas differ');
+      }
       const isOtherDamaged = [...replicas].some(
         ([id, { isDamaged }]) => id !== nodeId && isDamaged,
       );
-      if (verdict.kind !== 'outvoted' || isOtherDamaged) continue;
+      if ((verdict.kind !== 'outvoted' && !isLeftBehind) || isOtherDamaged) continue;
       const tail = required(tails.get(endpoint.name), 'tail');
       const leaders = [...leadersOf(endpoint.name, peers), ...this.#ownView(endpoint)];
       // The next start checks this again, because the log does not grow then.
       if (isHeldByOthers(nodeId, tail, leaders)) await this.#rebuild(endpoint.name);
     }
     this.#verdicts = verdicts;
+  }
+
+  /**
+   * Makes all replicas of a group skip an entry at which most of them have halted.
+   *
+   * @throws StoreError PRECONDITION_FAILED; as `RaftGroup.skipEntry`
+   */
+  async skipEntry(endpoint: Endpoint, entry: EntryId): Promise<void> {
+    const { group } = endpoint;
+    if (!endpoint.isLeader) throw endpoint.notLeader();
+    if (group.failedEntry()?.index === entry.index) {
+      const replicas = this.#replicasOf(endpoint, await this.#options.askPeers());
+      requireMajorityHalted(entry.index, replicas, group.membership().configuration.voters.length);
+    }
+    await group.skipEntry(entry);
+  }
+
+  /** G4. Such a replica gives up the leadership at once, because a rebuild may have to wait. */
+  async #stepAsideIfLeftBehind(
+    endpoint: Endpoint,
+    peers: readonly MetadataStatus[],
+  ): Promise<boolean> {
+    const { group } = endpoint;
+    const failed = group.failedEntry();
+    if (failed === null) return false;
+    const { voters } = group.membership().configuration;
+    const [successor] = majorityPast(
+      failed.index,
+      this.#replicasOf(endpoint, peers),
+      voters.length,
+    );
+    if (successor !== undefined && endpoint.isLeader) await group.transferLeadership(successor);
+    return successor !== undefined;
+  }
+
+  #replicasOf({ name, group }: Endpoint, peers: readonly MetadataStatus[]): Replicas {
+    const own = { ...group.status(), group: name, failedEntry: group.failedEntry() ?? undefined };
+    const { voters } = group.membership().configuration;
+    return new Map(
+      [{ nodeId: this.#options.nodeId, groups: [own] }, ...peers]
+        .filter(({ nodeId }) => voters.includes(nodeId))
+        .flatMap(({ nodeId, groups }) =>
+          groups.filter((each) => each.group === name).map((each) => [nodeId, each] as const),
+        ),
+    );
   }
 
   /** Reads the views that entries have frozen, and first freezes the views of idle groups. */

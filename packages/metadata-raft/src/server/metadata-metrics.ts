@@ -70,6 +70,11 @@ const GROUP_GAUGES: readonly {
     read: ({ group }) => (group.status().isDamaged ? 1 : 0),
   },
   {
+    name: 'azimuth_raft_is_halted',
+    help: '1 while the replica waits at a log entry that it cannot apply',
+    read: ({ group }) => (group.failedEntry() === null ? 0 : 1),
+  },
+  {
     name: 'azimuth_metadata_proposals',
     help: 'Commands this node proposed as leader since it started',
     read: ({ proposals }) => proposals,

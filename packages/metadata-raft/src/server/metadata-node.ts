@@ -198,6 +198,7 @@ export class MetadataNode {
       findings,
       volume: () => reserve.status(),
       onIntent: (request) => this.#reconciler.onIntent(request),
+      onSkip: (endpoint, entry) => this.guard.skipEntry(endpoint, entry),
       onCorrupt: (group, error) => this.#rebuild(group, error),
     });
   }

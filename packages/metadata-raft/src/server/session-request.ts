@@ -67,6 +67,7 @@ const requestSchema = z.discriminatedUnion('kind', [
     voters: nodeIds,
     learners: nodeIds,
   }),
+  z.object({ kind: z.literal('skip'), group: text, index: count, term: count }),
   z.object({ kind: z.literal('intent'), intent, isDryRun: z.boolean() }),
 ]);
 

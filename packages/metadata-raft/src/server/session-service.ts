@@ -25,6 +25,7 @@ import { checkAccess } from './access-policy';
 import type { GroupEndpoint } from './group-endpoint';
 import type { ControllerOptions } from './controller';
 import { HeldAnswers } from './held-answers';
+import type { IntegrityGuard } from './integrity-guard';
 import type { NodeMonitor } from './node-monitor';
 import type { FindingsLog } from './findings-log';
 import { integrityOf, membershipOf } from './integrity-guard';
@@ -86,6 +87,8 @@ export interface SessionServiceOptions {
   readonly volume: () => VolumeStatus;
   /** Handles an operator's intent for the metadata nodes, on the root leader. */
   readonly onIntent: (request: RequestOf<'intent'>) => Promise<MetadataIntentResult>;
+  /** Handles an operator's request to skip an entry, on the leader of its group. */
+  readonly onSkip: IntegrityGuard['skipEntry'];
   /** Called when a read found a corrupt record. The replica cannot be used any more. */
   readonly onCorrupt: (group: string, error: StoreError) => void;
 }
@@ -159,6 +162,9 @@ export class SessionService {
       case 'members':
         await this.#changeMembers(request);
         return encodeAnswer(null);
+      case 'skip':
+        await this.#options.onSkip(this.#endpoint(request.group), request);
+        return encodeAnswer(null);
       case 'intent':
         return encodeAnswer(await this.#options.onIntent(request));
     }
@@ -206,12 +212,14 @@ export class SessionService {
     try {
       if (group === 'root') {
         await root.confirm();
+        root.requireReadable();
         onConfirmed();
         return queryRoot(root.commands.state, name as RootQueryName, args as never);
       }
       const endpoint = indexes.get(group);
       if (endpoint === undefined) throw new StoreError('INVALID_ARGUMENT', { group });
       await endpoint.confirm();
+      endpoint.requireReadable();
       onConfirmed();
       const { state } = endpoint.commands;
       if (name === 'OpenScan') this.#held.hold(args as never);
@@ -276,6 +284,7 @@ export class SessionService {
       if (waitableMs > 0 && isCurrent && root.isLeader)
         await this.#nextChange(waitableMs + TIMER_SLACK_MS);
       await root.confirm();
+      root.requireReadable();
       const result = isInitialized(commands) ? watchResult(commands, request) : null;
       const leftMs = deadlineMs - clock.monotonicMs();
       if (result !== null && (result.kind !== 'unchanged' || leftMs <= 0)) return result;
@@ -343,6 +352,7 @@ export class SessionService {
         lastApplied,
         membership: membershipOf(endpoint.group.membership()),
         integrity: integrityOf(endpoint),
+        failedEntry: endpoint.group.failedEntry() ?? undefined,
       };
     });
     const metadataNodes = root.commands.state.metadataNodes();

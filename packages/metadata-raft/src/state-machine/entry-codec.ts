@@ -1,5 +1,7 @@
 import { decodeRecord, encodeRecord } from '@azimuth/proto';
-import type { Command } from '@azimuth/proto';
+import type { Command, FailedEntry } from '@azimuth/proto';
+
+import type { CommittedEntry } from '../driver/state-machine';
 
 /**
  * The format of a log entry: `[time, command, format, hasTimedIds]` in MessagePack. The last two
@@ -14,6 +16,7 @@ const FALSE = 0xc2;
 const TRUE = 0xc3;
 const FLOAT64 = 0xcb;
 const HEAD_BYTES = 10;
+const ERROR_LENGTH_MAX = 500;
 
 export interface DecodedEntry {
   /** The leader's time. */
@@ -46,6 +49,22 @@ export function encodeEntryOf(nowMs: number, commandBytes: Uint8Array, hasTimedI
 export function decodeEntry(data: Uint8Array): DecodedEntry {
   const [nowMs, command, format, hasTimedIds = false] = decodeRecord(data) as EntryFields;
   return { nowMs, command, isPaged: format === FORMAT_PAGED, hasTimedIds };
+}
+
+/** Describes an entry that could not be applied. It shows no other argument: some are secret. */
+export function describeFailure(
+  { index, term, data }: CommittedEntry,
+  cause: unknown,
+): FailedEntry {
+  const failure = { index, term, error: String(cause).slice(0, ERROR_LENGTH_MAX) };
+  try {
+    const { name, args } = decodeEntry(data).command;
+    const { bucketId, key } = args as { readonly bucketId?: string; readonly key?: string };
+    const address = JSON.stringify({ bucketId, key });
+    return { ...failure, command: bucketId === undefined ? name : `${name} ${address}` };
+  } catch {
+    return { ...failure, command: 'unreadable command' };
+  }
 }
 
 /** Finds the encoded command in the requests that propose to one group. */

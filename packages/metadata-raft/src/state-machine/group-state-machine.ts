@@ -2,13 +2,14 @@ import { assert, hasCode, required, StoreError } from '@azimuth/common';
 import type { Command, SessionResponse, StateMark } from '@azimuth/proto';
 import { decodeRecord, encodeRecord } from '@azimuth/proto';
 
+import { ApplyError } from '../driver/apply-error';
 import type { CommittedEntry, StateMachine, StateMachineSnapshot } from '../driver/state-machine';
 import { CheckedStore } from './checked-store';
 import type { CommandContext } from './command-context';
 import { CommandLedger } from './command-ledger';
 import { counterValues, countersOf, newCounters } from './counters';
 import type { Counters } from './counters';
-import { decodeEntry } from './entry-codec';
+import { decodeEntry, describeFailure } from './entry-codec';
 import type { DecodedEntry } from './entry-codec';
 import type { KeyValueStore, ValueReference } from './key-value-store';
 import { plainKey } from './record-keys';
@@ -28,7 +29,8 @@ const NO_PAGE = new Uint8Array(0);
  * of a passive region, times of replicas; 9: repeated and deleted replicas;
  * 10: conditions of a bucket's configurations and versioning; 11: landmarks, and places of versions
  * from earlier releases; 12: recovery points, Object Lock, lifecycle and restores;
- * 13: encryption, documents, quotas and details of events.
+ * 13: encryption, documents, quotas and details of events; 14: shares of accounts, and no times
+ * across buckets.
  */
 export const APPLY_VERSION = 13;
 /** Marks a digest chain whose entries were applied by more than one version. */
@@ -87,6 +89,7 @@ type Meta = [
  * A1 The state after an entry depends only on the state before it and on the entry.
  * A2 The applied index is written together with the effects: after a crash either both are there or
  *    neither is.
+ * A3 An entry that throws leaves nothing behind: its batch is dropped and applied again without it.
  */
 export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   readonly #store: KeyValueStore;
@@ -103,6 +106,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   #visibleIndex = 0;
   #nowMs = 0;
   #isDamaged = false;
+  #isRollingBack = false;
 
   private constructor(
     store: KeyValueStore,
@@ -167,15 +171,46 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     return this.#counters;
   }
 
+  /** True while the state in memory is loaded again (A3). Nobody may answer a read from it then. */
+  get isRollingBack(): boolean {
+    return this.#isRollingBack;
+  }
+
   /**
-   * @throws StoreError STATE_CORRUPT: the store is marked as damaged, and this replica must be
-   *   opened again
+   * @throws ApplyError; StoreError STATE_CORRUPT: the store is marked as damaged, and this replica
+   *   must be opened again
    */
   async apply(entries: readonly CommittedEntry[]): Promise<readonly (Buffer | null)[]> {
     const answers: (Buffer | null)[] = [];
-    do answers.push(...(await this.#applyBatch(entries, answers.length)));
-    while (answers.length < entries.length);
-    return answers;
+    const lateRefusals = new Map<number, StoreError>();
+    let failure: EntryThrew | null = null;
+    let endIndex = Infinity;
+    for (let rest = entries; rest.length > 0;) {
+      try {
+        answers.push(...(await this.#applyBatch(rest, lateRefusals)));
+      } catch (error) {
+        if (!(error instanceof EntryThrew)) throw error;
+        await this.#rollBack();
+        const { entry, cause } = error;
+        // A refusal follows from the state, so every replica gives the same one.
+        if (cause instanceof StoreError && !lateRefusals.has(entry.index)) {
+          lateRefusals.set(entry.index, cause);
+        } else {
+          [failure, endIndex] = [error, entry.index];
+        }
+      }
+      rest = entries.slice(answers.length).filter(({ index }) => index < endIndex);
+    }
+    if (failure === null) return answers;
+    throw new ApplyError(describeFailure(failure.entry, failure.cause), answers, failure.cause);
+  }
+
+  async #rollBack(): Promise<void> {
+    this.#isRollingBack = true;
+    await this.#load().catch((error: unknown) => {
+      throw this.#markIfCorrupt(error);
+    });
+    this.#isRollingBack = false;
   }
 
   /**
@@ -190,25 +225,32 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   }
 
   /**
-   * Applies the entries from `first` on in one write. Stops before an entry where a scan must
-   * begin, because the scan reads the written state.
+   * Applies entries in one write. Stops before an entry where a scan must begin, because the scan
+   * reads the written state.
    */
-  async #applyBatch(entries: readonly CommittedEntry[], first: number): Promise<(Buffer | null)[]> {
+  async #applyBatch(
+    entries: readonly CommittedEntry[],
+    refusals: ReadonlyMap<number, StoreError>,
+  ): Promise<(Buffer | null)[]> {
     const answers: (Buffer | null)[] = [];
     let index = this.#lastApplied;
     this.#records.beginBatch();
     try {
-      for (const entry of entries.slice(first)) {
+      for (const entry of entries) {
         assert(entry.index === index + 1, 'entry does not follow the last applied');
-        const decoded = entry.data.length === 0 ? null : decodeEntry(entry.data);
-        const nowMs = Math.max(this.#nowMs, decoded?.nowMs ?? 0);
-        const isScanDue = this.stateScan.isDue(this.#nowMs, nowMs);
-        if (isScanDue && answers.length > 0) break;
-        if (isScanDue) this.stateScan.begin();
-        this.#nowMs = nowMs;
-        index = entry.index;
-        if (index % ENTRIES_PER_CHAIN === 1) this.#beginChain();
-        answers.push(decoded === null ? null : this.#applyCommand(index, decoded));
+        try {
+          const decoded = entry.data.length === 0 ? null : decodeEntry(entry.data);
+          const nowMs = Math.max(this.#nowMs, decoded?.nowMs ?? 0);
+          const isScanDue = this.stateScan.isDue(this.#nowMs, nowMs);
+          if (isScanDue && answers.length > 0) break;
+          if (isScanDue) this.stateScan.begin();
+          this.#nowMs = nowMs;
+          index = entry.index;
+          if (index % ENTRIES_PER_CHAIN === 1) this.#beginChain();
+          answers.push(decoded && this.#applyCommand(index, decoded, refusals.get(index)));
+        } catch (error) {
+          throw hasCode(error, 'STATE_CORRUPT') ? error : new EntryThrew(entry, error);
+        }
         if (index % ENTRIES_PER_DIGEST === 0) this.#noteDigest(index);
       }
       this.#putMeta(index);
@@ -375,7 +417,11 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     return error;
   }
 
-  #applyCommand(index: number, { command, isPaged, hasTimedIds }: DecodedEntry): Buffer {
+  #applyCommand(
+    index: number,
+    { command, isPaged, hasTimedIds }: DecodedEntry,
+    refusal: StoreError | undefined,
+  ): Buffer {
     const context = { index, nowMs: this.#nowMs, hasTimedIds };
     this.#ledger.evict(context.nowMs);
     this.commands.evict(context.nowMs);
@@ -384,7 +430,10 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     if (this.#ledger.isExpired(command, context)) {
       return refusalOf(new StoreError('COMMAND_EXPIRED', { nowMs: context.nowMs }));
     }
-    const answer = this.#execute(command, context);
+    const answer =
+      refusal === undefined
+        ? this.#execute(command, context)
+        : this.#refuse(command, context, refusal);
     this.#ledger.remember(command, answer, context.nowMs, isPaged);
     return answer;
   }
@@ -395,14 +444,19 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
       const result = this.commands.execute(command, context);
       return encodeRecord({ ok: true, result } satisfies SessionResponse);
     } catch (error) {
-      // A corrupt record or a bug must stop this replica. It is not an answer to the command.
+      // A corrupt record or a bug is not an answer to the command.
       if (!(error instanceof StoreError) || error.code === 'STATE_CORRUPT') throw error;
       const after = this.#records.digest;
-      assert(before.high === after.high && before.low === after.low, 'refused after a change');
-      // After VERSION_CHANGED the gateway may commit the same data again, so the data must stay.
-      if (error.code !== 'VERSION_CHANGED') this.commands.abandon(command, context, error);
-      return refusalOf(error);
+      // The changes before the refusal must be rolled back first (A3).
+      if (before.high !== after.high || before.low !== after.low) throw error;
+      return this.#refuse(command, context, error);
     }
+  }
+
+  #refuse(command: Command, context: CommandContext, refusal: StoreError): Buffer {
+    // After VERSION_CHANGED the gateway may commit the same data again, so the data must stay.
+    if (refusal.code !== 'VERSION_CHANGED') this.commands.abandon(command, context, refusal);
+    return refusalOf(refusal);
   }
 
   #putMeta(index: number): void {
@@ -437,6 +491,16 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     Object.assign(this.#counters, countersOf(counters));
     this.#ledger.reload(openPage);
     await this.commands.load();
+  }
+}
+
+/** Leaves a batch at the entry that threw. */
+class EntryThrew extends Error {
+  readonly entry: CommittedEntry;
+
+  constructor(entry: CommittedEntry, cause: unknown) {
+    super('an entry threw', { cause });
+    this.entry = entry;
   }
 }
 

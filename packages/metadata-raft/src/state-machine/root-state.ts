@@ -182,9 +182,13 @@ export class RootState {
   }
 
   async load(): Promise<void> {
+    const loaded = [];
+    for (const kind of KINDS) loaded.push([kind, await this.#readKind(kind)] as const);
+    // In one step, so that nobody sees a part of the records.
+    Object.assign(this.#mirror, Object.fromEntries(loaded));
     this.room.clear();
     for (const kind of KINDS) {
-      await this.#loadKind(kind);
+      this.#unordered.add(kind);
       for (const name of this.#mirror[kind].keys()) this.#count(kind, name, 1);
     }
     this.#map = null;
@@ -192,10 +196,8 @@ export class RootState {
     this.#watchLog.restart(this.counters.mapVersion);
   }
 
-  async #loadKind(kind: RootKind): Promise<void> {
-    const mirror: Map<string, unknown> = this.#mirror[kind];
-    mirror.clear();
-    this.#unordered.add(kind);
+  async #readKind(kind: RootKind): Promise<Map<string, unknown>> {
+    const mirror = new Map<string, unknown>();
     const letter = LETTERS[kind].charCodeAt(0);
     const range = this.#records.range({
       from: Buffer.from([letter]),
@@ -204,7 +206,7 @@ export class RootState {
     try {
       for (;;) {
         const pairs = await range.next(READ_SIZE);
-        if (pairs.length === 0) return;
+        if (pairs.length === 0) return mirror;
         for (const [key, content] of pairs) {
           const record = decodeRecord(content);
           mirror.set(key.toString('utf8', 1), kind === 'bucket' ? bucketOf(record) : record);

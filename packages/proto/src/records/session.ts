@@ -54,6 +54,8 @@ export type SessionRequest =
       readonly voters: readonly string[];
       readonly learners: readonly string[];
     }
+  /** From an operator to the leader of `group`, which has halted at this entry. */
+  | { readonly kind: 'skip'; readonly group: string; readonly index: number; readonly term: number }
   /** From an operator to the root leader. */
   | { readonly kind: 'intent'; readonly intent: MetadataIntent; readonly isDryRun: boolean };
 
@@ -193,6 +195,15 @@ export interface ReplicaIntegrity {
   readonly censuses: readonly StateMark[];
 }
 
+/** A committed log entry that a replica cannot apply. The replica has halted before it. */
+export interface FailedEntry {
+  readonly index: number;
+  readonly term: number;
+  /** The name of its command, and the object that it concerns. */
+  readonly command: string;
+  readonly error: string;
+}
+
 /** Data that a metadata node rebuilds, usually because it is damaged. */
 export interface MetadataFinding {
   /** Null for data that all groups share. */
@@ -244,6 +255,7 @@ export interface MetadataStatus {
     readonly integrity?: ReplicaIntegrity;
     /** Absent in the same case. */
     readonly membership?: GroupMembership;
+    readonly failedEntry?: FailedEntry | undefined;
   }[];
   /** Damage that the node found in its own data since its process started, newest last. */
   readonly findings?: readonly MetadataFinding[];

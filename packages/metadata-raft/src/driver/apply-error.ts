@@ -1,0 +1,18 @@
+import type { FailedEntry } from '@azimuth/proto';
+
+/**
+ * A committed entry could not be applied, because of a bug. The state machine is intact, and at the
+ * entry before it.
+ */
+export class ApplyError extends Error {
+  override readonly name = 'ApplyError';
+  readonly entry: FailedEntry;
+  /** The results of the entries before it in the same call. */
+  readonly results: readonly unknown[];
+
+  constructor(entry: FailedEntry, results: readonly unknown[], cause: unknown) {
+    super(`cannot apply entry ${entry.index}, ${entry.command}: ${entry.error}`, { cause });
+    this.entry = entry;
+    this.results = results;
+  }
+}

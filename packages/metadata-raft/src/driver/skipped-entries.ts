@@ -1,0 +1,60 @@
+import type { Entry, LogIndex, Term } from '../core/message';
+import type { LogDisk } from '../disk/log-disk';
+import { createMark } from './rebuild-marks';
+
+/** Index and term name an entry in the log of every replica (Raft, Log Matching Property). */
+export interface EntryId {
+  readonly index: LogIndex;
+  readonly term: Term;
+}
+
+/** No command and no configuration starts with a zero byte. */
+const SKIP_ENTRY = /^\0skip (\d+) (\d+)$/;
+const MARK = /^skipped-(.+)-\d+-\d+$/;
+
+/** The log entry that tells every replica to skip an earlier one. */
+export function encodeSkip({ index, term }: EntryId): Buffer {
+  return Buffer.from(`\0skip ${index} ${term}`);
+}
+
+/** Returns the entry that `entry` says to skip; null for any other kind of entry. */
+export function decodeSkip({ data }: Entry): EntryId | null {
+  const match = data[0] === 0 ? SKIP_ENTRY.exec(Buffer.from(data).toString()) : null;
+  return match === null ? null : { index: Number(match[1]), term: Number(match[2]) };
+}
+
+/**
+ * The entries that an operator has skipped, as empty files beside the log. A replay meets such an
+ * entry before the one that skips it, and a newer build may be able to apply it. It must not.
+ */
+export class SkippedEntries {
+  readonly #disk: LogDisk;
+  readonly #group: string;
+  readonly #marks: Set<string>;
+
+  private constructor(disk: LogDisk, group: string, marks: readonly string[]) {
+    this.#disk = disk;
+    this.#group = group;
+    this.#marks = new Set(marks);
+  }
+
+  static async open(disk: LogDisk, group: string): Promise<SkippedEntries> {
+    const marks = (await disk.list()).filter((name) => MARK.exec(name)?.[1] === group);
+    return new SkippedEntries(disk, group, marks);
+  }
+
+  has(entry: EntryId): boolean {
+    return this.#marks.size > 0 && this.#marks.has(this.#markOf(entry));
+  }
+
+  /** Resolves when the mark is durable. */
+  async add(entry: EntryId): Promise<void> {
+    const mark = this.#markOf(entry);
+    await createMark(this.#disk, mark);
+    this.#marks.add(mark);
+  }
+
+  #markOf({ index, term }: EntryId): string {
+    return `skipped-${this.#group}-${index}-${term}`;
+  }
+}

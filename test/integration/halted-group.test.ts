@@ -1,0 +1,169 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+
+import type { MetadataAdministration } from '@azimuth/clients';
+import { IndexCommandSet } from '@azimuth/metadata-raft';
+import type { FailedEntry, MetadataStatus } from '@azimuth/proto';
+
+import {
+  BUCKET_ID,
+  draftOf,
+  inlineData,
+} from '../../packages/metadata-raft/test/state-machine/index-fixture';
+import { eventually } from '../chaos/eventually';
+import { MetadataCluster } from './metadata-nodes';
+
+const GROUP = 'index-0';
+const WAIT_MS = 30_000;
+
+type Replica = MetadataStatus['groups'][number] & { readonly nodeId: string };
+
+describe('an entry that a replica cannot apply', () => {
+  const nodeOfCall = new AsyncLocalStorage<string>();
+  /** The nodes whose build throws after it has stored the key `poison`. */
+  let buggy = new Set<string>();
+  let cluster: MetadataCluster;
+  let admin: MetadataAdministration;
+
+  function plantBug(): void {
+    const nodes = new WeakMap<object, string | undefined>();
+    const { prototype } = IndexCommandSet;
+    // eslint-disable-next-line @typescript-eslint/unbound-method
+    const { load, execute } = prototype;
+    jest.spyOn(prototype, 'load').mockImplementation(function (this: IndexCommandSet) {
+      if (!nodes.has(this)) nodes.set(this, nodeOfCall.getStore());
+      return load.call(this);
+    });
+    jest.spyOn(prototype, 'execute').mockImplementation(function (this: IndexCommandSet, ...args) {
+      const result = execute.apply(this, args);
+      const isPoison = (args[0].args as { key?: string }).key === 'poison';
+      if (isPoison && buggy.has(nodes.get(this)!)) throw new TypeError('a bug');
+      return result;
+    });
+  }
+
+  async function startAll(): Promise<void> {
+    await Promise.all(
+      cluster.peers.map((peer) =>
+        nodeOfCall.run(peer.nodeId, () => cluster.startPeer(peer, { scrubPeriodMs: 300 })),
+      ),
+    );
+  }
+
+  /** The next start replays the whole log, as after a crash. */
+  async function crashAll(): Promise<void> {
+    for (const { nodeId } of cluster.peers) {
+      await cluster.stopNode(nodeId);
+      rmSync(join(cluster.directory, nodeId, 'data', 'state.closed'));
+    }
+  }
+
+  beforeEach(async () => {
+    plantBug();
+    buggy = new Set();
+    cluster = new MetadataCluster();
+    await cluster.prepare();
+    await startAll();
+    admin = await cluster.client('admin', 'admin');
+    await put('before');
+  });
+
+  afterEach(async () => {
+    await admin.close();
+    await cluster.stop();
+  });
+
+  function put(key: string, { group = GROUP, timeoutMs = 10_000 } = {}): Promise<unknown> {
+    const version = { draft: draftOf(key, 1, 'etag'), data: inlineData('x'), precondition: null };
+    const args = { bucketId: BUCKET_ID, key, versioning: 'unversioned' as const, ...version };
+    return admin.index(group, 'CommitVersion', args, { timeoutMs });
+  }
+
+  async function keys(): Promise<string[]> {
+    const args = { bucketId: BUCKET_ID, prefix: '', delimiter: '', after: null, limit: 10 };
+    return (await admin.queryIndex(GROUP, 'ListObjects', args)).entries.map(({ key }) => key);
+  }
+
+  async function replicas(): Promise<Replica[]> {
+    return (await admin.status()).map(({ nodeId, groups }) => ({
+      nodeId,
+      ...groups.find(({ group }) => group === GROUP)!,
+    }));
+  }
+
+  async function haltOn(count: number): Promise<FailedEntry> {
+    const halted = async (): Promise<Replica[]> =>
+      (await replicas()).filter(({ failedEntry }) => failedEntry !== undefined);
+    await eventually('the halt', WAIT_MS, async () => (await halted()).length === count);
+    return (await halted())[0]!.failedEntry!;
+  }
+
+  function untilReplicasAgree(): Promise<unknown> {
+    return eventually('equal replicas', WAIT_MS, async () => {
+      const all = await replicas();
+      const digests = all.map(({ integrity }) => JSON.stringify(integrity?.digests.at(-1)));
+      const isSound = all.every((each) => each.failedEntry === undefined);
+      return all.length === 3 && isSound && new Set(digests).size === 1;
+    });
+  }
+
+  /** The leader of the group comes first. */
+  async function nodeIds(): Promise<string[]> {
+    const all = await replicas();
+    const rank = ({ role }: Replica): number => (role === 'leader' ? 0 : 1);
+    return all.sort((a, b) => rank(a) - rank(b)).map(({ nodeId }) => nodeId);
+  }
+
+  it('H1, H2: halts only its group, also after a restart, until an operator skips it for good', async () => {
+    buggy = new Set(await nodeIds());
+    await expect(put('poison', { timeoutMs: 300 })).rejects.toThrow('OUTCOME_UNKNOWN');
+    const failed = await haltOn(3);
+    expect(failed).toMatchObject({
+      error: 'TypeError: a bug',
+      command: expect.stringMatching(/^CommitVersion.*poison/),
+    });
+    await put('elsewhere', { group: 'index-1' });
+    await crashAll();
+    await startAll();
+    expect(await haltOn(3)).toEqual(failed);
+    await expect(put('refused', { timeoutMs: 300 })).rejects.toThrow('UNAVAILABLE');
+
+    await expect(admin.skipEntry(GROUP, { ...failed, index: failed.index - 1 })).rejects.toThrow(
+      'PRECONDITION_FAILED',
+    );
+    const gateway = await cluster.client('gateway', 'gateway');
+    await expect(gateway.skipEntry(GROUP, failed)).rejects.toThrow('PERMISSION_DENIED');
+    await gateway.close();
+    await admin.skipEntry(GROUP, failed);
+    await put('after');
+
+    buggy = new Set();
+    await untilReplicasAgree();
+    await crashAll();
+    await startAll();
+    expect(await keys()).toEqual(['after', 'before']);
+    await untilReplicasAgree();
+  });
+
+  it('H3: is undone on the one replica that could apply it, when the others skip it', async () => {
+    buggy = new Set((await nodeIds()).slice(0, 2));
+    await expect(put('poison', { timeoutMs: 300 })).rejects.toThrow('OUTCOME_UNKNOWN');
+    const failed = await haltOn(2);
+    await eventually('the apply', WAIT_MS, async () =>
+      (await replicas()).some(({ lastApplied }) => lastApplied >= failed.index),
+    );
+    await admin.skipEntry(GROUP, failed);
+    await put('after');
+    await untilReplicasAgree();
+    expect(await keys()).toEqual(['after', 'before']);
+  });
+
+  it('G4: needs no operator when a majority has applied it', async () => {
+    buggy = new Set((await nodeIds()).slice(0, 1));
+    await put('poison');
+    buggy = new Set();
+    await untilReplicasAgree();
+    expect(await keys()).toEqual(['before', 'poison']);
+  });
+});
