@@ -1,5 +1,5 @@
 import { seededRandom, silentLogger } from '@azimuth/common';
-import { indexSlotOfKey } from '@azimuth/proto';
+import { fieldsExcept, indexSlotOfKey } from '@azimuth/proto';
 import { MemoryMetadataClient, VirtualClock } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 
@@ -40,7 +40,10 @@ describe('startCurator', () => {
       const entries = [...disks.values()]
         .filter(({ nodeId }) => nodeId === node.nodeId)
         .map(({ diskId, capacityBytes, state }) => ({ diskId, capacityBytes, state }));
-      await metadata.root('RegisterNode', { node, disks: entries });
+      await metadata.root('RegisterNode', {
+        node: fieldsExcept(node, new Set(['state'])) as typeof node,
+        disks: entries,
+      });
     }
     const group = { profile: { k: 4, m: 2 }, slots: SLOTS, isReduced: false };
     await metadata.root('OpenGroups', { groups: [group] });

@@ -7,6 +7,7 @@ export { startDevCluster } from './dev-cluster';
 export type { DevCluster, DevClusterStart, DevExplanation, DevStatus } from './dev-cluster';
 export { MemoryIndexBackend } from './memory-index-backend';
 export { MemoryMetadataClient } from './memory-metadata-client';
+export type { AppliedEntry } from './memory-metadata-client';
 export type { MemoryMetadataOptions } from './memory-metadata-client';
 export { naughty } from './naughty';
 export type { Misbehaviour } from './naughty';

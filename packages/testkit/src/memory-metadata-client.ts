@@ -1,6 +1,6 @@
 import { IdentityTable, SuspectDisks } from '@azimuth/clients';
 import type { CallOptions, ClusterView, IdentitySnapshot, MetadataClient } from '@azimuth/clients';
-import { isStoreErrorCode, StoreError } from '@azimuth/common';
+import { isStoreErrorCode, required, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import {
   checkCommand,
@@ -38,6 +38,16 @@ export interface MemoryMetadataOptions {
   readonly settings: ClusterSettings;
   readonly clock: Clock;
   readonly random: Random;
+  /** Receives each entry that a group has applied. */
+  readonly onApplied?: (applied: AppliedEntry) => void;
+}
+
+export interface AppliedEntry {
+  readonly kind: 'root' | 'index';
+  /** The command as its author made it, and the bytes of its entry. */
+  readonly command: Command;
+  readonly data: Buffer;
+  readonly answer: Buffer;
 }
 
 interface MemoryGroup<T extends RootCommandSet | IndexCommandSet> {
@@ -58,6 +68,7 @@ export class MemoryMetadataClient implements MetadataClient {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #hybridClock: HybridClock;
+  readonly #onApplied: MemoryMetadataOptions['onApplied'];
   readonly #heartbeats = new Map<string, NodeHeartbeat>();
   readonly view: ClusterView;
 
@@ -69,6 +80,7 @@ export class MemoryMetadataClient implements MetadataClient {
     this.#clock = options.clock;
     this.#random = options.random;
     this.#hybridClock = new HybridClock(options.clock);
+    this.#onApplied = options.onApplied;
     this.#root = root;
     this.#indexes = indexes;
     this.view = new MemoryClusterView(root.machine.commands, options.clock);
@@ -178,14 +190,15 @@ export class MemoryMetadataClient implements MetadataClient {
     options: CallOptions | undefined,
   ): Promise<Result> {
     throwIfAborted(options);
-    checkCommand(kind, command);
+    checkCommand(kind, decodeRecord(encodeRecord(command)));
     const data = encodeEntry(this.#hybridClock.now(), command);
     const index = group.nextIndex;
     group.nextIndex += 1;
     const answers = group.tail.then(() => group.machine.apply([{ index, term: 1, data }]));
     group.tail = answers;
-    const [answer] = await answers;
-    return unwrap(answer ?? null) as Result;
+    const answer = required((await answers)[0], 'answer');
+    this.#onApplied?.({ kind, command, data, answer });
+    return unwrap(answer) as Result;
   }
 
   /** Encodes and decodes each answer, so that a caller gets the same values as over the network. */
@@ -283,8 +296,7 @@ function throwIfAborted(options: CallOptions | undefined): void {
   if (options?.signal?.aborted === true) throw new StoreError('CANCELLED');
 }
 
-function unwrap(answer: Buffer | null): unknown {
-  if (answer === null) throw new StoreError('INTERNAL');
+function unwrap(answer: Buffer): unknown {
   const response = decodeRecord(answer) as SessionResponse;
   if (response.ok) return response.result;
   throw new StoreError(

@@ -170,7 +170,9 @@ class History {
     const { versionId } = head;
     const isFresh = scannedIndex === this.#index;
     const args = {
-      ...action,
+      effect: action.effect,
+      condition: action.condition,
+      dueMs: action.dueMs,
       versionId,
       versioning: 'enabled',
       stamp: lifecycleStamp(head),

@@ -8,7 +8,11 @@ import type { Reply } from './harness';
 import { BUCKET, documentOf, Harness, OWNER, texts } from './harness';
 
 /** Any account can create this user. */
-const SENDER: Principal = { ...OWNER, kind: 'user', arn: 'arn:aws:iam::1:user/replication/evil' };
+const SENDER: Principal = {
+  ...OWNER,
+  kind: 'user',
+  arn: 'arn:aws:iam::000000000001:user/replication/evil',
+};
 const DAY_MS = 86_400_000;
 const SEQUENCES_PER_MS = 2_048;
 

@@ -6,6 +6,7 @@ import { formatRootKey, parseConfig, seededRandom, systemClock } from '@azimuth/
 import { ObjectKeys } from '@azimuth/encryption';
 import { APPLY_VERSION } from '@azimuth/testkit';
 import { MemoryMetadataClient, TEST_ROOT_KEY } from '@azimuth/testkit';
+import type { AppliedEntry } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 
 import { ErrorBoundary } from '../../src/message/error-boundary';
@@ -70,7 +71,10 @@ export class ClusterGateway {
     this.log = log;
   }
 
-  static async start(change: Readonly<Record<string, unknown>> = {}): Promise<ClusterGateway> {
+  static async start(
+    change: Readonly<Record<string, unknown>> = {},
+    onApplied: (applied: AppliedEntry) => void = () => undefined,
+  ): Promise<ClusterGateway> {
     const clock = systemClock;
     const random = seededRandom(20_261_122);
     const profile = { k: 1, m: 0 };
@@ -86,7 +90,7 @@ export class ClusterGateway {
       indexGroups: 1,
       applyVersion: APPLY_VERSION,
     };
-    const metadata = await MemoryMetadataClient.create({ settings, clock, random });
+    const metadata = await MemoryMetadataClient.create({ settings, clock, random, onApplied });
     const log = new LogLines();
     const config = parseConfig(gatewayConfigSchema, {
       flags: {

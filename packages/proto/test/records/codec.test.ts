@@ -10,7 +10,7 @@ describe('the codec of records', () => {
       for (const input of [bytes, new Uint8Array(bytes)]) {
         const [decoded] = decodeRecord(input) as [{ tags: object }];
         expect(Object.entries(decoded.tags)).toEqual(Object.entries(tags));
-        expect(encodeRecord([decoded])).toEqual(bytes);
+        expect(encodeRecord([decoded]).toString('hex')).toBe(bytes.toString('hex'));
       }
     }
   });

@@ -74,11 +74,14 @@ describe('copies to another Azimuth region', () => {
       random.bytes(length).toString('base64').slice(0, length);
     const { head, body } = await put();
     const tags = Array.from({ length: 10 }, () => [letters(128), letters(256)]);
-    const grants = Array.from({ length: 100 }, () => random.bytes(32).toString('hex'));
+    const grants = Array.from({ length: 100 }, () => ({
+      grantee: { type: 'canonical-user', canonicalId: random.bytes(32).toString('hex') },
+      permission: 'FULL_CONTROL',
+    }));
     const attributes = {
       userMetadata: { notes: letters(2_000) },
       tags: Object.fromEntries(tags) as Record<string, string>,
-      acl: JSON.stringify(grants),
+      acl: JSON.stringify({ grants }),
     };
     const version = { head: { ...head, ...attributes }, body };
     await copy(version);

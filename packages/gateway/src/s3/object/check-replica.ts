@@ -12,7 +12,7 @@ import { USER_METADATA_BYTES_MAX } from '../user-metadata';
 import { REDIRECT_HEADER } from '../version-attributes';
 
 const HEADERS: readonly string[] = [...STORED_HEADERS, 'content-type', REDIRECT_HEADER];
-const ID = /^[\x21-\x7e]{1,256}$/;
+const ID = /^[\x21-\x7e]{0,256}$/;
 const id = z.string().regex(ID);
 const grant = z.strictObject({
   grantee: z.discriminatedUnion('type', [

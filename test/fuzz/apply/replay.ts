@@ -1,0 +1,55 @@
+import { strictEqual } from 'node:assert';
+
+import type { Random } from '@azimuth/common';
+import {
+  GroupStateMachine,
+  IndexCommandSet,
+  MemoryKeyValueStore,
+  RootCommandSet,
+} from '@azimuth/metadata-raft';
+import type { CommandSetFactory } from '@azimuth/metadata-raft';
+import type { AppliedEntry } from '@azimuth/testkit';
+
+type Machine = GroupStateMachine<RootCommandSet | IndexCommandSet>;
+
+const COMMAND_SETS: Record<AppliedEntry['kind'], CommandSetFactory<Machine['commands']>> = {
+  root: (records, counters) => new RootCommandSet(records, counters),
+  index: (records, counters) => new IndexCommandSet(records, counters),
+};
+
+/**
+ * Replays the log of one group on two replicas. One stays warm. The other takes batches, and between
+ * them it restarts or hands its snapshot to a new replica.
+ *
+ * @throws when an entry throws, an answer is not the first one, or the states differ
+ */
+export async function replay(
+  kind: AppliedEntry['kind'],
+  log: readonly AppliedEntry[],
+  random: Random,
+): Promise<void> {
+  const open = (store: MemoryKeyValueStore): Promise<Machine> =>
+    GroupStateMachine.open(store, COMMAND_SETS[kind]);
+  const entries = log.map(({ data }, position) => ({ index: position + 1, term: 1, data }));
+  const warm = await open(new MemoryKeyValueStore());
+  for (const entry of entries) await warm.apply([entry]);
+  let store = new MemoryKeyValueStore();
+  let cold = await open(store);
+  while (cold.lastApplied() < log.length) {
+    const from = cold.lastApplied();
+    const answers = await cold.apply(entries.slice(from, from + 1 + random.below(16)));
+    for (const [offset, answer] of answers.entries()) {
+      const first = log[from + offset]!;
+      strictEqual(
+        answer?.toString('latin1'),
+        first.answer.toString('latin1'),
+        `another answer to ${JSON.stringify(first.command)}`,
+      );
+    }
+    const snapshot = random.below(8) === 0 ? await cold.createSnapshot() : null;
+    if (snapshot !== null) store = new MemoryKeyValueStore();
+    cold = await open(store);
+    if (snapshot !== null) await cold.installSnapshot(snapshot.lastIncludedIndex, snapshot.chunks);
+  }
+  strictEqual(await cold.stateHash(), await warm.stateHash(), `the replicas of ${kind} differ`);
+}
