@@ -41,7 +41,7 @@ describe('startCurator', () => {
         .filter(({ nodeId }) => nodeId === node.nodeId)
         .map(({ diskId, capacityBytes, state }) => ({ diskId, capacityBytes, state }));
       await metadata.root('RegisterNode', {
-        node: fieldsExcept(node, new Set(['state'])) as typeof node,
+        node: fieldsExcept(node, new Set(['state'])) as never,
         disks: entries,
       });
     }

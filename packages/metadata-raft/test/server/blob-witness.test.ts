@@ -31,6 +31,8 @@ const OTHER = 'f'.repeat(32);
 const FOLLOWER: RaftGroup = {
   propose: () => Promise.reject(new StoreError('NOT_LEADER')),
   readIndex: () => Promise.reject(new StoreError('NOT_LEADER')),
+  failedEntry: () => null,
+  skipEntry: () => Promise.resolve(),
   status: () => {
     const indexes = { commitIndex: 0, lastApplied: 0 };
     const flags = { isTermApplied: false, isDamaged: false };
@@ -54,6 +56,7 @@ function serviceOver(machine: IndexMachine, corrupt: string[] = []): SessionServ
     nodeId: 'm2',
     zone: 'b',
     root: { group: FOLLOWER } as never,
+    onSkip: () => Promise.resolve(),
     onIntent: () => Promise.reject(new StoreError('UNAVAILABLE')),
     indexes: new Map([['index-0', index]]),
     monitor: new NodeMonitor(1_000),

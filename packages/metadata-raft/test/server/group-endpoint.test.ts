@@ -22,6 +22,8 @@ function groupOver(machine: IndexMachine): RaftGroup {
       return (await machine.apply([entry]))[0];
     },
     readIndex: () => Promise.resolve(),
+    failedEntry: () => null,
+    skipEntry: () => Promise.resolve(),
     status: () => {
       const indexes = { commitIndex: 0, lastApplied: 0 };
       return {

@@ -27,6 +27,8 @@ function leader(isTermApplied: boolean): RaftGroup {
     propose: () => Promise.reject(new StoreError('UNAVAILABLE')),
     // Whoever waits for a quorum here makes every node look silent after a stall.
     readIndex: () => new Promise(() => undefined),
+    failedEntry: () => null,
+    skipEntry: () => Promise.resolve(),
     status: () => ({
       role: 'leader',
       term: 2,
@@ -74,6 +76,7 @@ describe('heartbeats of storage nodes', () => {
       volume: () => {
         throw new Error('not asked');
       },
+      onSkip: () => Promise.resolve(),
       onIntent: () => Promise.reject(new StoreError('UNAVAILABLE')),
       onCorrupt: () => undefined,
     });
