@@ -26,7 +26,8 @@ type Status = ReplicationState['status'] | undefined;
  *
  * - `equal`: both regions have it, with the same bytes, attributes and place.
  * - `pending` or `failed`: that is the state of its copy, so it is not equal yet.
- * - `missing` or `different`: its copy should be there, and equal. Somebody may also have deleted it
+ * - `missing` or `different`: its copy should be there, and equal. Somebody may also have deleted
+ * it
  *   there by its id.
  * - `not-requested`: no rule has asked for a copy, for example because it is older than the rules.
  * - `deleted-here` or `deleted-there`: the other region has a copy, or the original, of a version
@@ -48,7 +49,10 @@ export interface VersionVerdict {
   readonly verdict: Verdict;
   readonly key: string;
   readonly versionId: string;
-  /** What differs: `size`, `etag`, `order`, `origin` (id, time and place), or the names of attributes. */
+  /**
+   * What differs: `size`, `etag`, `order`, `origin` (id, time and place), or the names of
+   * attributes.
+   */
   readonly differences: readonly string[];
 }
 

@@ -119,8 +119,8 @@ async function send(context: CopyContext, { head, body, state }: OpenVersion): P
   // A version that exists there keeps its tags and ACL when it is sent again.
   const isChanged = head.changed !== undefined;
   if (isChanged && (await destination.putAttributes(sent, signal))) return;
-  // A change of a replica goes back to regions that have the version. Where it was deleted, it
-  // stays deleted.
+  // A change of a replica goes back to regions that have the version. Where it was deleted,
+  // it stays deleted.
   if (head.replica !== undefined) throw new DestinationError('version', 'DstVersionNotFound');
   // nobody can read an archived object before it is restored.
   if (needsRestore(head)) throw new DestinationError('version', 'SrcObjectNotEligible');

@@ -18,8 +18,8 @@ const COMMAND_SETS: Record<AppliedEntry['kind'], CommandSetFactory<Machine['comm
 };
 
 /**
- * Replays the log of one group on two replicas. One stays warm. The other takes batches, and between
- * them it restarts or hands its snapshot to a new replica.
+ * Replays the log of one group on two replicas. One stays warm. The other takes batches, and
+ * between them it restarts or hands its snapshot to a new replica.
  *
  * @throws when an entry throws, an answer is not the first one, or the states differ
  */

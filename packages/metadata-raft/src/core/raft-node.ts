@@ -171,9 +171,9 @@ export class RaftNode {
   }
 
   /**
-   * Stops believing that `id` leads, so that this node grants pre-votes at once. A wrong guess costs
-   * nothing: the other followers refuse, and the next heartbeat restores the leader. Returns false
-   * when this node does not follow `id`.
+   * Stops believing that `id` leads, so that this node grants pre-votes at once. A wrong guess
+   * costs nothing: the other followers refuse, and the next heartbeat restores the leader. Returns
+   * false when this node does not follow `id`.
    */
   forgetLeader(id: NodeId): boolean {
     const state = this.#state;

@@ -356,7 +356,9 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
       : { ...entry, data: NO_COMMAND };
   }
 
-  /** Marks what `entries` say to skip. Returns the first of them that comes too late for that (H3). */
+  /**
+   * Marks what `entries` say to skip. Returns the first of them that comes too late for that (H3).
+   */
   async #noteSkips(entries: readonly Entry[]): Promise<FailedEntry | null> {
     const { node, skipped } = this.#require();
     for (const entry of entries) {

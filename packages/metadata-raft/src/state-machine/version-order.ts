@@ -14,8 +14,8 @@ import type { StoredVersion } from './record-codec';
  *
  * O1 Every region computes the same place from an id. So a version is found by its id alone, and a
  *    replica that arrives late or twice still gets its own place.
- * O2 A version gets a greater time than the newest version of its key, and than every version of its
- *    bucket that was deleted by its id. So the newest version that one region wrote stays the
+ * O2 A version gets a greater time than the newest version of its key, and than every version of
+ *    its bucket that was deleted by its id. So the newest version that one region wrote stays the
  *    current one, also with a slow clock, and in a region that still has the deleted versions. A
  *    tenant chooses the times of replicas, so no time passes from one bucket to another.
  * O3 Two regions whose bits are equal can write versions with the same place. The first version
