@@ -6,8 +6,8 @@ const LONE_SURROGATE = /\p{Surrogate}/u;
 
 /**
  * Parses JSON that every reader and every encoding keeps as it is (I-JSON, RFC 7493). Returns
- * undefined for anything else: bytes that are not UTF-8, a lone surrogate, a name that occurs twice
- * in an object, and the name `__proto__`, which a copy of an object loses.
+ * undefined for anything else: bytes that are not UTF-8, a lone surrogate, and a name that occurs
+ * twice in an object.
  */
 export function parseStrictJson(bytes: Buffer): unknown {
   if (!isUtf8(bytes)) return undefined;
@@ -15,7 +15,7 @@ export function parseStrictJson(bytes: Buffer): unknown {
   let members = 0;
   try {
     const document: unknown = JSON.parse(text, (name, value: unknown) => {
-      if (name === '__proto__' || [name, value].some(isIllFormed)) throw new SyntaxError();
+      if ([name, value].some(isIllFormed)) throw new SyntaxError();
       if (typeof value === 'object' && value !== null && !Array.isArray(value))
         members += Object.keys(value).length;
       return value;

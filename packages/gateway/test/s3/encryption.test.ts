@@ -115,7 +115,7 @@ it.each<[string, Call, string]>([
     btoa('{"\\udc00":"a"}'),
     btoa('{"a":"\xff"}'),
     btoa('{"a":"1","\\u0061":"2"}'),
-    btoa('{"__proto__":"a"}'),
+    btoa('{"__proto__":1}'),
     `${btoa('{"a":"b"}')}\n`,
   ].map((text): [string, ReturnType<typeof secure>, string] => [
     `the context ${text}`,
