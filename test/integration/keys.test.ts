@@ -1,10 +1,11 @@
 /** The secrets of a real server: what its directory gives away, and what a wrong key does. */
 import { randomBytes } from 'node:crypto';
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { IAM } from '@aws-sdk/client-iam';
 import { STS } from '@aws-sdk/client-sts';
+import { freePort, ServerProcess } from '@azimuth/testkit';
 
 import { soon } from '../chaos/eventually';
 import { ROOT_KEYS, SingleServer } from './single-server';
@@ -43,6 +44,13 @@ const statusOf = (credentials: Credentials) =>
       (error as { $metadata: { httpStatusCode: number } }).$metadata.httpStatusCode,
   );
 
+function foundIn(data: string, texts: readonly string[]): string[] {
+  const files = readdirSync(data, { recursive: true, encoding: 'utf8' })
+    .filter((name) => statSync(join(data, name)).isFile())
+    .map((name) => readFileSync(join(data, name)));
+  return texts.filter((text) => files.some((file) => file.includes(text)));
+}
+
 beforeAll(async () => {
   server = await SingleServer.start(withKey(OLD));
   const iam = new IAM(
@@ -76,16 +84,10 @@ it('keeps no secret in its directory when the root key is elsewhere', async () =
     Body,
     'PRIVATE KEY',
   ];
-  const { data } = server.process;
-  const files = readdirSync(data, { recursive: true, encoding: 'utf8' })
-    .filter((name) => statSync(join(data, name)).isFile())
-    .map((name) => readFileSync(join(data, name)));
-
   // The id of the access key proves that the scan sees the records of identities.
-  const found = [alice.AccessKeyId!, ...secrets].filter((text) =>
-    files.some((file) => file.includes(text)),
-  );
-  expect(found).toEqual([alice.AccessKeyId]);
+  expect(foundIn(server.process.data, [alice.AccessKeyId!, ...secrets])).toEqual([
+    alice.AccessKeyId,
+  ]);
   await expect(server.azimuthWith({ AZIMUTH_ROOT_KEY: undefined }, 'status')).rejects.toThrow(
     'the root key is missing',
   );
@@ -139,4 +141,22 @@ it('changes the root key only when the servers have it, and shows a step that wa
   await server.restart(withKey(NEW), 'SIGKILL');
   expect(String(await server.read(Bucket, Key))).toBe(Body);
   expect([await statusOf(alice), await statusOf(session)]).toEqual([200, 403]);
+});
+
+it('gives the directory of a storage server no rights', async () => {
+  const secret = await server.azimuth('server', 'cluster-secret');
+  const storage = new ServerProcess(join(server.directory, 'storage'), await freePort(5));
+  const args = ['--roles', 'storage', '--join', server.process.address];
+  const file = join(storage.data, 'cluster-secret');
+  mkdirSync(storage.data);
+  writeFileSync(file, secret);
+  await expect(storage.start(args)).rejects.toThrow('must not keep the cluster secret');
+
+  renameSync(file, `${storage.data}.secret`);
+  await storage.start(args, { AZIMUTH_CLUSTER_SECRET: `file:${storage.data}.secret` });
+  await storage.stop('SIGKILL');
+  expect(foundIn(storage.data, ['clusterId', secret, 'PRIVATE KEY'])).toEqual(['clusterId']);
+  await expect(server.azimuth('status', '--data', storage.data)).rejects.toThrow(
+    'secret is missing',
+  );
 });

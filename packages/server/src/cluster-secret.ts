@@ -54,6 +54,22 @@ export function sealStoredSecret(config: ServerConfig): boolean {
   return true;
 }
 
+/**
+ * The secret gives all rights. In clear, it may lie only beside the metadata and a gateway.
+ *
+ * @throws StoreError INVALID_ARGUMENT when a server with fewer roles has it so, or would create it
+ */
+export function refuseExposedSecret(config: ServerConfig): void {
+  const { data, roles, rootKey, clusterSecret } = config;
+  if (rootKey !== undefined || (roles.includes('metadata') && roles.includes('gateway'))) return;
+  const stored = storedText(data);
+  if (stored === null ? clusterSecret.length > 0 : stored.startsWith(SEALED)) return;
+  throw new StoreError('INVALID_ARGUMENT', {
+    reason: `a server with the roles "${roles.join()}" must not keep the cluster secret in its data directory`,
+    hint: `keep it on another device, not in ${secretPath(data)}, and set AZIMUTH_CLUSTER_SECRET to it or to file:PATH`,
+  });
+}
+
 /** Returns the cluster secrets in clear, from the settings or else from the data directory. */
 export function secretsOf({ data, clusterSecret, rootKey }: ServerConfig): readonly string[] {
   const parse = (text: string | null): readonly string[] =>

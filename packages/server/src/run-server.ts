@@ -11,7 +11,7 @@ import {
 import type { ConfigSources, Service } from '@azimuth/common';
 
 import { adoptRootKey } from './adopt-root-key';
-import { createSecret, requireKeys } from './cluster-secret';
+import { createSecret, refuseExposedSecret, requireKeys } from './cluster-secret';
 import { findCluster } from './find-cluster';
 import { keepSeat } from './metadata-seat';
 import { NodeSet } from './node-set';
@@ -82,6 +82,7 @@ export async function runServer(sources: ConfigSources): Promise<RunningServer> 
 
 function openContext(sources: ConfigSources, config: ServerConfig): ServerContext {
   const random = systemRandom;
+  refuseExposedSecret(config);
   mkdirSync(config.data, { recursive: true, mode: 0o700 });
   if (config.join.length === 0 && readState(config.data)?.cluster == null)
     createSecret(config, random);
