@@ -53,7 +53,8 @@ async function install(release: Release): Promise<string> {
   await putSecret('tls', certificate);
   await release.change({
     rootCredentialsSecret: 'root',
-    tls: { existingSecret: 'tls' },
+    // The game day and the other region do not know this certificate.
+    tls: { existingSecret: 'tls', keepPlainPort: true },
     gameDay: { enabled: true },
     resources: { requests: { cpu: '300m', memory: '256Mi' } },
   });

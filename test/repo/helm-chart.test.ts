@@ -21,6 +21,8 @@ const SCHEMAS: Readonly<Record<string, string | null>> = {
 interface Manifest {
   readonly apiVersion: string;
   readonly kind: string;
+  readonly metadata: { readonly name: string; readonly namespace?: string };
+  readonly rules?: readonly Readonly<Record<string, readonly string[]>>[];
   readonly spec?: { readonly replicas?: number; readonly template?: { readonly spec: IPodSpec } };
 }
 
@@ -102,6 +104,27 @@ const run = (args: string[], values = {}): string =>
       }
     });
 
+    it('gives each pod and each account only what it needs', () => {
+      const pods = objects
+        .filter(({ kind }) => kind === 'StatefulSet')
+        .flatMap(({ metadata, spec }) =>
+          Array.from({ length: spec!.replicas! }, (_, n) => `${metadata.name}-${n}`),
+        );
+      for (const { metadata, rules = [], spec } of objects) {
+        for (const { resources, verbs, resourceNames } of rules) {
+          if (resources!.includes('secrets')) expect(metadata.namespace).toBe('photos');
+          if (resources!.includes('pods') && verbs!.includes('delete'))
+            expect(resourceNames?.toSorted()).toEqual(pods.toSorted());
+        }
+        if (metadata.name.endsWith('-cosi'))
+          expect(JSON.stringify(spec ?? {})).not.toMatch(/clusterSecret|rootKey|tls\.key/);
+      }
+      const network = JSON.stringify(
+        objects.filter(({ kind }) => /^(Service|NetworkPolicy)$/.test(kind)),
+      );
+      expect(network.includes('"port":9000')).toBe(!network.includes('https'));
+    });
+
     it('keeps the volumes, and leaves restarts and scaling to their controllers', () => {
       const sets = objects.filter(({ kind }) => kind === 'StatefulSet');
       for (const { spec } of sets) {
@@ -126,6 +149,7 @@ const run = (args: string[], values = {}): string =>
     [zones(['a', 'b', 'c'], { nodeSelector: { rack: '1' } }), 'would fail together'],
     [{ profile: '4+2' }, 'needs 2 disks in each zone'],
     [{ profile: '6+2' }, 'survives the loss of only 2'],
+    [{ cosi: { namespaces: ['default'] } }, 'could read the cluster secret'],
     [{ disks: { sise: '1Gi' } }, 'sise'],
   ])('refuses %j', (values, sentence) => {
     expect(() => run(['template'], { ...values, global: { any: 1 } })).toThrow(sentence);

@@ -69,7 +69,7 @@ startupSeconds: 1800
 clusterDomain: cluster.local
 
 service:
-  # Type of the S3 Service. Its ports are 9000 and, with TLS, 9443.
+  # Type of the S3 Service. Its port is 9000 or, with TLS, 9443.
   type: ClusterIP
   # For a load balancer.
   annotations: {}
@@ -81,6 +81,8 @@ tls:
   issuerRef: {}
   # Names in that certificate, besides those of the Service.
   dnsNames: []
+  # Keeps plain HTTP at port 9000 open beside HTTPS.
+  keepPlainPort: false
 
 controller:
   # Upgrades one zone at a time. Without it, an upgrade restarts all zones at once. A cluster with one zone has none.
@@ -97,6 +99,10 @@ gameDay:
 cosi:
   # Serves BucketClaims and BucketAccesses. Needs the CRDs and the controller of COSI v1alpha1.
   enabled: false
+  # A Secret with `accessKey` and `secretKey` of an account for the driver. Default: the name of the driver's Deployment.
+  credentialsSecret: ''
+  # The namespaces of applications with BucketAccesses. The driver can read and write Secrets only there.
+  namespaces: []
   # The provisioner sidecar of the COSI project.
   sidecarImage: gcr.io/k8s-staging-sig-storage/objectstorage-sidecar:v20240513-v0.1.0-35-gefb3255
 

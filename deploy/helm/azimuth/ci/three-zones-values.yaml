@@ -4,5 +4,5 @@ disks: { count: 2 }
 tls:
   issuerRef: { kind: ClusterIssuer, name: internal }
 monitoring: { enabled: true }
-cosi: { enabled: true }
+cosi: { enabled: true, namespaces: [photos] }
 gameDay: { enabled: true }

@@ -35,6 +35,14 @@ labels:
 {{ if .Values.tls.issuerRef }}{{ include "azimuth.name" . }}-tls{{ else }}{{ .Values.tls.existingSecret }}{{ end }}
 {{- end }}
 
+{{- define "azimuth.hasPlainPort" -}}
+{{ if or .Values.tls.keepPlainPort (not (include "azimuth.tlsSecret" .)) }}true{{ end }}
+{{- end }}
+
+{{- define "azimuth.endpoint" -}}
+{{ if include "azimuth.tlsSecret" . }}https://{{ include "azimuth.host" . }}:9443{{ else }}http://{{ include "azimuth.host" . }}:9000{{ end }}
+{{- end }}
+
 {{- define "azimuth.hasController" -}}
 {{ if and .Values.controller.enabled (gt (len .Values.zones) 1) }}true{{ end }}
 {{- end }}

@@ -38,31 +38,50 @@ securityContext:
   capabilities: { drop: [ALL] }
 {{- end }}
 
-{{/* Fields of every container with our image, ending in its variables. */}}
-{{- define "azimuth.container" -}}
-{{- $secret := include "azimuth.secret" . -}}
-{{- $credentials := .Values.rootCredentialsSecret -}}
+{{/* Fields of every container with our image. */}}
+{{- define "azimuth.image" -}}
 image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
 {{ include "azimuth.restricted" . }}
+{{- end }}
+
+{{/* Fields of a member of the cluster, ending in its variables. Takes root, hasRootKey and hasCredentials. */}}
+{{- define "azimuth.container" -}}
+{{- $values := .root.Values -}}
+{{- $secret := include "azimuth.secret" .root -}}
+{{- $credentials := $values.rootCredentialsSecret -}}
+{{ include "azimuth.image" .root }}
 env:
   - { name: AZIMUTH_DATA, value: /data/azimuth }
-  - { name: AZIMUTH_REGION, value: {{ .Values.region | quote }} }
-  - { name: AZIMUTH_JOIN, value: {{ include "azimuth.founders" . | quote }} }
+  - { name: AZIMUTH_REGION, value: {{ $values.region | quote }} }
+  - { name: AZIMUTH_JOIN, value: {{ include "azimuth.founders" .root | quote }} }
   - name: AZIMUTH_CLUSTER_SECRET
     valueFrom: { secretKeyRef: { name: {{ $secret }}, key: clusterSecret } }
+  {{- if .hasRootKey }}
   - name: AZIMUTH_ROOT_KEY
     valueFrom: { secretKeyRef: { name: {{ $secret }}, key: rootKey, optional: true } }
+  {{- end }}
+  {{- if .hasCredentials }}
   - name: AZIMUTH_ACCESS_KEY
     valueFrom: { secretKeyRef: { name: {{ $credentials | default $secret }}, key: accessKey, optional: {{ not $credentials }} } }
   - name: AZIMUTH_SECRET_KEY
     valueFrom: { secretKeyRef: { name: {{ $credentials | default $secret }}, key: secretKey, optional: {{ not $credentials }} } }
+  {{- end }}
   - name: AZIMUTH_POD
     valueFrom: { fieldRef: { fieldPath: metadata.name } }
-  {{- range .Values.extraEnv }}
+  {{- range $values.extraEnv }}
   - {{ toJson . }}
   {{- end }}
+{{- end }}
+
+{{/* The volume with which a client of the Service trusts its certificate. It has no private key. */}}
+{{- define "azimuth.trustVolume" -}}
+{{- with include "azimuth.tlsSecret" . -}}
+{ name: trust, secret: { secretName: {{ . }}, optional: true, items: [{ key: ca.crt, path: ca.crt }] } }
+{{- else -}}
+{ name: trust, emptyDir: {} }
+{{- end }}
 {{- end }}
 
 {{- define "azimuth.serverSelector" -}}
@@ -126,7 +145,8 @@ spec:
         {{- if .disks }}
         - --disks={{ range until .disks }}{{ if . }},{{ end }}/disks/{{ . }}/azimuth{{ end }}
         {{- end }}
-      {{- include "azimuth.container" .root | nindent 6 }}
+      {{- $hasGateway := contains "gateway" .roles }}
+      {{- include "azimuth.container" (dict "root" .root "hasRootKey" $hasGateway "hasCredentials" $hasGateway) | nindent 6 }}
         {{- if not $isStatic }}
         - name: AZIMUTH_TOPOLOGY_ZONE
           valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }

@@ -19,7 +19,6 @@ apiVersion: v1
 kind: ServiceAccount
 metadata: {{- $metadata }}
 ---
-# The sidecar writes the credentials into the namespace of each application.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: { name: {{ $class }}-cosi }
@@ -28,8 +27,6 @@ rules:
     resources: [buckets, buckets/status, bucketaccesses, bucketaccesses/status, bucketclaims, bucketclaims/status]
     verbs: [get, list, watch, update]
   - { apiGroups: [objectstorage.k8s.io], resources: [bucketclasses, bucketaccessclasses], verbs: [get, list, watch] }
-  - { apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, create, update] }
-  - { apiGroups: [''], resources: [secrets], verbs: [get, create, update, delete] }
   - { apiGroups: [''], resources: [events], verbs: [create, patch] }
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -38,6 +35,26 @@ metadata: { name: {{ $class }}-cosi }
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $class }}-cosi }
 subjects:
   - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace | quote }} }
+{{- /* The sidecar holds its lease here, and writes credentials into the namespaces of applications. */}}
+{{- range prepend (uniq .Values.cosi.namespaces) .Release.Namespace }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: { name: {{ $class }}-cosi, namespace: {{ quote . }} }
+rules:
+  {{- if eq . $.Release.Namespace }}
+  - { apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, create, update] }
+  {{- else }}
+  - { apiGroups: [''], resources: [secrets], verbs: [get, create, update, delete] }
+  {{- end }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: { name: {{ $class }}-cosi, namespace: {{ quote . }} }
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $class }}-cosi }
+subjects:
+  - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ $.Release.Namespace | quote }} }
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -56,10 +73,18 @@ spec:
       serviceAccountName: {{ $name }}
       containers:
         - name: azimuth
-          args: [cosi, --name={{ $driver }}, "--endpoint=http://{{ include "azimuth.host" . }}:9000"]
-          {{- include "azimuth.container" . | nindent 10 }}
+          args: [cosi, --name={{ $driver }}, "--endpoint={{ include "azimuth.endpoint" . }}"]
+          {{- include "azimuth.image" . | nindent 10 }}
+          env:
+            - { name: AZIMUTH_REGION, value: {{ .Values.region | quote }} }
+            {{- $credentials := .Values.cosi.credentialsSecret | default $name }}
+            - { name: AZIMUTH_ACCESS_KEY, valueFrom: { secretKeyRef: { name: {{ $credentials }}, key: accessKey } } }
+            - { name: AZIMUTH_SECRET_KEY, valueFrom: { secretKeyRef: { name: {{ $credentials }}, key: secretKey } } }
+            {{- if include "azimuth.tlsSecret" . }}
+            - { name: NODE_EXTRA_CA_CERTS, value: /trust/ca.crt }
+            {{- end }}
           resources: {{ toJson .Values.controller.resources }}
-          volumeMounts: [{ name: socket, mountPath: /var/lib/cosi }]
+          volumeMounts: [{ name: socket, mountPath: /var/lib/cosi }, { name: trust, mountPath: /trust }]
         - name: sidecar
           image: {{ .Values.cosi.sidecarImage }}
           {{- include "azimuth.restricted" . | nindent 10 }}
@@ -67,5 +92,5 @@ spec:
             - { name: POD_NAMESPACE, value: {{ .Release.Namespace | quote }} }
           resources: {{ toJson .Values.controller.resources }}
           volumeMounts: [{ name: socket, mountPath: /var/lib/cosi }]
-      volumes: [{ name: socket, emptyDir: {} }]
+      volumes: [{ name: socket, emptyDir: {} }, {{ include "azimuth.trustVolume" . }}]
 {{- end }}

@@ -15,7 +15,9 @@ spec:
     {{- include "azimuth.selector" . | nindent 4 }}
     app.kubernetes.io/component: {{ .Values.gateways.separate | ternary "gateway" "server" }}
   ports:
+    {{- if include "azimuth.hasPlainPort" . }}
     - { name: s3, port: 9000, targetPort: s3 }
+    {{- end }}
     {{- if include "azimuth.tlsSecret" . }}
     - { name: https, port: 9443, targetPort: https }
     {{- end }}
@@ -48,7 +50,14 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "azimuth.selector" . | nindent 14 }}
-    - ports: [{ port: 9000 }, { port: 9443 }]
+            matchExpressions:
+              - { key: app.kubernetes.io/component, operator: NotIn, values: [cosi] }
+    - ports: [{ port: {{ if include "azimuth.tlsSecret" . }}9443{{ else }}9000{{ end }} }]
+      from:
+        - podSelector:
+            matchLabels:
+              {{- include "azimuth.selector" . | nindent 14 }}
+    - ports: [{{ if include "azimuth.hasPlainPort" . }}{ port: 9000 }, {{ end }}{ port: 9443 }]
       from: {{ toJson .Values.networkPolicy.clients }}
     {{- with .Values.networkPolicy.monitors }}
     - ports: [{ port: 9004 }]

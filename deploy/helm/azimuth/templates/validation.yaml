@@ -32,6 +32,12 @@
 {{- if and .Values.tls.issuerRef .Values.tls.existingSecret }}
 {{- fail "Set either tls.issuerRef or tls.existingSecret." }}
 {{- end }}
+{{- if has .Release.Namespace .Values.cosi.namespaces }}
+{{- fail "cosi.namespaces must not have the namespace of the release, because the driver could read the cluster secret there." }}
+{{- end }}
+{{- if eq .Values.cosi.credentialsSecret (include "azimuth.secret" .) }}
+{{- fail "cosi.credentialsSecret must not be the secret of the cluster." }}
+{{- end }}
 
 {{- /* Kubernetes would refuse some of these changes only after helm has applied all others. */}}
 {{- $fixed := dict "region" .Values.region "profile" $profile "disks.count" (toString .Values.disks.count) "metadata.separate" (toString .Values.metadata.separate) }}
