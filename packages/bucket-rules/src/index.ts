@@ -39,6 +39,7 @@ export type {
   ReplicationDestination,
   ReplicationRule,
   ReplicationTarget,
+  Replicator,
   RequestedCopies,
 } from './replication';
 export { paysForRequests } from './request-payment';
@@ -65,6 +66,8 @@ export {
   hasLock,
   isHeld,
   isLocked,
+  HELD_UNTIL_MS,
+  lockEndMs,
   lockOf,
   mayChangeRetention,
   mergeLocks,

@@ -55,6 +55,14 @@ export function isLocked(version: VersionLock, nowMs: number, bypassesGovernance
   return isHeld(version) || isBinding(version.retention, nowMs, bypassesGovernance);
 }
 
+/** The end of a legal hold, which has no date. */
+export const HELD_UNTIL_MS = Number.MAX_SAFE_INTEGER;
+
+/** When the lock of a version ends by itself; 0 without a lock. */
+export function lockEndMs(version: VersionLock): number {
+  return isHeld(version) ? HELD_UNTIL_MS : (version.retention?.untilMs ?? 0);
+}
+
 /** O-11 to O-13: a binding retention can only be extended, in the same mode. */
 export function mayChangeRetention(
   { retention: old }: VersionLock,

@@ -17,9 +17,23 @@ import { storedConfiguration } from './stored-configuration';
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/replication-add-config.html
  */
 export interface ReplicationConfiguration {
-  /** ARN of a role. Kept for clients: the credentials of the target decide what is allowed. */
+  /** ARN of a role. The credentials of the target decide what replication may do there. */
   readonly role: string;
+  /** Who needs `kms:Decrypt` for versions with a KMS key (R-22). Default: the bucket's owner. */
+  readonly replicator?: Replicator;
   readonly rules: readonly ReplicationRule[];
+}
+
+/** An identity, in the fields of a session token. */
+export interface Replicator {
+  readonly accountId: string;
+  readonly kind: 'root' | 'user' | 'assumed-role';
+  /** Name and unique id of the user or role; null for a root. */
+  readonly name: string | null;
+  readonly entityId: string | null;
+  readonly sessionName: string | null;
+  /** The policies that limited the caller's session. */
+  readonly policies: readonly string[];
 }
 
 /** Optional fields are absent when the document does not state them. */

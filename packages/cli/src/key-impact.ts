@@ -12,7 +12,7 @@ export interface KeyImpact {
   readonly bucket: string;
   versions: number;
   bytes: number;
-  /** Object Lock does not protect these versions from the loss of their key. */
+  /** While there is one, the keyring keeps the key (E-12). */
   lockedVersions: number;
 }
 

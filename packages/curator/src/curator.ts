@@ -1,5 +1,6 @@
 import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import { AssertionError, FairJobs, hasCode, mapLimited, StoreError } from '@azimuth/common';
+import { lockEndOfKey } from '@azimuth/encryption';
 import { DEFAULT_GROUP_PLAN_OPTIONS } from '@azimuth/placement';
 import { OUTBOX_KIND_NAMES } from '@azimuth/proto';
 import type { IndexQueries } from '@azimuth/proto';
@@ -187,7 +188,9 @@ async function runStrayTours(context: CuratorContext, schedule: TourSchedule): P
 }
 
 async function maintainKeys(context: CuratorContext): Promise<void> {
-  const destroyed = await context.keys.kms.keyring.maintain(context.leaderNowMs());
+  const destroyed = await context.keys.kms.keyring.maintain(context.leaderNowMs(), (arn) =>
+    lockEndOfKey(context, arn),
+  );
   for (const keyId of destroyed) context.logger.warn({ keyId }, 'KMS key destroyed');
 }
 

@@ -1,10 +1,11 @@
 export { DataKey, ETAG_KEY_BYTES, newEtagKey } from './data-key';
 export { KEY_SERVER_SHAPE } from './drivers/open-driver';
+export { lockEndOfKey } from './key-locks';
 export { keyIdOfCiphertext } from './kms';
 export type { EncryptionContext, Kms } from './kms';
 export { Keyring, keyNotFound, requireEnabled } from './keyring';
 export type { KeyGrant, KeyRecord } from './keyring';
 export { kmsContextOf, ObjectKeys } from './object-keys';
-export type { Envelope, Wrapping } from './object-keys';
+export type { DecryptGuard, Envelope, Wrapping } from './object-keys';
 export { RootKey } from './root-key';
 export { awaitedRootKey, ROOT_KEY_REPORT_MS, watchRootKey } from './watch-root-key';

@@ -190,17 +190,26 @@ export class Keyring {
     }
   }
 
-  /** Destroys and rotates the keys that are due. Returns the ids of the destroyed keys. */
-  async maintain(nowMs: number): Promise<readonly string[]> {
+  /**
+   * Destroys and rotates the keys that are due. Returns the ids of the destroyed keys.
+   *
+   * @param lockEndOf as `lockEndOfKey`. A version can get its lock while its key is pending
+   *   deletion. The key then stays until the lock ends (E-12).
+   */
+  async maintain(
+    nowMs: number,
+    lockEndOf: (keyArn: string) => Promise<number>,
+  ): Promise<readonly string[]> {
     const isDoomed = ({ deletionMs = Infinity }: KeyRecord): boolean => deletionMs <= nowMs;
     const isOld = ({ state, rotation }: KeyRecord): boolean =>
       state === 'Enabled' && (rotation?.nextMs ?? Infinity) <= nowMs;
     const destroyed: string[] = [];
-    for (const { keyId } of [...this.keys.all().values()].filter(
-      (key) => isDoomed(key) || isOld(key),
-    )) {
+    for (const due of [...this.keys.all().values()].filter((key) => isDoomed(key) || isOld(key))) {
+      const { keyId, arn } = due;
+      const mayGo = isDoomed(due) && (await lockEndOf(arn)) <= nowMs;
+      if (!mayGo && !isOld(due)) continue;
       const left = await this.keys.update(keyId, (key) => {
-        if (key === null || isDoomed(key)) return null;
+        if (key === null || (mayGo && isDoomed(key))) return null;
         if (key.rotation === undefined || !isOld(key)) return key;
         const { days } = key.rotation;
         return {

@@ -28,6 +28,13 @@ export type Wrapping =
       readonly context?: EncryptionContext | undefined;
     };
 
+/** Asks the policy of a KMS key whether background work for a bucket may decrypt with it. */
+export type DecryptGuard = (
+  bucket: BucketRecord,
+  key: KeyRecord,
+  context: EncryptionContext,
+) => Promise<boolean>;
+
 /** A data key, and the form in which it is stored. */
 export interface Envelope {
   readonly dataKey: DataKey;

@@ -7,6 +7,8 @@ const [OLD, NEW] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
 const SECRET = Buffer.from('secret');
 const NEW_KEY = { accountId: '111122223333', description: '', policy: '{}', tags: {} };
 
+const noLock = (): Promise<number> => Promise.resolve(0);
+
 async function openCluster(applyVersion = 13) {
   const [clock, profile] = [new VirtualClock(), { k: 1, m: 0 }];
   const sizes = {
@@ -79,8 +81,8 @@ it('destroys a key and its aliases at its date, and not before', async () => {
     state: 'PendingDeletion',
     deletionMs: 100,
   }));
-  expect(await kms.keyring.maintain(99)).toEqual([]);
-  expect(await kms.keyring.maintain(100)).toEqual([key.keyId]);
+  expect(await kms.keyring.maintain(99, noLock)).toEqual([]);
+  expect(await kms.keyring.maintain(100, noLock)).toEqual([key.keyId]);
   expect(kms.keyring.aliases.all().size).toBe(0);
   await expect(kms.decrypt(ciphertext, {})).rejects.toThrow('KMS_KEY_NOT_FOUND');
 });
@@ -90,7 +92,7 @@ it('rotates a key once in its period, and still decrypts', async () => {
   const key = await kms.keyring.create(NEW_KEY);
   const ciphertext = await kms.encrypt(key, SECRET, {});
   await kms.keyring.change(key.keyId, () => ({ ...key, rotation: { days: 90, nextMs: 100 } }));
-  for (const nowMs of [99, 100, 101]) await kms.keyring.maintain(nowMs);
+  for (const nowMs of [99, 100, 101]) await kms.keyring.maintain(nowMs, noLock);
   expect((await kms.keyOf(ciphertext)).materials).toHaveLength(2);
   expect(await kms.decrypt(ciphertext, {})).toEqual(SECRET);
 });

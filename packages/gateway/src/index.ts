@@ -1,3 +1,4 @@
+export { replicationKeyGuard } from './auth/replication-access';
 export { gatewayConfigSchema } from './gateway-config';
 export type { GatewayConfig } from './gateway-config';
 export type { GatewayService } from './gateway-service';

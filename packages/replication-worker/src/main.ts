@@ -2,9 +2,9 @@ import {
   createClusterView,
   createMetadataClient,
   createStorageClient,
-  ownProcess,
   tlsOfNode,
 } from '@azimuth/clients';
+import type { ClusterView, NodeHost } from '@azimuth/clients';
 import {
   createLogger,
   openFaults,
@@ -13,8 +13,9 @@ import {
   systemClock,
   systemRandom,
 } from '@azimuth/common';
-import type { ConfigSources, Service } from '@azimuth/common';
+import type { Clock, ConfigSources, Service } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
+import type { DecryptGuard } from '@azimuth/encryption';
 import { createCodec } from '@azimuth/erasure';
 import { Registry } from 'prom-client';
 
@@ -27,12 +28,19 @@ import type { WantedStream } from './wanted-streams';
 /**
  * Runs a replication worker until `close`.
  *
+ * @param openGuard evaluates key policies. That code is in another role, so the program passes it.
  * @throws StoreError INVALID_ARGUMENT with the name of each invalid setting, or the error of a file
  *   or port that cannot be used.
  */
 export async function runReplication(
   sources: ConfigSources,
-  nodeHost = ownProcess(),
+  nodeHost: NodeHost,
+  openGuard: (sources: {
+    clusterId: string;
+    region: string;
+    view: ClusterView;
+    clock: Clock;
+  }) => DecryptGuard,
 ): Promise<Service> {
   const config = parseConfig(replicationConfigSchema, sources);
   const { clusterId, nodeId, zone, region, rootKey, bulkMode, metadataPeers: peers } = config;
@@ -44,7 +52,7 @@ export async function runReplication(
   const clock = steppedClock(systemClock, faults);
   const common = { clock, random: systemRandom, logger };
   const metadata = createMetadataClient({ ...common, peers, tls, local, clusterId });
-  const view = createClusterView({ ...common, metadata });
+  const view = createClusterView({ ...common, metadata, withIdentities: true });
   const storage = createStorageClient({ tls, local, clusterId, bulkMode, clock, logger });
   const codec = createCodec({ arenaBytes: config.bodyMemoryBytes });
   const dataPath = createDataPath({ ...common, view, storage, codec, zone });
@@ -57,7 +65,8 @@ export async function runReplication(
   try {
     const openDestination = (wanted: WantedStream): Destination =>
       destinationOfTarget(wanted, { region, rootKey, clock, logger });
-    const parts = { ...common, metadata, view, dataPath, registry, openDestination };
+    const mayDecrypt = openGuard({ clusterId, region, view, clock });
+    const parts = { ...common, metadata, view, dataPath, registry, openDestination, mayDecrypt };
     const service = await startReplication(config, parts, nodeHost);
     let closing: Promise<void> | null = null;
     return {

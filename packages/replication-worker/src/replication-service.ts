@@ -4,6 +4,7 @@ import { FairSemaphore, listenHostOf, StoreError } from '@azimuth/common';
 import type { Clock, Logger, Random, Service } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import { awaitedRootKey, ObjectKeys, watchRootKey } from '@azimuth/encryption';
+import type { DecryptGuard } from '@azimuth/encryption';
 import type { Registry } from 'prom-client';
 
 import { Bandwidth } from './bandwidth';
@@ -23,6 +24,7 @@ interface ReplicationParts {
   readonly view: ClusterView;
   readonly dataPath: DataPath;
   readonly openDestination: (wanted: WantedStream) => Destination;
+  readonly mayDecrypt: DecryptGuard;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -38,7 +40,7 @@ export async function startReplication(
   parts: ReplicationParts,
   nodeHost: NodeHost,
 ): Promise<Service> {
-  const { view, dataPath, clock, logger, registry } = parts;
+  const { view, dataPath, mayDecrypt, clock, logger, registry } = parts;
   const workers = new WorkerGroup({ ...parts, nodeId: config.nodeId });
   const { bytesPerSecond = null, bandwidthPeriods: periods } = config;
   const bandwidth = new Bandwidth({ bytesPerSecond, periods }, clock, () => workers.size);
@@ -51,7 +53,7 @@ export async function startReplication(
       contentOf: async (name, version) => {
         const bucket = await view.bucket(name);
         if (bucket === null) throw new StoreError('BUCKET_NOT_FOUND', { name });
-        return openContent({ ...version, bucket }, { dataPath, keys, bandwidth });
+        return openContent({ ...version, bucket }, { dataPath, keys, mayDecrypt, bandwidth });
       },
       // The data path uses half of it for reads.
       memory: new FairSemaphore({ permits: config.bodyMemoryBytes / 2, share: 3 / 4 }),

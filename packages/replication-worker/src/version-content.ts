@@ -1,7 +1,8 @@
 import { SSE_ALGORITHMS } from '@azimuth/bucket-rules';
 import { hasCode, StoreError } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
-import type { ObjectKeys } from '@azimuth/encryption';
+import { kmsContextOf } from '@azimuth/encryption';
+import type { DecryptGuard, ObjectKeys } from '@azimuth/encryption';
 import type { BucketRecord, VersionBody, VersionEncryption, VersionHead } from '@azimuth/proto';
 
 import type { Bandwidth } from './bandwidth';
@@ -20,17 +21,19 @@ export interface ContentRequest {
 interface ContentSources {
   readonly dataPath: DataPath;
   readonly keys: ObjectKeys;
+  readonly mayDecrypt: DecryptGuard;
   readonly bandwidth: Pick<Bandwidth, 'take'>;
 }
 
 /**
  * Opens the plain bytes of a version. The destination encrypts them with a key of its own.
  *
- * @throws DestinationError when the key cannot be used, or the copy would be less protected (R-8)
+ * @throws DestinationError when the key cannot or may not be used (R-22), or the copy would be less
+ *   protected (R-8)
  */
 export async function openContent(
   request: ContentRequest,
-  { dataPath, keys, bandwidth }: ContentSources,
+  { dataPath, keys, mayDecrypt, bandwidth }: ContentSources,
 ): Promise<VersionContent> {
   const {
     bucket,
@@ -39,6 +42,16 @@ export async function openContent(
     kmsKeyId,
   } = request;
   const headers = encryption && kmsHeaders(encryption, kmsKeyId);
+  if (encryption?.keyArn !== undefined) {
+    const kmsKey = await keys.kms.keyring.resolve('', encryption.keyArn).catch(refuseKey);
+    const context = kmsContextOf(
+      { bucket, key },
+      encryption.bucketKey !== undefined,
+      encryption.context,
+    );
+    if (!(await mayDecrypt(bucket, kmsKey, context)))
+      throw new DestinationError('version', 'SrcGetObjectNotPermitted');
+  }
   const dataKey = encryption && (await keys.open({ bucket, key }, encryption).catch(refuseKey));
   const plain = dataKey?.over(dataPath) ?? dataPath;
   return {

@@ -5,7 +5,7 @@ import type { ConfigSources, Service } from '@azimuth/common';
 export const ROLES = ['metadata', 'storage', 'gateway', 'curator', 'replication'] as const;
 export type NodeRole = (typeof ROLES)[number];
 
-/** Starts one node. Loads only the package that its role needs. */
+/** Starts one node. Loads only the packages that its role needs. */
 export async function startRole(
   role: NodeRole,
   sources: ConfigSources,
@@ -21,6 +21,10 @@ export async function startRole(
     case 'curator':
       return (await import('@azimuth/curator')).runCurator(sources, host);
     case 'replication':
-      return (await import('@azimuth/replication-worker')).runReplication(sources, host);
+      return (await import('@azimuth/replication-worker')).runReplication(
+        sources,
+        host,
+        (await import('@azimuth/gateway')).replicationKeyGuard,
+      );
   }
 }

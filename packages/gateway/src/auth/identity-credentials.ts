@@ -120,8 +120,8 @@ function sessionCredential(
 }
 
 /** Returns null for a session whose user or role is gone, even if another one has its name. */
-function sessionPrincipal(
-  content: SessionContent,
+export function sessionPrincipal(
+  content: Omit<SessionContent, 'secretKey'>,
   account: Account,
   snapshot: IdentitySnapshot,
 ): Principal | null {

@@ -11,6 +11,11 @@ import type { Principal } from './principal';
 
 export type GuardedKey = Pick<KeyRecord, 'arn' | 'accountId' | 'policy' | 'grants' | 'tags'>;
 
+interface Caller {
+  readonly principal: Principal;
+  readonly access: RequestAccess;
+}
+
 export interface KeyUse {
   /** `Decrypt`, without `kms:`. */
   readonly operation: string;
@@ -26,10 +31,20 @@ export interface KeyUse {
  * @see https://docs.aws.amazon.com/kms/latest/developerguide/policy-evaluation.html
  */
 export async function requireKeyAccess(
-  { principal, access }: { readonly principal: Principal; readonly access: RequestAccess },
+  caller: Caller,
   key: GuardedKey,
   use: KeyUse,
 ): Promise<void> {
+  if (await isKeyUseAllowed(caller, key, use)) return;
+  const message = `User: ${caller.principal.arn} is not authorized to perform: kms:${use.operation} on resource: ${key.arn}`;
+  throw new S3Error('AccessDenied', {}, { message });
+}
+
+export async function isKeyUseAllowed(
+  { principal, access }: Caller,
+  key: GuardedKey,
+  use: KeyUse,
+): Promise<boolean> {
   const { operation, context = {}, viaService } = use;
   const { arn, accountId, policy } = key;
   const conditions: Record<string, readonly string[]> = {
@@ -49,14 +64,8 @@ export async function requireKeyAccess(
     arn,
     kmsKey: { accountId, policy, grant: matchGrants(key, principal, use) },
   };
-  if (
-    principal.kind !== 'anonymous' &&
-    !isAmbiguous &&
-    (await access.isAllowed(`kms:${operation}`, target, conditions))
-  )
-    return;
-  const message = `User: ${principal.arn} is not authorized to perform: kms:${operation} on resource: ${arn}`;
-  throw new S3Error('AccessDenied', {}, { message });
+  if (principal.kind === 'anonymous' || isAmbiguous) return false;
+  return access.isAllowed(`kms:${operation}`, target, conditions);
 }
 
 export const NO_BUCKET = { bucket: null, bucketName: null, key: null, versionId: null };

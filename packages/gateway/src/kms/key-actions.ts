@@ -1,4 +1,4 @@
-import { DAY_MS } from '@azimuth/bucket-rules';
+import { DAY_MS, HELD_UNTIL_MS } from '@azimuth/bucket-rules';
 import { requireEnabled } from '@azimuth/encryption';
 import type { KeyRecord } from '@azimuth/encryption';
 import * as z from 'zod';
@@ -114,6 +114,7 @@ export const KEY_ACTIONS: KmsActions = {
     async (input, call) => {
       const { PendingWindowInDays } = input;
       const { arn } = await ownKey(call, input.KeyId);
+      await requireUnlocked(arn, call);
       const deletionMs = call.nowMs + PendingWindowInDays * DAY_MS;
       await changeKey(call, arn, () => ({ state: 'PendingDeletion', deletionMs }));
       return {
@@ -199,6 +200,15 @@ function keysOf({ kms, principal }: KmsCall): readonly KeyRecord[] {
   return [...kms.keyring.keys.all().values()].filter(
     ({ accountId }) => accountId === principal.accountId,
   );
+}
+
+/** E-12. The message names no version, because the bucket may belong to another account. */
+async function requireUnlocked(arn: string, { lockEndOf, nowMs }: KmsCall): Promise<void> {
+  const endMs = await lockEndOf(arn);
+  if (endMs <= nowMs) return;
+  const lock =
+    endMs === HELD_UNTIL_MS ? 'has a legal hold' : `is locked until ${new Date(endMs).toJSON()}`;
+  throw new KmsError('KMSInvalidState', `${arn} encrypts an object version that ${lock}.`);
 }
 
 function rotatable(key: KeyRecord): KeyRecord {

@@ -25,6 +25,8 @@ export interface KmsCall {
   readonly principal: Principal;
   readonly access: RequestAccess;
   readonly kms: Kms;
+  /** See `lockEndOfKey`. */
+  readonly lockEndOf: (keyArn: string) => Promise<number>;
   readonly ids: PrincipalIds;
   /** True for the account of the cluster's root credentials. */
   readonly isOperator: boolean;

@@ -1,7 +1,8 @@
 import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
-import type { ClusterView } from '@azimuth/clients';
+import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import { isBug, StoreError } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
+import { lockEndOfKey } from '@azimuth/encryption';
 import type { Kms } from '@azimuth/encryption';
 
 import type { Authenticator } from '../auth/authenticate';
@@ -41,7 +42,8 @@ interface KmsApiOptions {
   readonly authenticator: Authenticator;
   readonly authorizer: Authorizer;
   readonly kms: Kms;
-  readonly view: Pick<ClusterView, 'identities' | 'ageMs'>;
+  readonly metadata: Pick<MetadataClient, 'queryIndex'>;
+  readonly view: Pick<ClusterView, 'identities' | 'ageMs' | 'map'>;
   readonly operatorAccountId: string;
   readonly logger: Logger;
 }
@@ -77,7 +79,7 @@ export async function serveKms(request: QueryRequest, options: KmsApiOptions): P
 
 async function run(
   request: QueryRequest,
-  { authenticator, authorizer, kms, view, operatorAccountId }: KmsApiOptions,
+  { authenticator, authorizer, kms, metadata, view, operatorAccountId }: KmsApiOptions,
 ): Promise<object> {
   const { head, facts, notes } = request;
   const { bytes, sha256Hex } = await readForm(request);
@@ -98,6 +100,7 @@ async function run(
     principal,
     access: accessOf(authorizer, principal, facts),
     kms,
+    lockEndOf: (keyArn) => lockEndOfKey({ metadata, view }, keyArn),
     ids: principalIds(view.identities()),
     isOperator: principal.accountId === operatorAccountId,
     nowMs: facts.nowMs,

@@ -1,6 +1,7 @@
 import { IAM } from '@aws-sdk/client-iam';
 import { KMS } from '@aws-sdk/client-kms';
 import { S3 } from '@aws-sdk/client-s3';
+import { lockEndOfKey } from '@azimuth/encryption';
 
 import { allow, ClusterGateway, refusalOf, ROOT } from '../support/cluster-gateway';
 
@@ -27,6 +28,12 @@ const put = (client = s3, BucketKeyEnabled = false) =>
   });
 const get = async (client = s3) =>
   (await client.getObject({ Bucket, Key })).Body!.transformToString();
+
+const maintain = (nowMs: number) => {
+  const { metadata } = gateway;
+  const cluster = { metadata, view: metadata.view };
+  return gateway.keys().kms.keyring.maintain(nowMs, (arn) => lockEndOfKey(cluster, arn));
+};
 
 async function user(UserName: string, ...actions: string[]) {
   const iam = new IAM(gateway.settings(ROOT));
@@ -147,15 +154,67 @@ it.each([true, false])(
     await kms.scheduleKeyDeletion({ KeyId, PendingWindowInDays: 7 });
     expect(await refusals()).toEqual(Array(3).fill('KMS.KMSInvalidStateException'));
     await kms.cancelKeyDeletion({ KeyId });
-    await gateway.keys().kms.keyring.maintain(Number.MAX_SAFE_INTEGER);
+    await maintain(Number.MAX_SAFE_INTEGER);
     expect(await refusals()).toEqual(Array(3).fill('KMS.DisabledException'));
     await kms.enableKey({ KeyId });
     expect(await get()).toBe(Body);
     const { DeletionDate } = await kms.scheduleKeyDeletion({ KeyId });
-    await gateway.keys().kms.keyring.maintain(DeletionDate!.getTime() + 1);
+    await maintain(DeletionDate!.getTime() + 1);
     expect(await refusals()).toEqual(Array(3).fill('KMS.NotFoundException'));
   },
 );
+
+describe('E-12: the key of a locked version', () => {
+  const RetainUntilDate = new Date('2126-01-01T00:00:00Z');
+  const retain = (Mode: 'COMPLIANCE' | 'GOVERNANCE') =>
+    s3.putObjectRetention({ Bucket, Key, Retention: { Mode, RetainUntilDate } });
+  const hold = (Status: 'ON' | 'OFF') =>
+    s3.putObjectLegalHold({ Bucket, Key, LegalHold: { Status } });
+  const schedule = () => refusalOf(kms.scheduleKeyDeletion({ KeyId }));
+
+  it('cannot be scheduled for deletion until its last lock is gone', async () => {
+    const { VersionId } = await put(s3, true);
+    await hold('ON');
+    expect(await schedule()).toBe('KMSInvalidStateException');
+    await retain('GOVERNANCE');
+    await hold('OFF');
+    await expect(kms.scheduleKeyDeletion({ KeyId })).rejects.toThrow('until 2126-01-01');
+    await s3.deleteObject({ Bucket, Key, VersionId, BypassGovernanceRetention: true });
+    expect(await schedule()).toBe('it was allowed');
+  });
+
+  it('is kept for an upload in parts under a default retention, and no other key is', async () => {
+    const Rule = { DefaultRetention: { Mode: 'COMPLIANCE' as const, Days: 1 } };
+    await s3.putObjectLockConfiguration({
+      Bucket,
+      ObjectLockConfiguration: { ObjectLockEnabled: 'Enabled', Rule },
+    });
+    const { UploadId } = await s3.createMultipartUpload({
+      Bucket,
+      Key,
+      ServerSideEncryption: 'aws:kms',
+      SSEKMSKeyId: KeyId,
+    });
+    const { ETag } = await s3.uploadPart({ Bucket, Key, UploadId, PartNumber: 1, Body });
+    await s3.completeMultipartUpload({
+      Bucket,
+      Key,
+      UploadId,
+      MultipartUpload: { Parts: [{ PartNumber: 1, ETag }] },
+    });
+    expect(await schedule()).toBe('KMSInvalidStateException');
+    KeyId = (await kms.createKey({})).KeyMetadata!.Arn!;
+    expect(await schedule()).toBe('it was allowed');
+  });
+
+  it('outlasts a lock that came after its deletion was scheduled', async () => {
+    await put();
+    await schedule();
+    await retain('COMPLIANCE');
+    expect(await maintain(RetainUntilDate.getTime() - 1)).toEqual([]);
+    expect(await maintain(RetainUntilDate.getTime())).toHaveLength(1);
+  });
+});
 
 it('needs a permission on the key, besides the one on the object', async () => {
   const [writer, reader] = [

@@ -63,6 +63,7 @@ const HANDLERS: Handlers = {
   ListDueRestores: ({ versions }, { nowMs, limit }) =>
     versions.tiering.dueRestores(nowMs, boundedLimit(limit)),
   HasTieredVersions: ({ versions }, { bucketId }) => versions.tiering.hasTieredVersions(bucketId),
+  GetLockEndOfKey: ({ versions }, { keyArn }) => versions.lockedKeys.endMs(keyArn),
   CountVersions: ({ usage }, { bucketId }) => usage.read(bucketId).versions,
   CountOutbox: ({ counters }) => ({
     ...countOutboxEntries((name) => counters[name]),

@@ -20,6 +20,7 @@ import { assert } from '@azimuth/common';
  *   s                      fence of the region a l seq               lock trail
  *   a r bucket key id      how often a lock has refused commands for a version
  *   i bucket               has tiered data    j time bucket key ~seq next step of a restore
+ *   z arn ~time bucket key ~seq   a version under this KMS key, and the end of its lock
  *   m                      applied index, time, counters (`#` while a snapshot is installed)
  *
  * `bucket` has 16 bytes. `key` is UTF-8. In it, 00 is escaped as 00 FF, and 00 01 ends it, so that
@@ -115,7 +116,7 @@ export function uploadOrderSuffix(initiatedMs: number, uploadId: string): Buffer
 
 /** A record key made of a letter and bytes that are not an address. */
 export function plainKey(
-  kind: 'b' | 'c' | 'e' | 'f' | 'g' | 'h' | 'i' | 'j' | 'm' | 'n' | 'o' | 'q' | 's' | 'x',
+  kind: 'b' | 'c' | 'e' | 'f' | 'g' | 'h' | 'i' | 'j' | 'm' | 'n' | 'o' | 'q' | 's' | 'x' | 'z',
   rest: Buffer,
 ): Buffer {
   return Buffer.concat([Buffer.from(kind, 'latin1'), rest]);

@@ -3,6 +3,7 @@ import type { VersionBody, VersionHead } from '@azimuth/proto';
 
 import type { CheckedStore } from './checked-store';
 import { CopyCounts } from './copy-counts';
+import { LockedKeys } from './locked-keys';
 import { decodeBody, decodeVersion, encodeBody, encodeVersion } from './record-codec';
 import type { StoredVersion } from './record-codec';
 import { invertedSequence, recordKey } from './record-keys';
@@ -32,19 +33,21 @@ export interface KeyAddress {
  *    therefore needs a fixed number of exact reads, and applying entries reads no range. A replica
  *    that arrives late finds its place by landmarks, with some hundred reads at most.
  * K3 At most one version is `null`, and the current version knows its sequence (V-5, V-7).
- * K4 Every head comes and goes through `insert`, `replaceHead` and `remove`. So the counts of copies
- *    and the tiering index are exact.
+ * K4 Every head comes and goes through `insert`, `replaceHead` and `remove`. So the counts of copies,
+ *    the tiering index and the locked keys are exact.
  */
 export class VersionStore {
   readonly #records: CheckedStore;
   readonly #copies: CopyCounts;
   readonly tiering: TieringIndex;
+  readonly lockedKeys: LockedKeys;
   readonly #landmarks: VersionLandmarks;
 
   constructor(records: CheckedStore) {
     this.#records = records;
     this.#copies = new CopyCounts(records);
     this.tiering = new TieringIndex(records);
+    this.lockedKeys = new LockedKeys(records);
     this.#landmarks = new VersionLandmarks(records);
   }
 
@@ -230,9 +233,14 @@ export class VersionStore {
     }
   }
 
-  #track({ bucketId }: KeyAddress, before: VersionHead | null, after: VersionHead | null): void {
+  #track(
+    { bucketId, address }: KeyAddress,
+    before: VersionHead | null,
+    after: VersionHead | null,
+  ): void {
     this.#copies.change(bucketId, before, after);
     this.tiering.change(bucketId, before, after);
+    this.lockedKeys.change(address, before, after);
   }
 
   #takeBody(at: KeyAddress, head: VersionHead): VersionBody | null {

@@ -815,6 +815,8 @@ export interface IndexQueries {
   >;
   /** True when the bucket has ever had a version here that the curator moves without a rule. */
   readonly HasTieredVersions: Of<{ readonly bucketId: string }, boolean>;
+  /** When the last lock of a version under this KMS key ends, as `lockEndMs`. One read. */
+  readonly GetLockEndOfKey: Of<{ readonly keyArn: string }, number>;
   /** The stored number of versions and delete markers of a bucket in this group. */
   readonly CountVersions: Of<{ readonly bucketId: string }, number>;
   /** One answer for each bucket, in the same order. */

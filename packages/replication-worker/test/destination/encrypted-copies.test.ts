@@ -11,9 +11,11 @@ const { signal } = new AbortController();
 let one: Region;
 let two: Region;
 let place: DestinationPlace;
+let mayDecrypt: boolean;
 
 beforeEach(async () => {
   [one, two] = [await Region.start(), await Region.start()];
+  mayDecrypt = true;
   place = await two.target('azimuth');
   const Rules = [{ ApplyServerSideEncryptionByDefault: { SSEAlgorithm: 'aws:kms' as const } }];
   await one.s3.send(
@@ -35,6 +37,7 @@ async function copy(
   const sources = {
     dataPath: one.gateway.dataPath,
     keys: one.gateway.keys(),
+    mayDecrypt: () => Promise.resolve(mayDecrypt),
     bandwidth: { take: () => undefined },
   };
   const content = await openContent({ bucket, head, body: body!, kmsKeyId }, sources);
@@ -50,6 +53,14 @@ it('R-8: a copy has the key of its destination, and the ETag of its source', asy
     await copy(version, 'alias/aws/s3');
     await expectCopy([one, two], version);
   }
+});
+
+it('R-22: makes no copy that the policy of the key forbids', async () => {
+  mayDecrypt = false;
+  await expect(copy(await one.version('whole'), 'alias/aws/s3')).rejects.toMatchObject({
+    scope: 'version',
+    reason: 'SrcGetObjectNotPermitted',
+  });
 });
 
 it.each([

@@ -9,6 +9,7 @@ import { mapLimited } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/proto';
 
 import { parseIamArn } from '../../auth/arn';
+import { chooseReplicator } from '../../auth/replication-access';
 import { invalidArgument, invalidRequest, S3Error } from '../../message/s3-error';
 import { requireBucket } from '../bucket-access';
 import type { Operation, OperationContext } from '../operation';
@@ -55,7 +56,9 @@ const putBucketReplication: Operation = {
       );
     }
     await requireDestinations(bucket, configuration, request, context);
-    await changeConfiguration(bucket, 'replication', configuration, context);
+    const identities = context.view.identities();
+    const replicator = chooseReplicator(configuration.role, request.principal, identities);
+    await changeConfiguration(bucket, 'replication', { ...configuration, replicator }, context);
     return { status: 200 };
   },
 };
@@ -85,8 +88,8 @@ export const REPLICATION_OPERATIONS: readonly Operation[] = [
 ];
 
 /**
- * R-21: the caller may name only a role that it may pass to S3. The role has no other effect, so it
- * can also be empty (R-3): the credentials of the target decide what replication may do.
+ * R-21: the caller may name only a role that it may pass to S3. The role matters only for KMS keys
+ * (R-22), so it can also be empty (R-3).
  *
  * @throws S3Error InvalidArgument, AccessDenied.
  */

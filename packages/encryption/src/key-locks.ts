@@ -1,0 +1,24 @@
+import { indexGroupsOf } from '@azimuth/clients';
+import type { ClusterView, MetadataClient } from '@azimuth/clients';
+
+/**
+ * Returns when the last lock of a version under a KMS key ends, as `lockEndMs`. It costs one read
+ * in each index group.
+ *
+ * @throws StoreError UNAVAILABLE when a group does not answer: unknown is not unlocked
+ */
+export async function lockEndOfKey(
+  {
+    metadata,
+    view,
+  }: {
+    readonly metadata: Pick<MetadataClient, 'queryIndex'>;
+    readonly view: Pick<ClusterView, 'map'>;
+  },
+  keyArn: string,
+): Promise<number> {
+  const ends = indexGroupsOf(view.map()).map((group) =>
+    metadata.queryIndex(group, 'GetLockEndOfKey', { keyArn }),
+  );
+  return Math.max(...(await Promise.all(ends)));
+}
