@@ -19,7 +19,7 @@ import { storedConfiguration } from './stored-configuration';
 export interface ReplicationConfiguration {
   /** ARN of a role. The credentials of the target decide what replication may do there. */
   readonly role: string;
-  /** Who needs `kms:Decrypt` for versions with a KMS key (R-22). Default: the bucket's owner. */
+  /** Who needs `kms:Decrypt` for versions with a KMS key (R-23). Default: the bucket's owner. */
   readonly replicator?: Replicator;
   readonly rules: readonly ReplicationRule[];
 }

@@ -105,11 +105,8 @@ export async function startGateway(
     const { server, tlsServer, websiteServer } = started;
     stopEnding = keepEndingStuckRequests(pipeline, parts.clock);
     servers = [server, tlsServer, websiteServer].filter((each) => each !== null);
-    const whyNotReady = (): string | null =>
-      server.isDraining || pipeline.isCutOff
-        ? 'a leader of the metadata that it can reach'
-        : awaitedRootKey(identity.keys.kms.keyring.rootKey);
-    admin = await serveAdmin(config, parts, nodeHost, whyNotReady);
+    const isServing = (): boolean => !server.isDraining && !pipeline.isCutOff;
+    admin = await serveAdmin(config, parts, nodeHost, isServing, identity);
     const ports = {
       httpPort: server.port,
       httpsPort: tlsServer?.port ?? null,
@@ -144,16 +141,18 @@ function serveAdmin(
   config: GatewayConfig,
   { registry, view }: GatewayParts,
   nodeHost: NodeHost,
-  whyNotReady: () => string | null,
+  isServing: () => boolean,
+  { keys }: GatewayIdentity,
 ): Promise<AdminServer> {
-  const isReady = (): boolean => whyNotReady() === null;
+  const { rootKey } = keys.kms.keyring;
+  const isReady = (): boolean => isServing() && awaitedRootKey(rootKey) === null;
   return nodeHost.serveAdmin(
     {
       registry,
       isLive: () => true,
       isReady,
       get waitsFor() {
-        return whyNotReady() ?? '';
+        return awaitedRootKey(rootKey) ?? 'a leader of the metadata that it can reach';
       },
       conditions: {
         '/active': () => (isReady() && takesWrites(view) ? null : 'this region to become active'),

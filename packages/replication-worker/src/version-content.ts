@@ -28,7 +28,7 @@ interface ContentSources {
 /**
  * Opens the plain bytes of a version. The destination encrypts them with a key of its own.
  *
- * @throws DestinationError when the key cannot or may not be used (R-22), or the copy would be less
+ * @throws DestinationError when the key cannot or may not be used (R-23), or the copy would be less
  *   protected (R-8)
  */
 export async function openContent(

@@ -268,13 +268,13 @@ async function waitUntilProtected(
 
 export function runProgram(
   args: readonly string[],
-  env: Readonly<Record<string, string>> = {},
+  env?: Readonly<Record<string, string>>,
 ): Promise<string> {
   return new Promise((resolve, reject) => {
     execFile(
       process.execPath,
       [PROGRAM, ...args],
-      { maxBuffer: ANSWER_BYTES_MAX, env: { ...process.env, ...env } },
+      { maxBuffer: ANSWER_BYTES_MAX, env },
       (error, stdout, stderr) => {
         if (error === null) resolve(stdout);
         else reject(new Error(`azimuth ${args.join(' ')}: ${stderr}`, { cause: error }));

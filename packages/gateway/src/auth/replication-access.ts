@@ -24,7 +24,7 @@ interface Sources {
   readonly clock: Clock;
 }
 
-/** decides whether the replication rules of a bucket may decrypt with a KMS key. */
+/** decides whether the replication rules of a bucket may decrypt with a KMS key. */
 export function replicationKeyGuard({ clusterId, region, view, clock }: Sources): DecryptGuard {
   const accounts = accountDirectory(view, clusterRootPrincipal(clusterId));
   const authorizer = new PolicyAuthorizer({ view, accounts, region });

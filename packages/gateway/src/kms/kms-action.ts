@@ -1,3 +1,4 @@
+import { dictionaryOf } from '@azimuth/common';
 import { requireEnabled } from '@azimuth/encryption';
 import type { KeyRecord, Kms } from '@azimuth/encryption';
 import * as z from 'zod';
@@ -64,8 +65,7 @@ export function kmsAction<Shape extends z.ZodRawShape>(
 }
 
 export const KeyId = z.string().min(1).max(2_048);
-export const Context = z
-  .record(z.string(), z.string())
+export const Context = dictionaryOf(z.string(), z.string())
   .refine((context) => JSON.stringify(context).length <= 8_192, 'too long')
   .optional();
 export const PAGING = {

@@ -62,7 +62,14 @@ beforeEach(async () => {
 afterEach(() => gateway.close());
 
 it('reads an object with any context that it has accepted, and refuses the others', async () => {
-  const context = { 2: '":', 1: '\\', '': '\0', é: '😀', line: '\u2028' };
+  const context = {
+    2: '":',
+    1: '\\',
+    '': '\0',
+    ['__proto__']: 'x',
+    constructor: '😀',
+    toJSON: '\u2028',
+  };
   const SSEKMSEncryptionContext = Buffer.from(JSON.stringify(context)).toString('base64');
   for (const BucketKeyEnabled of [false, true]) {
     const choice = { SSEKMSKeyId: KeyId, SSEKMSEncryptionContext, BucketKeyEnabled };

@@ -18,7 +18,7 @@ import {
 
 const OWNER = clusterRootPrincipal(CLUSTER_ID);
 
-it('R-22: replication decrypts with the rights of its role, or else of the author of its rules', async () => {
+it('R-23: replication decrypts with the rights of its role, or else of the author of its rules', async () => {
   const gateway = await ClusterGateway.start();
   const [settings, { view }] = [gateway.settings(ROOT), gateway.metadata];
   const [iam, kms] = [new IAM(settings), new KMS(settings)];

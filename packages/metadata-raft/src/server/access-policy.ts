@@ -60,8 +60,7 @@ export function checkAccess(request: SessionRequest, peer: PeerIdentity): void {
     requireRole(request.kind, 'admin', peer);
   } else if (request.kind === 'propose') {
     checkCommandAccess(request.command.name, request.command.args, peer);
-    if (peer.role === 'replication') checkWorkerScope(request.command, peer);
-    if (peer.role === 'gateway') checkGatewayScope(request.command.name, request.command.args);
+    checkScope(request.command, peer);
   } else if (request.kind === 'watch') {
     if (request.withIdentities && !READS_IDENTITIES.includes(peer.role)) {
       throw new StoreError('PERMISSION_DENIED', { request: 'identities', role: peer.role });
@@ -81,10 +80,12 @@ function checkGatewayScope(command: string, args: unknown): void {
   if (isOthers) throw new StoreError('PERMISSION_DENIED', { command, role: 'gateway' });
 }
 
-/** The only document of a replication worker is its report of its root keys. */
-function checkWorkerScope({ name: command, args }: Command, { role, nodeId }: PeerIdentity): void {
-  const { name } = (args ?? {}) as { name?: unknown };
-  if (command === 'SetDocument' && name !== `root-key-report/${role}/${nodeId}`)
+/** Checks the commands that a role may propose only for some things. */
+function checkScope({ name: command, args }: Command, { role, nodeId }: PeerIdentity): void {
+  if (role === 'gateway') checkGatewayScope(command, args);
+  if (role !== 'replication' || command !== 'SetDocument') return;
+  // The only document of a worker is its report of its root keys.
+  if ((args as { name?: unknown } | undefined)?.name !== `root-key-report/${role}/${nodeId}`)
     throw new StoreError('PERMISSION_DENIED', { command, role });
 }
 
@@ -97,7 +98,7 @@ function checkCommandAccess(name: string, args: unknown, peer: PeerIdentity): vo
   if (allowed !== undefined && !allowed.has(name)) {
     throw new StoreError('PERMISSION_DENIED', { command: name, role: peer.role });
   }
-  if (name === 'CommitIdentities' && peer.role !== 'gateway' && peer.role !== 'admin') {
+  if (name === 'CommitIdentities' && !['gateway', 'admin'].includes(peer.role)) {
     throw new StoreError('PERMISSION_DENIED', { command: name, role: peer.role });
   }
   if (name === 'ChangeMetadataNodes' || name === 'RegisterMetadataNode') {

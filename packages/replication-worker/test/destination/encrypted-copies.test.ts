@@ -55,7 +55,7 @@ it('R-8: a copy has the key of its destination, and the ETag of its source', asy
   }
 });
 
-it('R-22: makes no copy that the policy of the key forbids', async () => {
+it('R-23: makes no copy that the policy of the key forbids', async () => {
   mayDecrypt = false;
   await expect(copy(await one.version('whole'), 'alias/aws/s3')).rejects.toMatchObject({
     scope: 'version',

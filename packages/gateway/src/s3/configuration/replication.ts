@@ -89,7 +89,7 @@ export const REPLICATION_OPERATIONS: readonly Operation[] = [
 
 /**
  * R-21: the caller may name only a role that it may pass to S3. The role matters only for KMS keys
- * (R-22), so it can also be empty (R-3).
+ * (R-23), so it can also be empty (R-3).
  *
  * @throws S3Error InvalidArgument, AccessDenied.
  */
