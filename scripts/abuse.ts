@@ -22,12 +22,13 @@ import type { Attack, Scene } from './abuse/attack';
 import { CRAFTED_REQUESTS } from './abuse/crafted-requests';
 import { Deliveries } from './abuse/deliveries';
 import { FLOODS } from './abuse/floods';
+import { GREEDY_LOADS } from './abuse/greedy-loads';
 import { RegularClient } from './abuse/regular-client';
 import { HOSTILE, identitiesDocument, REGULAR, sendAll } from './abuse/tenant';
 import { containsName, namedChoices } from './named-choices';
 import { wholeNumberOption } from './number-option';
 
-const ATTACKS: readonly Attack[] = [...FLOODS, ...CRAFTED_REQUESTS];
+const ATTACKS: readonly Attack[] = [...FLOODS, ...CRAFTED_REQUESTS, ...GREEDY_LOADS];
 const P99_MS_MAX = 1_000;
 const REPORT_INTERVAL_MS = 500;
 /** The attack runs for this time before we measure. */
@@ -75,7 +76,7 @@ async function attackInTurn(
   ];
   const scene = { port: Number(new URL(url).port), hostile, regular };
   const deliveries = new Deliveries(regular, cluster);
-  // The command takes long enough for the gateway to commit the accounts.
+  // By then the gateway has also committed the accounts.
   await cluster.waitUntilProtected(60_000);
   for (const tenant of [hostile, regular]) {
     await sendAll(tenant, [{ method: 'PUT', path: `/${tenant.name}` }]);

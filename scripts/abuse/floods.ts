@@ -10,7 +10,7 @@ import { documentCall, sendAll } from './tenant';
 /** The policy of this bucket has patterns that are slow to match. */
 const POLICY_BUCKET = 'hostile-policy';
 /** Linux accepts all of these addresses on loopback. The regular client uses 127.0.0.1. */
-const ADDRESSES = ['127.0.0.2', '127.0.0.3', '127.0.0.4', '127.0.0.5'];
+export const ADDRESSES = ['127.0.0.2', '127.0.0.3', '127.0.0.4', '127.0.0.5'];
 const REOPEN_MS = 200;
 const TRICKLE_MS = 1_000;
 const TRICKLE_BYTES = 2_048;
@@ -103,7 +103,7 @@ interface Crowd {
 }
 
 /** Keeps `count` connections open. Replaces each connection that the server closes. */
-function keepOpen(
+export function keepOpen(
   { port }: Scene,
   { count, addresses, onSent }: Crowd,
   begin: (socket: Socket) => void,

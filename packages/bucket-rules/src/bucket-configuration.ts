@@ -11,6 +11,7 @@ import type { ObjectLockConfiguration } from './object-lock';
 import type { ObjectOwnership } from './object-ownership';
 import type { PublicAccessBlock } from './public-access-block';
 import type { Quota } from './quota';
+import type { RateLimit } from './rate-limit';
 import type { ReplicationConfiguration, ReplicationTarget } from './replication';
 import type { RequestPayer } from './request-payment';
 import { storedConfiguration } from './stored-configuration';
@@ -36,6 +37,8 @@ export interface BucketConfigurations {
   readonly notification: NotificationConfiguration;
   /** Set by `azimuth quota`. S3 has no operation for it. */
   readonly quota: Quota;
+  /** Set by `azimuth rate-limit`. S3 has no operation for it. */
+  readonly 'rate-limit': RateLimit;
   readonly lifecycle: LifecycleConfiguration;
   readonly 'object-lock': ObjectLockConfiguration;
   readonly replication: ReplicationConfiguration;

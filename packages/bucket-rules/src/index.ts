@@ -108,5 +108,7 @@ export {
 } from './notification';
 export type { NotificationConfiguration, NotificationRule } from './notification';
 export { ACCOUNT_QUOTAS, exceedsQuota } from './quota';
+export { ACCOUNT_RATE_LIMITS } from './rate-limit';
+export type { RateLimit } from './rate-limit';
 export type { Quota } from './quota';
 export { storedConfiguration } from './stored-configuration';

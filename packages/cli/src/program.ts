@@ -66,6 +66,7 @@ export async function createProgram(context: CliContext, wanted?: string): Promi
   program.addCommand((await import('./commands/inventory.js')).inventoryCommand(context));
   program.addCommand((await import('./commands/notification.js')).notificationCommand(context));
   program.addCommand((await import('./commands/quota.js')).quotaCommand(context));
+  program.addCommand((await import('./commands/rate-limit.js')).rateLimitCommand(context));
   return program;
 }
 

@@ -99,7 +99,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
       method: 'PUT',
       target:
         `${shardPath(address)}?pg=${attributes.pgId}&k=${profile.k}&m=${profile.m}` +
-        `&size=${attributes.blobSizeBytes}&block=${attributes.blockBytes}`,
+        `&size=${attributes.blobSizeBytes}&block=${attributes.blockBytes}${senderOf(address)}`,
       contentLength: shardSizeBytes + pageCount * 4,
     };
     return new HttpShardWriter({
@@ -122,7 +122,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
     const local = this.#localShards(address.node);
     if (local !== undefined) return local.readShard(address, range, options);
     const { offsetBytes, lengthBytes } = range;
-    const target = `${shardPath(address)}?offset=${offsetBytes}&length=${lengthBytes}`;
+    const target = `${shardPath(address)}?offset=${offsetBytes}&length=${lengthBytes}${senderOf(address)}`;
     return this.#readRange(address.node, { target, ...range }, options);
   }
 
@@ -361,6 +361,10 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
 
 function shardPath(address: ShardAddress): string {
   return `/shards/${address.diskId}/${address.blobId}/${address.shardIndex}`;
+}
+
+function senderOf({ sender }: ShardAddress): string {
+  return sender === undefined ? '' : `&sender=${encodeURIComponent(sender)}`;
 }
 
 function parseShardList(body: Buffer): {

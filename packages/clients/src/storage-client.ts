@@ -31,6 +31,8 @@ export interface ShardAddress {
   readonly diskId: DiskId;
   readonly blobId: BlobId;
   readonly shardIndex: number;
+  /** Whose share of the node's memory a transfer uses. Absent for work of the cluster itself. */
+  readonly sender?: string | undefined;
 }
 
 /**

@@ -4,11 +4,16 @@ export interface SharedPlacesOptions {
   /** Name of the limit in the log. */
   readonly limit: string;
   readonly placesMax: number;
-  /** Most places for one sender. */
-  readonly senderMax: (sender: string) => number;
+  /** The part of the places that others leave which this sender may hold. */
+  readonly share: (sender: string) => number;
 }
 
-/** A limited number of places. No sender can take so many that none is left for others. */
+/**
+ * A limited number of places. A sender's limit falls while others hold places. So busy senders end
+ * up with equal parts, and leave places for a new one.
+ *
+ * @see Choudhury and Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches"
+ */
 export class SharedPlaces {
   readonly #options: SharedPlacesOptions;
   /** Places in use by each sender. Senders without a place are not in the map. */
@@ -28,9 +33,9 @@ export class SharedPlaces {
   /** Takes a place, until `leave`. @throws StoreError OVERLOADED */
   enter(sender: string): void {
     this.requireAny();
-    const { limit, senderMax } = this.#options;
+    const { limit, placesMax, share } = this.#options;
     const count = this.#bySender.get(sender) ?? 0;
-    const countMax = senderMax(sender);
+    const countMax = Math.ceil(share(sender) * (placesMax - this.#usedCount + count));
     if (count >= countMax) throw limitReached(`${limit}OfSender`, count, countMax);
     this.#bySender.set(sender, count + 1);
     this.#usedCount += 1;

@@ -38,7 +38,11 @@ export async function writeBuffered(
   });
   const parityRoom = parityBytes(sizeBytes, first);
   const dataRoom = roundUp(sizeBytes) + PADDING_BYTES;
-  const dataOffset = await context.writePool.allocate(dataRoom + parityRoom, signal);
+  const dataOffset = await context.writePool.allocate(
+    dataRoom + parityRoom,
+    signal,
+    options.sender,
+  );
   try {
     await fill(context, source, { ...options, dataOffset });
     context.codec.memory.fill(0, dataOffset + sizeBytes, dataOffset + dataRoom);
@@ -84,12 +88,12 @@ async function attemptOnce(
   chosen: ChosenGroup,
   body: BufferedBody,
 ): Promise<WrittenBlob> {
-  const { sizeBytes, indexSlot, signal, buffer } = body;
+  const { sizeBytes, indexSlot, signal, buffer, sender } = body;
   const needed = parityBytes(sizeBytes, chosen);
   const extra =
-    needed > buffer.parityRoom ? await context.writePool.allocate(needed, signal) : null;
+    needed > buffer.parityRoom ? await context.writePool.allocate(needed, signal, sender) : null;
   const blobId = newBlobId(indexSlot, context.clock.wallMs(), context.random);
-  const writer = new StripeWriter(context, chosen, { blobId, sizeBytes }, signal);
+  const writer = new StripeWriter(context, chosen, { blobId, sizeBytes, sender }, signal);
   try {
     const { profile, fullStripes, blockBytes, tailBlockBytes } = writer.layout;
     let { dataOffset } = buffer;

@@ -24,6 +24,8 @@ export interface WriteOptions {
   readonly storageClass?: string | undefined;
   /** True stores the body as a blob even when it is small enough for the metadata. Not if empty. */
   readonly isBlob?: boolean;
+  /** Whose share of the memory the body uses. Without it, the body may use all. */
+  readonly sender?: string | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -51,13 +53,14 @@ export interface DataPath {
   /**
    * Reads bytes `[from, to)` of a body and pushes them into `sink`. Every pushed byte is verified,
    * but an error may follow after some bytes. Errors: TOO_FEW_SHARDS, ZONE_OUT (the only zone with
-   * the body is out), SHARD_CORRUPT, CANCELLED.
+   * the body is out), SHARD_CORRUPT, CANCELLED. `sender` is as for a write.
    */
   read(
     body: VersionBody,
     range: { readonly from: number; readonly to: number },
     sink: ByteSink,
     signal?: AbortSignal,
+    sender?: string,
   ): Promise<void>;
 
   /**

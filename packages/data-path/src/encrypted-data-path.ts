@@ -39,7 +39,7 @@ export function encryptedDataPath(stored: DataPath, keys: BodyKey, firstNumber =
       const { data } = await stored.write({ readInto }, Object.assign({}, options, sizes));
       return { data: { streams: [stream], ...data }, sizeBytes, digests: await digests.finish() };
     },
-    async read(body, range, sink, signal) {
+    async read(body, range, sink, signal, sender) {
       const packages = ciphertextOf(body);
       let [plainStart, storedStart] = [0, 0];
       for (const stream of orderedStreams(body)) {
@@ -51,7 +51,13 @@ export function encryptedDataPath(stored: DataPath, keys: BodyKey, firstNumber =
         };
         if (part.from < part.to) {
           const read = decryptingReader(keys, stream, ({ from, to }, into) =>
-            stored.read(packages, { from: storedStart + from, to: storedStart + to }, into, signal),
+            stored.read(
+              packages,
+              { from: storedStart + from, to: storedStart + to },
+              into,
+              signal,
+              sender,
+            ),
           );
           await (plainBytes === undefined ? read : decompressingReader(read, plainBytes))(
             part,

@@ -11,6 +11,7 @@ import { readObject } from './read-object';
 import { ReadPacing } from './read-pacing';
 import type { ReadCounts } from './read-pacing';
 import { StripePool } from './stripe-pool';
+import type { StripePoolOptions } from './stripe-pool';
 import { writeObject } from './write-object';
 
 export interface DataPathOptions {
@@ -26,8 +27,8 @@ export interface DataPathOptions {
   readonly logger: Logger;
   /** Zone of this process. Its shards are read first. */
   readonly zone: ZoneId;
-  /** Called repeatedly while reads wait for memory. */
-  readonly onReadPressure?: (() => void) | undefined;
+  /** Called repeatedly while reads wait for memory, with a sender that should free some. */
+  readonly onReadPressure?: ((sender: string | undefined) => void) | undefined;
   /** Called when a read found a missing or corrupt shard. Must return at once; may drop reports. */
   readonly onShardDamaged?: ((blob: BlobRef, shardIndex: number) => void) | undefined;
   /** How long a body waits for memory before it is refused; default 30 s. */
@@ -50,7 +51,7 @@ const MEMORY_WAIT_MS = 30_000;
 /** Creates the data path from a storage client and a codec. */
 export function createDataPath(options: DataPathOptions): ErasureDataPath {
   const { view, storage, codec, clock, random, logger, zone } = options;
-  const makePool = (onPressure: () => void): StripePool =>
+  const makePool = (onPressure: StripePoolOptions['onPressure']): StripePool =>
     new StripePool({
       arena: codec.arena,
       budgetBytes: Math.floor(codec.arena.freeBytes / 2),
@@ -76,8 +77,8 @@ export function createDataPath(options: DataPathOptions): ErasureDataPath {
   };
   return {
     write: (source, writeOptions) => writeObject(context, source, writeOptions),
-    read: (body, range, sink, signal = new AbortController().signal) =>
-      readObject(context, body, { range, signal }, sink),
+    read: (body, range, sink, signal = new AbortController().signal, sender?) =>
+      readObject(context, body, { range, signal, sender }, sink),
     discard: (blobs) => discarder.discard(blobs),
     idle: () => discarder.idle(),
     readCounts: () => context.pacing.counts,

@@ -20,6 +20,12 @@ interface ByteRange {
   readonly to: number;
 }
 
+interface ReadRequest {
+  readonly range: ByteRange;
+  readonly signal: AbortSignal;
+  readonly sender: string | undefined;
+}
+
 /**
  * Reads the blobs of a body in order. The next window is read while the current one is pushed. The
  * bytes that are stored inline come last; they may be a small last part of the body.
@@ -27,10 +33,10 @@ interface ByteRange {
 export async function readObject(
   context: DataPathContext,
   body: VersionBody,
-  request: { readonly range: ByteRange; readonly signal: AbortSignal },
+  request: ReadRequest,
   sink: ByteSink,
 ): Promise<void> {
-  const { range, signal } = request;
+  const { range } = request;
   assert(range.from >= 0 && range.from <= range.to, 'invalid range');
   if (body.streams !== undefined) throw new StoreError('DECRYPTION_FAILED', { reason: 'no key' });
   let blobStart = 0;
@@ -38,7 +44,7 @@ export async function readObject(
     const from = Math.max(range.from, blobStart) - blobStart;
     const sizeBytes = blob.plainBytes ?? blob.sizeBytes;
     const to = Math.min(range.to, blobStart + sizeBytes) - blobStart;
-    if (from < to) await readerOf(context, blob, signal)({ from, to }, sink);
+    if (from < to) await readerOf(context, blob, request)({ from, to }, sink);
     blobStart += sizeBytes;
   }
   const inline = body.inline ?? NO_BYTES;
@@ -47,8 +53,8 @@ export async function readObject(
   if (from < to) await sink(inline.subarray(from, to));
 }
 
-function readerOf(context: DataPathContext, blob: BlobRef, signal: AbortSignal): RangeReader {
-  const stored: RangeReader = (range, sink) => readBlob(context, blob, { range, signal }, sink);
+function readerOf(context: DataPathContext, blob: BlobRef, request: ReadRequest): RangeReader {
+  const stored: RangeReader = (range, sink) => readBlob(context, blob, { ...request, range }, sink);
   return blob.plainBytes === undefined ? stored : decompressingReader(stored, blob.plainBytes);
 }
 
@@ -62,7 +68,7 @@ interface OpenWindow {
 async function readBlob(
   context: DataPathContext,
   blob: BlobRef,
-  request: { readonly range: ByteRange; readonly signal: AbortSignal },
+  request: ReadRequest,
   sink: ByteSink,
 ): Promise<void> {
   const { range, signal } = request;
@@ -76,7 +82,7 @@ async function readBlob(
       firstStripe + count === layout.fullStripes && layout.tailBlockBytes < PAGE_BYTES;
     const end = Math.min(endStripe, firstStripe + count + Number(isTailNext));
     const window = shardWindow(blob, layout, { range, firstStripe, endStripe: end });
-    const reader = new StripeReader(context, window, signal);
+    const reader = new StripeReader(context, window, signal, request.sender);
     const isRead = reader.read();
     isRead.catch(() => undefined);
     return { reader, isRead, firstStripe, endStripe: end };

@@ -20,7 +20,8 @@ export async function writeStreamed(
   source: ByteSource,
   options: WriteOptions & { readonly kind: GroupKind; readonly bodyDigests: BodyDigests },
 ): Promise<WrittenBlob> {
-  const { kind, outagePolicy, spread, storageClass, signal, indexSlot, sizeBytes } = options;
+  const { kind, outagePolicy, spread, storageClass, signal, indexSlot, sizeBytes, sender } =
+    options;
   const deadlineMs = context.clock.monotonicMs() + GROUP_WAIT_MS;
   const request = {
     kind,
@@ -33,8 +34,14 @@ export async function writeStreamed(
   };
   const chosen = await chooseGroup(context, request);
   const blobId = newBlobId(indexSlot, context.clock.wallMs(), context.random);
-  const writer = new StripeWriter(context, chosen, { blobId, sizeBytes }, signal, PATIENCE_MS);
-  const pipeline = new StripePipeline(context, writer, options.bodyDigests);
+  const writer = new StripeWriter(
+    context,
+    chosen,
+    { blobId, sizeBytes, sender },
+    signal,
+    PATIENCE_MS,
+  );
+  const pipeline = new StripePipeline(context, writer, options.bodyDigests, sender);
   try {
     await source.readInto((chunk) => pipeline.push(chunk));
     await pipeline.end();
@@ -59,6 +66,7 @@ class StripePipeline {
   readonly #context: DataPathContext;
   readonly #writer: StripeWriter;
   readonly #digests: BodyDigests;
+  readonly #sender: string | undefined;
   readonly #abort = new AbortController();
   #stripe: FillingStripe | null = null;
   #stripeIndex = 0;
@@ -67,7 +75,13 @@ class StripePipeline {
   /** The push that waits for memory or for the network, if any. */
   #waiting: Promise<void> | null = null;
 
-  constructor(context: DataPathContext, writer: StripeWriter, digests: BodyDigests) {
+  constructor(
+    context: DataPathContext,
+    writer: StripeWriter,
+    digests: BodyDigests,
+    sender?: string,
+  ) {
+    this.#sender = sender;
     this.#context = context;
     this.#writer = writer;
     this.#digests = digests;
@@ -133,6 +147,7 @@ class StripePipeline {
     const offset = await this.#context.writePool.allocate(
       blockCount * stripeBlockBytes,
       this.#abort.signal,
+      this.#sender,
     );
     this.#stripeIndex += 1;
     this.#stripe = {

@@ -1,17 +1,21 @@
-import { offAbort, onAbort, StoreError } from '@azimuth/common';
+import { offAbort, onAbort, required, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { Arena } from '@azimuth/erasure';
+
+/** Undefined for work of the cluster itself. */
+type Sender = string | undefined;
 
 export interface StripePoolOptions {
   readonly arena: Arena;
   /** Maximum part of the arena that this pool may hold. */
   readonly budgetBytes: number;
+  /** For each sender. */
   readonly waitersMax: number;
   readonly waitTimeoutMs: number;
   /**
-   * Called repeatedly while a caller waits, so that the owner can make others free their memory.
+   * Called repeatedly while a caller waits, so that the owner can make this sender free memory.
    */
-  onPressure(): void;
+  readonly onPressure: (sender: Sender) => void;
   readonly clock: Clock;
 }
 
@@ -22,16 +26,21 @@ interface Waiter {
 }
 
 const PRESSURE_INTERVAL_MS = 100;
+/** The part of the memory that others leave which one sender may hold, as in `SharedPlaces`. */
+const SENDER_SHARE_MAX = 3 / 4;
 
 /**
  * Lends ranges of the codec's memory within a budget. So the memory of all bodies in flight is
- * limited, whatever their number and size. Callers are served in order. Reads and writes have
- * separate pools, because a copy needs memory of both.
+ * limited, whatever their number and size. The sender that holds the least is served first, and the
+ * callers of one sender in order. Reads and writes have separate pools, because a copy needs memory
+ * of both.
  */
 export class StripePool {
   readonly #options: StripePoolOptions;
-  readonly #sizes = new Map<number, number>();
-  readonly #waiters: Waiter[] = [];
+  readonly #loans = new Map<number, { readonly sizeBytes: number; readonly sender: Sender }>();
+  /** Senders that hold or await nothing are not in these maps. */
+  readonly #heldBytes = new Map<Sender, number>();
+  readonly #waiters = new Map<Sender, Waiter[]>();
   #usedBytes = 0;
   #isPressing = false;
 
@@ -44,59 +53,91 @@ export class StripePool {
   }
 
   get waiterCount(): number {
-    return this.#waiters.length;
+    return [...this.#waiters.values()].reduce((count, { length }) => count + length, 0);
   }
 
   /** True when more than half is lent. Callers should then take only what they need to continue. */
   get isTight(): boolean {
-    return this.#waiters.length > 0 || this.#usedBytes * 2 > this.#options.budgetBytes;
+    return this.#waiters.size > 0 || this.#usedBytes * 2 > this.#options.budgetBytes;
   }
 
   /**
    * Returns the offset of `sizeBytes` bytes, which are not cleared. Errors: OVERLOADED when too
    * many callers wait or the wait is too long; CANCELLED.
    */
-  allocate(sizeBytes: number, signal?: AbortSignal): number | Promise<number> {
-    if (this.#waiters.length === 0) {
-      const offset = this.#take(sizeBytes);
+  allocate(sizeBytes: number, signal?: AbortSignal, sender?: string): number | Promise<number> {
+    if (this.#waiters.size === 0 && this.#isInShare(sender, sizeBytes)) {
+      const offset = this.#take(sizeBytes, sender);
       if (offset !== null) return offset;
     }
-    const { waitersMax } = this.#options;
-    if (this.#waiters.length >= waitersMax || sizeBytes > this.#options.budgetBytes) {
+    const { waitersMax, budgetBytes } = this.#options;
+    if ((this.#waiters.get(sender)?.length ?? 0) >= waitersMax || sizeBytes > budgetBytes) {
       throw new StoreError('OVERLOADED', { waitersMax, sizeBytes });
     }
-    return this.#wait(sizeBytes, signal);
+    return this.#wait(sizeBytes, signal, sender);
   }
 
   free(offset: number): void {
-    this.#usedBytes -= this.#sizes.get(offset) ?? 0;
-    this.#sizes.delete(offset);
+    const loan = this.#loans.get(offset);
+    this.#loans.delete(offset);
     this.#options.arena.free(offset);
-    for (;;) {
-      const waiter = this.#waiters[0];
-      const next = waiter === undefined ? null : this.#take(waiter.sizeBytes);
-      if (waiter === undefined || next === null) return;
-      this.#waiters.shift();
-      waiter.resolve(next);
+    if (loan !== undefined) this.#hold(loan.sender, -loan.sizeBytes);
+    this.#serveWaiters();
+  }
+
+  #serveWaiters(): void {
+    while (this.#waiters.size > 0) {
+      const senders = [...this.#waiters.keys()].filter((sender) => this.#isInShare(sender));
+      if (senders.length === 0) return;
+      const [sender] = this.#byHeldBytes(senders);
+      const waiter = required(this.#waiters.get(sender)?.[0], 'waiter');
+      const offset = this.#take(waiter.sizeBytes, sender);
+      if (offset === null) return;
+      waiter.resolve(offset);
     }
   }
 
-  #take(sizeBytes: number): number | null {
+  #byHeldBytes(senders: readonly Sender[]): readonly Sender[] {
+    // `sort` would put the sender `undefined` last.
+    const held = senders.map((sender) => ({ sender, bytes: this.#heldBytes.get(sender) ?? 0 }));
+    return held.sort((a, b) => a.bytes - b.bytes).map(({ sender }) => sender);
+  }
+
+  /** By default for the first waiter of the sender. A sender that holds nothing is always served. */
+  #isInShare(sender: Sender, sizeBytes = this.#waiters.get(sender)?.[0]?.sizeBytes ?? 0): boolean {
+    const heldBytes = this.#heldBytes.get(sender) ?? 0;
+    const leftBytes = this.#options.budgetBytes - this.#usedBytes + heldBytes;
+    return (
+      sender === undefined ||
+      heldBytes === 0 ||
+      heldBytes + sizeBytes <= SENDER_SHARE_MAX * leftBytes
+    );
+  }
+
+  #take(sizeBytes: number, sender: Sender): number | null {
     if (this.#usedBytes + sizeBytes > this.#options.budgetBytes) return null;
     const offset = this.#options.arena.allocate(sizeBytes);
     if (offset === null) return null;
-    this.#sizes.set(offset, sizeBytes);
-    this.#usedBytes += sizeBytes;
+    this.#loans.set(offset, { sizeBytes, sender });
+    this.#hold(sender, sizeBytes);
     return offset;
   }
 
-  #wait(sizeBytes: number, signal: AbortSignal | undefined): Promise<number> {
+  #hold(sender: Sender, sizeBytes: number): void {
+    const heldBytes = (this.#heldBytes.get(sender) ?? 0) + sizeBytes;
+    if (heldBytes === 0) this.#heldBytes.delete(sender);
+    else this.#heldBytes.set(sender, heldBytes);
+    this.#usedBytes += sizeBytes;
+  }
+
+  #wait(sizeBytes: number, signal: AbortSignal | undefined, sender: Sender): Promise<number> {
     return new Promise((resolve, reject) => {
+      const queue = this.#waiters.get(sender) ?? [];
       const leave = (): void => {
         cancelTimer();
         offAbort(signal, cancel);
-        const index = this.#waiters.indexOf(waiter);
-        if (index !== -1) this.#waiters.splice(index, 1);
+        queue.splice(queue.indexOf(waiter), 1);
+        if (queue.length === 0) this.#waiters.delete(sender);
       };
       const waiter: Waiter = {
         sizeBytes,
@@ -104,28 +145,36 @@ export class StripePool {
           leave();
           resolve(offset);
         },
-        reject(error) {
+        reject: (error) => {
           leave();
           reject(error);
+          this.#serveWaiters();
         },
       };
       const cancel = (): void => waiter.reject(new StoreError('CANCELLED'));
       const cancelTimer = this.#options.clock.schedule(this.#options.waitTimeoutMs, () =>
-        waiter.reject(new StoreError('OVERLOADED', { waiters: this.#waiters.length })),
+        waiter.reject(new StoreError('OVERLOADED', { waiters: queue.length })),
       );
-      this.#waiters.push(waiter);
+      queue.push(waiter);
+      this.#waiters.set(sender, queue);
       if (!this.#isPressing) this.#press();
       onAbort(signal, cancel);
+      this.#serveWaiters();
     });
   }
 
+  /** A sender above its share must help itself. For the others, the largest holder makes room. */
   #press(): void {
     this.#isPressing = true;
     this.#options.clock.schedule(PRESSURE_INTERVAL_MS, () => {
       this.#isPressing = false;
-      if (this.#waiters.length === 0) return;
-      this.#options.onPressure();
+      if (this.#waiters.size === 0) return;
       this.#press();
+      const largest = this.#byHeldBytes([...this.#heldBytes.keys()]).at(-1);
+      const pressed = [...this.#waiters.keys()].map((sender) =>
+        this.#isInShare(sender) ? largest : sender,
+      );
+      for (const sender of new Set(pressed)) this.#options.onPressure(sender);
     });
   }
 }

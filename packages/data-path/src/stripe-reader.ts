@@ -1,5 +1,6 @@
 import { PAGE_BYTES } from '@azimuth/clients';
 import { hasCode, offAbort, onAbort, required, StoreError } from '@azimuth/common';
+import { VECTOR_BYTES } from '@azimuth/erasure';
 import { chooseReaders, isDiskReadable, isGivenUp } from '@azimuth/placement';
 import type { DiskId, PlacementGroup, ShardReader } from '@azimuth/placement';
 import type { BlobRef } from '@azimuth/proto';
@@ -55,6 +56,7 @@ export class StripeReader {
   readonly #abort = new AbortController();
   readonly #signal = this.#abort.signal;
   readonly #parent: AbortSignal;
+  readonly #sender: string | undefined;
   readonly #cancel = (): void => this.#abort.abort();
   /** Arena offset of each shard's bytes. */
   readonly #offsets = new Map<number, number>();
@@ -73,8 +75,9 @@ export class StripeReader {
   #lastError: unknown = null;
   #wake: (() => void) | null = null;
 
-  constructor(context: DataPathContext, window: ShardWindow, signal: AbortSignal) {
+  constructor(context: DataPathContext, window: ShardWindow, signal: AbortSignal, sender?: string) {
     this.#context = context;
+    this.#sender = sender;
     this.#window = window;
     this.#lengthBytes = window.toBytes - window.fromBytes;
     this.#parent = signal;
@@ -319,16 +322,21 @@ export class StripeReader {
   }
 
   async #startMore(count: number): Promise<void> {
-    for (const reader of this.#candidates.slice(0, Math.max(0, count))) {
-      if (!this.#offsets.has(reader.shardIndex)) {
-        this.#offsets.set(reader.shardIndex, await this.#allocate(this.#lengthBytes));
-      }
-      this.#start(reader);
+    const readers = this.#candidates.slice(0, Math.max(0, count));
+    const unplaced = readers.filter(({ shardIndex }) => !this.#offsets.has(shardIndex));
+    if (unplaced.length > 0) {
+      // All at once: many reads that each hold a part of their memory would wait for each other.
+      const strideBytes = Math.ceil(this.#lengthBytes / VECTOR_BYTES) * VECTOR_BYTES;
+      const offset = await this.#allocate(unplaced.length * strideBytes);
+      unplaced.forEach(({ shardIndex }, index) =>
+        this.#offsets.set(shardIndex, offset + index * strideBytes),
+      );
     }
+    for (const reader of readers) this.#start(reader);
   }
 
   async #allocate(sizeBytes: number): Promise<number> {
-    const offset = await this.#context.readPool.allocate(sizeBytes, this.#signal);
+    const offset = await this.#context.readPool.allocate(sizeBytes, this.#signal, this.#sender);
     this.#allocations.push(offset);
     return offset;
   }
@@ -343,7 +351,7 @@ export class StripeReader {
     const abort = new AbortController();
     if (this.#signal.aborted) abort.abort();
     const reading = storage.readShard(
-      { node, diskId, blobId: blob.blobId, shardIndex },
+      { node, diskId, blobId: blob.blobId, shardIndex, sender: this.#sender },
       { offsetBytes: fromBytes, lengthBytes: this.#lengthBytes },
       { target, signal: abort.signal },
     );

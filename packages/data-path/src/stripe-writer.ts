@@ -82,6 +82,7 @@ export class StripeWriter {
   readonly #tails = new Map<number, Promise<void>>();
   /** Indexes of the durable shards. */
   readonly #acked = new Set<number>();
+  readonly #sender: string | undefined;
   readonly #patienceMs: number;
   /** When each shard last took a block. */
   readonly #progressMs: number[] = [];
@@ -93,7 +94,11 @@ export class StripeWriter {
   constructor(
     context: DataPathContext,
     chosen: ChosenGroup,
-    blob: { readonly blobId: string; readonly sizeBytes: number },
+    blob: {
+      readonly blobId: string;
+      readonly sizeBytes: number;
+      readonly sender: string | undefined;
+    },
     signal: AbortSignal | undefined,
     patienceMs = 0,
   ) {
@@ -102,6 +107,7 @@ export class StripeWriter {
     this.#context = context;
     this.#chosen = chosen;
     this.#signal = signal;
+    this.#sender = blob.sender;
     this.#patienceMs = patienceMs;
     this.blob = {
       blobId: blob.blobId,
@@ -179,7 +185,7 @@ export class StripeWriter {
     const node = required(map.nodes.get(map.disks.get(diskId)?.nodeId ?? ''), 'node of the disk');
     const { blobId, pgId, profile, sizeBytes, blockBytes } = this.blob;
     const writer = this.#context.storage.openShard(
-      { node, diskId, blobId, shardIndex },
+      { node, diskId, blobId, shardIndex, sender: this.#sender },
       {
         pgId,
         profile,

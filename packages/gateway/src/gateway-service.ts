@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-import { ACCOUNT_QUOTAS } from '@azimuth/bucket-rules';
+import { ACCOUNT_QUOTAS, ACCOUNT_RATE_LIMITS } from '@azimuth/bucket-rules';
 import { Documents, ownProcess, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import type { ClusterView, LeaderWatch, MetadataClient, NodeHost } from '@azimuth/clients';
 import type { Clock, Logger, Random, Service } from '@azimuth/common';
@@ -16,12 +16,15 @@ import type { ErrorBoundary } from './message/error-boundary';
 import type { GatewayConfig } from './gateway-config';
 import type { GatewayIdentity } from './gateway-identity';
 import { openIdentity } from './gateway-identity';
+import { Congestion } from './http/congestion';
 import { DEFAULT_MINIMUM_PROGRESS } from './http/incoming-body';
 import { limitedWarnings } from './http/limited-warnings';
 import type { PipelineOptions } from './http/pipeline';
 import { Pipeline } from './http/pipeline';
+import { RateLimits } from './http/rate-limits';
 import { RequestIds } from './http/request-id';
 import { RequestMetrics } from './http/request-metrics';
+import { RequestPlaces } from './http/request-place';
 import type { GatewayServer, RequestHandler, ServerOptions } from './http/server';
 import { startGatewayServer } from './http/server';
 import type { SlowReaders } from './http/slow-readers';
@@ -243,6 +246,8 @@ function operationContextOf(
     destinations: destinationInspector(rootKey ?? null, clock),
     targets: new Targets({ metadata, view, clock, rootKey }),
     accountQuotas: new Documents({ metadata, view }, ACCOUNT_QUOTAS),
+    // Each request sets it in a copy. V8 copies fast only when the field exists.
+    onCopySource: undefined,
   };
 }
 
@@ -266,7 +271,17 @@ function pipelineOptionsOf(
     domains: [...config.domains, LOCAL_DOMAIN],
     hostId: hostIdOf(config),
     requestIds: new RequestIds(random),
-    requestsInFlightMax: config.requestsInFlightMax,
+    places: new RequestPlaces({
+      requestsInFlightMax: config.requestsInFlightMax,
+      rateLimits: new RateLimits({
+        ofAccounts: new Documents(context, ACCOUNT_RATE_LIMITS),
+        accounts: context.accounts,
+        clock,
+        registry,
+      }),
+      congestion: new Congestion(clock),
+      clock,
+    }),
     minimumProgress: DEFAULT_MINIMUM_PROGRESS,
     slowReaders: parts.slowReaders,
     tellsLogPositions: config.tellsLogPositions,

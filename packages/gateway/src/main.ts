@@ -112,7 +112,7 @@ function openConnections(config: GatewayConfig, nodeHost: NodeHost): Connections
     logger,
     zone,
     onShardDamaged: (blob, shardIndex) => damage.report(blob, shardIndex),
-    onReadPressure: () => slowReaders.cutSlowest(),
+    onReadPressure: (sender) => slowReaders.cutSlowest(sender),
   });
   registerGauges(registry, dataPath, { view, leaders });
   const endClaim = claimUncaught(OWN_PACKAGES, (error) => boundary.report('uncaught', error));

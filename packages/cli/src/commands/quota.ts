@@ -19,13 +19,17 @@ interface QuotaFlags {
   readonly versions?: number;
 }
 
+export const ACCOUNT_OPTION = [
+  '--account',
+  'the name is the id of an account, not a bucket',
+] as const;
+
 /** `azimuth quota` (Q-5). */
 export function quotaCommand(context: CliContext): Command {
   const { print } = context;
   const command = new Command('quota').summary(
     'limit the bytes and versions of buckets and accounts',
   );
-  const account = ['--account', 'the name is the id of an account, not a bucket'] as const;
   onCluster(
     command.command('set <name>'),
     context,
@@ -38,7 +42,7 @@ export function quotaCommand(context: CliContext): Command {
     },
   )
     .summary('set or replace a quota')
-    .option(...account)
+    .option(...ACCOUNT_OPTION)
     .option('--size <bytes>', 'of all versions and open uploads, such as 500GiB or 2TB', parseSize)
     .option('--versions <count>', 'objects, older versions and delete markers', positive);
   onCluster(command.command('remove <name>'), context, async (cluster, [name = ''], flags) => {
@@ -46,7 +50,7 @@ export function quotaCommand(context: CliContext): Command {
     print(`${name} has no quota`);
   })
     .summary('remove a quota')
-    .option(...account);
+    .option(...ACCOUNT_OPTION);
   onCluster(command.command('list'), context, (cluster, _none, flags) =>
     listUsage(cluster, flags, context),
   )
@@ -70,13 +74,21 @@ export function quotaCommand(context: CliContext): Command {
   return command;
 }
 
-function parseSize(text: string): number {
+/** Parses an option that is a size in bytes. */
+export function parseSize(text: string): number {
   const [, number, unit = '', binary] = /^(\d+(?:\.\d+)?)(?:([KMGTP])(i)?)?B?$/.exec(text) ?? [];
   const bytes = Math.floor(
     Number(number) * (binary === undefined ? 1_000 : 1_024) ** ' KMGTP'.indexOf(unit),
   );
   if (Number.isSafeInteger(bytes)) return bytes;
   throw new InvalidArgumentError('write a size such as 500GiB or 2TB');
+}
+
+/** @throws StoreError INVALID_ARGUMENT for an unknown account */
+export async function canonicalIdOf(cluster: ClusterAccess, accountId: string): Promise<string> {
+  const id = (await readAccounts(cluster)).accounts.byAccountId(accountId)?.canonicalId;
+  if (id !== undefined) return id;
+  throw new StoreError('INVALID_ARGUMENT', { reason: `there is no account ${accountId}` });
 }
 
 async function setQuota(
@@ -96,9 +108,7 @@ async function setQuota(
     });
     return;
   }
-  const id = (await readAccounts(cluster)).accounts.byAccountId(name)?.canonicalId;
-  if (id === undefined)
-    throw new StoreError('INVALID_ARGUMENT', { reason: `there is no account ${name}` });
+  const id = await canonicalIdOf(cluster, name);
   for (const { owner, bucketId } of [...cluster.view.buckets()])
     if (owner === id) await startMeters(cluster, bucketId);
   await new Documents<Quota>(cluster, ACCOUNT_QUOTAS).update(id, () => quota);

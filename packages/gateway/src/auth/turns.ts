@@ -1,7 +1,10 @@
 /** A decision takes at most one or two milliseconds, with the longest policies and keys. */
 const DECISIONS_PER_TURN = 8;
 
-/** Lets other requests run between the decisions of one request, which may ask about 1,000 keys. */
+/**
+ * Lets other requests run between the decisions of one request, which may ask about 1,000 keys, or
+ * between other steps of that length.
+ */
 export class Turns {
   #left = DECISIONS_PER_TURN;
   #next: Promise<void> | null = null;

@@ -154,7 +154,7 @@ export class WireConnection {
       return;
     }
     this.#phase = { kind: 'ending', http };
-    const leave = this.#options.lingering.enter(() => http.destroy());
+    const leave = this.#options.lingering.enter(() => http.destroy(), http.remoteAddress);
     this.#socket.once('close', leave);
     this.readOn();
   }

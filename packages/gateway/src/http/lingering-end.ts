@@ -13,7 +13,7 @@ export function lingeringEnd(socket: Socket, lingering: WaitingRoom): void {
       socket.destroy();
       return;
     }
-    const leave = lingering.enter(() => socket.destroy());
+    const leave = lingering.enter(() => socket.destroy(), socket.remoteAddress);
     socket.once('close', leave);
     socket.once('end', () => socket.destroy());
     // Takes the bytes away from the HTTP parser.

@@ -34,9 +34,10 @@ export interface OpenConnection {
 }
 
 /**
- * The open connections of a server, within limits. A connection above the limit replaces the one
- * that has waited longest for a request. So idle connections and slowly arriving heads keep nobody
- * out. When all connections are busy, the new one is closed without an answer.
+ * The open connections of a server, within limits. A connection above the limit replaces one of the
+ * address that has the most: the one that has waited longest for a request. So idle connections and
+ * slowly arriving heads keep nobody out, and a flood displaces only itself. A busy connection gives
+ * way only to an address with less than half as many. Else the new one is closed without an answer.
  */
 export class OpenConnections {
   readonly #limits: ConnectionLimits;
@@ -101,15 +102,14 @@ export class OpenConnections {
   }
 
   #makeRoom(source: string): boolean {
-    const { connectionsMax, connectionsPerAddressMax, trustedProxies, logger } = this.#limits;
+    const { connectionsMax, connectionsPerAddressMax, logger } = this.#limits;
     const ofSource = this.#countOf(source);
-    const isProxy = trustedProxies.some((range) => isInRange(range, source));
-    const isSourceFull = ofSource >= connectionsPerAddressMax && !isProxy;
+    const isSourceFull = ofSource >= connectionsPerAddressMax && !this.#isProxy(source);
     if (!isSourceFull && this.#byPeer.size < connectionsMax) return true;
-    for (const connection of this.#idle) {
-      if (isSourceFull && connection.source !== source) continue;
-      this.#forget(connection);
-      connection.socket.destroy();
+    const replaced = isSourceFull ? firstOf(this.#idle, source) : this.#replacedFor(ofSource);
+    if (replaced !== undefined) {
+      this.#forget(replaced);
+      replaced.socket.destroy();
       return true;
     }
     const refusal = isSourceFull
@@ -118,6 +118,31 @@ export class OpenConnections {
     logger.warn({ ...refusal, address: source }, 'connection refused');
     return false;
   }
+
+  /** Chooses the connection that gives way to an address with `ownCount` connections. */
+  #replacedFor(ownCount: number): OpenConnection | undefined {
+    let [largest, most] = ['', 0];
+    for (const [source, count] of this.#countBySource) {
+      if (count > most) [largest, most] = [source, count];
+    }
+    const idle =
+      firstOf(this.#idle, largest) ??
+      [...this.#idle].find(({ source }) => this.#countOf(source) >= ownCount);
+    const isFlood = most > 2 * (ownCount + 1) && !this.#isProxy(largest);
+    return idle ?? (isFlood ? firstOf(this.#byPeer.values(), largest) : undefined);
+  }
+
+  #isProxy(source: string): boolean {
+    return this.#limits.trustedProxies.some((range) => isInRange(range, source));
+  }
+}
+
+function firstOf(
+  connections: Iterable<OpenConnection>,
+  source: string,
+): OpenConnection | undefined {
+  for (const connection of connections) if (connection.source === source) return connection;
+  return undefined;
 }
 
 function peerOf({ remoteAddress = '', remotePort = 0 }: Peer): string {

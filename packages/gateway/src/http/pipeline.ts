@@ -9,12 +9,11 @@ import { REPLICA_HEADER } from '@azimuth/proto';
 import type { EventRequest } from '@azimuth/proto';
 
 import type { Authenticator } from '../auth/authenticate';
-import type { Authorizer, RequestFacts, SignatureFacts } from '../auth/authorize';
+import type { Authorizer, SignatureFacts } from '../auth/authorize';
 import { accessOf } from '../auth/authorize';
 import type { IpRange } from '../auth/policy/ip-range';
 import type { Principal } from '../auth/principal';
 import { ANONYMOUS } from '../auth/principal';
-import { parseTimestamp } from '../auth/sigv4';
 import type { ErrorBoundary } from '../message/error-boundary';
 import type { RequestHead } from '../message/request-head';
 import { parseRequestHead } from '../message/request-head';
@@ -33,6 +32,7 @@ import type { FormSender, RequestBody, S3Request, SignedForm } from '../s3/reque
 import type { ServedRequest } from '../s3/served-request';
 import { clientFacts } from './client-facts';
 import type { ClientFacts } from './client-facts';
+import { formSender } from './form-sender';
 import { bodyStreamOf } from './http-connection';
 import type { MinimumProgress } from './incoming-body';
 import { IncomingBody } from './incoming-body';
@@ -40,7 +40,8 @@ import { concealMissing, requireOperationAccess } from './request-access';
 import { limitedSource, openRequestBody } from './request-body';
 import type { RequestIds } from './request-id';
 import type { RequestMetrics } from './request-metrics';
-import { RequestPlace, RequestPlaces } from './request-place';
+import type { RequestPlaces } from './request-place';
+import { RequestPlace } from './request-place';
 import { endAnswer, writeResponse } from './response-writer';
 import { routeRequest } from './router';
 import type { SlowReaders } from './slow-readers';
@@ -71,7 +72,7 @@ export interface PipelineOptions {
   /** Value of `x-amz-id-2`. It names this gateway and reveals nothing else. */
   readonly hostId: string;
   readonly requestIds: RequestIds;
-  readonly requestsInFlightMax: number;
+  readonly places: RequestPlaces;
   readonly minimumProgress: MinimumProgress;
   readonly slowReaders: SlowReaders;
   /** Adds `x-azimuth-log-positions` to answers, for checks of histories. */
@@ -120,7 +121,7 @@ export class Pipeline {
 
   constructor(options: PipelineOptions) {
     this.#options = options;
-    this.#places = new RequestPlaces(options.requestsInFlightMax, options.clock);
+    this.#places = options.places;
     this.#baseHeaders = { 'x-amz-id-2': options.hostId, server: 'Azimuth' };
   }
 
@@ -194,7 +195,7 @@ export class Pipeline {
       operation: 'Unknown',
       head: null,
       positions: this.#options.tellsLogPositions ? [] : null,
-      place: new RequestPlace(this.#places),
+      place: new RequestPlace(this.#places, abort.signal),
       notes: {},
       client: null,
       principal: ANONYMOUS,
@@ -320,7 +321,7 @@ export class Pipeline {
     nowMs: number,
   ): Promise<S3Response> {
     const { operations, authenticator, authorizer } = this.#options;
-    const { requestId, notes } = exchange;
+    const { requestId, notes, place } = exchange;
     const context = this.#contextOf(exchange);
     const authenticated = await authenticator.authenticate(head, nowMs);
     const operationName = routeRequest(head);
@@ -331,14 +332,17 @@ export class Pipeline {
     exchange.principal = principal;
     exchange.signature = signature;
     const isForm = operationName === 'PostObject' && principal.kind === 'anonymous';
-    if (isForm) exchange.place.awaitSender(exchange.body);
-    else exchange.place.takeFor(principal);
+    if (isForm) place.awaitSender(exchange.body, client.sourceIp);
+    else place.takeFor(principal);
+    if (principal.kind !== 'anonymous') await place.takeTurn();
     const { method, query, rawQuery, headers } = head;
     const { signal } = exchange.abort;
     // Known fields come first: V8 takes 3 µs for fields after a spread, and almost nothing here.
     const facts = { nowMs, headers, query, signature, ...client };
     const attempt = { operation: operationName, head, principal, facts, signal };
     const { bucketRecord, decision } = await requireOperationAccess(attempt, authorizer, context);
+    if (!isForm) place.useBucket(bucketRecord);
+    if (!isForm && principal.kind === 'anonymous') await place.takeTurn();
     if (operation === undefined) throw notImplemented(operationName, null);
     if (isRefused(operation)) throw notImplemented(operationName, operation.reason);
     if (operation.takesReplicas !== true && headers.has(REPLICA_HEADER)) {
@@ -348,7 +352,8 @@ export class Pipeline {
     const authenticateForm = (form: SignedForm): FormSender => {
       const sender = formSender(form, { authenticator, authorizer, facts });
       exchange.principal = sender.principal;
-      exchange.place.takeFor(sender.principal);
+      place.takeFor(sender.principal);
+      place.useBucket(bucketRecord);
       return sender;
     };
     const body = openRequestBody(headers, authenticated, exchange.body);
@@ -382,8 +387,8 @@ export class Pipeline {
     }
   }
 
-  #contextOf({ positions }: Exchange): OperationContext {
-    const { context } = this.#options;
+  #contextOf({ positions, place }: Exchange): OperationContext {
+    const context = place.meter(this.#options.context);
     if (positions === null) return context;
     const metadata = witnessedMetadata(context.metadata, (position) => positions.push(position));
     return { ...context, metadata };
@@ -398,7 +403,7 @@ export class Pipeline {
   ): Promise<S3Response> {
     const { requestId, body, abort, place } = exchange;
     const { query, headers } = head;
-    place.awaitSender(body);
+    place.awaitSender(body, client.sourceIp);
     return this.#options.queryApi.serve({
       requestId,
       head,
@@ -412,12 +417,14 @@ export class Pipeline {
       onCaller: (caller) => {
         exchange.principal = caller ?? ANONYMOUS;
         place.takeFor(exchange.principal);
+        return place.takeTurn();
       },
     });
   }
 
   async #write(exchange: Exchange, answer: S3Response): Promise<number> {
-    const { request, response, body, requestId, head, abort } = exchange;
+    const { request, response, body, requestId, head, abort, place } = exchange;
+    place.endTurn();
     const { view } = this.#options.context;
     const baseHeaders: Record<string, string> = {
       'x-amz-request-id': requestId,
@@ -435,9 +442,10 @@ export class Pipeline {
     }
     const isHead = request.method === 'HEAD';
     const { clock, slowReaders } = this.#options;
+    const { sender } = place;
     exchange.answer = answer;
     exchange.answeredMs = clock.monotonicMs();
-    return writeResponse(response, answer, { isHead, baseHeaders, clock, slowReaders });
+    return writeResponse(response, answer, { isHead, baseHeaders, clock, slowReaders, sender });
   }
 
   /**
@@ -467,10 +475,10 @@ export class Pipeline {
   }
 
   /** Keeps the connection of a refused request if the rest of its body arrives soon. */
-  async #readRest({ request, response, body }: Exchange): Promise<void> {
+  async #readRest({ request, response, body, client }: Exchange): Promise<void> {
     // Send the answer now. Only its end waits for the rest of the body.
     response.flushHeaders();
-    const endWait = this.#places.awaitBody(body);
+    const endWait = this.#places.awaitBody(body, client?.sourceIp ?? '');
     const isRead = await body.discard(DISCARDED_BODY_BYTES_MAX);
     endWait();
     endAnswer(response);
@@ -557,31 +565,4 @@ function resourceOf({ head, request }: Exchange): string {
   if (head === null) return (request.url ?? '').split('?', 1)[0] ?? '';
   if (head.bucket === null) return '/';
   return head.key === null ? `/${head.bucket}` : `/${head.bucket}/${head.key}`;
-}
-
-/** Authenticates the signer of a form's policy. Conditions see the fields of the form. */
-function formSender(
-  { signed, headers }: SignedForm,
-  options: Pick<PipelineOptions, 'authenticator' | 'authorizer'> & { readonly facts: RequestFacts },
-): FormSender {
-  const { authenticator, authorizer, facts } = options;
-  const { nowMs } = facts;
-  let principal: Principal = ANONYMOUS;
-  let signature: SignatureFacts | null = null;
-  if (signed !== null) {
-    const isV2 = 'accessKeyId' in signed;
-    principal = isV2
-      ? authenticator.authenticatePolicyV2(signed, nowMs)
-      : authenticator.authenticatePolicy(signed, nowMs);
-    signature = {
-      version: isV2 ? 'AWS' : signed.algorithm,
-      type: 'POST',
-      ageMs: isV2 ? 0 : nowMs - (parseTimestamp(signed.timestamp) ?? nowMs),
-      contentSha256: 'UNSIGNED-PAYLOAD',
-    };
-  }
-  // A form ignores the object headers of its request, so these must not satisfy a condition.
-  const ofRequest = [...facts.headers].filter(([name]) => !/^(?:x-amz|if)-/.test(name));
-  const formFacts = { ...facts, headers: new Map([...ofRequest, ...headers]), signature };
-  return { principal, access: accessOf(authorizer, principal, formFacts) };
 }

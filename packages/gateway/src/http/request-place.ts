@@ -1,75 +1,204 @@
-import type { Clock } from '@azimuth/common';
-import { SharedPlaces } from '@azimuth/common';
+/** How senders share a gateway. See docs/operations/rate-limits.md. */
+import type { ByteSink, Clock } from '@azimuth/common';
+import { FairSemaphore, SharedPlaces } from '@azimuth/common';
+import type { DataPath } from '@azimuth/data-path';
+import type { BucketRecord } from '@azimuth/proto';
 
+import type { Principal } from '../auth/principal';
+import { ANONYMOUS } from '../auth/principal';
+import { Turns } from '../auth/turns';
 import { S3Error } from '../message/s3-error';
+import type { OperationContext } from '../s3/operation';
+import type { Congestion } from './congestion';
 import type { IncomingBody } from './incoming-body';
+import type { Charges, RateLimits } from './rate-limits';
 import { WaitingRoom } from './waiting-room';
 
-/** Largest shares of the requests in flight: without credentials, and of one account. */
+/** Largest shares of the places that others leave: without credentials, and of one account. */
 const ANONYMOUS_SHARE_MAX = 1 / 2;
 const ACCOUNT_SHARE_MAX = 7 / 8;
+/** Begins the name of a sender without credentials. The owner of its bucket follows. */
+const ANONYMOUS_SENDER = 'anonymous/';
 /** Each of these bodies may hold 1 MiB of a form. */
 const AWAITED_BODIES_MAX = 128;
 const AWAITED_BODY_MS_MAX = 20_000;
+/** Requests at work in a congested gateway. One sender gets half of them. */
+const TURNS_MAX = 16;
+/** A request that takes longer waits for something else than this thread. */
+const TURN_MS_MAX = 5_000;
+/** A larger write goes at the pace of its client, so only its chunks take turns. */
+const WRITE_IN_TURN_BYTES_MAX = 128 * 1024;
+/** Smaller chunks cost less than their turn would. */
+const CHUNK_IN_TURN_BYTES_MIN = 24 * 1024;
+
+export interface RequestPlacesOptions {
+  readonly requestsInFlightMax: number;
+  readonly rateLimits: RateLimits;
+  readonly congestion: Congestion;
+  readonly clock: Clock;
+}
 
 /** Limits what all requests together may occupy in a gateway, by what is known of their senders. */
 export class RequestPlaces {
+  readonly options: RequestPlacesOptions;
   readonly shared: SharedPlaces;
+  /** Each waiting request holds one of the `shared` places, which bounds the queue. */
+  readonly turns = new FairSemaphore({ permits: TURNS_MAX });
   /**
    * Bodies without a verified sender. Forms, IAM and STS requests have their signature in the body.
    * The rest of a refused body counts too.
    */
   readonly #awaitedBodies: WaitingRoom;
+  /** At most two entries for each account. */
+  readonly #chunkTurns = new Map<string, Turns>();
 
-  constructor(requestsInFlightMax: number, clock: Clock) {
-    const share = (part: number): number => Math.ceil(requestsInFlightMax * part);
-    const [anonymousMax, accountMax] = [share(ANONYMOUS_SHARE_MAX), share(ACCOUNT_SHARE_MAX)];
+  constructor(options: RequestPlacesOptions) {
+    this.options = options;
     this.shared = new SharedPlaces({
       limit: 'requestsInFlightMax',
-      placesMax: requestsInFlightMax,
-      senderMax: (accountId) => (accountId === '' ? anonymousMax : accountMax),
+      placesMax: options.requestsInFlightMax,
+      share: (sender) =>
+        sender.startsWith(ANONYMOUS_SENDER) ? ANONYMOUS_SHARE_MAX : ACCOUNT_SHARE_MAX,
     });
     this.#awaitedBodies = new WaitingRoom({
       placesMax: AWAITED_BODIES_MAX,
       stayMsMax: AWAITED_BODY_MS_MAX,
-      clock,
+      clock: options.clock,
     });
   }
 
+  /** Lets other senders run between the chunks of all transfers of this one. */
+  chunkTurnsOf(sender: string): Turns {
+    const turns = this.#chunkTurns.get(sender) ?? new Turns();
+    this.#chunkTurns.set(sender, turns);
+    return turns;
+  }
+
   /** Limits how long we wait for a body, until the returned function is called. */
-  awaitBody(body: IncomingBody): () => void {
-    return this.#awaitedBodies.enter(() => body.stop(new S3Error('RequestTimeout')));
+  awaitBody(body: IncomingBody, address: string): () => void {
+    return this.#awaitedBodies.enter(() => body.stop(new S3Error('RequestTimeout')), address);
   }
 }
 
-/** The places that one request holds until its answer is sent. */
+/** What one request holds until its answer is sent, and the rate limits that it counts for. */
 export class RequestPlace {
   readonly #places: RequestPlaces;
-  #accountId: string | null = null;
+  readonly #signal: AbortSignal;
+  readonly #charges: Charges = new Map();
+  #principal = ANONYMOUS;
+  #sender: string | null = null;
+  #isCopy = false;
   #endWait: (() => void) | null = null;
+  #endTurn: (() => void) | null = null;
 
-  constructor(places: RequestPlaces) {
+  constructor(places: RequestPlaces, signal: AbortSignal) {
     this.#places = places;
+    this.#signal = signal;
+  }
+
+  /** The name under which the request shares places, turns and memory. */
+  get sender(): string {
+    return this.#sender ?? ANONYMOUS_SENDER;
   }
 
   /** Waits for a body that tells who the sender is. */
-  awaitSender(body: IncomingBody): void {
-    this.#endWait = this.#places.awaitBody(body);
+  awaitSender(body: IncomingBody, address: string): void {
+    this.#endWait = this.#places.awaitBody(body, address);
+  }
+
+  /** Call it when the signature is verified. @throws StoreError OVERLOADED */
+  takeFor(principal: Principal): void {
+    this.#endWait?.();
+    this.#principal = principal;
+    this.#enter(principal.kind === 'anonymous' ? ANONYMOUS_SENDER : principal.canonicalId);
+    this.#places.options.rateLimits.admit(principal, null, this.#charges);
   }
 
   /**
-   * @param accountId empty for a sender without credentials.
+   * Call it when the request is authorized. The anonymous clients of each account are one sender,
+   * so that a flood of one public bucket leaves room for those of other accounts.
+   *
    * @throws StoreError OVERLOADED
    */
-  takeFor({ accountId }: { readonly accountId: string }): void {
-    this.#endWait?.();
-    this.#places.shared.enter(accountId);
-    this.#accountId = accountId;
+  useBucket(bucket: BucketRecord | null): void {
+    if (bucket === null) return;
+    if (this.#sender === ANONYMOUS_SENDER) this.#enter(ANONYMOUS_SENDER + bucket.owner);
+    this.#places.options.rateLimits.admit(this.#principal, bucket, this.#charges);
+  }
+
+  /** Waits for a turn while the gateway is congested. @throws StoreError CANCELLED */
+  takeTurn(): Promise<void> | undefined {
+    return this.#places.options.congestion.meets(this.sender) ? this.#awaitTurn() : undefined;
+  }
+
+  /** Call it when the request no longer works, but waits for its client. */
+  endTurn(): void {
+    this.#endTurn?.();
+    this.#endTurn = null;
   }
 
   leave(): void {
     this.#endWait?.();
-    if (this.#accountId !== null) this.#places.shared.leave(this.#accountId);
-    this.#accountId = null;
+    this.endTurn();
+    this.#leaveShared();
+  }
+
+  /** Returns a context whose transfers count for this request. */
+  meter(context: OperationContext): OperationContext {
+    const { dataPath } = context;
+    const metered: DataPath = {
+      write: (source, options) => {
+        if (options.sizeBytes > WRITE_IN_TURN_BYTES_MAX) this.endTurn();
+        return dataPath.write(
+          { readInto: (sink) => source.readInto(this.#paced(sink)) },
+          Object.assign({ sender: this.sender }, options),
+        );
+      },
+      read: (body, range, sink, signal) =>
+        dataPath.read(body, range, this.#isCopy ? sink : this.#paced(sink), signal, this.sender),
+      discard: (blobs) => dataPath.discard(blobs),
+    };
+    const onCopySource = (bucket: BucketRecord): void => {
+      // The bytes of a copy count once, when they are written.
+      this.#isCopy = true;
+      this.useBucket(bucket);
+    };
+    return { ...context, dataPath: metered, onCopySource };
+  }
+
+  #paced(sink: ByteSink): ByteSink {
+    const { rateLimits, congestion } = this.#places.options;
+    const wait = async (chunk: Uint8Array, isCongested: boolean): Promise<void> => {
+      await rateLimits.transfer(chunk.length, this.#charges, this.#signal);
+      if (isCongested) await this.#places.chunkTurnsOf(this.sender).take();
+      await sink(chunk);
+    };
+    return (chunk) => {
+      // Also for one sender alone: Node accepts only one connection in each round of its event
+      // loop, so long rounds would keep a second sender out.
+      const isCongested = chunk.length >= CHUNK_IN_TURN_BYTES_MIN && congestion.isBusy();
+      return isCongested || this.#charges.size > 0 ? wait(chunk, isCongested) : sink(chunk);
+    };
+  }
+
+  async #awaitTurn(): Promise<void> {
+    const { turns, options } = this.#places;
+    const release = await turns.acquire(this.sender, 1, this.#signal);
+    const cancelTimer = options.clock.schedule(TURN_MS_MAX, () => this.endTurn());
+    this.#endTurn = () => {
+      cancelTimer();
+      release();
+    };
+  }
+
+  #enter(sender: string): void {
+    this.#leaveShared();
+    this.#places.shared.enter(sender);
+    this.#sender = sender;
+  }
+
+  #leaveShared(): void {
+    if (this.#sender !== null) this.#places.shared.leave(this.#sender);
+    this.#sender = null;
   }
 }

@@ -31,6 +31,8 @@ export interface ResponseOptions {
   readonly baseHeaders: Readonly<Record<string, string>>;
   readonly clock: Clock;
   readonly slowReaders: SlowReaders;
+  /** Whose memory a slow client holds. */
+  readonly sender: string;
 }
 
 /**
@@ -124,7 +126,7 @@ async function collect(body: Extract<ResponseBody, { kind: 'bytes' }>): Promise<
 function socketSink(
   target: ServerResponse,
   start: () => void,
-  { clock, slowReaders }: Pick<ResponseOptions, 'clock' | 'slowReaders'>,
+  { clock, slowReaders, sender }: ResponseOptions,
 ): ByteSink {
   let isStarted = false;
   return (chunk) => {
@@ -141,7 +143,7 @@ function socketSink(
         READ_GRACE_MS + ((target.writableLength + chunk.length) / READ_RATE_BYTES_PER_S_MIN) * 1000;
       const cut = (): void => void target.destroy();
       const cancelTimer = clock.schedule(waitMs, cut);
-      const noteTaken = slowReaders.begin(cut);
+      const noteTaken = slowReaders.begin(cut, sender);
       const stopWaiting = (): void => {
         cancelTimer();
         noteTaken();

@@ -5,6 +5,7 @@ const PATIENCE_MS = 10_000;
 
 interface Wait {
   readonly sinceMs: number;
+  readonly sender: string | undefined;
   cut(): void;
 }
 
@@ -26,18 +27,20 @@ export class SlowReaders {
    * Call this when a piece is sent, and the returned function when the client has taken it. `cut`
    * ends the connection.
    */
-  begin(cut: () => void): () => void {
-    const wait = { sinceMs: this.#clock.monotonicMs(), cut };
+  begin(cut: () => void, sender?: string): () => void {
+    const wait = { sinceMs: this.#clock.monotonicMs(), sender, cut };
     this.#waits.add(wait);
     return () => this.#waits.delete(wait);
   }
 
-  /** Cuts off the slowest client after `PATIENCE_MS`. Call this when others wait for memory. */
-  cutSlowest(): void {
-    const slowest = this.#waits.values().next();
-    if (slowest.done === true) return;
-    if (this.#clock.monotonicMs() - slowest.value.sinceMs < PATIENCE_MS) return;
-    this.#waits.delete(slowest.value);
-    slowest.value.cut();
+  /**
+   * Cuts off the slowest client after `PATIENCE_MS`: of this sender, or else of all. Call this when
+   * others wait for memory.
+   */
+  cutSlowest(sender?: string): void {
+    const slowest = [...this.#waits].find((wait) => sender === undefined || wait.sender === sender);
+    if (slowest === undefined || this.#clock.monotonicMs() - slowest.sinceMs < PATIENCE_MS) return;
+    this.#waits.delete(slowest);
+    slowest.cut();
   }
 }

@@ -8,13 +8,13 @@ export interface WaitingRoomOptions {
 
 /**
  * Places for clients that we wait for and that have proven nothing yet. When all places are taken,
- * a new client replaces the one that has waited longest. So a client that sends its data at once is
- * served, however many slow ones there are.
+ * the address with the most clients loses the one that has waited longest. So a client that sends
+ * its data at once is served however many slow ones there are, and a flood displaces only itself.
  */
 export class WaitingRoom {
   readonly #options: WaitingRoomOptions;
   /** The oldest is first. */
-  readonly #waiting = new Set<{ readonly sendAway: () => void }>();
+  readonly #waiting = new Set<{ readonly address: string; readonly sendAway: () => void }>();
 
   constructor(options: WaitingRoomOptions) {
     this.#options = options;
@@ -29,10 +29,10 @@ export class WaitingRoom {
    * `sendAway` is called when the place is lost earlier: to a newer client, or because the time is
    * over.
    */
-  enter(sendAway: () => void): () => void {
+  enter(sendAway: () => void, address = ''): () => void {
     const { placesMax, stayMsMax, clock } = this.#options;
-    const [oldest] = this.#waiting;
     const guest = {
+      address,
       sendAway: (): void => {
         leave();
         sendAway();
@@ -44,8 +44,15 @@ export class WaitingRoom {
       this.#waiting.delete(guest);
     };
     this.#waiting.add(guest);
-    if (this.#waiting.size > placesMax) oldest?.sendAway();
+    if (this.#waiting.size > placesMax) this.#makeRoom();
     return leave;
+  }
+
+  #makeRoom(): void {
+    const counts = new Map<string, number>();
+    for (const { address } of this.#waiting) counts.set(address, (counts.get(address) ?? 0) + 1);
+    const most = Math.max(...counts.values());
+    [...this.#waiting].find(({ address }) => counts.get(address) === most)?.sendAway();
   }
 
   /** Sends everybody away. */

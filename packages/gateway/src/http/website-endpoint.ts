@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
 import { bucketConfiguration } from '@azimuth/bucket-rules';
-import { assert, isBug, limitReached, required, StoreError } from '@azimuth/common';
+import { assert, isBug, required, StoreError } from '@azimuth/common';
 
 import { accessOf } from '../auth/authorize';
 import { ANONYMOUS } from '../auth/principal';
@@ -25,6 +25,7 @@ import { clientFacts } from './client-facts';
 import type { ClientFacts } from './client-facts';
 import type { PipelineOptions } from './pipeline';
 import { concealMissing, requireOperationAccess } from './request-access';
+import { RequestPlace } from './request-place';
 import { writeResponse } from './response-writer';
 
 export type WebsiteEndpointOptions = Pick<
@@ -36,7 +37,7 @@ export type WebsiteEndpointOptions = Pick<
   | 'domains'
   | 'hostId'
   | 'requestIds'
-  | 'requestsInFlightMax'
+  | 'places'
   | 'slowReaders'
   | 'clock'
   | 'logger'
@@ -60,6 +61,7 @@ interface Visit {
   readonly request: IncomingMessage;
   readonly requestId: string;
   readonly signal: AbortSignal;
+  readonly place: RequestPlace;
   /** Null until the request is parsed. */
   head: RequestHead | null;
   client: ClientFacts | null;
@@ -103,6 +105,7 @@ export class WebsiteEndpoint {
       request,
       requestId,
       signal: abort.signal,
+      place: new RequestPlace(this.#options.places, abort.signal),
       head: null,
       client: null,
       answer: null,
@@ -125,6 +128,7 @@ export class WebsiteEndpoint {
       else logger.debug({ requestId, error }, 'website request cut off');
     } finally {
       this.#visits.delete(abort);
+      visit.place.leave();
       const status = response.writableEnded && !response.destroyed ? response.statusCode : 0;
       const durationMs = clock.monotonicMs() - startedMs;
       const operation = 'Website';
@@ -167,11 +171,9 @@ export class WebsiteEndpoint {
   }
 
   async #handle(visit: Visit): Promise<S3Response> {
-    const { context, domains, hostId, requestsInFlightMax } = this.#options;
-    if (this.#visits.size > requestsInFlightMax) {
-      throw limitReached('requestsInFlightMax', this.#visits.size, requestsInFlightMax);
-    }
-    const { request, requestId, signal } = visit;
+    const { context, domains, hostId } = this.#options;
+    const { request, requestId, signal, place } = visit;
+    place.takeFor(ANONYMOUS);
     const { method = '', rawHeaders } = request;
     const { url, headers } = resolveTarget(request.url ?? '', parseHeaders(rawHeaders));
     const address = await this.#address(url, headers, domains);
@@ -186,6 +188,8 @@ export class WebsiteEndpoint {
     const bucket = await context.view.bucket(bucketName, signal);
     if (bucket === null) throw new S3Error('NoSuchBucket', { BucketName: bucketName });
     const website = requireWebsite(bucketConfiguration(bucket, 'website'), bucketName);
+    place.useBucket(bucket);
+    await place.takeTurn();
     const scheme = visit.client.isSecure ? 'https' : 'http';
     const at = { scheme, host: headers.get('host') ?? '', basePath, key } as const;
     const objects = this.#objects(visit, address, headers);
@@ -232,7 +236,7 @@ export class WebsiteEndpoint {
   /** Runs a read operation for an anonymous caller. */
   async #run(
     operation: Operation,
-    { request, requestId, signal }: Visit,
+    { request, requestId, signal, place }: Visit,
     address: Address,
     sent: Headers,
   ): Promise<S3Response> {
@@ -269,7 +273,7 @@ export class WebsiteEndpoint {
       signal,
     };
     try {
-      return await operation.handle(s3Request, context);
+      return await operation.handle(s3Request, place.meter(context));
     } catch (error) {
       throw await concealMissing(error, attempt, access, bucketRecord);
     }
@@ -282,11 +286,13 @@ export class WebsiteEndpoint {
   }
 
   async #write(
-    { request, requestId, head, signal }: Visit,
+    { request, requestId, head, signal, place }: Visit,
     response: ServerResponse,
     answer: S3Response,
   ): Promise<number> {
     const { hostId, clock, context, slowReaders } = this.#options;
+    const { sender } = place;
+    place.endTurn();
     const baseHeaders: Record<string, string> = {
       'x-amz-request-id': requestId,
       'x-amz-id-2': hostId,
@@ -296,7 +302,7 @@ export class WebsiteEndpoint {
     // Nobody reads the body, and its bytes must not be taken for the next request.
     if (!request.complete) baseHeaders['connection'] = 'close';
     const isHead = request.method === 'HEAD';
-    return writeResponse(response, answer, { isHead, baseHeaders, clock, slowReaders });
+    return writeResponse(response, answer, { isHead, baseHeaders, clock, slowReaders, sender });
   }
 }
 

@@ -91,7 +91,7 @@ async function run(
   notes.service = 'kms';
   const principal = authenticator.authenticateQuery(head, sha256Hex, 'kms', facts.nowMs);
   if (principal === null) throw new QueryError('MissingAuthenticationToken');
-  request.onCaller(principal);
+  await request.onCaller(principal);
   // A gateway that is cut off would not know that a key was disabled.
   if (view.ageMs() > WATCH_AGE_MAX_MS)
     throw new StoreError('UNAVAILABLE', { reason: 'old cluster view' });

@@ -35,9 +35,9 @@ export interface QueryRequest {
   readonly onAction: (name: string) => void;
   /**
    * Called when the caller is known, with null for a caller without credentials. If it throws, the
-   * error is the answer.
+   * error is the answer. The request waits for the promise.
    */
-  readonly onCaller: (caller: Principal | null) => void;
+  readonly onCaller: (caller: Principal | null) => Promise<void> | undefined;
 }
 
 export interface QueryApiOptions {
@@ -86,7 +86,7 @@ export class QueryApi {
       request.notes.service = service.name;
       request.notes.parameters = targetsOf(parameters);
       const caller = this.#authenticate(request, service, action, form.sha256Hex);
-      request.onCaller(caller);
+      await request.onCaller(caller);
       // An old view would deny that a user exists, or give a session to one who is gone.
       if (this.#options.view.ageMs() > WATCH_AGE_MAX_MS)
         throw new StoreError('UNAVAILABLE', { reason: 'old cluster view' });

@@ -4,6 +4,7 @@ import type { Clock, Random } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import type { ObjectKeys } from '@azimuth/encryption';
 import type { Targets } from '@azimuth/notifications';
+import type { BucketRecord } from '@azimuth/proto';
 
 import type { AccountDirectory } from '../auth/accounts';
 import type { Authorizer } from '../auth/authorize';
@@ -26,6 +27,8 @@ export interface OperationContext {
   readonly authorizer: Authorizer;
   readonly targets: Targets;
   readonly accountQuotas: Documents<Quota>;
+  /** Counts a copy for the rate limits of its source. @throws StoreError OVERLOADED */
+  readonly onCopySource?: ((bucket: BucketRecord) => void) | undefined;
 }
 
 /**

@@ -49,6 +49,27 @@ describe('clients that ask for much and read nothing', () => {
     expect(new Set((await ends).map(({ status }) => status))).toEqual(new Set(['rejected']));
   });
 
+  it('hold only the share of their account, so that another does not wait', async () => {
+    fixture = makeFixture({ arenaBytes: 8 * ARENA_BYTES });
+    const { dataPath, clock } = fixture;
+    const body = bodyOf(await fixture.write(BODY));
+    const range = { from: 0, to: BODY.length };
+    const abort = new AbortController();
+    const stalled = { readInto: () => new Promise<void>(() => undefined) };
+    const write = { sizeBytes: 100_000, indexSlot: 0, digests: [], signal: abort.signal };
+    for (let count = 0; count < 500; count += 1) {
+      dataPath.read(body, range, frozenSink, abort.signal, 'hostile').catch(() => undefined);
+      dataPath.write(stalled, { ...write, sender: 'hostile' }).catch(() => undefined);
+    }
+    await clock.runUntil(clock.monotonicMs() + 1_000);
+    const startedMs = clock.monotonicMs();
+    const source = { readInto: async (sink: ByteSink) => sink(Buffer.alloc(100_000)) };
+    await fixture.settle(dataPath.write(source, { ...write, sender: 'regular' }));
+    await fixture.settle(dataPath.read(body, range, () => undefined, undefined, 'regular'));
+    expect(clock.monotonicMs() - startedMs).toBeLessThan(1_000);
+    abort.abort();
+  });
+
   it('are let alone while nobody waits for memory', async () => {
     const { dataPath, clock } = fixture;
     const body = bodyOf(await fixture.write(BODY));

@@ -28,13 +28,13 @@ class FakeSocket extends EventEmitter {
   }
 }
 
-function openConnections(): {
+function openConnections(connectionsPerAddressMax = 2): {
   readonly enter: (address: string) => FakeSocket | null;
   readonly work: (socket: FakeSocket) => () => void;
 } {
   const open = new OpenConnections({
     connectionsMax: 5,
-    connectionsPerAddressMax: 2,
+    connectionsPerAddressMax,
     trustedProxies: [parseIpRange('10.0.0.0/8')!],
     logger: silentLogger,
   });
@@ -87,6 +87,14 @@ describe('connections of a server', () => {
     const { enter, work } = openConnections();
     [enter(one)!, enter(one)!].forEach(work);
     expect(enter(another) === null).toBe(isSame);
+  });
+
+  it('of a busy flood give way to a newcomer, and do not displace its idle one', () => {
+    const { enter, work } = openConnections(100);
+    for (let count = 0; count < 5; count += 1) work(enter('192.0.2.1')!);
+    const newcomer = enter('192.0.2.2');
+    expect(enter('192.0.2.1')).toBeNull();
+    expect(newcomer?.destroyed).toBe(false);
   });
 
   it('of a trusted proxy are limited by the total alone', () => {

@@ -20,6 +20,12 @@ describe('a waiting room', () => {
     expect(clock.timerCount).toBe(0);
   });
 
+  it('lets a flood from one address displace only itself', () => {
+    const { left, room } = open();
+    for (const name of ['a1', 'b1', 'b2', 'b3']) room.enter(() => left.push(name), name[0]);
+    expect(left).toEqual(['b1', 'b2']);
+  });
+
   it('sends away whoever stays too long', () => {
     const { left, enter, clock, room } = open();
     enter('a');

@@ -14,11 +14,14 @@ import { Authenticator } from '../../src/auth/authenticate';
 import { clusterRootPrincipal, singleCredentialStore } from '../../src/auth/credentials';
 import { PolicyAuthorizer } from '../../src/auth/policy/policy-authorizer';
 import { ErrorBoundary } from '../../src/message/error-boundary';
+import { Congestion } from '../../src/http/congestion';
 import type { MinimumProgress } from '../../src/http/incoming-body';
 import { DEFAULT_MINIMUM_PROGRESS } from '../../src/http/incoming-body';
 import { Pipeline } from '../../src/http/pipeline';
+import { RateLimits } from '../../src/http/rate-limits';
 import { RequestIds } from '../../src/http/request-id';
 import { RequestMetrics } from '../../src/http/request-metrics';
+import { RequestPlaces } from '../../src/http/request-place';
 import type { GatewayServer, ServerCertificate } from '../../src/http/server';
 import { startGatewayServer } from '../../src/http/server';
 import { SlowReaders } from '../../src/http/slow-readers';
@@ -164,7 +167,17 @@ export async function startTestGateway(options: TestGatewayOptions = {}): Promis
     domains: ['localhost', 's3.example.test'],
     hostId: 'test-host',
     requestIds,
-    requestsInFlightMax: options.requestsInFlightMax ?? 64,
+    places: new RequestPlaces({
+      requestsInFlightMax: options.requestsInFlightMax ?? 64,
+      rateLimits: new RateLimits({
+        ofAccounts: { all: () => new Map() },
+        accounts: { byCanonicalId: () => null },
+        clock,
+        registry,
+      }),
+      congestion: new Congestion(clock, () => clock.monotonicMs()),
+      clock,
+    }),
     tellsLogPositions: false,
     slowReaders: options.slowReaders ?? new SlowReaders(clock),
     minimumProgress: options.minimumProgress ?? DEFAULT_MINIMUM_PROGRESS,

@@ -45,11 +45,12 @@ export function localShards(serve: Serve, clock: Clock): LocalShards {
   };
 }
 
-function placeOf({ diskId, blobId, shardIndex }: ShardAddress): {
+function placeOf({ diskId, blobId, shardIndex, sender }: ShardAddress): {
   readonly diskId: string;
   readonly id: ShardId;
+  readonly sender: string | undefined;
 } {
-  return { diskId, id: { blobId, shardIndex } };
+  return { diskId, id: { blobId, shardIndex }, sender };
 }
 
 /** Lets the caller stop waiting for the disk. The first failure is final. */

@@ -12,6 +12,7 @@ export type ShardRequest =
       readonly diskId: string;
       readonly id: ShardId;
       readonly attributes: ShardAttributes;
+      readonly sender?: string | undefined;
     }
   | {
       readonly kind: 'get';
@@ -20,6 +21,7 @@ export type ShardRequest =
       readonly offsetBytes: number;
       /** Null means up to the end of the shard. */
       readonly lengthBytes: number | null;
+      readonly sender?: string | undefined;
     }
   | { readonly kind: 'sum'; readonly sum: ShardSumRequest }
   | { readonly kind: 'head' | 'delete'; readonly diskId: string; readonly id: ShardId }
@@ -53,11 +55,12 @@ function parseOfDisk(method: string, target: string): ShardRequest {
   const [, diskId = '', blobId = '', index = ''] = match;
   const id: ShardId = { blobId, shardIndex: Number(index) };
   if (id.shardIndex >= SHARD_COUNT_MAX) throw invalid('shardIndex');
+  const sender = query.get('sender') ?? undefined;
   switch (method) {
     case 'PUT':
-      return { kind: 'put', diskId, id, attributes: parseAttributes(query) };
+      return { kind: 'put', diskId, id, sender, attributes: parseAttributes(query) };
     case 'GET':
-      return { kind: 'get', diskId, id, ...parseRange(query) };
+      return { kind: 'get', diskId, id, sender, ...parseRange(query) };
     case 'HEAD':
       return { kind: 'head', diskId, id };
     case 'DELETE':

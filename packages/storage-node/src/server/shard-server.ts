@@ -223,7 +223,7 @@ class ShardRequestHandler {
 
   async #put(
     store: ShardStore,
-    { id, attributes }: Extract<ShardRequest, { kind: 'put' }>,
+    { id, attributes, sender }: Extract<ShardRequest, { kind: 'put' }>,
     exchange: Exchange,
     isRepair: boolean,
   ): Promise<Outcome> {
@@ -233,7 +233,7 @@ class ShardRequestHandler {
       throw new StoreError('SHARD_SIZE_MISMATCH', { expectedBytes: wireBytes });
     }
     const heldBytes = Math.min(wireBytes, UNWRITTEN_BYTES_MAX);
-    const release = this.#inFlight.reserve(heldBytes);
+    const release = this.#inFlight.reserve(heldBytes, sender);
     try {
       const upload = await store.beginPut(id, attributes);
       const paced = isRepair ? new PacedBody(upload, this.#options.repairPace) : upload;
@@ -247,10 +247,10 @@ class ShardRequestHandler {
 
   async #get(
     store: ShardStore,
-    { id, offsetBytes, lengthBytes }: Extract<ShardRequest, { kind: 'get' }>,
+    { id, offsetBytes, lengthBytes, sender }: Extract<ShardRequest, { kind: 'get' }>,
     exchange: Exchange,
   ): Promise<Outcome> {
-    const release = this.#inFlight.reserve(READ_PIECE_BYTES);
+    const release = this.#inFlight.reserve(READ_PIECE_BYTES, sender);
     try {
       const range = { offsetBytes, lengthBytes: lengthBytes ?? SHARD_SIZE_BYTES_MAX };
       const reader = await store.openRead(id, range);

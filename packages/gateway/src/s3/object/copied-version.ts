@@ -78,6 +78,7 @@ export async function requireCopySource(
       ? notRestored(head)
       : new S3Error('ObjectNotInActiveTierError');
   }
+  context.onCopySource?.(bucket);
   await noteRead(found.location, head, context);
   return { source, dataPath: dataKey?.over(context.dataPath) ?? context.dataPath, ...found };
 }

@@ -32,11 +32,11 @@ import { storeVersion } from './store-version';
  * its file, whose length is unknown.
  */
 const FORMS_IN_FLIGHT_MAX = 96;
-const FORMS_OF_SENDER_MAX = 64;
+const FORMS_SHARE_MAX = 2 / 3;
 const places = new SharedPlaces({
   limit: 'formsInFlightMax',
   placesMax: FORMS_IN_FLIGHT_MAX,
-  senderMax: () => FORMS_OF_SENDER_MAX,
+  share: () => FORMS_SHARE_MAX,
 });
 
 /**
@@ -68,12 +68,13 @@ export const postObject: Operation = {
       const form = new PostFormReader(source, boundary);
       const fields = await readFields(form);
       const upload = await authorizeUpload(fields, request, context);
-      const { accountId } = upload.request.principal;
-      places.enter(accountId);
+      // The anonymous clients of each account are one sender.
+      const sender = upload.request.principal.accountId || upload.location.bucket.owner;
+      places.enter(sender);
       try {
         return await store(form, upload, { fields, requestBytes }, context);
       } finally {
-        places.leave(accountId);
+        places.leave(sender);
       }
     } finally {
       await source.close();

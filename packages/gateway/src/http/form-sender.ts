@@ -1,0 +1,38 @@
+import type { Authenticator } from '../auth/authenticate';
+import type { Authorizer, RequestFacts, SignatureFacts } from '../auth/authorize';
+import { accessOf } from '../auth/authorize';
+import type { Principal } from '../auth/principal';
+import { ANONYMOUS } from '../auth/principal';
+import { parseTimestamp } from '../auth/sigv4';
+import type { FormSender, SignedForm } from '../s3/request';
+
+/** Authenticates the signer of a form's policy. Conditions see the fields of the form. */
+export function formSender(
+  { signed, headers }: SignedForm,
+  options: {
+    readonly authenticator: Authenticator;
+    readonly authorizer: Authorizer;
+    readonly facts: RequestFacts;
+  },
+): FormSender {
+  const { authenticator, authorizer, facts } = options;
+  const { nowMs } = facts;
+  let principal: Principal = ANONYMOUS;
+  let signature: SignatureFacts | null = null;
+  if (signed !== null) {
+    const isV2 = 'accessKeyId' in signed;
+    principal = isV2
+      ? authenticator.authenticatePolicyV2(signed, nowMs)
+      : authenticator.authenticatePolicy(signed, nowMs);
+    signature = {
+      version: isV2 ? 'AWS' : signed.algorithm,
+      type: 'POST',
+      ageMs: isV2 ? 0 : nowMs - (parseTimestamp(signed.timestamp) ?? nowMs),
+      contentSha256: 'UNSIGNED-PAYLOAD',
+    };
+  }
+  // A form ignores the object headers of its request, so these must not satisfy a condition.
+  const ofRequest = [...facts.headers].filter(([name]) => !/^(?:x-amz|if)-/.test(name));
+  const formFacts = { ...facts, headers: new Map([...ofRequest, ...headers]), signature };
+  return { principal, access: accessOf(authorizer, principal, formFacts) };
+}

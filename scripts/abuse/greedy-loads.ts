@@ -1,0 +1,128 @@
+/** Valid requests of one account, as many as it can send. */
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { S3RequestSigner } from '@azimuth/s3-client';
+
+import { BenchClient } from '../../test/bench/s3-client';
+import type { S3Call } from '../../test/bench/s3-client';
+import type { Attack, Scene } from './attack';
+import { repeat } from './attack';
+import { ADDRESSES, keepOpen } from './floods';
+import { documentCall, requireStatus, sendAll, serviceCall } from './tenant';
+
+const MIB = 1024 * 1024;
+const CLIENTS = 400;
+const LARGE = '/hostile/large';
+const LIMITED = 'hostile-limited';
+const REQUESTS_PER_SECOND = 50;
+
+const keys = Array.from({ length: 1_000 }, (_, index) => `listed/${String(index)}`);
+const entries = keys.map((key) => `<Object><Key>no-${key}</Key></Object>`).join('');
+const deletion = documentCall('POST', '/hostile', 'delete', `<Delete>${entries}</Delete>`);
+const small = Buffer.alloc(16 * 1024);
+const large = Buffer.alloc(16 * MIB);
+const putLarge = ({ hostile }: Scene): Promise<void> =>
+  sendAll(hostile, [{ method: 'PUT', path: LARGE, body: large }]);
+
+export const GREEDY_LOADS: readonly Attack[] = [
+  greedy('greedy-puts', (round) => ({
+    method: 'PUT',
+    path: `/hostile/small/${String(round % 1_000)}`,
+    body: small,
+  })),
+  {
+    ...greedy('greedy-listings', () => ({
+      method: 'GET',
+      path: '/hostile',
+      query: 'prefix=listed',
+    })),
+    prepare: ({ hostile }) =>
+      sendAll(
+        hostile,
+        keys.map((key) => ({ method: 'PUT', path: `/hostile/${key}`, body: Buffer.from(key) })),
+      ),
+  },
+  greedy('greedy-deletes', () => deletion),
+  greedy(
+    'greedy-iam',
+    (round) => {
+      const action = round % 2 === 0 ? 'CreateGroup' : 'DeleteGroup';
+      return serviceCall(
+        `Action=${action}&Version=2010-05-08&GroupName=g${String((round >> 1) % 50)}`,
+      );
+    },
+    'iam',
+  ),
+  greedy('greedy-uploads', () => ({ method: 'PUT', path: `${LARGE}-again`, body: large })),
+  { ...greedy('greedy-downloads', () => ({ method: 'GET', path: LARGE })), prepare: putLarge },
+  {
+    name: 'stalled-uploads',
+    start(scene, onSent) {
+      let opened = 0;
+      keepOpen(scene, { count: 1_200, addresses: ADDRESSES, onSent }, (socket) => {
+        // The gateway collects the small ones, and streams the large ones to the storage nodes.
+        const [sizeBytes, sentBytes] = (opened += 1) % 8 === 0 ? [large.length, MIB] : [500_000, 1];
+        const head = headOf(scene, 'PUT', `${LARGE}-stalled`);
+        socket.write(`${head}content-length: ${String(sizeBytes)}\r\n\r\n`);
+        socket.write(large.subarray(0, sentBytes));
+      });
+    },
+  },
+  {
+    name: 'unread-downloads',
+    prepare: putLarge,
+    start(scene, onSent) {
+      keepOpen(scene, { count: 300, addresses: ADDRESSES, onSent }, (socket) => {
+        socket.pause().write(`${headOf(scene, 'GET', LARGE)}\r\n`);
+      });
+    },
+  },
+  {
+    name: 'above-rate-limit',
+    async prepare({ hostile }, cluster) {
+      await sendAll(hostile, [{ method: 'PUT', path: `/${LIMITED}` }]);
+      await cluster.azimuth(
+        'rate-limit',
+        'set',
+        LIMITED,
+        '--requests',
+        String(REQUESTS_PER_SECOND),
+      );
+    },
+    start({ hostile }, onSent) {
+      const client = new BenchClient(hostile, 64);
+      const startedMs = performance.now();
+      let served = 0;
+      return repeat(64, onSent, async () => {
+        const answer = await client.call({ method: 'PUT', path: `/${LIMITED}/k`, body: small });
+        requireStatus('a limited PUT', answer, 200, 503);
+        if (answer.status === 200) served += 1;
+        const allowed = REQUESTS_PER_SECOND * (1 + (performance.now() - startedMs) / 1_000) + 1;
+        if (served > allowed) throw new Error(`${String(served)} requests passed the limit`);
+      });
+    },
+  },
+];
+
+function greedy(name: string, callOf: (round: number) => S3Call, service = 's3'): Attack {
+  return {
+    name,
+    start({ hostile }, onSent) {
+      const client = new BenchClient({ ...hostile, service }, CLIENTS, 600_000);
+      // Count the start, because the first answer may take long.
+      onSent();
+      return repeat(CLIENTS, onSent, async (round) => {
+        const answer = await client.call(callOf(round)).catch(() => sleep(100, null));
+        if (answer !== null) requireStatus(name, answer, 200, 404, 409, 503);
+      });
+    },
+  };
+}
+
+/** The signed head of a request, without its last line. */
+function headOf({ hostile, port }: Scene, method: string, path: string): string {
+  const host = `127.0.0.1:${String(port)}`;
+  const headers = new S3RequestSigner(hostile).headers({ method, path }, host, Date.now());
+  const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+  return `${method} ${path} HTTP/1.1\r\n${lines.join('')}`;
+}
