@@ -266,7 +266,8 @@ export class HostileRequests {
   #configure(): FuzzRequest {
     const v = this.#v;
     const bucket = v.pick(...BUCKETS);
-    const request = { service: 's3', path: [bucket] } as const;
+    const headers = { 'x-amz-skip-destination-validation': 'true' };
+    const request = { service: 's3', path: [bucket], headers } as const;
     if (v.oneIn(6)) return { ...request, method: v.pick('PUT', 'PUT', 'DELETE') };
     const id = v.text();
     const filter = tag('Filter', tag('And', v.element('Prefix'), ...this.#tags()));
@@ -292,6 +293,7 @@ export class HostileRequests {
           v.pick('', '', tag('Rule', tag('DefaultRetention', tag('Mode', 'GOVERNANCE'), days))),
         ),
       ],
+      [{ notification: '' }, tag('NotificationConfiguration', tag('EventBridgeConfiguration'))],
       [{ metrics: '', id }, tag('MetricsConfiguration', v.element('Id', id), filter)],
       [
         { 'intelligent-tiering': '', id },

@@ -4,6 +4,7 @@ import {
   RESTORE_DAYS_MAX,
   STORAGE_CLASSES,
 } from '@azimuth/bucket-rules';
+import type { Dictionary } from '@azimuth/common';
 import { SHARDS_PER_BLOB_MAX } from '@azimuth/placement';
 import type { IndexCommandName, RootCommandName, VersionAttributes } from '@azimuth/proto';
 import {
@@ -122,10 +123,11 @@ const draft = z.strictObject({
 const etags = z.array(text).max(1_000).nullable();
 const precondition = z.strictObject({ ifMatch: etags, ifNoneMatch: etags }).nullable();
 const address = { bucketId: hexId, key };
+/** In a bucket with notifications, the gateway adds this to every command of a request. */
+const request = z
+  .strictObject({ operation: name, requestId: name, principalId: text, sourceIp: text })
+  .optional();
 const decided = {
-  request: z
-    .strictObject({ operation: name, requestId: name, principalId: text, sourceIp: text })
-    .optional(),
   actor: z.strictObject({ name: text, bypassesGovernance: z.boolean() }).optional(),
   decidedOn: z
     .strictObject({ isDeleteMarker: z.boolean(), owner, tags, acl })
@@ -311,7 +313,7 @@ const ROOT_ARGS: Readonly<Record<RootCommandName, z.ZodType>> = {
   }),
 };
 
-const INDEX_ARGS: Readonly<Record<IndexCommandName, z.ZodType>> = {
+const INDEX_ARGS: Readonly<Record<IndexCommandName, z.ZodObject>> = {
   CommitVersion: z.strictObject({
     ...address,
     ...decided,
@@ -455,6 +457,13 @@ const INDEX_ARGS: Readonly<Record<IndexCommandName, z.ZodType>> = {
   }),
 };
 
+const SCHEMAS: Readonly<Record<'root' | 'index', Dictionary<z.ZodType>>> = {
+  root: ROOT_ARGS,
+  index: Object.fromEntries(
+    Object.entries(INDEX_ARGS).map(([command, args]) => [command, args.extend({ request })]),
+  ),
+};
+
 const envelope = z.strictObject({
   version: z.literal(COMMAND_VERSION),
   name: z.string(),
@@ -473,7 +482,7 @@ export function checkCommand(kind: 'root' | 'index', command: unknown): void {
   if (!isEnvelope(command)) checkShape(envelope, command);
   const { name: commandName, args } = command as { name: string; args?: unknown };
   if (kind === 'index' && commandName === 'CommitVersion' && isPlainCommit(args)) return;
-  const schema = lookUp<z.ZodType>(kind === 'root' ? ROOT_ARGS : INDEX_ARGS, commandName);
+  const schema = lookUp(SCHEMAS[kind], commandName);
   if (schema === undefined) throw new StoreError('INVALID_ARGUMENT', { command: commandName });
   checkShape(schema, args);
 }

@@ -185,7 +185,8 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     const lateRefusals = new Map<number, StoreError>();
     let failure: EntryThrew | null = null;
     let endIndex = Infinity;
-    for (let rest = entries; rest.length > 0;) {
+    let rest = entries;
+    do {
       try {
         answers.push(...(await this.#applyBatch(rest, lateRefusals)));
       } catch (error) {
@@ -200,7 +201,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
         }
       }
       rest = entries.slice(answers.length).filter(({ index }) => index < endIndex);
-    }
+    } while (rest.length > 0);
     if (failure === null) return answers;
     throw new ApplyError(describeFailure(failure.entry, failure.cause), answers, failure.cause);
   }
