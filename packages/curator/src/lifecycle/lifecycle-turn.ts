@@ -111,14 +111,14 @@ export class LifecycleTurn implements WalkJob {
       dataPath.discard(data.blobs);
       throw new StoreError('PRECONDITION_FAILED', { condition: 'lifecycle rules' });
     }
-    const { bucketId, versioning } = this.#bucket;
+    const { bucketId, owner, versioning } = this.#bucket;
     const version = {
       bucketId,
       key: head.key,
       versionId: head.versionId,
       stamp: lifecycleStamp(head),
     };
-    const args = { ...version, versioning, effect, condition, dueMs, data };
+    const args = { ...version, owner, versioning, effect, condition, dueMs, data };
     await metadata.index(indexGroupOfKey(this.#context, version), 'ApplyLifecycle', args, {
       signal,
     });

@@ -36,7 +36,7 @@ export function applyLifecycle(state: IndexState, args: Args, entry: CommandCont
     state.versions.replaceHead(at, version, moved);
     state.events.append('transitioned', at, moved, context);
   } else if (effect.kind === 'delete') {
-    state.deleteVersion(at, versionId, context);
+    state.deleteVersion(at, versionId, args.owner ?? args.bucketId, context);
   } else {
     state.putMarker(at, { versioning, owner: head.owner }, context);
   }

@@ -352,6 +352,7 @@ const INDEX_ARGS: Readonly<Record<IndexCommandName, z.ZodObject>> = {
     ...address,
     versionId: text,
     versioning,
+    owner: text.optional(),
     stamp: text,
     dueMs: z.number(),
     effect: z.discriminatedUnion('kind', [

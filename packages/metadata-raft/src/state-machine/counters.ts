@@ -17,8 +17,6 @@ export const COUNTER_NAMES = [
   'identityRevision',
   'ledgerPageHead',
   'ledgerPageTail',
-  'deletedReplicaHead',
-  'deletedReplicaTail',
   'lockDecisions',
   'earlyDeletes',
 ] as const;

@@ -8,7 +8,7 @@ import { sequenceKey } from './record-keys';
 const EVICTIONS_PER_ENTRY_MAX = 4;
 
 /** The queues, and the letters of their records. */
-const QUEUES = { ledger: 'c', tombstone: 't', deletedReplica: 'r' } as const;
+const QUEUES = { ledger: 'c', tombstone: 't' } as const;
 type QueueName = keyof typeof QUEUES;
 
 /**
@@ -19,16 +19,13 @@ export class ExpiryQueue {
   readonly #records: CheckedStore;
   readonly #counters: Counters;
   readonly #name: QueueName;
-  readonly #sizeMax: number;
   /** Expiry time of the record at the head, once it has been read. */
   #headExpiry: { readonly sequence: number; readonly expiresMs: number } | null = null;
 
-  /** A record also expires when `sizeMax` others are in the queue after it. */
-  constructor(records: CheckedStore, counters: Counters, name: QueueName, sizeMax = Infinity) {
+  constructor(records: CheckedStore, counters: Counters, name: QueueName) {
     this.#records = records;
     this.#counters = counters;
     this.#name = name;
-    this.#sizeMax = sizeMax;
   }
 
   push(recordKey: Buffer, expiresMs: number): void {
@@ -48,14 +45,13 @@ export class ExpiryQueue {
       const head = this.#counters[`${this.#name}Head`];
       const size = this.#counters[`${this.#name}Tail`] - head;
       if (size === 0) return;
-      const expiredMs = size > this.#sizeMax ? Infinity : nowMs;
-      if (this.#headExpiry?.sequence === head && this.#headExpiry.expiresMs >= expiredMs) return;
+      if (this.#headExpiry?.sequence === head && this.#headExpiry.expiresMs >= nowMs) return;
       const queueKey = this.#key(head);
       const content = this.#records.get(queueKey);
       if (content !== null) {
         const [expiresMs, recordKey] = decodeRecord(content) as [number, Buffer];
         this.#headExpiry = { sequence: head, expiresMs };
-        if (expiresMs >= expiredMs) return;
+        if (expiresMs >= nowMs) return;
         this.#records.delete(Buffer.from(recordKey));
         this.#records.delete(queueKey);
       }

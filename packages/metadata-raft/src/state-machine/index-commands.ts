@@ -106,13 +106,13 @@ export class IndexCommandSet implements CommandSet {
     this.state.deletedReplicas.evict(nowMs);
   }
 
-  load(): Promise<void> {
+  async load(): Promise<void> {
     this.state.uploads.reload();
     this.state.scans.closeAll();
-    this.state.deletedReplicas.reload();
     this.state.usage.reload();
     this.state.region.reload();
-    return this.state.events.load();
+    await this.state.deletedReplicas.load();
+    await this.state.events.load();
   }
 
   afterApply(): void {
@@ -154,7 +154,7 @@ export class IndexCommandSet implements CommandSet {
       if (!checkDeletePrecondition(args.precondition, target)) {
         return { versionId: args.versionId, isDeleteMarker: false };
       }
-      const removed = this.state.deleteVersion(at, args.versionId, context);
+      const removed = this.state.deleteVersion(at, args.versionId, args.owner, context);
       return { versionId: args.versionId, isDeleteMarker: removed?.isDeleteMarker ?? false };
     }
     const current = this.state.versions.current(at)?.head ?? null;

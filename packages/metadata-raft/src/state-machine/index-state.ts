@@ -74,7 +74,7 @@ export class IndexState {
     this.scans = new FrozenScans(records);
     this.versions = new VersionStore(records);
     this.uploads = new UploadStore(records, counters);
-    this.deletedReplicas = new DeletedReplicas(records, counters);
+    this.deletedReplicas = new DeletedReplicas(records);
     this.usage = new BucketUsageStore(records);
     this.outbox = new Outbox(records, counters);
     this.events = new EventLog(records, eventLimits);
@@ -234,10 +234,15 @@ export class IndexState {
     };
   }
 
-  /** Deletes a version by its id (V-7), and returns its head if it was there. */
-  deleteVersion(at: KeyAddress, versionId: string, context: CommandContext): VersionHead | null {
+  /** Deletes a version by its id (V-7) for an account, and returns its head if it was there. */
+  deleteVersion(
+    at: KeyAddress,
+    versionId: string,
+    account: string,
+    context: CommandContext,
+  ): VersionHead | null {
     const removed = this.removeVersion(at, versionId, context);
-    this.deletedReplicas.add(at, versionId, removed, context.nowMs);
+    this.deletedReplicas.add(at, { versionId, head: removed, account }, context.nowMs);
     if (removed === null) return null;
     // O2: other regions can still have the version.
     if (context.hasTimedIds !== false) this.usage.noteDeletion(at.bucketId, orderTimeOf(removed));

@@ -19,6 +19,7 @@ import { assert } from '@azimuth/common';
  *   x p page               pages of results   g placement group      fence
  *   s                      fence of the region a l seq               lock trail
  *   a r bucket key id      how often a lock has refused commands for a version
+ *   x r account/seq        `r` records, oldest first   x R account   the ends of that queue
  *   i bucket               has tiered data    j time bucket key ~seq next step of a restore
  *   z arn ~time bucket key ~seq   a version under this KMS key, and the end of its lock
  *   m                      applied index, time, counters (`#` while a snapshot is installed)

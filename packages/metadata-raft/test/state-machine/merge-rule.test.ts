@@ -94,7 +94,11 @@ describe('what is deleted by its id', () => {
     await copy(head, one, two);
     two.driver.nowMs += OUTAGE_MS_MAX;
     await two.delete(KEY, head.versionId);
-    expect(two.driver.machine.counters.deletedReplicaTail).toBe(0);
+    const { deletedReplicas } = two.driver.machine.commands.state;
+    const replica = { ...head, region: 'one' };
+    expect(deletedReplicas.has(addressOf({ bucketId: two.bucketId, key: KEY }), replica)).toBe(
+      false,
+    );
   });
 });
 

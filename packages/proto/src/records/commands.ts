@@ -435,6 +435,8 @@ export interface IndexCommands {
   readonly ApplyLifecycle: Of<
     VersionAddress & {
       readonly versioning: VersioningState;
+      /** The owner of the bucket. A deleted replica is remembered in its share. */
+      readonly owner?: string;
       /** The `lifecycleStamp` of the version that the rules were evaluated for. */
       readonly stamp: string;
       readonly dueMs: number;
