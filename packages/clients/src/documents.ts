@@ -17,7 +17,9 @@ export interface DocumentAccess {
 export class Documents<Value> {
   readonly #access: DocumentAccess;
   readonly #prefix: string;
-  readonly #parsed = new WeakMap<object, ReadonlyMap<string, Value>>();
+  /** The documents of the last look, and the texts of all kinds that they came from. */
+  #texts: ReadonlyMap<string, string> = new Map();
+  #values: ReadonlyMap<string, Value> = new Map();
 
   constructor(access: DocumentAccess, kind: string) {
     this.#access = access;
@@ -27,17 +29,20 @@ export class Documents<Value> {
   /** The documents in the view of this process, in the order of their names. */
   all(): ReadonlyMap<string, Value> {
     const texts = this.#access.view.documents();
-    let values = this.#parsed.get(texts);
-    if (values === undefined) {
-      const own = [...texts]
-        .filter(([name]) => name.startsWith(this.#prefix))
-        .sort(([a], [b]) => (a < b ? -1 : 1));
-      values = new Map(
-        own.map(([name, text]) => [name.slice(this.#prefix.length), JSON.parse(text) as Value]),
-      );
-      this.#parsed.set(texts, values);
-    }
-    return values;
+    if (texts === this.#texts) return this.#values;
+    const own = [...texts]
+      .filter(([name]) => name.startsWith(this.#prefix))
+      .sort(([a], [b]) => (a < b ? -1 : 1));
+    // Requests wait for this, so a change of one key must not parse the keys of all accounts.
+    this.#values = new Map(
+      own.map(([fullName, text]) => {
+        const name = fullName.slice(this.#prefix.length);
+        const known = this.#texts.get(fullName) === text ? this.#values.get(name) : undefined;
+        return [name, known ?? (JSON.parse(text) as Value)];
+      }),
+    );
+    this.#texts = texts;
+    return this.#values;
   }
 
   /** Asks the leader when the view lacks the document, so that a new one is found at once. */

@@ -31,6 +31,7 @@ import type { SlowReaders } from './http/slow-readers';
 import { keepEndingStuckRequests } from './http/stuck-requests';
 import { WebsiteEndpoint } from './http/website-endpoint';
 import { Reports } from './reports/reports';
+import { ChangePace } from './s3/change-pace';
 import { destinationInspector } from './s3/configuration/destination-inspector';
 import type { OperationContext } from './s3/operation';
 import { OPERATIONS } from './s3/operations';
@@ -248,6 +249,7 @@ function operationContextOf(
     accountQuotas: new Documents({ metadata, view }, ACCOUNT_QUOTAS),
     // Each request sets it in a copy. V8 copies fast only when the field exists.
     onCopySource: undefined,
+    changePace: new ChangePace(clock),
   };
 }
 

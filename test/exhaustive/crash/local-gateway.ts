@@ -14,6 +14,7 @@ import { accountDirectory } from '../../../packages/gateway/src/auth/accounts';
 import { ANONYMOUS, rootOfAccount } from '../../../packages/gateway/src/auth/principal';
 import { VersionDecision } from '../../../packages/gateway/src/auth/version-decision';
 import { S3Error } from '../../../packages/gateway/src/message/s3-error';
+import { ChangePace } from '../../../packages/gateway/src/s3/change-pace';
 import type { OperationContext } from '../../../packages/gateway/src/s3/operation';
 import type { S3Request } from '../../../packages/gateway/src/s3/request';
 
@@ -65,6 +66,7 @@ export class LocalGateway {
       authorizer: { isAllowed: () => true },
       targets: new Targets({ metadata, view, clock }),
       accountQuotas: new Documents({ metadata, view }, ACCOUNT_QUOTAS),
+      changePace: new ChangePace(clock),
       accounts: accountDirectory(view, OWNER),
       destinations: { inspect: () => Promise.resolve('missing') },
     };

@@ -9,6 +9,7 @@ import type { BucketRecord } from '@azimuth/proto';
 import type { AccountDirectory } from '../auth/accounts';
 import type { Authorizer } from '../auth/authorize';
 import type { S3Response } from '../message/response';
+import type { ChangePace } from './change-pace';
 import type { DestinationInspector } from './configuration/destination-inspector';
 import type { S3Request } from './request';
 
@@ -29,6 +30,7 @@ export interface OperationContext {
   readonly accountQuotas: Documents<Quota>;
   /** Counts a copy for the rate limits of its source. @throws StoreError OVERLOADED */
   readonly onCopySource?: ((bucket: BucketRecord) => void) | undefined;
+  readonly changePace: ChangePace;
 }
 
 /**

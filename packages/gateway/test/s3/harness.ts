@@ -16,6 +16,7 @@ import type { S3Response } from '../../src/message/response';
 import { toS3Error } from '../../src/message/s3-error';
 import type { XmlElement } from '../../src/message/xml/xml-element';
 import { parseXml } from '../../src/message/xml/xml-element';
+import { ChangePace } from '../../src/s3/change-pace';
 import { locateObject } from '../../src/s3/bucket-access';
 import type {
   DestinationState,
@@ -131,6 +132,7 @@ export class Harness {
           }),
       }),
       accountQuotas: new Documents({ metadata, view }, ACCOUNT_QUOTAS),
+      changePace: new ChangePace(clock),
       accounts,
       destinations: {
         inspect: (destination) => {

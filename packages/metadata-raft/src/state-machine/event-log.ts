@@ -59,6 +59,8 @@ export class EventLog {
   readonly #records: CheckedStore;
   readonly #limits: EventLogLimits;
   readonly #logs = new Map<string, BucketLog>();
+  /** The ids of `#logs` in order; null after a change. Consumers list the logs all the time. */
+  #sortedIds: readonly string[] | null = null;
   /** Events of all buckets. */
   readonly #room: SharedRoom;
 
@@ -71,6 +73,7 @@ export class EventLog {
   /** Reads the logs into memory, so that a commit does not have to ask the store for a log. */
   async load(): Promise<void> {
     this.#logs.clear();
+    this.#sortedIds = null;
     this.#room.clear();
     const range = this.#records.range({
       from: Buffer.from('f', 'latin1'),
@@ -94,6 +97,7 @@ export class EventLog {
             consumers: new Map(consumers),
           });
           this.#room.add(owner, next - first);
+          this.#sortedIds = null;
         }
       }
     } finally {
@@ -175,11 +179,11 @@ export class EventLog {
 
   /** Logs in ascending order of bucket id, strictly after `after`. */
   summaries(after: string | null, limit: number): readonly EventLogSummary[] {
-    return [...this.#logs]
-      .filter(([bucketId]) => after === null || bucketId > after)
-      .sort(([a], [b]) => (a < b ? -1 : 1))
+    this.#sortedIds ??= [...this.#logs.keys()].sort();
+    return this.#sortedIds
+      .filter((bucketId) => after === null || bucketId > after)
       .slice(0, limit)
-      .map(([bucketId, log]) => summaryOf(bucketId, log));
+      .flatMap((bucketId) => this.find(bucketId) ?? []);
   }
 
   /** Events from `position` on, ascending. Fewer than `limit` only at the end of the log. */
@@ -219,6 +223,7 @@ export class EventLog {
     const isAbandoned = log.consumers.size === 0;
     const before = this.#logs.get(bucketId);
     this.#room.add(log.owner, kept - (before === undefined ? 0 : before.next - before.first));
+    if (before === undefined || isAbandoned) this.#sortedIds = null;
     if (kept === 0 && isAbandoned) {
       this.#logs.delete(bucketId);
       this.#records.delete(key);

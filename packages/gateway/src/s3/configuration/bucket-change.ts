@@ -56,6 +56,7 @@ export async function updateConfiguration<Name extends BucketConfigurationName>(
     const document = value === null ? null : JSON.stringify(value);
     if (document === expected) return;
     const change = { name, bucketId, configuration, document, expected };
+    await context.changePace.take(current);
     try {
       await translated(name, () => context.metadata.root('SetBucketConfiguration', change));
       await otherDocument(change, context);
@@ -85,6 +86,7 @@ export async function changeDocument(
   const { name, bucketId } = bucket;
   const change = { name, bucketId, configuration, document };
   const needsVersions = document !== null && NEED_VERSIONS.includes(configuration);
+  await context.changePace.take(bucket);
   await translated(name, () =>
     context.metadata.root(
       'SetBucketConfiguration',
@@ -128,6 +130,7 @@ export async function changeVersioning(
   if (bucket.versioning === versioning) return;
   const { name, bucketId } = bucket;
   const without = versioning === 'suspended' ? NEED_VERSIONS : [];
+  await context.changePace.take(bucket);
   await translated(name, () =>
     context.metadata.root('SetBucketVersioning', { name, bucketId, versioning, without }),
   );
