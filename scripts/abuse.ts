@@ -24,11 +24,17 @@ import { Deliveries } from './abuse/deliveries';
 import { FLOODS } from './abuse/floods';
 import { GREEDY_LOADS } from './abuse/greedy-loads';
 import { RegularClient } from './abuse/regular-client';
+import { SHARED_LIMITS } from './abuse/shared-limits';
 import { HOSTILE, identitiesDocument, REGULAR, sendAll } from './abuse/tenant';
 import { containsName, namedChoices } from './named-choices';
 import { wholeNumberOption } from './number-option';
 
-const ATTACKS: readonly Attack[] = [...FLOODS, ...CRAFTED_REQUESTS, ...GREEDY_LOADS];
+const ATTACKS: readonly Attack[] = [
+  ...FLOODS,
+  ...CRAFTED_REQUESTS,
+  ...SHARED_LIMITS,
+  ...GREEDY_LOADS,
+];
 const P99_MS_MAX = 1_000;
 const REPORT_INTERVAL_MS = 500;
 /** The attack runs for this time before we measure. */

@@ -116,7 +116,11 @@ export class Deliveries {
   }
 }
 
-async function timeUntil(what: string, isThere: () => boolean | Promise<boolean>): Promise<number> {
+/** Returns the milliseconds until something is there. @throws Error when it does not come */
+export async function timeUntil(
+  what: string,
+  isThere: () => boolean | Promise<boolean>,
+): Promise<number> {
   const startedMs = performance.now();
   while (!(await isThere())) {
     if (performance.now() - startedMs > ARRIVAL_MS_MAX) throw new Error(`no ${what} arrived`);
