@@ -188,7 +188,9 @@ async function fill(
   try {
     for (let round = 0; round < FILL_ROUNDS_MAX; round += 1) {
       const answer = await client.call(callOf(round));
-      if (answer.status >= 300) return requireRefusal(answer, refusal);
+      if (answer.status < 300) continue;
+      requireRefusal(answer, refusal);
+      return;
     }
     throw new Error(`no ${refusal} came`);
   } finally {

@@ -73,7 +73,7 @@ export class Documents<Value> {
       const next = change(before);
       const document = next === null ? null : JSON.stringify(next);
       if (document === expected) return next;
-      const account = next === null ? undefined : payerOf?.(next as Value, before);
+      const account = next === null ? undefined : payerOf?.(next, before);
       if (account !== undefined) checkSize(document ?? '', expected ?? '');
       try {
         await this.#access.metadata.root('SetDocument', {

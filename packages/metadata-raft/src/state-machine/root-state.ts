@@ -135,15 +135,15 @@ export class RootState {
   ): void {
     const mirror = this.#mirror[kind];
     if (!mirror.has(name)) this.#unordered.add(kind);
-    this.#count(kind, name, -1);
+    this.#count(kind, this.get(kind, name), -1);
     mirror.set(name, record);
-    this.#count(kind, name, 1);
+    this.#count(kind, record, 1);
     this.#records.put(rootKey(kind, name), encodeRecord(record));
     this.#changed(kind, name, index);
   }
 
   delete(kind: RootKind, name: string, index: number): void {
-    this.#count(kind, name, -1);
+    this.#count(kind, this.get(kind, name), -1);
     if (!this.#mirror[kind].delete(name)) return;
     this.#records.delete(rootKey(kind, name));
     this.#changed(kind, name, index);
@@ -189,7 +189,7 @@ export class RootState {
     this.room.clear();
     for (const kind of KINDS) {
       this.#unordered.add(kind);
-      for (const name of this.#mirror[kind].keys()) this.#count(kind, name, 1);
+      for (const record of this.#mirror[kind].values()) this.#count(kind, record, 1);
     }
     this.#map = null;
     // Last, because woken watchers read at once. Earlier they would read records of another index.
@@ -226,8 +226,7 @@ export class RootState {
     return this.#mirror[kind];
   }
 
-  #count<Kind extends RootKind>(kind: Kind, name: string, sign: 1 | -1): void {
-    const record = this.get(kind, name);
+  #count<Kind extends RootKind>(kind: Kind, record: RootRecords[Kind] | null, sign: 1 | -1): void {
     const charge = record === null ? undefined : CHARGES[kind]?.(record);
     if (charge !== undefined) this.room.count(charge, sign);
   }
