@@ -1,4 +1,4 @@
-import { intentKey, intentsOf, isDiskReadable, isGroupWhole } from '@azimuth/placement';
+import { hasSources, intentKey, intentsOf, isDiskReadable, isGroupWhole } from '@azimuth/placement';
 import type { ClusterMap, DiskId, PlacementGroup } from '@azimuth/placement';
 import { countOutboxEntries } from '@azimuth/proto';
 import type {
@@ -51,6 +51,7 @@ export interface ClusterStatus {
   readonly raftGroups: readonly RaftGroupStatus[];
   readonly storage: readonly StorageNodeStatus[];
   readonly placementGroups: PlacementGroupCounts;
+  readonly slots: SlotWork;
   /** The losses that all data survives now; null without a cluster map. */
   readonly durability: DurabilityStatement | null;
   readonly backlog: OutboxEntryCounts & {
@@ -73,7 +74,7 @@ export interface ClusterStatus {
 
 export interface ZoneStatus {
   readonly zone: string;
-  /** `down` when none of its storage nodes is up. */
+  /** `down` when none of its storage nodes is up or, if none is known, of its metadata nodes. */
   readonly state: 'up' | 'down';
   /** The state that an operator requested: `maintenance`, `drain`, …; null in service. */
   readonly intent: string | null;
@@ -132,6 +133,30 @@ export interface PlacementGroupCounts {
   readonly reduced: number;
 }
 
+/** The repair of whole slots. Their shards are in no outbox, so the curator counts none. */
+export interface SlotWork {
+  readonly moving: number;
+  readonly unreadable: number;
+  /** Groups with too few readable slots to rebuild the others. */
+  readonly groupsWithoutSources: number;
+}
+
+/** Counts nothing without a map. */
+export function slotWorkOf(map: ClusterMap | null): SlotWork {
+  if (map === null) return { moving: 0, unreadable: 0, groupsWithoutSources: 0 };
+  const damaged = unreadableSlots(map).filter(({ group }) => group.interim !== 'emptied');
+  return {
+    moving: [...map.groups.values()].filter(({ backfill }) => backfill !== null).length,
+    unreadable: damaged.reduce((sum, { slots }) => sum + slots.length, 0),
+    groupsWithoutSources: damaged.filter(({ group }) => !hasSources(map, group)).length,
+  };
+}
+
+/** False when some data cannot be read, or when a part of the cluster does not answer. */
+export function servesAllData({ shardsMissing, durability }: ClusterStatus): boolean {
+  return shardsMissing !== null && durability !== null && durability.losses.length > 0;
+}
+
 /** Builds the status from the answers. Pure. */
 export function summarizeCluster(answers: ClusterAnswers): ClusterStatus {
   const { map, statuses, outboxes } = answers;
@@ -167,6 +192,7 @@ export function summarizeCluster(answers: ClusterAnswers): ClusterStatus {
     raftGroups: raftGroups(statuses),
     storage,
     placementGroups: countGroups(map),
+    slots: slotWorkOf(map),
     durability: map === null ? null : durabilityStatement({ ...answers, map }),
     backlog: {
       ...countOutboxEntries((name) => sum((counts) => counts[name])),
@@ -240,13 +266,14 @@ function zoneStatuses(
     const ofZone = storage.filter((node) => node.zone === zone);
     const voters = metadata.filter((node) => node.zone === zone && node.state !== 'joining');
     const up = ofZone.filter(({ state }) => state === 'up');
+    const metadataNodesUp = voters.filter(({ isReachable }) => isReachable).length;
     return {
       zone,
-      state: ofZone.length > 0 && up.length === 0 ? 'down' : 'up',
+      state: (ofZone.length > 0 ? up.length : metadataNodesUp) > 0 ? 'up' : 'down',
       intent: map?.intents?.get(intentKey('zone', zone))?.kind ?? null,
       storageNodesUp: up.length,
       storageNodes: ofZone.length,
-      metadataNodesUp: voters.filter(({ isReachable }) => isReachable).length,
+      metadataNodesUp,
       metadataNodes: voters.length,
     };
   });

@@ -2,7 +2,7 @@ import { intentKey } from '@azimuth/placement';
 import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
 import type { MetadataStatus, VolumeStatus } from '@azimuth/proto';
 
-import { summarizeCluster, unreadableSlots } from '../src/cluster-status';
+import { servesAllData, summarizeCluster, unreadableSlots } from '../src/cluster-status';
 import type { ClusterAnswers } from '../src/cluster-status';
 import { parseS3Url } from '../src/commands/explain';
 import type { KnownMetadataNode } from '../src/metadata-answers';
@@ -121,6 +121,28 @@ describe('azimuth status', () => {
     const status = summarizeCluster(answers(more));
     expect(status.shardsMissing).toBeNull();
     expect(renderStatus(status, 0).at(-1)).toContain('unknown');
+  });
+
+  it('shows no zone as up when nobody answers', () => {
+    const { zones } = summarizeCluster(answers({ map: null, statuses: [] }));
+    expect(zones.map(({ state }) => state)).toEqual(['down', 'down', 'down']);
+  });
+
+  it('fails when data cannot be read, and then does not say that repair has nothing to do', () => {
+    const one = makeMap('b');
+    const nodes = [...one.nodes].map(
+      ([id, node]) => [id, { ...node, state: node.zone === 'a' ? 'up' : 'down' }] as const,
+    );
+    const counts = { shardsToDo: 0, bytesToDo: 0, bytesPerSecond: 0, groupsUnproven: 0 };
+    const stuckMoves = [{ pgId: 1, blobs: 14 }];
+    const report = { holder: 'c', ...counts, blobsAtRisk: [], census: null, stuckMoves };
+    const repair = { reportedMs: 0, censusRequestedMs: 0, report };
+    const status = summarizeCluster(answers({ map: { ...one, nodes: new Map(nodes) }, repair }));
+    expect(servesAllData(summarizeCluster(answers({ map: one })))).toBe(true);
+    expect(servesAllData(status)).toBe(false);
+    expect(renderStatus(status, 0).join('\n')).toMatch(
+      /repair: 2 slots on disks that cannot be read\n.*group 1 is stuck: 14 blobs.*\n.*1 placement group cannot/,
+    );
   });
 
   it('takes a leader of an old term for none', () => {

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import type { z } from 'zod';
+import * as z from 'zod';
 
 import { StoreError } from './store-error';
 
@@ -30,9 +30,9 @@ export function parseConfig<Shape extends z.ZodRawShape>(
   if (sources.file !== undefined) {
     Object.assign(merged, readSettings(sources.file));
   }
-  for (const key of Object.keys(schema.shape)) {
+  for (const [key, field] of Object.entries(schema.shape)) {
     const fromEnv = sources.env?.[environmentName(key)];
-    if (fromEnv !== undefined) merged[key] = fromEnv;
+    if (fromEnv !== undefined) merged[key] = valueOfText(fromEnv, field);
     const fromFlag = sources.flags?.[key];
     if (fromFlag !== undefined) merged[key] = fromFlag;
   }
@@ -40,6 +40,31 @@ export function parseConfig<Shape extends z.ZodRawShape>(
   if (result.success) return Object.freeze(result.data);
   const refused = result.error.issues.map((issue) => `${issue.path.join('.')}: ${issue.message}`);
   throw new StoreError('INVALID_ARGUMENT', { reason: `wrong settings: ${refused.join('; ')}` });
+}
+
+/**
+ * The environment has only text. Returns the first reading of it that the setting accepts: the text
+ * itself, JSON such as `8388608` or `true`, or a list with commas.
+ */
+function valueOfText(text: string, field: z.core.$ZodType): unknown {
+  const asText = z.safeParse(field, text);
+  // `Number('')` is 0, but an empty variable is a slip, not a wish for no limit or no grace period.
+  if (asText.success) return text.trim() === '' && asText.data === 0 ? Number.NaN : text;
+  const json = parseJson(text);
+  const list = text.split(',').map((item) => item.trim());
+  for (const value of [json, list]) {
+    if (value !== undefined && z.safeParse(field, value).success) return value;
+  }
+  // A number that is out of range gets a better error than its text would.
+  return typeof json === 'number' ? json : text;
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
 }
 
 /** Reads a JSON file of settings. @throws StoreError INVALID_ARGUMENT */

@@ -22,6 +22,24 @@ describe('parseConfig', () => {
     expect(parseConfig(schema, { file }).httpPort).toBe(1);
   });
 
+  it.each<[string, z.ZodType, unknown]>([
+    ['8388608', z.number().int(), 8_388_608],
+    ['false', z.boolean(), false],
+    ['a, b', z.array(z.string()), ['a', 'b']],
+    ['7', z.array(z.string()), ['7']],
+    ['["a,b"]', z.array(z.string()), ['a,b']],
+    ['{"k":4}', z.object({ k: z.number() }), { k: 4 }],
+    ['null', z.number().nullable(), null],
+    ['0123', z.string(), '0123'],
+    ['', z.coerce.number(), 'refused'],
+    ['8MiB', z.number().default(1), 'refused'],
+  ])('reads %j from the environment by the type of its setting', (text, field, value) => {
+    const parse = (): unknown =>
+      parseConfig(z.object({ field }), { env: { AZIMUTH_FIELD: text } }).field;
+    if (value === 'refused') expect(parse).toThrow(/INVALID_ARGUMENT.*field/);
+    else expect(parse()).toEqual(value);
+  });
+
   it('freezes what it returns', () => {
     expect(Object.isFrozen(parseConfig(schema, { file }))).toBe(true);
   });
@@ -48,6 +66,6 @@ describe('parseConfig', () => {
 
   it('refuses a node without an identity', () => {
     const parse = (): unknown => parseConfig(z.object(NODE_CONFIG_SHAPE), { flags: {} });
-    expect(parse).toThrow(/tlsDirectory/);
+    expect(parse).toThrow(/clusterId.*nodeId/);
   });
 });

@@ -1,7 +1,6 @@
 import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
-import { AssertionError, FairJobs, hasCode, mapLimited, StoreError } from '@azimuth/common';
+import { AssertionError, FairJobs, hasCode, StoreError } from '@azimuth/common';
 import { lockEndOfKey } from '@azimuth/encryption';
-import { DEFAULT_GROUP_PLAN_OPTIONS } from '@azimuth/placement';
 import { OUTBOX_KIND_NAMES } from '@azimuth/proto';
 import type { IndexQueries } from '@azimuth/proto';
 
@@ -9,7 +8,6 @@ import { indexGroups } from './curator-context';
 import type { CuratorContext } from './curator-context';
 import { ENCRYPTION_JOBS } from './encryption-walks';
 import { RetrySchedule } from './retry-schedule';
-import { backfillGroup, groupsToBackfill } from './tasks/backfill';
 import { findMissingShards } from './tasks/find-missing-shards';
 import { collectGarbage } from './tasks/collect-garbage';
 import { collectOrphans, OrphanCandidates } from './tasks/collect-orphans';
@@ -27,6 +25,7 @@ import { reportFindings } from './tasks/report-findings';
 import { ProgressReporter } from './tasks/report-progress';
 import { restripeOutbox } from './tasks/restripe-outbox';
 import { retireGroups, SealedGroups } from './tasks/retire-groups';
+import { Backfills } from './tasks/run-backfills';
 import { settleRestores } from './tasks/settle-restores';
 import { WALK_SLOTS, walkBuckets } from './tasks/walk-buckets';
 import { TourSchedule } from './tour-schedule';
@@ -35,7 +34,6 @@ const RETRY_DELAY_MS = 5_000;
 /** Tasks wake on this beat, so that their queries share a message and a ReadIndex round. */
 const BEAT_MS = 1_000;
 const TIMER_SLACK_MS = 5;
-const BACKFILLS_IN_PARALLEL = DEFAULT_GROUP_PLAN_OPTIONS.backfillsMax;
 const FINDING_AGAIN_MS = 10 * 60_000;
 
 interface Task {
@@ -105,14 +103,16 @@ function createTasks(context: CuratorContext): readonly Task[] {
   const sealed = new SealedGroups();
   const passes = new LifecyclePasses();
   const metered = new Set<string>();
+  const backfills = new Backfills();
   const reporter = new ProgressReporter();
   context.progress.forget();
   // The names are labels of the metrics, so they stay.
   return [
     { name: 'repair', intervalMs: 1_000, run: (c) => repairOutbox(c, repairs) },
     { name: 'proof', intervalMs: 2_000, run: proveGroups },
-    { name: 'progress', intervalMs: 2_000, run: (c) => reporter.report(c) },
-    { name: 'backfill', intervalMs: 500, run: runBackfills },
+    { name: 'progress', intervalMs: 2_000, run: (c) => reporter.report(c, backfills.stuck(c)) },
+    { name: 'backfill', intervalMs: 500, run: (c) => backfills.run(c, 'fresh') },
+    { name: 'stuck-backfill', intervalMs: 10_000, run: (c) => backfills.run(c, 'stuck') },
     { name: 'drained', intervalMs: 2_000, run: confirmDrainedDisks },
     { name: 'strays', intervalMs: 60_000, run: (c) => runStrayTours(c, strayTours) },
     { name: 'census', intervalMs: 1_000, run: (c) => runListingTours(c, listingTours) },
@@ -142,19 +142,6 @@ function inTurns(
 ): Task {
   const turns = new FairJobs(WALK_SLOTS);
   return { name, intervalMs, turns, run: (context) => offer(context, turns) };
-}
-
-/**
- * Moves several groups in parallel, up to the planner's limit. A failed move does not stop the
- * others.
- */
-async function runBackfills(context: CuratorContext): Promise<void> {
-  await mapLimited(groupsToBackfill(context), BACKFILLS_IN_PARALLEL, async (group) => {
-    await backfillGroup(context, group).catch((error: unknown) => {
-      context.signal.throwIfAborted();
-      context.logger.info({ pgId: group.pgId, error }, 'cannot move a slot yet; will retry');
-    });
-  });
 }
 
 async function runListingTours(context: CuratorContext, schedule: TourSchedule): Promise<void> {

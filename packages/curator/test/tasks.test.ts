@@ -2,6 +2,7 @@ import { seededRandom, StoreError, systemClock } from '@azimuth/common';
 
 import { dataPieces } from '../src/blob-copy';
 import { RetrySchedule } from '../src/retry-schedule';
+import { Backfills } from '../src/tasks/run-backfills';
 import { backfillGroup } from '../src/tasks/backfill';
 import { findMissingShards } from '../src/tasks/find-missing-shards';
 import { collectGarbage } from '../src/tasks/collect-garbage';
@@ -242,6 +243,21 @@ describe('backfill', () => {
     cluster.setGroup(1, move);
     await backfillGroup(cluster.context(), groupOf(1));
     expect(groupOf(1).backfill).not.toBeNull();
+  });
+
+  it('sets a move aside that keeps failing, and finishes it when it can', async () => {
+    const blob = cluster.putBlob(LARGE_BYTES, 1);
+    cluster.setDisk('n0d0', 'lost');
+    const damaged = [1, 2].map((index) => cluster.shard(groupOf(1).slots[index]!, blob, index)!);
+    for (const shard of damaged) shard.isCorrupt = true;
+    cluster.setGroup(1, move);
+    const [backfills, context] = [new Backfills(), cluster.context()];
+    for (let attempt = 0; attempt < 3; attempt += 1) await backfills.run(context, 'fresh');
+    for (const shard of damaged) shard.isCorrupt = false;
+    await backfills.run(context, 'fresh');
+    expect(backfills.stuck(context)).toEqual([{ pgId: 1, blobs: 1 }]);
+    await backfills.run(context, 'stuck');
+    expect([groupOf(1).backfill, backfills.stuck(context)]).toEqual([null, []]);
   });
 
   it('does not flip when too few slots can be listed to know every blob', async () => {

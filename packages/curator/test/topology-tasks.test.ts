@@ -48,7 +48,9 @@ describe('backfill from a disk that is alive', () => {
   it('copies the one shard instead of reading k others', async () => {
     const blob = cluster.putBlob(BYTES, 1);
     cluster.setGroup(1, MOVE);
-    const reads = await callsOf('readShard', () => backfillGroup(cluster.context(), group()));
+    const reads = await callsOf('readShard', async () => {
+      await backfillGroup(cluster.context(), group());
+    });
     expect(reads).toBe(1);
     expect(group()).toMatchObject({ backfill: null, state: 'active' });
     expect(cluster.intactSlots(blob, BYTES)).toEqual(ALL);

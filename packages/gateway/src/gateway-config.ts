@@ -11,18 +11,12 @@ const addressRangesSchema = listOf(
   z.string().refine((text) => parseIpRange(text) !== null, 'an address or a CIDR range'),
 );
 
-/** Accepts the text `true` in the environment too. */
-const booleanSchema = z.preprocess(
-  (value) => (value === 'true' ? true : value === 'false' ? false : value),
-  z.boolean(),
-);
-
 /** Settings of a gateway. */
 export const gatewayConfigSchema = z.object({
   ...NODE_CONFIG_SHAPE,
   ...KEY_SERVER_SHAPE,
   /** False stores an object in clear unless its request or its bucket asks for encryption. */
-  encryptByDefault: booleanSchema.default(true),
+  encryptByDefault: z.boolean().default(true),
   /** How long access logs and audit events wait for their delivery. A crash loses them. */
   logIntervalMs: z.coerce.number().int().min(0).max(600_000).default(30_000),
   /** Port for S3 requests. 0 picks a free port. */
@@ -47,9 +41,9 @@ export const gatewayConfigSchema = z.object({
   /** Port for buckets as websites, for anonymous readers. 0 picks a free port. Default: off. */
   websitePort: portSchema.optional(),
   /** Accepts Signature Version 2 in headers too, for clients that know no other signature. */
-  allowSignatureV2: booleanSchema.default(false),
+  allowSignatureV2: z.boolean().default(false),
   /** Refuses Signature Version 2 in URLs and POST forms, where SDKs still use it. */
-  refusePresignedV2: booleanSchema.default(false),
+  refusePresignedV2: z.boolean().default(false),
   /** File that declares accounts and users. See docs/operations/identities.md. */
   identitiesFile: z.string().min(1).optional(),
   /** Identity providers for AssumeRoleWithWebIdentity. */
@@ -57,7 +51,7 @@ export const gatewayConfigSchema = z.object({
   /** PEM file of authorities to trust for identity providers, in addition to those of Node.js. */
   oidcAuthorities: z.string().min(1).optional(),
   /** Allows identity providers at `http:` URLs on loopback addresses, for tests. */
-  oidcLoopbackHttp: booleanSchema.default(false),
+  oidcLoopbackHttp: z.boolean().default(false),
   /** Domains whose subdomains are buckets. `localhost` is always one of them. */
   domains: domainsSchema.default([]),
   /** Proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` are believed. */
@@ -83,7 +77,7 @@ export const gatewayConfigSchema = z.object({
    * Answers tell the positions in the Raft logs at which they hold. This is for checks of
    * histories, not for production.
    */
-  tellsLogPositions: booleanSchema.default(false),
+  tellsLogPositions: z.boolean().default(false),
   /**
    * How long a gateway still serves after SIGTERM, so that load balancers can take it out. It is
    * not ready in this time, and asks clients to close their connections.

@@ -74,7 +74,7 @@ export {
   stateAfterBackfill,
 } from './plan-groups';
 export { isGivenUp, isLostInZone, isToBeEmptied } from './plan-one-zone';
-export { graceLeftMs, isUnfitTarget, reasonToLeave } from './plan-moves';
+export { hasSources, graceLeftMs, isUnfitTarget, reasonToLeave } from './plan-moves';
 export type { MoveOptions, SlotMove } from './plan-moves';
 export {
   nodesBesideDomain,

@@ -30,6 +30,8 @@ export interface MoveOptions {
   readonly nowMs: number;
   /** After a node is down for this long, its slots move, unless its whole zone is down. */
   readonly nodeGraceMs: number;
+  /** Groups whose move keeps failing, as the curator reports. */
+  readonly stuckGroups?: ReadonlySet<number>;
 }
 
 /**
@@ -59,6 +61,9 @@ interface Leave {
  * M3 to disks with which a group survives more, while it survives less than promised;
  * M4 to disks that hold less than their share by capacity, once every group is whole.
  *
+ * M5: a move that cannot finish never delays M1. It delays M2 to M4 only if its group was whole,
+ * so that failing moves cannot seal all healthy groups.
+ *
  * After a move of M2 to M4, a group survives at least as much as before, or as much as promised.
  * Each step of M3 and M4 reduces a bounded sum (the gap to the promise; the load of each slot's
  * disk), so the planning ends.
@@ -69,12 +74,21 @@ export function planMoves(
   load: DiskLoad,
 ): readonly SlotMove[] {
   const groups = [...map.groups.values()].sort((a, b) => a.pgId - b.pgId);
-  const running = groups.filter(
-    ({ backfill }) => backfill !== null && isDiskWritable(map, backfill.targetDiskId),
+  const started = groups.filter(
+    (group) =>
+      group.backfill !== null &&
+      isDiskWritable(map, group.backfill.targetDiskId) &&
+      hasSources(map, group),
+  );
+  const stuck = started.filter(({ pgId }) => options.stuckGroups?.has(pgId) === true);
+  const running = started.length - stuck.length;
+  const stuckWhole = stuck.filter(({ slots }) =>
+    slots.every((id) => isDiskReadable(map, id)),
   ).length;
-  const draft: MoveDraft = { map, options, load, disks: disksInService(map), running, moves: [] };
+  const disks = disksInService(map);
+  const draft: MoveDraft = { map, options, load, disks, running, stuckWhole, moves: [] };
   planLeaving(draft, groups);
-  if (draft.moves.length > 0 || running > 0) return draft.moves;
+  if (draft.moves.length > 0 || running + stuckWhole > 0) return draft.moves;
   const normal = groups.filter(({ isReduced, state }) => !isReduced && state === 'active');
   if (!options.isSettled || normal.some((group) => !isGroupWhole(map, group))) return draft.moves;
   planSpread(draft, normal);
@@ -88,14 +102,21 @@ interface MoveDraft {
   readonly load: DiskLoad;
   readonly disks: DisksByDomain;
   /**
-   * Number of active backfills. A backfill whose target is out does not count against the limit.
+   * Number of active backfills. A backfill that is stuck, or whose target is out, does not count.
    */
   readonly running: number;
+  /** Number of stuck backfills in groups that can read all their slots (M5). */
+  readonly stuckWhole: number;
   readonly moves: SlotMove[];
 }
 
-function hasRoom({ options, moves, running }: MoveDraft): boolean {
-  return running + moves.length < options.backfillsMax;
+function hasRoom({ options, moves, running, stuckWhole }: MoveDraft, isUrgent = false): boolean {
+  return running + (isUrgent ? 0 : stuckWhole) + moves.length < options.backfillsMax;
+}
+
+/** False when too few slots of the group can be read to move any of them. */
+export function hasSources(map: ClusterMap, { slots, profile }: PlacementGroup): boolean {
+  return slots.filter((diskId) => isDiskReadable(map, diskId)).length >= profile.k;
 }
 
 function addMove(draft: MoveDraft, group: PlacementGroup, slot: number, to: Target): void {
@@ -146,8 +167,8 @@ function planLeaving(draft: MoveDraft, groups: readonly PlacementGroup[]): void 
   leaving.sort((a, b) => a.urgency - b.urgency || a.group.pgId - b.group.pgId || a.slot - b.slot);
   const planned = new Set<number>();
   for (const { group, slot, urgency, reason } of leaving) {
-    if (!hasRoom(draft)) return;
-    if (planned.has(group.pgId)) continue;
+    if (!hasRoom(draft, urgency < 2)) return;
+    if (planned.has(group.pgId) || !hasSources(map, group)) continue;
     const floor = urgency === 2 ? keptNodes(map, group) : 0;
     const target = chooseTarget(draft, group, slot, { floor, reason });
     if (target === null) continue;
@@ -172,6 +193,7 @@ export function stuckInZone(
     load,
     disks: disksInService(map),
     running: 0,
+    stuckWhole: 0,
     moves: [],
   };
   for (const group of map.groups.values()) {

@@ -5,6 +5,7 @@ import {
   DEFAULT_GROUP_PLAN_OPTIONS,
   finishBackfills,
   forecastTopology,
+  hasSources,
   isDiskWritable,
   isEmptyPlan,
   isGroupWhole,
@@ -407,6 +408,7 @@ describe('planMoves after any sequence of changes', () => {
     );
     for (const group of map.groups.values()) {
       const { profile, slots, zone } = group;
+      if (!hasSources(map, group)) continue;
       slots.forEach((diskId, slot) => {
         const leave = reasonToLeave(map, diskId, options);
         if (leave === null) return;
@@ -439,5 +441,30 @@ describe('planMoves after any sequence of changes', () => {
       }),
       { numRuns: 12 },
     );
+  });
+});
+
+describe('M5: moves that cannot finish', () => {
+  const nine = rest(buildMap(nodesOf('aaabbbccc')));
+  const movesOf = (map: ClusterMap, stuck: Iterable<number> = []): number[] =>
+    planGroups(map, { ...options, stuckGroups: new Set(stuck) }).backfill.map(({ pgId }) => pgId);
+  const start = (map: ClusterMap): ClusterMap => carryOutPlan(map, planGroups(map, options));
+
+  it('make room for the repair of other groups', () => {
+    const lost = down(nine, 'n0', 0);
+    expect(movesOf(start(lost))).toEqual([]);
+    expect(movesOf(start(lost), movesOf(lost))).toHaveLength(options.backfillsMax);
+  });
+
+  it('of whole groups make room for repair, but seal no further whole group', () => {
+    const draining = withIntentOf(nine, 'node', 'n0', 'drain');
+    const [started, stuck] = [start(draining), movesOf(draining)];
+    expect(movesOf(started, stuck)).toEqual([]);
+    expect(movesOf(down(started, 'n8', 0), stuck)).toHaveLength(options.backfillsMax);
+  });
+
+  it('are not begun in groups that cannot be read', () => {
+    const map = ['n0', 'n1', 'n3', 'n4', 'n6'].reduce((at, id) => down(at, id, 0), nine);
+    for (const pgId of movesOf(map)) expect(hasSources(map, map.groups.get(pgId)!)).toBe(true);
   });
 });

@@ -72,7 +72,8 @@ export {
 export type { ListFields, OtherFields } from './records/list-rows';
 export { haveSameTraits, traitsOf } from './records/version-traits';
 export type { VersionTraits } from './records/version-traits';
-export type { CensusRecord, RepairRecord, RepairReport } from './records/repair-records';
+export { STUCK_MOVES_MAX } from './records/repair-records';
+export type { CensusRecord, RepairRecord, RepairReport, StuckMove } from './records/repair-records';
 export { accessKeyPurpose, IDENTITY_KINDS, identityName } from './records/identity-records';
 export type {
   AccessKeyRecord,

@@ -1,5 +1,5 @@
 import { createLogger, NODE_CONFIG_SHAPE, parseConfig, startAdminServer } from '@azimuth/common';
-import type { Service } from '@azimuth/common';
+import type { ConfigSources, Service } from '@azimuth/common';
 import * as z from 'zod';
 
 import { NodeSet } from './node-set';
@@ -18,13 +18,16 @@ const listSchema = z.object({
  *
  * @throws StoreError INVALID_ARGUMENT, and the errors of the roles
  */
-export async function runListedNodes(file: string): Promise<Service> {
+export async function runListedNodes(
+  file: string,
+  env: ConfigSources['env'] = {},
+): Promise<Service> {
   const { host, adminPort, nodes: listed } = parseConfig(listSchema, { file });
   const nodes = new NodeSet();
   const admin = await startAdminServer(nodes.endpoints(), { host, port: adminPort });
   for (const role of ROLES) {
     for (const { config } of listed.filter((node) => node.role === role)) {
-      await nodes.start(config, role, { file: config });
+      await nodes.start(config, role, { file: config, env });
     }
   }
   nodes.waitsFor = null;

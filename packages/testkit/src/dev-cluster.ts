@@ -39,6 +39,7 @@ export interface DevStatus {
     readonly restripeEntries: number;
   };
   readonly durability: {
+    readonly losses: readonly number[];
     readonly survives: string;
     readonly groupsAtRisk: readonly { readonly reasons: readonly string[] }[];
     readonly groupsAtRiskTotal: number;
@@ -179,8 +180,7 @@ function describeCluster(
   ): Promise<void> => {
     await sendControl(directory, { action, scope, names, region: null });
   };
-  const status = async (): Promise<DevStatus> =>
-    JSON.parse(await runProgram(['status', '--data', directory, '--json'])) as DevStatus;
+  const status = (): Promise<DevStatus> => readStatus(directory);
   const explain = async (bucket: string, key: string): Promise<DevExplanation> => {
     const args = ['explain', `s3://${bucket}/${key}`, '--data', directory, '--json'];
     return JSON.parse(await runProgram(args)) as DevExplanation;
@@ -277,10 +277,30 @@ export function runProgram(
       { maxBuffer: ANSWER_BYTES_MAX, env },
       (error, stdout, stderr) => {
         if (error === null) resolve(stdout);
-        else reject(new Error(`azimuth ${args.join(' ')}: ${stderr}`, { cause: error }));
+        else
+          reject(
+            new Error(`azimuth ${args.join(' ')}: ${stderr}`, {
+              cause: Object.assign(error, { stdout }),
+            }),
+          );
       },
     );
   });
+}
+
+/** Runs `azimuth status`. Rejects if it fails, unless only because some data cannot be read. */
+export async function readStatus(
+  data: string,
+  env?: Readonly<Record<string, string>>,
+): Promise<DevStatus> {
+  try {
+    return JSON.parse(await runProgram(['status', '--json', '--data', data], env)) as DevStatus;
+  } catch (error) {
+    const { code, stdout } = (error as Error).cause as { code: unknown; stdout: string };
+    const status = code === 2 ? (JSON.parse(stdout) as DevStatus) : null;
+    if (status?.shardsMissing == null || status.durability?.losses.length !== 0) throw error;
+    return status;
+  }
 }
 
 async function waitUntil(isDone: () => boolean, timeoutMs: number, what: string): Promise<void> {

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 
 import { systemClock } from '@azimuth/common';
 
-import { PROGRAM, runProgram } from './dev-cluster';
+import { PROGRAM, readStatus } from './dev-cluster';
 import type { DevStatus } from './dev-cluster';
 
 const OUTPUT_CHARACTERS_MAX = 20_000;
@@ -68,9 +68,7 @@ export class ServerProcess {
     await this.#ended;
   }
 
-  async status(): Promise<DevStatus> {
-    return JSON.parse(
-      await runProgram(['status', '--json', '--data', this.data], this.#env),
-    ) as DevStatus;
+  status(): Promise<DevStatus> {
+    return readStatus(this.data, this.#env);
   }
 }

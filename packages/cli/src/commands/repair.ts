@@ -6,6 +6,7 @@ import type { RepairRecord } from '@azimuth/proto';
 import type { CliContext } from '../cli-context';
 import { runAgainstCluster } from '../cluster-access';
 import type { ClusterAccess, ClusterLocation } from '../cluster-access';
+import { slotWorkOf } from '../cluster-status';
 import { askMetadataNodes, rootLeaderOf } from '../metadata-answers';
 import { outagesOf, waitingShare } from '../outages';
 import { renderRepair } from '../output/repair-text';
@@ -72,6 +73,7 @@ async function readOutlook(cluster: ClusterAccess, nowMs: number): Promise<Repai
   return {
     outages: outagesOf({ map, leader: rootLeaderOf(statuses), nowMs }),
     waitingShare: waitingShare(map, repairs?.entries),
+    slots: slotWorkOf(map),
   };
 }
 

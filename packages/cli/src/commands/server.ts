@@ -74,7 +74,7 @@ export function serverCommand(context: CliContext): Command {
 
 async function start(sources: ConfigSources): Promise<Service> {
   const { file } = sources;
-  if (file !== undefined && 'nodes' in readSettings(file)) return runListedNodes(file);
+  if (file !== undefined && 'nodes' in readSettings(file)) return runListedNodes(file, sources.env);
   const server = await runServer(sources);
   // Standard output is the log. Secrets go only to a terminal.
   const credentials = process.stderr.isTTY

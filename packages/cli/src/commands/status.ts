@@ -7,7 +7,7 @@ import type { ClusterMap, DiskId } from '@azimuth/placement';
 import { runAgainstCluster } from '../cluster-access';
 import type { ClusterAccess, ClusterLocation } from '../cluster-access';
 import { countCorruptShards } from '../corrupt-shards';
-import { summarizeCluster, unreadableSlots } from '../cluster-status';
+import { servesAllData, summarizeCluster, unreadableSlots } from '../cluster-status';
 import type { ClusterStatus } from '../cluster-status';
 import { collectLifecycle } from '../lifecycle-status';
 import { askMetadataNodes } from '../metadata-answers';
@@ -32,8 +32,8 @@ export function statusCommand(context: CliContext): Command {
       'Shows zones, nodes, disks, Raft leaders, placement groups and the repair work, which ' +
         'failures the cluster can survive now, and which data is at risk and why. The last line ' +
         'is "<N> shards missing". It counts shards to rebuild, corrupt shards that are still ' +
-        'referenced, and shards on disks that cannot be read now. Exits with 2 when a part of ' +
-        'the cluster does not answer.',
+        'referenced, and shards on disks that cannot be read now. Exits with 2 when the ' +
+        'cluster cannot serve all data, or when a part of it does not answer.',
     )
     .option('--json', 'print one JSON document', false)
     .action((flags: StatusFlags) =>
@@ -46,7 +46,7 @@ export function statusCommand(context: CliContext): Command {
           ? [JSON.stringify({ ...status, lifecycle, keyFaults })]
           : [...keyFaults, ...renderStatus(status, nowMs, lifecycle ?? [])];
         for (const line of lines) context.print(line);
-        if (status.shardsMissing === null || keyFaults.length > 0) process.exitCode = 2;
+        if (!servesAllData(status) || keyFaults.length > 0) process.exitCode = 2;
       }),
     );
 }

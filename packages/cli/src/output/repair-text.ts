@@ -1,6 +1,7 @@
 import { counted } from '@azimuth/common';
 import type { CensusRecord, RepairRecord, RepairReport } from '@azimuth/proto';
 
+import type { SlotWork } from '../cluster-status';
 import { DEFAULT_CONDITIONS } from '../layout-plan';
 import type { OutageStatus } from '../outages';
 import { renderBytes } from './table';
@@ -9,12 +10,16 @@ import { renderBytes } from './table';
  * An older report may come from a curator that no longer runs. The age uses this machine's clock.
  */
 const REPORT_OLD_MS = 60_000;
+const STUCK_SHOWN_MAX = 5;
 
 /** The repair work that must wait, and the reasons. */
 export interface RepairOutlook {
   readonly outages: readonly OutageStatus[];
   /** See `waitingShare`. */
   readonly waitingShare: number | null;
+  readonly slots?: SlotWork;
+  /** Null when a part of the cluster does not answer. Absent when nobody has counted. */
+  readonly shardsMissing?: number | null;
 }
 
 /** Renders the remaining repair work, its expected duration and the state of the census. */
@@ -32,18 +37,47 @@ export function renderRepair(
   const isBusy = report.shardsToDo > 0 || report.groupsUnproven > 0;
   const isOld = isBusy && ageMs > REPORT_OLD_MS;
   const age = isOld ? ` (reported ${renderDuration(ageMs / 1_000)} ago)` : '';
+  const work =
+    report.shardsToDo === 0 ? otherWorkOf(outlook) : workOf(report, outlook.waitingShare ?? 0);
   return [
-    `repair: ${workOf(report, outlook.waitingShare ?? 0)}${age}`,
+    `repair: ${work}${age}`,
+    ...stuckOf(report, outlook.slots),
     ...waits,
     ...riskOf(report),
     `census: ${censusOf(report)}`,
   ];
 }
 
+/** Describes what is left when no single shard waits in an outbox. */
+function otherWorkOf({ slots, shardsMissing }: RepairOutlook): string {
+  const { moving = 0, unreadable = 0 } = slots ?? {};
+  const parts = [
+    ...(unreadable > 0 ? [`${counted(unreadable, 'slot')} on disks that cannot be read`] : []),
+    ...(moving > 0 ? [`${counted(moving, 'slot')} on the way to another disk`] : []),
+  ];
+  if (parts.length > 0) return parts.join(', ');
+  if (shardsMissing === null) return 'unknown';
+  return (shardsMissing ?? 0) > 0 ? 'has not begun with the missing shards yet' : 'nothing to do';
+}
+
+function stuckOf({ stuckMoves = [] }: RepairReport, slots: SlotWork | undefined): string[] {
+  const lines = stuckMoves.slice(0, STUCK_SHOWN_MAX).map(({ pgId, blobs }) => {
+    const why =
+      blobs > 0 ? `${counted(blobs, 'blob')} cannot be rebuilt` : 'a disk fails or is out';
+    return `  the move in placement group ${pgId} is stuck: ${why}; see the log of the curator`;
+  });
+  const hidden = stuckMoves.length - lines.length;
+  if (hidden > 0) lines.push(`  and ${counted(hidden, 'more stuck move')}`);
+  const { groupsWithoutSources: count = 0 } = slots ?? {};
+  if (count > 0) {
+    lines.push(`  ${counted(count, 'placement group')} cannot be rebuilt until disks return`);
+  }
+  return lines;
+}
+
 /** Estimates the time only for work that can be done now. */
 function workOf(report: RepairReport, waitingPart: number): string {
   const { shardsToDo, bytesToDo, bytesPerSecond } = report;
-  if (shardsToDo === 0) return 'nothing to do';
   const what = `${counted(shardsToDo, 'shard')} (${renderBytes(bytesToDo)}) to rebuild`;
   if (waitingPart === 1) return `${what} when their disks are back`;
   const waiting =

@@ -18,7 +18,7 @@ export function renderStatus(
   lifecycle: readonly LifecycleStatus[] = [],
 ): string[] {
   const { whole, degraded, reduced } = status.placementGroups;
-  const { backlog, outages } = status;
+  const { backlog, outages, slots, shardsMissing } = status;
   return [
     `cluster ${status.clusterId ?? 'unknown'}, region ${status.region ?? 'unknown'}`,
     '',
@@ -27,7 +27,7 @@ export function renderStatus(
       status.zones.map((zone) => [
         zone.zone,
         zone.intent === null ? zone.state : `${zone.state}, ${zone.intent}`,
-        `${zone.storageNodesUp} of ${zone.storageNodes}`,
+        status.clusterId === null ? '?' : `${zone.storageNodesUp} of ${zone.storageNodes}`,
         `${zone.metadataNodesUp} of ${zone.metadataNodes}`,
       ]),
     ),
@@ -65,7 +65,11 @@ export function renderStatus(
     ...renderVolumes(status),
     `placement groups: ${whole} whole, ${degraded} degraded, ${reduced} reduced`,
     renderBacklog(backlog),
-    ...renderRepair(status.repair, { outages, waitingShare: backlog.waitingShare }, nowMs),
+    ...renderRepair(
+      status.repair,
+      { outages, slots, shardsMissing, waitingShare: backlog.waitingShare },
+      nowMs,
+    ),
     status.shardsMissing === null
       ? 'shards missing: unknown, because a part of the cluster does not answer'
       : `${status.shardsMissing} shards missing`,

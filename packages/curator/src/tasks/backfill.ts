@@ -22,13 +22,16 @@ const VERIFY_SHARDS_MAX = 32;
  * copied to the target disk, or rebuilt there if the old disk cannot be read. Then it is verified
  * there. Only if a whole walk has verified every shard does the slot change its disk (R3).
  * Otherwise the slot keeps its disk and the move is retried. Shards on the target stay, and the
- * next attempt only verifies them.
+ * next attempt only verifies them. Returns the number of blobs whose shard the target lacks.
  *
  * @throws StoreError UNAVAILABLE when too few slots can be listed to know all blobs of the group.
  */
-export async function backfillGroup(context: CuratorContext, group: PlacementGroup): Promise<void> {
+export async function backfillGroup(
+  context: CuratorContext,
+  group: PlacementGroup,
+): Promise<number> {
   const { backfill, profile, pgId } = group;
-  if (backfill === null) return;
+  if (backfill === null) return 0;
   const { slot, targetDiskId } = backfill;
   const map = context.view.map();
   if (!isDiskWritable(map, targetDiskId)) throw new StoreError('UNAVAILABLE', { targetDiskId });
@@ -47,12 +50,13 @@ export async function backfillGroup(context: CuratorContext, group: PlacementGro
   // collector may have deleted the target's shards as strays.
   if (unproven > 0 || context.view.map().groups.get(pgId) !== group) {
     context.logger.info({ pgId, slot, unproven }, 'cannot finish moving a slot yet; will retry');
-    return;
+    return unproven;
   }
   const args = { pgId, slot, targetDiskId };
   await context.metadata.root('FinishBackfill', args, { signal: context.signal });
   context.metrics.backfillsFinished.inc();
   context.logger.info(args, 'moved a slot to another disk');
+  return 0;
 }
 
 /**

@@ -1,13 +1,19 @@
+import { STUCK_MOVES_MAX } from '@azimuth/proto';
+import type { StuckMove } from '@azimuth/proto';
+
 import type { CuratorContext } from '../curator-context';
 
 /** Reports the progress of repair to the root group when it has changed. */
 export class ProgressReporter {
   #last = '';
 
-  async report(context: CuratorContext): Promise<void> {
+  async report(context: CuratorContext, stuckMoves: readonly StuckMove[] = []): Promise<void> {
     const { progress, metadata, metrics, clock, holder, signal } = context;
     if (!progress.isRestored) return;
-    const report = progress.report(holder, clock.monotonicMs());
+    const report = {
+      ...progress.report(holder, clock.monotonicMs()),
+      ...(stuckMoves.length > 0 && { stuckMoves: stuckMoves.slice(0, STUCK_MOVES_MAX) }),
+    };
     metrics.repairShardsToDo.set(report.shardsToDo);
     metrics.repairBytesToDo.set(report.bytesToDo);
     metrics.groupsUnproven.set(report.groupsUnproven);

@@ -62,7 +62,10 @@ describe.each(['account', 'bucket'] as const)('the rate limit of one %s', (scope
   ])('L1: holds for %s', (_who, sender) => {
     const { clock, admit } = open(scope, { requestsPerSecond: 20 });
     let admitted = 0;
-    for (let tick = 0; tick < 1_000; tick += 1, clock.advance(10)) if (admit(sender)) admitted += 1;
+    for (let tick = 0; tick < 1_000; tick += 1) {
+      if (admit(sender)) admitted += 1;
+      clock.advance(10);
+    }
     expect(admitted).toBeGreaterThanOrEqual(200);
     expect(admitted).toBeLessThanOrEqual(221);
   });
@@ -71,9 +74,10 @@ describe.each(['account', 'bucket'] as const)('the rate limit of one %s', (scope
     const limit = { requestsPerSecond: 20, bytesPerSecond: 1_000 };
     const { clock, limits, admit } = open(scope, limit);
     for (const sender of [ANONYMOUS, STRANGER]) void limits.transfer(1e9, admit(sender)!, signal);
-    for (let tick = 0; tick < 100; tick += 1, clock.advance(50)) {
+    for (let tick = 0; tick < 100; tick += 1) {
       for (const sender of [ANONYMOUS, STRANGER]) while (admit(sender));
       await limits.transfer(50, admit(OWNER)!, signal);
+      clock.advance(50);
     }
   });
 
@@ -81,9 +85,10 @@ describe.each(['account', 'bucket'] as const)('the rate limit of one %s', (scope
     const { clock, limits, admit } = open(scope, { bytesPerSecond: 1_000 });
     const transfer = { isDone: false };
     void limits.transfer(10_000, admit(OWNER)!, signal).then(() => (transfer.isDone = true));
-    for (; !transfer.isDone; await setImmediate()) {
+    while (!transfer.isDone) {
       expect(admit(OWNER)).toBeNull();
       clock.advance(250);
+      await setImmediate();
     }
     expect(clock.monotonicMs()).toBe(7_750);
     clock.advance(1_250);

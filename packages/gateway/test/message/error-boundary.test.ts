@@ -1,4 +1,4 @@
-import { assert } from '@azimuth/common';
+import { AssertionError } from '@azimuth/common';
 import { Registry } from 'prom-client';
 
 import { formatTimestamp } from '../../src/auth/sigv4';
@@ -17,7 +17,9 @@ import {
   startTestGateway,
 } from '../support/test-gateway';
 
-const bug = (): never => assert(false, 'a bug') as never;
+function bug(): never {
+  throw new AssertionError('a bug');
+}
 
 async function countOf(registry: Registry): Promise<number> {
   const metric = await registry.getSingleMetric('azimuth_gateway_internal_errors_total')!.get();
@@ -51,7 +53,7 @@ describe('a bug in a gateway', () => {
         body: {
           kind: 'bytes',
           sizeBytes: 100_000,
-          write: async (sink) => void (await sink(Buffer.alloc(10))),
+          write: async (sink) => sink(Buffer.alloc(10)),
         },
       }),
       'cut',

@@ -154,7 +154,7 @@ function planDisks({ map, sightings }: ControlInput): PlannedCommand[] {
  */
 export function planPlacement(
   map: ClusterMap,
-  options: Pick<GroupPlanOptions, 'isSettled' | 'nowMs' | 'nodeGraceMs'>,
+  options: Pick<GroupPlanOptions, 'isSettled' | 'nowMs' | 'nodeGraceMs' | 'stuckGroups'>,
 ): PlannedCommand[] {
   const plan = planGroups(map, {
     ...DEFAULT_GROUP_PLAN_OPTIONS,

@@ -9,6 +9,7 @@ import type { ControlInput, PlannedCommand } from './control-plan';
 import type { GroupEndpoint } from './group-endpoint';
 import type { NodeMonitor } from './node-monitor';
 import { RoundLoop } from './round-loop';
+import { REPAIR_RECORD } from '../state-machine/repair-record';
 import type { RootCommandSet } from '../state-machine/root-commands';
 
 const ROUND_MS = 500;
@@ -55,7 +56,7 @@ export class Controller {
   #knownNodes = 0;
   #lastJoinMs = 0;
   /** The last map for which there was nothing to plan. */
-  #rested: { readonly map: ClusterMap; readonly isSettled: boolean } | null = null;
+  #rested: { readonly map: ClusterMap; readonly facts: string } | null = null;
 
   constructor(options: ControllerOptions) {
     this.#options = options;
@@ -176,11 +177,14 @@ export class Controller {
     const quietMs = this.#quietMs(map);
     if (map.groups.size === 0 && quietMs < FORMING_MS && !awaitsZones(map)) return [];
     const isSettled = quietMs >= SETTLE_MS;
-    // Without a new map, only the grace periods of nodes that are down can change the plan.
+    const { stuckMoves = [] } = root.commands.state.get('repair', REPAIR_RECORD)?.report ?? {};
+    const stuckGroups = new Set(stuckMoves.map(({ pgId }) => pgId));
+    const facts = [isSettled, ...stuckGroups].join();
+    // Without a new map or new facts, only the grace periods of nodes can change the plan.
     const isAnyDown = [...map.nodes.values()].some(({ state }) => state === 'down');
-    if (map === this.#rested?.map && isSettled === this.#rested.isSettled && !isAnyDown) return [];
-    const plan = planPlacement(map, { isSettled, nowMs: root.nowMs(), nodeGraceMs });
-    this.#rested = plan.length === 0 ? { map, isSettled } : null;
+    if (map === this.#rested?.map && facts === this.#rested.facts && !isAnyDown) return [];
+    const plan = planPlacement(map, { isSettled, nowMs: root.nowMs(), nodeGraceMs, stuckGroups });
+    this.#rested = plan.length === 0 ? { map, facts } : null;
     return plan;
   }
 

@@ -20,6 +20,7 @@ import {
   RESTORE_TIERS,
   RETENTION_MODES,
   WALK_PURPOSES,
+  STUCK_MOVES_MAX,
 } from '@azimuth/proto';
 import { dictionaryOf, lookUp, StoreError } from '@azimuth/common';
 import * as z from 'zod';
@@ -281,6 +282,10 @@ const ROOT_ARGS: Readonly<Record<RootCommandName, z.ZodType>> = {
       bytesPerSecond: count,
       groupsUnproven: count,
       blobsAtRisk: z.array(count).max(32),
+      stuckMoves: z
+        .array(z.strictObject({ pgId: count, blobs: count }))
+        .max(STUCK_MOVES_MAX)
+        .optional(),
       census: z
         .strictObject({
           startedMs: count,

@@ -25,6 +25,9 @@ export function reportRepair(
     bytesPerSecond,
     blobsAtRisk,
     groupsUnproven,
+    ...(report.stuckMoves && {
+      stuckMoves: report.stuckMoves.map(({ pgId, blobs }) => ({ pgId, blobs })),
+    }),
     census: report.census === null ? null : orderedCensus(report.census),
   };
   const record = { reportedMs: nowMs, report: ordered, censusRequestedMs };

@@ -27,9 +27,21 @@ export interface RepairReport {
    * Number of placement groups that had missing data and were not read back completely since then.
    */
   readonly groupsUnproven: number;
+  /** At most {@link STUCK_MOVES_MAX}. Absent when there is none. */
+  readonly stuckMoves?: readonly StuckMove[] | undefined;
   /** The running census, or the last one. */
   readonly census: CensusRecord | null;
 }
+
+/** The move of a slot that keeps failing. */
+export interface StuckMove {
+  readonly pgId: number;
+  /** Blobs whose shard could not be rebuilt; 0 when the attempt ended before it got to them. */
+  readonly blobs: number;
+}
+
+/** As many as there can be placement groups. */
+export const STUCK_MOVES_MAX = 4_096;
 
 /** The only repair record of the root group. */
 export interface RepairRecord {

@@ -55,7 +55,7 @@ function parseOfDisk(method: string, target: string): ShardRequest {
   const [, diskId = '', blobId = '', index = ''] = match;
   const id: ShardId = { blobId, shardIndex: Number(index) };
   if (id.shardIndex >= SHARD_COUNT_MAX) throw invalid('shardIndex');
-  const sender = query.get('sender') ?? undefined;
+  const sender = senderOf(query);
   switch (method) {
     case 'PUT':
       return { kind: 'put', diskId, id, sender, attributes: parseAttributes(query) };
@@ -68,6 +68,10 @@ function parseOfDisk(method: string, target: string): ShardRequest {
     default:
       throw invalid('method');
   }
+}
+
+function senderOf(query: URLSearchParams): string | undefined {
+  return query.get('sender') ?? undefined;
 }
 
 function parseSum(method: string, target: string): ShardRequest {
