@@ -3,7 +3,7 @@ import { gunzipSync } from 'node:zlib';
 import { AuditTrail, TRAIL_NAME, trailDocuments } from '../../src/reports/audit-trail';
 import type { TrailSettings } from '../../src/reports/audit-trail';
 import { findStops, verifyTrail } from '../../src/reports/trail-chain';
-import { STRANGER } from '../s3/harness';
+import { OWNER, STRANGER } from '../s3/harness';
 import { openReports, served, signal, TARGET } from './report-harness';
 
 const CHANGE = served('PUT ?policy', {
@@ -74,7 +74,7 @@ it('keeps the events of one account while another floods it', async () => {
   const { trail, counts } = await open('all');
   const flood = { ...CHANGE, principal: STRANGER, notes: { document: Buffer.alloc(20_000, 'x') } };
   while (counts.dropped === 0) trail.record(flood);
-  for (const request of REQUESTS) trail.record(request);
+  trail.record({ ...flood, principal: OWNER });
   expect(counts.dropped).toBe(1);
 });
 
