@@ -232,7 +232,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'a learner believes in a leader that is gone (pitfall 18)',
     file: 'packages/metadata-raft/src/core/raft-node.ts',
-    find: 'if (isOver && isPromotable(state)) {',
+    find: 'if (isOver && mayCampaign(state)) {',
     replace: 'if (isOver) {',
     by: [unit('metadata-raft/test/core'), SIMULATION],
   },

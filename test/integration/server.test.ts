@@ -1,6 +1,7 @@
 /** `azimuth server` as real processes: one machine grows into three zones, and loses one. */
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -73,14 +74,19 @@ function waitUntilZoneSafe(server: ServerProcess): Promise<void> {
   });
 }
 
-it('moves the objects of a single server to all zones that join, and then survives its loss', async () => {
+it('moves the objects of a single server to all zones that join, survives its loss, and takes back an old copy of it', async () => {
   const [first, second, third] = servers;
   await first.start(['--zone', 'a'], ROOT);
   await write(first, 'alone');
   expect((await first.status()).durability?.survives).toBe('nothing more');
 
+  const oldCopy = join(directory, 'old-copy');
+  process.kill(first.pid!, 'SIGSTOP');
+  cpSync(first.data, oldCopy, { recursive: true });
+  process.kill(first.pid!, 'SIGCONT');
+
   const twin = new ServerProcess(first.data, second.port);
-  await expect(twin.start([], ROOT)).rejects.toThrow('another process uses this data directory');
+  await expect(twin.start([], ROOT)).rejects.toThrow(`is running at ${first.address}`);
 
   const joining = (zone: string) => ['--zone', zone, '--join', first.address];
   await expect(second.start(joining('b'), ROOT)).rejects.toThrow('the cluster secret is missing');
@@ -99,7 +105,16 @@ it('moves the objects of a single server to all zones that join, and then surviv
   await third.stop('SIGTERM');
   await third.start([], member);
   await expectAllObjects(third);
-}, 180_000);
+
+  // The copy believes that it is the only voter, and elects itself.
+  rmSync(first.data, { recursive: true });
+  cpSync(oldCopy, first.data, { recursive: true });
+  await first.start([], ROOT);
+  await soon(60_000, async () =>
+    expect(await readdir(join(first.data, 'metadata'))).toContain('set-aside'),
+  );
+  await expectAllObjects(second);
+}, 240_000);
 
 it('founds one cluster from one list, and takes back a server that has lost its disk', async () => {
   const env = {

@@ -223,7 +223,9 @@ export function summarizeCluster(answers: ClusterAnswers): ClusterStatus {
 export function unreadableSlots(
   map: ClusterMap,
 ): { readonly group: PlacementGroup; readonly slots: readonly number[] }[] {
+  // An emptied interim group has no blobs, and may have no other disk that could say so.
   return [...map.groups.values()]
+    .filter(({ interim }) => interim !== 'emptied')
     .map((group) => ({
       group,
       slots: group.slots.flatMap((diskId, slot) => (isDiskReadable(map, diskId) ? [] : [slot])),

@@ -1,13 +1,22 @@
 import { StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
+import type { Greeting } from '@azimuth/proto';
 import type { PeerIdentity, Role, SessionClient, SessionHandler } from '@azimuth/rpc';
 
+import { SeenHistory } from './seen-history';
 import type { MetadataSession } from './session-table';
 import { SilentPeers } from './silent-peers';
 import type { StorageClient } from './storage-client';
 
 /** The transfers of a storage node in this process. */
 export type LocalShards = Pick<StorageClient, 'openShard' | 'readShard'>;
+
+/** Why a metadata node has stopped serving. */
+export interface Staleness {
+  readonly reason: string;
+  /** The node with the right history; null when it belongs to another cluster. */
+  readonly newer: Greeting | null;
+}
 
 /**
  * The running nodes of this process, by node id. Clients call them directly, without a socket or
@@ -17,6 +26,9 @@ export class LocalNodes {
   readonly metadata = new Map<string, SessionHandler>();
   readonly storage = new Map<string, (caller: Role) => LocalShards>();
   readonly silentPeers = new SilentPeers();
+  readonly seen = new SeenHistory();
+  /** The owner of the process sets this, if it can bring a stale metadata node back. */
+  onStale: (staleness: Staleness) => void = () => undefined;
 
   /** Returns these nodes as one caller sees them. */
   accessFor(role: Role, { clusterId, zone, nodeId }: Omit<PeerIdentity, 'role'>): LocalAccess {

@@ -40,6 +40,7 @@ import { localFirstSession } from './local-nodes';
 import type { LocalAccess } from './local-nodes';
 import type { CallOptions, MetadataClient } from './metadata-client';
 import type { NodeAddress } from './node-address';
+import { SeenHistory } from './seen-history';
 import { SessionTable } from './session-table';
 import type { MetadataSession } from './session-table';
 
@@ -119,6 +120,8 @@ export type MembersRequest = Omit<Extract<SessionRequest, { kind: 'members' }>, 
 /** Creates a metadata client with one session to each metadata node. */
 export function createMetadataClient(options: MetadataClientOptions): MetadataAdministration {
   const { tls, local, clusterId, clock, random } = options;
+  const seen = local?.nodes.seen ?? new SeenHistory();
+  const preface = (): Buffer => encodeRecord(seen.current);
   const open = ({ nodeId, host, port }: NodeAddress): MetadataSession => {
     const peer = {
       host,
@@ -128,11 +131,11 @@ export function createMetadataClient(options: MetadataClientOptions): MetadataAd
       expectedRole: 'metadata' as const,
       expectedNodeId: nodeId,
     };
-    const remote = new SessionClient(peer, { clock, random });
+    const remote = new SessionClient(peer, { clock, random, preface });
     return local === undefined ? remote : localFirstSession(nodeId, remote, local, clock);
   };
   const sessions = new Map(options.peers.map((peer) => [peer.nodeId, open(peer)]));
-  return new SessionMetadataClient(sessions, { ...options, open });
+  return new SessionMetadataClient(sessions, { ...options, open, seen });
 }
 
 /** The state of one request that all its attempts share. */
@@ -161,6 +164,7 @@ export class SessionMetadataClient implements MetadataAdministration {
   readonly #leaders: LeaderTable;
   readonly #clock: Clock;
   readonly #random: Random;
+  readonly #seen: SeenHistory | undefined;
   /** The cluster's time minus our wall clock, when a node last told us. 0 before that. */
   #clockOffsetMs = 0;
 
@@ -171,12 +175,14 @@ export class SessionMetadataClient implements MetadataAdministration {
        * Opens sessions to nodes that are not in `sessions`. Without it only those nodes are used.
        */
       readonly open?: (address: NodeAddress) => MetadataSession;
+      readonly seen?: SeenHistory;
     },
   ) {
     this.#sessions = new SessionTable(sessions, options.open ?? null, options.clock);
     this.#leaders = this.#sessions.leaders;
     this.#clock = options.clock;
     this.#random = options.random;
+    this.#seen = options.seen;
   }
 
   root<Name extends RootCommandName>(
@@ -216,6 +222,7 @@ export class SessionMetadataClient implements MetadataAdministration {
   async heartbeat(heartbeat: NodeHeartbeat, options?: CallOptions): Promise<HeartbeatResult> {
     const request = { kind: 'heartbeat' as const, heartbeat };
     const result = await this.#ask<HeartbeatResult>('root', request, options);
+    this.#seen?.advance(result.history);
     this.follow(result.metadataNodes);
     return result;
   }
@@ -223,6 +230,7 @@ export class SessionMetadataClient implements MetadataAdministration {
   async watch(request: WatchRequest, options?: CallOptions): Promise<WatchResult> {
     const asked = { kind: 'watch' as const, ...request };
     const result = await this.#ask<WatchResult>('root', asked, options, request.waitMs);
+    this.#seen?.advance(result.history);
     if (result.kind !== 'unchanged') this.follow(result.map.metadataNodes);
     return result;
   }

@@ -70,3 +70,4 @@ export { findFreePorts, isPortFree } from './free-ports';
 export { syncDirectory, writeDurably } from './durable-file';
 export { withTimeout } from './with-timeout';
 export { formatUuid } from './uuid';
+export { makeSetAside, SET_ASIDE } from './set-aside';

@@ -61,6 +61,7 @@ export type {
 } from './records/version-attributes';
 export { attributesOf } from './records/object-records';
 export type { EventLogSummary, VersionEvent, VersionEventKind } from './records/event-records';
+export type { Epoch, Greeting, History, LogPosition } from './records/history-records';
 export { compareKeys } from './records/key-order';
 export {
   decodeListRows,

@@ -15,7 +15,7 @@ export { createClient, unaryCall } from './rpc-client';
 export type { ClientConstructor, PeerAddress, UnaryOptions } from './rpc-client';
 export { peerOf, startRpcServer, unaryHandler } from './rpc-server';
 export type { Registration, RpcServer, ServerOptions } from './rpc-server';
-export { serveSession } from './serve-session';
+export { prefaceOf, serveSession } from './serve-session';
 export type { SessionHandler } from './serve-session';
 export { FRAMES_BYTES_MAX, SessionClient } from './session-client';
 export type { SessionClientOptions } from './session-client';

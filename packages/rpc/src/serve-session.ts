@@ -3,7 +3,7 @@ import type { Frames, MetadataHandlers } from '@azimuth/proto';
 
 import type { PeerIdentity } from './identity';
 import { peerOf } from './rpc-server';
-import { FRAMES_BYTES_MAX } from './session-client';
+import { FRAMES_BYTES_MAX, PREFACE_HEADER } from './session-client';
 import { toServiceError } from './status';
 
 /** Most concurrent requests of one stream. At this limit, the server stops reading the stream. */
@@ -29,6 +29,12 @@ export function serveSession(
   options: { readonly logger: Logger; readonly concurrencyMax?: number },
 ): void {
   new SessionServer(call, handler, options.logger, options.concurrencyMax ?? CONCURRENCY_MAX);
+}
+
+/** Returns the bytes with which the caller has opened the session; null without any. */
+export function prefaceOf(call: SessionCall): Buffer | null {
+  const [preface] = call.metadata.get(PREFACE_HEADER);
+  return Buffer.isBuffer(preface) ? preface : null;
 }
 
 class SessionServer {

@@ -1,4 +1,4 @@
-import { connectivityState } from '@grpc/grpc-js';
+import { connectivityState, Metadata } from '@grpc/grpc-js';
 import { backoffMs, StoreError, systemClock, systemRandom } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import { MetadataStub } from '@azimuth/proto';
@@ -20,7 +20,11 @@ const RECONNECT_DELAY_MS_MIN = 20;
  */
 const IDLE_MS = 30_000;
 
+export const PREFACE_HEADER = 'azimuth-preface-bin';
+
 export interface SessionClientOptions {
+  /** Returns a few bytes that open each stream. The server reads them with `prefaceOf`. */
+  readonly preface?: () => Buffer;
   readonly clock?: Clock;
   readonly random?: Random;
   readonly inFlightCallsMax?: number;
@@ -68,6 +72,7 @@ export class SessionClient {
   readonly #peer: PeerAddress;
   readonly #clock: Clock;
   readonly #random: Random;
+  readonly #preface: (() => Buffer) | undefined;
   readonly #inFlightCallsMax: number;
   readonly #inFlightBytesMax: number;
   readonly #pending = new Map<number, Pending>();
@@ -84,6 +89,7 @@ export class SessionClient {
     this.#peer = peer;
     this.#clock = options.clock ?? systemClock;
     this.#random = options.random ?? systemRandom;
+    this.#preface = options.preface;
     this.#inFlightCallsMax = options.inFlightCallsMax ?? IN_FLIGHT_CALLS_MAX;
     this.#inFlightBytesMax = options.inFlightBytesMax ?? IN_FLIGHT_BYTES_MAX;
   }
@@ -172,7 +178,9 @@ export class SessionClient {
   }
 
   #open(stub: MetadataStubClient): void {
-    const stream = stub.Session();
+    const headers = new Metadata();
+    if (this.#preface !== undefined) headers.set(PREFACE_HEADER, this.#preface());
+    const stream = stub.Session(headers);
     this.#state = { kind: 'open', stub, stream };
     this.#isWriting = false;
     const isCurrent = (): boolean => this.#state.kind === 'open' && this.#state.stream === stream;

@@ -35,6 +35,10 @@ function secretPath(data: string): string {
   return join(data, FILE);
 }
 
+export function hasStoredSecret(data: string): boolean {
+  return existsSync(secretPath(data));
+}
+
 /** Gives a new cluster a secret, unless it has one. A secret from the settings is never stored. */
 export function createSecret(config: ServerConfig, random: Random): void {
   if (config.clusterSecret.length > 0 || existsSync(secretPath(config.data))) return;

@@ -4,6 +4,7 @@ export {
   provenCredentialsOf,
   rootCredentialsOf,
 } from './admin-settings';
+export { declareLost } from './declare-lost';
 export { ROLES, startRole } from './roles';
 export type { NodeRole } from './roles';
 export { runListedNodes } from './listed-nodes';

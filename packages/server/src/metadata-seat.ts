@@ -1,14 +1,18 @@
 import { createMetadataClient } from '@azimuth/clients';
 import type { MetadataAdministration } from '@azimuth/clients';
 import { hasCode } from '@azimuth/common';
-import type { MetadataNodeEntry } from '@azimuth/proto';
+import type { ClusterMapDelta, ClusterMapDocument, MetadataNodeEntry } from '@azimuth/proto';
+import type { Address } from '@azimuth/rpc';
 
 import { peerOf } from './first-step';
-import { identityOf, tlsOfRole } from './server-certificates';
+import { claimDirectory, hasLog, metadataDirectory, setAside } from './replica-directory';
+import { ensureCertificates, identityOf, tlsOfRole } from './server-certificates';
+import { PORT_OFFSETS } from './server-config';
 import { ownPeer } from './server-context';
 import type { ServerContext } from './server-context';
+import { withoutReplica } from './server-state';
 import { startNode } from './start-node';
-import { wantedSeat } from './wanted-seat';
+import { seatStep } from './wanted-seat';
 
 const WATCH_MS = 10_000;
 const RETRY_MS = 500;
@@ -17,8 +21,14 @@ const WAITS_FOR_NODE = 'the start of its metadata node';
 /**
  * Follows the metadata nodes of the cluster until `signal` aborts. Stores their addresses for the
  * next start, and runs a metadata node on this server while the cluster wants one here.
+ *
+ * @param down receives the metadata ports of the servers that are down
  */
-export async function keepSeat(context: ServerContext, signal: AbortSignal): Promise<void> {
+export async function keepSeat(
+  context: ServerContext,
+  down: Map<string, Address>,
+  signal: AbortSignal,
+): Promise<void> {
   const { config, state, nodes, clock, logger } = context;
   const client = createMetadataClient({
     ...context,
@@ -34,6 +44,7 @@ export async function keepSeat(context: ServerContext, signal: AbortSignal): Pro
       const request = { since, waitMs: WATCH_MS, withIdentities: false };
       const answer = await client.watch(request, { timeoutMs: 2 * WATCH_MS, signal });
       if (answer.kind === 'unchanged') continue;
+      noteChanges(context, answer.map, down);
       const { metadataNodes = [] } = answer.map;
       if (metadataNodes.length > 0) await follow(context, metadataNodes, client);
       if (nodes.waitsFor === WAITS_FOR_NODE) nodes.waitsFor = null;
@@ -50,33 +61,73 @@ export async function keepSeat(context: ServerContext, signal: AbortSignal): Pro
   await client.close();
 }
 
+/** Starts the metadata node, on the replica in the directory or on a new one. */
+export async function startReplica(context: ServerContext): Promise<void> {
+  const { config, state, clock } = context;
+  const owner = { clusterId: state.cluster.clusterId, metadataId: state.current.metadataId };
+  if (!hasLog(config.data)) claimDirectory(config.data, owner, clock.wallMs());
+  await startNode(context, 'metadata');
+  state.change({ hasReplica: true });
+}
+
+/** Sets the replica aside, if there is one. Its node must have stopped. */
+export function giveUpReplica(context: ServerContext, seat: 'none' | 'retired'): void {
+  const { config, state, clock, random, logger } = context;
+  // After a crash between the two steps, the server finds the replica and decides again.
+  state.change({ ...withoutReplica(state.current, random), seat });
+  const folder = setAside(metadataDirectory(config.data), clock.wallMs());
+  if (folder !== null) logger.warn({ folder }, 'set the replica of the metadata aside');
+}
+
+/** `members` is confirmed by a quorum whose history extends that of this server. */
 async function follow(
   context: ServerContext,
   members: readonly MetadataNodeEntry[],
   client: MetadataAdministration,
 ): Promise<void> {
-  const { config, state, nodes, logger } = context;
-  const self = ownPeer(context);
-  const { seat } = state.current;
-  const entry = members.find(({ nodeId }) => nodeId === self.nodeId);
-  state.change({
-    cluster: { ...state.cluster, metadataPeers: members.map(peerOf) },
-    seat: entry?.state === 'voter' ? 'taken' : entry?.state === 'joining' ? 'joining' : seat,
+  const { config, state, nodes } = context;
+  state.change({ cluster: { ...state.cluster, metadataPeers: members.map(peerOf) } });
+  const step = seatStep(members, ownPeer(context), {
+    hasLog: hasLog(config.data),
+    wantsSeat: state.current.seat !== 'retired' && config.roles.includes('metadata'),
   });
-  if (entry !== undefined) {
-    if (nodes.names.includes('metadata')) return;
-    // The cluster counts on this node, so the server is not ready while its start fails.
-    nodes.waitsFor ??= WAITS_FOR_NODE;
-    await startNode(context, 'metadata');
-    return;
+  switch (step.kind) {
+    case 'run':
+      state.change({ seat: step.isVoter ? 'taken' : 'joining' });
+      if (nodes.names.includes('metadata')) return;
+      // The cluster counts on this node, so the server is not ready while its start fails.
+      nodes.waitsFor ??= WAITS_FOR_NODE;
+      return startReplica(context);
+    case 'give-up':
+      await nodes.stop('metadata');
+      giveUpReplica(context, step.seat);
+      await ensureCertificates(context);
+      return follow(context, members, client);
+    case 'ask':
+      await client.intend({ kind: 'change', add: step.add, remove: step.remove }, false);
+      return;
+    case 'stay':
+      return;
   }
-  if (nodes.names.includes('metadata')) {
-    state.change({ seat: 'retired' });
-    await nodes.stop('metadata');
-    logger.info({}, 'this server no longer runs a metadata node');
-    return;
+}
+
+/** Notes the servers that are down, and forgets the disks that an operator is taking away. */
+function noteChanges(
+  { state }: ServerContext,
+  map: ClusterMapDocument | ClusterMapDelta,
+  down: Map<string, Address>,
+): void {
+  for (const nodeId of 'removedGroups' in map ? (map.removedNodes ?? []) : [...down.keys()]) {
+    down.delete(nodeId);
   }
-  const wanted =
-    seat === 'none' && config.roles.includes('metadata') ? wantedSeat(members, self) : null;
-  if (wanted !== null) await client.intend({ kind: 'change', add: [self], ...wanted }, false);
+  for (const { nodeId, host, rpcPort, state: condition } of map.nodes) {
+    const port = rpcPort - PORT_OFFSETS.storage + PORT_OFFSETS.metadata;
+    if (condition === 'down') down.set(nodeId, { host, port });
+    else down.delete(nodeId);
+  }
+  const leaving = (map.intents ?? []).flatMap(({ scope, kind, name }) =>
+    scope === 'disk' && kind !== 'maintenance' ? [name] : [],
+  );
+  const { disks } = state.current;
+  state.change({ disks: disks.filter(({ diskId }) => !leaving.includes(diskId)) });
 }

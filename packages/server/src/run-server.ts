@@ -11,17 +11,17 @@ import {
 import type { ConfigSources, Service } from '@azimuth/common';
 
 import { adoptRootKey } from './adopt-root-key';
-import { createSecret, refuseExposedSecret, requireKeys } from './cluster-secret';
+import { createSecret, hasStoredSecret, refuseExposedSecret, requireKeys } from './cluster-secret';
 import { findCluster } from './find-cluster';
-import { keepSeat } from './metadata-seat';
+import { formerClusterRoute } from './former-cluster';
 import { NodeSet } from './node-set';
-import { ROLES } from './roles';
 import { ensureCertificates } from './server-certificates';
 import { parseServerConfig, PORT_OFFSETS } from './server-config';
 import type { ServerConfig } from './server-config';
 import type { ServerContext } from './server-context';
+import { diskPaths, findDisks, requireDataDirectory, requireOwnDisks } from './server-disks';
+import { ServerRoles } from './server-roles';
 import { readState, StateFile } from './server-state';
-import { startNode } from './start-node';
 
 export interface RunningServer extends Service {
   readonly endpoint: string;
@@ -36,33 +36,39 @@ export interface RunningServer extends Service {
  * Runs all that one machine needs in this process. Resolves when its ports are open. An empty data
  * directory founds a cluster, or joins the one that the setting `join` names.
  *
- * @throws StoreError INVALID_ARGUMENT for wrong settings; UNAUTHENTICATED for a wrong cluster
- *   secret; UNAVAILABLE for a port or a data directory that is in use.
+ * @throws StoreError INVALID_ARGUMENT for wrong settings, and for a missing or foreign directory;
+ *   UNAUTHENTICATED for a wrong cluster secret; UNAVAILABLE for a port that is in use;
+ *   ALREADY_EXISTS when this server is running at another address.
  */
 export async function runServer(sources: ConfigSources): Promise<RunningServer> {
   const config = parseServerConfig(sources);
   await requireFreePorts(config);
+  const disks = await findDisks(diskPaths(config));
+  requireDataDirectory(config.data, disks);
+  const isNewSecret = config.clusterSecret.length === 0 && !hasStoredSecret(config.data);
   const context = openContext(sources, config);
   const { keys, state, nodes } = context;
+  requireOwnDisks(config, state.current, disks);
+  const endpoints = nodes.endpoints();
+  const conditions = { ...endpoints.conditions, ...(isNewSecret && formerClusterRoute(context)) };
   const listen = { host: config.listenHost, port: config.port + PORT_OFFSETS.admin };
-  const admin = await startAdminServer(nodes.endpoints(), listen);
+  const admin = await startAdminServer({ ...endpoints, conditions }, listen);
+  let roles: ServerRoles;
   try {
     if (state.current.cluster === null) await findCluster(context);
     await ensureCertificates(context);
-    const hasSeat = !['none', 'retired'].includes(state.current.seat);
-    for (const role of ROLES) {
-      if (role === 'metadata' ? hasSeat : config.roles.includes(role))
-        await startNode(context, role);
-    }
+    // It may have joined another cluster than that of its disks.
+    requireOwnDisks(config, state.current, disks);
+    roles = new ServerRoles(context);
+    await roles.start(isNewSecret);
   } catch (error) {
     await nodes.close();
     await admin.close();
     throw error;
   }
-  nodes.waitsFor = null;
   const stopped = new AbortController();
   const seat = Promise.all([
-    keepSeat(context, stopped.signal),
+    roles.supervise(stopped.signal),
     adoptRootKey(context, stopped.signal),
   ]);
   let closing: Promise<void> | undefined;

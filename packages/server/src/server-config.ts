@@ -43,7 +43,7 @@ export const serverConfigSchema = z.object({
     .optional(),
   /** The zone that the platform reports for this machine; empty when it reports none. */
   topologyZone: z.string().default(''),
-  /** Other servers, each with its S3 port. Only the first start reads this. */
+  /** Other servers, each with its S3 port. Later starts use it only to find servers that moved. */
   join: listOf(address).default([]),
   /** The first secret issues this server's certificates. The others are trusted too. */
   clusterSecret: listOf(

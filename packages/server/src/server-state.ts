@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 
@@ -14,6 +14,7 @@ import {
 import type { Random } from '@azimuth/common';
 import * as z from 'zod';
 
+import { hasLog, metadataDirectory, readReplicaOwner } from './replica-directory';
 import type { ServerConfig } from './server-config';
 
 const clusterSchema = z.object({
@@ -34,6 +35,12 @@ const stateSchema = z.object({
    * cluster has recorded it as a voter. A server that lost its seat stays `retired`.
    */
   seat: z.enum(['none', 'founding', 'joining', 'taken', 'retired']),
+  /** True from the first start of its metadata node until the replica is set aside. */
+  hasReplica: z.boolean(),
+  /** The disks of the last start. */
+  disks: z.array(z.object({ path: z.string(), diskId: z.string() })),
+  /** The S3 address of the last start. */
+  address: z.object({ host: z.string(), port: z.number() }).nullable(),
   /** Null until the server has founded or joined a cluster. */
   cluster: clusterSchema.nullable(),
   /** The hashes of the last proven root keys, with commas. A start needs one of these keys. */
@@ -44,6 +51,8 @@ export type KnownCluster = Readonly<z.infer<typeof clusterSchema>>;
 export type ServerState = Readonly<z.infer<typeof stateSchema>>;
 
 const SUFFIX_BYTES = 3;
+/** A file that says: this data directory is empty because it was lost, not because of a mount. */
+export const LOST_MARK = 'declared-lost';
 
 /** Returns the name of the server that runs a metadata node. */
 export function serverNameOf(metadataId: string): string {
@@ -56,14 +65,26 @@ export function hashOfRootKey(rootKey: Buffer): string {
     .join();
 }
 
-export function metadataDirectory(data: string): string {
-  return join(data, 'metadata');
+/** The state of a server that has given up its replica. Its next replica needs a new id. */
+export function withoutReplica(state: ServerState, random: Random): ServerState {
+  const metadataId = newMetadataId(state.name, random);
+  return { ...state, metadataId, seat: 'none', hasReplica: false };
 }
 
 /** Reads `server.json`; null before the first start. @throws StoreError INVALID_ARGUMENT */
 export function readState(data: string): ServerState | null {
   const file = join(data, 'server.json');
   return existsSync(file) ? parseConfig(stateSchema, { file }) : null;
+}
+
+export function writeState(data: string, state: ServerState): void {
+  writeDurably(join(data, 'server.json'), `${JSON.stringify(state, null, 2)}\n`);
+}
+
+/** @throws StoreError INVALID_ARGUMENT for a directory that the server once had */
+export function refuseMissing(data: string, directory: string, reason: string): never {
+  const command = `azimuth server declare-lost ${directory} --data ${data}`;
+  refuse(reason, `mount or restore ${directory}; if it is gone for good, run \`${command}\``);
 }
 
 /** What a server remembers about itself between starts. */
@@ -78,26 +99,23 @@ export class StateFile {
     const rootKeyHash = hashOfRootKey(rootKey);
     const zone = config.zone ?? kept?.zone ?? 'a';
     const name = config.name ?? kept?.name ?? defaultName(zone, config);
-    const metadataId = `${name}-${random.bytes(SUFFIX_BYTES).toString('hex')}`;
-    const fresh = { name, zone, metadataId, seat: 'none', cluster: null, rootKeyHash } as const;
-    const hasLog = existsSync(join(metadataDirectory(data), 'log'));
+    const metadataId = newMetadataId(name, random);
+    const empty = { hasReplica: false, disks: [], address: null, cluster: null };
+    const fresh: ServerState = { name, zone, metadataId, seat: 'none', ...empty, rootKeyHash };
     this.#data = data;
     if (kept?.cluster == null) {
-      if (hasLog) refuse(`${data} has metadata, but no server.json`, 'restore that file');
+      if (hasLog(data)) refuse(`${data} has metadata, but no server.json`, 'restore that file');
       // Other founders may have seen the id already.
       this.#state = kept?.name === name ? { ...fresh, metadataId: kept.metadataId } : fresh;
       // Only a server that founds a cluster alone knows that its root key is right.
       if (config.join.length > 0) this.#state = { ...this.#state, rootKeyHash: '' };
-      this.#write(this.#state);
+      writeState(data, this.#state);
+      rmSync(join(data, LOST_MARK), { force: true });
       return;
     }
     requireSame(kept, fresh);
     this.#state = kept;
-    if (kept.seat !== 'taken' || hasLog) return;
-    if (kept.cluster.metadataPeers.length < 3) {
-      refuse(`the Raft log in ${metadataDirectory(data)} is missing`, 'mount or restore it');
-    }
-    this.change({ metadataId, seat: 'none' });
+    this.change(replicaIn(data, kept));
   }
 
   get current(): ServerState {
@@ -110,13 +128,32 @@ export class StateFile {
 
   change(change: Partial<ServerState>): void {
     const state = { ...this.#state, ...change };
-    if (!isDeepStrictEqual(state, this.#state)) this.#write(state);
+    if (!isDeepStrictEqual(state, this.#state)) writeState(this.#data, state);
     this.#state = state;
   }
+}
 
-  #write(state: ServerState): void {
-    writeDurably(join(this.#data, 'server.json'), `${JSON.stringify(state, null, 2)}\n`);
+/**
+ * Returns the state that the metadata directory implies. It may be older or newer than
+ * `server.json`. The cluster decides later whether it still wants that replica.
+ */
+function replicaIn(data: string, kept: ServerState): Partial<ServerState> {
+  const directory = metadataDirectory(data);
+  const owner = readReplicaOwner(data);
+  if (owner === null) {
+    if (kept.hasReplica) refuseMissing(data, directory, `the Raft log in ${directory} is missing`);
+    return {};
   }
+  const { clusterId, metadataId } = owner;
+  if (clusterId !== kept.cluster?.clusterId || serverNameOf(metadataId) !== kept.name) {
+    const server = `the server ${serverNameOf(metadataId)} of the cluster ${clusterId}`;
+    refuse(`the metadata in ${directory} belongs to ${server}`, 'check the mounts');
+  }
+  return metadataId === kept.metadataId ? {} : { metadataId, seat: 'taken' };
+}
+
+function newMetadataId(name: string, random: Random): string {
+  return `${name}-${random.bytes(SUFFIX_BYTES).toString('hex')}`;
 }
 
 /** A machine that returns with empty disks gets the same name, so its shards are rebuilt at once. */
@@ -137,6 +174,7 @@ function requireSame(kept: ServerState, wanted: ServerState): void {
   }
 }
 
-function refuse(reason: string, hint: string): never {
+/** @throws StoreError INVALID_ARGUMENT */
+export function refuse(reason: string, hint: string): never {
   throw new StoreError('INVALID_ARGUMENT', { reason, hint });
 }

@@ -1,13 +1,12 @@
-import { join } from 'node:path';
-
 import { formatRootKey } from '@azimuth/common';
 
+import { metadataDirectory } from './replica-directory';
 import type { NodeRole } from './roles';
 import { identityOf, tlsOfRole } from './server-certificates';
 import { PORT_OFFSETS } from './server-config';
 import { ownPeer } from './server-context';
 import type { ServerContext } from './server-context';
-import { metadataDirectory } from './server-state';
+import { diskPaths } from './server-disks';
 
 /** Starts the node of one role. Settings that the server does not decide come from its sources. */
 export function startNode(context: ServerContext, role: NodeRole): Promise<void> {
@@ -47,7 +46,7 @@ function roleSettings({ config, keys, state }: ServerContext, role: NodeRole): o
       return {
         rpcPort: port + PORT_OFFSETS.storage,
         bulkPort: port + PORT_OFFSETS.shards,
-        diskPaths: disks.length > 0 ? disks : [join(data, 'disk')],
+        diskPaths: diskPaths(config),
       };
     case 'gateway':
       return { httpPort: port, accessKey: keys.accessKey, secretKey: keys.secretKey };

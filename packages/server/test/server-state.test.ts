@@ -1,9 +1,11 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { systemRandom } from '@azimuth/common';
 
+import { declareLost } from '../src/declare-lost';
+import { claimDirectory } from '../src/replica-directory';
 import { parseServerConfig } from '../src/server-config';
 import { readState, StateFile } from '../src/server-state';
 import type { ServerState } from '../src/server-state';
@@ -30,9 +32,11 @@ function voterOf(voters: number): ServerState {
   }));
   state.change({
     seat: 'taken',
+    hasReplica: true,
     cluster: { clusterId: 'f'.repeat(32), region: 'r', indexGroups: 1, metadataPeers },
   });
-  mkdirSync(join(data, 'metadata', 'log'), { recursive: true });
+  claimDirectory(data, { clusterId: 'f'.repeat(32), metadataId: state.current.metadataId }, 0);
+  mkdirSync(join(data, 'metadata', 'log', 'segment'), { recursive: true });
   return state.current;
 }
 
@@ -59,10 +63,43 @@ it.each([
   expect(() => open()).toThrow(reason);
 });
 
-it('asks for a seat under a new id when its log is gone and others have a quorum', () => {
-  const { name, metadataId } = voterOf(3);
-  rmSync(join(data, 'metadata'), { recursive: true });
-  const { current } = open();
-  expect(current).toMatchObject({ name, seat: 'none' });
-  expect(current.metadataId).not.toBe(metadataId);
+it('refuses an empty metadata directory, and is itself again when the mount is back', () => {
+  const before = voterOf(3);
+  renameSync(join(data, 'metadata'), join(data, 'unmounted'));
+  expect(() => open()).toThrow(
+    expect.objectContaining({
+      detail: expect.objectContaining({
+        hint: expect.stringContaining(`declare-lost ${join(data, 'metadata')}`) as unknown,
+      }) as unknown,
+    }) as Error,
+  );
+  renameSync(join(data, 'unmounted'), join(data, 'metadata'));
+  expect(open().current).toEqual(before);
 });
+
+it('takes a new id for metadata that is declared lost, and the old one if it returns', async () => {
+  const { metadataId } = voterOf(3);
+  const directory = join(data, 'metadata');
+  await declareLost({ flags: { data } }, directory);
+  expect(open().current.seat).toBe('none');
+  expect(open().current.metadataId).not.toBe(metadataId);
+
+  const [folder = ''] = readdirSync(join(directory, 'set-aside'));
+  cpSync(join(directory, 'set-aside', folder), directory, { recursive: true });
+  expect(open().current).toMatchObject({ metadataId, seat: 'taken' });
+});
+
+it('does not declare metadata lost that no quorum can replace', async () => {
+  const before = voterOf(2);
+  await expect(declareLost({ flags: { data } }, join(data, 'metadata'))).rejects.toThrow('quorum');
+  expect(open().current).toEqual(before);
+});
+
+it.each([{ clusterId: 'e'.repeat(32) }, { metadataId: 'other-000000' }])(
+  'refuses the metadata of %j',
+  (other) => {
+    const { metadataId } = voterOf(3);
+    claimDirectory(data, { clusterId: 'f'.repeat(32), metadataId, ...other }, 0);
+    expect(() => open()).toThrow('belongs to the server');
+  },
+);

@@ -1,7 +1,7 @@
 import type { MetadataNodeEntry } from '@azimuth/proto';
 
 import { serverNameOf } from '../src/server-state';
-import { wantedSeat } from '../src/wanted-seat';
+import { seatStep, wantedSeat } from '../src/wanted-seat';
 
 /** The first letter of a name is the zone. A question mark stands for a node that is joining. */
 function nodeOf(name: string, suffix = '000000'): MetadataNodeEntry {
@@ -29,4 +29,29 @@ it.each([
     nodeOf(self, 'ffffff'),
   );
   expect(wanted?.remove.map(serverNameOf) ?? null).toEqual(replaced);
+});
+
+describe('a server whose directory differs from the record of the cluster', () => {
+  const self = nodeOf('a1', 'ffffff');
+  const known = { ...self, incarnation: 'log' };
+  it.each([
+    ['runs a known replica', [known], true, { kind: 'run', isVoter: true }],
+    [
+      'gives up a replica that was replaced',
+      [nodeOf('a1')],
+      true,
+      { kind: 'give-up', seat: 'none' },
+    ],
+    ['retires when its seat has moved', [], true, { kind: 'give-up', seat: 'retired' }],
+    ['never gives a known id a second log', [known], false, { kind: 'give-up', seat: 'none' }],
+    [
+      'cancels the replacement of a replica that has returned',
+      [{ ...known, state: 'leaving' as const }, nodeOf('a1?')],
+      true,
+      { kind: 'ask', add: [], remove: ['a1-000000'] },
+    ],
+  ])('%s', (_, own, hasLog, step) => {
+    const nodes = [...own, nodeOf('b1'), nodeOf('c1')];
+    expect(seatStep(nodes, self, { hasLog, wantsSeat: true })).toEqual(step);
+  });
 });

@@ -1,6 +1,6 @@
 export type { Disk, DiskFile, FreeSpace, OpenMode } from './disk/disk';
 export { isSystemError } from './disk/disk';
-export { openDiskIdentity } from './disk/disk-identity';
+export { openDiskIdentity, readDiskIdentity } from './disk/disk-identity';
 export type { DiskIdentity, DiskOwner } from './disk/disk-identity';
 export { FileDisk } from './disk/file-disk';
 export { LevelIndexBackend } from './index/index-backend';

@@ -7,11 +7,14 @@ import {
   parseConfig,
   portSchema,
   steppedClock,
+  StoreError,
   systemClock,
   systemRandom,
 } from '@azimuth/common';
 import * as z from 'zod';
 
+import { readDiskIdentity } from './disk/disk-identity';
+import { FileDisk } from './disk/file-disk';
 import { startStorageNode } from './storage-node';
 import type { StorageNode } from './storage-node';
 
@@ -119,6 +122,7 @@ export async function runStorage(
     try {
       logger.error({}, 'shard index is damaged; the node opens its disks again');
       await node?.close();
+      await requireMounted(config.diskPaths);
       node = await start();
     } catch (error) {
       logger.error({ error }, 'cannot reopen the storage node');
@@ -140,5 +144,13 @@ export async function runStorage(
   } catch (error) {
     await metadata.close();
     throw error;
+  }
+}
+
+/** A disk that was unmounted under a running node must not be formatted as a new one. */
+async function requireMounted(paths: readonly string[]): Promise<void> {
+  for (const path of paths) {
+    if ((await readDiskIdentity(new FileDisk(path))) !== null) continue;
+    throw new StoreError('UNAVAILABLE', { reason: `the disk ${path} is empty now` });
   }
 }

@@ -2,6 +2,7 @@ import { formatRootKey, readSettings } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
 import {
   clusterSecretOf,
+  declareLost,
   provenCredentialsOf,
   ROLES,
   runListedNodes,
@@ -27,7 +28,7 @@ export function serverCommand(context: CliContext): Command {
     )
     .option('--data <dir>', 'directory for the data of this server')
     .option('--zone <zone>', 'availability zone of this machine (default: a)')
-    .option('--join <servers>', 'servers of the cluster, as HOST[:PORT],…; read at the first start')
+    .option('--join <servers>', 'servers of the cluster, as HOST[:PORT],…')
     .option('--port <port>', 'S3 port; the server also uses the next four (default: 9000)')
     .option('--host <host>', 'address under which the others reach this server (default: detected)')
     .option('--listen-host <address>', 'address to listen on (default: --host, or all addresses)')
@@ -63,6 +64,17 @@ export function serverCommand(context: CliContext): Command {
     .command('cluster-secret')
     .description('print the secret that admits a server to the cluster')
     .action(() => context.print(clusterSecretOf(sources())));
+  command
+    .command('declare-lost')
+    .summary('let a stopped server start without a directory that it once had')
+    .description(
+      'Lets a stopped server start without a disk, its metadata or its whole data directory. ' +
+        'Deletes no data. With the word `history`, the server accepts older metadata than it has seen.',
+    )
+    .argument('<directory>', 'the directory that the server has named, or `history`')
+    .action(async (lost: string) => {
+      for (const line of await declareLost(sources(), lost)) context.print(line);
+    });
   return addGatewayOptions(command).action(({ exitWithParent }: RoleFlags) =>
     runRoleProcess({
       start: () => start(sources()),

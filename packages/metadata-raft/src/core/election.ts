@@ -4,8 +4,9 @@ import { isVoter } from './membership';
 import type { NodeId, Term, VoteRequest, VoteResponse } from './message';
 import { isQuorum, voteOutcome, votersOf } from './quorum';
 import type { RaftState } from './raft-state';
-import { isDamaged, isPromotable, randomElectionTimeoutTicks } from './raft-state';
+import { isDamaged, mayCampaign, randomElectionTimeoutTicks } from './raft-state';
 import { appendAsLeader, broadcastAppend, followMembers, isCounted } from './replication';
+import { isAtLeast } from './vote-floor';
 
 export function becomeFollower(state: RaftState, term: Term, leaderId: NodeId | null): void {
   assert(term >= state.currentTerm, 'a term never goes back');
@@ -16,7 +17,7 @@ export function becomeFollower(state: RaftState, term: Term, leaderId: NodeId | 
 
 /** Starts an election. `PreVote` first asks whether this node would win (thesis, 9.6). */
 export function campaign(state: RaftState, kind: 'PreVote' | 'RequestVote' | 'transfer'): void {
-  if (!isPromotable(state)) return;
+  if (!mayCampaign(state)) return;
   const isPreVote = kind === 'PreVote';
   resetRole(state, isPreVote ? state.currentTerm : state.currentTerm + 1);
   state.role = isPreVote ? 'preCandidate' : 'candidate';
@@ -50,10 +51,12 @@ export function handleVoteRequest(state: RaftState, request: VoteRequest): void 
   const isPreVote = request.type === 'PreVote';
   // Paper, section 5.2: one vote per term, first come, first served. A pre-vote does not use up the
   // vote.
-  const canVote =
+  const hasVote =
     state.votedFor === request.from ||
     (state.votedFor === null && state.leaderId === null) ||
     (isPreVote && request.term > state.currentTerm);
+  const { lastLogTerm: term, lastLogIndex: index } = request;
+  const canVote = hasVote && isAtLeast({ term, index }, state.voteFloor);
   // Paper, section 5.4.1: a candidate with an older log might lack a committed entry. A node with a
   // damaged log cannot compare, so it refuses every candidate (pitfall 9).
   const voteGranted =

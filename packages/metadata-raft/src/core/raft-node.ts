@@ -12,7 +12,7 @@ import type { MembershipTarget } from './membership';
 import type { ConfigurationRecord, Entry, LogIndex, Message, NodeId, Term } from './message';
 import type { Configuration } from './quorum';
 import type { RaftState, Role } from './raft-state';
-import { createRaftState, isDamaged, isPromotable } from './raft-state';
+import { createRaftState, isDamaged, isPromotable, mayCampaign } from './raft-state';
 import { startRead } from './read-index';
 import type { ReadRefusal } from './read-index';
 import type { HardState, ReadState, Ready } from './ready';
@@ -32,6 +32,7 @@ import {
 } from './replication';
 import { isSnapshotNeeded, snapshotReported } from './snapshot';
 import { step } from './step';
+import type { VoteFloor } from './vote-floor';
 
 export interface RaftNodeOptions {
   readonly id: NodeId;
@@ -153,7 +154,7 @@ export class RaftNode {
       // believe that its leader is alive. A learner that has not heard of its promotion would then
       // refuse a vote that the group needs.
       const isOver = state.electionElapsedTicks >= state.randomizedElectionTimeoutTicks;
-      if (isOver && isPromotable(state)) {
+      if (isOver && mayCampaign(state)) {
         state.electionElapsedTicks = 0;
         campaign(state, 'PreVote');
       }
@@ -210,6 +211,20 @@ export class RaftNode {
     const firstIndex = appendAsLeader(state, data);
     broadcastAppend(state);
     return { firstIndex, term: state.currentTerm };
+  }
+
+  setVoteFloor(floor: VoteFloor): void {
+    this.#state.voteFloor = floor;
+  }
+
+  /** What another node needs to set its vote floor. */
+  logEnds(): { last: VoteFloor; committed: VoteFloor; canLead: boolean } {
+    const { log } = this.#state;
+    return {
+      last: { term: log.lastTerm, index: log.lastIndex },
+      committed: { term: log.term(log.commitIndex) ?? 0, index: log.commitIndex },
+      canLead: isPromotable(this.#state),
+    };
   }
 
   /** Records how little room this node has for its log. The node reports it to the leader. */

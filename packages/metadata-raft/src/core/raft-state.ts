@@ -8,6 +8,8 @@ import type { Progress } from './progress';
 import type { Configuration } from './quorum';
 import type { HardState } from './ready';
 import { ReadyQueue } from './ready';
+import { isAtLeast, NO_FLOOR } from './vote-floor';
+import type { VoteFloor } from './vote-floor';
 
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
@@ -42,6 +44,8 @@ export interface RaftState {
   rejoinNonce: number;
   /** How little room this node has for its log. 0: enough room. The driver sets it. */
   shortage: number;
+  /** The driver sets it after a start. */
+  voteFloor: VoteFloor;
 
   role: Role;
   leaderId: NodeId | null;
@@ -96,6 +100,7 @@ export function createRaftState(options: RaftStateOptions): RaftState {
     agreedIndex: 0,
     rejoinNonce: hardState.isRejoining ? 1 + options.random.below(REJOIN_NONCE_MAX) : 0,
     shortage: 0,
+    voteFloor: NO_FLOOR,
     role: 'follower',
     leaderId: null,
     electionElapsedTicks: 0,
@@ -129,6 +134,12 @@ export function isDamaged(state: RaftState): boolean {
  */
 export function isPromotable(state: RaftState): boolean {
   return isVoterForNow(state) && !isDamaged(state) && state.log.pendingSnapshot === null;
+}
+
+/** True when the node is promotable and would vote for its own log. */
+export function mayCampaign(state: RaftState): boolean {
+  const { lastTerm: term, lastIndex: index } = state.log;
+  return isPromotable(state) && isAtLeast({ term, index }, state.voteFloor);
 }
 
 /**

@@ -46,6 +46,8 @@ export interface GroupRecoveryOptions {
     group: string,
     tail: { readonly index: LogIndex; readonly term: Term },
   ) => Promise<boolean>;
+  /** Called before the replica of a group is dropped, so that the owner can keep a copy. */
+  readonly beforeForget?: () => void;
 }
 
 type Group = Pick<SnapshotOwner, 'name' | 'stateMachine'>;
@@ -171,6 +173,7 @@ export class GroupRecovery {
     const record = configurationRecord(configuration);
     if (isMajority(this.#options.nodeId, record)) throw reason;
     this.#options.logger.error({ group: name, error: reason }, 'rebuilding a group from its peers');
+    this.#options.beforeForget?.();
     // The order matters if the node crashes in between: remove the log first, then the files, then
     // the state.
     await this.#log.forget(name, record);

@@ -1,11 +1,13 @@
 import { assert, hasCode, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
+import type { Greeting } from '@azimuth/proto';
 
 import { DEFAULT_RAFT_CONFIG } from '../core/config';
 import type { RaftConfig } from '../core/config';
 import { configurationOf } from '../core/configuration-entry';
 import type { ConfigurationRecord, Message, NodeId } from '../core/message';
 import { RaftNode } from '../core/raft-node';
+import type { VoteFloor } from '../core/vote-floor';
 import type { VolumeReserve } from '../disk/volume-reserve';
 import type { GroupWrite, LogStorage } from '../log/log-storage';
 import { Wal } from '../log/wal';
@@ -194,6 +196,15 @@ export class MetadataDriver implements TransportReceiver {
     await markForRebuild(disk, name);
     const reason = 'the replica differs from its peers';
     this.#fail(new StoreError('STATE_CORRUPT', { group: name, reason }));
+  }
+
+  /** The ends of the logs of all groups. Call this after {@link start}. */
+  logs(): Greeting['logs'] {
+    return Array.from(this.#groups, ([group, { node }]) => ({ group, ...node.logEnds() }));
+  }
+
+  setVoteFloor(group: string, floor: VoteFloor): void {
+    this.#groups.get(group)?.node.setVoteFloor(floor);
   }
 
   /** Requests a check of the stored terms and votes. A damaged copy is written again. */

@@ -44,6 +44,16 @@ const ALLOWED: Partial<Record<Role, ReadonlySet<string>>> = {
 /** Gateways verify signatures, workers ask key policies, and operators reseal the secrets. */
 const READS_IDENTITIES: readonly Role[] = ['gateway', 'replication', 'admin'];
 
+/** The requests that only some roles may send. */
+const CALLERS: Partial<Record<SessionRequest['kind'], readonly Role[]>> = {
+  lead: ['metadata'],
+  members: ['metadata'],
+  // A greeting can stop a node.
+  greet: ['metadata', 'admin'],
+  intent: ['admin'],
+  skip: ['admin'],
+};
+
 /**
  * Checks whether the peer may send this request. A storage node may act only for the node that its
  * certificate names.
@@ -51,13 +61,12 @@ const READS_IDENTITIES: readonly Role[] = ['gateway', 'replication', 'admin'];
  * @throws StoreError PERMISSION_DENIED
  */
 export function checkAccess(request: SessionRequest, peer: PeerIdentity): void {
+  if (CALLERS[request.kind]?.includes(peer.role) === false) {
+    throw new StoreError('PERMISSION_DENIED', { request: request.kind, role: peer.role });
+  }
   if (request.kind === 'heartbeat') {
     const isSelf = peer.role === 'storage' && request.heartbeat.nodeId === peer.nodeId;
     if (!isSelf) throw new StoreError('PERMISSION_DENIED', { request: 'heartbeat' });
-  } else if (request.kind === 'lead' || request.kind === 'members') {
-    requireRole(request.kind, 'metadata', peer);
-  } else if (request.kind === 'intent' || request.kind === 'skip') {
-    requireRole(request.kind, 'admin', peer);
   } else if (request.kind === 'propose') {
     checkCommandAccess(request.command.name, request.command.args, peer);
     checkScope(request.command, peer);
@@ -87,10 +96,6 @@ function checkScope({ name: command, args }: Command, { role, nodeId }: PeerIden
   // The only document of a worker is its report of its root keys.
   if ((args as { name?: unknown } | undefined)?.name !== `root-key-report/${role}/${nodeId}`)
     throw new StoreError('PERMISSION_DENIED', { command, role });
-}
-
-function requireRole(request: string, role: Role, peer: PeerIdentity): void {
-  if (peer.role !== role) throw new StoreError('PERMISSION_DENIED', { request, role: peer.role });
 }
 
 function checkCommandAccess(name: string, args: unknown, peer: PeerIdentity): void {

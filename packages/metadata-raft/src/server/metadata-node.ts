@@ -1,44 +1,43 @@
 import { join } from 'node:path';
 
-import { createMetadataClient } from '@azimuth/clients';
+import { createMetadataClient, NO_HISTORY } from '@azimuth/clients';
 import type { LocalAccess, MetadataAdministration } from '@azimuth/clients';
-import { UnsettledStarts } from '@azimuth/common';
+import { required, UnsettledStarts } from '@azimuth/common';
 import type { Clock, FaultSource, Logger, MetadataPeer, Random, StoreError } from '@azimuth/common';
 import type { ClusterSettings } from '@azimuth/placement';
-import { metadataService } from '@azimuth/proto';
-import type { MetadataNodeEntry, VolumeStatus } from '@azimuth/proto';
+import { encodeRecord, metadataService } from '@azimuth/proto';
+import type { Greeting, MetadataNodeEntry, VolumeStatus } from '@azimuth/proto';
 import {
   dialedAddress,
   peerOf,
+  prefaceOf,
   probePort,
   serveSession,
-  SessionClient,
   startRpcServer,
 } from '@azimuth/rpc';
 import type { Registration, RpcServer, TlsMaterial } from '@azimuth/rpc';
 
 import { MetadataDriver } from '../driver/metadata-driver';
 import type { Finding } from '../driver/state-machine';
-import type { LogDisk } from '../disk/log-disk';
 import type { VolumeReserve } from '../disk/volume-reserve';
 import type { CommandSet, GroupStateMachine } from '../state-machine/group-state-machine';
 import { IndexCommandSet } from '../state-machine/index-commands';
 import { RootCommandSet } from '../state-machine/root-commands';
 import { createRpcTransport } from '../transport/rpc-transport';
-import type { RaftPeer, RpcTransport } from '../transport/rpc-transport';
+import type { PeerGate, RpcTransport } from '../transport/rpc-transport';
 import { markStateClosed, takeStateClosed } from './closed-state';
 import { Controller } from './controller';
 import type { FindingsLog } from './findings-log';
 import { GroupEndpoint } from './group-endpoint';
+import { HistoryGuard } from './history-guard';
+import { decodeWith, greetingSchema, historySchema } from './history-schema';
 import { IntegrityGuard } from './integrity-guard';
-import { waitUntilHeldByOthers } from './log-holders';
-import type { LogTail } from './log-holders';
-import { meaningOfEmptyLog } from './lost-log';
 import { MajorityClock } from './majority-clock';
 import { MembershipReconciler } from './membership-reconciler';
 import { NodeMonitor } from './node-monitor';
-import { markStatesDamaged, openMachine, openNodeDisk } from './node-storage';
+import { keepCopyOfReplica, markStatesDamaged, openMachine, openNodeDisk } from './node-storage';
 import { PeerBook } from './peer-book';
+import { askHolders, askPeers, PeerGreeter } from './peer-questions';
 import { NodeRegistration } from './node-registration';
 import { SessionService } from './session-service';
 import type { SessionServiceOptions } from './session-service';
@@ -47,8 +46,6 @@ import type { SessionServiceOptions } from './session-service';
 const STEADY_MS = 1_000;
 /** How long a suspected storage node has to answer a probe. */
 const PROBE_MS = 200;
-/** Enough time for the others to elect a leader without this node and to catch up with its log. */
-const HOLDERS_TIMEOUT_MS = 10_000;
 
 export interface MetadataNodeOptions {
   readonly nodeId: string;
@@ -106,6 +103,7 @@ export class MetadataNode {
   readonly #controller: Controller;
   readonly #time: MajorityClock;
   readonly guard: IntegrityGuard;
+  readonly #history: HistoryGuard;
   readonly #reconciler: MembershipReconciler;
   readonly #registration: NodeRegistration;
   readonly #options: MetadataNodeOptions;
@@ -141,6 +139,7 @@ export class MetadataNode {
     this.indexes = new Map(
       [...machines.indexes].map(([name, machine]) => [name, endpoint(name, machine)]),
     );
+    this.#history = this.#openHistory();
     this.#reconciler = new MembershipReconciler({
       root: this.root,
       client,
@@ -184,6 +183,22 @@ export class MetadataNode {
     });
   }
 
+  #openHistory(): HistoryGuard {
+    const options = this.#options;
+    const { nodes } = options.local;
+    const { book } = this.#network;
+    return new HistoryGuard({
+      ...options,
+      root: this.root,
+      driver: this.#driver,
+      seen: nodes.seen,
+      // An old copy may have forgotten nodes that the settings name.
+      greeter: new PeerGreeter(options, () => [...options.peers, ...book.peers]),
+      onPeer: (greeting) => this.#learnPeers(greeting),
+      onStale: (staleness) => nodes.onStale(staleness),
+    });
+  }
+
   #openService(monitor: NodeMonitor, control: SessionServiceOptions['control']): SessionService {
     const { nodeId, zone, clock, logger, findings, reserve } = this.#options;
     return new SessionService({
@@ -199,6 +214,7 @@ export class MetadataNode {
       volume: () => reserve.status(),
       onIntent: (request) => this.#reconciler.onIntent(request),
       onSkip: (endpoint, entry) => this.guard.skipEntry(endpoint, entry),
+      onGreet: (request) => this.#history.answer(request),
       onCorrupt: (group, error) => this.#rebuild(group, error),
     });
   }
@@ -240,10 +256,11 @@ export class MetadataNode {
       indexes.set(name, machine);
     }
     const book = new PeerBook(dataDirectory, options.peers);
-    const transport = createRpcTransport({ ...options, peers: book.peers });
+    let node: MetadataNode | null = null;
+    const gate = gateOf(() => required(node, 'node').#history);
+    const transport = createRpcTransport({ ...options, gate, peers: book.peers });
     const client = createMetadataClient({ ...options, peers: book.peers });
     const disk = await openNodeDisk(join(dataDirectory, 'log'), options);
-    let node: MetadataNode | null = null;
     const driver = new MetadataDriver({
       nodeId: options.nodeId,
       voters: options.peers.map(({ nodeId }) => nodeId),
@@ -257,6 +274,7 @@ export class MetadataNode {
       random,
       logger,
       isHeldByOthers: (group, tail) => askHolders(options, book.peers, group, tail),
+      beforeForget: () => keepCopyOfReplica(options),
       onFinding: (finding) => options.findings.add(finding),
       volume: options.reserve,
       silenceMs: options.peerSilenceMs,
@@ -274,11 +292,14 @@ export class MetadataNode {
 
   async #serve(): Promise<void> {
     const { nodeId, zone, host, listenHost, rpcPort, local } = this.#options;
+    this.#history.holdVotes();
     this.#server = await startRpcServer({ ...this.#options, host: listenHost, port: rpcPort }, [
       this.#serviceRegistration(),
       this.#network.transport.registration,
     ]);
-    local.nodes.metadata.set(nodeId, (body, peer) => this.service.handle(body, peer));
+    const admit = this.#history.admission();
+    local.nodes.metadata.set(nodeId, (body, peer) => this.service.handle(body, peer, admit));
+    this.#history.start();
     this.#driver.seekLeaders();
     this.#time.start();
     this.#controller.start();
@@ -304,6 +325,7 @@ export class MetadataNode {
 
   /** True while every group knows a leader. */
   get isReady(): boolean {
+    if (this.#history.isFenced) return false;
     return this.#driver.isRunning && this.endpoints().every(({ group }) => group.leader() !== null);
   }
 
@@ -332,6 +354,7 @@ export class MetadataNode {
     this.#options.local.nodes.metadata.delete(this.#options.nodeId);
     this.#time.close();
     this.#registration.close();
+    await this.#history.close();
     await this.#reconciler.close();
     await this.#controller.close();
     await this.guard.close();
@@ -390,6 +413,16 @@ export class MetadataNode {
     });
   }
 
+  /** A node that missed a change of members may know none of the leaders. It learns them here. */
+  #learnPeers({ members, mapVersion }: Greeting): void {
+    const { book, transport } = this.#network;
+    const isNews = members.some(({ nodeId }) => !book.peers.some((peer) => peer.nodeId === nodeId));
+    if (this.#isClosed || !isNews || mapVersion <= this.root.commands.state.counters.mapVersion) {
+      return;
+    }
+    if (book.follow(members, mapVersion, true)) transport.setPeers(book.peers);
+  }
+
   #serviceRegistration(): Registration {
     const { logger } = this.#options;
     return {
@@ -403,66 +436,31 @@ export class MetadataNode {
             if (peer.role === 'storage') this.#controller.suspect(peer.nodeId);
           };
           call.once('end', end).once('cancelled', end);
-          serveSession(call, (body) => this.service.handle(body, peer), { logger });
+          const preface = prefaceOf(call);
+          let admit: (() => void) | undefined;
+          // A malformed preface refuses each request, and does not end the process.
+          const check = (): void => {
+            admit ??= this.#history.admission(
+              preface === null ? NO_HISTORY : decodeWith(historySchema, preface),
+            );
+            admit();
+          };
+          serveSession(call, (body) => this.service.handle(body, peer, check), { logger });
         },
       },
     };
   }
 }
 
+function gateOf(history: () => HistoryGuard): PeerGate {
+  return {
+    greeting: () => encodeRecord(history().greeting()),
+    hear: (nodeId, bytes) => history().hear({ ...decodeWith(greetingSchema, bytes), nodeId }),
+    trusts: (nodeId) => history().trusts(nodeId),
+  };
+}
+
 /** The entry of a member in a cluster that has no record of its metadata nodes yet. */
 function founderOf({ nodeId, zone, host, port }: MetadataPeer): MetadataNodeEntry {
   return { nodeId, zone, host, port, incarnation: null, state: 'voter', mayLead: true };
-}
-
-/** Decides what an empty log means, from the setting and from the answers of the other nodes. */
-async function askPeers(
-  options: MetadataNodeOptions,
-  disk: LogDisk,
-): Promise<MetadataNodeOptions['whenEmpty']> {
-  const { logger, nodeId, whenEmpty } = options;
-  const sessions = openPeerSessions(options, options.peers);
-  try {
-    const meaning = await meaningOfEmptyLog({ nodeId, whenEmpty }, disk, sessions);
-    if (meaning !== whenEmpty) {
-      logger.warn({}, 'Raft log is missing; not voting until it is restored from peers');
-    }
-    return meaning;
-  } finally {
-    for (const session of sessions) session.close();
-  }
-}
-
-/** Asks whether the other nodes have the entries that the rebuild of a replica would drop. */
-async function askHolders(
-  options: MetadataNodeOptions,
-  peers: readonly RaftPeer[],
-  group: string,
-  tail: LogTail,
-): Promise<boolean> {
-  const { nodeId: self, clock } = options;
-  const sessions = openPeerSessions(options, peers);
-  try {
-    const timeoutMs = HOLDERS_TIMEOUT_MS;
-    return await waitUntilHeldByOthers({ self, group, tail }, sessions, { clock, timeoutMs });
-  } finally {
-    for (const session of sessions) session.close();
-  }
-}
-
-/** Opens sessions to all `peers` except this node. */
-function openPeerSessions(
-  options: MetadataNodeOptions,
-  peers: readonly RaftPeer[],
-): SessionClient[] {
-  const { tls, clusterId, clock, random, nodeId } = options;
-  return peers
-    .filter((peer) => peer.nodeId !== nodeId)
-    .map(({ host, port, nodeId: expectedNodeId }) => {
-      const expectedRole = 'metadata';
-      return new SessionClient(
-        { host, port, tls, clusterId, expectedRole, expectedNodeId },
-        { clock, random },
-      );
-    });
 }

@@ -1,5 +1,7 @@
-import { join } from 'node:path';
+import { copyFileSync, linkSync, mkdirSync, readdirSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
 
+import { makeSetAside } from '@azimuth/common';
 import type { Clock, FaultSource, Logger } from '@azimuth/common';
 import type { ClusterSettings } from '@azimuth/placement';
 
@@ -7,6 +9,7 @@ import { faultyLogDisk } from '../disk/faulty-log-disk';
 import { openFileLogDisk } from '../disk/file-log-disk';
 import type { LogDisk } from '../disk/log-disk';
 import type { VolumeReserve } from '../disk/volume-reserve';
+import { STATE_FILE_NAME } from '../log/state-storage';
 import { GroupStateMachine } from '../state-machine/group-state-machine';
 import type { CommandSet, CommandSetFactory } from '../state-machine/group-state-machine';
 import { markStoreDamaged, LevelKeyValueStore } from '../state-machine/level-key-value-store';
@@ -48,6 +51,25 @@ export function markStatesDamaged({ dataDirectory, settings, logger }: NodeStora
   for (let group = 0; group < settings.indexGroups; group += 1) {
     markStoreDamaged(stateDirectory(dataDirectory, `index-${group}`));
   }
+}
+
+/**
+ * Sets aside the log, the snapshots and the values before a replica is rebuilt from its peers. The
+ * peers may be the ones that are wrong. Hard links make this fast at any size.
+ */
+export function keepCopyOfReplica({ dataDirectory, clock, logger }: NodeStorageOptions): void {
+  const folder = makeSetAside(dataDirectory, clock.wallMs());
+  const files = ['log', 'values'].flatMap((name) =>
+    readdirSync(join(dataDirectory, name), { recursive: true, withFileTypes: true }),
+  );
+  for (const { parentPath, name } of files.filter((file) => file.isFile())) {
+    const from = join(parentPath, name);
+    const to = join(folder, relative(dataDirectory, from));
+    mkdirSync(dirname(to), { recursive: true });
+    // Only the file with the votes is overwritten in place.
+    (name === STATE_FILE_NAME ? copyFileSync : linkSync)(from, to);
+  }
+  logger.warn({ folder }, 'kept a copy of the replica; delete it when the cluster is healthy');
 }
 
 function stateDirectory(dataDirectory: string, group: string): string {

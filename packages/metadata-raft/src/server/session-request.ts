@@ -3,6 +3,8 @@ import { decodeRecord } from '@azimuth/proto';
 import type { SessionRequest } from '@azimuth/proto';
 import * as z from 'zod';
 
+import { greetingSchema } from './history-schema';
+
 const count = z.number().min(0).max(Number.MAX_SAFE_INTEGER);
 const TEXT_LENGTH_MAX = 256;
 const text = z.string().max(TEXT_LENGTH_MAX);
@@ -59,6 +61,7 @@ const requestSchema = z.discriminatedUnion('kind', [
   }),
   z.object({ kind: z.literal('status') }),
   z.object({ kind: z.literal('leaders') }),
+  z.object({ kind: z.literal('greet'), clusterId: text, greeting: greetingSchema.nullable() }),
   z.object({ kind: z.literal('lead'), group: text, target: text }),
   z.object({
     kind: z.literal('members'),

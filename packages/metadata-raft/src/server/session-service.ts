@@ -3,7 +3,9 @@ import type { Clock, Logger } from '@azimuth/common';
 import { decodeRecord, encodeRecord } from '@azimuth/proto';
 import type {
   BlobWitness,
+  Greeting,
   HeartbeatResult,
+  History,
   IndexQueryName,
   MetadataIntentResult,
   GroupLeader,
@@ -71,6 +73,9 @@ const RANGE_QUERIES: ReadonlySet<string> = new Set<IndexQueryName>([
   'ListDueRestores',
 ]);
 
+/** Requests about the node itself. It answers them whatever its history is. */
+const DIAGNOSES: ReadonlySet<SessionRequest['kind']> = new Set(['greet', 'status']);
+
 type RequestOf<Kind extends SessionRequest['kind']> = Extract<SessionRequest, { kind: Kind }>;
 
 export interface SessionServiceOptions {
@@ -89,6 +94,7 @@ export interface SessionServiceOptions {
   readonly onIntent: (request: RequestOf<'intent'>) => Promise<MetadataIntentResult>;
   /** Handles an operator's request to skip an entry, on the leader of its group. */
   readonly onSkip: IntegrityGuard['skipEntry'];
+  readonly onGreet: (request: RequestOf<'greet'>) => Greeting;
   /** Called when a read found a corrupt record. The replica cannot be used any more. */
   readonly onCorrupt: (group: string, error: StoreError) => void;
 }
@@ -116,10 +122,12 @@ export class SessionService {
     return { requests: this.#requests, watches: this.#watches };
   }
 
-  async handle(body: Buffer, peer: PeerIdentity): Promise<Buffer> {
+  /** @param admit throws when this node must not serve the session of `peer` now. */
+  async handle(body: Buffer, peer: PeerIdentity, admit?: () => void): Promise<Buffer> {
     try {
       const request = decodeRequest(body);
       checkAccess(request, peer);
+      if (!DIAGNOSES.has(request.kind)) admit?.();
       // Watches wait most of their time, so they have their own limit.
       if (request.kind === 'watch') return encodeAnswer(await this.#watchBounded(request, peer));
       if (this.#requests >= REQUESTS_MAX) throw new StoreError('OVERLOADED');
@@ -156,6 +164,8 @@ export class SessionService {
         return encodeAnswer(this.status());
       case 'leaders':
         return encodeAnswer(this.#leaders());
+      case 'greet':
+        return encodeAnswer(this.#options.onGreet(request));
       case 'lead':
         await this.#endpoint(request.group).group.transferLeadership(request.target);
         return encodeAnswer(null);
@@ -260,7 +270,7 @@ export class SessionService {
     // The object identifies the session, because two processes may share a certificate.
     if (peer.role === 'gateway') this.#watchers.hear(peer, request.since);
     try {
-      return await this.#watch(request);
+      return { ...(await this.#watch(request)), history: this.#historyEnd() };
     } finally {
       this.#watches -= 1;
     }
@@ -328,7 +338,13 @@ export class SessionService {
     return {
       isRegistered: node?.incarnation === heartbeat.incarnation,
       metadataNodes: root.commands.state.metadataNodes(),
+      history: this.#historyEnd(),
     };
+  }
+
+  #historyEnd(): History {
+    const { epochs, index } = this.#options.root.commands.history;
+    return { epochs: epochs.slice(-1), index };
   }
 
   #leaders(): GroupLeader[] {

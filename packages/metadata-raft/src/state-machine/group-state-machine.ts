@@ -53,12 +53,14 @@ export interface CommandSet {
    * @throws StoreError the reason of a refusal, before anything was changed
    */
   execute(command: Command, context: CommandContext): unknown;
+  /** Called for every entry before its command, if it has one. */
+  enter?(entry: CommittedEntry, command: Command | undefined, nowMs: number): void;
   /** Called after a refusal, because the data of the command is not needed any more. */
   abandon(command: Command, context: CommandContext, refusal: StoreError): void;
   /** Removes a bounded number of expired records. */
   evict(nowMs: number): void;
   /** Loads the state that is kept in memory. Called after open, install and reset. */
-  load(): Promise<void>;
+  load(index: number): Promise<void>;
   /** Called when everything up to `index` is written. */
   afterApply(index: number): void;
 }
@@ -247,7 +249,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
           if (isScanDue) this.stateScan.begin();
           this.#nowMs = nowMs;
           index = entry.index;
-          if (index % ENTRIES_PER_CHAIN === 1) this.#beginChain();
+          this.#enter(entry, decoded);
           answers.push(decoded && this.#applyCommand(index, decoded, refusals.get(index)));
         } catch (error) {
           throw hasCode(error, 'STATE_CORRUPT') ? error : new EntryThrew(entry, error);
@@ -379,6 +381,11 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     await this.#store.close();
   }
 
+  #enter(entry: CommittedEntry, decoded: DecodedEntry | null): void {
+    if (entry.index % ENTRIES_PER_CHAIN === 1) this.#beginChain();
+    this.commands.enter?.(entry, decoded?.command, this.#nowMs);
+  }
+
   #noteDigest(index: number): void {
     this.#digests = [...this.#digests, { index, hash: this.#hash() }].slice(-DIGESTS_MAX);
   }
@@ -491,7 +498,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     this.#chainVersion = chainVersion === this.applyVersion ? chainVersion : MIXED_VERSIONS;
     Object.assign(this.#counters, countersOf(counters));
     this.#ledger.reload(openPage);
-    await this.commands.load();
+    await this.commands.load(index);
   }
 }
 

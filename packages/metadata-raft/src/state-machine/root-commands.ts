@@ -13,7 +13,14 @@ import {
   zoneConditionProblem,
 } from '@azimuth/placement';
 import type { ClusterSettings, PlacementGroup, StorageNodeEntry } from '@azimuth/placement';
-import type { BucketRecord, Command, RootCommandName, RootCommands } from '@azimuth/proto';
+import type {
+  BucketRecord,
+  Command,
+  Epoch,
+  History,
+  RootCommandName,
+  RootCommands,
+} from '@azimuth/proto';
 
 import type { CheckedStore } from './checked-store';
 import type { CommandContext } from './command-context';
@@ -22,6 +29,7 @@ import { raiseApplyVersion, setDocument } from './document-commands';
 import type { CommandSet } from './group-state-machine';
 import { changeConfiguration, checkConfigurations, claimOf } from './bucket-configurations';
 import { commitIdentities } from './commit-identities';
+import { epochsAfter } from './epochs';
 import { changeMetadataNodes, registerMetadataNode } from './metadata-nodes';
 import { registerNode } from './register-node';
 import { reportRepair, requestCensus } from './repair-record';
@@ -52,6 +60,8 @@ type Handlers = {
 export class RootCommandSet implements CommandSet {
   readonly state: RootState;
   readonly watchLog = new WatchLog();
+  /** Changes in one step. Old epochs beside the index of a new snapshot would look like a fork. */
+  history: History = { epochs: [], index: 0 };
   readonly #handlers: Handlers = {
     InitializeCluster: (args, context) => this.#initializeCluster(args, context),
     CreateBucket: (args, context) => this.#createBucket(args, context),
@@ -99,6 +109,12 @@ export class RootCommandSet implements CommandSet {
     return this.#handlers[command.name as RootCommandName](command.args as never, context);
   }
 
+  enter(entry: Pick<Epoch, 'term' | 'index'>, command: Command | undefined, nowMs: number): void {
+    const before = this.state.epochs();
+    const after = epochsAfter(before, entry, command, nowMs);
+    if (after !== before) this.state.put('epochs', '', after, entry.index);
+  }
+
   abandon(): void {
     // Root commands refer to no blobs, so there is nothing to abandon.
   }
@@ -107,11 +123,13 @@ export class RootCommandSet implements CommandSet {
     // Only the answers of commands expire in this group, and the ledger removes them.
   }
 
-  load(): Promise<void> {
-    return this.state.load();
+  async load(index: number): Promise<void> {
+    await this.state.load();
+    this.history = { epochs: this.state.epochs(), index };
   }
 
-  afterApply(): void {
+  afterApply(index: number): void {
+    this.history = { epochs: this.state.epochs(), index };
     this.watchLog.wake();
   }
 

@@ -11,6 +11,7 @@ import type {
 import { decodeRecord, encodeRecord } from '@azimuth/proto';
 import type {
   BucketRecord,
+  Epoch,
   IdentityEntry,
   LeaseRecord,
   MetadataNodeEntry,
@@ -46,6 +47,8 @@ interface RootRecords {
   readonly document: DocumentRecord;
   /** One record without a name. */
   readonly region: RegionState;
+  /** One record without a name. */
+  readonly epochs: readonly Epoch[];
 }
 
 export type RootKind = keyof RootRecords;
@@ -66,6 +69,7 @@ const LETTERS: Readonly<Record<RootKind, string>> = {
   walk: 'W',
   document: 'O',
   region: 'R',
+  epochs: 'E',
 };
 const KINDS = Object.keys(LETTERS) as RootKind[];
 /** The kinds of records that tenants can add. */
@@ -75,7 +79,7 @@ const CHARGES: { readonly [Kind in RootKind]?: (record: RootRecords[Kind]) => Ch
   document: documentCharge,
 };
 /** Only its holder uses a lease, and those who need the others have queries. */
-const UNWATCHED: readonly RootKind[] = ['lease', 'repair', 'revision', 'walk'];
+const UNWATCHED: readonly RootKind[] = ['epochs', 'lease', 'repair', 'revision', 'walk'];
 const READ_SIZE = 1_000;
 
 /**
@@ -103,6 +107,7 @@ export class RootState {
     walk: new Map(),
     document: new Map(),
     region: new Map(),
+    epochs: new Map(),
   };
   /** Kinds whose records in memory are not sorted by name yet. */
   readonly #unordered = new Set<RootKind>(KINDS);
@@ -152,6 +157,11 @@ export class RootState {
   /** Sorted by name. */
   metadataNodes(): MetadataNodeEntry[] {
     return [...this.#mirror.metadata.values()].sort((a, b) => (a.nodeId < b.nodeId ? -1 : 1));
+  }
+
+  /** The latest terms of this group, oldest first. */
+  epochs(): readonly Epoch[] {
+    return this.get('epochs', '') ?? [];
   }
 
   settings(): ClusterSettings | null {

@@ -26,6 +26,8 @@ interface Queued {
 
 export interface PeerStreamOptions {
   readonly address: PeerAddress;
+  /** Returns the bytes that open each stream. */
+  readonly greeting: () => Buffer;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -84,6 +86,7 @@ export class PeerStream {
   #flush(): void {
     if (this.#isWriting || this.#isClosed || this.#queue.length === 0) return;
     if (this.#cancelReconnect !== null) return;
+    const opening = this.#stream === null ? { greeting: this.#options.greeting() } : {};
     const stream = (this.#stream ??= this.#open());
     let count = 0;
     let sizeBytes = 0;
@@ -96,7 +99,7 @@ export class PeerStream {
     this.#queueBytes -= sizeBytes;
     this.#isWriting = true;
     const messages = batch.map(({ wire }) => wire);
-    stream.write({ messages }, (error?: Error | null) => {
+    stream.write({ messages, ...opening }, (error?: Error | null) => {
       // The stream's callback handles the failure of a stream.
       if (this.#stream !== stream || (error !== undefined && error !== null)) return;
       this.#failures = 0;

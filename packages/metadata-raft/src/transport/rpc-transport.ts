@@ -14,6 +14,7 @@ import type { RaftTransport, SnapshotTransfer, TransportReceiver } from './trans
 import { decodeMessage } from './wire-message';
 
 type Empty = Record<string, never>;
+type RequireSender = (call: object, opening?: Buffer) => { sender: NodeId; to: TransportReceiver };
 
 export interface RaftPeer {
   readonly nodeId: NodeId;
@@ -21,7 +22,16 @@ export interface RaftPeer {
   readonly port: number;
 }
 
+/** Decides whose messages Raft may see. Each stream begins with a greeting of its sender. */
+export interface PeerGate {
+  greeting(): Buffer;
+  /** @throws StoreError INVALID_ARGUMENT */
+  hear(sender: NodeId, greeting: Buffer): void;
+  trusts(sender: NodeId): boolean;
+}
+
 export interface RpcTransportOptions {
+  readonly gate: PeerGate;
   readonly nodeId: NodeId;
   readonly clusterId: string;
   readonly tls: TlsMaterial;
@@ -44,7 +54,8 @@ export interface RpcTransport extends RaftTransport {
  * may call.
  */
 export function createRpcTransport(options: RpcTransportOptions): RpcTransport {
-  const { clock, random, logger, tls, clusterId } = options;
+  const { clock, random, logger, tls, clusterId, gate } = options;
+  const greeting = (): Buffer => gate.greeting();
   let receiver: TransportReceiver | null = null;
   const streams = new Map<NodeId, PeerStream>();
   const known = new Map<NodeId, RaftPeer>();
@@ -69,16 +80,20 @@ export function createRpcTransport(options: RpcTransportOptions): RpcTransport {
         expectedRole: 'metadata',
         expectedNodeId: nodeId,
       };
-      streams.set(nodeId, new PeerStream({ address, clock, random, logger }));
+      streams.set(nodeId, new PeerStream({ address, greeting, clock, random, logger }));
       known.set(nodeId, peer);
     }
   };
   setPeers(options.peers);
-  const requireSender = (call: object): { sender: NodeId; to: TransportReceiver } => {
+  const requireSender: RequireSender = (call, opening) => {
     const sender = peerOf(call).nodeId;
-    if (!streams.has(sender)) throw new StoreError('PERMISSION_DENIED', { nodeId: sender });
     if (receiver === null)
       throw new StoreError('UNAVAILABLE', { reason: 'the node has not started' });
+    // Also from a stranger: its greeting may show that our list of peers is out of date.
+    if (opening !== undefined) gate.hear(sender, opening);
+    if (!streams.has(sender) || !gate.trusts(sender)) {
+      throw new StoreError('PERMISSION_DENIED', { nodeId: sender });
+    }
     return { sender, to: receiver };
   };
   return {
@@ -102,7 +117,7 @@ export function createRpcTransport(options: RpcTransportOptions): RpcTransport {
 }
 
 function makeRegistration(
-  requireSender: (call: object) => { sender: NodeId; to: TransportReceiver },
+  requireSender: RequireSender,
   onDisconnected: (from: NodeId) => void,
   logger: Logger,
 ): Registration {
@@ -111,9 +126,11 @@ function makeRegistration(
     allow: { Messages: ['metadata'], InstallSnapshot: ['metadata'] },
     implementation: {
       Messages(call: ServerReadableStream<MessageBatch, Empty>, done: sendUnaryData<Empty>): void {
+        let isGreeted = false;
         call.on('data', (batch: MessageBatch) => {
           try {
-            const { sender, to } = requireSender(call);
+            const { sender, to } = requireSender(call, isGreeted ? undefined : batch.greeting);
+            isGreeted = true;
             const messages = batch.messages.map(decodeMessage);
             if (messages.some(({ message }) => message.from !== sender)) {
               throw new StoreError('PERMISSION_DENIED', { nodeId: sender });

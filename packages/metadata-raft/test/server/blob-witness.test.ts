@@ -53,6 +53,9 @@ function serviceOver(machine: IndexMachine, corrupt: string[] = []): SessionServ
   const common = { group: FOLLOWER, clock: systemClock, random: seededRandom(1) };
   const index = new GroupEndpoint({ ...common, name: 'index-0', machine });
   return new SessionService({
+    onGreet: () => {
+      throw new Error('not asked');
+    },
     nodeId: 'm2',
     zone: 'b',
     root: { group: FOLLOWER } as never,

@@ -65,6 +65,9 @@ describe('heartbeats of storage nodes', () => {
     const group = leader(isTermApplied);
     const common = { clock: systemClock, random: seededRandom(1), logger: silentLogger };
     const service = new SessionService({
+      onGreet: () => {
+        throw new Error('not asked');
+      },
       nodeId: 'm1',
       zone: 'a',
       indexes: new Map(),
@@ -94,7 +97,11 @@ describe('heartbeats of storage nodes', () => {
 
   it('a leader that knows all that was committed tells them who the metadata nodes are', async () => {
     const metadataNodes = [entry('m-old')];
-    expect(await beat(true)).toEqual({ isRegistered: true, metadataNodes });
-    expect(await beat(true, 'nobody')).toEqual({ isRegistered: false, metadataNodes });
+    expect(await beat(true)).toMatchObject({
+      isRegistered: true,
+      metadataNodes,
+      history: { index: 8 },
+    });
+    expect(await beat(true, 'nobody')).toMatchObject({ isRegistered: false, metadataNodes });
   });
 });

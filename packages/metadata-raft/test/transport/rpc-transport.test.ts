@@ -53,6 +53,7 @@ describe('raft over mutual TLS', () => {
   const start = async (nodeId: string): Promise<Node> => {
     const tls = await tlsOf(nodeId, 'metadata');
     const transport = createRpcTransport({
+      gate: { greeting: () => Buffer.alloc(0), hear: () => undefined, trusts: () => true },
       nodeId,
       clusterId: CLUSTER,
       tls,

@@ -3,6 +3,7 @@ import type { ErrorDetail } from '@azimuth/common';
 
 import type { BucketRecord } from './bucket-records';
 import type { Command } from './commands';
+import type { Greeting, History } from './history-records';
 import type { IdentityEntry, IdentityKind } from './identity-records';
 import type { GroupMembership, MetadataIntent, MetadataNodeEntry } from './metadata-records';
 import type { VolumeStatus } from './volume-room';
@@ -45,6 +46,8 @@ export type SessionRequest =
   | { readonly kind: 'status' }
   /** Every node answers with a {@link GroupLeader} for each group, as it sees it. */
   | { readonly kind: 'leaders' }
+  /** Every node answers with its own greeting. `clusterId` is the cluster that the caller expects. */
+  | { readonly kind: 'greet'; readonly clusterId: string; readonly greeting: Greeting | null }
   /** From the root leader to the leader of `group`. */
   | { readonly kind: 'lead'; readonly group: string; readonly target: string }
   | {
@@ -118,16 +121,20 @@ export interface HeartbeatResult {
   readonly isRegistered: boolean;
   /** Absent in answers of older nodes, and of a new leader that does not know yet. */
   readonly metadataNodes?: readonly MetadataNodeEntry[];
+  /** The end of the leader's history. */
+  readonly history?: History;
 }
 
 /**
  * The root state for gateways and curators. `full` replaces everything, `delta` contains only
  * changes. `version` is the root log index of this state, confirmed by the leader's quorum.
+ * `history` is the end of the leader's history.
  */
-export type WatchResult =
+export type WatchResult = { readonly history?: History } & (
   | { readonly kind: 'full'; readonly version: number; readonly map: ClusterMapDocument }
   | { readonly kind: 'delta'; readonly version: number; readonly map: ClusterMapDelta }
-  | { readonly kind: 'unchanged'; readonly version: number };
+  | { readonly kind: 'unchanged'; readonly version: number }
+);
 
 /** The encoded form of a cluster map, with arrays instead of maps. */
 export interface ClusterMapDocument {

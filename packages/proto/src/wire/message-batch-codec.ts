@@ -7,6 +7,8 @@ import { ProtobufWriter, WIRE_BYTES, WIRE_VARINT } from './protobuf-writer';
 
 /** Hand-written codec for `azimuth.raft.v1.MessageBatch`, for the same reason as `Frames`. */
 const BATCH_MESSAGES = 1;
+const BATCH_GREETING = 2;
+const NO_GREETING: Buffer = Buffer.alloc(0);
 const MESSAGE_GROUP = 1;
 const MESSAGE_TYPE = 2;
 const MESSAGE_FROM = 3;
@@ -70,14 +72,16 @@ const FLAG_NAME_OF_TAG = new Map(FLAG_FIELDS.map(([field, name]) => [field * 8, 
 
 export function encodeMessageBatch(batch: {
   readonly messages: readonly OutgoingMessage[];
+  readonly greeting?: Buffer;
 }): Buffer {
-  const { messages } = batch;
-  let sizeBytes = 0;
+  const { messages, greeting = NO_GREETING } = batch;
+  let sizeBytes = greeting.length + MESSAGE_OVERHEAD_BYTES;
   for (const { entries = [] } of messages) {
     sizeBytes += MESSAGE_OVERHEAD_BYTES;
     for (const { data } of entries) sizeBytes += data.length + ENTRY_OVERHEAD_BYTES;
   }
   const writer = new ProtobufWriter(sizeBytes);
+  writer.bytes(BATCH_GREETING, greeting);
   for (let position = messages.length - 1; position >= 0; position -= 1) {
     const before = writer.sizeBytes;
     writeMessage(writer, messages[position] as OutgoingMessage);
@@ -110,12 +114,14 @@ function writeMessage(writer: ProtobufWriter, message: OutgoingMessage): void {
 /** @throws StoreError INVALID_ARGUMENT */
 export function decodeMessageBatch(source: Buffer): MessageBatch {
   const messages: WireMessage[] = [];
+  let greeting = NO_GREETING;
   const reader = new ProtobufReader(source);
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === BATCH_MESSAGES * 8 + WIRE_BYTES) messages.push(decodeMessage(reader.message()));
+    else if (tag === BATCH_GREETING * 8 + WIRE_BYTES) greeting = reader.bytes();
     else reader.skip(tag);
   }
-  return { messages };
+  return { messages, greeting };
 }
 
 function decodeMessage(reader: ProtobufReader): WireMessage {

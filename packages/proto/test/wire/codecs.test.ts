@@ -76,7 +76,10 @@ const someMessage = fc.record(
   },
   { requiredKeys: ['group', 'type'] },
 ) as fc.Arbitrary<OutgoingMessage>;
-const someBatch = fc.record({ messages: fc.array(someMessage, { maxLength: 5 }) });
+const someBatch = fc.record({
+  messages: fc.array(someMessage, { maxLength: 5 }),
+  greeting: fc.uint8Array().map((bytes) => Buffer.from(bytes)),
+});
 
 describe('Frames by hand', () => {
   it('reads what the library writes, and the other way round', () => {

@@ -1,5 +1,5 @@
 import type { Random } from '@azimuth/common';
-import { StoreError } from '@azimuth/common';
+import { SET_ASIDE, StoreError } from '@azimuth/common';
 import type { DiskId } from '@azimuth/placement';
 
 import type { Disk } from './disk';
@@ -24,10 +24,10 @@ const IDENTITY_PATH = 'disk.json';
 const IDENTITY_BYTES_MAX = 4096;
 const OWNER_NOUNS = { clusterId: 'cluster', zone: 'zone', nodeId: 'node' } as const;
 /**
- * Names that a disk without stored data may hold: those of an empty file system, and the draft of
- * an interrupted format.
+ * Names that a disk without stored data may hold: those of an empty file system, the draft of an
+ * interrupted format, and what an operator has set aside.
  */
-const IGNORED_NAMES = new Set([draftOf(IDENTITY_PATH), 'lost+found']);
+const IGNORED_NAMES = new Set([draftOf(IDENTITY_PATH), 'lost+found', SET_ASIDE]);
 
 /**
  * Reads the disk's identity, or formats the disk if it is empty. A disk with content but without a
@@ -41,7 +41,7 @@ export async function openDiskIdentity(
   owner: DiskOwner,
   random: Random,
 ): Promise<DiskIdentity> {
-  const identity = (await readIdentity(disk)) ?? (await format(disk, owner, random));
+  const identity = (await readDiskIdentity(disk)) ?? (await format(disk, owner, random));
   for (const field of ['clusterId', 'zone', 'nodeId'] as const) {
     if (identity[field] !== owner[field]) {
       throw new StoreError('PERMISSION_DENIED', {
@@ -56,7 +56,8 @@ export async function openDiskIdentity(
   return identity;
 }
 
-async function readIdentity(disk: Disk): Promise<DiskIdentity | null> {
+/** Returns null for an empty disk. @throws StoreError STATE_CORRUPT */
+export async function readDiskIdentity(disk: Disk): Promise<DiskIdentity | null> {
   let bytes: Buffer;
   try {
     bytes = await readWhole(disk, IDENTITY_PATH, IDENTITY_BYTES_MAX);

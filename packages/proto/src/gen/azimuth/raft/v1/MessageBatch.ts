@@ -4,8 +4,10 @@ import type { Message as _azimuth_raft_v1_Message, Message__Output as _azimuth_r
 
 export interface MessageBatch {
   'messages'?: (_azimuth_raft_v1_Message)[];
+  'greeting'?: (Buffer | Uint8Array | string);
 }
 
 export interface MessageBatch__Output {
   'messages': (_azimuth_raft_v1_Message__Output)[];
+  'greeting': (Buffer);
 }

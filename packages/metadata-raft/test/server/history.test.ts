@@ -1,0 +1,88 @@
+import type { Epoch, Greeting, History } from '@azimuth/proto';
+
+import { NO_FLOOR } from '../../src/core/vote-floor';
+import { floorOf, hasForgotten, includes, isForked, isStale } from '../../src/server/history';
+import { EPOCHS_MAX, epochsAfter } from '../../src/state-machine/epochs';
+
+/** `a1 b5 9`: epoch a from index 1, b from 5, up to 9. Later letters start later; `_` has no id. */
+function historyOf(text: string): History {
+  const words = text.split(' ');
+  const epochs = words.slice(0, -1).map((word) => {
+    const [id, index] = [word[0]!.replace('_', ''), Number(word.slice(1))];
+    return { term: index, index, id, startedMs: word.charCodeAt(0) };
+  });
+  return { epochs, index: Number(words.at(-1)) };
+}
+
+function nodeOf(text: string, log: Partial<Greeting['logs'][number]> = {}): Greeting {
+  const history = historyOf(text.replace('alone ', ''));
+  const last = { term: 1, index: history.index };
+  const logs = [{ group: 'root', last, committed: last, canLead: true, ...log }];
+  const rest = { host: 'h', port: 1, hasLeader: false, members: [], mapVersion: 0 };
+  return { nodeId: text, history, isAlone: text.startsWith('alone'), logs, ...rest };
+}
+
+it.each([
+  ['a1 b5 9', 'a1 4', 'includes'],
+  ['a1 b5 9', 'b5 9', 'includes'],
+  ['a1 b5 9', 'a1 _5 5', 'includes'],
+  ['a1 b5 9', '0', 'includes'],
+  ['a1 4', 'a1 b5 9', 'is behind'],
+  ['a1 b5 9', 'a1 5', 'has forked from'],
+  ['a1 b5 9', 'a1 c5 9', 'has forked from'],
+  ['a1 b5 900', 'c7 8', 'has forked from'],
+])('history %s and %s: the first %s the second', (first, second, relation) => {
+  const [a, b] = [historyOf(first), historyOf(second)];
+  expect(isForked(a, b)).toBe(isForked(b, a));
+  const other = isForked(a, b) ? 'has forked from' : 'is behind';
+  expect(includes(a, b) ? 'includes' : other).toBe(relation);
+});
+
+it.each([
+  ['the only voter that lacks entries', 'alone a1 4', 'a1 b5 9'],
+  ['the only voter, however long it ran', 'alone a1 b5 c50 d90 900', 'a1 e5 9'],
+  ['the side that left the common epoch first', 'a1 b5 900', 'a1 9'],
+  ['that side also when its clock is behind', 'a1 b5 900', 'a1 c7 9'],
+  ['the side that started later from the same entry', 'a1 c5 900', 'a1 b5 9'],
+])('stale is %s, and never the other one', (_, copy, original) => {
+  expect(isStale(nodeOf(copy), nodeOf(original))).toBe(true);
+  expect(isStale(nodeOf(original), nodeOf(copy))).toBe(false);
+});
+
+it('a voter that only lags is not stale, nor the only voter that still replays its log', () => {
+  expect(isStale(nodeOf('a1 4'), nodeOf('a1 b5 9'))).toBe(false);
+  const replaying = nodeOf('alone a1 4', { last: { term: 1, index: 9 } });
+  expect(isStale(replaying, nodeOf('a1 9'))).toBe(false);
+});
+
+it('a node has forgotten what a peer remembers of it, or what only its disks have seen', () => {
+  const [own, nothing] = [nodeOf('a1 4'), historyOf('0')];
+  const peerWith = (index: number): Greeting => {
+    const peer = nodeOf('a1 9');
+    return { ...peer, history: { ...peer.history, peers: [[own.nodeId, index]] } };
+  };
+  expect(hasForgotten(own, nothing, [peerWith(4)])).toBe(false);
+  expect(hasForgotten(own, nothing, [peerWith(5)])).toBe(true);
+  expect(hasForgotten(own, historyOf('a1 9'), [peerWith(4)])).toBe(false);
+  expect(hasForgotten(own, historyOf('a1 10'), [peerWith(4)])).toBe(true);
+});
+
+it('committed entries bind a vote for good, and others while their holder can lead', () => {
+  const committed = { term: 1, index: 7 };
+  const heard = floorOf('root', NO_FLOOR, [nodeOf('a1 9', { committed }), nodeOf('a1 3')]);
+  expect(heard).toEqual({ committed, floor: { term: 1, index: 9 } });
+  expect(floorOf('root', heard.committed, []).floor).toEqual(committed);
+  const damaged = nodeOf('a1 9', { committed, canLead: false });
+  expect(floorOf('root', NO_FLOOR, [damaged]).floor).toEqual(committed);
+});
+
+it('an epoch begins with its term, takes its id from the first command, and is kept for long', () => {
+  let epochs: readonly Epoch[] = epochsAfter([], { term: 2, index: 5 }, undefined, 10);
+  epochs = epochsAfter(epochs, { term: 2, index: 6 }, { commandId: 'first' }, 20);
+  expect(epochs).toEqual([{ term: 2, index: 5, id: 'first', startedMs: 20 }]);
+  expect(epochsAfter(epochs, { term: 2, index: 7 }, { commandId: 'next' }, 30)).toBe(epochs);
+  for (let term = 3; term < 400; term += 1) {
+    epochs = epochsAfter(epochs, { term, index: 10 * term }, undefined, 0);
+  }
+  expect(epochs).toHaveLength(EPOCHS_MAX);
+});

@@ -1,0 +1,55 @@
+/** The directory with this server's replica of the metadata. It may be a mount point. */
+import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { makeSetAside, parseConfig, SET_ASIDE, syncDirectory, writeDurably } from '@azimuth/common';
+import * as z from 'zod';
+
+const OWNER_FILE = 'owner.json';
+/** `reserve` only holds free space. */
+const NO_DATA = new Set([SET_ASIDE, 'lost+found', 'reserve']);
+const ownerSchema = z.object({ clusterId: z.string(), metadataId: z.string() });
+
+/** A replica carries its id, so that the id returns with the directory after a missing mount. */
+type ReplicaOwner = Readonly<z.infer<typeof ownerSchema>>;
+
+export function metadataDirectory(data: string): string {
+  return join(data, 'metadata');
+}
+
+export function hasLog(data: string): boolean {
+  return contentsOf(join(metadataDirectory(data), 'log')).length > 0;
+}
+
+/** Returns null without a replica. @throws StoreError INVALID_ARGUMENT for a log without owner */
+export function readReplicaOwner(data: string): ReplicaOwner | null {
+  const file = join(metadataDirectory(data), OWNER_FILE);
+  return hasLog(data) ? parseConfig(ownerSchema, { file }) : null;
+}
+
+/** Prepares the directory for a new replica. */
+export function claimDirectory(data: string, owner: ReplicaOwner, nowMs: number): void {
+  const directory = metadataDirectory(data);
+  // A crash may have interrupted `setAside`.
+  if (existsSync(join(directory, 'values'))) setAside(directory, nowMs);
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  writeDurably(join(directory, OWNER_FILE), JSON.stringify(owner));
+}
+
+/** Empties a directory without deleting anything. Returns the new place of its files, if any. */
+export function setAside(directory: string, nowMs: number): string | null {
+  // A replica ends with its log, so that a crash cannot leave a log without its values.
+  const names = contentsOf(directory).sort((a, b) => Number(b === 'log') - Number(a === 'log'));
+  if (names.length === 0) return null;
+  const folder = makeSetAside(directory, nowMs);
+  for (const name of names) {
+    renameSync(join(directory, name), join(folder, name));
+    for (const each of [folder, directory]) syncDirectory(each);
+  }
+  return folder;
+}
+
+function contentsOf(directory: string): string[] {
+  const names = existsSync(directory) ? readdirSync(directory) : [];
+  return names.filter((name) => !NO_DATA.has(name));
+}

@@ -1,0 +1,66 @@
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+
+import { StoreError } from '@azimuth/common';
+import type { DiskIdentity } from '@azimuth/storage-node';
+
+import type { ServerConfig } from './server-config';
+import { LOST_MARK, readState, refuseMissing } from './server-state';
+import type { ServerState } from './server-state';
+
+export type FoundDisk = DiskIdentity & { readonly path: string };
+
+export function diskPaths({ data, disks, roles }: ServerConfig): readonly string[] {
+  if (!roles.includes('storage')) return [];
+  return disks.length > 0 ? disks : [join(data, 'disk')];
+}
+
+/** Reads the identities of the disks that are not empty. @throws StoreError STATE_CORRUPT */
+export async function findDisks(paths: readonly string[]): Promise<FoundDisk[]> {
+  const found: FoundDisk[] = [];
+  for (const path of paths.filter((each) => existsSync(each))) {
+    const { FileDisk, readDiskIdentity } = await import('@azimuth/storage-node');
+    const identity = await readDiskIdentity(new FileDisk(path)).catch((error: unknown) => {
+      if (!(error instanceof StoreError)) throw error;
+      throw new StoreError(error.code, { ...error.detail, path }, error);
+    });
+    if (identity !== null) found.push({ ...identity, path: resolve(path) });
+  }
+  return found;
+}
+
+/**
+ * A disk with an identity shows that the data directory once had a server.
+ *
+ * @throws StoreError INVALID_ARGUMENT when that directory is empty and was not declared lost
+ */
+export function requireDataDirectory(data: string, [disk]: readonly FoundDisk[]): void {
+  if (disk === undefined || readState(data) !== null || existsSync(join(data, LOST_MARK))) return;
+  const reason = `${data} has no server.json, but ${disk.path} is a disk of the server ${disk.nodeId}`;
+  refuseMissing(data, data, reason);
+}
+
+/**
+ * Checks that the server has all its disks and no others. A disk is
+ * known by its id, so the disks of one server may change places. Pure.
+ *
+ * @throws StoreError INVALID_ARGUMENT with the directory
+ */
+export function requireOwnDisks(
+  { data, join: servers }: Pick<ServerConfig, 'data' | 'join'>,
+  kept: Pick<ServerState, 'name' | 'cluster' | 'disks'>,
+  found: readonly FoundDisk[],
+): void {
+  for (const { path, clusterId, nodeId } of found) {
+    const owner = `the server ${nodeId} of the cluster ${clusterId}`;
+    const isOwn = kept.cluster === null ? servers.length > 0 : kept.cluster.clusterId === clusterId;
+    if (isOwn && kept.name === nodeId) continue;
+    throw new StoreError('INVALID_ARGUMENT', {
+      reason: `the disk ${path} belongs to ${owner}`,
+      hint: 'check the mounts and --disks; to be that server again, give its --name and --join',
+    });
+  }
+  const missing = kept.disks.find(({ diskId }) => !found.some((disk) => disk.diskId === diskId));
+  if (missing === undefined) return;
+  refuseMissing(data, missing.path, `the disk ${missing.diskId} is missing from ${missing.path}`);
+}

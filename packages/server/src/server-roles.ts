@@ -1,0 +1,149 @@
+import { once } from 'node:events';
+
+import { createMetadataClient, LocalNodes } from '@azimuth/clients';
+import type { Staleness } from '@azimuth/clients';
+import { StoreError } from '@azimuth/common';
+import type { Greeting } from '@azimuth/proto';
+import type { TlsMaterial } from '@azimuth/rpc';
+
+import { peerOf } from './first-step';
+import { HistoryFiles } from './history-files';
+import { giveUpReplica, keepSeat, startReplica } from './metadata-seat';
+import { hasLog } from './replica-directory';
+import { ROLES } from './roles';
+import { ensureCertificates, identityOf, tlsOfRole } from './server-certificates';
+import { ServerContacts } from './server-contacts';
+import type { ServerContext } from './server-context';
+import { diskPaths, findDisks } from './server-disks';
+import { startNode } from './start-node';
+
+/** Servers that miss this one call it within this time. */
+const LISTEN_MS = 1_200;
+const REJOIN_TIMEOUT_MS = 5_000;
+const REJOIN_PAUSE_MS = 500;
+
+/** Runs the roles of a server that has a cluster, and starts them anew when the server must. */
+export class ServerRoles {
+  readonly #context: ServerContext;
+  readonly #tls: TlsMaterial;
+  readonly #contacts: ServerContacts;
+  readonly #histories: HistoryFiles;
+  /** Aborts when the running roles must stop. */
+  #run = new AbortController();
+  #staleness: Staleness | null = null;
+
+  /** The server must have its certificates. */
+  constructor(context: ServerContext) {
+    const { config, keys, nodes } = context;
+    this.#context = context;
+    this.#tls = tlsOfRole(config.data, keys, 'admin');
+    this.#contacts = new ServerContacts(context, this.#tls);
+    this.#histories = new HistoryFiles(context, diskPaths(config));
+    nodes.local.onStale = (staleness) => {
+      this.#staleness = staleness;
+      this.#run.abort();
+    };
+  }
+
+  /**
+   * @param isNewSecret true when no other server can have the secret of this one
+   * @throws StoreError ALREADY_EXISTS beside a twin, and the errors of the roles
+   */
+  async start(isNewSecret = false): Promise<void> {
+    const context = this.#context;
+    const { config, state, nodes, clock } = context;
+    const { signal } = this.#run;
+    await this.#contacts.requireNoTwin();
+    state.change({ address: { host: config.host, port: config.port } });
+    if (hasLog(config.data) || state.current.seat === 'founding') await startReplica(context);
+    // A server that believes to be alone elects itself. If it is an old copy or has been wiped, it
+    // should learn that before it acknowledges a write or deletes a shard.
+    const isAlone = state.current.hasReplica && state.cluster.metadataPeers.length === 1;
+    const listened = clock.sleep(isAlone && !isNewSecret ? LISTEN_MS : 0, signal).catch(() => null);
+    for (const role of ROLES.filter((each) => each !== 'metadata' && config.roles.includes(each))) {
+      if (role !== 'storage') await listened;
+      if (signal.aborted) return;
+      await startNode(context, role);
+      if (role !== 'storage') continue;
+      const disks = await findDisks(diskPaths(config));
+      state.change({ disks: disks.map(({ path, diskId }) => ({ path, diskId })) });
+    }
+    await listened;
+    if (!signal.aborted) nodes.waitsFor = null;
+  }
+
+  /** Resolves when `stopped` has aborted. Rejects when the roles cannot start again. */
+  async supervise(stopped: AbortSignal): Promise<void> {
+    const context = this.#context;
+    const { nodes } = context;
+    const isStopped = (): boolean => stopped.aborted;
+    for (;;) {
+      const signal = AbortSignal.any([stopped, this.#run.signal]);
+      await Promise.all([
+        keepSeat(context, this.#contacts.down, signal),
+        this.#contacts.watch(signal, () => this.#run.abort()),
+        this.#histories.keep(signal),
+      ]);
+      if (isStopped()) return;
+      await nodes.close();
+      if (this.#staleness !== null) await this.#recover(this.#staleness, stopped);
+      if (isStopped()) return;
+      [this.#run, this.#staleness] = [new AbortController(), null];
+      nodes.waitsFor = 'its start';
+      this.#contacts.recordMoves();
+      await ensureCertificates(context);
+      await this.start();
+    }
+  }
+
+  /** Resolves when the server may start again, or when `stopped` has aborted. */
+  async #recover({ reason, newer }: Staleness, stopped: AbortSignal): Promise<void> {
+    const { config, nodes, clock, logger } = this.#context;
+    if (newer === null) {
+      const hint =
+        `if ${config.data} is a missing mount, mount it; if it was wiped, stop the server, run ` +
+        `\`azimuth server declare-lost ${config.data} --data ${config.data}\`, and start with the cluster secret and --join`;
+      logger.error({ reason, hint }, 'this server has founded a second cluster');
+      nodes.waitsFor = `an operator: ${reason}`;
+      if (!stopped.aborted) await once(stopped, 'abort');
+      return;
+    }
+    nodes.waitsFor = `a quorum of the servers with the newer metadata: ${reason}`;
+    for (let round = 0; !stopped.aborted && !(await this.#rejoin(newer, stopped)); round += 1) {
+      const hint = 'see "An old copy of a server" in docs/operations/server.md';
+      if (round === 0) logger.error({ reason, hint }, 'cannot rejoin: the others have no quorum');
+      await clock.sleep(REJOIN_PAUSE_MS, stopped).catch(() => undefined);
+    }
+  }
+
+  /** Gives up the replica only when the newer history has a quorum without it. */
+  async #rejoin(newer: Greeting, signal: AbortSignal): Promise<boolean> {
+    const context = this.#context;
+    const { state } = context;
+    const strangers = new LocalNodes();
+    strangers.seen.advance(newer.history);
+    const client = createMetadataClient({
+      ...context,
+      clusterId: state.cluster.clusterId,
+      peers: [...newer.members, newer],
+      tls: this.#tls,
+      local: strangers.accessFor('admin', identityOf(state, 'admin')),
+    });
+    try {
+      const request = { since: 0, waitMs: 0, withIdentities: false };
+      const answer = await client.watch(request, { timeoutMs: REJOIN_TIMEOUT_MS, signal });
+      if (answer.kind !== 'full') return false;
+      const metadataPeers = (answer.map.metadataNodes ?? []).map(peerOf);
+      state.change({ cluster: { ...state.cluster, metadataPeers } });
+    } catch (error) {
+      if (error instanceof StoreError) return false;
+      throw error;
+    } finally {
+      await client.close();
+    }
+    // First, so that the replica serves nobody if the server crashes before it is set aside.
+    await this.#histories.replace(strangers.seen.current);
+    giveUpReplica(context, 'none');
+    return true;
+  }
+}

@@ -1,0 +1,24 @@
+import { requireOwnDisks } from '../src/server-disks';
+import type { FoundDisk } from '../src/server-disks';
+
+const cluster = { clusterId: 'ours', region: 'r', indexGroups: 1, metadataPeers: [] };
+const disks = ['1', '2'].map((n) => ({ path: `/m${n}`, diskId: `d${n}` }));
+
+function check(...found: Partial<FoundDisk>[]): void {
+  const own = { clusterId: 'ours', zone: 'a', nodeId: 'me', path: '/m1', diskId: 'd1' };
+  const all = found.map((disk) => ({ ...own, ...disk }));
+  requireOwnDisks({ data: '/data', join: [] }, { name: 'me', cluster, disks }, all);
+}
+
+it('accepts its disks in any order, and a new one', () => {
+  expect(() => check({ diskId: 'd2' }, { path: '/m2' }, { diskId: 'd3' })).not.toThrow();
+});
+
+it.each([
+  ['a missing mount', [], 'd2 is missing from /m2'],
+  ['another disk in its place', [{ path: '/m2', diskId: 'd3' }], 'd2 is missing from /m2'],
+  ['the disk of another server', [{ path: '/m2', nodeId: 'you' }], '/m2 belongs to the server you'],
+  ['the disk of another cluster', [{ path: '/m2', clusterId: 'other' }], 'of the cluster other'],
+])('refuses %s', (_, others, reason) => {
+  expect(() => check({}, ...others)).toThrow(reason);
+});

@@ -1,0 +1,75 @@
+/** Metadata nodes over sockets, of which some are restored from old copies. */
+import { cpSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+
+import type { MetadataAdministration } from '@azimuth/clients';
+
+import { soon } from '../chaos/eventually';
+import { MetadataCluster } from './metadata-nodes';
+
+const [A, B, C] = ['a-metadata-1', 'b-metadata-1', 'c-metadata-1'];
+const SETTINGS = { reserveBytes: 0 };
+const PATIENT = { timeoutMs: 30_000 };
+
+let cluster: MetadataCluster;
+let clients: MetadataAdministration[];
+
+beforeEach(async () => {
+  [cluster, clients] = [new MetadataCluster(), []];
+  await cluster.start();
+}, 30_000);
+afterEach(async () => {
+  for (const client of clients) await client.close();
+  await cluster.stop();
+}, 30_000);
+
+async function connect(): Promise<MetadataAdministration> {
+  clients.push(await cluster.client('admin', 'operator'));
+  return clients.at(-1)!;
+}
+
+async function zonesOf(client: MetadataAdministration, options = PATIENT): Promise<unknown> {
+  const answer = await client.watch({ since: 0, waitMs: 0, withIdentities: false }, options);
+  return answer.kind === 'full' && answer.map.settings.zones;
+}
+
+async function start(...ids: string[]): Promise<void> {
+  const peers = cluster.peers.filter(({ nodeId }) => ids.includes(nodeId));
+  await Promise.all(peers.map((peer) => cluster.startPeer(peer, SETTINGS)));
+}
+
+/** Leaves A as an old copy, B lagging, and C as the only node with the zone `new`. All are down. */
+async function restoreBesideLaggingNode(): Promise<MetadataAdministration> {
+  const [data, copy] = [join(cluster.directory, A, 'data'), join(cluster.directory, 'copy')];
+  const client = await connect();
+  await zonesOf(client);
+  for (const id of [B, A]) await cluster.stopNode(id);
+  cpSync(data, copy, { recursive: true, filter: (path) => !path.endsWith('reserve') });
+  await start(A);
+  await client.root('AddZone', { zone: 'new' }, PATIENT);
+  await zonesOf(client);
+  for (const id of [A, C]) await cluster.stopNode(id);
+  rmSync(data, { recursive: true });
+  cpSync(copy, data, { recursive: true });
+  return client;
+}
+
+it('an old copy and a node that lags elect no leader without the last writes', async () => {
+  await restoreBesideLaggingNode();
+  await start(A, B);
+  await start(C);
+  expect(await zonesOf(await connect())).toContain('new');
+}, 60_000);
+
+it('neither a client nor a node follows a fork, and the fork stops at the first contact', async () => {
+  const witness = await restoreBesideLaggingNode();
+  await start(A, B);
+  const newcomer = await connect();
+  await newcomer.root('AddZone', { zone: 'fork' }, PATIENT);
+  await expect(zonesOf(witness, { timeoutMs: 500 })).rejects.toThrow();
+
+  await start(C);
+  await soon(20_000, () => expect(zonesOf(newcomer, { timeoutMs: 500 })).rejects.toThrow('older'));
+  const statuses = await newcomer.status();
+  expect(statuses.find(({ nodeId }) => nodeId === C)?.groups[0]?.leader).toBeNull();
+}, 90_000);
