@@ -1,0 +1,248 @@
+/** The slips of an operator. Each begins and ends with three running servers. */
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { freePort, runProgram, ServerProcess } from '@azimuth/testkit';
+
+import { ZONES } from './site';
+import type { Site, Zone } from './site';
+
+/** Snapshots from the time when the cluster had one, two and three servers. */
+export interface Snapshots {
+  readonly alone: string;
+  readonly two: string;
+  readonly three: string;
+}
+
+export interface Drill {
+  readonly site: Site;
+  readonly snapshots: Snapshots;
+  /** Reports a random choice. */
+  readonly note: (choice: string) => void;
+}
+
+export const SCENARIOS = new Map<string, (drill: Drill) => Promise<void>>([
+  ['old-first-server', oldFirstServer],
+  ['old-copy-runs-alone', oldCopyRunsAlone],
+  ['old-copy', oldCopy],
+  ['old-copy-and-late-witness', oldCopyAndLateWitness],
+  ['two-old-copies', twoOldCopies],
+  ['two-old-copies-run-alone', twoOldCopiesRunAlone],
+  ['copy-beside-original', copyBesideOriginal],
+  ['missing-mounts', missingMounts],
+  ['foreign-mount', foreignMount],
+  ['declared-lost', declaredLost],
+  ['wiped-first-server', wipedFirstServer],
+  ['new-addresses', newAddresses],
+]);
+
+/** Grows a cluster from one server to three, and takes the snapshots on the way. */
+export async function grow(site: Site): Promise<Snapshots> {
+  await site.readdress();
+  await site.start('a');
+  await site.createBucket('a');
+  await site.write('a');
+  const alone = site.snapshot('a');
+  await site.start('b', ['a']);
+  await site.waitForVoters(2);
+  await site.write('b');
+  const two = site.snapshot('a', 'b');
+  await site.start('c', ['a']);
+  await site.waitUntilProtected();
+  return { alone, two, three: site.snapshot(...ZONES) };
+}
+
+function othersOf(...zones: Zone[]): Zone[] {
+  return ZONES.filter((zone) => !zones.includes(zone));
+}
+
+/**
+ * Stops `zone` after some writes. In two of three cases another server has missed these writes, so
+ * that only the third one still has them. Returns the servers that are stopped.
+ */
+async function stopAfterWrites({ site, note }: Drill, zone: Zone): Promise<Zone[]> {
+  const lagging = site.pick([[], ...othersOf(zone).map((other) => [other])]);
+  note(`lagging: ${lagging.join() || 'none'}`);
+  await site.stop(...lagging);
+  await site.write(zone);
+  await site.stop(zone);
+  return [zone, ...lagging];
+}
+
+async function oldFirstServer(drill: Drill): Promise<void> {
+  const { site, snapshots, note } = drill;
+  const part = site.pick(['all', 'data', 'metadata'] as const);
+  note(part);
+  const stopped = await stopAfterWrites(drill, 'a');
+  site.replace('a', part, snapshots.alone);
+  await startOrDeclare(site, stopped);
+  await site.waitForLog('a', 'set the replica of the metadata aside');
+  assert.ok(existsSync(join(site.path('a', 'metadata'), 'set-aside')));
+}
+
+/** The copy gets a higher term and a longer log than the healthy servers have. */
+async function oldCopyRunsAlone({ site, snapshots }: Drill): Promise<void> {
+  await site.write('a');
+  await site.stop(...ZONES);
+  site.replace('a', 'all', snapshots.alone);
+  for (let starts = 0; starts < 4; starts += 1) {
+    await site.stop('a');
+    await site.start('a');
+    const client = site.client('a');
+    for (let n = 0; n < 50; n += 1) await client.createBucket({ Bucket: `fork-${starts}-${n}` });
+  }
+  await site.startAll(['b', 'c']);
+  await site.waitForLog('a', 'set the replica of the metadata aside');
+}
+
+async function oldCopy(drill: Drill): Promise<void> {
+  const { site, snapshots, note } = drill;
+  const zone = site.pick(ZONES);
+  const part = site.pick(['all', 'data', 'metadata', 'disk'] as const);
+  const time = site.pick(zone === 'c' ? ['three', 'now'] : ['two', 'three', 'now']);
+  note(`${part} of ${zone} from ${time}`);
+  const snapshot = time === 'now' ? site.snapshot(zone) : snapshots[time as keyof Snapshots];
+  const stopped = await stopAfterWrites(drill, zone);
+  site.replace(zone, part, snapshot);
+  await startOrDeclare(site, stopped);
+}
+
+/** The only server with the last writes returns late. The other two must wait for it. */
+async function oldCopyAndLateWitness({ site, note }: Drill): Promise<void> {
+  const zone = site.pick(ZONES);
+  const lagging = site.pick(othersOf(zone));
+  note(`all of ${zone}, lagging: ${lagging}`);
+  const snapshot = site.snapshot(zone);
+  // These starts move the history on, and show it to the server that lags later.
+  for (const each of [zone, lagging]) {
+    await site.stop(each);
+    await site.start(each);
+  }
+  await site.server(lagging).stop('SIGTERM');
+  await site.write(zone);
+  await site.stop(...ZONES);
+  site.replace(zone, 'all', snapshot);
+  const started = site.startAll([zone, lagging]);
+  await site.waitForLog(zone, 'not voting until all voters answer');
+  await Promise.all([started, site.startAll(othersOf(zone, lagging))]);
+}
+
+/** With their disks, two of three servers would take shards with them that nobody else has. */
+async function twoOldCopies({ site, note }: Drill): Promise<void> {
+  const pair = othersOf(site.pick(ZONES));
+  const part = site.pick(['data', 'metadata'] as const);
+  note(`${part} of ${pair.join()}`);
+  const snapshot = site.snapshot(...pair);
+  await site.write(site.pick(ZONES));
+  await site.stop(...pair);
+  for (const zone of pair) site.replace(zone, part, snapshot);
+  await site.startAll(pair);
+}
+
+/** The copies are a majority and accept writes. They stop when the third server returns. */
+async function twoOldCopiesRunAlone({ site }: Drill): Promise<void> {
+  const third = site.pick(ZONES);
+  const pair = othersOf(third);
+  const snapshot = site.snapshot(...pair);
+  await site.stop(third);
+  await site.start(third);
+  await site.write(third);
+  await site.stop(...ZONES);
+  const undo = pair.map((zone) => site.replace(zone, 'all', snapshot));
+  await site.startAll(pair);
+  const returned = site.start(third);
+  for (const zone of pair) await site.waitForLog(zone, 'the others have no quorum');
+  await site.stop(...pair);
+  for (const each of undo) each();
+  await Promise.all([returned, site.startAll(pair)]);
+}
+
+async function copyBesideOriginal({ site }: Drill): Promise<void> {
+  const zone = site.pick(ZONES);
+  const copy = join(site.snapshot(zone), zone);
+  const twin = new ServerProcess(join(copy, 'data'), await freePort(5));
+  await assert.rejects(twin.start(['--disks', join(copy, 'disk')], site.env), /is a copy of it/);
+}
+
+async function missingMounts(drill: Drill): Promise<void> {
+  const { site, note } = drill;
+  const part = site.pick(['data', 'metadata', 'disk'] as const);
+  const first = site.pick(ZONES);
+  const stopped = await stopAfterWrites(drill, first);
+  const pair = [first, site.pick(othersOf(first))];
+  note(`${part} of ${pair.join()}`);
+  await site.stop(...pair);
+  for (const zone of pair) {
+    const undo = site.replace(zone, part, null);
+    const command = `declare-lost ${site.path(zone, part)} `;
+    await assert.rejects(site.start(zone, ZONES), (error) => String(error).includes(command));
+    undo();
+  }
+  await site.startAll([...new Set([...stopped, ...pair])]);
+}
+
+async function foreignMount(drill: Drill): Promise<void> {
+  const { site, snapshots } = drill;
+  const zone = site.pick(ZONES);
+  const stopped = await stopAfterWrites(drill, zone);
+  for (const part of ['metadata', 'disk'] as const) {
+    const undo = site.replace(zone, part, snapshots.three, site.pick(othersOf(zone)));
+    await assert.rejects(site.start(zone), /belongs to the server/);
+    undo();
+  }
+  await site.startAll(stopped);
+}
+
+async function declaredLost(drill: Drill): Promise<void> {
+  const { site, note } = drill;
+  const zone = site.pick(ZONES);
+  const part = site.pick(['data', 'metadata', 'disk'] as const);
+  note(`${part} of ${zone}`);
+  const stopped = await stopAfterWrites(drill, zone);
+  site.replace(zone, part, null);
+  await declareLost(site, zone, site.path(zone, part));
+  await site.startAll(stopped, ZONES);
+}
+
+async function wipedFirstServer(drill: Drill): Promise<void> {
+  const { site, note } = drill;
+  const secret = site.pick([{}, { AZIMUTH_CLUSTER_SECRET: '' }]);
+  note('AZIMUTH_CLUSTER_SECRET' in secret ? 'without the secret' : 'with the secret');
+  const stopped = await stopAfterWrites(drill, 'a');
+  site.replace('a', 'all', null);
+  const founding = site.start('a', [], secret).catch(() => undefined);
+  await site.startAll(stopped.slice(1));
+  await site.waitForLog('a', 'has founded a second cluster');
+  assert.notEqual(await site.readiness('a'), 'ok\n');
+  await site.stop('a');
+  await founding;
+  await declareLost(site, 'a', site.path('a', 'data'));
+  await site.start('a', ['b', 'c']);
+}
+
+async function newAddresses(drill: Drill): Promise<void> {
+  const { site } = drill;
+  await stopAfterWrites(drill, site.pick(ZONES));
+  await site.stop(...ZONES);
+  await site.readdress();
+  await site.startAll(ZONES, ZONES);
+}
+
+/** An old copy may name a disk that was replaced since. The operator then does as it says. */
+async function startOrDeclare(site: Site, zones: readonly Zone[]): Promise<void> {
+  const start = (zone: Zone): Promise<void> => site.start(zone, site.hasMoved ? ZONES : []);
+  await Promise.all(
+    zones.map((zone) =>
+      start(zone).catch(async (error: unknown) => {
+        if (!String(error).includes(`is missing from ${site.path(zone, 'disk')}`)) throw error;
+        await declareLost(site, zone, site.path(zone, 'disk'));
+        await start(zone);
+      }),
+    ),
+  );
+}
+
+async function declareLost(site: Site, zone: Zone, directory: string): Promise<void> {
+  await runProgram(['server', 'declare-lost', directory, '--data', site.path(zone, 'data')]);
+}

@@ -1,0 +1,207 @@
+import assert from 'node:assert/strict';
+import { createHash, randomBytes } from 'node:crypto';
+import { cpSync, mkdirSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { S3 } from '@aws-sdk/client-s3';
+import { systemClock } from '@azimuth/common';
+import type { Random } from '@azimuth/common';
+import { freePort, ServerProcess } from '@azimuth/testkit';
+
+import { soon } from '../chaos/eventually';
+
+export const ZONES = ['a', 'b', 'c'] as const;
+export type Zone = (typeof ZONES)[number];
+/** The directories of a machine that an operator can copy or mount one by one. */
+export const PARTS = { all: '', data: 'data', metadata: 'data/metadata', disk: 'disk' } as const;
+export type Part = keyof typeof PARTS;
+
+const Bucket = 'ledger';
+/** Inline, three copies, and erasure code. */
+const SIZES = [100, 20_000, 300_000];
+const PATIENCE_MS = 120_000;
+const DAY_MS = 86_400_000;
+const credentials = { accessKeyId: 'slipsdrill', secretAccessKey: 'a secret for this drill' };
+
+/** Three real servers, and a ledger of the locked versions that they have acknowledged. */
+export class Site {
+  readonly random: Random;
+  readonly env = {
+    AZIMUTH_ACCESS_KEY: credentials.accessKeyId,
+    AZIMUTH_SECRET_KEY: credentials.secretAccessKey,
+    AZIMUTH_CLUSTER_SECRET: randomBytes(32).toString('hex'),
+  };
+  readonly #directory: string;
+  readonly #servers = new Map<Zone, ServerProcess>();
+  readonly #versions: { Key: string; VersionId: string | undefined; hash: string }[] = [];
+  #copies = 0;
+  /** True when old copies name addresses that are gone. */
+  hasMoved = false;
+
+  constructor(directory: string, random: Random) {
+    this.#directory = directory;
+    this.random = random;
+  }
+
+  get versionCount(): number {
+    return this.#versions.length;
+  }
+
+  server(zone: Zone): ServerProcess {
+    return this.#servers.get(zone)!;
+  }
+
+  path(zone: Zone, part: Part): string {
+    return join(this.#directory, zone, PARTS[part]);
+  }
+
+  pick<T>(choices: readonly T[]): T {
+    return choices[this.random.below(choices.length)]!;
+  }
+
+  /** Gives the stopped servers new ports. */
+  async readdress(): Promise<void> {
+    this.hasMoved = this.#servers.size > 0;
+    const port = await freePort(5 * ZONES.length);
+    for (const [n, zone] of ZONES.entries()) {
+      this.#servers.set(zone, new ServerProcess(this.path(zone, 'data'), port + 5 * n));
+    }
+  }
+
+  /** Resolves when the server is ready. Rejects with its output when it ends before that. */
+  start(zone: Zone, joined: readonly Zone[] = [], env = {}): Promise<void> {
+    const list = joined.map((each) => this.server(each).address).join();
+    const args = ['--zone', zone, '--name', zone, '--disks', this.path(zone, 'disk')];
+    this.server(zone).output = '';
+    return this.server(zone).start([...args, ...(list === '' ? [] : ['--join', list])], {
+      ...this.env,
+      ...env,
+    });
+  }
+
+  async startAll(zones: readonly Zone[], joined: readonly Zone[] = []): Promise<void> {
+    await Promise.all(zones.map((zone) => this.start(zone, joined)));
+  }
+
+  async stop(...zones: Zone[]): Promise<void> {
+    const signal = this.pick(['SIGTERM', 'SIGKILL'] as const);
+    await Promise.all(zones.map((zone) => this.server(zone).stop(signal)));
+  }
+
+  /** Takes a snapshot of running machines, as a hypervisor does. Returns its folder. */
+  snapshot(...zones: Zone[]): string {
+    const folder = this.#newFolder();
+    for (const zone of zones) process.kill(this.server(zone).pid!, 'SIGSTOP');
+    for (const zone of zones) {
+      cpSync(this.path(zone, 'all'), join(folder, zone), { recursive: true });
+    }
+    for (const zone of zones) process.kill(this.server(zone).pid!, 'SIGCONT');
+    return folder;
+  }
+
+  /**
+   * Replaces a directory of a stopped server by its version in `snapshot`, or by an empty one.
+   * Returns a function that undoes this.
+   */
+  replace(zone: Zone, part: Part, snapshot: string | null, owner = zone): () => void {
+    const [path, away] = [this.path(zone, part), join(this.#newFolder(), 'away')];
+    renameSync(path, away);
+    if (snapshot === null) mkdirSync(path);
+    else cpSync(join(snapshot, owner, PARTS[part]), path, { recursive: true });
+    return () => {
+      rmSync(path, { recursive: true });
+      renameSync(away, path);
+    };
+  }
+
+  client(zone: Zone): S3 {
+    const endpoint = `http://${this.server(zone).address}`;
+    return new S3({ endpoint, region: 'us-east-1', credentials, maxAttempts: 1 });
+  }
+
+  async createBucket(zone: Zone): Promise<void> {
+    await this.client(zone).createBucket({ Bucket, ObjectLockEnabledForBucket: true });
+  }
+
+  /** Writes one locked version of each size, and enters it in the ledger. */
+  async write(zone: Zone): Promise<void> {
+    const client = this.client(zone);
+    const lock = {
+      ObjectLockMode: 'COMPLIANCE',
+      ObjectLockRetainUntilDate: new Date(systemClock.wallMs() + DAY_MS),
+    } as const;
+    for (const size of SIZES) {
+      const [Key, Body] = [`${size}`, randomBytes(size)];
+      await soon(PATIENCE_MS, async () => {
+        const { VersionId } = await client.putObject({ Bucket, Key, Body, ...lock });
+        this.#versions.push({ Key, VersionId, hash: hashOf(Body) });
+      });
+    }
+    client.destroy();
+  }
+
+  /** Reads every version of the ledger. Only a 503 may be repeated: a 404 is a loss. */
+  async verify(zone: Zone): Promise<void> {
+    const client = this.client(zone);
+    for (const { Key, VersionId, hash } of this.#versions) {
+      let found = '';
+      await soon(PATIENCE_MS, async () => {
+        const answer = await client.getObject({ Bucket, Key, VersionId }).catch(unlessMissing);
+        found = answer === null ? 'nothing' : hashOf(await answer.Body!.transformToByteArray());
+      });
+      assert.equal(found, hash, `server ${zone} has lost the version ${VersionId} of ${Key}`);
+    }
+    client.destroy();
+  }
+
+  waitForVoters(count: number): Promise<void> {
+    return soon(PATIENCE_MS, async () => {
+      const { metadata } = await this.server('a').status();
+      const states = metadata.map(({ state }) => state);
+      assert.deepEqual(states, Array<string>(count).fill('voter'));
+    });
+  }
+
+  /** Resolves when each server has the whole metadata, and no shard is missing. */
+  async waitUntilProtected(): Promise<void> {
+    await soon(PATIENCE_MS, async () => {
+      for (const zone of ZONES) {
+        const answer = await fetch(`http://127.0.0.1:${this.server(zone).port + 4}/nodes`);
+        assert.ok((await answer.text()).includes('metadata'), `${zone} has no metadata node`);
+        assert.equal(await this.readiness(zone), 'ok\n');
+      }
+      const { durability, shardsMissing, placementGroups } = await this.server('b').status();
+      assert.deepEqual(
+        [durability?.survives, shardsMissing, placementGroups.degraded],
+        ['any one zone', 0, 0],
+      );
+    });
+    await this.waitForVoters(ZONES.length);
+  }
+
+  async readiness(zone: Zone): Promise<string> {
+    return (await fetch(`http://127.0.0.1:${this.server(zone).port + 4}/readyz`)).text();
+  }
+
+  waitForLog(zone: Zone, text: string): Promise<void> {
+    return soon(PATIENCE_MS, () => {
+      assert.ok(this.server(zone).output.includes(text), `${zone} has not said "${text}"`);
+      return Promise.resolve();
+    });
+  }
+
+  #newFolder(): string {
+    const folder = join(this.#directory, `copy-${(this.#copies += 1)}`);
+    mkdirSync(folder, { recursive: true });
+    return folder;
+  }
+}
+
+function hashOf(bytes: Uint8Array): string {
+  return createHash('sha256').update(bytes).digest('hex');
+}
+
+function unlessMissing(error: { $metadata?: { httpStatusCode?: number } }): null {
+  if (error.$metadata?.httpStatusCode === 404) return null;
+  throw new Error('the read failed', { cause: error });
+}
