@@ -13,6 +13,7 @@ import { documentCall, requireStatus, sendAll, serviceCall } from './tenant';
 const MIB = 1024 * 1024;
 const CLIENTS = 400;
 const LARGE = '/hostile/large';
+const PUT_ATTEMPTS_MAX = 20;
 const LIMITED = 'hostile-limited';
 const REQUESTS_PER_SECOND = 50;
 
@@ -21,8 +22,6 @@ const entries = keys.map((key) => `<Object><Key>no-${key}</Key></Object>`).join(
 const deletion = documentCall('POST', '/hostile', 'delete', `<Delete>${entries}</Delete>`);
 const small = Buffer.alloc(16 * 1024);
 const large = Buffer.alloc(16 * MIB);
-const putLarge = ({ hostile }: Scene): Promise<void> =>
-  sendAll(hostile, [{ method: 'PUT', path: LARGE, body: large }]);
 
 export const GREEDY_LOADS: readonly Attack[] = [
   greedy('greedy-puts', (round) => ({
@@ -103,6 +102,19 @@ export const GREEDY_LOADS: readonly Attack[] = [
     },
   },
 ];
+
+/** Retries, because the uploads of the last attack may still hold the share of the account. */
+async function putLarge({ hostile }: Scene): Promise<void> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      await sendAll(hostile, [{ method: 'PUT', path: LARGE, body: large }]);
+      return;
+    } catch (error) {
+      if (attempt === PUT_ATTEMPTS_MAX) throw error;
+      await sleep(1_000);
+    }
+  }
+}
 
 function greedy(name: string, callOf: (round: number) => S3Call, service = 's3'): Attack {
   return {

@@ -19,6 +19,8 @@ import type { ShardSumRequest } from './shard-sum';
  *   GET    /shards/<diskId>?pg=&after=&limit=                             → JSON list by group
  *   GET    /sums/<blobId>?…                                               → see `shard-sum.ts`
  *
+ * PUT and GET of a shard may add `&sender=`: see {@link ShardAddress.sender}.
+ *
  * Errors carry `x-azimuth-error: <StoreErrorCode>`. Requests carry `x-azimuth-session`,
  * `x-azimuth-expires` and `x-azimuth-mac` = HMAC-SHA-256 under the session key over `method \n
  * path?query \n content-length \n generation \n expires` (hex).

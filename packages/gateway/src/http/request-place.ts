@@ -22,8 +22,9 @@ const ANONYMOUS_SENDER = 'anonymous/';
 /** Each of these bodies may hold 1 MiB of a form. */
 const AWAITED_BODIES_MAX = 128;
 const AWAITED_BODY_MS_MAX = 20_000;
-/** Requests at work in a congested gateway. One sender gets half of them. */
+/** Requests at work in a congested gateway, and the share of one sender. */
 const TURNS_MAX = 16;
+const TURNS_SHARE_MAX = 1 / 4;
 /** A request that takes longer waits for something else than this thread. */
 const TURN_MS_MAX = 5_000;
 /** A larger write goes at the pace of its client, so only its chunks take turns. */
@@ -43,7 +44,7 @@ export class RequestPlaces {
   readonly options: RequestPlacesOptions;
   readonly shared: SharedPlaces;
   /** Each waiting request holds one of the `shared` places, which bounds the queue. */
-  readonly turns = new FairSemaphore({ permits: TURNS_MAX });
+  readonly turns = new FairSemaphore({ permits: TURNS_MAX, share: TURNS_SHARE_MAX });
   /**
    * Bodies without a verified sender. Forms, IAM and STS requests have their signature in the body.
    * The rest of a refused body counts too.

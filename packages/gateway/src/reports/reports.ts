@@ -163,7 +163,9 @@ export class Reports {
       const work = this.#lead(term.signal);
       while (await keep());
       term.abort(new StoreError('CANCELLED'));
-      await Promise.all([this.#dispatcher.stop(), work, this.#inventories.settled()]);
+      await Promise.all([this.#dispatcher.stop(), work, this.#inventories.settled()]).catch(
+        (error: unknown) => boundary.report('background', error),
+      );
     }
   }
 

@@ -134,7 +134,7 @@ describe('a gateway with rate limits', () => {
 
 describe('turns at a gateway', () => {
   it.each([
-    ['a busy one with two accounts', true, true, 8],
+    ['a busy one with two accounts', true, true, 4],
     ['a busy one with one account', true, false, 100],
     ['one with time to spare', false, true, 100],
   ])(
