@@ -57,7 +57,11 @@ export function markStatesDamaged({ dataDirectory, settings, logger }: NodeStora
  * Sets aside the log, the snapshots and the values before a replica is rebuilt from its peers. The
  * peers may be the ones that are wrong. Hard links make this fast at any size.
  */
-export function keepCopyOfReplica({ dataDirectory, clock, logger }: NodeStorageOptions): void {
+export function keepCopyOfReplica({
+  dataDirectory,
+  clock,
+  logger,
+}: Pick<NodeStorageOptions, 'dataDirectory' | 'clock' | 'logger'>): void {
   const folder = makeSetAside(dataDirectory, clock.wallMs());
   const files = ['log', 'values'].flatMap((name) =>
     readdirSync(join(dataDirectory, name), { recursive: true, withFileTypes: true }),

@@ -1,11 +1,11 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { NO_FAULTS, silentLogger, systemClock } from '@azimuth/common';
 import type { Faults } from '@azimuth/common';
 
-import { openMachine } from '../../src/server/node-storage';
+import { keepCopyOfReplica, openMachine } from '../../src/server/node-storage';
 import { IndexCommandSet } from '../../src/state-machine/index-commands';
 import { BUCKET_ID, draftOf, IndexDriver, inlineData } from '../state-machine/index-fixture';
 import type { IndexMachine } from '../state-machine/index-fixture';
@@ -55,4 +55,18 @@ describe('the disk of a metadata node that is told to fail', () => {
     faults = { ...NO_FAULTS, ...changes };
     await expect(put('meanwhile')).rejects.toMatchObject({ code });
   });
+});
+
+it('keeps the log and the votes of a replica that is dropped', () => {
+  const log = join(directory, 'log');
+  mkdirSync(log);
+  for (const name of ['raft-state', 'segment']) writeFileSync(join(log, name), name);
+  keepCopyOfReplica({ dataDirectory: directory, clock: systemClock, logger: silentLogger });
+  writeFileSync(join(log, 'raft-state'), 'overwritten');
+  rmSync(join(log, 'segment'));
+
+  const [folder = ''] = readdirSync(join(directory, 'set-aside'));
+  for (const name of ['raft-state', 'segment']) {
+    expect(readFileSync(join(directory, 'set-aside', folder, 'log', name), 'utf8')).toBe(name);
+  }
 });
