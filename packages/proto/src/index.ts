@@ -37,7 +37,7 @@ export type {
   VersionPosition,
 } from './records/commands';
 export { fieldsExcept } from './records/fields-except';
-export { hasOnly, isName, isText, isTextUpTo } from './records/field-checks';
+export { hasOnly, isCount, isName, isText, isTextUpTo } from './records/field-checks';
 export {
   BUCKET_OWNER,
   decodeReplicaHeader,
@@ -59,7 +59,7 @@ export type {
   ReplicationState,
   VersionAttributes,
 } from './records/version-attributes';
-export { attributesOf } from './records/object-records';
+export { attributesOf, CHECKSUM_ALGORITHMS } from './records/object-records';
 export type { EventLogSummary, VersionEvent, VersionEventKind } from './records/event-records';
 export type { Epoch, Greeting, History, LogPosition } from './records/history-records';
 export { compareKeys } from './records/key-order';

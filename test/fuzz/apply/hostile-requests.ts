@@ -152,7 +152,17 @@ export class HostileRequests {
       ...v.maybe(2, () => ({ changed: { timeMs: v.timeMs(), region: v.name() } })),
       ...v.maybe(3, () => ({ legalHold: v.dictionary(() => v.number(v.random.below(4))) })),
       ...v.maybe(6, () => ({ retention: { mode: v.pick(...MODES), untilMs: v.timeMs() } })),
-      ...v.maybe(10, () => ({ whole: { sizeBytes: v.number(1), etag: '0'.repeat(32) } })),
+      ...v.maybe(10, () => ({
+        whole: {
+          sizeBytes: v.number(1),
+          etag: '0'.repeat(32),
+          checksum: v.maybe(2, () => ({
+            algorithm: v.pick('CRC32', v.name()),
+            type: 'FULL_OBJECT',
+            value: v.text(),
+          })),
+        },
+      })),
     };
     const headers = { [REPLICA_HEADER]: deflateRawSync(v.json(attributes)).toString('base64url') };
     const operation = v.pick<Pick<FuzzRequest, 'method' | 'query' | 'body'>>(

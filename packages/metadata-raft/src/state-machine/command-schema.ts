@@ -10,17 +10,19 @@ import type { IndexCommandName, RootCommandName, VersionAttributes } from '@azim
 import {
   ACCESS_TIERS,
   ATTRIBUTE_CHECKS,
+  CHECKSUM_ALGORITHMS,
   COMMAND_VERSION,
   hasOnly,
   isAttributeChange,
   isBlobId,
+  isCount,
   isName,
   isText,
   isTextUpTo,
   RESTORE_TIERS,
   RETENTION_MODES,
-  WALK_PURPOSES,
   STUCK_MOVES_MAX,
+  WALK_PURPOSES,
 } from '@azimuth/proto';
 import { dictionaryOf, lookUp, StoreError } from '@azimuth/common';
 import * as z from 'zod';
@@ -70,18 +72,7 @@ const defaultRetention = z
 const states = z.custom((value) => value !== undefined && ATTRIBUTE_CHECKS.replication(value));
 
 const versioning = z.enum(['unversioned', 'enabled', 'suspended']);
-const checksumAlgorithm = z.enum([
-  'CRC32',
-  'CRC32C',
-  'CRC64NVME',
-  'SHA1',
-  'SHA256',
-  'SHA512',
-  'MD5',
-  'XXHASH64',
-  'XXHASH3',
-  'XXHASH128',
-]);
+const checksumAlgorithm = z.enum(CHECKSUM_ALGORITHMS);
 const checksumType = z.enum(['FULL_OBJECT', 'COMPOSITE']);
 const checksum = z.strictObject({ algorithm: checksumAlgorithm, type: checksumType, value: text });
 const profile = z

@@ -1,5 +1,5 @@
 import { isDictionary, lookUp } from '@azimuth/common';
-import { ATTRIBUTE_CHECKS, hasOnly, isText, isTextUpTo } from '@azimuth/proto';
+import { ATTRIBUTE_CHECKS, hasOnly, isCount, isText, isTextUpTo } from '@azimuth/proto';
 
 /**
  * A fast check, without Zod, for the most common commit: an inline object without conditions and
@@ -62,10 +62,6 @@ export function isStream(stream: unknown): boolean {
 
 export function isHexId(value: unknown): value is string {
   return typeof value === 'string' && HEX_ID.test(value);
-}
-
-export function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
 export function isObjectKey(value: unknown): boolean {

@@ -30,6 +30,10 @@ export function isName(value: unknown): value is string {
   return value !== '' && isTextUpTo(value, NAME_LENGTH_MAX);
 }
 
+export function isCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0;
+}
+
 /** True for an object that has no other fields than these. The caller checks their values. */
 export function hasOnly(value: unknown, names: readonly string[]): value is Dictionary<unknown> {
   return isDictionary(value) && Object.keys(value).every((name) => names.includes(name));

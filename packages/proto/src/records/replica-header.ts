@@ -2,9 +2,9 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib';
 
 import { isDictionary, lookUp } from '@azimuth/common';
 
-import { hasOnly, isName } from './field-checks';
+import { hasOnly, isCount, isName } from './field-checks';
 import { fieldsExcept } from './fields-except';
-import { attributesOf } from './object-records';
+import { attributesOf, CHECKSUM_ALGORITHMS } from './object-records';
 import type { VersionHead, WholeBody } from './object-records';
 import { ATTRIBUTE_CHECKS } from './version-attributes';
 import type { ReplicaOrigin, VersionAttributes } from './version-attributes';
@@ -64,17 +64,18 @@ export function decodeWholeBody(text: string): WholeBody | null {
   if (!hasOnly(whole, ['sizeBytes', 'etag', 'checksum'])) return null;
   const { sizeBytes, etag, checksum = null } = whole;
   const isValid =
-    Number.isSafeInteger(sizeBytes) &&
-    isName(etag) &&
-    /^[0-9a-f]{32}$/.test(etag) &&
-    isChecksum(checksum);
+    isCount(sizeBytes) && isName(etag) && /^[0-9a-f]{32}$/.test(etag) && isChecksum(checksum);
   return isValid ? ({ sizeBytes, etag, checksum } as WholeBody) : null;
 }
 
 function isChecksum(checksum: unknown): boolean {
   if (!hasOnly(checksum, ['algorithm', 'type', 'value'])) return checksum === null;
   const { algorithm, type, value } = checksum;
-  return isName(algorithm) && type === 'FULL_OBJECT' && isName(value);
+  return (
+    CHECKSUM_ALGORITHMS.some((each) => each === algorithm) &&
+    type === 'FULL_OBJECT' &&
+    isName(value)
+  );
 }
 
 function parseFields(text: string): unknown {

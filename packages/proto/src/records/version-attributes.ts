@@ -2,7 +2,15 @@ import { isDictionary } from '@azimuth/common';
 
 import { ENCRYPTION_MODES } from './encryption-records';
 import type { VersionEncryption } from './encryption-records';
-import { hasOnly, isName, isStoredAcl, isStringRecord, isTagRecord, isText } from './field-checks';
+import {
+  hasOnly,
+  isCount,
+  isName,
+  isStoredAcl,
+  isStringRecord,
+  isTagRecord,
+  isText,
+} from './field-checks';
 import type { VersionTiering } from './lifecycle-records';
 import { HOLD_REGIONS_MAX, RETENTION_MODES } from './lock-records';
 import type { VersionLock } from './lock-records';
@@ -111,18 +119,17 @@ export const ATTRIBUTE_CHECKS: {
 const TIME_MS_MAX = Date.UTC(10_000, 0, 2);
 
 function isTime(value: unknown): boolean {
-  return Number.isSafeInteger(value) && (value as number) >= 0 && (value as number) <= TIME_MS_MAX;
+  return isCount(value) && value <= TIME_MS_MAX;
 }
 
 function isReplicaOrigin(value: unknown): boolean {
   const times = ['lastModifiedMs', 'receivedMs', 'completeMs'];
   if (!hasOnly(value, ['region', 'versionId', 'sequence', ...times])) return false;
   const { region, versionId, sequence, lastModifiedMs, receivedMs = 0, completeMs = 0 } = value;
-  const isInOrder = Number.isSafeInteger(sequence) && (sequence as number) >= 0;
   return (
     isName(region) &&
     isName(versionId) &&
-    isInOrder &&
+    isCount(sequence) &&
     [lastModifiedMs, receivedMs, completeMs].every(isTime)
   );
 }
