@@ -1,6 +1,6 @@
 import { Lease } from '@azimuth/clients';
 import type { Documents } from '@azimuth/clients';
-import { StoreError, withTimeout } from '@azimuth/common';
+import { isBug, StoreError, withTimeout } from '@azimuth/common';
 import { Dispatcher, Notifier, removeAbandonedConsumers } from '@azimuth/notifications';
 import type { Subscription } from '@azimuth/notifications';
 import { DETAILED_CONSUMER, REPORTS_LEASE } from '@azimuth/proto';
@@ -152,7 +152,8 @@ export class Reports {
         if (this.#hasWork()) neededUntilMs = clock.monotonicMs() + AFTER_WORK_MS;
         if (clock.monotonicMs() < neededUntilMs) await lease.renew(signal);
       } catch (error) {
-        boundary.report('background', error);
+        // Before the first cluster map, the view is unavailable.
+        if (isBug(error)) boundary.report('background', error);
       }
       return lease.isHeld;
     };

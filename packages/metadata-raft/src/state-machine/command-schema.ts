@@ -28,14 +28,7 @@ import { dictionaryOf, lookUp, StoreError } from '@azimuth/common';
 import * as z from 'zod';
 
 import { identityChange } from './identity-schema';
-import {
-  isCount,
-  isHexId,
-  isInlineBytes,
-  isObjectKey,
-  isPlainCommit,
-  isStream,
-} from './plain-commit';
+import { isHexId, isInlineBytes, isObjectKey, isPlainCommit, isStream } from './plain-commit';
 
 /**
  * The schema of every command, checked before the command is logged. Every replica applies a logged
