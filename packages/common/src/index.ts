@@ -25,6 +25,7 @@ export { isOutOfSpace } from './out-of-space';
 export { collectProcessMetrics } from './process-metrics';
 export { seededRandom, systemRandom } from './random';
 export type { Random } from './random';
+export { requireFormat } from './require-format';
 export { ReserveFile } from './reserve-file';
 export {
   formatRootKey,

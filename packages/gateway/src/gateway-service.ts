@@ -261,29 +261,30 @@ function pipelineOptionsOf(
   reports: Reports,
 ): PipelineOptions {
   const { leaders, clock, random, registry } = parts;
+  const places = new RequestPlaces({
+    requestsInFlightMax: config.requestsInFlightMax,
+    rateLimits: new RateLimits({
+      ofAccounts: new Documents(context, ACCOUNT_RATE_LIMITS),
+      accounts: context.accounts,
+      clock,
+      registry,
+    }),
+    congestion: new Congestion(clock),
+    clock,
+  });
   return {
     operations: OPERATIONS,
     context,
     onServed: (served) => reports.record(served),
     leaders,
     authenticator,
-    authorizer,
+    authorizer: places.slicing(authorizer),
     queryApi,
     trustedProxies: config.trustedProxies.map(parseIpRange).filter((range) => range !== null),
     domains: [...config.domains, LOCAL_DOMAIN],
     hostId: hostIdOf(config),
     requestIds: new RequestIds(random),
-    places: new RequestPlaces({
-      requestsInFlightMax: config.requestsInFlightMax,
-      rateLimits: new RateLimits({
-        ofAccounts: new Documents(context, ACCOUNT_RATE_LIMITS),
-        accounts: context.accounts,
-        clock,
-        registry,
-      }),
-      congestion: new Congestion(clock),
-      clock,
-    }),
+    places,
     minimumProgress: DEFAULT_MINIMUM_PROGRESS,
     slowReaders: parts.slowReaders,
     tellsLogPositions: config.tellsLogPositions,

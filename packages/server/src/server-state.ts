@@ -6,7 +6,9 @@ import { isDeepStrictEqual } from 'node:util';
 import {
   NODE_CONFIG_SHAPE,
   parseConfig,
+  readSettings,
   required,
+  requireFormat,
   splitRootKey,
   StoreError,
   writeDurably,
@@ -50,6 +52,7 @@ const stateSchema = z.object({
 export type KnownCluster = Readonly<z.infer<typeof clusterSchema>>;
 export type ServerState = Readonly<z.infer<typeof stateSchema>>;
 
+const FORMAT = 1;
 const SUFFIX_BYTES = 3;
 /** A file that says: this data directory is empty because it was lost, not because of a mount. */
 export const LOST_MARK = 'declared-lost';
@@ -74,11 +77,17 @@ export function withoutReplica(state: ServerState, random: Random): ServerState 
 /** Reads `server.json`; null before the first start. @throws StoreError INVALID_ARGUMENT */
 export function readState(data: string): ServerState | null {
   const file = join(data, 'server.json');
-  return existsSync(file) ? parseConfig(stateSchema, { file }) : null;
+  if (!existsSync(file)) return null;
+  const flags = readSettings(file);
+  requireFormat(file, flags['format'], FORMAT);
+  return parseConfig(stateSchema, { flags });
 }
 
 export function writeState(data: string, state: ServerState): void {
-  writeDurably(join(data, 'server.json'), `${JSON.stringify(state, null, 2)}\n`);
+  writeDurably(
+    join(data, 'server.json'),
+    `${JSON.stringify({ format: FORMAT, ...state }, null, 2)}\n`,
+  );
 }
 
 /** @throws StoreError INVALID_ARGUMENT for a directory that the server once had */

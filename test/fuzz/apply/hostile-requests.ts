@@ -133,7 +133,7 @@ export class HostileRequests {
     const {
       path,
       query: { versionId = this.#versionId() },
-    } = v.oneIn(2) ? this.#version() : { path: this.#path(), query: {} as Fields };
+    } = v.oneIn(2) ? this.#version() : { path: this.#path(), query: {} };
     const replica = {
       region: v.text(),
       versionId,

@@ -356,7 +356,11 @@ export class Pipeline {
       place.useBucket(bucketRecord);
       return sender;
     };
-    const body = openRequestBody(headers, authenticated, exchange.body);
+    const opened = openRequestBody(headers, authenticated, exchange.body);
+    const body =
+      opened.sizeBytes === 0
+        ? opened
+        : { ...opened, source: place.sliced(opened.source, client.sourceIp) };
     const access = accessOf(authorizer, principal, facts);
     const s3Request: S3Request = {
       requestId,
@@ -407,7 +411,7 @@ export class Pipeline {
     return this.#options.queryApi.serve({
       requestId,
       head,
-      body,
+      body: place.sliced(body, client.sourceIp),
       facts: { nowMs, headers, query, signature: null, ...client },
       notes: exchange.notes,
       signal: abort.signal,

@@ -1,9 +1,10 @@
 /** How senders share a gateway. See docs/operations/rate-limits.md. */
-import type { ByteSink, Clock } from '@azimuth/common';
+import type { ByteSink, ByteSource, Clock } from '@azimuth/common';
 import { FairSemaphore, SharedPlaces } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import type { BucketRecord } from '@azimuth/proto';
 
+import type { Authorizer } from '../auth/authorize';
 import type { Principal } from '../auth/principal';
 import { ANONYMOUS } from '../auth/principal';
 import { Turns } from '../auth/turns';
@@ -12,6 +13,7 @@ import type { OperationContext } from '../s3/operation';
 import type { Congestion } from './congestion';
 import type { IncomingBody } from './incoming-body';
 import type { Charges, RateLimits } from './rate-limits';
+import { TimeSlices } from './time-slices';
 import { WaitingRoom } from './waiting-room';
 
 /** Largest shares of the places that others leave: without credentials, and of one account. */
@@ -31,6 +33,10 @@ const TURN_MS_MAX = 5_000;
 const WRITE_IN_TURN_BYTES_MAX = 128 * 1024;
 /** Smaller chunks cost less than their turn would. */
 const CHUNK_IN_TURN_BYTES_MIN = 24 * 1024;
+/** A larger body may take long to parse. */
+const SLICED_BODY_BYTES_MIN = 8 * 1024;
+/** A body costs time for each piece, however small. */
+const PIECES_PER_SLICE = 1_024;
 
 export interface RequestPlacesOptions {
   readonly requestsInFlightMax: number;
@@ -43,6 +49,7 @@ export interface RequestPlacesOptions {
 export class RequestPlaces {
   readonly options: RequestPlacesOptions;
   readonly shared: SharedPlaces;
+  readonly slices: TimeSlices;
   /** Each waiting request holds one of the `shared` places, which bounds the queue. */
   readonly turns = new FairSemaphore({ permits: TURNS_MAX, share: TURNS_SHARE_MAX });
   /**
@@ -55,6 +62,7 @@ export class RequestPlaces {
 
   constructor(options: RequestPlacesOptions) {
     this.options = options;
+    this.slices = new TimeSlices(options.clock);
     this.shared = new SharedPlaces({
       limit: 'requestsInFlightMax',
       placesMax: options.requestsInFlightMax,
@@ -73,6 +81,21 @@ export class RequestPlaces {
     const turns = this.#chunkTurns.get(sender) ?? new Turns();
     this.#chunkTurns.set(sender, turns);
     return turns;
+  }
+
+  /** Returns an authorizer that takes slices of the thread, because a policy may be slow. */
+  slicing(authorizer: Authorizer): Authorizer {
+    return {
+      isAllowed: (request) => {
+        const { principal, target } = request;
+        const sender =
+          principal.kind === 'anonymous'
+            ? ANONYMOUS_SENDER + (target.bucket?.owner ?? '')
+            : principal.canonicalId;
+        const slice = this.slices.pass(sender);
+        return slice?.then(() => authorizer.isAllowed(request)) ?? authorizer.isAllowed(request);
+      },
+    };
   }
 
   /** Limits how long we wait for a body, until the returned function is called. */
@@ -142,6 +165,28 @@ export class RequestPlace {
     this.#endWait?.();
     this.endTurn();
     this.#leaveShared();
+  }
+
+  /**
+   * Returns a body that is read, and then parsed, in slices of the thread.
+   *
+   * @param address stands for the sender until that is known
+   */
+  sliced(body: ByteSource, address: string): ByteSource {
+    const takeSlice = (): Promise<void> => this.#places.slices.take(this.#sender ?? address);
+    return {
+      async readInto(sink) {
+        let [sizeBytes, pieces] = [0, 0];
+        await body.readInto((chunk) => {
+          sizeBytes += chunk.length;
+          pieces += 1;
+          return pieces % PIECES_PER_SLICE === 0
+            ? takeSlice().then(() => sink(chunk))
+            : sink(chunk);
+        });
+        if (sizeBytes > SLICED_BODY_BYTES_MIN) await takeSlice();
+      },
+    };
   }
 
   /** Returns a context whose transfers count for this request. */

@@ -1,4 +1,4 @@
-import { assert, hasCode, required, StoreError } from '@azimuth/common';
+import { assert, hasCode, required, requireFormat, StoreError } from '@azimuth/common';
 import type { Command, SessionResponse, StateMark } from '@azimuth/proto';
 import { decodeRecord, encodeRecord } from '@azimuth/proto';
 
@@ -18,7 +18,7 @@ import { mergedChunks } from './snapshot-merge';
 import { StateScan } from './state-scan';
 
 const META_KEY = plainKey('m', Buffer.alloc(0));
-const FORMAT_VERSION = 1;
+const FORMAT_VERSION = 2;
 const NO_PAGE = new Uint8Array(0);
 /**
  * Version of the code that applies entries. Raise it with every change to the effect of an entry or
@@ -29,10 +29,10 @@ const NO_PAGE = new Uint8Array(0);
  * of a passive region, times of replicas; 9: repeated and deleted replicas;
  * 10: conditions of a bucket's configurations and versioning; 11: landmarks, and places of versions
  * from earlier releases; 12: recovery points, Object Lock, lifecycle and restores;
- * 13: encryption, documents, quotas and details of events; 14: shares of accounts, and no times
- * across buckets.
+ * 13: encryption, documents, quotas and details of events; 14: shares of accounts, sealed
+ * secrets, locked keys, epochs, and no times across buckets.
  */
-export const APPLY_VERSION = 13;
+export const APPLY_VERSION = 14;
 /** Marks a digest chain whose entries were applied by more than one version. */
 const MIXED_VERSIONS = 0;
 /**
@@ -490,7 +490,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
       content === null
         ? ([FORMAT_VERSION, 0, 0, 0, 0, [], this.applyVersion] satisfies Meta)
         : (decodeRecord(content) as Meta);
-    assert(version === FORMAT_VERSION, 'state of a newer format');
+    requireFormat('the metadata', version, FORMAT_VERSION);
     this.#lastApplied = index;
     this.#visibleIndex = index;
     this.#nowMs = nowMs;
