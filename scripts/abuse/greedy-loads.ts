@@ -12,6 +12,7 @@ import { documentCall, requireStatus, sendAll, serviceCall } from './tenant';
 
 const MIB = 1024 * 1024;
 const CLIENTS = 400;
+const SLOW_CLIENTS = 16;
 const LARGE = '/hostile/large';
 const PUT_ATTEMPTS_MAX = 20;
 const LIMITED = 'hostile-limited';
@@ -42,6 +43,11 @@ export const GREEDY_LOADS: readonly Attack[] = [
       ),
   },
   greedy('greedy-deletes', () => deletion),
+  slow(
+    'slow-documents',
+    documentCall('POST', '/hostile', 'delete', `<Delete>${'<a/>'.repeat(250_000)}</Delete>`),
+  ),
+  slow('slow-chunks', tinyChunks(200_000)),
   greedy(
     'greedy-iam',
     (round) => {
@@ -129,6 +135,32 @@ function greedy(name: string, callOf: (round: number) => S3Call, service = 's3')
       });
     },
   };
+}
+
+/** A request that takes long to parse, and is refused in the end. */
+function slow(name: string, call: S3Call): Attack {
+  return {
+    name,
+    start({ hostile }, onSent) {
+      const client = new BenchClient(hostile, SLOW_CLIENTS, 600_000);
+      onSent();
+      return repeat(SLOW_CLIENTS, onSent, async () => {
+        const answer = await client.call(call).catch(() => sleep(100, null));
+        if (answer !== null) requireStatus(name, answer, 400, 503);
+      });
+    },
+  };
+}
+
+function tinyChunks(count: number): S3Call {
+  const headers = {
+    'content-encoding': 'aws-chunked',
+    'x-amz-content-sha256': 'STREAMING-UNSIGNED-PAYLOAD-TRAILER',
+    'x-amz-decoded-content-length': String(count),
+    'x-amz-trailer': 'x-amz-checksum-crc32',
+  };
+  const body = `${'1\r\na\r\n'.repeat(count)}0\r\nx-amz-checksum-crc32:AAAAAA==\r\n\r\n`;
+  return { method: 'PUT', path: '/hostile/tiny-chunks', headers, body: Buffer.from(body) };
 }
 
 /** The signed head of a request, without its last line. */

@@ -4,7 +4,7 @@ import type { BucketRecord } from '@azimuth/proto';
 
 const LIMITS = { bytesPerSecond: 2 * 1024 * 1024, operationsPerSecond: 1 };
 /** Nearly all buckets are smaller, and their changes never wait. */
-const FREE_BYTES = 128 * 1024;
+const FREE_BYTES = 16 * 1024;
 const WAIT_MS_MAX = 5_000;
 
 /**
