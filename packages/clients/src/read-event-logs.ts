@@ -1,19 +1,20 @@
-import type { EventLogSummary } from '@azimuth/proto';
+import type { EventLogFilter, EventLogSummary } from '@azimuth/proto';
 
 import type { MetadataClient } from './metadata-client';
 
 const LOGS_LIMIT = 1_000;
 
-/** Reads the positions of all event logs of an index group. */
+/** Reads the positions of the event logs of an index group. */
 export async function readEventLogs(
   metadata: Pick<MetadataClient, 'queryIndex'>,
   group: string,
   signal: AbortSignal,
+  filter: EventLogFilter = {},
 ): Promise<readonly EventLogSummary[]> {
   const all: EventLogSummary[] = [];
   let after: string | null = null;
   do {
-    const query = { after, limit: LOGS_LIMIT };
+    const query = { after, limit: LOGS_LIMIT, ...filter };
     const logs: readonly EventLogSummary[] = await metadata.queryIndex(
       group,
       'ListEventLogs',

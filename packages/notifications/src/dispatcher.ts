@@ -11,6 +11,11 @@ import type { EventLogSummary, VersionEvent } from '@azimuth/proto';
  */
 const READERS_OF_ACCOUNT_MAX = 8;
 const READERS_OF_TARGET_MAX = 32;
+/**
+ * A survey reads all logs, to count the backlog and to register missing consumers. The more
+ * subscriptions there are, the more rounds lie between two surveys, so their cost stays the same.
+ */
+const SURVEYED_PER_ROUND = 500;
 /** Stands for all blocked subscriptions. Tenants choose their names, so those are no labels. */
 const BLOCKED = `${DETAILED_CONSUMER}:blocked`;
 
@@ -31,7 +36,7 @@ export interface Subscription {
 interface DispatcherOptions {
   readonly metadata: MetadataClient;
   readonly view: Pick<ClusterView, 'map'>;
-  /** The subscriptions of the present configurations. */
+  /** The subscriptions of the present configurations: the same array until they change. */
   readonly subscriptions: () => readonly Subscription[];
   readonly logger: Logger;
   /** Hears of a bug that ended the round of a reader. */
@@ -44,6 +49,21 @@ interface Reader {
   readonly ended: Promise<void>;
 }
 
+interface Subscribed {
+  readonly all: readonly Subscription[];
+  readonly byBucket: ReadonlyMap<string, readonly Subscription[]>;
+  /** One subscription for each account and target that it may use. */
+  readonly pools: readonly Subscription[];
+}
+
+/** A subscription in one index group. */
+interface Place {
+  readonly group: string;
+  readonly subscription: Subscription;
+  /** The number of events; null when the consumer is not registered. */
+  readonly waiting: number | null;
+}
+
 const idOf = ({ bucketId, consumer }: Pick<Subscription, 'bucketId' | 'consumer'>): string =>
   `${bucketId} ${consumer}`;
 
@@ -52,7 +72,7 @@ const targetOf = ({ consumer, isBlocked }: Subscription): string =>
 
 /** Hands the event logs to their subscriptions (N-5). One process of a cluster runs it. */
 export class Dispatcher {
-  /** The events that wait, by consumer or `BLOCKED`, as of the last round. */
+  /** The events that wait, by consumer or `BLOCKED`, as of the last survey. */
   backlog: ReadonlyMap<string, number> = new Map();
   readonly #options: DispatcherOptions;
   readonly #readers = new Map<string, Reader>();
@@ -61,56 +81,88 @@ export class Dispatcher {
   /** For each log with a backlog, the round in which it last had a reader. */
   #servedRounds = new Map<string, number>();
   #round = 0;
+  #surveyRound = -Infinity;
+  #lastSubscribed = indexSubscriptions([]);
 
   constructor(options: DispatcherOptions) {
     this.#options = options;
   }
 
-  /** Starts readers for the logs with new events. It does not wait for them. */
+  /**
+   * Starts readers for the logs with new events. It does not wait for them. A round asks only for
+   * the logs that can get a reader, so idle, blocked and stuck subscriptions are nearly free.
+   */
   async dispatch(signal: AbortSignal): Promise<void> {
-    const { metadata, view, subscriptions } = this.#options;
+    const { metadata, view } = this.#options;
     const groups = indexGroupsOf(view.map());
+    const { all, pools } = this.#subscribed();
+    this.#round += 1;
+    const isSurvey = (this.#round - this.#surveyRound) * SURVEYED_PER_ROUND >= all.length;
+    const waitingFor = isSurvey
+      ? undefined
+      : pools
+          .filter((each) => this.#hasRoom(each))
+          .map(({ owner, consumer }) => [owner, consumer] as const);
     // A group without a leader must not stop the others.
     const logs = await Promise.all(
-      groups.map((group) => readEventLogs(metadata, group, signal).catch(() => null)),
+      groups.map((group) =>
+        readEventLogs(metadata, group, signal, { waitingFor }).catch(() => null),
+      ),
     );
     signal.throwIfAborted();
-    const wanted = new Map(subscriptions().map((each) => [idOf(each), each]));
     for (const { subscription, abort } of this.#readers.values())
-      if (wanted.get(idOf(subscription))?.isBlocked !== subscription.isBlocked) abort.abort();
-    const backlog = new Map<string, number>();
-    const due = groups.flatMap((group, index) => {
-      if (logs[index] == null) return [];
-      const waiting = waitingEvents(logs[index]);
-      return [...wanted].flatMap(([id, subscription]) => {
-        const target = targetOf(subscription);
-        backlog.set(target, (backlog.get(target) ?? 0) + (waiting.get(id) ?? 0));
-        const name = `${group} ${id}`;
-        return waiting.get(id) === 0 || (subscription.isBlocked && waiting.has(id))
-          ? []
-          : [
-              {
-                name,
-                group,
-                subscription,
-                isRegistered: waiting.has(id),
-                round: this.#servedRounds.get(name) ?? 0,
-              },
-            ];
+      if (this.#present(subscription)?.isBlocked !== subscription.isBlocked) abort.abort();
+    const places = groups.flatMap((group, index) =>
+      logs[index] == null ? [] : this.#placesIn(group, logs[index], isSurvey),
+    );
+    const due = places
+      .filter(
+        ({ subscription, waiting }) => waiting === null || (waiting > 0 && !subscription.isBlocked),
+      )
+      .map((place) => {
+        const name = `${place.group} ${idOf(place.subscription)}`;
+        return { ...place, name, round: this.#servedRounds.get(name) ?? 0 };
       });
-    });
-    this.backlog = backlog;
-    this.#round += 1;
-    this.#servedRounds = new Map(due.map(({ name, round }) => [name, round]));
-    for (const { name, group, subscription, isRegistered } of due.sort((a, b) => a.round - b.round))
-      this.#start(name, group, subscription, isRegistered);
+    if (isSurvey) {
+      this.#surveyRound = this.#round;
+      this.backlog = backlogOf(places);
+      this.#servedRounds = new Map(due.map(({ name, round }) => [name, round]));
+    }
+    for (const { name, group, subscription, waiting } of due.sort((a, b) => a.round - b.round))
+      this.#start(name, group, subscription, waiting !== null);
   }
 
   async stop(): Promise<void> {
     const readers = [...this.#readers.values()];
     for (const { abort } of readers) abort.abort();
     this.backlog = new Map();
+    this.#surveyRound = -Infinity;
     await Promise.all(readers.map(({ ended }) => ended));
+  }
+
+  #subscribed(): Subscribed {
+    const all = this.#options.subscriptions();
+    if (all !== this.#lastSubscribed.all) this.#lastSubscribed = indexSubscriptions(all);
+    return this.#lastSubscribed;
+  }
+
+  #present({ bucketId, consumer }: Subscription): Subscription | undefined {
+    return this.#subscribed()
+      .byBucket.get(bucketId)
+      ?.find((each) => each.consumer === consumer);
+  }
+
+  /** A survey also covers the buckets that have no log yet. */
+  #placesIn(group: string, logs: readonly EventLogSummary[], isSurvey: boolean): Place[] {
+    const { byBucket } = this.#subscribed();
+    const logOf = new Map(logs.map((log) => [log.bucketId, log]));
+    return [...(isSurvey ? byBucket : logOf).keys()].flatMap((bucketId) => {
+      const { next = 0, consumers = [] } = logOf.get(bucketId) ?? {};
+      return (byBucket.get(bucketId) ?? []).map((subscription) => {
+        const position = consumers.find(({ name }) => name === subscription.consumer)?.position;
+        return { group, subscription, waiting: position === undefined ? null : next - position };
+      });
+    });
   }
 
   #start(name: string, group: string, subscription: Subscription, isRegistered: boolean): void {
@@ -164,15 +216,13 @@ export class Dispatcher {
   async #readBatch(
     log: EventConsumer,
     group: string,
-    { bucketId, consumer }: Subscription,
+    started: Subscription,
     signal: AbortSignal,
   ): Promise<void> {
     const cursor = await log.open(group, { signal });
     const { events, isGap } = await cursor.read({ signal });
     // After the read: older rules could drop an event that a new rule asks for.
-    const subscription = this.#options
-      .subscriptions()
-      .find((each) => each.bucketId === bucketId && each.consumer === consumer);
+    const subscription = this.#present(started);
     if (subscription === undefined || subscription.isBlocked) return;
     if (isGap) subscription.onGap();
     await subscription.handle(events, signal);
@@ -185,14 +235,25 @@ function poolsOf(subscription: Subscription): readonly [ofTarget: string, ofAcco
   return [target, `${target} ${subscription.owner}`];
 }
 
-function waitingEvents(logs: readonly EventLogSummary[]): ReadonlyMap<string, number> {
-  return new Map(
-    logs.flatMap(({ bucketId, next, consumers }) =>
-      consumers.map(
-        ({ name, position }) => [idOf({ bucketId, consumer: name }), next - position] as const,
-      ),
-    ),
-  );
+function indexSubscriptions(all: readonly Subscription[]): Subscribed {
+  const byBucket = new Map<string, Subscription[]>();
+  const pools = new Map<string, Subscription>();
+  for (const each of all) {
+    const ofBucket = byBucket.get(each.bucketId) ?? [];
+    ofBucket.push(each);
+    byBucket.set(each.bucketId, ofBucket);
+    if (!each.isBlocked) pools.set(poolsOf(each)[1], each);
+  }
+  return { all, byBucket, pools: [...pools.values()] };
+}
+
+function backlogOf(places: readonly Place[]): ReadonlyMap<string, number> {
+  const backlog = new Map<string, number>();
+  for (const { subscription, waiting } of places) {
+    const target = targetOf(subscription);
+    backlog.set(target, (backlog.get(target) ?? 0) + (waiting ?? 0));
+  }
+  return backlog;
 }
 
 /**

@@ -60,7 +60,12 @@ export type {
   VersionAttributes,
 } from './records/version-attributes';
 export { attributesOf, CHECKSUM_ALGORITHMS } from './records/object-records';
-export type { EventLogSummary, VersionEvent, VersionEventKind } from './records/event-records';
+export type {
+  EventLogFilter,
+  EventLogSummary,
+  VersionEvent,
+  VersionEventKind,
+} from './records/event-records';
 export type { Epoch, Greeting, History, LogPosition } from './records/history-records';
 export { compareKeys } from './records/key-order';
 export {

@@ -5,6 +5,9 @@ import type { Clock, Logger } from '@azimuth/common';
 
 import { Wakeup } from './wakeup';
 
+/** The names of the event consumers of replication begin with this. */
+export const CONSUMER_PREFIX = 'replication:';
+
 /** Pause between two looks while events come, and while none come. */
 const PAUSE_MS_MIN = 100;
 const PAUSE_MS_MAX = 500;
@@ -83,7 +86,9 @@ export class EventLogWatch {
   async #look(signal: AbortSignal): Promise<boolean> {
     // A waiter that comes during the look may already have read what the look finds.
     const waiters = [...this.#waiters];
-    const found = await readEventLogs(this.#metadata, this.#group, signal);
+    const found = await readEventLogs(this.#metadata, this.#group, signal, {
+      consumerPrefix: CONSUMER_PREFIX,
+    });
     const logs = new Map(found.map((log) => [log.bucketId, log]));
     const woken = waiters.filter((waiter) => {
       const log = logs.get(waiter.bucketId);

@@ -13,6 +13,7 @@ import { copyVersion, markFailed, markOverdue } from './copy-version';
 import type { CopyContext } from './copy-version';
 import { DestinationError } from './destination/destination';
 import type { Destination, VersionContent } from './destination/destination';
+import { CONSUMER_PREFIX } from './event-log-watch';
 import type { EventLogWatch } from './event-log-watch';
 import type { ReplicationMetrics } from './replication-metrics';
 import type { ContentRequest } from './version-content';
@@ -56,8 +57,6 @@ export interface StreamContext {
   readonly random: Random;
   readonly logger: Logger;
 }
-
-const CONSUMER_PREFIX = 'replication:';
 
 /** Name of the event consumer for copies to this destination bucket. */
 export function consumerName(destination: string): string {

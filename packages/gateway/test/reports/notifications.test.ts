@@ -151,6 +151,39 @@ it.each([
   expect(received).toEqual([expect.stringContaining('ObjectCreated:Put')]);
 });
 
+it.each([
+  ['idle', () => true, false],
+  ['blocked', () => false, true],
+  ['stuck or blocked', (name: string) => name === 't0', true],
+])('reads no logs of 600 %s subscriptions between surveys', async (_, allowed, hasEvents) => {
+  const names = [...Array(15).keys()].map((n) => `t${n}`);
+  for (const name of names) await setTarget({ accounts: allowed(name) ? ['*'] : [] }, name);
+  refuses = (body) => body.includes('hostile');
+  const headers = { 'x-amz-skip-destination-validation': 'true' };
+  const rules = having(...names.map((name) => rule(undefined, 'prefix', `${name}/`, name)));
+  for (let n = 0; n < 40; n += 1) {
+    const call = { bucket: `hostile-${n}`, principal: STRANGER };
+    await at.succeed('CreateBucket', call);
+    await at.succeed(PUT, { ...call, ...rules, headers });
+    if (hasEvents) await at.s3.put('t0/k', '', call);
+  }
+  await at.succeed(PUT, { ...having(rule()), headers });
+  // Every second round is a survey.
+  await pass(1);
+  await at.s3.put('k', '');
+  const queries = jest.spyOn(at.s3.context.metadata, 'queryIndex');
+  await pass(1);
+  const answers = await Promise.all(
+    queries.mock.results
+      .filter((_result, n) => queries.mock.calls[n]![1] === 'ListEventLogs')
+      .map(({ value }) => value as Promise<unknown>),
+  );
+  expect(answers.flat()).toMatchObject([{ bucketId: at.bucket().bucketId }]);
+  expect(received).toEqual([expect.stringContaining('ObjectCreated:Put')]);
+  const query = { after: null, limit: 10, consumerPrefix: 'replication:' };
+  expect(await at.s3.metadata.queryIndex('index-0', 'ListEventLogs', query)).toEqual([]);
+});
+
 it('sends the waiting events when the account gets the right to use the target', async () => {
   await at.succeed(PUT, having(rule()));
   await setTarget({ accounts: [] });

@@ -1,6 +1,7 @@
-import { SharedRoom, StoreError } from '@azimuth/common';
+import { required, SharedRoom, StoreError } from '@azimuth/common';
 import type {
   EventDetails,
+  EventLogFilter,
   EventLogSummary,
   IndexCommands,
   VersionEvent,
@@ -178,10 +179,16 @@ export class EventLog {
   }
 
   /** Logs in ascending order of bucket id, strictly after `after`. */
-  summaries(after: string | null, limit: number): readonly EventLogSummary[] {
+  summaries(
+    after: string | null,
+    limit: number,
+    filter: EventLogFilter = {},
+  ): readonly EventLogSummary[] {
+    const isSelected = selectorOf(filter);
     this.#sortedIds ??= [...this.#logs.keys()].sort();
     return this.#sortedIds
       .filter((bucketId) => after === null || bucketId > after)
+      .filter((bucketId) => isSelected(required(this.#logs.get(bucketId), 'event log')))
       .slice(0, limit)
       .flatMap((bucketId) => this.find(bucketId) ?? []);
   }
@@ -233,6 +240,22 @@ export class EventLog {
     }
     return { leftover: isAbandoned ? kept : 0 };
   }
+}
+
+function selectorOf({ consumerPrefix, waitingFor }: EventLogFilter): (log: BucketLog) => boolean {
+  if (consumerPrefix === undefined && waitingFor === undefined) return () => true;
+  const namesOf = new Map<string, Set<string>>();
+  for (const [owner, name] of waitingFor ?? [])
+    namesOf.set(owner, (namesOf.get(owner) ?? new Set<string>()).add(name));
+  return ({ owner, first, next, consumers }) => {
+    const names = namesOf.get(owner);
+    if (waitingFor !== undefined && (names === undefined || first === next)) return false;
+    for (const [name, position] of consumers) {
+      const isWaiting = names === undefined || (position < next && names.has(name));
+      if (isWaiting && name.startsWith(consumerPrefix ?? '')) return true;
+    }
+    return false;
+  };
 }
 
 function detailsOf(

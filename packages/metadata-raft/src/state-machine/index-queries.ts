@@ -53,7 +53,8 @@ const HANDLERS: Handlers = {
   ResolveBlobs: (state, { blobIds }) => blobIds.map((blobId) => state.blobs.find(blobId)),
   ListOutbox: listOutbox,
   GetEventLog: ({ events }, { bucketId }) => events.find(bucketId),
-  ListEventLogs: ({ events }, { after, limit }) => events.summaries(after, boundedLimit(limit)),
+  ListEventLogs: ({ events }, { after, limit, ...filter }) =>
+    events.summaries(after, boundedLimit(limit), filter),
   ReadEvents: ({ events }, { bucketId, position, limit }) =>
     events.read(bucketId, position, boundedLimit(limit)),
   GetRecoveryPoints: ({ usage }, { bucketId }) =>

@@ -23,7 +23,7 @@ import type {
 } from '@azimuth/placement';
 
 import type { BucketRecord, LeaseRecord } from './bucket-records';
-import type { EventLogSummary, VersionEvent } from './event-records';
+import type { EventLogFilter, EventLogSummary, VersionEvent } from './event-records';
 import type { IdentityChange, IdentityEntry } from './identity-records';
 import type {
   BlobOwner,
@@ -790,7 +790,7 @@ export interface IndexQueries {
   readonly GetEventLog: Of<{ readonly bucketId: string }, EventLogSummary | null>;
   /** Ascending by bucket id, strictly after `after`. */
   readonly ListEventLogs: Of<
-    { readonly after: string | null; readonly limit: number },
+    { readonly after: string | null; readonly limit: number } & EventLogFilter,
     readonly EventLogSummary[]
   >;
   /** Events of a bucket in this group, from `position` on. */

@@ -78,3 +78,11 @@ export interface EventLogSummary {
     readonly position: number;
   }[];
 }
+
+/** Selects event logs, so that those who poll do not pay for the logs of others. */
+export interface EventLogFilter {
+  /** Only logs with a consumer whose name begins with this. */
+  readonly consumerPrefix?: string | undefined;
+  /** Only the logs of these owners in which events wait for one of their listed consumers. */
+  readonly waitingFor?: readonly (readonly [owner: string, consumer: string])[] | undefined;
+}
