@@ -100,6 +100,24 @@ it('leaves no byte and no key in clear, through the rotation of the keys below t
   expect(leaked([...written, ['root key', ROOT_KEY]])).toEqual(plain);
 });
 
+it('lets the operator recover a key that its account has locked everybody out of', async () => {
+  const { kms } = server;
+  const KeyId = (await kms.createKey({})).KeyMetadata!.Arn!;
+  await write('kms', { ServerSideEncryption: 'aws:kms', SSEKMSKeyId: KeyId });
+  const Statement = [{ Effect: 'Deny', Principal: '*', Action: 'kms:*', Resource: '*' }];
+  const Policy = JSON.stringify({ Version: '2012-10-17', Statement });
+  await kms.scheduleKeyDeletion({ KeyId });
+  await server.azimuth('kms', 'enable', KeyId);
+  await soon(5_000, async () => {
+    await kms.putKeyPolicy({ KeyId, Policy, BypassPolicyLockoutSafetyCheck: true });
+  });
+  await soon(5_000, () => expect(server.read(Bucket, 'kms/200')).rejects.toThrow());
+
+  await server.azimuth('kms', 'reset-policy', KeyId);
+  await soon(5_000, expectAllObjects);
+  expect((await kms.describeKey({ KeyId })).KeyMetadata?.DeletionDate).toBeUndefined();
+});
+
 it('encrypts plain versions online, and archives and restores them afterwards', async () => {
   const { s3 } = server;
   await s3.putBucketVersioning({ Bucket, VersioningConfiguration: { Status: 'Enabled' } });

@@ -2,6 +2,7 @@ export { replicationKeyGuard } from './auth/replication-access';
 export { gatewayConfigSchema } from './gateway-config';
 export type { GatewayConfig } from './gateway-config';
 export type { GatewayService } from './gateway-service';
+export { defaultKeyPolicy } from './kms/policy-actions';
 export { runGateway } from './main';
 export { OPERATIONS, isRefused } from './s3/operations';
 export type { RefusedOperation } from './s3/operations';

@@ -1,8 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 
 import { counted, StoreError, writeDurably } from '@azimuth/common';
-import { Keyring } from '@azimuth/encryption';
+import { keyNotFound, Keyring } from '@azimuth/encryption';
 import type { KeyRecord } from '@azimuth/encryption';
+import { defaultKeyPolicy } from '@azimuth/gateway';
 import { requireUpgraded } from '@azimuth/proto';
 import type { EncryptionProgress } from '@azimuth/proto';
 import { Command } from 'commander';
@@ -87,8 +88,38 @@ export function kmsCommand(context: CliContext): Command {
       for (const name of names) await convertBucket(cluster, name, 'rewrap', context);
     },
   );
+  addRecoveryCommands(add, context);
   addRootKeyCommands(add, context);
   return command;
+}
+
+/** A client can make locked versions unreadable through their key. These commands undo that. */
+function addRecoveryCommands(
+  add: (usage: string, description: string, run: KeyringAction) => Command,
+  { print }: CliContext,
+): void {
+  add(
+    'reset-policy <key>',
+    'replace the policy of a key with the default, which lets its account decide',
+    async (keyring, name) => {
+      const { keyId, accountId, isManaged } = keyNamed(keyring, name);
+      if (isManaged === true)
+        throw new StoreError('INVALID_ARGUMENT', {
+          reason: 'the policy of a managed key is fixed',
+        });
+      // Not `keyring.change`: an account that has filled its share must not prevent this.
+      await keyring.keys.update(keyId, (key) => {
+        if (key === null) throw keyNotFound(keyId);
+        return { ...key, policy: defaultKeyPolicy(accountId) };
+      });
+      print(`${keyId} has the default policy of the account ${accountId}`);
+    },
+  );
+  add('enable <key>', 'enable a key, and cancel its deletion', async (keyring, name) => {
+    const { keyId } = keyNamed(keyring, name);
+    await keyring.change(keyId, (key) => ({ ...key, state: 'Enabled', deletionMs: undefined }));
+    print(`${keyId} is enabled`);
+  });
 }
 
 function addRootKeyCommands(
