@@ -36,6 +36,8 @@ export interface GatewayIdentity {
   readonly keys: ObjectKeys;
   /** Serves IAM, STS and KMS. */
   readonly queryApi: Pick<QueryApi, 'serve'>;
+  /** True while the keys of the identities file may still be unknown. */
+  readonly isStarting: () => boolean;
   /** Reads the files of identities and of keys again. Faults in them are logged. */
   reload(): void;
   close(): Promise<void>;
@@ -94,6 +96,7 @@ export function openIdentity(config: GatewayConfig, parts: IdentityParts): Gatew
       serve: (request) =>
         isKmsRequest(request) ? serveKms(request, kmsApi) : queryApi.serve(request),
     },
+    isStarting: () => file?.isStarting === true,
     reload() {
       file?.reload();
       try {

@@ -146,17 +146,20 @@ function serveAdmin(
   { registry, view }: GatewayParts,
   nodeHost: NodeHost,
   isServing: () => boolean,
-  { keys }: GatewayIdentity,
+  { keys, isStarting }: GatewayIdentity,
 ): Promise<AdminServer> {
   const { rootKey } = keys.kms.keyring;
-  const isReady = (): boolean => isServing() && awaitedRootKey(rootKey) === null;
+  const isReady = (): boolean => isServing() && !isStarting() && awaitedRootKey(rootKey) === null;
   return nodeHost.serveAdmin(
     {
       registry,
       isLive: () => true,
       isReady,
       get waitsFor() {
-        return awaitedRootKey(rootKey) ?? 'a leader of the metadata that it can reach';
+        const next = isServing()
+          ? 'the identities file to be applied'
+          : 'a leader of the metadata that it can reach';
+        return awaitedRootKey(rootKey) ?? next;
       },
       conditions: {
         '/active': () => (isReady() && takesWrites(view) ? null : 'this region to become active'),

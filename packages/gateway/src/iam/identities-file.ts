@@ -13,6 +13,9 @@ import { CHANGES_PER_COMMIT_MAX, planDeclaredIdentities } from './plan-declared-
 const FILE_BYTES_MAX = 16 * 1024 * 1024;
 const POLL_MS = 2_000;
 const BACKOFF = { baseMs: 200, maxMs: 5_000 };
+const VIEW_POLL_MS = 100;
+/** A file that the cluster cannot take must not keep a gateway from serving the other keys. */
+const START_ATTEMPTS_MAX = 3;
 
 export interface IdentitiesFileOptions {
   readonly path: string;
@@ -37,6 +40,7 @@ export class IdentitiesFile {
   #pending: DeclaredIdentities | null;
   #seen: string;
   #failures = 0;
+  #wasApplied = false;
   #cancelTimer: () => void = () => undefined;
   #running: Promise<void> = Promise.resolve();
 
@@ -49,6 +53,11 @@ export class IdentitiesFile {
     this.#seen = this.#stamp();
     this.#pending = this.#load();
     this.#schedule(0);
+  }
+
+  /** True until the file was applied for the first time, or a few attempts have failed. */
+  get isStarting(): boolean {
+    return !this.#wasApplied && this.#failures < START_ATTEMPTS_MAX;
   }
 
   /** Reads the file again, even if it seems unchanged. Invalid content changes nothing. */
@@ -89,6 +98,11 @@ export class IdentitiesFile {
       this.reload();
       return;
     }
+    // Before the first answer of the watch, all identities would seem to be missing.
+    if (this.#options.view.ageMs() === Number.POSITIVE_INFINITY) {
+      this.#schedule(VIEW_POLL_MS);
+      return;
+    }
     const declared = this.#pending;
     if (declared !== null && !(await this.#apply(declared))) {
       this.#failures += 1;
@@ -96,15 +110,14 @@ export class IdentitiesFile {
       return;
     }
     this.#failures = 0;
+    this.#wasApplied = true;
     if (this.#pending === declared) this.#pending = null;
     this.#schedule(this.#pending === null ? POLL_MS : 0);
   }
 
   /** Returns false when the cluster could not be asked. The caller must then try again. */
   async #apply(declared: DeclaredIdentities): Promise<boolean> {
-    const { logger, clock, random, view, committer, rootKey } = this.#options;
-    // Before the first answer of the watch, all identities would seem to be missing.
-    if (view.ageMs() === Number.POSITIVE_INFINITY) return false;
+    const { logger, clock, random, committer, rootKey } = this.#options;
     let count = 0;
     try {
       for (;;) {

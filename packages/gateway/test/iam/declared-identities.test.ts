@@ -9,6 +9,7 @@ import { seededRandom, StoreError } from '@azimuth/common';
 import type { IdentityChange } from '@azimuth/proto';
 
 import { parseDeclaredIdentities } from '../../src/iam/declared-identities';
+import { IdentityCommitter } from '../../src/iam/identity-committer';
 import { planDeclaredIdentities } from '../../src/iam/plan-declared-identities';
 import { allow, ClusterGateway, refusalOf, ROOT, trust } from '../support/cluster-gateway';
 import { identitiesOf } from '../support/identities';
@@ -252,6 +253,26 @@ describe('a gateway with a file of identities', () => {
         .reduce((sum, each) => sum + each, 0);
     while (total() !== count) await new Promise((resolve) => setImmediate(resolve));
   }
+
+  it('is ready only when the keys of the file work', async () => {
+    await gateway.close();
+    let release = (): void => undefined;
+    const held = new Promise<void>((resolve) => (release = resolve));
+    const commit = jest.spyOn(IdentityCommitter.prototype, 'commit');
+    commit.mockImplementationOnce(async function (this: IdentityCommitter, ...args) {
+      await held;
+      return this.commit(...args);
+    });
+    gateway = await ClusterGateway.start({ identitiesFile: path, adminPort: 0 });
+    const ask = () => fetch(`http://127.0.0.1:${gateway.service.adminPort}/readyz`);
+    const early = await (await ask()).text();
+    release();
+    while (!(await ask()).ok);
+    commit.mockRestore();
+
+    expect(early).toContain('the identities file');
+    await gateway.s3(bob).send(new ListBucketsCommand({}));
+  });
 
   it('lets in accounts and users, each with their own', async () => {
     await gateway.s3(root).send(new CreateBucketCommand({ Bucket: 'of-tenant' }));
