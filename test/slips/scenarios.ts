@@ -217,6 +217,7 @@ async function wipedFirstServer(drill: Drill): Promise<void> {
   assert.notEqual(await site.readiness('a'), 'ok\n');
   await site.stop('a');
   await founding;
+  await assert.rejects(site.start('a', [], secret), /has founded a second cluster/);
   await declareLost(site, 'a', site.path('a', 'data'));
   await site.start('a', ['b', 'c']);
 }

@@ -54,7 +54,7 @@ describe('what status says of repair', () => {
     const work = { shardsToDo: 7, bytesToDo: 60 * MIB, bytesPerSecond: 2 * MIB };
     expect(render({ ...work, blobsAtRisk: [1, 3], groupsUnproven: 2 })).toEqual([
       'repair: 7 shards (60.0 MiB) to rebuild, at 2.0 MiB/s, about 30 s left',
-      'at risk: 1 blob is lost if 1 more node fails, 3 blobs are lost if 2 more nodes fail',
+      'at risk: 1 blob is unreadable now or after 1 more node fails, 3 blobs are lost if 2 more nodes fail',
       'census: 2 placement groups to verify; last census: 0 of 720 shards missing (120 blobs), ' +
         'ended at 2023-11-14T22:13:20.000Z',
     ]);

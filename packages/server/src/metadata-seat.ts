@@ -10,6 +10,7 @@ import { ensureCertificates, identityOf, tlsOfRole } from './server-certificates
 import { PORT_OFFSETS } from './server-config';
 import { ownPeer } from './server-context';
 import type { ServerContext } from './server-context';
+import { requiredDisks } from './server-disks';
 import { withoutReplica } from './server-state';
 import { startNode } from './start-node';
 import { seatStep } from './wanted-seat';
@@ -37,6 +38,7 @@ export async function keepSeat(
     tls: tlsOfRole(config.data, context.keys, 'admin'),
     local: nodes.local.accessFor('admin', identityOf(state, 'admin')),
   });
+  const disksAtStart = state.current.disks;
   let since = 0;
   let lastProblem = '';
   while (!signal.aborted) {
@@ -44,7 +46,8 @@ export async function keepSeat(
       const request = { since, waitMs: WATCH_MS, withIdentities: false };
       const answer = await client.watch(request, { timeoutMs: 2 * WATCH_MS, signal });
       if (answer.kind === 'unchanged') continue;
-      noteChanges(context, answer.map, down);
+      noteDown(answer.map, down);
+      state.change({ disks: requiredDisks(disksAtStart, state.current.disks, answer.map) });
       const { metadataNodes = [] } = answer.map;
       if (metadataNodes.length > 0) await follow(context, metadataNodes, client);
       if (nodes.waitsFor === WAITS_FOR_NODE) nodes.waitsFor = null;
@@ -111,12 +114,8 @@ async function follow(
   }
 }
 
-/** Notes the servers that are down, and forgets the disks that an operator is taking away. */
-function noteChanges(
-  { state }: ServerContext,
-  map: ClusterMapDocument | ClusterMapDelta,
-  down: Map<string, Address>,
-): void {
+/** Notes the servers that are down. */
+function noteDown(map: ClusterMapDocument | ClusterMapDelta, down: Map<string, Address>): void {
   for (const nodeId of 'removedGroups' in map ? (map.removedNodes ?? []) : [...down.keys()]) {
     down.delete(nodeId);
   }
@@ -125,9 +124,4 @@ function noteChanges(
     if (condition === 'down') down.set(nodeId, { host, port });
     else down.delete(nodeId);
   }
-  const leaving = (map.intents ?? []).flatMap(({ scope, kind, name }) =>
-    scope === 'disk' && kind !== 'maintenance' ? [name] : [],
-  );
-  const { disks } = state.current;
-  state.change({ disks: disks.filter(({ diskId }) => !leaving.includes(diskId)) });
 }

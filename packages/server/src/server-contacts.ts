@@ -14,6 +14,7 @@ import type { ServerContext } from './server-context';
 import { serverNameOf } from './server-state';
 
 const ROUND_MS = 400;
+const ROUNDS_PER_GREETING = 12;
 const PROBES_IN_PARALLEL = 16;
 const ASK_TIMEOUT_MS = 1_000;
 const GREETING_TIMEOUT_MS = 5_000;
@@ -63,10 +64,27 @@ export class ServerContacts {
     }
   }
 
+  /**
+   * The only voter greets the servers of `join`, and its metadata node judges their answers. An old
+   * copy at a new address learns only this way that it is one, because nobody calls it there.
+   */
+  async greetJoinListIfAlone(): Promise<void> {
+    const { config, state } = this.#context;
+    if (config.join.length === 0 || (await this.#greetOwnNode(null))?.isAlone !== true) return;
+    await mapLimited(config.join, PROBES_IN_PARALLEL, async ({ host, port }) => {
+      const address = { host, port: port + PORT_OFFSETS.metadata };
+      const other = await this.#identityAt(address);
+      if (other?.clusterId !== state.cluster.clusterId) return;
+      if (other.nodeId === state.current.metadataId) return;
+      await this.#greetOwnNode(await this.#greet(address, other.clusterId, this.#tls));
+    });
+  }
+
   /** Runs until `signal` aborts. Calls `onMoved` when the nodes must start with new addresses. */
   async watch(signal: AbortSignal, onMoved: () => void): Promise<void> {
     const { state, nodes, clock } = this.#context;
     for (let round = 0; !signal.aborted; round += 1) {
+      if (round % ROUNDS_PER_GREETING === 1) await this.greetJoinListIfAlone();
       const isReady = nodes.whyNotReady() === null;
       if ((round === 0 || !isReady) && (await this.#readJoinList())) {
         onMoved();
@@ -130,7 +148,7 @@ export class ServerContacts {
    * has founded a cluster. Raft never reaches those, so they would not learn that they are wrong.
    */
   async #visit({ host, port }: Address, signal: AbortSignal): Promise<void> {
-    const { state, keys, clock, random } = this.#context;
+    const { state, keys, clock } = this.#context;
     const { clusterId, metadataPeers } = state.cluster;
     if (signal.aborted) return;
     const other = await this.#identityAt({ host, port }, () =>
@@ -139,29 +157,33 @@ export class ServerContacts {
     if (other?.role !== 'metadata' || other.clusterId === NO_CLUSTER) return;
     const isForeign = other.clusterId !== clusterId;
     if (!isForeign && metadataPeers.some(({ nodeId }) => nodeId === other.nodeId)) return;
-    if (isForeign) this.#warnOnce('another cluster runs at the address of', { host, port });
+    if (isForeign) this.#warnOnce('another cluster runs at', { host, port });
     const guest = { ...identityOf(state, 'admin'), clusterId: other.clusterId };
     const tls = isForeign ? await (await openIssuer(keys, clock))(guest) : this.#tls;
-    const peer = { host, port, tls, clusterId: other.clusterId, expectedRole: 'metadata' as const };
-    const session = new SessionClient(peer, { clock, random });
-    const request: SessionRequest = { kind: 'greet', clusterId, greeting: await this.#greeting() };
-    // The next round tries again.
-    await session.call(encodeRecord(request), GREETING_TIMEOUT_MS).catch(() => undefined);
-    session.close();
+    await this.#greet({ host, port }, other.clusterId, tls);
   }
 
-  /** The greeting of this server's metadata node; null without one. */
-  async #greeting(): Promise<Greeting | null> {
+  /** Greets a metadata node of `clusterId`. Returns null without an answer; a later round retries. */
+  async #greet(address: Address, clusterId: string, tls: TlsMaterial): Promise<Greeting | null> {
+    const { clock, random } = this.#context;
+    const request = this.#requestWith(await this.#greetOwnNode(null));
+    const peer = { ...address, tls, clusterId, expectedRole: 'metadata' as const };
+    const session = new SessionClient(peer, { clock, random });
+    const answer = await session.call(request, GREETING_TIMEOUT_MS).catch(() => undefined);
+    session.close();
+    return greetingIn(answer);
+  }
+
+  /** Passes `other` to this server's metadata node. Returns its greeting; null without a node. */
+  async #greetOwnNode(other: Greeting | null): Promise<Greeting | null> {
     const { state, nodes } = this.#context;
-    const { clusterId } = state.cluster;
-    const body = encodeRecord({
-      kind: 'greet',
-      clusterId,
-      greeting: null,
-    } satisfies SessionRequest);
     const handle = nodes.local.metadata.get(state.current.metadataId);
-    const answer = await handle?.(body, identityOf(state, 'admin'));
-    return (answer && (decodeRecord(answer) as { result?: Greeting }).result) ?? null;
+    return greetingIn(await handle?.(this.#requestWith(other), identityOf(state, 'admin')));
+  }
+
+  #requestWith(greeting: Greeting | null): Buffer {
+    const { clusterId } = this.#context.state.cluster;
+    return encodeRecord({ kind: 'greet', clusterId, greeting } satisfies SessionRequest);
   }
 
   /** The S3 addresses under which the cluster knows this server, if it answers at once. */
@@ -221,4 +243,8 @@ export class ServerContacts {
     this.#warnings.add(problem + address);
     this.#context.logger.warn({ address }, `${problem} this address`);
   }
+}
+
+function greetingIn(answer: Buffer | undefined): Greeting | null {
+  return (answer && (decodeRecord(answer) as { result?: Greeting }).result) ?? null;
 }

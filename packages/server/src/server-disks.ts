@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import { StoreError } from '@azimuth/common';
+import type { ClusterMapDelta, ClusterMapDocument } from '@azimuth/proto';
 import type { DiskIdentity } from '@azimuth/storage-node';
 
 import type { ServerConfig } from './server-config';
@@ -63,4 +64,23 @@ export function requireOwnDisks(
   const missing = kept.disks.find(({ diskId }) => !found.some((disk) => disk.diskId === diskId));
   if (missing === undefined) return;
   refuseMissing(data, missing.path, `the disk ${missing.diskId} is missing from ${missing.path}`);
+}
+
+/**
+ * Returns the disks without which the server must not start, after a change of the map. A disk may
+ * be missing while an operator is taking it away, but not after that was cancelled. Pure.
+ */
+export function requiredDisks(
+  atStart: ServerState['disks'],
+  before: ServerState['disks'],
+  map: ClusterMapDocument | ClusterMapDelta,
+): ServerState['disks'] {
+  return atStart.filter(({ diskId }) => {
+    const intent = map.intents?.find(({ scope, name }) => scope === 'disk' && name === diskId);
+    if (intent !== undefined) return intent.kind === 'maintenance';
+    if (before.some((disk) => disk.diskId === diskId)) return true;
+    if (!('removedGroups' in map)) return map.disks.some((disk) => disk.diskId === diskId);
+    const { removedIntents = [], removedDisks = [] } = map;
+    return removedIntents.includes(`disk/${diskId}`) && !removedDisks.includes(diskId);
+  });
 }

@@ -15,6 +15,7 @@ import { ensureCertificates, identityOf, tlsOfRole } from './server-certificates
 import { ServerContacts } from './server-contacts';
 import type { ServerContext } from './server-context';
 import { diskPaths, findDisks } from './server-disks';
+import { SECOND_CLUSTER, secondClusterHint } from './server-state';
 import { startNode } from './start-node';
 
 /** Servers that miss this one call it within this time. */
@@ -34,7 +35,7 @@ export class ServerRoles {
 
   /** The server must have its certificates. */
   constructor(context: ServerContext) {
-    const { config, keys, nodes } = context;
+    const { config, keys, state, nodes } = context;
     this.#context = context;
     this.#tls = tlsOfRole(config.data, keys, 'admin');
     this.#contacts = new ServerContacts(context, this.#tls);
@@ -42,6 +43,8 @@ export class ServerRoles {
     nodes.local.onStale = (staleness) => {
       this.#staleness = staleness;
       this.#run.abort();
+      // The other cluster may not be able to say it again after a restart.
+      if (staleness.newer === null) state.change({ secondCluster: staleness.reason });
     };
   }
 
@@ -60,6 +63,7 @@ export class ServerRoles {
     // should learn that before it acknowledges a write or deletes a shard.
     const isAlone = state.current.hasReplica && state.cluster.metadataPeers.length === 1;
     const listened = clock.sleep(isAlone && !isNewSecret ? LISTEN_MS : 0, signal).catch(() => null);
+    await this.#contacts.greetJoinListIfAlone();
     for (const role of ROLES.filter((each) => each !== 'metadata' && config.roles.includes(each))) {
       if (role !== 'storage') await listened;
       if (signal.aborted) return;
@@ -100,10 +104,7 @@ export class ServerRoles {
   async #recover({ reason, newer }: Staleness, stopped: AbortSignal): Promise<void> {
     const { config, nodes, clock, logger } = this.#context;
     if (newer === null) {
-      const hint =
-        `if ${config.data} is a missing mount, mount it; if it was wiped, stop the server, run ` +
-        `\`azimuth server declare-lost ${config.data} --data ${config.data}\`, and start with the cluster secret and --join`;
-      logger.error({ reason, hint }, 'this server has founded a second cluster');
+      logger.error({ reason, hint: secondClusterHint(config.data) }, SECOND_CLUSTER);
       nodes.waitsFor = `an operator: ${reason}`;
       if (!stopped.aborted) await once(stopped, 'abort');
       return;

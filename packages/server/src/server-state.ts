@@ -47,6 +47,8 @@ const stateSchema = z.object({
   cluster: clusterSchema.nullable(),
   /** The hashes of the last proven root keys, with commas. A start needs one of these keys. */
   rootKeyHash: z.string(),
+  /** Why this server's cluster is a second one. It does not start until an operator decides. */
+  secondCluster: z.string().optional(),
 });
 
 export type KnownCluster = Readonly<z.infer<typeof clusterSchema>>;
@@ -56,6 +58,15 @@ const FORMAT = 1;
 const SUFFIX_BYTES = 3;
 /** A file that says: this data directory is empty because it was lost, not because of a mount. */
 export const LOST_MARK = 'declared-lost';
+export const SECOND_CLUSTER = 'this server has founded a second cluster';
+
+export function secondClusterHint(data: string): string {
+  return (
+    `if ${data} is a missing mount, mount it; if it was wiped, stop the server, run ` +
+    `\`azimuth server declare-lost ${data} --data ${data}\`, and start with the cluster secret ` +
+    'and --join; to keep this cluster, stop the other one and declare `history` lost'
+  );
+}
 
 /** Returns the name of the server that runs a metadata node. */
 export function serverNameOf(metadataId: string): string {
@@ -121,6 +132,9 @@ export class StateFile {
       writeState(data, this.#state);
       rmSync(join(data, LOST_MARK), { force: true });
       return;
+    }
+    if (kept.secondCluster !== undefined) {
+      refuse(`${SECOND_CLUSTER}: ${kept.secondCluster}`, secondClusterHint(data));
     }
     requireSame(kept, fresh);
     this.#state = kept;

@@ -1,4 +1,6 @@
-import { requireOwnDisks } from '../src/server-disks';
+import type { ClusterMapDelta } from '@azimuth/proto';
+
+import { requiredDisks, requireOwnDisks } from '../src/server-disks';
 import type { FoundDisk } from '../src/server-disks';
 
 const cluster = { clusterId: 'ours', region: 'r', indexGroups: 1, metadataPeers: [] };
@@ -21,4 +23,22 @@ it.each([
   ['the disk of another cluster', [{ path: '/m2', clusterId: 'other' }], 'of the cluster other'],
 ])('refuses %s', (_, others, reason) => {
   expect(() => check({}, ...others)).toThrow(reason);
+});
+
+const delta = { removedGroups: [] };
+const removedIntents = ['disk/d2'];
+const intents = (kind: string): object[] => [{ scope: 'disk', name: 'd2', kind }];
+
+it.each([
+  ['a drain begins', 2, { ...delta, intents: intents('drain') }, 1],
+  ['something else changes', 1, delta, 1],
+  ['the drain is cancelled', 1, { ...delta, removedIntents }, 2],
+  ['the drain becomes maintenance', 1, { ...delta, intents: intents('maintenance') }, 2],
+  ['the disk is removed', 1, { ...delta, removedIntents, removedDisks: ['d2'] }, 1],
+  ['a full map has the disk in service', 1, { disks }, 2],
+  ['a full map lacks the drained disk', 1, { disks: [] }, 1],
+  ['a full map lacks the new disks', 2, { disks: [] }, 2],
+])('knows which disks it needs when %s', (_, before, map, after) => {
+  const required = requiredDisks(disks, disks.slice(0, before), map as unknown as ClusterMapDelta);
+  expect(required).toEqual(disks.slice(0, after));
 });

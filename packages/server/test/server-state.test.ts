@@ -89,6 +89,15 @@ it('takes a new id for metadata that is declared lost, and the old one if it ret
   expect(open().current).toMatchObject({ metadataId, seat: 'taken' });
 });
 
+it.each(['history', 'DIR'])('stays a second cluster until %s is declared lost', async (lost) => {
+  voterOf(1);
+  open().change({ secondCluster: 'another one calls' });
+  expect(() => open()).toThrow('has founded a second cluster: another one calls');
+  await declareLost({ flags: { data } }, lost === 'DIR' ? data : lost);
+  expect(open().current.cluster === null).toBe(lost === 'DIR');
+  expect(readState(data)?.secondCluster).toBeUndefined();
+});
+
 it('does not declare metadata lost that no quorum can replace', async () => {
   const before = voterOf(2);
   await expect(declareLost({ flags: { data } }, join(data, 'metadata'))).rejects.toThrow('quorum');

@@ -126,8 +126,9 @@ function riskOf({ blobsAtRisk }: RepairReport): string[] {
   const parts = blobsAtRisk.flatMap((blobs, losses) => {
     if (blobs === 0) return [];
     const what = blobs === 1 ? '1 blob is' : `${blobs} blobs are`;
-    const failures = losses === 0 ? '1 more node fails' : `${losses + 1} more nodes fail`;
-    return [`${what} lost if ${failures}`];
+    // The curator counts the blobs that cannot be read now with those that survive no loss.
+    if (losses === 0) return [`${what} unreadable now or after 1 more node fails`];
+    return [`${what} lost if ${losses + 1} more nodes fail`];
   });
   return parts.length === 0 ? [] : [`at risk: ${parts.join(', ')}`];
 }

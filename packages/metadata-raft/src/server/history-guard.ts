@@ -62,6 +62,7 @@ export class HistoryGuard {
   readonly #stop = new AbortController();
   /** Null once this node votes by its own log. */
   #electing: Promise<void> | null = null;
+  #hasMetStranger = false;
   #roundCount = 0;
   #hasWarned = false;
   #isStale = false;
@@ -157,6 +158,12 @@ export class HistoryGuard {
     } else if (this.#isAlone()) {
       const reason = `the cluster ${clusterId} has the same secret, and expects one of its servers here`;
       this.#fence({ reason, newer: null });
+    } else if (!this.#hasMetStranger) {
+      // One caller must not stop a cluster of several servers.
+      this.#hasMetStranger = true;
+      const hint = 'see "A server that lost its disks" in docs/operations/server.md';
+      const message = 'another cluster with the same secret expects one of its servers here';
+      this.#options.logger.error({ clusterId, hint }, message);
     }
     return this.greeting();
   }
