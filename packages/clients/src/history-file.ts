@@ -44,10 +44,14 @@ export class HistoryFile {
     }
   }
 
-  /** Writes a new epoch at once, and other progress every 10 s. Does not wait for the disk. */
+  /**
+   * Writes new epochs and commits at once, and other progress every 10 s. Does not wait for the
+   * disk.
+   */
   update(history: History): void {
     const isDue =
       history.epochs.at(-1)?.id !== this.#written.epochs.at(-1)?.id ||
+      !isDeepStrictEqual(history.committed, this.#written.committed) ||
       this.#options.clock.monotonicMs() - this.#writtenMs >= WRITE_INTERVAL_MS;
     if (isDue && this.#writing === null) void this.flush(history);
   }

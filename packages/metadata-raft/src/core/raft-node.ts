@@ -217,6 +217,23 @@ export class RaftNode {
     this.#state.voteFloor = floor;
   }
 
+  /**
+   * True when a leader has another entry in the place of a committed one. Raft rules that out
+   * (Leader Completeness), unless a voter has forgotten entries.
+   *
+   * @param committed an entry that was committed before this node started
+   */
+  contradicts(message: Message, committed: VoteFloor): boolean {
+    const { log, currentTerm } = this.#state;
+    if (message.type !== 'AppendEntries' || message.term < currentTerm) return false;
+    const isHeld = log.term(committed.index) === committed.term;
+    const committedIndex = Math.max(log.commitIndex, isHeld ? committed.index : 0);
+    const differs = ({ index, term }: VoteFloor): boolean =>
+      index <= committedIndex && (log.term(index) ?? term) !== term;
+    const { prevLogIndex: index, prevLogTerm: term, entries } = message;
+    return differs({ index, term }) || entries.some(differs);
+  }
+
   /** What another node needs to set its vote floor. */
   logEnds(): { last: VoteFloor; committed: VoteFloor; canLead: boolean } {
     const { log } = this.#state;

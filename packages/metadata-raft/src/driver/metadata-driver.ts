@@ -49,6 +49,8 @@ export interface MetadataDriverOptions extends GroupRecoveryOptions {
   readonly silenceMs?: number;
   /** Called when the suspicion of a peer begins and ends. */
   readonly onSilence?: (peer: NodeId, isSilent: boolean) => void;
+  /** Returns false for a message that Raft must not see. */
+  readonly admits?: (group: string, node: RaftNode, message: Message) => boolean;
   readonly compactionBytesMin?: number;
   /** A leader with a longer log refuses proposals. Default: six times `compactionBytesMin`. */
   readonly logBytesMax?: number;
@@ -248,6 +250,7 @@ export class MetadataDriver implements TransportReceiver {
         }
         this.#silence.hear(message.from);
         if (this.#isTooMuch(message)) continue;
+        if (this.#options.admits?.(name, group.node, message) === false) continue;
         group.node.step(message);
         group.noteStatus();
       }

@@ -4,6 +4,8 @@ import { StoreError } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 import type { Greeting, History, SessionRequest } from '@azimuth/proto';
 
+import type { Message } from '../core/message';
+import type { RaftNode } from '../core/raft-node';
 import { ABSTAIN, isAtLeast, NO_FLOOR } from '../core/vote-floor';
 import type { VoteFloor } from '../core/vote-floor';
 import type { MetadataDriver } from '../driver/metadata-driver';
@@ -49,6 +51,8 @@ export interface HistoryGuardOptions {
  * H3 After a start, a node votes only for a log that is as new as those of the nodes it can reach.
  *    If it has provably forgotten entries, it must reach all voters.
  * H4 A node that learns that it is stale answers nobody any more.
+ * H5 A node never gives up a committed entry. An index group may fork while `root` stands still,
+ *    which no history shows. The node then leaves Raft as in H4, and keeps its replica.
  */
 export class HistoryGuard {
   readonly #options: HistoryGuardOptions;
@@ -59,6 +63,8 @@ export class HistoryGuard {
   readonly #rounds: RoundLoop;
   readonly #forked = new Set<string>();
   readonly #progress: Map<string, number>;
+  /** By index group. Raft itself forgets in a crash what was committed. */
+  readonly #committed: Map<string, VoteFloor>;
   readonly #stop = new AbortController();
   /** Null once this node votes by its own log. */
   #electing: Promise<void> | null = null;
@@ -67,12 +73,15 @@ export class HistoryGuard {
   #hasWarned = false;
   #isStale = false;
   #isOlderThanDisks = false;
+  #isContradicted = false;
 
   constructor(options: HistoryGuardOptions) {
     const { dataDirectory, seen, clock, logger } = options;
     this.#options = options;
     this.#file = new HistoryFile(dataDirectory, options);
-    this.#kept = this.#file.read();
+    const { committed, ...kept } = this.#file.read();
+    this.#kept = kept;
+    this.#committed = new Map(committed);
     this.#progress = new Map(this.#kept.peers);
     this.#seenAtStart = seen.current;
     seen.advance(this.#kept);
@@ -85,7 +94,7 @@ export class HistoryGuard {
   }
 
   get isFenced(): boolean {
-    return this.#isStale || this.#isOlderThanDisks;
+    return this.#isStale || this.#isOlderThanDisks || this.#isContradicted;
   }
 
   /** Call this before any Raft message can arrive. */
@@ -108,7 +117,7 @@ export class HistoryGuard {
     this.#options.greeter.hangUp();
     await this.#electing;
     await this.#rounds.close();
-    await this.#file.flush(this.#history());
+    await this.#file.flush(this.#record());
   }
 
   greeting(): Greeting {
@@ -149,6 +158,17 @@ export class HistoryGuard {
 
   trusts(peer: string): boolean {
     return !this.#isStale && !this.#forked.has(peer);
+  }
+
+  /** Returns whether Raft may see a message (H5). */
+  admits(group: string, node: RaftNode, message: Message): boolean {
+    if (this.#isContradicted) return false;
+    if (!node.contradicts(message, this.#committed.get(group) ?? NO_FLOOR)) return true;
+    this.#isContradicted = true;
+    const hint = 'see "An old copy of a server" in docs/operations/server.md';
+    const fields = { group, leader: message.from, hint };
+    this.#options.logger.error(fields, 'the leader lacks committed entries; not following it');
+    return false;
   }
 
   /** Answers the request `greet`. */
@@ -204,6 +224,15 @@ export class HistoryGuard {
     return { ...(applied.index >= this.#kept.index ? applied : this.#kept), peers };
   }
 
+  /** The content of the file. */
+  #record(): History {
+    for (const { group, committed } of this.#options.driver.logs()) {
+      const isNewer = committed.index > (this.#committed.get(group)?.index ?? 0);
+      if (group !== 'root' && isNewer) this.#committed.set(group, committed);
+    }
+    return { ...this.#history(), committed: [...this.#committed] };
+  }
+
   #voters(): readonly string[] {
     const { voters, outgoing } = this.#options.root.group.membership().configuration;
     return [...new Set([...voters, ...(outgoing ?? [])])];
@@ -224,7 +253,7 @@ export class HistoryGuard {
     }
     if (this.isFenced) return;
     if (includes(this.#history(), seen.current)) seen.advance(this.#history());
-    this.#file.update(this.#history());
+    this.#file.update(this.#record());
     this.#roundCount += 1;
     if (this.#electing !== null || this.#roundCount % ROUNDS_PER_GREETING !== 0) return;
     await this.#greetAll();

@@ -277,6 +277,7 @@ export class MetadataNode {
       beforeForget: () => keepCopyOfReplica(options),
       onFinding: (finding) => options.findings.add(finding),
       volume: options.reserve,
+      admits: (...message) => required(node, 'node').#history.admits(...message),
       silenceMs: options.peerSilenceMs,
       onSilence: (peer, isSilent) => {
         if (node !== null) node.#onSilence(peer, isSilent);

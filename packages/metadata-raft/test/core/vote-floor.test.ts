@@ -34,3 +34,22 @@ it('a restored node elects the node that has all entries', () => {
   cluster.tick(4);
   expect(cluster.appliedBy('n1')).toContain('acknowledged');
 });
+
+it.each([
+  ['was committed', true],
+  ['may not have been committed', false],
+])('a leader that lacks an entry contradicts its holder only if it %s', (_, isCommitted) => {
+  const cluster = afterRestore();
+  const holder = cluster.node('n3');
+  const { last } = holder.logEnds();
+  const term = last.term + 1;
+  const probe = {
+    ...{ type: 'AppendEntries', from: 'n1', to: 'n3', term, leaderCommit: 0 },
+    ...{ prevLogIndex: last.index - 1, prevLogTerm: last.term },
+    entries: [{ index: last.index, term, data: new Uint8Array(0) }],
+  } as const;
+  expect(holder.contradicts(probe, isCommitted ? last : NO_FLOOR)).toBe(isCommitted);
+  // The record of a commit says nothing about a log that lacks the entry.
+  expect(holder.contradicts(probe, { ...last, term })).toBe(false);
+  expect(holder.contradicts({ ...probe, term: last.term - 1 }, last)).toBe(false);
+});

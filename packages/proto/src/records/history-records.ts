@@ -19,6 +19,8 @@ export interface History {
   readonly index: number;
   /** From a metadata node: how far the others had come when it last heard them. */
   readonly peers?: readonly (readonly [nodeId: string, index: number])[] | undefined;
+  /** Only in the file of a metadata node: the last committed entry of each index group. */
+  readonly committed?: readonly (readonly [group: string, entry: LogPosition])[];
 }
 
 /** One entry of a Raft log. */
