@@ -26,6 +26,8 @@ export class RootModel {
   readonly identities = new Map<string, IdentityEntry>();
   readonly #leases = new Map<string, LeaseRecord>();
   identityRevision = 0;
+  /** The last change of an identity, by account. Token keys have the account ''. */
+  readonly #revisions = new Map<string, number>();
 
   /** The result, or `{ code }` of the refusal. */
   apply(
@@ -122,7 +124,16 @@ export class RootModel {
   }
 
   #commitIdentities(args: Args<'CommitIdentities'>, index: number): unknown {
-    if (args.expectedRevision !== this.identityRevision) throw new Refusal('PRECONDITION_FAILED');
+    const accounts = args.changes
+      .flatMap(({ kind, name, record }) => [record, this.identities.get(`${kind}/${name}`)?.record])
+      .filter((record) => record != null)
+      .map((record) => ('accountId' in record ? record.accountId : ''));
+    const revisions = accounts.map((account) => this.#revisions.get(account) ?? 0);
+    const needed = accounts.length === 0 ? this.identityRevision : Math.max(...revisions);
+    if (args.expectedRevision < needed || args.expectedRevision > this.identityRevision) {
+      throw new Refusal('PRECONDITION_FAILED');
+    }
+    for (const account of accounts) this.#revisions.set(account, index);
     for (const { kind, name, record } of args.changes) {
       if (record === null) this.identities.delete(`${kind}/${name}`);
       else this.identities.set(`${kind}/${name}`, { kind, name, record });
