@@ -44,7 +44,8 @@ it.each([
   const { last } = holder.logEnds();
   const term = last.term + 1;
   const probe = {
-    ...{ type: 'AppendEntries', from: 'n1', to: 'n3', term, leaderCommit: 0 },
+    type: 'AppendEntries',
+    ...{ from: 'n1', to: 'n3', term, leaderCommit: 0 },
     ...{ prevLogIndex: last.index - 1, prevLogTerm: last.term },
     entries: [{ index: last.index, term, data: new Uint8Array(0) }],
   } as const;
