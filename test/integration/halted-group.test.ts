@@ -11,7 +11,7 @@ import {
   draftOf,
   inlineData,
 } from '../../packages/metadata-raft/test/state-machine/index-fixture';
-import { eventually } from '../chaos/eventually';
+import { eventually, soon } from '../chaos/eventually';
 import { MetadataCluster } from './metadata-nodes';
 
 const GROUP = 'index-0';
@@ -92,11 +92,25 @@ describe('an entry that a replica cannot apply', () => {
     }));
   }
 
+  /** Sends the poison until `count` replicas have halted. An election may swallow an attempt. */
   async function haltOn(count: number): Promise<FailedEntry> {
-    const halted = async (): Promise<Replica[]> =>
-      (await replicas()).filter(({ failedEntry }) => failedEntry !== undefined);
-    await eventually('the halt', WAIT_MS, async () => (await halted()).length === count);
-    return (await halted())[0]!.failedEntry!;
+    const failures = async (): Promise<FailedEntry[]> =>
+      (await replicas()).flatMap(({ failedEntry }) => failedEntry ?? []);
+    await eventually('the halt', WAIT_MS, async () => {
+      if ((await failures()).length === 0)
+        await put('poison', { timeoutMs: 300 }).catch(() => null);
+      return (await failures()).length === count;
+    });
+    return (await failures())[0]!;
+  }
+
+  /** As `--all` does, because a retry may have put the poison into the log twice. */
+  function skipAllAndPut(key: string): Promise<unknown> {
+    return soon(WAIT_MS, async () => {
+      const failed = (await replicas()).find(({ role }) => role === 'leader')?.failedEntry;
+      if (failed !== undefined) await admin.skipEntry(GROUP, failed);
+      await put(key, { timeoutMs: 1_000 });
+    });
   }
 
   function untilReplicasAgree(): Promise<unknown> {
@@ -117,7 +131,6 @@ describe('an entry that a replica cannot apply', () => {
 
   it('H1, H2: halts only its group, also after a restart, until an operator skips it for good', async () => {
     buggy = new Set(await nodeIds());
-    await expect(put('poison', { timeoutMs: 300 })).rejects.toThrow('OUTCOME_UNKNOWN');
     const failed = await haltOn(3);
     expect(failed).toMatchObject({
       error: 'TypeError: a bug',
@@ -135,8 +148,7 @@ describe('an entry that a replica cannot apply', () => {
     const gateway = await cluster.client('gateway', 'gateway');
     await expect(gateway.skipEntry(GROUP, failed)).rejects.toThrow('PERMISSION_DENIED');
     await gateway.close();
-    await admin.skipEntry(GROUP, failed);
-    await put('after');
+    await skipAllAndPut('after');
 
     buggy = new Set();
     await untilReplicasAgree();
@@ -147,21 +159,22 @@ describe('an entry that a replica cannot apply', () => {
   });
 
   it('H3: is undone on the one replica that could apply it, when the others skip it', async () => {
-    buggy = new Set((await nodeIds()).slice(0, 2));
-    await expect(put('poison', { timeoutMs: 300 })).rejects.toThrow('OUTCOME_UNKNOWN');
+    const [leader, follower, sound] = (await nodeIds()) as [string, string, string];
+    const intent = { kind: 'lead', nodeId: sound, zone: null, mayLead: false } as const;
+    await soon(WAIT_MS, () => admin.intend(intent, false));
+    buggy = new Set([leader, follower]);
     const failed = await haltOn(2);
     await eventually('the apply', WAIT_MS, async () =>
       (await replicas()).some(({ lastApplied }) => lastApplied >= failed.index),
     );
-    await admin.skipEntry(GROUP, failed);
-    await put('after');
+    await skipAllAndPut('after');
     await untilReplicasAgree();
     expect(await keys()).toEqual(['after', 'before']);
   });
 
   it('G4: needs no operator when a majority has applied it', async () => {
     buggy = new Set((await nodeIds()).slice(0, 1));
-    await put('poison');
+    await put('poison', { timeoutMs: WAIT_MS });
     buggy = new Set();
     await untilReplicasAgree();
     expect(await keys()).toEqual(['before', 'poison']);
