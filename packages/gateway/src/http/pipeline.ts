@@ -356,11 +356,7 @@ export class Pipeline {
       place.useBucket(bucketRecord);
       return sender;
     };
-    const opened = openRequestBody(headers, authenticated, exchange.body);
-    const body =
-      opened.sizeBytes === 0
-        ? opened
-        : { ...opened, source: place.sliced(opened.source, client.sourceIp) };
+    const body = openRequestBody(headers, authenticated, exchange.body);
     const access = accessOf(authorizer, principal, facts);
     const s3Request: S3Request = {
       requestId,
@@ -378,7 +374,7 @@ export class Pipeline {
       sourceIp: client.sourceIp,
       isSecure: client.isSecure,
       origin: `${client.isSecure ? 'https' : 'http'}://${headers.get('host') ?? ''}`,
-      body: await prepareBody(operation, body),
+      body: await prepareBody(operation, body, exchange),
       notes,
       signal,
     };
@@ -539,8 +535,14 @@ function notImplemented(operation: string, reason: string | null): S3Error {
 }
 
 /** Limits the body to what the operation reads. A body that no operation reads is verified here. */
-async function prepareBody(operation: Operation, body: RequestBody): Promise<RequestBody> {
-  if (operation.body === 'stream' || body.sizeBytes === 0) return body;
+async function prepareBody(
+  operation: Operation,
+  body: RequestBody,
+  { place, client }: Exchange,
+): Promise<RequestBody> {
+  if (body.sizeBytes === 0) return body;
+  const sliced = place.sliced(body.source, client?.sourceIp ?? '');
+  if (operation.body === 'stream') return { ...body, source: sliced };
   const isDocument = operation.body === 'document';
   const bytesMax = isDocument
     ? (operation.documentBytesMax ?? DOCUMENT_BYTES_MAX)
@@ -548,7 +550,7 @@ async function prepareBody(operation: Operation, body: RequestBody): Promise<Req
   if (body.sizeBytes !== null && body.sizeBytes > bytesMax) {
     throw new S3Error('MaxMessageLengthExceeded', { MaxMessageLengthBytes: bytesMax });
   }
-  const source = limitedSource(body.source, bytesMax);
+  const source = limitedSource(sliced, bytesMax);
   if (!isDocument) await source.readInto(() => undefined);
   return { ...body, source };
 }
