@@ -33,6 +33,7 @@ import { WebsiteEndpoint } from './http/website-endpoint';
 import { Reports } from './reports/reports';
 import { ChangePace } from './s3/change-pace';
 import { destinationInspector } from './s3/configuration/destination-inspector';
+import { bulkDeleteSlots } from './s3/object/delete-objects';
 import type { OperationContext } from './s3/operation';
 import { OPERATIONS } from './s3/operations';
 import { loadServerCertificate, watchCertificate } from './server-certificate';
@@ -253,6 +254,7 @@ function operationContextOf(
     // Each request sets it in a copy. V8 copies fast only when the field exists.
     onCopySource: undefined,
     changePace: new ChangePace(clock),
+    bulkDeletes: bulkDeleteSlots(),
   };
 }
 

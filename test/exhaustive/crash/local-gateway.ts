@@ -15,6 +15,7 @@ import { ANONYMOUS, rootOfAccount } from '../../../packages/gateway/src/auth/pri
 import { VersionDecision } from '../../../packages/gateway/src/auth/version-decision';
 import { S3Error } from '../../../packages/gateway/src/message/s3-error';
 import { ChangePace } from '../../../packages/gateway/src/s3/change-pace';
+import { bulkDeleteSlots } from '../../../packages/gateway/src/s3/object/delete-objects';
 import type { OperationContext } from '../../../packages/gateway/src/s3/operation';
 import type { S3Request } from '../../../packages/gateway/src/s3/request';
 
@@ -67,6 +68,7 @@ export class LocalGateway {
       targets: new Targets({ metadata, view, clock }),
       accountQuotas: new Documents({ metadata, view }, ACCOUNT_QUOTAS),
       changePace: new ChangePace(clock),
+      bulkDeletes: bulkDeleteSlots(),
       accounts: accountDirectory(view, OWNER),
       destinations: { inspect: () => Promise.resolve('missing') },
     };

@@ -5,6 +5,8 @@ const ROUND_MS_MAX = 20;
 /** Ordinary requests stay far below this, and a garbage collection seldom exceeds it. */
 const LONG_SLICE_MS_MIN = 5;
 const PAUSE_MS_MAX = 1_000;
+/** So a round costs the same however many callers wait. */
+const SLICES_PER_ROUND_MAX = 256;
 
 /**
  * Shares the thread by time, for work whose cost a sender chooses: large documents, slow policies,
@@ -16,10 +18,15 @@ const PAUSE_MS_MAX = 1_000;
  * T1 No slice begins in a round that is long already.
  * T2 After a long slice, its sender pauses for as long. So it gets half of the thread at most, and
  *    the rounds in between are short.
+ * T3 Senders that wait take turns, whatever the length of their queues.
  */
 export class TimeSlices {
   readonly #clock: Clock;
-  readonly #pauses = new Map<string, Promise<void>>();
+  /** The sender whose last slice is longest ago comes first. No queue is empty. */
+  readonly #queues = new Map<string, Set<() => void>>();
+  readonly #paused = new Set<string>();
+  #waitingCount = 0;
+  #scheduledCount = 0;
   #roundStartMs: number | null = null;
 
   constructor(clock: Clock) {
@@ -28,45 +35,65 @@ export class TimeSlices {
 
   /** For work that is mostly short: returns undefined when it may run at once. */
   pass(sender: string): Promise<void> | undefined {
-    return this.#mustWait(sender) ? this.take(sender) : undefined;
+    return this.#paused.has(sender) || this.#isRoundLong() ? this.take(sender) : undefined;
   }
 
   /** Resolves when the next slice of the sender begins. */
-  async take(sender: string): Promise<void> {
-    do await this.#pauses.get(sender);
-    while (!(await this.#tryToBegin(sender)));
+  take(sender: string): Promise<void> {
+    return new Promise((resolve) => {
+      this.#queues.set(sender, (this.#queues.get(sender) ?? new Set()).add(resolve));
+      this.#waitingCount += 1;
+      this.#schedule();
+    });
   }
 
-  #tryToBegin(sender: string): Promise<boolean> {
-    return new Promise((resolve) => {
-      let startMs: number | null = null;
+  #schedule(): void {
+    while (this.#scheduledCount < Math.min(this.#waitingCount, SLICES_PER_ROUND_MAX)) {
+      this.#scheduledCount += 1;
+      let [sender, startMs]: [string | null, number] = [null, 0];
       // Node runs all continuations of a promise between two immediates, and nothing else.
       setImmediate(() => {
-        if (!this.#mustWait(sender)) startMs = this.#clock.monotonicMs();
-        resolve(startMs !== null);
+        this.#scheduledCount -= 1;
+        [sender, startMs] = [this.#beginNext(), this.#clock.monotonicMs()];
       });
       setImmediate(() => {
-        if (startMs !== null) this.#charge(sender, this.#clock.monotonicMs() - startMs);
+        if (sender !== null) this.#charge(sender, this.#clock.monotonicMs() - startMs);
       });
-    });
+    }
+  }
+
+  /** Returns the sender whose slice begins. After null, the end of a round or a pause tries again. */
+  #beginNext(): string | null {
+    for (const [sender, queue] of this.#queues) {
+      const [begin] = queue;
+      if (begin === undefined || this.#paused.has(sender)) continue;
+      if (this.#isRoundLong()) return null;
+      queue.delete(begin);
+      this.#waitingCount -= 1;
+      this.#queues.delete(sender);
+      if (queue.size > 0) this.#queues.set(sender, queue);
+      begin();
+      return sender;
+    }
+    return null;
   }
 
   #charge(sender: string, sliceMs: number): void {
     if (sliceMs < LONG_SLICE_MS_MIN) return;
-    const pause = this.#clock.sleep(Math.min(sliceMs, PAUSE_MS_MAX));
-    this.#pauses.set(
-      sender,
-      pause.then(() => void this.#pauses.delete(sender)),
-    );
+    this.#paused.add(sender);
+    this.#clock.schedule(Math.min(sliceMs, PAUSE_MS_MAX), () => {
+      this.#paused.delete(sender);
+      this.#schedule();
+    });
   }
 
-  #mustWait(sender: string): boolean {
-    if (this.#pauses.has(sender)) return true;
+  #isRoundLong(): boolean {
     const nowMs = this.#clock.monotonicMs();
     if (this.#roundStartMs !== null) return nowMs - this.#roundStartMs >= ROUND_MS_MAX;
     this.#roundStartMs = nowMs;
     setImmediate(() => {
       this.#roundStartMs = null;
+      this.#schedule();
     });
     return false;
   }

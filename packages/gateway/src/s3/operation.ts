@@ -1,6 +1,6 @@
 import type { Quota } from '@azimuth/bucket-rules';
 import type { ClusterView, Documents, MetadataClient } from '@azimuth/clients';
-import type { Clock, Random } from '@azimuth/common';
+import type { Clock, FairSemaphore, Random } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import type { ObjectKeys } from '@azimuth/encryption';
 import type { Targets } from '@azimuth/notifications';
@@ -31,6 +31,7 @@ export interface OperationContext {
   /** Counts a copy for the rate limits of its source. @throws StoreError OVERLOADED */
   readonly onCopySource?: ((bucket: BucketRecord) => void) | undefined;
   readonly changePace: ChangePace;
+  readonly bulkDeletes: FairSemaphore;
 }
 
 /**

@@ -34,6 +34,15 @@ describe('slices of the thread', () => {
     expect(done).toEqual(['greedy', 'modest', 'greedy']);
   });
 
+  it('T3: a long queue of one sender does not delay another', async () => {
+    const { done, work } = open();
+    for (let count = 0; count < 1_000; count += 1) work('greedy', 0);
+    work('modest', 0);
+    await runRounds(20);
+    expect(done.indexOf('modest')).toBe(1);
+    expect(done).toHaveLength(1_001);
+  });
+
   it('T1: many short slices are spread over rounds of the event loop', async () => {
     const { done, work } = open();
     for (let count = 0; count < 20; count += 1) work('greedy', 4);

@@ -23,6 +23,7 @@ import type {
   InspectedDestination,
 } from '../../src/s3/configuration/destination-inspector';
 import { decisionOn } from '../../src/s3/current-version';
+import { bulkDeleteSlots } from '../../src/s3/object/delete-objects';
 import type { OperationContext } from '../../src/s3/operation';
 import { isRefused, OPERATIONS } from '../../src/s3/operations';
 import type { FormSender, S3Request, SignedForm } from '../../src/s3/request';
@@ -133,6 +134,7 @@ export class Harness {
       }),
       accountQuotas: new Documents({ metadata, view }, ACCOUNT_QUOTAS),
       changePace: new ChangePace(clock),
+      bulkDeletes: bulkDeleteSlots(),
       accounts,
       destinations: {
         inspect: (destination) => {

@@ -1,5 +1,5 @@
 import { objectLockOf } from '@azimuth/bucket-rules';
-import { mapLimited } from '@azimuth/common';
+import { FairSemaphore, mapLimited } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/proto';
 
 import type { VersionDecision } from '../../auth/version-decision';
@@ -42,6 +42,14 @@ interface Entry {
   readonly size: string | null;
 }
 
+/**
+ * Limits the deletions that all DeleteObjects of a gateway have under way. A write of another
+ * account waits behind them in the log. The places of the requests bound the queue.
+ */
+export function bulkDeleteSlots(): FairSemaphore {
+  return new FairSemaphore({ permits: 8 * DELETES_IN_FLIGHT_MAX });
+}
+
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteObjects.html */
 export const deleteObjects: Operation = {
   name: 'DeleteObjects',
@@ -59,9 +67,10 @@ export const deleteObjects: Operation = {
     });
     const { entries, isQuiet } = parseDelete(document);
 
-    const results = await mapLimited(entries, DELETES_IN_FLIGHT_MAX, (entry) =>
-      deleteEntry(entry, { bucket, isQuiet, request }, context),
-    );
+    const results = await mapLimited(entries, DELETES_IN_FLIGHT_MAX, async (entry) => {
+      const release = await context.bulkDeletes.acquire(request.principal.canonicalId);
+      return deleteEntry(entry, { bucket, isQuiet, request }, context).finally(release);
+    });
     return {
       status: 200,
       body: { kind: 'xml', document: xmlDocument('DeleteResult', results) },
