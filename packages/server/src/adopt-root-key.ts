@@ -11,8 +11,9 @@ const POLL_MS = 50;
 export async function adoptRootKey(context: ServerContext, signal: AbortSignal): Promise<void> {
   const { config, keys, state, nodes, clock, logger } = context;
   while (nodes.whyNotReady() !== null) {
-    await clock.sleep(POLL_MS, signal).catch(() => undefined);
+    // After the last look, because a server may be stopped right after it has become ready.
     if (signal.aborted) return;
+    await clock.sleep(POLL_MS, signal).catch(() => undefined);
   }
   try {
     state.change({ rootKeyHash: hashOfRootKey(keys.rootKey) });
