@@ -10,11 +10,12 @@ import { readClusterDocument } from '@azimuth/dev-cluster';
 import type { DevCluster } from '@azimuth/testkit';
 
 import { BenchClient } from '../../test/bench/s3-client';
+import type { S3Call } from '../../test/bench/s3-client';
 import type { Tenant } from './tenant';
 import { documentCall, sendAll, versionedBucket } from './tenant';
 
 /** The notification target that only the regular tenant may use. */
-export const REGULAR_TARGET = 'regular-hook';
+const REGULAR_TARGET = 'regular-hook';
 const SOURCE = 'regular-source';
 const COPY = 'regular-copy';
 const ARRIVAL_MS_MAX = 15_000;
@@ -79,12 +80,9 @@ export class Deliveries {
       '<ReplicationConfiguration><Role></Role><Rule><Status>Enabled</Status><Prefix></Prefix>' +
       `<Destination><Bucket>arn:aws:s3:::${COPY}</Bucket></Destination></Rule>` +
       '</ReplicationConfiguration>';
-    const queue =
-      `<NotificationConfiguration><QueueConfiguration><Queue>arn:aws:sqs:::${REGULAR_TARGET}` +
-      '</Queue><Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>';
     await sendAll(this.#tenant, [
       documentCall('PUT', `/${SOURCE}`, 'replication', rules),
-      documentCall('PUT', `/${SOURCE}`, 'notification', queue),
+      notifyRegularTarget(SOURCE),
     ]);
   }
 
@@ -114,6 +112,14 @@ export class Deliveries {
     this.#webhook.close().closeAllConnections();
     await Promise.all([this.#client.close(), this.#copies.close()]);
   }
+}
+
+/** Sends the new objects of a bucket to the target of the regular tenant. */
+export function notifyRegularTarget(bucket: string): S3Call {
+  const document =
+    `<NotificationConfiguration><QueueConfiguration><Queue>arn:aws:sqs:::${REGULAR_TARGET}` +
+    '</Queue><Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>';
+  return documentCall('PUT', `/${bucket}`, 'notification', document);
 }
 
 /** Returns the milliseconds until something is there. @throws Error when it does not come */

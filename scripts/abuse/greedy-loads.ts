@@ -123,30 +123,28 @@ async function putLarge({ hostile }: Scene): Promise<void> {
 }
 
 function greedy(name: string, callOf: (round: number) => S3Call, service = 's3'): Attack {
-  return {
-    name,
-    start({ hostile }, onSent) {
-      const client = new BenchClient({ ...hostile, service }, CLIENTS, 600_000);
-      // Count the start, because the first answer may take long.
-      onSent();
-      return repeat(CLIENTS, onSent, async (round) => {
-        const answer = await client.call(callOf(round)).catch(() => sleep(100, null));
-        if (answer !== null) requireStatus(name, answer, 200, 404, 409, 503);
-      });
-    },
-  };
+  return load(name, callOf, { service, clients: CLIENTS, statuses: [200, 404, 409, 503] });
 }
 
 /** A request that takes long to parse, and is refused in the end. */
 function slow(name: string, call: S3Call): Attack {
+  return load(name, () => call, { service: 's3', clients: SLOW_CLIENTS, statuses: [400, 503] });
+}
+
+function load(
+  name: string,
+  callOf: (round: number) => S3Call,
+  { service, clients, statuses }: { service: string; clients: number; statuses: number[] },
+): Attack {
   return {
     name,
     start({ hostile }, onSent) {
-      const client = new BenchClient(hostile, SLOW_CLIENTS, 600_000);
+      const client = new BenchClient({ ...hostile, service }, clients, 600_000);
+      // Count the start, because the first answer may take long.
       onSent();
-      return repeat(SLOW_CLIENTS, onSent, async () => {
-        const answer = await client.call(call).catch(() => sleep(100, null));
-        if (answer !== null) requireStatus(name, answer, 400, 503);
+      return repeat(clients, onSent, async (round) => {
+        const answer = await client.call(callOf(round)).catch(() => sleep(100, null));
+        if (answer !== null) requireStatus(name, answer, ...statuses);
       });
     },
   };

@@ -5,7 +5,7 @@ import { BenchClient } from '../../test/bench/s3-client';
 import type { S3Answer, S3Call } from '../../test/bench/s3-client';
 import type { Attack } from './attack';
 import { repeat } from './attack';
-import { REGULAR_TARGET, timeUntil } from './deliveries';
+import { notifyRegularTarget, timeUntil } from './deliveries';
 import type { Tenant } from './tenant';
 import { documentCall, requireStatus, sendAll, serviceCall } from './tenant';
 
@@ -273,9 +273,6 @@ function putInventory(bucket: string, id: string, prefix: string): S3Call {
 
 /** Names the target of the regular tenant, which the sender may not use. */
 function putNotification(bucket: string): S3Call {
-  const document =
-    `<NotificationConfiguration><QueueConfiguration><Queue>arn:aws:sqs:::${REGULAR_TARGET}` +
-    '</Queue><Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>';
-  const call = documentCall('PUT', `/${bucket}`, 'notification', document);
+  const call = notifyRegularTarget(bucket);
   return { ...call, headers: { ...call.headers, 'x-amz-skip-destination-validation': 'true' } };
 }

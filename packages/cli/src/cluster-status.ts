@@ -144,7 +144,7 @@ export interface SlotWork {
 /** Counts nothing without a map. */
 export function slotWorkOf(map: ClusterMap | null): SlotWork {
   if (map === null) return { moving: 0, unreadable: 0, groupsWithoutSources: 0 };
-  const damaged = unreadableSlots(map).filter(({ group }) => group.interim !== 'emptied');
+  const damaged = unreadableSlots(map);
   return {
     moving: [...map.groups.values()].filter(({ backfill }) => backfill !== null).length,
     unreadable: damaged.reduce((sum, { slots }) => sum + slots.length, 0),

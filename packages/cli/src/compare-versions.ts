@@ -27,8 +27,7 @@ type Status = ReplicationState['status'] | undefined;
  * - `equal`: both regions have it, with the same bytes, attributes and place.
  * - `pending` or `failed`: that is the state of its copy, so it is not equal yet.
  * - `missing` or `different`: its copy should be there, and equal. Somebody may also have deleted
- * it
- *   there by its id.
+ *   it there by its id.
  * - `not-requested`: no rule has asked for a copy, for example because it is older than the rules.
  * - `deleted-here` or `deleted-there`: the other region has a copy, or the original, of a version
  *   that was deleted by its id. Replication does not repeat such deletions (R-7).

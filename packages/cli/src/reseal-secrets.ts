@@ -1,5 +1,5 @@
 import { replicationTargetsOf, targetSecretPurpose } from '@azimuth/bucket-rules';
-import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
+import { requireRecentView, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import {
   openSealedText,
   required,
@@ -40,8 +40,7 @@ export async function resealSecrets(
   }));
   // After this time, a node knows which key seals now, or it refuses writes.
   if (needed.length > 1) await clock.sleep(WATCH_AGE_MAX_MS);
-  if (cluster.view.ageMs() > WATCH_AGE_MAX_MS)
-    throw new StoreError('UNAVAILABLE', { reason: 'old cluster view' });
+  requireRecentView(cluster.view);
   const count = await resealAll(cluster, keyring, clock);
   await rootKey.change((record) => {
     if (String(record?.needed) === String(needed)) return { needed: [wanted] };

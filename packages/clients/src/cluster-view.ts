@@ -1,3 +1,4 @@
+import { StoreError } from '@azimuth/common';
 import type { ClusterMap } from '@azimuth/placement';
 import type { BucketRecord, IdentityKind, IdentityRecords } from '@azimuth/proto';
 
@@ -44,6 +45,14 @@ export interface IdentitySnapshot {
 }
 
 export const WATCH_AGE_MAX_MS = 5_000;
+
+/** @throws StoreError UNAVAILABLE when no leader has confirmed the view within `ageMaxMs` */
+export function requireRecentView(
+  view: Pick<ClusterView, 'ageMs'>,
+  ageMaxMs = WATCH_AGE_MAX_MS,
+): void {
+  if (view.ageMs() > ageMaxMs) throw new StoreError('UNAVAILABLE', { reason: 'old cluster view' });
+}
 
 /**
  * A gateway counts as cut off, and requests should go to another gateway, when its view is older

@@ -1,5 +1,5 @@
 export type { ClusterView, IdentitySnapshot } from './cluster-view';
-export { CUT_OFF_AGE_MS, WATCH_AGE_MAX_MS } from './cluster-view';
+export { CUT_OFF_AGE_MS, requireRecentView, WATCH_AGE_MAX_MS } from './cluster-view';
 export { indexGroupOfBlob, isUnreferenced, resolveBlobs } from './blob-references';
 export type { Resolution } from './blob-references';
 export { EventConsumer, EventCursor, listEventConsumers } from './event-consumer';

@@ -1,5 +1,6 @@
 import { offAbort, onAbort } from './on-abort';
 import { limitReached, StoreError } from './store-error';
+import { Tally } from './tally';
 
 export interface FairSemaphoreOptions {
   readonly permits: number;
@@ -30,14 +31,12 @@ interface Turn {
  */
 export class FairSemaphore {
   readonly #options: FairSemaphoreOptions;
-  /** Accounts that hold or await nothing are not in these maps. */
-  readonly #held = new Map<string, number>();
+  readonly #held = new Tally();
+  /** No queue is empty. */
   readonly #waiting = new Map<string, Set<Waiter>>();
-  #free: number;
 
   constructor(options: FairSemaphoreOptions) {
     this.#options = options;
-    this.#free = options.permits;
   }
 
   /**
@@ -51,7 +50,7 @@ export class FairSemaphore {
     const permits = Math.min(wanted, this.#options.permits);
     if (permits > 0) await this.#wait(account, permits, signal);
     return () => {
-      this.#hold(account, -permits);
+      this.#held.add(account, -permits);
       this.#beginNext();
     };
   }
@@ -83,33 +82,26 @@ export class FairSemaphore {
     for (let next = this.#next(); next !== null; next = this.#next()) {
       const { account, queue, waiter } = next;
       // Nobody overtakes, or small callers would starve a large one.
-      if (waiter.permits > this.#free) return;
+      if (this.#held.total + waiter.permits > this.#options.permits) return;
       queue.delete(waiter);
       this.#waiting.delete(account);
       if (queue.size > 0) this.#waiting.set(account, queue);
-      this.#hold(account, waiter.permits);
+      this.#held.add(account, waiter.permits);
       waiter.begin();
     }
   }
 
   #next(): Turn | null {
-    const { share = 1 / 2 } = this.#options;
+    const { permits, share = 1 / 2 } = this.#options;
     let next: Turn | null = null;
     let fewest = Infinity;
     for (const [account, queue] of this.#waiting) {
-      const [held, [waiter]] = [this.#held.get(account) ?? 0, queue];
+      const [held, [waiter]] = [this.#held.of(account), queue];
       if (waiter === undefined || held >= fewest) continue;
       if (held === 0) return { account, queue, waiter };
-      if (held + waiter.permits <= share * (held + this.#free))
+      if (held + waiter.permits <= share * this.#held.leftFor(account, permits))
         [next, fewest] = [{ account, queue, waiter }, held];
     }
     return next;
-  }
-
-  #hold(account: string, permits: number): void {
-    const held = (this.#held.get(account) ?? 0) + permits;
-    if (held === 0) this.#held.delete(account);
-    else this.#held.set(account, held);
-    this.#free -= permits;
   }
 }

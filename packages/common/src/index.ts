@@ -65,6 +65,7 @@ export {
   SECRET_KEY_LENGTH_MIN,
 } from './strong-credentials';
 export { syncLevel } from './sync-level';
+export { Tally } from './tally';
 export { claimUncaught, containUncaught, throwUncaught } from './uncaught';
 export { UnsettledStarts } from './unsettled-starts';
 export { findFreePorts, isPortFree } from './free-ports';

@@ -1,4 +1,5 @@
 import { limitReached } from './store-error';
+import { Tally } from './tally';
 
 export interface SharedPlacesOptions {
   /** Name of the limit in the log. */
@@ -16,9 +17,7 @@ export interface SharedPlacesOptions {
  */
 export class SharedPlaces {
   readonly #options: SharedPlacesOptions;
-  /** Places in use by each sender. Senders without a place are not in the map. */
-  readonly #bySender = new Map<string, number>();
-  #usedCount = 0;
+  readonly #places = new Tally();
 
   constructor(options: SharedPlacesOptions) {
     this.#options = options;
@@ -27,24 +26,21 @@ export class SharedPlaces {
   /** @throws StoreError OVERLOADED when no place is left for anybody. */
   requireAny(): void {
     const { limit, placesMax } = this.#options;
-    if (this.#usedCount >= placesMax) throw limitReached(limit, this.#usedCount, placesMax);
+    const { total } = this.#places;
+    if (total >= placesMax) throw limitReached(limit, total, placesMax);
   }
 
   /** Takes a place, until `leave`. @throws StoreError OVERLOADED */
   enter(sender: string): void {
     this.requireAny();
     const { limit, placesMax, share } = this.#options;
-    const count = this.#bySender.get(sender) ?? 0;
-    const countMax = Math.ceil(share(sender) * (placesMax - this.#usedCount + count));
+    const count = this.#places.of(sender);
+    const countMax = Math.ceil(share(sender) * this.#places.leftFor(sender, placesMax));
     if (count >= countMax) throw limitReached(`${limit}OfSender`, count, countMax);
-    this.#bySender.set(sender, count + 1);
-    this.#usedCount += 1;
+    this.#places.add(sender, 1);
   }
 
   leave(sender: string): void {
-    const count = this.#bySender.get(sender) ?? 0;
-    if (count > 1) this.#bySender.set(sender, count - 1);
-    else this.#bySender.delete(sender);
-    this.#usedCount -= 1;
+    this.#places.add(sender, -1);
   }
 }

@@ -1,3 +1,5 @@
+import { Tally } from './tally';
+
 /**
  * The title under which something takes room:
  * - `share`: an account asks for it.
@@ -27,42 +29,37 @@ const UPKEEP_FACTOR = 3 / 2;
  */
 export class SharedRoom {
   readonly #capacity: number;
-  /** Accounts that hold nothing are not in the map. */
-  readonly #held = new Map<string, number>();
-  #used = 0;
+  readonly #held = new Tally();
 
   constructor(capacity: number) {
     this.#capacity = capacity;
   }
 
-  heldBy(account: string): number {
-    return this.#held.get(account) ?? 0;
+  /** What all accounts hold together. */
+  get used(): number {
+    return this.#held.total;
   }
 
   /** True when the account may hold `growth` more. Without growth, that is always so. */
   fits(account: string, growth: number, claim: Claim = 'share'): boolean {
     if (growth <= 0) return true;
     const capacity = this.#capacity;
-    const used = this.#used + growth;
+    const used = this.used + growth;
     if (claim === 'reserve') return used <= capacity;
     if (used > capacity * (1 - RESERVED)) return false;
     const share = Math.min(
       capacity * SHARE_MAX,
       Math.max(capacity * SHARE_MIN, capacity * SHARED - used),
     );
-    return this.heldBy(account) + growth <= share * (claim === 'upkeep' ? UPKEEP_FACTOR : 1);
+    return this.#held.of(account) + growth <= share * (claim === 'upkeep' ? UPKEEP_FACTOR : 1);
   }
 
   /** Counts a change, whether it fits or not. A negative amount gives room back. */
   add(account: string, amount: number): void {
-    const held = this.heldBy(account) + amount;
-    if (held === 0) this.#held.delete(account);
-    else this.#held.set(account, held);
-    this.#used += amount;
+    this.#held.add(account, amount);
   }
 
   clear(): void {
     this.#held.clear();
-    this.#used = 0;
   }
 }

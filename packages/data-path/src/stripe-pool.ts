@@ -1,4 +1,4 @@
-import { offAbort, onAbort, required, StoreError } from '@azimuth/common';
+import { offAbort, onAbort, required, StoreError, Tally } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { Arena } from '@azimuth/erasure';
 
@@ -38,10 +38,9 @@ const SENDER_SHARE_MAX = 3 / 4;
 export class StripePool {
   readonly #options: StripePoolOptions;
   readonly #loans = new Map<number, { readonly sizeBytes: number; readonly sender: Sender }>();
-  /** Senders that hold or await nothing are not in these maps. */
-  readonly #heldBytes = new Map<Sender, number>();
+  readonly #heldBytes = new Tally<Sender>();
+  /** No queue is empty. */
   readonly #waiters = new Map<Sender, Waiter[]>();
-  #usedBytes = 0;
   #isPressing = false;
 
   constructor(options: StripePoolOptions) {
@@ -49,7 +48,7 @@ export class StripePool {
   }
 
   get usedBytes(): number {
-    return this.#usedBytes;
+    return this.#heldBytes.total;
   }
 
   get waiterCount(): number {
@@ -58,7 +57,7 @@ export class StripePool {
 
   /** True when more than half is lent. Callers should then take only what they need to continue. */
   get isTight(): boolean {
-    return this.#waiters.size > 0 || this.#usedBytes * 2 > this.#options.budgetBytes;
+    return this.#waiters.size > 0 || this.#heldBytes.total * 2 > this.#options.budgetBytes;
   }
 
   /**
@@ -81,7 +80,7 @@ export class StripePool {
     const loan = this.#loans.get(offset);
     this.#loans.delete(offset);
     this.#options.arena.free(offset);
-    if (loan !== undefined) this.#hold(loan.sender, -loan.sizeBytes);
+    if (loan !== undefined) this.#heldBytes.add(loan.sender, -loan.sizeBytes);
     this.#serveWaiters();
   }
 
@@ -99,14 +98,14 @@ export class StripePool {
 
   #byHeldBytes(senders: readonly Sender[]): readonly Sender[] {
     // `sort` would put the sender `undefined` last.
-    const held = senders.map((sender) => ({ sender, bytes: this.#heldBytes.get(sender) ?? 0 }));
+    const held = senders.map((sender) => ({ sender, bytes: this.#heldBytes.of(sender) }));
     return held.sort((a, b) => a.bytes - b.bytes).map(({ sender }) => sender);
   }
 
   /** By default for the first waiter of the sender. A sender that holds nothing is always served. */
   #isInShare(sender: Sender, sizeBytes = this.#waiters.get(sender)?.[0]?.sizeBytes ?? 0): boolean {
-    const heldBytes = this.#heldBytes.get(sender) ?? 0;
-    const leftBytes = this.#options.budgetBytes - this.#usedBytes + heldBytes;
+    const heldBytes = this.#heldBytes.of(sender);
+    const leftBytes = this.#heldBytes.leftFor(sender, this.#options.budgetBytes);
     return (
       sender === undefined ||
       heldBytes === 0 ||
@@ -115,19 +114,12 @@ export class StripePool {
   }
 
   #take(sizeBytes: number, sender: Sender): number | null {
-    if (this.#usedBytes + sizeBytes > this.#options.budgetBytes) return null;
+    if (this.#heldBytes.total + sizeBytes > this.#options.budgetBytes) return null;
     const offset = this.#options.arena.allocate(sizeBytes);
     if (offset === null) return null;
     this.#loans.set(offset, { sizeBytes, sender });
-    this.#hold(sender, sizeBytes);
+    this.#heldBytes.add(sender, sizeBytes);
     return offset;
-  }
-
-  #hold(sender: Sender, sizeBytes: number): void {
-    const heldBytes = (this.#heldBytes.get(sender) ?? 0) + sizeBytes;
-    if (heldBytes === 0) this.#heldBytes.delete(sender);
-    else this.#heldBytes.set(sender, heldBytes);
-    this.#usedBytes += sizeBytes;
   }
 
   #wait(sizeBytes: number, signal: AbortSignal | undefined, sender: Sender): Promise<number> {
@@ -170,7 +162,7 @@ export class StripePool {
       this.#isPressing = false;
       if (this.#waiters.size === 0) return;
       this.#press();
-      const largest = this.#byHeldBytes([...this.#heldBytes.keys()]).at(-1);
+      const largest = this.#byHeldBytes([...this.#heldBytes.held.keys()]).at(-1);
       const pressed = [...this.#waiters.keys()].map((sender) =>
         this.#isInShare(sender) ? largest : sender,
       );

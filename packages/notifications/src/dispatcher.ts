@@ -1,6 +1,6 @@
 import { EventConsumer, indexGroupsOf, readEventLogs } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
-import { isBug } from '@azimuth/common';
+import { isBug, Tally } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import { DETAILED_CONSUMER } from '@azimuth/proto';
 import type { EventLogSummary, VersionEvent } from '@azimuth/proto';
@@ -77,7 +77,7 @@ export class Dispatcher {
   readonly #options: DispatcherOptions;
   readonly #readers = new Map<string, Reader>();
   /** The number of readers by target, and by target and owner. */
-  readonly #counts = new Map<string, number>();
+  readonly #counts = new Tally();
   /** For each log with a backlog, the round in which it last had a reader. */
   #servedRounds = new Map<string, number>();
   #round = 0;
@@ -198,7 +198,7 @@ export class Dispatcher {
 
   #hasRoom(subscription: Subscription): boolean {
     const [ofTarget = 0, ofAccount = 0] = poolsOf(subscription).map((pool) =>
-      this.#counts.get(pool),
+      this.#counts.of(pool),
     );
     return (
       ofAccount === 0 || (ofAccount < READERS_OF_ACCOUNT_MAX && ofTarget < READERS_OF_TARGET_MAX)
@@ -206,11 +206,7 @@ export class Dispatcher {
   }
 
   #count(subscription: Subscription, change: 1 | -1): void {
-    for (const pool of poolsOf(subscription)) {
-      const count = (this.#counts.get(pool) ?? 0) + change;
-      if (count === 0) this.#counts.delete(pool);
-      else this.#counts.set(pool, count);
-    }
+    for (const pool of poolsOf(subscription)) this.#counts.add(pool, change);
   }
 
   async #readBatch(

@@ -24,6 +24,7 @@ import type {
 import { disksInService } from './place-slots';
 import { DEFAULT_GROUP_PLAN_OPTIONS } from './group-plan';
 import { carryOutPlan, finishBackfills, isEmptyPlan, planGroups } from './plan-groups';
+import { hasSources } from './plan-moves';
 import { isLostInZone, isToBeEmptied } from './plan-one-zone';
 import { profileProblem, promisedNodes } from './zone-condition';
 import { reducedProfile } from './reduced-profile';
@@ -192,9 +193,7 @@ function runToRest(
 /** Groups to empty whose blobs can still be read and copied to other groups. */
 function groupsToEmpty(map: ClusterMap): ReadonlySet<number> {
   const groups = [...map.groups.values()].filter(
-    (group) =>
-      isToBeEmptied(group) &&
-      group.slots.filter((diskId) => isDiskReadable(map, diskId)).length >= group.profile.k,
+    (group) => isToBeEmptied(group) && hasSources(map, group),
   );
   return new Set(groups.map(({ pgId }) => pgId));
 }

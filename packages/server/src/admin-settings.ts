@@ -6,6 +6,7 @@ import { credentialsHash, requireKeys, secretsOf } from './cluster-secret';
 import type { ClusterKeys } from './cluster-secret';
 import { requireCertificates, tlsOfRole } from './server-certificates';
 import { parseServerConfig } from './server-config';
+import type { ServerConfig } from './server-config';
 import { readState } from './server-state';
 import type { KnownCluster } from './server-state';
 
@@ -37,8 +38,7 @@ type RootCredentials = Pick<ClusterKeys, 'accessKey' | 'secretKey'> & { readonly
 /** Returns the root credentials that these settings give. They are not proven. */
 export function rootCredentialsOf(sources: ConfigSources): RootCredentials {
   const config = parseServerConfig(sources);
-  const { accessKey, secretKey } = requireKeys(config);
-  return { accessKey, secretKey, region: readState(config.data)?.cluster?.region ?? config.region };
+  return credentialsOf(config, requireKeys(config));
 }
 
 /**
@@ -50,9 +50,16 @@ export function provenCredentialsOf(sources: ConfigSources): RootCredentials {
   const config = parseServerConfig(sources);
   const keys = requireKeys(config);
   const started = requireCertificates(config.data, keys).credentialsHash;
-  if (started === credentialsHash(keys)) return rootCredentialsOf(sources);
+  if (started === credentialsHash(keys)) return credentialsOf(config, keys);
   throw new StoreError('INVALID_ARGUMENT', {
     reason: `the server has ${started === null ? 'no gateway' : 'other root credentials than these settings give'}`,
     hint: 'ask a server with a gateway, and set AZIMUTH_ACCESS_KEY and AZIMUTH_SECRET_KEY as for it',
   });
+}
+
+function credentialsOf(
+  config: ServerConfig,
+  { accessKey, secretKey }: ClusterKeys,
+): RootCredentials {
+  return { accessKey, secretKey, region: readState(config.data)?.cluster?.region ?? config.region };
 }

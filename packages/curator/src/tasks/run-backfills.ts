@@ -10,7 +10,7 @@ const BACKFILLS_IN_PARALLEL = DEFAULT_GROUP_PLAN_OPTIONS.backfillsMax;
 /** A move counts as stuck after this many attempts in a row that did not finish it. */
 const ATTEMPTS_MAX = 3;
 
-interface Failure extends StuckMove {
+interface Failure extends Pick<StuckMove, 'blobs'> {
   readonly attempts: number;
 }
 
@@ -50,7 +50,7 @@ export class Backfills {
     });
     if (blobs === 0) return;
     const attempts = 1 + (this.#failures.get(idOf(group))?.attempts ?? 0);
-    this.#failures.set(idOf(group), { pgId, blobs: blobs ?? 0, attempts });
+    this.#failures.set(idOf(group), { blobs: blobs ?? 0, attempts });
     if (attempts === ATTEMPTS_MAX) context.logger.warn({ pgId, blobs }, 'move of a slot is stuck');
   }
 }

@@ -1,4 +1,4 @@
-import { CUT_OFF_AGE_MS } from '@azimuth/clients';
+import { CUT_OFF_AGE_MS, requireRecentView } from '@azimuth/clients';
 import type { ClusterView, IdentitySnapshot } from '@azimuth/clients';
 import { StoreError, tryOpenText } from '@azimuth/common';
 import type { RootKey } from '@azimuth/encryption';
@@ -65,8 +65,7 @@ export function identityCredentialStore(options: IdentityCredentialOptions): Cre
  * @throws StoreError UNAVAILABLE, KMS_UNAVAILABLE
  */
 function requireCertainty({ view, rootKey }: IdentityCredentialOptions): void {
-  if (view.ageMs() > CUT_OFF_AGE_MS)
-    throw new StoreError('UNAVAILABLE', { reason: 'old cluster view' });
+  requireRecentView(view, CUT_OFF_AGE_MS);
   if (rootKey.missing().length > 0)
     throw new StoreError('KMS_UNAVAILABLE', { reason: 'wrong root key' });
 }

@@ -1,6 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
+import { Tally } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 
 import type { IpRange } from '../auth/policy/ip-range';
@@ -43,7 +44,7 @@ export class OpenConnections {
   readonly #limits: ConnectionLimits;
   readonly #byPeer = new Map<string, OpenConnection>();
   readonly #bySocket = new WeakMap<Peer, OpenConnection>();
-  readonly #countBySource = new Map<string, number>();
+  readonly #countBySource = new Tally();
   /** Connections that owe no answer. The one that has waited longest is first. */
   readonly #idle = new Set<OpenConnection>();
 
@@ -58,7 +59,7 @@ export class OpenConnections {
     const peer = peerOf(socket);
     const open: OpenConnection = { socket, peer, source, answers: new Set(), isRefused: false };
     this.#byPeer.set(peer, open);
-    this.#countBySource.set(source, this.#countOf(source) + 1);
+    this.#countBySource.add(source, 1);
     this.#idle.add(open);
     socket.once('close', () => this.#forget(open));
     return true;
@@ -87,23 +88,17 @@ export class OpenConnections {
     return this.#byPeer.get(connection.peer) === connection;
   }
 
-  #countOf(source: string): number {
-    return this.#countBySource.get(source) ?? 0;
-  }
-
   #forget(connection: OpenConnection): void {
     if (!this.#isOpen(connection)) return;
     const { peer, source } = connection;
     this.#byPeer.delete(peer);
     this.#idle.delete(connection);
-    const count = this.#countOf(source);
-    if (count > 1) this.#countBySource.set(source, count - 1);
-    else this.#countBySource.delete(source);
+    this.#countBySource.add(source, -1);
   }
 
   #makeRoom(source: string): boolean {
     const { connectionsMax, connectionsPerAddressMax, logger } = this.#limits;
-    const ofSource = this.#countOf(source);
+    const ofSource = this.#countBySource.of(source);
     const isSourceFull = ofSource >= connectionsPerAddressMax && !this.#isProxy(source);
     if (!isSourceFull && this.#byPeer.size < connectionsMax) return true;
     const replaced = isSourceFull ? firstOf(this.#idle, source) : this.#replacedFor(ofSource);
@@ -122,12 +117,12 @@ export class OpenConnections {
   /** Chooses the connection that gives way to an address with `ownCount` connections. */
   #replacedFor(ownCount: number): OpenConnection | undefined {
     let [largest, most] = ['', 0];
-    for (const [source, count] of this.#countBySource) {
+    for (const [source, count] of this.#countBySource.held) {
       if (count > most) [largest, most] = [source, count];
     }
     const idle =
       firstOf(this.#idle, largest) ??
-      [...this.#idle].find(({ source }) => this.#countOf(source) >= ownCount);
+      [...this.#idle].find(({ source }) => this.#countBySource.of(source) >= ownCount);
     const isFlood = most > 2 * (ownCount + 1) && !this.#isProxy(largest);
     return idle ?? (isFlood ? firstOf(this.#byPeer.values(), largest) : undefined);
   }

@@ -45,6 +45,12 @@ export interface RequestPlacesOptions {
   readonly clock: Clock;
 }
 
+function senderOf(principal: Principal, bucket: BucketRecord | null): string {
+  return principal.kind === 'anonymous'
+    ? ANONYMOUS_SENDER + (bucket?.owner ?? '')
+    : principal.canonicalId;
+}
+
 /** Limits what all requests together may occupy in a gateway, by what is known of their senders. */
 export class RequestPlaces {
   readonly options: RequestPlacesOptions;
@@ -87,12 +93,7 @@ export class RequestPlaces {
   slicing(authorizer: Authorizer): Authorizer {
     return {
       isAllowed: (request) => {
-        const { principal, target } = request;
-        const sender =
-          principal.kind === 'anonymous'
-            ? ANONYMOUS_SENDER + (target.bucket?.owner ?? '')
-            : principal.canonicalId;
-        const slice = this.slices.pass(sender);
+        const slice = this.slices.pass(senderOf(request.principal, request.target.bucket));
         return slice?.then(() => authorizer.isAllowed(request)) ?? authorizer.isAllowed(request);
       },
     };
@@ -134,7 +135,7 @@ export class RequestPlace {
   takeFor(principal: Principal): void {
     this.#endWait?.();
     this.#principal = principal;
-    this.#enter(principal.kind === 'anonymous' ? ANONYMOUS_SENDER : principal.canonicalId);
+    this.#enter(senderOf(principal, null));
     this.#places.options.rateLimits.admit(principal, null, this.#charges);
   }
 
@@ -146,7 +147,7 @@ export class RequestPlace {
    */
   useBucket(bucket: BucketRecord | null): void {
     if (bucket === null) return;
-    if (this.#sender === ANONYMOUS_SENDER) this.#enter(ANONYMOUS_SENDER + bucket.owner);
+    if (this.#sender === ANONYMOUS_SENDER) this.#enter(senderOf(this.#principal, bucket));
     this.#places.options.rateLimits.admit(this.#principal, bucket, this.#charges);
   }
 

@@ -1,4 +1,4 @@
-import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
+import { requireRecentView } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import { isBug, StoreError } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
@@ -93,8 +93,7 @@ async function run(
   if (principal === null) throw new QueryError('MissingAuthenticationToken');
   await request.onCaller(principal);
   // A gateway that is cut off would not know that a key was disabled.
-  if (view.ageMs() > WATCH_AGE_MAX_MS)
-    throw new StoreError('UNAVAILABLE', { reason: 'old cluster view' });
+  requireRecentView(view);
   return handler(parseStrictJson(bytes), {
     action,
     principal,

@@ -1,8 +1,9 @@
 import { isUtf8 } from 'node:buffer';
 
+import { isTextUpTo } from '@azimuth/proto';
+
 /** A string of valid JSON. With the colon after it, it is the name of a member. */
 const STRING = /"[^"\\]*(?:\\.[^"\\]*)*"(\s*:)?/g;
-const LONE_SURROGATE = /\p{Surrogate}/u;
 
 /**
  * Parses JSON that every reader and every encoding keeps as it is (I-JSON, RFC 7493). Returns
@@ -29,5 +30,5 @@ export function parseStrictJson(bytes: Buffer): unknown {
 }
 
 function isIllFormed(value: unknown): boolean {
-  return typeof value === 'string' && LONE_SURROGATE.test(value);
+  return typeof value === 'string' && !isTextUpTo(value, Infinity);
 }

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 
-import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
+import { requireRecentView } from '@azimuth/clients';
 import type { ClusterView } from '@azimuth/clients';
 import type { Logger } from '@azimuth/common';
-import { isBug, StoreError } from '@azimuth/common';
+import { isBug } from '@azimuth/common';
 import type { ByteSource } from '@azimuth/data-path';
 
 import type { Authenticator } from '../auth/authenticate';
@@ -88,8 +88,7 @@ export class QueryApi {
       const caller = this.#authenticate(request, service, action, form.sha256Hex);
       await request.onCaller(caller);
       // An old view would deny that a user exists, or give a session to one who is gone.
-      if (this.#options.view.ageMs() > WATCH_AGE_MAX_MS)
-        throw new StoreError('UNAVAILABLE', { reason: 'old cluster view' });
+      requireRecentView(this.#options.view);
       const { facts, signal } = request;
       const result = await service.call({ action, parameters, caller, facts, signal });
       const document = queryDocument(action, service.namespace, result, request.requestId);

@@ -59,7 +59,6 @@ export class AuditTrail {
   readonly #intervalMs: number;
   readonly #waiting: { readonly accountId: string; readonly text: string }[] = [];
   readonly #room = new SharedRoom(WAITING_LENGTH_MAX);
-  #waitingLength = 0;
   #droppedEvents = 0;
   #dueMs = Infinity;
   /** As of the last event, so that turning the trail off loses none. */
@@ -95,9 +94,8 @@ export class AuditTrail {
     }
     this.#waiting.push({ accountId, text });
     this.#room.add(accountId, text.length);
-    this.#waitingLength += text.length;
     this.#dueMs =
-      isChange || this.#waitingLength > FILE_LENGTH
+      isChange || this.#room.used > FILE_LENGTH
         ? 0
         : Math.min(this.#dueMs, timeMs + this.#intervalMs);
   }
@@ -136,7 +134,6 @@ export class AuditTrail {
       await this.#send(settings, chain.id, chain.unsent, signal);
       this.#reports.count('audit-trail', 'delivered');
       for (const { accountId, text } of this.#waiting.splice(0, records)) {
-        this.#waitingLength -= text.length;
         this.#room.add(accountId, -text.length);
       }
       this.#droppedEvents -= droppedEvents;

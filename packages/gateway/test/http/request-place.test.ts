@@ -2,18 +2,8 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 
-import { formatTimestamp } from '../../src/auth/sigv4';
-import { sha256, signHeaders } from '../support/sigv4-signer';
 import type { TestGateway } from '../support/test-gateway';
-import {
-  ACCESS_KEY,
-  codeOf,
-  operation,
-  REGION,
-  SECRET_KEY,
-  send,
-  startTestGateway,
-} from '../support/test-gateway';
+import { codeOf, operation, send, sendSigned, startTestGateway } from '../support/test-gateway';
 
 /** Behaves like `PostObject` until the sender is known. */
 const takeForm = operation('PostObject', 'stream', async ({ body, authenticateForm }) => {
@@ -46,17 +36,6 @@ describe('places of requests in flight', () => {
     return socket;
   }
 
-  function signedGet(): ReturnType<typeof send> {
-    const request = { method: 'GET', target: '/bucket/key', payloadHash: sha256('') };
-    const signer = { accessKeyId: ACCESS_KEY, secretKey: SECRET_KEY, region: REGION };
-    const timestamp = formatTimestamp(Date.now());
-    const headers = signHeaders(
-      { ...request, headers: { host: gateway.host } },
-      { ...signer, timestamp },
-    );
-    return send(gateway, { ...request, headers });
-  }
-
   it('are free again when a refusal is out, however slowly its body comes', async () => {
     for (let count = 0; count < 12; count += 1) {
       const socket = await begin('PUT', '/bucket/key');
@@ -64,7 +43,7 @@ describe('places of requests in flight', () => {
       expect(answer.toString()).toMatch(/^HTTP\/1.1 403 /);
     }
     expect(gateway.pipeline.requestsInFlight).toBe(0);
-    expect((await signedGet()).status).toBe(404);
+    expect((await sendSigned(gateway, 'GET')).status).toBe(404);
   });
 
   it('are not taken by forms whose sender nobody knows yet', async () => {
@@ -74,7 +53,7 @@ describe('places of requests in flight', () => {
     const headers = { 'content-type': 'multipart/form-data; boundary=b' };
     const form = { method: 'POST', target: '/bucket', headers, body: Buffer.from('--b--\r\n') };
     expect((await send(gateway, form)).status).toBe(204);
-    expect((await signedGet()).status).toBe(404);
+    expect((await sendSigned(gateway, 'GET')).status).toBe(404);
     // The request that had waited longest lost its place.
     const [answer] = await ended;
     expect(codeOf(answer.toString())).toBe('RequestTimeout');

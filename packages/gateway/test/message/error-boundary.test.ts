@@ -1,21 +1,12 @@
 import { AssertionError } from '@azimuth/common';
 import { Registry } from 'prom-client';
 
-import { formatTimestamp } from '../../src/auth/sigv4';
 import { ErrorBoundary } from '../../src/message/error-boundary';
 import type { Operation } from '../../src/s3/operation';
 import { LogLines } from '../support/cluster-gateway';
 import { ManualClock } from '../support/manual-clock';
-import { sha256, signHeaders } from '../support/sigv4-signer';
 import type { TestGateway } from '../support/test-gateway';
-import {
-  ACCESS_KEY,
-  operation,
-  REGION,
-  SECRET_KEY,
-  send,
-  startTestGateway,
-} from '../support/test-gateway';
+import { operation, sendSigned, startTestGateway } from '../support/test-gateway';
 
 function bug(): never {
   throw new AssertionError('a bug');
@@ -31,13 +22,7 @@ describe('a bug in a gateway', () => {
   afterEach(() => gateway?.close());
 
   function call(method: string, body = Buffer.alloc(0)): Promise<number | string> {
-    const request = { method, target: '/bucket/key', payloadHash: sha256(body) };
-    const signer = { accessKeyId: ACCESS_KEY, secretKey: SECRET_KEY, region: REGION };
-    const headers = signHeaders(
-      { ...request, headers: { host: gateway!.host } },
-      { ...signer, timestamp: formatTimestamp(Date.now()) },
-    );
-    return send(gateway!, { ...request, headers, body }).then(
+    return sendSigned(gateway!, method, body).then(
       ({ status }) => status,
       () => 'cut',
     );

@@ -13,6 +13,7 @@ import { accountDirectory } from '../../src/auth/accounts';
 import { Authenticator } from '../../src/auth/authenticate';
 import { clusterRootPrincipal, singleCredentialStore } from '../../src/auth/credentials';
 import { PolicyAuthorizer } from '../../src/auth/policy/policy-authorizer';
+import { formatTimestamp } from '../../src/auth/sigv4';
 import { ErrorBoundary } from '../../src/message/error-boundary';
 import { Congestion } from '../../src/http/congestion';
 import type { MinimumProgress } from '../../src/http/incoming-body';
@@ -28,6 +29,7 @@ import { SlowReaders } from '../../src/http/slow-readers';
 import { S3Error } from '../../src/message/s3-error';
 import { QueryApi } from '../../src/query/query-api';
 import type { Operation, OperationContext } from '../../src/s3/operation';
+import { sha256, signHeaders } from './sigv4-signer';
 
 export const ACCESS_KEY = 'TESTACCESSKEY0001';
 export const SECRET_KEY = 'a secret that only tests know';
@@ -300,4 +302,15 @@ export function sendRaw(gateway: TestGateway, bytes: string | Uint8Array): Promi
     socket.on('close', () => resolve(received));
     socket.write(bytes);
   });
+}
+
+/** Sends a request for `/bucket/key` with a valid signature. */
+export function sendSigned(gateway: TestGateway, method: string, body?: Buffer): Promise<Answer> {
+  const request = { method, target: '/bucket/key', payloadHash: sha256(body ?? '') };
+  const signer = { accessKeyId: ACCESS_KEY, secretKey: SECRET_KEY, region: REGION };
+  const headers = signHeaders(
+    { ...request, headers: { host: gateway.host } },
+    { ...signer, timestamp: formatTimestamp(Date.now()) },
+  );
+  return send(gateway, { ...request, headers, ...(body && { body }) });
 }

@@ -5,6 +5,7 @@ import { ConfigurationLog } from './configuration-log';
 import type { ConfigurationRecord, Entry, LogIndex, Term } from './message';
 import type { Configuration } from './quorum';
 import type { SnapshotMark } from './ready';
+import { isAtLeast } from './vote-floor';
 
 /** The durable part of the log, for the core. Reads are synchronous and change nothing. */
 export interface LogReader {
@@ -116,8 +117,8 @@ export class LogView {
    * log is.
    */
   isUpToDate(lastLogTerm: Term, lastLogIndex: LogIndex): boolean {
-    const ownTerm = this.lastTerm;
-    return lastLogTerm > ownTerm || (lastLogTerm === ownTerm && lastLogIndex >= this.lastIndex);
+    const own = { term: this.lastTerm, index: this.lastIndex };
+    return isAtLeast({ term: lastLogTerm, index: lastLogIndex }, own);
   }
 
   /** Entries of [from, to) within the limits. At least one, unless the range is empty. */

@@ -4,6 +4,12 @@ export type Term = number;
 export type LogIndex = number;
 export type NodeId = string;
 
+/** Index and term name an entry in the log of every replica (paper, Log Matching Property). */
+export interface LogPosition {
+  readonly term: Term;
+  readonly index: LogIndex;
+}
+
 /**
  * The members of a group, as stored and sent. The lists are sorted, so equal configurations have
  * equal bytes.

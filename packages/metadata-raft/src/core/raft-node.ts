@@ -9,7 +9,15 @@ import type { TransferRefusal } from './election';
 import type { LogReader } from './log-view';
 import { LogView } from './log-view';
 import type { MembershipTarget } from './membership';
-import type { ConfigurationRecord, Entry, LogIndex, Message, NodeId, Term } from './message';
+import type {
+  ConfigurationRecord,
+  Entry,
+  LogIndex,
+  LogPosition,
+  Message,
+  NodeId,
+  Term,
+} from './message';
 import type { Configuration } from './quorum';
 import type { RaftState, Role } from './raft-state';
 import { createRaftState, isDamaged, isPromotable, mayCampaign } from './raft-state';
@@ -32,7 +40,6 @@ import {
 } from './replication';
 import { isSnapshotNeeded, snapshotReported } from './snapshot';
 import { step } from './step';
-import type { VoteFloor } from './vote-floor';
 
 export interface RaftNodeOptions {
   readonly id: NodeId;
@@ -213,7 +220,7 @@ export class RaftNode {
     return { firstIndex, term: state.currentTerm };
   }
 
-  setVoteFloor(floor: VoteFloor): void {
+  setVoteFloor(floor: LogPosition): void {
     this.#state.voteFloor = floor;
   }
 
@@ -223,19 +230,19 @@ export class RaftNode {
    *
    * @param committed an entry that was committed before this node started
    */
-  contradicts(message: Message, committed: VoteFloor): boolean {
+  contradicts(message: Message, committed: LogPosition): boolean {
     const { log, currentTerm } = this.#state;
     if (message.type !== 'AppendEntries' || message.term < currentTerm) return false;
     const isHeld = log.term(committed.index) === committed.term;
     const committedIndex = Math.max(log.commitIndex, isHeld ? committed.index : 0);
-    const differs = ({ index, term }: VoteFloor): boolean =>
+    const differs = ({ index, term }: LogPosition): boolean =>
       index <= committedIndex && (log.term(index) ?? term) !== term;
     const { prevLogIndex: index, prevLogTerm: term, entries } = message;
     return differs({ index, term }) || entries.some(differs);
   }
 
   /** What another node needs to set its vote floor. */
-  logEnds(): { last: VoteFloor; committed: VoteFloor; canLead: boolean } {
+  logEnds(): { last: LogPosition; committed: LogPosition; canLead: boolean } {
     const { log } = this.#state;
     return {
       last: { term: log.lastTerm, index: log.lastIndex },

@@ -3,13 +3,12 @@ import type { Random } from '@azimuth/common';
 import type { RaftConfig } from './config';
 import type { LogView } from './log-view';
 import { isVoter } from './membership';
-import type { LogIndex, NodeId, Term } from './message';
+import type { LogIndex, LogPosition, NodeId, Term } from './message';
 import type { Progress } from './progress';
 import type { Configuration } from './quorum';
 import type { HardState } from './ready';
 import { ReadyQueue } from './ready';
 import { isAtLeast, NO_FLOOR } from './vote-floor';
-import type { VoteFloor } from './vote-floor';
 
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
@@ -45,7 +44,7 @@ export interface RaftState {
   /** How little room this node has for its log. 0: enough room. The driver sets it. */
   shortage: number;
   /** The driver sets it after a start. */
-  voteFloor: VoteFloor;
+  voteFloor: LogPosition;
 
   role: Role;
   leaderId: NodeId | null;

@@ -5,9 +5,8 @@ import type { Greeting } from '@azimuth/proto';
 import { DEFAULT_RAFT_CONFIG } from '../core/config';
 import type { RaftConfig } from '../core/config';
 import { configurationOf } from '../core/configuration-entry';
-import type { ConfigurationRecord, Message, NodeId } from '../core/message';
+import type { ConfigurationRecord, LogPosition, Message, NodeId } from '../core/message';
 import { RaftNode } from '../core/raft-node';
-import type { VoteFloor } from '../core/vote-floor';
 import type { VolumeReserve } from '../disk/volume-reserve';
 import type { GroupWrite, LogStorage } from '../log/log-storage';
 import { Wal } from '../log/wal';
@@ -205,7 +204,7 @@ export class MetadataDriver implements TransportReceiver {
     return Array.from(this.#groups, ([group, { node }]) => ({ group, ...node.logEnds() }));
   }
 
-  setVoteFloor(group: string, floor: VoteFloor): void {
+  setVoteFloor(group: string, floor: LogPosition): void {
     this.#groups.get(group)?.node.setVoteFloor(floor);
   }
 

@@ -4,7 +4,7 @@ import type { FailedEntry, VolumeRoom } from '@azimuth/proto';
 
 import { isConfigurationEntry } from '../core/configuration-entry';
 import type { MembershipTarget } from '../core/membership';
-import type { Entry, LogIndex, NodeId, Term } from '../core/message';
+import type { Entry, LogIndex, LogPosition, NodeId, Term } from '../core/message';
 import type { RaftMembership, RaftNode } from '../core/raft-node';
 import type { GroupWrite } from '../log/log-storage';
 
@@ -17,7 +17,7 @@ import { MembershipChange } from './membership-change';
 import { PendingProposals } from './pending-proposals';
 import { PendingReads } from './pending-reads';
 import { decodeSkip, encodeSkip } from './skipped-entries';
-import type { EntryId, SkippedEntries } from './skipped-entries';
+import type { SkippedEntries } from './skipped-entries';
 import type { StoredSnapshot } from './snapshot-store';
 import type { RaftGroup, RaftGroupStatus, StateMachine } from './state-machine';
 
@@ -111,7 +111,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     return this.#halt?.entry ?? null;
   }
 
-  async skipEntry(entry: EntryId): Promise<void> {
+  async skipEntry(entry: LogPosition): Promise<void> {
     const refusal = this.#refusal();
     if (refusal !== null) throw refusal;
     const { host, skipped } = this.#require();

@@ -1,24 +1,18 @@
-import type { Entry, LogIndex, Term } from '../core/message';
+import type { Entry, LogPosition } from '../core/message';
 import type { LogDisk } from '../disk/log-disk';
 import { createMark } from './rebuild-marks';
-
-/** Index and term name an entry in the log of every replica (Raft, Log Matching Property). */
-export interface EntryId {
-  readonly index: LogIndex;
-  readonly term: Term;
-}
 
 /** No command and no configuration starts with a zero byte. */
 const SKIP_ENTRY = /^\0skip (\d+) (\d+)$/;
 const MARK = /^skipped-(.+)-\d+-\d+$/;
 
 /** The log entry that tells every replica to skip an earlier one. */
-export function encodeSkip({ index, term }: EntryId): Buffer {
+export function encodeSkip({ index, term }: LogPosition): Buffer {
   return Buffer.from(`\0skip ${index} ${term}`);
 }
 
 /** Returns the entry that `entry` says to skip; null for any other kind of entry. */
-export function decodeSkip({ data }: Entry): EntryId | null {
+export function decodeSkip({ data }: Entry): LogPosition | null {
   const match = data[0] === 0 ? SKIP_ENTRY.exec(Buffer.from(data).toString()) : null;
   return match === null ? null : { index: Number(match[1]), term: Number(match[2]) };
 }
@@ -43,18 +37,18 @@ export class SkippedEntries {
     return new SkippedEntries(disk, group, marks);
   }
 
-  has(entry: EntryId): boolean {
+  has(entry: LogPosition): boolean {
     return this.#marks.size > 0 && this.#marks.has(this.#markOf(entry));
   }
 
   /** Resolves when the mark is durable. */
-  async add(entry: EntryId): Promise<void> {
+  async add(entry: LogPosition): Promise<void> {
     const mark = this.#markOf(entry);
     await createMark(this.#disk, mark);
     this.#marks.add(mark);
   }
 
-  #markOf({ index, term }: EntryId): string {
+  #markOf({ index, term }: LogPosition): string {
     return `skipped-${this.#group}-${index}-${term}`;
   }
 }

@@ -4,10 +4,9 @@ import { StoreError } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 import type { Greeting, History, SessionRequest } from '@azimuth/proto';
 
-import type { Message } from '../core/message';
+import type { LogPosition, Message } from '../core/message';
 import type { RaftNode } from '../core/raft-node';
 import { ABSTAIN, isAtLeast, NO_FLOOR } from '../core/vote-floor';
-import type { VoteFloor } from '../core/vote-floor';
 import type { MetadataDriver } from '../driver/metadata-driver';
 import type { RootCommandSet } from '../state-machine/root-commands';
 import type { GroupEndpoint } from './group-endpoint';
@@ -64,7 +63,7 @@ export class HistoryGuard {
   readonly #forked = new Set<string>();
   readonly #progress: Map<string, number>;
   /** By index group. Raft itself forgets in a crash what was committed. */
-  readonly #committed: Map<string, VoteFloor>;
+  readonly #committed: Map<string, LogPosition>;
   readonly #stop = new AbortController();
   /** Null once this node votes by its own log. */
   #electing: Promise<void> | null = null;
@@ -270,7 +269,7 @@ export class HistoryGuard {
     const { driver, clock } = this.#options;
     const { signal } = this.#stop;
     const startedMs = clock.monotonicMs();
-    const held = new Map<string, { committed: VoteFloor; floor: VoteFloor }>(
+    const held = new Map<string, { committed: LogPosition; floor: LogPosition }>(
       driver.logs().map(({ group }) => [group, { committed: NO_FLOOR, floor: ABSTAIN }]),
     );
     while (!signal.aborted && !this.#isStale) {

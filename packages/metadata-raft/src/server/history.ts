@@ -4,8 +4,8 @@
  */
 import type { Epoch, Greeting, History } from '@azimuth/proto';
 
+import type { LogPosition } from '../core/message';
 import { isAtLeast } from '../core/vote-floor';
-import type { VoteFloor } from '../core/vote-floor';
 
 /** True when each history has committed entries that the other one lacks. */
 export function isForked(a: History, b: History): boolean {
@@ -59,11 +59,11 @@ export function hasForgotten(own: Greeting, seen: History, answers: readonly Gre
  */
 export function floorOf(
   group: string,
-  committed: VoteFloor,
+  committed: LogPosition,
   answers: readonly Greeting[],
-): { readonly committed: VoteFloor; readonly floor: VoteFloor } {
+): { readonly committed: LogPosition; readonly floor: LogPosition } {
   const logs = answers.flatMap((answer) => answer.logs.filter((log) => log.group === group));
-  const newest = (a: VoteFloor, b: VoteFloor): VoteFloor => (isAtLeast(a, b) ? a : b);
+  const newest = (a: LogPosition, b: LogPosition): LogPosition => (isAtLeast(a, b) ? a : b);
   const known = logs.map((log) => log.committed).reduce(newest, committed);
   // A follower may not know that its last entries are committed. They count while it can lead.
   const ends = logs.filter(({ canLead }) => canLead).map(({ last }) => last);

@@ -2,9 +2,9 @@ import { hasCode, required } from '@azimuth/common';
 import type { Clock, Logger, StoreError } from '@azimuth/common';
 import type { GroupMembership, MetadataStatus, ReplicaIntegrity } from '@azimuth/proto';
 
+import type { LogPosition } from '../core/message';
 import type { RaftMembership } from '../core/raft-node';
 import type { MetadataDriver } from '../driver/metadata-driver';
-import type { EntryId } from '../driver/skipped-entries';
 import type { GroupEndpoint } from './group-endpoint';
 import type { FindingsLog } from './findings-log';
 import { majorityPast, requireMajorityHalted } from './halted-replicas';
@@ -149,7 +149,7 @@ export class IntegrityGuard {
    *
    * @throws StoreError PRECONDITION_FAILED; as `RaftGroup.skipEntry`
    */
-  async skipEntry(endpoint: Endpoint, entry: EntryId): Promise<void> {
+  async skipEntry(endpoint: Endpoint, entry: LogPosition): Promise<void> {
     const { group } = endpoint;
     if (!endpoint.isLeader) throw endpoint.notLeader();
     if (group.failedEntry()?.index === entry.index) {

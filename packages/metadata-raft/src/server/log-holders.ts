@@ -1,16 +1,11 @@
 import type { Clock } from '@azimuth/common';
 import type { GroupMembership, MetadataStatus } from '@azimuth/proto';
 
+import type { LogPosition } from '../core/message';
 import { statusOf } from './lost-log';
 import type { PeerSession } from './lost-log';
 
 const ASK_INTERVAL_MS = 500;
-
-/** The last entry of a log. */
-export interface LogTail {
-  readonly index: number;
-  readonly term: number;
-}
 
 /** What the leader of a group reports about the logs of the group. */
 interface LeaderView {
@@ -27,7 +22,7 @@ interface LeaderView {
  */
 export function isHeldByOthers(
   self: string,
-  tail: LogTail,
+  tail: LogPosition,
   leaders: readonly LeaderView[],
 ): boolean {
   const newest = leaders.toSorted((a, b) => b.term - a.term)[0];
@@ -63,7 +58,11 @@ export function leadersOf(group: string, statuses: readonly MetadataStatus[]): L
  * still false after `timeoutMs`. The log must not grow in the meantime.
  */
 export async function waitUntilHeldByOthers(
-  { self, group, tail }: { readonly self: string; readonly group: string; readonly tail: LogTail },
+  {
+    self,
+    group,
+    tail,
+  }: { readonly self: string; readonly group: string; readonly tail: LogPosition },
   peers: readonly PeerSession[],
   { clock, timeoutMs }: { readonly clock: Clock; readonly timeoutMs: number },
 ): Promise<boolean> {

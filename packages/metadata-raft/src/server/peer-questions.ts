@@ -6,11 +6,11 @@ import { SessionClient } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
 import * as z from 'zod';
 
+import type { LogPosition } from '../core/message';
 import type { LogDisk } from '../disk/log-disk';
 import type { RaftPeer } from '../transport/rpc-transport';
 import { decodeWith, greetingSchema } from './history-schema';
 import { waitUntilHeldByOthers } from './log-holders';
-import type { LogTail } from './log-holders';
 import { meaningOfEmptyLog } from './lost-log';
 
 /** Enough time for the others to elect a leader without this node and to catch up with its log. */
@@ -52,7 +52,7 @@ export async function askHolders(
   options: PeerQuestionOptions,
   peers: readonly RaftPeer[],
   group: string,
-  tail: LogTail,
+  tail: LogPosition,
 ): Promise<boolean> {
   const { nodeId: self, clock } = options;
   const sessions = openPeerSessions(options, peers);

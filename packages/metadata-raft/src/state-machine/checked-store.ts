@@ -5,6 +5,7 @@ import { assert, StoreError } from '@azimuth/common';
 import type { KeyRange, KeyValueOperation, KeyValueStore, RangeReader } from './key-value-store';
 
 const CHECKSUM_BYTES = 4;
+const READ_SIZE = 1_000;
 
 /** A hash chained over all applied changes. Replicas compare it to find out whether they agree. */
 export interface StateDigest {
@@ -97,6 +98,20 @@ export class CheckedStore {
   /** Reads the written records only, without the changes that are still in memory. */
   range(range: KeyRange): CheckedRange {
     return new CheckedRange(this.#store.range(range));
+  }
+
+  /** Visits all written records of a range, in order. @throws StoreError STATE_CORRUPT */
+  async readAll(keys: KeyRange, visit: (key: Buffer, content: Buffer) => void): Promise<void> {
+    const range = this.range(keys);
+    try {
+      for (;;) {
+        const pairs = await range.next(READ_SIZE);
+        if (pairs.length === 0) return;
+        for (const [key, content] of pairs) visit(key, content);
+      }
+    } finally {
+      await range.close();
+    }
   }
 
   #chain(word: number): void {

@@ -4,7 +4,6 @@ import type { RuleBacklog, VersionHead } from '@azimuth/proto';
 import type { CheckedStore } from './checked-store';
 import { bucketBytes, pastPrefix, plainKey } from './record-keys';
 
-const READ_SIZE = 1_000;
 const BUCKET_ID_BYTES = 16;
 
 /** The reason of copies that are PENDING. Those that have FAILED have another one. */
@@ -55,17 +54,11 @@ export class CopyCounts {
   /** The counts of a bucket that are not 0, by destination and rule. */
   async read(bucketId: string): Promise<readonly RuleBacklog[]> {
     const from = plainKey('h', bucketBytes(bucketId));
-    const range = this.#records.range({ from, to: pastPrefix(from) });
     const rules = new Map<string, RuleBacklog>();
-    try {
-      for (;;) {
-        const pairs = await range.next(READ_SIZE);
-        if (pairs.length === 0) return [...rules.values()];
-        for (const [key, content] of pairs) addCounts(rules, key, content);
-      }
-    } finally {
-      await range.close();
-    }
+    await this.#records.readAll({ from, to: pastPrefix(from) }, (key, content) =>
+      addCounts(rules, key, content),
+    );
+    return [...rules.values()];
   }
 }
 

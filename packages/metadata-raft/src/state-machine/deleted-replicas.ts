@@ -14,7 +14,6 @@ const DELETED_MAX = 4_000_000;
 /** One entry adds at most one record, and removes more. */
 const FORGOTTEN_PER_ADD = 2;
 const EXPIRED_PER_ENTRY_MAX = 4;
-const READ_SIZE = 1_000;
 
 /** The positions of the records of one account, without gaps, and when the first one expires. */
 type Queue = readonly [head: number, tail: number, expiresMs: number];
@@ -52,18 +51,12 @@ export class DeletedReplicas {
     this.#queues.clear();
     this.#room.clear();
     this.#quietUntilMs = 0;
-    const range = this.#records.range({ from: Buffer.from('xR'), to: Buffer.from('xS') });
-    try {
-      for (let pairs; (pairs = await range.next(READ_SIZE)).length > 0;) {
-        for (const [key, content] of pairs) {
-          const [account, queue] = [key.toString('utf8', 2), decodeRecord(content) as Queue];
-          this.#queues.set(account, queue);
-          this.#room.add(account, queue[1] - queue[0]);
-        }
-      }
-    } finally {
-      await range.close();
-    }
+    const keys = { from: Buffer.from('xR'), to: Buffer.from('xS') };
+    await this.#records.readAll(keys, (key, content) => {
+      const [account, queue] = [key.toString('utf8', 2), decodeRecord(content) as Queue];
+      this.#queues.set(account, queue);
+      this.#room.add(account, queue[1] - queue[0]);
+    });
   }
 
   /** Notes the deletion of a version. */

@@ -22,7 +22,6 @@ export const CONSUMERS_MAX = 32;
 /** One apply removes a bounded number of events. An append can remove more events than it adds. */
 const REMOVED_PER_ADVANCE_MAX = 1_000;
 const REMOVED_PER_EVENT_MAX = 2;
-const READ_SIZE = 1_000;
 const BUCKET_ID_BYTES = 16;
 
 /** How many events an index group keeps. */
@@ -76,34 +75,18 @@ export class EventLog {
     this.#logs.clear();
     this.#sortedIds = null;
     this.#room.clear();
-    const range = this.#records.range({
-      from: Buffer.from('f', 'latin1'),
-      to: Buffer.from('g', 'latin1'),
+    const keys = { from: Buffer.from('f', 'latin1'), to: Buffer.from('g', 'latin1') };
+    await this.#records.readAll(keys, (key, content) => {
+      const [first, next, consumers, owner] = decodeRecord(content) as [
+        number,
+        number,
+        [consumer: string, position: number][],
+        string,
+      ];
+      this.#logs.set(key.toString('hex', 1), { owner, first, next, consumers: new Map(consumers) });
+      this.#room.add(owner, next - first);
+      this.#sortedIds = null;
     });
-    try {
-      for (;;) {
-        const pairs = await range.next(READ_SIZE);
-        if (pairs.length === 0) return;
-        for (const [key, content] of pairs) {
-          const [first, next, consumers, owner] = decodeRecord(content) as [
-            number,
-            number,
-            [consumer: string, position: number][],
-            string,
-          ];
-          this.#logs.set(key.toString('hex', 1), {
-            owner,
-            first,
-            next,
-            consumers: new Map(consumers),
-          });
-          this.#room.add(owner, next - first);
-          this.#sortedIds = null;
-        }
-      }
-    } finally {
-      await range.close();
-    }
   }
 
   /** True when the bucket has consumers. */

@@ -80,7 +80,6 @@ const CHARGES: { readonly [Kind in RootKind]?: (record: RootRecords[Kind]) => Ch
 };
 /** Only its holder uses a lease, and those who need the others have queries. */
 const UNWATCHED: readonly RootKind[] = ['epochs', 'lease', 'repair', 'revision', 'walk'];
-const READ_SIZE = 1_000;
 
 /**
  * The root state. It is small, so all of it is also in memory, and every change goes to both
@@ -209,22 +208,11 @@ export class RootState {
   async #readKind(kind: RootKind): Promise<Map<string, unknown>> {
     const mirror = new Map<string, unknown>();
     const letter = LETTERS[kind].charCodeAt(0);
-    const range = this.#records.range({
-      from: Buffer.from([letter]),
-      to: Buffer.from([letter + 1]),
+    const keys = { from: Buffer.from([letter]), to: Buffer.from([letter + 1]) };
+    await this.#records.readAll(keys, (key, content) => {
+      mirror.set(key.toString('utf8', 1), decodeRecord(content));
     });
-    try {
-      for (;;) {
-        const pairs = await range.next(READ_SIZE);
-        if (pairs.length === 0) return mirror;
-        for (const [key, content] of pairs) {
-          const record = decodeRecord(content);
-          mirror.set(key.toString('utf8', 1), kind === 'bucket' ? bucketOf(record) : record);
-        }
-      }
-    } finally {
-      await range.close();
-    }
+    return mirror;
   }
 
   /** Sorts the records by name: a loaded mirror has another order than one that grew. */
@@ -247,26 +235,6 @@ export class RootState {
     this.counters.mapVersion = index;
     this.#watchLog.add(index, kind, name);
   }
-}
-
-/**
- * Completes a stored bucket: buckets from before configurations existed have none. The fields are
- * in the order in which CreateBucket writes them, because replicas must agree on the bytes.
- */
-function bucketOf(record: unknown): BucketRecord {
-  const stored = record as Omit<BucketRecord, 'configurations'> & Partial<BucketRecord>;
-  const { name, bucketId, createdMs, owner, versioning, configurations = {} } = stored;
-  const { deletingSinceMs, deletionMark } = stored;
-  return {
-    name,
-    bucketId,
-    createdMs,
-    owner,
-    versioning,
-    configurations,
-    deletingSinceMs,
-    deletionMark,
-  };
 }
 
 function rootKey(kind: RootKind, name: string): Buffer {

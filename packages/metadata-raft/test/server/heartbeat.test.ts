@@ -97,11 +97,8 @@ describe('heartbeats of storage nodes', () => {
 
   it('a leader that knows all that was committed tells them who the metadata nodes are', async () => {
     const metadataNodes = [entry('m-old')];
-    expect(await beat(true)).toMatchObject({
-      isRegistered: true,
-      metadataNodes,
-      history: { index: 8 },
-    });
-    expect(await beat(true, 'nobody')).toMatchObject({ isRegistered: false, metadataNodes });
+    const history = { epochs: [expect.objectContaining({ index: 1 })], index: 8 };
+    expect(await beat(true)).toEqual({ isRegistered: true, metadataNodes, history });
+    expect(await beat(true, 'nobody')).toEqual({ isRegistered: false, metadataNodes, history });
   });
 });

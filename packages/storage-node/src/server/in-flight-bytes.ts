@@ -1,4 +1,4 @@
-import { StoreError } from '@azimuth/common';
+import { StoreError, Tally } from '@azimuth/common';
 
 /** The part of the memory that others leave which one sender may hold, as in `SharedPlaces`. */
 const SENDER_SHARE_MAX = 7 / 8;
@@ -9,16 +9,14 @@ const SENDER_SHARE_MAX = 7 / 8;
  */
 export class InFlightBytes {
   readonly #maxBytes: number;
-  /** Senders that hold nothing are not in the map. */
-  readonly #heldBytes = new Map<string | undefined, number>();
-  #usedBytes = 0;
+  readonly #heldBytes = new Tally<string | undefined>();
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
   }
 
   get usedBytes(): number {
-    return this.#usedBytes;
+    return this.#heldBytes.total;
   }
 
   /**
@@ -27,23 +25,16 @@ export class InFlightBytes {
    * @throws StoreError OVERLOADED, because an early refusal is better than swapping.
    */
   reserve(sizeBytes: number, sender?: string): () => void {
-    const heldBytes = this.#heldBytes.get(sender) ?? 0;
+    const heldBytes = this.#heldBytes.of(sender);
     const share = sender === undefined || heldBytes === 0 ? 1 : SENDER_SHARE_MAX;
-    if (heldBytes + sizeBytes > share * (this.#maxBytes - this.#usedBytes + heldBytes)) {
-      throw new StoreError('OVERLOADED', { usedBytes: this.#usedBytes });
+    if (heldBytes + sizeBytes > share * this.#heldBytes.leftFor(sender, this.#maxBytes)) {
+      throw new StoreError('OVERLOADED', { usedBytes: this.#heldBytes.total });
     }
-    this.#hold(sender, sizeBytes);
+    this.#heldBytes.add(sender, sizeBytes);
     let isHeld = true;
     return () => {
-      if (isHeld) this.#hold(sender, -sizeBytes);
+      if (isHeld) this.#heldBytes.add(sender, -sizeBytes);
       isHeld = false;
     };
-  }
-
-  #hold(sender: string | undefined, sizeBytes: number): void {
-    const heldBytes = (this.#heldBytes.get(sender) ?? 0) + sizeBytes;
-    if (heldBytes === 0) this.#heldBytes.delete(sender);
-    else this.#heldBytes.set(sender, heldBytes);
-    this.#usedBytes += sizeBytes;
   }
 }

@@ -1,0 +1,5 @@
+import { ownProcess, tlsOfNode } from '../src/node-host';
+
+it('refuses a node that gets its identity neither from its host nor from files', () => {
+  expect(() => tlsOfNode({ addressMap: {} }, ownProcess())).toThrow(/tlsDirectory/);
+});
