@@ -6,7 +6,7 @@ import { assert } from '@azimuth/common';
  *   k bucket key           current version of a key: head, and links to the older ones
  *   v bucket key ~seq      a version that is not current, newest first
  *   d bucket key ~seq      body of a version: inline bytes or blobs
- *   l bucket key           some versions of a key with many, to find the place of a late replica
+ *   l bucket key level ~seq   skip list over the versions, to find the place of a late replica
  *   u bucket key id        an upload          w bucket key time id   the order of ListUploads
  *   p bucket key id n      a part             y bucket key id        set of its part numbers
  *   t bucket key id        an upload that ended less than 24 h ago

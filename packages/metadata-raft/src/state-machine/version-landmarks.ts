@@ -1,14 +1,17 @@
+import { hash } from 'node:crypto';
+
 import { decodeRecord, encodeRecord } from '@azimuth/proto';
 
 import type { CheckedStore } from './checked-store';
-import { recordKey } from './record-keys';
+import { invertedSequence, recordKey } from './record-keys';
 import { TIMED_SEQUENCE_MIN } from './version-order';
 
-/** About one version in 32 is a landmark. */
-const GAP_BITS = 5;
-/** A longer list loses every second landmark. It has 10 KiB at most. */
-const LANDMARKS_MAX = 1_024;
-const SEQUENCES_PER_MS = 2 ** 11;
+/** Each level has about one in 16 of the versions of the level below. */
+const LEVEL_BITS = 4;
+const LEVELS = 5;
+/** Each level begins with this sequence, which no version has. */
+const START = Number.MAX_SAFE_INTEGER;
+const END = 0;
 
 /** An object key. `address` is the common part of all its record keys. */
 interface KeyPlace {
@@ -16,11 +19,11 @@ interface KeyPlace {
 }
 
 /**
- * Sequences of some versions of a key, newest first. A replica that belongs below thousands of
- * versions begins its way there at the next landmark.
+ * The upper levels of a skip list over the versions of a key (Pugh, "Skip Lists", CACM 33(6), 1990).
+ * A replica that belongs below thousands of versions begins its way there at the next landmark.
  *
- * Whether a version is a landmark follows from its sequence. So only one write in 32 has to read
- * the list, and a key with a single version has none.
+ * Only one write in 16 makes a landmark and touches these records. A key with a single version has
+ * none.
  */
 export class VersionLandmarks {
   readonly #records: CheckedStore;
@@ -29,49 +32,66 @@ export class VersionLandmarks {
     this.#records = records;
   }
 
-  /** Returns the oldest landmark that is newer than `sequence`; null when there is none. */
-  above(at: KeyPlace, sequence: number): number | null {
-    const { sequences } = this.#read(at);
-    return sequences.findLast((landmark) => landmark > sequence) ?? null;
+  /** Returns a sequence that is newer than `sequence`: that of the next landmark, if there is one. */
+  above(at: KeyPlace, sequence: number): number {
+    return this.#path(at, sequence)[0] ?? START;
   }
 
   add(at: KeyPlace, sequence: number): void {
-    // No replica belongs below a version that is ordered by its log index.
-    if (sequence < TIMED_SEQUENCE_MIN || !isLandmark(sequence, GAP_BITS)) return;
-    const { gapBits, sequences } = this.#read(at);
-    const all = [...sequences, sequence].sort((a, b) => b - a);
-    const isLong = all.length > LANDMARKS_MAX;
-    this.#write(at, isLong ? gapBits + 1 : gapBits, all);
+    for (const [level, newer] of this.#neighbours(at, sequence).entries()) {
+      this.#link(at, level, sequence, this.#next(at, level, newer));
+      this.#link(at, level, newer, sequence);
+    }
   }
 
   remove(at: KeyPlace, sequence: number): void {
-    if (!isLandmark(sequence, GAP_BITS)) return;
-    const { gapBits, sequences } = this.#read(at);
-    if (!sequences.includes(sequence)) return;
-    const others = sequences.filter((landmark) => landmark !== sequence);
-    this.#write(at, gapBits, others);
+    for (const [level, newer] of this.#neighbours(at, sequence).entries()) {
+      if (this.#next(at, level, newer) !== sequence) return;
+      this.#link(at, level, newer, this.#next(at, level, sequence));
+      this.#link(at, level, sequence, END);
+    }
   }
 
-  #read(at: KeyPlace): { readonly gapBits: number; readonly sequences: readonly number[] } {
-    const content = this.#records.get(recordKey('l', at.address));
-    if (content === null) return { gapBits: GAP_BITS, sequences: [] };
-    const [gapBits, sequences] = decodeRecord(content) as [number, number[]];
-    return { gapBits, sequences };
+  /** Returns the next newer landmark on each level to which this version belongs. */
+  #neighbours(at: KeyPlace, sequence: number): readonly number[] {
+    const height = heightOf(at, sequence);
+    return height === 0 ? [] : this.#path(at, sequence).slice(0, height);
   }
 
-  #write(at: KeyPlace, gapBits: number, sequences: readonly number[]): void {
-    const key = recordKey('l', at.address);
-    const kept = sequences.filter((sequence) => isLandmark(sequence, gapBits));
-    if (kept.length === 0) this.#records.delete(key);
-    else this.#records.put(key, encodeRecord([gapBits, kept]));
+  /** Returns the next newer landmark on each level, from the lowest one up. */
+  #path(at: KeyPlace, sequence: number): readonly number[] {
+    const path: number[] = [];
+    let newer = START;
+    for (let level = LEVELS - 1; level >= 0; level -= 1) {
+      let next = this.#next(at, level, newer);
+      while (next > sequence) [newer, next] = [next, this.#next(at, level, next)];
+      path.unshift(newer);
+    }
+    return path;
+  }
+
+  #next(at: KeyPlace, level: number, sequence: number): number {
+    const content = this.#records.get(linkKey(at, level, sequence));
+    return content === null ? END : (decodeRecord(content) as number);
+  }
+
+  #link(at: KeyPlace, level: number, sequence: number, next: number): void {
+    if (next === END) this.#records.delete(linkKey(at, level, sequence));
+    else this.#records.put(linkKey(at, level, sequence), encodeRecord(next));
   }
 }
 
+function linkKey({ address }: KeyPlace, level: number, sequence: number): Buffer {
+  return recordKey('l', address, Buffer.concat([Buffer.of(level), invertedSequence(sequence)]));
+}
+
 /**
- * Multiplicative hashing spreads the landmarks evenly (Knuth, The Art of Computer Programming, vol.
- * 3, 6.4).
+ * Returns the number of levels to which a version belongs. A tenant chooses the sequences of its
+ * replicas. The address has the random id of the bucket, so it cannot choose their heights too.
  */
-function isLandmark(sequence: number, gapBits: number): boolean {
-  const hash = Math.imul(Math.floor(sequence / SEQUENCES_PER_MS), 0x9e3779b1);
-  return hash >>> (32 - gapBits) === 0;
+function heightOf(at: KeyPlace, sequence: number): number {
+  // No replica belongs below a version that is ordered by its log index.
+  if (sequence < TIMED_SEQUENCE_MIN) return 0;
+  const bits = hash('sha256', linkKey(at, 0, sequence), 'buffer').readUInt32BE();
+  return Math.floor(Math.clz32(bits) / LEVEL_BITS);
 }

@@ -14,8 +14,8 @@ import { HALF_PLACE, isOlderId, possibleSequences } from './version-order';
 
 /** On its way to its place, a replica passes this many newer versions before it asks for a landmark. */
 const PASSED_BEFORE_LANDMARK = 8;
-/** Far more than there are between two landmarks of a key with a million versions. */
-const PASSED_MAX = 10_000;
+/** So many versions in a row are without a landmark with a probability of 2^-47. */
+const PASSED_MAX = 512;
 
 /** An object key as commands address it. `address` is the common part of all its record keys. */
 export interface KeyAddress {
@@ -167,7 +167,7 @@ export class VersionStore {
       if (older === null || older.head.sequence <= sequence) return newer;
       newer = older;
       if (passed !== PASSED_BEFORE_LANDMARK) continue;
-      const landmark = this.#landmarks.above(at, sequence) ?? Infinity;
+      const landmark = this.#landmarks.above(at, sequence);
       if (landmark < newer.head.sequence) newer = required(this.#older(at, landmark), 'landmark');
     }
     const condition = 'replica: too many versions are newer';

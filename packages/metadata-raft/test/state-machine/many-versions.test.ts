@@ -7,7 +7,7 @@ import { BUCKET_ID, draftOf, IndexDriver, inlineData, START_MS } from './index-f
 
 const KEY = 'a';
 const VERSIONS = 600;
-const READS_MAX = 150;
+const READS_MAX = 300;
 
 class CountingStore extends MemoryKeyValueStore {
   reads = 0;
@@ -26,6 +26,12 @@ async function copy(driver: IndexDriver, number: number): Promise<void> {
   const at = { bucketId: BUCKET_ID, key: KEY, versioning: 'enabled', precondition: null };
   const response = await driver.run('CommitVersion', { ...at, draft, data: inlineData('x') });
   expect(response).toMatchObject({ ok: true });
+}
+
+async function remove(driver: IndexDriver, number: number): Promise<void> {
+  const versionId = encodeVersionId(START_MS - number, number * 2 ** 11);
+  const at = { bucketId: BUCKET_ID, key: KEY, versioning: 'enabled', versionId };
+  await driver.run('DeleteVersion', { ...at, owner: 'me', precondition: null });
 }
 
 async function etags(driver: IndexDriver): Promise<readonly number[]> {
@@ -51,6 +57,8 @@ describe('K2: a key with thousands of versions', () => {
   it.each([
     ['newest first, as a list has them', numbers],
     ['in any order', mixed],
+    // A multiplicative hash of the time made none of these a landmark.
+    ['with times that a tenant has chosen', numbers.map((number) => number * 832_040)],
   ])('is copied %s, with few reads for each version', async (_, order) => {
     const store = new CountingStore();
     const driver = await IndexDriver.open(store);
@@ -61,13 +69,14 @@ describe('K2: a key with thousands of versions', () => {
       most = Math.max(most, store.reads);
     }
     expect(most).toBeLessThan(READS_MAX);
-    expect(await etags(driver)).toEqual(numbers);
-    const old = numbers.filter((number) => number % 3 !== 0);
-    for (const number of old) {
-      const versionId = encodeVersionId(START_MS - number, number * 2 ** 11);
-      const at = { bucketId: BUCKET_ID, key: KEY, versioning: 'enabled', versionId };
-      await driver.run('DeleteVersion', { ...at, owner: 'me', precondition: null });
-    }
-    expect(await etags(driver)).toEqual(numbers.filter((number) => number % 3 === 0));
+    const sorted = order.toSorted((a, b) => a - b);
+    expect(await etags(driver)).toEqual(sorted);
+
+    const kept = sorted.filter((_number, place) => place % 3 === 0);
+    for (const number of order.filter((each) => !kept.includes(each))) await remove(driver, number);
+    expect(await etags(driver)).toEqual(kept);
+    for (const number of kept) await remove(driver, number);
+    const landmarks = store.range({ from: Buffer.from('l'), to: Buffer.from('m') });
+    expect(await landmarks.next(1)).toEqual([]);
   });
 });
