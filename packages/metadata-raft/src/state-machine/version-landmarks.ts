@@ -19,7 +19,7 @@ interface KeyPlace {
 }
 
 /**
- * The upper levels of a skip list over the versions of a key (Pugh, "Skip Lists", CACM 33(6), 1990).
+ * The upper levels of a skip list over the versions of a key (Pugh, CACM 33(6), 1990).
  * A replica that belongs below thousands of versions begins its way there at the next landmark.
  *
  * Only one write in 16 makes a landmark and touches these records. A key with a single version has
