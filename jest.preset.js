@@ -9,7 +9,8 @@ module.exports = {
       '@swc/jest',
       {
         jsc: { target: 'es2022', parser: { syntax: 'typescript' } },
-        module: { type: 'commonjs' },
+        // Jest loads all modules anew for each test file. Load only those that the file uses.
+        module: { type: 'commonjs', lazy: { patterns: ['.'] } },
       },
     ],
   },
