@@ -1,6 +1,6 @@
 import { ownProcess } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
-import { ROLES, startRole } from '@azimuth/server';
+import { checkSettingNames, ROLES, startRole } from '@azimuth/server';
 import type { NodeRole } from '@azimuth/server';
 import { Command } from 'commander';
 
@@ -87,8 +87,11 @@ function roleCommand(role: NodeRole, context: CliContext): Command {
         hint: 'pass them with --config FILE',
       });
     return runRoleProcess({
-      start: () =>
-        startRole(role, { file: config, flags: settingsOf(flags), env: context.env }, ownProcess()),
+      async start() {
+        await checkSettingNames({ file: config });
+        const sources = { file: config, flags: settingsOf(flags), env: context.env };
+        return startRole(role, sources, ownProcess());
+      },
       exitWithParent,
       schedule: (delayMs, callback) => context.clock.schedule(delayMs, callback),
     });

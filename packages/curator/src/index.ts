@@ -1,2 +1,3 @@
+export { curatorConfigSchema } from './curator-config';
 export { runCurator } from './main';
 export type { CuratorService } from './curator-service';

@@ -4,7 +4,7 @@ export type {
   RaftGroupStatus,
   StateMachine,
 } from './driver/state-machine';
-export { runMetadata } from './main';
+export { metadataConfigSchema, runMetadata } from './main';
 export { checkCommand } from './state-machine/command-schema';
 export { encodeEntry } from './state-machine/entry-codec';
 export { GroupStateMachine } from './state-machine/group-state-machine';

@@ -27,7 +27,7 @@ import { APPLY_VERSION } from './state-machine/group-state-machine';
 
 const profileSchema = z.object({ k: z.number().int().min(1), m: z.number().int().min(0) });
 
-const metadataConfigSchema = z.object({
+export const metadataConfigSchema = z.object({
   ...NODE_CONFIG_SHAPE,
   rpcPort: portSchema,
   dataDirectory: z.string().min(1),

@@ -1,1 +1,2 @@
 export { runReplication } from './main';
+export { replicationConfigSchema } from './replication-config';

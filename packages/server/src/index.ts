@@ -6,6 +6,7 @@ export {
 } from './admin-settings';
 export { declareLost } from './declare-lost';
 export { ROLES, startRole } from './roles';
+export { checkSettingNames } from './setting-names';
 export type { NodeRole } from './roles';
 export { runListedNodes } from './listed-nodes';
 export { runServer } from './run-server';

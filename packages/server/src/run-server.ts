@@ -22,6 +22,7 @@ import type { ServerContext } from './server-context';
 import { diskPaths, findDisks, requireDataDirectory, requireOwnDisks } from './server-disks';
 import { ServerRoles } from './server-roles';
 import { readState, StateFile } from './server-state';
+import { checkSettingNames } from './setting-names';
 
 export interface RunningServer extends Service {
   readonly endpoint: string;
@@ -42,12 +43,14 @@ export interface RunningServer extends Service {
  */
 export async function runServer(sources: ConfigSources): Promise<RunningServer> {
   const config = parseServerConfig(sources);
+  const variables = await checkSettingNames(sources);
   await requireFreePorts(config);
   const disks = await findDisks(diskPaths(config));
   requireDataDirectory(config.data, disks);
   const isNewSecret = config.clusterSecret.length === 0 && !hasStoredSecret(config.data);
   const context = openContext(sources, config);
-  const { keys, state, nodes } = context;
+  const { keys, state, nodes, logger } = context;
+  if (variables.length > 0) logger.warn({ variables }, 'ignoring unknown environment variables');
   requireOwnDisks(config, state.current, disks);
   const endpoints = nodes.endpoints();
   const conditions = { ...endpoints.conditions, ...(isNewSecret && formerClusterRoute(context)) };

@@ -22,7 +22,7 @@ const MIB = 1024 * 1024;
 const DAY_MS = 24 * 3_600_000;
 const bytes = z.coerce.number().int().min(0);
 
-const storageConfigSchema = z.object({
+export const storageConfigSchema = z.object({
   ...NODE_CONFIG_SHAPE,
   /** Port of the gRPC control service. */
   rpcPort: portSchema.default(0),

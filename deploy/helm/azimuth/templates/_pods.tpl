@@ -68,7 +68,7 @@ env:
   - name: AZIMUTH_SECRET_KEY
     valueFrom: { secretKeyRef: { name: {{ $credentials | default $secret }}, key: secretKey, optional: {{ not $credentials }} } }
   {{- end }}
-  - name: AZIMUTH_POD
+  - name: POD_NAME
     valueFrom: { fieldRef: { fieldPath: metadata.name } }
   {{- range $values.extraEnv }}
   - {{ toJson . }}
@@ -139,8 +139,8 @@ spec:
         - --roles={{ .roles }}
         - --listen-host=0.0.0.0
         {{- if $isStateful }}
-        - --name=$(AZIMUTH_POD)
-        - --host=$(AZIMUTH_POD).{{ include "azimuth.peerDomain" .root }}
+        - --name=$(POD_NAME)
+        - --host=$(POD_NAME).{{ include "azimuth.peerDomain" .root }}
         {{- end }}
         {{- if .disks }}
         - --disks={{ range until .disks }}{{ if . }},{{ end }}/disks/{{ . }}/azimuth{{ end }}

@@ -91,7 +91,7 @@ export function gameDayCommand(context: CliContext): Command {
 }
 
 function releaseOf({ env, clock }: CliContext): DeployedCluster {
-  const { AZIMUTH_POD: pod = '', AZIMUTH_ENDPOINT: url = '' } = env;
+  const { POD_NAME: pod = '', AZIMUTH_ENDPOINT: url = '' } = env;
   return {
     faults: new PodFaults(podApi(env), pod, clock),
     endpoint: { ...rootCredentialsOf({ env }), url },

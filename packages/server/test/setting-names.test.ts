@@ -1,0 +1,29 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { checkSettingNames } from '../src/setting-names';
+
+const directory = mkdtempSync(join(tmpdir(), 'azimuth-settings-'));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+function fileWith(...keys: readonly string[]): string {
+  const file = join(directory, 'settings.json');
+  writeFileSync(file, JSON.stringify(Object.fromEntries(keys.map((key) => [key, '']))));
+  return file;
+}
+
+it('refuses a file with misspelled settings, and names them', async () => {
+  const file = fileWith('data', 'disk', 'joins');
+  await expect(checkSettingNames({ file })).rejects.toThrow(/settings.json: disk, joins/);
+});
+
+it('takes the settings of all roles', async () => {
+  const file = fileWith('join', 'reserveBytes', 'bulkMode', 'httpsPort', 'copiesPerDestinationMax');
+  expect(await checkSettingNames({ file })).toEqual([]);
+});
+
+it('returns the variables of ours that no role knows', async () => {
+  const env = { HOME: '', AZIMUTH_ROOT_KEY: '', AZIMUTH_ROOTKEY: '', AZIMUTH_RESERVE_BYTES: '' };
+  expect(await checkSettingNames({ env })).toEqual(['AZIMUTH_ROOTKEY']);
+});
