@@ -31,6 +31,7 @@ import type { SlowReaders } from './http/slow-readers';
 import { keepEndingStuckRequests } from './http/stuck-requests';
 import { WebsiteEndpoint } from './http/website-endpoint';
 import { Reports } from './reports/reports';
+import { AccountUsage } from './s3/account-usage';
 import { ChangePace } from './s3/change-pace';
 import { destinationInspector } from './s3/configuration/destination-inspector';
 import { bulkDeleteSlots } from './s3/object/delete-objects';
@@ -251,6 +252,7 @@ function operationContextOf(
     destinations: destinationInspector(rootKey ?? null, clock),
     targets: new Targets({ metadata, view, clock, rootKey }),
     accountQuotas: new Documents({ metadata, view }, ACCOUNT_QUOTAS),
+    accountUsage: new AccountUsage(metadata, view),
     // Each request sets it in a copy. V8 copies fast only when the field exists.
     onCopySource: undefined,
     changePace: new ChangePace(clock),

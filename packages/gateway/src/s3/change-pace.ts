@@ -5,12 +5,14 @@ import type { BucketRecord } from '@azimuth/proto';
 const LIMITS = { bytesPerSecond: 2 * 1024 * 1024, operationsPerSecond: 1 };
 /** Nearly all buckets are smaller, and their changes never wait. */
 const FREE_BYTES = 16 * 1024;
+/** The entry that ends an upload takes about as long for a part as a change for so many bytes. */
+const BYTES_PER_PART = 512;
 const WAIT_MS_MAX = 5_000;
 
 /**
- * Paces the changes of each account to its large buckets. Every change stores the whole record of
- * the bucket and sends it to all nodes. So a small request can cost megabytes, and all accounts
- * would wait for that.
+ * Paces the small requests of each account that cost the metadata much, because all accounts would
+ * wait for them. A change to a bucket stores its whole record and sends it to all nodes. The end of
+ * an upload removes all its parts in one entry.
  */
 export class ChangePace {
   readonly #clock: Clock;
@@ -24,9 +26,17 @@ export class ChangePace {
   }
 
   /** Resolves when the bucket may be changed. @throws StoreError OVERLOADED */
-  async take(bucket: BucketRecord): Promise<void> {
-    const { owner } = bucket;
-    const bytes = this.#sizeBytesOf(bucket) - FREE_BYTES;
+  take(bucket: BucketRecord): Promise<void> {
+    return this.#take(bucket, this.#sizeBytesOf(bucket));
+  }
+
+  /** Resolves when an upload may be completed or aborted. @throws StoreError OVERLOADED */
+  takeParts(bucket: BucketRecord, partsCount: number): Promise<void> {
+    return this.#take(bucket, partsCount * BYTES_PER_PART);
+  }
+
+  async #take({ owner }: BucketRecord, costBytes: number): Promise<void> {
+    const bytes = costBytes - FREE_BYTES;
     if (bytes <= 0) return;
     const pace = this.#paces.get(owner) ?? new Pace(this.#clock, LIMITS);
     this.#paces.set(owner, pace);

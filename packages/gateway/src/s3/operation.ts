@@ -9,6 +9,7 @@ import type { BucketRecord } from '@azimuth/proto';
 import type { AccountDirectory } from '../auth/accounts';
 import type { Authorizer } from '../auth/authorize';
 import type { S3Response } from '../message/response';
+import type { AccountUsage } from './account-usage';
 import type { ChangePace } from './change-pace';
 import type { DestinationInspector } from './configuration/destination-inspector';
 import type { S3Request } from './request';
@@ -28,6 +29,7 @@ export interface OperationContext {
   readonly authorizer: Authorizer;
   readonly targets: Targets;
   readonly accountQuotas: Documents<Quota>;
+  readonly accountUsage: AccountUsage;
   /** Counts a copy for the rate limits of its source. @throws StoreError OVERLOADED */
   readonly onCopySource?: ((bucket: BucketRecord) => void) | undefined;
   readonly changePace: ChangePace;

@@ -4,7 +4,7 @@ import type { Quota } from '@azimuth/bucket-rules';
 import { readUsage } from '@azimuth/clients';
 import { backoffMs, hasCode } from '@azimuth/common';
 import { sumAmounts, sumUsages } from '@azimuth/proto';
-import type { Amount, BucketRecord } from '@azimuth/proto';
+import type { Amount, BucketRecord, MeteredUsage } from '@azimuth/proto';
 
 import { S3Error } from '../message/s3-error';
 import type { ObjectLocation } from './bucket-access';
@@ -16,7 +16,7 @@ const BACKOFF = { baseMs: 10, maxMs: 500 };
 
 interface Limit {
   readonly quota: Quota;
-  readonly buckets: readonly BucketRecord[];
+  readonly usage: (nowMs: number) => Promise<MeteredUsage>;
 }
 
 /**
@@ -29,8 +29,25 @@ export async function refuseOverQuota(
   growth: Amount,
   context: OperationContext,
 ): Promise<void> {
-  for (const limit of limitsOf(bucket, context))
-    await fits(limit, growth, context.clock.wallMs(), context);
+  for (const limit of limitsOf(bucket, context)) await fits(limit, growth, context.clock.wallMs());
+}
+
+/**
+ * Refuses new delete markers at twice the limit on versions. So a full bucket can still hide each
+ * of its keys, but cannot fill the metadata with markers.
+ *
+ * @throws S3Error QuotaExceeded
+ */
+export async function refuseMarkersOverQuota(
+  bucket: BucketRecord,
+  context: OperationContext,
+): Promise<void> {
+  if (bucket.versioning === 'unversioned') return;
+  for (const { quota, usage } of limitsOf(bucket, context)) {
+    if (quota.versions === undefined) continue;
+    const limit = { quota: { versions: 2 * quota.versions }, usage };
+    await fits(limit, { bytes: 0, versions: 1 }, context.clock.wallMs());
+  }
 }
 
 /**
@@ -68,7 +85,7 @@ async function commitReserved<Result>(
       });
     let mayCommitLater = false;
     try {
-      const answers = await Promise.all(limits.map((limit) => fits(limit, growth, nowMs, context)));
+      const answers = await Promise.all(limits.map((limit) => fits(limit, growth, nowMs)));
       if (!answers.includes(false)) return await commit();
     } catch (error) {
       mayCommitLater = !isCertainRefusal(error);
@@ -84,13 +101,8 @@ async function commitReserved<Result>(
 }
 
 /** False when only the reservations are too many. They are taken to include `growth`. */
-async function fits(
-  { quota, buckets }: Limit,
-  growth: Amount,
-  nowMs: number,
-  context: OperationContext,
-): Promise<boolean> {
-  const used = sumUsages(await readUsage(context, buckets, nowMs));
+async function fits({ quota, usage }: Limit, growth: Amount, nowMs: number): Promise<boolean> {
+  const used = await usage(nowMs);
   if (exceedsQuota(quota, used, growth)) throw new S3Error('QuotaExceeded');
   const ofOthers = sumAmounts([
     used,
@@ -100,16 +112,16 @@ async function fits(
   return !exceedsQuota(quota, ofOthers, growth);
 }
 
-function limitsOf(
-  bucket: BucketRecord,
-  { view, accountQuotas }: OperationContext,
-): readonly Limit[] {
+function limitsOf(bucket: BucketRecord, context: OperationContext): readonly Limit[] {
   const ofBucket = bucketConfiguration(bucket, 'quota');
-  const ofAccount = accountQuotas.all().get(bucket.owner);
-  const limits = ofBucket === null ? [] : [{ quota: ofBucket, buckets: [bucket] }];
-  if (ofAccount === undefined) return limits;
-  const others = [...view.buckets()].filter(
-    ({ owner, name }) => owner === bucket.owner && name !== bucket.name,
-  );
-  return [...limits, { quota: ofAccount, buckets: [bucket, ...others] }];
+  const ofAccount = context.accountQuotas.all().get(bucket.owner);
+  const limits: Limit[] = [];
+  if (ofBucket !== null) {
+    const usage: Limit['usage'] = (nowMs) => readUsage(context, [bucket], nowMs).then(sumUsages);
+    limits.push({ quota: ofBucket, usage });
+  }
+  if (ofAccount !== undefined) {
+    limits.push({ quota: ofAccount, usage: (nowMs) => context.accountUsage.read(bucket, nowMs) });
+  }
+  return limits;
 }

@@ -74,6 +74,8 @@ export async function storeContent(
       outagePolicy: outagePolicyOf(bucket),
       spread: spreadOf(storageClass),
       storageClass,
+      // The entry that ends an upload reads all its parts, and 10,000 inline ones have 80 MB.
+      isBlob: (partNumber ?? 1) > 1 && source.sizeBytes !== 0,
       digests: digestsToCompute(algorithm),
       signal,
     },

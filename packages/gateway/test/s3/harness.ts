@@ -16,6 +16,7 @@ import type { S3Response } from '../../src/message/response';
 import { toS3Error } from '../../src/message/s3-error';
 import type { XmlElement } from '../../src/message/xml/xml-element';
 import { parseXml } from '../../src/message/xml/xml-element';
+import { AccountUsage } from '../../src/s3/account-usage';
 import { ChangePace } from '../../src/s3/change-pace';
 import { locateObject } from '../../src/s3/bucket-access';
 import type {
@@ -133,6 +134,7 @@ export class Harness {
           }),
       }),
       accountQuotas: new Documents({ metadata, view }, ACCOUNT_QUOTAS),
+      accountUsage: new AccountUsage(metadata, view),
       changePace: new ChangePace(clock),
       bulkDeletes: bulkDeleteSlots(),
       accounts,

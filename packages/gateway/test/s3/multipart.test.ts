@@ -85,6 +85,31 @@ function md5(bytes: Uint8Array): Buffer {
 }
 
 describe('multipart uploads', () => {
+  it('keep only the first part in the metadata, however small the others are', async () => {
+    const harness = await ready();
+    const write = jest.spyOn(harness.dataPath, 'write');
+    const upload = await Upload.create(harness);
+    for (const [index, body] of ['x', 'x', ''].entries()) await upload.upload(index + 1, body);
+    expect(write.mock.calls.map(([, { isBlob }]) => isBlob)).toEqual([false, true, false]);
+  });
+
+  it('end at the pace of their account, by the number of all their parts', async () => {
+    const harness = await ready();
+    const paced = jest.spyOn(harness.context.changePace, 'takeParts');
+    const begin = async (partsCount: number) => {
+      const upload = await Upload.create(harness);
+      for (let number = 2; number <= partsCount; number += 1) await upload.part(number, SECOND);
+      return { upload, first: await upload.part(1, SECOND) };
+    };
+    const { upload, first } = await begin(2);
+    await upload.complete([first]);
+    await (await begin(3)).upload.send('AbortMultipartUpload');
+    await begin(4);
+    await harness.send('DeleteObject', { key: 'big' });
+    await harness.send('DeleteBucket');
+    expect(paced.mock.calls.map(([, partsCount]) => partsCount)).toEqual([2, 3, 4]);
+  });
+
   it('M-4, M-11: become the object that the parts make', async () => {
     const harness = await ready();
     const upload = await Upload.create(harness, {
@@ -520,6 +545,19 @@ describe('UploadPartCopy', () => {
 });
 
 describe('listings of uploads', () => {
+  it('M-9: large uploads make a page end early, and the next pages have the rest', async () => {
+    const harness = await ready();
+    const headers = { 'content-disposition': 'x'.repeat(7_000) };
+    const ids: string[] = [];
+    while (ids.length < 200) ids.push((await Upload.create(harness, { headers })).uploadId);
+    const first = documentOf(await harness.send('ListMultipartUploads'));
+    expect(text(first, 'IsTruncated')).toBe('true');
+    const query = { 'key-marker': 'big', 'upload-id-marker': text(first, 'NextUploadIdMarker')! };
+    const second = documentOf(await harness.send('ListMultipartUploads', { query }));
+    const listed = [first, second].flatMap((page) => texts(page, 'Upload', 'UploadId'));
+    expect(listed.sort()).toEqual(ids.sort());
+  });
+
   it('M-9: an upload has an owner, and an initiator who may be somebody else', async () => {
     const harness = await ready();
     const user: Principal = {

@@ -1,3 +1,5 @@
+import { hash } from 'node:crypto';
+
 import type { Quota } from '@azimuth/bucket-rules';
 import { readUsage, recountUsage, startMeters } from '@azimuth/clients';
 
@@ -19,6 +21,8 @@ const limit = (quota: Quota) =>
     configuration: 'quota',
     document: JSON.stringify(quota),
   });
+const completion = (etag = ''): string =>
+  `<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>${etag}</ETag></Part></CompleteMultipartUpload>`;
 const begin = async (key: string) => ({
   uploadId: text(documentOf(await s3.send('CreateMultipartUpload', { key })), 'UploadId')!,
 });
@@ -33,6 +37,19 @@ it('Q-5: writers that race in several buckets never exceed the quota of their ac
   expect((await Promise.all(puts)).filter(({ code }) => code === null)).toHaveLength(3);
 });
 
+it('reads the counters of an account once for all who wait, and never from before a call', async () => {
+  const bucket = s3.context.view.knownBucket(BUCKET)!;
+  const read = () => s3.context.accountUsage.read(bucket, s3.clock.wallMs());
+  const first = read();
+  expect(read()).toBe(first);
+  await Promise.resolve();
+  const second = read();
+  expect([second === first, read() === second]).toEqual([false, true]);
+  await second;
+  await s3.put('a', '');
+  expect(await read()).toMatchObject({ versions: 1 });
+});
+
 it('Q-5: counts copies and parts, and a full bucket can still complete and delete', async () => {
   await limit({ bytes: 10 });
   await s3.put('a', '12345');
@@ -44,7 +61,7 @@ it('Q-5: counts copies and parts, and a full bucket can still complete and delet
   const { etag } = (await part('1')).headers;
   for (const reply of [await part('2'), await copy()])
     expect(reply).toMatchObject({ status: 403, code: 'QuotaExceeded' });
-  const body = `<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>${etag}</ETag></Part></CompleteMultipartUpload>`;
+  const body = completion(etag);
   expect((await s3.send('CompleteMultipartUpload', { key: 'b', query, body })).code).toBeNull();
   await s3.send('DeleteObject', { key: 'b' });
   expect((await copy()).code).toBeNull();
@@ -60,6 +77,30 @@ it('Q-5: limits versions', async () => {
     null,
     'QuotaExceeded',
   ]);
+});
+
+it('Q-5: an open upload counts as the version that it will be', async () => {
+  await limit({ versions: 1 });
+  const query = await begin('a');
+  expect((await s3.send('CreateMultipartUpload', { key: 'b' })).code).toBe('QuotaExceeded');
+  const part = { key: 'a', query: { ...query, partNumber: '1' }, body: '1' };
+  const body = completion((await s3.send('UploadPart', part)).headers['etag']);
+  expect((await s3.send('CompleteMultipartUpload', { key: 'a', query, body })).code).toBeNull();
+});
+
+it('Q-5: a full bucket can hide its keys, but cannot pile up delete markers', async () => {
+  await limit({ versions: 1 });
+  await s3.setVersioning('enabled');
+  const versionId = (await s3.put('a', '')).headers['x-amz-version-id']!;
+  const body = '<Delete><Object><Key>a</Key></Object></Delete>';
+  const headers = { 'content-md5': hash('md5', body, 'base64') };
+  const replies = [
+    await s3.send('DeleteObject', { key: 'a' }),
+    await s3.send('DeleteObject', { key: 'a' }),
+    await s3.send('DeleteObjects', { body, headers }),
+    await s3.send('DeleteObject', { key: 'a', query: { versionId } }),
+  ];
+  expect(replies.map(({ code }) => code)).toEqual([null, 'QuotaExceeded', 'QuotaExceeded', null]);
 });
 
 it('keeps counters that a recount confirms, also when they start in a used bucket', async () => {

@@ -84,7 +84,7 @@ export class BucketUsageStore {
 
   metered(bucketId: string, nowMs: number): MeteredUsage {
     const usage = this.read(bucketId);
-    return { versions: usage.versions, ...readMeter(meterOf(usage), nowMs) };
+    return { versions: usage.versions + usage.uploads, ...readMeter(meterOf(usage), nowMs) };
   }
 
   /** Starts the meter if the bucket has none. */

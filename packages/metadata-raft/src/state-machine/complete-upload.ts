@@ -21,8 +21,8 @@ export function completeUpload(state: IndexState, args: Args, context: CommandCo
   const upload = state.uploads.require(at, uploadId);
   state.usage.checkOpen(args.bucketId);
   state.region.check(draft.replica);
-  const stored = state.uploads.parts(at, uploadId);
-  const chosen = chooseParts(stored, args.parts);
+  // A refusal can be repeated without end, so it reads only the parts that the command names.
+  const chosen = chooseParts(args.parts, (number) => state.uploads.part(at, uploadId, number));
   const joined = joinParts(chosen);
   const isWhole = upload.whole !== undefined;
   const body = isWhole ? { ...joined, parts: null } : joined;
@@ -40,26 +40,28 @@ export function completeUpload(state: IndexState, args: Args, context: CommandCo
   const owner = versionOwner(at, commit.sequence);
   for (const { blobs } of used) for (const blob of blobs) state.blobs.own(blob, owner);
   const chosenNumbers = new Set(used.map(({ partNumber }) => partNumber));
+  const result = { ...commit, etag: draft.etag, checksum: draft.checksum };
+  const stored = state.uploads.end(at, upload, result, context.nowMs);
   for (const part of stored) {
     if (!chosenNumbers.has(part.partNumber)) state.blobs.release(part.blobs, context.nowMs);
   }
-  const result = { ...commit, etag: draft.etag, checksum: draft.checksum };
-  state.uploads.end(at, upload, result, context.nowMs);
   state.usage.add(args.bucketId, { uploads: -1, bytes: -sizeOfParts(stored) }, context.nowMs);
   return result;
 }
 
 /** @throws StoreError PART_NOT_FOUND, INVALID_ARGUMENT */
-function chooseParts(stored: readonly PartRecord[], wanted: Args['parts']): PartRecord[] {
+function chooseParts(
+  wanted: Args['parts'],
+  find: (partNumber: number) => PartRecord | null,
+): PartRecord[] {
   if (wanted.length === 0) throw new StoreError('INVALID_ARGUMENT', { reason: 'no parts' });
-  const byNumber = new Map(stored.map((part) => [part.partNumber, part]));
   let previous = 0;
   return wanted.map(({ partNumber, etag }) => {
     if (partNumber <= previous) {
       throw new StoreError('INVALID_ARGUMENT', { reason: 'parts out of order', partNumber });
     }
     previous = partNumber;
-    const part = byNumber.get(partNumber);
+    const part = find(partNumber);
     if (part?.etag !== etag) throw new StoreError('PART_NOT_FOUND', { partNumber });
     return part;
   });

@@ -1,6 +1,6 @@
 import { StoreError } from '@azimuth/common';
 import { sumAmounts } from '@azimuth/proto';
-import type { IndexQueries } from '@azimuth/proto';
+import type { Amount, IndexQueries } from '@azimuth/proto';
 
 import { decodeUsage } from './bucket-usage';
 import type { CheckedRange, CheckedStore } from './checked-store';
@@ -11,7 +11,7 @@ import { bucketBytes } from './record-keys';
 const SCANS_MAX = 32;
 const IDLE_MS_MAX = 10 * 60_000;
 /** The kinds of records that a recount reads, in their order in the store. */
-const COUNTED_KINDS = ['k', 'n', 'p', 'v'];
+const COUNTED_KINDS = ['k', 'n', 'p', 'u', 'v'];
 const COUNT_PAGE_RECORDS = 1_000;
 
 interface Scan {
@@ -97,11 +97,7 @@ export async function countScan(
       meter: last === undefined ? null : meterIn(last[1]),
       next: afterKind,
     };
-  const amounts = own.map(([, content]) =>
-    kind === 'p'
-      ? { bytes: decodePartSummary(content).sizeBytes, versions: 0 }
-      : { bytes: decodeListEntry('', content).sizeBytes, versions: 1 },
-  );
+  const amounts = own.map(([, content]) => amountOf(kind, content));
   const hasMore = last !== undefined && own.length === pairs.length;
   return {
     counted: sumAmounts(amounts),
@@ -110,7 +106,13 @@ export async function countScan(
   };
 }
 
+function amountOf(kind: string, content: Buffer): Amount {
+  if (kind === 'p') return { bytes: decodePartSummary(content).sizeBytes, versions: 0 };
+  return { bytes: kind === 'u' ? 0 : decodeListEntry('', content).sizeBytes, versions: 1 };
+}
+
 function meterIn(content: Buffer): CountQuery['result']['meter'] {
-  const { meter, versions } = decodeUsage(content);
-  return meter === undefined ? null : { bytes: meter.bytes, revision: meter.revision, versions };
+  const { meter, versions, uploads } = decodeUsage(content);
+  if (meter === undefined) return null;
+  return { bytes: meter.bytes, revision: meter.revision, versions: versions + uploads };
 }

@@ -234,9 +234,8 @@ export class IndexCommandSet implements CommandSet {
   #abortUpload(args: Args<'AbortUpload'>, { nowMs }: CommandContext): null {
     const at = addressOf(args);
     const upload = this.state.uploads.require(at, args.uploadId);
-    const parts = this.state.uploads.parts(at, args.uploadId);
+    const parts = this.state.uploads.end(at, upload, null, nowMs);
     for (const { blobs } of parts) this.state.blobs.release(blobs, nowMs);
-    this.state.uploads.end(at, upload, null, nowMs);
     this.state.usage.add(args.bucketId, { uploads: -1, bytes: -sizeOfParts(parts) }, nowMs);
     return null;
   }

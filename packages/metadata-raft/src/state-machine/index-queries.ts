@@ -7,7 +7,7 @@ import { countScan } from './frozen-scans';
 import type { IndexState } from './index-state';
 import { addressOf } from './index-state';
 import { listObjects } from './list-objects';
-import { listVersions } from './list-versions';
+import { listVersions, PAGE_BYTES_MAX } from './list-versions';
 import { idOfEntryKey, outboxRange } from './outbox';
 import { decodeOutboxRecord, decodePartSummary } from './record-codec';
 import type { PartSummary } from './record-codec';
@@ -116,7 +116,8 @@ async function listParts(state: IndexState, args: Args<'ListParts'>): Promise<Re
       for (const [, content] of pairs) parts.push(decodePartSummary(content));
     }
     const isTruncated = limit > 0 && parts.length > limit;
-    return { upload, parts: parts.slice(0, limit), isTruncated };
+    const partsCount = state.uploads.partNumbers(at, uploadId).length;
+    return { upload, parts: parts.slice(0, limit), isTruncated, partsCount };
   } finally {
     await range.close();
   }
@@ -136,12 +137,16 @@ async function listUploads(
   try {
     const uploads: UploadRecord[] = [];
     const wanted = boundedLimit(limit) + 1;
+    let pageBytes = 0;
     while (uploads.length < wanted) {
       const pairs = await range.next(wanted - uploads.length);
       if (pairs.length === 0) break;
       for (const [key] of pairs) {
+        if (pageBytes >= PAGE_BYTES_MAX) return { uploads, isTruncated: true };
         const upload = uploadOfOrderKey(state, bucketId, key);
-        if (upload !== null) uploads.push(upload);
+        if (upload === null) continue;
+        uploads.push(upload);
+        pageBytes += JSON.stringify(upload).length;
       }
     }
     const isTruncated = limit > 0 && uploads.length > limit;

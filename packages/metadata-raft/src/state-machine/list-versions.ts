@@ -27,7 +27,8 @@ type Pair = readonly [key: Buffer, content: Buffer];
 
 const READ_SIZE_MIN = 16;
 const READ_SIZE_MAX = LIST_LIMIT_MAX + 1;
-const ROWS_BYTES_MAX = 1024 * 1024;
+/** A head may have 50 KB, so a number of them is no bound. */
+export const PAGE_BYTES_MAX = 1024 * 1024;
 
 /**
  * Returns a page of all versions of a bucket (V-14, V-15, K-1 to K-3). The current version of a key
@@ -224,7 +225,7 @@ class VersionScan {
   #hasRoom(): boolean {
     this.#isTruncated =
       this.#versionsCount + this.#commonPrefixes.length === this.#args.limit ||
-      this.#rowsBytes >= ROWS_BYTES_MAX;
+      this.#rowsBytes >= PAGE_BYTES_MAX;
     return !this.#isTruncated;
   }
 

@@ -71,22 +71,27 @@ export class UploadStore {
     this.#records.put(recordKey('y', at.address, uploadSuffix(uploadId)), grown);
   }
 
-  /** All parts, ascending. */
-  parts(at: KeyAddress, uploadId: string): PartRecord[] {
+  /** Ascending. */
+  partNumbers(at: KeyAddress, uploadId: string): readonly number[] {
     const bitmap = this.#bitmap(at, uploadId);
-    const parts: PartRecord[] = [];
+    const numbers: number[] = [];
     for (let number = 0; number < bitmap.length * 8; number += 1) {
-      if (((bitmap[number >> 3] as number) & (1 << (number & 7))) === 0) continue;
-      parts.push(required(this.part(at, uploadId, number), 'part'));
+      if (((bitmap[number >> 3] as number) & (1 << (number & 7))) !== 0) numbers.push(number);
     }
-    return parts;
+    return numbers;
   }
 
-  /** Removes the upload with all its parts, and keeps its result for a day. */
-  end(at: KeyAddress, upload: UploadRecord, result: CompleteResult | null, nowMs: number): void {
-    const { uploadId, initiatedMs } = upload;
-    for (const { partNumber } of this.parts(at, uploadId)) {
-      this.#records.delete(partKey(at, uploadId, partNumber));
+  /** Removes the upload, and keeps its result for a day. Returns the parts that it had. */
+  end(
+    at: KeyAddress,
+    { uploadId, initiatedMs }: UploadRecord,
+    result: CompleteResult | null,
+    nowMs: number,
+  ): readonly PartRecord[] {
+    const parts: PartRecord[] = [];
+    for (const number of this.partNumbers(at, uploadId)) {
+      parts.push(required(this.part(at, uploadId, number), 'part'));
+      this.#records.delete(partKey(at, uploadId, number));
     }
     this.#records.delete(recordKey('y', at.address, uploadSuffix(uploadId)));
     this.#records.delete(recordKey('u', at.address, uploadSuffix(uploadId)));
@@ -94,6 +99,7 @@ export class UploadStore {
     const key = recordKey('t', at.address, uploadSuffix(uploadId));
     this.#records.put(key, encodeRecord([initiatedMs, result]));
     this.#expiry.push(key, nowMs + TOMBSTONE_MS);
+    return parts;
   }
 
   tombstone(at: KeyAddress, uploadId: string): UploadTombstone | null {

@@ -21,6 +21,15 @@ export const START_MS = 1_800_000_000_000;
 
 export type IndexMachine = GroupStateMachine<IndexCommandSet>;
 
+export class CountingStore extends MemoryKeyValueStore {
+  reads = 0;
+
+  override get(key: Buffer): Buffer | undefined {
+    this.reads += 1;
+    return super.get(key);
+  }
+}
+
 export function openIndex(store: KeyValueStore = new MemoryKeyValueStore()): Promise<IndexMachine> {
   return GroupStateMachine.open(
     store,

@@ -1,22 +1,19 @@
 import { seededRandom } from '@azimuth/common';
 import type { ListVersionsResult } from '@azimuth/proto';
 
-import { MemoryKeyValueStore } from '../../src/state-machine/memory-key-value-store';
 import { encodeVersionId } from '../../src/state-machine/version-id';
-import { BUCKET_ID, draftOf, IndexDriver, inlineData, START_MS } from './index-fixture';
+import {
+  BUCKET_ID,
+  CountingStore,
+  draftOf,
+  IndexDriver,
+  inlineData,
+  START_MS,
+} from './index-fixture';
 
 const KEY = 'a';
 const VERSIONS = 600;
 const READS_MAX = 300;
-
-class CountingStore extends MemoryKeyValueStore {
-  reads = 0;
-
-  override get(key: Buffer): Buffer | undefined {
-    this.reads += 1;
-    return super.get(key);
-  }
-}
 
 async function copy(driver: IndexDriver, number: number): Promise<void> {
   const lastModifiedMs = START_MS - number;

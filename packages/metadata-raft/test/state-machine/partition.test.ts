@@ -16,8 +16,15 @@ import type {
 
 import { GroupStateMachine } from '../../src/state-machine/group-state-machine';
 import { IndexCommandSet } from '../../src/state-machine/index-commands';
-import { MemoryKeyValueStore } from '../../src/state-machine/memory-key-value-store';
-import { commandOf, draftOf, entryOf, IndexDriver, inlineData, START_MS } from './index-fixture';
+import {
+  commandOf,
+  CountingStore,
+  draftOf,
+  entryOf,
+  IndexDriver,
+  inlineData,
+  START_MS,
+} from './index-fixture';
 
 /** All of them: `OPERATIONS=100000 npx jest partition`, which takes some minutes. */
 const OPERATIONS = Number(process.env['OPERATIONS'] ?? 2_000);
@@ -32,15 +39,6 @@ const PENDING = { [DESTINATION]: { rule: 'all', status: 'PENDING' } };
 const COMPLETED = { [DESTINATION]: { rule: 'all', status: 'COMPLETED' } };
 
 type Call = readonly [name: string, args: object];
-
-class CountingStore extends MemoryKeyValueStore {
-  reads = 0;
-
-  override get(key: Buffer): Buffer | undefined {
-    this.reads += 1;
-    return super.get(key);
-  }
-}
 
 /** An index group whose log has many commands in each write. */
 class Side {

@@ -764,6 +764,8 @@ export interface IndexQueries {
       readonly upload: UploadRecord;
       readonly parts: readonly Omit<PartRecord, 'inline' | 'blobs'>[];
       readonly isTruncated: boolean;
+      /** Of the whole upload. */
+      readonly partsCount: number;
     } | null
   >;
   /** Sorted by key, then initiation time, then id. Strictly after the given key and id. */

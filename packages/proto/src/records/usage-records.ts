@@ -3,7 +3,7 @@
 export interface Amount {
   /** Of all versions, and of the parts of open uploads. */
   readonly bytes: number;
-  /** With delete markers. */
+  /** With delete markers and open uploads. */
   readonly versions: number;
 }
 

@@ -2,7 +2,14 @@ import { hasCode, mapLimited } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/proto';
 
 import { S3Error } from '../../message/s3-error';
-import { indexGroups, isVersioned, requireBucket, requireFreshView } from '../bucket-access';
+import {
+  indexGroups,
+  isVersioned,
+  locateObject,
+  requireBucket,
+  requireFreshView,
+} from '../bucket-access';
+import { abortUpload } from '../multipart/abort-upload';
 import type { Operation, OperationContext } from '../operation';
 import type { S3Request } from '../request';
 
@@ -126,23 +133,11 @@ async function abortUploads(bucket: BucketRecord, context: OperationContext): Pr
     while (isTruncated) {
       const page = await context.metadata.queryIndex(group, 'ListUploads', args);
       for (const { key, uploadId } of page.uploads) {
-        await abortUpload(group, { bucketId, key, uploadId }, context);
+        await abortUpload(locateObject(bucket, key, context), uploadId, context);
       }
       isTruncated = page.isTruncated;
     }
   });
-}
-
-async function abortUpload(
-  group: string,
-  upload: { readonly bucketId: string; readonly key: string; readonly uploadId: string },
-  context: OperationContext,
-): Promise<void> {
-  try {
-    await context.metadata.index(group, 'AbortUpload', upload);
-  } catch (error) {
-    if (!hasCode(error, 'UPLOAD_NOT_FOUND')) throw error;
-  }
 }
 
 function notEmpty(bucket: BucketRecord, hasCurrentObjects: boolean): S3Error {

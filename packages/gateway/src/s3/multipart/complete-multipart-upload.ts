@@ -30,7 +30,6 @@ import { refuseEarlyAt } from '../object/conditional-commit';
 import { requireUploader } from '../object/received-replica';
 import type { Operation, OperationContext } from '../operation';
 import { parseWritePrecondition } from '../precondition';
-import { withinQuota } from '../quota';
 import type { S3Request } from '../request';
 import { readDocument } from '../request-document';
 import { noSuchUpload, uploadIdOf } from '../upload-id';
@@ -63,7 +62,7 @@ export const completeMultipartUpload: Operation = {
     });
     const named = parseCompletion(document);
 
-    const stored = await storedParts(location, request, context);
+    const stored = await storedParts(location, named, request, context);
     // A repeated completion finds the object that it created itself. The condition must not refuse
     // it (M-6).
     if (stored !== null) {
@@ -74,13 +73,9 @@ export const completeMultipartUpload: Operation = {
     }
     const draft =
       stored === null ? repeatedDraft(location) : await completedDraft(stored, named, expected);
-    // The bytes of the parts count already.
-    const result = await withinQuota(
-      location,
-      { bytes: 0, versions: Number(stored !== null) },
-      context,
-      () => complete({ location, draft, precondition, request }, named, context),
-    );
+    await context.changePace.takeParts(location.bucket, stored?.partsCount ?? 0);
+    // The upload and its parts count for the quotas already.
+    const result = await complete({ location, draft, precondition, request }, named, context);
     const { bucket, key } = location;
     const body = xmlDocument('CompleteMultipartUploadResult', [
       textElement('Location', `${request.origin}/${bucket.name}/${encodePath(key)}`),
@@ -109,22 +104,27 @@ function encodePath(key: string): string {
 interface StoredUpload {
   readonly upload: UploadRecord;
   readonly parts: ReadonlyMap<number, CompletedPart>;
+  /** With those that were not read. */
+  readonly partsCount: number;
 }
 
 /**
- * The stored parts; null when the upload does not exist. Then it was completed before, aborted, or
- * never created.
+ * The stored parts up to the last named one; null when the upload does not exist. Then it was
+ * completed before, aborted, or never created.
  */
 async function storedParts(
   location: ObjectLocation,
+  named: readonly NamedPart[],
   request: S3Request,
   context: OperationContext,
 ): Promise<StoredUpload | null> {
   const parts = new Map<number, CompletedPart>();
   const uploadId = uploadIdOf(request);
+  const lastPartNumber = named.at(-1)?.partNumber ?? 0;
   let afterPartNumber = 0;
   for (;;) {
-    const args = { ...location.address, uploadId, afterPartNumber, limit: PARTS_PAGE_LENGTH };
+    const limit = Math.min(PARTS_PAGE_LENGTH, lastPartNumber - afterPartNumber);
+    const args = { ...location.address, uploadId, afterPartNumber, limit };
     const { signal } = request;
     const page = await context.metadata.queryIndex(location.group, 'ListParts', args, { signal });
     if (page === null) return null;
@@ -132,7 +132,7 @@ async function storedParts(
       parts.set(part.partNumber, part);
       afterPartNumber = part.partNumber;
     }
-    if (!page.isTruncated) return { upload: page.upload, parts };
+    if (!page.isTruncated || afterPartNumber >= lastPartNumber) return { ...page, parts };
   }
 }
 

@@ -9,10 +9,14 @@ import { receivedReplica } from '../object/received-replica';
 import type { Operation } from '../operation';
 import { parseAttributes } from '../version-attributes';
 import { refuseConditions } from '../precondition';
+import { refuseOverQuota, withinQuota } from '../quota';
 import { newUploadId } from '../upload-id';
 import { createVersionKey } from '../version-key';
 import { createReplicaUpload } from './create-replica-upload';
 import { initiatorOf } from './upload-initiator';
+
+/** An upload counts as the version that it will be. */
+const GROWTH = { bytes: 0, versions: 1 };
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_CreateMultipartUpload.html */
 export const createMultipartUpload: Operation = {
@@ -28,6 +32,7 @@ export const createMultipartUpload: Operation = {
     const location = await requireWritableObject(request, context);
     const { bucket, key } = location;
     const replica = await receivedReplica(request, location, 's3:ReplicateObject', context);
+    await refuseOverQuota(location, GROWTH, context);
 
     const envelope = await createVersionKey(location, request, context);
     const draft = {
@@ -41,15 +46,16 @@ export const createMultipartUpload: Operation = {
     };
     const { group } = location;
     const { signal } = request;
-    const upload =
+    const upload = await withinQuota(location, GROWTH, context, () =>
       replica === null
-        ? await context.metadata.index(
+        ? context.metadata.index(
             group,
             'CreateUpload',
             { upload: { ...draft, uploadId: newUploadId(context) } },
             { signal },
           )
-        : await createReplicaUpload(draft, { replica, location, request }, context);
+        : createReplicaUpload(draft, { replica, location, request }, context),
+    );
     const headers = {
       ...abortHeaders(bucket, upload, context),
       ...encryptionHeaders(upload, request.headers),

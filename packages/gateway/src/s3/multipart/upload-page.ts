@@ -76,7 +76,10 @@ export async function uploadPage(
         break;
       }
     }
-    if (!isSkipping && !merged.isTruncated) return { uploads, commonPrefixes, next: null };
+    if (isSkipping) continue;
+    if (!merged.isTruncated) return { uploads, commonPrefixes, next: null };
+    // The uploads are so large that a group has ended its page early. More would fill our memory.
+    if (merged.uploads.length < pageLength) return { uploads, commonPrefixes, next: last };
   }
 }
 

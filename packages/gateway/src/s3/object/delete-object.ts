@@ -4,6 +4,7 @@ import { versionIdOf } from '../../message/version-id';
 import { isVersioned, requireWritableObject } from '../bucket-access';
 import type { Operation } from '../operation';
 import { parseEntityTags } from '../precondition';
+import { refuseMarkersOverQuota } from '../quota';
 import type { DeleteConditions } from './delete-precondition';
 import { parseConditionSize, parseConditionTime } from './delete-precondition';
 import { deleteVersion } from './deleted-version';
@@ -25,6 +26,7 @@ export const deleteObject: Operation = {
 
     const replica = await receivedReplica(request, location, 's3:ReplicateDelete', context);
     if (replica !== null && versionId !== null) throw new S3Error('InvalidArgument');
+    if (versionId === null) await refuseMarkersOverQuota(location.bucket, context);
     const target = { versionId, conditions, replica };
     const deleted = await deleteVersion(location, target, request, context);
     const headers: Record<string, string> = {};

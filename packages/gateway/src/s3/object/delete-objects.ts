@@ -23,6 +23,7 @@ import { locateObject, requireBucket, requireWrites } from '../bucket-access';
 import { decisionOn } from '../current-version';
 import type { Operation, OperationContext } from '../operation';
 import { parseEntityTags, refuseConditions } from '../precondition';
+import { refuseMarkersOverQuota } from '../quota';
 import type { S3Request } from '../request';
 import { readDocument } from '../request-document';
 import type { DeleteConditions } from './delete-precondition';
@@ -66,6 +67,9 @@ export const deleteObjects: Operation = {
       integrity: 'required',
     });
     const { entries, isQuiet } = parseDelete(document);
+    if (entries.some(({ versionId }) => versionId === null)) {
+      await refuseMarkersOverQuota(bucket, context);
+    }
 
     const results = await mapLimited(entries, DELETES_IN_FLIGHT_MAX, async (entry) => {
       const release = await context.bulkDeletes.acquire(request.principal.canonicalId);

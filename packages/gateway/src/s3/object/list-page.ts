@@ -1,6 +1,6 @@
 import { mapLimited } from '@azimuth/common';
 import { INDEX_SLOT_COUNT } from '@azimuth/placement';
-import { compareKeys, decodeListRows } from '@azimuth/proto';
+import { compareKeys, decodeListRows, decodeVersionRows } from '@azimuth/proto';
 import type {
   BucketRecord,
   IndexQueries,
@@ -77,10 +77,13 @@ export async function listVersionPage(
   context: OperationContext,
 ): Promise<VersionPage> {
   if (query.limit === 0) return { entries: [], commonPrefixes: [], next: null };
-  const args: ListVersionsArgs = { bucketId: bucket.bucketId, ...query };
-  const pages = await mapLimited(indexGroups(context), GROUPS_IN_FLIGHT_MAX, (group) =>
-    context.metadata.queryIndex(group, 'ListVersions', args, { signal }),
-  );
+  // Heads can be large, and only a page of rows is limited in bytes.
+  const withRows = query.withHeads === true;
+  const args: ListVersionsArgs = { bucketId: bucket.bucketId, withRows, ...query };
+  const pages = await mapLimited(indexGroups(context), GROUPS_IN_FLIGHT_MAX, async (group) => {
+    const page = await context.metadata.queryIndex(group, 'ListVersions', args, { signal });
+    return page.rows === undefined ? page : { ...page, entries: decodeVersionRows(page.rows) };
+  });
   return mergePages(pages, query.limit, (key, entry) => ({
     key,
     versionId: entry?.versionId ?? null,
