@@ -14,6 +14,7 @@ import { accountDirectory } from '../../../packages/gateway/src/auth/accounts';
 import { ANONYMOUS, rootOfAccount } from '../../../packages/gateway/src/auth/principal';
 import { VersionDecision } from '../../../packages/gateway/src/auth/version-decision';
 import { S3Error } from '../../../packages/gateway/src/message/s3-error';
+import { AccountUsage } from '../../../packages/gateway/src/s3/account-usage';
 import { ChangePace } from '../../../packages/gateway/src/s3/change-pace';
 import { bulkDeleteSlots } from '../../../packages/gateway/src/s3/object/delete-objects';
 import type { OperationContext } from '../../../packages/gateway/src/s3/operation';
@@ -67,6 +68,7 @@ export class LocalGateway {
       authorizer: { isAllowed: () => true },
       targets: new Targets({ metadata, view, clock }),
       accountQuotas: new Documents({ metadata, view }, ACCOUNT_QUOTAS),
+      accountUsage: new AccountUsage(metadata, view),
       changePace: new ChangePace(clock),
       bulkDeletes: bulkDeleteSlots(),
       accounts: accountDirectory(view, OWNER),
