@@ -193,8 +193,8 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'an abort finds the parts of a completed upload (ceph 60771)',
     file: `${STATE_MACHINE}/complete-upload.ts`,
-    find: '  state.uploads.end(at, upload, result, context.nowMs);',
-    replace: '',
+    find: 'const stored = state.uploads.end(at, upload, result, context.nowMs);',
+    replace: 'const stored = chosen;',
     by: [unit('metadata-raft/test/state-machine'), crashes('complete-and-abort')],
   },
   {
