@@ -35,7 +35,15 @@ const DEVIATIONS = `## Where Azimuth differs on purpose
 - **Signature Version 2** is accepted in URLs and POST forms, where boto3 still uses it. In headers
   it is accepted only if the operator allows it.
   See [identities](operations/identities.md#signature-version-2).
-- **Headers in the query.** A parameter \`x-amz-…\` is the header of that name, in any letter case:
+- **What we do not know.** A write or a delete with an unknown query parameter gets 501 and changes
+  nothing. So does one with an unknown header that asks for protection or changes its effect: locks,
+  encryption, conditions, grants, checksums, copy sources and offsets. Other unknown \`x-amz-*\`
+  headers are ignored. \`azimuth_s3_ignored_headers_total\` counts them, and the log has each
+  name once.
+  A read ignores unknown parameters, because clients add cache busters.
+- **\`DeleteObjects\` ignores \`x-amz-bypass-governance-retention\`** in a bucket without Object Lock, because
+  tools send it to empty any bucket. \`DeleteObject\` answers 400, as AWS does.
+- **Headers in the query.** A parameter \`x-amz-…\` or \`If-…\` is the header of that name, in any letter case:
   SDKs put headers there when they presign a request. A request whose header and parameter differ is
   refused with \`InvalidArgument\`. Two are ignored: \`x-amz-sdk-checksum-algorithm\`, and the checksum
   of an empty body, which SDKs sign into URLs for uploads because they have no body yet.
@@ -109,8 +117,8 @@ async function page(): Promise<string> {
     `## Supported (${supported.length})\n`,
     `${supported.map(supportedRow).join('\n')}\n`,
     DEVIATIONS,
-    `## Refused: not planned (${refused.length})\n`,
-    'Retired by AWS, or parts of AWS services that have no place in a store of your own.\n',
+    `## Refused (${refused.length})\n`,
+    'Most are retired by AWS, or parts of AWS services that have no place in a store of your own.\n',
     `${reasons(refused)}\n`,
   ].join('\n');
   const options = await resolveConfig(PAGE);

@@ -46,14 +46,16 @@ it('DuckDB reads a Parquet inventory with every optional field', async () => {
   writeFileSync(join(server.directory, 'data.parquet'), await server.read(Bucket, file!));
 
   const query =
-    "select key, is_latest, size, e_tag, year(object_lock_retain_until_date), encryption_status from 'data.parquet'";
+    "select key, is_latest, size, e_tag, year(object_lock_retain_until_date), encryption_status, typeof(last_modified_date) from 'data.parquet'";
   const rows = execFileSync(
     'python3',
     ['-c', `import duckdb, json; print(json.dumps(duckdb.sql("${query}").fetchall()))`],
     { env, cwd: server.directory },
   );
+  // DuckDB would take a time without a zone for a local one.
+  const instant = 'TIMESTAMP WITH TIME ZONE';
   expect(JSON.parse(rows.toString())).toEqual([
-    [Key, true, null, null, null, null],
-    [Key, false, 5, '5d41402abc4b2a76b9719d911017c592', 2099, 'SSE-S3'],
+    [Key, true, null, null, null, null, instant],
+    [Key, false, 5, '5d41402abc4b2a76b9719d911017c592', 2099, 'SSE-S3', instant],
   ]);
 }, 600_000);

@@ -31,6 +31,7 @@ export interface BucketConfigurations {
   readonly tagging: Readonly<Record<string, string>>;
   readonly 'request-payment': RequestPayer;
   readonly accelerate: 'Enabled' | 'Suspended';
+  readonly 'default-storage-class': 'STANDARD' | 'INTELLIGENT_TIERING';
   readonly website: WebsiteConfiguration;
   readonly encryption: BucketEncryption;
   readonly logging: LoggingConfiguration;

@@ -125,7 +125,7 @@ function requestOf({
     access,
     sourceIp: '127.0.0.1',
     isSecure: false,
-    origin: 'http://localhost',
+    bucketUrl: 'http://localhost',
     query: new Map(Object.entries(query)),
     rawQuery: [],
     authenticateForm: () => ({ principal: ANONYMOUS, access }),

@@ -105,6 +105,8 @@ function isoSeconds(milliseconds: number): string {
 export function requireSignedHeaders(signed: SignedRequest, head: RequestHead): void {
   let unsigned = signed.signedHeaders.includes('host') ? '' : 'host';
   for (const name of head.receivedHeaders.keys()) {
+    // The signature covers its value anyway, as the hash of the payload.
+    if (name === 'x-amz-content-sha256' && signed.mechanism === 'query') continue;
     if (name.startsWith('x-amz-') && !signed.signedHeaders.includes(name)) {
       unsigned = unsigned === '' ? name : `${unsigned}, ${name}`;
     }

@@ -15,8 +15,9 @@ import type { IpRange } from '../auth/policy/ip-range';
 import type { Principal } from '../auth/principal';
 import { ANONYMOUS } from '../auth/principal';
 import type { ErrorBoundary } from '../message/error-boundary';
+import { checkHeaders } from '../message/known-headers';
 import type { RequestHead } from '../message/request-head';
-import { parseRequestHead } from '../message/request-head';
+import { bucketUrlOf, parseRequestHead } from '../message/request-head';
 import type { RequestNotes } from '../message/request-notes';
 import type { S3Response } from '../message/response';
 import { invalidRequest, S3Error, toS3Error } from '../message/s3-error';
@@ -56,6 +57,7 @@ const DISCARDED_BODY_BYTES_MAX = 256 * 1024;
 /** A linearizable read takes milliseconds. After this time it is waiting for a leader. */
 const STUCK_READ_MS = 1_000;
 const STUCK_WRITE_MS = 4_000;
+const LOGGED_NAME_LENGTH_MAX = 128;
 
 export interface PipelineOptions {
   readonly operations: ReadonlyMap<string, Operation | RefusedOperation>;
@@ -348,6 +350,7 @@ export class Pipeline {
     if (operation.takesReplicas !== true && headers.has(REPLICA_HEADER)) {
       throw invalidRequest(`${operationName} does not accept ${REPLICA_HEADER}`);
     }
+    for (const name of checkHeaders(operationName, headers)) this.#noteIgnored(name);
 
     const authenticateForm = (form: SignedForm): FormSender => {
       const sender = formSender(form, { authenticator, authorizer, facts });
@@ -373,7 +376,7 @@ export class Pipeline {
       authenticateForm,
       sourceIp: client.sourceIp,
       isSecure: client.isSecure,
-      origin: `${client.isSecure ? 'https' : 'http'}://${headers.get('host') ?? ''}`,
+      bucketUrl: bucketUrlOf(head, client.isSecure, this.#options.domains),
       body: await prepareBody(operation, body, exchange),
       notes,
       signal,
@@ -385,6 +388,12 @@ export class Pipeline {
     } catch (error) {
       throw await concealMissing(error, attempt, access, bucketRecord);
     }
+  }
+
+  #noteIgnored(name: string): void {
+    const header = name.slice(0, LOGGED_NAME_LENGTH_MAX);
+    const isNew = this.#options.metrics.countIgnoredHeader(header);
+    if (isNew) this.#options.logger.info({ header }, 'ignoring an unknown header');
   }
 
   #contextOf({ positions, place }: Exchange): OperationContext {
@@ -458,14 +467,12 @@ export class Pipeline {
   }
 
   #errorResponse(exchange: Exchange, error: S3Error): S3Response {
-    const { status, headers } = error;
-    if (exchange.request.method === 'HEAD') {
-      // A HEAD answer has no document that could name the region to sign for, so a header does.
-      const isRegionAsked = exchange.head?.bucket != null && (status === 400 || status === 403);
-      const region = { 'x-amz-bucket-region': this.#options.context.region };
-      return { status, headers: isRegionAsked ? { ...headers, ...region } : headers };
-    }
-    if (status === 304) return { status, headers };
+    const { status } = error;
+    // Clients take the region to sign for from this header, not from the document (G-2).
+    const isRegionAsked = exchange.head?.bucket != null && (status === 400 || status === 403);
+    const region = { 'x-amz-bucket-region': this.#options.context.region };
+    const headers = isRegionAsked ? { ...error.headers, ...region } : error.headers;
+    if (exchange.request.method === 'HEAD' || status === 304) return { status, headers };
     const document = errorDocument(error, {
       resource: resourceOf(exchange),
       requestId: exchange.requestId,

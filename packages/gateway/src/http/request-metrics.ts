@@ -5,6 +5,8 @@ const SECONDS_BUCKETS = [
   0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300,
 ];
 
+const IGNORED_NAMES_MAX = 1_000;
+
 /** The measurements of one finished request. */
 export interface RequestMeasure {
   readonly operation: string;
@@ -28,6 +30,8 @@ export class RequestMetrics {
   readonly #received: Counter<'operation'>;
   readonly #sent: Counter<'operation'>;
   readonly #inFlight: Gauge;
+  readonly #ignoredHeaders: Counter;
+  readonly #ignoredNames = new Set<string>();
   readonly #series = new Map<string, OperationSeries>();
 
   constructor(registry: Registry) {
@@ -62,6 +66,19 @@ export class RequestMetrics {
       help: 'Requests being served.',
       registers,
     });
+    this.#ignoredHeaders = new Counter({
+      name: 'azimuth_s3_ignored_headers_total',
+      help: 'Unknown x-amz-* headers that were ignored. The log has their names.',
+      registers,
+    });
+  }
+
+  /** True the first time for each name, until there are too many names. */
+  countIgnoredHeader(name: string): boolean {
+    this.#ignoredHeaders.inc();
+    const isNew = !this.#ignoredNames.has(name) && this.#ignoredNames.size < IGNORED_NAMES_MAX;
+    if (isNew) this.#ignoredNames.add(name);
+    return isNew;
   }
 
   setInFlight(count: number): void {

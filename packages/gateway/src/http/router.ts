@@ -31,6 +31,10 @@ const BUCKET_CONFIGURATIONS: Readonly<Record<string, Readonly<Record<string, str
   },
   acl: { GET: 'GetBucketAcl', PUT: 'PutBucketAcl' },
   cors: { GET: 'GetBucketCors', PUT: 'PutBucketCors', DELETE: 'DeleteBucketCors' },
+  'default-storage-class': {
+    GET: 'GetBucketDefaultStorageClass',
+    PUT: 'PutBucketDefaultStorageClass',
+  },
   delete: { POST: 'DeleteObjects' },
   encryption: {
     GET: 'GetBucketEncryption',
@@ -101,6 +105,7 @@ const OBJECT_SUBRESOURCES: Readonly<Record<string, Readonly<Record<string, strin
   attributes: { GET: 'GetObjectAttributes' },
   encryption: { PUT: 'UpdateObjectEncryption' },
   'legal-hold': { GET: 'GetObjectLegalHold', PUT: 'PutObjectLegalHold' },
+  part: { GET: 'GetPart' },
   renameObject: { PUT: 'RenameObject' },
   restore: { POST: 'RestoreObject' },
   retention: { GET: 'GetObjectRetention', PUT: 'PutObjectRetention' },
@@ -260,6 +265,22 @@ const SUBRESOURCES: Readonly<Record<Scope, ReadonlySet<string>>> = {
 /** `uploadId` and `partNumber` select one API together. In a read, `partNumber` is a filter. */
 const PAIRED: ReadonlySet<string> = new Set(PART_PARAMETERS);
 
+/** The parameters that writes take beside their subresource, by scope or subresource. */
+const WRITE_PARAMETERS = new Map<string, readonly string[]>([
+  ['object', ['versionId']],
+  ['tags', ['tagKeys']],
+  ['annotation', ['annotationName']],
+  ['select', ['select-type']],
+  ...Object.keys(IDENTIFIED_CONFIGURATIONS).map((name) => [name, ['id']] as const),
+]);
+
+/**
+ * Signatures, and the headers that presigned URLs carry. S3 leaves other names with `x-` to clients
+ * (UG Server access log format).
+ */
+const SELECTS_NOTHING =
+  /^(?:(?:x|if|content|response)-|(?:awsaccesskeyid|signature|expires|cache-control)$)/i;
+
 function shapeOf(method: string, scope: Scope, subresource: string): string {
   return `${method} ${scope} ${subresource}`;
 }
@@ -284,10 +305,10 @@ function subresourcesOf(scope: Scope): ReadonlySet<string> {
 
 /**
  * Returns the name of the operation that a request asks for, supported or not. Query parameters
- * that do not select an API (`x-id`, `versionId`, `prefix`) are left to the operation.
+ * of a read that do not select an API (`x-id`, `versionId`, `prefix`) are left to the operation.
  *
  * @throws S3Error MethodNotAllowed, InvalidArgument for a combination that has no meaning,
- *   NotImplemented for the rest of S3 Control.
+ *   NotImplemented for the rest of S3 Control, and for a write with an unknown parameter.
  */
 export function routeRequest(head: RequestHead): string {
   const scope = scopeOf(head);
@@ -295,6 +316,7 @@ export function routeRequest(head: RequestHead): string {
   const routes = ROUTES_BY_SHAPE.get(shapeOf(head.method, scope, subresource));
   const route = routes?.find((candidate) => matches(candidate, head));
   if (route === undefined) throw methodNotAllowed(head.method, scope, subresource);
+  if (head.method !== 'GET' && head.method !== 'HEAD') refuseUnknownParameters(route, head);
   for (const name of route.required ?? []) {
     if (!head.query.has(name)) {
       const message = `This operation does not accept ${subresource} without ${name}`;
@@ -309,6 +331,21 @@ export function routeRequest(head: RequestHead): string {
     );
   }
   return route.operation;
+}
+
+/**
+ * G-16. An unknown parameter may select a new operation of S3, and we would overwrite or delete
+ * the object instead. A read changes nothing, and clients add cache busters to it.
+ */
+function refuseUnknownParameters(route: Route, { query }: RequestHead): void {
+  const { scope, subresource = '', required = [] } = route;
+  const known = [subresource, ...required, ...(WRITE_PARAMETERS.get(subresource) ?? [])];
+  for (const name of query.keys()) {
+    if (known.includes(name) || SELECTS_NOTHING.test(name)) continue;
+    if (WRITE_PARAMETERS.get(scope)?.includes(name) === true) continue;
+    const message = `This server implements no such operation with the parameter ${name}.`;
+    throw new S3Error('NotImplemented', { Parameter: name }, { message });
+  }
 }
 
 function scopeOf({ control, bucket, key }: RequestHead): Scope {
@@ -329,6 +366,7 @@ function selectSubresource(head: RequestHead, scope: Scope): string {
   for (const name of head.query.keys()) {
     if (!SUBRESOURCES[scope].has(name)) continue;
     if (name === 'partNumber' && head.method !== 'PUT') continue;
+    if (name === 'uploadId' && head.query.has('part')) continue;
     if (selected === '' || (PAIRED.has(selected) && PAIRED.has(name))) {
       selected = name;
     } else {

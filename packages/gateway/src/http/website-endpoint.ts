@@ -267,7 +267,7 @@ export class WebsiteEndpoint {
       },
       sourceIp: client.sourceIp,
       isSecure: client.isSecure,
-      origin: '',
+      bucketUrl: '',
       body: NO_BODY,
       notes: {},
       signal,

@@ -49,9 +49,9 @@ const OF_SIGNATURE_V2: ReadonlySet<string> = new Set(['content-md5', 'content-ty
 
 /**
  * Returns the headers of a request together with the query parameters that stand for headers. The
- * signer of a URL cannot make its user send headers, so SDKs put `x-amz-…` headers into the query.
- * Such a parameter counts as the header of that name, in any letter case and in every request,
- * signed or not.
+ * signer of a URL cannot make its user send headers, so SDKs put `x-amz-…` headers and conditions
+ * into the query. Such a parameter counts as the header of that name, in any letter case and in
+ * every request, signed or not.
  *
  * @param received the headers as they came.
  * @param query with at most one parameter for each of those names.
@@ -62,8 +62,8 @@ export function withHeaderParameters(received: Headers, query: Query): Headers {
   let headers: Map<string, string> | null = null;
   for (const [parameter, value] of query) {
     const name = parameter.toLowerCase();
-    const sent = received.get(name);
-    if (name.startsWith('x-amz-')) {
+    const sent = (headers ?? received).get(name);
+    if (name.startsWith('x-amz-') || name.startsWith('if-')) {
       if (NO_HEADERS.has(name) || EMPTY_CHECKSUMS.get(name) === value) continue;
     } else if (!OF_SIGNATURE_V2.has(name) || !query.has('Signature') || sent !== undefined) {
       continue;

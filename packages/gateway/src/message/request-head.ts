@@ -82,6 +82,17 @@ export function bucketOfHost(host: string, domains: readonly string[]): string |
   return null;
 }
 
+/** The URL of the bucket of a request, in the style that the client has used (G-8). */
+export function bucketUrlOf(
+  { headers, bucket }: RequestHead,
+  isSecure: boolean,
+  domains: readonly string[],
+): string {
+  const host = headers.get('host') ?? '';
+  const origin = `${isSecure ? 'https' : 'http'}://${host}`;
+  return bucket === null || bucketOfHost(host, domains) !== null ? origin : `${origin}/${bucket}`;
+}
+
 type Address = Pick<RequestHead, 'bucket' | 'key' | 'control'>;
 
 const NO_ADDRESS: Address = { bucket: null, key: null, control: null };

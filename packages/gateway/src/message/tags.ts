@@ -89,8 +89,8 @@ export function parseTaggingDocument(
 ): ObjectTags {
   const root = requireRoot(parseXml(document), 'Tagging');
   const [set, another] = childrenOf(root, ['TagSet']);
-  if (set === undefined || another !== undefined) throw malformedXml();
-  return parseTagSet(set, limit);
+  if (another !== undefined) throw malformedXml();
+  return set === undefined ? NO_TAGS : parseTagSet(set, limit);
 }
 
 /** Reads the `<Tag>` elements in a `<TagSet>` or `<Tags>`. */

@@ -1,5 +1,5 @@
 import type { XmlFragment } from '../message/xml/xml-writer';
-import { element, textElement } from '../message/xml/xml-writer';
+import { element, quotingElement, textElement } from '../message/xml/xml-writer';
 import type { QueryError } from './query-error';
 
 const DECLARATION = '<?xml version="1.0" encoding="UTF-8"?>\n';
@@ -27,7 +27,7 @@ export function queryErrorDocument(
     element('Error', [
       textElement('Type', error.status < 500 ? 'Sender' : 'Receiver'),
       textElement('Code', error.code),
-      textElement('Message', error.message),
+      quotingElement('Message', error.message),
     ]),
     textElement('RequestId', requestId),
   ]);

@@ -62,6 +62,7 @@ const RESOURCES = Object.entries({
       'acl',
       'analytics',
       'cors',
+      'default-storage-class',
       'encryption',
       'intelligent-tiering',
       'inventory',

@@ -56,7 +56,12 @@ const PARQUET_TYPES = {
   text: [{ type: 'BYTE_ARRAY', converted_type: 'UTF8' }, 'binary', ' (STRING)'],
   integer: [{ type: 'INT64' }, 'int64', ''],
   time: [
-    { type: 'INT64', converted_type: 'TIMESTAMP_MILLIS' },
+    {
+      type: 'INT64',
+      converted_type: 'TIMESTAMP_MILLIS',
+      // Without it, DuckDB takes the time for a local one.
+      logical_type: { type: 'TIMESTAMP', isAdjustedToUTC: true, unit: 'MILLIS' },
+    },
     'int64',
     ' (TIMESTAMP(MILLIS,true))',
   ],

@@ -26,7 +26,7 @@ export interface VersionRequest extends VersionAddress {
    */
   readonly withBody: boolean;
   /**
-   * Set for requests about the tags or the ACL. A delete marker has none, so the request is refused
+   * Set for requests about tags or annotations. A delete marker has none, so the request is refused
    * as if it had named the marker by its version id.
    */
   readonly describes?: true;

@@ -1,5 +1,5 @@
 import type { Headers } from '../message/headers';
-import { invalidArgument, invalidRequest, S3Error } from '../message/s3-error';
+import { invalidArgument, invalidRequest } from '../message/s3-error';
 import type { S3Request } from './request';
 
 /** System headers that are stored with an object and returned as they were, with content-type. */
@@ -10,28 +10,6 @@ export const STORED_HEADERS = [
   'content-language',
   'expires',
 ] as const;
-
-/**
- * Headers that ask for features that we do not have. We must not ignore them, because the client
- * would rely on the feature.
- */
-const UNIMPLEMENTED_HEADERS = [
-  'x-amz-write-offset-bytes',
-  // A PUT replaces the whole object (RFC 9110, section 14.5).
-  'content-range',
-] as const;
-
-/**
- * Refuses headers for unsupported features.
- *
- * @throws S3Error NotImplemented with the header named.
- */
-export function refuseUnimplementedHeaders(headers: Headers): void {
-  for (const name of UNIMPLEMENTED_HEADERS) {
-    // Some SDKs send an empty header. It asks for nothing.
-    if (nonEmpty(headers.get(name)) !== null) throw new S3Error('NotImplemented', { Header: name });
-  }
-}
 
 export function nonEmpty(value: string | undefined): string | null {
   return value === undefined || value === '' ? null : value;

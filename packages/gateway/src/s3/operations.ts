@@ -41,7 +41,7 @@ import type { Operation } from './operation';
 /** An operation of the S3 API that this gateway knows but answers with 501 NotImplemented. */
 export interface RefusedOperation {
   readonly name: string;
-  /** Why it is not planned, as a part of a sentence. */
+  /** Why it is refused, as a part of a sentence. */
   readonly reason: string;
 }
 
@@ -91,12 +91,13 @@ const DIRECTORY_BUCKETS =
 const METADATA_TABLES = 'metadata tables belong to S3 Tables';
 const ANNOTATIONS = 'annotations belong to the search services of AWS';
 
-/** Name → the reason why the operation is not planned. */
-const NOT_PLANNED: Readonly<Record<string, string>> = {
+/** Name → the reason why the operation is refused. */
+const REFUSED: Readonly<Record<string, string>> = {
   CreateBucketMetadataConfiguration: METADATA_TABLES,
   CreateBucketMetadataTableConfiguration: METADATA_TABLES,
   CreateSession: DIRECTORY_BUCKETS,
   GetObjectTorrent: 'AWS has retired it',
+  GetPart: 'it is not built yet; GetObject with `partNumber` reads a part of a completed upload',
   ListDirectoryBuckets: DIRECTORY_BUCKETS,
   PutObjectAnnotation: ANNOTATIONS,
   RenameObject: DIRECTORY_BUCKETS,
@@ -111,7 +112,7 @@ const NOT_PLANNED: Readonly<Record<string, string>> = {
 export const OPERATIONS: ReadonlyMap<string, Operation | RefusedOperation> = new Map(
   [
     ...SUPPORTED,
-    ...Object.entries(NOT_PLANNED).map(([name, reason]): RefusedOperation => ({
+    ...Object.entries(REFUSED).map(([name, reason]): RefusedOperation => ({
       name,
       reason,
     })),

@@ -85,41 +85,11 @@ export function parseEntityTags(header: string | undefined): readonly EntityTag[
   return tags;
 }
 
-/** Conditions that only reads support. AWS answers a write that has one with NotImplemented. */
-const READ_ONLY_CONDITIONS = ['if-modified-since', 'if-unmodified-since'] as const;
-
-const CONDITIONS = [
-  'if-match',
-  'if-none-match',
-  ...READ_ONLY_CONDITIONS,
-  // Used by AbortMultipartUpload in directory buckets.
-  'x-amz-if-match-initiated-time',
-] as const;
-
-/**
- * Refuses all conditions, for writes that support none. If we ignored a condition, the write could
- * change an object that the client wanted to protect.
- *
- * @throws S3Error NotImplemented with the header named.
- */
-export function refuseConditions(headers: Headers): void {
-  refuseAny(CONDITIONS, headers);
-}
-
-function refuseAny(names: readonly string[], headers: Headers): void {
-  for (const name of names) {
-    if (headers.has(name)) throw new S3Error('NotImplemented', { Header: name });
-  }
-}
-
 /**
  * The condition of a write. The state machine evaluates it when it applies the command (C-5, C-6,
  * C-8). If-Match needs a strong comparison, so weak tags are left out.
- *
- * @throws S3Error NotImplemented for conditions on dates.
  */
 export function parseWritePrecondition(headers: Headers): WritePrecondition | null {
-  refuseAny(READ_ONLY_CONDITIONS, headers);
   const ifMatch = parseEntityTags(headers.get('if-match'));
   const ifNoneMatch = parseEntityTags(headers.get('if-none-match'));
   if (ifMatch === null && ifNoneMatch === null) return null;

@@ -38,8 +38,8 @@ export interface S3Request {
   /** Address of the client: the peer of the socket, or the address that a trusted proxy reports. */
   readonly sourceIp: string;
   readonly isSecure: boolean;
-  /** `http://host:port`, as the client addressed us. */
-  readonly origin: string;
+  /** `http://host:port/bucket` or `http://bucket.host:port`, as the client addressed it. */
+  readonly bucketUrl: string;
   readonly body: RequestBody;
   readonly notes: RequestNotes;
   /** Aborts when the client goes away, or when the gateway gives up the request. */
@@ -70,6 +70,10 @@ export interface RequestBody {
   trailers(): Headers;
   /** Names announced by `x-amz-trailer`. */
   readonly announcedTrailers: readonly string[];
+}
+
+export function objectUrl({ bucketUrl }: S3Request, key: string): string {
+  return `${bucketUrl}/${key.split('/').map(encodeURIComponent).join('/')}`;
 }
 
 export const NO_BODY: RequestBody = {

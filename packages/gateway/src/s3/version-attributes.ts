@@ -10,7 +10,7 @@ import type { Headers } from '../message/headers';
 import { S3Error } from '../message/s3-error';
 import { NO_TAGS, parseTaggingHeader } from '../message/tags';
 import { httpDate } from './http-date';
-import { nonEmpty, quoteEtag, refuseUnimplementedHeaders, STORED_HEADERS } from './object-headers';
+import { nonEmpty, quoteEtag, STORED_HEADERS } from './object-headers';
 import { parseUserMetadata, userMetadataHeaders } from './user-metadata';
 
 const DEFAULT_CONTENT_TYPE = 'binary/octet-stream';
@@ -24,10 +24,9 @@ export type GivenAttributes = Omit<VersionAttributes, 'owner' | 'acl'>;
  * Reads the attributes of a new version or upload.
  *
  * @throws S3Error MetadataTooLarge, InvalidStorageClass, InvalidRedirectLocation, and the errors of
- *   `refuseUnimplementedHeaders` and `parseTaggingHeader`.
+ *   `parseTaggingHeader`.
  */
 export function parseAttributes(headers: Headers): GivenAttributes {
-  refuseUnimplementedHeaders(headers);
   return {
     headers: parseStoredHeaders(headers),
     userMetadata: parseUserMetadata(headers),

@@ -145,6 +145,11 @@ const BUCKET_SAMPLES: readonly Sample[] = [
     '<AccelerateConfiguration><Status>Suspended</Status></AccelerateConfiguration>',
     false,
   ),
+  ...configuration(
+    ['BucketDefaultStorageClass', 'BucketDefaultStorageClass', 'default-storage-class'],
+    '<DefaultStorageClassConfiguration><DefaultStorageClass>STANDARD</DefaultStorageClass></DefaultStorageClassConfiguration>',
+    false,
+  ),
   sample('GetBucketAcl', 'GetBucketAcl', at('GET', '?acl')),
   sample('PutBucketAcl', 'PutBucketAcl', at('PUT', '?acl', '', ACL)),
   ...configuration(['BucketCors', 'BucketCORS', 'cors'], CORS),

@@ -149,6 +149,14 @@ describe('presigned requests', () => {
     expect(await read('source é+')).toBe('of the source');
   });
 
+  it('G-3: the hash of the payload need not be among the signed headers', async () => {
+    const headers = { 'x-amz-content-sha256': 'UNSIGNED-PAYLOAD' };
+    const command = new PutObjectCommand({ Bucket, Key: 'unsigned' });
+    expect(await use(command, { method: 'PUT', body: 'x', headers })).toMatchObject({
+      status: 200,
+    });
+  });
+
   it('a header that was not signed is refused beside its parameter', async () => {
     const command = new PutObjectCommand({ Bucket, Key: 'both', ACL: 'private' });
     const request = { method: 'PUT', body: 'x', headers: { 'x-amz-acl': 'private' } };

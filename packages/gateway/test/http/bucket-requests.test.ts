@@ -234,3 +234,91 @@ describe('S3 Control', () => {
     expect(await answer.text()).toContain('<Code>NoSuchBucket</Code>');
   });
 });
+
+describe('what we do not know', () => {
+  const OBJECT = '/unknown/k';
+  const answerTo = async (...call: Parameters<typeof signed>): Promise<[number, string]> => {
+    const answer = await signed(...call);
+    const text = await answer.text();
+    return [answer.status, /<Code>(.*?)</.exec(text)?.[1] ?? text];
+  };
+  beforeAll(() => signed('PUT', '/unknown'));
+  beforeEach(() => signed('PUT', OBJECT, { body: 'old' }));
+
+  it.each([
+    ['PUT', '?future', {}],
+    ['PUT', '?append&position=3', {}],
+    ['PUT', '?policy', {}],
+    ['DELETE', '?future=1', {}],
+    ['DELETE', '?partNumber=1', {}],
+    ['DELETE', '?annotationName=a', {}],
+    ['GET', '?part&uploadId=u&partNumber=1', {}],
+    ['PUT', '?x-amz-object-lock-future=ON', {}],
+    ['PUT', '', { 'x-amz-object-lock-event-hold': 'ON' }],
+    ['PUT', '', { 'x-amz-server-side-encryption-future': '1' }],
+    ['PUT', '', { 'x-amz-checksum-future': '1' }],
+    ['PUT', '', { 'x-amz-grant-future': '1' }],
+    ['PUT', '', { 'x-amz-copy-source-future': '1' }],
+    ['PUT', '', { 'x-amz-future-offset': '1' }],
+    ['PUT', '', { 'x-amz-if-match-size': '1' }],
+    ['PUT', '', { 'x-amz-rename-source': 'other' }],
+    ['DELETE', '', { 'if-future': '1' }],
+    ['DELETE', '', { 'x-amz-object-if-match': '"other"' }],
+  ])('G-16, G-17: %s %s %j is refused and changes nothing', async (method, query, headers) => {
+    expect(await answerTo(method, OBJECT + query, { headers })).toEqual([501, 'NotImplemented']);
+    expect(await answerTo('GET', OBJECT)).toEqual([200, 'old']);
+  });
+
+  it('G-16, G-17: harmless parameters and headers keep working', async () => {
+    const headers = { 'x-amz-future-hint': '1' };
+    await signed('PUT', `${OBJECT}?x-id=PutObject&x-user=a`, { headers, body: 'new' });
+    expect(await answerTo('GET', `${OBJECT}?1766620800&v=2`, { headers })).toEqual([200, 'new']);
+  });
+
+  it.each(['If-None-Match=%2A', 'If-Match=other', 'if-none-match=%2A'])(
+    'C-5, C-6: a write obeys %s in its query',
+    async (query) => {
+      expect(await answerTo('PUT', `${OBJECT}?${query}`)).toEqual([412, 'PreconditionFailed']);
+    },
+  );
+
+  it('an error that quotes a control character is valid XML', async () => {
+    const text = await (await signed('GET', `${OBJECT}%00`)).text();
+    expect(text).toContain('<Key>k\ufffd</Key>');
+    expect(text).not.toContain('&#x0;');
+  });
+
+  // Hadoop S3A 3.5 corrects its region by this header.
+  it.each(['GET', 'PUT', 'HEAD'])('G-2: a refused %s names the region', async (method) => {
+    const answer = await fetch(gateway.url + OBJECT, { method });
+    expect(answer.headers.get('x-amz-bucket-region')).toBe(CLUSTER_REGION);
+  });
+
+  // As AWS was recorded in December 2026.
+  it('refuses the bypass of a retention in a bucket without Object Lock', async () => {
+    const headers = { 'x-amz-bypass-governance-retention': 'true' };
+    expect(await answerTo('DELETE', OBJECT, { headers })).toEqual([400, 'InvalidArgument']);
+  });
+
+  it('takes a tagging document without a TagSet for no tags', async () => {
+    await signed('PUT', OBJECT, { headers: { 'x-amz-tagging': 'a=1' } });
+    expect(await answerTo('PUT', `${OBJECT}?tagging`, { body: '<Tagging/>' })).toEqual([200, '']);
+    expect((await answerTo('GET', `${OBJECT}?tagging`))[1]).toContain('<TagSet></TagSet>');
+  });
+
+  it('gives new objects the default storage class of the bucket, unless they name one', async () => {
+    const classOf = async (headers = {}): Promise<string | null> => {
+      await signed('PUT', OBJECT, { headers });
+      return (await signed('HEAD', OBJECT)).headers.get('x-amz-storage-class');
+    };
+    const target = '/unknown?default-storage-class';
+    const [, absent] = await answerTo('GET', target);
+    expect(absent).toContain('<DefaultStorageClass>STANDARD<');
+    const put = (name: string) =>
+      answerTo('PUT', target, { body: absent.replace('STANDARD', name) });
+    expect(await put('GLACIER')).toEqual([400, 'MalformedXML']);
+    expect(await put('INTELLIGENT_TIERING')).toEqual([200, '']);
+    expect(await classOf()).toBe('INTELLIGENT_TIERING');
+    expect(await classOf({ 'x-amz-storage-class': 'STANDARD' })).toBeNull();
+  });
+});

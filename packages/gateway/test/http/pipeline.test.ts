@@ -449,7 +449,9 @@ describe('the matrix of body modes and forgeries', () => {
     'no body mode': (attempt) =>
       attempt.headers['authorization'] !== undefined &&
       header('x-amz-content-sha256', null)(attempt),
-    'mode made unsigned': mode('UNSIGNED-PAYLOAD'),
+    // The payload of a presigned request is unsigned anyway.
+    'mode made unsigned': (attempt) =>
+      attempt.headers['authorization'] !== undefined && mode('UNSIGNED-PAYLOAD')(attempt),
     'mode made unsigned chunks': mode('STREAMING-UNSIGNED-PAYLOAD-TRAILER'),
     'mode made signed chunks': mode('STREAMING-AWS4-HMAC-SHA256-PAYLOAD'),
     'mode made ECDSA': mode('STREAMING-AWS4-ECDSA-P256-SHA256-PAYLOAD'),

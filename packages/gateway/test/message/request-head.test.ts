@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { isBucketName } from '../../src/message/bucket-name';
 import { canonicalPercent, decodePercent } from '../../src/message/percent-encoding';
 import type { RequestHead } from '../../src/message/request-head';
-import { parseRequestHead } from '../../src/message/request-head';
+import { bucketUrlOf, parseRequestHead } from '../../src/message/request-head';
 import { S3Error } from '../../src/message/s3-error';
 
 const DOMAINS = ['localhost', 's3.example.test'];
@@ -254,4 +254,12 @@ describe('S3 Control', () => {
     const accountId = control === null ? undefined : '000000000001';
     expect(head.headers.get('x-amz-account-id')).toBe(accountId);
   });
+});
+
+it.each([
+  ['s3.test', '/photos/k', 'https://s3.test/photos'],
+  ['photos.s3.test:9443', '/k', 'https://photos.s3.test:9443'],
+])('G-8: the URL of a bucket at %s%s names it once', (host, url, expected) => {
+  const head = parseRequestHead({ method: 'POST', url, rawHeaders: ['host', host] }, ['s3.test']);
+  expect(bucketUrlOf(head, true, ['s3.test'])).toBe(expected);
 });

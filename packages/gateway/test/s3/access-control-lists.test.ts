@@ -340,7 +340,8 @@ describe('ACLs of versions', () => {
     for (const name of ['GetObjectAcl', 'PutObjectAcl']) {
       const call = { key: 'a', headers: { 'x-amz-acl': 'private' } };
       expect(await harness.send(name, { ...call, query })).toMatchObject({ status: 405 });
-      expect(await harness.send(name, call)).toMatchObject({ status: 405 });
+      const code = name === 'GetObjectAcl' ? 'NoSuchKey' : 'MethodNotAllowed';
+      expect(await harness.send(name, call)).toMatchObject({ code });
     }
   });
 });

@@ -278,7 +278,7 @@ describe('configurations with ids', () => {
     for (const id of ['b', 'a']) {
       const call = { ...at(id), body: document(id) };
       expect(await harness.send(`PutBucket${kind}Configuration`, call)).toMatchObject({
-        status: 200,
+        status: 204,
       });
     }
     const one = (await harness.send(read, at('a'))).bytes.toString();
@@ -337,7 +337,7 @@ describe('configurations with ids', () => {
       });
     expect(await send(89, 'ARCHIVE_ACCESS')).toMatchObject({ code: 'InvalidArgument' });
     expect(await send(179, 'DEEP_ARCHIVE_ACCESS')).toMatchObject({ code: 'InvalidArgument' });
-    expect(await send(180, 'DEEP_ARCHIVE_ACCESS')).toMatchObject({ status: 200 });
+    expect(await send(180, 'DEEP_ARCHIVE_ACCESS')).toMatchObject({ status: 204 });
     expect(await send(731, 'DEEP_ARCHIVE_ACCESS')).toMatchObject({ code: 'InvalidArgument' });
   });
 });

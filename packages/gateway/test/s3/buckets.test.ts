@@ -58,6 +58,14 @@ describe('buckets', () => {
     expect(await harness.send('CreateBucket', { principal })).toMatchObject({ status, code });
   });
 
+  it('made again with tags: no success that would drop them, also in us-east-1', async () => {
+    const harness = await Harness.create(1, 'us-east-1');
+    await harness.bucket();
+    const tags = '<Tags><Tag><Key>a</Key><Value>1</Value></Tag></Tags>';
+    const body = `<CreateBucketConfiguration>${tags}</CreateBucketConfiguration>`;
+    expect((await harness.send('CreateBucket', { body })).code).toBe('BucketAlreadyOwnedByYou');
+  });
+
   it('made again while they are deleted: neither success nor a lie', async () => {
     const harness = await Harness.create();
     await harness.bucket();

@@ -12,6 +12,7 @@ import type { RequestAccess } from '../../src/auth/authorize';
 import { PolicyAuthorizer } from '../../src/auth/policy/policy-authorizer';
 import type { Principal } from '../../src/auth/principal';
 import { ANONYMOUS, rootOfAccount } from '../../src/auth/principal';
+import { checkHeaders } from '../../src/message/known-headers';
 import type { S3Response } from '../../src/message/response';
 import { toS3Error } from '../../src/message/s3-error';
 import type { XmlElement } from '../../src/message/xml/xml-element';
@@ -197,7 +198,9 @@ export class Harness {
     const operation = OPERATIONS.get(name);
     if (operation === undefined || isRefused(operation)) throw new Error(`no operation ${name}`);
     try {
-      return await readReply(await operation.handle(await this.#request(call), this.context));
+      const request = await this.#request(call);
+      checkHeaders(name, request.headers);
+      return await readReply(await operation.handle(request, this.context));
     } catch (error) {
       const refusal = toS3Error(error);
       if (refusal.code === 'InternalError') throw error;
@@ -248,7 +251,7 @@ function makeRequest(call: Call): Omit<S3Request, 'bucketRecord' | 'decision'> {
     authenticateForm: call.authenticateForm ?? anonymousForm,
     sourceIp: '127.0.0.1',
     isSecure: call.isSecure ?? false,
-    origin: 'http://localhost:9000',
+    bucketUrl: `http://localhost:9000/${BUCKET}`,
     body: {
       sizeBytes: call.sizeBytes === undefined ? body.byteLength : call.sizeBytes,
       source: {

@@ -334,6 +334,12 @@ describe('multipart uploads', () => {
 });
 
 describe('checksums of multipart uploads', () => {
+  it('M-3: a completion must not name a checksum that its part does not have', async () => {
+    const upload = await Upload.create(await ready());
+    const part = { ...(await upload.part(1, SECOND)), checksum: ['CRC32', 'AAAAAA=='] } as const;
+    expect(await upload.complete([part])).toMatchObject({ status: 400, code: 'InvalidPart' });
+  });
+
   it.each([
     ['CRC32', undefined, 'COMPOSITE'],
     ['CRC32', 'FULL_OBJECT', 'FULL_OBJECT'],

@@ -126,7 +126,6 @@ describe('what describes an object', () => {
     ['GetObjectTagging', {}],
     ['PutObjectTagging', { body: '<Tagging><TagSet/></Tagging>' }],
     ['DeleteObjectTagging', {}],
-    ['GetObjectAcl', {}],
     ['PutObjectAcl', { headers: { 'x-amz-acl': 'bucket-owner-full-control' } }],
     ['ListObjectAnnotations', {}],
     ['GetObjectAnnotation', {}],

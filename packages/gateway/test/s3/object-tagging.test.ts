@@ -165,7 +165,6 @@ describe('object tags', () => {
       'MalformedXML',
       /not well-formed/,
     ],
-    ['no set', '<Tagging></Tagging>', 'MalformedXML', /not well-formed/],
     ['no XML', 'a=1', 'MalformedXML', /not well-formed/],
   ])('Q-4, G-13: refuses %s', async (_what, body, code, message) => {
     const harness = await ready();

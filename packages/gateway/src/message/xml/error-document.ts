@@ -1,5 +1,5 @@
 import type { S3Error } from '../s3-error';
-import { plainDocument, textElement } from './xml-writer';
+import { plainDocument, quotingElement, textElement } from './xml-writer';
 
 export interface ErrorContext {
   /** Path of the request, as the client addressed it. */
@@ -12,9 +12,9 @@ export interface ErrorContext {
 export function errorDocument(error: S3Error, context: ErrorContext): string {
   return plainDocument('Error', [
     textElement('Code', error.code),
-    textElement('Message', error.message),
-    ...Object.entries(error.detail).map(([name, value]) => textElement(name, value)),
-    textElement('Resource', context.resource),
+    quotingElement('Message', error.message),
+    ...Object.entries(error.detail).map(([name, value]) => quotingElement(name, value)),
+    quotingElement('Resource', context.resource),
     textElement('RequestId', context.requestId),
     textElement('HostId', context.hostId),
   ]);

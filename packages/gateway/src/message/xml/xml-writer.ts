@@ -18,6 +18,14 @@ export function textElement(name: string, value: string | number | boolean): Xml
   return { xml: `<${name}>${text}</${name}>` };
 }
 
+/**
+ * Like `textElement`, for the texts of errors, which quote any input. A client must be able to parse
+ * an error, so U+FFFD stands for each character that XML 1.0 does not allow.
+ */
+export function quotingElement(name: string, value: string | number | boolean): XmlFragment {
+  return textElement(name, String(value).replace(NOT_IN_XML, '\ufffd'));
+}
+
 /** Like `textElement`, or nothing when `value` is null. */
 export function optionalElement(
   name: string,
@@ -75,6 +83,7 @@ const NAMED: ReadonlyMap<string, string> = new Map([
   ["'", '&apos;'],
 ]);
 
+const NOT_IN_XML = /[\u0000-\u0008\u000b\u000c\u000e-\u001f\ufffe\uffff]/g;
 const ESCAPED = /[&<>"'\u0000-\u0008\u000b-\u001f\ufffe\uffff]/;
 const ALL_ESCAPED = new RegExp(ESCAPED, 'g');
 

@@ -57,7 +57,7 @@ export const createBucket: Operation = {
     } catch (error) {
       if (isLimitExceeded(error)) throw new S3Error('TooManyBuckets', {}, { cause: error });
       if (!hasCode(error, 'BUCKET_EXISTS')) throw error;
-      await acceptExisting(name, request, context);
+      await acceptExisting(name, tagging, request, context);
     }
     return created(name);
   },
@@ -87,6 +87,7 @@ function documentsOf(configurations: Partial<BucketConfigurations>): Record<stri
  */
 async function acceptExisting(
   name: string,
+  tags: ObjectTags | null,
   { headers, principal, signal }: S3Request,
   context: OperationContext,
 ): Promise<void> {
@@ -97,9 +98,9 @@ async function acceptExisting(
     throw new S3Error('BucketAlreadyExists', { BucketName: name });
   }
   // In us-east-1, AWS answers the owner with success, and clients rely on it. But a success must not
-  // promise a lock that the bucket lacks.
+  // promise a lock that the bucket lacks, or tags.
   const lacksLock = asksForBucketLock(headers) && objectLockOf(existing) === null;
-  if (context.region !== 'us-east-1' || lacksLock) {
+  if (context.region !== 'us-east-1' || lacksLock || Object.keys(tags ?? NO_TAGS).length > 0) {
     throw new S3Error('BucketAlreadyOwnedByYou', { BucketName: name });
   }
 }

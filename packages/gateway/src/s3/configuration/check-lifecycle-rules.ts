@@ -5,7 +5,7 @@ import { invalidArgument, invalidRequest } from '../../message/s3-error';
 import { isoDate } from '../http-date';
 
 const ID_LENGTH_MAX = 255;
-/** L-12: an object is this old before it enters an IA class, and stays there this long. */
+/** L-12: an object stays in an IA class this long. */
 const IA_DAYS = 30;
 
 /** The names of the elements for current or for noncurrent versions. */
@@ -87,14 +87,8 @@ function checkSteps(steps: readonly LifecycleStep[], names: Names): void {
     );
   }
   for (const step of steps) {
-    const { storageClass, days = IA_DAYS } = step;
+    const { storageClass } = step;
     if (storageClass === undefined) continue;
-    if (isInfrequent(storageClass) && days < IA_DAYS) {
-      const message =
-        `'${names.days}' in ${names.transition} action must be greater than or equal to ` +
-        `${IA_DAYS} for storageClass '${storageClass}'`;
-      throw invalidArgument(message, names.days, `${days}`);
-    }
     for (const other of steps) checkOrder({ ...step, storageClass }, other, names);
   }
 }

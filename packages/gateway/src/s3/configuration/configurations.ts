@@ -5,6 +5,7 @@ import { ACCOUNT_ACCESS_BLOCK_OPERATIONS } from './account-access-block';
 import { ACL_OPERATIONS } from './acl';
 import { ANALYTICS_OPERATIONS } from './analytics';
 import { CORS_OPERATIONS } from './cors';
+import { DEFAULT_STORAGE_CLASS_OPERATIONS } from './default-storage-class';
 import { ENCRYPTION_OPERATIONS } from './encryption';
 import { INTELLIGENT_TIERING_OPERATIONS } from './intelligent-tiering';
 import { INVENTORY_OPERATIONS } from './inventory';
@@ -31,6 +32,7 @@ export const CONFIGURATION_OPERATIONS: readonly Operation[] = [
   ...ACL_OPERATIONS,
   ...ANALYTICS_OPERATIONS,
   ...CORS_OPERATIONS,
+  ...DEFAULT_STORAGE_CLASS_OPERATIONS,
   ...ENCRYPTION_OPERATIONS,
   ...INTELLIGENT_TIERING_OPERATIONS,
   ...INVENTORY_OPERATIONS,

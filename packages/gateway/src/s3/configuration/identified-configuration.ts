@@ -35,8 +35,6 @@ interface IdentifiedKind {
     request: S3Request,
     context: OperationContext,
   ) => void | Promise<void>;
-  /** Of a PUT that succeeds; default 200. */
-  readonly putStatus?: number;
 }
 
 /** The operations on a kind of configuration: Get, Put, Delete and List. */
@@ -96,7 +94,7 @@ function putIdentified(kind: IdentifiedKind): Operation {
         throw new S3Error('TooManyConfigurations');
       }
       await changeDocument(bucket, name, JSON.stringify(parsed), context);
-      return { status: kind.putStatus ?? 200 };
+      return { status: 204 };
     },
   };
 }

@@ -89,7 +89,6 @@ export const INVENTORY_OPERATIONS = identifiedOperations({
   prefix: 'inventory',
   listRoot: 'ListInventoryConfigurationsResult',
   shape: SHAPE,
-  putStatus: 204,
   async check(root, bucket, request, context) {
     const { format, delivery } = parseInventory(root, bucket);
     if (!isBucketName(delivery.bucket)) throw new S3Error('InvalidS3DestinationBucket');

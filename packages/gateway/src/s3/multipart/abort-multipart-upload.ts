@@ -1,6 +1,5 @@
 import { requireWritableObject } from '../bucket-access';
 import type { Operation } from '../operation';
-import { refuseConditions } from '../precondition';
 import { noSuchUpload, uploadIdOf } from '../upload-id';
 import { abortUpload } from './abort-upload';
 
@@ -10,7 +9,6 @@ export const abortMultipartUpload: Operation = {
   body: 'none',
 
   async handle(request, context) {
-    refuseConditions(request.headers);
     const uploadId = uploadIdOf(request);
     const location = await requireWritableObject(request, context);
     const { signal } = request;

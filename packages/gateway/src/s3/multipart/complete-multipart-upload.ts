@@ -23,7 +23,7 @@ import {
 } from '../checksum-headers';
 import { encryptionHeaders, parseCustomerKey } from '../encryption-headers';
 import { expirationHeaders } from '../lifecycle-headers';
-import { quoteEtag, refuseUnimplementedHeaders } from '../object-headers';
+import { quoteEtag } from '../object-headers';
 import type { NewVersion } from '../object/commit-version';
 import { commitVersion } from '../object/commit-version';
 import { refuseEarlyAt } from '../object/conditional-commit';
@@ -31,6 +31,7 @@ import { requireUploader } from '../object/received-replica';
 import type { Operation, OperationContext } from '../operation';
 import { parseWritePrecondition } from '../precondition';
 import type { S3Request } from '../request';
+import { objectUrl } from '../request';
 import { readDocument } from '../request-document';
 import { noSuchUpload, uploadIdOf } from '../upload-id';
 import { requireCustomerKey } from '../version-key';
@@ -53,7 +54,6 @@ export const completeMultipartUpload: Operation = {
     const { headers } = request;
     refuseVersionId(request.query);
     const precondition = parseWritePrecondition(headers);
-    refuseUnimplementedHeaders(headers);
     const expected = parseExpectedWhole(headers);
     const location = await requireWritableObject(request, context);
     const document = await readDocument(request, {
@@ -78,7 +78,7 @@ export const completeMultipartUpload: Operation = {
     const result = await complete({ location, draft, precondition, request }, named, context);
     const { bucket, key } = location;
     const body = xmlDocument('CompleteMultipartUploadResult', [
-      textElement('Location', `${request.origin}/${bucket.name}/${encodePath(key)}`),
+      textElement('Location', objectUrl(request, key)),
       textElement('Bucket', bucket.name),
       textElement('Key', key),
       textElement('ETag', quoteEtag(result.etag)),
@@ -96,10 +96,6 @@ export const completeMultipartUpload: Operation = {
     };
   },
 };
-
-function encodePath(key: string): string {
-  return key.split('/').map(encodeURIComponent).join('/');
-}
 
 interface StoredUpload {
   readonly upload: UploadRecord;
@@ -223,8 +219,9 @@ function requireStoredPart(
   const stored = parts.get(named.partNumber);
   const { checksum } = named;
   const isChecksumWrong =
-    checksum?.algorithm === stored?.checksum?.algorithm &&
-    checksum?.value !== stored?.checksum?.value;
+    checksum !== null &&
+    (checksum.algorithm !== stored?.checksum?.algorithm ||
+      checksum.value !== stored.checksum.value);
   if (stored === undefined || stored.etag !== named.etag || isChecksumWrong) {
     throw new S3Error('InvalidPart', {
       UploadId: upload.uploadId,

@@ -8,7 +8,6 @@ import { attributesOfNewObject } from '../object/new-object';
 import { receivedReplica } from '../object/received-replica';
 import type { Operation } from '../operation';
 import { parseAttributes } from '../version-attributes';
-import { refuseConditions } from '../precondition';
 import { refuseOverQuota, withinQuota } from '../quota';
 import { newUploadId } from '../upload-id';
 import { createVersionKey } from '../version-key';
@@ -26,7 +25,6 @@ export const createMultipartUpload: Operation = {
 
   async handle(request, context) {
     refuseVersionId(request.query);
-    refuseConditions(request.headers);
     const given = parseAttributes(request.headers);
     const checksum = parseUploadChecksum(request.headers);
     const location = await requireWritableObject(request, context);

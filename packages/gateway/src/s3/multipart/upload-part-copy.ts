@@ -7,12 +7,11 @@ import { isVersioned, requireWritableObject } from '../bucket-access';
 import { checksumElement } from '../checksum-headers';
 import { encryptionHeaders } from '../encryption-headers';
 import { isoDate } from '../http-date';
-import { quoteEtag, refuseUnimplementedHeaders } from '../object-headers';
+import { quoteEtag } from '../object-headers';
 import { copiedContent, requireCopySource } from '../object/copied-version';
 import { requireUploader } from '../object/received-replica';
 import type { Operation } from '../operation';
 import { parsePartNumber } from '../part-number';
-import { refuseConditions } from '../precondition';
 import { requireUpload } from '../upload-id';
 import { storePart } from './store-part';
 
@@ -26,8 +25,6 @@ export const uploadPartCopy: Operation = {
     refuseVersionId(query);
     const partNumber = required(parsePartNumber(query), 'partNumber');
     const source = parseCopySource(headers);
-    refuseUnimplementedHeaders(headers);
-    refuseConditions(headers);
     const target = await requireWritableObject(request, context);
     const upload = await requireUpload(target, request, context);
     requireUploader(upload, target, request);

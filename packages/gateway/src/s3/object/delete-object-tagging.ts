@@ -2,7 +2,6 @@ import { NO_TAGS } from '../../message/tags';
 import { versionIdOf } from '../../message/version-id';
 import { isVersioned, requireWritableObject } from '../bucket-access';
 import type { Operation } from '../operation';
-import { refuseConditions } from '../precondition';
 import { updateVersion } from './update-version';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteObjectTagging.html */
@@ -12,7 +11,6 @@ export const deleteObjectTagging: Operation = {
 
   async handle(request, context) {
     const versionId = versionIdOf(request.query);
-    refuseConditions(request.headers);
     const location = await requireWritableObject(request, context);
     const update = { versionId, changeOf: () => ({ versionId, tags: NO_TAGS }) };
     const updated = await updateVersion(location, update, request, context);

@@ -1,4 +1,8 @@
+import { objectLockOf } from '@azimuth/bucket-rules';
+import type { BucketRecord } from '@azimuth/proto';
+
 import type { Headers } from '../../message/headers';
+import { BYPASS } from '../../message/lock-headers';
 import { invalidArgument, S3Error } from '../../message/s3-error';
 import { versionIdOf } from '../../message/version-id';
 import { isVersioned, requireWritableObject } from '../bucket-access';
@@ -10,9 +14,6 @@ import { parseConditionSize, parseConditionTime } from './delete-precondition';
 import { deleteVersion } from './deleted-version';
 import { receivedReplica } from './received-replica';
 
-/** A DELETE supports only If-Match (C-10). */
-const UNKNOWN_CONDITIONS = ['if-none-match', 'if-modified-since', 'if-unmodified-since'] as const;
-
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteObject.html */
 export const deleteObject: Operation = {
   name: 'DeleteObject',
@@ -23,6 +24,7 @@ export const deleteObject: Operation = {
     const versionId = versionIdOf(request.query);
     const conditions = parseDeleteConditions(request.headers);
     const location = await requireWritableObject(request, context);
+    refuseIdleBypass(request.headers, location.bucket);
 
     const replica = await receivedReplica(request, location, 's3:ReplicateDelete', context);
     if (replica !== null && versionId !== null) throw new S3Error('InvalidArgument');
@@ -39,10 +41,18 @@ export const deleteObject: Operation = {
   },
 };
 
+/** DeleteObjects does not refuse it: test suites and tools send it to empty any bucket. */
+function refuseIdleBypass(headers: Headers, bucket: BucketRecord): void {
+  const value = headers.get(BYPASS);
+  if (value === undefined || objectLockOf(bucket) !== null) return;
+  throw invalidArgument(
+    `${BYPASS} is only applicable to Object Lock enabled buckets.`,
+    BYPASS,
+    value,
+  );
+}
+
 function parseDeleteConditions(headers: Headers): DeleteConditions {
-  for (const name of UNKNOWN_CONDITIONS) {
-    if (headers.has(name)) throw new S3Error('NotImplemented', { Header: name });
-  }
   return {
     ifMatch: parseEntityTags(headers.get('if-match')),
     lastModifiedMs: parsed(headers, 'x-amz-if-match-last-modified-time', parseConditionTime),

@@ -16,13 +16,19 @@ import {
   requireRoot,
 } from '../../message/xml/xml-element';
 import type { XmlFragment } from '../../message/xml/xml-writer';
-import { element, optionalElement, textElement, xmlDocument } from '../../message/xml/xml-writer';
+import {
+  element,
+  optionalElement,
+  quotingElement,
+  textElement,
+  xmlDocument,
+} from '../../message/xml/xml-writer';
 import { objectTarget } from '../access-target';
 import type { ObjectLocation } from '../bucket-access';
 import { locateObject, requireBucket, requireWrites } from '../bucket-access';
 import { decisionOn } from '../current-version';
 import type { Operation, OperationContext } from '../operation';
-import { parseEntityTags, refuseConditions } from '../precondition';
+import { parseEntityTags } from '../precondition';
 import { refuseMarkersOverQuota } from '../quota';
 import type { S3Request } from '../request';
 import { readDocument } from '../request-document';
@@ -59,8 +65,6 @@ export const deleteObjects: Operation = {
 
   async handle(request, context) {
     await requireWrites(request, context);
-    // Conditions belong to the single entries, not to the request.
-    refuseConditions(request.headers);
     const bucket = await requireBucket(request, context);
     const document = await readDocument(request, {
       bytesMax: DOCUMENT_BYTES_MAX,
@@ -148,7 +152,7 @@ async function deleteEntry(
       textElement('Key', entry.key),
       optionalElement('VersionId', entry.versionId),
       textElement('Code', refusal.code),
-      textElement('Message', refusal.message),
+      quotingElement('Message', refusal.message),
     ]);
   }
 }

@@ -85,7 +85,7 @@ export async function authorizeDelivery(
     ...facts,
     requestId: '',
     method: 'PUT',
-    origin: '',
+    bucketUrl: '',
     rawQuery: [],
     bucket,
     key,

@@ -13,7 +13,6 @@ import { objectTarget } from '../access-target';
 import { requireObject, requireWritableObject } from '../bucket-access';
 import { requireVersion } from '../current-version';
 import type { Operation } from '../operation';
-import { refuseConditions } from '../precondition';
 import { readDocument } from '../request-document';
 import { updateVersion } from './update-version';
 import type { VersionChange } from './update-version';
@@ -59,7 +58,6 @@ export function putLockOperation(
     async handle(request, context) {
       const { headers, access, decision, principal } = request;
       const versionId = versionIdOf(request.query);
-      refuseConditions(headers);
       refuseLockHeaders(headers);
       const location = await requireWritableObject(request, context);
       const requirePermission = (

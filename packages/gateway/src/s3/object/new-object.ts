@@ -1,4 +1,4 @@
-import { requestedCopies } from '@azimuth/bucket-rules';
+import { bucketConfiguration, requestedCopies } from '@azimuth/bucket-rules';
 import type { VersionAttributes } from '@azimuth/proto';
 
 import { aclOfNewObject } from '../acl/object-acl';
@@ -7,6 +7,7 @@ import { requestedEncryption } from '../encryption-headers';
 import type { OperationContext } from '../operation';
 import type { S3Request } from '../request';
 import type { GivenAttributes } from '../version-attributes';
+import { parseStorageClass } from '../version-attributes';
 import { lockOfNewObject } from './version-lock';
 
 /**
@@ -20,15 +21,20 @@ export function attributesOfNewObject(
   request: S3Request,
   context: OperationContext,
 ): VersionAttributes {
+  const storageClass =
+    parseStorageClass(request.headers) ??
+    bucketConfiguration(bucket, 'default-storage-class') ??
+    given.storageClass;
   const version = {
     key,
     tags: given.tags,
-    storageClass: given.storageClass,
+    storageClass,
     isDeleteMarker: false,
     encryption: requestedEncryption(request, bucket),
   };
   return {
     ...given,
+    storageClass,
     ...aclOfNewObject(request, bucket, context),
     ...lockOfNewObject(request.headers, bucket, context),
     ...requestedCopies(bucket, version),

@@ -1,6 +1,7 @@
 import { required, SharedPlaces } from '@azimuth/common';
 
 import { requiredAccess } from '../../auth/operation-access';
+import { checkHeaders } from '../../message/known-headers';
 import { parseBoundary, PostFormReader } from '../../message/post-form';
 import { PulledSource } from '../../message/pulled-source';
 import type { S3Response } from '../../message/response';
@@ -16,6 +17,7 @@ import { expirationHeaders } from '../lifecycle-headers';
 import { quoteEtag } from '../object-headers';
 import type { Operation, OperationContext } from '../operation';
 import type { S3Request } from '../request';
+import { objectUrl } from '../request';
 import type { ContentSource } from '../store-content';
 import { parseAttributes } from '../version-attributes';
 import { writeFormFile } from './form-file';
@@ -100,6 +102,7 @@ async function authorizeUpload(
   const headers = headersOfForm(fields, request.headers);
   const sender = request.authenticateForm({ signed: signedPolicyOf(fields), headers });
   const range = checkPolicy(fields, request, context);
+  checkHeaders('PostObject', headers);
   const put: S3Request = { ...request, ...sender, key, headers, query: new Map() };
   const location = await requireWritableObject(put, context);
   const { signal } = request;
@@ -182,7 +185,7 @@ function answer(
 ): S3Response {
   const { bucket, key } = location;
   const etag = quoteEtag(stored.etag);
-  const url = `${request.origin}/${bucket.name}/${key.split('/').map(encodeURIComponent).join('/')}`;
+  const url = objectUrl(request, key);
   const headers: Record<string, string> = {
     etag,
     location: url,

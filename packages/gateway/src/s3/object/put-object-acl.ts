@@ -6,7 +6,6 @@ import { ACL_BYTES_MAX, readRequestedAcl } from '../acl/acl-change';
 import { isVersioned, requireWritableObject } from '../bucket-access';
 import { requireVersion } from '../current-version';
 import type { Operation } from '../operation';
-import { refuseConditions } from '../precondition';
 import type { VersionChange } from './update-version';
 import { updateVersion } from './update-version';
 
@@ -17,7 +16,6 @@ export const putObjectAcl: Operation = {
   documentBytesMax: ACL_BYTES_MAX,
 
   async handle(request, context) {
-    refuseConditions(request.headers);
     const location = await requireWritableObject(request, context);
     const { bucket } = location;
     const versionId = versionIdOf(request.query);

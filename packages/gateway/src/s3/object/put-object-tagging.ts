@@ -4,7 +4,6 @@ import { versionIdOf } from '../../message/version-id';
 import { objectTarget } from '../access-target';
 import { isVersioned, requireWritableObject } from '../bucket-access';
 import type { Operation } from '../operation';
-import { refuseConditions } from '../precondition';
 import { readDocument } from '../request-document';
 import { receivedReplica } from './received-replica';
 import { updateReplica } from './update-replica';
@@ -22,7 +21,6 @@ export const putObjectTagging: Operation = {
 
   async handle(request, context) {
     const versionId = versionIdOf(request.query);
-    refuseConditions(request.headers);
     const location = await requireWritableObject(request, context);
     const replica = await receivedReplica(request, location, 's3:ReplicateTags', context);
     if (replica !== null) {

@@ -1,0 +1,45 @@
+import { DEFAULT_STORAGE_CLASS } from '@azimuth/bucket-rules';
+
+import {
+  childrenOf,
+  childText,
+  malformedXml,
+  parseXml,
+  requireRoot,
+} from '../../message/xml/xml-element';
+import { textElement, xmlDocument } from '../../message/xml/xml-writer';
+import type { Operation } from '../operation';
+import { getOperation, putOperation } from './configuration-operation';
+
+const ROOT = 'DefaultStorageClassConfiguration';
+
+const render = (storageClass: string): string =>
+  xmlDocument(ROOT, [textElement('DefaultStorageClass', storageClass)]);
+
+/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketDefaultStorageClass.html */
+const getBucketDefaultStorageClass = getOperation({
+  name: 'GetBucketDefaultStorageClass',
+  configuration: 'default-storage-class',
+  absent: () => render(DEFAULT_STORAGE_CLASS),
+  render,
+});
+
+/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketDefaultStorageClass.html */
+const putBucketDefaultStorageClass = putOperation({
+  name: 'PutBucketDefaultStorageClass',
+  configuration: 'default-storage-class',
+  integrity: 'checked',
+
+  parse(document) {
+    const root = requireRoot(parseXml(document), ROOT);
+    childrenOf(root, ['DefaultStorageClass']);
+    const storageClass = childText(root, 'DefaultStorageClass');
+    if (storageClass !== 'STANDARD' && storageClass !== 'INTELLIGENT_TIERING') throw malformedXml();
+    return storageClass;
+  },
+});
+
+export const DEFAULT_STORAGE_CLASS_OPERATIONS: readonly Operation[] = [
+  getBucketDefaultStorageClass,
+  putBucketDefaultStorageClass,
+];

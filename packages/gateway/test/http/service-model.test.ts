@@ -1,0 +1,91 @@
+/**
+ * Each operation, header and parameter of the S3 API is served or refused. After
+ * `scripts/gen-s3-model.ts` has read a newer model, these tests name what is new.
+ */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { routeRequest } from '../../src/http/router';
+import { checkHeaders } from '../../src/message/known-headers';
+import { parseRequestHead } from '../../src/message/request-head';
+import { isRefused, OPERATIONS } from '../../src/s3/operations';
+
+interface ModelOperation {
+  readonly name: string;
+  readonly method: string;
+  readonly uri: string;
+  readonly headers: readonly string[];
+  readonly parameters: readonly string[];
+  /** Of the headers and parameters. */
+  readonly required: readonly string[];
+}
+
+const { operations } = JSON.parse(readFileSync(join(__dirname, 'gen/s3-model.json'), 'utf8')) as {
+  operations: readonly ModelOperation[];
+};
+const served = operations.filter(({ name }) => {
+  const operation = OPERATIONS.get(name);
+  return operation !== undefined && !isRefused(operation);
+});
+
+/** These send the same request as another operation. */
+const ALIASES: Readonly<Record<string, string>> = {
+  GetBucketLifecycle: 'GetBucketLifecycleConfiguration',
+  PutBucketLifecycle: 'PutBucketLifecycleConfiguration',
+  GetBucketNotification: 'GetBucketNotificationConfiguration',
+  PutBucketNotification: 'PutBucketNotificationConfiguration',
+  ListDirectoryBuckets: 'ListBuckets',
+};
+
+function route({ method, uri, headers, parameters, required }: ModelOperation): string {
+  const [path = '', subresource = ''] = uri.replace(/\{.*?\}/g, 'name').split('?');
+  const url = `${path}?${[subresource, ...parameters.map((name) => `${name}=1`)].join('&')}`;
+  const sent = headers.filter((name) => required.includes(name)).flatMap((name) => [name, '1']);
+  return routeRequest(parseRequestHead({ method, url, rawHeaders: ['host', 'h', ...sent] }, []));
+}
+
+it.each(operations)('$name has a route, with all its parameters', (operation) => {
+  expect(route(operation)).toBe(ALIASES[operation.name] ?? operation.name);
+  expect(OPERATIONS.has(route(operation))).toBe(true);
+});
+
+it.each(operations.filter(({ method }) => !['GET', 'HEAD'].includes(method)))(
+  'G-16: $name is refused with a parameter that we do not know',
+  (operation) => {
+    const parameters = [...operation.parameters, 'future'];
+    expect(() => route({ ...operation, parameters })).toThrow(/the parameter future/);
+  },
+);
+
+it('G-17: knows each header of the operations that it serves, and refuses only these', () => {
+  const [ignored, refused] = [new Set<string>(), new Set<string>()];
+  for (const { name, headers } of served) {
+    for (const header of headers.map((each) => each.toLowerCase())) {
+      try {
+        for (const each of checkHeaders(name, new Map([[header, '1']]))) ignored.add(each);
+      } catch {
+        refused.add(header);
+      }
+    }
+  }
+  expect([...ignored]).toEqual([]);
+  expect([...refused].sort()).toEqual([
+    'x-amz-if-match-initiated-time',
+    'x-amz-object-lock-event-hold',
+    'x-amz-object-lock-event-hold-duration-days',
+    'x-amz-object-lock-event-hold-duration-years',
+    'x-amz-write-offset-bytes',
+  ]);
+});
+
+// The router cannot refuse an unknown parameter of a read, so a person must look at each new one.
+it('has no parameters in reads but these', () => {
+  const reads = served.filter(({ method }) => ['GET', 'HEAD'].includes(method));
+  const names = new Set(reads.flatMap(({ parameters }) => parameters));
+  expect([...names].filter((name) => !name.startsWith('response-')).sort()).toEqual([
+    ...['annotation-prefix', 'annotationName', 'bucket-region', 'continuation-token', 'delimiter'],
+    ...['encoding-type', 'fetch-owner', 'id', 'key-marker', 'marker', 'max-annotation-results'],
+    ...['max-buckets', 'max-keys', 'max-parts', 'max-uploads', 'part-number-marker', 'partNumber'],
+    ...['prefix', 'start-after', 'upload-id-marker', 'uploadId', 'version-id-marker', 'versionId'],
+  ]);
+});
