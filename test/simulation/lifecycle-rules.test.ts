@@ -143,6 +143,29 @@ describe('lifecycle passes', () => {
     expect(await story.after(60 * SECOND)).toEqual(['a GLACIER']);
   });
 
+  it.each(['PENDING', 'FAILED'] as const)(
+    'L-20: waits for a %s copy and counts it, until no rule wants the copy',
+    async (status) => {
+      await s3.setVersioning('enabled');
+      const destination = { bucket: 'copy' };
+      const rule = { id: 'r', isEnabled: true, priority: null, prefix: '', tags: {}, destination };
+      await story.configure('replication', { rules: [rule] });
+      await s3.put('a', '');
+      const { bucketId } = await story.bucket();
+      const replication = { states: { copy: { rule: 'r', status } }, changedMs: 0 };
+      const args = { bucketId, key: 'a', versionId: null, replication };
+      await s3.metadata.index('index-0', 'UpdateVersion', args);
+      await story.setRules([{ current: [NOW] }]);
+      expect(await story.after(0)).toEqual(['a STANDARD']);
+      const pass = await s3.metadata.queryRoot('GetWalk', { bucketId, purpose: 'lifecycle' });
+      expect(JSON.parse(pass!.result)).toMatchObject({ actions: { 'awaits-copy': 1 } });
+      await story.configure('replication', { rules: [{ ...rule, id: 'new', isEnabled: false }] });
+      expect(await story.after(1)).toEqual(['a STANDARD']);
+      await story.configure('replication', { rules: [{ ...rule, id: 'other', prefix: 'b' }] });
+      expect(await story.after(1)).toEqual(['a marker', 'a STANDARD']);
+    },
+  );
+
   it('L-20: waits for a pending copy, and its marker is not copied', async () => {
     await s3.setVersioning('enabled');
     const rule = {

@@ -26,6 +26,8 @@ export {
 } from './public-access-block';
 export type { PublicAccessBlock } from './public-access-block';
 export {
+  abandonedCopies,
+  awaitsCopy,
   matchingRules,
   replicationOf,
   replicationStatus,
@@ -77,7 +79,7 @@ export type { ObjectLockConfiguration } from './object-lock';
 export { idleSinceMs, isMonitored, tierRulesOf } from './intelligent-tiering';
 export { abortDateOf, expirationOf, lifecycleOf, NEWER_VERSIONS_MAX } from './lifecycle';
 export type { LifecycleConfiguration, LifecycleRule, LifecycleStep } from './lifecycle';
-export { dueAction, hasPendingCopy, LifecyclePlanner, lifecycleStamp } from './lifecycle-plan';
+export { dueAction, LifecyclePlanner, lifecycleStamp } from './lifecycle-plan';
 export type { LifecycleAction, PlannedVersion } from './lifecycle-plan';
 export {
   addToProgress,

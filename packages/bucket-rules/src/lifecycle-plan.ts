@@ -15,6 +15,7 @@ import { dueMsOf, lifecycleOf, lifecycleRulesFor } from './lifecycle';
 import type { LifecycleRule, LifecycleStep, RuleDate } from './lifecycle';
 import { hasSizeFilter, matchesFilter } from './object-filter';
 import { hasLock, isHeld } from './object-lock';
+import { abandonedCopies, awaitsCopy } from './replication';
 import {
   INTELLIGENT_TIERING,
   isArchived,
@@ -36,6 +37,8 @@ export interface LifecycleAction extends RuleDate {
 export interface PlannedVersion {
   readonly head: VersionHead;
   readonly actions: readonly LifecycleAction[];
+  /** Set while a copy delays the actions (L-20): when the first of them would be due without it. */
+  readonly waitsFromMs?: number;
 }
 
 /**
@@ -79,8 +82,16 @@ export class LifecyclePlanner {
       }
       this.#newer = entry.isLatest ? 0 : this.#newer + 1;
       this.#successorMs = head.lastModifiedMs;
-      const possible = actions.filter((action) => isPossible(action, head, actions));
-      return { head, actions: possible.map((action) => delayed(action, head)) };
+      const possible = actions
+        .filter((action) => isPossible(action, head, actions))
+        .map((action) => delayed(action, head));
+      if (!awaitsCopy(head, abandonedCopies(this.#bucket, head)))
+        return { head, actions: possible };
+      return {
+        head,
+        actions: possible.map((action) => ({ ...action, dueMs: Infinity })),
+        waitsFromMs: Math.min(...possible.map(({ dueMs }) => dueMs)),
+      };
     });
   }
 
@@ -206,14 +217,6 @@ export function lifecycleStamp(head: VersionHead): string {
   ]);
 }
 
-/** L-20: lifecycle leaves such a version alone. */
-export function hasPendingCopy({ replication }: VersionHead): boolean {
-  return (
-    replication !== undefined &&
-    Object.values(replication).some(({ status }) => status === 'PENDING')
-  );
-}
-
 /** Deletion wins over transitions, these over a marker, and a marker over moves without a rule. */
 function rankOf({ rule, effect }: LifecycleAction): number {
   if (effect.kind !== 'transition')
@@ -248,9 +251,8 @@ function isPossible(
   );
 }
 
-/** L-20, O-24. */
+/** O-24. */
 function delayed(action: LifecycleAction, head: VersionHead): LifecycleAction {
-  if (hasPendingCopy(head)) return { ...action, dueMs: Infinity };
   if (action.effect.kind !== 'delete' || !hasLock(head)) return action;
   return {
     ...action,

@@ -144,22 +144,52 @@ export function requestedChangeCopies(bucket: BucketRecord, key: string): Reques
 
 function chosenRules(
   bucket: BucketRecord,
-  { key, tags }: Pick<ReplicatedVersion, 'key' | 'tags'>,
+  version: Pick<ReplicatedVersion, 'key' | 'tags'>,
 ): readonly ReplicationRule[] {
   if (bucket.versioning !== 'enabled') return [];
   const chosen = new Map<string, ReplicationRule>();
   for (const rule of replicationOf(bucket)?.rules ?? []) {
-    const isMatch =
-      rule.isEnabled &&
-      key.startsWith(rule.prefix) &&
-      Object.entries(rule.tags).every(([name, value]) => lookUp(tags, name) === value);
-    if (!isMatch) continue;
+    if (!rule.isEnabled || !selects(rule, version)) continue;
     const other = chosen.get(rule.destination.bucket);
     if (other === undefined || (rule.priority ?? 0) > (other.priority ?? 0)) {
       chosen.set(rule.destination.bucket, rule);
     }
   }
   return [...chosen.values()];
+}
+
+/** R-5. */
+function selects(
+  rule: ReplicationRule,
+  { key, tags }: Pick<ReplicatedVersion, 'key' | 'tags'>,
+): boolean {
+  return (
+    key.startsWith(rule.prefix) &&
+    Object.entries(rule.tags).every(([name, value]) => lookUp(tags, name) === value)
+  );
+}
+
+/**
+ * The destinations of copies that no rule wants any more. A disabled rule still wants its copies,
+ * and so does a rule that has taken the place of theirs under another id.
+ */
+export function abandonedCopies(bucket: BucketRecord, head: VersionHead): readonly string[] {
+  const isWanted = (name: string, { rule: id }: ReplicationState): boolean =>
+    (replicationOf(bucket)?.rules ?? []).some(
+      (rule) => rule.destination.bucket === name && (rule.id === id || selects(rule, head)),
+    );
+  return Object.entries(head.replication ?? {})
+    .filter(([name, state]) => !isWanted(name, state))
+    .map(([name]) => name);
+}
+
+/** L-20: true while a copy is PENDING or FAILED, unless its destination is in `abandoned`. */
+export function awaitsCopy({ replication }: VersionHead, abandoned: readonly string[]): boolean {
+  return Object.entries(replication ?? {}).some(
+    ([name, { status, reason }]) =>
+      // The change of a replica never arrives where somebody has deleted the version.
+      status !== 'COMPLETED' && reason !== 'DstVersionNotFound' && !abandoned.includes(name),
+  );
 }
 
 /** The first version of the schema copies markers without being asked (R-2). */

@@ -3,7 +3,6 @@ import {
   addToProgress,
   dayMsOf,
   dueAction,
-  hasPendingCopy,
   lifecycleOf,
   LifecyclePlanner,
   mayTransition,
@@ -73,14 +72,17 @@ function withAllRules(bucket: BucketRecord): BucketRecord {
 }
 
 /** The actions on a version in their order, until it is deleted or hidden. */
-function* linesOf({ head, actions }: PlannedVersion, nowMs: number): Generator<PreviewLine> {
+function* linesOf(
+  { head, actions, waitsFromMs }: PlannedVersion,
+  nowMs: number,
+): Generator<PreviewLine> {
   let left = actions;
   for (;;) {
     const atMs = Math.max(nowMs, Math.min(...left.map(({ dueMs }) => dueMs)));
     const next = dueAction(left, atMs);
     if (next === null) return;
     const { effect, rule } = next;
-    const obstacle = hasPendingCopy(head) ? 'after replication' : 'after the legal hold';
+    const obstacle = waitsFromMs === undefined ? 'after the legal hold' : 'after replication';
     const action =
       effect.kind === 'transition'
         ? `move to ${effect.accessTier ?? effect.storageClass}`

@@ -15,8 +15,9 @@ const HEADINGS = [
   'MOVED',
   'ABORTED',
   'FAILED',
+  'AWAIT COPY',
 ];
-const OUTCOMES = ['delete', 'add-marker', 'transition', 'abort-upload', 'failed'];
+const OUTCOMES = ['delete', 'add-marker', 'transition', 'abort-upload', 'failed', 'awaits-copy'];
 
 /** The lifecycle section of `azimuth status`; empty when no bucket has rules. */
 export function renderLifecycle(statuses: readonly LifecycleStatus[]): string[] {

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 
 import {
+  abandonedCopies,
   abortDateOf,
   addToProgress,
   dayMsOf,
@@ -9,6 +10,7 @@ import {
   LifecyclePlanner,
   lifecycleStamp,
   parseLifecycleProgress,
+  replicationOf,
   tierRulesOf,
 } from '@azimuth/bucket-rules';
 import type { LifecycleAction, PlannedVersion } from '@azimuth/bucket-rules';
@@ -29,7 +31,9 @@ const digests = new WeakMap<BucketRecord, string>();
 export function rulesDigest(bucket: BucketRecord): string {
   const known = digests.get(bucket);
   if (known !== undefined) return known;
-  const rules = [bucket.bucketId, bucket.versioning, lifecycleOf(bucket), tierRulesOf(bucket)];
+  const { bucketId, versioning } = bucket;
+  const copies = replicationOf(bucket)?.rules;
+  const rules = [bucketId, versioning, lifecycleOf(bucket), tierRulesOf(bucket), copies];
   const digest = createHash('sha256').update(JSON.stringify(rules)).digest('base64url');
   digests.set(bucket, digest);
   return digest;
@@ -91,7 +95,8 @@ export class LifecycleTurn implements WalkJob {
     count: (outcome: string) => void,
   ): Promise<void> {
     const due: (readonly [VersionHead, LifecycleAction])[] = [];
-    for (const { head, actions } of planned) {
+    for (const { head, actions, waitsFromMs = Infinity } of planned) {
+      if (waitsFromMs <= nowMs) count('awaits-copy');
       const action = dueAction(actions, nowMs);
       if (action !== null) due.push([head, action]);
     }
@@ -117,6 +122,7 @@ export class LifecycleTurn implements WalkJob {
       key: head.key,
       versionId: head.versionId,
       stamp: lifecycleStamp(head),
+      abandoned: abandonedCopies(this.#bucket, head),
     };
     const args = { ...version, owner, versioning, effect, condition, dueMs, data };
     await metadata.index(indexGroupOfKey(this.#context, version), 'ApplyLifecycle', args, {

@@ -1,4 +1,4 @@
-import { hasPendingCopy, INTELLIGENT_TIERING, lifecycleStamp } from '@azimuth/bucket-rules';
+import { awaitsCopy, INTELLIGENT_TIERING, lifecycleStamp } from '@azimuth/bucket-rules';
 import { required, StoreError } from '@azimuth/common';
 import type { CommittedData, IndexCommands, LifecycleEffect, VersionHead } from '@azimuth/proto';
 
@@ -47,10 +47,10 @@ function stillApplies(
   versions: VersionStore,
   at: KeyAddress,
   version: StoredVersion,
-  { stamp, effect, condition }: Args,
+  { stamp, effect, condition, abandoned = [] }: Args,
 ): boolean {
   const { head, newerSequence, olderSequence } = version;
-  if (lifecycleStamp(head) !== stamp || hasPendingCopy(head)) return false;
+  if (lifecycleStamp(head) !== stamp || awaitsCopy(head, abandoned)) return false;
   if (head.isDeleteMarker && effect.kind !== 'delete') return false;
   switch (condition.place) {
     case 'any':

@@ -343,6 +343,7 @@ const INDEX_ARGS: Readonly<Record<IndexCommandName, z.ZodObject>> = {
     versioning,
     owner: text.optional(),
     stamp: text,
+    abandoned: z.array(text).optional(),
     dueMs: z.number(),
     effect: z.discriminatedUnion('kind', [
       z.strictObject({ kind: z.enum(['delete', 'add-marker']) }),

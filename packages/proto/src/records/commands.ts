@@ -439,6 +439,8 @@ export interface IndexCommands {
       readonly owner?: string;
       /** The `lifecycleStamp` of the version that the rules were evaluated for. */
       readonly stamp: string;
+      /** Destinations whose copies no rule wants any more, so that nothing waits (L-20). */
+      readonly abandoned?: readonly string[];
       readonly dueMs: number;
       readonly effect: LifecycleEffect;
       readonly condition: LifecycleCondition;

@@ -67,6 +67,9 @@ export interface LifecycleProgress {
   readonly expiringBytes: number;
   /** A rule that expires some of these bytes. A rule that expires most of them is always named. */
   readonly leadingRule: { readonly id: string; readonly leadBytes: number };
-  /** By outcome: a kind of effect, `abort-upload`, `overtaken` or `failed`. Empty in a survey. */
+  /**
+   * By outcome: a kind of effect, `abort-upload`, `overtaken`, `failed`, or `awaits-copy` (L-20).
+   * Empty in a survey.
+   */
   readonly actions: Readonly<Record<string, number>>;
 }
