@@ -4,3 +4,5 @@ export { encodeKey, encodeValue, S3Session } from './s3-session';
 export type { S3Answer, S3Call, S3Endpoint, StreamedBody } from './s3-session';
 export { withTrailingChecksum } from './trailing-checksum';
 export { Provisioner } from './provisioning';
+export { parseVersionPage, versionsQuery } from './version-list';
+export type { ListedVersion, VersionPage } from './version-list';

@@ -6,7 +6,8 @@ import type { ErrorScope } from './destination';
 /** Operations that a destination sends, with the reason when it is not allowed to. */
 const NOT_PERMITTED = {
   GetBucketVersioning: 'AssumeRoleNotPermitted',
-  ListObjectVersions: 'DstPutTaggingNotPermitted',
+  ListObjectVersions: 'DstGetObjectNotPermitted',
+  GetObject: 'DstGetObjectNotPermitted',
   PutObject: 'DstPutObjectNotPermitted',
   DeleteObject: 'DstDelObjNotPermitted',
   PutObjectTagging: 'DstPutTaggingNotPermitted',

@@ -8,7 +8,7 @@ import type { CopiedPart, StoredPart } from './copied-parts';
 import { DestinationError } from './destination';
 import type { VersionContent } from './destination';
 import { digestHeaders } from './digest-headers';
-import type { RemoteBucket } from './remote-bucket';
+import type { RemoteAnswer, RemoteBucket } from './remote-bucket';
 
 /** One connection rarely fills a long link. */
 const PARTS_IN_FLIGHT_MAX = 4;
@@ -40,14 +40,14 @@ export class MultipartCopy {
     this.#signal = signal;
   }
 
-  /** @throws DestinationError */
-  async run(): Promise<void> {
+  /** Returns the answer that completed the upload. @throws DestinationError */
+  async run(): Promise<RemoteAnswer> {
     const { head, content, partBytes } = this.#version;
     const parts = planParts(head, content.parts, partBytes);
     const upload = await this.#create();
     try {
       const etags = await this.#sendParts(upload, parts);
-      await this.#complete(upload, completionOf(parts, etags));
+      return await this.#complete(upload, completionOf(parts, etags));
     } catch (error) {
       // When the whole is damaged, nobody knows which part is wrong.
       const isDamaged = error instanceof DestinationError && error.reason === 'BadDigest';
@@ -119,11 +119,11 @@ export class MultipartCopy {
     return unquoted(String(headers['etag']));
   }
 
-  async #complete(upload: string, body: Buffer): Promise<void> {
+  #complete(upload: string, body: Buffer): Promise<RemoteAnswer> {
     const { key, sizeBytes } = this.#version.head;
     const headers = { 'x-amz-mp-object-size': String(sizeBytes) };
     const call = { method: 'POST', key, query: upload, headers, body } as const;
-    await this.#bucket.request('CompleteMultipartUpload', call, this.#signal);
+    return this.#bucket.request('CompleteMultipartUpload', call, this.#signal);
   }
 
   async #abort(upload: string): Promise<void> {

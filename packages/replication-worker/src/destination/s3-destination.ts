@@ -1,24 +1,33 @@
 import { createHash } from 'node:crypto';
 
-import { isHeld } from '@azimuth/bucket-rules';
+import { coversRetention, isHeld, mergeLocks } from '@azimuth/bucket-rules';
 import type { Clock } from '@azimuth/common';
-import { usesKms } from '@azimuth/proto';
-import type { VersionHead, VersionLock } from '@azimuth/proto';
-import { encodeValue } from '@azimuth/s3-client';
+import { RETENTION_MODES, usesKms } from '@azimuth/proto';
+import type { Retention, VersionHead, VersionLock } from '@azimuth/proto';
+import { encodeValue, parseVersionPage, versionsQuery } from '@azimuth/s3-client';
+import type { ListedVersion, VersionPage } from '@azimuth/s3-client';
 
-import { textOf, unquoted } from './copied-parts';
+import { textOf } from './copied-parts';
 import { DestinationError } from './destination';
 import type { Destination, VersionContent } from './destination';
 import type { SentOperation } from './destination-failure';
 import { digestHeaders } from './digest-headers';
 import { MultipartCopy } from './multipart-copy';
 import { RemoteBucket, requireDone } from './remote-bucket';
-import type { DestinationPlace } from './remote-bucket';
+import type { DestinationPlace, RemoteAnswer } from './remote-bucket';
 
 /** Metadata of a copy that names its source, because the copy gets an id of its own. */
 const SOURCE_HEADER = 'x-amz-meta-azimuth-version-id';
 /** Above this size, it is worth asking whether an earlier attempt has copied the version. */
 const LARGE_BYTES_MIN = 64 * 1024 ** 2;
+const PAGE_VERSIONS = 1_000;
+
+/** A version in the other store, and the signal for requests about it. */
+interface Copy {
+  readonly key: string;
+  readonly versionId: string;
+  readonly signal: AbortSignal;
+}
 
 /**
  * A bucket of any other S3 store. The S3 API does not let a client choose the id, the time, the
@@ -38,7 +47,7 @@ export class S3Destination implements Destination {
   async putVersion(head: VersionHead, content: VersionContent, signal: AbortSignal): Promise<void> {
     const { key, sizeBytes, partsCount } = head;
     const isLarge = sizeBytes >= LARGE_BYTES_MIN;
-    if (isLarge && (await this.#findCopy(head, signal)) !== null) return;
+    if (isLarge && (await this.#findCopies(head, signal)).length > 0) return;
     const headers = {
       ...this.#bucket.encryptionHeaders(content),
       ...attributeHeaders(head),
@@ -46,7 +55,7 @@ export class S3Destination implements Destination {
     };
     if (partsCount > 0) {
       const version = { head, content, headers, partBytes: sizeBytes, isContinued: false };
-      await new MultipartCopy(this.#bucket, version, signal).run();
+      requireVersioned(await new MultipartCopy(this.#bucket, version, signal).run());
       return;
     }
     const body = { sizeBytes, source: content.read(0, sizeBytes, signal) };
@@ -56,28 +65,34 @@ export class S3Destination implements Destination {
       headers: { ...headers, ...digestHeaders(head, content) },
       body,
     } as const;
-    const answer = await this.#bucket.request('PutObject', call, signal);
-    if (answer.headers['x-amz-version-id'] === undefined) throw unversioned();
+    requireVersioned(await this.#bucket.request('PutObject', call, signal));
   }
 
   async putMarker({ key }: VersionHead, signal: AbortSignal): Promise<void> {
+    // Without versioning there, the DELETE would destroy an object.
+    await this.check(signal);
     await this.#bucket.request('DeleteObject', { method: 'DELETE', key }, signal);
   }
 
-  /** Copies the tags and the lock. */
+  /** Copies the tags and the lock to each copy of the version. */
   async putAttributes(head: VersionHead, signal: AbortSignal): Promise<boolean> {
-    const versionId = await this.#findCopy(head, signal);
-    if (versionId === null) return false;
-    for (const [operation, subresource, body] of attributeDocuments(head, this.#clock.wallMs())) {
-      const headers = { 'content-md5': createHash('md5').update(body).digest('base64') };
-      const query = `${subresource}=&versionId=${encodeValue(versionId)}`;
-      const call = { method: 'PUT', key: head.key, query, headers, body } as const;
-      const answer = await this.#bucket.ask(call, signal);
-      if (answer.code === 'NoSuchVersion') return false;
-      // O-25: the copy keeps a retention that is longer than ours.
-      if (answer.code !== 'ObjectLocked') requireDone(operation, answer);
+    const { key, retention } = head;
+    const versionIds = await this.#findCopies(head, signal);
+    for (const versionId of versionIds) {
+      const copy = { key, versionId, signal };
+      for (const [operation, subresource, text] of attributeDocuments(head)) {
+        const answer = await this.#putDocument(copy, subresource, text);
+        if (answer.code === 'NoSuchVersion') return false;
+        requireDone(operation, answer);
+      }
     }
-    return true;
+    // Last, so that a refused retention does not keep a legal hold from the copies.
+    if (retention !== undefined) {
+      for (const versionId of versionIds) {
+        await this.#putRetention({ key, versionId, signal }, retention);
+      }
+    }
+    return versionIds.length > 0;
   }
 
   async check(signal: AbortSignal): Promise<void> {
@@ -90,31 +105,91 @@ export class S3Destination implements Destination {
     this.#bucket.close();
   }
 
-  /** Returns the id that the copy of this version has; null when it is not there. */
-  async #findCopy(head: VersionHead, signal: AbortSignal): Promise<string | null> {
-    const { key, etag } = head;
-    // The versions of a key come before those of longer keys, and the newest one comes first.
-    const query = `encoding-type=url&prefix=${encodeValue(key)}&versions=`;
-    const call = { method: 'GET', key: null, query } as const;
-    const { body } = await this.#bucket.request('ListObjectVersions', call, signal);
-    for (const [, version = ''] of body.toString().matchAll(/<Version>(.*?)<\/Version>/gs)) {
-      const isSame = decodedKey(textOf(version, 'Key')) === key;
-      // With a KMS key, each store makes its own ETag (E-5).
-      const mayBeCopy =
-        usesKms(head.encryption?.mode) || unquoted(textOf(version, 'ETag')) === etag;
-      if (!isSame || !mayBeCopy) continue;
-      const versionId = textOf(version, 'VersionId');
-      if (await this.#isCopy(versionId, head, signal)) return versionId;
+  /**
+   * O-25: the copy gets the later date and the stricter mode of its retention and ours.
+   *
+   * @throws DestinationError when the copy stays less protected than its source
+   */
+  async #putRetention(copy: Copy, retention: Retention): Promise<void> {
+    const nowMs = this.#clock.wallMs();
+    // S3 refuses a retention that has ended.
+    if (retention.untilMs <= nowMs) return;
+    let answer = await this.#putDocument(copy, 'retention', retentionOf(retention));
+    if (isRefusal(answer)) {
+      const present = await this.#getRetention(copy);
+      if (coversRetention(present, retention)) return;
+      const merged =
+        mergeLocks({ retention: present }, { retention }, nowMs).retention ?? retention;
+      // S3 changes the mode only with a bypass. What we know of the copy cannot get weaker by it.
+      const bypass = { 'x-amz-bypass-governance-retention': 'true' };
+      if (present !== undefined) {
+        answer = await this.#putDocument(copy, 'retention', retentionOf(merged), bypass);
+      }
     }
-    return null;
+    if (isRefusal(answer)) throw new DestinationError('version', 'DstPutRetentionNotPermitted');
+    if (answer.code === 'NoSuchVersion') throw new DestinationError('temporary', answer.code);
+    requireDone('PutObjectRetention', answer);
+  }
+
+  /** Undefined when the copy has none, or the store does not tell. */
+  async #getRetention({ key, versionId, signal }: Copy): Promise<Retention | undefined> {
+    const query = `retention=&versionId=${encodeValue(versionId)}`;
+    const answer = await this.#bucket.ask({ method: 'GET', key, query }, signal);
+    if (isRefusal(answer) || answer.status === 404) return undefined;
+    const text = requireDone('GetObject', answer).body.toString();
+    const mode = RETENTION_MODES.find((each) => each === textOf(text, 'Mode'));
+    const untilMs = Date.parse(textOf(text, 'RetainUntilDate'));
+    return mode === undefined || Number.isNaN(untilMs) ? undefined : { mode, untilMs };
+  }
+
+  #putDocument(
+    { key, versionId, signal }: Copy,
+    subresource: string,
+    text: string,
+    more: Readonly<Record<string, string>> = {},
+  ): Promise<RemoteAnswer> {
+    const body = Buffer.from(text);
+    const headers = { ...more, 'content-md5': createHash('md5').update(body).digest('base64') };
+    const query = `${subresource}=&versionId=${encodeValue(versionId)}`;
+    return this.#bucket.ask({ method: 'PUT', key, query, headers, body }, signal);
+  }
+
+  /** Returns the ids of the copies of this version. */
+  async #findCopies(head: VersionHead, signal: AbortSignal): Promise<readonly string[]> {
+    const found: string[] = [];
+    for await (const { versionId, etag, isDeleteMarker } of this.#versionsOf(head.key, signal)) {
+      // With a KMS key, each store makes its own ETag (E-5).
+      const mayBeCopy = !isDeleteMarker && (usesKms(head.encryption?.mode) || etag === head.etag);
+      if (mayBeCopy && (await this.#isCopy(versionId, head, signal))) found.push(versionId);
+    }
+    return found;
+  }
+
+  /** The versions of a key come before those of longer keys. */
+  async *#versionsOf(key: string, signal: AbortSignal): AsyncGenerator<ListedVersion> {
+    for (let after: VersionPage['next'] = null; ;) {
+      const query = versionsQuery({ prefix: key, after, limit: PAGE_VERSIONS });
+      const call = { method: 'GET', key: null, query } as const;
+      const { body } = await this.#bucket.request('ListObjectVersions', call, signal);
+      const { versions, next } = parseVersionPage(body.toString());
+      yield* versions.filter((version) => version.key === key);
+      if (next?.key !== key) return;
+      after = next;
+    }
   }
 
   /** Two versions of a key can have the same bytes. */
   async #isCopy(versionId: string, head: VersionHead, signal: AbortSignal): Promise<boolean> {
     const query = `versionId=${encodeValue(versionId)}`;
-    const { headers } = await this.#bucket.ask({ method: 'HEAD', key: head.key, query }, signal);
-    return headers[SOURCE_HEADER] === sourceOf(head);
+    const answer = await this.#bucket.ask({ method: 'HEAD', key: head.key, query }, signal);
+    // It is gone, or somebody has written it there with SSE-C.
+    if (answer.status === 404 || answer.status === 400) return false;
+    return requireDone('GetObject', answer).headers[SOURCE_HEADER] === sourceOf(head);
   }
+}
+
+function isRefusal({ status, code }: RemoteAnswer): boolean {
+  return code === 'ObjectLocked' || (status === 403 && code === 'AccessDenied');
 }
 
 function attributeHeaders(head: VersionHead): Readonly<Record<string, string>> {
@@ -134,46 +209,35 @@ function attributeHeaders(head: VersionHead): Readonly<Record<string, string>> {
   };
 }
 
-/** The lock in the words of S3, which refuses a retention that has ended. */
-function lockTexts(lock: VersionLock, nowMs: number) {
-  const { retention, legalHold } = lock;
-  const isRetained = retention !== undefined && retention.untilMs > nowMs;
-  return {
-    retention: isRetained
-      ? { mode: retention.mode, date: new Date(retention.untilMs).toISOString() }
-      : undefined,
-    hold: legalHold && (isHeld(lock) ? 'ON' : 'OFF'),
-  };
-}
-
 function lockHeaders(lock: VersionLock, nowMs: number): Readonly<Record<string, string>> {
-  const { retention, hold } = lockTexts(lock, nowMs);
+  const { retention, legalHold } = lock;
   const headers: Record<string, string> = {};
-  if (hold !== undefined) headers['x-amz-object-lock-legal-hold'] = hold;
-  if (retention !== undefined) {
+  if (legalHold !== undefined) headers['x-amz-object-lock-legal-hold'] = holdOf(lock);
+  // S3 refuses a retention that has ended.
+  if (retention !== undefined && retention.untilMs > nowMs) {
     headers['x-amz-object-lock-mode'] = retention.mode;
-    headers['x-amz-object-lock-retain-until-date'] = retention.date;
+    headers['x-amz-object-lock-retain-until-date'] = new Date(retention.untilMs).toISOString();
   }
   return headers;
 }
 
+function holdOf(lock: VersionLock): string {
+  return isHeld(lock) ? 'ON' : 'OFF';
+}
+
+function retentionOf({ mode, untilMs }: Retention): string {
+  const date = `<RetainUntilDate>${new Date(untilMs).toISOString()}</RetainUntilDate>`;
+  return `<Retention><Mode>${mode}</Mode>${date}</Retention>`;
+}
+
 function* attributeDocuments(
   head: VersionHead,
-  nowMs: number,
-): Generator<readonly [operation: SentOperation, subresource: string, body: Buffer]> {
-  const { retention, hold } = lockTexts(head, nowMs);
+): Generator<readonly [operation: SentOperation, subresource: string, text: string]> {
+  if (head.legalHold !== undefined) {
+    const hold = `<LegalHold><Status>${holdOf(head)}</Status></LegalHold>`;
+    yield ['PutObjectLegalHold', 'legal-hold', hold];
+  }
   yield ['PutObjectTagging', 'tagging', taggingOf(head.tags)];
-  if (hold !== undefined) {
-    yield [
-      'PutObjectLegalHold',
-      'legal-hold',
-      Buffer.from(`<LegalHold><Status>${hold}</Status></LegalHold>`),
-    ];
-  }
-  if (retention !== undefined) {
-    const content = `<Mode>${retention.mode}</Mode><RetainUntilDate>${retention.date}</RetainUntilDate>`;
-    yield ['PutObjectRetention', 'retention', Buffer.from(`<Retention>${content}</Retention>`)];
-  }
 }
 
 /** The id `null` can pass to another version. */
@@ -181,19 +245,19 @@ function sourceOf({ versionId, sequence }: VersionHead): string {
   return versionId === 'null' ? `null-${String(sequence)}` : versionId;
 }
 
-function taggingOf(tags: VersionHead['tags']): Buffer {
+function taggingOf(tags: VersionHead['tags']): string {
   const set = Object.entries(tags).map(
     ([key, value]) => `<Tag><Key>${escaped(key)}</Key><Value>${escaped(value)}</Value></Tag>`,
   );
-  return Buffer.from(`<Tagging><TagSet>${set.join('')}</TagSet></Tagging>`);
+  return `<Tagging><TagSet>${set.join('')}</TagSet></Tagging>`;
 }
 
 function escaped(text: string): string {
   return text.replace(/[<>&\r\n]/g, (letter) => `&#${String(letter.charCodeAt(0))};`);
 }
 
-function decodedKey(text: string): string {
-  return decodeURIComponent(text.replaceAll('+', ' '));
+function requireVersioned({ headers }: RemoteAnswer): void {
+  if ((headers['x-amz-version-id'] ?? 'null') === 'null') throw unversioned();
 }
 
 function unversioned(): DestinationError {

@@ -7,9 +7,10 @@ import {
 import { isHeld } from '@azimuth/bucket-rules';
 import { systemClock } from '@azimuth/common';
 
+import { allow } from '../../../gateway/test/support/cluster-gateway';
 import type { Destination } from '../../src/destination/destination';
 import { openDestination } from '../../src/destination/open-destination';
-import { BUCKET, Region } from './region';
+import { ACTIONS, BUCKET, Region } from './region';
 
 const AT = { Bucket: BUCKET, Key: 'key' };
 const { signal } = new AbortController();
@@ -74,6 +75,37 @@ describe.each(['azimuth', 's3'] as const)(
         expect((await headIn(two)).retention?.untilMs).toBe(Date.UTC(2099));
       }
       expect(isHeld(await headIn(two))).toBe(false);
+    });
+
+    async function makeStrict(untilMs: number): Promise<boolean> {
+      const Retention = { Mode: 'COMPLIANCE', RetainUntilDate: new Date(untilMs) } as const;
+      await one.s3.send(
+        new PutObjectRetentionCommand({ ...AT, Retention, BypassGovernanceRetention: true }),
+      );
+      return destination.putAttributes(await headIn(one), signal);
+    }
+
+    it.each([3_600_000, 104 * 86_400_000])('with a stricter mode for %i ms', async (periodMs) => {
+      await enableLock(two);
+      await copy();
+      const before = (await headIn(two)).retention!.untilMs;
+      const untilMs = Date.now() + periodMs;
+      await makeStrict(untilMs);
+      const expected = { mode: 'COMPLIANCE', untilMs: Math.max(before, untilMs) };
+      expect((await headIn(two)).retention).toEqual(expected);
+    });
+
+    if (kind === 'azimuth') return;
+
+    it.each([
+      ['s3:BypassGovernanceRetention', 'DstPutRetentionNotPermitted'],
+      ['s3:GetObjectRetention', 'DstPutRetentionNotPermitted'],
+      ['s3:GetObjectVersion', 'DstGetObjectNotPermitted'],
+    ])('or fail, without %s', async (action, reason) => {
+      await enableLock(two);
+      await copy();
+      await two.permit(allow(ACTIONS.s3.filter((each) => each !== action)));
+      await expect(makeStrict(Date.UTC(2099))).rejects.toMatchObject({ reason });
     });
   },
 );

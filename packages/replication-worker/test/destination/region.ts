@@ -29,7 +29,7 @@ export const BUCKET = 'photos';
 const SENDER = 'from-one';
 
 /** The permissions that docs/operations/replication-targets.md asks for. */
-const ACTIONS = {
+export const ACTIONS = {
   azimuth: [
     's3:ListBucket',
     's3:GetBucketVersioning',
@@ -55,6 +55,8 @@ const ACTIONS = {
     's3:ListMultipartUploadParts',
     's3:PutObjectRetention',
     's3:PutObjectLegalHold',
+    's3:GetObjectRetention',
+    's3:BypassGovernanceRetention',
   ],
 };
 
@@ -97,14 +99,19 @@ export class Region {
     const iam = this.gateway.iam();
     const UserName = SENDER;
     await iam.send(new CreateUserCommand({ UserName, Path: '/replication/' }));
-    const PolicyName = 'replicate';
-    await iam.send(new PutUserPolicyCommand({ UserName, PolicyName, PolicyDocument: policy }));
+    await this.permit(policy);
     const { AccessKey } = await iam.send(new CreateAccessKeyCommand({ UserName }));
     const { AccessKeyId = '', SecretAccessKey = '' } = required(AccessKey, 'access key');
     const endpoint = this.gateway.url;
     const account = { accessKey: AccessKeyId, sealedSecretKey: '' };
     const target = { endpoint, region: CLUSTER_REGION, kind, ...account };
     return { bucket: BUCKET, target, secretKey: SecretAccessKey, region: 'one' };
+  }
+
+  /** Replaces the policy of the replication user. */
+  async permit(PolicyDocument: string): Promise<void> {
+    const policy = { UserName: SENDER, PolicyName: 'replicate', PolicyDocument };
+    await this.gateway.iam().send(new PutUserPolicyCommand(policy));
   }
 
   /** Uploads two parts, whose numbers are not 1 and 2. */

@@ -114,6 +114,10 @@ describe('copies to another S3 store', () => {
     await two.setVersioning('Suspended');
     const failure = { scope: 'bucket', reason: 'DstBucketUnversioned' };
     await expect(destination.check(signal)).rejects.toMatchObject(failure);
-    await expect(copy(await put('text'))).rejects.toMatchObject(failure);
+    const version = await put('text');
+    await expect(copy(version)).rejects.toMatchObject(failure);
+    await expect(destination.putMarker(version.head, signal)).rejects.toMatchObject(failure);
+    expect((await two.version(Key)).head.isDeleteMarker).toBe(false);
+    await expect(copy(await one.putInParts(Key))).rejects.toMatchObject(failure);
   });
 });

@@ -1,0 +1,72 @@
+import { encodeValue } from './s3-session';
+
+/** A version or a delete marker in an answer of ListObjectVersions. */
+export interface ListedVersion {
+  readonly key: string;
+  readonly versionId: string;
+  readonly isDeleteMarker: boolean;
+  readonly isLatest: boolean;
+  readonly sizeBytes: number;
+  /** Without quotes. */
+  readonly etag: string;
+  /** The text of `AzimuthReplica`; empty when it is absent. */
+  readonly replica: string;
+}
+
+export interface VersionPage {
+  readonly versions: readonly ListedVersion[];
+  /** Where the next page begins; null for the last one. */
+  readonly next: { readonly key: string; readonly versionId: string } | null;
+}
+
+/** The canonical query of ListObjectVersions for a page that {@link parseVersionPage} reads. */
+export function versionsQuery({
+  prefix,
+  after,
+  limit,
+}: {
+  readonly prefix: string;
+  readonly after: VersionPage['next'];
+  readonly limit: number;
+}): string {
+  const { key = '', versionId = '' } = after ?? {};
+  return [
+    'encoding-type=url',
+    ...(key === '' ? [] : [`key-marker=${encodeValue(key)}`]),
+    `max-keys=${limit}`,
+    ...(prefix === '' ? [] : [`prefix=${encodeValue(prefix)}`]),
+    ...(versionId === '' ? [] : [`version-id-marker=${encodeValue(versionId)}`]),
+    'versions=',
+  ].join('&');
+}
+
+/** The elements have no attributes and, but for the owner, only text in them. */
+const VERSION = /<(Version|DeleteMarker)>(.*?)<\/\1>/gs;
+
+/** Reads an answer of ListObjectVersions. */
+export function parseVersionPage(xml: string): VersionPage {
+  const versions = [...xml.matchAll(VERSION)].map(([, element, fields = '']) => ({
+    key: keyOf(fields, 'Key'),
+    versionId: textOf(fields, 'VersionId'),
+    isDeleteMarker: element === 'DeleteMarker',
+    isLatest: textOf(fields, 'IsLatest') === 'true',
+    sizeBytes: Number(textOf(fields, 'Size')),
+    etag: textOf(fields, 'ETag').replace(/&quot;|&#34;|"/g, ''),
+    replica: textOf(fields, 'AzimuthReplica'),
+  }));
+  if (textOf(xml, 'IsTruncated') !== 'true') return { versions, next: null };
+  const next = { key: keyOf(xml, 'NextKeyMarker'), versionId: textOf(xml, 'NextVersionIdMarker') };
+  return { versions, next };
+}
+
+function textOf(xml: string, name: string): string {
+  const start = xml.indexOf(`<${name}>`);
+  if (start < 0) return '';
+  const from = start + name.length + 2;
+  return xml.slice(from, xml.indexOf(`</${name}>`, from));
+}
+
+/** With `encoding-type=url`, a key has no character that XML escapes. */
+function keyOf(xml: string, name: string): string {
+  return decodeURIComponent(textOf(xml, name).replaceAll('+', ' '));
+}
