@@ -16,6 +16,11 @@ export interface Destination {
    * there.
    */
   putAttributes(head: VersionHead, signal: AbortSignal): Promise<boolean>;
+  /**
+   * Asks whether a copy of this version is the newest version of its key. Only a destination that
+   * orders versions by their arrival has this method, and there each `put…` adds a version.
+   */
+  isNewest?(head: VersionHead, signal: AbortSignal): Promise<boolean>;
   /** Asks whether the bucket can take copies now. */
   check(signal: AbortSignal): Promise<void>;
   close(): void;

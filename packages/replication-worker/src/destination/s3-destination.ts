@@ -18,8 +18,6 @@ import type { DestinationPlace, RemoteAnswer } from './remote-bucket';
 
 /** Metadata of a copy that names its source, because the copy gets an id of its own. */
 const SOURCE_HEADER = 'x-amz-meta-azimuth-version-id';
-/** Above this size, it is worth asking whether an earlier attempt has copied the version. */
-const LARGE_BYTES_MIN = 64 * 1024 ** 2;
 const PAGE_VERSIONS = 1_000;
 
 /** A version in the other store, and the signal for requests about it. */
@@ -32,7 +30,7 @@ interface Copy {
 /**
  * A bucket of any other S3 store. The S3 API does not let a client choose the id, the time, the
  * owner or the place of a version. So copies get their own, in the order in which they arrive, and
- * a small version that is sent twice is there twice. ACLs are not copied, because the accounts are
+ * a version that is sent twice is there twice. ACLs are not copied, because the accounts are
  * others. Bytes, ETag, part boundaries, metadata and tags are the same.
  */
 export class S3Destination implements Destination {
@@ -46,8 +44,6 @@ export class S3Destination implements Destination {
 
   async putVersion(head: VersionHead, content: VersionContent, signal: AbortSignal): Promise<void> {
     const { key, sizeBytes, partsCount } = head;
-    const isLarge = sizeBytes >= LARGE_BYTES_MIN;
-    if (isLarge && (await this.#findCopies(head, signal)).length > 0) return;
     const headers = {
       ...this.#bucket.encryptionHeaders(content),
       ...attributeHeaders(head),
@@ -93,6 +89,15 @@ export class S3Destination implements Destination {
       }
     }
     return versionIds.length > 0;
+  }
+
+  /** Delete markers have no metadata, so any of them counts as the copy of a marker. */
+  async isNewest(head: VersionHead, signal: AbortSignal): Promise<boolean> {
+    const { versions } = await this.#list({ prefix: head.key, after: null, limit: 1 }, signal);
+    const newest = versions.find(({ key, isLatest }) => key === head.key && isLatest);
+    if (newest?.isDeleteMarker !== head.isDeleteMarker) return false;
+    if (head.isDeleteMarker) return true;
+    return newest.sizeBytes === head.sizeBytes && this.#isCopy(newest.versionId, head, signal);
   }
 
   async check(signal: AbortSignal): Promise<void> {
@@ -168,14 +173,21 @@ export class S3Destination implements Destination {
   /** The versions of a key come before those of longer keys. */
   async *#versionsOf(key: string, signal: AbortSignal): AsyncGenerator<ListedVersion> {
     for (let after: VersionPage['next'] = null; ;) {
-      const query = versionsQuery({ prefix: key, after, limit: PAGE_VERSIONS });
-      const call = { method: 'GET', key: null, query } as const;
-      const { body } = await this.#bucket.request('ListObjectVersions', call, signal);
-      const { versions, next } = parseVersionPage(body.toString());
+      const page = { prefix: key, after, limit: PAGE_VERSIONS };
+      const { versions, next }: VersionPage = await this.#list(page, signal);
       yield* versions.filter((version) => version.key === key);
       if (next?.key !== key) return;
       after = next;
     }
+  }
+
+  async #list(
+    page: Parameters<typeof versionsQuery>[0],
+    signal: AbortSignal,
+  ): Promise<VersionPage> {
+    const call = { method: 'GET', key: null, query: versionsQuery(page) } as const;
+    const { body } = await this.#bucket.request('ListObjectVersions', call, signal);
+    return parseVersionPage(body.toString());
   }
 
   /** Two versions of a key can have the same bytes. */

@@ -1,0 +1,171 @@
+import { DeleteObjectCommand, GetObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
+import { FairSemaphore, required, systemClock } from '@azimuth/common';
+import type { VersionHead } from '@azimuth/proto';
+import { requestedCopies } from '@azimuth/bucket-rules';
+import type { RequestedCopies } from '@azimuth/bucket-rules';
+
+import { CopyQueue } from '../src/copy-queue';
+import { copyVersion } from '../src/copy-version';
+import type { CopyContext } from '../src/copy-version';
+import { DestinationError } from '../src/destination/destination';
+import type { Destination } from '../src/destination/destination';
+import { openDestination } from '../src/destination/open-destination';
+import { BUCKET, Region } from './destination/region';
+
+const GROUP = 'index-0';
+const RULE = {
+  id: 'all',
+  isEnabled: true,
+  priority: 1,
+  prefix: '',
+  tags: {},
+  copiesDeleteMarkers: true,
+  destination: { bucket: BUCKET },
+};
+
+/** What happens to a write at the destination. `lost-answer`: it has its effect nevertheless. */
+export type Fault = 'none' | 'refused' | 'busy' | 'lost-answer';
+
+/**
+ * Two gateways, of which the second is a plain S3 target. The story takes the turns of a worker one
+ * by one, with its queue and its copies.
+ */
+export class PlainTarget {
+  readonly here: Region;
+  there: Region;
+  fault: (head: VersionHead) => Fault = () => 'none';
+  readonly #bucketId: string;
+  #destination: Destination;
+  #queue = new CopyQueue(Infinity);
+  #position = 0;
+
+  private constructor(here: Region, there: Region, bucketId: string, destination: Destination) {
+    this.here = here;
+    this.there = there;
+    this.#bucketId = bucketId;
+    this.#destination = destination;
+  }
+
+  static async start(): Promise<PlainTarget> {
+    const [here, there] = [await Region.start(), await Region.start()];
+    const { metadata } = here.gateway;
+    const { bucketId } = required(await metadata.view.bucket(BUCKET), 'bucket');
+    const consumer = { bucketId, consumer: `replication:${BUCKET}`, isActive: true };
+    await metadata.index(GROUP, 'SetEventConsumer', consumer);
+    const destination = openDestination(await there.target('s3'), systemClock);
+    return new PlainTarget(here, there, bucketId, destination);
+  }
+
+  async close(): Promise<void> {
+    this.#destination.close();
+    await Promise.all([this.here.close(), this.there.close()]);
+  }
+
+  async setRule(isEnabled: boolean): Promise<void> {
+    await this.here.gateway.metadata.root('SetBucketConfiguration', {
+      name: BUCKET,
+      bucketId: this.#bucketId,
+      configuration: 'replication',
+      document: JSON.stringify({ role: '', rules: [{ ...RULE, isEnabled }] }),
+    });
+  }
+
+  async put(Key: string, Body: string): Promise<void> {
+    await this.here.s3.send(new PutObjectCommand({ Bucket: BUCKET, Key, Body }));
+  }
+
+  async remove(Key: string, VersionId?: string): Promise<void> {
+    await this.here.s3.send(new DeleteObjectCommand({ Bucket: BUCKET, Key, VersionId }));
+  }
+
+  /** All versions, the newest of each key first. */
+  async heads({ gateway: { metadata } } = this.here): Promise<readonly VersionHead[]> {
+    const { bucketId } = required(await metadata.view.bucket(BUCKET), 'bucket');
+    const query = { bucketId, prefix: '', delimiter: '', after: null, limit: 1_000 };
+    const page = await metadata.queryIndex(GROUP, 'ListVersions', { ...query, withHeads: true });
+    return page.entries.map(({ head }) => head!);
+  }
+
+  /** Asks for the copies that have this status, as the walks do. Undefined is a backfill. */
+  async request(status?: 'FAILED'): Promise<void> {
+    const bucket = required(await this.here.gateway.metadata.view.bucket(BUCKET), 'bucket');
+    for (const head of [...(await this.heads())].reverse()) {
+      if (head.replication?.[BUCKET]?.status === status) {
+        await this.#request(head, requestedCopies(bucket, head));
+      }
+    }
+  }
+
+  async #request(head: VersionHead, { replication: states }: RequestedCopies): Promise<void> {
+    if (states === undefined) return;
+    const { key, versionId } = head;
+    const args = { bucketId: this.#bucketId, key, versionId };
+    const update = { ...args, replication: { states, changedMs: 0 } };
+    await this.here.gateway.metadata.index(GROUP, 'UpdateVersion', update);
+  }
+
+  /** The next worker begins at the first event that is not handled. */
+  restartWorker(): void {
+    this.#position = this.#queue.position(GROUP) ?? this.#position;
+    this.#queue = new CopyQueue(Infinity);
+  }
+
+  /** Tries the next copy. False when there is none. */
+  async step(): Promise<boolean> {
+    const query = { bucketId: this.#bucketId, position: this.#position, limit: 1_000 };
+    const events = await this.here.gateway.metadata.queryIndex(GROUP, 'ReadEvents', query);
+    this.#position = (events.at(-1)?.position ?? this.#position - 1) + 1;
+    if (events.length > 0) this.#queue.add(GROUP, events);
+    const task = this.#queue.start();
+    if (task === null) return false;
+    try {
+      await copyVersion(this.#context(), task);
+      this.#queue.finish(task);
+    } catch (error) {
+      if (!(error instanceof DestinationError) || error.scope !== 'temporary') throw error;
+      this.#queue.resume(task);
+    }
+    return true;
+  }
+
+  async drain(): Promise<void> {
+    for (let steps = 0; await this.step(); steps += 1) expect(steps).toBeLessThan(1_000);
+  }
+
+  /** What a client reads there; null for 404. */
+  async read(Key: string): Promise<string | null> {
+    if ((await this.there.find(Key))?.head.isDeleteMarker !== false) return null;
+    const { Body } = await this.there.s3.send(new GetObjectCommand({ Bucket: BUCKET, Key }));
+    return Body!.transformToString();
+  }
+
+  #context(): CopyContext {
+    const real = this.#destination;
+    const write = async (head: VersionHead, put: () => Promise<void>): Promise<void> => {
+      const fault = this.fault(head);
+      if (fault === 'refused') throw new DestinationError('version', 'SrcObjectNotEligible');
+      if (fault !== 'busy') await put();
+      if (fault !== 'none') throw new DestinationError('temporary', 'ServiceUnavailable');
+    };
+    const destination: Destination = {
+      putVersion: (head, ...rest) => write(head, () => real.putVersion(head, ...rest)),
+      putMarker: (head, signal) => write(head, () => real.putMarker(head, signal)),
+      putAttributes: (...args) => real.putAttributes(...args),
+      isNewest: (...args) => real.isNewest!(...args),
+      check: (signal) => real.check(signal),
+      close: () => undefined,
+    };
+    return {
+      metadata: this.here.gateway.metadata,
+      bucketId: this.#bucketId,
+      owner: 'me',
+      name: BUCKET,
+      destination,
+      rules: [RULE],
+      contentOf: (version) => Promise.resolve(this.here.contentOf(version)),
+      memory: new FairSemaphore({ permits: 1 }),
+      completeMs: () => 0,
+      signal: new AbortController().signal,
+    };
+  }
+}
