@@ -9,6 +9,7 @@ import {
   decodeReplicaHeader,
   encodeReplicaHeader,
   TIERING_ATTRIBUTES,
+  usesKms,
 } from '@azimuth/proto';
 import type {
   ReplicaAttributes,
@@ -16,6 +17,7 @@ import type {
   ReplicationState,
   VersionHead,
 } from '@azimuth/proto';
+import type { ListedVersion } from '@azimuth/s3-client';
 
 import type { RemoteVersion } from './remote-versions';
 
@@ -90,6 +92,66 @@ export async function* compareVersions(
     if (key === undefined) return;
     yield* compareKey(key, ours, theirs, places);
   }
+}
+
+/**
+ * Compares the versions of a bucket with those in a plain S3 store. Its list has other ids and no
+ * attributes, so a version counts as copied when its key has one with the same size and ETag. The
+ * newest one must be on top (R-24). Keeps the sizes and ETags of one key in memory.
+ */
+export async function* compareContents(
+  here: AsyncIterable<VersionHead>,
+  there: AsyncIterable<ListedVersion>,
+  places: ComparedPlaces,
+): AsyncGenerator<VersionVerdict> {
+  const theirs = new Lookahead(there);
+  let contents: KeyContents | null = null;
+  for await (const our of here) {
+    const { key, versionId } = our;
+    if (contents?.key !== key) contents = await contentsOf(key, theirs);
+    const status = our.replica === undefined ? statusOf(our, places) : undefined;
+    const verdict =
+      status === undefined ? 'not-requested' : (openVerdict(status) ?? verdictIn(contents, our));
+    if (status !== undefined) contents.isTopChecked = true;
+    yield { verdict, key, versionId, differences: verdict === 'different' ? ['order'] : [] };
+  }
+}
+
+/** What a plain S3 store has under a key, as the results of {@link marksOf}. */
+interface KeyContents {
+  readonly key: string;
+  readonly top: readonly string[];
+  readonly all: ReadonlySet<string>;
+  isTopChecked: boolean;
+}
+
+async function contentsOf(key: string, theirs: Lookahead<ListedVersion>): Promise<KeyContents> {
+  const all = new Set<string>();
+  let top: readonly string[] = [];
+  let their = await theirs.peek();
+  for (; their !== null && compareKeys(their.key, key) <= 0; their = await theirs.peek()) {
+    await theirs.takeOf(their.key);
+    if (their.key !== key) continue;
+    if (their.isLatest) top = marksOf(their);
+    for (const mark of marksOf(their)) all.add(mark);
+  }
+  return { key, top, all, isTopChecked: false };
+}
+
+/** How a list shows a content, without and with its ETag. */
+function marksOf({
+  isDeleteMarker,
+  sizeBytes,
+  etag,
+}: Pick<VersionHead, 'isDeleteMarker' | 'sizeBytes' | 'etag'>): readonly [string, string] {
+  return isDeleteMarker ? ['marker', 'marker'] : [String(sizeBytes), `${sizeBytes} ${etag}`];
+}
+
+function verdictIn({ top, all, isTopChecked }: KeyContents, our: VersionHead): Verdict {
+  // With a KMS key, each store makes its own ETag (E-5).
+  const mark = marksOf(our)[usesKms(our.encryption?.mode) ? 0 : 1];
+  if (!all.has(mark)) return 'missing';
+  return isTopChecked || top.includes(mark) ? 'equal' : 'different';
 }
 
 async function* compareKey(

@@ -20,22 +20,39 @@ export interface RemoteVersion {
   readonly attributes: ReplicaAttributes;
 }
 
+type Send = (call: S3Call) => Promise<S3Answer>;
+
 /**
- * Lists all versions and delete markers of a bucket in another Azimuth region, in the order of
- * ListObjectVersions. Keeps one page in memory.
+ * Lists all versions and delete markers of a bucket in another Azimuth region.
  *
- * @throws StoreError UNAVAILABLE, TIMEOUT; PERMISSION_DENIED; INVALID_ARGUMENT when the endpoint is
- *   no Azimuth
+ * @throws StoreError as `listedVersions`; INVALID_ARGUMENT when the endpoint is no Azimuth
  */
 export async function* remoteVersions(
   bucket: string,
-  send: (call: S3Call) => Promise<S3Answer>,
+  send: Send,
   clock: Clock,
 ): AsyncGenerator<RemoteVersion> {
+  const headers = { [REPLICA_HEADER]: 'list' };
+  for await (const version of listedVersions(bucket, (call) => send({ ...call, headers }), clock)) {
+    yield described(version);
+  }
+}
+
+/**
+ * Lists all versions and delete markers of a bucket in any S3 store, in the order of
+ * ListObjectVersions. Keeps one page in memory.
+ *
+ * @throws StoreError UNAVAILABLE, TIMEOUT, PERMISSION_DENIED, INVALID_ARGUMENT
+ */
+export async function* listedVersions(
+  bucket: string,
+  send: Send,
+  clock: Clock,
+): AsyncGenerator<ListedVersion> {
   let after: VersionPage['next'] = null;
   do {
     const page: VersionPage = parseVersionPage(await pageAfter(bucket, after, send, clock));
-    yield* page.versions.map(described);
+    yield* page.versions;
     after = page.next;
   } while (after !== null);
 }
@@ -43,14 +60,13 @@ export async function* remoteVersions(
 async function pageAfter(
   bucket: string,
   after: VersionPage['next'],
-  send: (call: S3Call) => Promise<S3Answer>,
+  send: Send,
   clock: Clock,
 ): Promise<string> {
   const query = versionsQuery({ prefix: '', after, limit: PAGE_VERSIONS });
-  const headers = { [REPLICA_HEADER]: 'list' };
   for (let attempt = 1; ; attempt += 1) {
     try {
-      const answer = await send({ method: 'GET', path: `/${bucket}`, query, headers });
+      const answer = await send({ method: 'GET', path: `/${bucket}`, query });
       return requireList(answer);
     } catch (error) {
       const isTemporary = error instanceof StoreError && isRetried(error);

@@ -6,10 +6,11 @@ import { lookUp, openSealedText, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { BucketRecord, VersionHead } from '@azimuth/proto';
 import { S3Session } from '@azimuth/s3-client';
+import type { S3Answer, S3Call } from '@azimuth/s3-client';
 
-import { compareVersions } from './compare-versions';
+import { compareContents, compareVersions } from './compare-versions';
 import type { VersionVerdict } from './compare-versions';
-import { remoteVersions } from './remote-versions';
+import { listedVersions, remoteVersions } from './remote-versions';
 
 const SILENT_MS_MAX = 30_000;
 
@@ -25,7 +26,7 @@ export interface ComparedCluster {
 /**
  * Compares all versions of a bucket with those of a destination of its rules.
  *
- * @throws StoreError INVALID_ARGUMENT when the destination has no target that can be compared, or
+ * @throws StoreError INVALID_ARGUMENT when the destination has no target, or
  *   the root key is missing; the errors of the metadata client and of `remoteVersions`
  */
 export async function* verifyCopies(
@@ -43,10 +44,13 @@ export async function* verifyCopies(
   };
   const session = new S3Session(endpoint, clock, { silentMsMax: SILENT_MS_MAX });
   try {
-    const there = remoteVersions(destination, (call) => session.send(call), clock);
+    const send = (call: S3Call): Promise<S3Answer> => session.send(call);
+    const here = versionsHere(cluster, bucket);
     const rules = replicationOf(bucket)?.rules ?? [];
     const places = { region, destination, rules };
-    yield* compareVersions(versionsHere(cluster, bucket), there, places);
+    yield* target.kind === 'azimuth'
+      ? compareVersions(here, remoteVersions(destination, send, clock), places)
+      : compareContents(here, listedVersions(destination, send, clock), places);
   } finally {
     session.close();
   }
@@ -84,11 +88,7 @@ function requireTarget(bucket: BucketRecord, destination: string): ReplicationTa
       hint: 'see `azimuth replication target list`',
     });
   }
-  if (target.kind === 'azimuth') return target;
-  throw new StoreError('INVALID_ARGUMENT', {
-    reason:
-      'only another Azimuth region keeps the ids of versions, so nothing else can be compared',
-  });
+  return target;
 }
 
 function secretKeyOf(

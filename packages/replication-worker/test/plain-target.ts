@@ -1,15 +1,19 @@
 import { DeleteObjectCommand, GetObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
-import { FairSemaphore, required, systemClock } from '@azimuth/common';
-import type { VersionHead } from '@azimuth/proto';
-import { requestedCopies } from '@azimuth/bucket-rules';
+import { FairSemaphore, required, sealText, systemClock } from '@azimuth/common';
+import { requestedCopies, targetSecretPurpose } from '@azimuth/bucket-rules';
 import type { RequestedCopies } from '@azimuth/bucket-rules';
+import type { VersionHead } from '@azimuth/proto';
+import { TEST_ROOT_KEY } from '@azimuth/testkit';
 
+import { CopyRepair } from '../../cli/src/repair-copies';
+import { verifyCopies } from '../../cli/src/verify-copies';
 import { CopyQueue } from '../src/copy-queue';
 import { copyVersion } from '../src/copy-version';
 import type { CopyContext } from '../src/copy-version';
 import { DestinationError } from '../src/destination/destination';
 import type { Destination } from '../src/destination/destination';
 import { openDestination } from '../src/destination/open-destination';
+import type { DestinationPlace } from '../src/destination/remote-bucket';
 import { BUCKET, Region } from './destination/region';
 
 const GROUP = 'index-0';
@@ -35,30 +39,62 @@ export class PlainTarget {
   there: Region;
   fault: (head: VersionHead) => Fault = () => 'none';
   readonly #bucketId: string;
+  #place: DestinationPlace;
   #destination: Destination;
   #queue = new CopyQueue(Infinity);
   #position = 0;
 
-  private constructor(here: Region, there: Region, bucketId: string, destination: Destination) {
+  private constructor(here: Region, there: Region, bucketId: string, place: DestinationPlace) {
     this.here = here;
     this.there = there;
     this.#bucketId = bucketId;
-    this.#destination = destination;
+    this.#place = place;
+    this.#destination = openDestination(place, systemClock);
   }
 
-  static async start(): Promise<PlainTarget> {
+  static async start(kind: 'azimuth' | 's3' = 's3'): Promise<PlainTarget> {
     const [here, there] = [await Region.start(), await Region.start()];
     const { metadata } = here.gateway;
     const { bucketId } = required(await metadata.view.bucket(BUCKET), 'bucket');
     const consumer = { bucketId, consumer: `replication:${BUCKET}`, isActive: true };
     await metadata.index(GROUP, 'SetEventConsumer', consumer);
-    const destination = openDestination(await there.target('s3'), systemClock);
-    return new PlainTarget(here, there, bucketId, destination);
+    return new PlainTarget(here, there, bucketId, await there.target(kind));
   }
 
   async close(): Promise<void> {
     this.#destination.close();
     await Promise.all([this.here.close(), this.there.close()]);
+  }
+
+  /** Puts an empty bucket in the place of the destination. */
+  async loseDestination(): Promise<void> {
+    this.#destination.close();
+    await this.there.close();
+    this.there = await Region.start();
+    this.#place = await this.there.target(this.#place.target.kind);
+    this.#destination = openDestination(this.#place, systemClock);
+  }
+
+  /** `azimuth replication verify --repair`. Returns the verdicts. */
+  async repair(): Promise<readonly string[]> {
+    const { metadata } = this.here.gateway;
+    const { target, secretKey } = this.#place;
+    const purpose = targetSecretPurpose(this.#bucketId, BUCKET);
+    const sealedSecretKey = sealText(TEST_ROOT_KEY, purpose, secretKey);
+    const targets = JSON.stringify({ [BUCKET]: { ...target, sealedSecretKey } });
+    const stored = required(await metadata.view.bucket(BUCKET), 'bucket');
+    const configurations = { ...stored.configurations, 'replication-targets': targets };
+    const bucket = { ...stored, configurations };
+    const place = { region: 'one', rootKey: TEST_ROOT_KEY, clock: systemClock };
+    const cluster = { metadata, indexGroups: [GROUP], ...place };
+    const repair = new CopyRepair(cluster, bucket, BUCKET);
+    const verdicts: string[] = [];
+    for await (const found of verifyCopies(cluster, bucket, BUCKET)) {
+      verdicts.push(found.verdict);
+      await repair.add(found);
+    }
+    await repair.finish();
+    return verdicts;
   }
 
   async setRule(isEnabled: boolean): Promise<void> {
@@ -151,7 +187,7 @@ export class PlainTarget {
       putVersion: (head, ...rest) => write(head, () => real.putVersion(head, ...rest)),
       putMarker: (head, signal) => write(head, () => real.putMarker(head, signal)),
       putAttributes: (...args) => real.putAttributes(...args),
-      isNewest: (...args) => real.isNewest!(...args),
+      ...(real.isNewest && { isNewest: real.isNewest.bind(real) }),
       check: (signal) => real.check(signal),
       close: () => undefined,
     };

@@ -8,6 +8,7 @@ import type { ClusterAccess, ClusterLocation } from '../cluster-access';
 import type { CliContext } from '../cli-context';
 import type { Verdict } from '../compare-versions';
 import { bucketNamed } from '../object-explanation';
+import { CopyRepair } from '../repair-copies';
 import { destinationsOf, verifyCopies } from '../verify-copies';
 import { locatedInRole } from './located';
 
@@ -26,6 +27,7 @@ const VERDICTS: Readonly<Record<Verdict, readonly [text: string, isFault: boolea
 
 interface VerifyFlags extends ClusterLocation {
   readonly json: boolean;
+  readonly repair: boolean;
 }
 
 /** Adds `azimuth replication verify`. */
@@ -35,10 +37,12 @@ export function addVerify(role: Command, context: CliContext): void {
     .description(
       'Reads the list of versions in both regions, and prints each version that is not equal. The ' +
         'exit code is 1 when a copy is missing, different, pending or failed. Versions that change ' +
-        'during the comparison can look different: run it again.',
+        'during the comparison can look different: run it again. Do that after --repair too, ' +
+        'when the copies have arrived.',
     )
     .argument('<bucket>')
     .argument('[destination]', 'destination bucket (default: all destinations of the rules)')
+    .option('--repair', 'ask again for the copies that are missing, different or failed', false)
     .option('--json', 'print a JSON document for each line', false)
     .action((name: string, destination: string | undefined, _flags: unknown, self: Command) => {
       const flags = self.optsWithGlobals<VerifyFlags>();
@@ -62,25 +66,30 @@ export function addVerify(role: Command, context: CliContext): void {
 async function verify(
   cluster: ClusterAccess,
   { bucket, destination }: { readonly bucket: BucketRecord; readonly destination: string },
-  { json }: VerifyFlags,
+  { json, repair: isRepairing }: VerifyFlags,
   { clock, print }: CliContext,
 ): Promise<boolean> {
   const map = await requireMap(cluster);
   const { metadata, rootKey } = cluster;
   const { region } = map.settings;
   const compared = { metadata, indexGroups: indexGroupsOf(map), region, rootKey, clock };
+  const repair = isRepairing ? new CopyRepair(compared, bucket, destination) : null;
   const counts = new Map<Verdict, number>();
   for await (const found of verifyCopies(compared, bucket, destination)) {
     const { verdict, key, versionId, differences } = found;
     counts.set(verdict, (counts.get(verdict) ?? 0) + 1);
     if (verdict === 'equal') continue;
+    await repair?.add(found);
     const details = differences.length === 0 ? '' : ` (${differences.join(', ')})`;
     const line = `${JSON.stringify(key)} ${versionId}: ${VERDICTS[verdict][0]}${details}`;
     print(json ? JSON.stringify({ destination, ...found }) : line);
   }
   const isEqual = [...counts.keys()].every((verdict) => !VERDICTS[verdict][1]);
+  const requested = await repair?.finish();
   if (json) {
-    print(JSON.stringify({ destination, isEqual, versions: Object.fromEntries(counts) }));
+    print(
+      JSON.stringify({ destination, isEqual, requested, versions: Object.fromEntries(counts) }),
+    );
     return isEqual;
   }
   const sums = [...counts].map(
@@ -88,5 +97,6 @@ async function verify(
   );
   print(`${bucket.name} → ${destination}: ${sums.join('; ') || 'no versions'}`);
   print(isEqual ? 'all copies are there and equal' : 'not all copies are there and equal');
+  if (requested !== undefined) print(`asked again for copies of ${counted(requested, 'version')}`);
   return isEqual;
 }

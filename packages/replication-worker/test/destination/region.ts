@@ -32,6 +32,7 @@ const SENDER = 'from-one';
 export const ACTIONS = {
   azimuth: [
     's3:ListBucket',
+    's3:ListBucketVersions',
     's3:GetBucketVersioning',
     's3:PutObject',
     's3:DeleteObject',

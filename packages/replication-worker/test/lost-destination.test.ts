@@ -1,0 +1,39 @@
+import { PutObjectCommand } from '@aws-sdk/client-s3';
+
+import { BUCKET } from './destination/region';
+import { PlainTarget } from './plain-target';
+
+let story: PlainTarget;
+
+afterEach(() => story.close());
+
+describe('azimuth replication verify --repair', () => {
+  it.each(['azimuth', 's3'] as const)('fills a lost destination of kind %s', async (kind) => {
+    story = await PlainTarget.start(kind);
+    await story.put('before the rule', 'text');
+    await story.setRule(true);
+    for (const key of ['a b+', 'c']) for (const body of ['old', 'new']) await story.put(key, body);
+    await story.remove('c');
+    await story.drain();
+    await story.loseDestination();
+    await story.put('a b+', 'newest');
+    await story.drain();
+    expect((await story.repair()).filter((verdict) => verdict === 'missing')).toHaveLength(5);
+    await story.drain();
+    expect(new Set(await story.repair())).toEqual(new Set(['equal', 'not-requested']));
+    expect(await story.step()).toBe(false);
+    const keys = ['a b+', 'c', 'before the rule'];
+    expect(await Promise.all(keys.map((key) => story.read(key)))).toEqual(['newest', null, null]);
+  });
+
+  it('R-24: puts the newest version on top again', async () => {
+    story = await PlainTarget.start();
+    await story.setRule(true);
+    for (const body of ['old', 'new']) await story.put('k', body);
+    await story.drain();
+    await story.there.s3.send(new PutObjectCommand({ Bucket: BUCKET, Key: 'k', Body: 'old' }));
+    expect(await story.repair()).toEqual(['different', 'equal']);
+    await story.drain();
+    expect(await story.read('k')).toBe('new');
+  });
+});
