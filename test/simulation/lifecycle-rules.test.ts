@@ -1,5 +1,6 @@
-import { DAY_MS, dayMsOf, isMassExpiry, midnightAfter } from '@azimuth/bucket-rules';
+import { DAY_MS, dayMsOf, isMassExpiry, matchingRules, midnightAfter } from '@azimuth/bucket-rules';
 import { seededRandom } from '@azimuth/common';
+import { decodeReplicaHeader, encodeReplicaHeader } from '@azimuth/proto';
 
 import { previewLifecycle } from '../../packages/cli/src/lifecycle-preview';
 import { collectLifecycle } from '../../packages/cli/src/lifecycle-status';
@@ -195,6 +196,11 @@ describe('lifecycle passes', () => {
     expect((await s3.metadata.queryIndex('index-0', 'GetCopyBacklog', { bucketId })).rules).toEqual(
       [],
     );
+    // R-7: nor does a backfill copy it, and `verify` can still read a list that has it.
+    const current = { bucketId, key: 'a', versionId: null, withBody: false };
+    const { head } = (await s3.metadata.queryIndex('index-0', 'GetVersion', current))!;
+    expect(matchingRules(await story.bucket(), head)).toEqual([]);
+    expect(decodeReplicaHeader(encodeReplicaHeader(head, 'one'))).not.toBeNull();
   });
 
   it('the preview, the log and the status announce a rule that expires most bytes', async () => {

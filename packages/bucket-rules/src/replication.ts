@@ -96,7 +96,7 @@ export function targetSecretPurpose(bucketId: string, destination: string): stri
 /** The fields of a version that rules look at. */
 type ReplicatedVersion = Pick<
   VersionHead,
-  'key' | 'tags' | 'replica' | 'isDeleteMarker' | 'accessTier'
+  'key' | 'tags' | 'replica' | 'isDeleteMarker' | 'isByLifecycle' | 'accessTier'
 > & { readonly storageClass?: string; readonly encryption?: Pick<VersionEncryption, 'mode'> };
 
 /** The copies of a version that rules ask for, by destination. */
@@ -116,7 +116,8 @@ export function replicationTargetsOf(
 
 /**
  * Returns the rules that copy a new version. Of the rules that match and have the same destination,
- * only the one with the highest priority counts (R-4). Replicas and archives are not copied (R-7).
+ * only the one with the highest priority counts (R-4). Replicas, archives and the delete markers of
+ * lifecycle are not copied (R-7).
  */
 export function matchingRules(
   bucket: BucketRecord,
@@ -126,7 +127,7 @@ export function matchingRules(
   if (replica !== undefined || isArchived({ storageClass, accessTier })) return [];
   return chosenRules(bucket, version).filter((rule) =>
     version.isDeleteMarker
-      ? copiesMarkers(rule)
+      ? copiesMarkers(rule) && version.isByLifecycle !== true
       : !usesKms(version.encryption?.mode) || rule.copiesKmsObjects === true,
   );
 }

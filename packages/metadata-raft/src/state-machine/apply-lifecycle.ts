@@ -38,7 +38,11 @@ export function applyLifecycle(state: IndexState, args: Args, entry: CommandCont
   } else if (effect.kind === 'delete') {
     state.deleteVersion(at, versionId, args.owner ?? args.bucketId, context);
   } else {
-    state.putMarker(at, { versioning, owner: head.owner }, context);
+    state.putMarker(
+      at,
+      { versioning, owner: head.owner, marker: { isByLifecycle: true } },
+      context,
+    );
   }
   return null;
 }

@@ -140,7 +140,9 @@ export class IndexState {
       versioning,
       owner,
       marker: attributes,
-    }: Pick<IndexCommands['DeleteVersion']['args'], 'versioning' | 'owner' | 'marker'>,
+    }: Pick<IndexCommands['DeleteVersion']['args'], 'versioning' | 'owner'> & {
+      readonly marker?: Pick<VersionHead, 'replica' | 'replication' | 'isByLifecycle'>;
+    },
     context: CommandContext,
   ): string {
     const { identity, origin } = this.makePlace(at, versioning, attributes?.replica, context);

@@ -21,8 +21,13 @@ export const ETAG_KEY_HEADER = 'x-amz-azimuth-etag-key';
 /** The `owner` of a replica that belongs to the owner of the destination bucket (R-15). */
 export const BUCKET_OWNER = 'bucket-owner';
 const DECODED_BYTES_MAX = 64 * 1024;
-/** The states of other copies, a restore and the wrapped key mean nothing in another region. */
-const LOCAL_FIELDS: ReadonlySet<string> = new Set(['replication', 'restore', 'encryption']);
+/** These mean nothing in another region. */
+const LOCAL_FIELDS: ReadonlySet<string> = new Set([
+  'replication',
+  'restore',
+  'encryption',
+  'isByLifecycle',
+]);
 const SENT_FIELDS = [...Object.keys(fieldsExcept(ATTRIBUTE_CHECKS, LOCAL_FIELDS)), 'whole'];
 
 export type ReplicaAttributes = VersionAttributes & { readonly replica: ReplicaOrigin };

@@ -50,6 +50,8 @@ export interface VersionAttributes extends VersionLock, VersionTiering {
    * that changed tags or ACL, the later change stays in both.
    */
   readonly changed?: AttributeChange;
+  /** True for a delete marker that lifecycle made. No other region gets it. */
+  readonly isByLifecycle?: true;
 }
 
 /**
@@ -113,6 +115,7 @@ export const ATTRIBUTE_CHECKS: {
   accessTier: (value) => value === undefined || isName(value),
   accessedMs: (value) => value === undefined || isTime(value),
   restore: (value) => value === undefined,
+  isByLifecycle: (value) => value === undefined,
 };
 
 /** The end of the year 9999 in every time zone. No request can name a later date. */
