@@ -18,6 +18,8 @@ import type { DestinationPlace, RemoteAnswer } from './remote-bucket';
 
 /** Metadata of a copy that names its source, because the copy gets an id of its own. */
 const SOURCE_HEADER = 'x-amz-meta-azimuth-version-id';
+/** The limit of S3 for user metadata. */
+const METADATA_BYTES_MAX = 2_048;
 const PAGE_VERSIONS = 1_000;
 
 /** A version in the other store, and the signal for requests about it. */
@@ -217,8 +219,19 @@ function attributeHeaders(head: VersionHead): Readonly<Record<string, string>> {
       ? {}
       : { 'x-amz-tagging': new URLSearchParams(tags).toString() }),
     ...(storageClass === 'STANDARD' ? {} : { 'x-amz-storage-class': storageClass }),
-    [SOURCE_HEADER]: sourceOf(head),
+    ...(hasRoomForSource(head) && { [SOURCE_HEADER]: sourceOf(head) }),
   };
+}
+
+/**
+ * Some stores count the prefix of each name too. A copy without the name of its source is never
+ * found again, so a change sends the whole version once more.
+ */
+function hasRoomForSource(head: VersionHead): boolean {
+  const texts = Object.entries(head.userMetadata).map(
+    ([name, value]) => `x-amz-meta-${name}${value}`,
+  );
+  return [...texts, SOURCE_HEADER, sourceOf(head)].join('').length <= METADATA_BYTES_MAX;
 }
 
 function lockHeaders(lock: VersionLock, nowMs: number): Readonly<Record<string, string>> {

@@ -77,6 +77,13 @@ describe('copies to another S3 store', () => {
     expect((await two.version(Key)).head.isDeleteMarker).toBe(true);
   });
 
+  it.each([1_950, 2_030, 2_048])('keep %i bytes of user metadata', async (sizeBytes) => {
+    const Metadata = { a: 'x'.repeat(sizeBytes - 1) };
+    await one.s3.send(new PutObjectCommand({ Bucket: BUCKET, Key, Body: 'text', Metadata }));
+    await copy(await one.version(Key));
+    expect((await seen(two)).Metadata).toMatchObject(Metadata);
+  });
+
   it('get new tags, also when they are not the current version', async () => {
     await copy(await put('text'));
     const first = await two.version(Key);
