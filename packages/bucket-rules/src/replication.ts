@@ -47,6 +47,8 @@ export interface ReplicationRule {
   readonly isPrefixOmitted?: true | undefined;
   /** A version must have all these tags. */
   readonly tags: Readonly<Record<string, string>>;
+  /** The `Not` of the filter. */
+  readonly excluded?: ReplicationExclusion | undefined;
   readonly destination: ReplicationDestination;
   /** Null in the first version of the schema. */
   readonly copiesDeleteMarkers: boolean | null;
@@ -56,6 +58,15 @@ export interface ReplicationRule {
   readonly copiesExistingObjects?: boolean | undefined;
   /** True when versions with SSE-KMS and DSSE-KMS are copied too (R-8). */
   readonly copiesKmsObjects?: boolean | undefined;
+}
+
+/** A rule leaves out the versions that have any of these prefixes or tags. */
+export interface ReplicationExclusion {
+  readonly prefixes: readonly string[];
+  /** Several can have the same name. */
+  readonly tags: readonly (readonly [name: string, value: string])[];
+  /** True when the document has them in `Or`. */
+  readonly hasOr: boolean;
 }
 
 export interface ReplicationDestination {
@@ -164,10 +175,12 @@ function selects(
   rule: ReplicationRule,
   { key, tags }: Pick<ReplicatedVersion, 'key' | 'tags'>,
 ): boolean {
-  return (
-    key.startsWith(rule.prefix) &&
-    Object.entries(rule.tags).every(([name, value]) => lookUp(tags, name) === value)
-  );
+  const hasPrefix = (prefix: string): boolean => key.startsWith(prefix);
+  const hasTag = ([name, value]: readonly [string, string]): boolean =>
+    lookUp(tags, name) === value;
+  const { excluded } = rule;
+  if (excluded && (excluded.prefixes.some(hasPrefix) || excluded.tags.some(hasTag))) return false;
+  return hasPrefix(rule.prefix) && Object.entries(rule.tags).every(hasTag);
 }
 
 /**

@@ -1,3 +1,6 @@
+import { matchingRules } from '@azimuth/bucket-rules';
+import type { BucketRecord } from '@azimuth/proto';
+
 import { S3Error } from '../../src/message/s3-error';
 import {
   parseReplicationConfiguration,
@@ -295,5 +298,48 @@ describe('a replication configuration that is refused', () => {
       'InvalidRequest',
       'The number of replication rules must not exceed the allowed limit of 1000 rules.',
     ]);
+  });
+});
+
+describe('R-5: `Not` in a filter (ReplicationRuleNotOperator of the service model)', () => {
+  const OTHER_TAG = TAG.replace('>a<', '>b<');
+  const VERSIONS = [
+    { key: 'a/1', tags: {} },
+    { key: 'a/tmp/2', tags: {} },
+    { key: 'a/3', tags: { team: 'a' } },
+    { key: 'b/4', tags: { team: 'b' } },
+  ];
+
+  it.each([
+    ['<Not><Prefix>a/</Prefix></Not>', ['b/4']],
+    [`<Not>${TAG}</Not>`, ['a/1', 'a/tmp/2', 'b/4']],
+    [`<Not><Or>${TAG}${OTHER_TAG}</Or></Not>`, ['a/1', 'a/tmp/2']],
+    ['<Not><Or><Prefix>a/tmp/</Prefix><Prefix>b/</Prefix></Or></Not>', ['a/1', 'a/3']],
+    [`<And><Prefix>a/</Prefix><Not><Or><Prefix>a/tmp/</Prefix>${TAG}</Or></Not></And>`, ['a/1']],
+  ])('%s is returned as it was put, and selects %j', (filter, keys) => {
+    const parsed = parse(configuration(rule({ filter })));
+    expect(renderReplicationConfiguration(parsed)).toContain(`<Filter>${filter}</Filter>`);
+    const configurations = { replication: JSON.stringify(parsed) };
+    const bucket = { versioning: 'enabled', configurations } as unknown as BucketRecord;
+    const copied = VERSIONS.filter(
+      (version) => matchingRules(bucket, { ...version, isDeleteMarker: false }).length > 0,
+    );
+    expect(copied.map(({ key }) => key)).toEqual(keys);
+  });
+
+  it.each([
+    '<Not></Not>',
+    '<Not><Or></Or></Not>',
+    `<Not><Prefix>a</Prefix>${TAG}</Not>`,
+    `<Not><Not>${TAG}</Not></Not>`,
+    `<Prefix>a</Prefix><Not>${TAG}</Not>`,
+    `<Or>${TAG}</Or>`,
+  ])('%s is malformed', (filter) => {
+    expect(refusal(configuration(rule({ filter })))[0]).toBe('MalformedXML');
+  });
+
+  it('with a tag copies no delete markers', () => {
+    const document = configuration(rule({ filter: `<Not>${TAG}</Not>` }));
+    expect(refusal(document.replace('Disabled', 'Enabled'))[0]).toBe('InvalidRequest');
   });
 });

@@ -60,11 +60,11 @@ export function elements(members: Readonly<Record<string, Member>>): ElementShap
 /** An optional whole number. Its range has errors of its own. */
 export const INTEGER: Member = { shape: text(/^\s*-?\d{1,15}\s*$/) };
 export const ANY_TEXT = text(/^[^]{0,1024}$/);
-const TAG: ElementShape = {
+export const TAG: ElementShape = {
   kind: 'elements',
   members: { Key: required(text(/^[^]{1,128}$/)), Value: required(text(/^[^]{0,256}$/)) },
 };
-const TAGS_MAX = 10;
+export const TAGS_MAX = 10;
 export const CONFIGURATION_ID = required(text(/^[\w.-]{1,64}$/));
 
 /** The filter of a configuration: a prefix, a tag, one of `more`, or several of them in `And`. */

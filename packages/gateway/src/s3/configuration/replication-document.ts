@@ -20,10 +20,12 @@ import type { XmlFragment } from '../../message/xml/xml-writer';
 import { element, optionalElement, textElement, xmlDocument } from '../../message/xml/xml-writer';
 import { nonEmpty } from '../object-headers';
 import type { ElementShape } from './element-shape';
-import { ANY_TEXT, filter, required, requireShape, text } from './element-shape';
+import { ANY_TEXT, filter, required, requireShape, TAG, TAGS_MAX, text } from './element-shape';
 
 const RULES_MAX = 1_000;
 const ID_LENGTH_MAX = 255;
+/** S3 documents no limit. Each write compares its key with all of them. */
+const EXCLUDED_PREFIXES_MAX = 100;
 const PRIORITY_MAX = 2 ** 31 - 1;
 /** The only time that S3 Replication Time Control knows (R-14). */
 const MINUTES = 15;
@@ -43,11 +45,20 @@ const DESTINATION = elements({
   Metrics: { shape: elements({ Status: required(SWITCH), EventThreshold: { shape: TIME } }) },
 });
 
+const OR = elements({
+  Prefix: { shape: ANY_TEXT, countMax: EXCLUDED_PREFIXES_MAX },
+  Tag: { shape: TAG, countMax: TAGS_MAX },
+});
+const NOT: ElementShape = {
+  kind: 'choice',
+  members: { Prefix: { shape: ANY_TEXT }, Tag: { shape: TAG }, Or: { shape: OR } },
+};
+
 const RULE = elements({
   ID: { shape: text(/^/) },
   Priority: { shape: text(/^-?\d{1,10}$/) },
   Prefix: { shape: ANY_TEXT },
-  Filter: filter({}),
+  Filter: filter({ Not: { shape: NOT } }),
   Status: required(SWITCH),
   SourceSelectionCriteria: {
     shape: elements({
@@ -121,8 +132,8 @@ function parseRule(rule: XmlElement, version: 1 | 2, makeId: () => string): Repl
   if (copiesReplicaModifications !== undefined && version === 1) {
     requireSchema('ReplicaModifications', true, version);
   }
-  const { prefix, tags } = parseFilter(version === 1 ? rule : child(rule, 'Filter'));
-  if (copiesDeleteMarkers === true && Object.keys(tags).length > 0) {
+  const { prefix, tags, excluded } = parseFilter(version === 1 ? rule : child(rule, 'Filter'));
+  if (copiesDeleteMarkers === true && hasTags({ tags, excluded })) {
     throw invalidRequest(
       'Delete marker replication is not supported if any Tag filter is specified. Please refer to ' +
         'S3 Developer Guide for more information.',
@@ -135,6 +146,7 @@ function parseRule(rule: XmlElement, version: 1 | 2, makeId: () => string): Repl
     prefix: prefix ?? '',
     isPrefixOmitted: prefix === null ? true : undefined,
     tags,
+    excluded,
     destination: parseDestination(child(rule, 'Destination'), copiesKmsObjects),
     copiesDeleteMarkers,
     copiesReplicaModifications,
@@ -157,6 +169,7 @@ function requireSchema(name: string, isStated: boolean, version: 1 | 2): void {
 function parseFilter(parent: XmlElement): {
   readonly prefix: string | null;
   readonly tags: ReplicationRule['tags'];
+  readonly excluded: ReplicationRule['excluded'];
 } {
   const and = child(parent, 'And');
   // `And` is for two or more conditions.
@@ -169,7 +182,26 @@ function parseFilter(parent: XmlElement): {
   return {
     prefix: childText(conditions, 'Prefix'),
     tags: tags.length === 0 ? NO_TAGS : parseTagSet(set, OBJECT_TAG_LIMIT),
+    excluded: parseNot(child(conditions, 'Not')),
   };
+}
+
+function parseNot(not: XmlElement): ReplicationRule['excluded'] {
+  if (not === ABSENT) return undefined;
+  const or = child(not, 'Or');
+  const { children } = or === ABSENT ? not : or;
+  if (children.length === 0) throw malformedXml();
+  const parseTag = (tag: XmlElement): [string, string][] =>
+    Object.entries(parseTagSet({ name: 'TagSet', text: '', children: [tag] }, OBJECT_TAG_LIMIT));
+  return {
+    prefixes: children.filter(({ name }) => name === 'Prefix').map((prefix) => prefix.text),
+    tags: children.filter(({ name }) => name === 'Tag').flatMap(parseTag),
+    hasOr: or !== ABSENT,
+  };
+}
+
+function hasTags({ tags, excluded }: Pick<ReplicationRule, 'tags' | 'excluded'>): boolean {
+  return Object.keys(tags).length > 0 || (excluded?.tags.length ?? 0) > 0;
 }
 
 /** Returns null when the rule has no id. */
@@ -342,7 +374,7 @@ function renderRule(rule: ReplicationRule): XmlFragment {
   return element('Rule', [
     textElement('ID', id),
     optionalElement('Priority', priority),
-    priority === null ? prefix : element('Filter', [renderFilter(prefix, rule.tags)]),
+    priority === null ? prefix : element('Filter', [renderFilter(prefix, rule)]),
     textElement('Status', statusOf(isEnabled)),
     criteria.every((each) => each === null) ? null : element('SourceSelectionCriteria', criteria),
     renderSwitch('ExistingObjectReplication', rule.copiesExistingObjects),
@@ -353,10 +385,21 @@ function renderRule(rule: ReplicationRule): XmlFragment {
 
 function renderFilter(
   prefix: XmlFragment | null,
-  tags: ReplicationRule['tags'],
+  { tags, excluded }: ReplicationRule,
 ): XmlFragment | null {
-  const conditions = [prefix, ...tagElements(tags)].filter((each) => each !== null);
+  const conditions = [prefix, ...tagElements(tags), renderNot(excluded)].filter(
+    (each) => each !== null,
+  );
   return conditions.length > 1 ? element('And', conditions) : (conditions[0] ?? null);
+}
+
+function renderNot(excluded: ReplicationRule['excluded']): XmlFragment | null {
+  if (excluded === undefined) return null;
+  const conditions = [
+    ...excluded.prefixes.map((prefix) => textElement('Prefix', prefix)),
+    ...excluded.tags.flatMap((tag) => tagElements(Object.fromEntries([tag]))),
+  ];
+  return element('Not', excluded.hasOr ? [element('Or', conditions)] : conditions);
 }
 
 function renderDestination(destination: ReplicationDestination): XmlFragment {
