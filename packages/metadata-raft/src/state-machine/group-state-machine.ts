@@ -30,9 +30,10 @@ const NO_PAGE = new Uint8Array(0);
  * 10: conditions of a bucket's configurations and versioning; 11: landmarks, and places of versions
  * from earlier releases; 12: recovery points, Object Lock, lifecycle and restores;
  * 13: encryption, documents, quotas and details of events; 14: shares of accounts, sealed
- * secrets, locked keys, epochs, and no times across buckets; 15: landmarks in a skip list.
+ * secrets, locked keys, epochs, and no times across buckets; 15: landmarks in a skip list;
+ * 16: lifecycle waits for failed copies, and marks its delete markers.
  */
-export const APPLY_VERSION = 15;
+export const APPLY_VERSION = 16;
 /** Marks a digest chain whose entries were applied by more than one version. */
 const MIXED_VERSIONS = 0;
 /**
