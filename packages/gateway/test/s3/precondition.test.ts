@@ -1,3 +1,4 @@
+import { checkHeaders } from '../../src/message/known-headers';
 import type { S3ErrorCode } from '../../src/message/s3-error';
 import {
   evaluateReadConditions,
@@ -128,7 +129,7 @@ describe('conditions of writes', () => {
 
   it('C-5: conditions on dates are refused by name', () => {
     const headers = new Map([['if-modified-since', SAME_SECOND]]);
-    expect(() => parseWritePrecondition(headers)).toThrow(
+    expect(() => checkHeaders('PutObject', headers)).toThrow(
       refusal('NotImplemented', { detail: { Header: 'if-modified-since' } }),
     );
   });
