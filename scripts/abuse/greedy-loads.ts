@@ -23,19 +23,18 @@ const entries = keys.map((key) => `<Object><Key>no-${key}</Key></Object>`).join(
 const deletion = documentCall('POST', '/hostile', 'delete', `<Delete>${entries}</Delete>`);
 const small = Buffer.alloc(16 * 1024);
 const large = Buffer.alloc(16 * MIB);
+const listing: S3Call = { method: 'GET', path: '/hostile', query: 'prefix=listed' };
+const upload: S3Call = { method: 'PUT', path: `${LARGE}-again`, body: large };
+const download: S3Call = { method: 'GET', path: LARGE };
+
+function smallPut(round: number): S3Call {
+  return { method: 'PUT', path: `/hostile/small/${String(round % 1_000)}`, body: small };
+}
 
 export const GREEDY_LOADS: readonly Attack[] = [
-  greedy('greedy-puts', (round) => ({
-    method: 'PUT',
-    path: `/hostile/small/${String(round % 1_000)}`,
-    body: small,
-  })),
+  greedy('greedy-puts', smallPut),
   {
-    ...greedy('greedy-listings', () => ({
-      method: 'GET',
-      path: '/hostile',
-      query: 'prefix=listed',
-    })),
+    ...greedy('greedy-listings', () => listing),
     prepare: ({ hostile }) =>
       sendAll(
         hostile,
@@ -58,8 +57,15 @@ export const GREEDY_LOADS: readonly Attack[] = [
     },
     'iam',
   ),
-  greedy('greedy-uploads', () => ({ method: 'PUT', path: `${LARGE}-again`, body: large })),
-  { ...greedy('greedy-downloads', () => ({ method: 'GET', path: LARGE })), prepare: putLarge },
+  greedy('greedy-uploads', () => upload),
+  { ...greedy('greedy-downloads', () => download), prepare: putLarge },
+  {
+    ...greedy(
+      'greedy-mix',
+      (round) => [deletion, download, upload, listing][round % 5] ?? smallPut(round),
+    ),
+    prepare: putLarge,
+  },
   {
     name: 'stalled-uploads',
     start(scene, onSent) {

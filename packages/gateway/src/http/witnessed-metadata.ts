@@ -48,17 +48,26 @@ export function attributedMetadata(
   };
 }
 
-/** Returns a client whose queries count for `sender` where the metadata nodes are shared. */
-export function meteredMetadata(metadata: MetadataClient, sender: () => string): MetadataClient {
+/**
+ * Returns a client whose queries count for `sender` where the metadata nodes are shared. Each call
+ * to an index group first waits for `turn`, unless that returns undefined.
+ */
+export function meteredMetadata(
+  metadata: MetadataClient,
+  sender: () => string,
+  turn: () => Promise<void> | undefined,
+): MetadataClient {
+  const inTurn = <T>(call: () => Promise<T>): Promise<T> => turn()?.then(call) ?? call();
   return Object.assign(delegating(metadata), {
-    index: (group, name, args, options) => metadata.index(group, name, args, options),
+    index: (group, name, args, options) => inTurn(() => metadata.index(group, name, args, options)),
     queryIndex: (group, name, args, options) =>
-      metadata.queryIndex(group, name, args, { sender: sender(), ...options }),
+      inTurn(() => metadata.queryIndex(group, name, args, { sender: sender(), ...options })),
   } satisfies Partial<MetadataClient>);
 }
 
-function delegating(metadata: MetadataClient): Omit<MetadataClient, 'index'> {
+function delegating(metadata: MetadataClient): MetadataClient {
   return {
+    index: (group, name, args, options) => metadata.index(group, name, args, options),
     queryIndex: (group, name, args, options) => metadata.queryIndex(group, name, args, options),
     root: (name, args, options) => metadata.root(name, args, options),
     queryRoot: (name, args, options) => metadata.queryRoot(name, args, options),

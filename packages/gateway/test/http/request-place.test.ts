@@ -83,3 +83,24 @@ it.each([
   await new Promise(setImmediate);
   expect(working).toBe(expected);
 });
+
+it.each([
+  ['a contended', 8],
+  ['an idle', 20],
+])('%s gateway begins %d metadata calls of one sender in a round', async (state, expected) => {
+  const places = new RequestPlaces({
+    requestsInFlightMax: 100,
+    rateLimits: {} as never,
+    congestion: { isContended: () => state === 'a contended' } as never,
+    clock: new ManualClock(),
+  });
+  let calls = 0;
+  const index = () => Promise.resolve((calls += 1));
+  const place = new RequestPlace(places, new AbortController().signal);
+  const { metadata } = place.meter({ metadata: { index } } as never);
+  const firstRound = new Promise((resolve) => setImmediate(() => resolve(calls)));
+  const sent = Array.from({ length: 20 }, () => metadata.index('g', 'DeleteVersion', {} as never));
+  expect(await firstRound).toBe(expected);
+  await Promise.all(sent);
+  expect(calls).toBe(20);
+});

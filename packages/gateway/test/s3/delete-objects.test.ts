@@ -1,17 +1,19 @@
 import { createHash } from 'node:crypto';
 
+import { StoreError } from '@azimuth/common';
+
 import { digestBytes } from '../../src/s3/checksums/digest-bytes';
 import { documentOf, Harness, text, texts } from './harness';
-import type { Reply } from './harness';
+import type { Call, Reply } from './harness';
 
 function deleteBody(keys: readonly string[], more = ''): string {
   const objects = keys.map((key) => `<Object><Key>${key}</Key></Object>`).join('');
   return `<Delete xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${objects}${more}</Delete>`;
 }
 
-function send(harness: Harness, body: string): Promise<Reply> {
+function send(harness: Harness, body: string, call: Call = {}): Promise<Reply> {
   const md5 = createHash('md5').update(body).digest('base64');
-  return harness.send('DeleteObjects', { body, headers: { 'content-md5': md5 } });
+  return harness.send('DeleteObjects', { body, headers: { 'content-md5': md5 }, ...call });
 }
 
 async function ready(...keys: string[]): Promise<Harness> {
@@ -30,6 +32,21 @@ describe('DeleteObjects', () => {
     expect(texts(document, 'Deleted', 'DeleteMarker')).toEqual([]);
     expect(await harness.get('a')).toMatchObject({ code: 'NoSuchKey' });
     expect(await harness.get('c')).toMatchObject({ status: 200 });
+  });
+
+  it('stops when its client has left, and does not report success', async () => {
+    const harness = await ready();
+    const client = new AbortController();
+    let calls = 0;
+    harness.metadata.index = () => {
+      calls += 1;
+      client.abort();
+      return Promise.reject(new StoreError('CANCELLED'));
+    };
+    const keys = Array.from({ length: 1_000 }, (_, index) => String(index));
+    const reply = await send(harness, deleteBody(keys), { signal: client.signal });
+    expect(reply.status).not.toBe(200);
+    expect(calls).toBeLessThan(100);
   });
 
   it('V-18: quiet says only what failed', async () => {

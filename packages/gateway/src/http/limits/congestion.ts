@@ -28,6 +28,11 @@ export class Congestion {
     const nowMs = this.#clock.monotonicMs();
     if (sender !== (this.#lastSender ?? sender)) this.#changedMs = nowMs;
     this.#lastSender = sender;
+    return this.isContended(nowMs);
+  }
+
+  /** True when the thread is busy, and more than one sender is active. */
+  isContended(nowMs = this.#clock.monotonicMs()): boolean {
     return this.isBusy(nowMs) && nowMs - this.#changedMs < ACTIVE_MS;
   }
 

@@ -64,8 +64,8 @@ export class RequestPlaces {
    * The rest of a refused body counts too.
    */
   readonly #awaitedBodies: WaitingRoom;
-  /** At most two entries for each account. */
-  readonly #chunkTurns = new Map<string, Turns>();
+  /** At most four entries for each account. */
+  readonly #steps = new Map<string, Turns>();
 
   constructor(options: RequestPlacesOptions) {
     this.options = options;
@@ -83,11 +83,12 @@ export class RequestPlaces {
     });
   }
 
-  /** Lets other senders run between the chunks of all transfers of this one. */
-  chunkTurnsOf(sender: string): Turns {
-    const turns = this.#chunkTurns.get(sender) ?? new Turns();
-    this.#chunkTurns.set(sender, turns);
-    return turns;
+  /** Lets other senders run between the chunks, or the metadata calls, of all requests of one. */
+  takeStep(kind: 'chunk' | 'call', sender: string): Promise<void> {
+    const name = `${kind} ${sender}`;
+    const turns = this.#steps.get(name) ?? new Turns();
+    this.#steps.set(name, turns);
+    return turns.take();
   }
 
   /** Returns an authorizer that takes slices of the thread, because a policy may be slow. */
@@ -218,7 +219,12 @@ export class RequestPlace {
       this.#isCopy = true;
       this.useBucket(bucket);
     };
-    const metadata = meteredMetadata(context.metadata, () => this.sender);
+    // One request may make a thousand calls, and so outlast its turn.
+    const turn = (): Promise<void> | undefined =>
+      this.#places.options.congestion.isContended()
+        ? this.#places.takeStep('call', this.sender)
+        : undefined;
+    const metadata = meteredMetadata(context.metadata, () => this.sender, turn);
     return { ...context, dataPath: metered, metadata, onCopySource };
   }
 
@@ -226,7 +232,7 @@ export class RequestPlace {
     const { rateLimits, congestion } = this.#places.options;
     const wait = async (chunk: Uint8Array, isCongested: boolean): Promise<void> => {
       await rateLimits.transfer(chunk.length, this.#charges, this.#signal);
-      if (isCongested) await this.#places.chunkTurnsOf(this.sender).take();
+      if (isCongested) await this.#places.takeStep('chunk', this.sender);
       await sink(chunk);
     };
     return (chunk) => {

@@ -1,6 +1,6 @@
 import type { VersionDecision } from '@azimuth/access';
 import { objectLockOf } from '@azimuth/bucket-rules';
-import { FairSemaphore, mapLimited } from '@azimuth/common';
+import { FairSemaphore } from '@azimuth/common';
 import {
   asksForBypass,
   checkKeyLength,
@@ -36,7 +36,7 @@ import { deleteVersion, refuseIdleBypass } from './deleted-version';
 /** Large enough for 1000 keys of 1 KiB with their markup. */
 const DOCUMENT_BYTES_MAX = 2 * 1024 ** 2;
 const KEYS_MAX = 1000;
-const DELETES_IN_FLIGHT_MAX = 64;
+const BATCH_KEYS = 64;
 
 interface Entry {
   readonly key: string;
@@ -51,7 +51,7 @@ interface Entry {
  * account waits behind them in the log. The places of the requests bound the queue.
  */
 export function bulkDeleteSlots(): FairSemaphore {
-  return new FairSemaphore({ permits: 8 * DELETES_IN_FLIGHT_MAX });
+  return new FairSemaphore({ permits: 8 * BATCH_KEYS });
 }
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteObjects.html */
@@ -73,10 +73,21 @@ export const deleteObjects: Operation = {
     if (deletesKeys || !isQuiet) refuseIdleBypass(request.headers, bucket);
     if (deletesKeys) await refuseMarkersOverQuota(bucket, context);
 
-    const results = await mapLimited(entries, DELETES_IN_FLIGHT_MAX, async (entry) => {
-      const release = await context.bulkDeletes.acquire(request.principal.canonicalId);
-      return deleteEntry(entry, { bucket, isQuiet, request }, context).finally(release);
-    });
+    const { principal, signal } = request;
+    const results: (XmlFragment | null)[] = [];
+    for (let at = 0; at < entries.length; at += BATCH_KEYS) {
+      const batch = entries.slice(at, at + BATCH_KEYS);
+      // This also ends the request of a client that has left.
+      const release = await context.bulkDeletes.acquire(
+        principal.canonicalId,
+        batch.length,
+        signal,
+      );
+      const deletions = batch.map((each) =>
+        deleteEntry(each, { bucket, isQuiet, request }, context),
+      );
+      results.push(...(await Promise.all(deletions).finally(release)));
+    }
     return {
       status: 200,
       body: { kind: 'xml', document: xmlDocument('DeleteResult', results) },
