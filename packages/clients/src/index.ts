@@ -1,5 +1,10 @@
 export type { ClusterView, IdentitySnapshot } from './view/cluster-view';
-export { CUT_OFF_AGE_MS, requireRecentView, WATCH_AGE_MAX_MS } from './view/cluster-view';
+export {
+  awaitedView,
+  CUT_OFF_AGE_MS,
+  requireRecentView,
+  WATCH_AGE_MAX_MS,
+} from './view/cluster-view';
 export { indexGroupOfBlob, isUnreferenced, resolveBlobs } from './buckets/blob-references';
 export type { Resolution } from './buckets/blob-references';
 export { EventConsumer, EventCursor, listEventConsumers } from './buckets/event-consumer';
@@ -45,7 +50,7 @@ export { LocalNodes } from './metadata/local-nodes';
 export type { LocalAccess, LocalShards, Staleness } from './metadata/local-nodes';
 export { HISTORY_FILE_NAME, HistoryFile } from './metadata/history-file';
 export { NO_HISTORY, SeenHistory } from './metadata/seen-history';
-export { ownProcess, tlsOfNode } from './node-host';
+export { ownProcess } from './node-host';
 export type { NodeEndpoints, NodeHost } from './node-host';
 export { Documents } from './view/documents';
 export type { DocumentAccess } from './view/documents';
@@ -53,3 +58,5 @@ export { readUsage, recountUsage, startMeters } from './buckets/bucket-usage';
 export { indexGroupsOf } from './view/index-groups';
 export { readEventLogs } from './buckets/read-event-logs';
 export { scanVersions } from './buckets/scan-versions';
+export { connectCluster, connectMetadata, runNode } from './run-node';
+export type { NodeRuntime } from './run-node';

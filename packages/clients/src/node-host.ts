@@ -1,7 +1,7 @@
-import { collectProcessMetrics, startAdminServer, StoreError } from '@azimuth/common';
-import type { AdminEndpoints } from '@azimuth/common';
+import { collectProcessMetrics, listenHostOf, startAdminServer, StoreError } from '@azimuth/common';
+import type { AdminEndpoints, NodeConfig } from '@azimuth/common';
 import { loadTlsMaterial } from '@azimuth/rpc';
-import type { AddressMap, TlsMaterial } from '@azimuth/rpc';
+import type { TlsMaterial } from '@azimuth/rpc';
 import type { Registry } from 'prom-client';
 
 import { LocalNodes } from './metadata/local-nodes';
@@ -19,7 +19,7 @@ export interface NodeHost {
   /** Publishes the metrics and the health of the node until `close`. */
   serveAdmin(
     endpoints: NodeEndpoints,
-    listen: { readonly host: string; readonly port: number },
+    config: Pick<NodeConfig, 'host' | 'listenHost' | 'adminPort'>,
   ): Promise<{ readonly port: number; close(): Promise<void> }>;
 }
 
@@ -27,16 +27,16 @@ export interface NodeHost {
 export function ownProcess(): NodeHost {
   return {
     local: new LocalNodes(),
-    serveAdmin(endpoints, listen) {
+    serveAdmin(endpoints, config) {
       collectProcessMetrics(endpoints.registry);
-      return startAdminServer(endpoints, listen);
+      return startAdminServer(endpoints, { host: listenHostOf(config), port: config.adminPort });
     },
   };
 }
 
 /** @throws StoreError INVALID_ARGUMENT, UNAUTHENTICATED: no node starts without an identity */
 export function tlsOfNode(
-  config: { readonly tlsDirectory?: string | undefined; readonly addressMap: AddressMap },
+  config: Pick<NodeConfig, 'tlsDirectory' | 'addressMap'>,
   { tls }: NodeHost,
 ): TlsMaterial {
   const { tlsDirectory, addressMap } = config;

@@ -57,7 +57,7 @@ export {
   NODE_CONFIG_SHAPE,
   portSchema,
 } from './node-config';
-export type { BulkMode, MetadataPeer, Service } from './node-config';
+export type { BulkMode, MetadataPeer, NodeConfig, Service } from './node-config';
 export {
   ACCESS_KEY_LENGTH_MIN,
   requireStrongCredentials,
@@ -66,9 +66,12 @@ export {
 export { syncLevel } from './files/sync-level';
 export { Tally } from './limits/tally';
 export { claimUncaught, containUncaught, throwUncaught } from './process/uncaught';
-export { UnsettledStarts } from './process/unsettled-starts';
+export { CrashLoopDetector } from './process/crash-loop-detector';
 export { findFreePorts, isPortFree } from './process/free-ports';
 export { syncDirectory, writeDurably } from './files/durable-file';
 export { withTimeout } from './with-timeout';
 export { formatUuid } from './uuid';
 export { makeSetAside, SET_ASIDE } from './files/set-aside';
+export { startService } from './process/start-service';
+export type { OnClose } from './process/start-service';
+export { listenOn, portOf } from './process/listen';

@@ -60,6 +60,8 @@ export const NODE_CONFIG_SHAPE = {
   faultsFile: z.string().min(1).optional(),
 };
 
+export type NodeConfig = Readonly<z.infer<z.ZodObject<typeof NODE_CONFIG_SHAPE>>>;
+
 export { port as portSchema };
 
 /** The address that a node listens on. */

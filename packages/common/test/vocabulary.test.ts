@@ -69,9 +69,7 @@ describe('startAdminServer', () => {
     const server = await startAdminServer(
       {
         registry: new Registry(),
-        isLive: () => true,
-        isReady: () => isReady,
-        waitsFor: 'a leader',
+        whyNotReady: () => (isReady ? null : 'a leader'),
       },
       { host: '127.0.0.1', port: 0 },
     );

@@ -1,6 +1,6 @@
-import { Lease, ownProcess, WATCH_AGE_MAX_MS } from '@azimuth/clients';
+import { awaitedView, Lease, ownProcess } from '@azimuth/clients';
 import type { ClusterView, MetadataClient, StorageClient } from '@azimuth/clients';
-import { FairSemaphore, listenHostOf, Pace } from '@azimuth/common';
+import { FairSemaphore, Pace } from '@azimuth/common';
 import type { Clock, Logger, Random, Service } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
 import { awaitedRootKey, ObjectKeys, watchRootKey } from '@azimuth/encryption';
@@ -81,15 +81,8 @@ export async function startCurator(
   const work = new LeasedWork(shared);
   const { rootKey } = shared.keys.kms.keyring;
   const admin = await nodeHost.serveAdmin(
-    {
-      registry,
-      isLive: () => true,
-      isReady: () => view.ageMs() <= WATCH_AGE_MAX_MS && awaitedRootKey(rootKey) === null,
-      get waitsFor() {
-        return awaitedRootKey(rootKey) ?? 'the cluster map, which the leader of root has';
-      },
-    },
-    { host: listenHostOf(config), port: config.adminPort },
+    { registry, whyNotReady: () => awaitedRootKey(rootKey) ?? awaitedView(view) },
+    config,
   );
   const keeping = lease.keep((isHeld) => {
     metrics.isLeader.set(isHeld ? 1 : 0);

@@ -3,7 +3,13 @@ import { createHash } from 'node:crypto';
 import { parseIpRange } from '@azimuth/access';
 import { ACCOUNT_QUOTAS, ACCOUNT_RATE_LIMITS } from '@azimuth/bucket-rules';
 import { Documents, ownProcess, WATCH_AGE_MAX_MS } from '@azimuth/clients';
-import type { ClusterView, LeaderWatch, MetadataClient, NodeHost } from '@azimuth/clients';
+import type {
+  ClusterView,
+  LeaderWatch,
+  MetadataClient,
+  NodeEndpoints,
+  NodeHost,
+} from '@azimuth/clients';
 import { listenHostOf } from '@azimuth/common';
 import type { Clock, Logger, Random, Service } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
@@ -113,7 +119,7 @@ export async function startGateway(
     stopEnding = keepEndingStuckRequests(pipeline, parts.clock);
     servers = [server, tlsServer, websiteServer].filter((each) => each !== null);
     const isServing = (): boolean => !server.isDraining && !pipeline.isCutOff;
-    admin = await serveAdmin(config, parts, nodeHost, isServing, identity);
+    admin = await nodeHost.serveAdmin(endpointsOf(parts, isServing, identity), config);
     const ports = {
       httpPort: server.port,
       httpsPort: tlsServer?.port ?? null,
@@ -144,32 +150,20 @@ export async function startGateway(
   }
 }
 
-function serveAdmin(
-  config: GatewayConfig,
+function endpointsOf(
   { registry, view }: GatewayParts,
-  nodeHost: NodeHost,
   isServing: () => boolean,
   { keys, isStarting }: GatewayIdentity,
-): Promise<AdminServer> {
-  const { rootKey } = keys.kms.keyring;
-  const isReady = (): boolean => isServing() && !isStarting() && awaitedRootKey(rootKey) === null;
-  return nodeHost.serveAdmin(
-    {
-      registry,
-      isLive: () => true,
-      isReady,
-      get waitsFor() {
-        const next = isServing()
-          ? 'the identities file to be applied'
-          : 'a leader of the metadata that it can reach';
-        return awaitedRootKey(rootKey) ?? next;
-      },
-      conditions: {
-        '/active': () => (isReady() && takesWrites(view) ? null : 'this region to become active'),
-      },
-    },
-    { host: listenHostOf(config), port: config.adminPort },
-  );
+): NodeEndpoints {
+  const whyNotReady = (): string | null => {
+    const rootKey = awaitedRootKey(keys.kms.keyring.rootKey);
+    if (rootKey !== null) return rootKey;
+    if (!isServing()) return 'a leader of the metadata that it can reach';
+    return isStarting() ? 'the identities file to be applied' : null;
+  };
+  const whyNotActive = (): string | null =>
+    whyNotReady() === null && takesWrites(view) ? null : 'this region to become active';
+  return { registry, whyNotReady, conditions: { '/active': whyNotActive } };
 }
 
 /** True while the region takes the writes of clients, as far as this gateway knows. */

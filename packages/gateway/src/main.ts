@@ -1,23 +1,6 @@
-import {
-  createClusterView,
-  createMetadataClient,
-  createStorageClient,
-  ownProcess,
-  tlsOfNode,
-  watchLeaders,
-} from '@azimuth/clients';
-import type { ClusterView, LeaderWatch, NodeHost } from '@azimuth/clients';
-import {
-  claimUncaught,
-  createLogger,
-  openFaults,
-  parseConfig,
-  requireStrongCredentials,
-  steppedClock,
-  StoreError,
-  systemClock,
-  systemRandom,
-} from '@azimuth/common';
+import { connectCluster, ownProcess, runNode, watchLeaders } from '@azimuth/clients';
+import type { ClusterView, LeaderWatch, NodeRuntime } from '@azimuth/clients';
+import { claimUncaught, parseConfig, requireStrongCredentials, StoreError } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
 import type { ErasureDataPath } from '@azimuth/data-path';
@@ -34,12 +17,6 @@ import { ErrorBoundary } from './http/error-boundary';
 
 /** Packages that no other role runs. */
 const OWN_PACKAGES = ['gateway', 'notifications'];
-
-/** The parts of a gateway that are not its servers, and the function that closes them all. */
-interface Connections {
-  readonly parts: GatewayParts;
-  close(): Promise<void>;
-}
 
 /**
  * Runs a gateway until `close`.
@@ -58,89 +35,36 @@ export async function runGateway(
       hint: 'see docs/operations/encryption.md',
     });
   }
-  const connections = openConnections(config, nodeHost);
-  let closing: Promise<void> | null = null;
-  try {
-    const gateway = await startGateway(config, connections.parts, nodeHost);
-    return {
-      httpPort: gateway.httpPort,
-      httpsPort: gateway.httpsPort,
-      websitePort: gateway.websitePort,
-      adminPort: gateway.adminPort,
-      reload: () => gateway.reload(),
-      close() {
-        closing ??= gateway.close().then(() => connections.close());
-        return closing;
-      },
-    };
-  } catch (error) {
-    await connections.close();
-    throw error;
-  }
+  return runNode('gateway', config, nodeHost, async (_, runtime) => {
+    const gateway = await startGateway(config, openParts(config, runtime), nodeHost);
+    runtime.onClose(() => gateway.close());
+    return gateway;
+  });
 }
 
-function openConnections(config: GatewayConfig, nodeHost: NodeHost): Connections {
-  const { clusterId, nodeId, zone, bulkMode, metadataPeers } = config;
-  const random = systemRandom;
-  const logger = createLogger(config.logLevel, { role: 'gateway', nodeId, zone });
-  const faults = openFaults(config, { clock: systemClock, logger });
-  const registry = new Registry();
+/** Opens the parts of a gateway that are not its servers. They close with the node. */
+function openParts(config: GatewayConfig, runtime: NodeRuntime): GatewayParts {
+  const { logger, registry, onClose } = runtime;
   const boundary = new ErrorBoundary(logger, registry);
-  const clock = boundary.guardTimers(steppedClock(systemClock, faults));
-  const tls = tlsOfNode(config, nodeHost);
-  const local = nodeHost.local.accessFor('gateway', config);
-  const metadata = createMetadataClient({
-    peers: metadataPeers,
-    tls,
-    local,
-    clusterId,
-    clock,
-    random,
-    logger,
-  });
-  const view = createClusterView({ metadata, withIdentities: true, clock, random, logger });
-  const leaders = watchLeaders({ metadata, clock, logger });
-  const storage = createStorageClient({ tls, local, clusterId, bulkMode, clock, logger });
-  const damage = new DamageReporter({ metadata, view, clock, logger });
+  onClose(claimUncaught(OWN_PACKAGES, (error) => boundary.report('uncaught', error)));
+  const clock = boundary.guardTimers(runtime.clock);
+  const clients = connectCluster(config, { ...runtime, clock }, { withIdentities: true });
+  const leaders = watchLeaders(clients);
+  onClose(() => leaders.close());
+  const damage = new DamageReporter(clients);
+  onClose(() => damage.close());
   const slowReaders = new SlowReaders(clock);
   const dataPath = createDataPath({
-    view,
-    storage,
+    ...clients,
     codec: createCodec({ arenaBytes: config.bodyMemoryBytes }),
-    clock,
-    random,
-    logger,
-    zone,
+    zone: config.zone,
     onShardDamaged: (blob, shardIndex) => damage.report(blob, shardIndex),
     onReadPressure: (sender) => slowReaders.cutSlowest(sender),
   });
-  registerGauges(registry, dataPath, { view, leaders });
-  const endClaim = claimUncaught(OWN_PACKAGES, (error) => boundary.report('uncaught', error));
-  return {
-    parts: {
-      metadata,
-      view,
-      leaders,
-      dataPath,
-      slowReaders,
-      clock,
-      random,
-      logger,
-      registry,
-      boundary,
-    },
-    async close() {
-      // Discards in flight still need the storage nodes.
-      await dataPath.idle();
-      damage.close();
-      leaders.close();
-      view.close();
-      await storage.close();
-      await metadata.close();
-      faults?.close();
-      endClaim();
-    },
-  };
+  // Discards in flight still need the storage nodes.
+  onClose(() => dataPath.idle());
+  registerGauges(registry, dataPath, { view: clients.view, leaders });
+  return { ...clients, leaders, dataPath, slowReaders, boundary };
 }
 
 function registerGauges(

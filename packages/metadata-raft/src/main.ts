@@ -1,10 +1,9 @@
-import { ownProcess, tlsOfNode } from '@azimuth/clients';
+import { ownProcess, runNode } from '@azimuth/clients';
+import type { NodeRuntime } from '@azimuth/clients';
 import {
-  createLogger,
   hasCode,
   listenHostOf,
   NODE_CONFIG_SHAPE,
-  openFaults,
   parseConfig,
   portSchema,
   steppedClock,
@@ -24,6 +23,8 @@ import { createMetadataMetrics } from './server/metadata-metrics';
 import { MetadataNode } from './server/metadata-node';
 import type { MetadataNodeOptions } from './server/metadata-node';
 import { APPLY_VERSION } from './state-machine/group-state-machine';
+
+const WAITS_FOR_LEADERS = 'a leader of every Raft group, which takes most of the metadata nodes';
 
 const profileSchema = z.object({ k: z.number().int().min(1), m: z.number().int().min(0) });
 
@@ -92,9 +93,11 @@ export async function runMetadata(
   sources: ConfigSources,
   nodeHost = ownProcess(),
 ): Promise<Service> {
-  const config = parseConfig(metadataConfigSchema, sources);
-  const { nodeId, zone, adminPort } = config;
-  const logger = createLogger(config.logLevel, { role: 'metadata', nodeId, zone });
+  return runNode('metadata', parseConfig(metadataConfigSchema, sources), nodeHost, startMetadata);
+}
+
+async function startMetadata(config: MetadataConfig, runtime: NodeRuntime): Promise<object> {
+  const { nodeHost, tls, local, faults, logger, onClose } = runtime;
   let node: MetadataNode | null = null;
   let isClosing = false;
 
@@ -109,7 +112,6 @@ export async function runMetadata(
       void restart();
     });
   };
-  const faults = openFaults(config, { clock: systemClock, logger });
   const reserve = await VolumeReserve.open({
     volume: openFileVolume(config.dataDirectory, faults),
     reserveBytes: config.reserveBytes,
@@ -117,8 +119,7 @@ export async function runMetadata(
     clock: systemClock,
     logger,
   });
-  const local = nodeHost.local.accessFor('metadata', config);
-  const tls = tlsOfNode(config, nodeHost);
+  onClose(() => reserve.close());
   const options = nodeOptions(config, { logger, local, tls, onFatal, faults, reserve });
   const restart = async (): Promise<void> => {
     try {
@@ -135,27 +136,25 @@ export async function runMetadata(
   };
 
   node = await MetadataNode.start(options);
+  onClose(async () => {
+    await node?.close();
+    node = null;
+  });
   const admin = await nodeHost.serveAdmin(
     {
       registry: createMetadataMetrics(() => node),
       isLive: () => node?.isRunning ?? true,
-      isReady: () => node?.isReady ?? false,
-      waitsFor: 'a leader of every Raft group, which takes most of the metadata nodes',
+      whyNotReady: () => (node?.isReady === true ? null : WAITS_FOR_LEADERS),
       documents: { '/status': () => node?.service.status() ?? null },
     },
-    { host: listenHostOf(config), port: adminPort },
+    config,
   );
+  onClose(() => {
+    isClosing = true;
+    return admin.close();
+  });
   logger.info({ rpcPort: node.rpcPort, adminPort: admin.port }, 'metadata node is running');
-  return {
-    close: async () => {
-      isClosing = true;
-      await admin.close();
-      await node?.close();
-      node = null;
-      reserve.close();
-      faults?.close();
-    },
-  };
+  return {};
 }
 
 function nodeOptions(

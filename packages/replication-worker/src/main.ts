@@ -1,23 +1,10 @@
-import {
-  createClusterView,
-  createMetadataClient,
-  createStorageClient,
-  tlsOfNode,
-} from '@azimuth/clients';
+import { connectCluster, runNode } from '@azimuth/clients';
 import type { ClusterView, NodeHost } from '@azimuth/clients';
-import {
-  createLogger,
-  openFaults,
-  parseConfig,
-  steppedClock,
-  systemClock,
-  systemRandom,
-} from '@azimuth/common';
+import { parseConfig } from '@azimuth/common';
 import type { Clock, ConfigSources, Service } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
 import type { DecryptGuard } from '@azimuth/encryption';
 import { createCodec } from '@azimuth/erasure';
-import { Registry } from 'prom-client';
 
 import type { Destination } from './destination/destination';
 import { replicationConfigSchema } from './replication-config';
@@ -43,42 +30,23 @@ export async function runReplication(
   }) => DecryptGuard,
 ): Promise<Service> {
   const config = parseConfig(replicationConfigSchema, sources);
-  const { clusterId, nodeId, zone, region, rootKey, bulkMode, metadataPeers: peers } = config;
-  const tls = tlsOfNode(config, nodeHost);
-  const logger = createLogger(config.logLevel, { role: 'replication', nodeId, zone });
-  const registry = new Registry();
-  const local = nodeHost.local.accessFor('replication', config);
-  const faults = openFaults(config, { clock: systemClock, logger });
-  const clock = steppedClock(systemClock, faults);
-  const common = { clock, random: systemRandom, logger };
-  const metadata = createMetadataClient({ ...common, peers, tls, local, clusterId });
-  const view = createClusterView({ ...common, metadata, withIdentities: true });
-  const storage = createStorageClient({ tls, local, clusterId, bulkMode, clock, logger });
-  const codec = createCodec({ arenaBytes: config.bodyMemoryBytes });
-  const dataPath = createDataPath({ ...common, view, storage, codec, zone });
-  const closeClients = async (): Promise<void> => {
-    view.close();
-    faults?.close();
-    await storage.close();
-    await metadata.close();
-  };
-  try {
+  return runNode('replication', config, nodeHost, async (_, runtime) => {
+    const { clusterId, zone, region, rootKey } = config;
+    const clients = connectCluster(config, runtime, { withIdentities: true });
+    const { view, clock, logger } = clients;
+    const codec = createCodec({ arenaBytes: config.bodyMemoryBytes });
+    const dataPath = createDataPath({ ...clients, codec, zone });
     const openDestination = (wanted: WantedStream): Destination =>
       destinationOfTarget(wanted, { region, rootKey, clock, logger });
     const mayDecrypt = openGuard({ clusterId, region, view, clock });
-    const parts = { ...common, metadata, view, dataPath, registry, openDestination, mayDecrypt };
-    const service = await startReplication(config, parts, nodeHost);
-    let closing: Promise<void> | null = null;
-    return {
-      close() {
-        // The worker waits for a change of the view, and a closed view ends that wait.
-        closing ??= service.close().then(closeClients);
-        view.close();
-        return closing;
-      },
-    };
-  } catch (error) {
-    await closeClients();
-    throw error;
-  }
+    const parts = { ...clients, dataPath, openDestination, mayDecrypt };
+    const worker = await startReplication(config, parts, nodeHost);
+    runtime.onClose(() => {
+      const closed = worker.close();
+      // The worker waits for a change of the view, and a closed view ends that wait.
+      view.close();
+      return closed;
+    });
+    return worker;
+  });
 }

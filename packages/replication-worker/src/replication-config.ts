@@ -1,4 +1,4 @@
-import { NODE_CONFIG_SHAPE } from '@azimuth/common';
+import { listOf, NODE_CONFIG_SHAPE } from '@azimuth/common';
 import { KEY_SERVER_SHAPE } from '@azimuth/encryption';
 import * as z from 'zod';
 
@@ -7,16 +7,13 @@ import { parseBandwidthPeriod } from './bandwidth';
 const MIB = 1024 * 1024;
 
 /** Accepts `08:00-18:00=1000000,…` in the environment, and a list in a file. */
-const periodsSchema = z.preprocess(
-  (value) => (typeof value === 'string' ? value.split(',').filter((text) => text !== '') : value),
-  z.array(
-    z.string().transform((text, context) => {
-      const period = parseBandwidthPeriod(text);
-      if (period !== null) return period;
-      context.addIssue('a time range and bytes per second, as in 08:00-18:00=1000000');
-      return z.NEVER;
-    }),
-  ),
+const periodsSchema = listOf(
+  z.string().transform((text, context) => {
+    const period = parseBandwidthPeriod(text);
+    if (period !== null) return period;
+    context.addIssue('a time range and bytes per second, as in 08:00-18:00=1000000');
+    return z.NEVER;
+  }),
 );
 
 /** Settings of a replication worker. */

@@ -1,6 +1,6 @@
+import { awaitedView } from '@azimuth/clients';
 import type { ClusterView, MetadataClient, NodeHost } from '@azimuth/clients';
-import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
-import { FairSemaphore, listenHostOf, StoreError } from '@azimuth/common';
+import { FairSemaphore, StoreError } from '@azimuth/common';
 import type { Clock, Logger, Random, Service } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import { awaitedRootKey, ObjectKeys, watchRootKey } from '@azimuth/encryption';
@@ -67,15 +67,8 @@ export async function startReplication(
   );
   const { rootKey } = keys.kms.keyring;
   const admin = await nodeHost.serveAdmin(
-    {
-      registry,
-      isLive: () => true,
-      isReady: () => view.ageMs() <= WATCH_AGE_MAX_MS && awaitedRootKey(rootKey) === null,
-      get waitsFor() {
-        return awaitedRootKey(rootKey) ?? 'the cluster map, which the leader of root has';
-      },
-    },
-    { host: listenHostOf(config), port: config.adminPort },
+    { registry, whyNotReady: () => awaitedRootKey(rootKey) ?? awaitedView(view) },
+    config,
   );
   const running = worker.run();
   const stopWatching = watchRootKey(rootKey, {

@@ -1,6 +1,6 @@
 import { LocalNodes } from '@azimuth/clients';
 import type { NodeEndpoints } from '@azimuth/clients';
-import { collectProcessMetrics, startAdminServer } from '@azimuth/common';
+import { collectProcessMetrics, listenHostOf, startAdminServer } from '@azimuth/common';
 import type { AdminEndpoints, ConfigSources, Service } from '@azimuth/common';
 import type { TlsMaterial } from '@azimuth/rpc';
 import { AggregatorRegistry, Registry } from 'prom-client';
@@ -43,7 +43,8 @@ export class NodeSet {
     node.service = await startRole(role, sources, {
       local: this.local,
       tls,
-      serveAdmin: async (endpoints, listen) => {
+      serveAdmin: async (endpoints, config) => {
+        const listen = { host: listenHostOf(config), port: config.adminPort };
         const registry = this.#metricsOf(() => [endpoints]);
         const own =
           listen.port === 0 ? null : await startAdminServer({ ...endpoints, registry }, listen);
@@ -82,8 +83,8 @@ export class NodeSet {
   whyNotReady(): string | null {
     if (this.waitsFor !== null) return this.waitsFor;
     for (const { role, endpoints } of this.#nodes.values()) {
-      if (endpoints === null) return `the start of its ${role} node`;
-      if (!endpoints.isReady()) return endpoints.waitsFor;
+      const reason = endpoints === null ? `the start of its ${role} node` : endpoints.whyNotReady();
+      if (reason !== null) return reason;
     }
     return null;
   }
@@ -92,11 +93,9 @@ export class NodeSet {
   endpoints(): AdminEndpoints {
     return {
       registry: this.#metricsOf(() => this.#published()),
-      isLive: () => this.#published().every((each) => each.isLive()),
-      isReady: () => this.whyNotReady() === null,
-      waitsFor: 'its nodes',
+      isLive: () => this.#published().every((each) => each.isLive?.() !== false),
+      whyNotReady: () => this.whyNotReady(),
       conditions: {
-        '/readyz': () => this.whyNotReady(),
         '/active': () => {
           const [check] = this.#published().flatMap((each) => each.conditions?.['/active'] ?? []);
           return check === undefined ? 'a gateway' : check();

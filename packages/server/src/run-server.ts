@@ -70,7 +70,7 @@ export async function runServer(sources: ConfigSources): Promise<RunningServer> 
     throw error;
   }
   const stopped = new AbortController();
-  const seat = Promise.all([
+  const running = Promise.all([
     roles.supervise(stopped.signal),
     adoptRootKey(context, stopped.signal),
   ]);
@@ -84,7 +84,7 @@ export async function runServer(sources: ConfigSources): Promise<RunningServer> 
     reload: () => nodes.reload(),
     close() {
       stopped.abort();
-      return (closing ??= seat.then(() => nodes.close()).then(() => admin.close()));
+      return (closing ??= running.then(() => nodes.close()).then(() => admin.close()));
     },
   };
 }

@@ -8,7 +8,7 @@ import type { TlsMaterial } from '@azimuth/rpc';
 
 import { peerOf } from './joining/first-step';
 import { HistoryFiles } from './joining/history-files';
-import { giveUpReplica, keepSeat, startReplica } from './joining/metadata-seat';
+import { giveUpReplica, followMembership, startReplica } from './joining/metadata-membership';
 import { hasLog } from './joining/replica-directory';
 import { ServerContacts } from './joining/server-contacts';
 import { ROLES } from './roles';
@@ -58,7 +58,7 @@ export class ServerRoles {
     const { signal } = this.#run;
     await this.#contacts.requireNoTwin();
     state.change({ address: { host: config.host, port: config.port } });
-    if (hasLog(config.data) || state.current.seat === 'founding') await startReplica(context);
+    if (hasLog(config.data) || state.current.membership === 'founding') await startReplica(context);
     // A server that believes to be alone elects itself. If it is an old copy or has been wiped, it
     // should learn that before it acknowledges a write or deletes a shard.
     const isAlone = state.current.hasReplica && state.cluster.metadataPeers.length === 1;
@@ -85,7 +85,7 @@ export class ServerRoles {
     for (;;) {
       const signal = AbortSignal.any([stopped, this.#run.signal]);
       await Promise.all([
-        keepSeat(context, this.#contacts.down, signal),
+        followMembership(context, this.#contacts.down, signal),
         this.#contacts.watch(signal, () => this.#run.abort()),
         this.#histories.keep(signal),
       ]);

@@ -33,10 +33,10 @@ const stateSchema = z.object({
   /** The name plus a random suffix, because one node id must never stand for two Raft logs. */
   metadataId: z.string(),
   /**
-   * This server's place among the metadata nodes. `founding` and `joining` become `taken` when the
-   * cluster has recorded it as a voter. A server that lost its seat stays `retired`.
+   * This server's place among the metadata nodes. `founding` and `joining` become `voter` when the
+   * cluster has recorded it as a voter. A server that was replaced stays `retired`.
    */
-  seat: z.enum(['none', 'founding', 'joining', 'taken', 'retired']),
+  membership: z.enum(['none', 'founding', 'joining', 'voter', 'retired']),
   /** True from the first start of its metadata node until the replica is set aside. */
   hasReplica: z.boolean(),
   /** The disks of the last start. */
@@ -84,7 +84,7 @@ export function hashOfRootKey(rootKey: Buffer): string {
 /** The state of a server that has given up its replica. Its next replica needs a new id. */
 export function withoutReplica(state: ServerState, random: Random): ServerState {
   const metadataId = newMetadataId(state.name, random);
-  return { ...state, metadataId, seat: 'none', hasReplica: false };
+  return { ...state, metadataId, membership: 'none', hasReplica: false };
 }
 
 /** Reads `server.json`; null before the first start. @throws StoreError INVALID_ARGUMENT */
@@ -123,7 +123,14 @@ export class StateFile {
     const name = config.name ?? kept?.name ?? defaultName(zone, config);
     const metadataId = newMetadataId(name, random);
     const empty = { hasReplica: false, disks: [], address: null, cluster: null };
-    const fresh: ServerState = { name, zone, metadataId, seat: 'none', ...empty, rootKeyHash };
+    const fresh: ServerState = {
+      name,
+      zone,
+      metadataId,
+      membership: 'none',
+      ...empty,
+      rootKeyHash,
+    };
     this.#data = data;
     if (kept?.cluster == null) {
       if (hasLog(data)) refuse(`${data} has metadata, but no server.json`, 'restore that file');
@@ -174,7 +181,7 @@ function replicaIn(data: string, kept: ServerState): Partial<ServerState> {
     const server = `the server ${serverNameOf(metadataId)} of the cluster ${clusterId}`;
     refuse(`the metadata in ${directory} belongs to ${server}`, 'check the mounts');
   }
-  return metadataId === kept.metadataId ? {} : { metadataId, seat: 'taken' };
+  return metadataId === kept.metadataId ? {} : { metadataId, membership: 'voter' };
 }
 
 function newMetadataId(name: string, random: Random): string {

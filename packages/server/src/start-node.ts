@@ -36,7 +36,7 @@ function roleSettings({ config, keys, state }: ServerContext, role: NodeRole): o
       return {
         rpcPort: port + PORT_OFFSETS.metadata,
         dataDirectory: metadataDirectory(data),
-        whenEmpty: state.current.seat === 'founding' ? 'bootstrap' : 'join',
+        whenEmpty: state.current.membership === 'founding' ? 'bootstrap' : 'join',
         zones: [...new Set(state.cluster.metadataPeers.map(({ zone }) => zone))],
         canGrow: true,
         // The default fits three servers like this one.

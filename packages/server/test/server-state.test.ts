@@ -31,7 +31,7 @@ function voterOf(voters: number): ServerState {
     port: n,
   }));
   state.change({
-    seat: 'taken',
+    membership: 'voter',
     hasReplica: true,
     cluster: { clusterId: 'f'.repeat(32), region: 'r', indexGroups: 1, metadataPeers },
   });
@@ -81,12 +81,12 @@ it('takes a new id for metadata that is declared lost, and the old one if it ret
   const { metadataId } = voterOf(3);
   const directory = join(data, 'metadata');
   await declareLost({ flags: { data } }, directory);
-  expect(open().current.seat).toBe('none');
+  expect(open().current.membership).toBe('none');
   expect(open().current.metadataId).not.toBe(metadataId);
 
   const [folder = ''] = readdirSync(join(directory, 'set-aside'));
   cpSync(join(directory, 'set-aside', folder), directory, { recursive: true });
-  expect(open().current).toMatchObject({ metadataId, seat: 'taken' });
+  expect(open().current).toMatchObject({ metadataId, membership: 'voter' });
 });
 
 it.each(['history', 'DIR'])('stays a second cluster until %s is declared lost', async (lost) => {

@@ -1,16 +1,7 @@
-import { createMetadataClient, ownProcess, tlsOfNode } from '@azimuth/clients';
+import { connectMetadata, ownProcess, runNode } from '@azimuth/clients';
+import type { NodeRuntime } from '@azimuth/clients';
+import { NODE_CONFIG_SHAPE, parseConfig, portSchema, StoreError } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
-import {
-  createLogger,
-  NODE_CONFIG_SHAPE,
-  openFaults,
-  parseConfig,
-  portSchema,
-  steppedClock,
-  StoreError,
-  systemClock,
-  systemRandom,
-} from '@azimuth/common';
 import * as z from 'zod';
 
 import { readDiskIdentity } from './disk/disk-identity';
@@ -81,15 +72,15 @@ export async function runStorage(
   sources: ConfigSources,
   nodeHost = ownProcess(),
 ): Promise<Service> {
-  const config = parseConfig(storageConfigSchema, sources);
-  const { nodeId, zone, clusterId, metadataPeers } = config;
-  const logger = createLogger(config.logLevel, { role: 'storage', nodeId, zone });
-  const tls = tlsOfNode(config, nodeHost);
-  const faults = openFaults(config, { clock: systemClock, logger });
-  const clock = steppedClock(systemClock, faults);
-  const shared = { clock, random: systemRandom, logger };
-  const local = nodeHost.local.accessFor('storage', config);
-  const metadata = createMetadataClient({ peers: metadataPeers, tls, local, clusterId, ...shared });
+  return runNode('storage', parseConfig(storageConfigSchema, sources), nodeHost, startStorage);
+}
+
+async function startStorage(
+  config: z.infer<typeof storageConfigSchema>,
+  runtime: NodeRuntime,
+): Promise<object> {
+  const { logger } = runtime;
+  const metadata = connectMetadata(config, runtime);
   const settings = {
     ...config,
     scrubPace: {
@@ -108,14 +99,7 @@ export async function runStorage(
   let isClosing = false;
   let isRestarting = false;
   const start = (): Promise<StorageNode> =>
-    startStorageNode(settings, {
-      ...shared,
-      metadata,
-      tls,
-      nodeHost,
-      faults,
-      onIndexDamaged: () => void restart(),
-    });
+    startStorageNode(settings, { ...runtime, metadata, onIndexDamaged: () => void restart() });
   const restart = async (): Promise<void> => {
     if (isClosing || isRestarting) return;
     isRestarting = true;
@@ -131,20 +115,12 @@ export async function runStorage(
       isRestarting = false;
     }
   };
-  try {
-    node = await start();
-    return {
-      close: async () => {
-        isClosing = true;
-        await node?.close();
-        await metadata.close();
-        faults?.close();
-      },
-    };
-  } catch (error) {
-    await metadata.close();
-    throw error;
-  }
+  node = await start();
+  runtime.onClose(() => {
+    isClosing = true;
+    return node?.close();
+  });
+  return {};
 }
 
 /** A disk that was unmounted under a running node must not be formatted as a new one. */

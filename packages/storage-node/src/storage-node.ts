@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 import type { MetadataClient, NodeHost } from '@azimuth/clients';
 import type { BulkMode, Clock, FaultSource, Logger, Random, Service } from '@azimuth/common';
-import { listenHostOf, UnsettledStarts } from '@azimuth/common';
+import { listenHostOf, CrashLoopDetector } from '@azimuth/common';
 import type { RpcServer, TlsMaterial } from '@azimuth/rpc';
 import { startRpcServer } from '@azimuth/rpc';
 
@@ -76,7 +76,7 @@ export interface StorageNode extends Service {
 interface RunningDisk {
   readonly store: SegmentStore;
   readonly scrubber: Scrubber;
-  readonly starts: UnsettledStarts;
+  readonly starts: CrashLoopDetector;
 }
 
 const MAINTENANCE_INTERVAL_MS = 1000;
@@ -106,7 +106,7 @@ export async function startStorageNode(
       disks.set(disk.store.diskId, disk);
       closers.push(async () => {
         await disk.store.close();
-        disk.starts.settle();
+        disk.starts.reset();
       });
     }
     const stores = new Map([...disks].map(([diskId, { store }]) => [diskId, store]));
@@ -127,11 +127,10 @@ export async function startStorageNode(
     const admin = await nodeHost.serveAdmin(
       {
         registry: metrics.registry,
-        isLive: () => true,
-        isReady: () => membership?.isRegistered ?? false,
-        waitsFor: 'the leader of root to register it',
+        whyNotReady: () =>
+          membership?.isRegistered === true ? null : 'the leader of root to register it',
       },
-      { host: listenHostOf(settings), port: settings.adminPort },
+      settings,
     );
     closers.push(() => admin.close());
     const { nodeId, zone, host } = settings;
@@ -183,7 +182,7 @@ async function openDisk(
     ownSegmentAboveBytes: settings.ownSegmentAboveBytes,
     ...(wiring.onIndexDamaged === undefined ? {} : { onIndexDamaged: wiring.onIndexDamaged }),
   };
-  const starts = new UnsettledStarts(join(path, 'index.starts'), { clock, logger });
+  const starts = new CrashLoopDetector(join(path, 'index.starts'), { clock, logger });
   const store = await openStoreOf(options, starts, () => metrics.onIndexDiscarded(diskId));
   const positions = new ScrubPositionFile(disk);
   const scrubber = new Scrubber(store, { pace: settings.scrubPace, positions, clock, logger });

@@ -54,6 +54,11 @@ export function requireRecentView(
   if (view.ageMs() > ageMaxMs) throw new StoreError('UNAVAILABLE', { reason: 'old cluster view' });
 }
 
+/** What a node without a recent view waits for; null when it has one. */
+export function awaitedView(view: Pick<ClusterView, 'ageMs'>): string | null {
+  return view.ageMs() <= WATCH_AGE_MAX_MS ? null : 'the cluster map, which the leader of root has';
+}
+
 /**
  * A gateway counts as cut off, and requests should go to another gateway, when its view is older
  * than this (it reaches no root leader), or when the leader of a group has been silent for longer.

@@ -1,20 +1,21 @@
 import { createServer } from 'node:http';
 import type { Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
 
 import type { Registry } from 'prom-client';
 
 import { lookUp } from '../dictionary';
+import { listenOn, portOf } from './listen';
 
 /** What a process answers on its admin port. */
 export interface AdminEndpoints {
   readonly registry: Pick<Registry, 'metrics' | 'contentType'>;
-  /** True while the process itself works; false asks the supervisor to restart it. */
-  isLive(): boolean;
-  /** True while the process can serve; false takes it out of load balancing. */
-  isReady(): boolean;
-  /** The reason why the process is not ready yet, for operators. `/readyz` shows it. */
-  readonly waitsFor: string;
+  /** False asks the supervisor to restart the process. Default: always true. */
+  isLive?(): boolean;
+  /**
+   * Returns what the process waits for, which takes it out of load balancing; null while it can
+   * serve. `/readyz` shows the text to operators.
+   */
+  whyNotReady(): string | null;
   /**
    * Extra conditions by path, for load balancers. Each returns null when it holds, or what it waits
    * for. The status is then 503.
@@ -30,8 +31,8 @@ export async function startAdminServer(
   listen: { readonly host: string; readonly port: number },
 ): Promise<{ readonly port: number; close(): Promise<void> }> {
   const conditions: AdminEndpoints['conditions'] = {
-    '/livez': () => (endpoints.isLive() ? null : 'a restart'),
-    '/readyz': () => (endpoints.isReady() ? null : endpoints.waitsFor),
+    '/livez': () => (endpoints.isLive?.() === false ? 'a restart' : null),
+    '/readyz': () => endpoints.whyNotReady(),
     ...endpoints.conditions,
   };
   const server = createServer((request, response) => {
@@ -58,11 +59,8 @@ export async function startAdminServer(
       response.writeHead(404).end();
     }
   });
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(listen.port, listen.host, resolve);
-  });
-  return { port: (server.address() as AddressInfo).port, close: () => closeServer(server) };
+  await listenOn(server, listen);
+  return { port: portOf(server), close: () => closeServer(server) };
 }
 
 function closeServer(server: Server): Promise<void> {

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 
 import { createMetadataClient, NO_HISTORY } from '@azimuth/clients';
 import type { LocalAccess, MetadataAdministration } from '@azimuth/clients';
-import { required, UnsettledStarts } from '@azimuth/common';
+import { required, CrashLoopDetector } from '@azimuth/common';
 import type { Clock, FaultSource, Logger, MetadataPeer, Random, StoreError } from '@azimuth/common';
 import type { ClusterSettings } from '@azimuth/placement';
 import { metadataService } from '@azimuth/proto';
@@ -109,7 +109,7 @@ export class MetadataNode {
   readonly #registration: NodeRegistration;
   readonly #options: MetadataNodeOptions;
   readonly #network: Network;
-  readonly #starts: UnsettledStarts;
+  readonly #starts: CrashLoopDetector;
   #server: RpcServer | null = null;
   #isFatal = false;
   #isClosed = false;
@@ -122,7 +122,7 @@ export class MetadataNode {
       readonly root: Machine<RootCommandSet>;
       readonly indexes: ReadonlyMap<string, Machine<IndexCommandSet>>;
     },
-    starts: UnsettledStarts,
+    starts: CrashLoopDetector,
   ) {
     const { clock, random, logger } = options;
     this.#options = options;
@@ -220,22 +220,22 @@ export class MetadataNode {
   }
 
   static async start(options: MetadataNodeOptions): Promise<MetadataNode> {
-    const starts = new UnsettledStarts(join(options.dataDirectory, 'state.starts'), options);
+    const starts = new CrashLoopDetector(join(options.dataDirectory, 'state.starts'), options);
     try {
       const isStateSuspected = starts.begin();
       if (isStateSuspected) markStatesDamaged(options);
       const node = await MetadataNode.#open(options, starts, isStateSuspected);
-      starts.settleLater();
+      starts.resetWhenStable();
       return node;
     } catch (error) {
-      starts.settle();
+      starts.reset();
       throw error;
     }
   }
 
   static async #open(
     options: MetadataNodeOptions,
-    starts: UnsettledStarts,
+    starts: CrashLoopDetector,
     isStateSuspected: boolean,
   ): Promise<MetadataNode> {
     const { clock, random, logger, dataDirectory, settings } = options;
@@ -347,7 +347,7 @@ export class MetadataNode {
   fail(error: unknown): void {
     if (this.#isFatal) return;
     this.#isFatal = true;
-    this.#starts.settle();
+    this.#starts.reset();
     this.#options.onFatal(error);
   }
 
@@ -365,7 +365,7 @@ export class MetadataNode {
     await this.#driver.close();
     this.#options.local.nodes.silentPeers.clear();
     await this.#closeState();
-    this.#starts.settle();
+    this.#starts.reset();
   }
 
   /** Closes all state machines. If one cannot be made durable, the next start rebuilds it. */

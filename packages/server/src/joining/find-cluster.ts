@@ -75,7 +75,10 @@ function found(
       hint: 'name other servers with --join',
     });
   }
-  state.change({ seat: 'founding', cluster: { clusterId, region, indexGroups, metadataPeers } });
+  state.change({
+    membership: 'founding',
+    cluster: { clusterId, region, indexGroups, metadataPeers },
+  });
   logger.info({ clusterId }, 'founded a new cluster');
 }
 
@@ -103,7 +106,7 @@ async function tryToJoin(
     }
     const { region, indexGroups } = settings;
     state.change({
-      seat: metadataNodes.some(({ nodeId }) => nodeId === metadataId) ? 'founding' : 'none',
+      membership: metadataNodes.some(({ nodeId }) => nodeId === metadataId) ? 'founding' : 'none',
       cluster: { clusterId, region, indexGroups, metadataPeers: metadataNodes.map(peerOf) },
     });
     logger.info({ clusterId }, 'joined the cluster');

@@ -1,18 +1,17 @@
-import type { UnsettledStarts } from '@azimuth/common';
+import type { CrashLoopDetector } from '@azimuth/common';
 
 import type { SegmentStoreOptions } from './segment-store';
 import { SegmentStore } from './segment-store';
 
 /**
- * Opens the store of a disk. After a crash loop, first deletes
- * the index, calls `onDiscard`, and rebuilds the index from the segments. The caller must settle
- * `starts` when it closes the store.
+ * Opens the store of a disk. After a crash loop, first deletes the index, calls `onDiscard`, and
+ * rebuilds the index from the segments. The caller must reset `starts` when it closes the store.
  *
  * @throws StoreError see {@link SegmentStore.open}.
  */
 export async function openStoreOf(
   options: SegmentStoreOptions,
-  starts: UnsettledStarts,
+  starts: CrashLoopDetector,
   onDiscard: () => void,
 ): Promise<SegmentStore> {
   try {
@@ -24,10 +23,10 @@ export async function openStoreOf(
       onDiscard();
     }
     const store = await SegmentStore.open(options);
-    starts.settleLater();
+    starts.resetWhenStable();
     return store;
   } catch (error) {
-    starts.settle();
+    starts.reset();
     throw error;
   }
 }

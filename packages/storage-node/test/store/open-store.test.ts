@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { seededRandom, silentLogger, systemClock, UnsettledStarts } from '@azimuth/common';
+import { seededRandom, silentLogger, systemClock, CrashLoopDetector } from '@azimuth/common';
 import { makeShard, putShard, VirtualClock } from '@azimuth/testkit';
 
 import { openDiskIdentity } from '../../src/disk/disk-identity';
@@ -21,9 +21,9 @@ describe('a shard index that ends the process', () => {
   /** A start of the node over the same disk; `indexBackend` may never answer. */
   async function start(
     indexBackend: IndexBackend,
-  ): Promise<{ readonly store: SegmentStore; readonly starts: UnsettledStarts }> {
+  ): Promise<{ readonly store: SegmentStore; readonly starts: CrashLoopDetector }> {
     const shared = { clock: new VirtualClock(), logger: silentLogger };
-    const starts = new UnsettledStarts(join(directory, 'index.starts'), shared);
+    const starts = new CrashLoopDetector(join(directory, 'index.starts'), shared);
     const options = {
       disk: machine.disk,
       indexBackend,
@@ -71,11 +71,11 @@ describe('a shard index that ends the process', () => {
     expect(discards).toBe(1);
     expect(await store.verify(shard.id)).toBe('intact');
     await store.close();
-    starts.settle();
+    starts.reset();
     const again = await start(machine.indexBackend);
     expect(discards).toBe(1);
     await again.store.close();
-    again.starts.settle();
+    again.starts.reset();
   });
 
   it('is kept when starts fail with an error', async () => {
@@ -91,6 +91,6 @@ describe('a shard index that ends the process', () => {
     const { store, starts } = await start(machine.indexBackend);
     expect(discards).toBe(before);
     await store.close();
-    starts.settle();
+    starts.reset();
   });
 });

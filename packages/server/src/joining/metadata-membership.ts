@@ -13,7 +13,7 @@ import { withoutReplica } from '../server-state';
 import { startNode } from '../start-node';
 import { peerOf } from './first-step';
 import { claimDirectory, hasLog, metadataDirectory, setAside } from './replica-directory';
-import { seatStep } from './wanted-seat';
+import { membershipStep } from './membership-step';
 
 const WATCH_MS = 10_000;
 const RETRY_MS = 500;
@@ -25,7 +25,7 @@ const WAITS_FOR_NODE = 'the start of its metadata node';
  *
  * @param down receives the metadata ports of the servers that are down
  */
-export async function keepSeat(
+export async function followMembership(
   context: ServerContext,
   down: Map<string, Address>,
   signal: AbortSignal,
@@ -74,10 +74,10 @@ export async function startReplica(context: ServerContext): Promise<void> {
 }
 
 /** Sets the replica aside, if there is one. Its node must have stopped. */
-export function giveUpReplica(context: ServerContext, seat: 'none' | 'retired'): void {
+export function giveUpReplica(context: ServerContext, membership: 'none' | 'retired'): void {
   const { config, state, clock, random, logger } = context;
   // After a crash between the two steps, the server finds the replica and decides again.
-  state.change({ ...withoutReplica(state.current, random), seat });
+  state.change({ ...withoutReplica(state.current, random), membership });
   const folder = setAside(metadataDirectory(config.data), clock.wallMs());
   if (folder !== null) logger.warn({ folder }, 'set the replica of the metadata aside');
 }
@@ -90,20 +90,20 @@ async function follow(
 ): Promise<void> {
   const { config, state, nodes } = context;
   state.change({ cluster: { ...state.cluster, metadataPeers: members.map(peerOf) } });
-  const step = seatStep(members, ownPeer(context), {
+  const step = membershipStep(members, ownPeer(context), {
     hasLog: hasLog(config.data),
-    wantsSeat: state.current.seat !== 'retired' && config.roles.includes('metadata'),
+    mayJoin: state.current.membership !== 'retired' && config.roles.includes('metadata'),
   });
   switch (step.kind) {
     case 'run':
-      state.change({ seat: step.isVoter ? 'taken' : 'joining' });
+      state.change({ membership: step.isVoter ? 'voter' : 'joining' });
       if (nodes.names.includes('metadata')) return;
       // The cluster counts on this node, so the server is not ready while its start fails.
       nodes.waitsFor ??= WAITS_FOR_NODE;
       return startReplica(context);
     case 'give-up':
       await nodes.stop('metadata');
-      giveUpReplica(context, step.seat);
+      giveUpReplica(context, step.membership);
       await ensureCertificates(context);
       return follow(context, members, client);
     case 'ask':

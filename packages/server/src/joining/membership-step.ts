@@ -5,27 +5,27 @@ import { serverNameOf } from '../server-state';
 
 const VOTERS_WANTED = 3;
 
-export type SeatStep =
+export type MembershipStep =
   | { readonly kind: 'run'; readonly isVoter: boolean }
-  | { readonly kind: 'give-up'; readonly seat: 'none' | 'retired' }
+  | { readonly kind: 'give-up'; readonly membership: 'none' | 'retired' }
   | { readonly kind: 'ask'; readonly add: MetadataPeer[]; readonly remove: readonly string[] }
   | { readonly kind: 'stay' };
 
 /** Decides what a server does about its metadata node, given the cluster's record. Pure. */
-export function seatStep(
+export function membershipStep(
   nodes: readonly MetadataNodeEntry[],
   self: MetadataPeer,
-  { hasLog, wantsSeat }: { readonly hasLog: boolean; readonly wantsSeat: boolean },
-): SeatStep {
+  { hasLog, mayJoin }: { readonly hasLog: boolean; readonly mayJoin: boolean },
+): MembershipStep {
   const entry = nodes.find(({ nodeId }) => nodeId === self.nodeId);
   const former = formerOf(nodes, self);
   if (entry === undefined) {
-    if (hasLog) return { kind: 'give-up', seat: former === undefined ? 'retired' : 'none' };
-    const wanted = wantsSeat || former !== undefined ? wantedSeat(nodes, self) : null;
+    if (hasLog) return { kind: 'give-up', membership: former === undefined ? 'retired' : 'none' };
+    const wanted = mayJoin || former !== undefined ? wantedMember(nodes, self) : null;
     return wanted === null ? { kind: 'stay' } : { kind: 'ask', add: [self], ...wanted };
   }
   // An old copy from before this server had a log. The id is spent.
-  if (!hasLog && entry.incarnation !== null) return { kind: 'give-up', seat: 'none' };
+  if (!hasLog && entry.incarnation !== null) return { kind: 'give-up', membership: 'none' };
   // The replica has returned while its successor was joining, which can now never finish.
   if (entry.state === 'leaving' && former?.state === 'joining') {
     return { kind: 'ask', add: [], remove: [former.nodeId] };
@@ -37,7 +37,7 @@ export function seatStep(
  * Decides whether the cluster wants a metadata node on this server now. Pure. Returns the nodes
  * that it replaces, or null when it is not wanted. The goal is three voters in three zones.
  */
-export function wantedSeat(
+export function wantedMember(
   nodes: readonly MetadataNodeEntry[],
   self: MetadataPeer,
 ): { readonly remove: readonly string[] } | null {

@@ -1,23 +1,16 @@
-import {
-  closeSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 import type { Clock } from '../clock';
+import { syncDirectory } from '../files/durable-file';
 import type { Logger } from '../logger';
 
-/** After this many unsettled starts in a row, the next start discards the store. */
-const UNSETTLED_STARTS_MAX = 2;
+/** After this many early crashes in a row, the next start discards the store. */
+const CRASHES_MAX = 2;
 /** Damage that LevelDB finds after the start, mostly in compaction, shows within this time. */
-export const SETTLE_MS = 30_000;
+export const STABLE_MS = 30_000;
 
-export interface UnsettledStartsOptions {
+export interface CrashLoopDetectorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -28,20 +21,20 @@ export interface UnsettledStartsOptions {
  * The process cannot catch this, but the next start can know of it from the count. Use this only
  * for data that can be rebuilt.
  *
- * U1 A start counts from before it opens anything until it has run for SETTLE_MS, or has ended by
+ * U1 A start counts from before it opens anything until it has run for STABLE_MS, or has ended by
  *    an error or on request. A process that ends in one of these ways was not aborted.
  * U2 Nothing is discarded while another counted process is alive, because it may have the store
  *    open.
  * U3 After a discard the count starts again at one, so the rebuilt store gets as many starts as
  *    before.
  */
-export class UnsettledStarts {
+export class CrashLoopDetector {
   readonly #path: string;
-  readonly #options: UnsettledStartsOptions;
+  readonly #options: CrashLoopDetectorOptions;
   #cancel: (() => void) | null = null;
 
   /** `path` names a file with one line for each start: its process id. */
-  constructor(path: string, options: UnsettledStartsOptions) {
+  constructor(path: string, options: CrashLoopDetectorOptions) {
     this.#path = path;
     this.#options = options;
   }
@@ -49,23 +42,24 @@ export class UnsettledStarts {
   /** Counts this start durably. True when the caller must discard the store before it opens it. */
   begin(): boolean {
     const earlier = this.#read();
-    const isDue = earlier.length >= UNSETTLED_STARTS_MAX && !earlier.some(isOtherAlive);
+    const isDue = earlier.length >= CRASHES_MAX && !earlier.some(isOtherAlive);
     const starts = isDue ? [process.pid] : [...earlier, process.pid];
     // A full disk must not stop a node. In that case this start is not counted.
     this.#attempt(() => {
       mkdirSync(dirname(this.#path), { recursive: true });
-      writeDurably(this.#path, starts.map((pid) => `${pid}\n`).join(''));
+      writeFileSync(this.#path, starts.map((pid) => `${pid}\n`).join(''), { flush: true });
+      syncDirectory(dirname(this.#path));
     });
     return isDue;
   }
 
-  /** Call this when everything is open: the start is settled after SETTLE_MS. */
-  settleLater(): void {
-    this.#cancel ??= this.#options.clock.schedule(SETTLE_MS, () => this.settle());
+  /** Call this when everything is open: the count ends after STABLE_MS. */
+  resetWhenStable(): void {
+    this.#cancel ??= this.#options.clock.schedule(STABLE_MS, () => this.reset());
   }
 
   /** Ends the count. Safe to call twice. */
-  settle(): void {
+  reset(): void {
     this.#cancel?.();
     this.#cancel = null;
     this.#attempt(() => rmSync(this.#path, { force: true }));
@@ -100,21 +94,5 @@ function isOtherAlive(pid: number): boolean {
     return true;
   } catch (error) {
     return (error as NodeJS.ErrnoException).code === 'EPERM';
-  }
-}
-
-function writeDurably(path: string, text: string): void {
-  const file = openSync(path, 'w');
-  try {
-    writeFileSync(file, text);
-    fsyncSync(file);
-  } finally {
-    closeSync(file);
-  }
-  const directory = openSync(dirname(path), 'r');
-  try {
-    fsyncSync(directory);
-  } finally {
-    closeSync(directory);
   }
 }

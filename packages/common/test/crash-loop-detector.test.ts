@@ -5,20 +5,20 @@ import { join } from 'node:path';
 import { VirtualClock } from '@azimuth/testkit';
 
 import { silentLogger } from '../src/logger';
-import { SETTLE_MS, UnsettledStarts } from '../src/process/unsettled-starts';
+import { STABLE_MS, CrashLoopDetector } from '../src/process/crash-loop-detector';
 
-describe('starts that do not settle', () => {
+describe('the detection of crash loops', () => {
   let directory: string;
   let clock: VirtualClock;
   const start = () =>
-    new UnsettledStarts(join(directory, 'starts'), { clock, logger: silentLogger });
+    new CrashLoopDetector(join(directory, 'starts'), { clock, logger: silentLogger });
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'azimuth-starts-'));
     clock = new VirtualClock();
   });
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-  it('discards at the third start after two that never settled, and counts anew', () => {
+  it('discards at the third start after two early crashes, and counts anew', () => {
     expect([1, 2, 3, 4, 5].map(() => start().begin())).toEqual([false, false, true, false, true]);
   });
 
@@ -26,14 +26,14 @@ describe('starts that do not settle', () => {
     for (let round = 0; round < 3; round += 1) {
       const starts = start();
       expect(starts.begin()).toBe(false);
-      starts.settleLater();
-      await clock.runUntil(clock.monotonicMs() + SETTLE_MS);
+      starts.resetWhenStable();
+      await clock.runUntil(clock.monotonicMs() + STABLE_MS);
     }
     start().begin();
     const cutShort = start();
     cutShort.begin();
-    cutShort.settleLater();
-    await clock.runUntil(clock.monotonicMs() + SETTLE_MS - 1);
+    cutShort.resetWhenStable();
+    await clock.runUntil(clock.monotonicMs() + STABLE_MS - 1);
     expect(start().begin()).toBe(true);
   });
 
@@ -41,8 +41,8 @@ describe('starts that do not settle', () => {
     for (let round = 0; round < 5; round += 1) {
       const starts = start();
       expect(starts.begin()).toBe(false);
-      starts.settle();
-      starts.settle();
+      starts.reset();
+      starts.reset();
     }
   });
 

@@ -1,6 +1,6 @@
 import type { MetadataNodeEntry } from '@azimuth/records';
 
-import { seatStep, wantedSeat } from '../src/joining/wanted-seat';
+import { membershipStep, wantedMember } from '../src/joining/membership-step';
 import { serverNameOf } from '../src/server-state';
 
 /** The first letter of a name is the zone. A question mark stands for a node that is joining. */
@@ -24,7 +24,7 @@ it.each([
   ['a1 b1 c1', 'b1', ['b1']],
   ['a1 b1?', 'b1', ['b1']],
 ])('beside the nodes %s, a new node on %s replaces %j', (members, self, replaced) => {
-  const wanted = wantedSeat(
+  const wanted = wantedMember(
     members.split(' ').map((name) => nodeOf(name)),
     nodeOf(self, 'ffffff'),
   );
@@ -40,10 +40,20 @@ describe('a server whose directory differs from the record of the cluster', () =
       'gives up a replica that was replaced',
       [nodeOf('a1')],
       true,
-      { kind: 'give-up', seat: 'none' },
+      { kind: 'give-up', membership: 'none' },
     ],
-    ['retires when its seat has moved', [], true, { kind: 'give-up', seat: 'retired' }],
-    ['never gives a known id a second log', [known], false, { kind: 'give-up', seat: 'none' }],
+    [
+      'retires when another server has replaced it',
+      [],
+      true,
+      { kind: 'give-up', membership: 'retired' },
+    ],
+    [
+      'never gives a known id a second log',
+      [known],
+      false,
+      { kind: 'give-up', membership: 'none' },
+    ],
     [
       'cancels the replacement of a replica that has returned',
       [{ ...known, state: 'leaving' as const }, nodeOf('a1?')],
@@ -52,6 +62,6 @@ describe('a server whose directory differs from the record of the cluster', () =
     ],
   ])('%s', (_, own, hasLog, step) => {
     const nodes = [...own, nodeOf('b1'), nodeOf('c1')];
-    expect(seatStep(nodes, self, { hasLog, wantsSeat: true })).toEqual(step);
+    expect(membershipStep(nodes, self, { hasLog, mayJoin: true })).toEqual(step);
   });
 });

@@ -1,0 +1,100 @@
+import {
+  createLogger,
+  openFaults,
+  startService,
+  steppedClock,
+  systemClock,
+  systemRandom,
+} from '@azimuth/common';
+import type {
+  Clock,
+  FaultSource,
+  Logger,
+  NodeConfig,
+  OnClose,
+  Random,
+  Service,
+} from '@azimuth/common';
+import type { Role, TlsMaterial } from '@azimuth/rpc';
+import { Registry } from 'prom-client';
+
+import type { LocalAccess } from './metadata/local-nodes';
+import { createMetadataClient } from './metadata/session-metadata-client';
+import type { MetadataAdministration } from './metadata/session-metadata-client';
+import { tlsOfNode } from './node-host';
+import type { NodeHost } from './node-host';
+import { createStorageClient } from './storage/http-storage-client';
+import type { StorageClient } from './storage/storage-client';
+import { createClusterView } from './view/watched-cluster-view';
+import type { ClosableClusterView } from './view/watched-cluster-view';
+
+/** What the node of every role gets from its process. */
+export interface NodeRuntime {
+  readonly nodeHost: NodeHost;
+  readonly tls: TlsMaterial;
+  readonly local: LocalAccess;
+  /** Fault injection; null outside development clusters. */
+  readonly faults: FaultSource | null;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly registry: Registry;
+  readonly onClose: OnClose;
+}
+
+/**
+ * Runs one node until `close`. `start` opens the parts of the role; see `startService`.
+ *
+ * @throws StoreError INVALID_ARGUMENT, UNAUTHENTICATED without an identity; the errors of `start`
+ */
+export function runNode<Config extends NodeConfig, Started extends object>(
+  role: Role,
+  config: Config,
+  nodeHost: NodeHost,
+  start: (config: Config, runtime: NodeRuntime) => Promise<Started>,
+): Promise<Started & Service> {
+  return startService((onClose) => {
+    const { nodeId, zone } = config;
+    const tls = tlsOfNode(config, nodeHost);
+    const local = nodeHost.local.accessFor(role, config);
+    const logger = createLogger(config.logLevel, { role, nodeId, zone });
+    const faults = openFaults(config, { clock: systemClock, logger });
+    onClose(() => faults?.close());
+    const common = { clock: steppedClock(systemClock, faults), random: systemRandom, logger };
+    const registry = new Registry();
+    return start(config, { ...common, nodeHost, tls, local, faults, registry, onClose });
+  });
+}
+
+/** Opens the metadata client of a node. It closes with the node. */
+export function connectMetadata(config: NodeConfig, runtime: NodeRuntime): MetadataAdministration {
+  const { clusterId, metadataPeers: peers } = config;
+  const metadata = createMetadataClient({ ...runtime, clusterId, peers });
+  runtime.onClose(() => metadata.close());
+  return metadata;
+}
+
+/** The clients of a role that reads and writes objects, and what they were made with. */
+export interface ClusterClients extends Pick<
+  NodeRuntime,
+  'clock' | 'random' | 'logger' | 'registry'
+> {
+  readonly metadata: MetadataAdministration;
+  readonly view: ClosableClusterView;
+  readonly storage: StorageClient;
+}
+
+/** Opens the clients of a role that reads and writes objects. They close with the node. */
+export function connectCluster(
+  config: NodeConfig,
+  runtime: NodeRuntime,
+  { withIdentities = false } = {},
+): ClusterClients {
+  const { clock, random, logger, registry, onClose } = runtime;
+  const metadata = connectMetadata(config, runtime);
+  const storage = createStorageClient({ ...config, ...runtime });
+  onClose(() => storage.close());
+  const view = createClusterView({ ...runtime, metadata, withIdentities });
+  onClose(() => view.close());
+  return { metadata, view, storage, clock, random, logger, registry };
+}
