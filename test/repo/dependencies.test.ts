@@ -32,7 +32,7 @@ const EXPECTED: Readonly<Record<string, readonly string[]>> = {
   'game-day': [],
   gateway: ['prom-client', 'zod'],
   access: ['zod'],
-  admin: [],
+  admin: ['zod'],
   identity: ['zod'],
   messages: [],
   reports: ['hyparquet-writer', 'prom-client', 'zod'],

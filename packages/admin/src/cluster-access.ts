@@ -1,18 +1,23 @@
 import type { ClusterView, MetadataAdministration } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
-import type { MetadataPeer } from '@azimuth/common';
+import type { Clock, MetadataPeer } from '@azimuth/common';
 import { RootKey } from '@azimuth/encryption';
 import type { ClusterMap } from '@azimuth/placement';
 
 import type { StorageInspector } from './storage-inspector';
 
 export const VIEW_POLL_MS = 200;
-const MAP_TIMEOUT_MS = 5_000;
+/** How long we wait for a part of the cluster before it counts as out. */
+export const ANSWER_TIMEOUT_MS = 5_000;
+export const IN_TIME = { timeoutMs: ANSWER_TIMEOUT_MS };
+/** Queries that one operation has in flight. */
+export const PARALLEL_MAX = 8;
 
 /** Access to the cluster with the `admin` identity. */
 export interface ClusterAccess {
   readonly metadata: MetadataAdministration;
   readonly view: ClusterView;
+  readonly clock: Clock;
   readonly storage: StorageInspector;
   readonly metadataPeers: readonly MetadataPeer[];
   /** Not proven; see `requireRootKey`. Null when the admin settings do not have it. */
@@ -26,7 +31,7 @@ export interface ClusterAccess {
 
 /** @throws StoreError UNAVAILABLE when no root leader answers. */
 export async function requireMap(cluster: Pick<ClusterAccess, 'map'>): Promise<ClusterMap> {
-  const map = await cluster.map(MAP_TIMEOUT_MS);
+  const map = await cluster.map(ANSWER_TIMEOUT_MS);
   if (map !== null) return map;
   throw new StoreError('UNAVAILABLE', {
     reason: 'no metadata node leads the root group',
@@ -44,9 +49,14 @@ export async function requireRootKey(cluster: ClusterAccess): Promise<Buffer> {
   await requireMap(cluster);
   const rootKey = new RootKey(cluster, cluster.rootKey);
   for (let waitedMs = 0; rootKey.record === null; waitedMs += VIEW_POLL_MS) {
-    if (waitedMs >= MAP_TIMEOUT_MS)
+    if (waitedMs >= ANSWER_TIMEOUT_MS)
       throw new StoreError('UNAVAILABLE', { reason: 'no gateway has recorded the root key yet' });
     await cluster.view.waitForChange(VIEW_POLL_MS);
   }
   return rootKey.sealing();
+}
+
+/** The error for a request that cannot succeed as it is. `hint` says what to do. */
+export function refusal(reason: string, hint?: string): StoreError {
+  return new StoreError('INVALID_ARGUMENT', hint === undefined ? { reason } : { reason, hint });
 }

@@ -16,7 +16,7 @@ export type {
   Explanation,
   VersionsExplanation,
 } from './explain/explanation';
-export { bucketNamed, explain, explainVersions } from './explain/object-explanation';
+export { explain, explainVersions } from './explain/object-explanation';
 export { changeIdentities } from './keys/change-identities';
 export { keyImpact } from './keys/key-impact';
 export type { KeyImpact } from './keys/key-impact';
@@ -85,3 +85,6 @@ export {
 } from './topology/topology-change';
 export type { TopologyProgress } from './topology/topology-change';
 export { setZoneMayLead, waitForLeadersToLeave } from './topology/zone-leaders';
+export { bucketNamed } from './buckets/bucket-records';
+export { callOperation, OPERATIONS } from './operations';
+export type { InputOf, OperationName, ResultOf, StepOf } from './operations';

@@ -3,13 +3,13 @@ import type { ClusterAccess } from '@azimuth/admin';
 import { createClusterView, createMetadataClient } from '@azimuth/clients';
 import { NODE_CONFIG_SHAPE, parseConfig, silentLogger, StoreError } from '@azimuth/common';
 import type { Clock, ConfigSources, Random } from '@azimuth/common';
-import { adminConfigPath } from '@azimuth/dev-cluster';
+import { adminConfigPath, readClusterDocument } from '@azimuth/dev-cluster';
 import { loadTlsMaterial } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
 import { adminSettingsOf, serverFaultsOf } from '@azimuth/server';
 import * as z from 'zod';
 
-const DEFAULT_DATA = '.azimuth';
+export const DEFAULT_DATA = '.azimuth';
 
 const adminConfigSchema = z.object({
   clusterId: NODE_CONFIG_SHAPE.clusterId,
@@ -53,6 +53,18 @@ function adminSettings(
   return { ...settings, tls: loadTlsMaterial(settings.tlsDirectory) };
 }
 
+/** All regions: those of a development cluster, or one for each file with admin settings. */
+export function regionLocations(flags: {
+  readonly data: string;
+  readonly config?: readonly string[];
+}): readonly ClusterLocation[] {
+  const { data, config } = flags;
+  return (
+    config?.map((file) => ({ config: file })) ??
+    readClusterDocument(data).regions.map(({ name }) => ({ data, region: name }))
+  );
+}
+
 /** Returns the faults that only the data directory of `location` shows, one line for each. */
 export function localFaults({ config, data = DEFAULT_DATA }: ClusterLocation): string[] {
   return config === undefined ? serverFaultsOf(data) : [];
@@ -71,6 +83,7 @@ export function openCluster(
   return {
     metadata,
     view,
+    clock,
     storage,
     metadataPeers,
     rootKey: rootKey ?? null,

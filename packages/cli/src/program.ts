@@ -10,6 +10,7 @@ import { Command } from 'commander';
 import type { CliContext } from './cli-context';
 import { bucketCommand } from './commands/buckets/bucket';
 import { lifecycleCommand } from './commands/buckets/lifecycle';
+import { quotaCommand, rateLimitCommand } from './commands/buckets/limits';
 import { devCommand } from './commands/dev/dev';
 import { explainCommand } from './commands/explain';
 import { gameDayCommand } from './commands/game-day';
@@ -56,6 +57,7 @@ export async function createProgram(context: CliContext, wanted?: string): Promi
   add('Change the cluster:', ...scopes.map((scope) => topologyCommand(scope, context)));
   add('Change the cluster:', regionCommand(context), storageClassCommand(context));
   add(BUCKETS, bucketCommand(context), lifecycleCommand(context));
+  add(BUCKETS, quotaCommand(context), rateLimitCommand(context));
   add('Encryption:', kmsCommand(context), encryptCommand(context));
   add('Kubernetes:', rolloutCommand(context), cosiCommand(context));
   add('Single roles:', ...ROLES.map((role) => roleCommand(role, context)));
@@ -63,8 +65,6 @@ export async function createProgram(context: CliContext, wanted?: string): Promi
   // These load the reports, which would slow the start of every other command.
   add(
     BUCKETS,
-    (await import('./commands/buckets/quota.js')).quotaCommand(context),
-    (await import('./commands/buckets/rate-limit.js')).rateLimitCommand(context),
     (await import('./commands/buckets/notification.js')).notificationCommand(context),
     (await import('./commands/buckets/inventory.js')).inventoryCommand(context),
     (await import('./commands/audit/audit.js')).auditCommand(context),

@@ -3,7 +3,7 @@ import { StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { WalkPurpose, WalkRecord } from '@azimuth/records';
 
-import { bucketNamed } from '../explain/object-explanation';
+import { bucketNamed } from './bucket-records';
 
 const POLL_MS = 1_000;
 

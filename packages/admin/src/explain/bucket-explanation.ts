@@ -5,6 +5,7 @@ import { weakestLosses } from '@azimuth/placement';
 import type { ClusterMap } from '@azimuth/placement';
 import type { BlobRef, BucketRecord, ListVersionEntry } from '@azimuth/records';
 
+import { bucketNamed } from '../buckets/bucket-records';
 import type { ClusterAccess } from '../cluster-access';
 import {
   BLOBS_SHOWN_MAX,
@@ -21,7 +22,7 @@ import type {
 } from '../status/durability-statement';
 import { collectRepairs } from '../status/repair-answers';
 import type { BucketExplanation } from './explanation';
-import { bucketNamed, explainedCluster } from './object-explanation';
+import { explainedCluster } from './object-explanation';
 
 const ANSWER_TIMEOUT_MS = 5_000;
 /** Maximum versions to list in each index group, in one query. */

@@ -1,10 +1,10 @@
-import type { MetadataClient } from '@azimuth/clients';
 import { mapLimited, StoreError } from '@azimuth/common';
 import { describeReason, groupDurability, isDiskReadable, weakestLosses } from '@azimuth/placement';
 import type { ClusterMap } from '@azimuth/placement';
 import { indexGroupOfKey } from '@azimuth/records';
 import type { BlobRef, BucketRecord, MetadataStatus, VersionBody } from '@azimuth/records';
 
+import { bucketNamed } from '../buckets/bucket-records';
 import { requireMap } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 import { askMetadataNodes } from '../metadata-answers';
@@ -45,17 +45,6 @@ export async function explainedCluster(cluster: ClusterAccess): Promise<Explaine
     askMetadataNodes(cluster, ANSWER_TIMEOUT_MS),
   ]);
   return { cluster, map, ...answers };
-}
-
-/** @throws StoreError BUCKET_NOT_FOUND, UNAVAILABLE */
-export async function bucketNamed(
-  { metadata }: { readonly metadata: MetadataClient },
-  name: string,
-): Promise<BucketRecord> {
-  const options = { timeoutMs: ANSWER_TIMEOUT_MS };
-  const record = await metadata.queryRoot('GetBucket', { name }, options);
-  if (record === null) throw new StoreError('BUCKET_NOT_FOUND', { bucket: name });
-  return record;
 }
 
 /**

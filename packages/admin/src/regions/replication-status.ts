@@ -10,7 +10,7 @@ import type {
   WalkPurpose,
 } from '@azimuth/records';
 
-import { bucketNamed } from '../explain/object-explanation';
+import { bucketNamed } from '../buckets/bucket-records';
 import { unrepairedOf } from './repair-copies';
 
 const PARALLEL_MAX = 8;

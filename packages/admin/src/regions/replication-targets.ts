@@ -5,7 +5,7 @@ import { sealText, StoreError } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 
 import type { ClusterAccess } from '../cluster-access';
-import { bucketNamed } from '../explain/object-explanation';
+import { bucketNamed } from '../buckets/bucket-records';
 
 interface Metadata {
   readonly metadata: MetadataClient;

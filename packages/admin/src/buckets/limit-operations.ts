@@ -1,0 +1,115 @@
+/** Quotas (Q-5) and rate limits (docs/operations/rate-limits.md) of buckets and accounts. */
+import { ACCOUNT_QUOTAS, ACCOUNT_RATE_LIMITS, bucketConfiguration } from '@azimuth/bucket-rules';
+import type { Quota, RateLimit } from '@azimuth/bucket-rules';
+import { Documents, readUsage, recountUsage, startMeters } from '@azimuth/clients';
+import { required } from '@azimuth/common';
+import { sumUsages } from '@azimuth/records';
+import { readAccounts } from '@azimuth/reports';
+import * as z from 'zod';
+
+import { refusal } from '../cluster-access';
+import { flag, reads, text, writes } from '../operation';
+import type { Call } from '../operation';
+import { bucketNamed, configureBucket } from './bucket-records';
+
+/** `name` is that of a bucket or, with `account`, the id of an account. */
+const LIMITED = { name: text, account: flag };
+type Limited = z.output<z.ZodObject<typeof LIMITED>>;
+
+const limit = z.int().positive().optional();
+
+export const LIMIT_OPERATIONS = {
+  SetQuota: writes(
+    { ...LIMITED, bytes: z.int().nonnegative().optional(), versions: limit },
+    (call, { bytes, versions, ...limited }) => {
+      if ((bytes ?? versions) === undefined) throw refusal('pass --size, --versions or both');
+      return setQuota(call, limited, { bytes, versions });
+    },
+  ),
+  RemoveQuota: writes(LIMITED, (call, limited) => setQuota(call, limited, null)),
+  ListQuotas: reads({}, listQuotas),
+  /** Counts every version and part, and corrects the counters of the bytes. */
+  RecountUsage: writes({ bucket: text }, async (call, { bucket }) => {
+    const { bucketId } = await bucketNamed(call, bucket);
+    const { counted, metered } = await recountUsage(call, bucketId);
+    const agrees = counted.bytes === metered.bytes && counted.versions === metered.versions;
+    return { counted, metered, agrees };
+  }),
+  SetRateLimit: writes(
+    { ...LIMITED, requestsPerSecond: limit, bytesPerSecond: limit },
+    (call, { requestsPerSecond, bytesPerSecond, ...limited }) => {
+      if ((requestsPerSecond ?? bytesPerSecond) === undefined)
+        throw refusal('pass --requests, --bytes or both');
+      return setRateLimit(call, limited, { requestsPerSecond, bytesPerSecond });
+    },
+  ),
+  RemoveRateLimit: writes(LIMITED, (call, limited) => setRateLimit(call, limited, null)),
+  ListRateLimits: reads({}, listRateLimits),
+};
+
+async function setQuota(call: Call, { name, account }: Limited, quota: Quota | null) {
+  if (account) {
+    const id = await canonicalIdOf(call, name);
+    for (const { owner, bucketId } of [...call.view.buckets()])
+      if (owner === id) await startMeters(call, bucketId);
+    await new Documents<Quota>(call, ACCOUNT_QUOTAS).update(id, () => quota);
+  } else {
+    const bucket = await bucketNamed(call, name);
+    await startMeters(call, bucket.bucketId);
+    await configureBucket(call, bucket, 'quota', quota);
+  }
+}
+
+async function setRateLimit(call: Call, { name, account }: Limited, rates: RateLimit | null) {
+  if (account) {
+    const id = await canonicalIdOf(call, name);
+    await new Documents<RateLimit>(call, ACCOUNT_RATE_LIMITS).update(id, () => rates);
+  } else await configureBucket(call, await bucketNamed(call, name), 'rate-limit', rates);
+}
+
+async function canonicalIdOf(call: Call, accountId: string): Promise<string> {
+  const id = (await readAccounts(call)).accounts.byAccountId(accountId)?.canonicalId;
+  if (id === undefined) throw refusal(`there is no account ${accountId}`);
+  return id;
+}
+
+/** The usage and the quota of each account, as the bucket `*`, and then of its buckets. */
+async function listQuotas(call: Call) {
+  const { accounts } = await readAccounts(call);
+  const quotas = new Documents<Quota>(call, ACCOUNT_QUOTAS).all();
+  const all = [...call.view.buckets()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  const entries = [];
+  for (const owner of new Set([...all.map((bucket) => bucket.owner), ...quotas.keys()])) {
+    const accountId = accounts.byCanonicalId(owner)?.accountId ?? owner;
+    const buckets = all.filter((bucket) => bucket.owner === owner);
+    const usages = await readUsage(call, buckets, call.clock.wallMs());
+    entries.push(
+      { accountId, bucket: '*', ...sumUsages(usages), quota: quotas.get(owner) ?? null },
+      ...buckets.map((bucket, index) => ({
+        accountId,
+        bucket: bucket.name,
+        ...required(usages[index], 'usage'),
+        quota: bucketConfiguration(bucket, 'quota'),
+      })),
+    );
+  }
+  return entries;
+}
+
+/** The limits of accounts, as the bucket `*`, and then those of buckets. */
+async function listRateLimits(call: Call) {
+  const { accounts } = await readAccounts(call);
+  const entry = (owner: string, bucket: string, rates: RateLimit) => ({
+    accountId: accounts.byCanonicalId(owner)?.accountId ?? owner,
+    bucket,
+    ...rates,
+  });
+  const ofAccounts = new Documents<RateLimit>(call, ACCOUNT_RATE_LIMITS).all();
+  return [
+    ...[...ofAccounts].map(([owner, rates]) => entry(owner, '*', rates)),
+    ...[...call.view.buckets()].flatMap((bucket) => {
+      const rates = bucketConfiguration(bucket, 'rate-limit');
+      return rates === null ? [] : [entry(bucket.owner, bucket.name, rates)];
+    }),
+  ];
+}

@@ -1,0 +1,81 @@
+import { StoreError } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
+
+import { LIMIT_OPERATIONS } from './buckets/limit-operations';
+import { requireMap } from './cluster-access';
+import type { ClusterAccess } from './cluster-access';
+import type { Operation } from './operation';
+
+const TABLE = {
+  ...LIMIT_OPERATIONS,
+};
+
+export type OperationName = keyof typeof TABLE;
+
+type TypesOf<Name extends OperationName> =
+  (typeof TABLE)[Name] extends Operation<infer Input, infer Result, infer Step>
+    ? { input: Input; result: Result; step: Step }
+    : never;
+export type InputOf<Name extends OperationName> = TypesOf<Name>['input'];
+export type ResultOf<Name extends OperationName> = TypesOf<Name>['result'];
+export type StepOf<Name extends OperationName> = TypesOf<Name>['step'];
+
+/** All that an operator can ask or do, by name. `action` is the permission, as IAM names it. */
+export const OPERATIONS: ReadonlyMap<string, Operation & { readonly action: string }> = new Map(
+  Object.entries(TABLE).map(([name, each]) => [name, { ...each, action: `admin:${name}` }]),
+);
+
+export interface CallOptions<Step> {
+  /** Ends the waits and scans of the operation. What it has committed stays. */
+  readonly signal?: AbortSignal;
+  /** The operation waits for it, so a slow caller needs no queue. Its error ends the operation. */
+  readonly onProgress?: (steps: readonly Step[]) => Promise<void> | void;
+  /** For the operations that move the writes between regions. */
+  readonly otherRegions?: readonly ClusterAccess[];
+}
+
+/**
+ * Checks the input, and runs the operation. The result is null when the operation has none. It
+ * checks no permission: whoever has `cluster` has the admin identity.
+ *
+ * @throws StoreError INVALID_ARGUMENT, before any change, for an unknown name or a wrong input. It
+ *   never quotes a value, which may be a secret. UNAVAILABLE without a quorum.
+ */
+export async function callOperation<Name extends OperationName>(
+  cluster: ClusterAccess,
+  name: Name,
+  input: InputOf<Name>,
+  options: CallOptions<StepOf<Name>> = {},
+): Promise<ResultOf<Name>> {
+  const { signal = new AbortController().signal, onProgress, otherRegions = [] } = options;
+  const operation = OPERATIONS.get(name);
+  if (operation === undefined)
+    throw new StoreError('INVALID_ARGUMENT', { reason: `there is no operation ${name}` });
+  const { data, error } = operation.input.safeParse(input);
+  if (error !== undefined) {
+    const refused = error.issues.map(({ path, message }) => [...path, message].join(': '));
+    throw new StoreError('INVALID_ARGUMENT', { reason: `wrong input: ${refused.join('; ')}` });
+  }
+  if (operation.needsQuorum) await requireMap(cluster);
+  signal.throwIfAborted();
+  const call = {
+    ...cluster,
+    clock: abortable(cluster.clock, signal),
+    regions: [cluster, ...otherRegions],
+    signal,
+    report: async (progress: unknown) => {
+      signal.throwIfAborted();
+      await onProgress?.([progress].flat() as StepOf<Name>[]);
+    },
+  };
+  return ((await operation.run(call, data as never)) ?? null) as ResultOf<Name>;
+}
+
+function abortable(clock: Clock, signal: AbortSignal): Clock {
+  return {
+    wallMs: () => clock.wallMs(),
+    monotonicMs: () => clock.monotonicMs(),
+    schedule: (delayMs, callback) => clock.schedule(delayMs, callback),
+    sleep: (delayMs, own = signal) => clock.sleep(delayMs, own),
+  };
+}

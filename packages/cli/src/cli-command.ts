@@ -1,0 +1,92 @@
+import type { InputOf, OperationName } from '@azimuth/admin';
+import { lookUp } from '@azimuth/common';
+import { Command, Option } from 'commander';
+
+import { AdminSession } from './admin-session';
+import type { Output } from './admin-session';
+import type { CliContext } from './cli-context';
+import { DEFAULT_DATA, regionLocations } from './open-cluster';
+
+/** These options choose the cluster and the format. They are no input of an operation. */
+const SESSION_OPTIONS = ['data', 'region', 'config', 'json'];
+
+interface Binding<Name extends OperationName> extends Output<Name> {
+  /** The input field for each argument or option that has another name. */
+  readonly fields?: Readonly<Record<string, keyof InputOf<Name>>>;
+}
+
+/** A command of `azimuth`. One for operators ends its declaration with `calls` or `runs`. */
+export class CliCommand extends Command {
+  readonly #context: CliContext;
+  #isForAllRegions = false;
+
+  constructor(name: string, context: CliContext) {
+    super(name);
+    this.#context = context;
+  }
+
+  override createCommand(name: string): CliCommand {
+    return new CliCommand(name, this.#context);
+  }
+
+  json(description = 'print one JSON document'): this {
+    return this.option('--json', description, false);
+  }
+
+  /** Adds an option that takes one of some words. */
+  choice(flags: string, description: string, words: readonly string[], usual: string): this {
+    return this.addOption(new Option(flags, description).choices(words).default(usual));
+  }
+
+  /** Gives the operations of this command access to all regions. */
+  forAllRegions(): this {
+    this.#isForAllRegions = true;
+    return this.option('--data <dir>', 'directory of a development cluster', DEFAULT_DATA)
+      .option('--config <file...>', 'admin settings of every region, instead of --data')
+      .json('print JSON documents');
+  }
+
+  /**
+   * Makes the command call an operation. Its arguments and options are the input, by their names.
+   * The operation refuses one that it does not know, so none is lost unnoticed.
+   */
+  calls<Name extends OperationName>(name: Name, { fields, ...output }: Binding<Name>): this {
+    return this.runs((admin, values: object) => {
+      const input = Object.entries<unknown>({ ...values }).map(([key, value]) => [
+        lookUp(fields, key) ?? key,
+        value,
+      ]);
+      return admin.call(name, Object.fromEntries(input) as InputOf<Name>, output);
+    });
+  }
+
+  /**
+   * As `calls`, for a command that chooses among operations or uses local files. `values` has its
+   * arguments and options by their names.
+   */
+  runs(work: (admin: AdminSession, values: never) => Promise<unknown>): this {
+    if (!this.options.some(({ long }) => long === '--data')) this.#addLocation();
+    return this.action(() => {
+      const flags = this.optsWithGlobals<{ data: string; json?: boolean }>();
+      const locations = this.#isForAllRegions ? regionLocations(flags) : [flags];
+      const values = Object.fromEntries([
+        ...Object.entries(this.opts()).filter(([name]) => !SESSION_OPTIONS.includes(name)),
+        ...this.registeredArguments.map((each, at) => [each.name(), this.processedArgs[at]]),
+      ]) as never;
+      const admin = new AdminSession(this.#context, locations, flags.json);
+      return admin.useAndExit(() => work(admin, values));
+    });
+  }
+
+  #addLocation(): void {
+    this.addOption(
+      new Option('--data <dir>', 'directory of a server or a development cluster')
+        .env('AZIMUTH_DATA')
+        .default(DEFAULT_DATA),
+    ).option('--region <name>', 'region of the development cluster (default: the first)');
+    // The command of a role has `--config` already, also for its subcommands.
+    for (let above = this.parent; above !== null; above = above.parent)
+      if (above.options.some(({ long }) => long === '--config')) return;
+    this.option('--config <file>', 'settings of an admin identity, instead of --data');
+  }
+}

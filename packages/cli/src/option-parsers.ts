@@ -1,0 +1,27 @@
+import { InvalidArgumentError } from 'commander';
+
+type Parser = (text: string) => number;
+
+/** Returns the parser of a numeric option. `hint` says what to write instead of a wrong value. */
+export function numberWhere(
+  isValid: (value: number) => boolean,
+  hint: string,
+  read: Parser = Number,
+): Parser {
+  return (text) => {
+    const value = read(text);
+    if (text.trim() !== '' && isValid(value)) return value;
+    throw new InvalidArgumentError(hint);
+  };
+}
+
+export const positive = numberWhere(
+  (value) => Number.isSafeInteger(value) && value > 0,
+  'write a positive integer',
+);
+
+/** `1.5KiB` → `1536`. NaN for a text that is no size. */
+export function bytesOf(text: string): number {
+  const [, number, unit = '', binary] = /^(\d+(?:\.\d+)?) ?(?:([KMGTP])(i)?)?B?$/.exec(text) ?? [];
+  return Number(number) * (binary === undefined ? 1_000 : 1_024) ** ' KMGTP'.indexOf(unit);
+}
