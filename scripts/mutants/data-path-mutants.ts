@@ -1,7 +1,7 @@
 import { crashes, unit } from './mutant';
 import type { Mutant } from './mutant';
 
-const TASKS = 'packages/curator/src/tasks';
+const CURATOR = 'packages/curator/src';
 const STATE_MACHINE = 'packages/metadata-raft/src/state-machine';
 const DATA_PATH = 'packages/data-path/src';
 
@@ -74,28 +74,28 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'garbage is deleted without another look (minio 20277)',
-    file: `${TASKS}/collect-garbage.ts`,
+    file: `${CURATOR}/garbage/collect-garbage.ts`,
     find: '    if (!isUnreferenced(resolved, entry.blob.blobId)) {',
     replace: '    if (resolved.size > 1_000_000) {',
     by: [unit('curator/test')],
   },
   {
     name: 'garbage is deleted under the readers',
-    file: `${TASKS}/collect-garbage.ts`,
+    file: `${CURATOR}/garbage/collect-garbage.ts`,
     find: 'createdMs <= dueMs',
     replace: 'createdMs <= dueMs + context.settings.garbageGraceMs',
     by: [unit('curator/test')],
   },
   {
     name: 'garbage is forgotten before every disk has answered',
-    file: `${TASKS}/collect-garbage.ts`,
+    file: `${CURATOR}/garbage/collect-garbage.ts`,
     find: "  return results.every(({ status }) => status === 'fulfilled');",
     replace: "  return results.some(({ status }) => status === 'fulfilled');",
     by: [unit('curator/test')],
   },
   {
     name: 'a young blob is an orphan (PUT against collector)',
-    file: `${TASKS}/collect-orphans.ts`,
+    file: `${CURATOR}/garbage/collect-orphans.ts`,
     find: '({ blob }) => context.leaderNowMs() - createdMsOfBlob(blob.blobId) > ageMinMs,',
     replace:
       '({ blob }) => context.leaderNowMs() - createdMsOfBlob(blob.blobId) > ageMinMs - 1e12,',
@@ -103,7 +103,7 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'an orphan is deleted on the word of one replica',
-    file: `${TASKS}/collect-orphans.ts`,
+    file: `${CURATOR}/garbage/collect-orphans.ts`,
     find: '.size > nodeCount / 2;',
     replace: '.size > 0;',
     by: [unit('curator/test')],
@@ -136,7 +136,7 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a repair is acknowledged when some shards are proven (rustfs 5869)',
-    file: `${TASKS}/repair-outbox.ts`,
+    file: `${CURATOR}/repair/repair-outbox.ts`,
     find: 'entry.shardIndexes.every((index) => proven.has(index))',
     replace: 'entry.shardIndexes.some((index) => proven.has(index))',
     by: [unit('curator/test')],
@@ -150,14 +150,14 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a slot flips before every shard is there',
-    file: `${TASKS}/backfill.ts`,
+    file: `${CURATOR}/moves/backfill.ts`,
     find: '  if (unproven > 0 || context',
     replace: '  if (unproven > 1_000_000 || context',
     by: [unit('curator/test')],
   },
   {
     name: 'missing shards are sought on the first slot only (rustfs 5869)',
-    file: `${TASKS}/find-missing-shards.ts`,
+    file: `${CURATOR}/repair/find-missing-shards.ts`,
     find: 'slots.some((slot) => !present.has(slot))',
     replace: 'slots.slice(0, 1).some((slot) => !present.has(slot))',
     by: [unit('curator/test')],

@@ -34,6 +34,7 @@ const EXPECTED: Readonly<Record<string, readonly string[]>> = {
   access: ['zod'],
   admin: ['zod'],
   identity: ['zod'],
+  jobs: ['prom-client'],
   messages: [],
   reports: ['hyparquet-writer', 'prom-client', 'zod'],
   proto: ['@grpc/grpc-js', '@grpc/proto-loader'],

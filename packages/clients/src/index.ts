@@ -9,7 +9,6 @@ export { indexGroupOfBlob, isUnreferenced, resolveBlobs } from './buckets/blob-r
 export type { Resolution } from './buckets/blob-references';
 export { EventConsumer, EventCursor, listEventConsumers } from './buckets/event-consumer';
 export type { EventHandler, EventLag } from './buckets/event-consumer';
-export { Lease, RENEW_INTERVAL_MS } from './lease';
 export { IdentityTable } from './view/identity-table';
 export type { CallOptions, MetadataClient } from './metadata/metadata-client';
 export { PageCursor } from './storage/page-cursor';

@@ -1,6 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
 
-import { FairJobs } from '../src/limits/fair-jobs';
 import { FairSemaphore } from '../src/limits/fair-semaphore';
 import type { FairSemaphoreOptions } from '../src/limits/fair-semaphore';
 
@@ -60,16 +59,6 @@ describe('a fair semaphore', () => {
     first();
     for (const each of waiting) (await each)();
   });
-});
-
-it('runs a job that is offered again and again once at a time', async () => {
-  const jobs = new FairJobs(4);
-  let runs = 0;
-  for (let round = 0; round < 2; round += 1) {
-    for (let n = 0; n < 3; n += 1) jobs.offer('a', 'job', () => Promise.resolve(void (runs += 1)));
-    await jobs.settled();
-  }
-  expect(runs).toBe(2);
 });
 
 it('work of the system takes all permits, and a second release gives nothing back', async () => {

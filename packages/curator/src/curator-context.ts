@@ -1,16 +1,15 @@
 import { indexGroupsOf } from '@azimuth/clients';
 import type { ClusterView, MetadataClient, StorageClient } from '@azimuth/clients';
-import type { Clock, FairSemaphore, Logger, Pace, Random } from '@azimuth/common';
+import type { Clock, FairSemaphore, Logger, Pace, Random, Throttle } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import type { ObjectKeys } from '@azimuth/encryption';
 import type { Codec } from '@azimuth/erasure';
 
 import type { CuratorMetrics } from './curator-metrics';
-import type { RepairProgress } from './repair-progress';
-import type { Throttle } from './schedules/throttle';
+import type { RepairProgress } from './repair/repair-progress';
 import type { StorageControl } from './storage-control';
 
-/** Settings of the tasks. Only tests may lower the ages. */
+/** Settings of the jobs. Only tests may lower the ages. */
 export interface CuratorSettings {
   /** Garbage is kept for this time, so that readers with an old manifest can finish. */
   readonly garbageGraceMs: number;
@@ -29,7 +28,7 @@ export interface CuratorSettings {
   readonly tourIntervalMs: number;
 }
 
-/** The dependencies of the tasks. All side effects of a task go through this object. */
+/** The dependencies of the jobs. All side effects of a job go through this object. */
 export interface CuratorContext {
   readonly metadata: MetadataClient;
   readonly storage: StorageClient;
@@ -56,10 +55,10 @@ export interface CuratorContext {
   readonly settings: CuratorSettings;
   /**
    * The metadata leader's clock at the last renewal of the lease, so it is never ahead of the
-   * leader. Tasks compute the ages of blobs with this clock, because this machine's clock may jump.
+   * leader. Jobs compute the ages of blobs with this clock, because this machine's clock may jump.
    */
   leaderNowMs(): number;
-  /** Aborts when the lease is lost or the process stops. */
+  /** Aborts when the lease is lost, the job is paused or the process stops. */
   readonly signal: AbortSignal;
 }
 

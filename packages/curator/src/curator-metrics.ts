@@ -1,32 +1,9 @@
 import { Counter, Gauge } from 'prom-client';
 import type { Registry } from 'prom-client';
 
-/** The metrics of the curator. */
-export interface CuratorMetrics {
-  readonly isLeader: Gauge;
-  readonly taskRuns: Counter<'task' | 'outcome'>;
-  readonly shardsRebuilt: Counter;
-  readonly bytesRebuilt: Counter;
-  readonly rebuilds: Counter<'by'>;
-  readonly zoneBytes: Counter<'from_zone' | 'to_zone' | 'purpose'>;
-  readonly blobsRestriped: Counter;
-  readonly blobsDeleted: Counter<'reason'>;
-  readonly missingReported: Counter<'source'>;
-  readonly shardsCopied: Counter;
-  readonly bytesCopied: Counter;
-  readonly straysDeleted: Counter;
-  readonly backfillsFinished: Counter;
-  readonly outboxEntries: Gauge<'kind'>;
-  readonly missingShards: Gauge;
-  readonly repairShardsToDo: Gauge;
-  readonly repairBytesToDo: Gauge;
-  readonly groupsUnproven: Gauge;
-  readonly blobsAtRisk: Gauge<'losses_left'>;
-  readonly lifecycle: ReturnType<typeof createLifecycleMetrics>;
-  readonly replication: ReturnType<typeof createReplicationGauges>;
-}
+export type CuratorMetrics = ReturnType<typeof createCuratorMetrics>;
 
-export function createCuratorMetrics(registry: Registry): CuratorMetrics {
+export function createCuratorMetrics(registry: Registry) {
   const registers = [registry];
   const counter = <Label extends string = never>(
     name: string,
@@ -34,17 +11,15 @@ export function createCuratorMetrics(registry: Registry): CuratorMetrics {
     labelNames: readonly Label[] = [],
   ): Counter<Label> =>
     new Counter({ name: `azimuth_curator_${name}`, help, labelNames, registers });
-  const gauge = (name: string, help: string): Gauge =>
-    new Gauge({ name: `azimuth_${name}`, help, registers });
+  const gauge = <Label extends string>(
+    name: string,
+    help: string,
+    labelNames: readonly Label[] = [],
+  ) => new Gauge({ name: `azimuth_${name}`, help, labelNames, registers });
   return {
     lifecycle: createLifecycleMetrics(registry),
     replication: createReplicationGauges(registry),
-    isLeader: new Gauge({
-      name: 'azimuth_curator_is_leader',
-      help: '1 while this curator holds the lease.',
-      registers,
-    }),
-    taskRuns: counter('task_runs_total', 'Runs of background tasks.', ['task', 'outcome']),
+    isLeader: gauge('curator_is_leader', '1 while this curator holds the lease.'),
     shardsRebuilt: counter('shards_rebuilt_total', 'Shards rebuilt and verified.'),
     bytesRebuilt: counter('bytes_rebuilt_total', 'Bytes of rebuilt shards.'),
     rebuilds: counter('rebuilds_total', 'Shards rebuilt, by who computed them.', ['by']),
@@ -63,29 +38,19 @@ export function createCuratorMetrics(registry: Registry): CuratorMetrics {
     bytesCopied: counter('bytes_copied_total', 'Bytes of copied shards.'),
     straysDeleted: counter('strays_deleted_total', 'Shards deleted where their slot has left.'),
     backfillsFinished: counter('backfills_finished_total', 'Slots moved to another disk.'),
-    outboxEntries: new Gauge({
-      name: 'azimuth_outbox_entries',
-      help: 'Blobs in the backlog, by kind of work.',
-      labelNames: ['kind'],
-      registers,
-    }),
+    outboxEntries: gauge('outbox_entries', 'Blobs in the backlog, by kind of work.', ['kind']),
     repairShardsToDo: gauge('repair_shards_to_do', 'Shards that wait for repair.'),
     repairBytesToDo: gauge('repair_bytes_to_do', 'Bytes of the shards that wait for repair.'),
     groupsUnproven: gauge(
       'repair_groups_unproven',
       'Placement groups not read back since something of them was missing.',
     ),
-    blobsAtRisk: new Gauge({
-      name: 'azimuth_blobs_at_risk',
-      help: 'Blobs that lack shards, by the node losses that they still survive.',
-      labelNames: ['losses_left'],
-      registers,
-    }),
-    missingShards: new Gauge({
-      name: 'azimuth_missing_shards',
-      help: 'Shards known to be missing.',
-      registers,
-    }),
+    blobsAtRisk: gauge(
+      'blobs_at_risk',
+      'Blobs that lack shards, by the node losses that they still survive.',
+      ['losses_left'],
+    ),
+    missingShards: gauge('missing_shards', 'Shards known to be missing.'),
   };
 }
 

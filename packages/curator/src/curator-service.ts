@@ -1,18 +1,18 @@
-import { awaitedView, Lease, ownProcess } from '@azimuth/clients';
+import { awaitedView, ownProcess } from '@azimuth/clients';
 import type { ClusterView, MetadataClient, StorageClient } from '@azimuth/clients';
-import { FairSemaphore, Pace } from '@azimuth/common';
+import { FairSemaphore, Pace, Throttle } from '@azimuth/common';
 import type { Clock, Logger, Random, Service } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
 import { awaitedRootKey, ObjectKeys, watchRootKey } from '@azimuth/encryption';
 import { createCodec } from '@azimuth/erasure';
+import { createJobMetrics, JobRunner, Lease } from '@azimuth/jobs';
 import type { Registry } from 'prom-client';
 
-import { runTasks } from './curator';
 import type { CuratorConfig } from './curator-config';
 import type { CuratorContext } from './curator-context';
+import { curatorJobs } from './curator-jobs';
 import { createCuratorMetrics } from './curator-metrics';
-import { RepairProgress } from './repair-progress';
-import { Throttle } from './schedules/throttle';
+import { RepairProgress } from './repair/repair-progress';
 import { WINDOW_BYTES } from './shards/rebuild-shards';
 import type { StorageControl } from './storage-control';
 
@@ -38,9 +38,11 @@ export interface CuratorService extends Service {
 const WINDOWS_PER_REBUILD = 24;
 const REBUILDS_WAITING_MAX = 1_024;
 const TRANSITION_MEMORY_BYTES = 256 * 1024 * 1024;
+/** Jobs on one beat also share a ReadIndex round. */
+const BEAT_MS = 1_000;
 
 /**
- * Serves the admin port, keeps the lease, and runs the tasks while the lease is held. The caller
+ * Serves the admin port, keeps the lease, and runs the jobs while the lease is held. The caller
  * owns the objects in `parts` and must close them after `close`.
  */
 export async function startCurator(
@@ -78,17 +80,22 @@ export async function startCurator(
     leaderNowMs: () => lease.leaderNowMs,
   };
   const stopped = new AbortController();
-  const work = new LeasedWork(shared);
+  const jobMetrics = createJobMetrics('curator', registry);
+  const lead = async (term: AbortSignal): Promise<void> => {
+    metrics.isLeader.set(1);
+    shared.progress.forget();
+    await new JobRunner(curatorJobs(shared), { ...parts, jobMetrics, beatMs: BEAT_MS }).run(term);
+    metrics.isLeader.set(0);
+    // The next holder of the lease exports these. Our last values would keep an alert firing.
+    for (const gauge of Object.values(metrics.replication)) gauge.reset();
+    metrics.lifecycle.lagSeconds.reset();
+  };
   const { rootKey } = shared.keys.kms.keyring;
   const admin = await nodeHost.serveAdmin(
     { registry, whyNotReady: () => awaitedRootKey(rootKey) ?? awaitedView(view) },
     config,
   );
-  const keeping = lease.keep((isHeld) => {
-    metrics.isLeader.set(isHeld ? 1 : 0);
-    if (isHeld) work.start();
-    else work.stop();
-  }, stopped.signal);
+  const keeping = lease.keep(lead, { clock, logger }, stopped.signal);
   const stopWatching = watchRootKey(rootKey, { ...parts, role: 'curator', nodeId: config.nodeId });
   logger.info({ adminPort: admin.port }, 'curator started');
   return {
@@ -97,37 +104,7 @@ export async function startCurator(
       stopWatching();
       stopped.abort();
       await keeping;
-      await work.ended;
       await admin.close();
     },
   };
-}
-
-/**
- * Runs the tasks while the lease is held. After a new acquisition, the tasks start only when all
- * earlier ones have ended.
- */
-class LeasedWork {
-  readonly #shared: Omit<CuratorContext, 'signal'>;
-  #holding = new AbortController();
-  #ended: Promise<void> = Promise.resolve();
-
-  constructor(shared: Omit<CuratorContext, 'signal'>) {
-    this.#shared = shared;
-  }
-
-  /** Resolves when no task runs. Rejects with a failed assertion, which must end the process. */
-  get ended(): Promise<void> {
-    return this.#ended;
-  }
-
-  start(): void {
-    const holding = new AbortController();
-    this.#holding = holding;
-    this.#ended = this.#ended.then(() => runTasks({ ...this.#shared, signal: holding.signal }));
-  }
-
-  stop(): void {
-    this.#holding.abort();
-  }
 }

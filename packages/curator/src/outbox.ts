@@ -1,29 +1,28 @@
 import { indexGroupOfBlob as groupByCount, resolveBlobs as resolveByReads } from '@azimuth/clients';
 import type { Resolution } from '@azimuth/clients';
-import type { IndexQueries, OutboxEntry, OutboxKind } from '@azimuth/records';
+import type { OutboxEntry, OutboxKind } from '@azimuth/records';
 
 import type { CuratorContext } from './curator-context';
 
-export const OUTBOX_PAGE_ENTRIES = 200;
+const OUTBOX_PAGE_ENTRIES = 200;
 
 /** The index group that may reference the blob. */
 export function indexGroupOfBlob(context: CuratorContext, blobId: string): string {
   return groupByCount(blobId, context.view.map().settings.indexGroups);
 }
 
-/** Reads one page of an outbox, oldest entries first. */
-export async function listOutbox(
-  context: CuratorContext,
+/** Reads an outbox in pages, oldest entries first. No page is empty. */
+export async function* outboxPages(
+  { metadata, signal }: CuratorContext,
   indexGroup: string,
   kind: OutboxKind,
-  afterId: string | null,
-): Promise<IndexQueries['ListOutbox']['result']> {
-  return context.metadata.queryIndex(
-    indexGroup,
-    'ListOutbox',
-    { kind, afterId, limit: OUTBOX_PAGE_ENTRIES },
-    { signal: context.signal },
-  );
+): AsyncGenerator<readonly OutboxEntry[]> {
+  const query = { kind, afterId: null as string | null, limit: OUTBOX_PAGE_ENTRIES };
+  do {
+    const page = await metadata.queryIndex(indexGroup, 'ListOutbox', { ...query }, { signal });
+    if (page.entries.length > 0) yield page.entries;
+    query.afterId = page.isTruncated ? (page.entries.at(-1)?.id ?? null) : null;
+  } while (query.afterId !== null);
 }
 
 export async function acknowledge(

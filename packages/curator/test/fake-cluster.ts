@@ -6,7 +6,14 @@ import type {
   ShardAttributes,
   StorageClient,
 } from '@azimuth/clients';
-import { FairSemaphore, Pace, seededRandom, silentLogger, StoreError } from '@azimuth/common';
+import {
+  FairSemaphore,
+  Pace,
+  seededRandom,
+  silentLogger,
+  StoreError,
+  Throttle,
+} from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
 import { ObjectKeys } from '@azimuth/encryption';
@@ -28,8 +35,7 @@ import { Registry } from 'prom-client';
 
 import type { CuratorContext, CuratorSettings } from '../src/curator-context';
 import { createCuratorMetrics } from '../src/curator-metrics';
-import { RepairProgress } from '../src/repair-progress';
-import { Throttle } from '../src/schedules/throttle';
+import { RepairProgress } from '../src/repair/repair-progress';
 import type {
   RebuildOutcome,
   ShardFinding,

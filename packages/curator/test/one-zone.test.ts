@@ -1,9 +1,9 @@
 import { seededRandom, StoreError, systemClock } from '@azimuth/common';
 
+import { collectGarbage } from '../src/garbage/collect-garbage';
+import { emptyGroups } from '../src/moves/empty-groups';
+import { repairOutbox } from '../src/repair/repair-outbox';
 import { RetrySchedule } from '../src/schedules/retry-schedule';
-import { collectGarbage } from '../src/tasks/collect-garbage';
-import { emptyGroups } from '../src/tasks/empty-groups';
-import { repairOutbox } from '../src/tasks/repair-outbox';
 import { FakeCluster } from './fake-cluster';
 import { retireAfter } from './retire-after';
 

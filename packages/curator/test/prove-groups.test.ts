@@ -1,10 +1,10 @@
 import { seededRandom, systemClock } from '@azimuth/common';
 
-import { RepairProgress } from '../src/repair-progress';
+import { repairOutbox } from '../src/repair/repair-outbox';
+import { RepairProgress } from '../src/repair/repair-progress';
+import { ProgressReporter } from '../src/repair/report-progress';
+import { verifyGroups } from '../src/repair/verify-groups';
 import { RetrySchedule } from '../src/schedules/retry-schedule';
-import { proveGroups } from '../src/tasks/prove-groups';
-import { repairOutbox } from '../src/tasks/repair-outbox';
-import { ProgressReporter } from '../src/tasks/report-progress';
 import { FakeCluster, START_MS } from './fake-cluster';
 
 const WIDE = {
@@ -28,7 +28,7 @@ beforeEach(() => {
 async function turn(): Promise<void> {
   const context = cluster.context();
   await repairOutbox(context, new RetrySchedule(systemClock, 0));
-  await proveGroups(context);
+  await verifyGroups(context);
   cluster.nowMs += 1_000;
   await reporter.report(context);
 }

@@ -6,13 +6,13 @@ import type { BlobRef, MissingShards } from '@azimuth/records';
 import { MemoryMetadataClient } from '@azimuth/testkit';
 
 import type { CuratorContext } from '../src/curator-context';
+import { collectGarbage } from '../src/garbage/collect-garbage';
+import { backfillGroup, groupsToBackfill } from '../src/moves/backfill';
+import { confirmDrainedDisks } from '../src/moves/leaving-disks';
+import { restripeOutbox } from '../src/moves/restripe-outbox';
+import { findMissingShards } from '../src/repair/find-missing-shards';
+import { repairOutbox } from '../src/repair/repair-outbox';
 import { RetrySchedule } from '../src/schedules/retry-schedule';
-import { backfillGroup, groupsToBackfill } from '../src/tasks/backfill';
-import { collectGarbage } from '../src/tasks/collect-garbage';
-import { findMissingShards } from '../src/tasks/find-missing-shards';
-import { confirmDrainedDisks } from '../src/tasks/leaving-disks';
-import { repairOutbox } from '../src/tasks/repair-outbox';
-import { restripeOutbox } from '../src/tasks/restripe-outbox';
 import { FakeCluster } from './fake-cluster';
 
 const BUCKET_ID = '00112233445566778899aabbccddeeff';

@@ -1,7 +1,7 @@
 import { seededRandom } from '@azimuth/common';
 import { MemoryMetadataClient, VirtualClock } from '@azimuth/testkit';
 
-import { removeEventLogs } from '../src/tasks/remove-event-logs';
+import { removeEventLogs } from '../src/buckets/remove-event-logs';
 import { FakeCluster } from './fake-cluster';
 
 const KEPT = 'a'.repeat(32);

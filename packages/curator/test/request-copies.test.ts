@@ -2,7 +2,7 @@ import type { ReplicationConfiguration, ReplicationRule } from '@azimuth/bucket-
 import { StoreError } from '@azimuth/common';
 import type { CopyRequests, ReplicationState, VersionEvent } from '@azimuth/records';
 
-import { measureReplication } from '../src/tasks/measure-replication';
+import { measureReplication, replicatedBuckets } from '../src/buckets/measure-replication';
 import { BUCKET, giveTurns, WalkStory } from './walk-story';
 
 const { bucketId } = BUCKET;
@@ -179,7 +179,7 @@ it('R-13: each rule has metrics, also while no replication worker runs', async (
   }
   await story.endTurn();
   const context = story.context();
-  await measureReplication(context);
+  await measureReplication(context, replicatedBuckets(context.view));
   const gauges = Object.entries(context.metrics.replication).map(async ([name, gauge]) => [
     name,
     (await gauge.get()).values.map(({ labels, value }) => `${labels.rule} ${value}`),

@@ -1,4 +1,4 @@
-import { retireGroups, SealedGroups } from '../src/tasks/retire-groups';
+import { retireGroups, SealedGroups } from '../src/moves/retire-groups';
 import type { FakeCluster } from './fake-cluster';
 
 /** What root has been told once groups to remove are looked at again, `ageMs` later. */

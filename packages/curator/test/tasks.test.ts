@@ -1,19 +1,19 @@
 import { seededRandom, StoreError, systemClock } from '@azimuth/common';
 import type { BlobRef } from '@azimuth/records';
 
+import { finishBucketDeletions } from '../src/buckets/finish-bucket-deletion';
+import { collectGarbage } from '../src/garbage/collect-garbage';
+import { collectOrphans, OrphanCandidates } from '../src/garbage/collect-orphans';
+import { backfillGroup } from '../src/moves/backfill';
+import { restripeOutbox } from '../src/moves/restripe-outbox';
+import { retireGroups, SealedGroups } from '../src/moves/retire-groups';
+import { Backfills } from '../src/moves/run-backfills';
+import { findMissingShards } from '../src/repair/find-missing-shards';
+import { repairOutbox } from '../src/repair/repair-outbox';
+import { reportFindings } from '../src/repair/report-findings';
 import { RetrySchedule } from '../src/schedules/retry-schedule';
 import { TourSchedule } from '../src/schedules/tour-schedule';
 import { dataPieces } from '../src/shards/blob-copy';
-import { backfillGroup } from '../src/tasks/backfill';
-import { collectGarbage } from '../src/tasks/collect-garbage';
-import { collectOrphans, OrphanCandidates } from '../src/tasks/collect-orphans';
-import { findMissingShards } from '../src/tasks/find-missing-shards';
-import { finishBucketDeletions } from '../src/tasks/finish-bucket-deletion';
-import { repairOutbox } from '../src/tasks/repair-outbox';
-import { reportFindings } from '../src/tasks/report-findings';
-import { restripeOutbox } from '../src/tasks/restripe-outbox';
-import { retireGroups, SealedGroups } from '../src/tasks/retire-groups';
-import { Backfills } from '../src/tasks/run-backfills';
 import { crashAfter, encodeBlob, FakeCluster } from './fake-cluster';
 import { retireAfter } from './retire-after';
 

@@ -1,10 +1,10 @@
 import { seededRandom } from '@azimuth/common';
 
+import { collectStrays } from '../src/garbage/collect-strays';
+import { backfillGroup } from '../src/moves/backfill';
+import { confirmDrainedDisks } from '../src/moves/leaving-disks';
+import { repairOutbox } from '../src/repair/repair-outbox';
 import { RetrySchedule } from '../src/schedules/retry-schedule';
-import { backfillGroup } from '../src/tasks/backfill';
-import { collectStrays } from '../src/tasks/collect-strays';
-import { confirmDrainedDisks } from '../src/tasks/leaving-disks';
-import { repairOutbox } from '../src/tasks/repair-outbox';
 import { crashAfter, FakeCluster } from './fake-cluster';
 
 const LARGE = {

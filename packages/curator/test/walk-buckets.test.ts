@@ -3,7 +3,7 @@ import type { Random } from '@azimuth/common';
 import { compareKeys } from '@azimuth/records';
 import type { BucketUsage } from '@azimuth/records';
 
-import { walkVersions } from '../src/walk-versions';
+import { walkVersions } from '../src/buckets/walk-versions';
 import { BUCKET, giveTurns, WalkStory } from './walk-story';
 
 const KEYS = ['a', 'a/b', 'b', 'c', 'é', '\uffee', '\u{1f600}'];

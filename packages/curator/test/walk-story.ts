@@ -1,4 +1,3 @@
-import { FairJobs } from '@azimuth/common';
 import { indexSlotOfKey } from '@azimuth/records';
 import type {
   IndexQueries,
@@ -10,8 +9,8 @@ import type {
 } from '@azimuth/records';
 import { MemoryMetadataClient } from '@azimuth/testkit';
 
+import { runningWalks } from '../src/buckets/walk-buckets';
 import type { CuratorContext } from '../src/curator-context';
-import { WALK_SLOTS, walkBuckets } from '../src/tasks/walk-buckets';
 import { FakeCluster } from './fake-cluster';
 
 export const BUCKET = { bucket: 'photos', bucketId: '00112233445566778899aabbccddeeff' };
@@ -24,9 +23,8 @@ type PageArgs = IndexQueries['ListVersions']['args'];
 
 /** Gives each running walk one turn. */
 export async function giveTurns(context: CuratorContext): Promise<void> {
-  const turns = new FairJobs(WALK_SLOTS);
-  await walkBuckets(context, turns);
-  await turns.settled();
+  // A turn that fails is repeated later, as by the job runner.
+  await Promise.allSettled((await runningWalks(context)).map((turn) => turn.run(context.signal)));
 }
 
 /** The real state machines of the metadata, and a hook before each page that a curator reads. */

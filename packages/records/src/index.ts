@@ -91,7 +91,7 @@ export type {
   EncryptionMode,
   VersionEncryption,
 } from './objects/encryption-records';
-export { DETAILED_CONSUMER, REPORTS_LEASE } from './objects/event-records';
+export { DETAILED_CONSUMER, PAUSED_JOB, REPORTS_LEASE } from './objects/event-records';
 export type {
   EventDetails,
   EventLogFilter,

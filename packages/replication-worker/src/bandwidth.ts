@@ -45,26 +45,16 @@ export function bandwidthAt(
   return periods.find(isIn)?.bytesPerSecond ?? bytesPerSecond;
 }
 
-/** Limits the bytes per second that all workers of the region send together. */
-export class Bandwidth {
-  readonly #limits: BandwidthLimits;
-  readonly #clock: Clock;
-  readonly #pace: Pace;
-
-  /** @param workerCount returns how many workers share the limit. */
-  constructor(limits: BandwidthLimits, clock: Clock, workerCount: () => number) {
-    const rates = limits.periods.map((period) => period.bytesPerSecond);
-    const bytesPerSecond = Math.max(1, limits.bytesPerSecond ?? 0, ...rates);
-    const share = (): number =>
-      (bandwidthAt(limits, clock.wallMs()) ?? bytesPerSecond) / bytesPerSecond / workerCount();
-    this.#limits = limits;
-    this.#clock = clock;
-    this.#pace = new Pace(clock, { bytesPerSecond, operationsPerSecond: 1 }, share);
-  }
-
-  /** Resolves when this many bytes may be sent. Returns undefined when that is now. */
-  take(bytes: number, signal: AbortSignal): Promise<void> | undefined {
-    if (bandwidthAt(this.#limits, this.#clock.wallMs()) === null) return undefined;
-    return this.#pace.take({ bytes, operations: 0 }, { signal });
-  }
+/**
+ * Limits the bytes per second that all workers of the region send together.
+ *
+ * @param workerCount returns how many workers share the limit.
+ */
+export function bandwidthPace(
+  limits: BandwidthLimits,
+  clock: Clock,
+  workerCount: () => number,
+): Pace {
+  const rate = (): number => (bandwidthAt(limits, clock.wallMs()) ?? Infinity) / workerCount();
+  return new Pace(clock, { bytesPerSecond: 1, operationsPerSecond: 1 }, rate);
 }

@@ -5,16 +5,16 @@ import type { Clock, Logger, Random, Service } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import { awaitedRootKey, ObjectKeys, watchRootKey } from '@azimuth/encryption';
 import type { DecryptGuard } from '@azimuth/encryption';
+import { createJobMetrics, WorkerGroup } from '@azimuth/jobs';
 import type { Registry } from 'prom-client';
 
-import { Bandwidth } from './bandwidth';
+import { bandwidthPace } from './bandwidth';
 import type { Destination } from './destination/destination';
 import type { ReplicationConfig } from './replication-config';
 import { createReplicationMetrics } from './replication-metrics';
 import { ReplicationWorker } from './replication-worker';
 import { openContent } from './version-content';
 import type { WantedStream } from './wanted-streams';
-import { WorkerGroup } from './worker-group';
 
 /** Limits the copies of a worker. One account gets half of them. */
 const DESTINATIONS_AT_FULL_SPEED = 8;
@@ -41,15 +41,16 @@ export async function startReplication(
   nodeHost: NodeHost,
 ): Promise<Service> {
   const { view, dataPath, mayDecrypt, clock, logger, registry } = parts;
-  const workers = new WorkerGroup({ ...parts, nodeId: config.nodeId });
+  const workers = new WorkerGroup({ ...parts, name: 'replication', nodeId: config.nodeId });
   const { bytesPerSecond = null, bandwidthPeriods: periods } = config;
-  const bandwidth = new Bandwidth({ bytesPerSecond, periods }, clock, () => workers.size);
+  const bandwidth = bandwidthPace({ bytesPerSecond, periods }, clock, () => workers.size);
   const keys = new ObjectKeys(config, parts);
   const stopped = new AbortController();
   const worker: ReplicationWorker = new ReplicationWorker(
     {
       ...parts,
       workers,
+      jobMetrics: createJobMetrics('replication', registry),
       contentOf: async (name, version) => {
         const bucket = await view.bucket(name);
         if (bucket === null) throw new StoreError('BUCKET_NOT_FOUND', { name });

@@ -1,6 +1,8 @@
-import { RENEW_INTERVAL_MS } from '@azimuth/clients';
+import { indexGroupsOf } from '@azimuth/clients';
 import type { ClusterView } from '@azimuth/clients';
-import { AssertionError, hasCode } from '@azimuth/common';
+import { hasCode, onAbort } from '@azimuth/common';
+import { JobRunner, RENEW_INTERVAL_MS, untilViewChanges } from '@azimuth/jobs';
+import type { Job, JobHost, Partition, WorkerGroup } from '@azimuth/jobs';
 
 import { AbandonedConsumers } from './abandoned-consumers';
 import type { Destination } from './destination/destination';
@@ -10,12 +12,11 @@ import { ReplicationStream } from './replication-stream';
 import type { StreamContext } from './replication-stream';
 import { wantedStreams } from './wanted-streams';
 import type { WantedStream } from './wanted-streams';
-import type { WorkerGroup } from './worker-group';
 
 /** How often a worker looks for consumers whose rules are gone. */
 const SWEEP_MS = 60_000;
 
-export interface WorkerContext extends Omit<StreamContext, 'logs'> {
+export interface WorkerContext extends Omit<StreamContext, 'logs'>, Pick<JobHost, 'jobMetrics'> {
   readonly view: ClusterView;
   readonly workers: WorkerGroup;
   readonly openDestination: (wanted: WantedStream) => Destination;
@@ -34,16 +35,18 @@ export class ReplicationWorker {
   #logs: ReadonlyMap<string, EventLogWatch> = new Map();
   /** By id. A stream stays here until it has ended. */
   readonly #running = new Map<string, RunningStream>();
-  readonly #ends = new Set<Promise<void>>();
   /** Streams whose configuration has changed since they began. */
   readonly #changed = new Set<string>();
-  readonly #abandoned: AbandonedConsumers;
+  readonly #wanted: () => ReadonlyMap<string, WantedStream>;
 
   /** @param signal ends the work. */
   constructor(context: WorkerContext, signal: AbortSignal) {
     this.#context = context;
     this.#signal = signal;
-    this.#abandoned = new AbandonedConsumers(context);
+    this.#wanted = untilViewChanges(context.view, () => {
+      const streams = [...context.view.buckets()].flatMap(wantedStreams);
+      return new Map(streams.map((stream) => [stream.id, stream]));
+    });
   }
 
   progress(): readonly StreamProgress[] {
@@ -56,48 +59,44 @@ export class ReplicationWorker {
 
   /** Resolves when the signal has aborted and all streams have ended. */
   async run(): Promise<void> {
-    const { view, workers, clock } = this.#context;
-    const signal = this.#signal;
-    let renewMs = clock.monotonicMs();
-    let sweepMs = renewMs + SWEEP_MS;
-    while (!signal.aborted) {
-      const wanted = this.#wanted();
-      // A region without replication has no leases either.
-      if (wanted.size > 0 && clock.monotonicMs() >= renewMs) {
-        renewMs = clock.monotonicMs() + RENEW_INTERVAL_MS;
-        await workers.renew(signal);
-      }
-      this.#adjust(wanted);
-      if (clock.monotonicMs() >= sweepMs) {
-        sweepMs = clock.monotonicMs() + SWEEP_MS;
-        this.#track(this.#removeAbandoned(wanted));
-      }
-      const waitMs = wanted.size > 0 ? renewMs - clock.monotonicMs() : RENEW_INTERVAL_MS;
-      await view.waitForChange(Math.max(0, waitMs));
-    }
-    for (const { stream } of this.#running.values()) stream.close();
-    await Promise.all(this.#ends);
-  }
-
-  /** Work that must have ended before `run` does. */
-  #track(work: Promise<void>): void {
-    const end = work.finally(() => this.#ends.delete(end));
-    this.#ends.add(end);
-  }
-
-  #wanted(): ReadonlyMap<string, WantedStream> {
-    const wanted = new Map<string, WantedStream>();
-    for (const bucket of this.#context.view.buckets()) {
-      for (const stream of wantedStreams(bucket)) wanted.set(stream.id, stream);
-    }
-    if (wanted.size > 0) this.#watchLogs();
-    return wanted;
+    const { view, workers } = this.#context;
+    const abandoned = new AbandonedConsumers(this.#context);
+    const jobs: readonly Job[] = [
+      {
+        name: 'lease',
+        intervalMs: RENEW_INTERVAL_MS,
+        run: async (signal) => {
+          // A region without replication has no leases either.
+          if (this.#wanted().size > 0 && (await workers.renew(signal))) runner.wake('replication');
+        },
+      },
+      {
+        name: 'replication',
+        intervalMs: RENEW_INTERVAL_MS,
+        wakesOnChange: true,
+        // A stream runs until its rule changes. The copies of all streams have a limit of their
+        // own.
+        slots: Infinity,
+        owner: workers,
+        partitions: (signal) => this.#streams(signal),
+      },
+      {
+        name: 'abandoned-consumers',
+        intervalMs: SWEEP_MS,
+        retryMs: SWEEP_MS,
+        isDelayed: true,
+        run: (signal) =>
+          abandoned.remove(indexGroupsOf(view.map()), (id) => this.#wanted().has(id), signal),
+      },
+    ];
+    const runner = new JobRunner(jobs, this.#context);
+    await runner.run(this.#signal);
   }
 
   /** Watches all index groups of the cluster. */
   #watchLogs(): void {
     const { view, metadata, clock, logger } = this.#context;
-    const groups = indexGroupsOf(view);
+    const groups = indexGroupsOf(view.map());
     if (groups.length === this.#logs.size) return;
     this.#logs = new Map(
       groups.map((group) => {
@@ -110,22 +109,29 @@ export class ReplicationWorker {
     );
   }
 
-  /** Ends the streams that should not run here, and begins those that should. */
-  #adjust(wanted: ReadonlyMap<string, WantedStream>): void {
+  /** Ends the streams whose rules have changed, and lists all that should run. */
+  async #streams(signal: AbortSignal): Promise<readonly Partition[]> {
     const { workers } = this.#context;
+    if (this.#wanted().size > 0) {
+      this.#watchLogs();
+      // The first rule does not wait for the next renewal.
+      if (!workers.isMember) await workers.renew(signal);
+    }
+    const wanted = this.#wanted();
     for (const [id, running] of this.#running) {
       const now = wanted.get(id);
       const isChanged = now !== undefined && now.documents !== running.wanted.documents;
       if (isChanged) this.#changed.add(id);
-      const isCurrent = now !== undefined && !isChanged && running.logs === this.#logs;
-      if (!isCurrent || !workers.owns(id)) running.stream.close();
+      if (now === undefined || isChanged || running.logs !== this.#logs) running.stream.close();
     }
-    for (const [id, each] of wanted) {
-      if (!this.#running.has(id) && workers.owns(id)) this.#start(each);
-    }
+    return [...wanted.values()].map((each) => ({
+      id: each.id,
+      account: each.source.owner,
+      run: (ending) => this.#runStream(each, ending),
+    }));
   }
 
-  #start(wanted: WantedStream): void {
+  async #runStream(wanted: WantedStream, signal: AbortSignal): Promise<void> {
     const { id, source } = wanted;
     const { logger, openDestination } = this.#context;
     const logs = this.#logs;
@@ -136,31 +142,16 @@ export class ReplicationWorker {
       retriesFailed: this.#changed.delete(id),
     });
     this.#running.set(id, { wanted, stream, logs });
-    const { bucket, name: destination } = source;
-    logger.info({ bucket, destination }, 'replication begins');
-    const end = stream.run().catch((error: unknown) => {
-      if (!hasCode(error, 'NOT_FOUND')) throw error;
-      logger.warn(
-        { bucket, destination },
-        'somebody has removed the event consumer; beginning again',
-      );
-    });
-    this.#track(end.finally(() => this.#running.delete(id)));
-  }
-
-  async #removeAbandoned(wanted: ReadonlyMap<string, WantedStream>): Promise<void> {
-    const { view, logger } = this.#context;
+    onAbort(signal, () => stream.close());
+    const names = { bucket: source.bucket, destination: source.name };
+    logger.info(names, 'replication begins');
     try {
-      const indexGroups = indexGroupsOf(view);
-      await this.#abandoned.remove(indexGroups, (id) => wanted.has(id), this.#signal);
+      await stream.run();
     } catch (error) {
-      if (error instanceof AssertionError) throw error;
-      logger.debug({ error }, 'cannot look for consumers without rules');
+      if (!hasCode(error, 'NOT_FOUND')) throw error;
+      logger.warn(names, 'somebody has removed the event consumer; beginning again');
+    } finally {
+      this.#running.delete(id);
     }
   }
-}
-
-function indexGroupsOf(view: ClusterView): readonly string[] {
-  const { indexGroups: count } = view.map().settings;
-  return Array.from({ length: count }, (_, index) => `index-${index}`);
 }

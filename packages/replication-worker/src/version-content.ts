@@ -1,12 +1,12 @@
 import { SSE_ALGORITHMS } from '@azimuth/bucket-rules';
 import { hasCode, required, StoreError } from '@azimuth/common';
+import type { Pace } from '@azimuth/common';
 import { ciphertextOf } from '@azimuth/data-path';
 import type { DataPath } from '@azimuth/data-path';
 import { kmsContextOf } from '@azimuth/encryption';
 import type { DecryptGuard, ObjectKeys } from '@azimuth/encryption';
 import type { BucketRecord, VersionBody, VersionEncryption, VersionHead } from '@azimuth/records';
 
-import type { Bandwidth } from './bandwidth';
 import { DestinationError } from './destination/destination';
 import type { VersionContent } from './destination/destination';
 import { failureOfTransfer } from './destination/destination-failure';
@@ -23,7 +23,7 @@ interface ContentSources {
   readonly dataPath: DataPath;
   readonly keys: ObjectKeys;
   readonly mayDecrypt: DecryptGuard;
-  readonly bandwidth: Pick<Bandwidth, 'take'>;
+  readonly bandwidth: Pick<Pace, 'take'>;
 }
 
 /**
@@ -81,9 +81,9 @@ function readerOf(
       dataPath.read(
         body,
         { from, to },
-        (chunk) => {
-          const isFree = bandwidth.take(chunk.length, signal);
-          return isFree === undefined ? sink(chunk) : isFree.then(() => sink(chunk));
+        async (chunk) => {
+          await bandwidth.take({ bytes: chunk.length, operations: 0 }, { signal });
+          await sink(chunk);
         },
         signal,
       ),

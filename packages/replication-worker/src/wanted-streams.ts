@@ -19,7 +19,6 @@ const computed = new WeakMap<BucketRecord, readonly WantedStream[]>();
 
 /** One stream for each destination in the replication rules of the bucket. */
 export function wantedStreams(record: BucketRecord): readonly WantedStream[] {
-  // Most buckets have no rules, and a worker looks at all buckets again and again.
   if (record.configurations['replication'] === undefined) return [];
   const known = computed.get(record);
   if (known !== undefined) return known;

@@ -1,6 +1,6 @@
 import { VirtualClock } from '@azimuth/testkit';
 
-import { Bandwidth, bandwidthAt, parseBandwidthPeriod } from '../src/bandwidth';
+import { bandwidthAt, bandwidthPace, parseBandwidthPeriod } from '../src/bandwidth';
 
 const AT = Date.UTC(2026, 11, 24);
 const HOUR_MS = 3_600_000;
@@ -29,11 +29,11 @@ describe('the bandwidth of replication', () => {
 
   it('is shared by all workers of the region', async () => {
     const clock = new VirtualClock();
-    const bandwidth = new Bandwidth({ bytesPerSecond: 1_000, periods: [] }, clock, () => 2);
+    const bandwidth = bandwidthPace({ bytesPerSecond: 1_000, periods: [] }, clock, () => 2);
     let sent = 0;
     const send = async (): Promise<void> => {
       for (;;) {
-        await bandwidth.take(100, new AbortController().signal);
+        await bandwidth.take({ bytes: 100, operations: 0 });
         sent += 100;
       }
     };
@@ -44,12 +44,14 @@ describe('the bandwidth of replication', () => {
     expect(sent).toBeLessThanOrEqual(11_200);
   });
 
-  it('has no limit by default', () => {
-    const bandwidth = new Bandwidth(
+  it('has no limit by default', async () => {
+    const bandwidth = bandwidthPace(
       { bytesPerSecond: null, periods: [] },
       new VirtualClock(),
       () => 1,
     );
-    expect(bandwidth.take(1e12, new AbortController().signal)).toBeUndefined();
+    const cost = { bytes: 1e12, operations: 0 };
+    await bandwidth.take(cost);
+    await expect(bandwidth.take(cost, { waitMaxMs: 0 })).resolves.toBeUndefined();
   });
 });

@@ -3,6 +3,7 @@ import type { ReplicationConfiguration } from '@azimuth/bucket-rules';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import { FairSemaphore, seededRandom, silentLogger, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
+import { WorkerGroup } from '@azimuth/jobs';
 import { indexGroupOfKey, plainAttributes } from '@azimuth/records';
 import type { BucketRecord, SentHead, VersionHead } from '@azimuth/records';
 import { MemoryMetadataClient, VirtualClock } from '@azimuth/testkit';
@@ -12,7 +13,6 @@ import { DestinationError } from '../src/destination/destination';
 import type { Destination, ErrorScope } from '../src/destination/destination';
 import { createReplicationMetrics } from '../src/replication-metrics';
 import { ReplicationWorker } from '../src/replication-worker';
-import { WorkerGroup } from '../src/worker-group';
 
 export const BUCKET_ID = '00112233445566778899aabbccddeeff';
 const INDEX_GROUPS = 2;
@@ -152,7 +152,7 @@ class MortalProcess {
       {
         ...shared,
         view: region.view,
-        workers: new WorkerGroup({ ...shared, nodeId }),
+        workers: new WorkerGroup({ ...shared, name: 'replication', nodeId }),
         openDestination: open,
         contentOf: () =>
           Promise.resolve({ parts: null, read: () => ({ readInto: () => Promise.resolve() }) }),

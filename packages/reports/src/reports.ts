@@ -1,6 +1,7 @@
-import { Lease } from '@azimuth/clients';
 import type { Documents } from '@azimuth/clients';
-import { isBug, StoreError, withTimeout } from '@azimuth/common';
+import { StoreError, withTimeout } from '@azimuth/common';
+import { createJobMetrics, JobRunner, Lease, untilViewChanges } from '@azimuth/jobs';
+import type { Job, JobHost } from '@azimuth/jobs';
 import { Dispatcher, Notifier, removeAbandonedConsumers } from '@azimuth/notifications';
 import type { Subscription } from '@azimuth/notifications';
 import { DETAILED_CONSUMER, REPORTS_LEASE } from '@azimuth/records';
@@ -11,7 +12,7 @@ import { auditSchedules, writeDueAudit } from './audit/bucket-audit';
 import type { AuditSchedule } from './audit/bucket-audit';
 import { inventoriesOf } from './inventory/inventory';
 import { InventorySchedule } from './inventory/inventory-schedule';
-import { AccessLogs } from './logs/access-logs';
+import { AccessLogs, DELIVERY_SLOTS } from './logs/access-logs';
 import { deliverToChosen, reasonOf, REPORT_KINDS, REPORT_OUTCOMES } from './report-context';
 import type { ReportContext } from './report-context';
 import type { ServedRequest } from './served-request';
@@ -20,6 +21,8 @@ import { AuditTrail } from './trail/audit-trail';
 const BEAT_MS = 1_000;
 const DISPATCH_MS = 200;
 const SWEEP_MS = 30_000;
+/** Inventories at a time. Each holds a file in memory, and a scan in each index group. */
+const INVENTORY_SLOTS = 4;
 const FAILURE_PAUSE_MS = 10_000;
 /** The lease outlasts the last configuration, so that the sweeps clean up after it. */
 const AFTER_WORK_MS = 3 * SWEEP_MS;
@@ -33,15 +36,14 @@ export class Reports {
   readonly #reports: ReportContext;
   readonly #logs: AccessLogs;
   readonly #trail: AuditTrail;
-  readonly #inventories: InventorySchedule;
   readonly #notifier: Notifier;
   readonly #dispatcher: Dispatcher;
   readonly #schedules: Documents<AuditSchedule>;
   readonly #stop = new AbortController();
   readonly #flushing: Promise<unknown>;
   readonly #leading: Promise<void>;
-  /** As of one version of the cluster map. */
-  #subscribed: { readonly version: number; readonly all: readonly Subscription[] } | null = null;
+  readonly #host: JobHost;
+  readonly #subscriptions: () => readonly Subscription[];
 
   constructor(parts: Omit<ReportContext, 'count'>, logIntervalMs: number, registry: Registry) {
     const { context, logger } = parts;
@@ -54,9 +56,19 @@ export class Reports {
     // An alert sees the first failure only when its counter has been at zero.
     for (const report of REPORT_KINDS)
       for (const outcome of REPORT_OUTCOMES) reports.inc({ report, outcome }, 0);
+    this.#host = {
+      clock: context.clock,
+      logger,
+      jobMetrics: createJobMetrics('gateway', registry),
+      onFailure: (error, fields) =>
+        logger.warn(
+          { ...fields, reason: reasonOf(error, this.#reports) },
+          'job failed; will retry',
+        ),
+    };
+    this.#subscriptions = untilViewChanges(context.view, () => this.#subscribe());
     this.#logs = new AccessLogs(this.#reports, logIntervalMs);
     this.#trail = new AuditTrail(this.#reports, logIntervalMs);
-    this.#inventories = new InventorySchedule(this.#reports);
     this.#schedules = auditSchedules(context);
     this.#notifier = new Notifier({
       ...context,
@@ -71,10 +83,16 @@ export class Reports {
       subscriptions: this.#subscriptions,
       onBug: (error) => parts.boundary.report('background', error),
     });
-    this.#flushing = Promise.all([
-      this.#repeat('logs', BEAT_MS, signal, () => this.#logs.deliver(signal)),
-      this.#repeat('logs', BEAT_MS, signal, () => this.#trail.flush(signal)),
-    ]);
+    const flushes = [
+      {
+        name: 'access-logs',
+        intervalMs: BEAT_MS,
+        slots: DELIVERY_SLOTS,
+        partitions: () => this.#logs.due(),
+      },
+      job('audit-trail', BEAT_MS, (running) => this.#trail.flush(running)),
+    ];
+    this.#flushing = new JobRunner(flushes, this.#host).run(signal);
     this.#leading = this.#keepLease(signal);
   }
 
@@ -102,13 +120,6 @@ export class Reports {
     context.targets.close();
   }
 
-  readonly #subscriptions = (): readonly Subscription[] => {
-    const { version } = this.#reports.context.view.map();
-    if (this.#subscribed?.version !== version)
-      this.#subscribed = { version, all: this.#subscribe() };
-    return this.#subscribed.all;
-  };
-
   #subscribe(): readonly Subscription[] {
     const { view, accounts, region } = this.#reports.context;
     return [...view.buckets()]
@@ -135,83 +146,58 @@ export class Reports {
   }
 
   /** A cluster without such work pays for no lease. */
-  async #keepLease(signal: AbortSignal): Promise<void> {
-    const { context, logger, boundary, nodeId } = this.#reports;
-    const { clock, random } = context;
-    const lease = new Lease({
-      ...context,
-      logger,
-      name: REPORTS_LEASE,
-      holder: `${nodeId}/${random.bytes(4).toString('hex')}`,
-    });
+  #keepLease(signal: AbortSignal): Promise<void> {
+    const { context, logger, nodeId } = this.#reports;
+    const { clock, random, view } = context;
+    const holder = `${nodeId}/${random.bytes(4).toString('hex')}`;
+    const hasWork = untilViewChanges(view, () => this.#hasWork());
     let neededUntilMs = -Infinity;
-    const keep = async (): Promise<boolean> => {
-      await clock.sleep(BEAT_MS, signal).catch(() => undefined);
-      if (signal.aborted) return false;
-      try {
-        if (this.#hasWork()) neededUntilMs = clock.monotonicMs() + AFTER_WORK_MS;
-        if (clock.monotonicMs() < neededUntilMs) await lease.renew(signal);
-      } catch (error) {
-        // Before the first cluster map, the view is unavailable.
-        if (isBug(error)) boundary.report('background', error);
-      }
-      return lease.isHeld;
+    const isNeeded = (): boolean => {
+      if (hasWork()) neededUntilMs = clock.monotonicMs() + AFTER_WORK_MS;
+      return clock.monotonicMs() < neededUntilMs;
     };
-    while (!signal.aborted) {
-      if (!(await keep())) continue;
+    const host = { ...this.#host, view };
+    const lease = new Lease({ ...context, logger, name: REPORTS_LEASE, holder });
+    const lead = async (term: AbortSignal): Promise<void> => {
       logger.info({}, 'this gateway now sends notifications and writes inventories');
-      const term = new AbortController();
-      const work = this.#lead(term.signal);
-      while (await keep());
-      term.abort(new StoreError('CANCELLED'));
-      await Promise.all([this.#dispatcher.stop(), work, this.#inventories.settled()]).catch(
-        (error: unknown) => boundary.report('background', error),
-      );
-    }
+      await new JobRunner(this.#leasedJobs(), host).run(term);
+      await this.#dispatcher.stop();
+    };
+    return lease.keep(lead, { ...host, isNeeded }, signal);
   }
 
-  #lead(signal: AbortSignal): Promise<unknown> {
+  #leasedJobs(): readonly Job[] {
     const { context, logger } = this.#reports;
     const subscriptions = this.#subscriptions;
+    const inventories = new InventorySchedule(this.#reports);
     let suspects: ReadonlySet<string> = new Set();
-    return Promise.all([
-      this.#repeat('notifications', DISPATCH_MS, signal, () =>
+    return [
+      job('notifications', DISPATCH_MS, (signal) =>
         subscriptions().length > 0 ? this.#dispatcher.dispatch(signal) : this.#dispatcher.stop(),
       ),
-      this.#repeat('event logs', SWEEP_MS, signal, async () => {
-        suspects = await removeAbandonedConsumers(
-          { ...context, logger, subscriptions },
-          suspects,
-          signal,
-        );
+      job('abandoned-consumers', SWEEP_MS, async (signal) => {
+        const access = { ...context, logger, subscriptions };
+        suspects = await removeAbandonedConsumers(access, suspects, signal);
       }),
-      this.#repeat('inventories', BEAT_MS, signal, () => this.#inventories.offer(signal)),
-      this.#repeat('bucket audit', BEAT_MS, signal, () =>
+      job('bucket-audit', BEAT_MS, (signal) =>
         writeDueAudit(this.#schedules, this.#reports, signal),
       ),
-    ]);
+      {
+        name: 'inventories',
+        intervalMs: BEAT_MS,
+        slots: INVENTORY_SLOTS,
+        partitions: () => inventories.due(),
+      },
+    ];
   }
+}
 
-  async #repeat(
-    task: string,
-    intervalMs: number,
-    signal: AbortSignal,
-    run: () => Promise<void> | void,
-  ): Promise<void> {
-    const { context, logger } = this.#reports;
-    const onFailure = (error: unknown): number => {
-      const reason = reasonOf(error, this.#reports);
-      if (!signal.aborted) logger.warn({ task, reason }, 'background task failed; will retry');
-      return FAILURE_PAUSE_MS;
-    };
-    while (!signal.aborted) {
-      // `run` may also throw before it returns a promise.
-      const pauseMs = await Promise.resolve()
-        .then(run)
-        .then(() => intervalMs, onFailure);
-      await context.clock.sleep(pauseMs, signal).catch(() => undefined);
-    }
-  }
+function job(
+  name: string,
+  intervalMs: number,
+  run: (signal: AbortSignal) => Promise<void> | void,
+): Job {
+  return { name, intervalMs, retryMs: FAILURE_PAUSE_MS, run };
 }
 
 function registerMetrics(

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { MetadataClient, NodeHost } from '@azimuth/clients';
 import type { BulkMode, Clock, FaultSource, Logger, Random, Service } from '@azimuth/common';
 import { listenHostOf, CrashLoopDetector } from '@azimuth/common';
+import { JobRunner } from '@azimuth/jobs';
 import type { RpcServer, TlsMaterial } from '@azimuth/rpc';
 import { startRpcServer } from '@azimuth/rpc';
 
@@ -145,7 +146,13 @@ export async function startStorageNode(
       scrubber.start();
       closers.push(() => scrubber.stop());
     }
-    closers.push(keepMaintained([...stores.values()], clock, logger));
+    const run = (): Promise<void> => maintain(stores.values(), logger);
+    const jobs = new JobRunner(
+      [{ name: 'maintenance', intervalMs: MAINTENANCE_INTERVAL_MS, run }],
+      { clock, logger },
+    );
+    jobs.start();
+    closers.push(() => jobs.close());
     logger.info({ ...ports, incarnation, disks: disks.size }, 'storage node started');
     return { ...ports, incarnation, stores, close };
   } catch (error) {
@@ -244,28 +251,11 @@ function serveControl(
   return startRpcServer({ tls, clusterId, host, port: rpcPort, logger }, [registration]);
 }
 
-/**
- * Runs regular maintenance of all stores, one after the other. Returns a function that stops it.
- */
-function keepMaintained(
-  stores: readonly SegmentStore[],
-  clock: Clock,
-  logger: Logger,
-): () => Promise<void> {
-  const stop = new AbortController();
-  const run = async (): Promise<void> => {
-    while (!stop.signal.aborted) {
-      for (const store of stores) {
-        await store.maintain().catch((error: unknown) => {
-          logger.error({ diskId: store.diskId, error }, 'disk maintenance failed; will retry');
-        });
-      }
-      await clock.sleep(MAINTENANCE_INTERVAL_MS, stop.signal).catch(() => undefined);
-    }
-  };
-  const running = run();
-  return async () => {
-    stop.abort(new Error('node stops'));
-    await running;
-  };
+/** Maintains the stores one after the other. A disk that fails does not stop the others. */
+async function maintain(stores: Iterable<SegmentStore>, logger: Logger): Promise<void> {
+  for (const store of stores) {
+    await store.maintain().catch((error: unknown) => {
+      logger.error({ diskId: store.diskId, error }, 'disk maintenance failed; will retry');
+    });
+  }
 }

@@ -1,6 +1,6 @@
 import { IdentityTable, SuspectDisks } from '@azimuth/clients';
 import type { CallOptions, ClusterView, IdentitySnapshot, MetadataClient } from '@azimuth/clients';
-import { isStoreErrorCode, required, StoreError } from '@azimuth/common';
+import { isStoreErrorCode, offAbort, onAbort, required, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import {
   checkCommand,
@@ -263,16 +263,17 @@ class MemoryClusterView implements ClusterView {
     return 0;
   }
 
-  waitForChange(timeoutMs: number): Promise<void> {
+  waitForChange(timeoutMs: number, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
-      const stopWaiting = this.#commands.watchLog.onChange(() => {
-        cancelTimer();
-        resolve();
-      });
-      const cancelTimer = this.#clock.schedule(timeoutMs, () => {
+      const finish = (): void => {
         stopWaiting();
+        cancelTimer();
+        offAbort(signal, finish);
         resolve();
-      });
+      };
+      const stopWaiting = this.#commands.watchLog.onChange(finish);
+      const cancelTimer = this.#clock.schedule(timeoutMs, finish);
+      onAbort(signal, finish);
     });
   }
 

@@ -4,16 +4,16 @@ import { hasCode } from '@azimuth/common';
 import { indexSlotOfKey } from '@azimuth/records';
 import type { BlobRef } from '@azimuth/records';
 
-import { RetrySchedule } from '../../../packages/curator/src/schedules/retry-schedule';
-import { backfillGroup, groupsToBackfill } from '../../../packages/curator/src/tasks/backfill';
-import { collectGarbage } from '../../../packages/curator/src/tasks/collect-garbage';
+import { collectGarbage } from '../../../packages/curator/src/garbage/collect-garbage';
 import {
   collectOrphans,
   OrphanCandidates,
-} from '../../../packages/curator/src/tasks/collect-orphans';
-import { findMissingShards } from '../../../packages/curator/src/tasks/find-missing-shards';
-import { repairOutbox } from '../../../packages/curator/src/tasks/repair-outbox';
-import { restripeOutbox } from '../../../packages/curator/src/tasks/restripe-outbox';
+} from '../../../packages/curator/src/garbage/collect-orphans';
+import { backfillGroup, groupsToBackfill } from '../../../packages/curator/src/moves/backfill';
+import { restripeOutbox } from '../../../packages/curator/src/moves/restripe-outbox';
+import { findMissingShards } from '../../../packages/curator/src/repair/find-missing-shards';
+import { repairOutbox } from '../../../packages/curator/src/repair/repair-outbox';
+import { RetrySchedule } from '../../../packages/curator/src/schedules/retry-schedule';
 import { encodeBlob } from '../../../packages/curator/test/fake-cluster';
 import { Actor } from './actor';
 import { BUCKET } from './crash-cluster';

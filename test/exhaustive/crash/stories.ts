@@ -1,18 +1,17 @@
 import { createHash } from 'node:crypto';
 
 import type { LifecycleStep } from '@azimuth/bucket-rules';
-import { FairJobs } from '@azimuth/common';
 
-import { RetrySchedule } from '../../../packages/curator/src/schedules/retry-schedule';
-import { collectGarbage } from '../../../packages/curator/src/tasks/collect-garbage';
+import { collectGarbage } from '../../../packages/curator/src/garbage/collect-garbage';
 import {
   collectOrphans,
   OrphanCandidates,
-} from '../../../packages/curator/src/tasks/collect-orphans';
-import { findMissingShards } from '../../../packages/curator/src/tasks/find-missing-shards';
-import { LifecyclePasses } from '../../../packages/curator/src/tasks/lifecycle-passes';
-import { repairOutbox } from '../../../packages/curator/src/tasks/repair-outbox';
-import { restripeOutbox } from '../../../packages/curator/src/tasks/restripe-outbox';
+} from '../../../packages/curator/src/garbage/collect-orphans';
+import { LifecyclePasses } from '../../../packages/curator/src/lifecycle/lifecycle-passes';
+import { restripeOutbox } from '../../../packages/curator/src/moves/restripe-outbox';
+import { findMissingShards } from '../../../packages/curator/src/repair/find-missing-shards';
+import { repairOutbox } from '../../../packages/curator/src/repair/repair-outbox';
+import { RetrySchedule } from '../../../packages/curator/src/schedules/retry-schedule';
 import { Actor } from './actor';
 import { BUCKET } from './crash-cluster';
 import type { CrashCluster } from './crash-cluster';
@@ -214,10 +213,9 @@ async function deadSegments(cluster: CrashCluster): Promise<void> {
   await perform(cluster, garbage);
 }
 
-const lifecycle = task((context) => {
-  const turns = new FairJobs(1);
-  new LifecyclePasses().offer(context, turns);
-  return turns.settled();
+const lifecycle = task(async (context) => {
+  for (const turn of new LifecyclePasses(context.metrics).due(context))
+    await turn.run(context.signal);
 });
 
 /** Prepares an object for which a lifecycle step is due. GLACIER_IR has groups of its own. */

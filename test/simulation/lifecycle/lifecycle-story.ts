@@ -1,11 +1,11 @@
 import { DAY_MS } from '@azimuth/bucket-rules';
 import type { LifecycleRule } from '@azimuth/bucket-rules';
-import { FairJobs, silentLogger } from '@azimuth/common';
+import { silentLogger } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 
 import type { CuratorContext } from '../../../packages/curator/src/curator-context';
-import { LifecyclePasses } from '../../../packages/curator/src/tasks/lifecycle-passes';
-import { settleRestores } from '../../../packages/curator/src/tasks/settle-restores';
+import { LifecyclePasses } from '../../../packages/curator/src/lifecycle/lifecycle-passes';
+import { settleRestores } from '../../../packages/curator/src/lifecycle/settle-restores';
 import { FakeCluster } from '../../../packages/curator/test/fake-cluster';
 import { BUCKET, Harness } from '../../../packages/gateway/test/s3/harness';
 
@@ -16,7 +16,7 @@ export class LifecycleStory {
   readonly s3: Harness;
   readonly curator: CuratorContext;
   readonly warnings: unknown[] = [];
-  readonly #passes = new LifecyclePasses();
+  #passes: LifecyclePasses | undefined;
 
   private constructor(s3: Harness) {
     this.s3 = s3;
@@ -73,9 +73,8 @@ export class LifecycleStory {
   async after(days: number): Promise<readonly string[]> {
     this.s3.clock.advance(Math.round(days * DAY_MS));
     await settleRestores(this.curator);
-    const turns = new FairJobs(1);
-    this.#passes.offer(this.curator, turns);
-    await turns.settled();
+    this.#passes ??= new LifecyclePasses(this.curator.metrics);
+    for (const turn of this.#passes.due(this.curator)) await turn.run(this.curator.signal);
     const { bucketId } = await this.bucket();
     const query = {
       bucketId,

@@ -24,8 +24,8 @@ export interface ClusterView {
   identities(): IdentitySnapshot;
   /** Milliseconds since the root leader last confirmed this view. */
   ageMs(): number;
-  /** Resolves at the next change, or after `timeoutMs`. */
-  waitForChange(timeoutMs: number): Promise<void>;
+  /** Resolves at the next change, after `timeoutMs`, or when `signal` aborts. */
+  waitForChange(timeoutMs: number, signal?: AbortSignal): Promise<void>;
   /**
    * Reports that this process saw the disk fail (refused, reset, time-out). The disk is avoided for
    * a short time.

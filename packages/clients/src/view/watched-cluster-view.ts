@@ -1,4 +1,4 @@
-import { backoffMs, hasCode, StoreError } from '@azimuth/common';
+import { backoffMs, hasCode, offAbort, onAbort, StoreError } from '@azimuth/common';
 import type { Clock, Logger, Random } from '@azimuth/common';
 import { intentKey } from '@azimuth/placement';
 import type { ClusterMap, Intent } from '@azimuth/placement';
@@ -106,15 +106,17 @@ export class WatchedClusterView implements ClosableClusterView {
     return this.#options.clock.monotonicMs() - this.#confirmedMs;
   }
 
-  waitForChange(timeoutMs: number): Promise<void> {
+  waitForChange(timeoutMs: number, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const finish = (): void => {
         cancelTimer();
         this.#waiting.delete(finish);
+        offAbort(signal, finish);
         resolve();
       };
       const cancelTimer = this.#options.clock.schedule(timeoutMs, finish);
       this.#waiting.add(finish);
+      onAbort(signal, finish);
     });
   }
 

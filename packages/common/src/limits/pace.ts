@@ -42,8 +42,7 @@ export class PaceCore {
   }
 
   /**
-   * Takes the tokens of a piece, at `share` (above 0, up to 1) of the rates. Returns its start
-   * time.
+   * Takes the tokens of a piece, at `share` (above 0) times the rates. Returns its start time.
    */
   reserve(cost: PaceCost, share: number, nowMs: number): number {
     const startMs = this.startMs(nowMs);
@@ -59,7 +58,7 @@ export class PaceCore {
 }
 
 /**
- * Limits the rate at which work starts. `share` returns the part of the rate that may be used now.
+ * Limits the rate at which work starts. `share` returns the present factor for the rates.
  */
 export class Pace {
   readonly #clock: Clock;

@@ -19,9 +19,9 @@ import { hasCode, lookUp, mapLimited, StoreError } from '@azimuth/common';
 import { indexGroupOfKey } from '@azimuth/records';
 import type { BucketRecord, VersionHead } from '@azimuth/records';
 
+import type { WalkJob } from '../buckets/walk-buckets';
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
-import type { WalkJob } from '../tasks/walk-buckets';
 import { transitionCopy } from './transition-copy';
 
 const ACTIONS_IN_PARALLEL = 8;

@@ -5,7 +5,7 @@ import { indexSlotOfBlob, newBlobId } from '@azimuth/records';
 import type { BlobRef } from '@azimuth/records';
 
 import type { CuratorContext } from '../curator-context';
-import { deleteEverywhere } from '../tasks/collect-garbage';
+import { deleteEverywhere } from '../garbage/collect-garbage';
 import { copyBlob } from './blob-copy';
 
 /**

@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { setImmediate } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
 
 import { DAY_MS } from '@azimuth/bucket-rules';
@@ -25,9 +24,7 @@ beforeEach(async () => (at = await openReports()));
 
 async function run(from = '', to = '') {
   await at.succeed(PUT, { query, body: DOCUMENT.replace(from, to) });
-  const schedule = new InventorySchedule(at.reports);
-  schedule.offer(signal);
-  await schedule.settled();
+  for (const due of new InventorySchedule(at.reports).due()) await due.run(signal);
   return lastRunOf(inventoriesOf(at.bucket())[0]!)!;
 }
 
@@ -133,25 +130,13 @@ it.each([
   }
 });
 
-it('is written while the inventories of another account never end', async () => {
-  const hostile = { bucket: 'hostile', principal: STRANGER };
-  await at.succeed('CreateBucket', hostile);
-  for (const id of 'abcdef') {
-    const body = DOCUMENT.replace('<Id>i<', `<Id>${id}<`).replace(TARGET, hostile.bucket);
-    await at.succeed(PUT, { ...hostile, query: { id }, body });
-  }
-  const { metadata } = at.s3;
-  const queryIndex = metadata.queryIndex.bind(metadata);
-  metadata.queryIndex = (group, name, args) =>
-    name === 'OpenScan' && JSON.stringify(args).includes(at.bucket(hostile.bucket).bucketId)
-      ? new Promise(() => undefined)
-      : queryIndex(group, name, args);
-  const schedule = new InventorySchedule(at.reports);
-  schedule.offer(signal);
+it('counts for the account that owns the bucket, so that accounts take turns', async () => {
+  const other = { bucket: 'other', principal: STRANGER };
+  await at.succeed('CreateBucket', other);
+  await at.succeed(PUT, { ...other, query, body: DOCUMENT.replace(TARGET, other.bucket) });
   await at.succeed(PUT, { query, body: DOCUMENT });
-  schedule.offer(signal);
-  while (at.counts.delivered === 0) await setImmediate();
-  expect(await at.delivered()).toHaveProperty('size', 3);
+  const accounts = new InventorySchedule(at.reports).due().map(({ account }) => account);
+  expect(accounts.sort()).toEqual([OWNER.canonicalId, STRANGER.canonicalId].sort());
 });
 
 it('encrypts its files with the key that it names', async () => {

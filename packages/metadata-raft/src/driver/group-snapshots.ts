@@ -1,4 +1,4 @@
-import { StoreError, assert, hasCode, required } from '@azimuth/common';
+import { StoreError, assert, hasCode, required, Throttle } from '@azimuth/common';
 
 import type { LogIndex, Message } from '../core/message';
 import type { RaftNode } from '../core/raft-node';
@@ -6,7 +6,7 @@ import type { SnapshotMark } from '../core/ready';
 import type { GroupLog } from '../log/log-storage';
 import type { SnapshotAnswer, SnapshotTransfer } from '../transport/transport';
 import type { GroupHost } from './group-host';
-import { partsToMerge, slowly } from './merge-changes';
+import { MERGE_TRANQUILITY, partsToMerge } from './merge-changes';
 import { RoomMaker } from './room-maker';
 import type { SnapshotStore, StoredSnapshot } from './snapshot-store';
 import type { StateMachine } from './state-machine';
@@ -279,7 +279,7 @@ export class GroupSnapshots {
       parts.map((part) => snapshots.read(name, part.index)),
     );
     const done = snapshots
-      .save(name, mark, slowly(chunks, clock, abort.signal))
+      .save(name, mark, new Throttle(clock, MERGE_TRANQUILITY).each(chunks, abort.signal))
       .catch((error: unknown) => {
         if (hasCode(error, 'STATE_CORRUPT', 'CHECKSUM_MISMATCH')) this.#replaceDamaged(whole);
         else if (!hasCode(error, 'CANCELLED', 'DISK_FULL')) this.#host.fail(error);

@@ -1,9 +1,8 @@
 import { required } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
 
 const PARTS_PER_MERGE = 16;
 /** A merge pauses for this multiple of the time that it has worked, so clients hardly notice it. */
-const PAUSE_FACTOR = 12;
+export const MERGE_TRANQUILITY = 12;
 
 /**
  * Chooses consecutive snapshots of changes to merge; null when no merge is due. Pure. It merges
@@ -20,18 +19,4 @@ export function partsToMerge<Part extends { readonly sizeBytes: number }>(
     if (required(sizes[0], 'size') <= 2 * meanBytes) return parts;
   }
   return null;
-}
-
-/** Passes the chunks on at a small share of the time. Throws the reason of `signal`. */
-export async function* slowly(
-  chunks: AsyncIterable<Buffer>,
-  clock: Clock,
-  signal: AbortSignal,
-): AsyncGenerator<Buffer> {
-  let startedMs = clock.monotonicMs();
-  for await (const chunk of chunks) {
-    await clock.sleep(PAUSE_FACTOR * (clock.monotonicMs() - startedMs), signal);
-    yield chunk;
-    startedMs = clock.monotonicMs();
-  }
 }

@@ -67,6 +67,10 @@ describe('access of peers', () => {
     (name) => expect(allowedRoles(propose(name))).not.toContain('gateway'),
   );
 
+  it('only an operator pauses a job', () => {
+    expect(allowedRoles(propose('SetDocument', { name: 'paused-job/repair' }))).toEqual(['admin']);
+  });
+
   it('a storage node speaks for itself alone, and reads nothing', () => {
     const self = { nodeId: 'storage-1', zone: 'a' };
     const register = (node: object): SessionRequest => propose('RegisterNode', { node });

@@ -46,6 +46,8 @@ export interface VersionEvent {
 export const DETAILED_CONSUMER = 'notify:';
 /** The gateway with this lease runs those consumers, and writes inventories and audits. */
 export const REPORTS_LEASE = 'reports';
+/** The kind of the root documents that pause background jobs. */
+export const PAUSED_JOB = 'paused-job';
 
 /** The facts for a notification. The version may be gone by the time of its delivery. */
 export interface EventDetails {

@@ -184,7 +184,7 @@ export class Region {
       dataPath,
       keys: this.gateway.keys(),
       mayDecrypt: () => Promise.resolve(mayDecrypt),
-      bandwidth: { take: () => undefined },
+      bandwidth: { take: () => Promise.resolve() },
     };
     return openContent({ bucket, head, body: required(body, 'body'), kmsKeyId }, sources);
   }

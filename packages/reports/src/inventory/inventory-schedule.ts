@@ -2,7 +2,9 @@ import { createHash } from 'node:crypto';
 
 import { dayMsOf, storedConfiguration } from '@azimuth/bucket-rules';
 import type { MetadataClient } from '@azimuth/clients';
-import { FairJobs, hasCode } from '@azimuth/common';
+import { hasCode } from '@azimuth/common';
+import { BucketSchedule } from '@azimuth/jobs';
+import type { Partition } from '@azimuth/jobs';
 import { toS3Error } from '@azimuth/messages';
 import type { BucketRecord } from '@azimuth/records';
 
@@ -14,8 +16,6 @@ import { writeInventory } from './write-inventory';
 import type { WrittenInventory } from './write-inventory';
 
 const RUN_PREFIX = 'inventory-run/';
-/** Inventories at a time. Each holds a file in memory, and a scan in each index group. */
-const SLOTS = 4;
 /** The pause of an inventory whose outcome cannot be stored. */
 const UNSTORED_PAUSE_MS = 10_000;
 const RETRY_MS = { first: 2_000, max: 3_600_000 };
@@ -62,32 +62,32 @@ export async function requestInventory(
   });
 }
 
-/** Writes the inventories that are due. Accounts take turns. */
+/** Knows when each inventory is due, and writes it then. */
 export class InventorySchedule {
   readonly #reports: ReportContext;
-  readonly #jobs = new FairJobs(SLOTS);
-  /** The due times by id. They are computed once for each state of a bucket, not each second. */
+  readonly #buckets = new BucketSchedule((bucket) => bucket);
+  /** The due times by id. They are computed once for each state of a bucket. */
   readonly #dueTimes = new WeakMap<BucketRecord, Map<string, number>>();
 
   constructor(reports: ReportContext) {
     this.#reports = reports;
   }
 
-  /** Begins the work that is due, and does not wait for it. */
-  offer(signal: AbortSignal): void {
+  due(): readonly Partition[] {
     const { view, clock } = this.#reports.context;
     const nowMs = clock.wallMs();
-    for (const bucket of view.buckets()) {
+    return this.#buckets.due(view, nowMs).flatMap((bucket) => {
       const { name, owner } = bucket;
-      for (const [id, dueMs] of this.#dueTimesOf(bucket)) {
-        if (dueMs <= nowMs)
-          this.#jobs.offer(owner, `${name}/${id}`, () => this.#run(name, id, signal));
-      }
-    }
-  }
-
-  settled(): Promise<void> {
-    return this.#jobs.settled();
+      const times = this.#dueTimesOf(bucket);
+      this.#buckets.postpone(bucket, Math.min(...times.values()));
+      return [...times]
+        .filter(([, dueMs]) => dueMs <= nowMs)
+        .map(([id]) => ({
+          id: `${name}/${id}`,
+          account: owner,
+          run: (signal: AbortSignal) => this.#run(name, id, signal),
+        }));
+    });
   }
 
   /** The outcome of an inventory that was deleted is due at once, for its removal. */
@@ -108,7 +108,7 @@ export class InventorySchedule {
     const { view, clock } = context;
     // The inventories before this one may have taken hours.
     const bucket = view.knownBucket(name);
-    if (bucket === null || signal.aborted) return;
+    if (bucket === null) return;
     if ((this.#dueTimesOf(bucket).get(id) ?? Infinity) > clock.wallMs()) return;
     const inventory = inventoriesOf(bucket).find((each) => each.id === id);
     try {

@@ -1,6 +1,7 @@
 import { bucketConfiguration, DAY_MS, lifecycleOf } from '@azimuth/bucket-rules';
 import type { LoggingConfiguration } from '@azimuth/bucket-rules';
-import { FairJobs, SharedRoom } from '@azimuth/common';
+import { FairSemaphore, SharedRoom } from '@azimuth/common';
+import type { Partition } from '@azimuth/jobs';
 import { toS3Error } from '@azimuth/messages';
 import { notificationConsumer } from '@azimuth/notifications';
 import type { Subscription } from '@azimuth/notifications';
@@ -21,7 +22,7 @@ const BUCKET_BYTES_MAX = 16 * MIB;
 const ALL_BYTES_MAX = 64 * MIB;
 const KEPT_MS_MAX = 3_600_000;
 const RETRY_MS = 5_000;
-const DELIVERY_SLOTS = 8;
+export const DELIVERY_SLOTS = 8;
 
 interface LogFile {
   readonly id: string;
@@ -42,7 +43,6 @@ export class AccessLogs {
   /** By the id of the source bucket, oldest first. */
   readonly #files = new Map<string, LogFile[]>();
   readonly #room = new SharedRoom(ALL_BYTES_MAX);
-  readonly #deliveries = new FairJobs(DELIVERY_SLOTS);
   #lastId = 0;
 
   constructor(reports: ReportContext, intervalMs: number) {
@@ -77,20 +77,27 @@ export class AccessLogs {
     ];
   }
 
-  /** Begins to deliver the files that are due, or all of them. */
-  deliver(signal: AbortSignal, isAll = false): void {
+  /** The deliveries of the files that are due, or of all. */
+  due(isAll = false): readonly Partition[] {
     const nowMs = this.#reports.context.clock.wallMs();
-    for (const file of [...this.#files.values()].flat()) {
-      if (isAll || file.dueMs <= nowMs)
-        this.#deliveries.offer(file.source.owner, file.id, () => this.#deliver(file, signal));
-    }
+    return [...this.#files.values()]
+      .flat()
+      .filter(({ dueMs }) => isAll || dueMs <= nowMs)
+      .map((file) => ({
+        id: file.id,
+        account: file.source.owner,
+        run: (signal) => this.#deliver(file, signal),
+      }));
   }
 
-  /** As `deliver`, and waits for the end. */
+  /** Delivers what `due` lists, when no job does that any more. */
   async flush(signal: AbortSignal, isAll = false): Promise<void> {
-    await this.#deliveries.settled();
-    this.deliver(signal, isAll);
-    await this.#deliveries.settled();
+    const slots = new FairSemaphore({ permits: DELIVERY_SLOTS });
+    const deliveries = this.due(isAll).map(async (delivery) => {
+      const release = await slots.acquire(delivery.account);
+      await delivery.run(signal).finally(release);
+    });
+    await Promise.all(deliveries);
   }
 
   #add(name: string | null, timeMs: number, entryOf: () => LogEntry | null): void {

@@ -1,5 +1,6 @@
 import { hasCode } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
+import { JobRunner } from '@azimuth/jobs';
 import { awaitsZones } from '@azimuth/placement';
 import type { ClusterMap, ClusterSettings, StorageNodeEntry } from '@azimuth/placement';
 import type { PortState } from '@azimuth/rpc';
@@ -7,7 +8,6 @@ import type { PortState } from '@azimuth/rpc';
 import { REPAIR_RECORD } from '../../state-machine/root/repair-record';
 import type { RootCommandSet } from '../../state-machine/root/root-commands';
 import type { GroupEndpoint } from '../group-endpoint';
-import { RoundLoop } from '../round-loop';
 import { planNodes, planPlacement } from './control-plan';
 import type { ControlInput, PlannedCommand } from './control-plan';
 import type { NodeMonitor } from './node-monitor';
@@ -44,7 +44,7 @@ export interface ControllerOptions {
  */
 export class Controller {
   readonly #options: ControllerOptions;
-  readonly #rounds: RoundLoop;
+  readonly #rounds: JobRunner;
   readonly #createdMs: number;
   #listeningSinceMs: number | null = null;
   #lastRoundMs = 0;
@@ -61,22 +61,20 @@ export class Controller {
   constructor(options: ControllerOptions) {
     this.#options = options;
     this.#createdMs = options.clock.monotonicMs();
-    this.#rounds = new RoundLoop({
-      intervalMs: ROUND_MS,
-      clock: options.clock,
-      run: () => this.#runRound(),
-      onFailure: (error) => this.#report(error),
-    });
+    this.#rounds = new JobRunner(
+      [{ name: 'control', intervalMs: ROUND_MS, run: () => this.#runRound() }],
+      { clock: options.clock, logger: options.logger, onFailure: (error) => this.#report(error) },
+    );
   }
 
   start(): void {
     this.#options.root.group.onLeadershipChange(() => this.wake());
-    this.wake();
+    this.#rounds.start();
   }
 
   /** Plans now, because something has changed. */
   wake(): void {
-    this.#rounds.wake();
+    this.#rounds.wake('control');
   }
 
   /** Checks whether the process of a storage node has ended, without waiting for its silence. */

@@ -2,6 +2,7 @@ import { HistoryFile } from '@azimuth/clients';
 import type { SeenHistory, Staleness } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
+import { JobRunner } from '@azimuth/jobs';
 import type { Greeting, History, SessionRequest } from '@azimuth/records';
 
 import type { LogPosition, Message } from '../../core/message';
@@ -11,7 +12,6 @@ import type { MetadataDriver } from '../../driver/metadata-driver';
 import type { RootCommandSet } from '../../state-machine/root/root-commands';
 import type { GroupEndpoint } from '../group-endpoint';
 import type { PeerGreeter } from '../membership/peer-questions';
-import { RoundLoop } from '../round-loop';
 import { floorOf, hasForgotten, includes, isForked, isStale } from './history';
 
 const ROUND_MS = 1_000;
@@ -61,7 +61,7 @@ export class HistoryGuard {
   readonly #file: HistoryFile;
   readonly #kept: History;
   readonly #seenAtStart: History;
-  readonly #rounds: RoundLoop;
+  readonly #rounds: JobRunner;
   readonly #forked = new Set<string>();
   readonly #progress: Map<string, number>;
   /** By index group. Raft itself forgets in a crash what was committed. */
@@ -89,12 +89,10 @@ export class HistoryGuard {
     this.#progress = new Map(this.#kept.peers);
     this.#seenAtStart = seen.current;
     seen.advance(this.#kept);
-    this.#rounds = new RoundLoop({
-      intervalMs: ROUND_MS,
-      clock,
-      run: () => this.#runRound(),
-      onFailure: (error) => logger.error({ error }, 'cannot check the history'),
-    });
+    this.#rounds = new JobRunner(
+      [{ name: 'history', intervalMs: ROUND_MS, isDelayed: true, run: () => this.#runRound() }],
+      { clock, logger, onFailure: (error) => logger.error({ error }, 'cannot check the history') },
+    );
   }
 
   get isFenced(): boolean {

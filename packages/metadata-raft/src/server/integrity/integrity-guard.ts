@@ -1,5 +1,7 @@
 import { hasCode, required } from '@azimuth/common';
 import type { Clock, Logger, StoreError } from '@azimuth/common';
+import { JobRunner } from '@azimuth/jobs';
+import type { JobHost } from '@azimuth/jobs';
 import type { GroupMembership, MetadataStatus, ReplicaIntegrity } from '@azimuth/records';
 
 import type { LogPosition } from '../../core/message';
@@ -88,14 +90,19 @@ export class IntegrityGuard {
   }
 
   start(): void {
-    const { periodMs } = this.#options;
-    this.#running = Promise.all([
-      this.#repeat('comparison of replicas', Math.min(COMPARE_INTERVAL_MS, periodMs), () =>
-        this.compare(),
-      ),
-      this.#repeat('scan of the state', STEP_MS, () => this.scanStates()),
-      this.#repeat('tour over the log', periodMs, () => this.tour()),
-    ]);
+    const { periodMs, clock, logger } = this.#options;
+    const compareMs = Math.min(COMPARE_INTERVAL_MS, periodMs);
+    const jobs = [
+      { name: 'compare-replicas', intervalMs: compareMs, run: () => this.compare() },
+      { name: 'scan-state', intervalMs: STEP_MS, run: () => this.scanStates() },
+      { name: 'scrub-log', intervalMs: periodMs, run: () => this.tour() },
+    ].map((job) => ({ ...job, retryMs: job.intervalMs, isDelayed: true }));
+    const host: JobHost = {
+      clock,
+      logger,
+      onFailure: (error, fields) => logger.warn({ ...fields, error }, 'integrity check failed'),
+    };
+    this.#running = new JobRunner(jobs, host).run(this.#stop.signal);
   }
 
   async close(): Promise<void> {
@@ -240,18 +247,6 @@ export class IntegrityGuard {
       return false;
     known.period = period;
     return true;
-  }
-
-  async #repeat(what: string, intervalMs: number, round: () => Promise<void>): Promise<void> {
-    const { clock, logger } = this.#options;
-    const { signal } = this.#stop;
-    for (;;) {
-      await clock.sleep(intervalMs, signal).catch(() => undefined);
-      if (signal.aborted) return;
-      await round().catch((error: unknown) => {
-        if (!signal.aborted) logger.warn({ error, what }, 'integrity check failed');
-      });
-    }
   }
 
   /** Returns the pause after each step of one scan or tour. */

@@ -1,6 +1,7 @@
 import type { MetadataAdministration } from '@azimuth/clients';
 import { hasCode } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
+import { JobRunner } from '@azimuth/jobs';
 import type {
   MetadataIntentResult,
   MetadataNodeEntry,
@@ -11,7 +12,6 @@ import type {
 import { APPLY_VERSION } from '../../state-machine/group-state-machine';
 import type { RootCommandSet } from '../../state-machine/root/root-commands';
 import type { GroupEndpoint } from '../group-endpoint';
-import { RoundLoop } from '../round-loop';
 import { planIntent } from './metadata-intent';
 import { planMetadata } from './metadata-plan';
 import type { GroupView, MetadataStep } from './metadata-plan';
@@ -41,18 +41,16 @@ export interface MembershipReconcilerOptions {
  */
 export class MembershipReconciler {
   readonly #options: MembershipReconcilerOptions;
-  readonly #rounds: RoundLoop;
+  readonly #rounds: JobRunner;
   #leaders = '';
   #steadySinceMs = 0;
 
   constructor(options: MembershipReconcilerOptions) {
     this.#options = options;
-    this.#rounds = new RoundLoop({
-      intervalMs: ROUND_MS,
-      clock: options.clock,
-      run: () => this.#runRound(),
-      onFailure: (error) => this.#report(error),
-    });
+    this.#rounds = new JobRunner(
+      [{ name: 'membership', intervalMs: ROUND_MS, isDelayed: true, run: () => this.#runRound() }],
+      { clock: options.clock, logger: options.logger, onFailure: (error) => this.#report(error) },
+    );
   }
 
   start(): void {

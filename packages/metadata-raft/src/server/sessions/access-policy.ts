@@ -1,5 +1,5 @@
 import { StoreError } from '@azimuth/common';
-import { DETAILED_CONSUMER, REPORTS_LEASE } from '@azimuth/records';
+import { DETAILED_CONSUMER, PAUSED_JOB, REPORTS_LEASE } from '@azimuth/records';
 import type { Command, IndexCommandName, RootCommandName, SessionRequest } from '@azimuth/records';
 import type { PeerIdentity, Role } from '@azimuth/rpc';
 
@@ -92,10 +92,14 @@ function checkGatewayScope(command: string, args: unknown): void {
 /** Checks the commands that a role may propose only for some things. */
 function checkScope({ name: command, args }: Command, { role, nodeId }: PeerIdentity): void {
   if (role === 'gateway') checkGatewayScope(command, args);
-  if (role !== 'replication' || command !== 'SetDocument') return;
-  // The only document of a worker is its report of its root keys.
-  if ((args as { name?: unknown } | undefined)?.name !== `root-key-report/${role}/${nodeId}`)
-    throw new StoreError('PERMISSION_DENIED', { command, role });
+  if (command !== 'SetDocument') return;
+  const name = String((args as { name?: unknown } | undefined)?.name);
+  // The only document of a worker is its report of its root keys. Only operators pause jobs.
+  const isAllowed =
+    role === 'replication'
+      ? name === `root-key-report/${role}/${nodeId}`
+      : role === 'admin' || !name.startsWith(`${PAUSED_JOB}/`);
+  if (!isAllowed) throw new StoreError('PERMISSION_DENIED', { command, role });
 }
 
 function checkCommandAccess(name: string, args: unknown, peer: PeerIdentity): void {

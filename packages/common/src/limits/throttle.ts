@@ -1,0 +1,41 @@
+import type { Clock } from '../clock';
+
+/** Maximum length of a pause, however long the work took. */
+const PAUSE_MAX_MS = 5_000;
+
+/**
+ * Limits background work: after work of x ms, pauses for tranquility · x ms. This leaves a fixed
+ * share of disks and network to clients. 0 means no pause.
+ */
+export class Throttle {
+  readonly #clock: Clock;
+  readonly #tranquility: number;
+
+  constructor(clock: Clock, tranquility: number) {
+    this.#clock = clock;
+    this.#tranquility = tranquility;
+  }
+
+  async run<T>(work: () => Promise<T>, signal: AbortSignal): Promise<T> {
+    const startMs = this.#clock.monotonicMs();
+    const result = await work();
+    await this.#rest(startMs, signal);
+    return result;
+  }
+
+  /** Passes the items on, and pauses for the time that each took to make. */
+  async *each<T>(items: AsyncIterable<T>, signal: AbortSignal): AsyncGenerator<T> {
+    let startMs = this.#clock.monotonicMs();
+    for await (const item of items) {
+      signal.throwIfAborted();
+      await this.#rest(startMs, signal);
+      yield item;
+      startMs = this.#clock.monotonicMs();
+    }
+  }
+
+  async #rest(startMs: number, signal: AbortSignal): Promise<void> {
+    const restMs = this.#tranquility * (this.#clock.monotonicMs() - startMs);
+    if (restMs > 0) await this.#clock.sleep(Math.min(restMs, PAUSE_MAX_MS), signal);
+  }
+}

@@ -1,0 +1,19 @@
+import { startMeters } from '@azimuth/clients';
+import { mapLimited } from '@azimuth/common';
+import type { BucketSchedule } from '@azimuth/jobs';
+
+import type { CuratorContext } from '../curator-context';
+
+const BUCKETS_IN_PARALLEL = 8;
+
+/** Starts the usage counters of new buckets. */
+export async function meterBuckets(
+  context: CuratorContext,
+  schedule: BucketSchedule,
+): Promise<void> {
+  const { view, signal } = context;
+  await mapLimited(schedule.due(view, 0), BUCKETS_IN_PARALLEL, async (bucket) => {
+    await startMeters(context, bucket.bucketId, { signal });
+    schedule.postpone(bucket, Infinity);
+  });
+}

@@ -1,0 +1,211 @@
+import { matchingRules, replicationOf } from '@azimuth/bucket-rules';
+import type { VersionPage } from '@azimuth/clients';
+import { hasCode, lookUp, mapLimited, StoreError } from '@azimuth/common';
+import { indexGroupOfKey } from '@azimuth/records';
+import type {
+  BucketRecord,
+  CopyRequests,
+  ListVersionEntry,
+  ListVersionsResult,
+  REPLICATION_WALKS,
+  ReplicationState,
+  VersionHead,
+  VersionPosition,
+  WalkRecord,
+} from '@azimuth/records';
+
+import { indexGroups } from '../curator-context';
+import type { CuratorContext } from '../curator-context';
+
+const KEYS_IN_PARALLEL = 16;
+const PAGE_VERSIONS = 500;
+const WAIT_MS = 1_000;
+/**
+ * While a destination has more events to handle in an index group, walks wait. The log of a bucket
+ * keeps a hundred times as many, so a walk never makes it drop events.
+ */
+const WAITING_EVENTS_MAX = 10_000;
+
+export type ReplicationPurpose = (typeof REPLICATION_WALKS)[number];
+type CopyStates = readonly (readonly [destination: string, state: ReplicationState])[];
+
+/** The copies of a version that each kind of walk asks for. */
+const CHOICES: Readonly<
+  Record<ReplicationPurpose, (bucket: BucketRecord, head: VersionHead) => CopyStates>
+> = {
+  'replication-pending': (_, head) => statesWith('PENDING', head),
+  'replication-retry': (bucket, head) => {
+    const rules = replicationOf(bucket)?.rules ?? [];
+    const isConfigured = (name: string): boolean =>
+      rules.some(({ isEnabled, destination }) => isEnabled && destination.bucket === name);
+    return statesWith('FAILED', head).filter(([destination]) => isConfigured(destination));
+  },
+  'replication-backfill': (bucket, head) =>
+    matchingRules(bucket, head)
+      .filter(({ destination }) => lookUp(head.replication, destination.bucket) === undefined)
+      .map(({ id, destination }) => [destination.bucket, { rule: id, status: 'PENDING' }]),
+};
+
+/** The states of copies that have `status`, as PENDING. */
+function statesWith(status: ReplicationState['status'], { replication }: VersionHead): CopyStates {
+  return Object.entries(replication ?? {})
+    .filter(([, state]) => state.status === status)
+    .map(([destination, { rule }]) => [destination, { rule, status: 'PENDING' }]);
+}
+
+/**
+ * Asks for copies of the versions of a page, and adds them to the result. The workers learn of them
+ * from the event log. For a key, the oldest version comes first: a destination that is no Azimuth
+ * orders the versions by the time at which they arrive.
+ */
+export async function requestCopies(
+  result: string,
+  page: VersionPage,
+  context: CuratorContext,
+  walk: WalkRecord,
+): Promise<string> {
+  const sum = result === '' ? { versions: 0, bytes: 0 } : (JSON.parse(result) as CopyRequests);
+  const { signal, metadata } = context;
+  const bucket = await metadata.queryRoot('GetBucket', { name: walk.bucket ?? '' }, { signal });
+  // A deleted bucket takes its walks with it, also when a new one has its name.
+  if (bucket?.bucketId !== walk.bucketId) throw new StoreError('NOT_FOUND', { walk: 'bucket' });
+  const job = { context, bucket, choose: CHOICES[walk.purpose as ReplicationPurpose] };
+  const sums = await mapLimited(keysOf(page), KEYS_IN_PARALLEL, (versions) =>
+    requestForKey(job, versions),
+  );
+  return JSON.stringify([sum, ...sums].reduce(add));
+}
+
+function add(a: CopyRequests, b: CopyRequests): CopyRequests {
+  return { versions: a.versions + b.versions, bytes: a.bytes + b.bytes };
+}
+
+interface Job {
+  readonly context: CuratorContext;
+  readonly bucket: BucketRecord;
+  readonly choose: (typeof CHOICES)[ReplicationPurpose];
+}
+
+/** The versions of one key in a page, newest first. */
+interface KeyVersions {
+  readonly versions: readonly ListVersionEntry[];
+  /** False when later pages have more of them. */
+  readonly isAtEnd: boolean;
+}
+
+function keysOf({ versions, isKeyComplete }: VersionPage): readonly KeyVersions[] {
+  const byKey = new Map<string, ListVersionEntry[]>();
+  for (const version of versions) {
+    const others = byKey.get(version.key);
+    if (others === undefined) byKey.set(version.key, [version]);
+    else others.push(version);
+  }
+  const lastKey = versions.at(-1)?.key;
+  return [...byKey].map(([key, ofKey]) => ({
+    versions: ofKey,
+    isAtEnd: isKeyComplete || key !== lastKey,
+  }));
+}
+
+async function requestForKey(job: Job, { versions, isAtEnd }: KeyVersions): Promise<CopyRequests> {
+  let sum: CopyRequests = { versions: 0, bytes: 0 };
+  // A key with several pages gets its turn at its last page, when its oldest version is known.
+  if (!isAtEnd) return sum;
+  const [first] = versions;
+  if (first?.isLatest === true) return requestForVersions(job, versions);
+  for await (const page of pagesOldestFirst(job, first?.key ?? '')) {
+    await waitForConsumers(job.context, job.bucket);
+    sum = add(sum, await requestForVersions(job, page));
+  }
+  return sum;
+}
+
+async function requestForVersions(
+  { context, bucket, choose }: Job,
+  newestFirst: readonly ListVersionEntry[],
+): Promise<CopyRequests> {
+  const sum = { versions: 0, bytes: 0 };
+  for (const { head } of [...newestFirst].reverse()) {
+    if (head === undefined) throw new StoreError('UNAVAILABLE', { reason: 'older metadata node' });
+    const states = choose(bucket, head);
+    if (states.length === 0 || !(await requestCopy(context, bucket, head, states))) continue;
+    sum.versions += 1;
+    sum.bytes += head.sizeBytes;
+  }
+  return sum;
+}
+
+/** Returns false when the version was deleted meanwhile. */
+async function requestCopy(
+  context: CuratorContext,
+  { bucketId }: BucketRecord,
+  { key, versionId, sequence }: VersionHead,
+  states: CopyStates,
+): Promise<boolean> {
+  const replication = { states: Object.fromEntries(states), changedMs: 0 };
+  const args = { bucketId, key, versionId, sequence, replication };
+  const { metadata, view, signal } = context;
+  const group = indexGroupOfKey(args, view.map().settings.indexGroups);
+  try {
+    await metadata.index(group, 'UpdateVersion', args, { signal });
+    return true;
+  } catch (error) {
+    if (hasCode(error, 'KEY_NOT_FOUND')) return false;
+    throw error;
+  }
+}
+
+/**
+ * Yields the versions of a key in pages. The last page comes first, but each page has its newest
+ * version first. Only the starts of the pages are kept in memory.
+ */
+async function* pagesOldestFirst(
+  { context, bucket: { bucketId } }: Job,
+  key: string,
+): AsyncGenerator<readonly ListVersionEntry[]> {
+  const { metadata, signal } = context;
+  const group = indexGroupOfKey({ bucketId, key }, context.view.map().settings.indexGroups);
+  const at = { bucketId, prefix: key, delimiter: '', limit: PAGE_VERSIONS };
+  const starts: (VersionPosition | null)[] = [];
+  let after: VersionPosition | null = null;
+  // A key comes before all longer keys that begin with it.
+  do {
+    starts.push(after);
+    const query = { ...at, after };
+    const page: ListVersionsResult = await metadata.queryIndex(group, 'ListVersions', query, {
+      signal,
+    });
+    after = page.isTruncated && page.next?.key === key ? page.next : null;
+  } while (after !== null);
+  for (const start of starts.reverse()) {
+    const query = { ...at, after: start, withHeads: true };
+    const { entries } = await metadata.queryIndex(group, 'ListVersions', query, { signal });
+    yield entries.filter((entry) => entry.key === key);
+  }
+}
+
+async function waitForConsumers(
+  context: CuratorContext,
+  walk: { bucketId: string },
+): Promise<void> {
+  while (!(await areConsumersNear(context, walk))) {
+    await context.clock.sleep(WAIT_MS, context.signal);
+  }
+}
+
+/** False while a replication worker has many events of the bucket to handle. */
+export async function areConsumersNear(
+  context: CuratorContext,
+  { bucketId }: Pick<WalkRecord, 'bucketId'>,
+): Promise<boolean> {
+  const { metadata, signal } = context;
+  const logs = await mapLimited(indexGroups(context), KEYS_IN_PARALLEL, (group) =>
+    metadata.queryIndex(group, 'GetEventLog', { bucketId }, { signal }),
+  );
+  return logs.every((log) =>
+    (log?.consumers ?? []).every(
+      ({ name, position }) =>
+        !name.startsWith('replication:') || (log?.next ?? 0) - position <= WAITING_EVENTS_MAX,
+    ),
+  );
+}

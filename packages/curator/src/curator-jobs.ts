@@ -1,0 +1,147 @@
+import { requireRecentView } from '@azimuth/clients';
+import { lockEndOfKey } from '@azimuth/encryption';
+import { BucketSchedule, untilViewChanges } from '@azimuth/jobs';
+import type { Job, Partition } from '@azimuth/jobs';
+import type { PlacementGroup } from '@azimuth/placement';
+import { OUTBOX_KIND_NAMES } from '@azimuth/records';
+import type { IndexQueries } from '@azimuth/records';
+
+import { ENCRYPTION_JOBS } from './buckets/encryption-walks';
+import { finishBucketDeletions } from './buckets/finish-bucket-deletion';
+import { measureReplication, replicatedBuckets } from './buckets/measure-replication';
+import { meterBuckets } from './buckets/meter-buckets';
+import { removeEventLogs } from './buckets/remove-event-logs';
+import { runningWalks } from './buckets/walk-buckets';
+import { indexGroups } from './curator-context';
+import type { CuratorContext } from './curator-context';
+import { collectGarbage } from './garbage/collect-garbage';
+import { collectOrphans, OrphanCandidates } from './garbage/collect-orphans';
+import { collectStrays } from './garbage/collect-strays';
+import { LifecyclePasses } from './lifecycle/lifecycle-passes';
+import { settleRestores } from './lifecycle/settle-restores';
+import { emptyGroups } from './moves/empty-groups';
+import { confirmDrainedDisks } from './moves/leaving-disks';
+import { restripeOutbox } from './moves/restripe-outbox';
+import { retireGroups, SealedGroups } from './moves/retire-groups';
+import { Backfills } from './moves/run-backfills';
+import { findMissingShards } from './repair/find-missing-shards';
+import { repairOutbox } from './repair/repair-outbox';
+import { reportFindings } from './repair/report-findings';
+import { ProgressReporter } from './repair/report-progress';
+import { verifyGroups } from './repair/verify-groups';
+import { RetrySchedule } from './schedules/retry-schedule';
+import { TourSchedule } from './schedules/tour-schedule';
+
+const RETRY_DELAY_MS = 5_000;
+const FINDING_AGAIN_MS = 10 * 60_000;
+/** Scans of one job at a time. */
+const SCAN_SLOTS = 4;
+
+type Work<Result> = (context: CuratorContext) => Promise<Result> | Result;
+
+/** The jobs of one term of the lease. Their names are labels of metrics. */
+export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Job[] {
+  const { clock, view, settings } = shared;
+  const contextOf = (signal: AbortSignal): CuratorContext => {
+    // Placement decisions need an up-to-date cluster map.
+    requireRecentView(view);
+    return { ...shared, signal };
+  };
+  const job = (name: string, intervalMs: number, run: Work<void>): Job => ({
+    name,
+    intervalMs,
+    run: (signal) => run(contextOf(signal)),
+  });
+  const scans = (name: string, intervalMs: number, list: Work<readonly Partition[]>): Job => ({
+    name,
+    intervalMs,
+    slots: SCAN_SLOTS,
+    partitions: (signal) => list(contextOf(signal)),
+  });
+  const repairs = new RetrySchedule(clock, RETRY_DELAY_MS);
+  const restripes = new RetrySchedule(clock, RETRY_DELAY_MS);
+  const departures = new RetrySchedule(clock, RETRY_DELAY_MS);
+  const findings = new RetrySchedule(clock, FINDING_AGAIN_MS);
+  const candidates = new OrphanCandidates();
+  const sealed = new SealedGroups();
+  const passes = new LifecyclePasses(shared.metrics);
+  const unmetered = new BucketSchedule(({ bucketId }) => bucketId);
+  const replicated = untilViewChanges(view, () => replicatedBuckets(view));
+  const backfills = new Backfills();
+  const reporter = new ProgressReporter();
+  const { tourIntervalMs } = settings;
+  return [
+    job('repair', 1_000, (c) => repairOutbox(c, repairs)),
+    job('verify', 2_000, verifyGroups),
+    job('progress', 2_000, (c) => reporter.report(c, backfills.stuck(c))),
+    job('backfill', 500, (c) => backfills.run(c, 'fresh')),
+    job('stuck-backfill', 10_000, (c) => backfills.run(c, 'stuck')),
+    job('drained', 2_000, confirmDrainedDisks),
+    job('strays', 60_000, eachGroup(tourIntervalMs, collectStrays)),
+    job('reconcile', 1_000, eachGroup(tourIntervalMs, reconcile)),
+    job('restripe', 2_000, (c) => restripeOutbox(c, restripes)),
+    job('empty', 2_000, (c) => emptyGroups(c, departures)),
+    job('garbage', 5_000, collectGarbage),
+    job(
+      'orphans',
+      60_000,
+      eachGroup(tourIntervalMs, (c, group) => collectOrphans(c, group, candidates)),
+    ),
+    job('findings', 5_000, (c) => reportFindings(c, findings)),
+    job('buckets', 30_000, finishBucketDeletions),
+    job('event-logs', 60_000, removeEventLogs),
+    scans('scans', 2_000, runningWalks),
+    scans('encryption', 3_000, (c) => runningWalks(c, ENCRYPTION_JOBS)),
+    {
+      ...job('meters', 60_000, (c) => meterBuckets(c, unmetered)),
+      wakesOnChange: true,
+      retryMs: 1_000,
+    },
+    job('keys', 60_000, maintainKeys),
+    scans('lifecycle', 1_000, (c) => passes.due(c)),
+    job('restores', 1_000, settleRestores),
+    job('retire', 5_000, (c) => retireGroups(c, sealed)),
+    job('count', 2_000, countOutboxes),
+    job('replication-lag', 5_000, (c) => measureReplication(c, replicated())),
+  ];
+}
+
+/** Visits each placement group once in the interval, and when one of its disks has returned. */
+function eachGroup(
+  intervalMs: number,
+  visit: (context: CuratorContext, group: PlacementGroup) => Promise<unknown>,
+): Work<void> {
+  const schedule = new TourSchedule(intervalMs);
+  return async (context) => {
+    for (const group of schedule.due(context)) {
+      await visit(context, group);
+      schedule.done(context, group.pgId);
+    }
+  };
+}
+
+async function reconcile(context: CuratorContext, group: PlacementGroup): Promise<void> {
+  const found = await findMissingShards(context, group);
+  if (found.reportedShards === 0) return;
+  const fields = { pgId: group.pgId, ...found };
+  context.logger.info(fields, 'found missing shards; repair will rebuild them');
+}
+
+async function maintainKeys(context: CuratorContext): Promise<void> {
+  const destroyed = await context.keys.kms.keyring.maintain(context.leaderNowMs(), (arn) =>
+    lockEndOfKey(context, arn),
+  );
+  for (const keyId of destroyed) context.logger.warn({ keyId }, 'KMS key destroyed');
+}
+
+async function countOutboxes(context: CuratorContext): Promise<void> {
+  const { metadata, metrics, signal } = context;
+  const counts: IndexQueries['CountOutbox']['result'][] = [];
+  for (const group of indexGroups(context)) {
+    counts.push(await metadata.queryIndex(group, 'CountOutbox', {}, { signal }));
+  }
+  const sum = (name: keyof (typeof counts)[number]): number =>
+    counts.reduce((total, ofGroup) => total + ofGroup[name], 0);
+  for (const kind of OUTBOX_KIND_NAMES) metrics.outboxEntries.set({ kind }, sum(`${kind}Entries`));
+  metrics.missingShards.set(sum('missingShards'));
+}

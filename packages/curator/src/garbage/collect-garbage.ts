@@ -1,0 +1,108 @@
+import { isUnreferenced } from '@azimuth/clients';
+import { mapLimited } from '@azimuth/common';
+import { isGivenUp } from '@azimuth/placement';
+import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
+import type { OutboxEntry } from '@azimuth/records';
+
+import { indexGroups } from '../curator-context';
+import type { CuratorContext } from '../curator-context';
+import { acknowledge, outboxPages, resolveBlobs } from '../outbox';
+import { addressOf } from '../shards/blob-shards';
+import { disksOfGroup } from '../shards/group-listing';
+
+const DELETIONS_IN_PARALLEL = 8;
+
+/**
+ * Deletes blobs that commits have left unreferenced, according to the rule for all deletions (R2):
+ * a committed entry says that the blob is unreferenced, a grace period has passed by the leader's
+ * clock, and a linearizable read confirms it just before the deletion. An entry is acknowledged
+ * only when every slot of its group has answered. After a crash in between, the deletion is
+ * repeated, which is harmless.
+ */
+export async function collectGarbage(context: CuratorContext): Promise<void> {
+  for (const indexGroup of indexGroups(context)) {
+    for await (const entries of outboxPages(context, indexGroup, 'garbage')) {
+      const dueMs = context.leaderNowMs() - context.settings.garbageGraceMs;
+      const due = entries.filter(({ createdMs }) => createdMs <= dueMs);
+      await collectPage(context, indexGroup, due);
+      // Entries are sorted by age. After the first entry that is too young, all others are too
+      // young as well.
+      if (due.length < entries.length) break;
+    }
+  }
+}
+
+async function collectPage(
+  context: CuratorContext,
+  indexGroup: string,
+  due: readonly OutboxEntry[],
+): Promise<void> {
+  const possible = due.filter((entry) => canDelete(context.view.map(), entry));
+  if (possible.length === 0) return;
+  const resolved = await resolveBlobs(
+    context,
+    possible.map(({ blob }) => blob.blobId),
+  );
+  const deleted = await mapLimited(possible, DELETIONS_IN_PARALLEL, async (entry) => {
+    if (!isUnreferenced(resolved, entry.blob.blobId)) {
+      context.logger.error(
+        { blobId: entry.blob.blobId },
+        'a blob in the garbage queue is still referenced; keeping it',
+      );
+      return null;
+    }
+    const placement = context.view.map().groups.get(entry.blob.pgId);
+    if (placement === undefined) return null;
+    const isDeleted = await context.throttle.run(
+      () => deleteEverywhere(context, placement, entry.blob.blobId),
+      context.signal,
+    );
+    return isDeleted ? entry : null;
+  });
+  const gone = deleted.filter((entry) => entry !== null);
+  await acknowledge(context, indexGroup, gone);
+  context.metrics.blobsDeleted.inc({ reason: 'garbage' }, gone.length);
+}
+
+/**
+ * Returns false if a disk of the group is unreachable or the group is unknown. The entry then
+ * waits.
+ */
+function canDelete(map: ClusterMap, entry: OutboxEntry): boolean {
+  const group = map.groups.get(entry.blob.pgId);
+  return group !== undefined && disksToAsk(map, group).every((disk) => disk.isReachable);
+}
+
+/**
+ * Disks that must confirm the deletion of a shard. Excludes lost disks and disks that an operator
+ * has given up. If such a disk returns, its shards are orphans.
+ */
+function disksToAsk(
+  map: ClusterMap,
+  group: PlacementGroup,
+): { readonly diskId: string; readonly slot: number; readonly isReachable: boolean }[] {
+  return disksOfGroup(group)
+    .map((diskId, index) => ({
+      diskId,
+      slot: index < group.slots.length ? index : (group.backfill?.slot ?? 0),
+      isReachable: addressOf(map, diskId, '', 0) !== null,
+    }))
+    .filter(({ diskId }) => !isGivenUp(map, diskId));
+}
+
+/** Deletes a blob's shards. Returns true if every relevant disk has confirmed it. */
+export async function deleteEverywhere(
+  context: CuratorContext,
+  group: PlacementGroup,
+  blobId: string,
+): Promise<boolean> {
+  const map = context.view.map();
+  const results = await Promise.allSettled(
+    disksToAsk(map, group).map(async ({ diskId, slot }) => {
+      const address = addressOf(map, diskId, blobId, slot);
+      if (address === null) throw new RangeError(`disk ${diskId} is out`);
+      await context.storage.deleteShard(address, context.signal);
+    }),
+  );
+  return results.every(({ status }) => status === 'fulfilled');
+}

@@ -1,0 +1,144 @@
+import {
+  dayMsOf,
+  isMassExpiry,
+  lifecycleLagSeconds,
+  lifecycleOf,
+  midnightAfter,
+  parseLifecycleProgress,
+} from '@azimuth/bucket-rules';
+import { BucketSchedule } from '@azimuth/jobs';
+import type { Partition } from '@azimuth/jobs';
+import type { BucketRecord, WalkPurpose, WalkRecord } from '@azimuth/records';
+
+import { takeTurn } from '../buckets/walk-buckets';
+import { indexGroups } from '../curator-context';
+import type { CuratorContext } from '../curator-context';
+import type { CuratorMetrics } from '../curator-metrics';
+import { LifecycleTurn, rulesDigest } from './lifecycle-turn';
+
+/** The least time between two passes on the same day. */
+const PAUSE_MS_MIN = 5_000;
+/** Passes beside the daily one take at most this share of the time. */
+const EXTRA_SHARE = 0.01;
+const RETRY_MS = 60_000;
+
+/**
+ * Decides when the lifecycle walks of each bucket run. All their progress is in the root group.
+ *
+ * L1 New rules get a survey before their first action, so that a mass expiry is announced.
+ * L2 A pass begins after the survey and after each midnight.
+ * L3 While the rules are young, more passes follow at doubling intervals, for owners who try them
+ *    out. A pass that left actions undone is repeated soon.
+ */
+export class LifecyclePasses {
+  /** Only saves queries. */
+  readonly #schedule: BucketSchedule;
+
+  constructor({ lifecycle }: CuratorMetrics) {
+    this.#schedule = new BucketSchedule(rulesDigest, (bucket) =>
+      lifecycle.lagSeconds.remove({ bucket }),
+    );
+  }
+
+  /** Lists one turn for each bucket with work. */
+  due(context: CuratorContext): readonly Partition[] {
+    const { view } = context;
+    return this.#schedule.due(view, context.leaderNowMs()).map(({ name, owner }) => ({
+      id: name,
+      account: owner,
+      run: async (signal) => {
+        const bucket = view.knownBucket(name);
+        if (bucket === null) return;
+        this.#schedule.postpone(bucket, await advance({ ...context, signal }, bucket));
+      },
+    }));
+  }
+}
+
+/** Takes the next step for a bucket. Returns the time before which no other step is due. */
+async function advance(context: CuratorContext, bucket: BucketRecord): Promise<number> {
+  const { lagSeconds } = context.metrics.lifecycle;
+  const dayMs = dayMsOf(context.view.map().settings);
+  const nowMs = context.leaderNowMs();
+  if (!(await needsPasses(context, bucket))) {
+    lagSeconds.remove({ bucket: bucket.name });
+    return midnightAfter(nowMs + 1, 0, dayMs);
+  }
+  const survey = await surveyed(context, bucket);
+  if (survey === null) return 0;
+  const pass = await findWalk(context, bucket, 'lifecycle');
+  if (pass !== null)
+    lagSeconds.set({ bucket: bucket.name }, lifecycleLagSeconds(pass, nowMs, dayMs));
+  const dueMs = isFinishedFor(bucket, pass) ? nextPassMs(pass, survey, dayMs) : 0;
+  if (dueMs <= nowMs) await walkOn(context, bucket, 'lifecycle');
+  return dueMs;
+}
+
+async function needsPasses(context: CuratorContext, bucket: BucketRecord): Promise<boolean> {
+  if (lifecycleOf(bucket) !== null) return true;
+  const { metadata, signal } = context;
+  const { bucketId } = bucket;
+  for (const group of indexGroups(context)) {
+    if (await metadata.queryIndex(group, 'HasTieredVersions', { bucketId }, { signal }))
+      return true;
+  }
+  return false;
+}
+
+/** L1. Returns the survey of the present rules; null while it needs more turns. */
+async function surveyed(context: CuratorContext, bucket: BucketRecord): Promise<WalkRecord | null> {
+  const earlier = await findWalk(context, bucket, 'lifecycle-survey');
+  if (isFinishedFor(bucket, earlier)) return earlier;
+  await walkOn(context, bucket, 'lifecycle-survey');
+  const survey = await findWalk(context, bucket, 'lifecycle-survey');
+  if (!isFinishedFor(bucket, survey)) return null;
+  const progress = parseLifecycleProgress(survey.result);
+  if (isMassExpiry(progress)) {
+    const { bytes, expiringBytes, leadingRule } = progress;
+    context.logger.warn(
+      { bucket: bucket.name, rule: leadingRule.id, expiringBytes, bytes },
+      'lifecycle rules will expire more than half of the bucket',
+    );
+  }
+  return survey;
+}
+
+type FinishedWalk = WalkRecord & { readonly finishedMs: number };
+
+function isFinishedFor(bucket: BucketRecord, walk: WalkRecord | null): walk is FinishedWalk {
+  return (
+    walk?.finishedMs != null && parseLifecycleProgress(walk.result).rules === rulesDigest(bucket)
+  );
+}
+
+/** L2, L3. */
+function nextPassMs(
+  { startedMs, finishedMs, result }: FinishedWalk,
+  survey: WalkRecord,
+  dayMs: number,
+): number {
+  const { failed = 0, overtaken = 0 } = parseLifecycleProgress(result).actions;
+  const tookMs = finishedMs - startedMs;
+  const pauseMs = Math.max(PAUSE_MS_MIN, finishedMs - survey.startedMs, tookMs / EXTRA_SHARE);
+  const retryMs = failed + overtaken > 0 ? Math.max(RETRY_MS, tookMs) : Infinity;
+  return Math.min(midnightAfter(startedMs + 1, 0, dayMs), finishedMs + Math.min(pauseMs, retryMs));
+}
+
+function findWalk(
+  { metadata, signal }: CuratorContext,
+  { bucketId }: BucketRecord,
+  purpose: WalkPurpose,
+): Promise<WalkRecord | null> {
+  return metadata.queryRoot('GetWalk', { bucketId, purpose }, { signal });
+}
+
+/** Gives a turn to the running walk, or to a new one. */
+async function walkOn(
+  context: CuratorContext,
+  bucket: BucketRecord,
+  purpose: WalkPurpose,
+): Promise<void> {
+  const args = { bucket: bucket.name, bucketId: bucket.bucketId, purpose };
+  const walk = await context.metadata.root('BeginWalk', args, { signal: context.signal });
+  await takeTurn(context, walk, new LifecycleTurn(context, bucket));
+}

@@ -1,0 +1,63 @@
+import { isUnreferenced } from '@azimuth/clients';
+import { mapLimited } from '@azimuth/common';
+import type { OutboxEntry } from '@azimuth/records';
+
+import { indexGroups } from '../curator-context';
+import type { CuratorContext } from '../curator-context';
+import { acknowledge, outboxPages, resolveBlobs } from '../outbox';
+import type { RetrySchedule } from '../schedules/retry-schedule';
+import { moveBlob, targetGroup } from '../shards/move-blob';
+
+const COPIES_IN_PARALLEL = 8;
+/** A cluster may lack a zone for months. Blobs that cannot move are then read at this pace. */
+const FRUITLESS_PAGE_PAUSE_MS = 200;
+
+/** Moves blobs that were written during an outage into normal groups. */
+export async function restripeOutbox(
+  context: CuratorContext,
+  retries: RetrySchedule,
+): Promise<void> {
+  for (const indexGroup of indexGroups(context)) {
+    let wasFruitless = false;
+    for await (const entries of outboxPages(context, indexGroup, 'restripe')) {
+      if (wasFruitless) await context.clock.sleep(FRUITLESS_PAGE_PAUSE_MS, context.signal);
+      const due = entries.filter(
+        (entry) => retries.isDue(entry.id) && targetGroup(context, entry.blob) !== null,
+      );
+      await restripePage(context, indexGroup, due, retries);
+      wasFruitless = due.length === 0;
+    }
+  }
+}
+
+async function restripePage(
+  context: CuratorContext,
+  indexGroup: string,
+  due: readonly OutboxEntry[],
+  retries: RetrySchedule,
+): Promise<void> {
+  if (due.length === 0) return;
+  const resolved = await resolveBlobs(
+    context,
+    due.map(({ blob }) => blob.blobId),
+  );
+  const obsolete = due.filter(({ blob }) => isUnreferenced(resolved, blob.blobId));
+  await acknowledge(context, indexGroup, obsolete);
+  await mapLimited(due, COPIES_IN_PARALLEL, async (entry) => {
+    const reference = resolved.get(entry.blob.blobId);
+    if (reference == null) return;
+    context.signal.throwIfAborted();
+    try {
+      const { blob } = reference;
+      await moveBlob(context, indexGroup, blob, targetGroup(context, blob));
+      await acknowledge(context, indexGroup, [entry]);
+    } catch (error) {
+      context.signal.throwIfAborted();
+      retries.postpone(entry.id);
+      context.logger.warn(
+        { blobId: entry.blob.blobId, error },
+        'cannot re-stripe a blob yet; will retry',
+      );
+    }
+  });
+}

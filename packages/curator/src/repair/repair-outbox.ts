@@ -1,0 +1,165 @@
+import { isUnreferenced } from '@azimuth/clients';
+import { hasCode, mapLimited } from '@azimuth/common';
+import { isDiskWritable, isLostInZone, isToBeEmptied } from '@azimuth/placement';
+import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
+import type { OutboxEntry } from '@azimuth/records';
+
+import { indexGroups } from '../curator-context';
+import type { CuratorContext } from '../curator-context';
+import { acknowledge, outboxPages, resolveBlobs } from '../outbox';
+import type { RetrySchedule } from '../schedules/retry-schedule';
+import { LEVEL_UNREADABLE, riskLevel } from '../schedules/risk-level';
+import { RiskQueue } from '../schedules/risk-queue';
+import { attributesOf } from '../shards/blob-shards';
+import { rebuildShards } from '../shards/rebuild-shards';
+import { RepairBacklog } from './repair-progress';
+
+const REPAIRS_IN_PARALLEL = 8;
+/** Limit for one tour. If there are more entries, those with the highest risk are kept. */
+const QUEUE_ENTRIES_MAX = 20_000;
+const CHUNK_ENTRIES = 200;
+/** Number of entries with earlier failures that follow each chunk of new entries. */
+const RETRIES_ENTRIES = 50;
+/** After this time the outboxes are read again, because more urgent entries may have arrived. */
+const TOUR_MS = 30_000;
+
+interface QueuedEntry {
+  readonly indexGroup: string;
+  readonly entry: OutboxEntry;
+}
+
+/**
+ * Processes the repair outboxes of all index groups. Rebuilds the shards of an entry, and
+ * acknowledges the entry only when every listed shard is proven intact on the disk of its slot
+ * (R3). Shards on unreachable disks wait. Blobs with the highest risk in the whole cluster come
+ * first. Entries that failed before, for example all shards on a node that hangs, only get a
+ * limited part of the work.
+ */
+export async function repairOutbox(context: CuratorContext, retries: RetrySchedule): Promise<void> {
+  const { clock, progress } = context;
+  const map = context.view.map();
+  const backlog = new RepairBacklog();
+  const makeQueue = (): RiskQueue<QueuedEntry> =>
+    new RiskQueue(QUEUE_ENTRIES_MAX, ({ entry }) => entry.createdMs);
+  const [fresh, failed] = [makeQueue(), makeQueue()];
+  for (const indexGroup of indexGroups(context)) {
+    for await (const entry of repairEntries(context, indexGroup)) {
+      const { blob, shardIndexes } = entry;
+      const level = riskLevel(map, entry);
+      const lossesLeft = level === LEVEL_UNREADABLE ? 0 : level;
+      const { shardSizeBytes } = attributesOf(blob);
+      backlog.add(blob.pgId, lossesLeft, shardIndexes.length, shardSizeBytes);
+      if (!retries.isDue(entry.id) || !canProgress(map, entry)) continue;
+      (retries.isPostponed(entry.id) ? failed : fresh).add({ indexGroup, entry }, level);
+    }
+  }
+  progress.toured(backlog);
+  const endMs = clock.monotonicMs() + TOUR_MS;
+  for (const chunk of inTurns(fresh.drain(CHUNK_ENTRIES), failed.drain(RETRIES_ENTRIES))) {
+    await repairChunk(context, chunk, retries);
+    if (clock.monotonicMs() > endMs) return;
+  }
+}
+
+/** Alternates between the two iterators until both end. */
+function* inTurns<T>(first: Iterator<T>, second: Iterator<T>): Generator<T> {
+  for (;;) {
+    const next = [first.next(), second.next()].filter(({ done }) => done !== true);
+    if (next.length === 0) return;
+    for (const { value } of next) yield value as T;
+  }
+}
+
+/** Yields the entries of an outbox, oldest first. */
+async function* repairEntries(
+  context: CuratorContext,
+  indexGroup: string,
+): AsyncGenerator<OutboxEntry> {
+  for await (const entries of outboxPages(context, indexGroup, 'repair')) yield* entries;
+}
+
+async function repairChunk(
+  context: CuratorContext,
+  chunk: readonly QueuedEntry[],
+  retries: RetrySchedule,
+): Promise<void> {
+  const blobIds = chunk.map(({ entry }) => entry.blob.blobId);
+  const resolved = await resolveBlobs(context, blobIds);
+  const isObsolete = ({ entry }: QueuedEntry): boolean =>
+    isUnreferenced(resolved, entry.blob.blobId);
+  for (const indexGroup of indexGroups(context)) {
+    const obsolete = chunk
+      .filter((queued) => queued.indexGroup === indexGroup && isObsolete(queued))
+      .map(({ entry }) => entry);
+    await acknowledge(context, indexGroup, obsolete);
+  }
+  const wanted = chunk.filter((queued) => !isObsolete(queued));
+  await mapLimited(wanted, REPAIRS_IN_PARALLEL, ({ indexGroup, entry }) =>
+    repairEntry(context, indexGroup, entry, retries),
+  );
+}
+
+/**
+ * True if at least one listed shard has a writable disk now. Also true if the group is being
+ * emptied, because the blob may already have moved to another group. Its entry must then be
+ * acknowledged, or it would keep the old group forever. Pure.
+ */
+function canProgress(map: ClusterMap, entry: OutboxEntry): boolean {
+  const group = map.groups.get(entry.blob.pgId);
+  if (group === undefined) return false;
+  if (isToBeEmptied(group) && !isLostInZone(map, group)) return true;
+  return entry.shardIndexes.some((index) => isDiskWritable(map, group.slots[index] ?? ''));
+}
+
+async function repairEntry(
+  context: CuratorContext,
+  indexGroup: string,
+  entry: OutboxEntry,
+  retries: RetrySchedule,
+): Promise<void> {
+  context.signal.throwIfAborted();
+  const group = context.view.map().groups.get(entry.blob.pgId);
+  if (group === undefined) return;
+  try {
+    const proven = await rebuildShards(
+      context,
+      entry.blob,
+      group,
+      targetsOf(context, group, entry),
+    );
+    if (entry.shardIndexes.every((index) => proven.has(index)) && isAtRest(context, group, entry)) {
+      await acknowledge(context, indexGroup, [entry]);
+      retries.forget(entry.id);
+      return;
+    }
+  } catch (error) {
+    if (hasCode(error, 'CANCELLED')) throw error;
+    context.logger.warn(
+      { blobId: entry.blob.blobId, error },
+      'cannot repair a blob yet; will retry',
+    );
+  }
+  retries.postpone(entry.id);
+}
+
+function targetsOf(
+  context: CuratorContext,
+  group: PlacementGroup,
+  entry: OutboxEntry,
+): { shardIndex: number; diskId: string }[] {
+  const map = context.view.map();
+  return entry.shardIndexes
+    .map((shardIndex) => ({ shardIndex, diskId: group.slots[shardIndex] ?? '' }))
+    .filter(({ diskId }) => isDiskWritable(map, diskId));
+}
+
+/**
+ * Returns false if a slot has moved during the rebuild, because the new shard may be on its old
+ * disk. Also returns false while a listed slot is moving, because the move may already have passed
+ * this blob.
+ */
+function isAtRest(context: CuratorContext, group: PlacementGroup, entry: OutboxEntry): boolean {
+  const now = context.view.map().groups.get(group.pgId);
+  const isMoving = now?.backfill != null && entry.shardIndexes.includes(now.backfill.slot);
+  return !isMoving && now?.slots.every((diskId, slot) => diskId === group.slots[slot]) === true;
+}

@@ -1,0 +1,145 @@
+import type { CensusRecord, RepairRecord, RepairReport } from '@azimuth/records';
+
+import { RebuildRate } from '../shards/rebuild-rate';
+
+const LEVELS_MAX = 32;
+
+/** The open repair work that a tour over the repair outboxes has found. */
+export class RepairBacklog {
+  shards = 0;
+  bytes = 0;
+  /** Number of blobs at risk. The index is the number of losses that the blob still survives. */
+  readonly blobsAtRisk: number[] = [];
+  readonly groups = new Set<number>();
+
+  add(pgId: number, lossesLeft: number, shards: number, shardSizeBytes: number): void {
+    this.shards += shards;
+    this.bytes += shards * shardSizeBytes;
+    this.groups.add(pgId);
+    const level = Math.min(Math.max(0, lossesLeft), LEVELS_MAX - 1);
+    while (this.blobsAtRisk.length <= level) this.blobsAtRisk.push(0);
+    this.blobsAtRisk[level] = (this.blobsAtRisk[level] ?? 0) + 1;
+  }
+}
+
+function isProven(report: RepairReport | null): boolean {
+  return report?.groupsUnproven === 0 && report.census?.finishedMs != null;
+}
+
+/**
+ * The progress of repair. A group becomes unproven when one of its shards is missing. It stays
+ * unproven until a census has read back all its shards. A new curator restores the state from the
+ * root group. If the previous curator left any group unproven, or nothing is known, all groups
+ * count as unproven.
+ */
+export class RepairProgress {
+  #backlog: RepairBacklog | null = null;
+  #unproven = new Set<number>();
+  #census: CensusRecord | null = null;
+  #isRestored = false;
+  #censusRequestedMs = 0;
+  #rebuiltBytes = 0;
+  readonly #rate = new RebuildRate();
+
+  get isRestored(): boolean {
+    return this.#isRestored;
+  }
+
+  /** Null until this curator has finished its first tour. */
+  get backlog(): RepairBacklog | null {
+    return this.#backlog;
+  }
+
+  get unproven(): ReadonlySet<number> {
+    return this.#unproven;
+  }
+
+  get census(): CensusRecord | null {
+    return this.#census;
+  }
+
+  /** Discards the known state, because another curator may have worked in the meantime. */
+  forget(): void {
+    this.#isRestored = false;
+    this.#backlog = null;
+  }
+
+  /** Restores the state from the root group. `pgIds` are the ids of all groups. */
+  restore(record: RepairRecord | null, pgIds: Iterable<number>): void {
+    const { report = null, censusRequestedMs = 0 } = record ?? {};
+    const isNew = !this.#isRestored;
+    if (isNew) this.#census = report?.census ?? null;
+    const startedMs = this.#census?.startedMs ?? 0;
+    const isAsked = censusRequestedMs > Math.max(this.#censusRequestedMs, startedMs);
+    if (isAsked || (isNew && !isProven(report))) for (const pgId of pgIds) this.doubt(pgId);
+    this.#censusRequestedMs = Math.max(this.#censusRequestedMs, censusRequestedMs);
+    this.#isRestored = true;
+  }
+
+  doubt(pgId: number): void {
+    this.#unproven.add(pgId);
+  }
+
+  toured(backlog: RepairBacklog): void {
+    this.#backlog = backlog;
+    for (const pgId of backlog.groups) this.#unproven.add(pgId);
+  }
+
+  rebuilt(pgId: number, bytes: number): void {
+    this.#unproven.add(pgId);
+    this.#rebuiltBytes += bytes;
+  }
+
+  /** Forgets groups that no longer exist. */
+  keepOnly(pgIds: { has(pgId: number): boolean }): void {
+    for (const pgId of this.#unproven) if (!pgIds.has(pgId)) this.#unproven.delete(pgId);
+  }
+
+  beginCensus(groupsTotal: number, nowMs: number): void {
+    this.#census = {
+      startedMs: nowMs,
+      finishedMs: null,
+      groupsTotal,
+      groupsDone: 0,
+      blobs: 0,
+      shards: 0,
+      shardsMissing: 0,
+    };
+  }
+
+  /** Adds the result of a page of a group that was read back. */
+  counted(count: Pick<CensusRecord, 'blobs' | 'shards' | 'shardsMissing'>): void {
+    const { blobs = 0, shards = 0, shardsMissing = 0 } = this.#census ?? {};
+    this.#patchCensus({
+      blobs: blobs + count.blobs,
+      shards: shards + count.shards,
+      shardsMissing: shardsMissing + count.shardsMissing,
+    });
+  }
+
+  groupDone(pgId: number, isProven: boolean): void {
+    this.#patchCensus({ groupsDone: (this.#census?.groupsDone ?? 0) + 1 });
+    if (isProven) this.#unproven.delete(pgId);
+  }
+
+  endCensus(nowMs: number): void {
+    this.#patchCensus({ finishedMs: nowMs });
+  }
+
+  /** Call it at regular intervals, because it also measures the rebuild rate. */
+  report(holder: string, nowMs: number): RepairReport {
+    return {
+      holder,
+      shardsToDo: this.#backlog?.shards ?? 0,
+      bytesToDo: this.#backlog?.bytes ?? 0,
+      bytesPerSecond: Math.round(this.#rate.bytesPerSecond(this.#rebuiltBytes, nowMs)),
+      blobsAtRisk: [...(this.#backlog?.blobsAtRisk ?? [])],
+      groupsUnproven: this.#unproven.size,
+      census: this.#census,
+    };
+  }
+
+  #patchCensus(change: Partial<CensusRecord>): void {
+    if (this.#census !== null) this.#census = { ...this.#census, ...change };
+  }
+}

@@ -1,0 +1,125 @@
+import type { CallOptions, MetadataClient } from '@azimuth/clients';
+import { StoreError } from '@azimuth/common';
+import type { Clock, Logger } from '@azimuth/common';
+
+import { JobRunner } from './job-runner';
+import type { JobHost } from './job-runner';
+
+export const LEASE_TTL_MS = 5_000;
+export const RENEW_INTERVAL_MS = 1_500;
+/** If the holder does not renew the lease for this time, other processes try to acquire it. */
+const SILENCE_MS = 2 * RENEW_INTERVAL_MS;
+
+/**
+ * Keeps a lease in the root group, so that only one of several processes works. This process
+ * measures the lease time with its monotonic clock, starting before the request. So it stops before
+ * the lease expires at the leader. The lease only avoids duplicate work. Correctness does not
+ * depend on it, because jobs check their conditions again.
+ */
+export class Lease {
+  readonly #metadata: MetadataClient;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #name: string;
+  readonly #holder: string;
+  #validUntilMs = Number.NEGATIVE_INFINITY;
+  #leaderNowMs = 0;
+  /** The current lease of another holder, and the time when we first saw it. */
+  #others: { readonly expiresMs: number; readonly sinceMs: number } | null = null;
+
+  constructor(options: {
+    readonly metadata: MetadataClient;
+    readonly clock: Clock;
+    readonly logger: Logger;
+    readonly name: string;
+    readonly holder: string;
+  }) {
+    this.#metadata = options.metadata;
+    this.#clock = options.clock;
+    this.#logger = options.logger;
+    this.#name = options.name;
+    this.#holder = options.holder;
+  }
+
+  get isHeld(): boolean {
+    return this.#clock.monotonicMs() < this.#validUntilMs;
+  }
+
+  /** The metadata leader's clock at the last renewal. It is never ahead of the leader. */
+  get leaderNowMs(): number {
+    return this.#leaderNowMs;
+  }
+
+  /**
+   * Renews the lease until `signal` aborts, and runs `work` for each term in which it is held. The
+   * work of a term begins only when that of the last one has ended.
+   *
+   * @param isNeeded while it returns false, the lease is left to expire
+   */
+  async keep(
+    work: (term: AbortSignal) => Promise<void>,
+    { isNeeded = () => true, ...host }: JobHost & { readonly isNeeded?: () => boolean },
+    signal: AbortSignal,
+  ): Promise<void> {
+    let term: AbortController | null = null;
+    let ended = Promise.resolve();
+    const follow = (isHeld: boolean): void => {
+      if (isHeld === (term !== null)) return;
+      this.#logger.info({ lease: this.#name, isHeld }, 'the lease changed');
+      term?.abort(new StoreError('CANCELLED'));
+      const next = isHeld ? new AbortController() : null;
+      if (next !== null) ended = ended.then(() => work(next.signal));
+      term = next;
+    };
+    const run = async (running: AbortSignal): Promise<void> => {
+      try {
+        if (isNeeded()) await this.renew(running);
+      } finally {
+        follow(this.isHeld);
+      }
+    };
+    await new JobRunner([{ name: 'lease', intervalMs: RENEW_INTERVAL_MS, run }], host).run(signal);
+    follow(false);
+    await ended;
+  }
+
+  /**
+   * Tries once to acquire or renew the lease. After a failure, the current lease simply expires.
+   */
+  async renew(signal: AbortSignal): Promise<void> {
+    const options = { signal, timeoutMs: RENEW_INTERVAL_MS };
+    try {
+      if (await this.#isKeptByAnother(options)) return;
+      const sentMs = this.#clock.monotonicMs();
+      const args = { name: this.#name, holder: this.#holder, ttlMs: LEASE_TTL_MS };
+      const { holder, expiresMs } = await this.#metadata.root('AcquireLease', args, options);
+      if (holder !== this.#holder) {
+        this.#validUntilMs = Number.NEGATIVE_INFINITY;
+        this.#noteOthers(expiresMs);
+        return;
+      }
+      this.#others = null;
+      this.#validUntilMs = sentMs + LEASE_TTL_MS;
+      this.#leaderNowMs = Math.max(this.#leaderNowMs, expiresMs - LEASE_TTL_MS);
+    } catch (error) {
+      this.#logger.debug({ lease: this.#name, error }, 'cannot renew the lease');
+    }
+  }
+
+  /**
+   * Checks with a read whether another process still renews the lease. An `AcquireLease` command
+   * would cause work on every metadata node, even if it changes nothing.
+   */
+  async #isKeptByAnother(options: CallOptions): Promise<boolean> {
+    if (this.#others === null) return false;
+    const lease = await this.#metadata.queryRoot('GetLease', { name: this.#name }, options);
+    if (lease === null || lease.holder === this.#holder) return false;
+    this.#noteOthers(lease.expiresMs);
+    return this.#clock.monotonicMs() - this.#others.sinceMs < SILENCE_MS;
+  }
+
+  #noteOthers(expiresMs: number): void {
+    if (this.#others?.expiresMs === expiresMs) return;
+    this.#others = { expiresMs, sinceMs: this.#clock.monotonicMs() };
+  }
+}

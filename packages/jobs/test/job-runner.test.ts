@@ -1,0 +1,137 @@
+import { silentLogger, StoreError } from '@azimuth/common';
+
+import type { Job, Partition } from '../src/job';
+import { JobRunner } from '../src/job-runner';
+import { pausedJobs } from '../src/paused-jobs';
+import { openCluster } from './cluster';
+
+let at: Awaited<ReturnType<typeof openCluster>>;
+let runner: JobRunner;
+let events: string[];
+let failures: unknown[];
+
+beforeEach(async () => {
+  [at, events, failures] = [await openCluster(), [], []];
+});
+afterEach(() => runner.close());
+
+function start(...jobs: Job[]): void {
+  const onFailure = (_: unknown, fields: unknown): void => void failures.push(fields);
+  runner = new JobRunner(jobs, { ...at, logger: silentLogger, onFailure });
+  runner.start();
+}
+
+function note(what = ''): void {
+  events.push(`${what}${at.clock.monotonicMs()}`);
+}
+
+async function work(name: string, durationMs: number, signal: AbortSignal): Promise<void> {
+  note(`${name} at `);
+  await at.clock.sleep(durationMs, signal).catch(() => note(`${name} aborted at `));
+}
+
+function partition(id: string, durationMs = Infinity): Partition {
+  return { id, account: id.slice(0, 1), run: (signal) => work(id, durationMs, signal) };
+}
+
+it.each([
+  [{}, ['0', '100', '200']],
+  [{ isDelayed: true }, ['100', '200']],
+])('a job with %j runs at %j', async (options, expected) => {
+  start({ name: 'j', intervalMs: 100, run: () => note(), ...options });
+  await at.clock.runUntil(250);
+  expect(events).toEqual(expected);
+});
+
+it('J1: a job that is woken while it runs does so again afterwards, once', async () => {
+  start({ name: 'j', intervalMs: 1_000, run: (signal) => work('j', 50, signal) });
+  await at.clock.runUntil(10);
+  runner.wake('j');
+  runner.wake('j');
+  await at.clock.runUntil(1_000);
+  expect(events).toEqual(['j at 0', 'j at 50']);
+});
+
+it('J2: a job that fails is retried soon, and the others go on', async () => {
+  const fail = (): void => {
+    throw new StoreError('TIMEOUT');
+  };
+  start(
+    { name: 'bad', intervalMs: 60_000, run: fail },
+    { name: 'good', intervalMs: 4_000, run: () => note() },
+  );
+  await at.clock.runUntil(6_000);
+  expect(failures).toEqual([{ job: 'bad' }, { job: 'bad' }]);
+  expect(events).toEqual(['0', '4000']);
+});
+
+it('a change of the cluster wakes the jobs that ask for it', async () => {
+  start(
+    { name: 'eager', intervalMs: 60_000, wakesOnChange: true, run: () => note('eager ') },
+    { name: 'lazy', intervalMs: 60_000, run: () => note('lazy ') },
+  );
+  await at.clock.runUntil(10);
+  await at.createBucket('photos');
+  await at.clock.runUntil(1_000);
+  expect(events).toEqual(['eager 0', 'lazy 0', 'eager 10']);
+});
+
+it('J3: a pause aborts the work, and ends by itself', async () => {
+  start(
+    { name: 'repair', intervalMs: 100, run: (signal) => work('repair', Infinity, signal) },
+    { name: 'lifecycle', intervalMs: 100, slots: 2, partitions: () => [partition('a')] },
+  );
+  await at.clock.runUntil(50);
+  for (const name of ['repair', 'lifecycle'])
+    await pausedJobs(at).update(name, () => at.clock.wallMs() + 1_000);
+  await at.clock.runUntil(2_000);
+  expect(events.slice(2)).toEqual([
+    'repair aborted at 50',
+    'a aborted at 50',
+    'repair at 1050',
+    'a at 1100',
+  ]);
+});
+
+it('a pause that cannot be read is none', async () => {
+  await at.metadata.root('SetDocument', { name: 'paused-job/j', document: '{', expected: null });
+  start({ name: 'j', intervalMs: 100, run: () => note() });
+  await at.clock.runUntil(50);
+  expect(events).toEqual(['0']);
+});
+
+it('J1: a partition that is listed again and again runs once at a time', async () => {
+  start({ name: 'j', intervalMs: 100, slots: 4, partitions: () => [partition('a', 250)] });
+  await at.clock.runUntil(500);
+  expect(events).toEqual(['a at 0', 'a at 300']);
+});
+
+it('partitions of one account that never end leave slots for the others', async () => {
+  const due = ['a1', 'a2', 'a3', 'a4', 'a5'].map((id) => partition(id));
+  start({ name: 'j', intervalMs: 100, slots: 4, partitions: () => due });
+  await at.clock.runUntil(50);
+  due.push(partition('b1'));
+  await at.clock.runUntil(500);
+  expect(events).toEqual(['a1 at 0', 'a2 at 0', 'b1 at 100']);
+});
+
+it('J3: a partition runs only in the process that owns it', async () => {
+  let owned = 'a';
+  const owner = { owns: (id: string) => id === owned };
+  const partitions = (): Partition[] => [partition('a'), partition('b')];
+  start({ name: 'j', intervalMs: 100, slots: Infinity, owner, partitions });
+  await at.clock.runUntil(50);
+  owned = 'b';
+  await at.clock.runUntil(500);
+  expect(events.sort()).toEqual(['a aborted at 100', 'a at 0', 'b at 100']);
+});
+
+it('J3: close aborts the work, waits for it, and begins no partition that waits', async () => {
+  const partitions = (): Partition[] => [partition('a1'), partition('a2')];
+  start({ name: 'j', intervalMs: 100, slots: 1, partitions });
+  await at.clock.runUntil(50);
+  await runner.close();
+  expect(events).toEqual(['a1 at 0', 'a1 aborted at 50']);
+  await at.clock.runUntil(500);
+  expect([events.length, failures]).toEqual([2, []]);
+});
