@@ -9,7 +9,7 @@ const DATA_PATH = 'packages/data-path/src';
 export const DATA_PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'a write whose outcome is unknown is discarded',
-    file: 'packages/gateway/src/s3/store-content.ts',
+    file: 'packages/objects/src/write/store-content.ts',
     find: "      'BUCKET_FENCED',",
     replace: "      'BUCKET_FENCED',\n      'OUTCOME_UNKNOWN',",
     by: [crashes('put-replicated')],

@@ -36,6 +36,7 @@ const EXPECTED: Readonly<Record<string, readonly string[]>> = {
   identity: ['zod'],
   jobs: ['prom-client'],
   messages: [],
+  objects: [],
   reports: ['hyparquet-writer', 'prom-client', 'zod'],
   proto: ['@grpc/grpc-js', '@grpc/proto-loader'],
   records: ['msgpackr'],

@@ -1,7 +1,7 @@
-export type { ByteSink, ByteSource } from '@azimuth/common';
-export { BodyDigests } from './checksums/checksum';
+export { BodyDigests, digestBytes } from './checksums/checksum';
+export type { RangeReader } from './compressed-blob';
 export type { DataPath, DigestAlgorithm, WriteOptions, WrittenBody } from './data-path';
+export { ciphertextOf, encryptedDataPath } from './encrypted-data-path';
 export { createDataPath } from './erasure-data-path';
 export type { ErasureDataPath } from './erasure-data-path';
 export { joinData, rewriteBody } from './rewrite-body';
-export { ciphertextOf, encryptedDataPath } from './encrypted-data-path';

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 
 import { parseIpRange } from '@azimuth/access';
-import { ACCOUNT_QUOTAS, ACCOUNT_RATE_LIMITS } from '@azimuth/bucket-rules';
+import { ACCOUNT_RATE_LIMITS } from '@azimuth/bucket-rules';
 import { Documents, ownProcess, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import type {
   ClusterView,
@@ -15,6 +15,7 @@ import type { Clock, Logger, Random, Service } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import { awaitedRootKey } from '@azimuth/encryption';
 import { Targets } from '@azimuth/notifications';
+import { objectContextOf } from '@azimuth/objects';
 import { regionStateOf } from '@azimuth/placement';
 import { Reports } from '@azimuth/reports';
 import type { Registry } from 'prom-client';
@@ -37,10 +38,7 @@ import { RequestMetrics } from './http/request-metrics';
 import { startGatewayServer } from './http/server';
 import type { GatewayServer, RequestHandler, ServerOptions } from './http/server';
 import { WebsiteEndpoint } from './http/website-endpoint';
-import { reportStoreOf } from './report-store';
 import { destinationInspector } from './s3/configuration/replication/destination-inspector';
-import { AccountUsage } from './s3/limits/account-usage';
-import { ChangePace } from './s3/limits/change-pace';
 import { bulkDeleteSlots } from './s3/object/delete/delete-objects';
 import type { OperationContext } from './s3/operation';
 import { OPERATIONS } from './s3/operations';
@@ -91,7 +89,7 @@ export async function startGateway(
   const context = operationContextOf(config, parts, identity);
   const reports = new Reports(
     {
-      context: reportStoreOf(context),
+      context,
       nodeId: config.nodeId,
       hostId: hostIdOf(config),
       boundary: parts.boundary,
@@ -234,24 +232,14 @@ function operationContextOf(
   { accounts, authorizer, keys, committer }: GatewayIdentity,
 ): OperationContext {
   return {
-    metadata,
-    view,
-    dataPath,
-    clock,
-    random,
-    region,
+    ...objectContextOf({ metadata, view, dataPath, clock, random, region, keys, encryptByDefault }),
     accounts,
     authorizer,
-    keys,
     committer,
-    encryptByDefault,
     destinations: destinationInspector(rootKey ?? null, clock),
     targets: new Targets({ metadata, view, clock, rootKey }),
-    accountQuotas: new Documents({ metadata, view }, ACCOUNT_QUOTAS),
-    accountUsage: new AccountUsage(metadata, view),
     // Each request sets it in a copy. V8 copies fast only when the field exists.
     onCopySource: undefined,
-    changePace: new ChangePace(clock),
     bulkDeletes: bulkDeleteSlots(),
   };
 }

@@ -282,6 +282,11 @@ export function invalidRequest(message: string): S3Error {
   return new S3Error('InvalidRequest', {}, { message });
 }
 
+/** `PreconditionFailed` that names the condition. */
+export function preconditionFailed(condition: string): S3Error {
+  return new S3Error('PreconditionFailed', { Condition: condition });
+}
+
 /** Errors of which a client learns what it can do. Fewer requests would not help (S-4). */
 const SHOWN_AS_UNAVAILABLE: ReadonlyMap<string, S3ErrorOptions> = new Map([
   ['ZONE_OUT', {}],

@@ -152,9 +152,3 @@ export function tagElements(tags: ObjectTags): readonly XmlFragment[] {
     element('Tag', [textElement('Key', key), textElement('Value', value)]),
   );
 }
-
-/** The `x-amz-tagging-count` header of GET and HEAD. Absent when there are no tags. */
-export function tagCountHeaders(tags: ObjectTags): Record<string, string> {
-  const count = Object.keys(tags).length;
-  return count === 0 ? {} : { 'x-amz-tagging-count': String(count) };
-}

@@ -1,4 +1,4 @@
-import type { ByteSource } from '@azimuth/data-path';
+import type { ByteSource } from '@azimuth/common';
 import fc from 'fast-check';
 
 import { FORM_BYTES_MAX, parseBoundary, PostFormReader } from '../src/form/post-form';

@@ -3,8 +3,8 @@ import { hasCode, required, StoreError } from '@azimuth/common';
 import type { Pace } from '@azimuth/common';
 import { ciphertextOf } from '@azimuth/data-path';
 import type { DataPath } from '@azimuth/data-path';
-import { kmsContextOf } from '@azimuth/encryption';
 import type { DecryptGuard, ObjectKeys } from '@azimuth/encryption';
+import { openDataKey } from '@azimuth/objects';
 import type { BucketRecord, VersionBody, VersionEncryption, VersionHead } from '@azimuth/records';
 
 import { DestinationError } from './destination/destination';
@@ -53,17 +53,13 @@ export async function openContent(
     };
   }
   const headers = encryption && kmsHeaders(encryption, kmsKeyId);
-  if (encryption?.keyArn !== undefined) {
-    const kmsKey = await keys.kms.keyring.resolve('', encryption.keyArn).catch(refuseKey);
-    const context = kmsContextOf(
-      { bucket, key },
-      encryption.bucketKey !== undefined,
-      encryption.context,
-    );
-    if (!(await mayDecrypt(bucket, kmsKey, context)))
+  const opening =
+    encryption &&
+    openDataKey({ bucket, key }, encryption, keys, async (kmsKey, context) => {
+      if (await mayDecrypt(bucket, kmsKey, context)) return;
       throw new DestinationError('version', 'SrcGetObjectNotPermitted');
-  }
-  const dataKey = encryption && (await keys.open({ bucket, key }, encryption).catch(refuseKey));
+    });
+  const dataKey = await opening?.catch(refuseKey);
   return {
     parts: body.parts,
     ...(headers && dataKey && { kms: { headers, dataKey } }),

@@ -1,20 +1,15 @@
-export {
-  AUDIT_SCHEDULE_NAME,
-  auditBuckets,
-  auditSchedules,
-  readAccounts,
-} from './audit/bucket-audit';
+export { AUDIT_SCHEDULE_NAME, auditBuckets, auditSchedules, readAccounts } from './audit/bucket-audit';
 export type { AuditedBucket } from './audit/bucket-audit';
 export { baselineSchema, SEVERITIES } from './audit/bucket-findings';
 export type { Baseline } from './audit/bucket-findings';
-export { logDelivery } from './delivery';
-export type { Delivery } from './delivery';
+export { logDelivery, requireMayDeliver } from './delivery';
+export type { Delivery, DeliveryContext } from './delivery';
 export { inventoriesOf, OPTIONAL_FIELDS, parseInventory } from './inventory/inventory';
 export { InventorySchedule, lastRunOf, requestInventory } from './inventory/inventory-schedule';
 export { writeInventory } from './inventory/write-inventory';
 export { entryOfRequest } from './logs/access-log-line';
 export { AccessLogs } from './logs/access-logs';
-export type { ReportContext, ReportStore } from './report-context';
+export type { ReportContext } from './report-context';
 export { Reports } from './reports';
 export type { ServedRequest } from './served-request';
 export { AuditTrail, TRAIL_NAME, trailDocuments } from './trail/audit-trail';

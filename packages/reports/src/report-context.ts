@@ -1,36 +1,18 @@
 import { isBug } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
-import type { BucketRecord } from '@azimuth/records';
-import type { AccountDirectory } from '@azimuth/access';
-import type { ClusterView, MetadataClient } from '@azimuth/clients';
-import type { Clock, Random } from '@azimuth/common';
 import type { Targets } from '@azimuth/notifications';
-import type { Delivery } from './delivery';
+import type { BucketRecord } from '@azimuth/records';
+
+import { deliver } from './delivery';
+import type { DeliveryContext } from './delivery';
 
 export const REPORT_KINDS = ['inventory', 'access-log', 'audit-trail', 'bucket-audit'] as const;
 export const REPORT_OUTCOMES = ['delivered', 'failed', 'dropped'] as const;
 
-/** What reports need of the cluster. Its functions throw what the S3 operations throw. */
-export interface ReportStore {
-  readonly metadata: MetadataClient;
-  readonly view: ClusterView;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly region: string;
-  readonly accounts: AccountDirectory;
-  readonly targets: Targets;
-  /** Stores an object as PutObject does. */
-  readonly deliver: (delivery: Delivery, content: Uint8Array, signal: AbortSignal) => Promise<void>;
-  /** Rejects when the destination would refuse the delivery now. */
-  readonly checkDelivery: (delivery: Delivery, signal: AbortSignal) => Promise<void>;
-  /** Stores a document with a bucket, or removes it with null. */
-  readonly setDocument: (bucket: BucketRecord, name: string, text: string | null) => Promise<void>;
-}
-
 /** The dependencies of the background work of a gateway. */
 export interface ReportContext {
-  readonly context: ReportStore;
+  readonly context: DeliveryContext & { readonly targets: Targets };
   readonly nodeId: string;
   readonly hostId: string;
   readonly logger: Logger;
@@ -46,25 +28,19 @@ export interface ReportContext {
 /** A bucket that an operator has chosen. A later bucket with its name is another one. */
 export type ChosenBucket = Pick<BucketRecord, 'name' | 'bucketId'>;
 
-/** @throws as `ReportStore.deliver` */
+/** @throws as `deliver` */
 export async function deliverToChosen(
   { name, bucketId }: ChosenBucket,
   key: string,
   content: Uint8Array,
-  context: ReportStore,
+  context: DeliveryContext,
   signal: AbortSignal,
 ): Promise<void> {
   const source = await context.view.bucket(name, signal);
   if (source?.bucketId !== bucketId) throw new S3Error('NoSuchBucket', { BucketName: name });
-  const headers = {
-    'content-type': key.endsWith('.gz') ? 'application/gzip' : 'application/json',
-    'x-amz-expected-bucket-owner': source.owner,
-  };
-  await context.deliver(
-    { service: 's3.amazonaws.com', source, bucket: name, key, headers },
-    content,
-    signal,
-  );
+  const contentType = key.endsWith('.gz') ? 'application/gzip' : 'application/json';
+  const delivery = { service: 's3.amazonaws.com', source, bucket: name, key, contentType };
+  await deliver({ ...delivery, expectedOwner: source.owner }, content, context, signal);
 }
 
 /** Describes the failure of a delivery. A bug is also logged and counted. */

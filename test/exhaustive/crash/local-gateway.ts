@@ -1,5 +1,3 @@
-import { ACCOUNT_QUOTAS } from '@azimuth/bucket-rules';
-import { Documents } from '@azimuth/clients';
 import type { ClusterView, MetadataClient, StorageClient } from '@azimuth/clients';
 import { silentLogger, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
@@ -9,12 +7,11 @@ import { ObjectKeys } from '@azimuth/encryption';
 import type { Codec } from '@azimuth/erasure';
 import { isRefused, OPERATIONS } from '@azimuth/gateway';
 import { Targets } from '@azimuth/notifications';
+import { objectContextOf } from '@azimuth/objects';
 
 import { accountDirectory } from '../../../packages/access/src/principals/accounts';
 import { ANONYMOUS, rootOfAccount } from '../../../packages/access/src/principals/principal';
 import { VersionDecision } from '../../../packages/access/src/version-decision';
-import { AccountUsage } from '../../../packages/gateway/src/s3/limits/account-usage';
-import { ChangePace } from '../../../packages/gateway/src/s3/limits/change-pace';
 import { bulkDeleteSlots } from '../../../packages/gateway/src/s3/object/delete/delete-objects';
 import type { OperationContext } from '../../../packages/gateway/src/s3/operation';
 import type { S3Request } from '../../../packages/gateway/src/s3/request';
@@ -58,19 +55,18 @@ export class LocalGateway {
     const { metadata, view, clock, random } = options;
     this.dataPath = createDataPath({ ...options, logger: silentLogger, zone: 'a' });
     this.#context = {
-      metadata,
-      view,
-      clock,
-      random,
-      dataPath: this.dataPath,
-      region: 'here',
-      keys: new ObjectKeys({}, options),
-      encryptByDefault: false,
+      ...objectContextOf({
+        metadata,
+        view,
+        clock,
+        random,
+        dataPath: this.dataPath,
+        region: 'here',
+        keys: new ObjectKeys({}, options),
+        encryptByDefault: false,
+      }),
       authorizer: { isAllowed: () => true },
       targets: new Targets({ metadata, view, clock }),
-      accountQuotas: new Documents({ metadata, view }, ACCOUNT_QUOTAS),
-      accountUsage: new AccountUsage(metadata, view),
-      changePace: new ChangePace(clock),
       bulkDeletes: bulkDeleteSlots(),
       accounts: accountDirectory(view, OWNER),
       committer: new IdentityCommitter({ metadata, view, clock }),

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-import { unreachable } from '@azimuth/common';
+import { required, unreachable } from '@azimuth/common';
 import { crc32, crc32c } from '@node-rs/crc32';
 
 import type { DigestAlgorithm } from '../data-path';
@@ -123,4 +123,14 @@ function crc64Digest(): Digest {
       return bytes;
     },
   };
+}
+
+/**
+ * Computes one digest of a few bytes in memory, such as documents and the digests of parts.
+ * Numeric digests are big-endian.
+ */
+export async function digestBytes(algorithm: DigestAlgorithm, bytes: Uint8Array): Promise<Buffer> {
+  const digests = await BodyDigests.open([algorithm]);
+  digests.update(bytes);
+  return required((await digests.finish()).get(algorithm), 'digest');
 }

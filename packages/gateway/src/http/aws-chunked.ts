@@ -4,7 +4,7 @@ import type { Hash } from 'node:crypto';
 
 import { EMPTY_SHA256, sha256Hex } from '@azimuth/access';
 import type { ChunkSignatureChain } from '@azimuth/access';
-import type { ByteSink, ByteSource } from '@azimuth/data-path';
+import type { ByteSink, ByteSource } from '@azimuth/common';
 import { hexDigit, invalidRequest, S3Error } from '@azimuth/messages';
 
 /** G-5: signing tiny chunks costs more than transferring them. */

@@ -1,8 +1,7 @@
 import type { Buffer } from 'node:buffer';
 
 import { assert } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
-import type { ByteSink, ByteSource } from '@azimuth/data-path';
+import type { ByteSink, ByteSource, Clock } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 
 /** The slowest upload that is still served. A slower one only occupies memory and sockets. */

@@ -13,12 +13,10 @@ import { ownershipOf } from '@azimuth/bucket-rules';
 import { required } from '@azimuth/common';
 import { S3Error, toS3Error } from '@azimuth/messages';
 import type { RequestHead } from '@azimuth/messages';
+import { bucketTarget, decisionOn, locateObject } from '@azimuth/objects';
+import type { ObjectLocation } from '@azimuth/objects';
 import type { BucketRecord, UploadRecord } from '@azimuth/records';
 
-import { bucketTarget } from '../s3/access-target';
-import { locateObject } from '../s3/bucket-access';
-import type { ObjectLocation } from '../s3/bucket-access';
-import { decisionOn } from '../s3/current-version';
 import type { OperationContext } from '../s3/operation';
 import { findUpload } from '../s3/upload-id';
 

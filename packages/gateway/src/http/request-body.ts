@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 
 import { EMPTY_SHA256 } from '@azimuth/access';
 import type { AuthenticatedRequest } from '@azimuth/access';
-import type { ByteSink, ByteSource } from '@azimuth/data-path';
+import type { ByteSink, ByteSource } from '@azimuth/common';
 import { invalidRequest, S3Error } from '@azimuth/messages';
 import type { Headers } from '@azimuth/messages';
 

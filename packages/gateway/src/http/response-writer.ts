@@ -3,8 +3,7 @@ import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
 import { assert, StoreError } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
-import type { ByteSink } from '@azimuth/data-path';
+import type { ByteSink, Clock } from '@azimuth/common';
 import { invalidArgument } from '@azimuth/messages';
 import type { ResponseBody, S3Response } from '@azimuth/messages';
 

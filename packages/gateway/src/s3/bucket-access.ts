@@ -1,10 +1,9 @@
-import { isReplicationUser } from '@azimuth/access';
 import { paysForRequests } from '@azimuth/bucket-rules';
-import { indexGroupsOf, WATCH_AGE_MAX_MS } from '@azimuth/clients';
-import { required, StoreError } from '@azimuth/common';
+import { indexGroupsOf } from '@azimuth/clients';
+import { required } from '@azimuth/common';
 import { checkKeyLength, S3Error } from '@azimuth/messages';
-import { indexGroupOfSlot, regionStateOf } from '@azimuth/placement';
-import { indexSlotOfKey } from '@azimuth/records';
+import { isOwnedBy, isVersioned, locateObject, requireWrites } from '@azimuth/objects';
+import type { ObjectLocation } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
 import type { OperationContext } from './operation';
@@ -12,24 +11,6 @@ import type { S3Request } from './request';
 
 /** An account id or a canonical id. */
 const OWNER_ID = /^(?:[0-9]{12}|[0-9a-f]{64})$/;
-/**
- * How long a write may wait before it is refused. A read waits as long for a leader when the
- * gateway is cut off.
- */
-const REFUSAL_WAIT_MS = 1_000;
-/** We must poll, because a view that is confirmed without a change wakes nobody. */
-const REFUSAL_POLL_MS = 100;
-
-/** A key in a bucket, and the place of its versions in the index. */
-export interface ObjectLocation {
-  readonly bucket: BucketRecord;
-  readonly key: string;
-  /** The address that metadata commands take. */
-  readonly address: { readonly bucketId: string; readonly key: string };
-  readonly indexSlot: number;
-  /** Index group, `index-0` … */
-  readonly group: string;
-}
 
 /**
  * The bucket of the request.
@@ -63,19 +44,11 @@ export async function requireBucketNamed(
       ? request.bucketRecord
       : await context.view.bucket(name, request.signal);
   if (bucket === null) throw new S3Error('NoSuchBucket', { BucketName: name });
-  if (expectedOwner !== undefined && !isOwner(expectedOwner, bucket, context)) {
+  if (expectedOwner !== undefined && !isOwnedBy(bucket, expectedOwner, context.accounts)) {
     throw new S3Error('AccessDenied');
   }
   requirePayer(bucket, request);
   return bucket;
-}
-
-/**
- * Compares with the account id and the canonical id, because clients of some other stores know only
- * canonical ids.
- */
-function isOwner(name: string, { owner }: BucketRecord, { accounts }: OperationContext): boolean {
-  return name === owner || name === accounts.byCanonicalId(owner)?.accountId;
 }
 
 /**
@@ -118,60 +91,6 @@ export async function requireWritableObject(
   return requireObject(request, context);
 }
 
-/**
- * Every write of objects and uploads calls this function before it reads the body. A gateway that
- * has lost its watch refuses the write here, because its view of buckets and groups may be long out
- * of date. A passive region takes only replicas. Its buckets can still be configured, because no
- * other region does that for it.
- *
- * @throws S3Error SlowDown; StoreError REGION_PASSIVE
- */
-export async function requireWrites(
-  { principal, signal }: Pick<S3Request, 'principal' | 'signal'>,
-  context: OperationContext,
-): Promise<void> {
-  await requireFreshView(context, signal);
-  const isPassive = regionStateOf(context.view.map()).mode === 'passive';
-  if (isPassive && !isReplicationUser(principal)) throw new StoreError('REGION_PASSIVE');
-}
-
-/**
- * Refuses a write when the view is too old. The request was authorized by that old view, so the
- * client must send it again, even when the view is confirmed meanwhile. The refusal is delayed
- * until the view is fresh again or REFUSAL_WAIT_MS has passed. Otherwise a client that retries at
- * once would use up all its retries during one short election.
- *
- * @throws S3Error SlowDown when the cluster view is too old for writes.
- */
-export async function requireFreshView(
-  { view, clock }: OperationContext,
-  signal?: AbortSignal,
-): Promise<void> {
-  const isStale = (): boolean => view.ageMs() > WATCH_AGE_MAX_MS;
-  if (!isStale()) return;
-  const deadlineMs = clock.monotonicMs() + REFUSAL_WAIT_MS;
-  while (isStale() && signal?.aborted !== true && clock.monotonicMs() < deadlineMs) {
-    await view.waitForChange(REFUSAL_POLL_MS);
-  }
-  const cause = new StoreError('UNAVAILABLE', { reason: 'old cluster view' });
-  throw new S3Error('SlowDown', {}, { cause });
-}
-
-export function locateObject(
-  bucket: BucketRecord,
-  key: string,
-  context: OperationContext,
-): ObjectLocation {
-  const indexSlot = indexSlotOfKey(bucket.bucketId, key);
-  return {
-    bucket,
-    key,
-    address: { bucketId: bucket.bucketId, key },
-    indexSlot,
-    group: indexGroupOfSlot(indexSlot, context.view.map().settings.indexGroups),
-  };
-}
-
 /** Every index group of the cluster. */
 export function indexGroups(context: OperationContext): readonly string[] {
   return indexGroupsOf(context.view.map());
@@ -183,10 +102,6 @@ function requireKey(request: S3Request): string {
   return key;
 }
 
-export function isVersioned(bucket: BucketRecord): boolean {
-  return bucket.versioning !== 'unversioned';
-}
-
 /**
  * The header with the id of the version that an upload created. Suspended buckets do not send it
  * (V-24).
@@ -196,4 +111,13 @@ export function uploadedVersion(
   versionId: string,
 ): Readonly<Record<string, string>> {
   return versioning === 'enabled' ? { 'x-amz-version-id': versionId } : {};
+}
+
+/** A header with the id of a version. Buckets that never had versioning do not send it (V-2). */
+export function versionIdHeader(
+  bucket: BucketRecord,
+  versionId: string,
+  name = 'x-amz-version-id',
+): Readonly<Record<string, string>> {
+  return isVersioned(bucket) ? { [name]: versionId } : {};
 }

@@ -1,39 +1,20 @@
-import type { AccountDirectory, Authorizer } from '@azimuth/access';
-import type { Quota } from '@azimuth/bucket-rules';
-import type { ClusterView, Documents, MetadataClient } from '@azimuth/clients';
-import type { Clock, FairSemaphore, Random } from '@azimuth/common';
-import type { DataPath } from '@azimuth/data-path';
-import type { ObjectKeys } from '@azimuth/encryption';
+import type { FairSemaphore } from '@azimuth/common';
 import type { IdentityCommitter } from '@azimuth/identity';
 import type { S3Response } from '@azimuth/messages';
 import type { Targets } from '@azimuth/notifications';
 import type { BucketRecord } from '@azimuth/records';
+import type { DeliveryContext } from '@azimuth/reports';
 
 import type { DestinationInspector } from './configuration/replication/destination-inspector';
-import type { AccountUsage } from './limits/account-usage';
-import type { ChangePace } from './limits/change-pace';
 import type { S3Request } from './request';
 
 /** The dependencies of all operations. Everything else is in the request. */
-export interface OperationContext {
-  readonly metadata: MetadataClient;
-  readonly view: ClusterView;
-  readonly dataPath: DataPath;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly region: string;
-  readonly accounts: AccountDirectory;
+export interface OperationContext extends DeliveryContext {
   readonly committer: IdentityCommitter;
   readonly destinations: DestinationInspector;
-  readonly keys: ObjectKeys;
-  readonly encryptByDefault: boolean;
-  readonly authorizer: Authorizer;
   readonly targets: Targets;
-  readonly accountQuotas: Documents<Quota>;
-  readonly accountUsage: AccountUsage;
   /** Counts a copy for the rate limits of its source. @throws StoreError OVERLOADED */
   readonly onCopySource?: ((bucket: BucketRecord) => void) | undefined;
-  readonly changePace: ChangePace;
   readonly bulkDeletes: FairSemaphore;
 }
 

@@ -1,13 +1,8 @@
-import type { DigestAlgorithm } from '@azimuth/data-path';
+import { BodyDigests } from '@azimuth/data-path';
 import { invalidRequest, S3Error } from '@azimuth/messages';
 
-import {
-  digestsToCompute,
-  parseExpectedDigests,
-  verifyDigests,
-} from './checksums/checksum-headers';
+import { parseExpectedDigests, verifyDigests } from './checksums/checksum-headers';
 import type { ExpectedDigests } from './checksums/checksum-headers';
-import { digestBytes } from './checksums/digest-bytes';
 import type { S3Request } from './request';
 
 export interface DocumentOptions {
@@ -45,11 +40,9 @@ export async function readDocument(request: S3Request, options: DocumentOptions)
   });
 
   const document = Buffer.concat(chunks);
-  const computed = new Map<DigestAlgorithm, Buffer>();
-  for (const algorithm of digestsToCompute(expected.checksum?.algorithm)) {
-    computed.set(algorithm, await digestBytes(algorithm, document));
-  }
-  verifyDigests(expected, computed, request.body.trailers());
+  const digests = await BodyDigests.open(['MD5', expected.checksum?.algorithm ?? 'MD5']);
+  digests.update(document);
+  verifyDigests(expected, await digests.finish(), request.body.trailers());
   request.notes.document = document;
   return document;
 }

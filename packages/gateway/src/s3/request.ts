@@ -1,16 +1,11 @@
-import type {
-  Principal,
-  RequestAccess,
-  SignedPolicy,
-  SignedPolicyV2,
-  VersionDecision,
-} from '@azimuth/access';
-import type { ByteSource } from '@azimuth/data-path';
+import type { Principal, RequestAccess, SignedPolicy, SignedPolicyV2 } from '@azimuth/access';
+import type { ByteSource } from '@azimuth/common';
 import type { Headers, Query, RawParameter, RequestNotes } from '@azimuth/messages';
+import type { Caller } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
 /** A request after parsing, authentication and authorization. Only `http/` sees `req` and `res`. */
-export interface S3Request {
+export interface S3Request extends Caller {
   readonly requestId: string;
   readonly method: string;
   /** Null only for ListBuckets. */
@@ -21,18 +16,12 @@ export interface S3Request {
   /** The query as received, for the parameters that may occur several times. */
   readonly rawQuery: readonly RawParameter[];
   readonly headers: Headers;
-  /** The caller. Its signature was verified. */
-  readonly principal: Principal;
-  /** Decides on further actions of the caller. The operation's own action is already allowed. */
-  readonly access: RequestAccess;
   /**
    * The bucket for which access was decided. Operations must use this record, because by now
    * another bucket may have the name, or the rules may have changed. Null when the request names no
    * bucket, or creates it.
    */
   readonly bucketRecord: BucketRecord | null;
-  /** The permission for the object that the request names. Every lookup of it must use this. */
-  readonly decision: VersionDecision;
   /** Authenticates the sender of a POST form. The signature of a form is in the body. */
   readonly authenticateForm: (form: SignedForm) => FormSender;
   /** Address of the client: the peer of the socket, or the address that a trusted proxy reports. */
@@ -42,8 +31,6 @@ export interface S3Request {
   readonly bucketUrl: string;
   readonly body: RequestBody;
   readonly notes: RequestNotes;
-  /** Aborts when the client goes away, or when the gateway gives up the request. */
-  readonly signal: AbortSignal;
 }
 
 export interface SignedForm {

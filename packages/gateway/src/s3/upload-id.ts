@@ -1,8 +1,8 @@
 import { required } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
+import { noSuchUpload } from '@azimuth/objects';
+import type { ObjectLocation } from '@azimuth/objects';
 import type { UploadRecord } from '@azimuth/records';
 
-import type { ObjectLocation } from './bucket-access';
 import type { OperationContext } from './operation';
 import type { S3Request } from './request';
 
@@ -63,8 +63,4 @@ export async function requireUpload(
   const upload = await findUpload(location, request, context);
   if (upload === null) throw noSuchUpload(request.query.get('uploadId') ?? '');
   return upload;
-}
-
-export function noSuchUpload(uploadId: string): S3Error {
-  return new S3Error('NoSuchUpload', { UploadId: uploadId });
 }

@@ -1,5 +1,5 @@
 import { ChunkSignatureChain } from '@azimuth/access';
-import type { ByteSource } from '@azimuth/data-path';
+import type { ByteSource } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 import * as fc from 'fast-check';
 

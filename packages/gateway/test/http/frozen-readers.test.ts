@@ -1,5 +1,5 @@
 import { StoreError } from '@azimuth/common';
-import type { ByteSink } from '@azimuth/data-path';
+import type { ByteSink } from '@azimuth/common';
 
 import { bodyOf, makeBody, makeFixture } from '../../../data-path/test/data-path-fixture';
 import type { Fixture } from '../../../data-path/test/data-path-fixture';

@@ -5,7 +5,7 @@ import type { Clock } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 
 import { SlowReaders } from '../../src/http/connections/slow-readers';
-import { requireUploadSize } from '../../src/s3/object/write/write-size';
+import { requireUploadSize } from '../../src/s3/object/write/request-content';
 import type { Operation } from '../../src/s3/operation';
 import { ManualClock } from '../support/manual-clock';
 import { chunkedParts, joinChunked, presign, sha256, signHeaders } from '../support/sigv4-signer';

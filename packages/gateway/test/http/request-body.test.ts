@@ -1,6 +1,6 @@
 import { clusterRootPrincipal, parsePayloadMode } from '@azimuth/access';
 import type { AuthenticatedRequest } from '@azimuth/access';
-import type { ByteSource } from '@azimuth/data-path';
+import type { ByteSource } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 
 import { limitedSource, openRequestBody } from '../../src/http/request-body';

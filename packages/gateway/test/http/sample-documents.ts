@@ -2,9 +2,9 @@
 import { createHash } from 'node:crypto';
 
 import { LOG_DELIVERY_URI } from '@azimuth/bucket-rules';
+import { digestBytes } from '@azimuth/data-path';
 
 import { CHECKSUM_ALGORITHMS } from '../../src/s3/checksums/checksum-headers';
-import { digestBytes } from '../../src/s3/checksums/digest-bytes';
 import { TARGET } from '../reports/report-harness';
 import { OWNER } from '../s3/harness';
 

@@ -4,13 +4,13 @@
  * name what is new. A new element that we implement goes into `sample-documents.ts`.
  */
 import { DAY_MS } from '@azimuth/bucket-rules';
+import { digestBytes } from '@azimuth/data-path';
 import { parseXml } from '@azimuth/messages';
 import type { XmlElement } from '@azimuth/messages';
+import { locateObject } from '@azimuth/objects';
 import type { ChecksumAlgorithm } from '@azimuth/records';
 
-import { locateObject } from '../../src/s3/bucket-access';
 import { CHECKSUM_ALGORITHMS, checksumHeader } from '../../src/s3/checksums/checksum-headers';
-import { digestBytes } from '../../src/s3/checksums/digest-bytes';
 import { renderElement } from '../../src/s3/configuration/element-shape';
 import { BUCKET, documentOf, text } from '../s3/harness';
 import type { Call, Reply } from '../s3/harness';

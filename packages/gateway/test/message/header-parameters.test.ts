@@ -1,7 +1,7 @@
+import { digestBytes } from '@azimuth/data-path';
 import { EMPTY_CHECKSUMS, withHeaderParameters } from '@azimuth/messages';
 
 import { CHECKSUM_ALGORITHMS, checksumHeader } from '../../src/s3/checksums/checksum-headers';
-import { digestBytes } from '../../src/s3/checksums/digest-bytes';
 import { refusal } from '../s3/refusal';
 
 type Pairs = Readonly<Record<string, string>>;

@@ -1,12 +1,7 @@
-import { createHash } from 'node:crypto';
-import { gunzipSync } from 'node:zlib';
-
-import { DAY_MS } from '@azimuth/bucket-rules';
-import { scanVersions } from '@azimuth/clients';
 import { S3Error } from '@azimuth/messages';
-import { inventoriesOf, InventorySchedule, lastRunOf, writeInventory } from '@azimuth/reports';
+import { inventoriesOf, writeInventory } from '@azimuth/reports';
 
-import { BUCKET, OWNER, STRANGER } from '../s3/harness';
+import { BUCKET, OWNER } from '../s3/harness';
 import { openReports, signal, TARGET } from './report-harness';
 
 const DOCUMENT = `<InventoryConfiguration><Id>i</Id><IsEnabled>true</IsEnabled>
@@ -17,191 +12,33 @@ const DOCUMENT = `<InventoryConfiguration><Id>i</Id><IsEnabled>true</IsEnabled>
 <Schedule><Frequency>Daily</Frequency></Schedule></InventoryConfiguration>`;
 const PUT = 'PutBucketInventoryConfiguration';
 const query = { id: 'i' };
-const md5 = (bytes: Buffer): string => createHash('md5').update(bytes).digest('hex');
 
 let at: Awaited<ReturnType<typeof openReports>>;
 beforeEach(async () => (at = await openReports()));
 
-async function run(from = '', to = '') {
-  await at.succeed(PUT, { query, body: DOCUMENT.replace(from, to) });
-  for (const due of new InventorySchedule(at.reports).due()) await due.run(signal);
-  return lastRunOf(inventoriesOf(at.bucket())[0]!)!;
-}
-
-async function csv(): Promise<string[]> {
-  return [...(await at.delivered())]
-    .filter(([key]) => key.endsWith('.gz'))
-    .map(([, bytes]) => gunzipSync(bytes).toString());
-}
-
-it('I-2, I-3, I-4: writes data, manifest, checksum and symlink', async () => {
-  await at.s3.put('a/"b", ü+\n', 'hello');
-  await run();
-  const files = await at.delivered();
-  const [checksum, manifest, data, symlink] = files.values();
-  const [folder, key] = [`to/${BUCKET}/i`, [...files.keys()][2]!];
-  expect([...files.keys()]).toEqual([
-    `${folder}/2026-01-02T03-04Z/manifest.checksum`,
-    `${folder}/2026-01-02T03-04Z/manifest.json`,
-    expect.stringMatching(/\/i\/data\/[\da-f-]{36}\.csv\.gz$/),
-    `${folder}/hive/dt=2026-01-02-03-04/symlink.txt`,
-  ]);
-  expect([String(checksum), String(symlink)]).toEqual([md5(manifest!), `s3://${TARGET}/${key}`]);
-  expect(JSON.parse(String(manifest))).toEqual({
-    sourceBucket: BUCKET,
-    destinationBucket: `arn:aws:s3:::${TARGET}`,
-    version: '2016-11-30',
-    creationTimestamp: '1767323045000',
-    fileFormat: 'CSV',
-    fileSchema: 'Bucket, Key, Size, EncryptionStatus',
-    files: [{ key, size: data!.length, MD5checksum: md5(data!) }],
-  });
-  expect(await csv()).toEqual([`"${BUCKET}","a/%22b%22%2C%20%C3%BC%2B%0A","5","SSE-S3"\n`]);
-});
-
-it('I-1: lists older versions and delete markers only on request', async () => {
-  await at.s3.put('k', 'old');
-  await at.s3.setVersioning('enabled');
-  const marker = (await at.s3.send('DeleteObject', { key: 'k' })).headers['x-amz-version-id'];
-  expect((await run()).written?.rows).toBe(0);
-  await run('Current', 'All');
-  expect(await csv()).toEqual([
-    `"${BUCKET}","k","${marker}","true","true","",""\n"${BUCKET}","k","","false","false","3","SSE-S3"\n`,
-  ]);
-});
-
-it('I-1: has the dates of lifecycle and tiering, and no event holds', async () => {
-  await at.s3.setVersioning('enabled');
-  await at.succeed('PutBucketLifecycleConfiguration', {
-    body: `<LifecycleConfiguration><Rule><Prefix>a</Prefix><Status>Enabled</Status>
-<Expiration><Days>10</Days></Expiration></Rule></LifecycleConfiguration>`,
-  });
-  const headers = { 'x-amz-storage-class': 'INTELLIGENT_TIERING' };
-  for (const key of 'aab')
-    await at.s3.put(key, Buffer.alloc(key === 'a' ? 128 * 1024 : 1), { headers });
-  const fields = [
-    'LifecycleExpirationDate',
-    'IntelligentTieringReferenceDate',
-    'ObjectLockEventHoldStatus',
-    'ObjectLockEventHoldDuration',
-  ].map((name) => `<Field>${name}</Field>`);
-  await run(
-    DOCUMENT,
-    DOCUMENT.replace(/<Field>.*<\/Field>/, fields.join('')).replace('Current', 'All'),
-  );
-  const lines = (await csv()).join('').trim().split('\n');
-  expect(lines.map((line) => (JSON.parse(`[${line}]`) as string[]).slice(5))).toEqual([
-    ['2026-01-13T00:00:00.000Z', '2026-01-03T00:00:00.000Z', '', ''],
-    // The rule is not about noncurrent versions.
-    ['', '2026-01-03T00:00:00.000Z', '', ''],
-    // `b` is too small to change its tier.
-    ['', '', '', ''],
-  ]);
-});
-
-it('I-4: shows one moment while clients write, and splits large lists', async () => {
-  const keys = Array.from({ length: 4_100 }, (_, n) => String(10_000 + n));
-  for (const key of keys) await at.s3.put(key, '');
-  const seen: string[] = [];
-  for await (const { versions } of scanVersions(
-    at.s3.context,
-    { ...at.bucket(), prefix: '' },
-    signal,
-  )) {
-    seen.push(...versions.map(({ key }) => key));
-    await at.s3.put('new', '');
-    await at.s3.send('DeleteObject', { key: keys.at(-1)! });
-  }
-  expect(seen).toEqual(keys);
+it('stores the configuration as the reports read it', async () => {
   await at.succeed(PUT, { query, body: DOCUMENT });
-  await writeInventory(inventoriesOf(at.bucket())[0]!, at.reports.context, signal, 1);
-  expect((await csv()).map((text) => text.split('\n').length - 1).sort()).toEqual([100, 4_000]);
-});
-
-it.each([
-  ['Daily', [1, 2, 3, 4]],
-  ['Weekly', [1, 1, 2, 2]],
-])('I-1: %s from Friday to Monday', async (frequency, totals) => {
-  for (const total of totals) {
-    await run('Daily', frequency);
-    await run('Daily', frequency);
-    expect(at.counts.delivered).toBe(total);
-    at.s3.clock.advance(DAY_MS);
-  }
-});
-
-it('counts for the account that owns the bucket, so that accounts take turns', async () => {
-  const other = { bucket: 'other', principal: STRANGER };
-  await at.succeed('CreateBucket', other);
-  await at.succeed(PUT, { ...other, query, body: DOCUMENT.replace(TARGET, other.bucket) });
-  await at.succeed(PUT, { query, body: DOCUMENT });
-  const accounts = new InventorySchedule(at.reports).due().map(({ account }) => account);
-  expect(accounts.sort()).toEqual([OWNER.canonicalId, STRANGER.canonicalId].sort());
-});
-
-it('encrypts its files with the key that it names', async () => {
-  await run(
-    '<Format>',
-    '<Encryption><SSE-KMS><KeyId>alias/aws/s3</KeyId></SSE-KMS></Encryption><Format>',
-  );
-  const [key] = (await at.delivered()).keys();
-  expect((await at.s3.get(key!, { bucket: TARGET })).headers['x-amz-server-side-encryption']).toBe(
-    'aws:kms',
+  await writeInventory(inventoriesOf(at.bucket())[0]!, at.reports.context, signal);
+  expect([...(await at.delivered()).keys()]).toContain(
+    `to/${BUCKET}/i/2026-01-02T03-04Z/manifest.json`,
   );
 });
 
-describe('I-5: the destination', () => {
-  const policy = (bucket: string, Effect: string, source: string) => ({
-    bucket,
-    principal: bucket === TARGET ? OWNER : STRANGER,
-    body: JSON.stringify({
-      Statement: {
-        Effect,
-        Principal: { Service: 's3.amazonaws.com' },
-        Action: 's3:PutObject',
-        Resource: `arn:aws:s3:::${bucket}/*`,
-        Condition: { ArnLike: { 'aws:SourceArn': `arn:aws:s3:::${source}` } },
-      },
-    }),
-  });
-
-  it('of another account must allow the service for this source', async () => {
-    await at.succeed('CreateBucket', { bucket: 'foreign', principal: STRANGER });
-    await at.succeed('PutBucketPolicy', policy('foreign', 'Allow', 'another-source'));
-    expect((await run(TARGET, 'foreign')).failure?.reason).toContain('AccessDenied');
-    await at.succeed('PutBucketPolicy', policy('foreign', 'Allow', BUCKET));
-    at.s3.clock.advance(2_000);
-    expect((await run(TARGET, 'foreign')).failure).toBeUndefined();
-  });
-
-  it('of the same account may deny the service', async () => {
-    await at.succeed('PutBucketPolicy', policy(TARGET, 'Deny', BUCKET));
-    expect((await run()).failure?.reason).toContain('AccessDenied');
-  });
-
-  it('must belong to the account that the configuration names', async () => {
-    expect(
-      (await run('<Format>', `<AccountId>${STRANGER.accountId}</AccountId><Format>`)).failure
-        ?.reason,
-    ).toContain('AccessDenied');
-  });
-
-  it('cannot be a bucket that is closed to the user who configures it', async () => {
-    const access = {
-      isAllowed: () => Promise.resolve(false),
-      require: () => Promise.reject(new S3Error('AccessDenied')),
-    };
-    expect(
-      (
-        await at.s3.send(PUT, {
-          query,
-          body: DOCUMENT,
-          access,
-          principal: { ...OWNER, kind: 'user' },
-        })
-      ).code,
-    ).toBe('AccessDenied');
-  });
+it('I-5: the destination cannot be a bucket that is closed to the user who configures it', async () => {
+  const access = {
+    isAllowed: () => Promise.resolve(false),
+    require: () => Promise.reject(new S3Error('AccessDenied')),
+  };
+  expect(
+    (
+      await at.s3.send(PUT, {
+        query,
+        body: DOCUMENT,
+        access,
+        principal: { ...OWNER, kind: 'user' },
+      })
+    ).code,
+  ).toBe('AccessDenied');
 });
 
 it.each([

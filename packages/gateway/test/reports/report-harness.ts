@@ -1,11 +1,9 @@
 import { silentLogger } from '@azimuth/common';
-import { parseRequestHead } from '@azimuth/messages';
-import type { ReportContext, ServedRequest } from '@azimuth/reports';
+import type { ReportContext } from '@azimuth/reports';
 import { Registry } from 'prom-client';
 
 import { ErrorBoundary } from '../../src/http/error-boundary';
-import { reportStoreOf } from '../../src/report-store';
-import { BUCKET, documentOf, Harness, OWNER, STRANGER, texts } from '../s3/harness';
+import { BUCKET, documentOf, Harness, STRANGER, texts } from '../s3/harness';
 import type { Call } from '../s3/harness';
 
 export const TARGET = 'target';
@@ -31,7 +29,7 @@ export async function openReports(strangersEmail = '') {
   for (const name of [BUCKET, TARGET]) await s3.bucket(name);
   const counts = { delivered: 0, failed: 0, dropped: 0 };
   const reports: ReportContext = {
-    context: reportStoreOf(s3.context),
+    context: s3.context,
     nodeId: 'gateway',
     hostId: 'HOST',
     logger: silentLogger,
@@ -60,30 +58,5 @@ export async function openReports(strangersEmail = '') {
     succeed,
     delivered,
     bucket: (name = BUCKET) => s3.context.view.knownBucket(name)!,
-  };
-}
-
-export function served(
-  line: string,
-  change: Partial<ServedRequest> = {},
-  headers: string[] = [],
-): ServedRequest {
-  const [method = '', path = ''] = line.split(' ');
-  const url = `/${BUCKET}${path}`;
-  return {
-    request: { url, httpVersion: '1.1' },
-    requestId: 'ID',
-    head: parseRequestHead({ method, url, rawHeaders: ['Host', 's3.test', ...headers] }, []),
-    operation: 'GetObject',
-    principal: OWNER,
-    signature: { version: 'AWS4-HMAC-SHA256', type: 'REST-HEADER', ageMs: 0, contentSha256: '' },
-    client: { sourceIp: '192.0.2.3' },
-    notes: {},
-    answer: { status: 200 },
-    durationMs: 7,
-    turnAroundMs: 3,
-    receivedBytes: 0,
-    sentBytes: 0,
-    ...change,
   };
 }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-import { BUCKET, documentOf, Harness, text, texts } from './harness';
+import { whileTimePasses, BUCKET, documentOf, Harness, text, texts } from './harness';
 import type { Reply } from './harness';
 
 function md5(body: string): Record<string, string> {
@@ -340,4 +340,14 @@ describe('configurations with ids', () => {
     expect(await send(180, 'DEEP_ARCHIVE_ACCESS')).toMatchObject({ status: 204 });
     expect(await send(731, 'DEEP_ARCHIVE_ACCESS')).toMatchObject({ code: 'InvalidArgument' });
   });
+});
+
+it('a change of a bucket is refused by a gateway that lost its watch', async () => {
+  const harness = await Harness.create();
+  await harness.bucket();
+  harness.viewAgeMs = 6_000;
+  const body = '<AccelerateConfiguration><Status>Enabled</Status></AccelerateConfiguration>';
+  const sent = harness.send('PutBucketAccelerateConfiguration', { body });
+  const { reply } = await whileTimePasses(harness, sent);
+  expect(reply).toMatchObject({ status: 503, code: 'SlowDown' });
 });

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 
+import { digestBytes } from '@azimuth/data-path';
+
 import { CHECKSUM_ALGORITHMS, checksumHeader } from '../../src/s3/checksums/checksum-headers';
-import { digestBytes } from '../../src/s3/checksums/digest-bytes';
 import { Harness } from './harness';
 
 const BODY = Buffer.from('hello world '.repeat(100));

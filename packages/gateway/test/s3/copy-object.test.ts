@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 
-import { digestBytes } from '../../src/s3/checksums/digest-bytes';
+import { digestBytes } from '@azimuth/data-path';
+
 import { documentOf, Harness, STRANGER, text } from './harness';
 import type { Reply } from './harness';
 import { RecordedAccess } from './recorded-access';

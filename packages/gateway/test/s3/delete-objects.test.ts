@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 
 import { StoreError } from '@azimuth/common';
+import { digestBytes } from '@azimuth/data-path';
 
-import { digestBytes } from '../../src/s3/checksums/digest-bytes';
 import { documentOf, Harness, text, texts } from './harness';
 import type { Call, Reply } from './harness';
 

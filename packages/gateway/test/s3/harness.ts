@@ -1,7 +1,5 @@
 import { accountDirectory, ANONYMOUS, PolicyAuthorizer, rootOfAccount } from '@azimuth/access';
 import type { Principal, RequestAccess } from '@azimuth/access';
-import { ACCOUNT_QUOTAS } from '@azimuth/bucket-rules';
-import { Documents } from '@azimuth/clients';
 import { seededRandom } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { ObjectKeys } from '@azimuth/encryption';
@@ -9,22 +7,19 @@ import { IdentityCommitter } from '@azimuth/identity';
 import { checkHeaders, parseXml, toS3Error } from '@azimuth/messages';
 import type { S3Response, XmlElement } from '@azimuth/messages';
 import { Targets } from '@azimuth/notifications';
+import { decisionOn, locateObject, objectContextOf } from '@azimuth/objects';
 import { MemoryMetadataClient, TEST_ROOT_KEY } from '@azimuth/testkit';
 
-import { locateObject } from '../../src/s3/bucket-access';
+import { MemoryDataPath } from '../../../objects/test/memory-data-path';
 import type {
   DestinationState,
   InspectedDestination,
 } from '../../src/s3/configuration/replication/destination-inspector';
-import { decisionOn } from '../../src/s3/current-version';
-import { AccountUsage } from '../../src/s3/limits/account-usage';
-import { ChangePace } from '../../src/s3/limits/change-pace';
 import { bulkDeleteSlots } from '../../src/s3/object/delete/delete-objects';
 import type { OperationContext } from '../../src/s3/operation';
 import { isRefused, OPERATIONS } from '../../src/s3/operations';
 import type { FormSender, S3Request, SignedForm } from '../../src/s3/request';
 import { ManualClock } from '../support/manual-clock';
-import { MemoryDataPath } from './memory-data-path';
 
 export const OWNER = rootOfAccount({
   accountId: '000000000001',
@@ -108,14 +103,16 @@ export class Harness {
       },
     });
     this.context = {
-      metadata,
-      view,
-      dataPath: this.dataPath,
-      clock,
-      random,
-      region,
-      keys: new ObjectKeys({ rootKey: TEST_ROOT_KEY }, { metadata, view, clock }),
-      encryptByDefault: true,
+      ...objectContextOf({
+        metadata,
+        view,
+        dataPath: this.dataPath,
+        clock,
+        random,
+        region,
+        keys: new ObjectKeys({ rootKey: TEST_ROOT_KEY }, { metadata, view, clock }),
+        encryptByDefault: true,
+      }),
       authorizer: new PolicyAuthorizer({ view, accounts, region }),
       targets: new Targets({
         metadata,
@@ -128,9 +125,6 @@ export class Harness {
             close: () => Promise.resolve(),
           }),
       }),
-      accountQuotas: new Documents({ metadata, view }, ACCOUNT_QUOTAS),
-      accountUsage: new AccountUsage(metadata, view),
-      changePace: new ChangePace(clock),
       bulkDeletes: bulkDeleteSlots(),
       accounts,
       committer: new IdentityCommitter({ metadata, view, clock }),

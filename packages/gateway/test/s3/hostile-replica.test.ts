@@ -1,9 +1,9 @@
 import { deflateRawSync } from 'node:zlib';
 
 import type { Principal } from '@azimuth/access';
+import { locateObject } from '@azimuth/objects';
 import { HOLD_REGIONS_MAX, plainAttributes, REPLICA_HEADER } from '@azimuth/records';
 
-import { locateObject } from '../../src/s3/bucket-access';
 import { BUCKET, documentOf, Harness, OWNER, texts } from './harness';
 import type { Reply } from './harness';
 

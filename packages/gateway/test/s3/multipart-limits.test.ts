@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 
+import { digestBytes } from '@azimuth/data-path';
+import { locateObject } from '@azimuth/objects';
 import { newBlobId } from '@azimuth/records';
 import type { ChecksumAlgorithm } from '@azimuth/records';
 
-import { locateObject } from '../../src/s3/bucket-access';
-import { digestBytes } from '../../src/s3/checksums/digest-bytes';
 import { COMPLETION_BYTES_MAX } from '../../src/s3/multipart/completion-document';
 import { BUCKET, documentOf, Harness, text, texts } from './harness';
 

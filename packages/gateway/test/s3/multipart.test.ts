@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 
 import type { Principal } from '@azimuth/access';
+import { digestBytes } from '@azimuth/data-path';
 import type { ChecksumAlgorithm } from '@azimuth/records';
 
 import { checksumElement, checksumHeader } from '../../src/s3/checksums/checksum-headers';
-import { digestBytes } from '../../src/s3/checksums/digest-bytes';
 import { BUCKET, documentOf, Harness, OWNER, STRANGER, text, texts } from './harness';
 import type { Call, Reply } from './harness';
 import { RecordedAccess } from './recorded-access';

@@ -2,10 +2,10 @@ import { createHash } from 'node:crypto';
 
 import { ANONYMOUS } from '@azimuth/access';
 import type { Principal } from '@azimuth/access';
+import { locateObject } from '@azimuth/objects';
 import { encodeReplicaHeader, REPLICA_HEADER } from '@azimuth/records';
 
 import { ROUTES } from '../../src/http/router';
-import { locateObject } from '../../src/s3/bucket-access';
 import { isRefused, OPERATIONS } from '../../src/s3/operations';
 import { BUCKET, documentOf, Harness, OWNER, text } from './harness';
 import type { Call } from './harness';

@@ -8,11 +8,11 @@ import {
   sign,
   singleCredentialStore,
 } from '@azimuth/access';
+import { digestBytes } from '@azimuth/data-path';
 import { FORM_BYTES_MAX } from '@azimuth/messages';
 import { REPLICA_HEADER } from '@azimuth/records';
 
 import { checksumHeader } from '../../src/s3/checksums/checksum-headers';
-import { digestBytes } from '../../src/s3/checksums/digest-bytes';
 import type { S3Request } from '../../src/s3/request';
 import { BUCKET, documentOf, Harness, OWNER, text, texts } from './harness';
 import type { Call, Reply } from './harness';

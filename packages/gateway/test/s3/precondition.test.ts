@@ -1,5 +1,4 @@
 import { checkHeaders } from '@azimuth/messages';
-import type { S3ErrorCode } from '@azimuth/messages';
 
 import {
   evaluateReadConditions,
@@ -7,7 +6,6 @@ import {
   parseEntityTags,
   parseReadConditions,
   parseWritePrecondition,
-  refuseEarly,
 } from '../../src/s3/headers/precondition';
 import { refusal } from './refusal';
 
@@ -132,27 +130,6 @@ describe('conditions of writes', () => {
     const headers = new Map([['if-modified-since', SAME_SECOND]]);
     expect(() => checkHeaders('PutObject', headers)).toThrow(
       refusal('NotImplemented', { detail: { Header: 'if-modified-since' } }),
-    );
-  });
-
-  it.each([
-    ['C-5', { ifMatch: null, ifNoneMatch: ['*'] }, 'abc', 'PreconditionFailed'],
-    ['C-5', { ifMatch: null, ifNoneMatch: ['*'] }, null, null],
-    ['C-6', { ifMatch: ['abc'], ifNoneMatch: null }, null, 'NoSuchKey'],
-    ['C-6', { ifMatch: ['*'], ifNoneMatch: null }, 'abc', null],
-    ['C-6', { ifMatch: ['x'], ifNoneMatch: null }, 'abc', 'PreconditionFailed'],
-  ])('%s: %j on etag %s → %s', (_rule, precondition, etag, code) => {
-    const current = etag === null ? null : ({ etag, isDeleteMarker: false } as never);
-    const check = (): void => refuseEarly(precondition, current);
-    if (code === null) expect(check).not.toThrow();
-    else expect(check).toThrow(refusal(code as S3ErrorCode));
-  });
-
-  it('C-5: a delete marker counts as absent', () => {
-    const marker = { etag: '', isDeleteMarker: true } as never;
-    expect(() => refuseEarly({ ifMatch: null, ifNoneMatch: ['*'] }, marker)).not.toThrow();
-    expect(() => refuseEarly({ ifMatch: ['*'], ifNoneMatch: null }, marker)).toThrow(
-      refusal('NoSuchKey'),
     );
   });
 });

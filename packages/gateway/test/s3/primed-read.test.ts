@@ -1,4 +1,4 @@
-import type { ByteSink } from '@azimuth/data-path';
+import type { ByteSink } from '@azimuth/common';
 
 import { primeRead } from '../../src/s3/object/read/primed-read';
 

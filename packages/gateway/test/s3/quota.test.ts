@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import type { Quota } from '@azimuth/bucket-rules';
 import { readUsage, recountUsage, startMeters } from '@azimuth/clients';
 
-import { BUCKET, documentOf, Harness, OWNER, text, whileTimePasses } from './harness';
+import { BUCKET, documentOf, Harness, text } from './harness';
 
 let s3: Harness;
 let bucketId: string;
@@ -27,29 +27,6 @@ const begin = async (key: string) => ({
   uploadId: text(documentOf(await s3.send('CreateMultipartUpload', { key })), 'UploadId')!,
 });
 
-it('Q-5: writers that race in several buckets never exceed the quota of their account', async () => {
-  await s3.bucket('second');
-  await s3.context.accountQuotas.update(OWNER.canonicalId, () => ({ bytes: 35 }));
-  const puts = Array.from({ length: 12 }, (_, n) =>
-    s3.put(`${n}`, '0123456789', { bucket: n % 2 === 0 ? BUCKET : 'second' }),
-  );
-  for (const put of puts) await whileTimePasses(s3, put);
-  expect((await Promise.all(puts)).filter(({ code }) => code === null)).toHaveLength(3);
-});
-
-it('reads the counters of an account once for all who wait, and never from before a call', async () => {
-  const bucket = s3.context.view.knownBucket(BUCKET)!;
-  const read = () => s3.context.accountUsage.read(bucket, s3.clock.wallMs());
-  const first = read();
-  expect(read()).toBe(first);
-  await Promise.resolve();
-  const second = read();
-  expect([second === first, read() === second]).toEqual([false, true]);
-  await second;
-  await s3.put('a', '');
-  expect(await read()).toMatchObject({ versions: 1 });
-});
-
 it('Q-5: counts copies and parts, and a full bucket can still complete and delete', async () => {
   await limit({ bytes: 10 });
   await s3.put('a', '12345');
@@ -69,14 +46,6 @@ it('Q-5: counts copies and parts, and a full bucket can still complete and delet
     counted: { bytes: 10 },
     metered: { bytes: 10 },
   });
-});
-
-it('Q-5: limits versions', async () => {
-  await limit({ versions: 1 });
-  expect([(await s3.put('a', '')).code, (await s3.put('b', '')).code]).toEqual([
-    null,
-    'QuotaExceeded',
-  ]);
 });
 
 it('Q-5: an open upload counts as the version that it will be', async () => {

@@ -3,6 +3,7 @@ import { deflateRawSync } from 'node:zlib';
 
 import type { Principal } from '@azimuth/access';
 import { sealBytes } from '@azimuth/common';
+import { locateObject } from '@azimuth/objects';
 import {
   CIPHERTEXT_HEADER,
   plainAttributes,
@@ -10,7 +11,6 @@ import {
   WRAPPED_KEY_HEADER,
 } from '@azimuth/records';
 
-import { locateObject } from '../../src/s3/bucket-access';
 import { BUCKET, documentOf, Harness, OWNER, text, texts } from './harness';
 import type { Call, Reply } from './harness';
 

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 
 import type { Principal, RequestAccess } from '@azimuth/access';
+import { locateObject } from '@azimuth/objects';
 import {
   BUCKET_OWNER,
   decodeReplicaHeader,
@@ -9,7 +10,6 @@ import {
 } from '@azimuth/records';
 import type { VersionHead } from '@azimuth/records';
 
-import { locateObject } from '../../src/s3/bucket-access';
 import { BUCKET, documentOf, Harness, OWNER, STRANGER, text } from './harness';
 import type { Call, Reply } from './harness';
 

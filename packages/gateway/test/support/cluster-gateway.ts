@@ -8,12 +8,12 @@ import { MemoryMetadataClient, TEST_ROOT_KEY } from '@azimuth/testkit';
 import type { AppliedEntry } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 
+import { MemoryDataPath } from '../../../objects/test/memory-data-path';
 import { gatewayConfigSchema } from '../../src/gateway-config';
 import { startGateway } from '../../src/gateway-service';
 import type { GatewayService } from '../../src/gateway-service';
 import { SlowReaders } from '../../src/http/connections/slow-readers';
 import { ErrorBoundary } from '../../src/http/error-boundary';
-import { MemoryDataPath } from '../s3/memory-data-path';
 
 export const CLUSTER_ID = 'c'.repeat(32);
 export const CLUSTER_REGION = 'eu-test-1';

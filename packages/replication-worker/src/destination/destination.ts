@@ -1,4 +1,4 @@
-import type { ByteSource } from '@azimuth/data-path';
+import type { ByteSource } from '@azimuth/common';
 import type { DataKey } from '@azimuth/encryption';
 import type { EncryptedStream, SentHead, VersionHead, VersionPart } from '@azimuth/records';
 

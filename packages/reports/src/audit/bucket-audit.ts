@@ -24,10 +24,11 @@ import { Targets } from '@azimuth/notifications';
 import { describeLosses, groupDurability, weakestLosses } from '@azimuth/placement';
 import type { BucketRecord } from '@azimuth/records';
 
+import type { DeliveryContext } from '../delivery';
 import { inventoriesOf } from '../inventory/inventory';
 import { lastRunOf } from '../inventory/inventory-schedule';
 import { deliverToChosen } from '../report-context';
-import type { ChosenBucket, ReportContext, ReportStore } from '../report-context';
+import type { ChosenBucket, ReportContext } from '../report-context';
 import { findingsOf } from './bucket-findings';
 import type { Baseline, BucketFacts, BucketFinding } from './bucket-findings';
 import { BucketReach } from './bucket-reach';
@@ -46,7 +47,7 @@ export interface AuditSchedule {
   readonly writtenMs: number;
 }
 
-type AuditAccess = Pick<ReportStore, 'metadata' | 'view' | 'clock'>;
+type AuditAccess = Pick<DeliveryContext, 'metadata' | 'view' | 'clock'>;
 
 export function auditSchedules(access: DocumentAccess): Documents<AuditSchedule> {
   return new Documents(access, 'bucket-audit');

@@ -6,6 +6,7 @@ import { hasCode } from '@azimuth/common';
 import { BucketSchedule } from '@azimuth/jobs';
 import type { Partition } from '@azimuth/jobs';
 import { toS3Error } from '@azimuth/messages';
+import { changeDocument } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
 import { reasonOf } from '../report-context';
@@ -113,7 +114,7 @@ export class InventorySchedule {
     const inventory = inventoriesOf(bucket).find((each) => each.id === id);
     try {
       const run = inventory === undefined ? null : await this.#write(inventory, signal);
-      await context.setDocument(bucket, RUN_PREFIX + id, run && JSON.stringify(run));
+      await changeDocument(bucket, RUN_PREFIX + id, run && JSON.stringify(run), context);
     } catch (error) {
       if (hasCode(error, 'CANCELLED')) return;
       // An account that has used up its room must not get the same inventory again and again.

@@ -57,13 +57,10 @@ export function parseInventory(root: XmlElement, source: BucketRecord): Inventor
   const ofDestination = (...path: string[]): string | undefined =>
     textAt(root, 'Destination', 'S3BucketDestination', ...path);
   const id = textAt(root, 'Id') ?? '';
-  const [owner, folder = '', arn = '', format = ''] = [
-    'AccountId',
-    'Prefix',
-    'Bucket',
-    'Format',
-  ].map((name) => ofDestination(name));
-  const keyId = ofDestination('Encryption', 'SSE-KMS', 'KeyId');
+  const [folder = '', arn = '', format = ''] = ['Prefix', 'Bucket', 'Format'].map((name) =>
+    ofDestination(name),
+  );
+  const [encryption] = elementsAt(root, 'Destination', 'S3BucketDestination', 'Encryption');
   const fields = elementsAt(root, 'OptionalFields', 'Field').map((field) => field.text);
   return {
     id,
@@ -78,16 +75,14 @@ export function parseInventory(root: XmlElement, source: BucketRecord): Inventor
       source,
       bucket: /^arn:aws:s3:::(.*)$/.exec(arn)?.[1] ?? '',
       key: `${folder.replace(/[^/]$/u, '$&/')}${source.name}/${id}/`,
-      headers: {
-        ...(owner !== undefined && { 'x-amz-expected-bucket-owner': owner }),
-        ...(ofDestination('Encryption', 'SSE-S3') !== undefined && {
-          'x-amz-server-side-encryption': 'AES256',
-        }),
-        ...(keyId !== undefined && {
-          'x-amz-server-side-encryption': 'aws:kms',
-          'x-amz-server-side-encryption-aws-kms-key-id': keyId,
-        }),
-      },
+      expectedOwner: ofDestination('AccountId'),
+      encryption: encryption && parseEncryption(encryption),
     },
   };
+}
+
+function parseEncryption(found: XmlElement): Delivery['encryption'] {
+  const keyId = textAt(found, 'SSE-KMS', 'KeyId');
+  if (keyId !== undefined) return keyId === '' ? { mode: 'SSE-KMS' } : { mode: 'SSE-KMS', keyId };
+  return textAt(found, 'SSE-S3') === undefined ? undefined : { mode: 'SSE-S3' };
 }

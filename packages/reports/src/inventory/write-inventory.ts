@@ -5,7 +5,8 @@ import { scanVersions } from '@azimuth/clients';
 import { formatUuid } from '@azimuth/common';
 import type { ListVersionEntry } from '@azimuth/records';
 
-import type { ReportStore } from '../report-context';
+import { authorizeDelivery, deliver } from '../delivery';
+import type { DeliveryContext } from '../delivery';
 import type { Inventory } from './inventory';
 import { columnsOf } from './inventory-columns';
 import { csvFormat, parquetFormat } from './inventory-formats';
@@ -27,23 +28,23 @@ export interface WrittenInventory {
  * Lists a bucket as it was at one moment, and delivers the files of I-2. The checksum comes last,
  * so it tells readers that the inventory is complete.
  *
- * @throws as `scanVersions` and `ReportStore.deliver`
+ * @throws as `scanVersions` and `deliver`
  */
 export async function writeInventory(
   inventory: Inventory,
-  context: ReportStore,
+  context: DeliveryContext,
   signal: AbortSignal,
   fileBytes = FILE_BYTES,
 ): Promise<WrittenInventory> {
   const { clock, random, view } = context;
   const { delivery } = inventory;
-  await context.checkDelivery(delivery, signal);
+  await authorizeDelivery(delivery, context, signal);
   const put = async (
     name: string,
     content: Uint8Array,
   ): Promise<{ key: string; size: number; MD5checksum: string }> => {
     const key = delivery.key + name;
-    await context.deliver({ ...delivery, key }, content, signal);
+    await deliver({ ...delivery, key }, content, context, signal);
     return {
       key,
       size: content.byteLength,
@@ -90,7 +91,7 @@ async function* batchesOf(
     prefix,
     hasAllVersions,
   }: Inventory,
-  context: ReportStore,
+  context: DeliveryContext,
   signal: AbortSignal,
 ): AsyncGenerator<readonly ListVersionEntry[]> {
   const batch: ListVersionEntry[] = [];

@@ -7,9 +7,10 @@ import { notificationConsumer } from '@azimuth/notifications';
 import type { Subscription } from '@azimuth/notifications';
 import type { BucketRecord } from '@azimuth/records';
 
-import { logDelivery } from '../delivery';
+import { deliver, logDelivery } from '../delivery';
+import type { DeliveryContext } from '../delivery';
 import { reasonOf } from '../report-context';
-import type { ReportContext, ReportStore } from '../report-context';
+import type { ReportContext } from '../report-context';
 import type { ServedRequest } from '../served-request';
 import { entryOfEvent, entryOfObject, entryOfRequest, formatLogLine } from './access-log-line';
 import type { LogEntry } from './access-log-line';
@@ -140,11 +141,8 @@ export class AccessLogs {
     const { source, logging, lines } = file;
     try {
       file.key ??= keyOf(file, nowMs, context);
-      await context.deliver(
-        { ...logDelivery(source, logging), key: file.key },
-        Buffer.from(lines.join('')),
-        signal,
-      );
+      const delivery = { ...logDelivery(source, logging), key: file.key };
+      await deliver(delivery, Buffer.from(lines.join('')), context, signal);
       count('access-log', 'delivered');
     } catch (error) {
       count('access-log', 'failed');
@@ -180,7 +178,7 @@ function takesLine(
 function keyOf(
   { source, logging: { prefix, keyFormat = 'Simple' }, firstMs }: LogFile,
   nowMs: number,
-  { accounts, region, random }: ReportStore,
+  { accounts, region, random }: DeliveryContext,
 ): string {
   const time = new Date(
     keyFormat === 'EventTime' ? Math.floor(firstMs / DAY_MS) * DAY_MS : nowMs,

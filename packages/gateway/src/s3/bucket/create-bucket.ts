@@ -4,8 +4,8 @@ import type { BucketConfigurations } from '@azimuth/bucket-rules';
 import { hasCode, isLimitExceeded, required } from '@azimuth/common';
 import { asksForBucketLock, isBucketName, NO_TAGS, S3Error } from '@azimuth/messages';
 import type { ObjectTags, S3Response } from '@azimuth/messages';
+import { requireFreshView } from '@azimuth/objects';
 
-import { requireFreshView } from '../bucket-access';
 import type { Operation, OperationContext } from '../operation';
 import type { S3Request } from '../request';
 import { readDocument } from '../request-document';

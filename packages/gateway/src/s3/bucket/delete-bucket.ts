@@ -1,15 +1,9 @@
 import { hasCode, mapLimited } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
+import { abortUpload, isVersioned, locateObject, requireFreshView } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
-import {
-  indexGroups,
-  isVersioned,
-  locateObject,
-  requireBucket,
-  requireFreshView,
-} from '../bucket-access';
-import { abortUpload } from '../multipart/abort-upload';
+import { indexGroups, requireBucket } from '../bucket-access';
 import type { Operation, OperationContext } from '../operation';
 import type { S3Request } from '../request';
 

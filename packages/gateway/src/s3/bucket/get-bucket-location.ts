@@ -1,4 +1,4 @@
-import { textDocument } from '@azimuth/messages';
+import { textDocument, xmlResponse } from '@azimuth/messages';
 
 import { requireBucket } from '../bucket-access';
 import type { Operation } from '../operation';
@@ -14,9 +14,6 @@ export const getBucketLocation: Operation = {
   async handle(request, context) {
     await requireBucket(request, context);
     const location = context.region === REGION_WITHOUT_CONSTRAINT ? '' : context.region;
-    return {
-      status: 200,
-      body: { kind: 'xml', document: textDocument('LocationConstraint', location) },
-    };
+    return xmlResponse(textDocument('LocationConstraint', location));
   },
 };

@@ -2,14 +2,15 @@ import { required } from '@azimuth/common';
 import {
   element,
   invalidArgument,
+  isoDate,
   quotingElement,
   textElement,
   xmlDocument,
+  xmlResponse,
 } from '@azimuth/messages';
 import type { Query } from '@azimuth/messages';
 import type { BucketRecord } from '@azimuth/records';
 
-import { isoDate } from '../headers/http-date';
 import { decodeToken, encodeToken } from '../listing';
 import type { Operation, OperationContext } from '../operation';
 import { accountElement } from '../owner-element';
@@ -56,7 +57,7 @@ export const listBuckets: Operation = {
       page.isTruncated ? textElement('ContinuationToken', tokenAfter(page)) : null,
       query.has('prefix') ? quotingElement('Prefix', query.get('prefix') ?? '') : null,
     ]);
-    return { status: 200, body: { kind: 'xml', document } };
+    return xmlResponse(document);
   },
 };
 

@@ -165,15 +165,6 @@ function decodeBase64(text: string, sizeBytes: number): Buffer | null {
   return bytes.byteLength === sizeBytes && bytes.toString('base64') === text ? bytes : null;
 }
 
-/** The digests to compute over a body. MD5 is always one of them, for the ETag. */
-export function digestsToCompute(
-  ...algorithms: readonly (ChecksumAlgorithm | null | undefined)[]
-): readonly DigestAlgorithm[] {
-  const wanted = new Set<DigestAlgorithm>(['MD5']);
-  for (const algorithm of algorithms) if (algorithm != null) wanted.add(algorithm);
-  return [...wanted];
-}
-
 /**
  * Compares the received body with the digests that the client sent. Call it after the body was
  * read.
@@ -214,16 +205,6 @@ export function checksumMismatch(algorithm: ChecksumAlgorithm): S3Error {
     {},
     { message: `The ${algorithm} you specified did not match the calculated checksum.` },
   );
-}
-
-/** The checksum to store with a body that was written in one request. */
-export function fullObjectChecksum(
-  algorithm: ChecksumAlgorithm | null | undefined,
-  computed: ReadonlyMap<DigestAlgorithm, Buffer>,
-): StoredChecksum | null {
-  if (algorithm == null) return null;
-  const digest = required(computed.get(algorithm), 'checksum');
-  return { algorithm, type: 'FULL_OBJECT', value: digest.toString('base64') };
 }
 
 /** `x-amz-checksum-algorithm`; null when it is absent or empty. */

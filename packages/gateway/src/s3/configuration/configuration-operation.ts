@@ -1,7 +1,8 @@
 import { bucketConfiguration } from '@azimuth/bucket-rules';
 import type { BucketConfigurationName, BucketConfigurations } from '@azimuth/bucket-rules';
-import { S3Error } from '@azimuth/messages';
+import { S3Error, xmlResponse } from '@azimuth/messages';
 import type { S3ErrorCode } from '@azimuth/messages';
+import { changeConfiguration } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
 import { requireBucket } from '../bucket-access';
@@ -9,7 +10,6 @@ import type { Operation, OperationContext } from '../operation';
 import type { S3Request } from '../request';
 import { readDocument } from '../request-document';
 import type { DocumentOptions } from '../request-document';
-import { changeConfiguration } from './bucket-change';
 
 /** Size limit of a configuration in a request. */
 export const CONFIGURATION_BYTES_MAX = 64 * 1024;
@@ -104,11 +104,4 @@ export function deleteOperation<Name extends BucketConfigurationName>(
       return { status: 204 };
     },
   };
-}
-
-export function xmlResponse(document: string): {
-  readonly status: 200;
-  readonly body: { readonly kind: 'xml'; readonly document: string };
-} {
-  return { status: 200, body: { kind: 'xml', document } };
 }

@@ -16,13 +16,14 @@ import {
   textAt,
   textElement,
   xmlDocument,
+  xmlResponse,
 } from '@azimuth/messages';
 import { usesKms } from '@azimuth/records';
 
 import { requireBucket } from '../bucket-access';
 import { nonEmpty } from '../headers/object-headers';
 import type { Operation } from '../operation';
-import { deleteOperation, putOperation, xmlResponse } from './configuration-operation';
+import { deleteOperation, putOperation } from './configuration-operation';
 import { ANY_TEXT, elements, required, requireShape, text } from './element-shape';
 
 const ROOT = 'ServerSideEncryptionConfiguration';

@@ -9,8 +9,10 @@ import {
   S3Error,
   textElement,
   xmlDocument,
+  xmlResponse,
 } from '@azimuth/messages';
 import type { XmlElement } from '@azimuth/messages';
+import { changeDocument } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
 import { requireBucket } from '../bucket-access';
@@ -18,8 +20,7 @@ import { decodeToken, encodeToken } from '../listing';
 import type { Operation, OperationContext } from '../operation';
 import type { S3Request } from '../request';
 import { readDocument } from '../request-document';
-import { changeDocument } from './bucket-change';
-import { CONFIGURATION_BYTES_MAX, xmlResponse } from './configuration-operation';
+import { CONFIGURATION_BYTES_MAX } from './configuration-operation';
 import { renderElement, requireShape } from './element-shape';
 import type { ElementShape } from './element-shape';
 

@@ -17,22 +17,21 @@ import {
   S3Error,
   tagElements,
   taggingDocument,
+  xmlResponse,
 } from '@azimuth/messages';
 import type { ObjectTags } from '@azimuth/messages';
+import { bucketTarget, updateConfiguration } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
-import { bucketTarget } from '../access-target';
 import { requireBucket } from '../bucket-access';
 import type { Operation, OperationContext } from '../operation';
 import type { S3Request } from '../request';
 import { readDocument } from '../request-document';
-import { updateConfiguration } from './bucket-change';
 import {
   CONFIGURATION_BYTES_MAX,
   deleteOperation,
   getOperation,
   putOperation,
-  xmlResponse,
 } from './configuration-operation';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketTagging.html */

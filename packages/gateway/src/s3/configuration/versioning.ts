@@ -7,14 +7,15 @@ import {
   S3Error,
   textElement,
   xmlDocument,
+  xmlResponse,
 } from '@azimuth/messages';
 import type { Headers } from '@azimuth/messages';
+import { changeVersioning } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
 import { requireBucket } from '../bucket-access';
 import type { Operation } from '../operation';
 import { readDocument } from '../request-document';
-import { changeVersioning } from './bucket-change';
 import { CONFIGURATION_BYTES_MAX } from './configuration-operation';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketVersioning.html */
@@ -26,15 +27,11 @@ const getBucketVersioning: Operation = {
     const { versioning } = await requireBucket(request, context);
     // A bucket that never had versioning has no Status at all (V-1).
     const status = { unversioned: null, enabled: 'Enabled', suspended: 'Suspended' }[versioning];
-    return {
-      status: 200,
-      body: {
-        kind: 'xml',
-        document: xmlDocument('VersioningConfiguration', [
-          status === null ? null : textElement('Status', status),
-        ]),
-      },
-    };
+    return xmlResponse(
+      xmlDocument('VersioningConfiguration', [
+        status === null ? null : textElement('Status', status),
+      ]),
+    );
   },
 };
 

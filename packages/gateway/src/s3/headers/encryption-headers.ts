@@ -6,10 +6,13 @@ import { dictionaryOf } from '@azimuth/common';
 import type { EncryptionContext } from '@azimuth/encryption';
 import { invalidArgument, invalidRequest, parseStrictJson, S3Error } from '@azimuth/messages';
 import type { Headers } from '@azimuth/messages';
+import { openVersionKey } from '@azimuth/objects';
+import type { ObjectLocation, WantedEncryption } from '@azimuth/objects';
 import { usesKms } from '@azimuth/records';
-import type { BucketRecord, VersionEncryption } from '@azimuth/records';
+import type { BucketRecord, VersionAttributes, VersionEncryption } from '@azimuth/records';
 import * as z from 'zod';
 
+import type { OperationContext } from '../operation';
 import type { S3Request } from '../request';
 import { nonEmpty } from './object-headers';
 
@@ -26,10 +29,6 @@ const contextSchema = dictionaryOf(z.string(), z.string());
 
 type SecuredHeaders = Pick<S3Request, 'headers' | 'isSecure'>;
 
-export type RequestedEncryption =
-  | { readonly mode: 'SSE-C'; readonly customerKey: Buffer }
-  | (BucketEncryption & { readonly context?: EncryptionContext | undefined });
-
 /** True when the request or its bucket chooses the encryption of a new object. */
 export function choosesEncryption(headers: Headers, bucket: BucketRecord): boolean {
   return (
@@ -40,17 +39,17 @@ export function choosesEncryption(headers: Headers, bucket: BucketRecord): boole
 }
 
 /**
- * The encryption of a new version or upload. Headers beat the default of the bucket (E-2).
+ * The encryption that the headers ask for a new version or upload.
  *
  * @throws S3Error InvalidArgument; AccessDenied for a blocked kind; as `parseCustomerKey`
  */
 export function requestedEncryption(
   request: SecuredHeaders,
   bucket: BucketRecord,
-): RequestedEncryption {
+): WantedEncryption {
   const { headers } = request;
-  const [algorithm, byDefault] = [headers.get(SSE), encryptionOf(bucket)];
-  const named = parseMode(headers);
+  const algorithm = headers.get(SSE);
+  const mode = parseMode(headers);
   const customerKey = parseCustomerKey(request);
   if (customerKey !== null) {
     if (algorithm !== undefined) {
@@ -63,14 +62,13 @@ export function requestedEncryption(
     refuseBlockedCustomerKeys(bucket);
     return { mode: 'SSE-C', customerKey };
   }
-  const mode = named ?? byDefault.mode;
-  const bucketKey = headers.get(BUCKET_KEY)?.toLowerCase() ?? String(byDefault.usesBucketKey);
-  if (bucketKey !== 'true' && bucketKey !== 'false')
+  const bucketKey = headers.get(BUCKET_KEY)?.toLowerCase();
+  if (bucketKey !== undefined && bucketKey !== 'true' && bucketKey !== 'false')
     throw invalidArgument('The value must be true or false.', BUCKET_KEY, bucketKey);
   return {
     mode,
-    keyId: named === undefined ? byDefault.keyId : (nonEmpty(headers.get(KEY_ID)) ?? undefined),
-    usesBucketKey: mode === 'SSE-KMS' && bucketKey === 'true',
+    keyId: nonEmpty(headers.get(KEY_ID)) ?? undefined,
+    usesBucketKey: bucketKey === undefined ? undefined : bucketKey === 'true',
     context: parseContext(headers.get(CONTEXT)),
   };
 }
@@ -172,4 +170,16 @@ export function encryptionHeaders(
   if (keyArn !== undefined) headers[KEY_ID] = keyArn;
   if (keyArn !== undefined && bucketKey !== undefined) headers[BUCKET_KEY] = 'true';
   return headers;
+}
+
+/** For requests that read no bytes. They need the key of SSE-C, but no KMS. */
+export async function requireCustomerKey(
+  location: ObjectLocation,
+  version: Pick<VersionAttributes, 'encryption'>,
+  request: S3Request,
+  context: OperationContext,
+): Promise<void> {
+  const customerKey = parseCustomerKey(request);
+  if (customerKey !== null || version.encryption?.mode === 'SSE-C')
+    await openVersionKey(location, version, customerKey, request, context);
 }

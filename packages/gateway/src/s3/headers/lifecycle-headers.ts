@@ -1,9 +1,9 @@
 import { abortDateOf, dayMsOf, expirationOf, lifecycleOf } from '@azimuth/bucket-rules';
 import type { FilteredVersion } from '@azimuth/bucket-rules';
+import { httpDate } from '@azimuth/messages';
 import type { BucketRecord, UploadRecord, VersionHead } from '@azimuth/records';
 
 import type { OperationContext } from '../operation';
-import { httpDate } from './http-date';
 
 /** An HTTP date has a year of four digits. */
 const DATE_MS_MAX = Date.UTC(9999, 11, 31);

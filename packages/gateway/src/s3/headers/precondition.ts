@@ -1,9 +1,7 @@
 import { required } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
+import { parseHttpDate, wholeSeconds } from '@azimuth/messages';
 import type { Headers } from '@azimuth/messages';
 import type { VersionHead, WritePrecondition } from '@azimuth/records';
-
-import { parseHttpDate, wholeSeconds } from './http-date';
 
 /** Entity tags without quotes. A single `*` matches any existing object. */
 export interface ReadConditions {
@@ -94,42 +92,20 @@ export function parseIfMatch(header: string | undefined): readonly EntityTag[] |
   return header === undefined ? null : (parseEntityTags(header) ?? []);
 }
 
+/** As `parseIfMatch`, without the weak tags, because If-Match needs a strong comparison. */
+export function parseStrongIfMatch(header: string | undefined): readonly string[] | null {
+  return parseIfMatch(header)?.flatMap(({ value, isWeak }) => (isWeak ? [] : [value])) ?? null;
+}
+
 /**
  * The condition of a write. The state machine evaluates it when it applies the command (C-5, C-6,
- * C-8). If-Match needs a strong comparison, so weak tags are left out.
+ * C-8).
  */
 export function parseWritePrecondition(headers: Headers): WritePrecondition | null {
-  const ifMatch = parseIfMatch(headers.get('if-match'));
+  const ifMatch = parseStrongIfMatch(headers.get('if-match'));
   const ifNoneMatch = parseEntityTags(headers.get('if-none-match'));
   if (ifMatch === null && ifNoneMatch === null) return null;
-  return {
-    ifMatch: ifMatch?.filter((tag) => !tag.isWeak).map((tag) => tag.value) ?? null,
-    ifNoneMatch: ifNoneMatch?.map((tag) => tag.value) ?? null,
-  };
-}
-
-/**
- * Refuses a write early, before its body is read and before `100 Continue` (G-15), when its
- * condition does not hold now. This is only an optimisation: the state machine evaluates the
- * condition again when it applies the command (C-8).
- */
-export function refuseEarly(precondition: WritePrecondition, current: VersionHead | null): void {
-  const etag = current === null || current.isDeleteMarker ? null : current.etag;
-  if (precondition.ifMatch !== null) {
-    if (etag === null) throw new S3Error('NoSuchKey');
-    if (!contains(precondition.ifMatch, etag)) throw preconditionFailed('If-Match');
-  }
-  if (precondition.ifNoneMatch !== null && etag !== null) {
-    if (contains(precondition.ifNoneMatch, etag)) throw preconditionFailed('If-None-Match');
-  }
-}
-
-function contains(tags: readonly string[], etag: string): boolean {
-  return tags.includes('*') || tags.includes(etag);
-}
-
-export function preconditionFailed(condition: string): S3Error {
-  return new S3Error('PreconditionFailed', { Condition: condition });
+  return { ifMatch, ifNoneMatch: ifNoneMatch?.map((tag) => tag.value) ?? null };
 }
 
 /** If-Range (RFC 9110, section 13.1.5): true when the Range header applies. */

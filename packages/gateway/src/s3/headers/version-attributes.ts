@@ -4,15 +4,14 @@ import {
   replicationStatus,
   STORAGE_CLASSES,
 } from '@azimuth/bucket-rules';
-import { NO_TAGS, parseTaggingHeader, S3Error } from '@azimuth/messages';
+import { httpDate, NO_TAGS, parseTaggingHeader, S3Error } from '@azimuth/messages';
 import type { Headers } from '@azimuth/messages';
+import { DEFAULT_CONTENT_TYPE } from '@azimuth/objects';
 import type { Restore, VersionAttributes, VersionHead } from '@azimuth/records';
 
-import { httpDate } from './http-date';
 import { nonEmpty, quoteEtag, STORED_HEADERS } from './object-headers';
 import { parseUserMetadata, userMetadataHeaders } from './user-metadata';
 
-const DEFAULT_CONTENT_TYPE = 'binary/octet-stream';
 export const REDIRECT_HEADER = 'x-amz-website-redirect-location';
 const REDIRECT_BYTES_MAX = 2048;
 

@@ -1,7 +1,8 @@
+import { abortUpload, noSuchUpload } from '@azimuth/objects';
+
 import { requireWritableObject } from '../bucket-access';
 import type { Operation } from '../operation';
-import { noSuchUpload, uploadIdOf } from '../upload-id';
-import { abortUpload } from './abort-upload';
+import { uploadIdOf } from '../upload-id';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_AbortMultipartUpload.html */
 export const abortMultipartUpload: Operation = {

@@ -6,8 +6,17 @@ import {
   S3Error,
   textElement,
   xmlDocument,
+  xmlResponse,
 } from '@azimuth/messages';
 import type { Headers } from '@azimuth/messages';
+import {
+  commitVersion,
+  decisionOn,
+  findVersion,
+  noSuchUpload,
+  refuseEarlyAt,
+} from '@azimuth/objects';
+import type { ObjectLocation, VersionCommit } from '@azimuth/objects';
 import { attributesOf, encryptedSize, plainAttributes } from '@azimuth/records';
 import type {
   IndexCommands,
@@ -18,7 +27,6 @@ import type {
 } from '@azimuth/records';
 
 import { requireWritableObject, uploadedVersion } from '../bucket-access';
-import type { ObjectLocation } from '../bucket-access';
 import {
   CHECKSUM_ALGORITHMS,
   checksumElements,
@@ -26,21 +34,20 @@ import {
   checksumMismatch,
   parseChecksumType,
 } from '../checksums/checksum-headers';
-import { decisionOn, findVersion } from '../current-version';
-import { encryptionHeaders, parseCustomerKey } from '../headers/encryption-headers';
+import {
+  encryptionHeaders,
+  parseCustomerKey,
+  requireCustomerKey,
+} from '../headers/encryption-headers';
 import { expirationHeaders } from '../headers/lifecycle-headers';
 import { quoteEtag } from '../headers/object-headers';
 import { parseWritePrecondition } from '../headers/precondition';
 import { requireUploader } from '../object/replica/received-replica';
-import { commitVersion } from '../object/write/commit-version';
-import type { NewVersion } from '../object/write/commit-version';
-import { refuseEarlyAt } from '../object/write/conditional-commit';
 import type { Operation, OperationContext } from '../operation';
 import { objectUrl } from '../request';
 import type { S3Request } from '../request';
 import { readDocument } from '../request-document';
-import { noSuchUpload, uploadIdOf } from '../upload-id';
-import { requireCustomerKey } from '../version-key';
+import { uploadIdOf } from '../upload-id';
 import { missingChecksum, multipartChecksum, multipartEtag } from './completion-checksum';
 import type { CompletedPart } from './completion-checksum';
 import { COMPLETION_BYTES_MAX, parseCompletion } from './completion-document';
@@ -83,7 +90,7 @@ export const completeMultipartUpload: Operation = {
     if (stored !== null) await requireOnlyRepeats(stored.upload, { location, request, context });
     await context.changePace.takeParts(location.bucket, stored?.partsCount ?? 0);
     // The upload and its parts count for the quotas already.
-    const result = await complete({ location, draft, precondition, request }, named, context);
+    const result = await complete({ location, draft, precondition }, named, request, context);
     if (stored === null) {
       requireExpectedChecksum(expected, result.checksum, named.length);
       await requireAsCompleted(location, result, request, context);
@@ -96,16 +103,12 @@ export const completeMultipartUpload: Operation = {
       textElement('ETag', quoteEtag(result.etag)),
       ...checksumElements(result.checksum),
     ]);
-    return {
-      status: 200,
-      headers: {
-        ...uploadedVersion(bucket, result.versionId),
-        ...encryptionHeaders(draft, headers),
-        // A repeated completion does not know the tags and the size.
-        ...(stored && expirationHeaders(bucket, { ...draft, ...result }, context)),
-      },
-      body: { kind: 'xml', document: body },
-    };
+    return xmlResponse(body, {
+      ...uploadedVersion(bucket, result.versionId),
+      ...encryptionHeaders(draft, headers),
+      // A repeated completion does not know the tags and the size.
+      ...(stored && expirationHeaders(bucket, { ...draft, ...result }, context)),
+    });
   },
 };
 
@@ -309,10 +312,9 @@ async function requireAsCompleted(
 ): Promise<void> {
   const hasKey = parseCustomerKey(request) !== null;
   if (!hasKey && !namesAttributes(request.headers)) return;
-  const address = { versionId, signal: request.signal };
-  const decision = decisionOn(() => location, address, context);
-  const lookUp = { ...address, withBody: false, decision };
-  const head = (await findVersion(location, lookUp, context))?.head;
+  const { signal } = request;
+  const decision = decisionOn(() => location, { versionId, signal }, context);
+  const head = (await findVersion(location, { versionId }, { decision, signal }, context))?.head;
   if (head?.etag !== etag) return;
   if (hasKey) await requireCustomerKey(location, head, request, context);
   const { algorithm: checksumAlgorithm = null, type: checksumType = null } = checksum ?? {};
@@ -321,22 +323,18 @@ async function requireAsCompleted(
 }
 
 async function complete(
-  version: NewVersion & { readonly request: S3Request },
+  version: VersionCommit,
   named: readonly NamedPart[],
+  request: S3Request,
   context: OperationContext,
 ): Promise<Completed> {
-  const { location, request } = version;
+  const { group } = version.location;
   const uploadId = uploadIdOf(request);
   const { signal } = request;
   const parts = named.map(({ partNumber, etag }) => ({ partNumber, etag }));
   try {
-    return await commitVersion(
-      version,
-      (args) => {
-        const upload = { ...args, uploadId, parts };
-        return context.metadata.index(location.group, 'CompleteUpload', upload, { signal });
-      },
-      context,
+    return await commitVersion(version, request, context, (args) =>
+      context.metadata.index(group, 'CompleteUpload', { ...args, uploadId, parts }, { signal }),
     );
   } catch (error) {
     if (hasCode(error, 'UPLOAD_NOT_FOUND')) throw noSuchUpload(uploadId);

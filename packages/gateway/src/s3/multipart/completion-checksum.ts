@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 
 import { required } from '@azimuth/common';
+import { digestBytes } from '@azimuth/data-path';
 import { invalidRequest } from '@azimuth/messages';
 import type { StoredChecksum, UploadRecord } from '@azimuth/records';
 
 import { combineCrcs, isCrc } from '../checksums/crc-combine';
-import { digestBytes } from '../checksums/digest-bytes';
 
 /** The fields of a stored part that the ETag and the checksum of the whole object need. */
 export interface CompletedPart {

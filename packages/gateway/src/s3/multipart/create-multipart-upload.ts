@@ -1,16 +1,15 @@
-import { refuseVersionId, textElement, xmlDocument } from '@azimuth/messages';
+import { refuseVersionId, textElement, xmlDocument, xmlResponse } from '@azimuth/messages';
+import { prepareVersion, refuseOverQuota, withinQuota } from '@azimuth/objects';
 
 import { requireWritableObject } from '../bucket-access';
 import { parseUploadChecksum } from '../checksums/checksum-headers';
 import { encryptionHeaders } from '../headers/encryption-headers';
 import { abortHeaders } from '../headers/lifecycle-headers';
 import { parseAttributes } from '../headers/version-attributes';
-import { refuseOverQuota, withinQuota } from '../limits/quota';
 import { receivedReplica } from '../object/replica/received-replica';
-import { attributesOfNewObject } from '../object/write/new-object';
+import { newReplicaOf, newVersionOf } from '../object/write/new-object';
 import type { Operation } from '../operation';
 import { newUploadId } from '../upload-id';
-import { createVersionKey } from '../version-key';
 import { createReplicaUpload } from './create-replica-upload';
 import { initiatorOf } from './upload-initiator';
 
@@ -32,13 +31,16 @@ export const createMultipartUpload: Operation = {
     const replica = await receivedReplica(request, location, 's3:ReplicateObject', context);
     await refuseOverQuota(location, GROWTH, context);
 
-    const envelope = await createVersionKey(location, request, context);
+    const version =
+      replica === null
+        ? newVersionOf(given, location, request, context)
+        : newReplicaOf(replica, location, request);
+    const { attributes } = await prepareVersion(location, version, request, context);
     const draft = {
       ...location.address,
-      ...(envelope && { encryption: envelope.encryption }),
       checksumAlgorithm: checksum.algorithm,
       checksumType: checksum.type,
-      ...(replica ?? attributesOfNewObject(given, location, request, context)),
+      ...attributes,
       initiator: initiatorOf(request.principal),
       initiatorId: request.principal.userId,
     };
@@ -65,6 +67,6 @@ export const createMultipartUpload: Operation = {
       textElement('Key', key),
       textElement('UploadId', upload.uploadId),
     ]);
-    return { status: 200, headers, body: { kind: 'xml', document } };
+    return xmlResponse(document, headers);
   },
 };

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 
 import { hasCode } from '@azimuth/common';
+import type { ObjectLocation } from '@azimuth/objects';
 import { decodeWholeBody, REPLICA_HEADER } from '@azimuth/records';
 import type {
   IndexCommands,
@@ -9,7 +10,6 @@ import type {
   UploadRecord,
 } from '@azimuth/records';
 
-import type { ObjectLocation } from '../bucket-access';
 import { parseWholeCiphertext } from '../object/replica/received-ciphertext';
 import type { OperationContext } from '../operation';
 import type { S3Request } from '../request';

@@ -1,30 +1,37 @@
 import { DEFAULT_STORAGE_CLASS, isArchived } from '@azimuth/bucket-rules';
 import { invalidRequest, refuseVersionId, S3Error } from '@azimuth/messages';
+import {
+  findVersion,
+  isVersioned,
+  noSuchUpload,
+  noteRead,
+  notRestored,
+  objectTarget,
+  openContent,
+} from '@azimuth/objects';
+import type { FoundVersion, ObjectLocation } from '@azimuth/objects';
 import { attributesOf } from '@azimuth/records';
-import type { PartRecord, UploadRecord, VersionBody, VersionHead } from '@azimuth/records';
+import type { PartRecord, UploadRecord, VersionHead } from '@azimuth/records';
 
-import { objectTarget } from '../access-target';
-import { isVersioned, requireObject } from '../bucket-access';
-import type { ObjectLocation } from '../bucket-access';
+import { requireObject } from '../bucket-access';
 import { isChecksumWanted } from '../checksums/checksum-headers';
-import { findVersion } from '../current-version';
-import { encryptionHeaders, refuseEncryptionChoice } from '../headers/encryption-headers';
+import {
+  encryptionHeaders,
+  parseCustomerKey,
+  refuseEncryptionChoice,
+} from '../headers/encryption-headers';
 import { quoteEtag } from '../headers/object-headers';
 import { openBody } from '../object/read/get-object';
 import { findPart, selectRange } from '../object/read/object-selection';
 import type { PlacedPart } from '../object/read/object-selection';
-import { noteRead, notRestored } from '../object/read/tiered-read';
 import type { Operation, OperationContext } from '../operation';
 import type { S3Request } from '../request';
-import { noSuchUpload, uploadIdOf } from '../upload-id';
-import { openVersionKey } from '../version-key';
+import { uploadIdOf } from '../upload-id';
 import { parsePartNumber } from './part-number';
 
 /** An upload, in progress or completed, and the part of it that a request names. */
-interface FoundUpload {
+interface FoundUpload extends FoundVersion {
   readonly isCompleted: boolean;
-  readonly head: VersionHead;
-  readonly body: VersionBody | null;
   readonly part: PlacedPart | null;
 }
 
@@ -48,13 +55,12 @@ export const getPart: Operation = {
     if (part === null)
       throw new S3Error('NoSuchPart', { UploadId: uploadId, PartNumber: partNumber });
     refuseEncryptionChoice(headers);
-    const dataKey = await openVersionKey(location, head, request, context);
+    const read = await openContent(location, found, parseCustomerKey(request), request, context);
     if (isCompleted && isArchived(head)) throw notRestored(head);
     if (isCompleted) await noteRead(location, head, context);
 
     const selection = selectRange(headers.get('range'), part, isChecksumWanted(headers));
     const range = { from: part.from + selection.range.from, to: part.from + selection.range.to };
-    const dataPath = dataKey?.over(context.dataPath) ?? context.dataPath;
     return {
       status: selection.status,
       headers: {
@@ -62,7 +68,7 @@ export const getPart: Operation = {
         ...encryptionHeaders(head, headers),
         ...selection.headers,
       },
-      body: await openBody(body, range, request, dataPath),
+      body: await openBody(body, range, read, request),
     };
   },
 };
@@ -74,7 +80,7 @@ async function findUploadWithPart(
   request: S3Request,
   context: OperationContext,
 ): Promise<FoundUpload | null> {
-  const { decision, signal } = request;
+  const { signal } = request;
   const uploadId = uploadIdOf(request);
   const args = { ...location.address, uploadId, partNumber };
   const found = await context.metadata.queryIndex(location.group, 'GetPart', args, { signal });
@@ -83,8 +89,8 @@ async function findUploadWithPart(
     // No key opens a mere slice of a ciphertext (R-25).
     return openUpload(found.upload, found.upload.whole?.streams === undefined ? found.part : null);
   }
-  const lookUp = { versionId: found.versionId, withBody: true, decision, signal };
-  const version = await findVersion(location, lookUp, context);
+  const query = { versionId: found.versionId, withBody: true };
+  const version = await findVersion(location, query, request, context);
   // The id `null` may have passed to another version meanwhile.
   if (version?.head.uploadId !== uploadId) return null;
   return { isCompleted: true, ...version, part: findPart(partNumber, version.head, version.body) };

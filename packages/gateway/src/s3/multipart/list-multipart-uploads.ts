@@ -1,13 +1,14 @@
 import {
   element,
+  isoDate,
   optionalElement,
   quotingElement,
   textElement,
   xmlDocument,
+  xmlResponse,
 } from '@azimuth/messages';
 
 import { requireBucket } from '../bucket-access';
-import { isoDate } from '../headers/http-date';
 import { parseListingParameters, regionHeaders } from '../listing';
 import { prefixElements } from '../object/list/listing-elements';
 import type { Operation } from '../operation';
@@ -62,6 +63,6 @@ export const listMultipartUploads: Operation = {
       ),
       ...prefixElements(page.commonPrefixes, encode),
     ]);
-    return { status: 200, headers: regionHeaders(context), body: { kind: 'xml', document } };
+    return xmlResponse(document, regionHeaders(context));
   },
 };

@@ -1,14 +1,21 @@
-import { element, optionalElement, textElement, xmlDocument } from '@azimuth/messages';
+import {
+  element,
+  isoDate,
+  optionalElement,
+  textElement,
+  xmlDocument,
+  xmlResponse,
+} from '@azimuth/messages';
+import { noSuchUpload } from '@azimuth/objects';
 
 import { requireObject } from '../bucket-access';
 import { checksumElement } from '../checksums/checksum-headers';
-import { isoDate } from '../headers/http-date';
 import { abortHeaders } from '../headers/lifecycle-headers';
 import { quoteEtag } from '../headers/object-headers';
 import { parseCount, parseLimit } from '../listing';
 import type { Operation } from '../operation';
 import { accountElement } from '../owner-element';
-import { noSuchUpload, uploadIdOf } from '../upload-id';
+import { uploadIdOf } from '../upload-id';
 import { PART_NUMBER_MAX } from './part-number';
 import { initiatorElement } from './upload-initiator';
 
@@ -63,6 +70,6 @@ export const listParts: Operation = {
       ),
     ]);
     const headers = abortHeaders(location.bucket, upload, context);
-    return { status: 200, headers, body: { kind: 'xml', document } };
+    return xmlResponse(document, headers);
   },
 };

@@ -10,17 +10,17 @@ import {
   LEGAL_HOLD,
   LOCK_MODE,
   LOCK_UNTIL,
+  parseIsoDate,
   parseTaggingHeader,
   TAGGING_HEADER,
 } from '@azimuth/messages';
 import type { Headers } from '@azimuth/messages';
+import type { ObjectLocation } from '@azimuth/objects';
 import type { UploadRecord, VersionAttributes } from '@azimuth/records';
 
 import { ACL_HEADERS } from '../acl/acl-headers';
 import { aclOfNewObject } from '../acl/object-acl';
-import type { ObjectLocation } from '../bucket-access';
 import { BUCKET_KEY, CONTEXT, KEY_ID, parseContext, SSE } from '../headers/encryption-headers';
-import { parseIsoDate } from '../headers/http-date';
 import { REDIRECT_HEADER } from '../headers/version-attributes';
 import type { OperationContext } from '../operation';
 import type { S3Request } from '../request';

@@ -1,24 +1,24 @@
 import { required } from '@azimuth/common';
 import {
-  optionalElement,
+  isoDate,
   parseCopySource,
   parseCopySourceRange,
   refuseVersionId,
   textElement,
   xmlDocument,
+  xmlResponse,
 } from '@azimuth/messages';
 
-import { isVersioned, requireWritableObject } from '../bucket-access';
+import { requireWritableObject, versionIdHeader } from '../bucket-access';
 import { checksumElement } from '../checksums/checksum-headers';
 import { encryptionHeaders } from '../headers/encryption-headers';
-import { isoDate } from '../headers/http-date';
 import { quoteEtag } from '../headers/object-headers';
 import { requireUploader } from '../object/replica/received-replica';
 import { copiedContent, requireCopySource } from '../object/write/copied-version';
 import type { Operation } from '../operation';
 import { requireUpload } from '../upload-id';
 import { parsePartNumber } from './part-number';
-import { storePart } from './store-part';
+import { receivePart } from './receive-part';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_UploadPartCopy.html */
 export const uploadPartCopy: Operation = {
@@ -43,23 +43,15 @@ export const uploadPartCopy: Operation = {
       source: copiedContent(copied, range),
       algorithm: upload.checksumAlgorithm,
     };
-    const { etag, checksum, lastModifiedMs } = await storePart(target, part, request, context);
+    const { etag, checksum, lastModifiedMs } = await receivePart(target, part, request, context);
     const document = xmlDocument('CopyPartResult', [
       textElement('LastModified', isoDate(lastModifiedMs)),
       textElement('ETag', quoteEtag(etag)),
-      checksum === null
-        ? null
-        : optionalElement(checksumElement(checksum.algorithm), checksum.value),
+      checksum && textElement(checksumElement(checksum.algorithm), checksum.value),
     ]);
-    return {
-      status: 200,
-      headers: {
-        ...(isVersioned(location.bucket) && {
-          'x-amz-copy-source-version-id': version.head.versionId,
-        }),
-        ...encryptionHeaders(upload, headers),
-      },
-      body: { kind: 'xml', document },
-    };
+    return xmlResponse(document, {
+      ...versionIdHeader(location.bucket, version.head.versionId, 'x-amz-copy-source-version-id'),
+      ...encryptionHeaders(upload, headers),
+    });
   },
 };

@@ -11,12 +11,11 @@ import { quoteEtag } from '../headers/object-headers';
 import { requireDigestForLock } from '../object/lock/version-lock';
 import { ciphertextOfRequest } from '../object/replica/received-ciphertext';
 import { requireUploader } from '../object/replica/received-replica';
-import { requireUploadSize } from '../object/write/write-size';
+import { contentOfRequest, requireUploadSize } from '../object/write/request-content';
 import type { Operation } from '../operation';
-import { contentOfRequest } from '../store-content';
 import { requireUpload } from '../upload-id';
 import { parsePartNumber } from './part-number';
-import { storePart } from './store-part';
+import { receivePart } from './receive-part';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_UploadPart.html */
 export const uploadPart: Operation = {
@@ -36,11 +35,11 @@ export const uploadPart: Operation = {
     const content = headers.has(CIPHERTEXT_HEADER)
       ? { source: ciphertextOfRequest(request, expected, partNumber), algorithm: null }
       : {
-          source: contentOfRequest(request, { sizeBytes, expected }),
+          source: contentOfRequest(request, sizeBytes, expected),
           algorithm: partAlgorithm(upload, expected),
         };
     const part = { upload, partNumber, ...content };
-    const { etag, checksum } = await storePart(location, part, request, context);
+    const { etag, checksum } = await receivePart(location, part, request, context);
     return {
       status: 200,
       headers: {

@@ -5,12 +5,13 @@ import {
   S3Error,
   textElement,
   xmlDocument,
+  xmlResponse,
 } from '@azimuth/messages';
 
 import { requireBucket } from '../../bucket-access';
 import type { Operation } from '../../operation';
 import { readDocument } from '../../request-document';
-import { CONFIGURATION_BYTES_MAX, xmlResponse } from '../configuration-operation';
+import { CONFIGURATION_BYTES_MAX } from '../configuration-operation';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketAbac.html */
 const getBucketAbac: Operation = {

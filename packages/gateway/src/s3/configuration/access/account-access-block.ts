@@ -1,13 +1,13 @@
 import type { Account } from '@azimuth/access';
 import type { PublicAccessBlock } from '@azimuth/bucket-rules';
 import { hasCode } from '@azimuth/common';
-import { controlDocument, invalidArgument, S3Error } from '@azimuth/messages';
+import { controlDocument, invalidArgument, S3Error, xmlResponse } from '@azimuth/messages';
 import type { AccountRecord } from '@azimuth/records';
 
 import type { Operation, OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
 import { readDocument } from '../../request-document';
-import { CONFIGURATION_BYTES_MAX, xmlResponse } from '../configuration-operation';
+import { CONFIGURATION_BYTES_MAX } from '../configuration-operation';
 import {
   parsePublicAccessBlock,
   PUBLIC_ACCESS_BLOCK_ELEMENT,

@@ -1,11 +1,11 @@
 import { effectiveAcl, isOwnerOnly } from '@azimuth/bucket-rules';
+import { xmlResponse } from '@azimuth/messages';
+import { changeConfiguration } from '@azimuth/objects';
 
 import { ACL_BYTES_MAX, readRequestedAcl } from '../../acl/acl-change';
 import { renderAcl } from '../../acl/acl-document';
 import { requireBucket } from '../../bucket-access';
 import type { Operation } from '../../operation';
-import { changeConfiguration } from '../bucket-change';
-import { xmlResponse } from '../configuration-operation';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketAcl.html */
 const getBucketAcl: Operation = {

@@ -12,13 +12,13 @@ import {
 import type { PolicyPrincipal } from '@azimuth/access';
 import { bucketConfiguration, publicAccessBlockOf } from '@azimuth/bucket-rules';
 import { invalidRequest, S3Error, textElement, xmlDocument } from '@azimuth/messages';
+import { changeConfiguration } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
 import { requireBucket } from '../../bucket-access';
 import type { Operation, OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
 import { readDocument } from '../../request-document';
-import { changeConfiguration } from '../bucket-change';
 import { getOperation } from '../configuration-operation';
 import { publicAccessRefusal } from './public-access-refusal';
 

@@ -1,8 +1,6 @@
 import { DAY_MS, hasSizeFilter, mayTransition, NEWER_VERSIONS_MAX } from '@azimuth/bucket-rules';
 import type { LifecycleRule, LifecycleStep } from '@azimuth/bucket-rules';
-import { invalidArgument, invalidRequest } from '@azimuth/messages';
-
-import { isoDate } from '../../headers/http-date';
+import { invalidArgument, invalidRequest, isoDate } from '@azimuth/messages';
 
 const ID_LENGTH_MAX = 255;
 /** L-12: an object stays in an IA class this long. */

@@ -7,9 +7,11 @@ import {
   element,
   invalidArgument,
   invalidRequest,
+  isoDate,
   malformedXml,
   NO_TAGS,
   optionalElement,
+  parseIsoDate,
   parseXml,
   requireRoot,
   tagElements,
@@ -18,7 +20,6 @@ import {
 } from '@azimuth/messages';
 import type { XmlElement, XmlFragment } from '@azimuth/messages';
 
-import { isoDate, parseIsoDate } from '../../headers/http-date';
 import {
   ANY_TEXT,
   elements,

@@ -8,13 +8,13 @@ import {
 import type { ReplicationConfiguration } from '@azimuth/bucket-rules';
 import { mapLimited } from '@azimuth/common';
 import { invalidArgument, invalidRequest, S3Error } from '@azimuth/messages';
+import { changeConfiguration } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
 import { requireBucket } from '../../bucket-access';
 import type { Operation, OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
 import { readDocument } from '../../request-document';
-import { changeConfiguration } from '../bucket-change';
 import { deleteOperation, getOperation } from '../configuration-operation';
 import type { DestinationState } from './destination-inspector';
 import {

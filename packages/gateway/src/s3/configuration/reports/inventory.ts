@@ -1,7 +1,6 @@
 import { checkKeyLength, isBucketName, S3Error } from '@azimuth/messages';
-import { OPTIONAL_FIELDS, parseInventory } from '@azimuth/reports';
+import { OPTIONAL_FIELDS, parseInventory, requireMayDeliver } from '@azimuth/reports';
 
-import { requireMayDeliver } from '../../object/write/deliver-object';
 import { ANY_TEXT, CONFIGURATION_ID, elements, required, text } from '../element-shape';
 import { identifiedOperations } from '../identified-configuration';
 

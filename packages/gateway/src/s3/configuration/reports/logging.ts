@@ -14,9 +14,8 @@ import {
 } from '@azimuth/messages';
 import { usesKms } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
-import { logDelivery } from '@azimuth/reports';
+import { logDelivery, requireMayDeliver } from '@azimuth/reports';
 
-import { requireMayDeliver } from '../../object/write/deliver-object';
 import type { Operation, OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
 import { getOperation, putOperation } from '../configuration-operation';

@@ -1,6 +1,9 @@
-import { parseIfMatch, preconditionFailed } from '../../headers/precondition';
+import { preconditionFailed } from '@azimuth/messages';
+
+import { versionIdHeader } from '../../bucket-access';
+import { parseIfMatch } from '../../headers/precondition';
 import type { Operation } from '../../operation';
-import { annotatedVersion, NO_ANNOTATIONS } from './annotated-version';
+import { ANNOTATED_VERSION, describedVersion, NO_ANNOTATIONS } from './described-version';
 
 const CONDITION = 'x-amz-object-if-match';
 
@@ -11,11 +14,11 @@ export const deleteObjectAnnotation: Operation = {
   limitation: NO_ANNOTATIONS,
 
   async handle(request, context) {
-    const { head, headers } = await annotatedVersion(request, context);
+    const { bucket, head } = await describedVersion(request, context);
     const tags = parseIfMatch(request.headers.get(CONDITION));
     if (tags !== null && !tags.some(({ value }) => value === head.etag)) {
       throw preconditionFailed(CONDITION);
     }
-    return { status: 204, headers };
+    return { status: 204, headers: versionIdHeader(bucket, head.versionId, ANNOTATED_VERSION) };
   },
 };

@@ -1,8 +1,8 @@
 import { NO_TAGS, versionIdOf } from '@azimuth/messages';
+import { updateVersion } from '@azimuth/objects';
 
-import { isVersioned, requireWritableObject } from '../../bucket-access';
+import { requireWritableObject, versionIdHeader } from '../../bucket-access';
 import type { Operation } from '../../operation';
-import { updateVersion } from './update-version';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteObjectTagging.html */
 export const deleteObjectTagging: Operation = {
@@ -14,9 +14,6 @@ export const deleteObjectTagging: Operation = {
     const location = await requireWritableObject(request, context);
     const update = { versionId, changeOf: () => ({ versionId, tags: NO_TAGS }) };
     const updated = await updateVersion(location, update, request, context);
-    return {
-      status: 204,
-      headers: isVersioned(location.bucket) ? { 'x-amz-version-id': updated.versionId } : {},
-    };
+    return { status: 204, headers: versionIdHeader(location.bucket, updated.versionId) };
   },
 };

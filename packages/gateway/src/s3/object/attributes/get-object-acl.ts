@@ -1,9 +1,9 @@
 import { effectiveAcl, ownershipOf } from '@azimuth/bucket-rules';
-import { versionIdOf } from '@azimuth/messages';
+import { versionIdOf, xmlResponse } from '@azimuth/messages';
+import { requireVersion } from '@azimuth/objects';
 
 import { renderAcl } from '../../acl/acl-document';
-import { isVersioned, requireObject } from '../../bucket-access';
-import { requireVersion } from '../../current-version';
+import { requireObject, versionIdHeader } from '../../bucket-access';
 import type { Operation } from '../../operation';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetObjectAcl.html */
@@ -14,19 +14,13 @@ export const getObjectAcl: Operation = {
   async handle(request, context) {
     const versionId = versionIdOf(request.query);
     const location = await requireObject(request, context);
-    const { decision, signal } = request;
-    const lookUp = { versionId, withBody: false, decision, signal };
-    const { head } = await requireVersion(location, lookUp, context);
+    const { head } = await requireVersion(location, { versionId }, request, context);
     const { bucket } = location;
     const { accounts } = context;
     // P-8: without ACLs, the bucket owner owns everything in the bucket.
     const isEnforced = ownershipOf(bucket) === 'BucketOwnerEnforced';
     const owner = isEnforced ? bucket.owner : head.owner;
     const acl = effectiveAcl(head.acl, owner, { bucket, accounts });
-    return {
-      status: 200,
-      headers: isVersioned(bucket) ? { 'x-amz-version-id': head.versionId } : {},
-      body: { kind: 'xml', document: renderAcl(acl, owner, accounts) },
-    };
+    return xmlResponse(renderAcl(acl, owner, accounts), versionIdHeader(bucket, head.versionId));
   },
 };

@@ -1,7 +1,7 @@
 import { S3Error } from '@azimuth/messages';
 
 import type { Operation } from '../../operation';
-import { annotatedVersion, NO_ANNOTATIONS } from './annotated-version';
+import { describedVersion, NO_ANNOTATIONS } from './described-version';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetObjectAnnotation.html */
 export const getObjectAnnotation: Operation = {
@@ -10,7 +10,7 @@ export const getObjectAnnotation: Operation = {
   limitation: NO_ANNOTATIONS,
 
   async handle(request, context) {
-    await annotatedVersion(request, context);
+    await describedVersion(request, context);
     const name = request.query.get('annotationName') ?? '';
     throw new S3Error('NoSuchAnnotation', { AnnotationName: name });
   },

@@ -4,10 +4,12 @@ import {
   quotingElement,
   textElement,
   xmlDocument,
+  xmlResponse,
 } from '@azimuth/messages';
 
+import { versionIdHeader } from '../../bucket-access';
 import type { Operation } from '../../operation';
-import { annotatedVersion, NO_ANNOTATIONS } from './annotated-version';
+import { ANNOTATED_VERSION, describedVersion, NO_ANNOTATIONS } from './described-version';
 
 const PAGE_LENGTH_MAX = 1000;
 
@@ -24,15 +26,15 @@ export const listObjectAnnotations: Operation = {
       const message = `max-annotation-results must be between 1 and ${PAGE_LENGTH_MAX}`;
       throw invalidArgument(message, 'max-annotation-results', limit);
     }
-    const { location, headers } = await annotatedVersion(request, context);
+    const { bucket, head } = await describedVersion(request, context);
     const document = xmlDocument('ListObjectAnnotationsOutput', [
       element('Annotations', []),
-      textElement('Bucket', location.bucket.name),
-      textElement('Key', location.key),
+      textElement('Bucket', bucket.name),
+      textElement('Key', head.key),
       quotingElement('AnnotationPrefix', query.get('annotation-prefix') ?? ''),
       textElement('MaxAnnotationResults', Number(limit)),
       textElement('AnnotationCount', 0),
     ]);
-    return { status: 200, headers, body: { kind: 'xml', document } };
+    return xmlResponse(document, versionIdHeader(bucket, head.versionId, ANNOTATED_VERSION));
   },
 };

@@ -1,13 +1,12 @@
 import { ownershipOf, storedAcl } from '@azimuth/bucket-rules';
 import { versionIdOf } from '@azimuth/messages';
+import { requireVersion, updateVersion } from '@azimuth/objects';
+import type { VersionChange } from '@azimuth/objects';
 import type { VersionHead } from '@azimuth/records';
 
 import { ACL_BYTES_MAX, readRequestedAcl } from '../../acl/acl-change';
-import { isVersioned, requireWritableObject } from '../../bucket-access';
-import { requireVersion } from '../../current-version';
+import { requireWritableObject, versionIdHeader } from '../../bucket-access';
 import type { Operation } from '../../operation';
-import { updateVersion } from './update-version';
-import type { VersionChange } from './update-version';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutObjectAcl.html */
 export const putObjectAcl: Operation = {
@@ -19,9 +18,8 @@ export const putObjectAcl: Operation = {
     const location = await requireWritableObject(request, context);
     const { bucket } = location;
     const versionId = versionIdOf(request.query);
-    const { decision, signal } = request;
-    const lookUp = { versionId, withBody: false, describes: true, decision, signal } as const;
-    const { head } = await requireVersion(location, lookUp, context);
+    const query = { versionId, describes: true };
+    const { head } = await requireVersion(location, query, request, context);
     const aclFor = await readRequestedAcl(request, bucket, 'object', context);
     const changeOf = (found: VersionHead | null): VersionChange => {
       // V-23: change exactly the version whose owner we know. By now another version may be the
@@ -36,9 +34,6 @@ export const putObjectAcl: Operation = {
     const changed = isEnforced
       ? head
       : await updateVersion(location, { versionId, changeOf }, request, context);
-    return {
-      status: 200,
-      headers: isVersioned(bucket) ? { 'x-amz-version-id': changed.versionId } : {},
-    };
+    return { status: 200, headers: versionIdHeader(bucket, changed.versionId) };
   },
 };

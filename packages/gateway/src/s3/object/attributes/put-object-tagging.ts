@@ -1,13 +1,11 @@
 import { requestTagConditions } from '@azimuth/access';
 import { parseTaggingDocument, versionIdOf } from '@azimuth/messages';
+import { objectTarget, updateReplica, updateVersion } from '@azimuth/objects';
 
-import { objectTarget } from '../../access-target';
-import { isVersioned, requireWritableObject } from '../../bucket-access';
+import { requireWritableObject, versionIdHeader } from '../../bucket-access';
 import type { Operation } from '../../operation';
 import { readDocument } from '../../request-document';
 import { receivedReplica } from '../replica/received-replica';
-import { updateReplica } from '../replica/update-replica';
-import { updateVersion } from './update-version';
 
 /** Large enough for ten tags of maximum length with their markup. */
 const DOCUMENT_BYTES_MAX = 64 * 1024;
@@ -41,9 +39,6 @@ export const putObjectTagging: Operation = {
 
     const update = { versionId, changeOf: () => ({ versionId, tags }) };
     const updated = await updateVersion(location, update, request, context);
-    return {
-      status: 200,
-      headers: isVersioned(location.bucket) ? { 'x-amz-version-id': updated.versionId } : {},
-    };
+    return { status: 200, headers: versionIdHeader(location.bucket, updated.versionId) };
   },
 };

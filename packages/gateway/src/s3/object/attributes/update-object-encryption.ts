@@ -1,4 +1,3 @@
-import { requireKeyAccess } from '@azimuth/access';
 import { isLocked, lifecycleStamp } from '@azimuth/bucket-rules';
 import { hasCode, required, StoreError } from '@azimuth/common';
 import { kmsContextOf } from '@azimuth/encryption';
@@ -11,14 +10,14 @@ import {
   S3Error,
   versionIdOf,
 } from '@azimuth/messages';
+import { openVersionKey, requireKmsUse, requireVersion } from '@azimuth/objects';
 import type { VersionEncryption, VersionHead } from '@azimuth/records';
 
 import { requireWritableObject } from '../../bucket-access';
 import { ANY_TEXT, elements, requireShape } from '../../configuration/element-shape';
-import { requireVersion } from '../../current-version';
+import { parseCustomerKey } from '../../headers/encryption-headers';
 import type { Operation } from '../../operation';
 import { readDocument } from '../../request-document';
-import { openVersionKey, viaS3 } from '../../version-key';
 
 const DOCUMENT_BYTES_MAX = 16 * 1024;
 const SHAPE = elements({
@@ -38,17 +37,14 @@ export const updateObjectEncryption: Operation = {
   documentBytesMax: DOCUMENT_BYTES_MAX,
 
   async handle(request, context) {
-    const { decision, signal } = request;
+    const { signal } = request;
     const { keys, accounts, metadata, clock } = context;
     const location = await requireWritableObject(request, context);
     const { keyArn, usesBucketKey } = parseUpdate(
       await readDocument(request, { bytesMax: DOCUMENT_BYTES_MAX, integrity: 'checked' }),
     );
-    const { head } = await requireVersion(
-      location,
-      { versionId: versionIdOf(request.query), withBody: false, decision, signal },
-      context,
-    );
+    const versionId = versionIdOf(request.query);
+    const { head } = await requireVersion(location, { versionId }, request, context);
     const old = requireChangeable(head, clock.wallMs());
     const kmsKey = await keys.kms.keyring.resolve('', keyArn);
     if (kmsKey.accountId !== accounts.byCanonicalId(location.bucket.owner)?.accountId) {
@@ -58,13 +54,16 @@ export const updateObjectEncryption: Operation = {
         { message: 'The KMS key in the request must be owned by the same account as the bucket.' },
       );
     }
-    const use = {
-      operation: 'GenerateDataKey',
-      context: kmsContextOf(location, usesBucketKey, old.context),
-    };
-    await requireKeyAccess(request, kmsKey, viaS3(use, context));
-    const dataKey = required(await openVersionKey(location, head, request, context), 'data key');
-    const encryption = await keys.wrap(location, dataKey, {
+    const kmsContext = kmsContextOf(location, usesBucketKey, old.context);
+    await requireKmsUse('GenerateDataKey', kmsKey, kmsContext, request, context);
+    const dataKey = await openVersionKey(
+      location,
+      head,
+      parseCustomerKey(request),
+      request,
+      context,
+    );
+    const encryption = await keys.wrap(location, required(dataKey, 'data key'), {
       mode: 'SSE-KMS',
       kmsKey,
       usesBucketKey,

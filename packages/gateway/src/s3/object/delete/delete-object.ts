@@ -1,14 +1,13 @@
-import { invalidArgument, S3Error, versionIdOf } from '@azimuth/messages';
+import { asksForBypass, invalidArgument, S3Error, versionIdOf } from '@azimuth/messages';
 import type { Headers } from '@azimuth/messages';
+import { deleteVersion, isVersioned, refuseMarkersOverQuota } from '@azimuth/objects';
+import type { DeleteConditions } from '@azimuth/objects';
 
-import { isVersioned, requireWritableObject } from '../../bucket-access';
-import { parseIfMatch } from '../../headers/precondition';
-import { refuseMarkersOverQuota } from '../../limits/quota';
+import { requireWritableObject } from '../../bucket-access';
+import { parseStrongIfMatch } from '../../headers/precondition';
 import type { Operation } from '../../operation';
 import { receivedReplica } from '../replica/received-replica';
-import { parseConditionSize, parseConditionTime } from './delete-precondition';
-import type { DeleteConditions } from './delete-precondition';
-import { deleteVersion, refuseIdleBypass } from './deleted-version';
+import { parseConditionSize, parseConditionTime, refuseIdleBypass } from './delete-precondition';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteObject.html */
 export const deleteObject: Operation = {
@@ -25,7 +24,8 @@ export const deleteObject: Operation = {
     const replica = await receivedReplica(request, location, 's3:ReplicateDelete', context);
     if (replica !== null && versionId !== null) throw new S3Error('InvalidArgument');
     if (versionId === null) await refuseMarkersOverQuota(location.bucket, context);
-    const target = { versionId, conditions, replica };
+    const bypassesGovernance = asksForBypass(request.headers);
+    const target = { versionId, conditions, bypassesGovernance, replica };
     const deleted = await deleteVersion(location, target, request, context);
     const headers: Record<string, string> = {};
     // A response about an unversioned bucket has no version id, not even `null` (V-2).
@@ -39,7 +39,7 @@ export const deleteObject: Operation = {
 
 function parseDeleteConditions(headers: Headers): DeleteConditions {
   return {
-    ifMatch: parseIfMatch(headers.get('if-match')),
+    ifMatch: parseStrongIfMatch(headers.get('if-match')),
     lastModifiedMs: parsed(headers, 'x-amz-if-match-last-modified-time', parseConditionTime),
     sizeBytes: parsed(headers, 'x-amz-if-match-size', parseConditionSize),
   };

@@ -16,22 +16,26 @@ import {
   textElement,
   toS3Error,
   xmlDocument,
+  xmlResponse,
 } from '@azimuth/messages';
 import type { XmlElement, XmlFragment } from '@azimuth/messages';
+import {
+  decisionOn,
+  deleteVersion,
+  locateObject,
+  objectTarget,
+  refuseMarkersOverQuota,
+  requireWrites,
+} from '@azimuth/objects';
+import type { DeleteConditions, ObjectLocation } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
-import { objectTarget } from '../../access-target';
-import { locateObject, requireBucket, requireWrites } from '../../bucket-access';
-import type { ObjectLocation } from '../../bucket-access';
-import { decisionOn } from '../../current-version';
-import { parseIfMatch } from '../../headers/precondition';
-import { refuseMarkersOverQuota } from '../../limits/quota';
+import { requireBucket } from '../../bucket-access';
+import { parseStrongIfMatch } from '../../headers/precondition';
 import type { Operation, OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
 import { readDocument } from '../../request-document';
-import { parseConditionSize, parseConditionTime } from './delete-precondition';
-import type { DeleteConditions } from './delete-precondition';
-import { deleteVersion, refuseIdleBypass } from './deleted-version';
+import { parseConditionSize, parseConditionTime, refuseIdleBypass } from './delete-precondition';
 
 /** Large enough for 1000 keys of 1 KiB with their markup. */
 const DOCUMENT_BYTES_MAX = 2 * 1024 ** 2;
@@ -88,10 +92,7 @@ export const deleteObjects: Operation = {
       );
       results.push(...(await Promise.all(deletions).finally(release)));
     }
-    return {
-      status: 200,
-      body: { kind: 'xml', document: xmlDocument('DeleteResult', results) },
-    };
+    return xmlResponse(xmlDocument('DeleteResult', results));
   },
 };
 
@@ -143,7 +144,8 @@ async function deleteEntry(
     const versionId = entry.versionId === null ? null : parseVersionId(entry.versionId);
     const location = locateObject(bucket, entry.key, context);
     const decision = await requireDeletion(location, versionId, request, context);
-    const deletion = { versionId, conditions: parseConditions(entry) };
+    const bypassesGovernance = asksForBypass(request.headers);
+    const deletion = { versionId, conditions: parseConditions(entry), bypassesGovernance };
     const deleted = await deleteVersion(location, deletion, { ...request, decision }, context);
     others.push({ status: 204, ...touched });
     if (isQuiet) return null;
@@ -186,7 +188,7 @@ async function requireDeletion(
 
 function parseConditions({ etag, lastModifiedTime, size }: Entry): DeleteConditions {
   const conditions = {
-    ifMatch: parseIfMatch(etag ?? undefined),
+    ifMatch: parseStrongIfMatch(etag ?? undefined),
     lastModifiedMs: lastModifiedTime === null ? null : parseConditionTime(lastModifiedTime.trim()),
     sizeBytes: size === null ? null : parseConditionSize(size.trim()),
   };

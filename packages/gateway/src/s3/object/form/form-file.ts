@@ -1,12 +1,13 @@
 import { required } from '@azimuth/common';
+import type { ByteSink, ByteSource } from '@azimuth/common';
 import { BodyDigests, joinData } from '@azimuth/data-path';
-import type { ByteSink, ByteSource, WriteOptions, WrittenBody } from '@azimuth/data-path';
+import type { WriteOptions, WrittenBody } from '@azimuth/data-path';
 import { FORM_BYTES_MAX, S3Error } from '@azimuth/messages';
 import type { PostFormReader } from '@azimuth/messages';
 import type { CommittedData } from '@azimuth/records';
 
 import type { OperationContext } from '../../operation';
-import { UPLOAD_SIZE_BYTES_MAX } from '../write/write-size';
+import { UPLOAD_SIZE_BYTES_MAX } from '../write/request-content';
 import type { FileSizeRange } from './post-policy';
 
 export interface FormFileLimits {

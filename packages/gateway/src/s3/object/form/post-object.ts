@@ -11,17 +11,16 @@ import {
   textElement,
 } from '@azimuth/messages';
 import type { S3Response } from '@azimuth/messages';
+import { decisionOn, newObjectTarget, objectTarget, storeVersion } from '@azimuth/objects';
+import type { ContentSource, ObjectLocation, StoredVersion } from '@azimuth/objects';
 
-import { newObjectTarget, objectTarget } from '../../access-target';
 import { requireBucket, requireWritableObject, uploadedVersion } from '../../bucket-access';
-import type { ObjectLocation } from '../../bucket-access';
 import {
   checksumResponseHeaders,
   parseExpectedDigests,
   parseObjectAlgorithm,
   verifyDigests,
 } from '../../checksums/checksum-headers';
-import { decisionOn } from '../../current-version';
 import { encryptionHeaders } from '../../headers/encryption-headers';
 import { expirationHeaders } from '../../headers/lifecycle-headers';
 import { quoteEtag } from '../../headers/object-headers';
@@ -30,10 +29,7 @@ import { parseAttributes } from '../../headers/version-attributes';
 import type { Operation, OperationContext } from '../../operation';
 import { objectUrl } from '../../request';
 import type { S3Request } from '../../request';
-import type { ContentSource } from '../../store-content';
-import { attributesOfNewObject } from '../write/new-object';
-import { storeVersion } from '../write/store-version';
-import type { StoredVersion } from '../write/store-version';
+import { newVersionOf } from '../write/new-object';
 import { writeFormFile } from './form-file';
 import {
   headersOfForm,
@@ -183,7 +179,7 @@ async function store(
   };
   const version = {
     source,
-    attributes: attributesOfNewObject(given, location, request, context),
+    ...newVersionOf(given, location, request, context),
     algorithm: parseObjectAlgorithm(request.headers, expected.checksum?.algorithm),
     precondition: parseWritePrecondition(request.headers),
   };

@@ -6,6 +6,7 @@ import {
   quotingElement,
   textElement,
   xmlDocument,
+  xmlResponse,
 } from '@azimuth/messages';
 import type { Query } from '@azimuth/messages';
 import type { VersionPosition } from '@azimuth/records';
@@ -59,7 +60,7 @@ export const listObjectVersions: Operation = {
       ),
       ...prefixElements(page.commonPrefixes, encode),
     ]);
-    return { status: 200, headers: regionHeaders(context), body: { kind: 'xml', document } };
+    return xmlResponse(document, regionHeaders(context));
   },
 };
 

@@ -1,4 +1,10 @@
-import { optionalElement, quotingElement, textElement, xmlDocument } from '@azimuth/messages';
+import {
+  optionalElement,
+  quotingElement,
+  textElement,
+  xmlDocument,
+  xmlResponse,
+} from '@azimuth/messages';
 import type { Query } from '@azimuth/messages';
 import type { ListPosition } from '@azimuth/records';
 
@@ -48,7 +54,7 @@ export const listObjectsV2: Operation = {
       ...contentsElements(entries, encode, withOwner ? context.accounts : null),
       ...prefixElements(page.commonPrefixes, encode),
     ]);
-    return { status: 200, headers: regionHeaders(context), body: { kind: 'xml', document } };
+    return xmlResponse(document, regionHeaders(context));
   },
 };
 

@@ -1,4 +1,10 @@
-import { optionalElement, quotingElement, textElement, xmlDocument } from '@azimuth/messages';
+import {
+  optionalElement,
+  quotingElement,
+  textElement,
+  xmlDocument,
+  xmlResponse,
+} from '@azimuth/messages';
 
 import { requireBucket } from '../../bucket-access';
 import { parseListingParameters, positionAfter, regionHeaders } from '../../listing';
@@ -36,7 +42,7 @@ export const listObjects: Operation = {
       ...contentsElements(entries, encode, context.accounts),
       ...prefixElements(page.commonPrefixes, encode),
     ]);
-    return { status: 200, headers: regionHeaders(context), body: { kind: 'xml', document } };
+    return xmlResponse(document, regionHeaders(context));
   },
 };
 

@@ -1,9 +1,9 @@
 import { isTiered } from '@azimuth/bucket-rules';
 import { mapLimited } from '@azimuth/common';
 import { invalidArgument } from '@azimuth/messages';
+import { locateObject } from '@azimuth/objects';
 import type { BucketRecord, ListEntry, VersionHead } from '@azimuth/records';
 
-import { locateObject } from '../../bucket-access';
 import { nonEmpty } from '../../headers/object-headers';
 import type { OperationContext } from '../../operation';
 import type { S3Request } from '../../request';

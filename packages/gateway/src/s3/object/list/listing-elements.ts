@@ -1,9 +1,8 @@
 import type { AccountDirectory } from '@azimuth/access';
-import { element, escapeXml, optionalElement, textElement } from '@azimuth/messages';
+import { element, escapeXml, isoDate, optionalElement, textElement } from '@azimuth/messages';
 import type { XmlFragment } from '@azimuth/messages';
 import type { ListEntry, ListVersionEntry, Restore } from '@azimuth/records';
 
-import { isoDate } from '../../headers/http-date';
 import { quoteEtag } from '../../headers/object-headers';
 import { accountElement } from '../../owner-element';
 import type { WithRestore } from './listed-restores';

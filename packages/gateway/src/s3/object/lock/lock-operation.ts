@@ -10,18 +10,17 @@ import {
   parseXml,
   S3Error,
   versionIdOf,
+  xmlResponse,
 } from '@azimuth/messages';
 import type { Headers, XmlElement } from '@azimuth/messages';
+import { actorOf, objectTarget, requireVersion, updateVersion } from '@azimuth/objects';
+import type { VersionChange } from '@azimuth/objects';
 import type { VersionLock } from '@azimuth/records';
 
-import { objectTarget } from '../../access-target';
 import { requireObject, requireWritableObject } from '../../bucket-access';
-import { requireVersion } from '../../current-version';
 import type { Operation } from '../../operation';
 import { readDocument } from '../../request-document';
-import { updateVersion } from '../attributes/update-version';
-import type { VersionChange } from '../attributes/update-version';
-import { actorOf, requireLockBucket } from './version-lock';
+import { requireLockBucket } from './version-lock';
 
 const DOCUMENT_BYTES_MAX = 4 * 1024;
 
@@ -38,11 +37,10 @@ export function getLockOperation(
       const versionId = versionIdOf(request.query);
       const location = await requireObject(request, context);
       requireLockBucket(location.bucket);
-      const { decision, signal } = request;
-      const lookUp = { versionId, withBody: false, describes: true, decision, signal } as const;
-      const document = render((await requireVersion(location, lookUp, context)).head);
+      const query = { versionId, describes: true };
+      const document = render((await requireVersion(location, query, request, context)).head);
       if (document === null) throw new S3Error('NoSuchObjectLockConfiguration');
-      return { status: 200, body: { kind: 'xml', document } };
+      return xmlResponse(document);
     },
   };
 }

@@ -1,7 +1,6 @@
-import { childText, malformedXml, requireRoot } from '@azimuth/messages';
+import { childText, malformedXml, parseIsoDate, requireRoot } from '@azimuth/messages';
 
 import { ANY_TEXT, elements, requireShape } from '../../configuration/element-shape';
-import { parseIsoDate } from '../../headers/http-date';
 import { putLockOperation } from './lock-operation';
 import { EVENT_HOLD, parseRetentionMode, pastRetention } from './version-lock';
 

@@ -1,11 +1,4 @@
-import type { Principal } from '@azimuth/access';
-import {
-  changeHold,
-  defaultRetentionOf,
-  hasLock,
-  isHeld,
-  objectLockOf,
-} from '@azimuth/bucket-rules';
+import { changeHold, defaultRetentionOf, hasLock, objectLockOf } from '@azimuth/bucket-rules';
 import type { Clock } from '@azimuth/common';
 import {
   invalidArgument,
@@ -13,30 +6,16 @@ import {
   LEGAL_HOLD,
   LOCK_MODE,
   LOCK_UNTIL,
-  versionIdOf,
+  parseIsoDate,
 } from '@azimuth/messages';
 import type { Headers, S3Error } from '@azimuth/messages';
+import type { NewVersion } from '@azimuth/objects';
 import { RETENTION_MODES } from '@azimuth/records';
-import type {
-  Actor,
-  BucketRecord,
-  Retention,
-  VersionAttributes,
-  VersionHead,
-  VersionLock,
-} from '@azimuth/records';
+import type { BucketRecord, Retention, VersionLock } from '@azimuth/records';
 
-import { objectTarget } from '../../access-target';
-import type { ObjectLocation } from '../../bucket-access';
 import type { ExpectedDigests } from '../../checksums/checksum-headers';
 import { unimplemented } from '../../configuration/element-shape';
-import { parseIsoDate } from '../../headers/http-date';
 import type { OperationContext } from '../../operation';
-import type { S3Request } from '../../request';
-
-/** For an account with a quota. Backup programs extend each retention about once a day. */
-const TRAIL_ENTRIES_PER_VERSION = 10;
-const TRAIL_ENTRIES_PER_DAY_MIN = 1_000;
 
 /** Each element of a document that belongs to an event hold. */
 export const EVENT_HOLD = unimplemented('Use a retention period or a legal hold.');
@@ -108,7 +87,7 @@ export function pastRetention(name: string, date: string): S3Error {
 export function requireDigestForLock(
   operation: 'Put Object' | 'Put Part',
   { contentMd5, checksum }: ExpectedDigests,
-  attributes: VersionAttributes,
+  attributes: NewVersion['attributes'],
   bucket: BucketRecord,
 ): void {
   // The parts of a replica are checked against the digests of their source.
@@ -118,40 +97,4 @@ export function requireDigestForLock(
     `Content-MD5 OR x-amz-checksum- HTTP header is required for ${operation} requests with ` +
       'Object Lock parameters',
   );
-}
-
-/** The author for the lock trail. Commands for other buckets leave it out to stay small. */
-export function actorOf(
-  bucket: BucketRecord,
-  { arn }: Principal,
-  { accountQuotas }: Pick<OperationContext, 'accountQuotas'>,
-  bypassesGovernance = false,
-): { readonly actor?: Actor } {
-  if (objectLockOf(bucket) === null) return {};
-  const actor = { name: arn, bypassesGovernance };
-  const versions = accountQuotas.all().get(bucket.owner)?.versions;
-  if (versions === undefined) return { actor };
-  const entriesPerDay = Math.min(
-    Number.MAX_SAFE_INTEGER,
-    TRAIL_ENTRIES_PER_DAY_MIN + TRAIL_ENTRIES_PER_VERSION * versions,
-  );
-  return { actor: { ...actor, allowance: { account: bucket.owner, entriesPerDay } } };
-}
-
-/** The lock headers of GET and HEAD, as far as the caller may read them (O-19). */
-export async function shownLock(
-  location: ObjectLocation,
-  head: VersionHead,
-  { access, query }: S3Request,
-): Promise<Record<string, string>> {
-  const headers: Record<string, string> = {};
-  const target = objectTarget(location, versionIdOf(query), () => Promise.resolve(head));
-  if (head.retention !== undefined && (await access.isAllowed('s3:GetObjectRetention', target))) {
-    headers[LOCK_MODE] = head.retention.mode;
-    headers[LOCK_UNTIL] = new Date(head.retention.untilMs).toISOString();
-  }
-  if (head.legalHold !== undefined && (await access.isAllowed('s3:GetObjectLegalHold', target))) {
-    headers[LEGAL_HOLD] = isHeld(head) ? 'ON' : 'OFF';
-  }
-  return headers;
 }

@@ -1,23 +1,23 @@
 import {
   element,
+  httpDate,
   invalidArgument,
   invalidRequest,
   textElement,
   versionIdOf,
   xmlDocument,
+  xmlResponse,
 } from '@azimuth/messages';
 import type { Headers, XmlFragment } from '@azimuth/messages';
+import { requireVersion } from '@azimuth/objects';
+import type { FoundVersion } from '@azimuth/objects';
 import type { StoredChecksum, VersionPart } from '@azimuth/records';
 
-import { isVersioned, requireObject } from '../../bucket-access';
+import { requireObject, versionIdHeader } from '../../bucket-access';
 import { checksumElement, checksumElements } from '../../checksums/checksum-headers';
-import { requireVersion } from '../../current-version';
-import type { ReadableVersion } from '../../current-version';
-import { refuseEncryptionChoice } from '../../headers/encryption-headers';
-import { httpDate } from '../../headers/http-date';
+import { refuseEncryptionChoice, requireCustomerKey } from '../../headers/encryption-headers';
 import { PAGE_LENGTH_MAX } from '../../listing';
 import type { Operation } from '../../operation';
-import { requireCustomerKey } from '../../version-key';
 
 const ATTRIBUTES = ['ETag', 'Checksum', 'ObjectParts', 'StorageClass', 'ObjectSize'] as const;
 type Attribute = (typeof ATTRIBUTES)[number];
@@ -31,7 +31,7 @@ export const getObjectAttributes: Operation = {
   body: 'none',
 
   async handle(request, context) {
-    const { headers, query, decision, signal } = request;
+    const { headers, query } = request;
     const versionId = versionIdOf(query);
     const wanted = parseAttributes(headers);
     const paging: PartsPaging = {
@@ -41,8 +41,7 @@ export const getObjectAttributes: Operation = {
     const location = await requireObject(request, context);
 
     const withBody = wanted.has('ObjectParts');
-    const lookUp = { versionId, withBody, decision, signal };
-    const version = await requireVersion(location, lookUp, context);
+    const version = await requireVersion(location, { versionId, withBody }, request, context);
     refuseEncryptionChoice(headers);
     const { head } = version;
     await requireCustomerKey(location, head, request, context);
@@ -54,14 +53,10 @@ export const getObjectAttributes: Operation = {
       wanted.has('StorageClass') ? textElement('StorageClass', head.storageClass) : null,
       wanted.has('ObjectSize') ? textElement('ObjectSize', head.sizeBytes) : null,
     ]);
-    return {
-      status: 200,
-      headers: {
-        'last-modified': httpDate(head.lastModifiedMs),
-        ...(isVersioned(location.bucket) ? { 'x-amz-version-id': head.versionId } : {}),
-      },
-      body: { kind: 'xml', document },
-    };
+    return xmlResponse(document, {
+      'last-modified': httpDate(head.lastModifiedMs),
+      ...versionIdHeader(location.bucket, head.versionId),
+    });
   },
 };
 
@@ -112,7 +107,7 @@ interface PartsPaging {
  * The list of parts; null when the object was not uploaded in parts. The parts are listed only when
  * they have checksums (KC-8).
  */
-function partsElement({ head, body }: ReadableVersion, paging: PartsPaging): XmlFragment | null {
+function partsElement({ head, body }: FoundVersion, paging: PartsPaging): XmlFragment | null {
   if (head.partsCount === 0) return null;
   const count = textElement('PartsCount', head.partsCount);
   const parts = body?.parts ?? [];

@@ -1,33 +1,21 @@
-import { hasLock, isMonitored, needsRestore } from '@azimuth/bucket-rules';
+import { isMonitored, needsRestore } from '@azimuth/bucket-rules';
 import { hasCode, required } from '@azimuth/common';
-import type { DataPath } from '@azimuth/data-path';
+import type { ByteSink } from '@azimuth/common';
+import type { RangeReader } from '@azimuth/data-path';
 import { versionIdOf } from '@azimuth/messages';
-import type { ByteRange, S3Response } from '@azimuth/messages';
+import type { ByteRange, ResponseBody, S3Response } from '@azimuth/messages';
+import { noteRead, notRestored, openContent, requireVersion } from '@azimuth/objects';
+import type { FoundVersion } from '@azimuth/objects';
 import type { VersionBody } from '@azimuth/records';
 
-import { isVersioned, requireObject } from '../../bucket-access';
-import type { ObjectLocation } from '../../bucket-access';
-import { requireVersion } from '../../current-version';
-import type { ReadableVersion } from '../../current-version';
-import { encryptionHeaders, refuseEncryptionChoice } from '../../headers/encryption-headers';
-import { expirationHeaders } from '../../headers/lifecycle-headers';
+import { requireObject } from '../../bucket-access';
+import { parseCustomerKey, refuseEncryptionChoice } from '../../headers/encryption-headers';
 import { parseResponseOverrides } from '../../headers/object-headers';
-import {
-  evaluateReadConditions,
-  parseReadConditions,
-  preconditionFailed,
-} from '../../headers/precondition';
-import { versionHeaders } from '../../headers/version-attributes';
 import type { Operation, OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
-import { openVersionKey } from '../../version-key';
-import { shownLock } from '../lock/version-lock';
-import { notModified } from './not-modified';
-import { selectBytes } from './object-selection';
 import { primeRead } from './primed-read';
-import { shownTagCount } from './tag-count';
-import { noteRead, notRestored } from './tiered-read';
-import { zoneHeaders } from './zone-headers';
+import { describeVersion, notModified } from './version-response';
+import type { ObjectRead } from './version-response';
 
 /** After this many look-ups the client must retry: the object was replaced each time. */
 const LOOKUPS_MAX = 3;
@@ -41,10 +29,9 @@ export const getObject: Operation = {
     const versionId = versionIdOf(request.query);
     const overrides = parseResponseOverrides(request);
     const location = await requireObject(request, context);
-    const { decision, signal } = request;
-    const lookUp = { versionId, withBody: true, decision, signal };
+    const query = { versionId, withBody: true };
 
-    let version = await requireVersion(location, lookUp, context);
+    let version = await requireVersion(location, query, request, context);
     refuseEncryptionChoice(request.headers);
     for (let lookups = 1; ; lookups += 1) {
       try {
@@ -54,7 +41,7 @@ export const getObject: Operation = {
         // read.
         const mayBeGone = hasCode(error, 'TOO_FEW_SHARDS', 'ZONE_OUT', 'SHARD_NOT_FOUND');
         if (lookups === LOOKUPS_MAX || !mayBeGone) throw error;
-        const newer = await requireVersion(location, lookUp, context);
+        const newer = await requireVersion(location, query, request, context);
         if (newer.head.sequence === version.head.sequence) throw error;
         version = newer;
       }
@@ -62,64 +49,33 @@ export const getObject: Operation = {
   },
 };
 
-interface Answering {
-  readonly request: S3Request;
-  readonly location: ObjectLocation;
-  readonly overrides: Readonly<Record<string, string>>;
-}
-
 async function answer(
-  version: ReadableVersion,
-  { request, location, overrides }: Answering,
+  version: FoundVersion,
+  read: ObjectRead,
   context: OperationContext,
 ): Promise<S3Response> {
+  const { request, location } = read;
   const { head } = version;
-  const dataKey = await openVersionKey(location, head, request, context);
-  const conditions = parseReadConditions(request.headers);
-  const outcome = evaluateReadConditions(conditions, head, context.clock.wallMs());
-  if (outcome.kind === 'failed') throw preconditionFailed(outcome.condition);
-  if (outcome.kind === 'not-modified') return notModified(head, isVersioned(location.bucket));
+  const content = await openContent(location, version, parseCustomerKey(request), request, context);
+  const unchanged = notModified(head, read, context);
+  if (unchanged !== null) return unchanged;
 
   if (needsRestore(head)) throw notRestored(head);
   if (isMonitored(head)) await noteRead(location, head, context);
-  const selection = selectBytes(request, head, version.body);
-  const headers = {
-    ...versionHeaders(head, isVersioned(location.bucket)),
-    ...(await shownTagCount(location, head, request)),
-    ...(hasLock(head) && (await shownLock(location, head, request))),
-    ...(!request.query.has('versionId') && expirationHeaders(location.bucket, head, context)),
-    ...zoneHeaders(version, context),
-    ...encryptionHeaders(head, request.headers),
-    ...overrides,
-    ...selection.headers,
-  };
-  const body = await openBody(
-    version.body,
-    selection.range,
-    request,
-    dataKey?.over(context.dataPath) ?? context.dataPath,
-  );
-  return { status: selection.status, headers, body };
+  const { status, headers, range } = await describeVersion(version, read, context);
+  return { status, headers, body: await openBody(version.body, range, content, request) };
 }
 
 /** Begins to read the selected bytes, so that a failure can still become an error status. */
 export async function openBody(
   stored: VersionBody | null,
   range: ByteRange,
+  read: RangeReader,
   { signal }: S3Request,
-  dataPath: DataPath,
-): Promise<NonNullable<S3Response['body']>> {
+): Promise<ResponseBody> {
   const sizeBytes = range.to - range.from;
-  if (sizeBytes === 0) return { kind: 'bytes', sizeBytes, write: async () => {} };
-  const body = required(stored, 'version body');
-  if (body.blobs.length === 0) {
-    // The bytes were loaded with the version, so the read does not wait.
-    return {
-      kind: 'bytes',
-      sizeBytes,
-      write: (sink) => dataPath.read(body, range, sink, signal),
-    };
-  }
-  const write = await primeRead((sink) => dataPath.read(body, range, sink, signal), signal);
-  return { kind: 'bytes', sizeBytes, write };
+  const write = (sink: ByteSink): Promise<void> => read(range, sink);
+  // Inline bytes were loaded with the version, so their read does not wait.
+  const isLoaded = sizeBytes === 0 || required(stored, 'version body').blobs.length === 0;
+  return { kind: 'bytes', sizeBytes, write: isLoaded ? write : await primeRead(write, signal) };
 }

@@ -1,5 +1,5 @@
 import { offAbort, onAbort } from '@azimuth/common';
-import type { ByteSink } from '@azimuth/data-path';
+import type { ByteSink } from '@azimuth/common';
 
 /** Reads into a sink: `DataPath.read` with a fixed body and range. */
 export type Read = (sink: ByteSink) => Promise<void>;

@@ -17,6 +17,7 @@ import {
   S3Error,
   versionIdOf,
 } from '@azimuth/messages';
+import { requireVersion, writeDecided } from '@azimuth/objects';
 import { RESTORE_TIERS } from '@azimuth/records';
 import type { Restore, VersionHead } from '@azimuth/records';
 
@@ -30,10 +31,8 @@ import {
   text,
   unimplemented,
 } from '../../configuration/element-shape';
-import { requireVersion } from '../../current-version';
 import type { Operation } from '../../operation';
 import { readDocument } from '../../request-document';
-import { writeDecided } from '../write/decided-write';
 
 const DOCUMENT_BYTES_MAX = 16 * 1024;
 const TIER = text(new RegExp(`^(?:${RESTORE_TIERS.join('|')})$`));
@@ -63,10 +62,9 @@ export const restoreObject: Operation = {
       isOptional: true,
     });
     const { decision, signal } = request;
-    const lookUp = { versionId, withBody: false, decision, signal };
     const { settings } = context.view.map();
     const restore = async (): Promise<{ readonly isReady: boolean }> => {
-      const { head } = await requireVersion(location, lookUp, context);
+      const { head } = await requireVersion(location, { versionId }, request, context);
       requireArchived(head);
       const { days, tier } = parseRestoreRequest(document, head);
       const delayMs = 1_000 * restoreSecondsOf(settings, storageClassOf(head), tier);
@@ -80,7 +78,7 @@ export const restoreObject: Operation = {
       return context.metadata.index(location.group, 'RestoreVersion', args, { signal });
     };
     try {
-      const { isReady } = await writeDecided(location, lookUp, restore, context);
+      const { isReady } = await writeDecided(location, versionId, request, context, restore);
       return { status: isReady ? 200 : 202 };
     } catch (error) {
       throw hasCode(error, 'ALREADY_EXISTS') ? new S3Error('RestoreAlreadyInProgress') : error;

@@ -1,6 +1,6 @@
 import { spreadOf } from '@azimuth/bucket-rules';
+import type { FoundVersion } from '@azimuth/objects';
 
-import type { ReadableVersion } from '../../current-version';
 import type { OperationContext } from '../../operation';
 
 const ZONE_HEADER = 'x-azimuth-zone';
@@ -11,10 +11,7 @@ type Viewing = Pick<OperationContext, 'view'>;
  * True when the object may be stored in one zone, so that its zone must be looked up. Small objects
  * are stored with the metadata, whatever their class.
  */
-export function mayBeInOneZone(
-  { head }: Pick<ReadableVersion, 'head'>,
-  { view }: Viewing,
-): boolean {
+export function mayBeInOneZone({ head }: Pick<FoundVersion, 'head'>, { view }: Viewing): boolean {
   return (
     spreadOf(head.storageClass) === 'one-zone' &&
     head.sizeBytes > view.map().settings.inlineBytesMax
@@ -27,7 +24,7 @@ export function mayBeInOneZone(
  * groups that span zones, or when its group is newer than this gateway's map.
  */
 export function zoneHeaders(
-  version: ReadableVersion,
+  version: FoundVersion,
   context: Viewing,
 ): Readonly<Record<string, string>> | null {
   if (!mayBeInOneZone(version, context)) return null;

@@ -9,6 +9,7 @@
 import { jsonOf } from '@azimuth/common';
 import { invalidArgument, invalidRequest } from '@azimuth/messages';
 import type { Headers } from '@azimuth/messages';
+import type { ContentSource } from '@azimuth/objects';
 import {
   CHECKSUM_ALGORITHMS,
   CIPHERTEXT_HEADER,
@@ -17,7 +18,7 @@ import {
   REQUEST_STREAMS_MAX,
   WRAPPED_KEY_HEADER,
 } from '@azimuth/records';
-import type { BucketRecord, UploadRecord, VersionEncryption, WholeBody } from '@azimuth/records';
+import type { BucketRecord, VersionEncryption, WholeBody } from '@azimuth/records';
 import * as z from 'zod';
 
 import { isChecksumText, verifyDigests } from '../../checksums/checksum-headers';
@@ -27,8 +28,7 @@ import {
   refuseEncryptionChoice,
 } from '../../headers/encryption-headers';
 import type { S3Request } from '../../request';
-import type { ContentSource } from '../../store-content';
-import { UPLOAD_SIZE_BYTES_MAX } from '../write/write-size';
+import { UPLOAD_SIZE_BYTES_MAX } from '../write/request-content';
 
 const CUSTOMER = 'x-amz-server-side-encryption-customer-';
 const hex = (length: number): z.ZodString => z.string().regex(new RegExp(`^[0-9a-f]{${length}}$`));
@@ -60,7 +60,7 @@ const factsSchema = jsonOf(
 type Ciphertext = Required<WholeBody>;
 
 /**
- * The encryption of a replica that arrives as ciphertext; null for any other new version or upload.
+ * The encryption of a replica that arrives as ciphertext; undefined for all other writes.
  * The caller has checked the sender with `receivedReplica`.
  *
  * @throws S3Error InvalidRequest, InvalidArgument; AccessDenied when the bucket blocks SSE-C
@@ -68,8 +68,8 @@ type Ciphertext = Required<WholeBody>;
 export function receivedEncryption(
   headers: Headers,
   bucket: BucketRecord,
-): VersionEncryption | null {
-  if (!headers.has(WRAPPED_KEY_HEADER) && !headers.has(CIPHERTEXT_HEADER)) return null;
+): VersionEncryption | undefined {
+  if (!headers.has(WRAPPED_KEY_HEADER) && !headers.has(CIPHERTEXT_HEADER)) return undefined;
   if (!headers.has(REPLICA_HEADER)) throw invalidRequest('Only a replica arrives as ciphertext.');
   // Policies tell the kind of encryption by these headers, so they must say the truth.
   refuseEncryptionChoice(headers);
@@ -87,11 +87,6 @@ export function receivedEncryption(
  */
 export function parseWholeCiphertext(headers: Headers): Ciphertext | null {
   return headers.has(CIPHERTEXT_HEADER) ? parseCiphertext(headers, null) : null;
-}
-
-/** True when each part of the upload comes with its {@link CIPHERTEXT_HEADER}. */
-export function hasCiphertextParts({ encryption, whole }: UploadRecord): boolean {
-  return encryption?.sourceBucketId !== undefined && whole?.streams === undefined;
 }
 
 /**

@@ -2,6 +2,8 @@ import { isReplicationUser, lockConditions } from '@azimuth/access';
 import type { Principal, RequestAccess } from '@azimuth/access';
 import { hasLock, ownershipOf } from '@azimuth/bucket-rules';
 import { invalidArgument, S3Error } from '@azimuth/messages';
+import { newObjectTarget } from '@azimuth/objects';
+import type { ObjectLocation } from '@azimuth/objects';
 import {
   BUCKET_OWNER,
   decodeReplicaHeader,
@@ -18,8 +20,6 @@ import type {
   VersionLock,
 } from '@azimuth/records';
 
-import { newObjectTarget } from '../../access-target';
-import type { ObjectLocation } from '../../bucket-access';
 import type { OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
 import { requireLockBucket } from '../lock/version-lock';

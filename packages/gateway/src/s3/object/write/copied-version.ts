@@ -1,33 +1,37 @@
+import { requestTagConditions } from '@azimuth/access';
 import { needsRestore } from '@azimuth/bucket-rules';
 import { required } from '@azimuth/common';
-import type { ByteSource, DataPath } from '@azimuth/data-path';
-import { copySourceNames, invalidRequest, S3Error } from '@azimuth/messages';
-import type { ByteRange, CopySource } from '@azimuth/messages';
+import type { RangeReader } from '@azimuth/data-path';
+import { copySourceNames, invalidRequest, preconditionFailed, S3Error } from '@azimuth/messages';
+import type { ByteRange, CopySource, ObjectTags } from '@azimuth/messages';
+import {
+  bucketTarget,
+  contentOf,
+  decisionOn,
+  findVersion,
+  locateObject,
+  newObjectTarget,
+  noteRead,
+  notRestored,
+  objectTarget,
+  openContent,
+  requireReading,
+} from '@azimuth/objects';
+import type { ContentSource, FoundVersion, ObjectLocation } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
-import { bucketTarget, objectTarget } from '../../access-target';
-import { locateObject, requireBucketNamed } from '../../bucket-access';
-import type { ObjectLocation } from '../../bucket-access';
-import { decisionOn, findVersion } from '../../current-version';
-import type { ReadableVersion } from '../../current-version';
+import { requireBucketNamed } from '../../bucket-access';
 import { parseCustomerKey, SOURCE_CUSTOMER } from '../../headers/encryption-headers';
-import {
-  evaluateReadConditions,
-  parseReadConditions,
-  preconditionFailed,
-} from '../../headers/precondition';
+import { evaluateReadConditions, parseReadConditions } from '../../headers/precondition';
 import type { OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
-import type { ContentSource } from '../../store-content';
-import { openVersionKey } from '../../version-key';
-import { requireReading } from '../read/read-permission';
-import { noteRead, notRestored } from '../read/tiered-read';
+import { readTagsAction } from '../read/version-response';
 
 export interface CopiedVersion {
   readonly source: CopySource;
   /** Reads the plain bytes of the version. */
-  readonly dataPath: DataPath;
-  readonly version: ReadableVersion;
+  readonly read: RangeReader;
+  readonly version: FoundVersion;
   readonly location: ObjectLocation;
 }
 
@@ -60,13 +64,7 @@ export async function requireCopySource(
   }
 
   const customerKey = parseCustomerKey(request, SOURCE_CUSTOMER);
-  const dataKey = await openVersionKey(
-    found.location,
-    found.version.head,
-    request,
-    context,
-    customerKey,
-  );
+  const read = await openContent(found.location, found.version, customerKey, request, context);
   const outcome = evaluateReadConditions(
     parseReadConditions(headers, 'x-amz-copy-source-'),
     found.version.head,
@@ -82,12 +80,12 @@ export async function requireCopySource(
   }
   context.onCopySource?.(bucket);
   await noteRead(found.location, head, context);
-  return { source, dataPath: dataKey?.over(context.dataPath) ?? context.dataPath, ...found };
+  return { source, read, ...found };
 }
 
-type FoundVersion = Omit<CopiedVersion, 'source' | 'dataPath'>;
+type LocatedVersion = Omit<CopiedVersion, 'source' | 'read'>;
 
-function copyable(location: ObjectLocation, version: ReadableVersion | null): FoundVersion | null {
+function copyable(location: ObjectLocation, version: FoundVersion | null): LocatedVersion | null {
   return version === null || version.head.isDeleteMarker ? null : { version, location };
 }
 
@@ -97,10 +95,10 @@ async function findReadable(
   versionId: string | null,
   { access, signal }: S3Request,
   context: OperationContext,
-): Promise<ReadableVersion | null> {
+): Promise<FoundVersion | null> {
   const decision = decisionOn(() => location, { versionId, signal }, context);
   await requireReading(location, versionId, { access, decision });
-  return findVersion(location, { versionId, withBody: true, decision, signal }, context);
+  return findVersion(location, { versionId, withBody: true }, { decision, signal }, context);
 }
 
 /**
@@ -111,7 +109,7 @@ async function findSpaced(
   { spacedKey, versionId }: CopySource,
   request: S3Request,
   context: OperationContext,
-): Promise<FoundVersion | null> {
+): Promise<LocatedVersion | null> {
   if (spacedKey === null) return null;
   const { access, bucketRecord, decision, key } = request;
   const target = locateObject(required(bucketRecord, 'bucket'), required(key, 'key'), context);
@@ -133,21 +131,27 @@ function notCopyable({ key, versionId }: CopySource, isDeleteMarker: boolean): S
 }
 
 /** The bytes of the source as the content of another version or part. */
-export function copiedContent(
-  { version: { body }, dataPath }: CopiedVersion,
-  range: ByteRange,
-): ContentSource {
-  const sourceBody = required(body, 'version body');
-  return {
-    sizeBytes: range.to - range.from,
-    write(target, options) {
-      const bytes: ByteSource = {
-        async readInto(sink) {
-          if (range.from === range.to) return;
-          await dataPath.read(sourceBody, range, sink, options.signal);
-        },
-      };
-      return target.write(bytes, { ...options, sizeBytes: range.to - range.from });
-    },
-  };
+export function copiedContent({ read }: CopiedVersion, range: ByteRange): ContentSource {
+  return contentOf({ readInto: (sink) => read(range, sink) }, range.to - range.from);
+}
+
+/**
+ * The tags of the source, for a copy that takes them. This needs the permission to read them and
+ * the permission to write them.
+ *
+ * @throws S3Error AccessDenied.
+ */
+export async function copiedTags(
+  { source, version, location }: CopiedVersion,
+  destination: ObjectLocation,
+  { access }: S3Request,
+): Promise<ObjectTags> {
+  const { head } = version;
+  const { tags } = head;
+  if (Object.keys(tags).length === 0) return tags;
+  const from = objectTarget(location, source.versionId, () => Promise.resolve(head));
+  await access.require(readTagsAction(source.versionId), from);
+  const to = newObjectTarget(destination);
+  await access.require('s3:PutObjectTagging', to, requestTagConditions(tags));
+  return tags;
 }

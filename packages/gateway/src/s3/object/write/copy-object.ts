@@ -2,20 +2,20 @@ import {
   COPY_SIZE_BYTES_MAX,
   copySourceTooLarge,
   invalidRequest,
+  isoDate,
   parseCopySource,
   refuseVersionId,
   textElement,
   xmlDocument,
 } from '@azimuth/messages';
 import type { CopySource } from '@azimuth/messages';
+import { findVersion, storeVersion } from '@azimuth/objects';
+import type { ObjectLocation } from '@azimuth/objects';
 import type { VersionHead } from '@azimuth/records';
 
-import { isVersioned, requireWritableObject } from '../../bucket-access';
-import type { ObjectLocation } from '../../bucket-access';
+import { requireWritableObject, versionIdHeader } from '../../bucket-access';
 import { checksumElements, parseObjectAlgorithm } from '../../checksums/checksum-headers';
-import { findVersion } from '../../current-version';
 import { choosesEncryption, encryptionHeaders } from '../../headers/encryption-headers';
-import { isoDate } from '../../headers/http-date';
 import { expirationHeaders } from '../../headers/lifecycle-headers';
 import {
   checkAnnotationDirective,
@@ -27,10 +27,8 @@ import { parseAttributes, REDIRECT_HEADER, withMetadataOf } from '../../headers/
 import type { GivenAttributes } from '../../headers/version-attributes';
 import type { Operation, OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
-import { copiedTags } from './copied-tags';
-import { copiedContent, requireCopySource } from './copied-version';
-import { attributesOfNewObject } from './new-object';
-import { storeVersion } from './store-version';
+import { copiedContent, copiedTags, requireCopySource } from './copied-version';
+import { newVersionOf } from './new-object';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_CopyObject.html */
 export const copyObject: Operation = {
@@ -64,7 +62,7 @@ export const copyObject: Operation = {
     };
     const written = {
       source: copiedContent(copied, { from: 0, to: head.sizeBytes }),
-      attributes: attributesOfNewObject(attributes, target, request, context),
+      ...newVersionOf(attributes, target, request, context),
       algorithm,
       precondition,
     };
@@ -77,8 +75,8 @@ export const copyObject: Operation = {
     return {
       status: 200,
       headers: {
-        ...(isVersioned(target.bucket) ? { 'x-amz-version-id': stored.versionId } : {}),
-        ...(isVersioned(location.bucket) ? { 'x-amz-copy-source-version-id': head.versionId } : {}),
+        ...versionIdHeader(target.bucket, stored.versionId),
+        ...versionIdHeader(location.bucket, head.versionId, 'x-amz-copy-source-version-id'),
         ...expirationHeaders(target.bucket, stored, context),
         ...encryptionHeaders(stored, headers),
       },
@@ -114,9 +112,7 @@ async function refuseCopyToItself(
   // A storage class in the request counts as a change, even when the object has this class already.
   if (given.storageClass !== null) return;
   if (source.versionId !== null) {
-    const { decision, signal } = request;
-    const lookUp = { versionId: null, withBody: false, decision, signal };
-    const current = await findVersion(target, lookUp, context);
+    const current = await findVersion(target, { versionId: null }, request, context);
     if (current?.head.sequence !== head.sequence) return;
   }
   throw invalidRequest(

@@ -1,41 +1,48 @@
-import { bucketConfiguration, DEFAULT_STORAGE_CLASS, requestedCopies } from '@azimuth/bucket-rules';
-import type { VersionAttributes } from '@azimuth/records';
+import { ETAG_KEY_BYTES } from '@azimuth/encryption';
+import type { NewVersion, ObjectLocation } from '@azimuth/objects';
+import { ETAG_KEY_HEADER } from '@azimuth/records';
+import type { ReplicaAttributes } from '@azimuth/records';
 
 import { aclOfNewObject } from '../../acl/object-acl';
-import type { ObjectLocation } from '../../bucket-access';
 import { requestedEncryption } from '../../headers/encryption-headers';
 import type { GivenAttributes } from '../../headers/version-attributes';
 import type { OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
 import { lockOfNewObject } from '../lock/version-lock';
+import { receivedEncryption } from '../replica/received-ciphertext';
 
 /**
- * Adds the attributes of a new version or upload that depend on the caller and the bucket.
+ * Adds what the headers say about the ACL, the lock and the encryption of a new version or upload.
  *
- * @throws S3Error as `aclOfNewObject` and `lockOfNewObject`.
+ * @throws S3Error as `requestedEncryption`, `aclOfNewObject`, `lockOfNewObject` and
+ *   `receivedEncryption`.
  */
-export function attributesOfNewObject(
+export function newVersionOf(
   given: GivenAttributes,
-  { bucket, key }: ObjectLocation,
+  { bucket }: ObjectLocation,
   request: S3Request,
   context: OperationContext,
-): VersionAttributes {
-  const storageClass =
-    given.storageClass ??
-    bucketConfiguration(bucket, 'default-storage-class') ??
-    DEFAULT_STORAGE_CLASS;
-  const version = {
-    key,
-    tags: given.tags,
-    storageClass,
-    isDeleteMarker: false,
-    encryption: requestedEncryption(request, bucket),
-  };
+): NewVersion {
   return {
-    ...given,
-    storageClass,
-    ...aclOfNewObject(request, bucket, context),
-    ...lockOfNewObject(request.headers, bucket, context),
-    ...requestedCopies(bucket, version),
+    encryption: requestedEncryption(request, bucket),
+    attributes: {
+      ...given,
+      ...aclOfNewObject(request, bucket, context),
+      ...lockOfNewObject(request.headers, bucket, context),
+    },
+    received: receivedEncryption(request.headers, bucket),
   };
+}
+
+/** As `newVersionOf`, for a replica. It brings all its attributes. */
+export function newReplicaOf(
+  attributes: ReplicaAttributes,
+  { bucket }: ObjectLocation,
+  request: S3Request,
+): NewVersion {
+  const received = receivedEncryption(request.headers, bucket);
+  if (received !== undefined) return { attributes, received };
+  const key = Buffer.from(request.headers.get(ETAG_KEY_HEADER) ?? '', 'base64');
+  const etagKey = key.length === ETAG_KEY_BYTES ? key : null;
+  return { attributes, encryption: requestedEncryption(request, bucket), etagKey };
 }

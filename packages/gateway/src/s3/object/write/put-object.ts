@@ -1,4 +1,5 @@
 import { refuseVersionId } from '@azimuth/messages';
+import { storeVersion } from '@azimuth/objects';
 import { WRAPPED_KEY_HEADER } from '@azimuth/records';
 
 import { requireWritableObject, uploadedVersion } from '../../bucket-access';
@@ -13,13 +14,11 @@ import { quoteEtag } from '../../headers/object-headers';
 import { parseWritePrecondition } from '../../headers/precondition';
 import { parseAttributes } from '../../headers/version-attributes';
 import type { Operation } from '../../operation';
-import { contentOfRequest } from '../../store-content';
 import { requireDigestForLock } from '../lock/version-lock';
 import { ciphertextOfRequest } from '../replica/received-ciphertext';
 import { receivedReplica } from '../replica/received-replica';
-import { attributesOfNewObject } from './new-object';
-import { storeVersion } from './store-version';
-import { requireUploadSize } from './write-size';
+import { newReplicaOf, newVersionOf } from './new-object';
+import { contentOfRequest, requireUploadSize } from './request-content';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutObject.html */
 export const putObject: Operation = {
@@ -39,8 +38,10 @@ export const putObject: Operation = {
     const version = {
       source: headers.has(WRAPPED_KEY_HEADER)
         ? ciphertextOfRequest(request, expected)
-        : contentOfRequest(request, { sizeBytes, expected }),
-      attributes: replica ?? attributesOfNewObject(given, location, request, context),
+        : contentOfRequest(request, sizeBytes, expected),
+      ...(replica === null
+        ? newVersionOf(given, location, request, context)
+        : newReplicaOf(replica, location, request)),
       algorithm: parseObjectAlgorithm(headers, expected.checksum?.algorithm),
       precondition,
     };

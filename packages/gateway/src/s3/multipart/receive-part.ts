@@ -1,0 +1,27 @@
+import { storePart } from '@azimuth/objects';
+import type { ObjectLocation, PartIntent, StoredPart } from '@azimuth/objects';
+
+import { parseCustomerKey, refuseEncryptionChoice } from '../headers/encryption-headers';
+import type { OperationContext } from '../operation';
+import type { S3Request } from '../request';
+import { requireOnlyRepeats } from './repeated-headers';
+
+/**
+ * Stores a part for UploadPart or UploadPartCopy, after the checks of their headers.
+ *
+ * @throws S3Error as `requireOnlyRepeats`, `parseCustomerKey` and `storePart`
+ */
+export async function receivePart(
+  location: ObjectLocation,
+  part: Omit<PartIntent, 'customerKey'>,
+  request: S3Request,
+  context: OperationContext,
+): Promise<StoredPart> {
+  const { upload, source } = part;
+  refuseEncryptionChoice(request.headers);
+  await requireOnlyRepeats(upload, { location, request, context });
+  // A ciphertext comes with the algorithm of SSE-C, but without its key.
+  const isCiphertext = upload.encryption?.sourceBucketId !== undefined || source.told !== undefined;
+  const customerKey = isCiphertext ? null : parseCustomerKey(request);
+  return storePart(location, { customerKey, ...part }, request, context);
+}

@@ -1,0 +1,27 @@
+import { versionIdOf } from '@azimuth/messages';
+import { requireVersion } from '@azimuth/objects';
+import type { BucketRecord, VersionHead } from '@azimuth/records';
+
+import { requireObject } from '../../bucket-access';
+import type { OperationContext } from '../../operation';
+import type { S3Request } from '../../request';
+
+/**
+ * The version whose tags or annotations a request asks for.
+ *
+ * @throws S3Error as `requireObject` and `requireVersion`
+ */
+export async function describedVersion(
+  request: S3Request,
+  context: OperationContext,
+): Promise<{ readonly bucket: BucketRecord; readonly head: VersionHead }> {
+  const versionId = versionIdOf(request.query);
+  const location = await requireObject(request, context);
+  const { head } = await requireVersion(location, { versionId, describes: true }, request, context);
+  return { bucket: location.bucket, head };
+}
+
+/** Objects here never have annotations, because no operation can add one. */
+export const NO_ANNOTATIONS = 'no object has one';
+/** Answers about annotations name their version in this header. */
+export const ANNOTATED_VERSION = 'x-amz-object-version-id';

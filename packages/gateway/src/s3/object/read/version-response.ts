@@ -1,0 +1,102 @@
+import { hasLock, isHeld } from '@azimuth/bucket-rules';
+import {
+  LEGAL_HOLD,
+  LOCK_MODE,
+  LOCK_UNTIL,
+  preconditionFailed,
+  versionIdOf,
+} from '@azimuth/messages';
+import type { S3Response } from '@azimuth/messages';
+import { isVersioned, objectTarget } from '@azimuth/objects';
+import type { FoundVersion, ObjectLocation } from '@azimuth/objects';
+import type { VersionHead } from '@azimuth/records';
+
+import { encryptionHeaders } from '../../headers/encryption-headers';
+import { expirationHeaders } from '../../headers/lifecycle-headers';
+import { evaluateReadConditions, parseReadConditions } from '../../headers/precondition';
+import { versionHeaders } from '../../headers/version-attributes';
+import type { OperationContext } from '../../operation';
+import type { S3Request } from '../../request';
+import { selectBytes } from './object-selection';
+import type { ObjectSelection } from './object-selection';
+import { zoneHeaders } from './zone-headers';
+
+/** A GET or HEAD of an object. */
+export interface ObjectRead {
+  readonly request: S3Request;
+  readonly location: ObjectLocation;
+  /** The headers that the `response-*` parameters ask for. */
+  readonly overrides: Readonly<Record<string, string>>;
+}
+
+/** The headers that a cache needs to refresh its copy (C-2). */
+const OF_NOT_MODIFIED = ['etag', 'last-modified', 'cache-control', 'expires', 'x-amz-version-id'];
+
+/**
+ * Evaluates the conditions of a read. Returns the answer 304, or null when the read goes on.
+ *
+ * @throws S3Error PreconditionFailed
+ */
+export function notModified(
+  head: VersionHead,
+  { request, location }: ObjectRead,
+  { clock }: OperationContext,
+): S3Response | null {
+  const conditions = parseReadConditions(request.headers);
+  const outcome = evaluateReadConditions(conditions, head, clock.wallMs());
+  if (outcome.kind === 'proceed') return null;
+  if (outcome.kind === 'failed') throw preconditionFailed(outcome.condition);
+  const all = Object.entries(versionHeaders(head, isVersioned(location.bucket)));
+  const headers = Object.fromEntries(all.filter(([name]) => OF_NOT_MODIFIED.includes(name)));
+  return { status: 304, headers };
+}
+
+/** The status, the headers and the range of the answer. @throws S3Error as `selectBytes` */
+export async function describeVersion(
+  version: FoundVersion,
+  read: ObjectRead,
+  context: OperationContext,
+): Promise<ObjectSelection> {
+  const { request } = read;
+  const { bucket } = read.location;
+  const { head } = version;
+  const { status, range, headers: ofRange } = selectBytes(request, head, version.body);
+  const isGuarded = hasLock(head) || Object.keys(head.tags).length > 0;
+  const headers = {
+    ...versionHeaders(head, isVersioned(bucket)),
+    ...(isGuarded && (await guardedHeaders(head, read))),
+    ...(!request.query.has('versionId') && expirationHeaders(bucket, head, context)),
+    ...zoneHeaders(version, context),
+    ...encryptionHeaders(head, request.headers),
+    ...read.overrides,
+    ...ofRange,
+  };
+  return { status, range, headers };
+}
+
+/** The number of tags and the lock (O-19), as far as the caller may read them. */
+async function guardedHeaders(
+  head: VersionHead,
+  { request: { access, query }, location }: ObjectRead,
+): Promise<Record<string, string>> {
+  const headers: Record<string, string> = {};
+  const versionId = versionIdOf(query);
+  const target = objectTarget(location, versionId, () => Promise.resolve(head));
+  const tagCount = Object.keys(head.tags).length;
+  if (tagCount > 0 && (await access.isAllowed(readTagsAction(versionId), target))) {
+    headers['x-amz-tagging-count'] = String(tagCount);
+  }
+  if (head.retention !== undefined && (await access.isAllowed('s3:GetObjectRetention', target))) {
+    headers[LOCK_MODE] = head.retention.mode;
+    headers[LOCK_UNTIL] = new Date(head.retention.untilMs).toISOString();
+  }
+  if (head.legalHold !== undefined && (await access.isAllowed('s3:GetObjectLegalHold', target))) {
+    headers[LEGAL_HOLD] = isHeld(head) ? 'ON' : 'OFF';
+  }
+  return headers;
+}
+
+/** V-13: the action depends on whether the request names a version. */
+export function readTagsAction(versionId: string | null): string {
+  return versionId === null ? 's3:GetObjectTagging' : 's3:GetObjectVersionTagging';
+}

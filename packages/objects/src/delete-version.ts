@@ -1,0 +1,113 @@
+import { ownershipOf, requestedCopies } from '@azimuth/bucket-rules';
+import { preconditionFailed, wholeSeconds } from '@azimuth/messages';
+import type { ReplicaAttributes, VersionHead, WritePrecondition } from '@azimuth/records';
+
+import { findVersion, requireReading, writeDecided } from './find-version';
+import { actorOf } from './lock-actor';
+import type { Caller, ObjectContext } from './object-context';
+import type { ObjectLocation } from './object-location';
+
+export interface DeletedVersion {
+  /** The id of the removed version or of the new delete marker; null without versioning. */
+  readonly versionId: string | null;
+  /** True when a delete marker was created or removed. */
+  readonly isDeleteMarker: boolean;
+}
+
+/** Conditions of a DELETE (C-10). Null means absent. */
+export interface DeleteConditions {
+  /** ETags without quotes, or `*`. */
+  readonly ifMatch: readonly string[] | null;
+  /** In whole seconds. */
+  readonly lastModifiedMs: number | null;
+  readonly sizeBytes: number | null;
+}
+
+interface DeleteTarget {
+  readonly versionId: string | null;
+  readonly conditions: DeleteConditions;
+  /** True removes a version in spite of a GOVERNANCE retention (O-12). */
+  readonly bypassesGovernance: boolean;
+  /** Set when the delete marker is a copy of a marker in another region. */
+  readonly replica?: ReplicaAttributes | null;
+}
+
+/**
+ * Deletes a key or one version of it, by the rules V-5 to V-8. The caller has checked the
+ * permissions, also the one to bypass a retention.
+ *
+ * @throws S3Error PreconditionFailed; AccessDenied, also when a condition compares with a version
+ *   that the caller may not read.
+ */
+export async function deleteVersion(
+  location: ObjectLocation,
+  { versionId, conditions, bypassesGovernance, replica = null }: DeleteTarget,
+  caller: Caller,
+  context: ObjectContext,
+): Promise<DeletedVersion> {
+  const { bucket, key, group, address } = location;
+  const { principal, signal } = caller;
+  if (isComparison(conditions)) await requireReading(location, versionId, caller);
+  const target = needsVersion(conditions)
+    ? await findVersion(location, { versionId }, caller, context)
+    : null;
+  const precondition = deletePrecondition(conditions, target?.head ?? null);
+  // The caller owns the marker, unless the bucket's owner owns everything in the bucket.
+  const writer =
+    ownershipOf(bucket) === 'BucketOwnerEnforced' ? bucket.owner : principal.canonicalId;
+  const owner = replica?.owner ?? writer;
+  const { versioning } = bucket;
+  const marker =
+    replica === null
+      ? requestedCopies(bucket, { key, tags: {}, isDeleteMarker: true })
+      : { replica: replica.replica };
+  const actor = actorOf(bucket, principal, context, bypassesGovernance);
+  const args = { ...address, versioning, versionId, owner, precondition, marker, ...actor };
+  return writeDecided(location, versionId, caller, context, (condition) =>
+    context.metadata.index(group, 'DeleteVersion', { ...args, ...condition }, { signal }),
+  );
+}
+
+/**
+ * True when we must read the version to check its time or size. The commit then compares the ETag,
+ * so that a concurrent write is noticed.
+ */
+function needsVersion({ lastModifiedMs, sizeBytes }: DeleteConditions): boolean {
+  return lastModifiedMs !== null || sizeBytes !== null;
+}
+
+/**
+ * True when the outcome reveals something about the version. `If-Match: *` does not count: it needs
+ * only the permission to delete.
+ */
+function isComparison(conditions: DeleteConditions): boolean {
+  const tags = conditions.ifMatch;
+  return needsVersion(conditions) || (tags !== null && !tags.includes('*'));
+}
+
+/**
+ * The condition that the state machine checks when it applies the delete. `target` is the version
+ * that will be deleted; null when it does not exist or was not looked up.
+ *
+ * @throws S3Error PreconditionFailed when the time, size or ETag differs.
+ */
+function deletePrecondition(
+  conditions: DeleteConditions,
+  target: VersionHead | null,
+): WritePrecondition | null {
+  const { ifMatch: tags, lastModifiedMs, sizeBytes } = conditions;
+  if (!needsVersion(conditions)) {
+    return tags === null ? null : { ifMatch: tags, ifNoneMatch: null };
+  }
+  if (target === null || target.isDeleteMarker) return { ifMatch: ['*'], ifNoneMatch: null };
+  if (lastModifiedMs !== null && wholeSeconds(target.lastModifiedMs) !== lastModifiedMs) {
+    throw preconditionFailed('x-amz-if-match-last-modified-time');
+  }
+  if (sizeBytes !== null && target.sizeBytes !== sizeBytes) {
+    throw preconditionFailed('x-amz-if-match-size');
+  }
+  if (tags !== null && !tags.includes('*') && !tags.includes(target.etag)) {
+    throw preconditionFailed('If-Match');
+  }
+  return { ifMatch: [target.etag], ifNoneMatch: null };
+}

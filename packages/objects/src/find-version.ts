@@ -1,0 +1,143 @@
+import { VersionDecision } from '@azimuth/access';
+import type { DecisionCondition } from '@azimuth/access';
+import { hasCode } from '@azimuth/common';
+import { httpDate, S3Error } from '@azimuth/messages';
+import type { VersionBody, VersionHead } from '@azimuth/records';
+
+import type { Caller, ObjectContext } from './object-context';
+import { isVersioned, objectTarget } from './object-location';
+import type { ObjectLocation } from './object-location';
+
+/** A version or a delete marker, and the location of its bytes if that was asked for. */
+export interface FoundVersion {
+  readonly head: VersionHead;
+  readonly body: VersionBody | null;
+}
+
+/** Selects a version of a key. */
+export interface VersionQuery {
+  /** Null for the current version. */
+  readonly versionId: string | null;
+  /** Loads the location of the bytes too. It is a separate record, so the query costs more. */
+  readonly withBody?: boolean;
+  /**
+   * Set for requests about tags or annotations. A delete marker has none, so the request is refused
+   * as if it had named the marker by its version id.
+   */
+  readonly describes?: boolean;
+}
+
+/** The access decision must also hold for the version that is found. */
+type Decided = Pick<Caller, 'decision' | 'signal'>;
+
+/** After this many attempts the client must retry: others change the version each time. */
+const ATTEMPTS_MAX = 5;
+
+/**
+ * Finds a version. Returns null when there is none. The result may be a delete marker.
+ *
+ * @throws S3Error AccessDenied when access was decided on another version and is not allowed for
+ *   this one.
+ */
+export async function findVersion(
+  { group, address }: ObjectLocation,
+  { versionId, withBody = false }: VersionQuery,
+  { decision, signal }: Decided,
+  { metadata }: ObjectContext,
+): Promise<FoundVersion | null> {
+  const args = { ...address, versionId, withBody };
+  const version = await metadata.queryIndex(group, 'GetVersion', args, { signal });
+  const decided = decision.confirm(version?.head ?? null);
+  if (decided !== undefined) await decided;
+  return version;
+}
+
+/** A decision that is not taken yet. It looks up the version only when a rule needs it. */
+export function decisionOn(
+  locate: () => ObjectLocation,
+  { versionId, signal }: Pick<VersionQuery & Caller, 'versionId' | 'signal'>,
+  { metadata }: ObjectContext,
+): VersionDecision {
+  return new VersionDecision(async () => {
+    const { group, address } = locate();
+    const args = { ...address, versionId, withBody: false };
+    return (await metadata.queryIndex(group, 'GetVersion', args, { signal }))?.head ?? null;
+  });
+}
+
+/**
+ * Finds a version that is not a delete marker.
+ *
+ * @throws S3Error as `findVersion`; NoSuchKey, NoSuchVersion (V-12); for a delete marker NoSuchKey
+ *   (V-10) or MethodNotAllowed (V-11), with headers that distinguish it from a missing object.
+ */
+export async function requireVersion(
+  location: ObjectLocation,
+  query: VersionQuery,
+  caller: Decided,
+  context: ObjectContext,
+): Promise<FoundVersion> {
+  const version = await findVersion(location, query, caller, context);
+  const { key } = location;
+  if (version === null) {
+    if (query.versionId === null) throw new S3Error('NoSuchKey', { Key: key });
+    throw new S3Error('NoSuchVersion', { Key: key, VersionId: query.versionId });
+  }
+  if (!version.head.isDeleteMarker) return version;
+
+  const headers: Record<string, string> = { 'x-amz-delete-marker': 'true' };
+  if (isVersioned(location.bucket)) headers['x-amz-version-id'] = version.head.versionId;
+  if (query.versionId === null && query.describes !== true) {
+    throw new S3Error('NoSuchKey', { Key: key }, { headers });
+  }
+  headers['last-modified'] = httpDate(version.head.lastModifiedMs);
+  headers['allow'] = 'DELETE';
+  throw new S3Error(
+    'MethodNotAllowed',
+    { Method: 'GET', ResourceType: 'DeleteMarker' },
+    { headers },
+  );
+}
+
+/**
+ * Runs a write that replaces, changes or deletes a version. `write` sends the condition of the
+ * access decision with the command, so that it never changes a version that the decision did not
+ * cover. When another write came first, access is decided again and the write is repeated.
+ *
+ * @throws S3Error as `findVersion`; StoreError VERSION_CHANGED.
+ */
+export async function writeDecided<Result>(
+  location: ObjectLocation,
+  versionId: string | null,
+  caller: Decided,
+  context: ObjectContext,
+  write: (condition: DecisionCondition) => Promise<Result>,
+): Promise<Result> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await write(caller.decision.condition);
+    } catch (error) {
+      if (attempt === ATTEMPTS_MAX || !hasCode(error, 'VERSION_CHANGED')) throw error;
+      await findVersion(location, { versionId }, caller, context);
+    }
+  }
+}
+
+/**
+ * Requires the permission to read a version, as a GET would. A request that compares an ETag, a
+ * time or a size with a version learns something about it, so it needs this permission too.
+ *
+ * @throws S3Error AccessDenied.
+ * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/conditional-deletes.html
+ */
+export async function requireReading(
+  location: ObjectLocation,
+  versionId: string | null,
+  { access, decision }: Pick<Caller, 'access' | 'decision'>,
+): Promise<void> {
+  // V-13: the action depends on whether the caller names a version.
+  const action = versionId === null ? 's3:GetObject' : 's3:GetObjectVersion';
+  await decision.require((object) =>
+    access.require(action, objectTarget(location, versionId, object)),
+  );
+}

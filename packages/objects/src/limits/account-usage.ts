@@ -1,0 +1,60 @@
+import { readUsage } from '@azimuth/clients';
+import type { ClusterView, MetadataClient } from '@azimuth/clients';
+import { sumUsages } from '@azimuth/records';
+import type { BucketRecord, MeteredUsage } from '@azimuth/records';
+
+interface UsageAccess {
+  readonly metadata: MetadataClient;
+  readonly view: ClusterView;
+}
+
+/** The callers that share one read. */
+interface Batch {
+  /** By id. The view may not have the bucket of a caller yet. */
+  readonly buckets: Map<string, BucketRecord>;
+  nowMs: number;
+  readonly usage: Promise<MeteredUsage>;
+}
+
+/**
+ * Reads the usage of accounts. That takes the counters of up to 10,000 buckets, so an account has
+ * one read under way at most. Callers that come meanwhile share the next one. Each therefore sees
+ * all that was committed before its call.
+ */
+export class AccountUsage {
+  readonly #access: UsageAccess;
+  /** By owner: the batch that has not begun, and the last one until it has ended. */
+  readonly #waiting = new Map<string, Batch>();
+  readonly #last = new Map<string, Promise<MeteredUsage>>();
+
+  constructor(access: UsageAccess) {
+    this.#access = access;
+  }
+
+  /** The sum over all buckets of the owner, with the reservations that last at `nowMs`. */
+  read(bucket: BucketRecord, nowMs: number): Promise<MeteredUsage> {
+    const batch = this.#waiting.get(bucket.owner) ?? this.#open(bucket.owner);
+    batch.buckets.set(bucket.bucketId, bucket);
+    batch.nowMs = Math.min(batch.nowMs, nowMs);
+    return batch.usage;
+  }
+
+  #open(owner: string): Batch {
+    const begin = async (): Promise<MeteredUsage> => {
+      this.#waiting.delete(owner);
+      for (const bucket of this.#access.view.buckets()) {
+        if (bucket.owner === owner) batch.buckets.set(bucket.bucketId, bucket);
+      }
+      try {
+        return sumUsages(await readUsage(this.#access, [...batch.buckets.values()], batch.nowMs));
+      } finally {
+        if (!this.#waiting.has(owner)) this.#last.delete(owner);
+      }
+    };
+    const usage = (this.#last.get(owner) ?? Promise.resolve()).then(begin, begin);
+    const batch: Batch = { buckets: new Map(), nowMs: Infinity, usage };
+    this.#waiting.set(owner, batch);
+    this.#last.set(owner, usage);
+    return batch;
+  }
+}

@@ -1,0 +1,127 @@
+/** Q-5. See docs/decisions/0024-scans-quotas-and-reports.md. */
+import { bucketConfiguration, exceedsQuota } from '@azimuth/bucket-rules';
+import type { Quota } from '@azimuth/bucket-rules';
+import { readUsage } from '@azimuth/clients';
+import { backoffMs, hasCode } from '@azimuth/common';
+import { S3Error } from '@azimuth/messages';
+import { sumAmounts, sumUsages } from '@azimuth/records';
+import type { Amount, BucketRecord, MeteredUsage } from '@azimuth/records';
+
+import type { ObjectContext } from '../object-context';
+import type { ObjectLocation } from '../object-location';
+import { isCertainRefusal } from '../write/store-content';
+
+const ATTEMPTS_MAX = 8;
+const BACKOFF = { baseMs: 10, maxMs: 500 };
+
+interface Limit {
+  readonly quota: Quota;
+  readonly usage: (nowMs: number) => Promise<MeteredUsage>;
+}
+
+/**
+ * Refuses a write before its body is read (G-15).
+ *
+ * @throws S3Error QuotaExceeded
+ */
+export async function refuseOverQuota(
+  { bucket }: ObjectLocation,
+  growth: Amount,
+  context: ObjectContext,
+): Promise<void> {
+  for (const limit of limitsOf(bucket, context)) await fits(limit, growth, context.clock.wallMs());
+}
+
+/**
+ * Refuses new delete markers at twice the limit on versions. So a full bucket can still hide each
+ * of its keys, but cannot fill the metadata with markers.
+ *
+ * @throws S3Error QuotaExceeded
+ */
+export async function refuseMarkersOverQuota(
+  bucket: BucketRecord,
+  context: ObjectContext,
+): Promise<void> {
+  if (bucket.versioning === 'unversioned') return;
+  for (const { quota, usage } of limitsOf(bucket, context)) {
+    if (quota.versions === undefined) continue;
+    const limit = { quota: { versions: 2 * quota.versions }, usage };
+    await fits(limit, { bytes: 0, versions: 1 }, context.clock.wallMs());
+  }
+}
+
+/**
+ * Commits a write that fits in the quotas. Each writer reserves its room before it reads the usage.
+ * So of two writers at least one sees the other, and any number of gateways keep the limit.
+ *
+ * @throws S3Error QuotaExceeded; SlowDown when other writers keep competing for the last room
+ */
+export function withinQuota<Result>(
+  location: ObjectLocation,
+  growth: Amount,
+  context: ObjectContext,
+  commit: () => Promise<Result>,
+): Promise<Result> {
+  const limits = limitsOf(location.bucket, context);
+  return limits.length === 0 ? commit() : commitReserved(location, growth, limits, context, commit);
+}
+
+async function commitReserved<Result>(
+  { bucket: { bucketId }, group }: ObjectLocation,
+  growth: Amount,
+  limits: readonly Limit[],
+  context: ObjectContext,
+  commit: () => Promise<Result>,
+): Promise<Result> {
+  const { metadata, clock, random } = context;
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+    const room = { bucketId, id: random.bytes(8).toString('hex') };
+    const { nowMs } = await metadata
+      .index(group, 'ReserveRoom', { ...room, amount: growth })
+      .catch((error: unknown) => {
+        throw hasCode(error, 'INVALID_ARGUMENT')
+          ? new S3Error('SlowDown', {}, { cause: error })
+          : error;
+      });
+    let mayCommitLater = false;
+    try {
+      const answers = await Promise.all(limits.map((limit) => fits(limit, growth, nowMs)));
+      if (!answers.includes(false)) return await commit();
+    } catch (error) {
+      mayCommitLater = !isCertainRefusal(error);
+      throw error;
+    } finally {
+      // A reservation that stays expires after a minute.
+      if (!mayCommitLater)
+        metadata.index(group, 'ReserveRoom', { ...room, amount: null }).catch(() => undefined);
+    }
+    await clock.sleep(backoffMs(attempt, BACKOFF, random));
+  }
+  throw new S3Error('SlowDown');
+}
+
+/** False when only the reservations are too many. They are taken to include `growth`. */
+async function fits({ quota, usage }: Limit, growth: Amount, nowMs: number): Promise<boolean> {
+  const used = await usage(nowMs);
+  if (exceedsQuota(quota, used, growth)) throw new S3Error('QuotaExceeded');
+  const ofOthers = sumAmounts([
+    used,
+    used.reserved,
+    { bytes: -growth.bytes, versions: -growth.versions },
+  ]);
+  return !exceedsQuota(quota, ofOthers, growth);
+}
+
+function limitsOf(bucket: BucketRecord, context: ObjectContext): readonly Limit[] {
+  const ofBucket = bucketConfiguration(bucket, 'quota');
+  const ofAccount = context.accountQuotas.all().get(bucket.owner);
+  const limits: Limit[] = [];
+  if (ofBucket !== null) {
+    const usage: Limit['usage'] = (nowMs) => readUsage(context, [bucket], nowMs).then(sumUsages);
+    limits.push({ quota: ofBucket, usage });
+  }
+  if (ofAccount !== undefined) {
+    limits.push({ quota: ofAccount, usage: (nowMs) => context.accountUsage.read(bucket, nowMs) });
+  }
+  return limits;
+}

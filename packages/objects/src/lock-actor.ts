@@ -1,0 +1,27 @@
+import type { Principal } from '@azimuth/access';
+import { objectLockOf } from '@azimuth/bucket-rules';
+import type { Actor, BucketRecord } from '@azimuth/records';
+
+import type { ObjectContext } from './object-context';
+
+/** For an account with a quota. Backup programs extend each retention about once a day. */
+const TRAIL_ENTRIES_PER_VERSION = 10;
+const TRAIL_ENTRIES_PER_DAY_MIN = 1_000;
+
+/** The author for the lock trail. Commands for other buckets leave it out to stay small. */
+export function actorOf(
+  bucket: BucketRecord,
+  { arn }: Principal,
+  { accountQuotas }: Pick<ObjectContext, 'accountQuotas'>,
+  bypassesGovernance = false,
+): { readonly actor?: Actor } {
+  if (objectLockOf(bucket) === null) return {};
+  const actor = { name: arn, bypassesGovernance };
+  const versions = accountQuotas.all().get(bucket.owner)?.versions;
+  if (versions === undefined) return { actor };
+  const entriesPerDay = Math.min(
+    Number.MAX_SAFE_INTEGER,
+    TRAIL_ENTRIES_PER_DAY_MIN + TRAIL_ENTRIES_PER_VERSION * versions,
+  );
+  return { actor: { ...actor, allowance: { account: bucket.owner, entriesPerDay } } };
+}

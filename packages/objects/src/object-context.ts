@@ -1,0 +1,51 @@
+import type { Principal, RequestAccess, VersionDecision } from '@azimuth/access';
+import { ACCOUNT_QUOTAS } from '@azimuth/bucket-rules';
+import type { Quota } from '@azimuth/bucket-rules';
+import { Documents } from '@azimuth/clients';
+import type { ClusterView, MetadataClient } from '@azimuth/clients';
+import type { Clock, Random } from '@azimuth/common';
+import type { DataPath } from '@azimuth/data-path';
+import type { ObjectKeys } from '@azimuth/encryption';
+
+import { AccountUsage } from './limits/account-usage';
+import { ChangePace } from './limits/change-pace';
+
+/** The dependencies of all functions of this package. */
+export interface ObjectContext {
+  readonly metadata: MetadataClient;
+  readonly view: ClusterView;
+  readonly dataPath: DataPath;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly region: string;
+  readonly keys: ObjectKeys;
+  /** False stores a version in clear, unless its writer or its bucket asks for encryption. */
+  readonly encryptByDefault: boolean;
+  readonly accountQuotas: Documents<Quota>;
+  readonly accountUsage: AccountUsage;
+  readonly changePace: ChangePace;
+}
+
+/** Who reads or writes. The action itself is already allowed. */
+export interface Caller {
+  readonly principal: Principal;
+  /** Decides on the further actions that follow from it, such as the use of a KMS key. */
+  readonly access: RequestAccess;
+  /** The permission for the object that the caller names. Every lookup of it must use this. */
+  readonly decision: VersionDecision;
+  readonly signal: AbortSignal;
+  /** Receives the size of the written bytes, also when their commit is refused. */
+  readonly notes?: { sizeBytes?: number };
+}
+
+/** Adds the limits that all callers of a process share. */
+export function objectContextOf(
+  parts: Omit<ObjectContext, 'accountQuotas' | 'accountUsage' | 'changePace'>,
+): ObjectContext {
+  return {
+    ...parts,
+    accountQuotas: new Documents(parts, ACCOUNT_QUOTAS),
+    accountUsage: new AccountUsage(parts),
+    changePace: new ChangePace(parts.clock),
+  };
+}

@@ -1,0 +1,58 @@
+import { dayMsOf, idleSinceMs, isMonitored } from '@azimuth/bucket-rules';
+import { required, StoreError } from '@azimuth/common';
+import type { RangeReader } from '@azimuth/data-path';
+import { S3Error } from '@azimuth/messages';
+import type { VersionHead } from '@azimuth/records';
+
+import type { FoundVersion } from './find-version';
+import type { Caller, ObjectContext } from './object-context';
+import type { ObjectLocation } from './object-location';
+import { openVersionKey } from './version-key';
+
+const NOTE_TIMEOUT_MS = 1_000;
+
+/**
+ * Opens the plain bytes of a version or part that was found with its body. The reader pushes a
+ * range of them into a sink, and rejects as `DataPath.read`.
+ *
+ * @throws as `openVersionKey`
+ */
+export async function openContent(
+  location: ObjectLocation,
+  { head, body }: FoundVersion,
+  customerKey: Buffer | null,
+  caller: Caller,
+  context: ObjectContext,
+): Promise<RangeReader> {
+  const dataKey = await openVersionKey(location, head, customerKey, caller, context);
+  const dataPath = dataKey?.over(context.dataPath) ?? context.dataPath;
+  return (range, sink) =>
+    range.from === range.to
+      ? Promise.resolve()
+      : dataPath.read(required(body, 'version body'), range, sink, caller.signal);
+}
+
+/** The error for the read of an archived version (S-5). */
+export function notRestored({ storageClass, accessTier }: VersionHead): S3Error {
+  const detail = { StorageClass: storageClass, ...(accessTier && { AccessTier: accessTier }) };
+  const about = accessTier === undefined ? 'storage class' : 'access tier';
+  return new S3Error('InvalidObjectState', detail, {
+    message: `The operation is not valid for the object's ${about}`,
+  });
+}
+
+/** Records the first read of each day for INTELLIGENT_TIERING. After a failure, the next read does. */
+export async function noteRead(
+  { group, address }: ObjectLocation,
+  head: VersionHead,
+  { metadata, view, clock }: ObjectContext,
+): Promise<void> {
+  if (!isMonitored(head) || clock.wallMs() <= idleSinceMs(head, dayMsOf(view.map().settings)))
+    return;
+  const args = { ...address, versionId: head.versionId };
+  try {
+    await metadata.index(group, 'NoteAccess', args, { timeoutMs: NOTE_TIMEOUT_MS });
+  } catch (error) {
+    if (!(error instanceof StoreError)) throw error;
+  }
+}

@@ -1,0 +1,110 @@
+import type { DecisionCondition } from '@azimuth/access';
+import { requestedChangeCopies } from '@azimuth/bucket-rules';
+import { hasCode } from '@azimuth/common';
+import { S3Error } from '@azimuth/messages';
+import type { ObjectTags } from '@azimuth/messages';
+import type { Actor, ReplicaAttributes, Retention, VersionHead } from '@azimuth/records';
+
+import { requireVersion, writeDecided } from './find-version';
+import { actorOf } from './lock-actor';
+import type { Caller, ObjectContext } from './object-context';
+import type { ObjectLocation } from './object-location';
+
+/** Changes to a version. An absent field stays unchanged. */
+export interface VersionChange {
+  readonly versionId: string | null;
+  /**
+   * Apply the change only to the version with this sequence, because another version may have the
+   * id `null` by now.
+   */
+  readonly sequence?: number;
+  readonly tags?: ObjectTags;
+  readonly acl?: string | null;
+  /** Null removes the retention. */
+  readonly retention?: Retention | null;
+  readonly isHeld?: boolean;
+  readonly actor?: Actor;
+}
+
+export interface VersionUpdate {
+  /** The version that the caller names; null for the current one. */
+  readonly versionId: string | null;
+  /**
+   * Makes the change. Called with null first, and again with the version that is found after the
+   * first one was deleted or replaced.
+   */
+  readonly changeOf: (found: VersionHead | null) => VersionChange;
+}
+
+/** After this many attempts the client must retry: others replace the version each time. */
+const ATTEMPTS_MAX = 5;
+
+/**
+ * Changes tags, ACL or lock of a version without a new one (V-23). A missing version and a
+ * delete marker are refused as in a read of the tags or the ACL.
+ *
+ * @throws S3Error NoSuchKey, NoSuchVersion, MethodNotAllowed; OperationAborted when the version was
+ *   replaced during each attempt.
+ */
+export async function updateVersion(
+  location: ObjectLocation,
+  { versionId, changeOf }: VersionUpdate,
+  caller: Caller,
+  context: ObjectContext,
+): Promise<{ readonly versionId: string }> {
+  const { signal } = caller;
+  const { region } = context;
+  const { replication: replicaCopies } = requestedChangeCopies(location.bucket, location.key);
+  let change = changeOf(null);
+  const update = (condition: DecisionCondition): Promise<{ readonly versionId: string }> => {
+    const args = { ...location.address, ...change, ...condition, change: region, replicaCopies };
+    return context.metadata.index(location.group, 'UpdateVersion', args, { signal });
+  };
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await writeDecided(location, change.versionId, caller, context, update);
+    } catch (error) {
+      if (!hasCode(error, 'KEY_NOT_FOUND', 'DELETE_MARKER')) throw error;
+      const { head } = await requireVersion(
+        location,
+        { versionId, describes: true },
+        caller,
+        context,
+      );
+      if (attempt === ATTEMPTS_MAX) throw new S3Error('OperationAborted', {}, { cause: error });
+      change = changeOf(head);
+    }
+  }
+}
+
+/**
+ * Applies tags, ACL and lock that another region sends for a version that is already here. Of two
+ * changes, the later one stays, whichever region made it (V-23). A version that nobody has changed
+ * is only looked up, so that the sender knows whether it must send the version itself.
+ *
+ * @throws S3Error NoSuchVersion
+ */
+export async function updateReplica(
+  { address, bucket, group }: ObjectLocation,
+  { replica, tags, acl, changed, retention, legalHold }: ReplicaAttributes,
+  { principal, signal }: Caller,
+  context: ObjectContext,
+): Promise<void> {
+  const { versionId, sequence } = replica;
+  const args = {
+    ...address,
+    versionId,
+    // Another version can get the id `null`.
+    ...(versionId === 'null' ? { sequence } : {}),
+    ...(changed === undefined
+      ? {}
+      : { tags, acl, change: changed, remoteLock: { retention, legalHold } }),
+    ...actorOf(bucket, principal, context),
+  };
+  try {
+    await context.metadata.index(group, 'UpdateVersion', args, { signal });
+  } catch (error) {
+    if (!hasCode(error, 'KEY_NOT_FOUND', 'DELETE_MARKER')) throw error;
+    throw new S3Error('NoSuchVersion', {}, { cause: error });
+  }
+}

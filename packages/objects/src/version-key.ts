@@ -1,0 +1,151 @@
+/** Gets the data keys of versions and uploads with the permissions of the caller. */
+import { requireKeyAccess } from '@azimuth/access';
+import { encryptionOf } from '@azimuth/bucket-rules';
+import type { BucketEncryption } from '@azimuth/bucket-rules';
+import { hasCode } from '@azimuth/common';
+import { kmsContextOf, newEtagKey } from '@azimuth/encryption';
+import type { DataKey, EncryptionContext, KeyRecord, ObjectKeys } from '@azimuth/encryption';
+import { invalidArgument, invalidRequest, S3Error } from '@azimuth/messages';
+import type { VersionAttributes, VersionEncryption } from '@azimuth/records';
+
+import type { Caller, ObjectContext } from './object-context';
+import type { ObjectLocation } from './object-location';
+
+/** What a writer asks for. The default of the bucket fills in the rest (E-2). */
+export type WantedEncryption =
+  | { readonly mode: 'SSE-C'; readonly customerKey: Buffer }
+  | {
+      readonly mode?: BucketEncryption['mode'] | undefined;
+      readonly keyId?: string | undefined;
+      readonly usesBucketKey?: boolean | undefined;
+      readonly context?: EncryptionContext | undefined;
+    };
+
+/** How a new version or upload gets its data key. */
+export interface KeyChoice {
+  readonly encryption?: WantedEncryption | undefined;
+  /** E-5. A replica has the ETag of its source, however this region encrypts it. */
+  readonly etagKey?: Buffer | null | undefined;
+  /** A replica that arrives as ciphertext brings its own key, which nobody here can open. */
+  readonly received?: VersionEncryption | undefined;
+}
+
+/**
+ * Creates the data key of a new version or upload; null when it is stored in clear.
+ *
+ * @throws S3Error as `requireKmsUse`; the errors of `Kms`
+ */
+export async function createVersionKey(
+  location: ObjectLocation,
+  { encryption: wanted = {}, etagKey: given, received }: KeyChoice,
+  caller: Caller,
+  context: ObjectContext,
+): Promise<{ readonly dataKey: DataKey | null; readonly encryption: VersionEncryption } | null> {
+  if (received !== undefined) return { dataKey: null, encryption: received };
+  const { bucket } = location;
+  const { keys } = context;
+  const isChosen = wanted.mode !== undefined || bucket.configurations['encryption'] !== undefined;
+  if (!isChosen && !context.encryptByDefault) return null;
+  const wrapping = await wrappingOf(location, wanted, caller, context);
+  if (given !== undefined) return keys.create(location, wrapping, given);
+  return keys.create(location, wrapping, wrapping.mode === 'SSE-S3' ? null : newEtagKey());
+}
+
+async function wrappingOf(
+  location: ObjectLocation,
+  wanted: WantedEncryption,
+  caller: Caller,
+  context: ObjectContext,
+): Promise<Parameters<ObjectKeys['create']>[1]> {
+  if (wanted.mode === 'SSE-C') return wanted;
+  const byDefault = encryptionOf(location.bucket);
+  const mode = wanted.mode ?? byDefault.mode;
+  if (mode === 'SSE-S3') return { mode };
+  requireSigned(caller);
+  const { keyId } = wanted.mode === undefined ? byDefault : wanted;
+  const usesBucketKey = mode === 'SSE-KMS' && (wanted.usesBucketKey ?? byDefault.usesBucketKey);
+  // As in AWS, an alias names a key of the caller, also in the default of another's bucket.
+  const kmsKey = await context.keys.kms.keyring.resolve(caller.principal.accountId, keyId);
+  const kmsContext = kmsContextOf(location, usesBucketKey, wanted.context);
+  await requireKmsUse('GenerateDataKey', kmsKey, kmsContext, caller, context);
+  return { mode, kmsKey, usesBucketKey, context: wanted.context };
+}
+
+/**
+ * Opens the data key of a version or upload; null when it is stored in clear.
+ *
+ * @param customerKey the key of SSE-C that the caller has for this version.
+ * @throws S3Error InvalidRequest for a missing or needless `customerKey`; AccessDenied for a wrong
+ *   one and without `kms:Decrypt`; the errors of `Kms`
+ */
+export async function openVersionKey(
+  location: ObjectLocation,
+  { encryption }: Pick<VersionAttributes, 'encryption'>,
+  customerKey: Buffer | null,
+  caller: Caller,
+  context: ObjectContext,
+): Promise<DataKey | null> {
+  if ((encryption?.mode === 'SSE-C') !== (customerKey !== null)) {
+    throw invalidRequest(
+      customerKey === null
+        ? 'The object was stored using a form of Server Side Encryption. The correct parameters must be provided to retrieve the object.'
+        : 'The encryption parameters are not applicable to this object.',
+    );
+  }
+  if (encryption === undefined) return null;
+  if (encryption.keyArn !== undefined) requireSigned(caller);
+  const requireDecrypt: RequireDecrypt = (kmsKey, kmsContext) =>
+    requireKmsUse('Decrypt', kmsKey, kmsContext, caller, context);
+  try {
+    return await openDataKey(location, encryption, context.keys, requireDecrypt, customerKey);
+  } catch (error) {
+    if (customerKey === null || !hasCode(error, 'DECRYPTION_FAILED')) throw error;
+    const message =
+      'Requests specifying Server Side Encryption with Customer provided keys must provide the correct secret key.';
+    throw new S3Error('AccessDenied', {}, { message });
+  }
+}
+
+/** Rejects when the KMS key may not decrypt in this context. */
+type RequireDecrypt = (kmsKey: KeyRecord, context: EncryptionContext) => Promise<void>;
+
+/**
+ * As `openVersionKey`, for background work that has its own rule for KMS keys.
+ *
+ * @throws as `requireDecrypt` and `ObjectKeys.open`
+ */
+export async function openDataKey(
+  object: Pick<ObjectLocation, 'bucket' | 'key'>,
+  encryption: VersionEncryption,
+  keys: ObjectKeys,
+  requireDecrypt: RequireDecrypt,
+  customerKey: Buffer | null = null,
+): Promise<DataKey> {
+  const { keyArn, bucketKey, context } = encryption;
+  if (keyArn !== undefined) {
+    const kmsKey = await keys.kms.keyring.resolve('', keyArn);
+    await requireDecrypt(kmsKey, kmsContextOf(object, bucketKey !== undefined, context));
+  }
+  return keys.open(object, encryption, customerKey);
+}
+
+/** Requires that S3 may use a KMS key for the caller. @throws S3Error AccessDenied */
+export function requireKmsUse(
+  operation: 'GenerateDataKey' | 'Decrypt',
+  kmsKey: KeyRecord,
+  context: EncryptionContext,
+  caller: Caller,
+  { region }: ObjectContext,
+): Promise<void> {
+  const viaService = `s3.${region}.amazonaws.com`;
+  return requireKeyAccess(caller, kmsKey, { operation, context, viaService });
+}
+
+function requireSigned({ principal }: Caller): void {
+  if (principal.kind !== 'anonymous') return;
+  throw invalidArgument(
+    'Requests specifying Server Side Encryption with AWS KMS managed keys require AWS Signature Version 4.',
+    'Authorization',
+    'null',
+  );
+}

@@ -1,0 +1,102 @@
+import { defaultRetentionOf } from '@azimuth/bucket-rules';
+import { hasCode } from '@azimuth/common';
+import { preconditionFailed, S3Error } from '@azimuth/messages';
+import type { IndexCommands, VersionDraft, VersionHead, WritePrecondition } from '@azimuth/records';
+
+import { findVersion, requireReading, writeDecided } from '../find-version';
+import { actorOf } from '../lock-actor';
+import type { Caller, ObjectContext } from '../object-context';
+import { bucketTarget } from '../object-location';
+import type { ObjectLocation } from '../object-location';
+
+/** A version whose bytes are stored, and the condition for its commit. */
+export interface VersionCommit {
+  readonly location: ObjectLocation;
+  readonly draft: VersionDraft;
+  readonly precondition: WritePrecondition | null;
+}
+
+/** The arguments that CommitVersion and CompleteUpload have in common. */
+type CommitArgs = Omit<IndexCommands['CommitVersion']['args'], 'data'>;
+
+/**
+ * Makes a version the current version of its key. `send` sends the command. The bytes are already
+ * durable at this point. So a crash before the commit leaves garbage for the collector, but never a
+ * key without its data.
+ *
+ * @throws S3Error ConditionalRequestConflict, and as `writeDecided`.
+ */
+export async function commitVersion<Result>(
+  { location, draft, precondition }: VersionCommit,
+  caller: Caller,
+  context: ObjectContext,
+  send: (args: CommitArgs) => Promise<Result>,
+): Promise<Result> {
+  const { address, bucket, key } = location;
+  const defaultRetention = defaultRetentionOf(bucket);
+  const args = {
+    ...address,
+    versioning: bucket.versioning,
+    draft,
+    precondition,
+    ...actorOf(bucket, caller.principal, context),
+    ...(defaultRetention && { defaultRetention }),
+  };
+  try {
+    return await writeDecided(location, null, caller, context, (condition) =>
+      send({ ...args, ...condition }),
+    );
+  } catch (error) {
+    if (precondition === null || !hasCode(error, 'KEY_NOT_FOUND', 'KEY_CHANGED')) throw error;
+    // The condition held at the early check. When the object of If-Match is missing now, a DELETE
+    // came in between. This is a conflict and not a 404 (C-7), and so is a change of the key during
+    // a multipart upload (C-11). A condition that fails stays PreconditionFailed.
+    const Condition = precondition.ifMatch === null ? 'If-None-Match' : 'If-Match';
+    throw new S3Error('ConditionalRequestConflict', { Condition, Key: key }, { cause: error });
+  }
+}
+
+/**
+ * Refuses a conditional write before its body is read (G-15), when its condition does not hold now.
+ * `If-None-Match: *` needs only the permission to write. All other conditions compare with the
+ * object, so they also need the permission to read it.
+ *
+ * @throws S3Error PreconditionFailed, NoSuchKey, AccessDenied.
+ */
+export async function refuseEarlyAt(
+  location: ObjectLocation,
+  precondition: WritePrecondition | null,
+  caller: Caller,
+  context: ObjectContext,
+): Promise<void> {
+  if (precondition === null) return;
+  const { ifMatch, ifNoneMatch } = precondition;
+  const isCompared = ifMatch !== null || ifNoneMatch?.includes('*') === false;
+  if (isCompared) await requireReading(location, null, caller);
+  const found = (await findVersion(location, { versionId: null }, caller, context))?.head ?? null;
+  if (found === null && ifMatch !== null) {
+    // P-3: only callers who may list the bucket may learn that the object does not exist.
+    await caller.access.require('s3:ListBucket', bucketTarget(location));
+  }
+  refuseEarly(precondition, found);
+}
+
+/**
+ * Refuses a write early, before its body is read and before `100 Continue` (G-15), when its
+ * condition does not hold now. This is only an optimisation: the state machine evaluates the
+ * condition again when it applies the command (C-8).
+ */
+export function refuseEarly(precondition: WritePrecondition, current: VersionHead | null): void {
+  const etag = current === null || current.isDeleteMarker ? null : current.etag;
+  if (precondition.ifMatch !== null) {
+    if (etag === null) throw new S3Error('NoSuchKey');
+    if (!contains(precondition.ifMatch, etag)) throw preconditionFailed('If-Match');
+  }
+  if (precondition.ifNoneMatch !== null && etag !== null) {
+    if (contains(precondition.ifNoneMatch, etag)) throw preconditionFailed('If-None-Match');
+  }
+}
+
+function contains(tags: readonly string[], etag: string): boolean {
+  return tags.includes('*') || tags.includes(etag);
+}

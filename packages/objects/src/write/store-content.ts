@@ -1,0 +1,128 @@
+import { outagePolicyOf, spreadOf } from '@azimuth/bucket-rules';
+import { hasCode, required } from '@azimuth/common';
+import type { ByteSource } from '@azimuth/common';
+import type { DataPath, WriteOptions, WrittenBody } from '@azimuth/data-path';
+import type { DataKey } from '@azimuth/encryption';
+import { S3Error } from '@azimuth/messages';
+import type { ChecksumAlgorithm, CommittedData, StoredChecksum } from '@azimuth/records';
+
+import type { ObjectContext } from '../object-context';
+import type { ObjectLocation } from '../object-location';
+
+/** The source of the bytes of a new version or part. */
+export interface ContentSource {
+  /** Absent when only the end of the bytes tells it. */
+  readonly sizeBytes?: number;
+  /** Set for a ciphertext from another region, which tells the digests of its plain bytes. */
+  readonly told?: Pick<StoredContent, 'etag' | 'checksum'>;
+  /** Writes the bytes to the data path. */
+  readonly write: (
+    dataPath: DataPath,
+    options: Omit<WriteOptions, 'sizeBytes'>,
+  ) => Promise<WrittenBody>;
+  /** Refuses written bytes that are not the bytes that the client meant, by an error. */
+  readonly check?: (digests: WrittenBody['digests']) => void | Promise<void>;
+}
+
+/** Bytes whose length is known in advance. */
+export function contentOf(bytes: ByteSource, sizeBytes: number): ContentSource {
+  return {
+    sizeBytes,
+    write: (dataPath, options) => dataPath.write(bytes, { ...options, sizeBytes }),
+  };
+}
+
+export interface ContentOptions {
+  /** Null stores the bytes as they come. */
+  readonly dataKey: DataKey | null;
+  readonly partNumber?: number;
+  readonly storageClass: string;
+  /** Algorithm of the checksum to store; null for none. */
+  readonly algorithm: ChecksumAlgorithm | null;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Stored bytes that nothing references yet. Size, ETag and checksum describe the bytes that came
+ * from the source, in whatever form they are stored.
+ */
+export interface StoredContent {
+  readonly data: CommittedData;
+  readonly sizeBytes: number;
+  readonly etag: string;
+  readonly checksum: StoredChecksum | null;
+}
+
+/**
+ * Stores the bytes of a version or part, and checks them before anything references them. When the
+ * check fails, the written data is discarded, so a corrupt body never becomes visible.
+ */
+export async function storeContent(
+  source: ContentSource,
+  { bucket, indexSlot }: ObjectLocation,
+  { storageClass, algorithm, dataKey, partNumber, signal }: ContentOptions,
+  { dataPath }: ObjectContext,
+): Promise<StoredContent> {
+  const { data, sizeBytes, digests } = await source.write(
+    dataKey?.over(dataPath, partNumber) ?? dataPath,
+    {
+      indexSlot,
+      outagePolicy: outagePolicyOf(bucket),
+      spread: spreadOf(storageClass),
+      storageClass,
+      // The entry that ends an upload reads all its parts, and 10,000 inline ones have 80 MB.
+      isBlob: (partNumber ?? 1) > 1 && source.sizeBytes !== 0,
+      // The ETag needs the MD5.
+      digests: algorithm === null || algorithm === 'MD5' ? ['MD5'] : ['MD5', algorithm],
+      signal,
+    },
+  );
+  try {
+    await source.check?.(digests);
+  } catch (error) {
+    dataPath.discard(data.blobs);
+    throw error;
+  }
+  if (source.told !== undefined) return { data, sizeBytes, ...source.told };
+  const md5 = required(digests.get('MD5'), 'MD5 digest').toString('hex');
+  const etag = dataKey?.etagOf(md5) ?? md5;
+  if (algorithm === null) return { data, sizeBytes, etag, checksum: null };
+  const value = required(digests.get(algorithm), 'checksum').toString('base64');
+  return { data, sizeBytes, etag, checksum: { algorithm, type: 'FULL_OBJECT', value } };
+}
+
+/**
+ * Commits written data. The data is discarded only when the commit was certainly refused. When the
+ * outcome is unknown, the command may still be committed, so the collector decides later.
+ */
+export async function commitOrDiscard<Result>(
+  data: CommittedData,
+  { dataPath }: ObjectContext,
+  commit: () => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await commit();
+  } catch (error) {
+    if (isCertainRefusal(error)) dataPath.discard(data.blobs);
+    throw error;
+  }
+}
+
+/** True when a commit that failed with this error will never take effect. */
+export function isCertainRefusal(error: unknown): boolean {
+  // An S3Error says that the permission was withdrawn meanwhile, or that a quota is used up.
+  return (
+    error instanceof S3Error ||
+    hasCode(
+      error,
+      'BUCKET_FENCED',
+      'PRECONDITION_FAILED',
+      'KEY_NOT_FOUND',
+      'UPLOAD_NOT_FOUND',
+      'INVALID_ARGUMENT',
+      'QUORUM_NOT_REACHED',
+      'VERSION_CHANGED',
+      'OBJECT_LOCKED',
+    )
+  );
+}

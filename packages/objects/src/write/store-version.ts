@@ -1,0 +1,105 @@
+import { bucketConfiguration, DEFAULT_STORAGE_CLASS, requestedCopies } from '@azimuth/bucket-rules';
+import type { FilteredVersion } from '@azimuth/bucket-rules';
+import type { DataKey } from '@azimuth/encryption';
+import type {
+  ChecksumAlgorithm,
+  CommitVersionResult,
+  StoredChecksum,
+  VersionAttributes,
+  VersionEncryption,
+  WritePrecondition,
+} from '@azimuth/records';
+
+import { refuseOverQuota, withinQuota } from '../limits/quota';
+import type { Caller, ObjectContext } from '../object-context';
+import type { ObjectLocation } from '../object-location';
+import { createVersionKey } from '../version-key';
+import type { KeyChoice } from '../version-key';
+import { commitVersion, refuseEarlyAt } from './commit-version';
+import { commitOrDiscard, storeContent } from './store-content';
+import type { ContentSource } from './store-content';
+
+/** The content type of a version whose writer names none. */
+export const DEFAULT_CONTENT_TYPE = 'binary/octet-stream';
+
+/** What a writer says about a new version or upload. */
+export interface NewVersion extends KeyChoice {
+  /** A storage class of null leaves the choice to the bucket. */
+  readonly attributes: Omit<VersionAttributes, 'storageClass'> & {
+    readonly storageClass: string | null;
+  };
+}
+
+/** A version that a caller wants to store. */
+export interface VersionIntent extends NewVersion {
+  readonly source: ContentSource;
+  /** Algorithm of the checksum to store; null for none. */
+  readonly algorithm: ChecksumAlgorithm | null;
+  readonly precondition: WritePrecondition | null;
+}
+
+export interface StoredVersion extends CommitVersionResult, FilteredVersion {
+  readonly etag: string;
+  readonly encryption: VersionEncryption | undefined;
+  readonly checksum: StoredChecksum | null;
+}
+
+/**
+ * Stores the bytes and the attributes of a new version and makes it the current one. Every write of
+ * a whole object uses this function, so encryption, locks, quotas, replication and events apply to
+ * all of them. Call `requireWrites` first.
+ *
+ * @throws S3Error as `refuseEarlyAt`, `prepareVersion`, `storeContent` and `commitVersion`;
+ *   QuotaExceeded
+ */
+export async function storeVersion(
+  location: ObjectLocation,
+  intent: VersionIntent,
+  caller: Caller,
+  context: ObjectContext,
+): Promise<StoredVersion> {
+  const { source, algorithm, precondition } = intent;
+  const { signal, notes } = caller;
+  await refuseEarlyAt(location, precondition, caller, context);
+  await refuseOverQuota(location, { bytes: source.sizeBytes ?? 0, versions: 1 }, context);
+  const { attributes, dataKey } = await prepareVersion(location, intent, caller, context);
+  const options = { storageClass: attributes.storageClass, algorithm, dataKey, signal };
+  const { data, ...content } = await storeContent(source, location, options, context);
+  const draft = { key: location.key, ...content, ...attributes };
+  const { key, tags, sizeBytes, etag, checksum, encryption } = draft;
+  if (notes !== undefined) notes.sizeBytes = sizeBytes;
+  const commit = (): Promise<CommitVersionResult> =>
+    commitVersion({ location, draft, precondition }, caller, context, (args) =>
+      context.metadata.index(location.group, 'CommitVersion', { ...args, data }, { signal }),
+    );
+  const committed = await commitOrDiscard(data, context, () =>
+    withinQuota(location, { bytes: sizeBytes, versions: 1 }, context, commit),
+  );
+  return { key, tags, sizeBytes, etag, checksum, encryption, ...committed };
+}
+
+/**
+ * Applies the rules of the bucket to a new version or upload: its storage class, its encryption,
+ * and the copies that other regions must get. A replica asks for no copies.
+ *
+ * @throws as `createVersionKey`
+ */
+export async function prepareVersion(
+  location: ObjectLocation,
+  version: NewVersion,
+  caller: Caller,
+  context: ObjectContext,
+): Promise<{ readonly attributes: VersionAttributes; readonly dataKey: DataKey | null }> {
+  const { bucket, key } = location;
+  const given = version.attributes;
+  const { dataKey = null, encryption } =
+    (await createVersionKey(location, version, caller, context)) ?? {};
+  const storageClass =
+    given.storageClass ??
+    bucketConfiguration(bucket, 'default-storage-class') ??
+    DEFAULT_STORAGE_CLASS;
+  const attributes = { ...given, storageClass };
+  if (encryption !== undefined) attributes.encryption = encryption;
+  const copies = requestedCopies(bucket, { key, isDeleteMarker: false, ...attributes });
+  return { attributes: Object.assign(attributes, copies), dataKey };
+}

@@ -1,0 +1,104 @@
+import { hasCode } from '@azimuth/common';
+import { invalidRequest, S3Error, toS3Error } from '@azimuth/messages';
+import type { ChecksumAlgorithm, StoredChecksum, UploadRecord } from '@azimuth/records';
+
+import { refuseOverQuota, withinQuota } from '../limits/quota';
+import type { Caller, ObjectContext } from '../object-context';
+import type { ObjectLocation } from '../object-location';
+import { openVersionKey } from '../version-key';
+import { commitOrDiscard, storeContent } from './store-content';
+import type { ContentSource } from './store-content';
+
+/** A part that a caller wants to store. */
+export interface PartIntent {
+  readonly upload: UploadRecord;
+  readonly partNumber: number;
+  readonly source: ContentSource;
+  /** Algorithm of the checksum to store; null for none. */
+  readonly algorithm: ChecksumAlgorithm | null;
+  /** The key of SSE-C. */
+  readonly customerKey: Buffer | null;
+}
+
+export interface StoredPart {
+  readonly etag: string;
+  readonly checksum: StoredChecksum | null;
+  readonly lastModifiedMs: number;
+}
+
+/**
+ * Stores the bytes of a part and adds them to their upload. They replace an earlier part with the
+ * same number (M-7).
+ */
+export async function storePart(
+  location: ObjectLocation,
+  { upload, partNumber, source, algorithm, customerKey }: PartIntent,
+  caller: Caller,
+  context: ObjectContext,
+): Promise<StoredPart> {
+  const { uploadId, storageClass } = upload;
+  const { signal, notes } = caller;
+  await refuseOverQuota(location, { bytes: source.sizeBytes ?? 0, versions: 0 }, context);
+  if (hasCiphertextParts(upload) !== (source.told !== undefined)) throw otherEncryption();
+  const isCiphertext = upload.encryption?.sourceBucketId !== undefined;
+  const dataKey = isCiphertext
+    ? null
+    : await openVersionKey(location, upload, customerKey, caller, context).catch(
+        (error: unknown) => {
+          const isWrongKey =
+            upload.encryption?.mode === 'SSE-C' && toS3Error(error).code === 'AccessDenied';
+          throw isWrongKey ? otherEncryption() : error;
+        },
+      );
+  const options = { storageClass, algorithm, dataKey, partNumber, signal };
+  const { data, ...content } = await storeContent(source, location, options, context);
+  const args = { ...location.address, uploadId, part: { partNumber, ...content }, data };
+  if (notes !== undefined) notes.sizeBytes = content.sizeBytes;
+  try {
+    const { lastModifiedMs } = await commitOrDiscard(data, context, () =>
+      withinQuota(location, { bytes: content.sizeBytes, versions: 0 }, context, () =>
+        context.metadata.index(location.group, 'CommitPart', args, { signal }),
+      ),
+    );
+    return { etag: content.etag, checksum: content.checksum, lastModifiedMs };
+  } catch (error) {
+    if (hasCode(error, 'UPLOAD_NOT_FOUND')) throw noSuchUpload(uploadId);
+    throw error;
+  }
+}
+
+function otherEncryption(): Error {
+  return invalidRequest(
+    'The provided encryption parameters did not match the ones used originally.',
+  );
+}
+
+/** True when each part of the upload comes with the digests of its plain bytes. */
+function hasCiphertextParts({ encryption, whole }: UploadRecord): boolean {
+  return encryption?.sourceBucketId !== undefined && whole?.streams === undefined;
+}
+
+/** Removes an upload with its parts. False when it does not exist. @throws StoreError OVERLOADED */
+export async function abortUpload(
+  { bucket, group, address }: ObjectLocation,
+  uploadId: string,
+  { metadata, changePace }: ObjectContext,
+  options: { readonly signal?: AbortSignal } = {},
+): Promise<boolean> {
+  const upload = { ...address, uploadId };
+  const noParts = { ...upload, afterPartNumber: 0, limit: 0 };
+  const found = await metadata.queryIndex(group, 'ListParts', noParts, options);
+  if (found === null) return false;
+  await changePace.takeParts(bucket, found.partsCount);
+  try {
+    await metadata.index(group, 'AbortUpload', upload, options);
+    return true;
+  } catch (error) {
+    if (hasCode(error, 'UPLOAD_NOT_FOUND')) return false;
+    throw error;
+  }
+}
+
+export function noSuchUpload(uploadId: string): S3Error {
+  return new S3Error('NoSuchUpload', { UploadId: uploadId });
+}
