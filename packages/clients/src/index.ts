@@ -30,11 +30,12 @@ export type {
   ShardAddress,
   ShardAttributes,
   ShardListEntry,
+  ShardPage,
   ShardSumReader,
   ShardWriter,
   StorageClient,
 } from './storage/storage-client';
-export type { SessionIssuer } from './storage/bulk-session';
+export type { SessionIssuer, SignedRequest } from './storage/bulk-session';
 export type { BulkSessionKey } from './storage/bulk-session';
 export { createStorageClient } from './storage/http-storage-client';
 export type { StorageClientOptions } from './storage/http-storage-client';
@@ -59,3 +60,5 @@ export { readEventLogs } from './buckets/read-event-logs';
 export { scanVersions } from './buckets/scan-versions';
 export { connectCluster, connectMetadata, runNode } from './run-node';
 export type { NodeRuntime } from './run-node';
+export type { InPlaceReader } from './storage/shard-connection';
+export { requestMac } from './storage/bulk-session';

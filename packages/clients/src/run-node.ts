@@ -90,9 +90,10 @@ export function connectCluster(
   runtime: NodeRuntime,
   { withIdentities = false } = {},
 ): ClusterClients {
+  const { clusterId, bulkMode } = config;
   const { clock, random, logger, registry, onClose } = runtime;
   const metadata = connectMetadata(config, runtime);
-  const storage = createStorageClient({ ...config, ...runtime });
+  const storage = createStorageClient({ ...runtime, clusterId, bulkMode });
   onClose(() => storage.close());
   const view = createClusterView({ ...runtime, metadata, withIdentities });
   onClose(() => view.close());

@@ -13,3 +13,8 @@ export interface ByteSource {
    */
   readInto(sink: ByteSink): Promise<void>;
 }
+
+/** The first `lengthMax` bytes. Makes no new view when there are no more than that. */
+export function firstBytes(bytes: Uint8Array, lengthMax: number): Uint8Array {
+  return bytes.length <= lengthMax ? bytes : bytes.subarray(0, lengthMax);
+}

@@ -41,6 +41,7 @@ export { SharedRoom } from './limits/shared-room';
 export type { Claim } from './limits/shared-room';
 export {
   hasCode,
+  invalidArgument,
   isLimitExceeded,
   isStoreErrorCode,
   limitReached,
@@ -75,3 +76,5 @@ export { startService } from './process/start-service';
 export type { OnClose } from './process/start-service';
 export { listenOn, portOf } from './process/listen';
 export { Throttle } from './limits/throttle';
+export { addTo, countEach, groupBy, sumOf } from './collections';
+export { firstBytes } from './byte-source';

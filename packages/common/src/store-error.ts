@@ -96,6 +96,11 @@ export class StoreError extends Error {
   }
 }
 
+/** The INVALID_ARGUMENT error. `reason` says what happened, and `hint` what to do. */
+export function invalidArgument(reason: string, hint?: string): StoreError {
+  return new StoreError('INVALID_ARGUMENT', hint === undefined ? { reason } : { reason, hint });
+}
+
 /** The OVERLOADED error for a request above a limit. It names the limit for the log. */
 export function limitReached(limit: string, inUse: number, max: number): StoreError {
   return new StoreError('OVERLOADED', { limit, inUse, max });

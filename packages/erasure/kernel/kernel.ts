@@ -147,11 +147,3 @@ function combineLast(tables: usize, k: u32, sources: usize, target: usize, at: u
   }
   v128.store(target, sum);
 }
-
-/** True when `length` bytes (a multiple of 16) at `a` and `b` are equal. */
-export function equal(a: usize, b: usize, length: u32): bool {
-  for (let at: u32 = 0; at < length; at += 16) {
-    if (v128.any_true(v128.xor(v128.load(a + at), v128.load(b + at)))) return false;
-  }
-  return true;
-}

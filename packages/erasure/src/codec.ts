@@ -16,17 +16,12 @@ export interface ReconstructionTarget {
   readonly offset: number;
 }
 
-/**
- * The memory below the arena contains the current coefficient tables, the two address lists and the
- * scratch space of `verify`.
- */
+/** The memory below the arena has the current coefficient tables and the two address lists. */
 const TABLES_OFFSET = 1024;
 /** k · m is greatest for 16+16. */
 const TABLES_BYTES = (SHARDS_MAX / 2) ** 2 * NIBBLE_TABLE_BYTES;
 const SOURCES_OFFSET = TABLES_OFFSET + TABLES_BYTES;
 const TARGETS_OFFSET = SOURCES_OFFSET + SHARDS_MAX * 4;
-const SCRATCH_TILE_BYTES = 1024;
-const SCRATCH_OFFSET = 16_384;
 const ARENA_OFFSET = WASM_PAGE_BYTES;
 
 /**
@@ -37,63 +32,8 @@ const ARENA_OFFSET = WASM_PAGE_BYTES;
  * Methods throw RangeError for an invalid profile, length or offset, which only a bug can cause.
  * All methods are synchronous.
  */
-export interface Codec {
+export class Codec {
   /** The whole memory. It never grows or moves: a Buffer over it stays valid. */
-  readonly memory: Uint8Array;
-  readonly arena: Arena;
-
-  /**
-   * Computes m parity blocks from k data blocks. In both areas, block i starts at the given offset
-   * + i · blockBytes. The two areas must not overlap.
-   */
-  encode(
-    profile: ErasureProfile,
-    dataOffset: number,
-    parityOffset: number,
-    blockBytes: number,
-  ): void;
-
-  /**
-   * Like `encode`, for blocks at any position: `blocks[i]` is the offset of block i, first the k
-   * data blocks, then the m parity blocks.
-   */
-  encodeBlocks(profile: ErasureProfile, blocks: readonly number[], blockBytes: number): void;
-
-  /**
-   * Computes the target blocks from the first k present blocks. A missing block is null in
-   * `blocks`. Targets must be missing shards, data or parity, and there are at most m of them.
-   */
-  reconstruct(
-    profile: ErasureProfile,
-    blocks: readonly (number | null)[],
-    targets: readonly ReconstructionTarget[],
-    blockBytes: number,
-  ): void;
-
-  /**
-   * Fills the block at `targetOffset` with the sum of `coefficients[i]` times the block at
-   * `sourceOffsets[i]`. The result is a partial sum of a shard, which other nodes complete. To add
-   * partial sums, use coefficient 1. See `coefficientsOf`.
-   */
-  combine(
-    coefficients: Uint8Array,
-    sourceOffsets: readonly number[],
-    targetOffset: number,
-    blockBytes: number,
-  ): void;
-
-  /** Returns true when the m parity blocks match the k data blocks. */
-  verify(profile: ErasureProfile, blocks: readonly number[], blockBytes: number): boolean;
-}
-
-/** Creates a codec with `arenaBytes` (rounded up to 64 KiB) for blocks. */
-export function createCodec(options: { readonly arenaBytes: number }): Codec {
-  const arenaPages = Math.ceil(options.arenaBytes / WASM_PAGE_BYTES);
-  const kernel = instantiateKernel(arenaPages + ARENA_OFFSET / WASM_PAGE_BYTES);
-  return new WasmCodec(kernel, new Arena(ARENA_OFFSET, arenaPages * WASM_PAGE_BYTES));
-}
-
-class WasmCodec implements Codec {
   readonly memory: Uint8Array;
   readonly arena: Arena;
   readonly #kernel: Kernel;
@@ -109,6 +49,10 @@ class WasmCodec implements Codec {
     this.#addresses = new Uint32Array(kernel.memory.buffer, 0, ARENA_OFFSET / 4);
   }
 
+  /**
+   * Computes m parity blocks from k data blocks. In both areas, block i starts at the given offset
+   * + i · blockBytes. The two areas must not overlap.
+   */
   encode(
     profile: ErasureProfile,
     dataOffset: number,
@@ -120,12 +64,21 @@ class WasmCodec implements Codec {
     this.encodeBlocks(profile, [...data, ...parity], blockBytes);
   }
 
+  /**
+   * Like `encode`, for blocks at any position: `blocks[i]` is the offset of block i, first the k
+   * data blocks, then the m parity blocks.
+   */
   encodeBlocks(profile: ErasureProfile, blocks: readonly number[], blockBytes: number): void {
     this.#checkBlocks(profile, blocks, blockBytes);
-    const combination = this.#encoding(profile);
-    this.#run(combination, blocks, blocks.slice(profile.k), blockBytes);
+    const { k, m } = profile;
+    const combination = this.#combinations.get(profile, contiguous(k, 0, 1), contiguous(m, k, 1));
+    this.#run(combination, blocks, blocks.slice(k), blockBytes);
   }
 
+  /**
+   * Computes the target blocks from the first k present blocks. A missing block is null in
+   * `blocks`. Targets must be missing shards, data or parity, and there are at most m of them.
+   */
   reconstruct(
     profile: ErasureProfile,
     blocks: readonly (number | null)[],
@@ -152,6 +105,11 @@ class WasmCodec implements Codec {
     this.#run(combination, blocks, targetOffsets, blockBytes);
   }
 
+  /**
+   * Fills the block at `targetOffset` with the sum of `coefficients[i]` times the block at
+   * `sourceOffsets[i]`. The result is a partial sum of a shard, which other nodes complete. To add
+   * partial sums, use coefficient 1. See `coefficientsOf`.
+   */
   combine(
     coefficients: Uint8Array,
     sourceOffsets: readonly number[],
@@ -166,29 +124,6 @@ class WasmCodec implements Codec {
     for (const offset of [...sourceOffsets, targetOffset]) this.#checkRange(offset, blockBytes);
     const combination = this.#combinations.ofCoefficients(coefficients);
     this.#run(combination, sourceOffsets, [targetOffset], blockBytes);
-  }
-
-  verify(profile: ErasureProfile, blocks: readonly number[], blockBytes: number): boolean {
-    this.#checkBlocks(profile, blocks, blockBytes);
-    const combination = this.#encoding(profile);
-    const parity = blocks.slice(profile.k);
-    const scratch = contiguous(profile.m, SCRATCH_OFFSET, SCRATCH_TILE_BYTES);
-    for (let from = 0; from < blockBytes; from += SCRATCH_TILE_BYTES) {
-      const lengthBytes = Math.min(SCRATCH_TILE_BYTES, blockBytes - from);
-      const tile = blocks.map((offset) => offset + from);
-      this.#run(combination, tile, scratch, lengthBytes);
-      const isEqual = parity.every(
-        (offset, row) =>
-          this.#kernel.equal(offset + from, scratch[row] as number, lengthBytes) !== 0,
-      );
-      if (!isEqual) return false;
-    }
-    return true;
-  }
-
-  #encoding(profile: ErasureProfile): Combination {
-    const { k, m } = profile;
-    return this.#combinations.get(profile, contiguous(k, 0, 1), contiguous(m, k, 1));
   }
 
   #run(
@@ -235,6 +170,13 @@ class WasmCodec implements Codec {
       throw new RangeError(`block at ${offset} is outside the arena`);
     }
   }
+}
+
+/** Creates a codec with `arenaBytes` (rounded up to 64 KiB) for blocks. */
+export function createCodec(options: { readonly arenaBytes: number }): Codec {
+  const arenaPages = Math.ceil(options.arenaBytes / WASM_PAGE_BYTES);
+  const kernel = instantiateKernel(arenaPages + ARENA_OFFSET / WASM_PAGE_BYTES);
+  return new Codec(kernel, new Arena(ARENA_OFFSET, arenaPages * WASM_PAGE_BYTES));
 }
 
 function checkLength(blockBytes: number): void {

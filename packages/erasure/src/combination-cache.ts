@@ -8,8 +8,6 @@ import type { Matrix } from './matrix';
 export interface Combination {
   /** Shard indexes ascending; k of them. */
   readonly sources: readonly number[];
-  /** Shard indexes ascending. */
-  readonly targets: readonly number[];
   /** For each target, for each source: two 16-byte nibble tables. */
   readonly tables: Uint8Array;
 }
@@ -37,13 +35,10 @@ export class CombinationCache {
 
   /** Returns a combination with one target: the sum of `coefficients[i]` · source i. */
   ofCoefficients(coefficients: Uint8Array): Combination {
-    return this.#remember(coefficients.join(), () => {
-      const tables = new Uint8Array(coefficients.length * NIBBLE_TABLE_BYTES);
-      coefficients.forEach((coefficient, column) => {
-        writeNibbleTables(tables, column * NIBBLE_TABLE_BYTES, coefficient);
-      });
-      return { sources: [...coefficients.keys()], targets: [0], tables };
-    });
+    return this.#remember(coefficients.join(), () => ({
+      sources: [...coefficients.keys()],
+      tables: tablesOf([coefficients]),
+    }));
   }
 
   #remember(key: string, make: () => Combination): Combination {
@@ -99,15 +94,17 @@ function makeCombination(
   targets: readonly number[],
 ): Combination {
   const decode = invertMatrix(sources.map((source) => matrix[source] as Uint8Array));
-  const k = sources.length;
-  const tables = new Uint8Array(targets.length * k * NIBBLE_TABLE_BYTES);
-  targets.forEach((target, row) => {
-    const coefficients = multiplyRow(matrix[target] as Uint8Array, decode);
-    coefficients.forEach((coefficient, column) => {
-      writeNibbleTables(tables, (row * k + column) * NIBBLE_TABLE_BYTES, coefficient);
-    });
+  const rows = targets.map((target) => multiplyRow(matrix[target] as Uint8Array, decode));
+  return { sources, tables: tablesOf(rows) };
+}
+
+function tablesOf(rows: Matrix): Uint8Array {
+  const coefficients = rows.flatMap((row) => [...row]);
+  const tables = new Uint8Array(coefficients.length * NIBBLE_TABLE_BYTES);
+  coefficients.forEach((coefficient, index) => {
+    writeNibbleTables(tables, index * NIBBLE_TABLE_BYTES, coefficient);
   });
-  return { sources, targets, tables };
+  return tables;
 }
 
 function bits(indexes: readonly number[]): number {

@@ -23,7 +23,6 @@ export interface Kernel {
     sources: number,
     ...rest: [targets: number, lengthBytes: number]
   ) => void;
-  readonly equal: (a: number, b: number, lengthBytes: number) => number;
 }
 
 /**
@@ -32,8 +31,7 @@ export interface Kernel {
  */
 export function instantiateKernel(pages: number): Kernel {
   const { memory, exports } = instantiateWasm(KERNEL_WASM_BASE64, pages);
-  const { combine, equal } = exports as Pick<Kernel, 'combine' | 'equal'>;
-  return { memory, combine, equal };
+  return { memory, combine: (exports as Pick<Kernel, 'combine'>).combine };
 }
 
 /** Instantiates any module of `npm run build:kernel` with `pages` pages of memory. */

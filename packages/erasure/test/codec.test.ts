@@ -131,26 +131,6 @@ describe('reconstruct', () => {
   });
 });
 
-describe('verify', () => {
-  it('finds a flipped bit in any shard', () => {
-    fc.assert(
-      fc.property(cases, fc.nat(), ({ base: { profile, blockBytes, seed } }, position) => {
-        const n = profile.k + profile.m;
-        const offset = codec.arena.allocate(n * blockBytes)!;
-        codec.memory.set(noise(profile.k * blockBytes, seed), offset);
-        codec.encode(profile, offset, offset + profile.k * blockBytes, blockBytes);
-        const blocks = Array.from({ length: n }, (_, index) => offset + index * blockBytes);
-        const before = codec.verify(profile, blocks, blockBytes);
-        codec.memory[offset + (position % (n * blockBytes))]! ^= 0x10;
-        const after = codec.verify(profile, blocks, blockBytes);
-        codec.arena.free(offset);
-        expect([before, after]).toEqual([true, false]);
-      }),
-      { numRuns: 200 },
-    );
-  });
-});
-
 describe('limits', () => {
   it('refuses profiles outside k ≥ 1, m ≥ 1, k + m ≤ 32', () => {
     for (const profile of [

@@ -14,5 +14,9 @@ export type { MessageBatch__Output as MessageBatch } from './gen/azimuth/raft/v1
 export type { RaftClient as RaftStubClient } from './gen/azimuth/raft/v1/Raft';
 export type { SnapshotChunk__Output as SnapshotChunk } from './gen/azimuth/raft/v1/SnapshotChunk';
 export type { SnapshotResult__Output as SnapshotResult } from './gen/azimuth/raft/v1/SnapshotResult';
-export type { StorageClient as StorageStubClient } from './gen/azimuth/storage/v1/Storage';
+export type { RebuildShardRequest__Output as RebuildShardMessage } from './gen/azimuth/storage/v1/RebuildShardRequest';
+export type {
+  StorageClient as StorageStubClient,
+  StorageHandlers,
+} from './gen/azimuth/storage/v1/Storage';
 export { loadDefinition } from './load';

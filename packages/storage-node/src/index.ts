@@ -20,6 +20,5 @@ export type {
 } from './store/shard-store';
 export { silentObserver } from './store/store-observer';
 export type { StoreObserver } from './store/store-observer';
-export { runStorage, storageConfigSchema } from './main';
-export { startStorageNode } from './storage-node';
-export type { StorageNode, StorageNodeSettings, StorageNodeWiring } from './storage-node';
+export { runStorage } from './main';
+export { storageConfigSchema } from './storage-config';

@@ -11,8 +11,10 @@ import { createAuthority, createClient, issueCertificate, unaryCall } from '@azi
 import type { Role, TlsMaterial } from '@azimuth/rpc';
 import { makeShard } from '@azimuth/testkit';
 
+import { storageConfigSchema } from '../src/storage-config';
+import type { StorageConfig } from '../src/storage-config';
 import { startStorageNode } from '../src/storage-node';
-import type { StorageNode, StorageNodeSettings } from '../src/storage-node';
+import type { StorageNode } from '../src/storage-node';
 import { MIB, OWNER } from './store-fixture';
 
 const random = seededRandom(5);
@@ -34,8 +36,8 @@ const metadata = {
   },
 };
 
-async function start(changes: Partial<StorageNodeSettings> = {}): Promise<StorageNode> {
-  const settings: StorageNodeSettings = {
+async function start(changes: Partial<StorageConfig> = {}): Promise<StorageNode> {
+  const settings = storageConfigSchema.parse({
     clusterId,
     nodeId,
     zone,
@@ -50,15 +52,14 @@ async function start(changes: Partial<StorageNodeSettings> = {}): Promise<Storag
     segmentBytesMax: 16 * MIB,
     ownSegmentAboveBytes: MIB,
     inFlightBytesMax: 64 * MIB,
-    scrubPace: { periodMs: 3_600_000, floorBytesPerSecond: MIB, capBytesPerSecond: 64 * MIB },
-    repair: {
-      bytesPerSecond: 1e12,
-      operationsPerSecond: 1e6,
-      arenaBytes: 16 * MIB,
-      crossCheckEveryBytes: 32 * MIB,
-    },
+    metadataPeers: [{ nodeId: 'm', zone, host: '127.0.0.1', port: 1 }],
+    scrubPeriodMs: 3_600_000,
+    scrubFloorBytesPerSecond: MIB,
+    repairBytesPerSecond: 1e12,
+    repairOperationsPerSecond: 1e6,
+    repairArenaBytes: 16 * MIB,
     ...changes,
-  };
+  });
   const tls = certificates.get('storage') as TlsMaterial;
   const shared = { clock: systemClock, random: systemRandom, logger: silentLogger };
   return startStorageNode(settings, {
@@ -119,7 +120,9 @@ describe('storage node', () => {
     await node.close();
     const diskPaths = [join(root, 'disk-1'), join(root, 'copy')] as const;
     await cp(...diskPaths, { recursive: true });
-    await expect(start({ diskPaths })).rejects.toThrow('are copies of the same disk');
+    await expect(start({ diskPaths: [...diskPaths] })).rejects.toThrow(
+      'are copies of the same disk',
+    );
   });
 
   it.each(['crc', 'secure'] as const)(

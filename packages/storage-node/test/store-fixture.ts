@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { Pace, seededRandom, silentLogger, StoreError, systemClock } from '@azimuth/common';
+import { MemoryIndexBackend, SimDisk } from '@azimuth/testkit';
 import type { ShardStoreHarness } from '@azimuth/testkit';
-import { MemoryIndexBackend, ShardStoreModel, SimDisk } from '@azimuth/testkit';
 
+import type { Disk } from '../src/disk/disk';
 import { openDiskIdentity } from '../src/disk/disk-identity';
 import { FileDisk } from '../src/disk/file-disk';
-import type { Disk } from '../src/disk/disk';
 import { LevelIndexBackend } from '../src/index/index-backend';
 import type { IndexBackend } from '../src/index/index-backend';
 import { ClientLoad } from '../src/repair/client-load';
@@ -101,12 +101,6 @@ async function segmentHarness(
 }
 
 export const HARNESSES: Readonly<Record<string, () => Promise<ShardStoreHarness>>> = {
-  'reference model': () =>
-    Promise.resolve({
-      store: new ShardStoreModel('d'.repeat(32)),
-      reopen: () => Promise.resolve(),
-      dispose: () => Promise.resolve(),
-    }),
   'simulated disk': () => segmentHarness(simMachine(1), () => Promise.resolve()),
   files: async () => {
     const machine = await fileMachine();

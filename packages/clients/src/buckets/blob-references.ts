@@ -1,3 +1,4 @@
+import { groupBy } from '@azimuth/common';
 import { indexGroupOfSlot } from '@azimuth/placement';
 import { indexSlotOfBlob } from '@azimuth/records';
 import type { IndexQueries } from '@azimuth/records';
@@ -26,13 +27,7 @@ export async function resolveBlobs(
   blobIds: readonly string[],
   options: CallOptions,
 ): Promise<ReadonlyMap<string, Resolution>> {
-  const byGroup = new Map<string, string[]>();
-  for (const blobId of new Set(blobIds)) {
-    const group = indexGroupOfBlob(blobId, indexGroups);
-    const list = byGroup.get(group);
-    if (list === undefined) byGroup.set(group, [blobId]);
-    else list.push(blobId);
-  }
+  const byGroup = groupBy(new Set(blobIds), (blobId) => indexGroupOfBlob(blobId, indexGroups));
   const resolved = new Map<string, Resolution>();
   for (const [group, ids] of byGroup) {
     for (let at = 0; at < ids.length; at += RESOLVE_BLOBS_MAX) {

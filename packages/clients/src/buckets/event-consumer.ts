@@ -5,6 +5,9 @@ import type { CallOptions, MetadataClient } from '../metadata/metadata-client';
 
 const BATCH_EVENTS = 500;
 
+type IndexClient = Pick<MetadataClient, 'index' | 'queryIndex'>;
+type CursorPlace = Readonly<Record<'group' | 'bucketId' | 'consumer', string>>;
+
 interface EventSource {
   /** All index groups of the cluster. */
   readonly indexGroups: readonly string[];
@@ -40,31 +43,22 @@ export interface EventHandler {
  * F3 Only one process may run a consumer at a time. The caller holds a lease for this.
  */
 export class EventConsumer {
-  readonly #metadata: Pick<MetadataClient, 'index' | 'queryIndex'>;
-  readonly #indexGroups: readonly string[];
-  readonly #bucketId: string;
-  readonly #name: string;
-  readonly #owner: string | undefined;
+  readonly #metadata: IndexClient;
+  readonly #source: EventSource;
 
-  constructor(
-    metadata: Pick<MetadataClient, 'index' | 'queryIndex'>,
-    { indexGroups, bucketId, name, owner }: EventSource,
-  ) {
+  constructor(metadata: IndexClient, source: EventSource) {
     this.#metadata = metadata;
-    this.#indexGroups = indexGroups;
-    this.#bucketId = bucketId;
-    this.#name = name;
-    this.#owner = owner;
+    this.#source = source;
   }
 
   /** Registers the consumer for all changes from now on. Later calls change nothing. */
   async register(options: CallOptions = {}): Promise<void> {
-    for (const group of this.#indexGroups) await this.#setActive(group, true, options);
+    for (const group of this.#source.indexGroups) await this.#setActive(group, true, options);
   }
 
   /** Removes the consumer, and the events that only this consumer needed. */
   async remove(options: CallOptions = {}): Promise<void> {
-    for (const group of this.#indexGroups) {
+    for (const group of this.#source.indexGroups) {
       let leftover: number;
       do leftover = await this.#setActive(group, false, options);
       while (leftover > 0);
@@ -82,7 +76,7 @@ export class EventConsumer {
     let handled = 0;
     const gaps: string[] = [];
     const outcomes = await Promise.allSettled(
-      this.#indexGroups.map(async (group) => {
+      this.#source.indexGroups.map(async (group) => {
         const count = await this.#catchUpIn(group, handler, options);
         if (count === null) gaps.push(group);
         else handled += count;
@@ -101,14 +95,13 @@ export class EventConsumer {
    * @throws StoreError NOT_FOUND when the consumer is not registered
    */
   async open(group: string, options: CallOptions = {}): Promise<EventCursor> {
-    const bucketId = this.#bucketId;
+    const { bucketId, name: consumer } = this.#source;
     const log = await this.#metadata.queryIndex(group, 'GetEventLog', { bucketId }, options);
-    const position = log?.consumers.find(({ name }) => name === this.#name)?.position;
+    const position = log?.consumers.find(({ name }) => name === consumer)?.position;
     if (log === null || position === undefined) {
-      throw new StoreError('NOT_FOUND', { consumer: this.#name, group });
+      throw new StoreError('NOT_FOUND', { consumer, group });
     }
-    const place = { group, bucketId, name: this.#name, position, end: log.next };
-    return new EventCursor(this.#metadata, place);
+    return new EventCursor(this.#metadata, { group, bucketId, consumer }, position, log.next);
   }
 
   /** Returns the number of handled events, or null when the log has removed the next event. */
@@ -145,7 +138,8 @@ export class EventConsumer {
   }
 
   async #setActive(group: string, isActive: boolean, options: CallOptions): Promise<number> {
-    const args = { bucketId: this.#bucketId, consumer: this.#name, isActive, owner: this.#owner };
+    const { bucketId, name: consumer, owner } = this.#source;
+    const args = { bucketId, consumer, isActive, owner };
     const { leftover } = await this.#metadata.index(group, 'SetEventConsumer', args, options);
     return leftover;
   }
@@ -163,28 +157,17 @@ interface EventBatch {
  * So a consumer can work on many events at once, and record that it has handled the first ones.
  */
 export class EventCursor {
-  readonly #metadata: Pick<MetadataClient, 'index' | 'queryIndex'>;
-  readonly #group: string;
-  readonly #bucketId: string;
-  readonly #name: string;
+  readonly #metadata: IndexClient;
+  readonly #place: CursorPlace;
   #position: number;
   /** Position after the last event of the log when the cursor was opened. */
   readonly end: number;
 
-  constructor(
-    metadata: Pick<MetadataClient, 'index' | 'queryIndex'>,
-    place: Omit<EventSource, 'indexGroups'> & {
-      readonly group: string;
-      readonly position: number;
-      readonly end: number;
-    },
-  ) {
+  constructor(metadata: IndexClient, place: CursorPlace, position: number, end: number) {
     this.#metadata = metadata;
-    this.#group = place.group;
-    this.#bucketId = place.bucketId;
-    this.#name = place.name;
-    this.#position = place.position;
-    this.end = place.end;
+    this.#place = place;
+    this.#position = position;
+    this.end = end;
   }
 
   /** Position of the next event to read. */
@@ -194,8 +177,9 @@ export class EventCursor {
 
   /** Returns the next events. There are none at the end of the log. */
   async read(options: CallOptions = {}): Promise<EventBatch> {
-    const args = { bucketId: this.#bucketId, position: this.#position, limit: BATCH_EVENTS };
-    const events = await this.#metadata.queryIndex(this.#group, 'ReadEvents', args, options);
+    const { group, bucketId } = this.#place;
+    const args = { bucketId, position: this.#position, limit: BATCH_EVENTS };
+    const events = await this.#metadata.queryIndex(group, 'ReadEvents', args, options);
     const [first] = events;
     const isGap = first !== undefined && first.position > this.#position;
     this.#position = (events.at(-1)?.position ?? this.#position - 1) + 1;
@@ -209,8 +193,9 @@ export class EventCursor {
    * @throws StoreError NOT_FOUND when the consumer was removed
    */
   async advance(position: number, options: CallOptions = {}): Promise<number> {
-    const args = { bucketId: this.#bucketId, consumer: this.#name, position };
-    const { next } = await this.#metadata.index(this.#group, 'AdvanceEventConsumer', args, options);
+    const { group, bucketId, consumer } = this.#place;
+    const args = { bucketId, consumer, position };
+    const { next } = await this.#metadata.index(group, 'AdvanceEventConsumer', args, options);
     return next;
   }
 }

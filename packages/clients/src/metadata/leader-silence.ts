@@ -3,7 +3,7 @@ import type { GroupLeader } from '@azimuth/records';
 /** Older answers of a node are ignored. */
 const FRESH_MS = 3_000;
 
-interface Word {
+interface Answer {
   readonly askedMs: number;
   readonly groups: readonly GroupLeader[];
 }
@@ -23,7 +23,7 @@ export interface SilentLeader {
  * leader either.
  */
 export class LeaderSilence {
-  readonly #words = new Map<string, Word>();
+  readonly #answers = new Map<string, Answer>();
   /**
    * For each node, when we sent the question that it last answered. For a node that never answered:
    * when we sent the question whose answer first named it as a leader.
@@ -39,9 +39,9 @@ export class LeaderSilence {
    */
   hear(nodeId: string, askedMs: number, groups: readonly GroupLeader[] | null): void {
     this.#heardMs.set(nodeId, Math.max(askedMs, this.#heardMs.get(nodeId) ?? -Infinity));
-    const known = this.#words.get(nodeId);
+    const known = this.#answers.get(nodeId);
     if (groups === null || (known !== undefined && known.askedMs > askedMs)) return;
-    this.#words.set(nodeId, { askedMs, groups });
+    this.#answers.set(nodeId, { askedMs, groups });
     for (const { leader } of groups) {
       if (leader !== null && !this.#heardMs.has(leader)) this.#heardMs.set(leader, askedMs);
     }
@@ -71,7 +71,7 @@ export class LeaderSilence {
   /** For each group the answer with the newest term. A term has at most one leader. */
   #newest(nowMs: number): ReadonlyMap<string, GroupLeader> {
     const newest = new Map<string, GroupLeader>();
-    for (const { askedMs, groups } of this.#words.values()) {
+    for (const { askedMs, groups } of this.#answers.values()) {
       if (nowMs - askedMs > FRESH_MS) continue;
       for (const each of groups) {
         const known = newest.get(each.group);

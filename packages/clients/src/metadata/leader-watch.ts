@@ -3,7 +3,7 @@ import type { Clock, Logger } from '@azimuth/common';
 import { CUT_OFF_AGE_MS } from '../view/cluster-view';
 import { LeaderSilence } from './leader-silence';
 import type { SilentLeader } from './leader-silence';
-import type { WatchingMetadataClient } from './session-metadata-client';
+import type { LeadersListener, WatchingMetadataClient } from './session-metadata-client';
 
 const ASK_INTERVAL_MS = 1_000;
 /** With this time-out, at most two questions to a silent node are in flight. */
@@ -29,58 +29,32 @@ export interface LeaderWatch {
  * Asks every metadata node each second who leads, from now until `close`. It asks also when there
  * are no requests, so that an idle process notices when its leaders are reachable again.
  */
-export function watchLeaders(options: LeaderWatchOptions): LeaderWatch {
-  const watch = new AskingLeaderWatch(options);
-  watch.start();
-  return watch;
-}
-
-class AskingLeaderWatch implements LeaderWatch {
-  readonly #options: LeaderWatchOptions;
-  readonly #silence = new LeaderSilence();
-  #longest: SilentLeader | null = null;
-  #isSilent = false;
-  #isClosed = false;
-  #cancelTimer: () => void = () => undefined;
-
-  constructor(options: LeaderWatchOptions) {
-    this.#options = options;
-  }
-
-  start(): void {
-    if (this.#isClosed) return;
-    const { metadata, clock } = this.#options;
-    const askedMs = clock.monotonicMs();
-    this.#judge();
-    // Do not wait for the previous round: one silent node would delay the answers of the others.
-    this.#cancelTimer = clock.schedule(ASK_INTERVAL_MS, () => this.start());
-    const asked = metadata.askLeaders(
-      (nodeId, groups) => {
-        this.#silence.hear(nodeId, askedMs, groups);
-        this.#judge();
-      },
-      { timeoutMs: ANSWER_TIMEOUT_MS },
-    );
-    this.#silence.keepOnly(asked);
-  }
-
-  silentMs(): number {
-    return this.#longest === null ? 0 : this.#options.clock.monotonicMs() - this.#longest.sinceMs;
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    this.#cancelTimer();
-  }
-
-  #judge(): void {
-    const { clock, logger } = this.#options;
-    this.#longest = this.#silence.longest(clock.monotonicMs());
-    const isSilent = this.silentMs() > CUT_OFF_AGE_MS;
-    if (isSilent === this.#isSilent) return;
-    this.#isSilent = isSilent;
-    const { group, leader } = this.#longest ?? {};
+export function watchLeaders({ metadata, clock, logger }: LeaderWatchOptions): LeaderWatch {
+  const silence = new LeaderSilence();
+  let longest: SilentLeader | null = null;
+  let wasSilent = false;
+  let cancelTimer: () => void;
+  const silentMs = (): number => (longest === null ? 0 : clock.monotonicMs() - longest.sinceMs);
+  const judge = (): void => {
+    longest = silence.longest(clock.monotonicMs());
+    const isSilent = silentMs() > CUT_OFF_AGE_MS;
+    if (isSilent === wasSilent) return;
+    wasSilent = isSilent;
+    const { group, leader } = longest ?? {};
     if (isSilent) logger.warn({ group, leader }, 'cannot reach a Raft leader that others reach');
     else logger.info({}, 'reaching every Raft leader again');
-  }
+  };
+  const ask = (): void => {
+    const askedMs = clock.monotonicMs();
+    judge();
+    // Do not wait for the previous round: one silent node would delay the answers of the others.
+    cancelTimer = clock.schedule(ASK_INTERVAL_MS, ask);
+    const hear: LeadersListener = (nodeId, groups) => {
+      silence.hear(nodeId, askedMs, groups);
+      judge();
+    };
+    silence.keepOnly(metadata.askLeaders(hear, { timeoutMs: ANSWER_TIMEOUT_MS }));
+  };
+  ask();
+  return { silentMs, close: () => cancelTimer() };
 }

@@ -1,6 +1,4 @@
+import type { MetadataPeer } from '@azimuth/common';
+
 /** The id and the address of a metadata node. */
-export interface NodeAddress {
-  readonly nodeId: string;
-  readonly host: string;
-  readonly port: number;
-}
+export type NodeAddress = Readonly<Omit<MetadataPeer, 'zone'>>;

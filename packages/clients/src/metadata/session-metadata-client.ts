@@ -15,19 +15,11 @@ import type {
   FailedEntry,
   GroupLeader,
   HeartbeatResult,
-  IndexCommandName,
-  IndexCommands,
-  IndexQueries,
-  IndexQueryName,
   MetadataIntent,
   MetadataIntentResult,
   MetadataNodeEntry,
   MetadataStatus,
   NodeHeartbeat,
-  RootCommandName,
-  RootCommands,
-  RootQueries,
-  RootQueryName,
   SessionRequest,
   SessionResponse,
   WatchResult,
@@ -82,38 +74,12 @@ export type WatchRequest = Omit<Extract<SessionRequest, { kind: 'watch' }>, 'kin
 export type LeadersListener = (nodeId: string, groups: readonly GroupLeader[] | null) => void;
 
 /** A metadata client that can also watch the root state and the leaders of the groups. */
-export interface WatchingMetadataClient extends MetadataClient {
-  /**
-   * Asks every metadata node who leads the groups in its view, and calls `listener` for each
-   * answer. Returns the ids of the nodes that were asked: a joining node may be a leader before we
-   * know its address, and then it is not asked.
-   */
-  askLeaders(listener: LeadersListener, options?: CallOptions): readonly string[];
-  /** A long poll: answers at the next change after `since`, or after `waitMs`. */
-  watch(request: WatchRequest, options?: CallOptions): Promise<WatchResult>;
-}
+export type WatchingMetadataClient = MetadataClient &
+  Pick<SessionMetadataClient, 'askLeaders' | 'watch'>;
 
-/** The requests that metadata nodes and operators send to metadata nodes. */
-export interface MetadataAdministration extends WatchingMetadataClient {
-  /** Replaces the list of metadata nodes. */
-  follow(nodes: readonly MetadataNodeEntry[] | undefined): void;
-  /** Moves the leadership of `group` to `target`. Resolves when the old leader has given it up. */
-  lead(group: string, target: string, options?: CallOptions): Promise<void>;
-  /** Changes the members of a group. @throws StoreError as `RaftGroup.changeMembership` */
-  changeMembers(request: MembersRequest, options?: CallOptions): Promise<void>;
-  /**
-   * Makes all replicas of `group` skip an entry that they cannot apply.
-   *
-   * @throws StoreError PRECONDITION_FAILED unless the leader and a majority have halted there
-   */
-  skipEntry(group: string, entry: FailedEntry, options?: CallOptions): Promise<void>;
-  /** @throws StoreError INVALID_ARGUMENT (`reason`) when the change would cost a quorum */
-  intend(
-    intent: MetadataIntent,
-    isDryRun: boolean,
-    options?: CallOptions,
-  ): Promise<MetadataIntentResult>;
-}
+/** Also has the requests that metadata nodes and operators send to metadata nodes. */
+export type MetadataAdministration = WatchingMetadataClient &
+  Pick<SessionMetadataClient, 'follow' | 'lead' | 'changeMembers' | 'skipEntry' | 'intend'>;
 
 export type MembersRequest = Omit<Extract<SessionRequest, { kind: 'members' }>, 'kind'>;
 
@@ -123,14 +89,8 @@ export function createMetadataClient(options: MetadataClientOptions): MetadataAd
   const seen = local?.nodes.seen ?? new SeenHistory();
   const preface = (): Buffer => encodeRecord(seen.current);
   const open = ({ nodeId, host, port }: NodeAddress): MetadataSession => {
-    const peer = {
-      host,
-      port,
-      tls,
-      clusterId,
-      expectedRole: 'metadata' as const,
-      expectedNodeId: nodeId,
-    };
+    const expected = { expectedRole: 'metadata', expectedNodeId: nodeId } as const;
+    const peer = { host, port, tls, clusterId, ...expected };
     const remote = new SessionClient(peer, { clock, random, preface });
     return local === undefined ? remote : localFirstSession(nodeId, remote, local, clock);
   };
@@ -159,7 +119,7 @@ type Verdict = 'hop' | 'retry';
  *    as OUTCOME_UNKNOWN. CANCELLED means that the command was not applied.
  * F3 A command may be issued again under another id only when it was certainly not applied.
  */
-export class SessionMetadataClient implements MetadataAdministration {
+export class SessionMetadataClient implements MetadataClient {
   readonly #sessions: SessionTable;
   readonly #leaders: LeaderTable;
   readonly #clock: Clock;
@@ -185,40 +145,17 @@ export class SessionMetadataClient implements MetadataAdministration {
     this.#seen = options.seen;
   }
 
-  root<Name extends RootCommandName>(
-    name: Name,
-    args: RootCommands[Name]['args'],
-    options?: CallOptions,
-  ): Promise<RootCommands[Name]['result']> {
-    return this.#propose('root', name, args, options);
-  }
+  root: MetadataClient['root'] = (name, args, options) =>
+    this.#propose('root', name, args, options);
 
-  queryRoot<Name extends RootQueryName>(
-    name: Name,
-    args: RootQueries[Name]['args'],
-    options?: CallOptions,
-  ): Promise<RootQueries[Name]['result']> {
-    return this.#ask('root', { kind: 'query', group: 'root', name, args }, options);
-  }
+  queryRoot: MetadataClient['queryRoot'] = (name, args, options) =>
+    this.#ask('root', { kind: 'query', group: 'root', name, args }, options);
 
-  index<Name extends IndexCommandName>(
-    group: string,
-    name: Name,
-    args: IndexCommands[Name]['args'],
-    options?: CallOptions,
-  ): Promise<IndexCommands[Name]['result']> {
-    return this.#propose(group, name, args, options);
-  }
+  index: MetadataClient['index'] = (group, name, args, options) =>
+    this.#propose(group, name, args, options);
 
-  queryIndex<Name extends IndexQueryName>(
-    group: string,
-    name: Name,
-    args: IndexQueries[Name]['args'],
-    options?: CallOptions,
-  ): Promise<IndexQueries[Name]['result']> {
-    const sender = options?.sender;
-    return this.#ask(group, { kind: 'query', group, name, args, sender }, options);
-  }
+  queryIndex: MetadataClient['queryIndex'] = (group, name, args, options) =>
+    this.#ask(group, { kind: 'query', group, name, args, sender: options?.sender }, options);
 
   async heartbeat(heartbeat: NodeHeartbeat, options?: CallOptions): Promise<HeartbeatResult> {
     const request = { kind: 'heartbeat' as const, heartbeat };
@@ -228,6 +165,7 @@ export class SessionMetadataClient implements MetadataAdministration {
     return result;
   }
 
+  /** A long poll: answers at the next change after `since`, or after `waitMs`. */
   async watch(request: WatchRequest, options?: CallOptions): Promise<WatchResult> {
     const asked = { kind: 'watch' as const, ...request };
     const result = await this.#ask<WatchResult>('root', asked, options, request.waitMs);
@@ -236,18 +174,26 @@ export class SessionMetadataClient implements MetadataAdministration {
     return result;
   }
 
+  /** Replaces the list of metadata nodes. */
   follow(nodes: readonly MetadataNodeEntry[] | undefined): void {
     this.#sessions.follow(nodes);
   }
 
+  /** Moves the leadership of `group` to `target`. Resolves when the old leader has given it up. */
   async lead(group: string, target: string, options?: CallOptions): Promise<void> {
     await this.#ask(group, { kind: 'lead', group, target }, options);
   }
 
+  /** Changes the members of a group. @throws StoreError as `RaftGroup.changeMembership` */
   async changeMembers(request: MembersRequest, options?: CallOptions): Promise<void> {
     await this.#ask(request.group, { kind: 'members', ...request }, options);
   }
 
+  /**
+   * Makes all replicas of `group` skip an entry that they cannot apply.
+   *
+   * @throws StoreError PRECONDITION_FAILED unless the leader and a majority have halted there
+   */
   async skipEntry(
     group: string,
     { index, term }: FailedEntry,
@@ -257,6 +203,7 @@ export class SessionMetadataClient implements MetadataAdministration {
     await this.#ask(group, { kind: 'skip', group, index, term }, options, STATUS_TIMEOUT_MS);
   }
 
+  /** @throws StoreError INVALID_ARGUMENT (`reason`) when the change would cost a quorum */
   intend(
     intent: MetadataIntent,
     isDryRun: boolean,
@@ -278,6 +225,11 @@ export class SessionMetadataClient implements MetadataAdministration {
     return (await this.#askAll({ kind: 'status' }, options)) as MetadataStatus[];
   }
 
+  /**
+   * Asks every metadata node who leads the groups in its view, and calls `listener` for each
+   * answer. Returns the ids of the nodes that were asked: a joining node may be a leader before we
+   * know its address, and then it is not asked.
+   */
   askLeaders(listener: LeadersListener, options?: CallOptions): readonly string[] {
     const body = encodeRecord({ kind: 'leaders' } satisfies SessionRequest);
     const timeoutMs = options?.timeoutMs ?? STATUS_TIMEOUT_MS;

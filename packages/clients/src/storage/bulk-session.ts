@@ -128,7 +128,18 @@ export interface SignedRequest {
   readonly contentLength: number;
 }
 
-/** The header lines of a signed request; see `storage-client.ts` for the signed text. */
+/** The HMAC of a request, as sender and node compute it; see `storage-client.ts`. */
+export function requestMac(
+  key: Uint8Array,
+  { method, target, contentLength }: SignedRequest,
+  generation: string,
+  expires: string,
+): ReturnType<typeof createHmac> {
+  const text = `${method}\n${target}\n${contentLength}\n${generation}\n${expires}`;
+  return createHmac('sha256', key).update(text);
+}
+
+/** The header lines of a signed request. */
 export function sessionHeaders(
   session: HeldSession,
   request: SignedRequest,
@@ -136,12 +147,7 @@ export function sessionHeaders(
 ): string {
   const nowMs = nodeTimeMs(session, monotonicMs);
   const expiresMs = Math.min(session.expiresMs, nowMs + REQUEST_VALID_MS);
-  const mac = createHmac('sha256', session.key)
-    .update(
-      `${request.method}\n${request.target}\n${request.contentLength}\n` +
-        `${session.generation}\n${expiresMs}`,
-    )
-    .digest('hex');
+  const mac = requestMac(session.key, request, session.generation, `${expiresMs}`).digest('hex');
   return (
     `x-azimuth-session: ${session.sessionId}\r\n` +
     `x-azimuth-expires: ${expiresMs}\r\n` +

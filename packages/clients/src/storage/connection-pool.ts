@@ -1,16 +1,14 @@
 import { StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
-import { ShardConnection } from './shard-connection';
+import { ShardConnection, unavailable } from './shard-connection';
 import type { SocketFactory } from './shard-connection';
 
 export interface ConnectionPoolOptions {
   readonly open: SocketFactory;
   readonly clock: Clock;
-  readonly connectTimeoutMs: number;
   /** Maximum number of open connections. Each exchange has its own, so further callers wait. */
   readonly connectionsMax: number;
-  readonly waitersMax: number;
 }
 
 interface Waiter {
@@ -19,6 +17,8 @@ interface Waiter {
   readonly deadlineMs: number;
 }
 
+const CONNECT_TIMEOUT_MS = 1_000;
+const WAITERS_MAX = 1_024;
 /** How long a caller waits for one of `connectionsMax` connections. */
 const WAIT_TIMEOUT_MS = 5_000;
 
@@ -46,20 +46,18 @@ export class ConnectionPool {
 
   /** The most recently used idle connection, or a new one. Errors: OVERLOADED, UNAVAILABLE. */
   acquire(isFreshRequired = false): ShardConnection | Promise<ShardConnection> {
-    if (this.#isClosed) throw new StoreError('UNAVAILABLE', { reason: 'the client is closed' });
+    if (this.#isClosed) throw unavailable('the client is closed');
     const nowMs = this.#options.clock.monotonicMs();
     this.#usedMs = nowMs;
     while (!isFreshRequired) {
       const connection = this.#idle.pop();
       if (connection === undefined) break;
       if (connection.isReusable(nowMs)) return connection;
-      connection.destroy(
-        new StoreError('UNAVAILABLE', { reason: 'the connection was idle for too long' }),
-      );
+      connection.destroy(unavailable('the connection was idle for too long'));
     }
     if (this.#open.size < this.#options.connectionsMax) return this.#connect(nowMs);
-    if (this.#waiters.length >= this.#options.waitersMax) {
-      throw new StoreError('OVERLOADED', { waitersMax: this.#options.waitersMax });
+    if (this.#waiters.length >= WAITERS_MAX) {
+      throw new StoreError('OVERLOADED', { waitersMax: WAITERS_MAX });
     }
     return new Promise((resolve, reject) => {
       this.#waiters.push({ resolve, reject, deadlineMs: nowMs + WAIT_TIMEOUT_MS });
@@ -73,9 +71,7 @@ export class ConnectionPool {
     connection.deadlineMs = Number.POSITIVE_INFINITY;
     connection.idleSinceMs = nowMs;
     if (this.#isClosed || !connection.isReusable(nowMs)) {
-      connection.destroy(
-        new StoreError('UNAVAILABLE', { reason: 'the connection cannot be reused' }),
-      );
+      connection.destroy(unavailable('the connection cannot be reused'));
       return;
     }
     const waiter = this.#waiters.shift();
@@ -86,7 +82,7 @@ export class ConnectionPool {
   /** Ends connections whose peer made no progress, and rejects callers that waited too long. */
   sweep(nowMs: number): void {
     for (const [connection, openedMs] of this.#open) {
-      const connectDeadlineMs = openedMs + this.#options.connectTimeoutMs;
+      const connectDeadlineMs = openedMs + CONNECT_TIMEOUT_MS;
       if (!connection.isConnected && nowMs > connectDeadlineMs) {
         connection.destroy(new StoreError('TIMEOUT', { phase: 'connect' }));
       } else if (nowMs > connection.deadlineMs) {
@@ -99,9 +95,7 @@ export class ConnectionPool {
     const oldest = this.#idle[0];
     if (oldest !== undefined && !oldest.isReusable(nowMs)) {
       this.#idle.shift();
-      oldest.destroy(
-        new StoreError('UNAVAILABLE', { reason: 'the connection was idle for too long' }),
-      );
+      oldest.destroy(unavailable('the connection was idle for too long'));
     }
   }
 
@@ -118,7 +112,7 @@ export class ConnectionPool {
 
   close(): void {
     this.#isClosed = true;
-    const error = new StoreError('UNAVAILABLE', { reason: 'the client is closed' });
+    const error = unavailable('the client is closed');
     for (const waiter of this.#waiters.splice(0)) waiter.reject(error);
     for (const connection of [...this.#open.keys()]) connection.destroy(error);
   }

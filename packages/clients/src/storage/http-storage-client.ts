@@ -12,11 +12,12 @@ import type { LocalAccess, LocalShards } from '../metadata/local-nodes';
 import { BulkSessions, rpcSessionIssuer, sessionHeaders } from './bulk-session';
 import type { SessionIssuer, SignedRequest } from './bulk-session';
 import { ConnectionPool } from './connection-pool';
+import { checksumTableBytes } from './page-checksums';
 import { DocumentReceiver, ShardReceiver } from './response-receivers';
 import type { ExchangeEnd } from './response-receivers';
+import { unavailable } from './shard-connection';
 import type {
   InPlaceReader,
-  ResponseHead,
   ResponseReceiver,
   ShardConnection,
   SocketFactory,
@@ -29,7 +30,7 @@ import type {
   ReadShardOptions,
   ShardAddress,
   ShardAttributes,
-  ShardListEntry,
+  ShardPage,
   ShardSumReader,
   ShardWriter,
   StorageClient,
@@ -42,8 +43,6 @@ export interface StorageClientOptions {
   readonly bulkMode: BulkMode;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Default 1 s. */
-  readonly connectTimeoutMs?: number | undefined;
   /** A node has failed when it accepts and sends no byte for this long; default 3 s. */
   readonly progressTimeoutMs?: number | undefined;
   /** Time-out for the answer to a written shard, which needs an fsync; default 5 s. */
@@ -55,7 +54,6 @@ export interface StorageClientOptions {
 }
 
 const SWEEP_INTERVAL_MS = 200;
-const CONNECTION_WAITERS_MAX = 1_024;
 /** There is one pool for each incarnation of a node. Unused pools are closed after this time. */
 const POOL_UNUSED_MAX_MS = 60_000;
 
@@ -71,7 +69,6 @@ interface ExchangeRequest extends SignedRequest {
 
 class HttpStorageClient implements StorageClient, ShardSumReader {
   readonly #options: StorageClientOptions;
-  readonly #connectTimeoutMs: number;
   readonly #progressTimeoutMs: number;
   readonly #sessions: BulkSessions;
   readonly #pools = new Map<string, ConnectionPool>();
@@ -81,7 +78,6 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
 
   constructor(options: StorageClientOptions) {
     this.#options = options;
-    this.#connectTimeoutMs = options.connectTimeoutMs ?? 1_000;
     this.#progressTimeoutMs = options.progressTimeoutMs ?? 3_000;
     const issue = options.issueSession ?? rpcSessionIssuer(options.tls, options.clusterId);
     this.#sessions = new BulkSessions(issue, options.clock);
@@ -94,13 +90,12 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
     const local = this.#localShards(address.node);
     if (local !== undefined) return local.openShard(address, attributes, signal);
     const { profile, shardSizeBytes } = attributes;
-    const pageCount = Math.ceil(shardSizeBytes / PAGE_BYTES);
     const request = {
       method: 'PUT',
       target:
         `${shardPath(address)}?pg=${attributes.pgId}&k=${profile.k}&m=${profile.m}` +
         `&size=${attributes.blobSizeBytes}&block=${attributes.blockBytes}${senderOf(address)}`,
-      contentLength: shardSizeBytes + pageCount * 4,
+      contentLength: shardSizeBytes + checksumTableBytes(shardSizeBytes),
     };
     return new HttpShardWriter({
       pool: this.#poolOf(address.node),
@@ -159,31 +154,17 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
   }
 
   async deleteShard(address: ShardAddress, signal?: AbortSignal): Promise<void> {
-    const target = shardPath(address);
-    await this.#document({
-      node: address.node,
-      method: 'DELETE',
-      target,
-      contentLength: 0,
-      signal,
-    });
+    await this.#document(address.node, 'DELETE', shardPath(address), signal);
   }
 
   async listShards(
     node: StorageNodeEntry,
     query: Parameters<StorageClient['listShards']>[1],
     signal?: AbortSignal,
-  ): Promise<{ readonly shards: readonly ShardListEntry[]; readonly isTruncated: boolean }> {
+  ): Promise<ShardPage> {
     const after = query.afterBlobId === null ? '' : `&after=${query.afterBlobId}`;
     const target = `/shards/${query.diskId}?pg=${query.pgId}${after}&limit=${query.limit}`;
-    const { body } = await this.#document({
-      node,
-      method: 'GET',
-      target,
-      contentLength: 0,
-      signal,
-    });
-    return parseShardList(body);
+    return parseShardList(await this.#document(node, 'GET', target, signal));
   }
 
   close(): Promise<void> {
@@ -195,8 +176,12 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
   }
 
   #document(
-    request: ExchangeRequest,
-  ): Promise<{ readonly head: ResponseHead; readonly body: Buffer }> {
+    node: StorageNodeEntry,
+    method: string,
+    target: string,
+    signal?: AbortSignal,
+  ): Promise<Buffer> {
+    const request = { node, method, target, contentLength: 0, signal };
     return this.#exchange(request, (end) => new DocumentReceiver(end));
   }
 
@@ -213,7 +198,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
         const connection = await pool.acquire(attempt > 0);
         const isReused = connection.exchangeCount > 0;
         try {
-          return await this.#run({ pool, connection, head }, request, receive);
+          return await this.#run(pool, connection, head, request, receive);
         } catch (error) {
           const isLost = hasCode(error, 'UNAVAILABLE') && connection.isUnanswered;
           const isStale = isReused && attempt === 0 && isLost;
@@ -230,16 +215,13 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
   }
 
   #run<Result>(
-    opened: {
-      readonly pool: ConnectionPool;
-      readonly connection: ShardConnection;
-      readonly head: string;
-    },
+    pool: ConnectionPool,
+    connection: ShardConnection,
+    head: string,
     request: ExchangeRequest,
     receive: (end: ExchangeEnd<Result>) => ResponseReceiver,
   ): Promise<Result> {
     const { clock } = this.#options;
-    const { pool, connection, head } = opened;
     return new Promise((resolve, reject) => {
       const onProgress = (): void => {
         connection.deadlineMs = clock.monotonicMs() + this.#progressTimeoutMs;
@@ -261,7 +243,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
         onProgress,
       });
       onProgress();
-      connection.begin(receiver, { hasNoBody: request.method === 'HEAD' });
+      connection.begin(receiver);
       connection.send([head], () => undefined);
       onAbort(request.signal, cancel);
     });
@@ -296,9 +278,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
       pool = new ConnectionPool({
         open: this.#socketFactory(node),
         clock: this.#options.clock,
-        connectTimeoutMs: this.#connectTimeoutMs,
         connectionsMax: this.#options.connectionsMax ?? 512,
-        waitersMax: CONNECTION_WAITERS_MAX,
       });
       this.#pools.set(key, pool);
     }
@@ -311,11 +291,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
     const { host, port } = dialedAddress(this.#options.tls.addressMap, address);
     if (this.#options.bulkMode !== 'secure') {
       return (reader: InPlaceReader) => ({
-        socket: connect({
-          host,
-          port,
-          onread: reader,
-        }),
+        socket: connect({ host, port, onread: reader }),
         isInPlace: true,
         connectEvent: 'connect',
       });
@@ -367,20 +343,11 @@ function senderOf({ sender }: ShardAddress): string {
   return sender === undefined ? '' : `&sender=${encodeURIComponent(sender)}`;
 }
 
-function parseShardList(body: Buffer): {
-  shards: readonly ShardListEntry[];
-  isTruncated: boolean;
-} {
-  const document = JSON.parse(body.toString('utf8')) as {
-    readonly shards?: readonly ShardListEntry[];
-    readonly isTruncated?: boolean;
-  };
-  const { shards, isTruncated } = document;
-  if (!Array.isArray(shards) || typeof isTruncated !== 'boolean') {
-    throw new StoreError('UNAVAILABLE', { reason: 'malformed shard list' });
-  }
-  for (const shard of document.shards ?? []) {
-    if (!isBlobId(shard.blobId)) throw new StoreError('UNAVAILABLE', { reason: 'malformed id' });
-  }
-  return { shards: document.shards ?? [], isTruncated };
+function parseShardList(body: Buffer): ShardPage {
+  const { shards, isTruncated } = JSON.parse(body.toString('utf8')) as Partial<ShardPage>;
+  if (!Array.isArray(shards) || typeof isTruncated !== 'boolean')
+    throw unavailable('malformed shard list');
+  const listed: ShardPage['shards'] = shards;
+  if (!listed.every(({ blobId }) => isBlobId(blobId))) throw unavailable('malformed id');
+  return { shards: listed, isTruncated };
 }

@@ -1,7 +1,7 @@
 import { StoreError } from '@azimuth/common';
 
 import { checksumTableBytes, PageChecksums } from './page-checksums';
-import { responseError } from './shard-connection';
+import { responseError, unavailable } from './shard-connection';
 import type { ResponseHead, ResponseReceiver } from './shard-connection';
 
 /** Size limit of bodies that are not shards: lists and error documents. */
@@ -20,18 +20,18 @@ export interface ExchangeEnd<Result> {
 
 /** Collects a small body. An error response ends with the error that it names. */
 export class DocumentReceiver implements ResponseReceiver {
-  readonly #end: ExchangeEnd<{ readonly head: ResponseHead; readonly body: Buffer }>;
+  readonly #end: ExchangeEnd<Buffer>;
   #head: ResponseHead | null = null;
   #body = Buffer.alloc(0);
   #fill = 0;
 
-  constructor(end: ExchangeEnd<{ readonly head: ResponseHead; readonly body: Buffer }>) {
+  constructor(end: ExchangeEnd<Buffer>) {
     this.#end = end;
   }
 
   onHead(head: ResponseHead): void {
     if (head.contentLength > DOCUMENT_BYTES_MAX) {
-      throw new StoreError('UNAVAILABLE', { reason: 'the response is too long' });
+      throw unavailable('the response is too long');
     }
     this.#head = head;
     this.#body = Buffer.allocUnsafe(head.contentLength);
@@ -51,7 +51,7 @@ export class DocumentReceiver implements ResponseReceiver {
     const head = this.#head;
     if (head === null) throw new StoreError('INTERNAL');
     if (head.status >= 400) this.#end.reject(responseError(head));
-    else this.#end.resolve({ head, body: this.#body });
+    else this.#end.resolve(this.#body);
   }
 
   onFailure(error: StoreError): void {

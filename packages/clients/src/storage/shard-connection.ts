@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 
-import { isStoreErrorCode, StoreError } from '@azimuth/common';
+import { firstBytes, isStoreErrorCode, StoreError } from '@azimuth/common';
 import type { StoreErrorCode } from '@azimuth/common';
 
 /**
@@ -56,7 +56,6 @@ export type SocketFactory = (reader: InPlaceReader) => {
 
 interface Exchange {
   readonly receiver: ResponseReceiver;
-  readonly hasNoBody: boolean;
   head: ResponseHead | null;
   missingBytes: number;
   /**
@@ -100,12 +99,8 @@ export class ShardConnection {
     });
     if (!isInPlace) socket.on('data', (bytes: Buffer) => this.#receive(bytes.length, bytes));
     socket.on('error', (error) => this.destroy(connectionError(error)));
-    socket.on('end', () =>
-      this.destroy(new StoreError('UNAVAILABLE', { reason: 'the connection is closed' })),
-    );
-    socket.on('close', () =>
-      this.destroy(new StoreError('UNAVAILABLE', { reason: 'the connection is closed' })),
-    );
+    const onEnd = (): void => this.destroy(unavailable('the connection is closed'));
+    socket.on('end', onEnd).on('close', onEnd);
   }
 
   get isConnected(): boolean {
@@ -130,15 +125,9 @@ export class ShardConnection {
   }
 
   /** Begins an exchange. Send the bytes of the request with `send`. */
-  begin(receiver: ResponseReceiver, options: { readonly hasNoBody: boolean }): void {
+  begin(receiver: ResponseReceiver): void {
     this.exchangeCount += 1;
-    this.#exchange = {
-      receiver,
-      hasNoBody: options.hasNoBody,
-      head: null,
-      missingBytes: 0,
-      isUnanswered: true,
-    };
+    this.#exchange = { receiver, head: null, missingBytes: 0, isUnanswered: true };
     if (this.#failure !== null) this.#fail(this.#failure);
   }
 
@@ -187,7 +176,7 @@ export class ShardConnection {
     if (exchange === null || exchange.head === null || exchange.missingBytes === 0) {
       return this.#scratch;
     }
-    return limited(exchange.receiver.bodyTarget(), exchange.missingBytes);
+    return firstBytes(exchange.receiver.bodyTarget(), exchange.missingBytes);
   }
 
   #receive(count: number, bytes: Uint8Array): boolean {
@@ -217,8 +206,8 @@ export class ShardConnection {
     }
     while (rest.length > 0) {
       if (exchange.missingBytes === 0) throw malformed('bytes behind a response');
-      const target = limited(exchange.receiver.bodyTarget(), exchange.missingBytes);
-      const piece = limited(rest, target.length);
+      const target = firstBytes(exchange.receiver.bodyTarget(), exchange.missingBytes);
+      const piece = firstBytes(rest, target.length);
       target.set(piece);
       exchange.missingBytes -= piece.length;
       exchange.receiver.onBody(piece.length);
@@ -241,7 +230,7 @@ export class ShardConnection {
       return null;
     }
     this.#headBytes = null;
-    const head = parseHead(all.toString('latin1', 0, end), exchange.hasNoBody);
+    const head = parseHead(all.toString('latin1', 0, end));
     if (head.headers.get('connection')?.toLowerCase() === 'close') this.#canStay = false;
     const timeout = /timeout=(\d+)/.exec(head.headers.get('keep-alive') ?? '')?.[1];
     if (timeout !== undefined) this.#idleLimitMs = Math.max(0, Number(timeout) * 1_000 - 1_000);
@@ -252,11 +241,7 @@ export class ShardConnection {
   }
 }
 
-function limited(bytes: Uint8Array, lengthMax: number): Uint8Array {
-  return bytes.length <= lengthMax ? bytes : bytes.subarray(0, lengthMax);
-}
-
-function parseHead(text: string, hasNoBody: boolean): ResponseHead {
+function parseHead(text: string): ResponseHead {
   const [statusLine = '', ...lines] = text.split('\r\n');
   const status = Number(/^HTTP\/1\.1 (\d{3})(?: |$)/.exec(statusLine)?.[1]);
   if (!(status >= 200)) throw malformed('status line');
@@ -266,7 +251,7 @@ function parseHead(text: string, hasNoBody: boolean): ResponseHead {
     if (colon < 1) throw malformed('header');
     headers.set(line.slice(0, colon).toLowerCase(), line.slice(colon + 1).trim());
   }
-  const isEmpty = hasNoBody || status === 204 || status === 304;
+  const isEmpty = status === 204 || status === 304;
   const contentLength = isEmpty ? 0 : Number(headers.get('content-length') ?? Number.NaN);
   if (!Number.isSafeInteger(contentLength) || headers.has('transfer-encoding')) {
     throw malformed('body without content-length');
@@ -274,8 +259,12 @@ function parseHead(text: string, hasNoBody: boolean): ResponseHead {
   return { status, headers, contentLength };
 }
 
+export function unavailable(reason: string): StoreError {
+  return new StoreError('UNAVAILABLE', { reason });
+}
+
 function malformed(reason: string): StoreError {
-  return new StoreError('UNAVAILABLE', { reason: `malformed response: ${reason}` });
+  return unavailable(`malformed response: ${reason}`);
 }
 
 function connectionError(error: Error): StoreError {

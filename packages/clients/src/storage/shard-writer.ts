@@ -1,3 +1,4 @@
+import { unavailable } from './shard-connection';
 import { assert, offAbort, onAbort, StoreError } from '@azimuth/common';
 
 import type { ConnectionPool } from './connection-pool';
@@ -121,7 +122,6 @@ export class HttpShardWriter implements ShardWriter {
           reject: (error) => this.#fail(error),
           onProgress: noop,
         }),
-        { hasNoBody: false },
       );
       return connection;
     } catch (error) {
@@ -133,9 +133,7 @@ export class HttpShardWriter implements ShardWriter {
 
   #succeed(): void {
     if (!this.#isSent && this.#missingBytes > 0) {
-      this.#fail(
-        new StoreError('UNAVAILABLE', { reason: 'the node answered before the end of the shard' }),
-      );
+      this.#fail(unavailable('the node answered before the end of the shard'));
       return;
     }
     const connection = this.#connection;

@@ -1,5 +1,4 @@
-import type { BlobId, DiskId, Profile } from '@azimuth/placement';
-import type { StorageNodeEntry } from '@azimuth/placement';
+import type { BlobId, DiskId, Profile, StorageNodeEntry } from '@azimuth/placement';
 
 import type { ShardSumRequest } from './shard-sum';
 
@@ -12,9 +11,7 @@ import type { ShardSumRequest } from './shard-sum';
  *
  *   PUT    /shards/<diskId>/<blobId>/<shardIndex>?pg=&k=&m=&size=&block=  → 201, durable
  *   GET    /shards/<diskId>/<blobId>/<shardIndex>?offset=&length=         → 200, page-aligned
- *   offset
- *   HEAD   /shards/<diskId>/<blobId>/<shardIndex>                         → 200,
- *   x-azimuth-shard-size
+ *   HEAD   /shards/<diskId>/<blobId>/<shardIndex>                         → 200, with the size
  *   DELETE /shards/<diskId>/<blobId>/<shardIndex>                         → 204, also when absent
  *   GET    /shards/<diskId>?pg=&after=&limit=                             → JSON list by group
  *   GET    /sums/<blobId>?…                                               → see `shard-sum.ts`
@@ -72,6 +69,11 @@ export interface ShardListEntry extends Omit<ShardAttributes, 'pgId'> {
   readonly shardIndex: number;
 }
 
+export interface ShardPage {
+  readonly shards: readonly ShardListEntry[];
+  readonly isTruncated: boolean;
+}
+
 export interface ReadShardOptions {
   readonly target?: Uint8Array | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -119,7 +121,7 @@ export interface StorageClient {
       readonly limit: number;
     },
     signal?: AbortSignal,
-  ): Promise<{ readonly shards: readonly ShardListEntry[]; readonly isTruncated: boolean }>;
+  ): Promise<ShardPage>;
 
   close(): Promise<void>;
 }

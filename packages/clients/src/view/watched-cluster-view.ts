@@ -196,12 +196,7 @@ function applyDelta(map: ClusterMap, delta: ClusterMapDelta, version: number): C
     nodes: changed(map.nodes, delta.nodes, ({ nodeId }) => nodeId, delta.removedNodes),
     disks: changed(map.disks, delta.disks, ({ diskId }) => diskId, delta.removedDisks),
     groups: changed(map.groups, delta.groups, ({ pgId }) => pgId, delta.removedGroups),
-    intents: changed(
-      map.intents ?? new Map<string, Intent>(),
-      delta.intents,
-      keyOf,
-      delta.removedIntents,
-    ),
+    intents: changed(map.intents, delta.intents, keyOf, delta.removedIntents),
     ...stateOf(delta),
   };
 }
@@ -217,7 +212,7 @@ function keyOf({ scope, name }: Intent): string {
 }
 
 function changed<Key, Entry>(
-  before: ReadonlyMap<Key, Entry>,
+  before: ReadonlyMap<Key, Entry> | undefined,
   present: readonly Entry[],
   nameOf: (entry: Entry) => Key,
   removed: readonly Key[],
@@ -241,8 +236,5 @@ function changeBuckets(
   delta: ClusterMapDelta,
 ): ReadonlyMap<string, BucketRecord> {
   if (delta.buckets.length === 0 && delta.removedBuckets.length === 0) return buckets;
-  const changed = new Map(buckets);
-  for (const name of delta.removedBuckets) changed.delete(name);
-  for (const bucket of delta.buckets) changed.set(bucket.name, bucket);
-  return changed;
+  return changed(buckets, delta.buckets, ({ name }) => name, delta.removedBuckets);
 }

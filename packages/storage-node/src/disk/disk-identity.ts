@@ -1,9 +1,9 @@
-import type { Random } from '@azimuth/common';
 import { SET_ASIDE, StoreError } from '@azimuth/common';
+import type { Random } from '@azimuth/common';
 import type { DiskId } from '@azimuth/placement';
 
+import { nullIfMissing, readWhole } from './disk';
 import type { Disk } from './disk';
-import { isSystemError, readWhole } from './disk';
 import { checksumOf, draftOf, encodeSealed, replaceFile } from './replace-file';
 
 /**
@@ -58,11 +58,8 @@ export async function openDiskIdentity(
 
 /** Returns null for an empty disk. @throws StoreError STATE_CORRUPT */
 export async function readDiskIdentity(disk: Disk): Promise<DiskIdentity | null> {
-  let bytes: Buffer;
-  try {
-    bytes = await readWhole(disk, IDENTITY_PATH, IDENTITY_BYTES_MAX);
-  } catch (error) {
-    if (!isSystemError(error, 'ENOENT')) throw error;
+  const bytes = await readWhole(disk, IDENTITY_PATH, IDENTITY_BYTES_MAX).catch(nullIfMissing);
+  if (bytes === null) {
     const names = (await disk.list('')).filter((name) => !IGNORED_NAMES.has(name));
     if (names.length === 0) return null;
     throw new StoreError('STATE_CORRUPT', {

@@ -52,12 +52,27 @@ export function isSystemError(error: unknown, code: string): boolean {
   return typeof error === 'object' && error !== null && 'code' in error && error.code === code;
 }
 
+/** For `catch`: returns null for a missing file, and throws every other error. */
+export function nullIfMissing(error: unknown): null {
+  if (isSystemError(error, 'ENOENT')) return null;
+  throw error;
+}
+
+/** Reads up to `lengthBytes`: fewer only at the end of the file. */
+export async function readAt(
+  file: DiskFile,
+  offsetBytes: number,
+  lengthBytes: number,
+): Promise<Buffer> {
+  const bytes = Buffer.alloc(lengthBytes);
+  return bytes.subarray(0, await file.read(bytes, offsetBytes));
+}
+
 /** Reads a whole small file, at most `sizeBytesMax` bytes. */
 export async function readWhole(disk: Disk, path: string, sizeBytesMax: number): Promise<Buffer> {
   const file = await disk.open(path, 'read');
   try {
-    const bytes = Buffer.alloc(Math.min(await file.size(), sizeBytesMax));
-    return bytes.subarray(0, await file.read(bytes, 0));
+    return await readAt(file, 0, Math.min(await file.size(), sizeBytesMax));
   } finally {
     await file.close();
   }

@@ -1,7 +1,7 @@
 import { readlink, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve, sep } from 'node:path';
 
-import { StoreError } from '@azimuth/common';
+import { invalidArgument } from '@azimuth/common';
 
 import { isSystemError } from './disk';
 import { readDiskIdentity } from './disk-identity';
@@ -29,10 +29,10 @@ export async function requireDistinctDisks(paths: readonly string[]): Promise<vo
   for (const a of places) {
     for (const b of places.filter((other) => other !== a)) {
       if (a.realPath === b.realPath || (a.inode !== null && a.inode === b.inode)) {
-        refuse(`the disks ${a.path} and ${b.path} are the same directory`, hint);
+        throw invalidArgument(`the disks ${a.path} and ${b.path} are the same directory`, hint);
       }
       if (a.realPath.startsWith(b.realPath)) {
-        refuse(`the disk ${a.path} is inside the disk ${b.path}`, hint);
+        throw invalidArgument(`the disk ${a.path} is inside the disk ${b.path}`, hint);
       }
     }
   }
@@ -44,14 +44,10 @@ export async function requireDistinctDisks(paths: readonly string[]): Promise<vo
     const twin = pathsById.get(identity.diskId);
     if (twin !== undefined) {
       const reason = `${twin} and ${path} are copies of the same disk ${identity.diskId}`;
-      refuse(reason, 'name only the newer one; an additional disk must be empty');
+      throw invalidArgument(reason, 'name only the newer one; an additional disk must be empty');
     }
     pathsById.set(identity.diskId, path);
   }
-}
-
-function refuse(reason: string, hint: string): never {
-  throw new StoreError('INVALID_ARGUMENT', { reason, hint });
 }
 
 async function placeOf(path: string): Promise<Place> {

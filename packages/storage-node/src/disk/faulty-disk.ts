@@ -1,6 +1,6 @@
 import type { Clock, FaultSource } from '@azimuth/common';
 
-import type { Disk, DiskFile, FreeSpace, OpenMode } from './disk';
+import type { Disk, DiskFile } from './disk';
 
 /**
  * A full disk still allows `sync`, because a sync needs no space. A failed sync means lost writes.
@@ -13,90 +13,32 @@ export interface DiskFaultOptions {
 }
 
 /** A disk that is slow, full or failing when fault injection asks for it. */
-export class FaultyDisk implements Disk {
-  readonly #disk: Disk;
-  readonly #options: DiskFaultOptions;
-
-  constructor(disk: Disk, options: DiskFaultOptions) {
-    this.#disk = disk;
-    this.#options = options;
-  }
-
-  async open(path: string, mode: OpenMode): Promise<DiskFile> {
-    await suffer(mode === 'read' ? 'read' : 'write', this.#options);
-    return new FaultyFile(await this.#disk.open(path, mode), this.#options);
-  }
-
-  async rename(from: string, to: string): Promise<void> {
-    await suffer('write', this.#options);
-    await this.#disk.rename(from, to);
-  }
-
-  /** Works on a full disk too, because it frees space. */
-  unlink(path: string): Promise<void> {
-    return this.#disk.unlink(path);
-  }
-
-  list(directory: string): Promise<string[]> {
-    return this.#disk.list(directory);
-  }
-
-  async makeDirectory(path: string): Promise<void> {
-    await suffer('write', this.#options);
-    await this.#disk.makeDirectory(path);
-  }
-
-  async syncDirectory(path: string): Promise<void> {
-    await suffer('sync', this.#options);
-    await this.#disk.syncDirectory(path);
-  }
-
-  syncParent(): Promise<void> {
-    return this.#disk.syncParent();
-  }
-
-  async freeSpace(): Promise<FreeSpace> {
-    const space = await this.#disk.freeSpace();
-    return this.#options.faults.current().isDiskFull ? { ...space, freeBytes: 0 } : space;
-  }
-}
-
-class FaultyFile implements DiskFile {
-  readonly #file: DiskFile;
-  readonly #options: DiskFaultOptions;
-
-  constructor(file: DiskFile, options: DiskFaultOptions) {
-    this.#file = file;
-    this.#options = options;
-  }
-
-  async write(buffers: readonly Uint8Array[], offsetBytes: number): Promise<void> {
-    await suffer('write', this.#options);
-    await this.#file.write(buffers, offsetBytes);
-  }
-
-  async read(target: Uint8Array, offsetBytes: number): Promise<number> {
-    await suffer('read', this.#options);
-    return this.#file.read(target, offsetBytes);
-  }
-
-  async datasync(): Promise<void> {
-    await suffer('sync', this.#options);
-    await this.#file.datasync();
-  }
-
-  async truncate(sizeBytes: number): Promise<void> {
-    await suffer('write', this.#options);
-    await this.#file.truncate(sizeBytes);
-  }
-
-  size(): Promise<number> {
-    return this.#file.size();
-  }
-
-  close(): Promise<void> {
-    return this.#file.close();
-  }
+export function faultyDisk(disk: Disk, options: DiskFaultOptions): Disk {
+  const after = <T>(access: Access, work: () => Promise<T>): Promise<T> =>
+    suffer(access, options).then(work);
+  const faultyFile = (file: DiskFile): DiskFile => ({
+    write: (buffers, offsetBytes) => after('write', () => file.write(buffers, offsetBytes)),
+    read: (target, offsetBytes) => after('read', () => file.read(target, offsetBytes)),
+    datasync: () => after('sync', () => file.datasync()),
+    truncate: (sizeBytes) => after('write', () => file.truncate(sizeBytes)),
+    size: () => file.size(),
+    close: () => file.close(),
+  });
+  return {
+    open: (path, mode) =>
+      after(mode === 'read' ? 'read' : 'write', () => disk.open(path, mode)).then(faultyFile),
+    rename: (from, to) => after('write', () => disk.rename(from, to)),
+    // Works on a full disk too, because it frees space.
+    unlink: (path) => disk.unlink(path),
+    list: (directory) => disk.list(directory),
+    makeDirectory: (path) => after('write', () => disk.makeDirectory(path)),
+    syncDirectory: (path) => after('sync', () => disk.syncDirectory(path)),
+    syncParent: () => disk.syncParent(),
+    async freeSpace() {
+      const space = await disk.freeSpace();
+      return options.faults.current().isDiskFull ? { ...space, freeBytes: 0 } : space;
+    },
+  };
 }
 
 /** @throws an error with `code` EIO or ENOSPC, like a real system call. */

@@ -61,12 +61,11 @@ export class FileDisk implements Disk {
 }
 
 function openDescriptor(path: string, flags: number): Promise<number> {
-  return new Promise((resolve, reject) => {
-    fs.open(path, flags, 0o640, (error, descriptor) => {
-      if (error === null) resolve(descriptor);
-      else reject(error);
-    });
-  });
+  return call((callback) => fs.open(path, flags, 0o640, callback));
+}
+
+function closeDescriptor(descriptor: number): Promise<void> {
+  return call((callback) => fs.close(descriptor, callback));
 }
 
 /**
@@ -75,11 +74,7 @@ function openDescriptor(path: string, flags: number): Promise<number> {
  */
 async function openDirect(path: string): Promise<number | null> {
   if (O_DIRECT === undefined) return null;
-  try {
-    return await openDescriptor(path, fs.constants.O_WRONLY | O_DIRECT);
-  } catch {
-    return null;
-  }
+  return openDescriptor(path, fs.constants.O_WRONLY | O_DIRECT).catch(() => null);
 }
 
 /** Uses plain descriptors for speed: every large shard syncs the directory of segments. */
@@ -88,14 +83,16 @@ async function syncDirectoryAt(path: string): Promise<void> {
   try {
     await call((callback) => fs.fsync(descriptor, callback));
   } finally {
-    await call((callback) => fs.close(descriptor, callback));
+    await closeDescriptor(descriptor);
   }
 }
 
-function call(start: (callback: (error: Error | null) => void) => void): Promise<void> {
+function call<Result = void>(
+  start: (callback: (error: Error | null, result?: Result) => void) => void,
+): Promise<Result> {
   return new Promise((resolve, reject) => {
-    start((error) => {
-      if (error == null) resolve();
+    start((error, result) => {
+      if (error == null) resolve(result as Result);
       else reject(error);
     });
   });
@@ -119,12 +116,7 @@ class OpenFile implements DiskFile {
   }
 
   write(buffers: readonly Uint8Array[], offsetBytes: number): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#writeRest(buffers, offsetBytes, (error) => {
-        if (error === null) resolve();
-        else reject(error);
-      });
-    });
+    return call((callback) => this.#writeRest(buffers, offsetBytes, callback));
   }
 
   #writeRest(
@@ -164,13 +156,8 @@ class OpenFile implements DiskFile {
   }
 
   #readOnce(target: Uint8Array, from: number, position: number): Promise<number> {
-    return new Promise((resolve, reject) => {
-      const length = target.byteLength - from;
-      fs.read(this.#descriptor, target, from, length, position, (error, read) => {
-        if (error === null) resolve(read);
-        else reject(error);
-      });
-    });
+    const length = target.byteLength - from;
+    return call((callback) => fs.read(this.#descriptor, target, from, length, position, callback));
   }
 
   datasync(): Promise<void> {
@@ -181,24 +168,15 @@ class OpenFile implements DiskFile {
     return call((callback) => fs.ftruncate(this.#descriptor, sizeBytes, callback));
   }
 
-  size(): Promise<number> {
-    return new Promise((resolve, reject) => {
-      fs.fstat(this.#descriptor, (error, stats) => {
-        if (error === null) resolve(stats.size);
-        else reject(error);
-      });
-    });
+  async size(): Promise<number> {
+    return (await call<fs.Stats>((callback) => fs.fstat(this.#descriptor, callback))).size;
   }
 
   async close(): Promise<void> {
     const direct = this.#direct;
     this.#direct = null;
-    if (direct !== null) await this.#closeOne(direct);
-    await this.#closeOne(this.#descriptor);
-  }
-
-  #closeOne(descriptor: number): Promise<void> {
-    return call((callback) => fs.close(descriptor, callback));
+    if (direct !== null) await closeDescriptor(direct);
+    await closeDescriptor(this.#descriptor);
   }
 }
 

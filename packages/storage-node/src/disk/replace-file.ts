@@ -1,7 +1,7 @@
 import { crc32c } from '@node-rs/crc32';
 
+import { nullIfMissing, readWhole } from './disk';
 import type { Disk } from './disk';
-import { isSystemError, readWhole } from './disk';
 
 const SEALED_BYTES_MAX = 4096;
 
@@ -12,9 +12,7 @@ const SEALED_BYTES_MAX = 4096;
  */
 export async function replaceFile(disk: Disk, path: string, bytes: Buffer): Promise<void> {
   const draftPath = draftOf(path);
-  await disk.unlink(draftPath).catch((error: unknown) => {
-    if (!isSystemError(error, 'ENOENT')) throw error;
-  });
+  await disk.unlink(draftPath).catch(nullIfMissing);
   const file = await disk.open(draftPath, 'create');
   try {
     await file.write([bytes], 0);
@@ -44,13 +42,8 @@ export async function readSealed(
   disk: Disk,
   path: string,
 ): Promise<Readonly<Partial<Record<string, unknown>>> | null> {
-  let bytes: Buffer;
-  try {
-    bytes = await readWhole(disk, path, SEALED_BYTES_MAX);
-  } catch (error) {
-    if (isSystemError(error, 'ENOENT')) return null;
-    throw error;
-  }
+  const bytes = await readWhole(disk, path, SEALED_BYTES_MAX).catch(nullIfMissing);
+  if (bytes === null) return null;
   try {
     const parsed = JSON.parse(bytes.toString('utf8')) as Partial<Record<string, unknown>>;
     const { checksum, ...fields } = parsed;

@@ -38,13 +38,10 @@ export function isLockedError(error: unknown): boolean {
   return false;
 }
 
-/**
- * Converts a corruption error of LevelDB into our own STATE_CORRUPT. Returns other errors
- * unchanged.
- */
-export function namedCorruption(error: unknown): unknown {
-  if (!isSystemError(error, 'LEVEL_CORRUPTION')) return error;
-  return new StoreError('STATE_CORRUPT', { store: 'shard index' }, error);
+/** Throws a corruption error of LevelDB as our own STATE_CORRUPT, and other errors unchanged. */
+export function throwNamed(error: unknown): never {
+  if (!isSystemError(error, 'LEVEL_CORRUPTION')) throw error;
+  throw new StoreError('STATE_CORRUPT', { store: 'shard index' }, error);
 }
 
 export class LevelIndexBackend implements IndexBackend {

@@ -1,11 +1,9 @@
+import { hasCode, StoreError } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
-import { hasCode, StoreError } from '@azimuth/common';
-
 import type { ShardId } from '../segment/shard-id';
+import { isLockedError, throwNamed } from './index-backend';
 import type { IndexBackend, IndexDatabase } from './index-backend';
-import { isLockedError, namedCorruption } from './index-backend';
-import type { ShardLocation } from './index-record';
 import {
   decodeLocation,
   decodeTombstone,
@@ -17,6 +15,7 @@ import {
   shardIdOfKey,
   shardKey,
 } from './index-record';
+import type { ShardLocation } from './index-record';
 
 export type IndexChange =
   | { readonly kind: 'put'; readonly location: ShardLocation }
@@ -122,9 +121,7 @@ export class ShardIndex {
     const operations = this.#pending;
     this.#pending = [];
     this.#nextBatch = null;
-    const batch = this.#database.batch(operations).catch((error: unknown) => {
-      throw namedCorruption(error);
-    });
+    const batch = this.#database.batch(operations).catch(throwNamed);
     this.#lastBatch = batch.catch(() => undefined);
     await batch;
   }
@@ -141,13 +138,11 @@ export class ShardIndex {
    * `afterBlobId`.
    */
   async *groupIds(pgId: number, afterBlobId: string | null): AsyncGenerator<ShardId> {
-    const first = { blobId: afterBlobId ?? '0'.repeat(32), shardIndex: 255 };
-    const last = { blobId: 'f'.repeat(32), shardIndex: 255 };
-    const from = groupKey(pgId, afterBlobId === null ? { ...first, shardIndex: 0 } : first);
-    const range = {
-      ...(afterBlobId === null ? { gte: from } : { gt: from }),
-      lte: groupKey(pgId, last),
-    };
+    const lte = groupKey(pgId, { blobId: 'f'.repeat(32), shardIndex: 255 });
+    const range =
+      afterBlobId === null
+        ? { gte: groupKey(pgId, { blobId: '0'.repeat(32), shardIndex: 0 }), lte }
+        : { gt: groupKey(pgId, { blobId: afterBlobId, shardIndex: 255 }), lte };
     for await (const [key] of this.#range(range)) yield shardIdOfKey(key);
   }
 
@@ -206,9 +201,7 @@ export class ShardIndex {
 
   /** Resolves when all earlier changes survive a power cut. */
   async sync(): Promise<void> {
-    await this.#backend.sync().catch((error: unknown) => {
-      throw namedCorruption(error);
-    });
+    await this.#backend.sync().catch(throwNamed);
   }
 
   async close(): Promise<void> {
@@ -231,7 +224,7 @@ export class ShardIndex {
     try {
       return this.#database.getSync(key);
     } catch (error) {
-      throw namedCorruption(error);
+      return throwNamed(error);
     }
   }
 
@@ -239,9 +232,7 @@ export class ShardIndex {
     const iterator = this.#database.iterator(range);
     try {
       for (;;) {
-        const batch = await iterator.nextv(ITERATION_BATCH).catch((error: unknown) => {
-          throw namedCorruption(error);
-        });
+        const batch = await iterator.nextv(ITERATION_BATCH).catch(throwNamed);
         if (batch.length === 0) return;
         yield* batch;
       }
@@ -251,49 +242,37 @@ export class ShardIndex {
   }
 }
 
-interface KeyRange {
-  readonly gt?: Buffer;
-  readonly gte?: Buffer;
-  readonly lt?: Buffer;
-  readonly lte?: Buffer;
-}
+type KeyRange = Partial<Record<'gt' | 'gte' | 'lt' | 'lte', Buffer>>;
 
 function spaceRange(space: number): KeyRange {
   return { gte: Buffer.from([space]), lt: Buffer.from([space + 1]) };
 }
 
 function operationsOf(change: IndexChange): Operation[] {
+  const { id } = 'location' in change ? change.location : change;
+  const { shard, tombstone, finding } = KEY_SPACES;
   switch (change.kind) {
-    case 'put': {
-      const { location } = change;
+    case 'put':
       return [
-        {
-          type: 'put',
-          key: shardKey(KEY_SPACES.shard, location.id),
-          value: encodeLocation(location),
-        },
-        { type: 'put', key: groupKey(location.attributes.pgId, location.id), value: NOTHING },
+        { type: 'put', key: shardKey(shard, id), value: encodeLocation(change.location) },
+        { type: 'put', key: groupKey(change.location.attributes.pgId, id), value: NOTHING },
       ];
-    }
-    case 'delete': {
-      const { location } = change;
+    case 'delete':
       return [
-        { type: 'del', key: shardKey(KEY_SPACES.shard, location.id) },
-        { type: 'del', key: groupKey(location.attributes.pgId, location.id) },
+        { type: 'del', key: shardKey(shard, id) },
+        { type: 'del', key: groupKey(change.location.attributes.pgId, id) },
       ];
-    }
     case 'deleteEntry':
-      return [{ type: 'del', key: shardKey(KEY_SPACES.shard, change.id) }];
+      return [{ type: 'del', key: shardKey(shard, id) }];
     case 'putTombstone': {
-      const { id, sequence } = change;
-      const value = encodeTombstone(id, sequence);
-      return [{ type: 'put', key: shardKey(KEY_SPACES.tombstone, id), value }];
+      const value = encodeTombstone(id, change.sequence);
+      return [{ type: 'put', key: shardKey(tombstone, id), value }];
     }
     case 'deleteTombstone':
-      return [{ type: 'del', key: shardKey(KEY_SPACES.tombstone, change.id) }];
+      return [{ type: 'del', key: shardKey(tombstone, id) }];
     case 'putFinding':
-      return [{ type: 'put', key: shardKey(KEY_SPACES.finding, change.id), value: change.value }];
+      return [{ type: 'put', key: shardKey(finding, id), value: change.value }];
     case 'deleteFinding':
-      return [{ type: 'del', key: shardKey(KEY_SPACES.finding, change.id) }];
+      return [{ type: 'del', key: shardKey(finding, id) }];
   }
 }

@@ -8,36 +8,20 @@ export interface LoadReading {
   readonly readLatencyMs: number;
 }
 
-export interface YieldLimits {
-  /** The share of its rate that repair always keeps, so that it finishes under any load. */
-  readonly floorShare: number;
-  /** Repair slows down above these two limits. */
-  readonly inFlightIdle: number;
-  readonly readLatencyIdleMs: number;
-  /** Repair runs at `floorShare` from these two limits on. */
-  readonly inFlightBusy: number;
-  readonly readLatencyBusyMs: number;
-}
-
-export const DEFAULT_YIELD_LIMITS: YieldLimits = {
-  floorShare: 0.1,
-  inFlightIdle: 8,
-  readLatencyIdleMs: 20,
-  inFlightBusy: 64,
-  readLatencyBusyMs: 200,
-};
+/** The share of its rate that repair always keeps, so that it finishes under any load. */
+export const FLOOR_SHARE = 0.1;
+/** Repair slows down above these two limits. */
+const IDLE: LoadReading = { inFlight: 8, readLatencyMs: 20 };
+/** Repair runs at `FLOOR_SHARE` from these two limits on. */
+const BUSY: LoadReading = { inFlight: 64, readLatencyMs: 200 };
 
 /**
- * The share of its rate that repair may use: 1 when clients are idle, `floorShare` when they are
+ * The share of its rate that repair may use: 1 when clients are idle, `FLOOR_SHARE` when they are
  * busy. Pure.
  */
-export function repairShare(load: LoadReading, limits: YieldLimits): number {
-  const { inFlightIdle, inFlightBusy, readLatencyIdleMs, readLatencyBusyMs, floorShare } = limits;
-  const busy = Math.max(
-    (load.inFlight - inFlightIdle) / (inFlightBusy - inFlightIdle),
-    (load.readLatencyMs - readLatencyIdleMs) / (readLatencyBusyMs - readLatencyIdleMs),
-  );
-  return 1 - (1 - floorShare) * Math.min(1, Math.max(0, busy));
+export function repairShare(load: LoadReading): number {
+  const busy = (of: keyof LoadReading): number => (load[of] - IDLE[of]) / (BUSY[of] - IDLE[of]);
+  return 1 - (1 - FLOOR_SHARE) * Math.min(1, Math.max(0, busy('inFlight'), busy('readLatencyMs')));
 }
 
 /** The measured latency loses half of its value in this time if no new read arrives. */

@@ -1,4 +1,5 @@
 import type { ShardSumTerm, SumNode } from '@azimuth/clients';
+import { groupBy } from '@azimuth/common';
 
 /** A source shard of a rebuild: its place, and its coefficient in the sum. */
 export interface RebuildTerm extends ShardSumTerm {
@@ -28,12 +29,8 @@ export function planStreams(
   terms: readonly RebuildTerm[],
   turn: number,
 ): readonly RebuildStream[] {
-  const byZone = new Map<string, RebuildTerm[]>();
-  for (const term of terms) {
-    if (term.coefficient === 0) continue;
-    byZone.set(term.zone, [...(byZone.get(term.zone) ?? []), term]);
-  }
-  return [...byZone].flatMap(([zone, ofZone]): RebuildStream[] => {
+  const needed = terms.filter(({ coefficient }) => coefficient !== 0);
+  return [...groupBy(needed, ({ zone }) => zone)].flatMap(([zone, ofZone]): RebuildStream[] => {
     const helper = ofZone[turn % ofZone.length]?.node ?? null;
     if (zone === ownZone || ofZone.length === 1 || helper === null) return directly(ofZone);
     return [{ kind: 'sum', zone, helper, terms: ofZone }];

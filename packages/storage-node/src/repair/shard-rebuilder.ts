@@ -1,5 +1,5 @@
-import type { ShardAttributes } from '@azimuth/clients';
 import { PAGE_BYTES, PageChecksums, SUM_RANGE_BYTES_MAX } from '@azimuth/clients';
+import type { ShardAttributes } from '@azimuth/clients';
 import { assert, FairSemaphore, hasCode, StoreError } from '@azimuth/common';
 import type { Clock, Logger, Pace, Random } from '@azimuth/common';
 import { coefficientsOf } from '@azimuth/erasure';
@@ -9,8 +9,8 @@ import type { ShardId } from '../segment/shard-id';
 import type { ShardStore, ShardUpload } from '../store/shard-store';
 import { directly, planStreams, termsFor } from './rebuild-plan';
 import type { RebuildStream, RebuildTerm } from './rebuild-plan';
-import { readAll } from './shard-summer';
-import type { TermReader } from './term-reader';
+import { combineTerms, readAll } from './shard-summer';
+import type { TermRange, TermReader } from './term-reader';
 
 /** The shard to rebuild on a disk of this node, and its k sources. */
 export interface RebuildRequest {
@@ -172,12 +172,13 @@ export class ShardRebuilder {
 
   /** Reads all streams of a window. Replaces helpers that fail by direct reads (P2). */
   async #readStreams(rebuild: Rebuild, offsetBytes: number, lengthBytes: number): Promise<void> {
+    const range = { blobId: rebuild.request.id.blobId, offsetBytes, lengthBytes };
     for (;;) {
-      const lame = new Set<RebuildStream>();
+      const failed = new Set<RebuildStream>();
       await readAll(rebuild.streams, async (stream, index) => {
         const into = this.#memoryOf(rebuild, index, lengthBytes);
         try {
-          await this.#readStream(rebuild, stream, { offsetBytes, lengthBytes }, into);
+          await this.#readStream(rebuild.signal, stream, range, into);
         } catch (error) {
           if (stream.kind === 'shard' || rebuild.signal.aborted) throw error;
           const { zone, helper } = stream;
@@ -185,12 +186,12 @@ export class ShardRebuilder {
             { zone, nodeId: helper.nodeId, error },
             'a node could not send its partial sum; reading its shards instead',
           );
-          lame.add(stream);
+          failed.add(stream);
         }
       });
-      if (lame.size === 0) return;
+      if (failed.size === 0) return;
       rebuild.streams = rebuild.streams.flatMap((stream) =>
-        stream.kind === 'sum' && lame.has(stream) ? directly(stream.terms) : [stream],
+        stream.kind === 'sum' && failed.has(stream) ? directly(stream.terms) : [stream],
       );
     }
   }
@@ -201,26 +202,23 @@ export class ShardRebuilder {
   }
 
   async #readStream(
-    { request, signal }: Rebuild,
+    signal: AbortSignal,
     stream: RebuildStream,
-    range: { readonly offsetBytes: number; readonly lengthBytes: number },
+    range: TermRange,
     into: Uint8Array,
   ): Promise<void> {
     const { reader } = this.#options;
-    const { blobId } = request.id;
     const context = { signal, purpose: 'repair' } as const;
     if (stream.kind === 'sum') {
       const { helper, zone, terms } = stream;
       const wanted = termsFor(helper, terms);
-      await this.#patiently(signal, () =>
-        reader.readSum({ node: helper, zone }, wanted, { blobId, ...range }, into, context),
+      await this.#retryOverloaded(signal, () =>
+        reader.readSum({ node: helper, zone }, wanted, range, into, context),
       );
       return;
     }
     try {
-      await this.#patiently(signal, () =>
-        reader.read(stream.term, { blobId, ...range }, into, context),
-      );
+      await this.#retryOverloaded(signal, () => reader.read(stream.term, range, into, context));
     } catch (error) {
       if (signal.aborted) throw new StoreError('CANCELLED', {}, error);
       throw new SourceFailure(stream.term.shardIndex, error);
@@ -230,7 +228,7 @@ export class ShardRebuilder {
   /**
    * Retries while the node is overloaded: a node that gives priority to its clients has not failed.
    */
-  async #patiently(signal: AbortSignal, read: () => Promise<void>): Promise<void> {
+  async #retryOverloaded(signal: AbortSignal, read: () => Promise<void>): Promise<void> {
     for (let attempt = 1; ; attempt += 1) {
       try {
         await read();
@@ -259,23 +257,14 @@ export class ShardRebuilder {
     const { codec, reader, logger } = this.#options;
     const { request, terms, signal } = rebuild;
     const lengthBytes = Math.min(PAGE_BYTES, result.byteLength);
-    const base = codec.arena.allocate(lengthBytes * (terms.length + 1));
-    if (base === null) return;
-    try {
-      const offsets = terms.map((_, index) => base + (index + 1) * lengthBytes);
-      const range = { blobId: request.id.blobId, offsetBytes, lengthBytes };
-      await readAll(terms, (term, index) => {
-        const at = offsets[index] as number;
-        const into = codec.memory.subarray(at, at + lengthBytes);
-        return reader.read(term, range, into, { signal, purpose: 'cross-check' });
-      });
-      const coefficients = Uint8Array.from(terms, ({ coefficient }) => coefficient);
-      codec.combine(coefficients, offsets, base, lengthBytes);
-      const expected = codec.memory.subarray(base, base + lengthBytes);
-      if (Buffer.compare(expected, result.subarray(0, lengthBytes)) === 0) return;
-    } finally {
-      codec.arena.free(base);
-    }
+    const range = { blobId: request.id.blobId, offsetBytes, lengthBytes };
+    const expected = await combineTerms(codec, terms, lengthBytes, (term, into) =>
+      reader.read(term, range, into, { signal, purpose: 'cross-check' }),
+    );
+    if (expected === null) return;
+    const isEqual = Buffer.compare(expected.bytes, result.subarray(0, lengthBytes)) === 0;
+    expected.release();
+    if (isEqual) return;
     const helpers = rebuild.streams
       .flatMap((stream) => (stream.kind === 'sum' ? [stream.helper.nodeId] : []))
       .join();

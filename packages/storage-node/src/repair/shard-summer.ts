@@ -1,8 +1,8 @@
-import type { ShardSumRequest } from '@azimuth/clients';
 import { PageChecksums } from '@azimuth/clients';
+import type { ShardSumRequest, ShardSumTerm } from '@azimuth/clients';
 import { mapLimited, StoreError } from '@azimuth/common';
-import type { Codec } from '@azimuth/erasure';
 import { VECTOR_BYTES } from '@azimuth/erasure';
+import type { Codec } from '@azimuth/erasure';
 
 import type { ReadContext, TermReader } from './term-reader';
 
@@ -34,21 +34,35 @@ export async function sumShards(
   if (lengthBytes % VECTOR_BYTES !== 0) {
     throw new StoreError('INVALID_ARGUMENT', { lengthBytes });
   }
+  const sum = await combineTerms(codec, terms, lengthBytes, (term, into) =>
+    reader.read({ ...term, zone: reader.zone }, request, into, context),
+  );
+  if (sum === null) throw new StoreError('OVERLOADED', { arenaFreeBytes: codec.arena.freeBytes });
+  const checksums = new PageChecksums(lengthBytes);
+  checksums.update(sum.bytes);
+  return { ...sum, table: checksums.table() };
+}
+
+/**
+ * Reads each term into the arena, and adds them up with their coefficients. Returns null when the
+ * arena has no room.
+ */
+export async function combineTerms<Term extends ShardSumTerm>(
+  codec: Codec,
+  terms: readonly Term[],
+  lengthBytes: number,
+  read: (term: Term, into: Uint8Array) => Promise<void>,
+): Promise<Omit<ShardSum, 'table'> | null> {
   const base = codec.arena.allocate(lengthBytes * (terms.length + 1));
-  if (base === null) throw new StoreError('OVERLOADED', { arenaFreeBytes: codec.arena.freeBytes });
+  if (base === null) return null;
+  const memoryAt = (offset: number): Uint8Array =>
+    codec.memory.subarray(offset, offset + lengthBytes);
   try {
     const offsets = terms.map((_, index) => base + (index + 1) * lengthBytes);
-    await readAll(terms, (term, index) => {
-      const at = offsets[index] as number;
-      const into = codec.memory.subarray(at, at + lengthBytes);
-      return reader.read({ ...term, zone: reader.zone }, request, into, context);
-    });
+    await readAll(terms, (term, index) => read(term, memoryAt(offsets[index] as number)));
     const coefficients = Uint8Array.from(terms, ({ coefficient }) => coefficient);
     codec.combine(coefficients, offsets, base, lengthBytes);
-    const bytes = codec.memory.subarray(base, base + lengthBytes);
-    const checksums = new PageChecksums(lengthBytes);
-    checksums.update(bytes);
-    return { bytes, table: checksums.table(), release: () => codec.arena.free(base) };
+    return { bytes: memoryAt(base), release: () => codec.arena.free(base) };
   } catch (error) {
     codec.arena.free(base);
     throw error;

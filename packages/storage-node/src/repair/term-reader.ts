@@ -1,4 +1,4 @@
-import type { ShardSumReader, ShardSumTerm, StorageClient } from '@azimuth/clients';
+import type { ShardSumReader, ShardSumTerm, StorageClient, SumNode } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
 
@@ -64,17 +64,15 @@ export class TermReader {
 
   /** Fills `into` with the sum of `terms`, which a node of `zone` computes. */
   async readSum(
-    helper: { readonly node: NonNullable<ShardSumTerm['node']>; readonly zone: string },
+    helper: { readonly node: SumNode; readonly zone: string },
     terms: readonly ShardSumTerm[],
     range: TermRange,
     into: Uint8Array,
     { signal, purpose }: ReadContext,
   ): Promise<void> {
-    const { blobId, offsetBytes, lengthBytes } = range;
     const node = entryOf(helper.node, helper.zone);
-    const sum = { blobId, offsetBytes, lengthBytes, terms };
-    await this.#options.storage.readSum(node, sum, { target: into, signal });
-    this.#count(helper.zone, purpose, lengthBytes);
+    await this.#options.storage.readSum(node, { ...range, terms }, { target: into, signal });
+    this.#count(helper.zone, purpose, range.lengthBytes);
   }
 
   async #readOwn(
@@ -102,6 +100,6 @@ export class TermReader {
   }
 }
 
-function entryOf(node: NonNullable<ShardSumTerm['node']>, zone: string): StorageNodeEntry {
+function entryOf(node: SumNode, zone: string): StorageNodeEntry {
   return { ...node, zone, adminPort: 0, state: 'up' };
 }

@@ -15,7 +15,7 @@ export const FINDINGS_MAX = 10_000;
 /**
  * Damage found by the scrubber, by readers and by recovery. A finding stays until its shard is
  * rewritten or deleted. Findings are also stored in the index, because after a restart only a whole
- * scrub tour would find them again.
+ * scrub would find them again.
  */
 export class Findings {
   readonly #index: ShardIndex;

@@ -1,8 +1,10 @@
 import type { Clock, Logger } from '@azimuth/common';
 
-import type { ScrubPosition, ScrubPositions } from './scrub-position';
-import type { ScrubPace, ScrubSegment } from './scrub-tour';
-import { ScrubTour } from './scrub-tour';
+import type { Disk } from '../disk/disk';
+import { loadPosition, savePosition } from './scrub-position';
+import type { ScrubPosition } from './scrub-position';
+import { ScrubRun } from './scrub-run';
+import type { ScrubPace, ScrubSegment } from './scrub-run';
 
 /** The data that a scrubber reads. The source itself reports and handles damage. */
 export interface ScrubSource {
@@ -14,54 +16,55 @@ export interface ScrubSource {
 
 export interface ScrubberOptions {
   readonly pace: ScrubPace;
-  readonly positions: ScrubPositions;
+  /** Stores the position. */
+  readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 export interface ScrubProgress {
-  /** Start of the tour. Times are wall-clock times. 0 before the first tour. */
-  readonly tourStartedMs: number;
+  /** Start of the scrub. Times are wall-clock times. 0 before the first scrub. */
+  readonly startedMs: number;
   readonly scrubbedBytes: number;
-  /** Total size of the finished and remaining segments of the tour. */
-  readonly tourBytes: number;
-  /** Finished share of `tourBytes`, from 0 to 1. */
+  /** Total size of the finished and remaining segments of the scrub. */
+  readonly totalBytes: number;
+  /** Finished share of `totalBytes`, from 0 to 1. */
   readonly share: number;
-  /** Expected end of the tour at the current rate, or its actual end if it has ended. */
+  /** Expected end of the scrub at the current rate, or its actual end if it has ended. */
   readonly expectedEndMs: number;
-  /** The tour takes longer than its period, or will. */
+  /** The scrub takes longer than its period, or will. */
   readonly isLate: boolean;
-  /** Segments of this tour that could not be read. */
+  /** Segments of this scrub that could not be read. */
   readonly skippedSegments: number;
-  /** Complete tours since the start of the process. */
-  readonly toursCompleted: number;
-  /** End of the last tour without skipped segments. Null before the first. */
-  readonly lastPassMs: number | null;
+  /** Complete scrubs since the start of the process. */
+  readonly scrubsCompleted: number;
+  /** End of the last scrub without skipped segments. Null before the first. */
+  readonly lastCompleteMs: number | null;
 }
 
 /** Pause after a failure, so that the scrubber does not read a broken disk in a tight loop. */
 const FAILURE_PAUSE_MS = 10_000;
 const REST_STEP_MS = 3_600_000;
 /**
- * Interval between saved positions. After a crash, the tour repeats at most about this much work.
+ * Interval between saved positions. After a crash, the scrub repeats at most about this much work.
  */
 const SAVE_INTERVAL_MS = 30_000;
 
 /**
  * Reads all live shards of a disk repeatedly in the background, at a limited rate. The position
- * survives a restart, so that tours also finish on a node that restarts often.
+ * survives a restart, so that scrubs also finish on a node that restarts often.
  */
 export class Scrubber {
   readonly #source: ScrubSource;
   readonly #options: ScrubberOptions;
   readonly #stop = new AbortController();
   #running: Promise<void> | null = null;
-  #tour: ScrubTour | null = null;
-  #tourStartedMs = 0;
-  /** Final numbers of the ended tour. New segments during the pause belong to the next tour. */
-  #ended: Pick<ScrubProgress, 'tourBytes' | 'expectedEndMs' | 'isLate'> | null = null;
-  #toursCompleted = 0;
-  #lastPassMs: number | null = null;
+  #scrub: ScrubRun | null = null;
+  #startedMs = 0;
+  /** Final numbers of the ended scrub. New segments during the pause belong to the next scrub. */
+  #ended: Pick<ScrubProgress, 'totalBytes' | 'expectedEndMs' | 'isLate'> | null = null;
+  #scrubsCompleted = 0;
+  #lastCompleteMs: number | null = null;
   #savedMs = 0;
   #isSaveFailing = false;
 
@@ -71,13 +74,13 @@ export class Scrubber {
   }
 
   get progress(): ScrubProgress {
-    const tour = this.#tour;
+    const scrub = this.#scrub;
     return {
-      tourStartedMs: this.#tourStartedMs,
-      scrubbedBytes: tour?.scrubbedBytes ?? 0,
-      skippedSegments: tour?.passed.skippedSegments ?? 0,
-      toursCompleted: this.#toursCompleted,
-      lastPassMs: this.#lastPassMs,
+      startedMs: this.#startedMs,
+      scrubbedBytes: scrub?.scrubbedBytes ?? 0,
+      skippedSegments: scrub?.passed.skippedSegments ?? 0,
+      scrubsCompleted: this.#scrubsCompleted,
+      lastCompleteMs: this.#lastCompleteMs,
       ...(this.#ended === null ? this.#expectation() : { ...this.#ended, share: 1 }),
     };
   }
@@ -91,46 +94,46 @@ export class Scrubber {
     await this.#running;
   }
 
-  /** Runs one whole tour, or the rest of a tour that a restart interrupted. */
-  async runTour(): Promise<void> {
-    const tour = await this.#beginTour();
+  /** Runs one whole scrub, or the rest of a scrub that a restart interrupted. */
+  async scrubOnce(): Promise<void> {
+    const scrub = await this.#begin();
     const { clock } = this.#options;
     for (;;) {
-      const segment = tour.next(this.#source.scrubSegments(), clock.monotonicMs());
+      const segment = scrub.next(this.#source.scrubSegments(), clock.monotonicMs());
       if (segment === null) break;
-      const isRead = await this.#scrubSegment(tour, segment);
-      tour.pass(!isRead);
+      const isRead = await this.#scrubSegment(scrub, segment);
+      scrub.pass(!isRead);
       if (clock.monotonicMs() - this.#savedMs >= SAVE_INTERVAL_MS) await this.#save();
     }
-    await this.#endTour(tour);
+    await this.#end(scrub);
   }
 
-  async #beginTour(): Promise<ScrubTour> {
+  async #begin(): Promise<ScrubRun> {
     const { clock, pace } = this.#options;
     const nowMs = clock.monotonicMs();
     const found = await this.#load();
     const isLeft = found !== null && !found.hasEnded;
-    this.#lastPassMs ??= found?.lastPassMs ?? null;
+    this.#lastCompleteMs ??= found?.lastCompleteMs ?? null;
     const wallMs = clock.wallMs();
-    this.#tourStartedMs = isLeft ? found.startedMs : wallMs;
+    this.#startedMs = isLeft ? found.startedMs : wallMs;
     // If the wall clock was set back, the elapsed time must not become negative.
-    const elapsedMs = Math.max(0, wallMs - this.#tourStartedMs);
-    const tour = new ScrubTour(pace, nowMs, isLeft ? found : null, elapsedMs);
-    this.#tour = tour;
+    const elapsedMs = Math.max(0, wallMs - this.#startedMs);
+    const scrub = new ScrubRun(pace, nowMs, isLeft ? found : null, elapsedMs);
+    this.#scrub = scrub;
     this.#ended = null;
-    this.#warnWhenLate(tour, 'scrub cannot keep its period at the highest rate allowed');
+    this.#warnWhenLate(scrub, 'scrub cannot keep its period at the highest rate allowed');
     await this.#save();
-    return tour;
+    return scrub;
   }
 
-  /** Returns false if the segment cannot be read. The tour then continues with the next one. */
-  async #scrubSegment(tour: ScrubTour, segment: number): Promise<boolean> {
+  /** Returns false if the segment cannot be read. The scrub then continues with the next one. */
+  async #scrubSegment(scrub: ScrubRun, segment: number): Promise<boolean> {
     const { clock, logger } = this.#options;
     const { diskId } = this.#source;
     try {
       await this.#source.scrubSegment(segment, async (bytes) => {
-        tour.add(bytes, clock.monotonicMs());
-        await this.#sleep(tour.delayMs(clock.monotonicMs()));
+        scrub.add(bytes, clock.monotonicMs());
+        await this.#sleep(scrub.delayMs(clock.monotonicMs()));
       });
       return true;
     } catch (error) {
@@ -141,73 +144,73 @@ export class Scrubber {
     }
   }
 
-  async #endTour(tour: ScrubTour): Promise<void> {
+  async #end(scrub: ScrubRun): Promise<void> {
     const wallMs = this.#options.clock.wallMs();
-    this.#warnWhenLate(tour, 'scrub tour was late');
-    const { tourBytes, isLate } = this.#expectation();
-    this.#ended = { tourBytes, isLate, expectedEndMs: wallMs };
-    this.#toursCompleted += 1;
-    if (tour.passed.skippedSegments === 0) this.#lastPassMs = wallMs;
+    this.#warnWhenLate(scrub, 'scrub was late');
+    const { totalBytes, isLate } = this.#expectation();
+    this.#ended = { totalBytes, isLate, expectedEndMs: wallMs };
+    this.#scrubsCompleted += 1;
+    if (scrub.passed.skippedSegments === 0) this.#lastCompleteMs = wallMs;
     await this.#save();
   }
 
-  #expectation(): Pick<ScrubProgress, 'tourBytes' | 'share' | 'expectedEndMs' | 'isLate'> {
-    const tour = this.#tour;
-    if (tour === null) return { tourBytes: 0, share: 0, expectedEndMs: 0, isLate: false };
+  #expectation(): Pick<ScrubProgress, 'totalBytes' | 'share' | 'expectedEndMs' | 'isLate'> {
+    const scrub = this.#scrub;
+    if (scrub === null) return { totalBytes: 0, share: 0, expectedEndMs: 0, isLate: false };
     const { clock } = this.#options;
     const segments = this.#source.scrubSegments();
     const nowMs = clock.monotonicMs();
-    const tourBytes = tour.sizeBytes(segments);
+    const totalBytes = scrub.sizeBytes(segments);
     return {
-      tourBytes,
-      share: tourBytes === 0 ? 1 : 1 - tour.leftBytes(segments) / tourBytes,
-      expectedEndMs: clock.wallMs() + tour.remainingMs(segments, nowMs),
-      isLate: tour.isLate(segments, nowMs),
+      totalBytes,
+      share: totalBytes === 0 ? 1 : 1 - scrub.leftBytes(segments) / totalBytes,
+      expectedEndMs: clock.wallMs() + scrub.remainingMs(segments, nowMs),
+      isLate: scrub.isLate(segments, nowMs),
     };
   }
 
-  #warnWhenLate(tour: ScrubTour, text: string): void {
+  #warnWhenLate(scrub: ScrubRun, text: string): void {
     const { clock, logger, pace } = this.#options;
     const nowMs = clock.monotonicMs();
     const segments = this.#source.scrubSegments();
-    if (!tour.isLate(segments, nowMs)) return;
+    if (!scrub.isLate(segments, nowMs)) return;
     const { diskId } = this.#source;
-    const leftBytes = tour.leftBytes(segments);
-    logger.warn({ diskId, elapsedMs: tour.elapsedMs(nowMs), leftBytes, ...pace }, text);
+    const leftBytes = scrub.leftBytes(segments);
+    logger.warn({ diskId, elapsedMs: scrub.elapsedMs(nowMs), leftBytes, ...pace }, text);
   }
 
   async #run(): Promise<void> {
     await this.#resumeRest().catch(() => undefined);
     while (!this.#isStopping()) {
       try {
-        await this.runTour();
+        await this.scrubOnce();
         await this.#rest();
       } catch (error) {
         if (this.#isStopping()) break;
-        this.#logFailure(error);
+        this.#options.logger.error({ diskId: this.#source.diskId, error }, 'scrub failed');
         await this.#sleep(FAILURE_PAUSE_MS).catch(() => undefined);
       }
     }
-    if (this.#tour !== null) await this.#save();
+    if (this.#scrub !== null) await this.#save();
   }
 
-  /** If the tour ended before the restart, waits for the rest of its period. */
+  /** If the scrub ended before the restart, waits for the rest of its period. */
   async #resumeRest(): Promise<void> {
     const found = await this.#load();
     if (found?.hasEnded !== true) return;
     const { clock, pace } = this.#options;
     const elapsedMs = Math.max(0, clock.wallMs() - found.startedMs);
-    this.#tourStartedMs = found.startedMs;
-    this.#lastPassMs = found.lastPassMs;
-    this.#tour = new ScrubTour(pace, clock.monotonicMs(), found, elapsedMs);
-    const expectedEndMs = found.lastPassMs ?? found.startedMs;
-    this.#ended = { tourBytes: found.passedBytes, isLate: false, expectedEndMs };
+    this.#startedMs = found.startedMs;
+    this.#lastCompleteMs = found.lastCompleteMs;
+    this.#scrub = new ScrubRun(pace, clock.monotonicMs(), found, elapsedMs);
+    const expectedEndMs = found.lastCompleteMs ?? found.startedMs;
+    this.#ended = { totalBytes: found.passedBytes, isLate: false, expectedEndMs };
     await this.#rest();
   }
 
   async #load(): Promise<ScrubPosition | null> {
     try {
-      return await this.#options.positions.load();
+      return await loadPosition(this.#options.disk);
     } catch (error) {
       const { diskId } = this.#source;
       this.#options.logger.warn({ diskId, error }, 'cannot read the scrub position');
@@ -215,17 +218,17 @@ export class Scrubber {
     }
   }
 
-  /** A failure here is harmless: after a restart, the tour only repeats more work. */
+  /** A failure here is harmless: after a restart, the scrub only repeats more work. */
   async #save(): Promise<void> {
-    if (this.#tour === null) return;
-    const { positions, clock, logger } = this.#options;
+    if (this.#scrub === null) return;
+    const { disk, clock, logger } = this.#options;
     this.#savedMs = clock.monotonicMs();
     try {
-      await positions.save({
-        startedMs: this.#tourStartedMs,
-        ...this.#tour.passed,
+      await savePosition(disk, {
+        startedMs: this.#startedMs,
+        ...this.#scrub.passed,
         hasEnded: this.#ended !== null,
-        lastPassMs: this.#lastPassMs,
+        lastCompleteMs: this.#lastCompleteMs,
       });
       this.#isSaveFailing = false;
     } catch (error) {
@@ -235,10 +238,6 @@ export class Scrubber {
     }
   }
 
-  #logFailure(error: unknown): void {
-    this.#options.logger.error({ diskId: this.#source.diskId, error }, 'scrub tour failed');
-  }
-
   #isStopping(): boolean {
     return this.#stop.signal.aborted;
   }
@@ -246,7 +245,7 @@ export class Scrubber {
   /** Waits in steps, because a timer cannot run longer than 24 days. */
   async #rest(): Promise<void> {
     for (;;) {
-      const restMs = this.#tour?.restMs(this.#options.clock.monotonicMs()) ?? 0;
+      const restMs = this.#scrub?.restMs(this.#options.clock.monotonicMs()) ?? 0;
       if (restMs === 0) return;
       await this.#sleep(Math.min(restMs, REST_STEP_MS));
     }

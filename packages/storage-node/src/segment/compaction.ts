@@ -1,12 +1,10 @@
+import { hasCode, mapLimited } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
-import { checksumTableBytes } from '@azimuth/clients';
-import { hasCode, mapLimited } from '@azimuth/common';
-
+import { readAt } from '../disk/disk';
 import type { ShardLocation } from '../index/index-record';
 import type { IndexChange, ShardIndex } from '../index/shard-index';
 import { findBadPage } from './page-checksums';
-import type { RecordEntry } from './segment-format';
 import {
   decodeRecordHeader,
   decodeRecordTrailer,
@@ -15,9 +13,11 @@ import {
   entryBytes,
   RECORD_HEADER_BYTES,
   saltOfRecordHeader,
+  trailerOffset,
 } from './segment-format';
+import type { RecordEntry } from './segment-format';
 import type { Appended, SegmentContext, SegmentLog } from './segment-log';
-import { readAt, readSegment } from './segment-scan';
+import { readSegment } from './segment-scan';
 import type { Segment } from './segment-table';
 import type { ShardId } from './shard-id';
 
@@ -134,8 +134,7 @@ async function moveShard(
     await access.damaged(current, problem ?? 'segment is missing');
     return 'damaged';
   }
-  const bodyBytes = contentBytes(entry) - RECORD_HEADER_BYTES;
-  const body = record.subarray(RECORD_HEADER_BYTES, RECORD_HEADER_BYTES + bodyBytes);
+  const body = record.subarray(RECORD_HEADER_BYTES, trailerOffset(entry.attributes.shardSizeBytes));
   const appended = await appendCopy(access.log, entry, body);
   const location = { ...appended.entry, kind: 'shard', segment: appended.segment.number } as const;
   await access.apply([{ kind: 'put', location }]);
@@ -170,11 +169,6 @@ function appendCopy(log: SegmentLog, entry: RecordEntry, body: Uint8Array): Prom
   });
 }
 
-function contentBytes(entry: RecordEntry): number {
-  const { shardSizeBytes } = entry.attributes;
-  return RECORD_HEADER_BYTES + shardSizeBytes + checksumTableBytes(shardSizeBytes);
-}
-
 /** Checks a record before it is copied. Returns the problem, or null if the record is intact. */
 function problemOf(
   record: Buffer,
@@ -188,9 +182,9 @@ function problemOf(
   const binding = { diskId: access.context.diskId, segment: location.segment, salt };
   const head = decodeRecordHeader(header, binding, location.offsetBytes);
   if (head === null || head.id.blobId !== location.id.blobId) return 'record header';
-  const trailer = decodeRecordTrailer(record.subarray(contentBytes(location)), header);
+  const trailer = decodeRecordTrailer(record.subarray(trailerOffset(shardSizeBytes)), header);
   if (trailer === null || trailer.sequence !== location.sequence) return 'record trailer';
-  const table = record.subarray(tableAt, contentBytes(location));
+  const table = record.subarray(tableAt, trailerOffset(shardSizeBytes));
   if (crc32c(table) !== trailer.tableChecksum) return 'page checksum table';
   const shard = record.subarray(RECORD_HEADER_BYTES, tableAt);
   return findBadPage(shard, table) >= 0 ? 'shard bytes' : null;

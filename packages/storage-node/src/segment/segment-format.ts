@@ -71,18 +71,15 @@ export interface RecordTrailer {
   readonly tableChecksum: number;
 }
 
-export function alignRecord(bytes: number): number {
-  return Math.ceil(bytes / RECORD_ALIGNMENT_BYTES) * RECORD_ALIGNMENT_BYTES;
+/** The offset of the trailer in a record. */
+export function trailerOffset(shardSizeBytes: number): number {
+  return RECORD_HEADER_BYTES + shardSizeBytes + checksumTableBytes(shardSizeBytes);
 }
 
 /** Size of a whole record, including padding. */
 export function recordBytes(shardSizeBytes: number): number {
-  return alignRecord(
-    RECORD_HEADER_BYTES +
-      shardSizeBytes +
-      checksumTableBytes(shardSizeBytes) +
-      RECORD_TRAILER_BYTES,
-  );
+  const bytes = trailerOffset(shardSizeBytes) + RECORD_TRAILER_BYTES;
+  return Math.ceil(bytes / RECORD_ALIGNMENT_BYTES) * RECORD_ALIGNMENT_BYTES;
 }
 
 export function entryBytes(entry: RecordEntry): number {
@@ -193,18 +190,14 @@ export function encodeRecordEnd(
   trailer: RecordTrailer,
   shardSizeBytes: number,
 ): Buffer {
-  const contentBytes = RECORD_HEADER_BYTES + shardSizeBytes + checksumTableBytes(shardSizeBytes);
-  const bytes = Buffer.alloc(recordBytes(shardSizeBytes) - contentBytes);
+  const bytes = Buffer.alloc(recordBytes(shardSizeBytes) - trailerOffset(shardSizeBytes));
   bytes.writeUInt32BE(TRAILER_MAGIC, 0);
   bytes.writeUInt32BE(trailer.tableChecksum, 4);
   writeUint64(bytes, trailer.sequence, 8);
   // The header's checksum binds the trailer to this header. So the start of one record and the end
   // of another record, written earlier at the same offset, never look like one valid record.
   header.copy(bytes, 16, RECORD_HEADER_BYTES - 4, RECORD_HEADER_BYTES);
-  bytes.writeUInt32BE(
-    crc32c(bytes.subarray(0, RECORD_TRAILER_BYTES - 4)),
-    RECORD_TRAILER_BYTES - 4,
-  );
+  sealChecksum(bytes.subarray(0, RECORD_TRAILER_BYTES));
   return bytes;
 }
 

@@ -1,20 +1,19 @@
+import { hasCode, isOutOfSpace, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
-import { hasCode, StoreError } from '@azimuth/common';
 
 import type { AlignedBuffers } from '../disk/aligned-buffers';
 import type { Disk, DiskFile } from '../disk/disk';
-import { isSystemError } from '../disk/disk';
 import type { DiskHealth } from '../disk/disk-health';
 import type { GroupSync } from '../disk/group-sync';
-import type { RecordEntry, SegmentBinding } from './segment-format';
 import {
   encodeFooter,
   encodeSegmentHeader,
   entryBytes,
   SEGMENT_HEADER_BYTES,
 } from './segment-format';
-import type { Segment, SegmentTable } from './segment-table';
+import type { RecordEntry, SegmentBinding } from './segment-format';
 import { segmentPath } from './segment-table';
+import type { Segment, SegmentTable } from './segment-table';
 
 /** The dependencies that both kinds of segment writers share. */
 export interface SegmentContext {
@@ -249,7 +248,7 @@ export async function writeOrFence(
   try {
     await file.write(buffers, offsetBytes);
   } catch (error) {
-    if (isSystemError(error, 'ENOSPC') || isSystemError(error, 'EDQUOT')) {
+    if (isOutOfSpace(error)) {
       context.onNoSpace();
       throw new StoreError('DISK_FULL', { diskId: context.diskId }, error);
     }

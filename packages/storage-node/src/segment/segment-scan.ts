@@ -1,10 +1,8 @@
+import { checksumTableBytes, PageChecksums } from '@azimuth/clients';
 import { crc32c } from '@node-rs/crc32';
 
-import { checksumTableBytes, PageChecksums } from '@azimuth/clients';
-
+import { readAt } from '../disk/disk';
 import type { DiskFile } from '../disk/disk';
-
-import type { RecordEntry, RecordHead, SegmentBinding, SegmentHeader } from './segment-format';
 import {
   decodeFooterEntries,
   decodeFooterTail,
@@ -18,9 +16,10 @@ import {
   RECORD_HEADER_BYTES,
   RECORD_TRAILER_BYTES,
   recordBytes,
-  SEGMENT_HEADER_BYTES,
   saltOfRecordHeader,
+  SEGMENT_HEADER_BYTES,
 } from './segment-format';
+import type { RecordEntry, RecordHead, SegmentBinding, SegmentHeader } from './segment-format';
 
 /** An invalid place in a segment that is followed by valid records. */
 export interface SegmentDamage {
@@ -54,16 +53,12 @@ const READ_BYTES = 1024 * 1024;
  */
 export async function readSegment(file: DiskFile, name: SegmentName): Promise<SegmentContent> {
   const sizeBytes = await file.size();
-  const header = await readHeader(file, name);
+  const header = decodeSegmentHeader(await readAt(file, 0, SEGMENT_HEADER_BYTES), name);
   if (header !== null) {
     const footer = await readFooter(file, header, sizeBytes);
     if (footer !== null) return footer;
   }
   return scanRecords(file, name, header, sizeBytes);
-}
-
-async function readHeader(file: DiskFile, name: SegmentName): Promise<SegmentHeader | null> {
-  return decodeSegmentHeader(await readAt(file, 0, SEGMENT_HEADER_BYTES), name);
 }
 
 /** Returns null if the segment has no intact footer. */
@@ -95,13 +90,14 @@ async function scanRecords(
   sizeBytes: number,
 ): Promise<SegmentContent> {
   const binding = header ?? (await bindingOfFirstRecord(file, name, sizeBytes));
+  const { segment } = name;
   const entries: RecordEntry[] = [];
   const damages: SegmentDamage[] = [];
   let undecided: SegmentDamage[] = [];
   let endBytes = SEGMENT_HEADER_BYTES;
   if (binding === null) return { binding, entries, damages, endBytes, isSealed: false };
   if (header === null) {
-    undecided.push({ ...damageAt(name, 0), head: null, problem: 'segment header' });
+    undecided.push({ segment, offsetBytes: 0, head: null, problem: 'segment header' });
   }
 
   let offset = SEGMENT_HEADER_BYTES;
@@ -111,7 +107,7 @@ async function scanRecords(
     if (head === null) {
       const next = await findRecord(file, binding, offset + RECORD_ALIGNMENT_BYTES, sizeBytes);
       if (next === null) break;
-      undecided.push({ ...damageAt(name, offset), head: null, problem: 'record header' });
+      undecided.push({ segment, offsetBytes: offset, head: null, problem: 'record header' });
       offset = next;
       continue;
     }
@@ -123,18 +119,11 @@ async function scanRecords(
       undecided = [];
       endBytes = offset + totalBytes;
     } else {
-      undecided.push({ ...damageAt(name, offset), head, problem: verdict.problem });
+      undecided.push({ segment, offsetBytes: offset, head, problem: verdict.problem });
     }
     offset += totalBytes;
   }
   return { binding, entries, damages, endBytes, isSealed: false };
-}
-
-function damageAt(
-  name: SegmentName,
-  offsetBytes: number,
-): { segment: number; offsetBytes: number } {
-  return { segment: name.segment, offsetBytes };
 }
 
 /** Finds the salt if the segment header is damaged. Each intact record header contains it too. */
@@ -214,13 +203,4 @@ export function endOfEntries(entries: readonly RecordEntry[]): number {
     (end, entry) => Math.max(end, entry.offsetBytes + entryBytes(entry)),
     SEGMENT_HEADER_BYTES,
   );
-}
-
-export async function readAt(
-  file: DiskFile,
-  offsetBytes: number,
-  lengthBytes: number,
-): Promise<Buffer> {
-  const bytes = Buffer.alloc(lengthBytes);
-  return bytes.subarray(0, await file.read(bytes, offsetBytes));
 }

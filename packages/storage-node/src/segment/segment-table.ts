@@ -1,7 +1,7 @@
 import { required } from '@azimuth/common';
 
+import { nullIfMissing } from '../disk/disk';
 import type { Disk, DiskFile } from '../disk/disk';
-import { isSystemError } from '../disk/disk';
 import type { SegmentKind } from './segment-format';
 
 export const SEGMENT_DIRECTORY = 'segments';
@@ -118,14 +118,8 @@ export class SegmentTable {
     const opened = this.acquire(number);
     if (opened === null) return null;
     try {
-      let file: DiskFile;
-      try {
-        file = await opened.file;
-      } catch (error) {
-        if (isSystemError(error, 'ENOENT')) return null;
-        throw error;
-      }
-      return await use(file);
+      const file = await opened.file.catch(nullIfMissing);
+      return file === null ? null : await use(file);
     } finally {
       opened.release();
     }
@@ -164,9 +158,7 @@ export class SegmentTable {
     this.#usedBytes -= segment.sizeBytes;
     const opened = this.#files.get(segment.number);
     if (opened !== undefined) this.#drop(segment.number, opened);
-    await this.#disk.unlink(segmentPath(segment)).catch((error: unknown) => {
-      if (!isSystemError(error, 'ENOENT')) throw error;
-    });
+    await this.#disk.unlink(segmentPath(segment)).catch(nullIfMissing);
   }
 
   async close(): Promise<void> {

@@ -1,9 +1,14 @@
 import { checksumTableBytes } from '@azimuth/clients';
 
+import { readAt } from '../disk/disk';
 import type { DiskFile } from '../disk/disk';
+import {
+  decodeRecordTrailer,
+  RECORD_HEADER_BYTES,
+  RECORD_TRAILER_BYTES,
+  trailerOffset,
+} from './segment-format';
 import type { RecordEntry } from './segment-format';
-import { decodeRecordTrailer, RECORD_HEADER_BYTES, RECORD_TRAILER_BYTES } from './segment-format';
-import { readAt } from './segment-scan';
 
 /** Reads the page checksums of a stored shard from the disk. */
 export function readTable(file: DiskFile, entry: RecordEntry): Promise<Buffer> {
@@ -14,10 +19,9 @@ export function readTable(file: DiskFile, entry: RecordEntry): Promise<Buffer> {
 
 /** True when the trailer on the disk belongs to this record. */
 export async function hasIntactTrailer(file: DiskFile, entry: RecordEntry): Promise<boolean> {
-  const { shardSizeBytes } = entry.attributes;
-  const contentBytes = RECORD_HEADER_BYTES + shardSizeBytes + checksumTableBytes(shardSizeBytes);
+  const trailerAt = entry.offsetBytes + trailerOffset(entry.attributes.shardSizeBytes);
   const header = await readAt(file, entry.offsetBytes, RECORD_HEADER_BYTES);
-  const bytes = await readAt(file, entry.offsetBytes + contentBytes, RECORD_TRAILER_BYTES);
+  const bytes = await readAt(file, trailerAt, RECORD_TRAILER_BYTES);
   const trailer = decodeRecordTrailer(bytes, header);
   return trailer?.sequence === entry.sequence && trailer.tableChecksum === entry.tableChecksum;
 }

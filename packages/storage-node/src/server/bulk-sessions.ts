@@ -1,23 +1,13 @@
-import { createHmac, timingSafeEqual } from 'node:crypto';
+import { timingSafeEqual } from 'node:crypto';
 
-import type { Clock, Random } from '@azimuth/common';
+import { requestMac } from '@azimuth/clients';
+import type { BulkSessionKey, SignedRequest } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
+import type { Clock, Random } from '@azimuth/common';
 import type { PeerIdentity, Role } from '@azimuth/rpc';
 
-/** The response of `IssueSession`. The key is secret and travels only over mutual TLS. */
-export interface IssuedSession {
-  readonly sessionId: string;
-  readonly key: Buffer;
-  readonly expiresMs: number;
-  readonly generation: string;
-  readonly issuedMs: number;
-}
-
 /** The parts of a request that its MAC covers, and the MAC itself. Header values as received. */
-export interface SignedShardRequest {
-  readonly method: string;
-  readonly target: string;
-  readonly contentLength: string;
+export interface SignedShardRequest extends SignedRequest {
   readonly sessionId: string;
   readonly expires: string;
   readonly mac: string;
@@ -53,8 +43,8 @@ export class BulkSessions {
     this.#random = random;
   }
 
-  /** Issues a new key to a peer. The RPC server has already checked the peer's role. */
-  issue({ role }: PeerIdentity): IssuedSession {
+  /** Issues a key, which travels only over mutual TLS. The RPC server has checked the role. */
+  issue({ role }: PeerIdentity): BulkSessionKey {
     this.#forgetOld();
     const sessionId = this.#random.bytes(16).toString('hex');
     const key = this.#random.bytes(KEY_BYTES);
@@ -94,10 +84,8 @@ export class BulkSessions {
 }
 
 function isMacOf(request: SignedShardRequest, key: Buffer, generation: string): boolean {
-  const { method, target, contentLength, expires, mac } = request;
-  const expected = createHmac('sha256', key)
-    .update(`${method}\n${target}\n${contentLength}\n${generation}\n${expires}`)
-    .digest();
+  const { expires, mac } = request;
+  const expected = requestMac(key, request, generation, expires).digest();
   // Check the length first: `timingSafeEqual` throws for unequal lengths, and hex decoding stops at
   // the first invalid digit.
   if (mac.length !== MAC_HEX_LENGTH) return false;

@@ -1,13 +1,6 @@
 import { Socket } from 'node:net';
 
-/**
- * Lets the kernel write directly into the buffer that `buffer` returns, like `onread` of
- * `net.connect`.
- */
-export interface InPlaceReader {
-  readonly buffer: () => Uint8Array;
-  readonly callback: (count: number, bytes: Uint8Array) => boolean;
-}
+import type { InPlaceReader } from '@azimuth/clients';
 
 /**
  * A connection. `isInPlace` tells whether its bytes arrive through the reader or as `data` events.
@@ -17,10 +10,6 @@ export interface OpenedSocket {
   readonly isInPlace: boolean;
 }
 
-interface HandleOwner {
-  _handle: object | null;
-}
-
 /**
  * Gives an `onread` to a socket that a server has just accepted (`pauseOnConnect`). `net` offers
  * `onread` only to clients, so we move the socket's handle into a new socket. The constructor
@@ -28,7 +17,7 @@ interface HandleOwner {
  * the accepted socket has no handle, bytes arrive as its `data` events, which costs more CPU time.
  */
 export function readInPlace(accepted: Socket, reader: InPlaceReader): OpenedSocket {
-  const owner = accepted as unknown as HandleOwner;
+  const owner = accepted as unknown as { _handle: object | null };
   const handle = owner._handle;
   if (handle == null) return { socket: accepted, isInPlace: false };
   owner._handle = null;

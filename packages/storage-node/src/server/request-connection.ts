@@ -1,7 +1,8 @@
-import type { Socket } from 'node:net';
 import { STATUS_CODES } from 'node:http';
+import type { Socket } from 'node:net';
 
-import { assert, StoreError } from '@azimuth/common';
+import type { InPlaceReader } from '@azimuth/clients';
+import { assert, firstBytes, StoreError } from '@azimuth/common';
 import type { PeerIdentity } from '@azimuth/rpc';
 
 import type { BodySink } from './body-sink';
@@ -12,7 +13,7 @@ import type {
   HeadState,
   SkipState,
 } from './connection-state';
-import type { InPlaceReader, OpenedSocket } from './in-place-socket';
+import type { OpenedSocket } from './in-place-socket';
 import { parseRequestHead } from './request-head';
 import type { RequestHead } from './request-head';
 
@@ -262,7 +263,7 @@ export class RequestConnection {
   #nextBuffer(): Uint8Array {
     const state = this.#state;
     if (state.kind === 'body' && !state.isWaiting) {
-      return limited(state.sink.room(), state.missingBytes);
+      return firstBytes(state.sink.room(), state.missingBytes);
     }
     if (state.kind !== 'head' || state.filledBytes === 0) return this.#scratch;
     return this.#scratch.subarray(state.filledBytes);
@@ -319,7 +320,7 @@ export class RequestConnection {
         this.#takeHead(state);
         break;
       case 'body': {
-        const room = limited(state.sink.room(), state.missingBytes);
+        const room = firstBytes(state.sink.room(), state.missingBytes);
         const piece = this.#takePending(room.length);
         room.set(piece);
         this.#fill(state, piece.length);
@@ -341,7 +342,7 @@ export class RequestConnection {
   }
 
   #takePending(lengthMax: number): Uint8Array {
-    const piece = limited(this.#pending, lengthMax);
+    const piece = firstBytes(this.#pending, lengthMax);
     this.#pending = after(this.#pending, piece.length);
     return piece;
   }
@@ -380,7 +381,7 @@ export class RequestConnection {
     const pending = this.#pending;
     const filledBefore = state.filledBytes;
     if (filledBefore === 0) this.#expectProgress();
-    const piece = limited(pending, scratch.length - filledBefore);
+    const piece = firstBytes(pending, scratch.length - filledBefore);
     scratch.set(piece, filledBefore);
     const filledBytes = filledBefore + piece.length;
     state.filledBytes = filledBytes;
@@ -500,10 +501,6 @@ function answerHead(status: number, fields: AnswerFields, isLast: boolean): stri
 
 function cutOff(): StoreError {
   return new StoreError('CANCELLED', { reason: 'the body was cut off' });
-}
-
-function limited(bytes: Uint8Array, lengthMax: number): Uint8Array {
-  return bytes.length <= lengthMax ? bytes : bytes.subarray(0, lengthMax);
 }
 
 /** The bytes from `start` on. Makes no new view when there are none. */

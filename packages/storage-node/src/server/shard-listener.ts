@@ -1,15 +1,17 @@
-import type { AddressInfo, Server, Socket } from 'node:net';
 import { createServer } from 'node:net';
+import type { Server, Socket } from 'node:net';
 import { createServer as createSecureServer } from 'node:tls';
 
+import type { InPlaceReader } from '@azimuth/clients';
+import { listenOn, portOf } from '@azimuth/common';
 import type { BulkMode, Clock } from '@azimuth/common';
-import type { PeerIdentity, TlsMaterial } from '@azimuth/rpc';
 import { identityOfCertificate } from '@azimuth/rpc';
+import type { PeerIdentity, TlsMaterial } from '@azimuth/rpc';
 
-import type { InPlaceReader, OpenedSocket } from './in-place-socket';
 import { readInPlace } from './in-place-socket';
-import type { ShardExchange } from './request-connection';
+import type { OpenedSocket } from './in-place-socket';
 import { RequestConnection } from './request-connection';
+import type { ShardExchange } from './request-connection';
 
 export interface ShardListenerOptions {
   readonly mode: BulkMode;
@@ -53,16 +55,13 @@ export class ShardListener {
 
   static async start(options: ShardListenerOptions): Promise<ShardListener> {
     const listener = new ShardListener(options);
-    await new Promise<void>((resolve, reject) => {
-      listener.#server.once('error', reject);
-      listener.#server.listen(options.port, options.host, resolve);
-    });
+    await listenOn(listener.#server, options);
     listener.#scheduleSweep();
     return listener;
   }
 
   get port(): number {
-    return (this.#server.address() as AddressInfo).port;
+    return portOf(this.#server);
   }
 
   /** Closes every connection. After that, nothing is written into the memory of a body. */

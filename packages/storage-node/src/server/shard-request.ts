@@ -1,7 +1,8 @@
-import type { ShardAttributes, ShardSumRequest } from '@azimuth/clients';
 import { isShardSumTarget, parseShardSum } from '@azimuth/clients';
-import { StoreError } from '@azimuth/common';
-import { stripeLayout } from '@azimuth/placement';
+import type { ShardAttributes, ShardSumRequest } from '@azimuth/clients';
+import { invalidArgument, StoreError } from '@azimuth/common';
+import { SHARDS_PER_BLOB_MAX, stripeLayout } from '@azimuth/placement';
+import { isBlobId } from '@azimuth/records';
 
 import type { ShardId } from '../segment/shard-id';
 
@@ -35,13 +36,13 @@ export type ShardRequest =
 
 const SHARD_PATH = /^\/shards\/([0-9a-f]{32})\/([0-9a-f]{32})\/([0-9]{1,2})$/;
 const DISK_PATH = /^\/shards\/([0-9a-f]{32})$/;
-const BLOB_ID = /^[0-9a-f]{32}$/;
 const LIST_LIMIT_DEFAULT = 1000;
-const SHARD_COUNT_MAX = 32;
 
 /** @throws StoreError INVALID_ARGUMENT. */
 export function parseShardRequest(method: string, target: string): ShardRequest {
-  return isShardSumTarget(target) ? parseSum(method, target) : parseOfDisk(method, target);
+  if (!isShardSumTarget(target)) return parseOfDisk(method, target);
+  if (method !== 'GET') throw invalidArgument('method');
+  return { kind: 'sum', sum: parseShardSum(target) };
 }
 
 function parseOfDisk(method: string, target: string): ShardRequest {
@@ -54,44 +55,28 @@ function parseOfDisk(method: string, target: string): ShardRequest {
   if (match === null) throw new StoreError('INVALID_ARGUMENT', { reason: 'unknown path' });
   const [, diskId = '', blobId = '', index = ''] = match;
   const id: ShardId = { blobId, shardIndex: Number(index) };
-  if (id.shardIndex >= SHARD_COUNT_MAX) throw invalid('shardIndex');
-  const sender = senderOf(query);
+  if (id.shardIndex >= SHARDS_PER_BLOB_MAX) throw invalidArgument('shardIndex');
+  const sender = query.get('sender') ?? undefined;
   switch (method) {
     case 'PUT':
       return { kind: 'put', diskId, id, sender, attributes: parseAttributes(query) };
-    case 'GET':
-      return { kind: 'get', diskId, id, sender, ...parseRange(query) };
+    case 'GET': {
+      const offsetBytes = query.has('offset') ? count(query, 'offset') : 0;
+      const lengthBytes = query.has('length') ? count(query, 'length') : null;
+      return { kind: 'get', diskId, id, sender, offsetBytes, lengthBytes };
+    }
     case 'HEAD':
       return { kind: 'head', diskId, id };
     case 'DELETE':
       return { kind: 'delete', diskId, id };
     default:
-      throw invalid('method');
+      throw invalidArgument('method');
   }
-}
-
-function senderOf(query: URLSearchParams): string | undefined {
-  return query.get('sender') ?? undefined;
-}
-
-function parseSum(method: string, target: string): ShardRequest {
-  if (method !== 'GET') throw invalid('method');
-  return { kind: 'sum', sum: parseShardSum(target) };
-}
-
-function parseRange(query: URLSearchParams): {
-  readonly offsetBytes: number;
-  readonly lengthBytes: number | null;
-} {
-  return {
-    offsetBytes: query.has('offset') ? count(query, 'offset') : 0,
-    lengthBytes: query.has('length') ? count(query, 'length') : null,
-  };
 }
 
 function parseList(diskId: string, query: URLSearchParams): ShardRequest {
   const after = query.get('after') ?? '';
-  if (after !== '' && !BLOB_ID.test(after)) throw invalid('after');
+  if (after !== '' && !isBlobId(after)) throw invalidArgument('after');
   return {
     kind: 'list',
     diskId,
@@ -106,8 +91,8 @@ function parseAttributes(query: URLSearchParams): ShardAttributes {
   const profile = { k: count(query, 'k'), m: count(query, 'm') };
   const blobSizeBytes = count(query, 'size');
   const blockBytes = count(query, 'block');
-  const isProfile = profile.k >= 1 && profile.k + profile.m <= SHARD_COUNT_MAX;
-  if (!isProfile || blobSizeBytes < 1 || blockBytes < 1) throw invalid('attributes');
+  const isProfile = profile.k >= 1 && profile.k + profile.m <= SHARDS_PER_BLOB_MAX;
+  if (!isProfile || blobSizeBytes < 1 || blockBytes < 1) throw invalidArgument('attributes');
   const { shardSizeBytes } = stripeLayout(blobSizeBytes, profile, blockBytes);
   return { pgId: count(query, 'pg'), profile, blobSizeBytes, blockBytes, shardSizeBytes };
 }
@@ -119,10 +104,6 @@ function parseAttributes(query: URLSearchParams): ShardAttributes {
 function count(query: URLSearchParams, name: string): number {
   const text = query.get(name) ?? '';
   const value = Number(text);
-  if (!/^[0-9]{1,16}$/.test(text) || !Number.isSafeInteger(value)) throw invalid(name);
+  if (!/^[0-9]{1,16}$/.test(text) || !Number.isSafeInteger(value)) throw invalidArgument(name);
   return value;
-}
-
-function invalid(reason: string): StoreError {
-  return new StoreError('INVALID_ARGUMENT', { reason });
 }

@@ -1,9 +1,8 @@
-import type { LocalShards, ShardSumRequest } from '@azimuth/clients';
 import { checksumTableBytes } from '@azimuth/clients';
-import type { BulkMode, Clock, Logger } from '@azimuth/common';
+import type { LocalShards, ShardSumRequest } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
-import type { Pace } from '@azimuth/common';
-import type { Role, TlsMaterial } from '@azimuth/rpc';
+import type { Logger, Pace } from '@azimuth/common';
+import type { Role } from '@azimuth/rpc';
 
 import type { ClientLoad } from '../repair/client-load';
 import type { ShardSum } from '../repair/shard-summer';
@@ -15,13 +14,13 @@ import type { BulkSessions } from './bulk-sessions';
 import { InFlightBytes } from './in-flight-bytes';
 import { localShards } from './local-shards';
 import { PACED_PIECE_BYTES, PacedBody } from './paced-body';
-import { receiveShard } from './receive-shard';
 import type { Exchange, ShardExchange } from './request-connection';
 import { sendShard } from './send-shard';
 import { statusOf } from './shard-error';
 import { ShardListener } from './shard-listener';
-import type { ShardRequest } from './shard-request';
+import type { ShardListenerOptions } from './shard-listener';
 import { parseShardRequest } from './shard-request';
+import type { ShardRequest } from './shard-request';
 
 /** Metrics of one request. */
 export interface ShardTraffic {
@@ -32,18 +31,11 @@ export interface ShardTraffic {
   readonly sentBytes: number;
 }
 
-export interface ShardServerOptions {
+export interface ShardServerOptions extends Omit<ShardListenerOptions, 'onExchange'> {
   readonly stores: ReadonlyMap<string, ShardStore>;
   readonly sessions: BulkSessions;
-  readonly mode: BulkMode;
-  /** Used in mode `secure` only. */
-  readonly tls: TlsMaterial;
   readonly clusterId: string;
-  readonly host: string;
-  /** 0 selects a free port. */
-  readonly port: number;
   readonly inFlightBytesMax: number;
-  readonly clock: Clock;
   readonly logger: Logger;
   /** Limits the work that repair causes on this node. */
   readonly repairPace: Pace;
@@ -162,7 +154,7 @@ class ShardRequestHandler {
     return sessions.verify({
       method: head.method,
       target: head.target,
-      contentLength: String(head.contentLength),
+      contentLength: head.contentLength,
       sessionId: head.headers.get('x-azimuth-session') ?? '',
       expires: head.headers.get('x-azimuth-expires') ?? '',
       mac: head.headers.get('x-azimuth-mac') ?? '',
@@ -237,7 +229,13 @@ class ShardRequestHandler {
     try {
       const upload = await store.beginPut(id, attributes);
       const paced = isRepair ? new PacedBody(upload, this.#options.repairPace) : upload;
-      await receiveShard(exchange, upload, paced);
+      try {
+        await exchange.receive(paced);
+        await upload.finish();
+      } catch (error) {
+        await upload.abort();
+        throw error;
+      }
       exchange.answer(201);
       return { receivedBytes: wireBytes, sentBytes: 0 };
     } finally {

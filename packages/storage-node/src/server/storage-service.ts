@@ -1,17 +1,17 @@
-import { mapLimited, StoreError } from '@azimuth/common';
+import type { ShardListEntry } from '@azimuth/clients';
+import { invalidArgument, mapLimited, StoreError } from '@azimuth/common';
 import { storageService } from '@azimuth/proto';
+import type { StorageHandlers } from '@azimuth/proto';
 import { isBlobId } from '@azimuth/records';
 import { unaryHandler } from '@azimuth/rpc';
 import type { Registration, Role } from '@azimuth/rpc';
-import type { UntypedServiceImplementation } from '@grpc/grpc-js';
 
-import type { FailedSource, RebuildRequest } from '../repair/shard-rebuilder';
+import { RepairService } from '../repair/repair-service';
 import { FINDINGS_MAX } from '../scrubber/findings';
 import type { ScrubProgress } from '../scrubber/scrubber';
 import type { ShardStore, ShardVerdict } from '../store/shard-store';
 import type { BulkSessions } from './bulk-sessions';
 import { parseRebuildRequest } from './rebuild-message';
-import type { RebuildMessage } from './rebuild-message';
 import { BULK_ROLES, SESSION_ROLES } from './shard-server';
 
 /** One disk in the view of the control service. */
@@ -20,21 +20,12 @@ export interface ServedDisk {
   readonly scrubber: { readonly progress: ScrubProgress };
 }
 
-export interface Rebuilder {
-  rebuild(
-    store: ShardStore,
-    request: RebuildRequest,
-    signal: AbortSignal,
-  ): Promise<readonly FailedSource[]>;
-}
-
 export interface StorageServiceOptions {
   readonly disks: ReadonlyMap<string, ServedDisk>;
   readonly sessions: BulkSessions;
   readonly incarnation: string;
-  readonly rebuilder: Rebuilder;
+  readonly repair: Pick<RepairService, 'rebuild'>;
   readonly nodeId: string;
-  isServing(): boolean;
 }
 
 const VERDICTS = {
@@ -66,24 +57,7 @@ export function storageRegistration(options: StorageServiceOptions): Registratio
   };
 }
 
-interface ListShardsRequest {
-  readonly diskId: string;
-  readonly pgId: number;
-  readonly afterBlobId: string;
-  readonly limit: number;
-}
-
-interface VerifyShardsRequest {
-  readonly diskId: string;
-  readonly shards: readonly { readonly blobId: string; readonly shardIndex: number }[];
-}
-
-interface ListFindingsRequest {
-  readonly diskId: string;
-  readonly limit: number;
-}
-
-function storageHandlers(options: StorageServiceOptions): UntypedServiceImplementation {
+function storageHandlers(options: StorageServiceOptions): StorageHandlers {
   const { disks, sessions } = options;
   const diskOf = (diskId: string): ServedDisk => {
     const disk = disks.get(diskId);
@@ -91,34 +65,33 @@ function storageHandlers(options: StorageServiceOptions): UntypedServiceImplemen
     return disk;
   };
   return {
-    IssueSession: unaryHandler((_request: unknown, peer) => Promise.resolve(sessions.issue(peer))),
+    IssueSession: unaryHandler((_request, peer) => Promise.resolve(sessions.issue(peer))),
     GetHealth: unaryHandler(() =>
-      Promise.resolve({ isServing: options.isServing(), incarnation: options.incarnation }),
+      Promise.resolve({ isServing: true, incarnation: options.incarnation }),
     ),
     GetStatistics: unaryHandler(() =>
       Promise.resolve({ disks: [...disks.values()].map(diskStatistics) }),
     ),
-    ListShards: unaryHandler(async (request: ListShardsRequest) => {
-      const { diskId, pgId, afterBlobId, limit } = request;
-      if (afterBlobId !== '' && !isBlobId(afterBlobId)) throw invalid('afterBlobId');
+    ListShards: unaryHandler(async ({ diskId, pgId, afterBlobId, limit }) => {
+      if (afterBlobId !== '' && !isBlobId(afterBlobId)) throw invalidArgument('afterBlobId');
       const after = afterBlobId === '' ? null : afterBlobId;
       const page = await diskOf(diskId).store.list(pgId, after, limit);
       return { shards: page.shards.map(describeShard), isTruncated: page.isTruncated };
     }),
-    VerifyShards: unaryHandler(async ({ diskId, shards }: VerifyShardsRequest) => {
+    VerifyShards: unaryHandler(async ({ diskId, shards }) => {
       const { store } = diskOf(diskId);
-      if (shards.length > VERIFY_SHARDS_MAX) throw invalid('too many shards');
-      if (!shards.every(({ blobId }) => isBlobId(blobId))) throw invalid('blobId');
+      if (shards.length > VERIFY_SHARDS_MAX) throw invalidArgument('too many shards');
+      if (!shards.every(({ blobId }) => isBlobId(blobId))) throw invalidArgument('blobId');
       const verdicts = await mapLimited(shards, VERIFICATIONS_AT_A_TIME, (id) => store.verify(id));
       return { verdicts: verdicts.map((verdict) => VERDICTS[verdict]) };
     }),
-    RebuildShard: unaryHandler(async (message: RebuildMessage, _peer, signal) => {
+    RebuildShard: unaryHandler(async (message, _peer, signal) => {
       const { store } = diskOf(message.diskId);
       const request = parseRebuildRequest(message, options.nodeId);
-      const failedSources = await options.rebuilder.rebuild(store, request, signal);
-      return { isWritten: failedSources.length === 0, failedSources };
+      const failedSources = await options.repair.rebuild(store, request, signal);
+      return { isWritten: failedSources.length === 0, failedSources: [...failedSources] };
     }),
-    ListFindings: unaryHandler((request: ListFindingsRequest) => {
+    ListFindings: unaryHandler((request) => {
       const limit = Math.min(request.limit === 0 ? FINDINGS_MAX : request.limit, FINDINGS_MAX);
       const findings = diskOf(request.diskId).store.findings(limit);
       return Promise.resolve({
@@ -128,28 +101,21 @@ function storageHandlers(options: StorageServiceOptions): UntypedServiceImplemen
   };
 }
 
-function diskStatistics({ store, scrubber }: ServedDisk): Record<string, unknown> {
+function diskStatistics({ store, scrubber }: ServedDisk): object {
   const progress = scrubber.progress;
   return {
     diskId: store.diskId,
     ...store.statistics(),
     scrubbedBytes: progress.scrubbedBytes,
-    scrubTourStartedMs: Math.floor(progress.tourStartedMs),
-    scrubTourBytes: progress.tourBytes,
+    scrubTourStartedMs: Math.floor(progress.startedMs),
+    scrubTourBytes: progress.totalBytes,
     scrubShare: progress.share,
     scrubExpectedEndMs: Math.floor(progress.expectedEndMs),
-    scrubLastPassMs: Math.floor(progress.lastPassMs ?? 0),
+    scrubLastPassMs: Math.floor(progress.lastCompleteMs ?? 0),
     isScrubLate: progress.isLate,
   };
 }
 
-function describeShard(
-  shard: Awaited<ReturnType<ShardStore['list']>>['shards'][number],
-): Record<string, unknown> {
-  const { profile, shardSizeBytes, ...rest } = shard;
+function describeShard({ profile, shardSizeBytes, ...rest }: ShardListEntry): object {
   return { ...rest, ...profile, sizeBytes: shardSizeBytes };
-}
-
-function invalid(reason: string): StoreError {
-  return new StoreError('INVALID_ARGUMENT', { reason });
 }

@@ -1,13 +1,12 @@
+import { addTo, hasCode } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
-import { hasCode } from '@azimuth/common';
 
-import type { DiskFile } from '../disk/disk';
 import { isSystemError } from '../disk/disk';
+import type { DiskFile } from '../disk/disk';
 import type { ShardLocation } from '../index/index-record';
 import { IndexMerge } from '../index/rebuild-index';
 import type { IndexChange, ShardIndex } from '../index/shard-index';
 import type { Finding } from '../scrubber/findings';
-import type { RecordEntry, SegmentKind } from '../segment/segment-format';
 import {
   encodeFooter,
   entryBytes,
@@ -15,12 +14,13 @@ import {
   FOOTER_TAIL_BYTES,
   SEGMENT_HEADER_BYTES,
 } from '../segment/segment-format';
+import type { RecordEntry } from '../segment/segment-format';
+import { newSegment, noteEntry, syncOrFence, writeOrFence } from '../segment/segment-log';
 import type { SegmentContext } from '../segment/segment-log';
-import { syncOrFence, writeOrFence } from '../segment/segment-log';
-import type { SegmentContent, SegmentDamage } from '../segment/segment-scan';
 import { endOfEntries, readSegment } from '../segment/segment-scan';
-import type { Segment } from '../segment/segment-table';
+import type { SegmentContent, SegmentDamage } from '../segment/segment-scan';
 import { parseSegmentName, SEGMENT_DIRECTORY, segmentPath } from '../segment/segment-table';
+import type { Segment } from '../segment/segment-table';
 import { shardName } from '../segment/shard-id';
 
 export interface RecoveryOptions {
@@ -34,15 +34,11 @@ export interface RecoveryOptions {
 export interface RecoveryResult {
   readonly shardCount: number;
   readonly maxSequence: number;
-  readonly isIndexRebuilt: boolean;
   /** Shards that were acknowledged, or may have been, but are damaged or missing. */
   readonly findings: readonly Finding[];
 }
 
-interface SegmentFileName {
-  readonly kind: SegmentKind;
-  readonly number: number;
-}
+type SegmentFileName = Pick<Segment, 'kind' | 'number'>;
 
 /** The result of a walk over the whole index. */
 interface IndexTotals {
@@ -73,9 +69,8 @@ interface IndexTotals {
  * V6 A file is removed only if all its records are known to be dead, or belong to a write that was
  *    never acknowledged.
  */
-export async function recoverStore(options: RecoveryOptions): Promise<RecoveryResult> {
-  const recovery = new Recovery(options);
-  return recovery.run();
+export function recoverStore(options: RecoveryOptions): Promise<RecoveryResult> {
+  return new Recovery(options).run();
 }
 
 class Recovery {
@@ -99,7 +94,6 @@ class Recovery {
     const diskId = readDiskId(index);
     const isOurs = diskId === context.diskId;
     const totals = isOurs ? await this.#totalsOfSoundIndex() : null;
-    const isIndexRebuilt = totals === null;
     if (totals === null) {
       if (diskId !== null) {
         logger.warn({ diskId: context.diskId }, 'rebuilding the shard index from segments');
@@ -116,7 +110,6 @@ class Recovery {
     return {
       shardCount: after.shardCount,
       maxSequence: this.#maxSequence,
-      isIndexRebuilt,
       findings: [...this.#findings.values()],
     };
   }
@@ -145,7 +138,7 @@ class Recovery {
         this.#addSegment(name, ownSegmentBytes(indexedBytes), null);
         continue;
       }
-      const { content } = await this.#read(name);
+      const content = await this.#read(name);
       const isNews = ({ kind }: RecordEntry): boolean => kind === 'tombstone';
       const isComplete = content.isSealed && shardBytes(content.entries) === indexedBytes;
       await merge.add(name.number, isComplete ? content.entries.filter(isNews) : content.entries);
@@ -173,7 +166,7 @@ class Recovery {
     const numbers = new Set(names.map(({ number }) => number));
     const sealed: SegmentFileName[] = [];
     for (const name of names) {
-      const { content } = await this.#read(name);
+      const content = await this.#read(name);
       if (content.isSealed) sealed.push(name);
     }
     const acknowledged = await this.#acknowledgedIn((number) =>
@@ -188,7 +181,7 @@ class Recovery {
 
     const merge = new IndexMerge(index);
     for (const name of sealed) {
-      const { content } = await this.#read(name);
+      const content = await this.#read(name);
       await merge.add(name.number, content.entries);
     }
     for (const [number, content] of this.#unsealed) await merge.add(number, content.entries);
@@ -248,16 +241,8 @@ class Recovery {
 
   #reportDamage(damage: SegmentDamage): void {
     const { logger, index, context } = this.#options;
-    logger.error(
-      {
-        diskId: context.diskId,
-        segment: damage.segment,
-        offsetBytes: damage.offsetBytes,
-        problem: damage.problem,
-      },
-      'segment is damaged',
-    );
-    const head = damage.head;
+    const { head, ...place } = damage;
+    logger.error({ diskId: context.diskId, ...place }, 'segment is damaged');
     if (head?.kind !== 'shard') return;
     // Ignore the damaged record if the index has another record or a tombstone of the shard.
     if (index.get(head.id) !== null || index.getTombstone(head.id) !== null) return;
@@ -271,17 +256,17 @@ class Recovery {
   }
 
   /** Reads a segment and adds it to the table. */
-  async #read(name: SegmentFileName): Promise<{ readonly content: SegmentContent }> {
+  async #read(name: SegmentFileName): Promise<SegmentContent> {
     const { context } = this.#options;
     const known = this.#unsealed.get(name.number);
-    if (known !== undefined) return { content: known };
+    if (known !== undefined) return known;
     const file = await context.disk.open(segmentPath(name), 'read');
     try {
       const sizeBytes = await file.size();
       const content = await this.#readContent(file, name);
       if (!content.isSealed) this.#unsealed.set(name.number, content);
       if (context.table.get(name.number) === null) this.#addSegment(name, sizeBytes, content);
-      return { content };
+      return content;
     } finally {
       await file.close();
     }
@@ -304,21 +289,14 @@ class Recovery {
     }
   }
 
+  /** `#accountLive` sets the live bytes later, from the index. */
   #addSegment(name: SegmentFileName, sizeBytes: number, content: SegmentContent | null): void {
-    for (const { sequence } of content?.entries ?? []) this.#noteSequence(sequence);
-    const sequences = (content?.entries ?? [])
-      .filter(({ kind }) => kind === 'shard')
-      .map(({ sequence }) => sequence);
-    const tombstones = (content?.entries ?? []).filter(({ kind }) => kind === 'tombstone');
-    this.#options.context.table.add({
-      number: name.number,
-      kind: name.kind,
-      sizeBytes,
-      liveBytes: 0,
-      tombstoneBytes: tombstones.reduce((sum, entry) => sum + entryBytes(entry), 0),
-      minSequence: sequences.reduce((a, b) => Math.min(a, b), Number.MAX_SAFE_INTEGER),
-      isSealed: true,
-    });
+    const segment = { ...newSegment(name.number, name.kind), sizeBytes, isSealed: true };
+    for (const entry of content?.entries ?? []) {
+      this.#noteSequence(entry.sequence);
+      noteEntry(segment, entry);
+    }
+    this.#options.context.table.add(segment);
   }
 
   #accountLive(totals: IndexTotals): void {
@@ -409,8 +387,7 @@ async function totalsOf(index: ShardIndex): Promise<IndexTotals> {
       badEntries += 1;
       continue;
     }
-    const bytes = entryBytes(location);
-    bytesBySegment.set(location.segment, (bytesBySegment.get(location.segment) ?? 0) + bytes);
+    addTo(bytesBySegment, location.segment, entryBytes(location));
     shardCount += 1;
     maxSequence = Math.max(maxSequence, location.sequence);
   }

@@ -1,27 +1,26 @@
-import { crc32c } from '@node-rs/crc32';
-import type { ShardAttributes, ShardListEntry } from '@azimuth/clients';
-import type { Clock, Logger, Random } from '@azimuth/common';
+import type { ShardAttributes, ShardListEntry, ShardPage } from '@azimuth/clients';
 import { hasCode, StoreError } from '@azimuth/common';
+import type { Clock, Logger, Random } from '@azimuth/common';
+import { crc32c } from '@node-rs/crc32';
 
 import { AlignedBuffers } from '../disk/aligned-buffers';
-import type { Disk } from '../disk/disk';
 import { isSystemError } from '../disk/disk';
+import type { Disk } from '../disk/disk';
 import { DiskHealth } from '../disk/disk-health';
 import type { DiskIdentity } from '../disk/disk-identity';
-import type { DiskSpaceOptions } from '../disk/disk-space';
 import { DiskSpace } from '../disk/disk-space';
+import type { DiskSpaceOptions } from '../disk/disk-space';
 import { GroupSync } from '../disk/group-sync';
 import type { IndexBackend } from '../index/index-backend';
 import type { ShardLocation } from '../index/index-record';
-import type { IndexChange } from '../index/shard-index';
 import { ShardIndex } from '../index/shard-index';
-import type { Finding } from '../scrubber/findings';
+import type { IndexChange } from '../index/shard-index';
 import { Findings } from '../scrubber/findings';
+import type { Finding } from '../scrubber/findings';
 import type { ScrubSource } from '../scrubber/scrubber';
-import type { CompactionAccess } from '../segment/compaction';
 import { chooseSegment, compactSegment } from '../segment/compaction';
+import type { CompactionAccess } from '../segment/compaction';
 import { OwnSegmentWriter, WRITE_BYTES } from '../segment/own-segment-writer';
-import type { RecordHead } from '../segment/segment-format';
 import {
   encodeRecordEnd,
   encodeRecordHeader,
@@ -31,12 +30,13 @@ import {
   recordBytes,
   SEGMENT_HEADER_BYTES,
 } from '../segment/segment-format';
-import type { Appended, SegmentContext } from '../segment/segment-log';
+import type { RecordHead } from '../segment/segment-format';
 import { SegmentLog } from '../segment/segment-log';
+import type { Appended, SegmentContext } from '../segment/segment-log';
 import { readSegment } from '../segment/segment-scan';
 import { SEGMENT_DIRECTORY, SegmentTable } from '../segment/segment-table';
-import type { ShardId } from '../segment/shard-id';
 import { shardName } from '../segment/shard-id';
+import type { ShardId } from '../segment/shard-id';
 import { hasIntactTrailer, readTable } from '../segment/stored-record';
 import { BufferPool } from './buffer-pool';
 import { compareTarget } from './compare-target';
@@ -55,8 +55,8 @@ import type {
 } from './shard-store';
 import { NO_ATTRIBUTES, requireValid, requireValidRange } from './shard-validity';
 import type { StoreObserver } from './store-observer';
-import type { UploadTarget } from './wire-shard';
 import { WireShardUpload } from './wire-shard';
+import type { UploadTarget } from './wire-shard';
 
 export interface SegmentStoreOptions {
   readonly disk: Disk;
@@ -171,10 +171,8 @@ export class SegmentStore implements ShardStore, ScrubSource {
     const { shardSizeBytes } = attributes;
     const existing = await this.#findIntact(id, attributes);
     if (existing !== null) {
-      return this.#track(
-        shardSizeBytes,
-        compareTarget(id, () => this.#readTable(existing)),
-      );
+      const target = compareTarget(id, () => this.#readTable(existing));
+      return this.#track(shardSizeBytes, target);
     }
     const head: RecordHead = { kind: 'shard', id, attributes };
     const isOwn = shardSizeBytes > this.#options.ownSegmentAboveBytes;
@@ -245,11 +243,7 @@ export class SegmentStore implements ShardStore, ScrubSource {
     });
   }
 
-  async list(
-    pgId: number,
-    afterBlobId: string | null,
-    limit: number,
-  ): Promise<{ readonly shards: readonly ShardListEntry[]; readonly isTruncated: boolean }> {
+  async list(pgId: number, afterBlobId: string | null, limit: number): Promise<ShardPage> {
     const shards: ShardListEntry[] = [];
     for await (const id of this.#index.groupIds(pgId, afterBlobId)) {
       const isFull = shards.length >= Math.min(limit, LIST_LIMIT_MAX);
@@ -633,7 +627,6 @@ export class SegmentStore implements ShardStore, ScrubSource {
    */
   #onFenced(reason: string): void {
     this.#options.logger.error({ diskId: this.diskId, reason }, 'disk fenced');
-    this.#options.observer.fenced(reason);
     const mark = async (): Promise<void> => {
       const file = await this.#options.disk.open(FENCED_MARKER_PATH, 'create');
       await file.write([Buffer.from(`${reason}\n`)], 0);

@@ -1,4 +1,4 @@
-import type { ShardAttributes, ShardListEntry } from '@azimuth/clients';
+import type { ShardAttributes, ShardPage } from '@azimuth/clients';
 import type { DiskState } from '@azimuth/placement';
 
 import type { Finding } from '../scrubber/findings';
@@ -103,11 +103,7 @@ export interface ShardStore {
    * Lists shards of a group in ascending order, starting after `afterBlobId`. All shards of a blob
    * are on the same page.
    */
-  list(
-    pgId: number,
-    afterBlobId: string | null,
-    limit: number,
-  ): Promise<{ readonly shards: readonly ShardListEntry[]; readonly isTruncated: boolean }>;
+  list(pgId: number, afterBlobId: string | null, limit: number): Promise<ShardPage>;
 
   /** Reads the whole shard from the disk and verifies all its checksums. */
   verify(id: ShardId): Promise<ShardVerdict>;

@@ -28,11 +28,8 @@ export function requireValid(id: ShardId, attributes: ShardAttributes): void {
     isCount(blobSizeBytes, 1, SHARD_SIZE_BYTES_MAX) &&
     isCount(blockBytes, 1, 2 ** 31) &&
     isCount(pgId, 0, 2 ** 48 - 1);
-  if (!isValid)
-    throw new StoreError('INVALID_ARGUMENT', {
-      ...id,
-      reason: 'the shard attributes are not valid',
-    });
+  if (isValid) return;
+  throw new StoreError('INVALID_ARGUMENT', { ...id, reason: 'the shard attributes are not valid' });
 }
 
 /** @throws StoreError INVALID_ARGUMENT. */

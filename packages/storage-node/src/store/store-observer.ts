@@ -1,14 +1,12 @@
 /** The events of a store that its process counts in metrics. */
 export interface StoreObserver {
   synced(seconds: number): void;
-  fenced(reason: string): void;
   scrubbed(bytes: number): void;
   compacted(bytes: number): void;
 }
 
 export const silentObserver: StoreObserver = {
   synced: () => undefined,
-  fenced: () => undefined,
   scrubbed: () => undefined,
   compacted: () => undefined,
 };

@@ -1,5 +1,5 @@
 import { checksumTableBytes, PageChecksums } from '@azimuth/clients';
-import { assert, StoreError } from '@azimuth/common';
+import { assert, firstBytes, StoreError } from '@azimuth/common';
 
 import type { ShardUpload } from './shard-store';
 
@@ -40,7 +40,7 @@ export class WireShardUpload implements ShardUpload {
     const missingBytes = this.#shardSizeBytes - this.#receivedBytes;
     this.#room =
       missingBytes > 0
-        ? limited(this.#target.room(), missingBytes)
+        ? firstBytes(this.#target.room(), missingBytes)
         : this.#table.subarray(-missingBytes);
     return this.#room;
   }
@@ -52,7 +52,7 @@ export class WireShardUpload implements ShardUpload {
     this.#receivedBytes += count;
     if (isTable) return undefined;
     // Compute the checksums now, while the bytes are still in the CPU cache.
-    this.#checksums.update(limited(this.#room, count));
+    this.#checksums.update(firstBytes(this.#room, count));
     return this.#target.fill(count);
   }
 
@@ -60,8 +60,10 @@ export class WireShardUpload implements ShardUpload {
     if (this.#state === 'ended') throw new StoreError('CANCELLED');
     this.#state = 'ended';
     try {
-      if (this.#receivedBytes !== this.#shardSizeBytes + this.#table.byteLength) {
-        throw this.#sizeMismatch();
+      const receivedBytes = this.#receivedBytes;
+      const expectedBytes = this.#shardSizeBytes + this.#table.byteLength;
+      if (receivedBytes !== expectedBytes) {
+        throw new StoreError('SHARD_SIZE_MISMATCH', { expectedBytes, receivedBytes });
       }
       if (!this.#checksums.table().equals(this.#table)) throw new StoreError('CHECKSUM_MISMATCH');
       await this.#target.commit(this.#table);
@@ -76,15 +78,4 @@ export class WireShardUpload implements ShardUpload {
     this.#state = 'ended';
     await this.#target.discard();
   }
-
-  #sizeMismatch(): StoreError {
-    return new StoreError('SHARD_SIZE_MISMATCH', {
-      expectedBytes: this.#shardSizeBytes + this.#table.byteLength,
-      receivedBytes: this.#receivedBytes,
-    });
-  }
-}
-
-function limited(bytes: Uint8Array, lengthMax: number): Uint8Array {
-  return bytes.byteLength <= lengthMax ? bytes : bytes.subarray(0, lengthMax);
 }

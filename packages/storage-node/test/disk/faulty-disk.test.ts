@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { NO_FAULTS, systemClock } from '@azimuth/common';
 import type { Clock, Faults } from '@azimuth/common';
 
-import { FaultyDisk } from '../../src/disk/faulty-disk';
+import { faultyDisk } from '../../src/disk/faulty-disk';
 import { FileDisk } from '../../src/disk/file-disk';
 
 describe('a disk that fails when it is told to', () => {
@@ -19,7 +19,7 @@ describe('a disk that fails when it is told to', () => {
       return Promise.resolve();
     },
   };
-  const disk = new FaultyDisk(new FileDisk(directory), {
+  const disk = faultyDisk(new FileDisk(directory), {
     faults: { current: () => faults, close: () => undefined },
     clock,
   });

@@ -1,31 +1,29 @@
 import fc from 'fast-check';
 
-import { ClientLoad, DEFAULT_YIELD_LIMITS, repairShare } from '../../src/repair/client-load';
-
-const { floorShare } = DEFAULT_YIELD_LIMITS;
+import { ClientLoad, FLOOR_SHARE, repairShare } from '../../src/repair/client-load';
 
 describe('what repair leaves to clients', () => {
   it.each([
     ['an idle node', 0, 0, 1],
     ['a few quick requests', 8, 20, 1],
     ['half way to busy', 36, 0, 0.55],
-    ['a full queue', 64, 0, floorShare],
-    ['slow reads', 1, 200, floorShare],
-    ['far beyond', 10_000, 10_000, floorShare],
+    ['a full queue', 64, 0, FLOOR_SHARE],
+    ['slow reads', 1, 200, FLOOR_SHARE],
+    ['far beyond', 10_000, 10_000, FLOOR_SHARE],
   ])('%s', (_, inFlight, readLatencyMs, share) => {
-    expect(repairShare({ inFlight, readLatencyMs }, DEFAULT_YIELD_LIMITS)).toBeCloseTo(share, 9);
+    expect(repairShare({ inFlight, readLatencyMs })).toBeCloseTo(share, 9);
   });
 
   it('never falls below the floor, and never grows with the load', () => {
     const reading = fc.record({ inFlight: fc.nat(1_000), readLatencyMs: fc.nat(1_000) });
     fc.assert(
       fc.property(reading, fc.nat(50), fc.nat(50), (load, more, slower) => {
-        const share = repairShare(load, DEFAULT_YIELD_LIMITS);
+        const share = repairShare(load);
         const { inFlight, readLatencyMs } = load;
         const busier = { inFlight: inFlight + more, readLatencyMs: readLatencyMs + slower };
-        expect(share).toBeGreaterThanOrEqual(floorShare - 1e-9);
+        expect(share).toBeGreaterThanOrEqual(FLOOR_SHARE - 1e-9);
         expect(share).toBeLessThanOrEqual(1);
-        expect(repairShare(busier, DEFAULT_YIELD_LIMITS)).toBeLessThanOrEqual(share);
+        expect(repairShare(busier)).toBeLessThanOrEqual(share);
       }),
     );
   });

@@ -7,8 +7,7 @@ import { newBlobId } from '@azimuth/records';
 import { putShard, readShard } from '@azimuth/testkit';
 import type { ShardFixture, SimDisk } from '@azimuth/testkit';
 
-import { startRepairService } from '../../src/repair/repair-service';
-import type { RepairService } from '../../src/repair/repair-service';
+import { RepairService } from '../../src/repair/repair-service';
 import type { RebuildRequest } from '../../src/repair/shard-rebuilder';
 import type { RepairTraffic } from '../../src/repair/term-reader';
 import { BulkSessions } from '../../src/server/bulk-sessions';
@@ -124,14 +123,12 @@ export class RebuildCluster {
     const store = await openStore(machine, { random: seededRandom(seed) });
     const stores = new Map([[store.diskId, store]]);
     const shared = { tls, clock: systemClock, random, logger: silentLogger };
-    const repair = startRepairService({
+    const repair = new RepairService({
       ...shared,
-      settings: {
-        bytesPerSecond: 1e12,
-        operationsPerSecond: 1e9,
-        arenaBytes: 16 * MIB,
-        crossCheckEveryBytes: CROSS_CHECK_EVERY_BYTES,
-      },
+      repairBytesPerSecond: 1e12,
+      repairOperationsPerSecond: 1e9,
+      repairArenaBytes: 16 * MIB,
+      repairCrossCheckEveryBytes: CROSS_CHECK_EVERY_BYTES,
       stores,
       zone,
       clusterId: OWNER.clusterId,

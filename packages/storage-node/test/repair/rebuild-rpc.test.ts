@@ -3,14 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { createStorageClient, ownProcess } from '@azimuth/clients';
-import type { BulkMode } from '@azimuth/common';
 import { seededRandom, silentLogger, systemClock, systemRandom } from '@azimuth/common';
+import type { BulkMode } from '@azimuth/common';
 import { createCodec, encodeShards } from '@azimuth/erasure';
 import { StorageStub } from '@azimuth/proto';
 import { createAuthority, createClient, issueCertificate, unaryCall } from '@azimuth/rpc';
 import type { Role, TlsMaterial } from '@azimuth/rpc';
 import { putShard, readShard } from '@azimuth/testkit';
 
+import { storageConfigSchema } from '../../src/storage-config';
 import { startStorageNode } from '../../src/storage-node';
 import type { StorageNode } from '../../src/storage-node';
 import { MIB, OWNER } from '../store-fixture';
@@ -53,7 +54,7 @@ async function start(bulkMode: BulkMode): Promise<void> {
     const nodeId = `s${index}`;
     const tls = await certificateOf('storage', nodeId, zone);
     const shared = { clock: systemClock, random: systemRandom, logger: silentLogger };
-    const settings = {
+    const settings = storageConfigSchema.parse({
       clusterId,
       nodeId,
       zone,
@@ -68,14 +69,13 @@ async function start(bulkMode: BulkMode): Promise<void> {
       segmentBytesMax: MIB,
       ownSegmentAboveBytes: MIB,
       inFlightBytesMax: 16 * MIB,
-      scrubPace: { periodMs: 3_600_000, floorBytesPerSecond: MIB, capBytesPerSecond: 64 * MIB },
-      repair: {
-        bytesPerSecond: 1e12,
-        operationsPerSecond: 1e6,
-        arenaBytes: 16 * MIB,
-        crossCheckEveryBytes: 32 * MIB,
-      },
-    };
+      metadataPeers: [{ nodeId: 'm', zone, host: '127.0.0.1', port: 1 }],
+      scrubPeriodMs: 3_600_000,
+      scrubFloorBytesPerSecond: MIB,
+      repairBytesPerSecond: 1e12,
+      repairOperationsPerSecond: 1e6,
+      repairArenaBytes: 16 * MIB,
+    });
     const wiring = { ...shared, metadata, tls, nodeHost: ownProcess(), faults: null };
     nodes.push(await startStorageNode(settings, wiring));
     if (index === 0) continue;

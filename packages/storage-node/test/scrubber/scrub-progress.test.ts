@@ -3,10 +3,9 @@ import type { Logger } from '@azimuth/common';
 import { VirtualClock } from '@azimuth/testkit';
 
 import type { Disk } from '../../src/disk/disk';
-import { ScrubPositionFile } from '../../src/scrubber/scrub-position';
+import type { ScrubPace } from '../../src/scrubber/scrub-run';
 import { Scrubber } from '../../src/scrubber/scrubber';
 import type { ScrubSource } from '../../src/scrubber/scrubber';
-import type { ScrubPace } from '../../src/scrubber/scrub-tour';
 import { simMachine } from '../store-fixture';
 
 const SHARD_BYTES = 100;
@@ -32,8 +31,7 @@ class ScrubbedDisk implements ScrubSource {
   #make(pace: ScrubPace): Scrubber {
     const warn: Logger['warn'] = (_fields, text) => void this.warnings.push(text);
     const logger: Logger = { ...silentLogger, warn };
-    const positions = new ScrubPositionFile(this.disk);
-    return new Scrubber(this, { pace, positions, clock: this.clock, logger });
+    return new Scrubber(this, { pace, disk: this.disk, clock: this.clock, logger });
   }
 
   scrubSegments(): readonly { readonly number: number; readonly sizeBytes: number }[] {
@@ -96,10 +94,10 @@ describe('a scrub', () => {
   it('says how much there is, how much is done, and when it will have ended', async () => {
     node.start();
     await node.runFor(0.5 * PERIOD_MS);
-    const { tourBytes, share, expectedEndMs, tourStartedMs, isLate } = node.scrubber.progress;
-    expect(tourBytes).toBe(5 * SEGMENT_BYTES);
+    const { totalBytes, share, expectedEndMs, startedMs, isLate } = node.scrubber.progress;
+    expect(totalBytes).toBe(5 * SEGMENT_BYTES);
     expect(share).toBeCloseTo(0.5, 1);
-    expect((expectedEndMs - tourStartedMs) / PERIOD_MS).toBeCloseTo(0.95, 2);
+    expect((expectedEndMs - startedMs) / PERIOD_MS).toBeCloseTo(0.95, 2);
     expect(isLate).toBe(false);
   });
 
@@ -116,7 +114,7 @@ describe('a scrub', () => {
     expect(node.shards.slice(before)).toEqual(
       node.allShards.filter((shard) => Number(shard.split('/')[0]) >= 3),
     );
-    expect(node.scrubber.progress).toMatchObject({ share: 1, isLate: false, toursCompleted: 1 });
+    expect(node.scrubber.progress).toMatchObject({ share: 1, isLate: false, scrubsCompleted: 1 });
     expect(node.warnings).toEqual([]);
   });
 
@@ -133,16 +131,16 @@ describe('a scrub', () => {
     await crashed.stop();
   });
 
-  it('rests after a restart when its tour had ended, and knows when that was', async () => {
+  it('rests after a restart when its scrub had ended, and knows when that was', async () => {
     node.start();
     await node.runFor(0.99 * PERIOD_MS);
-    const { lastPassMs } = node.scrubber.progress;
-    expect(lastPassMs).not.toBeNull();
+    const { lastCompleteMs } = node.scrubber.progress;
+    expect(lastCompleteMs).not.toBeNull();
     await node.scrubber.stop();
     node.start();
     await node.runFor(0.005 * PERIOD_MS);
     expect(node.shards).toHaveLength(50);
-    expect(node.scrubber.progress).toMatchObject({ lastPassMs, share: 1 });
+    expect(node.scrubber.progress).toMatchObject({ lastCompleteMs, share: 1 });
     await node.runFor(0.1 * PERIOD_MS);
     expect(node.shards.length).toBeGreaterThan(50);
   });
@@ -174,7 +172,7 @@ describe('a scrub', () => {
         expect(count * SHARD_BYTES).toBeLessThanOrEqual(allowed + SHARD_BYTES);
       }
     }
-    expect(node.warnings).toContain('scrub tour was late');
+    expect(node.warnings).toContain('scrub was late');
   });
 
   it('makes up for what a restart cost by a higher rate, within the cap', async () => {
@@ -188,18 +186,18 @@ describe('a scrub', () => {
     expect(node.scrubber.progress).toMatchObject({ share: 1, isLate: false });
   });
 
-  it('warns of a tour that a slow disk made late', async () => {
+  it('warns of a scrub that a slow disk made late', async () => {
     node.readMs = PERIOD_MS / 2;
     node.start();
     await node.runFor(3.5 * PERIOD_MS);
-    expect(node.warnings).toContain('scrub tour was late');
+    expect(node.warnings).toContain('scrub was late');
   });
 
-  it('passes over a segment that cannot be read, and does not call that a whole pass', async () => {
+  it('passes over a segment that cannot be read, and does not call that a complete scrub', async () => {
     node.badSegments.add(2);
     node.start();
     await node.runFor(0.999 * PERIOD_MS);
     expect(node.shards).toEqual(node.allShards.filter((shard) => !shard.startsWith('2/')));
-    expect(node.scrubber.progress).toMatchObject({ skippedSegments: 1, lastPassMs: null });
+    expect(node.scrubber.progress).toMatchObject({ skippedSegments: 1, lastCompleteMs: null });
   });
 });

@@ -1,10 +1,10 @@
+import type { InPlaceReader } from '@azimuth/clients';
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 
 import { StoreError } from '@azimuth/common';
 
 import type { BodySink } from '../../src/server/body-sink';
-import type { InPlaceReader } from '../../src/server/in-place-socket';
 import { RequestConnection } from '../../src/server/request-connection';
 import type { ShardExchange } from '../../src/server/request-connection';
 

@@ -3,14 +3,13 @@ import { EventEmitter, once } from 'node:events';
 import { request as httpRequest } from 'node:http';
 
 import { createStorageClient } from '@azimuth/clients';
-import type { ShardAddress, StorageClient } from '@azimuth/clients';
+import type { BulkSessionKey, ShardAddress, StorageClient } from '@azimuth/clients';
 import { Pace, seededRandom, silentLogger, StoreError, systemClock } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
 import { makeShard, wireOf } from '@azimuth/testkit';
 import type { ShardFixture } from '@azimuth/testkit';
 
 import { BulkSessions } from '../../src/server/bulk-sessions';
-import type { IssuedSession } from '../../src/server/bulk-sessions';
 import { startShardServer } from '../../src/server/shard-server';
 import type { ShardServer } from '../../src/server/shard-server';
 import type { SegmentStore } from '../../src/store/segment-store';
@@ -23,7 +22,7 @@ const tls = { caPem: Buffer.alloc(0), certPem: Buffer.alloc(0), keyPem: Buffer.a
 let store: SegmentStore;
 let server: ShardServer;
 let sessions: BulkSessions;
-let session: IssuedSession;
+let session: BulkSessionKey;
 let client: StorageClient;
 let machine: ReturnType<typeof simMachine>;
 let node: StorageNodeEntry;
@@ -434,7 +433,7 @@ describe('sessions (bulk mode crc)', () => {
     nowMs = issued.expiresMs + 1;
     const expires = String(issued.expiresMs);
     const mac = createHmac('sha256', issued.key).update(`GET\n/x\n0\ng\n${expires}`).digest('hex');
-    const attempt = { method: 'GET', target: '/x', contentLength: '0', expires, mac };
+    const attempt = { method: 'GET', target: '/x', contentLength: 0, expires, mac };
     expect(() => own.verify({ ...attempt, sessionId: issued.sessionId })).toThrow(StoreError);
     nowMs = issued.expiresMs - 1;
     own.verify({ ...attempt, sessionId: issued.sessionId });

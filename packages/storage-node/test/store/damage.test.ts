@@ -2,9 +2,8 @@ import { seededRandom, silentLogger, StoreError, systemClock } from '@azimuth/co
 import { makeShard, naughty, putShard, readShard } from '@azimuth/testkit';
 import type { ShardFixture } from '@azimuth/testkit';
 
-import { ScrubPositionFile } from '../../src/scrubber/scrub-position';
-import { Scrubber } from '../../src/scrubber/scrubber';
 import type { Finding } from '../../src/scrubber/findings';
+import { Scrubber } from '../../src/scrubber/scrubber';
 import type { SegmentStore } from '../../src/store/segment-store';
 import { MIB, openStore, simMachine } from '../store-fixture';
 
@@ -25,9 +24,9 @@ function namesOf(findings: readonly Finding[]): string[] {
 
 async function scrub(store: SegmentStore): Promise<void> {
   const pace = { periodMs: 1, floorBytesPerSecond: 2 ** 40, capBytesPerSecond: 2 ** 40 };
-  const positions = new ScrubPositionFile(simMachine(1).disk);
+  const { disk } = simMachine(1);
   const shared = { clock: systemClock, logger: silentLogger };
-  await new Scrubber(store, { pace, positions, ...shared }).runTour();
+  await new Scrubber(store, { pace, disk, ...shared }).scrubOnce();
 }
 
 /** Two shards that share a segment, the second one at the offset returned. */
@@ -75,7 +74,7 @@ describe('damage on the disk', () => {
     await store.close();
   });
 
-  it('finds a flipped byte by a scrub tour, in shared and own segments', async () => {
+  it('finds a flipped byte by a scrub, in shared and own segments', async () => {
     const machine = simMachine(6);
     const store = await openStore(machine);
     const shards = [5_000, MIB + 5].map((sizeBytes) => makeShard(random, { sizeBytes }));

@@ -73,7 +73,6 @@ describe('group commit', () => {
     let syncs = 0;
     const observer = {
       synced: () => (syncs += 1),
-      fenced: () => undefined,
       scrubbed: () => undefined,
       compacted: () => undefined,
     };

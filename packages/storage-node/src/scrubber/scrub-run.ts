@@ -1,11 +1,11 @@
 import type { ScrubPosition } from './scrub-position';
 
 export interface ScrubPace {
-  /** Time for one tour, which reads everything once. */
+  /** Time for one scrub, which reads everything once. */
   readonly periodMs: number;
-  /** Minimum rate. A nearly empty disk therefore finishes its tour early. */
+  /** Minimum rate. A nearly empty disk therefore finishes its scrub early. */
   readonly floorBytesPerSecond: number;
-  /** Maximum rate, even if the tour then takes longer than its period. */
+  /** Maximum rate, even if the scrub then takes longer than its period. */
   readonly capBytesPerSecond: number;
 }
 
@@ -14,25 +14,27 @@ export interface ScrubSegment {
   readonly sizeBytes: number;
 }
 
-/** Plans the tour for slightly less than the period, because timers fire late rather than early. */
+/**
+ * Plans the scrub for slightly less than the period, because timers fire late rather than early.
+ */
 const AIM_FACTOR = 0.95;
-/** A tour is late when it takes longer than its period times this factor. */
+/** A scrub is late when it takes longer than its period times this factor. */
 const LATE_FACTOR = 1.1;
 /**
- * A tour may catch up at most this much lost time at once. Timers are not precise, and reading
+ * A scrub may catch up at most this much lost time at once. Timers are not precise, and reading
  * takes time too.
  */
 const BURST_MS = 1_000;
 
 /**
- * The progress of a scrub tour and its pace. Pure: callers pass the monotonic time. A tour visits
- * segments by ascending number. New segments below the current position belong to the next tour.
+ * The progress of a scrub and its pace. Pure: callers pass the monotonic time. A scrub visits
+ * segments by ascending number. New segments below the current position belong to the next scrub.
  *
- * T1 In any t ms the tour reads at most (t + BURST_MS) · cap, plus one piece.
- * T2 The rate is the remaining bytes divided by the remaining time. So a tour that was delayed by a
- *    restart or a slow disk catches up, as far as T1 allows.
+ * T1 In any t ms the scrub reads at most (t + BURST_MS) · cap, plus one piece.
+ * T2 The rate is the remaining bytes divided by the remaining time. So a scrub that was delayed by
+ *    a restart or a slow disk catches up, as far as T1 allows.
  */
-export class ScrubTour {
+export class ScrubRun {
   readonly #pace: ScrubPace;
   readonly #startedMs: number;
   #bytesPerMs = 0;
@@ -45,7 +47,7 @@ export class ScrubTour {
   #scrubbedBytes: number;
   #skippedSegments: number;
 
-  /** Continues the tour at `from`, which began `elapsedMs` ago. Null starts a new tour. */
+  /** Continues the scrub at `from`, which began `elapsedMs` ago. Null starts a new scrub. */
   constructor(pace: ScrubPace, nowMs: number, from: ScrubPosition | null = null, elapsedMs = 0) {
     this.#pace = pace;
     this.#startedMs = nowMs - elapsedMs;
@@ -74,7 +76,8 @@ export class ScrubTour {
   }
 
   /**
-   * Returns the next segment to visit, or null at the end of the tour. Call `pass` after the visit.
+   * Returns the next segment to visit, or null at the end of the scrub. Call `pass` after the
+   * visit.
    */
   next(segments: readonly ScrubSegment[], nowMs: number): number | null {
     const next = segments.find(({ number }) => number > this.#lastSegment);
@@ -106,7 +109,7 @@ export class ScrubTour {
     return Math.max(0, this.#paidUntilMs - nowMs);
   }
 
-  /** The time to wait after the end of this tour until the next one. */
+  /** The time to wait after the end of this scrub until the next one. */
   restMs(nowMs: number): number {
     return Math.max(0, this.#startedMs + this.#pace.periodMs - nowMs);
   }
@@ -124,7 +127,7 @@ export class ScrubTour {
     return Math.max(0, bytes - this.#currentBytes);
   }
 
-  /** Total size of all finished and remaining segments of the tour. */
+  /** Total size of all finished and remaining segments of the scrub. */
   sizeBytes(segments: readonly ScrubSegment[]): number {
     return this.#passedBytes + this.leftBytes(segments) + this.#currentBytes;
   }
@@ -135,7 +138,7 @@ export class ScrubTour {
     return leftBytes / this.#rate(leftBytes, nowMs);
   }
 
-  /** True when the tour takes longer than its period, or will even at the maximum rate. */
+  /** True when the scrub takes longer than its period, or will even at the maximum rate. */
   isLate(segments: readonly ScrubSegment[], nowMs: number): boolean {
     const tookMs = this.elapsedMs(nowMs) + this.remainingMs(segments, nowMs);
     return tookMs > LATE_FACTOR * this.#pace.periodMs;

@@ -1,0 +1,32 @@
+/** Groups the items by key. Keys and items keep their order. Node 20 has no `Map.groupBy`. */
+export function groupBy<Item, Key>(
+  items: Iterable<Item>,
+  keyOf: (item: Item) => Key,
+): Map<Key, Item[]> {
+  const groups = new Map<Key, Item[]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    const group = groups.get(key);
+    if (group === undefined) groups.set(key, [item]);
+    else group.push(item);
+  }
+  return groups;
+}
+
+/** Adds `amount` to the number under `key`, which starts at 0. */
+export function addTo<Key>(totals: Map<Key, number>, key: Key, amount = 1): void {
+  totals.set(key, (totals.get(key) ?? 0) + amount);
+}
+
+/** Counts how often each key occurs. */
+export function countEach<Key>(keys: Iterable<Key>): Map<Key, number> {
+  const counts = new Map<Key, number>();
+  for (const key of keys) addTo(counts, key);
+  return counts;
+}
+
+export function sumOf(values: Iterable<number>): number {
+  let total = 0;
+  for (const value of values) total += value;
+  return total;
+}
