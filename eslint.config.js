@@ -16,6 +16,7 @@ const TENANT_FACING = [
   'packages/{bucket-rules,clients,curator,encryption,gateway,notifications}/src/**',
   'packages/{access,admin,cli,identity,messages,objects,replication-worker,reports}/src/**',
   'packages/metadata-raft/src/state-machine/**',
+  'packages/records/src/{commands/**,cluster/identity-records.ts}',
 ];
 
 /** `tags[name]` finds a function when the name is `constructor`, and `z.record` drops a name. */
@@ -107,7 +108,11 @@ module.exports = defineConfig(
     rules: { 'azimuth/names-are-data': 'error' },
   },
   {
-    files: ['packages/metadata-raft/src/state-machine/*-schema.ts'],
+    files: [
+      'packages/records/src/commands/**',
+      'packages/records/src/field-schemas.ts',
+      'packages/records/src/cluster/{identity,metadata,repair}-records.ts',
+    ],
     rules: {
       'no-restricted-properties': [
         'error',

@@ -206,8 +206,8 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a replaced part stays (minio 15976)',
-    file: `${STATE_MACHINE}/index/index-commands.ts`,
-    find: '    if (replaced !== null) this.state.blobs.release(replaced.blobs, nowMs);',
+    file: `${STATE_MACHINE}/index/commands/upload-commands.ts`,
+    find: '    if (replaced !== null) state.blobs.release(replaced.blobs, nowMs);',
     replace: '',
     by: [unit('metadata-raft/test/state-machine'), crashes('replace-part')],
   },

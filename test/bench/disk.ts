@@ -15,7 +15,7 @@ import { parseArgs } from 'node:util';
 import { seededRandom, silentLogger, systemClock, systemRandom } from '@azimuth/common';
 
 import { openFileLogDisk } from '../../packages/metadata-raft/src/disk/file-log-disk';
-import { createMetadataDriver } from '../../packages/metadata-raft/src/driver/metadata-driver';
+import { MetadataDriver } from '../../packages/metadata-raft/src/driver/metadata-driver';
 import { LevelKeyValueStore } from '../../packages/metadata-raft/src/state-machine/engine/level-key-value-store';
 import { SeparatedStore } from '../../packages/metadata-raft/src/state-machine/engine/separated-store';
 import { encodeEntry } from '../../packages/metadata-raft/src/state-machine/entry-codec';
@@ -43,7 +43,7 @@ async function open(directory: string) {
     await SeparatedStore.open({ base: level, disk: values }),
     (records, counters) => new IndexCommandSet(records, counters),
   );
-  const driver = createMetadataDriver({
+  const driver = new MetadataDriver({
     nodeId: 'n1',
     voters: ['n1'],
     whenEmpty: 'bootstrap',

@@ -39,15 +39,8 @@ const EXPECTED: Readonly<Record<string, readonly string[]>> = {
   objects: [],
   reports: ['hyparquet-writer', 'prom-client', 'zod'],
   proto: ['@grpc/grpc-js', '@grpc/proto-loader'],
-  records: ['msgpackr'],
-  'metadata-raft': [
-    '@grpc/grpc-js',
-    '@node-rs/crc32',
-    'abstract-level',
-    'level',
-    'prom-client',
-    'zod',
-  ],
+  records: ['msgpackr', 'zod'],
+  'metadata-raft': ['@grpc/grpc-js', '@node-rs/crc32', 'level', 'prom-client', 'zod'],
   kubernetes: ['@grpc/grpc-js', 'zod'],
   encryption: ['koffi', 'zod'],
   notifications: [

@@ -6,8 +6,7 @@ import type { Random } from '@azimuth/common';
 
 import { DEFAULT_RAFT_CONFIG } from '../../packages/metadata-raft/src/core/config';
 import { openFileLogDisk } from '../../packages/metadata-raft/src/disk/file-log-disk';
-import { createMetadataDriver } from '../../packages/metadata-raft/src/driver/metadata-driver';
-import type { MetadataDriver } from '../../packages/metadata-raft/src/driver/metadata-driver';
+import { MetadataDriver } from '../../packages/metadata-raft/src/driver/metadata-driver';
 import { GroupEndpoint } from '../../packages/metadata-raft/src/server/group-endpoint';
 import { FindingsLog } from '../../packages/metadata-raft/src/server/integrity/findings-log';
 import {
@@ -124,7 +123,7 @@ export class MetadataRot {
     );
     const fatal: unknown[] = [];
     const random = seededRandom(id.charCodeAt(1) + this.#writes);
-    const driver = createMetadataDriver({
+    const driver = new MetadataDriver({
       nodeId: id,
       voters: VOTERS,
       disk: await openFileLogDisk(join(root, 'log')),
@@ -186,7 +185,7 @@ export class MetadataRot {
         this.#victim.fatal.push(error);
       });
     }
-    if (this.#victim.fatal.length === 0) await this.#victim.guard.tour();
+    if (this.#victim.fatal.length === 0) await this.#victim.guard.scrub();
     if (this.#victim.fatal.length === 0) await this.#victim.guard.compare();
     await this.#restartFailed();
   }

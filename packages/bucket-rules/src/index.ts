@@ -77,7 +77,7 @@ export {
 } from './object-lock';
 export type { ObjectLockConfiguration } from './object-lock';
 export { idleSinceMs, isMonitored, tierRulesOf } from './lifecycle/intelligent-tiering';
-export { abortDateOf, expirationOf, lifecycleOf, NEWER_VERSIONS_MAX } from './lifecycle/lifecycle';
+export { abortDateOf, expirationOf, lifecycleOf } from './lifecycle/lifecycle';
 export type { LifecycleConfiguration, LifecycleRule, LifecycleStep } from './lifecycle/lifecycle';
 export { dueAction, LifecyclePlanner, lifecycleStamp } from './lifecycle/lifecycle-plan';
 export type { LifecycleAction, PlannedVersion } from './lifecycle/lifecycle-plan';
@@ -89,12 +89,7 @@ export {
 } from './lifecycle/lifecycle-progress';
 export { hasSizeFilter } from './object-filter';
 export type { FilteredVersion, ObjectFilter } from './object-filter';
-export {
-  needsRestore,
-  requestedRestore,
-  RESTORE_DAYS_MAX,
-  restoreSecondsOf,
-} from './lifecycle/restore';
+export { needsRestore, requestedRestore, restoreSecondsOf } from './lifecycle/restore';
 export {
   bucketKeysOf,
   DEFAULT_ENCRYPTION,

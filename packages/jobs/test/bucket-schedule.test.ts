@@ -10,9 +10,11 @@ async function begin() {
     (name) => deleted.push(name),
   );
   const due = (nowMs: number): string[] => schedule.due(at.view, nowMs).map(({ name }) => name);
+  const photos = at.view.knownBucket('photos')!;
+  const { name, bucketId } = photos;
   const enable = () =>
-    at.metadata.root('SetBucketVersioning', { name: 'photos', versioning: 'enabled' });
-  return { ...at, schedule, deleted, due, enable, photos: at.view.knownBucket('photos')! };
+    at.metadata.root('SetBucketVersioning', { name, bucketId, versioning: 'enabled' });
+  return { ...at, schedule, deleted, due, enable, photos };
 }
 
 it('a bucket is due until it is postponed, and again when that time has come', async () => {

@@ -121,7 +121,8 @@ export class ObjectFixture {
   }
 
   async setVersioning(versioning: 'enabled' | 'suspended'): Promise<void> {
-    await this.metadata.root('SetBucketVersioning', { name: BUCKET, versioning });
+    const { name, bucketId } = this.bucket(BUCKET);
+    await this.metadata.root('SetBucketVersioning', { name, bucketId, versioning });
   }
 
   put(key: string, content: string | Uint8Array, { bucket, attributes, ...more }: Put = {}) {

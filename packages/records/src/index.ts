@@ -1,4 +1,5 @@
 export type { BucketRecord, LeaseRecord } from './cluster/bucket-records';
+export { EPOCHS_MAX, greetingSchema, historySchema } from './cluster/history-records';
 export type { Epoch, Greeting, History } from './cluster/history-records';
 export { accessKeyPurpose, IDENTITY_KINDS, identityName } from './cluster/identity-records';
 export type {
@@ -17,7 +18,6 @@ export type {
 } from './cluster/identity-records';
 export type {
   GroupMembership,
-  MetadataIntent,
   MetadataIntentResult,
   MetadataNodeAddress,
   MetadataNodeEntry,
@@ -39,35 +39,21 @@ export type {
 export { decodeRecord, encodeRecord } from './codec';
 export {
   BLOB_COMMIT_AGE_MAX_MS,
+  checkCommand,
   COMMAND_RETRY_WINDOW_MS,
   COMMAND_VERSION,
   ORPHAN_AGE_MIN_MS,
-} from './commands';
+} from './commands/command';
+export type { Command } from './commands/command';
 export type {
-  Command,
   CommittedData,
   CommitVersionResult,
-  CopyBacklog,
   IndexCommandName,
   IndexCommands,
-  IndexQueries,
-  IndexQueryName,
-  ListEntry,
-  ListObjectsResult,
-  ListPosition,
-  ListVersionEntry,
-  ListVersionsResult,
-  PendingCopy,
-  RecoveryPoints,
   ReplicationUpdate,
-  RootCommandName,
-  RootCommands,
-  RootQueries,
-  RootQueryName,
-  RuleBacklog,
-  VersionPosition,
-} from './commands';
-export { hasOnly, isCount, isName, isText, isTextUpTo } from './field-checks';
+} from './commands/index-commands';
+export type { RootCommandName, RootCommands } from './commands/root-commands';
+export { isName, isTextUpTo } from './field-checks';
 export { fieldsExcept } from './fields-except';
 export { compareKeys } from './key-order';
 export {
@@ -101,13 +87,20 @@ export type {
   VersionEvent,
   VersionEventKind,
 } from './objects/event-records';
-export { ACCESS_TIERS, RESTORE_TIERS, TIERING_ATTRIBUTES } from './objects/lifecycle-records';
+export {
+  ACCESS_TIERS,
+  NEWER_VERSIONS_MAX,
+  RESTORE_DAYS_MAX,
+  RESTORE_TIERS,
+  TIERING_ATTRIBUTES,
+} from './objects/lifecycle-records';
 export type {
   AccessTier,
   LifecycleCondition,
   LifecycleEffect,
   LifecycleProgress,
   Restore,
+  StorageClassName,
 } from './objects/lifecycle-records';
 export {
   decodeListRows,
@@ -158,13 +151,7 @@ export {
   WRAPPED_KEY_HEADER,
 } from './objects/replica-header';
 export type { CiphertextFacts, ReplicaAttributes, SentHead } from './objects/replica-header';
-export {
-  ATTRIBUTE_CHECKS,
-  COPY_IDS_MAX,
-  isAttributeChange,
-  plainAttributes,
-  REPLICA_AHEAD_MS_MAX,
-} from './objects/version-attributes';
+export { COPY_IDS_MAX, plainAttributes, REPLICA_AHEAD_MS_MAX } from './objects/version-attributes';
 export type {
   AttributeChange,
   ReplicaOrigin,
@@ -173,6 +160,22 @@ export type {
 } from './objects/version-attributes';
 export { haveSameTraits, traitsOf } from './objects/version-traits';
 export type { VersionTraits } from './objects/version-traits';
+export type {
+  CopyBacklog,
+  IndexQueries,
+  IndexQueryName,
+  ListEntry,
+  ListObjectsResult,
+  ListPosition,
+  ListVersionEntry,
+  ListVersionsResult,
+  PendingCopy,
+  RecoveryPoints,
+  RootQueries,
+  RootQueryName,
+  RuleBacklog,
+  VersionPosition,
+} from './queries';
 export type {
   BlobWitness,
   BlobWitnesses,
@@ -183,11 +186,11 @@ export type {
   HeartbeatResult,
   MetadataFinding,
   MetadataStatus,
-  NodeHeartbeat,
   ReplicaIntegrity,
-  SessionRequest,
   SessionResponse,
   StateMark,
   StorageSighting,
   WatchResult,
 } from './session';
+export { decodeRequest } from './session-request';
+export type { MetadataIntent, NodeHeartbeat, SessionRequest } from './session-request';

@@ -1,73 +1,21 @@
 import type { ErrorDetail } from '@azimuth/common';
-import type { ClusterMap, DiskState, Intent, RegionState } from '@azimuth/placement';
+import type {
+  ClusterSettings,
+  DiskEntry,
+  Intent,
+  PlacementGroup,
+  RegionState,
+  StorageNodeEntry,
+} from '@azimuth/placement';
 
 import type { BucketRecord } from './cluster/bucket-records';
-import type { Greeting, History } from './cluster/history-records';
-import type { IdentityEntry, IdentityKind } from './cluster/identity-records';
-import type {
-  GroupMembership,
-  MetadataIntent,
-  MetadataNodeEntry,
-} from './cluster/metadata-records';
+import type { History } from './cluster/history-records';
+import type { IdentityEntry } from './cluster/identity-records';
+import type { GroupMembership, MetadataNodeEntry } from './cluster/metadata-records';
 import type { VolumeStatus } from './cluster/volume-room';
-import type { Command } from './commands';
+import type { NodeHeartbeat } from './session-request';
 
-/**
- * The messages in the frames of `azimuth.metadata.v1.Metadata/Session`, encoded by `codec.ts`. A
- * client may send a request to any metadata node. A node that is not the leader of the group
- * answers NOT_LEADER with `detail.leader` (a node id, when known).
- */
-export type SessionRequest =
-  | {
-      readonly kind: 'propose';
-      readonly group: string;
-      readonly command: Command;
-      /** Asks for the log index of the command in the answer. Used to check histories. */
-      readonly wantsIndex?: boolean;
-    }
-  /** Linearizable through ReadIndex. */
-  | {
-      readonly kind: 'query';
-      readonly group: string;
-      readonly name: string;
-      readonly args: unknown;
-      /** Listings of different senders take turns. Absent for the system's own work. */
-      readonly sender?: string | undefined;
-      readonly wantsIndex?: boolean;
-    }
-  /**
-   * Long poll on the root leader: answers when a change after `since` is applied, or after
-   * `waitMs`.
-   */
-  | {
-      readonly kind: 'watch';
-      readonly since: number;
-      readonly waitMs: number;
-      /** Only allowed for gateways, because identities contain secrets. */
-      readonly withIdentities: boolean;
-    }
-  | { readonly kind: 'heartbeat'; readonly heartbeat: NodeHeartbeat }
-  /** Every node answers from its own replica, without a quorum: see {@link BlobWitness}. */
-  | { readonly kind: 'witness'; readonly group: string; readonly blobIds: readonly string[] }
-  | { readonly kind: 'status' }
-  /** Every node answers with a {@link GroupLeader} for each group, as it sees it. */
-  | { readonly kind: 'leaders' }
-  /** Every node answers with its own greeting. `clusterId` is the cluster that the caller expects. */
-  | { readonly kind: 'greet'; readonly clusterId: string; readonly greeting: Greeting | null }
-  /** From the root leader to the leader of `group`. */
-  | { readonly kind: 'lead'; readonly group: string; readonly target: string }
-  | {
-      readonly kind: 'members';
-      readonly group: string;
-      readonly expectedIndex: number;
-      readonly voters: readonly string[];
-      readonly learners: readonly string[];
-    }
-  /** From an operator to the leader of `group`, which has halted at this entry. */
-  | { readonly kind: 'skip'; readonly group: string; readonly index: number; readonly term: number }
-  /** From an operator to the root leader. */
-  | { readonly kind: 'intent'; readonly intent: MetadataIntent; readonly isDryRun: boolean };
-
+/** The answer to a `SessionRequest`. */
 export type SessionResponse =
   | { readonly ok: true; readonly result: unknown; readonly logIndex?: LogIndexOfAnswer }
   | {
@@ -102,26 +50,6 @@ export interface BlobWitnesses {
   readonly witnesses: readonly BlobWitness[];
 }
 
-export interface DiskStatistics {
-  readonly diskId: string;
-  readonly state: DiskState;
-  readonly capacityBytes: number;
-  readonly usedBytes: number;
-  readonly shardCount: number;
-  /** Corrupt shards from the last scrub tour that are not repaired yet. */
-  readonly corruptShards: number;
-}
-
-/**
- * Sent by each storage node to the root leader every second. After 3 s without one, the node is
- * `down`.
- */
-export interface NodeHeartbeat {
-  readonly nodeId: string;
-  readonly incarnation: string;
-  readonly disks: readonly DiskStatistics[];
-}
-
 /** The answer to a heartbeat. When `isRegistered` is false, the node must register again. */
 export interface HeartbeatResult {
   readonly isRegistered: boolean;
@@ -146,16 +74,14 @@ export type WatchResult = { readonly history?: History } & (
 export interface ClusterMapDocument {
   /** See `SetDocument`. */
   readonly documents: readonly (readonly [name: string, text: string])[];
-  readonly settings: ClusterMap['settings'];
-  readonly nodes: readonly (ClusterMap['nodes'] extends ReadonlyMap<string, infer N> ? N : never)[];
-  readonly disks: readonly (ClusterMap['disks'] extends ReadonlyMap<string, infer D> ? D : never)[];
-  readonly groups: readonly (ClusterMap['groups'] extends ReadonlyMap<number, infer G>
-    ? G
-    : never)[];
+  readonly settings: ClusterSettings;
+  readonly nodes: readonly StorageNodeEntry[];
+  readonly disks: readonly DiskEntry[];
+  readonly groups: readonly PlacementGroup[];
   /** Always the complete list, also in deltas. */
   readonly metadataNodes: readonly MetadataNodeEntry[];
   readonly intents: readonly Intent[];
-  /** Null before the first change. */
+  /** Always the present state, also in deltas. Null before the first change. */
   readonly regionState: RegionState | null;
   readonly buckets: readonly BucketRecord[];
   /** Empty unless requested. */
@@ -164,26 +90,16 @@ export interface ClusterMapDocument {
   readonly identityRevision: number;
 }
 
-export interface ClusterMapDelta {
-  readonly documents: ClusterMapDocument['documents'];
+/** The records that have changed, and the names of those that were removed. */
+export interface ClusterMapDelta extends Omit<ClusterMapDocument, 'settings'> {
   readonly removedDocuments: readonly string[];
-  readonly nodes: ClusterMapDocument['nodes'];
-  readonly disks: ClusterMapDocument['disks'];
-  readonly groups: ClusterMapDocument['groups'];
-  readonly removedGroups: readonly number[];
-  readonly metadataNodes: readonly MetadataNodeEntry[];
-  readonly intents: readonly Intent[];
-  /** Always the present state. */
-  readonly regionState: RegionState | null;
-  /** Keys of the removed intents. */
-  readonly removedIntents: readonly string[];
   readonly removedNodes: readonly string[];
   readonly removedDisks: readonly string[];
-  readonly buckets: readonly BucketRecord[];
+  readonly removedGroups: readonly number[];
+  /** Keys of the removed intents. */
+  readonly removedIntents: readonly string[];
   readonly removedBuckets: readonly string[];
-  readonly identities: readonly IdentityEntry[];
-  readonly removedIdentities: readonly { readonly kind: IdentityKind; readonly name: string }[];
-  readonly identityRevision: number;
+  readonly removedIdentities: readonly Pick<IdentityEntry, 'kind' | 'name'>[];
 }
 
 /** A hash of a replica at an index of its log. Replicas that agree have equal hashes. */
@@ -196,15 +112,12 @@ export interface StateMark {
 export interface ReplicaIntegrity {
   /** True while the replica abstains, until it has restored the data that it lost. */
   readonly isDamaged: boolean;
-  /**
-   * Version of the code that applies entries. Only replicas of the same version are comparable.
-   * Absent means 1.
-   */
-  readonly applyVersion?: number;
+  /** Version of the code that applies entries. Only replicas of one version are comparable. */
+  readonly applyVersion: number;
   /** Hashes chained over the applied changes. The last one is at the applied index. */
   readonly digests: readonly StateMark[];
-  /** Hashes over all records, as a scan read them back. The name is part of the wire format. */
-  readonly censuses: readonly StateMark[];
+  /** Hashes over all records, as a scan read them back. */
+  readonly stateScans: readonly StateMark[];
 }
 
 /** A committed log entry that a replica cannot apply. The replica has halted before it. */

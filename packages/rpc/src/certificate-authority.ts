@@ -168,7 +168,7 @@ async function issue(
     subject: `CN=${commonName}`,
     issuer: issuer.subject,
     publicKey: keys.publicKey,
-    signingKey: signingKey,
+    signingKey,
     signingAlgorithm: SIGNING_ALGORITHM,
     notBefore: new Date(clock.wallMs() - CLOCK_SKEW_MS),
     notAfter: new Date(clock.wallMs() + CERTIFICATE_LIFE_DAYS * DAY_MS),

@@ -1,3 +1,5 @@
+import { assert, required, StoreError, systemClock } from '@azimuth/common';
+import type { Logger } from '@azimuth/common';
 import { Server } from '@grpc/grpc-js';
 import type {
   sendUnaryData,
@@ -6,11 +8,8 @@ import type {
   ServerUnaryCall,
   ServerWritableStream,
   ServiceDefinition,
-  UntypedHandleCall,
   UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import { assert, required, StoreError, systemClock } from '@azimuth/common';
-import type { Logger } from '@azimuth/common';
 
 import { sessionOf } from './call-session';
 import { SERVER_CHANNEL_OPTIONS } from './channel-options';
@@ -121,10 +120,14 @@ function guardAll(
     const handler = implementation[name];
     assert(roles !== undefined, `no roles are given for ${definition.path}`);
     assert(handler !== undefined, `no handler for ${definition.path}`);
-    const admitOne = (call: AnyCall): StoreError | null => admit(call, roles);
-    guarded[name] = definition.responseStream
-      ? guardStream(handler, admitOne)
-      : guardUnary(handler, admitOne);
+    const inner = handler as (call: AnyCall, callback?: sendUnaryData<unknown>) => void;
+    // A method that answers with a stream gets no callback.
+    guarded[name] = (call: AnyCall, callback?: sendUnaryData<unknown>) => {
+      const refusal = admit(call, roles);
+      if (refusal === null) inner(call, callback);
+      else if (callback === undefined) call.emit('error', toServiceError(refusal));
+      else callback(toServiceError(refusal));
+    };
   }
   return guarded;
 }
@@ -149,30 +152,6 @@ function admitCall(
   if (identity !== null) peers.set(call, identity);
   widenReceiveWindow(call);
   return null;
-}
-
-function guardUnary(
-  handler: UntypedHandleCall,
-  admit: (call: AnyCall) => StoreError | null,
-): UntypedHandleCall {
-  const inner = handler as (call: AnyCall, callback: sendUnaryData<unknown>) => void;
-  return ((call: AnyCall, callback: sendUnaryData<unknown>) => {
-    const refusal = admit(call);
-    if (refusal === null) inner(call, callback);
-    else callback(toServiceError(refusal));
-  }) as UntypedHandleCall;
-}
-
-function guardStream(
-  handler: UntypedHandleCall,
-  admit: (call: AnyCall) => StoreError | null,
-): UntypedHandleCall {
-  const inner = handler as (call: AnyCall) => void;
-  return ((call: ServerDuplexStream<unknown, unknown>) => {
-    const refusal = admit(call);
-    if (refusal === null) inner(call);
-    else call.emit('error', toServiceError(refusal));
-  }) as UntypedHandleCall;
 }
 
 /**

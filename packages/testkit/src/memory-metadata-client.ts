@@ -3,7 +3,6 @@ import type { CallOptions, ClusterView, IdentitySnapshot, MetadataClient } from 
 import { isStoreErrorCode, offAbort, onAbort, required, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import {
-  checkCommand,
   encodeEntry,
   GroupStateMachine,
   HybridClock,
@@ -15,7 +14,7 @@ import {
 } from '@azimuth/metadata-raft';
 import type { CommandSetFactory } from '@azimuth/metadata-raft';
 import type { ClusterMap, ClusterSettings } from '@azimuth/placement';
-import { COMMAND_VERSION, decodeRecord, encodeRecord } from '@azimuth/records';
+import { checkCommand, COMMAND_VERSION, decodeRecord, encodeRecord } from '@azimuth/records';
 import type {
   BlobWitnesses,
   BucketRecord,

@@ -32,7 +32,7 @@ export class RootWorkload {
       const configuration = this.#oneOf(CONFIGURATIONS);
       return ['SetBucketConfiguration', { ...at, configuration, document }];
     }
-    if (dice < 10) return ['SetBucketVersioning', { name, versioning: this.#versioning() }];
+    if (dice < 10) return ['SetBucketVersioning', { ...at, versioning: this.#versioning() }];
     if (dice < 12) return ['MarkBucketDeleting', { ...at, isDeleting: true }];
     const mark = existing?.deletionMark ?? 0;
     if (dice === 12) return ['MarkBucketDeleting', { ...at, isDeleting: false, mark }];

@@ -7,10 +7,9 @@ import type {
   RangeReader,
 } from '../../../packages/metadata-raft/src/state-machine/engine/key-value-store';
 import type { MemoryKeyValueStore } from '../../../packages/metadata-raft/src/state-machine/engine/memory-key-value-store';
-import { plainKey } from '../../../packages/metadata-raft/src/state-machine/record-keys';
 
 const WRITE_MS = 0.05;
-const META_KEY = plainKey('m', Buffer.alloc(0));
+const META_KEY = Buffer.from('m');
 const EVERYTHING: KeyRange = { from: Buffer.alloc(0), to: Buffer.alloc(8, 0xff) };
 const KEYS_MAX = 1_000_000;
 

@@ -6,8 +6,7 @@ import type { SimNetwork, VirtualClock } from '@azimuth/testkit';
 
 import { DEFAULT_RAFT_CONFIG } from '../../../packages/metadata-raft/src/core/config';
 import type { Message } from '../../../packages/metadata-raft/src/core/message';
-import { createMetadataDriver } from '../../../packages/metadata-raft/src/driver/metadata-driver';
-import type { MetadataDriver } from '../../../packages/metadata-raft/src/driver/metadata-driver';
+import { MetadataDriver } from '../../../packages/metadata-raft/src/driver/metadata-driver';
 import type { RaftGroup } from '../../../packages/metadata-raft/src/driver/state-machine';
 import { GroupEndpoint } from '../../../packages/metadata-raft/src/server/group-endpoint';
 import { MemoryKeyValueStore } from '../../../packages/metadata-raft/src/state-machine/engine/memory-key-value-store';
@@ -249,7 +248,7 @@ export class SimNode {
       machines.set(name, new CheckedMachine(name, machine, checker));
     }
     const { tamper, receiverOf, onTrace } = this.#options;
-    const driver = createMetadataDriver({
+    const driver = new MetadataDriver({
       nodeId: this.id,
       voters,
       disk: disk.mount(),

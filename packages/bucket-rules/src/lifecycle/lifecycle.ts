@@ -5,9 +5,6 @@ import type { FilteredVersion, ObjectFilter } from '../object-filter';
 import { storedConfiguration } from '../stored-configuration';
 import { midnightAfter } from './days';
 
-/** The limit of `NewerNoncurrentVersions` (L-8). */
-export const NEWER_VERSIONS_MAX = 100;
-
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/intro-lifecycle-rules.html */
 export interface LifecycleConfiguration {
   readonly rules: readonly LifecycleRule[];

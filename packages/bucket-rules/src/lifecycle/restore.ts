@@ -6,8 +6,6 @@ import type { IndexCommands, Restore, VersionHead } from '@azimuth/records';
 import { midnightAfter } from './days';
 import { isArchived } from './storage-class';
 
-/** The limit of AWS. */
-export const RESTORE_DAYS_MAX = 30_000;
 /** The disks need no time. These delays only let clients see the states that they see on AWS. */
 const DEFAULT_SECONDS: Readonly<Record<Restore['tier'], number>> = {
   Expedited: 1,

@@ -1,5 +1,5 @@
 import type { Spread } from '@azimuth/placement';
-import type { AccessTier, VersionHead } from '@azimuth/records';
+import type { AccessTier, StorageClassName, VersionHead } from '@azimuth/records';
 
 import { DAY_MS } from './days';
 
@@ -20,7 +20,10 @@ export const INTELLIGENT_TIERING = 'INTELLIGENT_TIERING';
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/storage-class-intro.html
  */
-export const STORAGE_CLASSES: ReadonlyMap<string, StorageClass> = new Map([
+export const STORAGE_CLASSES: ReadonlyMap<string, StorageClass> = new Map<
+  StorageClassName,
+  StorageClass
+>([
   [DEFAULT_STORAGE_CLASS, { spread: 'zones', isArchive: false, daysMin: 0 }],
   ['REDUCED_REDUNDANCY', { spread: 'zones', isArchive: false, daysMin: 0 }],
   ['STANDARD_IA', { spread: 'zones', isArchive: false, daysMin: 30 }],

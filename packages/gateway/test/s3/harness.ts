@@ -160,7 +160,8 @@ export class Harness {
   }
 
   async setVersioning(versioning: 'enabled' | 'suspended', name = BUCKET): Promise<void> {
-    await this.metadata.root('SetBucketVersioning', { name, versioning });
+    const { bucketId } = (await this.metadata.queryRoot('GetBucket', { name }))!;
+    await this.metadata.root('SetBucketVersioning', { name, bucketId, versioning });
   }
 
   put(key: string, body: string | Uint8Array, call: Call = {}): Promise<Reply> {

@@ -1,4 +1,4 @@
-import { StoreError } from '@azimuth/common';
+import { StoreError, syncDirectory } from '@azimuth/common';
 import type { Clock, FaultSource } from '@azimuth/common';
 
 import type { LogDisk, LogFile } from './log-disk';
@@ -12,7 +12,7 @@ export interface LogFaultOptions {
 export function faultyLogDisk(disk: LogDisk, options: LogFaultOptions): LogDisk {
   return {
     list: () => disk.list(),
-    open: async (name) => new FaultyLogFile(await disk.open(name), options),
+    open: async (name) => faultyLogFile(await disk.open(name), options),
     remove: (name) => disk.remove(name),
     rename: (source, target) => disk.rename(source, target),
     async syncDirectory() {
@@ -22,40 +22,23 @@ export function faultyLogDisk(disk: LogDisk, options: LogFaultOptions): LogDisk 
   };
 }
 
-class FaultyLogFile implements LogFile {
-  readonly #file: LogFile;
-  readonly #options: LogFaultOptions;
-
-  constructor(file: LogFile, options: LogFaultOptions) {
-    this.#file = file;
-    this.#options = options;
-  }
-
-  get sizeBytes(): number {
-    return this.#file.sizeBytes;
-  }
-
-  async write(offset: number, bytes: Buffer): Promise<void> {
-    await suffer('write', this.#options);
-    await this.#file.write(offset, bytes);
-  }
-
-  async sync(): Promise<void> {
-    await suffer('sync', this.#options);
-    await this.#file.sync();
-  }
-
-  read(offset: number, lengthBytes: number): Buffer {
-    return this.#file.read(offset, lengthBytes);
-  }
-
-  truncate(sizeBytes: number): Promise<void> {
-    return this.#file.truncate(sizeBytes);
-  }
-
-  close(): Promise<void> {
-    return this.#file.close();
-  }
+function faultyLogFile(file: LogFile, options: LogFaultOptions): LogFile {
+  return {
+    get sizeBytes() {
+      return file.sizeBytes;
+    },
+    async write(offset, bytes) {
+      await suffer('write', options);
+      await file.write(offset, bytes);
+    },
+    async sync() {
+      await suffer('sync', options);
+      await file.sync();
+    },
+    read: (offset, lengthBytes) => file.read(offset, lengthBytes),
+    truncate: (sizeBytes) => file.truncate(sizeBytes),
+    close: () => file.close(),
+  };
 }
 
 /** @throws StoreError DISK_FENCED, DISK_FULL, like a failed write or sync of the log. */

@@ -124,8 +124,7 @@ export class GroupRecovery {
       // recorded the snapshot. A snapshot only covers committed entries. So it replaces the log,
       // like a snapshot from a leader.
       assert(snapshot.index > log.snapshotIndex(), 'the snapshot belongs to another log');
-      const { index, term } = snapshot;
-      const configuration = snapshot.configuration ?? (await this.#recordStart(name, log));
+      const { index, term, configuration } = snapshot;
       await this.#writeStart(name, { index, term, configuration });
     }
     if (stateMachine.lastApplied() < Math.max(log.snapshotIndex(), snapshot?.index ?? 0)) {

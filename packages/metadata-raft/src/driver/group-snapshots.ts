@@ -271,7 +271,6 @@ export class GroupSnapshots {
     const parts = partsToMerge(snapshots.chain(name, this.#newest.index));
     if (parts === null || stateMachine.mergedChanges === undefined) return;
     const { index, term, configuration } = required(parts.at(-1), 'last part');
-    if (configuration === null) return;
     const mark = { index, term, configuration, baseIndex: required(parts[0], 'part').baseIndex };
     const whole = this.#wholeOf(this.#newest);
     const abort = new AbortController();
@@ -327,7 +326,7 @@ export class GroupSnapshots {
       term: request.term,
       lastIncludedIndex: snapshot.index,
       lastIncludedTerm: snapshot.term,
-      configuration: snapshot.configuration ?? this.#node.configurationAt(snapshot.index),
+      configuration: snapshot.configuration,
       chunks: this.#readWhole(snapshot.index),
     };
     const whole = this.#wholeOf(snapshot);

@@ -23,7 +23,7 @@ export class MembershipChange {
   #waiting: Waiting | null = null;
 
   /** @throws StoreError see `RaftGroup.changeMembership` */
-  begin(
+  async begin(
     node: RaftNode,
     target: MembershipTarget,
     expectedIndex: LogIndex,
@@ -31,23 +31,19 @@ export class MembershipChange {
   ): Promise<void> {
     const { configurationIndex } = node.membership();
     if (configurationIndex !== expectedIndex) {
-      const detail = { expectedIndex, configurationIndex };
-      return Promise.reject(new StoreError('PRECONDITION_FAILED', detail));
+      throw new StoreError('PRECONDITION_FAILED', { expectedIndex, configurationIndex });
     }
     const outcome = node.changeMembership(target);
-    if (outcome === 'not-leader') return Promise.reject(notLeader());
+    if (outcome === 'unchanged') return;
+    if (outcome === 'not-leader') throw notLeader();
     if (outcome === 'invalid') {
-      return Promise.reject(
-        new StoreError('INVALID_ARGUMENT', { reason: 'the membership is not valid' }),
-      );
+      throw new StoreError('INVALID_ARGUMENT', { reason: 'the membership is not valid' });
     }
-    if (outcome === 'unchanged') return Promise.resolve();
     if (typeof outcome === 'string') {
-      const reason = REASONS[outcome] ?? outcome;
-      return Promise.reject(new StoreError('UNAVAILABLE', { reason }));
+      throw new StoreError('UNAVAILABLE', { reason: REASONS[outcome] ?? outcome });
     }
     // The core accepts one change at a time, so no other caller is waiting.
-    return new Promise((resolve, reject) => {
+    await new Promise<void>((resolve, reject) => {
       this.#waiting = { resolve, reject };
     });
   }

@@ -8,7 +8,7 @@ import { configurationOf } from '../core/configuration-entry';
 import type { ConfigurationRecord, LogPosition, Message, NodeId } from '../core/message';
 import { RaftNode } from '../core/raft-node';
 import type { VolumeReserve } from '../disk/volume-reserve';
-import type { GroupWrite, LogStorage } from '../log/log-storage';
+import type { GroupWrite } from '../log/log-storage';
 import { Wal } from '../log/wal';
 import type { WalOpening, WalOptions } from '../log/wal';
 import type {
@@ -429,7 +429,7 @@ export class MetadataDriver implements TransportReceiver {
     }
   }
 
-  async #checkVotes(storage: LogStorage): Promise<void> {
+  async #checkVotes(storage: Wal): Promise<void> {
     this.#isVoteCheckDue = false;
     if (await storage.verifyVotes()) return;
     this.#options.logger.error(
@@ -439,7 +439,7 @@ export class MetadataDriver implements TransportReceiver {
     this.#options.onFinding?.({ group: null, problem: 'votes', remedy: 'local' });
   }
 
-  async #syncGroups(storage: LogStorage, groups: readonly DriverGroup[]): Promise<void> {
+  async #syncGroups(storage: Wal, groups: readonly DriverGroup[]): Promise<void> {
     const jobs = groups.map((group) => {
       const ready = group.node.ready();
       this.#send(group, ready.messages);
@@ -464,7 +464,7 @@ export class MetadataDriver implements TransportReceiver {
    * Writes the batch, and waits while there is no room, because later batches must not overtake it.
    * Returns false when the driver stops first.
    */
-  async #write(storage: LogStorage, batch: readonly GroupWrite[]): Promise<boolean> {
+  async #write(storage: Wal, batch: readonly GroupWrite[]): Promise<boolean> {
     const { clock, logger, nodeId } = this.#options;
     for (let attempts = 0; this.#state === 'running'; attempts += 1) {
       try {
@@ -517,8 +517,4 @@ export class MetadataDriver implements TransportReceiver {
     for (const group of this.#groups.values()) void group.close();
     this.#options.onFatal(error);
   }
-}
-
-export function createMetadataDriver(options: MetadataDriverOptions): MetadataDriver {
-  return new MetadataDriver(options);
 }

@@ -125,10 +125,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
   }
 
   status(): RaftGroupStatus {
-    if (this.#running === null) return IDLE_STATUS;
-    const status = this.#running.node.status();
-    const { role, term, leader, commitIndex, lastApplied, isTermApplied, isDamaged } = status;
-    return { role, term, leader, commitIndex, lastApplied, isTermApplied, isDamaged };
+    return this.#running?.node.status() ?? IDLE_STATUS;
   }
 
   room(): VolumeRoom {

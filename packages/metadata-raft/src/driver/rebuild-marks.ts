@@ -1,7 +1,6 @@
 import type { LogDisk } from '../disk/log-disk';
 
-/** Part of the disk format. Another name would hide the marks of an earlier version. */
-const PREFIX = 'condemned-';
+const PREFIX = 'rebuild-';
 
 /**
  * Marks a group whose replica on this node is wrong, although all its checksums are right. Its

@@ -20,11 +20,9 @@ const SAMPLE_BYTES = 4096;
 /** A chunk is deflated when a sample of it shrinks to this share of its size, or less. */
 const WORTHWHILE_SHARE = 0.8;
 
-export interface SnapshotHeader extends Omit<SnapshotMark, 'configuration'> {
+export interface SnapshotHeader extends SnapshotMark {
   /** The last index of the snapshot that this one builds on. Null for a full snapshot. */
   readonly baseIndex: LogIndex | null;
-  /** Null in files from before membership could change. */
-  readonly configuration: ConfigurationRecord | null;
   /** The offset of the first chunk. */
   readonly endOffset: number;
 }
@@ -81,7 +79,6 @@ export function readSnapshotHeader(file: LogFile): SnapshotHeader | null {
     baseIndex: baseIndex === 0 ? null : baseIndex,
   };
   const length = header.readUInt32LE(at - 4);
-  if (length === 0) return { ...mark, configuration: null, endOffset: header.length };
   const bytes = file.read(header.length, length + CRC_BYTES);
   if (bytes.length < length + CRC_BYTES) return null;
   const text = bytes.subarray(0, length);

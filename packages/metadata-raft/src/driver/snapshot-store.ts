@@ -7,7 +7,7 @@ import type { LogDisk } from '../disk/log-disk';
 import { readSnapshotChunks, readSnapshotHeader, writeSnapshotFile } from './snapshot-file';
 import type { SnapshotHeader } from './snapshot-file';
 
-export type StoredSnapshot = Omit<SnapshotHeader, 'format' | 'endOffset'>;
+export type StoredSnapshot = Omit<SnapshotHeader, 'endOffset'>;
 export type FoundSnapshot = StoredSnapshot & { readonly sizeBytes: number };
 
 /**

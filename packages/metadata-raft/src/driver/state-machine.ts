@@ -2,7 +2,7 @@ import type { FailedEntry, MetadataFinding, VolumeRoom } from '@azimuth/records'
 
 import type { MembershipTarget } from '../core/membership';
 import type { LogIndex, NodeId, Term } from '../core/message';
-import type { RaftMembership } from '../core/raft-node';
+import type { RaftMembership, RaftStatus } from '../core/raft-node';
 
 /** An entry that is durable on a quorum. Empty `data` is a leader's no-op. */
 export interface CommittedEntry {
@@ -84,22 +84,7 @@ export interface StateMachine {
 /** Damage to data on this node, and the source of the repair. */
 export type Finding = Omit<MetadataFinding, 'foundMs'>;
 
-export type RaftRole = 'follower' | 'preCandidate' | 'candidate' | 'leader';
-
-export interface RaftGroupStatus {
-  readonly role: RaftRole;
-  readonly term: Term;
-  readonly leader: NodeId | null;
-  readonly commitIndex: LogIndex;
-  readonly lastApplied: LogIndex;
-  /**
-   * True when this node leads and its state includes every entry that was committed before its
-   * term. The state of a newly elected leader may still be old.
-   */
-  readonly isTermApplied: boolean;
-  /** The local log lost acknowledged entries. The node does not vote until it has them again. */
-  readonly isDamaged: boolean;
-}
+export type RaftGroupStatus = Omit<RaftStatus, 'lastIndex'>;
 
 /** One group, as the service of this node uses it. */
 export interface RaftGroup {

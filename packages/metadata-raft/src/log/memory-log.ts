@@ -1,11 +1,10 @@
 import { assert } from '@azimuth/common';
 
 import type { ConfigurationRecord, Entry, LogIndex, Term } from '../core/message';
-import type { HardState, SnapshotMark } from '../core/ready';
 import { INITIAL_HARD_STATE } from '../core/ready';
-
-import type { GroupLog, GroupWrite, LogStorage, StartMark } from './log-storage';
+import type { HardState, SnapshotMark } from '../core/ready';
 import { withConfiguration } from './log-storage';
+import type { GroupLog, GroupWrite, StartMark } from './log-storage';
 
 /**
  * The log of one group in memory. The WAL is tested against it, and other tests use it as storage.
@@ -85,53 +84,5 @@ export class MemoryGroupLog implements GroupLog {
     const isKept = this.term(mark.index) === mark.term;
     this.#entries = isKept ? this.#entries.slice(mark.index - this.#snapshot.index) : [];
     this.#snapshot = mark;
-  }
-}
-
-/** The logs of all groups of a node in memory. They are "durable" as long as the object exists. */
-export class MemoryLogStorage implements LogStorage {
-  readonly #groups = new Map<string, MemoryGroupLog>();
-
-  group(name: string): MemoryGroupLog {
-    let group = this.#groups.get(name);
-    if (group === undefined) {
-      group = new MemoryGroupLog();
-      this.#groups.set(name, group);
-    }
-    return group;
-  }
-
-  groups(): readonly string[] {
-    return [...this.#groups.keys()];
-  }
-
-  write(batch: readonly GroupWrite[]): Promise<void> {
-    for (const write of batch) this.group(write.group).apply(write);
-    return Promise.resolve();
-  }
-
-  forget(name: string, configuration: ConfigurationRecord): Promise<void> {
-    this.group(name).forget(configuration);
-    return Promise.resolve();
-  }
-
-  checkpoint(): Promise<void> {
-    return Promise.resolve();
-  }
-
-  verify(): Promise<boolean> {
-    return Promise.resolve(true);
-  }
-
-  verifyVotes(): Promise<boolean> {
-    return Promise.resolve(true);
-  }
-
-  groupsToCompact(): readonly string[] {
-    return [];
-  }
-
-  close(): Promise<void> {
-    return Promise.resolve();
   }
 }

@@ -1,21 +1,16 @@
-import { StoreError, assert } from '@azimuth/common';
+import { assert, StoreError } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
-import type { ConfigurationRecord, LogIndex, NodeId, Term } from '../core/message';
-
+import type { ConfigurationRecord, LogIndex, Term } from '../core/message';
+import type { HardState } from '../core/ready';
 import type { LogDisk, LogFile } from '../disk/log-disk';
 
 /** The data of one group in the state file. */
-export interface GroupState {
-  readonly currentTerm: Term;
-  readonly votedFor: NodeId | null;
-  readonly repairIndex: LogIndex;
-  /** Absent in older files. Absent means false. */
-  readonly isRejoining?: boolean;
+export interface GroupState extends HardState {
   readonly snapshotIndex: LogIndex;
   readonly snapshotTerm: Term;
-  /** Absent in files from before membership could change. */
-  readonly snapshotConfiguration?: ConfigurationRecord | null;
+  /** Null until the first start of the group has recorded it. */
+  readonly snapshotConfiguration: ConfigurationRecord | null;
   /** This node has acknowledged at least this index. */
   readonly ackedIndex: LogIndex;
 }
@@ -32,8 +27,8 @@ export interface NodeState {
    * are repaired.
    */
   readonly isRejoining: boolean;
-  /** Identifies this log. A new log of the same node gets another value. Absent in older files. */
-  readonly incarnation?: string;
+  /** Identifies this log. A new log of the same node gets another value. */
+  readonly incarnation: string;
   readonly groups: Readonly<Record<string, GroupState>>;
 }
 

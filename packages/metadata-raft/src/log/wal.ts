@@ -1,17 +1,15 @@
-import { StoreError, assert, hasCode } from '@azimuth/common';
+import { assert, hasCode, StoreError } from '@azimuth/common';
 
 import type { ConfigurationRecord, Entry, LogIndex, Term } from '../core/message';
 import type { HardState } from '../core/ready';
-
-import type { LogSlot } from './group-index';
-import { GroupIndex, readEntry } from './group-index';
 import type { LogDisk } from '../disk/log-disk';
-import type { GroupLog, GroupWrite, LogStorage } from './log-storage';
-import type { GroupState, NodeState } from './state-storage';
-import { StateStorage, STATE_FILE_NAME } from './state-storage';
+import { GroupIndex, readEntry } from './group-index';
+import type { LogSlot } from './group-index';
+import type { GroupLog, GroupWrite } from './log-storage';
 import { isSegmentIntact } from './segment-verification';
+import { STATE_FILE_NAME, StateStorage } from './state-storage';
+import type { GroupState, NodeState } from './state-storage';
 import { scanWal } from './wal-recovery';
-import type { FoundRecord, WalSegment } from './wal-segment';
 import {
   encodeRecord,
   encodeSegmentHeader,
@@ -20,6 +18,7 @@ import {
   SEGMENT_HEADER_BYTES,
   segmentName,
 } from './wal-segment';
+import type { FoundRecord, WalSegment } from './wal-segment';
 
 export interface WalOptions {
   readonly disk: LogDisk;
@@ -67,7 +66,7 @@ type Phase = 'ready' | 'writing' | 'fenced' | 'closed';
  * The log of all groups of a node: a sequence of append-only files, with one `fdatasync` per batch.
  * An index in memory has the position of each live entry.
  */
-export class Wal implements LogStorage {
+export class Wal {
   readonly #disk: LogDisk;
   readonly #options: Required<WalOptions>;
   readonly #groups = new Map<string, GroupIndex>();
@@ -93,19 +92,14 @@ export class Wal implements LogStorage {
     };
     this.#state = state;
     this.#isRejoining = stored.isRejoining;
-    // Older logs have no identifier. They get one when their state is saved next.
-    this.incarnation = stored.incarnation ?? this.#options.incarnation;
+    this.incarnation = stored.incarnation;
     this.#epoch = stored.epoch;
     this.#batch = stored.ackedBatch;
     for (const [name, group] of Object.entries(stored.groups)) {
-      const hardState: HardState = {
-        currentTerm: group.currentTerm,
-        votedFor: group.votedFor,
-        repairIndex: group.repairIndex,
-        isRejoining: group.isRejoining ?? false,
-      };
-      const { snapshotConfiguration: configuration = null } = group;
-      const mark = { index: group.snapshotIndex, term: group.snapshotTerm, configuration };
+      const { currentTerm, votedFor, repairIndex, isRejoining } = group;
+      const { snapshotIndex: index, snapshotTerm: term, snapshotConfiguration } = group;
+      const hardState = { currentTerm, votedFor, repairIndex, isRejoining };
+      const mark = { index, term, configuration: snapshotConfiguration };
       this.#groups.set(name, new GroupIndex(hardState, mark, this.#options.cacheBytesMax));
     }
   }
@@ -145,6 +139,7 @@ export class Wal implements LogStorage {
     return wal;
   }
 
+  /** Returns the log of `group`. A new log is empty. */
   group(name: string): GroupLog {
     return this.#groupIndex(name);
   }
@@ -153,6 +148,13 @@ export class Wal implements LogStorage {
     return [...this.#groups.keys()];
   }
 
+  /**
+   * Resolves when all of `batch` is durable. One call at a time. After a crash, only the first part
+   * of the batch's entries may be present.
+   *
+   * @throws StoreError DISK_FULL: there is no room, and the caller may write the same batch again.
+   *   DISK_FENCED: any other failure. No write is accepted afterwards.
+   */
   async write(batch: readonly GroupWrite[]): Promise<void> {
     await this.#writeAlone(() => this.#write(batch));
   }
@@ -213,6 +215,12 @@ export class Wal implements LogStorage {
     await this.#dropSegments();
   }
 
+  /**
+   * Drops the log of `group`. A leader must then send everything again. The term and the vote stay,
+   * and so does `configuration`, the last one in the log. The group abstains until it has its old
+   * entries again. Durable when the promise resolves. Do not call this during a write or while the
+   * log is in use.
+   */
   async forget(name: string, configuration: ConfigurationRecord): Promise<void> {
     await this.#writeAlone(async () => {
       // A later start may find records of the old log again. They either fit after the new log's
@@ -223,11 +231,20 @@ export class Wal implements LogStorage {
     });
   }
 
+  /**
+   * Records how far the log was acknowledged. Cheap when nothing is new. Do not call it during a
+   * write.
+   */
   async checkpoint(): Promise<void> {
     if (this.#phase !== 'ready' || this.#batchesSinceCheckpoint === 0) return;
     await this.#writeAlone(() => this.#saveState());
   }
 
+  /**
+   * Checks the durable data against its checksums, while it is in use. Awaits `pace` after each
+   * piece. Returns false when something is damaged. The next batch then starts a new segment, so
+   * the damaged one can be deleted once every group is compacted.
+   */
   async verify(pace: (bytes: number) => Promise<void>): Promise<boolean> {
     for (const segment of [...this.#segments]) {
       const isInUse = (): boolean => this.#phase !== 'closed' && this.#segments.includes(segment);
@@ -238,6 +255,10 @@ export class Wal implements LogStorage {
     return true;
   }
 
+  /**
+   * Checks the stored terms and votes against their checksums. Returns false when a copy was
+   * damaged. That copy is repaired by then. Do not call this during a write.
+   */
   async verifyVotes(): Promise<boolean> {
     assert(this.#phase !== 'writing', 'one write at a time');
     if (this.#phase !== 'ready' || this.#state.isIntact()) return true;
@@ -249,6 +270,7 @@ export class Wal implements LogStorage {
     return false;
   }
 
+  /** The groups whose old entries keep the most disk space in use. */
   groupsToCompact(): readonly string[] {
     const totalBytes = this.#segments.reduce((sum, segment) => sum + segment.endOffset, 0);
     const count = this.#groups.size;

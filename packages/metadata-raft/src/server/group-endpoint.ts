@@ -1,14 +1,15 @@
 import { isStoreErrorCode, StoreError } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
-import { COMMAND_VERSION, decodeRecord, isTakenWith } from '@azimuth/records';
+import { checkCommand, COMMAND_VERSION, decodeRecord, isTakenWith } from '@azimuth/records';
 import type { Command, SessionResponse } from '@azimuth/records';
 
 import type { RaftGroup } from '../driver/state-machine';
-import { checkCommand } from '../state-machine/command-schema';
 import { CommandFinder, encodeEntry, encodeEntryOf } from '../state-machine/entry-codec';
 import type { CommandSet, GroupStateMachine } from '../state-machine/group-state-machine';
 import { HybridClock } from '../state-machine/hybrid-clock';
 import type { TimeSource } from '../state-machine/hybrid-clock';
+import type { IndexCommandSet } from '../state-machine/index/index-commands';
+import type { RootCommandSet } from '../state-machine/root/root-commands';
 
 export interface GroupEndpointOptions<T extends CommandSet> {
   readonly name: string;
@@ -17,6 +18,8 @@ export interface GroupEndpointOptions<T extends CommandSet> {
   readonly clock: TimeSource;
   readonly random: Random;
 }
+
+export type AnyEndpoint = GroupEndpoint<RootCommandSet> | GroupEndpoint<IndexCommandSet>;
 
 /**
  * A group on this node with the interface that the service needs: commands and linearizable reads.

@@ -2,12 +2,12 @@ import { join } from 'node:path';
 
 import { createMetadataClient, NO_HISTORY } from '@azimuth/clients';
 import type { LocalAccess, MetadataAdministration } from '@azimuth/clients';
-import { required, CrashLoopDetector } from '@azimuth/common';
+import { CrashLoopDetector, required } from '@azimuth/common';
 import type { Clock, FaultSource, Logger, MetadataPeer, Random, StoreError } from '@azimuth/common';
 import type { ClusterSettings } from '@azimuth/placement';
 import { metadataService } from '@azimuth/proto';
-import { encodeRecord } from '@azimuth/records';
-import type { Greeting, MetadataNodeEntry, VolumeStatus } from '@azimuth/records';
+import { encodeRecord, greetingSchema, historySchema } from '@azimuth/records';
+import type { Greeting, MetadataNodeEntry } from '@azimuth/records';
 import {
   dialedAddress,
   peerOf,
@@ -20,7 +20,6 @@ import type { Address, Registration, RpcServer, TlsMaterial } from '@azimuth/rpc
 
 import type { VolumeReserve } from '../disk/volume-reserve';
 import { MetadataDriver } from '../driver/metadata-driver';
-import type { Finding } from '../driver/state-machine';
 import type { CommandSet, GroupStateMachine } from '../state-machine/group-state-machine';
 import { IndexCommandSet } from '../state-machine/index/index-commands';
 import { RootCommandSet } from '../state-machine/root/root-commands';
@@ -30,15 +29,16 @@ import { Controller } from './control/controller';
 import { NodeMonitor } from './control/node-monitor';
 import { NodeRegistration } from './control/node-registration';
 import { GroupEndpoint } from './group-endpoint';
+import type { AnyEndpoint } from './group-endpoint';
 import { markStateClosed, takeStateClosed } from './integrity/closed-state';
 import type { FindingsLog } from './integrity/findings-log';
 import { HistoryGuard } from './integrity/history-guard';
-import { decodeWith, greetingSchema, historySchema } from './integrity/history-schema';
 import { IntegrityGuard } from './integrity/integrity-guard';
 import { MajorityClock } from './majority-clock';
 import { MembershipReconciler } from './membership/membership-reconciler';
 import { PeerBook } from './membership/peer-book';
-import { askHolders, askPeers, PeerGreeter } from './membership/peer-questions';
+import { askHolders, askPeers, decodeWith, PeerGreeter } from './membership/peer-questions';
+import type { MetadataConfig } from './metadata-config';
 import { keepCopyOfReplica, markStatesDamaged, openMachine, openNodeDisk } from './node-storage';
 import { SessionService } from './sessions/session-service';
 import type { SessionServiceOptions } from './sessions/session-service';
@@ -48,25 +48,11 @@ const STEADY_MS = 1_000;
 /** How long a suspected storage node has to answer a probe. */
 const PROBE_MS = 200;
 
-export interface MetadataNodeOptions {
-  readonly nodeId: string;
-  readonly zone: string;
-  readonly clusterId: string;
-  readonly host: string;
+export interface MetadataNodeOptions extends MetadataConfig {
   readonly listenHost: string;
-  readonly rpcPort: number;
-  readonly dataDirectory: string;
-  readonly whenEmpty: 'bootstrap' | 'rejoin' | 'join';
   /** The founders of the cluster. A joining node asks them for the present metadata nodes. */
   readonly peers: readonly MetadataPeer[];
   readonly settings: ClusterSettings;
-  readonly heartbeatTimeoutMs: number;
-  /** Another metadata node is suspected when it misses its heartbeats for this long. */
-  readonly peerSilenceMs: number;
-  /** A group gets a new snapshot after this many log bytes since the last one. */
-  readonly snapshotLogBytes: number;
-  /** After a node is down for this long, its slots move to other nodes of its zone. */
-  readonly nodeGraceMs: number;
   readonly tls: TlsMaterial;
   readonly local: LocalAccess;
   readonly clock: Clock;
@@ -74,8 +60,6 @@ export interface MetadataNodeOptions {
   readonly logger: Logger;
   /** Null except in development clusters. */
   readonly faults: FaultSource | null;
-  /** In each period, everything on this node is read once and compared with its peers. */
-  readonly scrubPeriodMs: number;
   readonly findings: FindingsLog;
   /** The reserve of the volume with `dataDirectory`. */
   readonly reserve: VolumeReserve;
@@ -321,10 +305,6 @@ export class MetadataNode {
     return this.#driver.snapshotBytes;
   }
 
-  volume(): VolumeStatus {
-    return this.#options.reserve.status();
-  }
-
   /** True while every group knows a leader. */
   get isReady(): boolean {
     if (this.#history.isFenced) return false;
@@ -335,13 +315,8 @@ export class MetadataNode {
     return this.#driver.isRunning;
   }
 
-  endpoints(): (GroupEndpoint<RootCommandSet> | GroupEndpoint<IndexCommandSet>)[] {
+  endpoints(): AnyEndpoint[] {
     return [this.root, ...this.indexes.values()];
-  }
-
-  /** Counts the findings since the process started, also those of earlier node objects. */
-  countFindings(problem: Finding['problem']): number {
-    return this.#options.findings.count(problem);
   }
 
   fail(error: unknown): void {

@@ -1,3 +1,5 @@
+import { StoreError } from '@azimuth/common';
+import type { ErrorDetail } from '@azimuth/common';
 import type { Actor, EventRequest } from '@azimuth/records';
 
 /**
@@ -16,3 +18,30 @@ export interface CommandContext {
 
 /** The author of lifecycle actions. It can bypass no lock (O-24). */
 export const LIFECYCLE: Actor = { name: 'lifecycle', bypassesGovernance: false };
+
+/** The function that applies each command. It does all its checks before its first change. */
+export type CommandHandlers<State, Commands> = {
+  readonly [Name in keyof Commands]: Commands[Name] extends {
+    args: infer Args;
+    result: infer Result;
+  }
+    ? [Result] extends [null]
+      ? (state: State, args: Args, context: CommandContext) => void
+      : (state: State, args: Args, context: CommandContext) => Result
+    : never;
+};
+
+/** Returns the handler of a command or query. @throws StoreError INVALID_ARGUMENT */
+export function handlerOf<Handlers extends object, Name extends keyof Handlers & string>(
+  handlers: Handlers,
+  kind: 'command' | 'query',
+  name: Name,
+): Handlers[Name] {
+  if (!Object.hasOwn(handlers, name)) throw new StoreError('INVALID_ARGUMENT', { [kind]: name });
+  return handlers[name];
+}
+
+/** The refusal of a command that the state does not allow. */
+export function refused(reason: string, detail?: ErrorDetail): StoreError {
+  return new StoreError('INVALID_ARGUMENT', { reason, ...detail });
+}

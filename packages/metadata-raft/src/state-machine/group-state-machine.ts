@@ -6,7 +6,7 @@ import { ApplyError } from '../driver/apply-error';
 import type { CommittedEntry, StateMachine, StateMachineSnapshot } from '../driver/state-machine';
 import type { CommandContext } from './command-context';
 import { CommandLedger } from './command-ledger';
-import { counterValues, countersOf, newCounters } from './counters';
+import { countersOf, counterValues, newCounters } from './counters';
 import type { Counters } from './counters';
 import { CheckedStore } from './engine/checked-store';
 import type { KeyValueStore, ValueReference } from './engine/key-value-store';
@@ -15,17 +15,16 @@ import { mergedChunks } from './engine/snapshot-merge';
 import { StateScan } from './engine/state-scan';
 import { decodeEntry, describeFailure } from './entry-codec';
 import type { DecodedEntry } from './entry-codec';
-import { plainKey } from './record-keys';
 
-const META_KEY = plainKey('m', Buffer.alloc(0));
-const FORMAT_VERSION = 3;
+const META_KEY = Buffer.from('m');
+const FORMAT_VERSION = 4;
 const NO_PAGE = new Uint8Array(0);
 /**
  * Version of the code that applies entries. Raise it with every change to the effect of an entry or
  * to the hash of the changes. During a rolling upgrade, only replicas of the same version are
  * compared.
  */
-export const APPLY_VERSION = 19;
+export const APPLY_VERSION = 20;
 /** Marks a digest chain whose entries were applied by more than one version. */
 const MIXED_VERSIONS = 0;
 /**
@@ -49,13 +48,13 @@ export interface CommandSet {
   /** Called for every entry before its command, if it has one. */
   enter?(entry: CommittedEntry, command: Command | undefined, nowMs: number): void;
   /** Called after a refusal, because the data of the command is not needed any more. */
-  abandon(command: Command, context: CommandContext, refusal: StoreError): void;
+  abandon?(command: Command, context: CommandContext, refusal: StoreError): void;
   /** Removes a bounded number of expired records. */
-  evict(nowMs: number): void;
+  evict?(nowMs: number): void;
   /** Loads the state that is kept in memory. Called after open, install and reset. */
   load(index: number): Promise<void>;
   /** Called when everything up to `index` is written. */
-  afterApply(index: number): void;
+  afterApply?(index: number): void;
 }
 
 export type CommandSetFactory<T extends CommandSet> = (
@@ -255,7 +254,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
       throw this.#markIfCorrupt(error);
     }
     this.#lastApplied = index;
-    this.commands.afterApply(index);
+    this.commands.afterApply?.(index);
     return answers;
   }
 
@@ -420,8 +419,8 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   #applyCommand(index: number, { command }: DecodedEntry, refusal: StoreError | undefined): Buffer {
     const context = { index, nowMs: this.#nowMs };
     this.#ledger.evict(context.nowMs);
-    this.commands.evict(context.nowMs);
-    const recalled = this.#ledger.recall(command);
+    this.commands.evict?.(context.nowMs);
+    const recalled = this.#ledger.find(command.commandId);
     if (recalled !== null) return recalled;
     if (this.#ledger.isExpired(command, context)) {
       return refusalOf(new StoreError('COMMAND_EXPIRED', { nowMs: context.nowMs }));
@@ -430,14 +429,14 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
       refusal === undefined
         ? this.#execute(command, context)
         : this.#refuse(command, context, refusal);
-    this.#ledger.remember(command, answer, context.nowMs);
+    this.#ledger.add(command.commandId, answer, context.nowMs);
     return answer;
   }
 
   #execute(command: Command, context: CommandContext): Buffer {
     const before = this.#records.digest;
     try {
-      const result = this.commands.execute(command, context);
+      const result = this.commands.execute(command, context) ?? null;
       return encodeRecord({ ok: true, result } satisfies SessionResponse);
     } catch (error) {
       // A corrupt record or a bug is not an answer to the command.
@@ -451,7 +450,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
 
   #refuse(command: Command, context: CommandContext, refusal: StoreError): Buffer {
     // After VERSION_CHANGED the gateway may commit the same data again, so the data must stay.
-    if (refusal.code !== 'VERSION_CHANGED') this.commands.abandon(command, context, refusal);
+    if (refusal.code !== 'VERSION_CHANGED') this.commands.abandon?.(command, context, refusal);
     return refusalOf(refusal);
   }
 
@@ -465,7 +464,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
       low,
       counterValues(this.#counters),
       this.#chainVersion,
-      this.#ledger.openPage,
+      this.#ledger.open,
     ];
     this.#records.putUnchained(META_KEY, encodeRecord(meta));
   }
@@ -485,7 +484,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     this.#records.digest = { high, low };
     this.#chainVersion = chainVersion === this.applyVersion ? chainVersion : MIXED_VERSIONS;
     Object.assign(this.#counters, countersOf(counters));
-    this.#ledger.reload(openPage);
+    this.#ledger.load(openPage);
     await this.commands.load(index);
   }
 }

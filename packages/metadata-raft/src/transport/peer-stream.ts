@@ -42,7 +42,8 @@ export interface PeerStreamOptions {
  */
 export class PeerStream {
   readonly #options: PeerStreamOptions;
-  readonly #stub: RaftStubClient;
+  readonly address: PeerAddress;
+  readonly stub: RaftStubClient;
   #stream: ClientWritableStream<{ messages: OutgoingMessage[] }> | null = null;
   #queue: Queued[] = [];
   #queueBytes = 0;
@@ -53,11 +54,8 @@ export class PeerStream {
 
   constructor(options: PeerStreamOptions) {
     this.#options = options;
-    this.#stub = createClient<RaftStubClient>(RaftStub, options.address, options.clock);
-  }
-
-  get stub(): RaftStubClient {
-    return this.#stub;
+    this.address = options.address;
+    this.stub = createClient<RaftStubClient>(RaftStub, options.address, options.clock);
   }
 
   send(messages: readonly GroupMessage[]): void {
@@ -81,7 +79,7 @@ export class PeerStream {
     this.#cancelReconnect?.();
     this.#queue = [];
     this.#stream?.cancel();
-    this.#stub.close();
+    this.stub.close();
   }
 
   /** New messages wait while one batch is being written. So batches grow with the load. */
@@ -111,7 +109,7 @@ export class PeerStream {
   }
 
   #open(): ClientWritableStream<{ messages: OutgoingMessage[] }> {
-    const stream = this.#stub.Messages((error) => {
+    const stream = this.stub.Messages((error) => {
       this.#ended(stream, error);
     });
     // The callback reports the same error. Without this listener, the error would be thrown.

@@ -6,8 +6,7 @@ import { peerOf, toServiceError } from '@azimuth/rpc';
 import type { PeerAddress, Registration, TlsMaterial } from '@azimuth/rpc';
 import type { sendUnaryData, ServerReadableStream } from '@grpc/grpc-js';
 
-import type { NodeId } from '../core/message';
-
+import type { InstallSnapshot, NodeId } from '../core/message';
 import { PeerStream } from './peer-stream';
 import { receiveSnapshotStream, sendSnapshotStream } from './snapshot-stream';
 import type { RaftTransport, SnapshotTransfer, TransportReceiver } from './transport';
@@ -56,35 +55,24 @@ export interface RpcTransport extends RaftTransport {
  * may call.
  */
 export function createRpcTransport(options: RpcTransportOptions): RpcTransport {
-  const { clock, random, logger, tls, clusterId, gate } = options;
+  const { clock, random, logger, gate } = options;
   const greeting = (): Buffer => gate.greeting();
   let receiver: TransportReceiver | null = null;
   const streams = new Map<NodeId, PeerStream>();
-  const known = new Map<NodeId, RaftPeer>();
   const setPeers = (peers: readonly RaftPeer[]): void => {
     const others = new Map(peers.map((peer) => [peer.nodeId, peer]));
     others.delete(options.nodeId);
-    for (const [nodeId, { host, port }] of known) {
+    for (const [nodeId, stream] of streams) {
       const peer = others.get(nodeId);
-      if (peer?.host === host && peer.port === port) continue;
-      streams.get(nodeId)?.close();
+      if (peer?.host === stream.address.host && peer.port === stream.address.port) continue;
+      stream.close();
       streams.delete(nodeId);
-      known.delete(nodeId);
     }
     for (const [nodeId, peer] of others) {
-      if (known.has(nodeId)) continue;
-      const { host, port } = peer;
-      const address: PeerAddress = {
-        host,
-        port,
-        tls,
-        clusterId,
-        expectedRole: 'metadata',
-        expectedNodeId: nodeId,
-      };
+      if (streams.has(nodeId)) continue;
+      const address = addressOfPeer(peer, options);
       const onEnded = (): void => options.onUnreachable?.(peer);
       streams.set(nodeId, new PeerStream({ address, greeting, onEnded, clock, random, logger }));
-      known.set(nodeId, peer);
     }
   };
   setPeers(options.peers);
@@ -117,6 +105,14 @@ export function createRpcTransport(options: RpcTransportOptions): RpcTransport {
       return Promise.resolve();
     },
   };
+}
+
+/** Where a metadata node listens, and what its certificate must say. */
+export function addressOfPeer(
+  { host, port, nodeId }: RaftPeer,
+  { tls, clusterId }: Pick<PeerAddress, 'tls' | 'clusterId'>,
+): PeerAddress {
+  return { host, port, tls, clusterId, expectedRole: 'metadata', expectedNodeId: nodeId };
 }
 
 function makeRegistration(

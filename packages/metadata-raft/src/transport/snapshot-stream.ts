@@ -11,7 +11,7 @@ import type { SnapshotAnswer, SnapshotTransfer } from './transport';
 const TRANSFER_TIMEOUT_MS = 10 * 60_000;
 
 /** Streams `transfer` and resolves with the peer's answer. */
-export async function sendSnapshotStream(
+export function sendSnapshotStream(
   stub: RaftStubClient,
   transfer: SnapshotTransfer,
   clock: Clock,
@@ -28,12 +28,10 @@ export async function sendSnapshotStream(
     outgoing: [...(outgoing ?? [])],
     learners: [...learners],
   };
-  let settled = false;
   const abort = new AbortController();
-  const answer = new Promise<SnapshotAnswer>((resolve, reject) => {
+  return new Promise<SnapshotAnswer>((resolve, reject) => {
     const deadline = clock.wallMs() + TRANSFER_TIMEOUT_MS;
     const stream = stub.InstallSnapshot({ deadline }, (error, result) => {
-      settled = true;
       abort.abort();
       if (error !== null || result === undefined) {
         reject(error === null ? new StoreError('UNAVAILABLE') : toStoreError(error));
@@ -43,7 +41,7 @@ export async function sendSnapshotStream(
     const write = async (): Promise<void> => {
       let offset = 0;
       for await (const data of transfer.chunks) {
-        if (settled) return;
+        if (abort.signal.aborted) return;
         const isRoom = stream.write({ ...head, offset, data, done: false });
         offset += data.length;
         if (!isRoom) await once(stream, 'drain', { signal: abort.signal });
@@ -56,7 +54,6 @@ export async function sendSnapshotStream(
       reject(error instanceof Error ? error : new StoreError('INTERNAL'));
     });
   });
-  return answer;
 }
 
 /**

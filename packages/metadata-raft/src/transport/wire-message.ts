@@ -1,8 +1,15 @@
 import { StoreError } from '@azimuth/common';
 import type { WireMessage } from '@azimuth/proto';
 
-import type { Entry, Message } from '../core/message';
-
+import type {
+  AppendEntries,
+  AppendEntriesResponse,
+  Entry,
+  Heartbeat,
+  HeartbeatResponse,
+  Message,
+  TimeoutNow,
+} from '../core/message';
 import type { GroupMessage } from './transport';
 
 type WireType = WireMessage['type'];
@@ -20,6 +27,9 @@ const WIRE_TYPES = {
   HeartbeatResponse: 'HEARTBEAT_RESPONSE',
   TimeoutNow: 'TIMEOUT_NOW',
 } as const satisfies Record<Exclude<Message['type'], 'InstallSnapshot'>, WireType>;
+const CORE_TYPES = new Map<WireType, keyof typeof WIRE_TYPES>(
+  Object.entries(WIRE_TYPES).map(([type, wire]) => [wire, type as keyof typeof WIRE_TYPES]),
+);
 
 /**
  * Converts a message to its wire format. Snapshots have their own stream, so they are not supported
@@ -48,65 +58,35 @@ export function decodeMessage(wire: WireMessage): GroupMessage {
 }
 
 function decodeFields(wire: WireMessage): Message {
-  const { from, to, term, lastLogIndex, leaderCommit, readContext, rejoinNonce } = wire;
-  const envelope = { from, to, term };
-  switch (wire.type) {
-    case 'APPEND_ENTRIES': {
-      const { prevLogIndex, prevLogTerm } = wire;
+  const type = CORE_TYPES.get(wire.type);
+  const { from, to, term, prevLogIndex, lastLogIndex, leaderCommit } = wire;
+  const { readContext, rejoinNonce } = wire;
+  switch (type) {
+    case 'AppendEntries': {
       const entries = decodeEntries(wire);
-      return {
-        type: 'AppendEntries',
-        prevLogIndex,
-        prevLogTerm,
-        entries,
-        leaderCommit,
-        ...envelope,
-      };
+      const { prevLogTerm } = wire;
+      return { type, from, to, term, prevLogIndex, prevLogTerm, entries, leaderCommit };
     }
-    case 'APPEND_ENTRIES_RESPONSE': {
-      const { success, matchIndex, prevLogIndex, conflictIndex, conflictTerm, logDamaged } = wire;
-      return {
-        type: 'AppendEntriesResponse',
-        success,
-        matchIndex,
-        prevLogIndex,
-        conflictIndex,
-        conflictTerm,
-        logDamaged,
-        rejoinNonce,
-        ...envelope,
-      };
+    case 'AppendEntriesResponse': {
+      const { success, matchIndex, conflictIndex, conflictTerm, logDamaged } = wire;
+      const outcome = { success, matchIndex, conflictIndex, conflictTerm, logDamaged };
+      return { type, from, to, term, prevLogIndex, rejoinNonce, ...outcome };
     }
-    case 'PRE_VOTE':
-    case 'REQUEST_VOTE': {
+    case 'PreVote':
+    case 'RequestVote': {
       const { lastLogTerm, leadershipTransfer } = wire;
-      const type = wire.type === 'PRE_VOTE' ? 'PreVote' : 'RequestVote';
-      return { ...envelope, type, lastLogIndex, lastLogTerm, leadershipTransfer };
+      return { type, from, to, term, lastLogIndex, lastLogTerm, leadershipTransfer };
     }
-    case 'PRE_VOTE_RESPONSE':
-      return { ...envelope, type: 'PreVoteResponse', voteGranted: wire.voteGranted };
-    case 'REQUEST_VOTE_RESPONSE':
-      return { ...envelope, type: 'RequestVoteResponse', voteGranted: wire.voteGranted };
-    case 'HEARTBEAT':
-      return {
-        ...envelope,
-        type: 'Heartbeat',
-        leaderCommit,
-        lastLogIndex,
-        readContext,
-        rejoinNonce,
-      };
-    case 'HEARTBEAT_RESPONSE':
-      return {
-        ...envelope,
-        type: 'HeartbeatResponse',
-        readContext,
-        rejoinNonce,
-        shortage: wire.shortage,
-      };
-    case 'TIMEOUT_NOW':
-      return { ...envelope, type: 'TimeoutNow' };
-    default:
+    case 'PreVoteResponse':
+    case 'RequestVoteResponse':
+      return { type, from, to, term, voteGranted: wire.voteGranted };
+    case 'Heartbeat':
+      return { type, from, to, term, leaderCommit, lastLogIndex, readContext, rejoinNonce };
+    case 'HeartbeatResponse':
+      return { type, from, to, term, readContext, rejoinNonce, shortage: wire.shortage };
+    case 'TimeoutNow':
+      return { type, from, to, term };
+    case undefined:
       throw new StoreError('INVALID_ARGUMENT', { type: wire.type });
   }
 }

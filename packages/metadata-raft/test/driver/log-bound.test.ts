@@ -1,8 +1,7 @@
 import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
 import type { StateMark } from '@azimuth/records';
 
-import { createMetadataDriver } from '../../src/driver/metadata-driver';
-import type { MetadataDriver } from '../../src/driver/metadata-driver';
+import { MetadataDriver } from '../../src/driver/metadata-driver';
 import type { Finding } from '../../src/driver/state-machine';
 import { MemoryKeyValueStore } from '../../src/state-machine/engine/memory-key-value-store';
 import { SeparatedStore } from '../../src/state-machine/engine/separated-store';
@@ -38,7 +37,7 @@ class Lonely {
   async start(idleGroups: readonly string[] = []): Promise<void> {
     const store = await SeparatedStore.open({ base: this.base, disk: this.values });
     this.machine = await openIndex(store);
-    this.driver = createMetadataDriver({
+    this.driver = new MetadataDriver({
       nodeId: 'n1',
       voters: ['n1'],
       disk: this.log,

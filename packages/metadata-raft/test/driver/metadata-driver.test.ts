@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
 
 import { DEFAULT_RAFT_CONFIG } from '../../src/core/config';
-import { createMetadataDriver } from '../../src/driver/metadata-driver';
-import type { MetadataDriver, MetadataDriverOptions } from '../../src/driver/metadata-driver';
+import { MetadataDriver } from '../../src/driver/metadata-driver';
+import type { MetadataDriverOptions } from '../../src/driver/metadata-driver';
 import type { RaftGroup } from '../../src/driver/state-machine';
 import { openFileLogDisk } from '../../src/disk/file-log-disk';
 import { MemoryTransportHub } from '../../src/transport/memory-transport';
@@ -32,7 +32,7 @@ class Cluster {
   }
 
   async start(id: string, more: Partial<MetadataDriverOptions> = {}): Promise<Node> {
-    const driver = createMetadataDriver({
+    const driver = new MetadataDriver({
       nodeId: id,
       voters: VOTERS,
       disk: await openFileLogDisk(join(this.#directory, id)),

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
 
 import { DEFAULT_RAFT_CONFIG } from '../../src/core/config';
-import { createMetadataDriver } from '../../src/driver/metadata-driver';
-import type { MetadataDriver, MetadataDriverOptions } from '../../src/driver/metadata-driver';
+import { MetadataDriver } from '../../src/driver/metadata-driver';
+import type { MetadataDriverOptions } from '../../src/driver/metadata-driver';
 import type { Finding, RaftGroup } from '../../src/driver/state-machine';
 import { openFileLogDisk } from '../../src/disk/file-log-disk';
 import { MemoryTransportHub } from '../../src/transport/memory-transport';
@@ -55,7 +55,7 @@ describe('damage of what a metadata node stores', () => {
   async function start(id: string, more: Partial<MetadataDriverOptions> = {}): Promise<Node> {
     const findings: Finding[] = [];
     const fatal: unknown[] = [];
-    const driver = createMetadataDriver({
+    const driver = new MetadataDriver({
       nodeId: id,
       voters: VOTERS,
       disk: await openFileLogDisk(join(directory, id)),
@@ -240,7 +240,7 @@ describe('damage of what a metadata node stores', () => {
     expect(findings).toEqual([{ group: 'root', problem: 'state', remedy: 'peers' }]);
     await eventually(() => !group.status().isDamaged);
     await expectEqualReplicas();
-    expect((await readdir(join(directory, victim.id))).join()).not.toContain('condemned');
+    expect((await readdir(join(directory, victim.id))).join()).not.toContain('rebuild-');
   });
 
   it('keeps the log of a group that nobody else is known to have', async () => {
@@ -259,7 +259,7 @@ describe('damage of what a metadata node stores', () => {
     expect(tails).toEqual([first.group.status().lastApplied]);
     expect(group.status().isDamaged).toBe(false);
     expect(findings.filter(({ remedy }) => remedy === 'peers')).toEqual([]);
-    expect((await readdir(join(directory, victim.id))).join()).not.toContain('condemned');
+    expect((await readdir(join(directory, victim.id))).join()).not.toContain('rebuild-');
     await expectEqualReplicas();
   });
 });

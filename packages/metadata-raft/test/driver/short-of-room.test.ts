@@ -1,8 +1,7 @@
 import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
 import type { VolumeRoom } from '@azimuth/records';
 
-import { createMetadataDriver } from '../../src/driver/metadata-driver';
-import type { MetadataDriver } from '../../src/driver/metadata-driver';
+import { MetadataDriver } from '../../src/driver/metadata-driver';
 import { MemoryKeyValueStore } from '../../src/state-machine/engine/memory-key-value-store';
 import { SeparatedStore } from '../../src/state-machine/engine/separated-store';
 import { encodeEntry } from '../../src/state-machine/entry-codec';
@@ -36,7 +35,7 @@ describe('the only voter of a group, on volumes that are short of room', () => {
     fatal.length = 0;
     log = new RamDisk();
     values = new RamDisk();
-    driver = createMetadataDriver({
+    driver = new MetadataDriver({
       ...{ nodeId: 'n1', voters: ['n1'], disk: log, whenEmpty: 'bootstrap', isStateWhole: true },
       transport: new MemoryTransportHub().transport('n1'),
       ...{ clock: systemClock, random: seededRandom(1), logger: silentLogger, tickMs: 5 },

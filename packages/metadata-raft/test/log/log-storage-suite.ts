@@ -1,8 +1,9 @@
 import fc from 'fast-check';
 
 import type { Entry } from '../../src/core/message';
-import type { GroupWrite, LogStorage } from '../../src/log/log-storage';
-import { MemoryLogStorage } from '../../src/log/memory-log';
+import type { GroupLog, GroupWrite } from '../../src/log/log-storage';
+import type { Wal } from '../../src/log/wal';
+import { MemoryGroupLog } from '../../src/log/memory-log';
 
 export const MEMBERS = { voters: ['n1'], outgoing: null, learners: [] };
 const membersAt = (index: number): typeof MEMBERS => ({ ...MEMBERS, voters: [`n${index}`] });
@@ -20,7 +21,10 @@ export function write(entries: readonly Entry[], more: Partial<GroupWrite> = {})
 }
 
 /** Everything that can be read of a storage, for comparison. */
-export function contents(storage: LogStorage): unknown {
+export function contents(storage: {
+  groups(): readonly string[];
+  group(name: string): GroupLog;
+}): unknown {
   return [...storage.groups()].sort().map((name) => {
     const log = storage.group(name);
     const first = log.snapshotIndex() + 1;
@@ -42,12 +46,12 @@ export function contents(storage: LogStorage): unknown {
   });
 }
 
-/** The contract of {@link LogStorage}; `open` answers an empty one, `reopen` the same again. */
+/** The contract of the log; `open` answers an empty one, `reopen` the same again. */
 export function logStorageSuite(
   name: string,
   make: () => {
-    open: () => Promise<LogStorage>;
-    reopen: ((old: LogStorage) => Promise<LogStorage>) | null;
+    open: () => Promise<Wal>;
+    reopen: (old: Wal) => Promise<Wal>;
   },
 ): void {
   describe(`log storage: ${name}`, () => {
@@ -108,11 +112,12 @@ export function logStorageSuite(
         fc.asyncProperty(fc.array(step, { maxLength: 25 }), async (steps) => {
           const { open, reopen } = make();
           let storage = await open();
-          const model = new MemoryLogStorage();
+          const model = new Map<string, MemoryGroupLog>();
           let term = 1;
           for (const { group, back, count, isTermNew, compact, restart } of steps) {
             if (isTermNew) term += 1;
-            const log = model.group(group);
+            const log = model.get(group) ?? new MemoryGroupLog();
+            model.set(group, log);
             const first = Math.max(log.snapshotIndex() + 1, log.lastIndex() + 1 - back);
             const index = Math.min(log.lastIndex(), log.snapshotIndex() + 2);
             const batch: GroupWrite = {
@@ -125,9 +130,11 @@ export function logStorageSuite(
               entries: Array.from({ length: count }, (_, i) => entry(first + i, term)),
             };
             await storage.write([batch]);
-            await model.write([batch]);
-            if (restart && reopen !== null) storage = await reopen(storage);
-            expect(contents(storage)).toEqual(contents(model));
+            log.apply(batch);
+            if (restart) storage = await reopen(storage);
+            expect(contents(storage)).toEqual(
+              contents({ groups: () => [...model.keys()], group: (name) => model.get(name)! }),
+            );
           }
           await storage.close();
         }),

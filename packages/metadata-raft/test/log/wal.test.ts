@@ -7,8 +7,6 @@ import { SimFileDisk, VirtualClock } from '@azimuth/testkit';
 
 import { openFileLogDisk } from '../../src/disk/file-log-disk';
 import type { LogDisk } from '../../src/disk/log-disk';
-import type { LogStorage } from '../../src/log/log-storage';
-import { MemoryLogStorage } from '../../src/log/memory-log';
 import { Wal } from '../../src/log/wal';
 import { contents, entry, logStorageSuite, MEMBERS, write } from './log-storage-suite';
 import { RamDisk } from './ram-disk';
@@ -16,16 +14,11 @@ import { RamDisk } from './ram-disk';
 const open = async (disk: LogDisk): Promise<Wal> =>
   (await Wal.open({ disk, whenEmpty: 'bootstrap', segmentBytesMax: 600, cacheBytesMax: 300 })).wal;
 
-logStorageSuite('memory', () => ({
-  open: () => Promise.resolve(new MemoryLogStorage()),
-  reopen: null,
-}));
-
 logStorageSuite('WAL', () => {
   const disk = new RamDisk();
   return {
     open: () => open(disk),
-    reopen: async (old: LogStorage) => {
+    reopen: async (old) => {
       await old.close();
       return open(disk);
     },

@@ -138,7 +138,7 @@ describe('plan of the root leader for nodes', () => {
     expect(takenBackAfterMs()).toBe(1_000);
   });
 
-  it('C5: a node that refuses connections is down at once, and stays down', () => {
+  it('C4: a node that refuses connections is down at once, and stays down', () => {
     const map = mapOf();
     const monitor = heard(
       Object.fromEntries([...map.nodes.keys()].map((id) => [id, [0, 1_000, 2_000]])),
@@ -152,7 +152,7 @@ describe('plan of the root leader for nodes', () => {
     );
   });
 
-  describe('C6: a node that fails a probe', () => {
+  describe('C5: a node that fails a probe', () => {
     function planAfterProbe({ states = {}, heardMs = 9_000, nowMs = 10_000, downs = 0 }) {
       const map = mapOf(states);
       const nodes = new Map(map.nodes).set('b-1', {
@@ -246,19 +246,6 @@ describe('plan of the root leader for nodes', () => {
     monitor.noteDown('a-1', 3_500);
     monitor.hear({ nodeId: 'a-1', incarnation: 'i2', disks: [] }, 5_000);
     expect(monitor.sightings.get('a-1')?.downs).toBe(1);
-  });
-
-  it('C4: a node that is down since nobody knows when is marked again, so that its grace ends', () => {
-    const map = mapOf({ 'a-1': 'down' });
-    const nodes = new Map(map.nodes);
-    const { downSinceMs, ...unknown } = nodes.get('a-1')!;
-    expect(downSinceMs).toBe(0);
-    nodes.set('a-1', unknown);
-    const { 'a-1': silent, ...others } = everyone(10_000);
-    expect(silent).toBeDefined();
-    const plan = planNodes(input({ map: { ...map, nodes }, sightings: heard(others).sightings }));
-    expect(plan).toMatchObject([{ args: { nodeId: 'a-1', state: 'down' } }]);
-    expect(planNodes(input({ map, sightings: heard(others).sightings }))).toEqual([]);
   });
 
   it('takes over disk states, except that fenced and lost disks stay so until they register', () => {

@@ -12,10 +12,11 @@ import type { HistoryGuardOptions } from '../../src/server/integrity/history-gua
 it('H6: marks the history of root once after an index group has committed', async () => {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'azimuth-guard-'));
   const [clock, seen] = [new VirtualClock(), new SeenHistory()];
-  const commands = { history: { epochs: [], index: 10 }, markIndex: 0 };
+  const state = { markIndex: 0 };
+  const commands = { history: { epochs: [], index: 10 }, state };
   let committed = { term: 1, index: 0 };
   const propose = (): Promise<null> => {
-    commands.markIndex = commands.history.index += 1;
+    state.markIndex = commands.history.index += 1;
     return Promise.resolve(null);
   };
   const group = {

@@ -1,3 +1,4 @@
+import { EPOCHS_MAX } from '@azimuth/records';
 import type { Epoch, Greeting, History } from '@azimuth/records';
 
 import { NO_FLOOR } from '../../src/core/vote-floor';
@@ -8,7 +9,7 @@ import {
   isForked,
   isStale,
 } from '../../src/server/integrity/history';
-import { EPOCHS_MAX, epochsAfter } from '../../src/state-machine/root/epochs';
+import { epochsAfter } from '../../src/state-machine/root/epochs';
 
 /** `a1 b5 9`: epoch a from index 1, b from 5, up to 9. Later letters start later; `_` has no id. */
 function historyOf(text: string): History {

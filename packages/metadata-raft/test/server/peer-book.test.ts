@@ -73,12 +73,8 @@ describe('where the other metadata nodes are', () => {
     expect(after.follow([entry('a', 1), entry('d', 4), entry('f', 6)], 91, false)).toBe(true);
   });
 
-  it('reads the list that was kept before, and lives without a file', () => {
-    const open = () => new PeerBook(directory, [peer('a', 1)]);
-    writeFileSync(join(directory, 'peers.json'), JSON.stringify([peer('d', 4)]));
-    expect(open().peers).toContainEqual(peer('d', 4));
-    expect(open().follow([entry('a', 1)], 1, false)).toBe(true);
-    writeFileSync(join(directory, 'peers.json'), '');
-    expect(open().peers).toEqual([peer('a', 1)]);
+  it.each(['', '[]', '{}'])('falls back to the settings when the file holds %j', (text) => {
+    writeFileSync(join(directory, 'peers.json'), text);
+    expect(new PeerBook(directory, [peer('a', 1)]).peers).toEqual([peer('a', 1)]);
   });
 });

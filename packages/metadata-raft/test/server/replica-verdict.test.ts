@@ -4,10 +4,15 @@ import { judgeReplica } from '../../src/server/integrity/replica-verdict';
 
 type Marks = Readonly<Record<number, string>>;
 
-function replica(digests: Marks, censuses: Marks = {}): ReplicaIntegrity {
+function replica(digests: Marks, stateScans: Marks = {}): ReplicaIntegrity {
   const marks = (of: Marks): { index: number; hash: string }[] =>
     Object.entries(of).map(([index, hash]) => ({ index: Number(index), hash }));
-  return { isDamaged: false, digests: marks(digests), censuses: marks(censuses) };
+  return {
+    isDamaged: false,
+    applyVersion: 1,
+    digests: marks(digests),
+    stateScans: marks(stateScans),
+  };
 }
 
 const judge = (replicas: Readonly<Record<string, ReplicaIntegrity>>, voters = 3): unknown =>

@@ -1,7 +1,6 @@
-import { IDENTITY_KINDS } from '@azimuth/records';
+import { checkCommand, IDENTITY_KINDS } from '@azimuth/records';
 import type { IdentityChange, WatchResult } from '@azimuth/records';
 
-import { checkCommand } from '../../src/state-machine/command-schema';
 import { MemoryKeyValueStore } from '../../src/state-machine/engine/memory-key-value-store';
 import { watchResult } from '../../src/state-machine/root/root-queries';
 import { commandOf, START_MS } from './index-fixture';

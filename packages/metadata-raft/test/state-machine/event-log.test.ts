@@ -161,7 +161,7 @@ describe('a log that nobody reads', () => {
 
   it('drops its oldest events, and shows the consumer that it has missed some', async () => {
     const log = new EventLog(records, { perBucket: 3, perGroup: 100 });
-    log.setConsumer(BUCKET_ID, 'slow', true);
+    log.setConsumer({ bucketId: BUCKET_ID, consumer: 'slow', isActive: true });
     await append(log, BUCKET_ID, 5);
     expect(await positions(log, BUCKET_ID)).toEqual([2, 3, 4]);
     const consumers = [{ name: 'slow', position: 0 }];
@@ -172,8 +172,9 @@ describe('a log that nobody reads', () => {
     const [still, other] = ['f'.repeat(32), 'e'.repeat(32)];
     const limits = { perBucket: 100, perGroup: 40 };
     const log = new EventLog(records, limits);
-    for (const bucketId of [still, BUCKET_ID]) log.setConsumer(bucketId, 'slow', true, 'hostile');
-    log.setConsumer(other, 'slow', true, 'honest');
+    for (const bucketId of [still, BUCKET_ID])
+      log.setConsumer({ bucketId, consumer: 'slow', isActive: true, owner: 'hostile' });
+    log.setConsumer({ bucketId: other, consumer: 'slow', isActive: true, owner: 'honest' });
     await append(log, still, 4);
     await append(log, BUCKET_ID, 50);
     expect(await positions(log, still)).toEqual([0, 1, 2, 3]);
@@ -189,7 +190,12 @@ describe('a log that nobody reads', () => {
 
   it('counts an event by its size', async () => {
     const log = new EventLog(records, { perBucket: 100, perGroup: 200 });
-    log.setConsumer(BUCKET_ID, 'notify:slow', true, 'hostile');
+    log.setConsumer({
+      bucketId: BUCKET_ID,
+      consumer: 'notify:slow',
+      isActive: true,
+      owner: 'hostile',
+    });
     const at = addressOf({ bucketId: BUCKET_ID, key: 'k'.repeat(1_000) });
     for (let index = 1; index <= 60; index += 1)
       log.notice('absent-key-deleted', at, {}, { index, nowMs: index });
@@ -199,9 +205,11 @@ describe('a log that nobody reads', () => {
 
   it('is removed in steps after its last consumer has left', async () => {
     const log = new EventLog(records);
-    log.setConsumer(BUCKET_ID, 'gone', true);
+    log.setConsumer({ bucketId: BUCKET_ID, consumer: 'gone', isActive: true });
     await append(log, BUCKET_ID, 2_500);
-    const steps = [1, 2, 3].map(() => log.setConsumer(BUCKET_ID, 'gone', false));
+    const steps = [1, 2, 3].map(() =>
+      log.setConsumer({ bucketId: BUCKET_ID, consumer: 'gone', isActive: false }),
+    );
     expect(steps.map(({ leftover }) => leftover)).toEqual([1_500, 500, 0]);
     expect(log.find(BUCKET_ID)).toBeNull();
   });

@@ -50,9 +50,9 @@ describe('a group of which a slot moves', () => {
     expect(await put(8)).toBe('QUORUM_NOT_REACHED');
   });
 
-  it('takes what says nothing of its map: it was written before there were fences', async () => {
+  it('takes no blob of a writer that says nothing of its map', async () => {
     await fence(PG_ID, 5);
-    expect(await put(null)).toBe('done');
+    expect(await put(null)).toBe('QUORUM_NOT_REACHED');
   });
 
   it('takes no part and no replacement either, and what was refused is garbage', async () => {

@@ -1,8 +1,7 @@
-import { traitsOf } from '@azimuth/records';
+import { checkCommand, traitsOf } from '@azimuth/records';
 import type { Command, CommittedData, SessionResponse, VersionTraits } from '@azimuth/records';
 import fc from 'fast-check';
 
-import { checkCommand } from '../../src/state-machine/command-schema';
 import {
   blobData,
   blobOf,
@@ -232,7 +231,7 @@ class Generator {
         const blob = blobOf(slotKey ?? 'a', this.#blobs);
         return {
           name: 'ReplaceBlob',
-          args: { oldBlobId: old?.blobId ?? 'f'.repeat(32), blob, missing: [] },
+          args: { oldBlobId: old?.blobId ?? 'f'.repeat(32), blob, missing: [], mapVersion: 1 },
         };
       }
     }

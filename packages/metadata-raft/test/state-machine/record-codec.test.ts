@@ -1,13 +1,11 @@
 import { encodeRecord } from '@azimuth/records';
-import type { BlobRef, UploadRecord, VersionBody, VersionHead } from '@azimuth/records';
+import type { BlobRef, VersionBody, VersionHead } from '@azimuth/records';
 import fc from 'fast-check';
 
 import {
   decodeBody,
-  decodeUpload,
   decodeVersion,
   encodeBody,
-  encodeUpload,
   encodeVersion,
   hasOlderVersion,
 } from '../../src/state-machine/index/record-codec';
@@ -65,29 +63,16 @@ const HEAD: VersionHead = {
   partsCount: 0,
   ...ATTRIBUTES,
 };
-const UPLOAD: UploadRecord = {
-  bucketId: '01'.repeat(16),
-  key: 'a',
-  uploadId: 'u',
-  initiatedMs: 5,
-  initiator: 'i',
-  initiatorId: 'I',
-  checksumAlgorithm: 'SHA256',
-  checksumType: 'COMPOSITE',
-  ...ATTRIBUTES,
-};
+
 const LINKS = { olderSequence: 7, newerSequence: 0, nullSequence: 9 };
 
 describe('the format of stored records', () => {
-  it('stays: heads, uploads and blobs are arrays, in the order of docs/on-disk-format.md', () => {
+  it('stays: heads and blobs are arrays, in the order of docs/on-disk-format.md', () => {
     const { headers, userMetadata, tags, acl } = ATTRIBUTES;
     const first = encodeRecord([false, 3, 'e', 5, 'STANDARD_IA', 'me', 'SHA256', 'FULL_OBJECT']);
     const second = ['null', 9, 7, 0, 9, headers, userMetadata, 'AAAA', 0, tags, acl];
     const head = Buffer.concat([Buffer.from([0, first.length]), first, encodeRecord(second)]);
     expect(encodeVersion({ head: HEAD, ...LINKS })).toEqual(head);
-
-    const upload = [5, 'me', 'STANDARD_IA', headers, userMetadata, 'SHA256', 'COMPOSITE'];
-    expect(encodeUpload(UPLOAD)).toEqual(encodeRecord([...upload, tags, acl, 'i', 'I']));
 
     const blob = [BLOB.blobId, 7, 1_000_000, 4, 2, 262_144, false];
     const body = { inline: null, blobs: [BLOB], parts: null };
@@ -98,8 +83,6 @@ describe('the format of stored records', () => {
     const later = { laterAttribute: { mode: 'GOVERNANCE', untilMs: 7 }, more: 1 };
     const version = { head: { ...HEAD, ...later }, ...LINKS };
     expect(decodeVersion('a', encodeVersion(version))).toEqual(version);
-    const upload = { ...UPLOAD, ...later };
-    expect(decodeUpload(upload, encodeUpload(upload))).toEqual(upload);
     const body = { inline: null, blobs: [{ ...BLOB, ...later }, BLOB], parts: null };
     expect(decodeBody(Buffer.concat(encodeBody(body)))).toEqual(body);
   });

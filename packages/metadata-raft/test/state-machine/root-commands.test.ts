@@ -29,13 +29,17 @@ describe('root state machine', () => {
       detail: { owner: 'me' },
     });
     for (const versioning of ['enabled', 'suspended']) {
-      const set = { name: 'photos', versioning };
+      const set = { name: 'photos', bucketId: BUCKET_ID, versioning };
       expect(await driver.run('SetBucketVersioning', set)).toMatchObject({ ok: true });
       const bucket = driver.machine.commands.state.get('bucket', 'photos');
       expect(bucket).toMatchObject({ versioning });
     }
     expect(
-      await driver.run('SetBucketVersioning', { name: 'photos', versioning: 'unversioned' }),
+      await driver.run('SetBucketVersioning', {
+        name: 'photos',
+        bucketId: BUCKET_ID,
+        versioning: 'unversioned',
+      }),
     ).toMatchObject({ code: 'INVALID_ARGUMENT' });
   });
 
@@ -115,12 +119,9 @@ describe('root state machine', () => {
     expect(driver.machine.commands.state.map().nodes.get('a1')?.state).toBe('down');
   });
 
-  it('a node that is down since nobody knows when gets the time when it is marked again', async () => {
+  it('a node that is marked down again keeps the start of its outage', async () => {
     const driver = await openCluster();
     const { state } = driver.machine.commands;
-    const { downSinceMs, ...node } = state.map().nodes.get('a1')!;
-    expect(downSinceMs).toBeUndefined();
-    state.put('node', 'a1', { ...node, state: 'down' }, driver.machine.lastApplied());
     const down = { nodeId: 'a1', incarnation: 'i1', state: 'down' };
     await driver.run('SetNodeState', down);
     const since = state.map().nodes.get('a1')?.downSinceMs;

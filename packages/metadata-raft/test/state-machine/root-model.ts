@@ -66,9 +66,7 @@ export class RootModel {
 
   #createBucket(args: Args<'CreateBucket'>, nowMs: number): BucketRecord {
     if (this.buckets.has(args.name)) throw new Refusal('BUCKET_EXISTS');
-    const { versioning = 'unversioned', configurations = {} } = args;
-    const first = { ...args, versioning, configurations };
-    const bucket = { ...first, createdMs: nowMs, deletingSinceMs: null, deletionMark: 0 };
+    const bucket = { ...args, createdMs: nowMs, deletingSinceMs: null, deletionMark: 0 };
     this.buckets.set(args.name, bucket);
     return bucket;
   }
@@ -90,8 +88,9 @@ export class RootModel {
     return null;
   }
 
-  #setBucketVersioning({ name, versioning, without = [] }: Args<'SetBucketVersioning'>): null {
-    const bucket = this.#bucket(name);
+  #setBucketVersioning(args: Args<'SetBucketVersioning'>): null {
+    const { name, bucketId, versioning, without = [] } = args;
+    const bucket = this.#bucket(name, bucketId);
     const isWithout = without.every((each) => bucket.configurations[each] === undefined);
     if (versioning !== bucket.versioning && !isWithout) throw new Refusal('PRECONDITION_FAILED');
     if (versioning === 'unversioned' && bucket.versioning !== 'unversioned') {

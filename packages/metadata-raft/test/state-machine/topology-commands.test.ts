@@ -1,4 +1,5 @@
-import { checkCommand } from '../../src/state-machine/command-schema';
+import { checkCommand } from '@azimuth/records';
+
 import { MemoryKeyValueStore } from '../../src/state-machine/engine/memory-key-value-store';
 import { commandOf, entryOf } from './index-fixture';
 import { openCluster, RootDriver, SETTINGS } from './root-fixture';

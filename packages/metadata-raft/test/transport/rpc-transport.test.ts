@@ -9,8 +9,7 @@ import { createAuthority, createClient, issueCertificate, startRpcServer } from 
 import type { Role, RpcServer, TlsMaterial } from '@azimuth/rpc';
 import { freePort } from '@azimuth/testkit';
 
-import { createMetadataDriver } from '../../src/driver/metadata-driver';
-import type { MetadataDriver } from '../../src/driver/metadata-driver';
+import { MetadataDriver } from '../../src/driver/metadata-driver';
 import type { RaftGroup } from '../../src/driver/state-machine';
 import { openFileLogDisk } from '../../src/disk/file-log-disk';
 import { createRpcTransport } from '../../src/transport/rpc-transport';
@@ -74,7 +73,7 @@ describe('raft over mutual TLS', () => {
       },
       [transport.registration],
     );
-    const driver = createMetadataDriver({
+    const driver = new MetadataDriver({
       nodeId,
       voters: VOTERS,
       transport,

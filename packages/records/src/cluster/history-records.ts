@@ -1,17 +1,29 @@
-import type { MetadataNodeEntry } from './metadata-records';
+import * as z from 'zod';
+
+import { count } from '../field-schemas';
+import type { Infer } from '../field-schemas';
+import { metadataNode } from './metadata-records';
+
+/** Two histories cannot be compared once this many elections lie between them. */
+export const EPOCHS_MAX = 256;
+
+const text = z.string().max(256);
+
+/** One entry of a Raft log. */
+export type LogPosition = Infer<typeof position>;
+const position = z.object({ term: count, index: count });
 
 /**
- * One term of the group `root`. An old copy of a node can reuse terms and indexes for other
- * entries, so an epoch also has a random id, like a timeline of PostgreSQL.
+ * One term of the group `root`, with the log index of its first entry. An old copy of a node can
+ * reuse terms and indexes for other entries, so an epoch also has a random id, like a timeline of
+ * PostgreSQL.
  */
-export interface Epoch {
-  readonly term: number;
-  /** The log index of its first entry. */
-  readonly index: number;
+export type Epoch = Infer<typeof epoch>;
+const epoch = position.extend({
   /** From its first command. Empty, like `startedMs` 0, until that command is applied. */
-  readonly id: string;
-  readonly startedMs: number;
-}
+  id: text,
+  startedMs: z.number(),
+});
 
 /** The committed entries of `root` up to `index`, named by their latest epochs, oldest first. */
 export interface History {
@@ -25,29 +37,28 @@ export interface History {
   readonly disks?: readonly (readonly [diskId: string, index: number])[];
 }
 
-/** One entry of a Raft log. */
-export interface LogPosition {
-  readonly term: number;
-  readonly index: number;
-}
+/** The part of a history that one process tells another. */
+export const historySchema: z.ZodType<History> = z.object({
+  epochs: z.array(epoch).max(EPOCHS_MAX),
+  index: count,
+  peers: z.array(z.tuple([text, count])).optional(),
+});
 
 /** What a metadata node tells another one before it is trusted. */
-export interface Greeting {
-  readonly nodeId: string;
-  readonly host: string;
-  readonly port: number;
-  readonly history: History;
+export type Greeting = Infer<typeof greetingSchema>;
+export const greetingSchema = z.object({
+  nodeId: text,
+  host: text,
+  port: count,
+  history: historySchema,
   /** True when the node needs no other vote to lead. */
-  readonly isAlone: boolean;
-  readonly hasLeader: boolean;
+  isAlone: z.boolean(),
+  hasLeader: z.boolean(),
   /** The metadata nodes as of the root log index `mapVersion`. */
-  readonly members: readonly MetadataNodeEntry[];
-  readonly mapVersion: number;
-  readonly logs: readonly {
-    readonly group: string;
-    readonly last: LogPosition;
-    readonly committed: LogPosition;
-    /** False for a learner or a damaged log. */
-    readonly canLead: boolean;
-  }[];
-}
+  members: z.array(z.object(metadataNode.shape)),
+  mapVersion: count,
+  /** `canLead` is false for a learner or a damaged log. */
+  logs: z.array(
+    z.object({ group: text, last: position, committed: position, canLead: z.boolean() }),
+  ),
+});

@@ -1,99 +1,150 @@
+import { dictionaryOf } from '@azimuth/common';
+import * as z from 'zod';
+
+import { isTextUpTo } from '../field-checks';
+import { count, text } from '../field-schemas';
+import type { Infer } from '../field-schemas';
+
+const NAME_LENGTH_MAX = 512;
+/**
+ * IAM's limits for a holder are 6,144 to 10,240 characters, so a single document is never larger.
+ */
+const DOCUMENT_LENGTH_MAX = 131_072;
+const LIST_LENGTH_MAX = 1_000;
+const POLICY_VERSIONS_MAX = 5;
+
+const sealed = z.string().min(1).max(4_096);
+const name = z.custom<string>((value) => value !== '' && isTextUpTo(value, NAME_LENGTH_MAX));
+const document = z.custom<string>((value) => isTextUpTo(value, DOCUMENT_LENGTH_MAX));
+const names = z.array(name).max(LIST_LENGTH_MAX);
+const tags = dictionaryOf(text, text);
+
+/** The common fields of users, groups and roles. */
+const holder = {
+  accountId: name,
+  /** `/` or `/division/team/`. */
+  path: text,
+  createdMs: count,
+  isDeclared: z.boolean(),
+  /** Policy documents by name. */
+  inlinePolicies: dictionaryOf(name, document),
+  attachedPolicyArns: names,
+};
+
 /**
  * An account. Accounts and the IAM records in them are stored in the `root` group and define who
  * may send requests. Policies are JSON texts as their authors wrote them, and only the gateway
  * interprets them. Names that IAM compares without case are stored with lower-case keys.
  */
-export interface AccountRecord {
+export type AccountRecord = Infer<typeof account>;
+const account = z.strictObject({
   /** 12 digits. */
-  readonly accountId: string;
+  accountId: name,
   /** 64 hexadecimal digits: the owner of buckets and objects. */
-  readonly canonicalId: string;
-  readonly displayName: string;
-  readonly email: string;
-  readonly createdMs: number;
+  canonicalId: name,
+  displayName: text,
+  email: text,
+  createdMs: count,
   /** True when a file of identities declares the record. The API does not change such records. */
-  readonly isDeclared: boolean;
+  isDeclared: z.boolean(),
   /** Block Public Access for the whole account, as JSON; null when there is none. */
-  readonly publicAccessBlock: string | null;
-}
+  publicAccessBlock: document.nullable(),
+});
 
-/** The common fields of users, groups and roles. */
-interface PolicyHolder {
-  readonly accountId: string;
-  /** `/` or `/division/team/`. */
-  readonly path: string;
-  readonly createdMs: number;
-  readonly isDeclared: boolean;
-  /** Policy documents by name. */
-  readonly inlinePolicies: Readonly<Record<string, string>>;
-  readonly attachedPolicyArns: readonly string[];
-}
-
-export interface UserRecord extends PolicyHolder {
-  readonly userName: string;
+export type UserRecord = Infer<typeof user>;
+const user = z.strictObject({
+  ...holder,
+  userName: name,
   /** `AIDA…` */
-  readonly userId: string;
+  userId: name,
   /** Names of groups. */
-  readonly groups: readonly string[];
-  readonly permissionsBoundaryArn: string | null;
-  readonly tags: Readonly<Record<string, string>>;
-}
+  groups: names,
+  permissionsBoundaryArn: text.nullable(),
+  tags,
+});
 
-export interface GroupRecord extends PolicyHolder {
-  readonly groupName: string;
+export type GroupRecord = Infer<typeof group>;
+const group = z.strictObject({
+  ...holder,
+  groupName: name,
   /** `AGPA…` */
-  readonly groupId: string;
-}
+  groupId: name,
+});
 
-export interface RoleRecord extends PolicyHolder {
-  readonly roleName: string;
+export type RoleRecord = Infer<typeof role>;
+const role = z.strictObject({
+  ...holder,
+  roleName: name,
   /** `AROA…` */
-  readonly roleId: string;
-  readonly description: string;
-  readonly assumeRolePolicy: string;
+  roleId: name,
+  description: text,
+  assumeRolePolicy: document,
   /**
    * The trust policy as a file of identities declares it: with names, where `assumeRolePolicy` has
    * unique ids.
    */
-  readonly declaredTrustPolicy?: string;
-  readonly maxSessionSeconds: number;
-  readonly permissionsBoundaryArn: string | null;
-  readonly tags: Readonly<Record<string, string>>;
-}
+  declaredTrustPolicy: document.optional(),
+  maxSessionSeconds: count,
+  permissionsBoundaryArn: text.nullable(),
+  tags,
+});
 
 /** A managed policy of an account. */
-export interface PolicyRecord {
-  readonly accountId: string;
-  readonly policyName: string;
+export type PolicyRecord = Infer<typeof policy>;
+const policy = z.strictObject({
+  accountId: name,
+  policyName: name,
   /** `ANPA…` */
-  readonly policyId: string;
-  readonly path: string;
-  readonly description: string;
-  readonly createdMs: number;
-  readonly updatedMs: number;
-  readonly isDeclared: boolean;
+  policyId: name,
+  path: text,
+  description: text,
+  createdMs: count,
+  updatedMs: count,
+  isDeclared: z.boolean(),
   /** `v1` … */
-  readonly defaultVersionId: string;
+  defaultVersionId: name,
   /** At most five, oldest first. */
-  readonly versions: readonly {
-    readonly versionId: string;
-    readonly document: string;
-    readonly createdMs: number;
-  }[];
-  readonly tags: Readonly<Record<string, string>>;
-}
+  versions: z
+    .array(z.strictObject({ versionId: name, document, createdMs: count }))
+    .max(POLICY_VERSIONS_MAX),
+  tags,
+});
 
-export interface AccessKeyRecord {
-  readonly accessKeyId: string;
+export type AccessKeyRecord = Infer<typeof accessKey>;
+const accessKey = z.strictObject({
+  accessKeyId: name,
   /** Sealed by the root key for {@link accessKeyPurpose}. A hash could not verify signatures. */
-  readonly sealedSecretKey: string;
-  readonly accountId: string;
+  sealedSecretKey: sealed,
+  accountId: name,
   /** Null for a key of the account's root. */
-  readonly userName: string | null;
-  readonly isActive: boolean;
-  readonly createdMs: number;
-  readonly isDeclared: boolean;
-}
+  userName: name.nullable(),
+  isActive: z.boolean(),
+  createdMs: count,
+  isDeclared: z.boolean(),
+});
+
+export type OidcProviderRecord = Infer<typeof oidcProvider>;
+const oidcProvider = z.strictObject({
+  accountId: name,
+  /** The issuer without `https://`, as IAM names providers. */
+  url: text,
+  clientIds: names,
+  thumbprints: names,
+  createdMs: count,
+  tags,
+});
+
+/**
+ * A key that encrypts session tokens. The newest key encrypts, and all keys decrypt. The first
+ * gateway creates it.
+ */
+export type TokenKeyRecord = Infer<typeof tokenKey>;
+const tokenKey = z.strictObject({
+  keyId: name,
+  /** 32 bytes in base64, sealed by the root key. */
+  sealedSecret: sealed,
+  createdMs: count,
+});
 
 /** What a secret key is sealed for. Nobody can move it to another account, or to the root. */
 export function accessKeyPurpose({
@@ -104,58 +155,32 @@ export function accessKeyPurpose({
   return `access-key:${accountId}:${userName === null ? 'root' : 'user'}:${accessKeyId}`;
 }
 
-export interface OidcProviderRecord {
-  readonly accountId: string;
-  /** The issuer without `https://`, as IAM names providers. */
-  readonly url: string;
-  readonly clientIds: readonly string[];
-  readonly thumbprints: readonly string[];
-  readonly createdMs: number;
-  readonly tags: Readonly<Record<string, string>>;
-}
+const RECORDS = {
+  account,
+  user,
+  group,
+  role,
+  policy,
+  'access-key': accessKey,
+  'oidc-provider': oidcProvider,
+  'token-key': tokenKey,
+};
 
-/**
- * A key that encrypts session tokens. The newest key encrypts, and all keys decrypt. The first
- * gateway creates it.
- */
-export interface TokenKeyRecord {
-  readonly keyId: string;
-  /** 32 bytes in base64, sealed by the root key. */
-  readonly sealedSecret: string;
-  readonly createdMs: number;
-}
+export type IdentityKind = keyof typeof RECORDS;
+export const IDENTITY_KINDS = Object.keys(RECORDS) as readonly IdentityKind[];
 
 /** The record type of each kind. For the names, see {@link identityName}. */
-export interface IdentityRecords {
-  readonly account: AccountRecord;
-  readonly user: UserRecord;
-  readonly group: GroupRecord;
-  readonly role: RoleRecord;
-  readonly policy: PolicyRecord;
-  readonly 'access-key': AccessKeyRecord;
-  readonly 'oidc-provider': OidcProviderRecord;
-  readonly 'token-key': TokenKeyRecord;
-}
-
-export type IdentityKind = keyof IdentityRecords;
-
-export const IDENTITY_KINDS: readonly IdentityKind[] = [
-  'account',
-  'user',
-  'group',
-  'role',
-  'policy',
-  'access-key',
-  'oidc-provider',
-  'token-key',
-];
+export type IdentityRecords = { readonly [Kind in IdentityKind]: Infer<(typeof RECORDS)[Kind]> };
 
 /** Creates or replaces a record (`record` is the whole new record), or removes it (null). */
-export interface IdentityChange {
-  readonly kind: IdentityKind;
-  readonly name: string;
-  readonly record: IdentityRecords[IdentityKind] | null;
-}
+export type IdentityChange = Infer<typeof identityChange>;
+export const identityChange = z
+  .strictObject({
+    kind: z.enum(IDENTITY_KINDS),
+    name,
+    record: z.unknown() as z.ZodType<IdentityEntry['record'] | null>,
+  })
+  .refine(({ kind, record }) => record === null || RECORDS[kind].safeParse(record).success);
 
 export interface IdentityEntry {
   readonly kind: IdentityKind;

@@ -1,37 +1,32 @@
+import * as z from 'zod';
+
+import { name } from '../field-schemas';
+import type { Infer } from '../field-schemas';
+
+export const METADATA_NODES_MAX = 32;
+
+/** The address of a metadata node that should join. */
+export type MetadataNodeAddress = Infer<typeof metadataAddress>;
+export const metadataAddress = z.strictObject({
+  nodeId: name,
+  zone: name,
+  host: name,
+  port: z.number().int().min(1).max(65_535),
+});
+
 /** A metadata node in the state of `root`. */
-export interface MetadataNodeEntry {
-  readonly nodeId: string;
-  readonly zone: string;
-  readonly host: string;
-  readonly port: number;
+export type MetadataNodeEntry = Infer<typeof metadataNode>;
+export const metadataNode = metadataAddress.extend({
   /** Identifies the log of the node, as reported at its first start; null before that. */
-  readonly incarnation: string | null;
+  incarnation: name.nullable(),
   /**
    * A `joining` node receives the log of every group and becomes a voter when it has them. A
    * `leaving` node stops voting in the same step.
    */
-  readonly state: 'voter' | 'joining' | 'leaving';
+  state: z.enum(['voter', 'joining', 'leaving']),
   /** False keeps leaders away from the node, for example before maintenance. */
-  readonly mayLead: boolean;
-}
-
-/** The address of a metadata node that should join. */
-export type MetadataNodeAddress = Pick<MetadataNodeEntry, 'nodeId' | 'zone' | 'host' | 'port'>;
-
-/** What an operator wants to change about the metadata nodes. */
-export type MetadataIntent =
-  | {
-      readonly kind: 'change';
-      readonly add: readonly MetadataNodeAddress[];
-      readonly remove: readonly string[];
-    }
-  /** For one node, or for all nodes of a zone. */
-  | {
-      readonly kind: 'lead';
-      readonly nodeId: string | null;
-      readonly zone: string | null;
-      readonly mayLead: boolean;
-    };
+  mayLead: z.boolean(),
+});
 
 /** The answer to an intent: its effects as text. */
 export interface MetadataIntentResult {

@@ -1,10 +1,6 @@
-import type {
-  Command,
-  IndexCommandName,
-  IndexCommands,
-  RootCommandName,
-  RootCommands,
-} from '../commands';
+import type { Command } from '../commands/command';
+import type { IndexCommandName, IndexCommands } from '../commands/index-commands';
+import type { RootCommandName, RootCommands } from '../commands/root-commands';
 
 /**
  * The free space on the volume of a metadata node. `ample`: enough for everything. `short`: only a

@@ -1,3 +1,22 @@
+/** The storage classes of S3. `bucket-rules` says what they mean. */
+export const STORAGE_CLASS_NAMES = [
+  'STANDARD',
+  'REDUCED_REDUNDANCY',
+  'STANDARD_IA',
+  'INTELLIGENT_TIERING',
+  'ONEZONE_IA',
+  'GLACIER_IR',
+  'GLACIER',
+  'DEEP_ARCHIVE',
+] as const;
+export type StorageClassName = (typeof STORAGE_CLASS_NAMES)[number];
+
+/** The limit of `NewerNoncurrentVersions` (L-8). */
+export const NEWER_VERSIONS_MAX = 100;
+/** The limit of AWS. */
+export const RESTORE_DAYS_MAX = 30_000;
+export const RESTORE_DELAY_MS_MAX = 7 * 24 * 3_600_000;
+
 /** Fastest first (S-7). */
 export const RESTORE_TIERS = ['Expedited', 'Standard', 'Bulk'] as const;
 

@@ -1,5 +1,5 @@
 import { decodeRecord } from '../codec';
-import type { ListEntry, ListVersionEntry } from '../commands';
+import type { ListEntry, ListVersionEntry } from '../queries';
 import type { VersionHead } from './object-records';
 
 /**
@@ -16,7 +16,7 @@ export type ListFields = [
   checksumType: ListEntry['checksumType'],
 ];
 
-/** The other fields of a stored version. Versions from before tags and ACLs end before these. */
+/** The other fields of a stored version. */
 export type OtherFields = [
   versionId: string,
   sequence: number,
@@ -27,8 +27,8 @@ export type OtherFields = [
   userMetadata: Readonly<Record<string, string>>,
   checksumValue: string | null,
   partsCount: number,
-  tags?: Readonly<Record<string, string>>,
-  acl?: string | null,
+  tags: Readonly<Record<string, string>>,
+  acl: string | null,
   later?: Readonly<Record<string, unknown>>,
 ];
 
@@ -152,8 +152,8 @@ export function headOfFields(key: string, fields: ListFields, others: OtherField
     userMetadata: others[6],
     checksum,
     partsCount: others[8],
-    tags: others[9] ?? {},
-    acl: others[10] ?? null,
+    tags: others[9],
+    acl: others[10],
     ...others[11],
   };
 }

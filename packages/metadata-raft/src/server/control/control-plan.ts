@@ -51,10 +51,8 @@ const QUICK_DOWNS_MAX = 2;
  *    because every flap moves writes to other groups and back. A node that registers again and
  *    again, each time before its silence is noticed, flaps as well. It is held down from the second
  *    time on.
- * C4 A node that is down without a known start time is marked down again. Otherwise its grace
- *    period would never end.
- * C5 A node whose process has ended is down at once. Only later heartbeats bring it back.
- * C6 A node that fails a probe while the metadata node of its zone is silent is down at once. It
+ * C4 A node whose process has ended is down at once. Only later heartbeats bring it back.
+ * C5 A node that fails a probe while the metadata node of its zone is silent is down at once. It
  *    may only be overloaded. So this rule never takes out a second zone, nor a node that flaps.
  */
 export function planNodes(input: ControlInput): PlannedCommand[] {
@@ -76,9 +74,6 @@ export function planNodes(input: ControlInput): PlannedCommand[] {
       if (holdDownLeftMs(sighting, input.steadyMs) > 0) continue;
       const args = { nodeId, incarnation, state: 'up' } as const;
       commands.push({ name: 'SetNodeState', args, reason: 'steady heartbeats' });
-    } else if (node.downSinceMs === undefined) {
-      const reason = 'the start of its outage is unknown';
-      commands.push({ name: 'SetNodeState', args: down, reason });
     }
   }
   return [...commands, ...planDisks(input)];
@@ -96,7 +91,7 @@ function reasonToMarkDown(
   return sighting !== null && isRestarting(input, sighting) ? 'it restarts repeatedly' : null;
 }
 
-/** C6. */
+/** C5. */
 function isFrozen(
   { probed, map, nowMs }: ControlInput,
   node: StorageNodeEntry,
@@ -160,7 +155,7 @@ export function planPlacement(
     ...DEFAULT_GROUP_PLAN_OPTIONS,
     ...options,
     oneZoneClasses: [...STORAGE_CLASSES.keys()].filter((name) => spreadOf(name) === 'one-zone'),
-    // The curator proves that a group is drained and then removes it.
+    // The curator verifies that a group is drained and then removes it.
     drainedGroups: new Set(),
   });
   const commands: PlannedCommand[] = [];

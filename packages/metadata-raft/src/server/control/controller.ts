@@ -5,7 +5,6 @@ import { awaitsZones } from '@azimuth/placement';
 import type { ClusterMap, ClusterSettings, StorageNodeEntry } from '@azimuth/placement';
 import type { PortState } from '@azimuth/rpc';
 
-import { REPAIR_RECORD } from '../../state-machine/root/repair-record';
 import type { RootCommandSet } from '../../state-machine/root/root-commands';
 import type { GroupEndpoint } from '../group-endpoint';
 import { planNodes, planPlacement } from './control-plan';
@@ -175,7 +174,7 @@ export class Controller {
     const quietMs = this.#quietMs(map);
     if (map.groups.size === 0 && quietMs < FORMING_MS && !awaitsZones(map)) return [];
     const isSettled = quietMs >= SETTLE_MS;
-    const { stuckMoves = [] } = root.commands.state.get('repair', REPAIR_RECORD)?.report ?? {};
+    const { stuckMoves = [] } = root.commands.state.get('repair', '')?.report ?? {};
     const stuckGroups = new Set(stuckMoves.map(({ pgId }) => pgId));
     const facts = [isSettled, ...stuckGroups].join();
     // Without a new map or new facts, only the grace periods of nodes can change the plan.

@@ -268,7 +268,7 @@ export class HistoryGuard {
     const { root, seen } = this.#options;
     if (this.isFenced || !includes(this.#history(), seen.current)) return;
     seen.advance(this.#history());
-    seen.markIndex = root.commands.markIndex;
+    seen.markIndex = root.commands.state.markIndex;
   }
 
   /** H6. Never rejects. */

@@ -7,9 +7,7 @@ import type { GroupMembership, MetadataStatus, ReplicaIntegrity } from '@azimuth
 import type { LogPosition } from '../../core/message';
 import type { RaftMembership } from '../../core/raft-node';
 import type { MetadataDriver } from '../../driver/metadata-driver';
-import type { IndexCommandSet } from '../../state-machine/index/index-commands';
-import type { RootCommandSet } from '../../state-machine/root/root-commands';
-import type { GroupEndpoint } from '../group-endpoint';
+import type { AnyEndpoint } from '../group-endpoint';
 import { isHeldByOthers, leadersOf } from '../membership/log-holders';
 import type { FindingsLog } from './findings-log';
 import { majorityPast, requireMajorityHalted } from './halted-replicas';
@@ -21,17 +19,15 @@ const COMPARE_INTERVAL_MS = 10_000;
 const STEP_MS = 1_000;
 /** A group without a new entry for this long is idle. Its replicas are then at the same index. */
 const IDLE_MS = 15_000;
-/** Speed limit of a tour. The state of a metadata node is small. */
-const TOUR_BYTES_PER_SECOND = 16 * 1024 * 1024;
+/** Speed limit of a scrub. The state of a metadata node is small. */
+const SCRUB_BYTES_PER_SECOND = 16 * 1024 * 1024;
 /** A step takes longer while clients keep the thread busy. The pause after it grows with it. */
 const PAUSE_FACTOR = 12;
 const PAUSE_MS_MAX = 250;
 
-type Endpoint = GroupEndpoint<RootCommandSet> | GroupEndpoint<IndexCommandSet>;
-
 export interface IntegrityGuardOptions {
   readonly nodeId: string;
-  readonly endpoints: readonly Endpoint[];
+  readonly endpoints: readonly AnyEndpoint[];
   readonly driver: Pick<
     MetadataDriver,
     'rebuildReplica' | 'isRunning' | 'verifyLog' | 'verifySnapshots' | 'verifyVotes'
@@ -67,8 +63,8 @@ export class IntegrityGuard {
   readonly #idle = new Map<string, { index: number; sinceMs: number; period: number }>();
   #verdicts: ReadonlyMap<string, ReplicaVerdict> = new Map();
   #running: Promise<unknown> = Promise.resolve();
-  #toursCompleted = 0;
-  #tourEndedMs: number | null = null;
+  #scrubsCompleted = 0;
+  #scrubEndedMs: number | null = null;
 
   constructor(options: IntegrityGuardOptions) {
     this.#options = options;
@@ -79,14 +75,14 @@ export class IntegrityGuard {
     return this.#verdicts;
   }
 
-  /** Number of complete tours over log, votes and snapshots since the start. */
-  get toursCompleted(): number {
-    return this.#toursCompleted;
+  /** Number of complete scrubs of log, votes and snapshots since the start. */
+  get scrubsCompleted(): number {
+    return this.#scrubsCompleted;
   }
 
-  /** When the last tour ended, by the wall clock; null before the first. */
-  get tourEndedMs(): number | null {
-    return this.#tourEndedMs;
+  /** When the last scrub ended, by the wall clock; null before the first. */
+  get scrubEndedMs(): number | null {
+    return this.#scrubEndedMs;
   }
 
   start(): void {
@@ -95,7 +91,7 @@ export class IntegrityGuard {
     const jobs = [
       { name: 'compare-replicas', intervalMs: compareMs, run: () => this.compare() },
       { name: 'scan-state', intervalMs: STEP_MS, run: () => this.scanStates() },
-      { name: 'scrub-log', intervalMs: periodMs, run: () => this.tour() },
+      { name: 'scrub-log', intervalMs: periodMs, run: () => this.scrub() },
     ].map((job) => ({ ...job, retryMs: job.intervalMs, isDelayed: true }));
     const host: JobHost = {
       clock,
@@ -156,7 +152,7 @@ export class IntegrityGuard {
    *
    * @throws StoreError PRECONDITION_FAILED; as `RaftGroup.skipEntry`
    */
-  async skipEntry(endpoint: Endpoint, entry: LogPosition): Promise<void> {
+  async skipEntry(endpoint: AnyEndpoint, entry: LogPosition): Promise<void> {
     const { group } = endpoint;
     if (!endpoint.isLeader) throw endpoint.notLeader();
     if (group.failedEntry()?.index === entry.index) {
@@ -168,7 +164,7 @@ export class IntegrityGuard {
 
   /** G4. Such a replica gives up the leadership at once, because a rebuild may have to wait. */
   async #stepAsideIfLeftBehind(
-    endpoint: Endpoint,
+    endpoint: AnyEndpoint,
     peers: readonly MetadataStatus[],
   ): Promise<boolean> {
     const { group } = endpoint;
@@ -184,7 +180,7 @@ export class IntegrityGuard {
     return successor !== undefined;
   }
 
-  #replicasOf({ name, group }: Endpoint, peers: readonly MetadataStatus[]): Replicas {
+  #replicasOf({ name, group }: AnyEndpoint, peers: readonly MetadataStatus[]): Replicas {
     const own = { ...group.status(), group: name, failedEntry: group.failedEntry() ?? undefined };
     const { voters } = group.membership().configuration;
     return new Map(
@@ -210,17 +206,17 @@ export class IntegrityGuard {
   }
 
   /** Reads log, votes and snapshots once and verifies their checksums. */
-  async tour(): Promise<void> {
+  async scrub(): Promise<void> {
     const { driver, clock } = this.#options;
     const pace = this.#pacer();
     driver.verifyVotes();
     await driver.verifyLog(pace);
     await driver.verifySnapshots(pace);
-    this.#toursCompleted += 1;
-    this.#tourEndedMs = clock.wallMs();
+    this.#scrubsCompleted += 1;
+    this.#scrubEndedMs = clock.wallMs();
   }
 
-  #ownView({ group }: Endpoint): Parameters<typeof isHeldByOthers>[2] {
+  #ownView({ group }: AnyEndpoint): Parameters<typeof isHeldByOthers>[2] {
     const { role, term } = group.status();
     if (role !== 'leader') return [];
     return [{ nodeId: this.#options.nodeId, term, membership: membershipOf(group.membership()) }];
@@ -249,14 +245,14 @@ export class IntegrityGuard {
     return true;
   }
 
-  /** Returns the pause after each step of one scan or tour. */
+  /** Returns the pause after each step of one scan or scrub. */
   #pacer(): (bytes: number) => Promise<void> {
     const { clock } = this.#options;
     let resumedMs = clock.monotonicMs();
     return async (bytes) => {
       const yieldMs = Math.min(PAUSE_MS_MAX, PAUSE_FACTOR * (clock.monotonicMs() - resumedMs));
       await clock.sleep(
-        Math.max(yieldMs, (bytes / TOUR_BYTES_PER_SECOND) * 1_000),
+        Math.max(yieldMs, (bytes / SCRUB_BYTES_PER_SECOND) * 1_000),
         this.#stop.signal,
       );
       resumedMs = clock.monotonicMs();
@@ -272,11 +268,11 @@ export function membershipOf(membership: RaftMembership): GroupMembership {
 }
 
 /** Returns what this node reports about its replica of a group. */
-export function integrityOf({ group, machine }: Endpoint): ReplicaIntegrity {
+export function integrityOf({ group, machine }: AnyEndpoint): ReplicaIntegrity {
   return {
     isDamaged: group.status().isDamaged,
     applyVersion: machine.applyVersion,
     digests: machine.digests,
-    censuses: machine.stateScan.recent,
+    stateScans: machine.stateScan.recent,
   };
 }

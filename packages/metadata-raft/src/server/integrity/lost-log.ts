@@ -33,10 +33,7 @@ export async function meaningOfEmptyLog(
 ): Promise<EmptyLog> {
   const isEmpty = !(await disk.list()).includes(STATE_FILE_NAME);
   if (!isEmpty || whenEmpty === 'rejoin') return whenEmpty;
-  const answers = await Promise.allSettled(peers.map((peer) => statusOf(peer)));
-  const statuses = answers.flatMap((answer) =>
-    answer.status === 'fulfilled' && answer.value !== null ? [answer.value] : [],
-  );
+  const statuses = await statusesOf(peers);
   const hadLog = statuses.some(({ metadataNodes = [] }) =>
     metadataNodes.some((node) => node.nodeId === nodeId && node.incarnation !== null),
   );
@@ -51,9 +48,12 @@ export async function meaningOfEmptyLog(
   return isKnown ? 'rejoin' : 'bootstrap';
 }
 
-/** Returns the status of a peer; null when the peer refuses. */
-export async function statusOf(peer: PeerSession): Promise<MetadataStatus | null> {
+/** Returns the statuses of the peers that answer in time and do not refuse. */
+export async function statusesOf(peers: readonly PeerSession[]): Promise<MetadataStatus[]> {
   const body = encodeRecord({ kind: 'status' } satisfies SessionRequest);
-  const response = decodeRecord(await peer.call(body, ASK_TIMEOUT_MS)) as SessionResponse;
-  return response.ok ? (response.result as MetadataStatus) : null;
+  const ask = async (peer: PeerSession): Promise<MetadataStatus[]> => {
+    const response = decodeRecord(await peer.call(body, ASK_TIMEOUT_MS)) as SessionResponse;
+    return response.ok ? [response.result as MetadataStatus] : [];
+  };
+  return (await Promise.all(peers.map((peer) => ask(peer).catch(() => [])))).flat();
 }

@@ -25,9 +25,9 @@ export function judgeReplica(
   replicas: ReadonlyMap<NodeId, ReplicaIntegrity>,
   voterCount: number,
 ): ReplicaVerdict {
-  const version = versionOf(replicas.get(self));
-  const alike = [...replicas].filter(([, integrity]) => versionOf(integrity) === version);
-  const verdicts = (['digests', 'censuses'] as const).map((kind) =>
+  const version = replicas.get(self)?.applyVersion;
+  const alike = [...replicas].filter(([, integrity]) => integrity.applyVersion === version);
+  const verdicts = (['digests', 'stateScans'] as const).map((kind) =>
     judgeMarks(
       self,
       new Map(alike.map(([nodeId, integrity]) => [nodeId, integrity[kind]])),
@@ -39,11 +39,6 @@ export function judgeReplica(
     verdicts.find(({ kind }) => kind !== 'agrees') ??
     AGREES
   );
-}
-
-/** Nodes from before apply versions existed do not report one. */
-function versionOf(integrity: ReplicaIntegrity | undefined): number {
-  return integrity?.applyVersion ?? 1;
 }
 
 /** The newest index at which this replica and another one differ decides. */

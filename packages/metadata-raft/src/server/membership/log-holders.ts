@@ -2,7 +2,7 @@ import type { Clock } from '@azimuth/common';
 import type { GroupMembership, MetadataStatus } from '@azimuth/records';
 
 import type { LogPosition } from '../../core/message';
-import { statusOf } from '../integrity/lost-log';
+import { statusesOf } from '../integrity/lost-log';
 import type { PeerSession } from '../integrity/lost-log';
 
 const ASK_INTERVAL_MS = 500;
@@ -68,10 +68,7 @@ export async function waitUntilHeldByOthers(
 ): Promise<boolean> {
   const deadlineMs = clock.monotonicMs() + timeoutMs;
   for (;;) {
-    const answers = await Promise.allSettled(peers.map((peer) => statusOf(peer)));
-    const statuses = answers.flatMap((answer) =>
-      answer.status === 'fulfilled' && answer.value !== null ? [answer.value] : [],
-    );
+    const statuses = await statusesOf(peers);
     if (isHeldByOthers(self, tail, leadersOf(group, statuses))) return true;
     if (clock.monotonicMs() >= deadlineMs) return false;
     await clock.sleep(ASK_INTERVAL_MS);

@@ -87,9 +87,8 @@ function byNodeId(peers: readonly RaftPeer[]): ReadonlyMap<string, RaftPeer> {
 
 function readKept(path: string): Kept {
   try {
-    const kept = JSON.parse(readFileSync(path, 'utf8')) as Kept | readonly RaftPeer[];
-    // Files from before the index was stored contain only the list.
-    return 'peers' in kept ? kept : { index: 0, peers: kept };
+    const { index, peers } = JSON.parse(readFileSync(path, 'utf8')) as Kept;
+    return { index, peers: [...peers] };
   } catch {
     return { index: 0, peers: [] };
   }

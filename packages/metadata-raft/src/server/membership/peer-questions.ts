@@ -1,6 +1,7 @@
 /** What a starting metadata node asks the others, over sessions of its own. */
+import { StoreError } from '@azimuth/common';
 import type { Clock, Logger, Random } from '@azimuth/common';
-import { encodeRecord } from '@azimuth/records';
+import { decodeRecord, encodeRecord, greetingSchema } from '@azimuth/records';
 import type { Greeting, SessionRequest } from '@azimuth/records';
 import { SessionClient } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
@@ -8,8 +9,8 @@ import * as z from 'zod';
 
 import type { LogPosition } from '../../core/message';
 import type { LogDisk } from '../../disk/log-disk';
+import { addressOfPeer } from '../../transport/rpc-transport';
 import type { RaftPeer } from '../../transport/rpc-transport';
-import { decodeWith, greetingSchema } from '../integrity/history-schema';
 import { meaningOfEmptyLog } from '../integrity/lost-log';
 import { waitUntilHeldByOthers } from './log-holders';
 
@@ -107,14 +108,17 @@ function openPeerSessions(
   options: PeerQuestionOptions,
   peers: readonly RaftPeer[],
 ): SessionClient[] {
-  const { tls, clusterId, clock, random, nodeId } = options;
+  const { clock, random, nodeId } = options;
   return peers
     .filter((peer) => peer.nodeId !== nodeId)
-    .map(({ host, port, nodeId: expectedNodeId }) => {
-      const expectedRole = 'metadata';
-      return new SessionClient(
-        { host, port, tls, clusterId, expectedRole, expectedNodeId },
-        { clock, random },
-      );
-    });
+    .map((peer) => new SessionClient(addressOfPeer(peer, options), { clock, random }));
+}
+
+/** Decodes a record of another process. @throws StoreError INVALID_ARGUMENT */
+export function decodeWith<T>(schema: z.ZodType<T>, bytes: Buffer): T {
+  try {
+    return schema.parse(decodeRecord(bytes));
+  } catch (error) {
+    throw new StoreError('INVALID_ARGUMENT', { reason: 'the greeting is malformed' }, error);
+  }
 }

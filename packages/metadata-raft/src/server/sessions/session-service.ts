@@ -1,6 +1,6 @@
 import { FairSemaphore, hasCode, StoreError } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
-import { decodeRecord, encodeRecord } from '@azimuth/records';
+import { decodeRecord, decodeRequest, encodeRecord } from '@azimuth/records';
 import type {
   BlobWitness,
   Greeting,
@@ -26,13 +26,12 @@ import { queryRoot, watchResult } from '../../state-machine/root/root-queries';
 import type { ControllerOptions } from '../control/controller';
 import type { NodeMonitor } from '../control/node-monitor';
 import { storageSightings } from '../control/storage-sightings';
-import type { GroupEndpoint } from '../group-endpoint';
+import type { AnyEndpoint, GroupEndpoint } from '../group-endpoint';
 import type { FindingsLog } from '../integrity/findings-log';
 import { integrityOf, membershipOf } from '../integrity/integrity-guard';
 import type { IntegrityGuard } from '../integrity/integrity-guard';
 import { checkAccess } from './access-policy';
 import { HeldAnswers } from './held-answers';
-import { decodeRequest } from './session-request';
 import { WatcherProgress } from './watcher-progress';
 
 const REQUESTS_MAX = 8_192;
@@ -123,10 +122,6 @@ export class SessionService {
     });
   }
 
-  get inFlight(): { readonly requests: number; readonly watches: number } {
-    return { requests: this.#requests, watches: this.#watches };
-  }
-
   /** @param admit throws when this node must not serve the session of `peer` now. */
   async handle(body: Buffer, peer: PeerIdentity, admit?: () => void): Promise<Buffer> {
     try {
@@ -138,7 +133,9 @@ export class SessionService {
       if (this.#requests >= REQUESTS_MAX) throw new StoreError('OVERLOADED');
       this.#requests += 1;
       try {
-        return await this.#dispatch(request, body);
+        if (request.kind === 'propose') return await this.#propose(request, body);
+        if (request.kind === 'query') return await this.#answerQuery(request);
+        return encodeAnswer((await this.#dispatch(request)) ?? null);
       } finally {
         this.#requests -= 1;
       }
@@ -152,42 +149,29 @@ export class SessionService {
     this.#watchers.forget(peer);
   }
 
-  async #dispatch(
-    request: Exclude<SessionRequest, { kind: 'watch' }>,
-    body: Buffer,
-  ): Promise<Buffer> {
+  #dispatch(request: Exclude<SessionRequest, { kind: 'watch' | 'propose' | 'query' }>): unknown {
     switch (request.kind) {
-      case 'propose':
-        return this.#propose(request, body);
-      case 'query':
-        return this.#answerQuery(request);
       case 'heartbeat':
-        return encodeAnswer(this.#heartbeat(request));
+        return this.#heartbeat(request);
       case 'witness':
-        return encodeAnswer(this.#witness(request));
+        return this.#witness(request);
       case 'status':
-        return encodeAnswer(this.status());
+        return this.status();
       case 'leaders':
-        return encodeAnswer(this.#leaders());
+        return this.#leaders();
       case 'greet':
-        return encodeAnswer(this.#options.onGreet(request));
+        return this.#options.onGreet(request);
       case 'lead':
-        await this.#endpoint(request.group).group.transferLeadership(request.target);
-        return encodeAnswer(null);
-      case 'members':
-        await this.#changeMembers(request);
-        return encodeAnswer(null);
+        return this.#endpoint(request.group).group.transferLeadership(request.target);
+      case 'members': {
+        const { group, voters, learners, expectedIndex } = request;
+        return this.#endpoint(group).group.changeMembership({ voters, learners }, expectedIndex);
+      }
       case 'skip':
-        await this.#options.onSkip(this.#endpoint(request.group), request);
-        return encodeAnswer(null);
+        return this.#options.onSkip(this.#endpoint(request.group), request);
       case 'intent':
-        return encodeAnswer(await this.#options.onIntent(request));
+        return this.#options.onIntent(request);
     }
-  }
-
-  #changeMembers(request: RequestOf<'members'>): Promise<void> {
-    const { group, voters, learners, expectedIndex } = request;
-    return this.#endpoint(group).group.changeMembership({ voters, learners }, expectedIndex);
   }
 
   async #propose(
@@ -223,7 +207,7 @@ export class SessionService {
     { group, name, args, sender }: RequestOf<'query'>,
     onConfirmed: () => void = () => undefined,
   ): Promise<unknown> {
-    const { root, indexes } = this.#options;
+    const { root } = this.#options;
     try {
       if (group === 'root') {
         await root.confirm();
@@ -231,8 +215,7 @@ export class SessionService {
         onConfirmed();
         return queryRoot(root.commands.state, name as RootQueryName, args as never);
       }
-      const endpoint = indexes.get(group);
-      if (endpoint === undefined) throw new StoreError('INVALID_ARGUMENT', { group });
+      const endpoint = this.#indexEndpoint(group);
       await endpoint.confirm();
       onConfirmed();
       const release = RANGE_QUERIES.has(name) ? await this.#ranges.acquire(sender) : null;
@@ -253,10 +236,8 @@ export class SessionService {
    * at the time `appliedMs`.
    */
   #witness({ group, blobIds }: RequestOf<'witness'>): BlobWitness {
-    const { nodeId, indexes } = this.#options;
-    const endpoint = indexes.get(group);
-    if (endpoint === undefined) throw new StoreError('INVALID_ARGUMENT', { group });
-    const { machine, commands } = endpoint;
+    const { nodeId } = this.#options;
+    const { machine, commands } = this.#indexEndpoint(group);
     try {
       const isReferenced = blobIds.map((blobId) => commands.state.blobs.find(blobId) !== null);
       return { nodeId, appliedMs: machine.nowMs, isReferenced };
@@ -315,22 +296,15 @@ export class SessionService {
   #nextChange(timeoutMs: number): Promise<void> {
     const { clock, root } = this.#options;
     return new Promise((resolve) => {
-      const stopWaiting = root.commands.watchLog.onChange(() => {
-        cancelTimer();
-        stopListening();
+      const finish = (): void => {
+        for (const stop of stops) stop();
         resolve();
-      });
-      const cancelTimer = clock.schedule(timeoutMs, () => {
-        stopWaiting();
-        stopListening();
-        resolve();
-      });
-      const stopListening = root.group.onLeadershipChange(() => {
-        cancelTimer();
-        stopWaiting();
-        stopListening();
-        resolve();
-      });
+      };
+      const stops = [
+        root.commands.watchLog.onChange(finish),
+        root.group.onLeadershipChange(finish),
+        clock.schedule(timeoutMs, finish),
+      ];
     });
   }
 
@@ -390,9 +364,12 @@ export class SessionService {
     return { ...status, storage, nodeGraceMs: control.nodeGraceMs };
   }
 
-  #endpoint(group: string): GroupEndpoint<RootCommandSet> | GroupEndpoint<IndexCommandSet> {
-    const { root, indexes } = this.#options;
-    const endpoint = group === 'root' ? root : indexes.get(group);
+  #endpoint(group: string): AnyEndpoint {
+    return group === 'root' ? this.#options.root : this.#indexEndpoint(group);
+  }
+
+  #indexEndpoint(group: string): GroupEndpoint<IndexCommandSet> {
+    const endpoint = this.#options.indexes.get(group);
     if (endpoint === undefined) throw new StoreError('INVALID_ARGUMENT', { group });
     return endpoint;
   }

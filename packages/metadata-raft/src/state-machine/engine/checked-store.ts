@@ -1,8 +1,14 @@
+import { assert, StoreError } from '@azimuth/common';
+import { decodeRecord, encodeRecord } from '@azimuth/records';
 import { crc32c } from '@node-rs/crc32';
 
-import { assert, StoreError } from '@azimuth/common';
-
-import type { KeyRange, KeyValueOperation, KeyValueStore, RangeReader } from './key-value-store';
+import type {
+  KeyRange,
+  KeyValueOperation,
+  KeyValuePair,
+  KeyValueStore,
+  RangeReader,
+} from './key-value-store';
 
 const CHECKSUM_BYTES = 4;
 const READ_SIZE = 1_000;
@@ -61,6 +67,16 @@ export class CheckedStore {
     return content;
   }
 
+  /** Returns the decoded MessagePack of a record; null when there is none. */
+  getRecord(key: Buffer): unknown {
+    const content = this.get(key);
+    return content === null ? null : decodeRecord(content);
+  }
+
+  putRecord(key: Buffer, record: unknown): void {
+    this.put(key, encodeRecord(record));
+  }
+
   /** The content may come in pieces, so that large content is copied only once. */
   put(key: Buffer, ...content: readonly Uint8Array[]): void {
     const value = seal(key, content);
@@ -98,6 +114,26 @@ export class CheckedStore {
   /** Reads the written records only, without the changes that are still in memory. */
   range(range: KeyRange): CheckedRange {
     return new CheckedRange(this.#store.range(range));
+  }
+
+  /**
+   * Returns the first written records of a range; fewer than `limit` only at its end.
+   *
+   * @throws StoreError STATE_CORRUPT
+   */
+  async readPage(keys: KeyRange, limit: number): Promise<readonly KeyValuePair[]> {
+    const range = this.range(keys);
+    try {
+      const page: KeyValuePair[] = [];
+      while (page.length < limit) {
+        const pairs = await range.next(limit - page.length);
+        if (pairs.length === 0) break;
+        page.push(...pairs);
+      }
+      return page;
+    } finally {
+      await range.close();
+    }
   }
 
   /** Visits all written records of a range, in order. @throws StoreError STATE_CORRUPT */

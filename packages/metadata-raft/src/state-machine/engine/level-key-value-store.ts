@@ -1,22 +1,19 @@
 import { closeSync, existsSync, fsyncSync, mkdirSync, openSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-import type { AbstractIterator } from 'abstract-level';
-import { Level } from 'level';
 import { hasCode, StoreError, syncDirectory, syncLevel } from '@azimuth/common';
+import { Level } from 'level';
 
 import type {
   Checkpoints,
   KeyRange,
   KeyValueOperation,
-  KeyValuePair,
   KeyValueStore,
   RangeReader,
 } from './key-value-store';
 import { LevelCheckpoints } from './level-checkpoints';
 
-/** Part of the disk format. Another name would hide the mark of an earlier version. */
-const DAMAGED_MARK_NAME = 'CONDEMNED';
+const DAMAGED_MARK_NAME = 'DAMAGED';
 const BUFFER_ENCODING = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
 const WRITE_BUFFER_BYTES = 16 * 1024 * 1024;
 const CACHE_BYTES = 64 * 1024 * 1024;
@@ -116,15 +113,17 @@ export class LevelKeyValueStore implements KeyValueStore {
       if (value === null) batch.del(key);
       else batch.put(key, value);
     }
-    try {
-      await batch.write({ sync: false });
-    } catch (error) {
-      throw namedFailure(error);
-    }
+    await batch.write({ sync: false }).catch(rethrow);
   }
 
-  range(range: KeyRange): RangeReader {
-    return new LevelRangeReader(this.#database, range);
+  range({ from, to }: KeyRange): RangeReader {
+    const options = { gte: from, lt: to, highWaterMarkBytes: RANGE_CACHE_BYTES };
+    const iterator = this.#database.iterator<Buffer, Buffer>({ ...options, ...BUFFER_ENCODING });
+    return {
+      next: (limit) => iterator.nextv(limit).catch(rethrow),
+      seek: (target) => iterator.seek(target),
+      close: () => iterator.close(),
+    };
   }
 
   async clear(): Promise<void> {
@@ -175,36 +174,6 @@ export function markStoreDamaged(directory: string): void {
   syncDirectory(directory);
 }
 
-class LevelRangeReader implements RangeReader {
-  readonly #iterator: AbstractIterator<Level<Buffer, Buffer>, Buffer, Buffer>;
-
-  constructor(database: Level<Buffer, Buffer>, range: KeyRange) {
-    const options = {
-      gte: range.from,
-      lt: range.to,
-      ...BUFFER_ENCODING,
-      highWaterMarkBytes: RANGE_CACHE_BYTES,
-    };
-    this.#iterator = database.iterator<Buffer, Buffer>(options);
-  }
-
-  async next(limit: number): Promise<readonly KeyValuePair[]> {
-    try {
-      return await this.#iterator.nextv(limit);
-    } catch (error) {
-      throw namedFailure(error);
-    }
-  }
-
-  seek(target: Buffer): void {
-    this.#iterator.seek(target);
-  }
-
-  close(): Promise<void> {
-    return this.#iterator.close();
-  }
-}
-
 /** LevelDB reports failures of the operating system only in the text of the error. */
 const NO_ROOM = /No space left on device|Disk quota exceeded/;
 
@@ -218,14 +187,15 @@ function namedFailure(error: unknown): unknown {
   if (code === 'LEVEL_CORRUPTION')
     return new StoreError('STATE_CORRUPT', { store: 'level' }, error);
   if ((cause as { readonly code?: unknown } | undefined)?.code === 'LEVEL_LOCKED') {
-    return new StoreError(
-      'UNAVAILABLE',
-      { reason: 'another process uses this data directory' },
-      error,
-    );
+    const reason = 'another process uses this data directory';
+    return new StoreError('UNAVAILABLE', { reason }, error);
   }
   const isFull = NO_ROOM.test(message) || (cause instanceof Error && NO_ROOM.test(cause.message));
   return isFull ? new StoreError('DISK_FULL', { store: 'level' }, error) : error;
+}
+
+function rethrow(error: unknown): never {
+  throw namedFailure(error);
 }
 
 async function openDatabase(
@@ -242,11 +212,7 @@ async function openDatabase(
     cacheSize: CACHE_BYTES,
     compression: true,
   };
-  try {
-    await database.open(options);
-  } catch (error) {
-    throw namedFailure(error);
-  }
+  await database.open(options).catch(rethrow);
   syncDirectory(storeDirectory);
   syncDirectory(directory);
   syncDirectory(dirname(directory));

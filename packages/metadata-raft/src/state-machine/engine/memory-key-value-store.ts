@@ -1,10 +1,4 @@
-import type {
-  KeyRange,
-  KeyValueOperation,
-  KeyValuePair,
-  KeyValueStore,
-  RangeReader,
-} from './key-value-store';
+import type { KeyRange, KeyValueOperation, KeyValueStore, RangeReader } from './key-value-store';
 
 /**
  * An ordered map in memory, for tests, simulation and clusters in one process. Keys are Latin-1
@@ -45,7 +39,22 @@ export class MemoryKeyValueStore implements KeyValueStore {
 
   range(range: KeyRange): RangeReader {
     this.#isShared = true;
-    return new MemoryRangeReader(this.#sortedKeys, this.#values, range);
+    const [keys, values] = [this.#sortedKeys, this.#values];
+    const end = lowerBound(keys, range.to.toString('latin1'));
+    let position = lowerBound(keys, range.from.toString('latin1'));
+    return {
+      next: (limit) => {
+        const names = keys.slice(position, Math.min(end, position + limit));
+        position += names.length;
+        return Promise.resolve(
+          names.map((name) => [Buffer.from(name, 'latin1'), values.get(name) as Buffer]),
+        );
+      },
+      seek: (target) => {
+        position = lowerBound(keys, target.toString('latin1'));
+      },
+      close: () => Promise.resolve(),
+    };
   }
 
   clear(): Promise<void> {
@@ -63,38 +72,6 @@ export class MemoryKeyValueStore implements KeyValueStore {
   async reopen(): Promise<void> {
     if (this.#isDamaged) await this.clear();
     this.#isDamaged = false;
-  }
-
-  close(): Promise<void> {
-    return Promise.resolve();
-  }
-}
-
-class MemoryRangeReader implements RangeReader {
-  readonly #keys: readonly string[];
-  readonly #values: ReadonlyMap<string, Buffer>;
-  readonly #end: number;
-  #position: number;
-
-  constructor(keys: readonly string[], values: ReadonlyMap<string, Buffer>, range: KeyRange) {
-    this.#keys = keys;
-    this.#values = values;
-    this.#position = lowerBound(keys, range.from.toString('latin1'));
-    this.#end = lowerBound(keys, range.to.toString('latin1'));
-  }
-
-  next(limit: number): Promise<readonly KeyValuePair[]> {
-    const pairs: KeyValuePair[] = [];
-    while (pairs.length < limit && this.#position < this.#end) {
-      const name = this.#keys[this.#position] as string;
-      pairs.push([Buffer.from(name, 'latin1'), this.#values.get(name) as Buffer]);
-      this.#position += 1;
-    }
-    return Promise.resolve(pairs);
-  }
-
-  seek(target: Buffer): void {
-    this.#position = lowerBound(this.#keys, target.toString('latin1'));
   }
 
   close(): Promise<void> {

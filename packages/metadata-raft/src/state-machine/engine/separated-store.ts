@@ -73,10 +73,10 @@ export interface SeparatedStoreOptions {
  *    closed, because the content of a store that was not closed is not used. Files that snapshots
  *    hold are synced earlier.
  * F2 A file is removed only when the store refers to nothing in it, no snapshot holds it and no
- *    reader from before that moment is open. A walk over the records of the file, or clearing the
+ *    reader from before that moment is open. A scan over the records of the file, or clearing the
  *    store, proves that the store does not refer to it.
  * F3 The number of live bytes of a file is written with every change to the file. It only decides
- *    which files are worth a walk.
+ *    which files are worth a scan.
  */
 export class SeparatedStore implements KeyValueStore {
   readonly #base: KeyValueStore;
@@ -93,7 +93,7 @@ export class SeparatedStore implements KeyValueStore {
   #storedChainCount = 0;
   /** The files that these snapshots hold. Their holds are released together. */
   #heldByChain = new Set<number>();
-  #walk: { readonly file: ValueFile; offset: number } | null = null;
+  #scan: { readonly file: ValueFile; offset: number } | null = null;
 
   private constructor(options: SeparatedStoreOptions, files: ValueFiles, holds: ValueHolds) {
     this.#base = options.base;
@@ -181,7 +181,7 @@ export class SeparatedStore implements KeyValueStore {
     this.#heldByChain = new Set();
     await this.#base.clear();
     await this.#base.write([{ key: FORMAT_KEY, value: FORMAT }]);
-    this.#walk = null;
+    this.#scan = null;
     this.#touched.clear();
     this.#readers.clear();
     this.#files.seal();
@@ -199,7 +199,7 @@ export class SeparatedStore implements KeyValueStore {
   async reclaim(): Promise<boolean> {
     this.#files.sealIf((file) => isMostlyGarbage(file));
     for (let step = 0; step < RECLAIM_STEPS; step += 1) {
-      if (this.#walk === null && this.#nextWalk() === null) {
+      if (this.#scan === null && this.#nextScan() === null) {
         return (await this.#base.reclaim?.()) ?? true;
       }
       await this.#collect();
@@ -220,7 +220,7 @@ export class SeparatedStore implements KeyValueStore {
     }
   }
 
-  /** Returns false when the base is new, damaged, or from before value files existed. */
+  /** Returns false when the base is new or damaged. */
   async #load(): Promise<boolean> {
     try {
       if (this.#base.get(FORMAT_KEY)?.equals(FORMAT) !== true) return false;
@@ -333,25 +333,25 @@ export class SeparatedStore implements KeyValueStore {
 
   /** Moves live values out of a file that is mostly garbage. One call moves a bounded amount. */
   async #collect(): Promise<void> {
-    const walk = (this.#walk ??= this.#nextWalk());
-    if (walk === null) return;
+    const scan = (this.#scan ??= this.#nextScan());
+    if (scan === null) return;
     const moving: FoundValue[] = [];
-    const until = walk.offset + COLLECT_BYTES_MAX;
+    const until = scan.offset + COLLECT_BYTES_MAX;
     let isAtEnd = false;
-    while (walk.offset < until) {
-      const found = this.#files.recordAt(walk.file, walk.offset);
+    while (scan.offset < until) {
+      const found = this.#files.recordAt(scan.file, scan.offset);
       isAtEnd = found === null;
       if (found === null) break;
       if (this.#isLive(found)) moving.push(found);
-      walk.offset = found.end;
+      scan.offset = found.end;
     }
     const batch: KeyValueOperation[] = [];
     for (const { key, reference } of moving) this.#count(key, reference, -1);
     await this.#append(moving, batch);
     if (batch.length > 0) await this.#writeBase(batch);
     if (!isAtEnd) return;
-    walk.file.emptiedAt = this.#readersMade;
-    this.#walk = null;
+    scan.file.emptiedAt = this.#readersMade;
+    this.#scan = null;
     await this.#removeUnused();
   }
 
@@ -360,7 +360,7 @@ export class SeparatedStore implements KeyValueStore {
     return current?.file === reference.file && current.offset === reference.offset;
   }
 
-  #nextWalk(): { readonly file: ValueFile; offset: number } | null {
+  #nextScan(): { readonly file: ValueFile; offset: number } | null {
     for (const file of this.#files.all()) {
       if (file.emptiedAt !== null || this.#files.isActive(file)) continue;
       if (isMostlyGarbage(file)) return { file, offset: 0 };

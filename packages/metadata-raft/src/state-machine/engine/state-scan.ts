@@ -9,6 +9,13 @@ const RECORDS_PER_READ = 500;
 /** Number of results that are kept for comparison with peers. */
 const RECENT_MAX = 4;
 
+interface StateScanOptions {
+  readonly metaKey: Buffer;
+  readonly periodMs: number;
+  /** Reads the applied index from the content of the record at `metaKey`. */
+  readonly indexOf: (metaContent: Buffer) => number;
+}
+
 /**
  * Reads every record of a group in the background and computes a sum that does not depend on their
  * order. The digest of the changes proves that replicas applied the same changes. Only this sum
@@ -22,26 +29,14 @@ const RECENT_MAX = 4;
  */
 export class StateScan {
   readonly #records: CheckedStore;
-  readonly #indexOf: (metaContent: Buffer) => number;
-  readonly #metaKey: Buffer;
-  readonly #periodMs: number;
+  readonly #options: StateScanOptions;
   #open: CheckedRange | null = null;
   #isReading = false;
   #recent: StateMark[] = [];
 
-  constructor(
-    records: CheckedStore,
-    options: {
-      readonly metaKey: Buffer;
-      readonly periodMs: number;
-      /** Reads the applied index from the content of the record at `metaKey`. */
-      readonly indexOf: (metaContent: Buffer) => number;
-    },
-  ) {
+  constructor(records: CheckedStore, options: StateScanOptions) {
     this.#records = records;
-    this.#metaKey = options.metaKey;
-    this.#periodMs = options.periodMs;
-    this.#indexOf = options.indexOf;
+    this.#options = options;
   }
 
   /** Oldest first. */
@@ -51,7 +46,8 @@ export class StateScan {
 
   /** True when a scan must begin between two entries of these times (C1). */
   isDue(beforeMs: number, afterMs: number): boolean {
-    return Math.floor(beforeMs / this.#periodMs) !== Math.floor(afterMs / this.#periodMs);
+    const { periodMs } = this.#options;
+    return Math.floor(beforeMs / periodMs) !== Math.floor(afterMs / periodMs);
   }
 
   /** Freezes the view. Does nothing while an earlier view is still being read. */
@@ -106,8 +102,8 @@ export class StateScan {
       let sizeBytes = 0;
       for (const [key, content] of pairs) {
         sizeBytes += key.length + content.length;
-        if (key.equals(this.#metaKey)) {
-          index = this.#indexOf(content);
+        if (key.equals(this.#options.metaKey)) {
+          index = this.#options.indexOf(content);
           continue;
         }
         const word = crc32c(content, crc32c(key));

@@ -8,11 +8,12 @@ import {
 } from '@azimuth/records';
 import type { BlobOwner, BlobRef, CommittedData, VersionAttributes } from '@azimuth/records';
 
+import { refused } from '../command-context';
 import type { CheckedStore } from '../engine/checked-store';
-import { plainKey } from '../record-keys';
 import type { Outbox } from './outbox';
 import { decodeBlobReference, encodeBlobReference } from './record-codec';
 import type { BlobReference } from './record-codec';
+import { plainKey } from './record-keys';
 
 /**
  * Records which version or part references each blob.
@@ -49,15 +50,15 @@ export class BlobLedger {
     if (blobs.length === 0) return;
     const indexSlot = indexSlotOfKey(at.bucketId, at.key);
     if (new Set(blobs.map(({ blobId }) => blobId)).size < blobs.length) {
-      throw new StoreError('INVALID_ARGUMENT', { reason: 'a blob is named twice' });
+      throw refused('a blob is named twice');
     }
     for (const { blobId } of blobs) {
       if (indexSlotOfBlob(blobId) !== indexSlot)
-        throw refusal('the blob belongs to another index slot', blobId);
+        throw refused('the blob belongs to another index slot', { blobId });
       if (createdMsOfBlob(blobId) + BLOB_COMMIT_AGE_MAX_MS < nowMs) {
-        throw refusal('the blob is too old to be committed', blobId);
+        throw refused('the blob is too old to be committed', { blobId });
       }
-      if (this.find(blobId) !== null) throw refusal('the blob is referenced already', blobId);
+      if (this.find(blobId) !== null) throw refused('the blob is referenced already', { blobId });
     }
   }
 
@@ -100,10 +101,6 @@ function blobKey(blobId: string): Buffer {
   return plainKey('b', Buffer.from(blobId, 'hex'));
 }
 
-function refusal(reason: string, blobId: string): StoreError {
-  return new StoreError('INVALID_ARGUMENT', { reason, blobId });
-}
-
 /** @throws StoreError INVALID_ARGUMENT when the data does not have the size that the record gives */
 export function checkSize(
   sizeBytes: number,
@@ -129,5 +126,5 @@ export function checkEncryption(
   { streams }: CommittedData,
 ): void {
   if ((encryption === undefined) === (streams === undefined)) return;
-  throw new StoreError('INVALID_ARGUMENT', { reason: 'the data does not match its encryption' });
+  throw refused('the data does not match its encryption');
 }

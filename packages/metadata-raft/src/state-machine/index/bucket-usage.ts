@@ -1,11 +1,11 @@
 import { StoreError } from '@azimuth/common';
-import { decodeRecord, encodeRecord } from '@azimuth/records';
+import { decodeRecord } from '@azimuth/records';
 import type { IndexCommands, MeteredUsage, RecoveryPoints, ReplicaOrigin } from '@azimuth/records';
 
 import type { CheckedStore } from '../engine/checked-store';
-import { bucketBytes, plainKey } from '../record-keys';
 import { newMeter, readMeter, withBytes } from './meter';
 import type { Meter } from './meter';
+import { bucketBytes, plainKey } from './record-keys';
 
 /** The state of a bucket in this group: its fence, and how many versions and uploads are here. */
 export interface BucketUsage {
@@ -117,7 +117,7 @@ export class BucketUsageStore {
     const fields: UsageFields = [fenceMark, versions, uploads, recoveryPoints, deletedMs];
     if (meter !== undefined) fields.push(meter);
     this.#last = { bucketId, usage };
-    this.#records.put(this.#keyOf(bucketId), encodeRecord(fields));
+    this.#records.putRecord(this.#keyOf(bucketId), fields);
   }
 
   #keyOf(bucketId: string): Buffer {

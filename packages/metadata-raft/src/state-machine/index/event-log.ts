@@ -14,7 +14,7 @@ import type {
 import { LIFECYCLE } from '../command-context';
 import type { CommandContext } from '../command-context';
 import type { CheckedStore } from '../engine/checked-store';
-import { bucketBytes, plainKey } from '../record-keys';
+import { BUCKET_ID_BYTES, bucketBytes, plainKey } from './record-keys';
 import type { KeyAddress } from './versions/version-store';
 
 /** An event takes one unit, with details two, and with a long key up to seven. */
@@ -23,7 +23,7 @@ const DEFAULT_LIMITS: EventLogLimits = { perBucket: 1_000_000, perGroup: 10_000_
 export const CONSUMERS_MAX = 32;
 /** One apply removes a bounded number of events. An append can remove more events than it adds. */
 const REMOVED_PER_ADVANCE_MAX = 1_000;
-const BUCKET_ID_BYTES = 16;
+const EMPTY_LOG = { first: 0, next: 0, units: 0, consumers: new Map<string, number>() };
 
 /** What an index group keeps. */
 export interface EventLogLimits {
@@ -34,6 +34,16 @@ export interface EventLogLimits {
 }
 
 type NoticeFacts = Partial<Pick<EventDetails, 'uploadId' | 'partNumber' | 'sizeBytes' | 'etag'>>;
+type StoredLog = [first: number, next: number, [string, number][], owner: string, units: number];
+type StoredEvent = [
+  event: VersionEventKind,
+  key: string,
+  versionId: string,
+  sequence: number,
+  timeMs: number,
+  cause?: 'lifecycle' | null,
+  details?: EventDetails,
+];
 type EventLeftover = IndexCommands['SetEventConsumer']['result'];
 
 interface BucketLog {
@@ -83,28 +93,12 @@ export class EventLog {
     this.#room.clear();
     const keys = { from: Buffer.from('f', 'latin1'), to: Buffer.from('g', 'latin1') };
     await this.#records.readAll(keys, (key, content) => {
-      const [first, next, consumers, owner, units] = decodeRecord(content) as [
-        number,
-        number,
-        [consumer: string, position: number][],
-        string,
-        number,
-      ];
-      this.#logs.set(key.toString('hex', 1), {
-        owner,
-        first,
-        next,
-        units,
-        consumers: new Map(consumers),
-      });
+      const [first, next, consumers, owner, units] = decodeRecord(content) as StoredLog;
+      const log = { owner, first, next, units, consumers: new Map(consumers) };
+      this.#logs.set(key.toString('hex', 1), log);
       this.#room.add(owner, units);
       this.#sortedIds = null;
     });
-  }
-
-  /** True when the bucket has consumers. */
-  isFollowed(bucketId: string): boolean {
-    return (this.#logs.get(bucketId)?.consumers.size ?? 0) > 0;
   }
 
   append(
@@ -147,19 +141,9 @@ export class EventLog {
    *
    * @throws StoreError INVALID_ARGUMENT when the bucket has `CONSUMERS_MAX` consumers.
    */
-  setConsumer(
-    bucketId: string,
-    consumer: string,
-    isActive: boolean,
-    owner = bucketId,
-  ): EventLeftover {
-    const log = this.#logs.get(bucketId) ?? {
-      owner,
-      first: 0,
-      next: 0,
-      units: 0,
-      consumers: new Map(),
-    };
+  setConsumer(args: IndexCommands['SetEventConsumer']['args']): EventLeftover {
+    const { bucketId, consumer, isActive, owner = bucketId } = args;
+    const log = this.#logs.get(bucketId) ?? { owner, ...EMPTY_LOG };
     const consumers = new Map(log.consumers);
     if (!isActive) consumers.delete(consumer);
     else if (!consumers.has(consumer)) {
@@ -178,7 +162,8 @@ export class EventLog {
    * @throws StoreError NOT_FOUND for an unknown consumer; INVALID_ARGUMENT for a position after the
    *   end of the log.
    */
-  advance(bucketId: string, consumer: string, position: number): { readonly next: number } {
+  advance(args: IndexCommands['AdvanceEventConsumer']['args']): { readonly next: number } {
+    const { bucketId, consumer, position } = args;
     const log = this.#logs.get(bucketId);
     const before = log?.consumers.get(consumer);
     if (log === undefined || before === undefined) throw new StoreError('NOT_FOUND', { consumer });
@@ -211,21 +196,10 @@ export class EventLog {
 
   /** Events from `position` on, ascending. Fewer than `limit` only at the end of the log. */
   async read(bucketId: string, position: number, limit: number): Promise<readonly VersionEvent[]> {
-    const range = this.#records.range({
-      from: eventKey(bucketId, position),
-      to: eventKey(bucketId, Number.MAX_SAFE_INTEGER),
-    });
-    try {
-      const events: VersionEvent[] = [];
-      while (events.length < limit) {
-        const pairs = await range.next(limit - events.length);
-        if (pairs.length === 0) break;
-        for (const [key, content] of pairs) events.push(decodeEvent(key, content));
-      }
-      return events;
-    } finally {
-      await range.close();
-    }
+    const from = eventKey(bucketId, position);
+    const to = eventKey(bucketId, Number.MAX_SAFE_INTEGER);
+    const page = await this.#records.readPage({ from, to }, limit);
+    return page.map(([key, content]) => decodeEvent(key, decodeRecord(content) as StoredEvent));
   }
 
   /** Stores the log, and removes events that no consumer needs, or at least `excess` events. */
@@ -253,7 +227,7 @@ export class EventLog {
       this.#records.delete(key);
     } else {
       this.#logs.set(bucketId, { ...log, first, units });
-      this.#records.put(key, encodeRecord([first, log.next, [...log.consumers], log.owner, units]));
+      this.#records.putRecord(key, [first, log.next, [...log.consumers], log.owner, units]);
     }
     return { leftover: isAbandoned ? kept : 0 };
   }
@@ -307,16 +281,8 @@ function eventKey(bucketId: string, position: number): Buffer {
   return plainKey('e', Buffer.concat([bucketBytes(bucketId), suffix]));
 }
 
-function decodeEvent(key: Buffer, content: Buffer): VersionEvent {
-  const [event, objectKey, versionId, sequence, timeMs, cause, details] = decodeRecord(content) as [
-    VersionEventKind,
-    string,
-    string,
-    number,
-    number,
-    ('lifecycle' | null)?,
-    EventDetails?,
-  ];
+function decodeEvent(key: Buffer, stored: StoredEvent): VersionEvent {
+  const [event, objectKey, versionId, sequence, timeMs, cause, details] = stored;
   const position = Number(key.readBigUInt64BE(1 + BUCKET_ID_BYTES));
   return {
     position,

@@ -1,8 +1,8 @@
-import { decodeRecord, encodeRecord } from '@azimuth/records';
+import { decodeRecord } from '@azimuth/records';
 
 import type { Counters } from '../counters';
 import type { CheckedStore } from '../engine/checked-store';
-import { sequenceKey } from '../record-keys';
+import { sequenceKey } from './record-keys';
 
 /** One entry adds at most one record to the queue and removes at most this many. */
 const EVICTIONS_PER_ENTRY_MAX = 4;
@@ -25,7 +25,7 @@ export class ExpiryQueue {
   push(recordKey: Buffer, expiresMs: number): void {
     const sequence = this.#counters.tombstoneTail;
     this.#counters.tombstoneTail = sequence + 1;
-    this.#records.put(this.#key(sequence), encodeRecord([expiresMs, recordKey]));
+    this.#records.putRecord(this.#key(sequence), [expiresMs, recordKey]);
   }
 
   /** Clears the cache after the records were replaced. */

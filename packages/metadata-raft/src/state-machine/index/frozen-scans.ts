@@ -3,9 +3,9 @@ import { sumAmounts } from '@azimuth/records';
 import type { Amount, IndexQueries } from '@azimuth/records';
 
 import type { CheckedRange, CheckedStore } from '../engine/checked-store';
-import { bucketBytes } from '../record-keys';
 import { decodeUsage } from './bucket-usage';
 import { decodeListEntry, decodePartSummary } from './record-codec';
+import { bucketBytes } from './record-keys';
 
 /** An open scan keeps the files of its state on the volume, so scans are few and expire. */
 const SCANS_MAX = 32;
@@ -44,10 +44,10 @@ export class FrozenScans {
   /** @throws StoreError NOT_FOUND */
   read<Result>(scanId: string, read: (range: CheckedRange) => Promise<Result>): Promise<Result> {
     const scan = this.#scans.get(scanId);
-    if (scan === undefined)
-      throw new StoreError('NOT_FOUND', {
-        reason: 'the scan has ended, or the group has another leader',
-      });
+    if (scan === undefined) {
+      const reason = 'the scan has ended, or the group has another leader';
+      throw new StoreError('NOT_FOUND', { reason });
+    }
     const result = scan.tail.then(() => read(scan.range));
     this.#scans.delete(scanId);
     this.#scans.set(scanId, { ...scan, tail: result.catch(() => undefined), idleSinceMs: null });

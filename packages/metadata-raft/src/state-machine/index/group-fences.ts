@@ -1,9 +1,8 @@
 import { StoreError } from '@azimuth/common';
-import { decodeRecord, encodeRecord } from '@azimuth/records';
 import type { CommittedData, IndexCommands } from '@azimuth/records';
 
 import type { CheckedStore } from '../engine/checked-store';
-import { plainKey } from '../record-keys';
+import { plainKey } from './record-keys';
 
 /**
  * Stores for each placement group the first cluster map version whose writers may still commit
@@ -19,7 +18,7 @@ export class GroupFences {
   /** Sets the fence. It never goes back, so a repeated old command cannot undo a later fence. */
   set({ pgId, mapVersion }: IndexCommands['FenceGroup']['args']): void {
     if (mapVersion <= this.#fenceOf(pgId)) return;
-    this.#records.put(keyOf(pgId), encodeRecord(mapVersion));
+    this.#records.putRecord(keyOf(pgId), mapVersion);
   }
 
   /**
@@ -27,8 +26,7 @@ export class GroupFences {
    *
    * @throws StoreError QUORUM_NOT_REACHED
    */
-  check({ blobs, mapVersion }: Pick<CommittedData, 'blobs' | 'mapVersion'>): void {
-    if (mapVersion === undefined) return;
+  check({ blobs, mapVersion = 0 }: Pick<CommittedData, 'blobs' | 'mapVersion'>): void {
     for (const { pgId } of blobs) {
       const fence = this.#fenceOf(pgId);
       if (mapVersion >= fence) continue;
@@ -38,8 +36,7 @@ export class GroupFences {
   }
 
   #fenceOf(pgId: number): number {
-    const content = this.#records.get(keyOf(pgId));
-    return content === null ? 0 : (decodeRecord(content) as number);
+    return (this.#records.getRecord(keyOf(pgId)) ?? 0) as number;
   }
 }
 

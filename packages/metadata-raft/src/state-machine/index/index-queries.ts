@@ -1,7 +1,16 @@
-import { StoreError } from '@azimuth/common';
 import { countOutboxEntries } from '@azimuth/records';
 import type { IndexQueries, IndexQueryName, UploadRecord } from '@azimuth/records';
 
+import { handlerOf } from '../command-context';
+import { countScan } from './frozen-scans';
+import { addressOf } from './index-state';
+import type { IndexState } from './index-state';
+import { idOfEntryKey, outboxRange } from './outbox';
+import { copyBacklog } from './queries/copy-backlog';
+import { listObjects } from './queries/list-objects';
+import { listVersions } from './queries/list-versions';
+import { boundedLimit, PAGE_BYTES_MAX } from './queries/paging';
+import { decodeOutboxRecord, decodePartSummary } from './record-codec';
 import {
   encodeAddressPrefix,
   keyBytesOf,
@@ -9,16 +18,7 @@ import {
   pastPrefix,
   recordKey,
   uploadOrderSuffix,
-} from '../record-keys';
-import { countScan } from './frozen-scans';
-import { addressOf } from './index-state';
-import type { IndexState } from './index-state';
-import { idOfEntryKey, outboxRange } from './outbox';
-import { copyBacklog } from './queries/copy-backlog';
-import { listObjects } from './queries/list-objects';
-import { listVersions, PAGE_BYTES_MAX } from './queries/list-versions';
-import { decodeOutboxRecord, decodePartSummary } from './record-codec';
-import type { PartSummary } from './record-codec';
+} from './record-keys';
 import type { KeyAddress } from './versions/version-store';
 
 type Args<Name extends IndexQueryName> = IndexQueries[Name]['args'];
@@ -30,8 +30,6 @@ type Handlers = {
     args: Args<Name>,
   ) => Result<Name> | Promise<Result<Name>>;
 };
-
-export const QUERY_LIMIT_MAX = 1_000;
 
 const HANDLERS: Handlers = {
   GetVersion: getVersion,
@@ -83,14 +81,12 @@ export function queryIndex<Name extends IndexQueryName>(
   name: Name,
   args: Args<Name>,
 ): Result<Name> | Promise<Result<Name>> {
-  if (!Object.hasOwn(HANDLERS, name)) throw new StoreError('INVALID_ARGUMENT', { query: name });
-  return HANDLERS[name](state, args);
+  return handlerOf(HANDLERS, 'query', name)(state, args);
 }
 
 function getVersion(state: IndexState, args: Args<'GetVersion'>): Result<'GetVersion'> {
   const at = addressOf(args);
-  const version =
-    args.versionId === null ? state.versions.current(at) : state.versions.find(at, args.versionId);
+  const version = state.versions.findOrCurrent(at, args.versionId);
   if (version === null) return null;
   const { head } = version;
   const hasBody = args.withBody && !head.isDeleteMarker;
@@ -113,24 +109,15 @@ async function listParts(state: IndexState, args: Args<'ListParts'>): Promise<Re
   const upload = state.uploads.find(at, uploadId);
   if (upload === null) return null;
   const first = recordKey('p', at.address, partSuffix(uploadId, args.afterPartNumber));
-  const range = state.records.range({
-    from: pastPrefix(first),
-    to: pastPrefix(recordKey('p', at.address, partSuffix(uploadId, 0xffff))),
-  });
-  try {
-    const parts: PartSummary[] = [];
-    const wanted = boundedLimit(limit) + 1;
-    while (parts.length < wanted) {
-      const pairs = await range.next(wanted - parts.length);
-      if (pairs.length === 0) break;
-      for (const [, content] of pairs) parts.push(decodePartSummary(content));
-    }
-    const isTruncated = limit > 0 && parts.length > limit;
-    const partsCount = state.uploads.partNumbers(at, uploadId).length;
-    return { upload, parts: parts.slice(0, limit), isTruncated, partsCount };
-  } finally {
-    await range.close();
-  }
+  const last = recordKey('p', at.address, partSuffix(uploadId, 0xffff));
+  const keys = { from: pastPrefix(first), to: pastPrefix(last) };
+  const page = await state.records.readPage(keys, boundedLimit(limit) + 1);
+  return {
+    upload,
+    parts: page.slice(0, limit).map(([, content]) => decodePartSummary(content)),
+    isTruncated: limit > 0 && page.length > limit,
+    partsCount: state.uploads.partNumbers(at, uploadId).length,
+  };
 }
 
 async function listUploads(
@@ -193,27 +180,11 @@ async function listOutbox(
   args: Args<'ListOutbox'>,
 ): Promise<Result<'ListOutbox'>> {
   const limit = boundedLimit(args.limit);
-  const range = state.records.range(outboxRange(args.kind, args.afterId));
-  try {
-    const pairs: (readonly [Buffer, Buffer])[] = [];
-    while (pairs.length <= limit) {
-      const more = await range.next(limit + 1 - pairs.length);
-      if (more.length === 0) break;
-      pairs.push(...more);
-    }
-    const entries = pairs.slice(0, limit).map(([key, content]) => ({
-      id: idOfEntryKey(key),
-      kind: args.kind,
-      ...decodeOutboxRecord(content),
-    }));
-    return { entries, isTruncated: pairs.length > limit };
-  } finally {
-    await range.close();
-  }
-}
-
-/** @throws StoreError INVALID_ARGUMENT */
-function boundedLimit(limit: number): number {
-  if (limit < 0 || limit > QUERY_LIMIT_MAX) throw new StoreError('INVALID_ARGUMENT', { limit });
-  return limit;
+  const page = await state.records.readPage(outboxRange(args.kind, args.afterId), limit + 1);
+  const entries = page.slice(0, limit).map(([key, content]) => ({
+    id: idOfEntryKey(key),
+    kind: args.kind,
+    ...decodeOutboxRecord(content),
+  }));
+  return { entries, isTruncated: page.length > limit };
 }

@@ -14,10 +14,9 @@ import type {
   VersionLock,
 } from '@azimuth/records';
 
-import type { CommandContext } from '../command-context';
+import type { CommandContext, CommandHandlers } from '../command-context';
 import type { Counters } from '../counters';
 import type { CheckedStore } from '../engine/checked-store';
-import { encodeAddress } from '../record-keys';
 import { withoutField } from '../without-field';
 import { BlobLedger } from './blob-ledger';
 import { BucketUsageStore } from './bucket-usage';
@@ -27,6 +26,7 @@ import { FrozenScans } from './frozen-scans';
 import { GroupFences } from './group-fences';
 import { LockTrail } from './lock-trail';
 import { Outbox } from './outbox';
+import { encodeAddress } from './record-keys';
 import { RegionFence } from './region-fence';
 import { UploadStore } from './upload-store';
 import { DeletedReplicas } from './versions/deleted-replicas';
@@ -35,12 +35,20 @@ import { nextOrder, orderTimeOf, placeOfReplica } from './versions/version-order
 import { VersionStore } from './versions/version-store';
 import type { KeyAddress } from './versions/version-store';
 
+type CommitArgs = IndexCommands['CommitVersion']['args'];
+
+interface NewMarker extends Pick<IndexCommands['DeleteVersion']['args'], 'versioning' | 'owner'> {
+  readonly marker?: Pick<VersionHead, 'replica' | 'replication' | 'isByLifecycle'> | undefined;
+}
+
 /** What a new version is given by the place that it gets among the versions of its key. */
 interface VersionPlace {
   readonly identity: CommitVersionResult;
   /** For a replica, the attribute with the time at which it came here. */
   readonly origin: Pick<VersionHead, 'replica'>;
 }
+
+export type IndexHandlers = CommandHandlers<IndexState, IndexCommands>;
 
 /** The state of an index group: versions, uploads, blobs in use and outboxes. */
 export class IndexState {
@@ -82,10 +90,7 @@ export class IndexState {
    */
   putVersion(
     at: KeyAddress,
-    {
-      versioning,
-      defaultRetention,
-    }: Pick<IndexCommands['CommitVersion']['args'], 'versioning' | 'defaultRetention'>,
+    { versioning, defaultRetention }: Pick<CommitArgs, 'versioning' | 'defaultRetention'>,
     version: {
       readonly draft: VersionDraft;
       readonly partsCount: number;
@@ -127,17 +132,8 @@ export class IndexState {
   }
 
   /** Stores a delete marker and returns its id. @throws StoreError as `putVersion` */
-  putMarker(
-    at: KeyAddress,
-    {
-      versioning,
-      owner,
-      marker: attributes,
-    }: Pick<IndexCommands['DeleteVersion']['args'], 'versioning' | 'owner'> & {
-      readonly marker?: Pick<VersionHead, 'replica' | 'replication' | 'isByLifecycle'>;
-    },
-    context: CommandContext,
-  ): string {
+  putMarker(at: KeyAddress, args: NewMarker, context: CommandContext): string {
+    const { versioning, owner, marker: attributes } = args;
     const { identity, origin } = this.makePlace(at, versioning, attributes?.replica, context);
     const marker: VersionHead = {
       key: at.key,
@@ -199,15 +195,9 @@ export class IndexState {
       throw new StoreError('PRECONDITION_FAILED', { condition: 'replica: its place is taken' });
     }
     if (versionId === NULL_VERSION_ID) this.removeVersion(at, NULL_VERSION_ID, context);
-    return {
-      identity: { versionId, sequence, lastModifiedMs },
-      origin: {
-        replica: {
-          ...withoutField(withoutField(replica, 'completeMs'), 'revokedMs'),
-          receivedMs: context.nowMs,
-        },
-      },
-    };
+    const stored = withoutField(withoutField(replica, 'completeMs'), 'revokedMs');
+    const origin = { replica: { ...stored, receivedMs: context.nowMs } };
+    return { identity: { versionId, sequence, lastModifiedMs }, origin };
   }
 
   /** Deletes a version by its id (V-7) for an account, and returns its head if it was there. */

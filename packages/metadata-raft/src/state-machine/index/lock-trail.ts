@@ -1,6 +1,6 @@
-import { hasLock } from '@azimuth/bucket-rules';
+import { DAY_MS, hasLock } from '@azimuth/bucket-rules';
 import { StoreError } from '@azimuth/common';
-import { decodeRecord, encodeRecord, lockTrailHash } from '@azimuth/records';
+import { decodeRecord, lockTrailHash } from '@azimuth/records';
 import type {
   Actor,
   IndexQueries,
@@ -12,12 +12,13 @@ import type {
 import type { CommandContext } from '../command-context';
 import type { Counters } from '../counters';
 import type { CheckedStore } from '../engine/checked-store';
-import { encodeAddress, sequenceKey, uploadSuffix } from '../record-keys';
+import { encodeAddress, sequenceKey, uploadSuffix } from './record-keys';
 import type { KeyAddress } from './versions/version-store';
 
 const REFUSALS_IN_FULL = 10;
-const DAY_MS = 86_400_000;
 const NO_ACTOR: Actor = { name: 'unknown', bypassesGovernance: false };
+
+type Usage = readonly [day: number, entries: number];
 
 /** The refusal of a command by a lock. The trail gets its decision after the refusal. */
 export class LockRefusal extends StoreError {
@@ -66,15 +67,10 @@ export class LockTrail {
    */
   enforce(
     { bucketId, key }: KeyAddress,
-    {
-      versionId,
-      action,
-      isAllowed,
-      before,
-      after,
-    }: Omit<LockDecision, 'timeMs' | 'bucketId' | 'key' | 'actor'>,
+    verdict: Omit<LockDecision, 'timeMs' | 'bucketId' | 'key' | 'actor'>,
     context: CommandContext,
   ): void {
+    const { versionId, action, isAllowed, before, after } = verdict;
     if (!hasLock(before) && !hasLock(after)) return;
     const { nowMs: timeMs, actor: { name, bypassesGovernance } = NO_ACTOR } = context;
     const decision = {
@@ -96,9 +92,8 @@ export class LockTrail {
   /** Counts the refusal of a command, and records it as T4 says. */
   noteRefusal(decision: LockDecision, context: CommandContext): void {
     const key = refusalsKey(decision);
-    const content = this.#records.get(key);
-    const refusals = (content === null ? 0 : (decodeRecord(content) as number)) + 1;
-    this.#records.put(key, encodeRecord(refusals));
+    const refusals = ((this.#records.getRecord(key) ?? 0) as number) + 1;
+    this.#records.putRecord(key, refusals);
     if (refusals <= REFUSALS_IN_FULL) this.#append(decision, context);
     else if ((refusals & (refusals - 1)) === 0) this.#append({ ...decision, refusals }, context);
   }
@@ -107,18 +102,16 @@ export class LockTrail {
     const position = this.#counters.lockDecisions;
     const text = JSON.stringify(decision);
     const hash = lockTrailHash(position === 0 ? '' : this.#entry(position - 1).hash, text);
-    this.#records.put(entryKey(position), encodeRecord([text, hash]));
+    this.#records.putRecord(entryKey(position), [text, hash]);
     this.#counters.lockDecisions += 1;
     if (actor?.allowance === undefined) return;
     const { account } = actor.allowance;
     const used = [Math.floor(nowMs / DAY_MS), this.#entriesToday(account, nowMs) + 1];
-    this.#records.put(allowanceKey(account), encodeRecord(used));
+    this.#records.putRecord(allowanceKey(account), used);
   }
 
   #entriesToday(account: string, nowMs: number): number {
-    const content = this.#records.get(allowanceKey(account));
-    if (content === null) return 0;
-    const [day, entries] = decodeRecord(content) as [number, number];
+    const [day, entries] = (this.#records.getRecord(allowanceKey(account)) ?? [0, 0]) as Usage;
     return day === Math.floor(nowMs / DAY_MS) ? entries : 0;
   }
 

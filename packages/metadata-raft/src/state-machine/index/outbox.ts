@@ -1,11 +1,13 @@
 import { required } from '@azimuth/common';
 import { OUTBOX_KIND_NAMES, OUTBOX_KINDS } from '@azimuth/records';
-import type { BlobRef, OutboxEntry, OutboxKind } from '@azimuth/records';
+import type { BlobRef, OutboxKind } from '@azimuth/records';
 
 import type { Counters } from '../counters';
 import type { CheckedStore } from '../engine/checked-store';
-import { plainKey, sequenceKey } from '../record-keys';
+import type { KeyRange } from '../engine/key-value-store';
 import { decodeOutboxRecord, encodeOutboxRecord } from './record-codec';
+import type { OutboxRecord } from './record-codec';
+import { plainKey, sequenceKey } from './record-keys';
 
 const ID_FORMAT = /^[a-z][0-9a-f]{14}$/;
 
@@ -67,7 +69,7 @@ export class Outbox {
     this.#count(kind, -1, record.shardIndexes.length);
   }
 
-  #append(kind: OutboxKind, record: Omit<OutboxEntry, 'id' | 'kind'>): void {
+  #append(kind: OutboxKind, record: OutboxRecord): void {
     this.#counters.outboxSequence += 1;
     const id =
       OUTBOX_KINDS[kind].letter + this.#counters.outboxSequence.toString(16).padStart(14, '0');
@@ -83,7 +85,7 @@ export class Outbox {
     if (kind === 'repair') this.#counters.missingShards += sign * shards;
   }
 
-  #read(id: string): Omit<OutboxEntry, 'id' | 'kind'> | null {
+  #read(id: string): OutboxRecord | null {
     const content = this.#records.get(entryKey(id));
     return content === null ? null : decodeOutboxRecord(content);
   }
@@ -100,10 +102,7 @@ function kindOfId(id: string): OutboxKind | null {
 }
 
 /** The key range of the entries of a kind, strictly after `afterId`. */
-export function outboxRange(
-  kind: OutboxKind,
-  afterId: string | null,
-): { from: Buffer; to: Buffer } {
+export function outboxRange(kind: OutboxKind, afterId: string | null): KeyRange {
   const { letter } = OUTBOX_KINDS[kind];
   const after = afterId === null ? 0 : Number.parseInt(afterId.slice(1), 16) + 1;
   return {

@@ -11,20 +11,20 @@ import type {
   ListEntry,
   ListFields,
   OtherFields,
+  OutboxEntry,
   PartRecord,
   StoredChecksum,
-  UploadRecord,
   VersionBody,
   VersionHead,
 } from '@azimuth/records';
 
 /**
- * The values of the index records. They are MessagePack arrays, because field names would take half
- * of the space. A head consists of two arrays, first the fields that lists need: [length of the
- * first array, u16][first array][second array].
+ * The values of the index records that are numerous. They are MessagePack arrays, because field
+ * names would take half of the space. A head consists of two arrays, first the fields that lists
+ * need: [length of the first array, u16][first array][second array].
  *
- * Fields that were added later have no place in the arrays of heads, uploads and blobs. They follow
- * as one map. So a new field needs no change here, and a node keeps fields that it does not know.
+ * Optional fields have no place in the arrays of heads and blobs. They follow as one map. So a new
+ * field needs no change here, and a node keeps fields that it does not know.
  */
 
 /** MessagePack of the fields that follow the inline bytes in most bodies: no blobs and no parts. */
@@ -268,11 +268,7 @@ export function decodeBlobReference(content: Buffer): BlobReference {
 }
 
 /** The content of an outbox entry, without id and kind. */
-export interface OutboxRecord {
-  readonly blob: BlobRef;
-  readonly shardIndexes: readonly number[];
-  readonly createdMs: number;
-}
+export type OutboxRecord = Omit<OutboxEntry, 'id' | 'kind'>;
 
 export function encodeOutboxRecord(record: OutboxRecord): Buffer {
   return encodeRecord([blobFields(record.blob), record.shardIndexes, record.createdMs]);
@@ -281,79 +277,6 @@ export function encodeOutboxRecord(record: OutboxRecord): Buffer {
 export function decodeOutboxRecord(content: Buffer): OutboxRecord {
   const [blob, shardIndexes, createdMs] = decodeRecord(content) as [BlobFields, number[], number];
   return { blob: blobOfFields(blob), shardIndexes, createdMs };
-}
-
-const PLACED_IN_UPLOAD: ReadonlySet<string> = new Set<keyof UploadRecord>([
-  'bucketId',
-  'key',
-  'uploadId',
-  'initiatedMs',
-  'owner',
-  'storageClass',
-  'headers',
-  'userMetadata',
-  'checksumAlgorithm',
-  'checksumType',
-  'tags',
-  'acl',
-  'initiator',
-  'initiatorId',
-]);
-
-type UploadFields = [
-  initiatedMs: number,
-  owner: string,
-  storageClass: string,
-  headers: Readonly<Record<string, string>>,
-  userMetadata: Readonly<Record<string, string>>,
-  checksumAlgorithm: UploadRecord['checksumAlgorithm'],
-  checksumType: UploadRecord['checksumType'],
-  tags?: Readonly<Record<string, string>>,
-  acl?: string | null,
-  initiator?: string | null,
-  initiatorId?: string | null,
-  later?: LaterFields,
-];
-
-export function encodeUpload(upload: UploadRecord): Buffer {
-  const fields: UploadFields = [
-    upload.initiatedMs,
-    upload.owner,
-    upload.storageClass,
-    upload.headers,
-    upload.userMetadata,
-    upload.checksumAlgorithm,
-    upload.checksumType,
-    upload.tags,
-    upload.acl,
-    upload.initiator ?? null,
-    upload.initiatorId ?? null,
-  ];
-  return encodeRecord(withLaterFields(fields, upload, PLACED_IN_UPLOAD));
-}
-
-export function decodeUpload(
-  identity: { readonly bucketId: string; readonly key: string; readonly uploadId: string },
-  content: Buffer,
-): UploadRecord {
-  const fields = decodeRecord(content) as UploadFields;
-  return {
-    bucketId: identity.bucketId,
-    key: identity.key,
-    uploadId: identity.uploadId,
-    initiatedMs: fields[0],
-    owner: fields[1],
-    storageClass: fields[2],
-    headers: fields[3],
-    userMetadata: fields[4],
-    checksumAlgorithm: fields[5],
-    checksumType: fields[6],
-    tags: fields[7] ?? {},
-    acl: fields[8] ?? null,
-    ...(fields[9] == null ? {} : { initiator: fields[9] }),
-    ...(fields[10] == null ? {} : { initiatorId: fields[10] }),
-    ...fields[11],
-  };
 }
 
 /**

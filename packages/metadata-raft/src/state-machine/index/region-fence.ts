@@ -1,9 +1,8 @@
 import { StoreError } from '@azimuth/common';
-import { decodeRecord, encodeRecord } from '@azimuth/records';
 import type { IndexCommands, ReplicaOrigin } from '@azimuth/records';
 
 import type { CheckedStore } from '../engine/checked-store';
-import { plainKey } from '../record-keys';
+import { plainKey } from './record-keys';
 
 type Fence = IndexCommands['FenceRegion']['args'];
 
@@ -31,7 +30,7 @@ export class RegionFence {
   set({ mode, epoch }: Fence): void {
     if (epoch <= this.#read().epoch) return;
     this.#fence = { mode, epoch };
-    this.#records.put(KEY, encodeRecord([mode, epoch]));
+    this.#records.putRecord(KEY, this.#fence);
   }
 
   /**
@@ -45,13 +44,7 @@ export class RegionFence {
   }
 
   #read(): Fence {
-    this.#fence ??= decodeFence(this.#records.get(KEY));
+    this.#fence ??= (this.#records.getRecord(KEY) ?? OPEN) as Fence;
     return this.#fence;
   }
-}
-
-function decodeFence(content: Buffer | null): Fence {
-  if (content === null) return OPEN;
-  const [mode, epoch] = decodeRecord(content) as [Fence['mode'], number];
-  return { mode, epoch };
 }

@@ -1,12 +1,11 @@
 import { required, StoreError } from '@azimuth/common';
-import { decodeRecord, encodeRecord } from '@azimuth/records';
 import type { IndexCommands, PartRecord, UploadRecord } from '@azimuth/records';
 
 import type { Counters } from '../counters';
 import type { CheckedStore } from '../engine/checked-store';
-import { partSuffix, recordKey, uploadOrderSuffix, uploadSuffix } from '../record-keys';
 import { ExpiryQueue } from './expiry-queue';
-import { decodePart, decodeUpload, encodePart, encodeUpload } from './record-codec';
+import { decodePart, encodePart } from './record-codec';
+import { partSuffix, recordKey, uploadOrderSuffix, uploadSuffix } from './record-keys';
 import type { KeyAddress } from './versions/version-store';
 
 /** How long a completed upload gives the same answer to a retry (M-6). */
@@ -29,16 +28,16 @@ export interface UploadTombstone {
  */
 export class UploadStore {
   readonly #records: CheckedStore;
-  readonly #expiry: ExpiryQueue;
+  /** Removes the tombstones. */
+  readonly expiry: ExpiryQueue;
 
   constructor(records: CheckedStore, counters: Counters) {
     this.#records = records;
-    this.#expiry = new ExpiryQueue(records, counters);
+    this.expiry = new ExpiryQueue(records, counters);
   }
 
   find(at: KeyAddress, uploadId: string): UploadRecord | null {
-    const content = this.#records.get(recordKey('u', at.address, uploadSuffix(uploadId)));
-    return content === null ? null : decodeUpload({ ...at, uploadId }, content);
+    return this.#records.getRecord(uploadKey('u', at, uploadId)) as UploadRecord | null;
   }
 
   /** @throws StoreError UPLOAD_NOT_FOUND */
@@ -49,8 +48,7 @@ export class UploadStore {
   }
 
   add(at: KeyAddress, upload: UploadRecord): void {
-    const key = recordKey('u', at.address, uploadSuffix(upload.uploadId));
-    this.#records.put(key, encodeUpload(upload));
+    this.#records.putRecord(uploadKey('u', at, upload.uploadId), upload);
     const [open, changes] = this.#activity(at);
     this.#setActivity(at, [open + 1, changes]);
     this.#records.put(orderKey(at, upload), Buffer.from(String(changes)));
@@ -82,7 +80,7 @@ export class UploadStore {
     const grown = Buffer.alloc(Math.max(bitmap.length, byte + 1));
     bitmap.copy(grown);
     grown[byte] = (grown[byte] ?? 0) | bit;
-    this.#records.put(recordKey('y', at.address, uploadSuffix(uploadId)), grown);
+    this.#records.put(uploadKey('y', at, uploadId), grown);
   }
 
   /** Ascending. */
@@ -107,46 +105,37 @@ export class UploadStore {
       parts.push(required(this.part(at, uploadId, number), 'part'));
       this.#records.delete(partKey(at, uploadId, number));
     }
-    this.#records.delete(recordKey('y', at.address, uploadSuffix(uploadId)));
-    this.#records.delete(recordKey('u', at.address, uploadSuffix(uploadId)));
+    this.#records.delete(uploadKey('y', at, uploadId));
+    this.#records.delete(uploadKey('u', at, uploadId));
     this.#records.delete(orderKey(at, { uploadId, initiatedMs }));
     const [open, changes] = this.#activity(at);
     this.#setActivity(at, [open - 1, changes]);
-    const key = recordKey('t', at.address, uploadSuffix(uploadId));
-    this.#records.put(key, encodeRecord([initiatedMs, result]));
-    this.#expiry.push(key, nowMs + TOMBSTONE_MS);
+    const key = uploadKey('t', at, uploadId);
+    this.#records.putRecord(key, { initiatedMs, result } satisfies UploadTombstone);
+    this.expiry.push(key, nowMs + TOMBSTONE_MS);
     return parts;
   }
 
   tombstone(at: KeyAddress, uploadId: string): UploadTombstone | null {
-    const content = this.#records.get(recordKey('t', at.address, uploadSuffix(uploadId)));
-    if (content === null) return null;
-    const [initiatedMs, result] = decodeRecord(content) as [number, CompleteResult | null];
-    return { initiatedMs, result };
-  }
-
-  reload(): void {
-    this.#expiry.reload();
-  }
-
-  evict(nowMs: number): void {
-    this.#expiry.evict(nowMs);
+    return this.#records.getRecord(uploadKey('t', at, uploadId)) as UploadTombstone | null;
   }
 
   #activity(at: KeyAddress): KeyActivity {
-    const content = this.#records.get(recordKey('U', at.address));
-    return content === null ? [0, 0] : (decodeRecord(content) as KeyActivity);
+    return (this.#records.getRecord(recordKey('U', at.address)) ?? [0, 0]) as KeyActivity;
   }
 
   #setActivity(at: KeyAddress, activity: KeyActivity): void {
-    if (activity[0] > 0) this.#records.put(recordKey('U', at.address), encodeRecord(activity));
+    if (activity[0] > 0) this.#records.putRecord(recordKey('U', at.address), activity);
     else this.#records.delete(recordKey('U', at.address));
   }
 
   #bitmap(at: KeyAddress, uploadId: string): Buffer {
-    const content = this.#records.get(recordKey('y', at.address, uploadSuffix(uploadId)));
-    return content ?? Buffer.alloc(0);
+    return this.#records.get(uploadKey('y', at, uploadId)) ?? Buffer.alloc(0);
   }
+}
+
+function uploadKey(kind: 'u' | 'y' | 't', at: KeyAddress, uploadId: string): Buffer {
+  return recordKey(kind, at.address, uploadSuffix(uploadId));
 }
 
 function orderKey(at: KeyAddress, upload: Pick<UploadRecord, 'uploadId' | 'initiatedMs'>): Buffer {

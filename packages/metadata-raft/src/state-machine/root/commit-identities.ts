@@ -1,6 +1,6 @@
 import { StoreError } from '@azimuth/common';
 import { encodeRecord } from '@azimuth/records';
-import type { IdentityEntry, IdentityKind, RootCommands } from '@azimuth/records';
+import type { IdentityEntry, RootCommands } from '@azimuth/records';
 
 import type { CommandContext } from '../command-context';
 import { identityCharge, SYSTEM } from './root-room';
@@ -21,7 +21,7 @@ const IDENTITY_BYTES_MAX = 256 * 1024;
 export function commitIdentities(state: RootState, args: Args, { index }: CommandContext): Result {
   const { identityRevision: revision } = state.counters;
   // When one command changes a name twice, the last change wins.
-  const changes = new Map(args.changes.map((change) => [recordName(change), change]));
+  const changes = new Map(args.changes.map((change) => [`${change.kind}/${change.name}`, change]));
   const before = [...changes.keys()].flatMap((name) => state.get('identity', name) ?? []);
   const after = [...changes.values()].flatMap(({ kind, name, record }) =>
     record === null ? [] : [{ kind, name, record }],
@@ -38,10 +38,10 @@ export function commitIdentities(state: RootState, args: Args, { index }: Comman
   const claim = after.every(isOfOperator) ? 'reserve' : 'share';
   state.room.require(before.map(identityCharge), after.map(identityCharge), claim);
   for (const [name, { kind, name: entryName, record }] of changes) {
-    if (record === null) state.delete('identity', name, index);
-    else state.put('identity', name, { kind, name: entryName, record }, index);
+    if (record === null) state.delete('identity', name);
+    else state.put('identity', name, { kind, name: entryName, record });
   }
-  for (const account of accounts) state.put('revision', account, index, index);
+  for (const account of accounts) state.put('revision', account, index);
   state.counters.identityRevision = index;
   return { revision: index };
 }
@@ -60,20 +60,6 @@ function isOfOperator({ kind, record }: IdentityEntry): boolean {
 
 function checkSize(entry: IdentityEntry): void {
   const sizeBytes = encodeRecord(entry).length;
-  if (sizeBytes > IDENTITY_BYTES_MAX)
-    throw new StoreError('INVALID_ARGUMENT', {
-      limit: 'identity size',
-      kind: entry.kind,
-      sizeBytes,
-    });
-}
-
-function recordName({
-  kind,
-  name,
-}: {
-  readonly kind: IdentityKind;
-  readonly name: string;
-}): string {
-  return `${kind}/${name}`;
+  if (sizeBytes <= IDENTITY_BYTES_MAX) return;
+  throw new StoreError('INVALID_ARGUMENT', { limit: 'identity size', kind: entry.kind, sizeBytes });
 }

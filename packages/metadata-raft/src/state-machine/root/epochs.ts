@@ -1,7 +1,6 @@
+import { EPOCHS_MAX } from '@azimuth/records';
 import type { Command, Epoch } from '@azimuth/records';
 
-/** Two histories cannot be compared once this many elections lie between them. */
-export const EPOCHS_MAX = 256;
 const ID_LENGTH = 16;
 
 /** Returns the epochs after an entry of `root`; the same array when they do not change. Pure. */

@@ -10,7 +10,7 @@ import type {
   WatchResult,
 } from '@azimuth/records';
 
-import { REPAIR_RECORD } from './repair-record';
+import { handlerOf } from '../command-context';
 import type { RootCommandSet } from './root-commands';
 import type { RootState } from './root-state';
 import { walkName } from './walk-commands';
@@ -34,7 +34,7 @@ const HANDLERS: Handlers = {
   GetLease: (state, { name }) => state.get('lease', name),
   ListLeases: (state, { prefix }) =>
     [...state.all('lease')].filter(({ name }) => name.startsWith(prefix)),
-  GetRepair: (state) => state.get('repair', REPAIR_RECORD),
+  GetRepair: (state) => state.get('repair', ''),
   GetWalk: (state, args) => state.get('walk', walkName(args)),
   ListRunningWalks: listRunningWalks,
 };
@@ -45,8 +45,7 @@ export function queryRoot<Name extends RootQueryName>(
   name: Name,
   args: Args<Name>,
 ): Result<Name> {
-  if (!Object.hasOwn(HANDLERS, name)) throw new StoreError('INVALID_ARGUMENT', { query: name });
-  return HANDLERS[name](state, args);
+  return handlerOf(HANDLERS, 'query', name)(state, args);
 }
 
 function listBuckets(state: RootState, args: Args<'ListBuckets'>): Result<'ListBuckets'> {

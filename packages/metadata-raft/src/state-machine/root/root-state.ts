@@ -8,7 +8,7 @@ import type {
   RegionState,
   StorageNodeEntry,
 } from '@azimuth/placement';
-import { decodeRecord, encodeRecord } from '@azimuth/records';
+import { decodeRecord } from '@azimuth/records';
 import type {
   BucketRecord,
   Epoch,
@@ -16,9 +16,11 @@ import type {
   LeaseRecord,
   MetadataNodeEntry,
   RepairRecord,
+  RootCommands,
   WalkRecord,
 } from '@azimuth/records';
 
+import type { CommandHandlers } from '../command-context';
 import type { Counters } from '../counters';
 import type { CheckedStore } from '../engine/checked-store';
 import { bucketCharge, documentCharge, identityCharge, RootRoom } from './root-room';
@@ -35,6 +37,7 @@ interface RootRecords {
   readonly group: PlacementGroup;
   readonly bucket: BucketRecord;
   readonly lease: LeaseRecord;
+  /** One record without a name. */
   readonly repair: RepairRecord;
   readonly metadata: MetadataNodeEntry;
   /** Named by `intentKey`. */
@@ -51,6 +54,7 @@ interface RootRecords {
   readonly epochs: readonly Epoch[];
 }
 
+export type RootHandlers = CommandHandlers<RootState, RootCommands>;
 export type RootKind = keyof RootRecords;
 type Mirror = { [Kind in RootKind]: Map<string, RootRecords[Kind]> };
 
@@ -89,25 +93,13 @@ const UNWATCHED: readonly RootKind[] = ['epochs', 'lease', 'repair', 'revision',
 export class RootState {
   readonly counters: Counters;
   readonly room = new RootRoom();
+  /** The log index of the entry that is being applied. Watchers get it with each change. */
+  entryIndex = 0;
+  /** The index of the last `MarkHistory` that this process has applied. Not part of the state. */
+  markIndex = 0;
   readonly #records: CheckedStore;
   readonly #watchLog: WatchLog;
-  readonly #mirror: Mirror = {
-    settings: new Map(),
-    node: new Map(),
-    disk: new Map(),
-    group: new Map(),
-    bucket: new Map(),
-    lease: new Map(),
-    repair: new Map(),
-    metadata: new Map(),
-    intent: new Map(),
-    identity: new Map(),
-    revision: new Map(),
-    walk: new Map(),
-    document: new Map(),
-    region: new Map(),
-    epochs: new Map(),
-  };
+  readonly #mirror = Object.fromEntries(KINDS.map((kind) => [kind, new Map()])) as Mirror;
   /** Kinds whose records in memory are not sorted by name yet. */
   readonly #unordered = new Set<RootKind>(KINDS);
   #map: ClusterMap | null = null;
@@ -130,27 +122,21 @@ export class RootState {
     return this.#ordered(kind).values();
   }
 
-  /** `index` is the log index of the entry that makes the change. */
-  put<Kind extends RootKind>(
-    kind: Kind,
-    name: string,
-    record: RootRecords[Kind],
-    index: number,
-  ): void {
+  put<Kind extends RootKind>(kind: Kind, name: string, record: RootRecords[Kind]): void {
     const mirror = this.#mirror[kind];
     if (!mirror.has(name)) this.#unordered.add(kind);
     this.#count(kind, this.get(kind, name), -1);
     mirror.set(name, record);
     this.#count(kind, record, 1);
-    this.#records.put(rootKey(kind, name), encodeRecord(record));
-    this.#changed(kind, name, index);
+    this.#records.putRecord(rootKey(kind, name), record);
+    this.#changed(kind, name);
   }
 
-  delete(kind: RootKind, name: string, index: number): void {
+  delete(kind: RootKind, name: string): void {
     this.#count(kind, this.get(kind, name), -1);
     if (!this.#mirror[kind].delete(name)) return;
     this.#records.delete(rootKey(kind, name));
-    this.#changed(kind, name, index);
+    this.#changed(kind, name);
   }
 
   /** Sorted by name. */
@@ -229,11 +215,11 @@ export class RootState {
     if (charge !== undefined) this.room.count(charge, sign);
   }
 
-  #changed(kind: RootKind, name: string, index: number): void {
+  #changed(kind: RootKind, name: string): void {
     if (UNWATCHED.includes(kind)) return;
     this.#map = null;
-    this.counters.mapVersion = index;
-    this.#watchLog.add(index, kind, name);
+    this.counters.mapVersion = this.entryIndex;
+    this.#watchLog.add(this.entryIndex, kind, name);
   }
 }
 

@@ -26,7 +26,7 @@ export function beginWalk(
     if (!REPLICATION_WALKS.some((each) => each === purpose)) return running;
     // With the old revision, so that the curator can still store its progress.
     const repeated = { ...running, isRepeated: true };
-    state.put('walk', name, repeated, index);
+    state.put('walk', name, repeated);
     return repeated;
   }
   const walk: WalkRecord = {
@@ -39,7 +39,7 @@ export function beginWalk(
     afterKey: null,
     result: '',
   };
-  state.put('walk', name, walk, index);
+  state.put('walk', name, walk);
   return walk;
 }
 
@@ -59,11 +59,11 @@ export function saveWalk(
   const change = isAgain
     ? { afterKey: null, isRepeated: false }
     : { afterKey, finishedMs: isFinished ? nowMs : null };
-  state.put('walk', name, { ...saved, ...change }, index);
+  state.put('walk', name, { ...saved, ...change });
   return null;
 }
 
-export function removeWalks(state: RootState, bucketId: string, index: number): void {
+export function removeWalks(state: RootState, bucketId: string): void {
   const walks = [...state.all('walk')].filter((walk) => walk.bucketId === bucketId);
-  for (const walk of walks) state.delete('walk', walkName(walk), index);
+  for (const walk of walks) state.delete('walk', walkName(walk));
 }

@@ -1,6 +1,7 @@
-import { DAY_MS, hasSizeFilter, mayTransition, NEWER_VERSIONS_MAX } from '@azimuth/bucket-rules';
+import { DAY_MS, hasSizeFilter, mayTransition } from '@azimuth/bucket-rules';
 import type { LifecycleRule, LifecycleStep } from '@azimuth/bucket-rules';
 import { invalidArgument, invalidRequest, isoDate } from '@azimuth/messages';
+import { NEWER_VERSIONS_MAX } from '@azimuth/records';
 
 const ID_LENGTH_MAX = 255;
 /** L-12: an object stays in an IA class this long. */

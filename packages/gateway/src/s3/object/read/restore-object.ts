@@ -2,7 +2,6 @@ import {
   dayMsOf,
   INTELLIGENT_TIERING,
   isArchived,
-  RESTORE_DAYS_MAX,
   restoreSecondsOf,
   storageClassOf,
 } from '@azimuth/bucket-rules';
@@ -18,7 +17,7 @@ import {
   versionIdOf,
 } from '@azimuth/messages';
 import { requireVersion, writeDecided } from '@azimuth/objects';
-import { RESTORE_TIERS } from '@azimuth/records';
+import { RESTORE_DAYS_MAX, RESTORE_TIERS } from '@azimuth/records';
 import type { Restore, VersionHead } from '@azimuth/records';
 
 import { requireObject } from '../../bucket-access';

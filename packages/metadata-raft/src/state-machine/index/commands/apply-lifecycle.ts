@@ -16,7 +16,7 @@ type Args = IndexCommands['ApplyLifecycle']['args'];
  * ApplyLifecycle. The curator has evaluated the rules on an earlier state, so everything that they
  * depend on is checked again here (L-16, L-17, L-20). Other regions get none of the effects.
  */
-export function applyLifecycle(state: IndexState, args: Args, entry: CommandContext): null {
+export function applyLifecycle(state: IndexState, args: Args, entry: CommandContext): void {
   const { versionId, versioning, effect, data } = args;
   const context = { ...entry, actor: LIFECYCLE };
   const at = addressOf(args);
@@ -44,7 +44,6 @@ export function applyLifecycle(state: IndexState, args: Args, entry: CommandCont
       context,
     );
   }
-  return null;
 }
 
 function stillApplies(

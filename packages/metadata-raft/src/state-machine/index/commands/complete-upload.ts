@@ -9,6 +9,7 @@ import type {
   WholeBody,
 } from '@azimuth/records';
 
+import { refused } from '../../command-context';
 import type { CommandContext } from '../../command-context';
 import { checkSize } from '../blob-ledger';
 import { addressOf, versionOwner } from '../index-state';
@@ -62,11 +63,11 @@ function chooseParts(
   wanted: Args['parts'],
   find: (partNumber: number) => PartRecord | null,
 ): PartRecord[] {
-  if (wanted.length === 0) throw new StoreError('INVALID_ARGUMENT', { reason: 'no parts' });
+  if (wanted.length === 0) throw refused('no parts');
   let previous = 0;
   return wanted.map(({ partNumber, etag }) => {
     if (partNumber <= previous) {
-      throw new StoreError('INVALID_ARGUMENT', { reason: 'parts out of order', partNumber });
+      throw refused('parts out of order', { partNumber });
     }
     previous = partNumber;
     const part = find(partNumber);
@@ -99,16 +100,12 @@ function joinParts(chosen: readonly PartRecord[]): VersionBody {
   let inline: Uint8Array | null = null;
   for (const part of chosen) {
     if (inline !== null) {
-      throw new StoreError('INVALID_ARGUMENT', { reason: 'only the last part may be inline' });
+      throw refused('only the last part may be inline');
     }
     inline = part.inline;
     blobs.push(...part.blobs);
-    parts.push({
-      partNumber: part.partNumber,
-      sizeBytes: part.sizeBytes,
-      etag: part.etag,
-      checksum: part.checksum?.value ?? null,
-    });
+    const { partNumber, sizeBytes, etag, checksum } = part;
+    parts.push({ partNumber, sizeBytes, etag, checksum: checksum?.value ?? null });
   }
   return { inline, blobs, parts, ...joinedStreams(chosen) };
 }

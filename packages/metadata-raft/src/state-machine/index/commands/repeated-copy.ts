@@ -50,10 +50,7 @@ export function acceptRepeatedCopy(
   return identityOf(head);
 }
 
-function identityOf({
-  versionId,
-  sequence,
-  lastModifiedMs,
-}: CommitVersionResult): CommitVersionResult {
+function identityOf(version: CommitVersionResult): CommitVersionResult {
+  const { versionId, sequence, lastModifiedMs } = version;
   return { versionId, sequence, lastModifiedMs };
 }

@@ -12,7 +12,7 @@ export function setEncryption(
   state: IndexState,
   args: IndexCommands['SetEncryption']['args'],
   context: CommandContext,
-): null {
+): void {
   const { stamp, expectedKey, encryption, data } = args;
   const at = addressOf(args);
   state.usage.checkOpen(args.bucketId);
@@ -30,5 +30,4 @@ export function setEncryption(
   const head = { ...version.head, encryption };
   if (data !== null) replaceData(state, at, head, data, context);
   state.versions.replaceHead(at, version, head);
-  return null;
 }

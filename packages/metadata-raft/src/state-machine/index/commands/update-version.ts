@@ -20,6 +20,7 @@ import type {
   VersionLock,
 } from '@azimuth/records';
 
+import { refused } from '../../command-context';
 import type { CommandContext } from '../../command-context';
 import { addressOf } from '../index-state';
 import type { IndexState } from '../index-state';
@@ -62,8 +63,7 @@ export function updateVersion(
 }
 
 function findVersion(versions: VersionStore, at: KeyAddress, args: Args): StoredVersion {
-  const version =
-    args.versionId === null ? versions.current(at) : versions.find(at, args.versionId);
+  const version = versions.findOrCurrent(at, args.versionId);
   checkDecision(args, version?.head ?? null);
   const isSame =
     args.sequence === undefined ||
@@ -95,7 +95,7 @@ function decideLock(
   }
   if (retention === undefined && isHeld === undefined) return null;
   if (typeof change !== 'string') {
-    throw new StoreError('INVALID_ARGUMENT', { reason: 'a change of a lock names its region' });
+    throw refused('a change of a lock names its region');
   }
   const after = {
     retention: retention === null ? undefined : (retention ?? head.retention),

@@ -1,6 +1,6 @@
 import { StoreError } from '@azimuth/common';
 import { haveSameTraits } from '@azimuth/records';
-import type { VersionHead, VersionTraits, WritePrecondition } from '@azimuth/records';
+import type { IndexCommands, VersionHead, WritePrecondition } from '@azimuth/records';
 
 /**
  * Checks the conditions of a write against the current version (C-5, C-6). A delete marker counts
@@ -50,7 +50,7 @@ export function checkDeletePrecondition(
  * @throws StoreError VERSION_CHANGED
  */
 export function checkDecision(
-  { decidedOn }: { readonly decidedOn?: VersionTraits | null },
+  { decidedOn }: Pick<IndexCommands['CommitVersion']['args'], 'decidedOn'>,
   target: VersionHead | null,
 ): void {
   if (decidedOn === undefined || haveSameTraits(decidedOn, target)) return;

@@ -3,7 +3,6 @@ import type { CopyBacklog, PendingCopy } from '@azimuth/records';
 
 import { addressOf } from '../index-state';
 import type { IndexState } from '../index-state';
-import { CopyCounts } from '../versions/copy-counts';
 
 /** Name of the event consumer for a destination, without the destination. */
 const CONSUMER_PREFIX = 'replication:';
@@ -16,7 +15,7 @@ const ARRIVED_EVENTS_MAX = 10_000;
 
 /** Returns what replication still has to copy of the versions of a bucket. */
 export async function copyBacklog(state: IndexState, bucketId: string): Promise<CopyBacklog> {
-  const rules = await new CopyCounts(state.records).read(bucketId);
+  const rules = await state.versions.copies.read(bucketId);
   const destinations = new Set(
     rules.filter(({ pendingVersions }) => pendingVersions > 0).map((rule) => rule.destination),
   );

@@ -1,18 +1,14 @@
-import { StoreError } from '@azimuth/common';
 import { ListRowWriter } from '@azimuth/records';
 import type { IndexQueries, ListEntry } from '@azimuth/records';
 
+import { step } from '../../../core/step';
 import type { CheckedRange, CheckedStore } from '../../engine/checked-store';
-import { encodeAddressPrefix, keyBytesOf, pastKey, pastPrefix, recordKey } from '../../record-keys';
 import { decodeListEntry, isDeleteMarker, listFieldsOf } from '../record-codec';
-import { commonPrefixOf, startsWith } from './common-prefix';
+import { encodeAddressPrefix, keyBytesOf, pastKey, pastPrefix, recordKey } from '../record-keys';
+import { boundedLimit, commonPrefixOf, READ_SIZE_MAX, READ_SIZE_MIN, startsWith } from './paging';
 
 type Args = IndexQueries['ListObjects']['args'];
 type Result = IndexQueries['ListObjects']['result'];
-
-export const LIST_LIMIT_MAX = 1_000;
-const READ_SIZE_MIN = 16;
-const READ_SIZE_MAX = LIST_LIMIT_MAX + 1;
 
 /**
  * Returns a page of the current versions of a bucket, K-1 to K-3 and K-7. It reads a range of `k`
@@ -22,15 +18,13 @@ const READ_SIZE_MAX = LIST_LIMIT_MAX + 1;
  * @throws StoreError INVALID_ARGUMENT, STATE_CORRUPT
  */
 export async function listObjects(records: CheckedStore, args: Args): Promise<Result> {
-  if (args.limit < 0 || args.limit > LIST_LIMIT_MAX) {
-    throw new StoreError('INVALID_ARGUMENT', { limit: args.limit });
-  }
+  boundedLimit(args.limit);
   const scan = new ListScan(records, args);
   try {
     while (await scan.step());
     return scan.result();
   } finally {
-    await scan.close();
+    await scan.range.close();
   }
 }
 
@@ -39,7 +33,7 @@ class ListScan {
   readonly #prefix: Buffer;
   readonly #delimiter: Buffer;
   readonly #after: Buffer | null;
-  readonly #range: CheckedRange;
+  readonly range: CheckedRange;
   readonly #entries: ListEntry[] = [];
   /** Null when the caller wants entries instead of encoded rows. */
   readonly #rows: ListRowWriter | null;
@@ -67,13 +61,13 @@ class ListScan {
       if (Buffer.compare(start, from) > 0) from = start;
     }
     if (Buffer.compare(from, to) > 0) from = to;
-    this.#range = records.range({ from, to });
+    this.range = records.range({ from, to });
   }
 
   /** Reads the next records. False when the page is complete. */
   async step(): Promise<boolean> {
     if (this.#args.limit === 0) return false;
-    const pairs = await this.#range.next(this.#readSize);
+    const pairs = await this.range.next(this.#readSize);
     if (pairs.length === 0) return false;
     for (const [key, content] of pairs) {
       if (!this.#take(keyBytesOf(key), content)) return false;
@@ -81,7 +75,7 @@ class ListScan {
     if (this.#passing === null) {
       this.#readSize = Math.min(this.#readSize * 2, READ_SIZE_MAX);
     } else {
-      this.#range.seek(pastPrefix(listKey(this.#args.bucketId, this.#passing)));
+      this.range.seek(pastPrefix(listKey(this.#args.bucketId, this.#passing)));
       this.#passing = null;
       this.#readSize = READ_SIZE_MIN;
     }
@@ -97,10 +91,6 @@ class ListScan {
       next: next === null ? null : { key: next.key.toString('utf8'), isPrefix: next.isPrefix },
       ...(this.#rows === null ? {} : { rows: this.#rows.finish() }),
     };
-  }
-
-  close(): Promise<void> {
-    return this.#range.close();
   }
 
   /** Takes one record. False when the page was already full. */

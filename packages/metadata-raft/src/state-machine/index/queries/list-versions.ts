@@ -7,7 +7,12 @@ import type {
   VersionPosition,
 } from '@azimuth/records';
 
+import { step } from '../../../core/step';
 import type { CheckedRange, CheckedStore } from '../../engine/checked-store';
+import type { KeyValuePair } from '../../engine/key-value-store';
+import { addressOf } from '../index-state';
+import { allFieldsOf, decodeVersion, hasOlderVersion } from '../record-codec';
+import type { StoredVersion } from '../record-codec';
 import {
   encodeAddress,
   encodeAddressPrefix,
@@ -16,24 +21,21 @@ import {
   pastKey,
   pastPrefix,
   recordKey,
-} from '../../record-keys';
-import { addressOf } from '../index-state';
-import { allFieldsOf, decodeVersion, hasOlderVersion } from '../record-codec';
-import type { StoredVersion } from '../record-codec';
+} from '../record-keys';
 import { decodeVersionId, NULL_VERSION_ID } from '../versions/version-id';
 import { endOfPlace } from '../versions/version-order';
 import { VersionStore } from '../versions/version-store';
-import { commonPrefixOf, startsWith } from './common-prefix';
-import { LIST_LIMIT_MAX } from './list-objects';
+import {
+  boundedLimit,
+  commonPrefixOf,
+  PAGE_BYTES_MAX,
+  READ_SIZE_MAX,
+  READ_SIZE_MIN,
+  startsWith,
+} from './paging';
 
 type Args = IndexQueries['ListVersions']['args'];
 type Result = IndexQueries['ListVersions']['result'];
-type Pair = readonly [key: Buffer, content: Buffer];
-
-const READ_SIZE_MIN = 16;
-const READ_SIZE_MAX = LIST_LIMIT_MAX + 1;
-/** A head may have 50 KB, so a number of them is no bound. */
-export const PAGE_BYTES_MAX = 1024 * 1024;
 
 /**
  * Returns a page of all versions of a bucket (V-14, V-15, K-1 to K-3). The current version of a key
@@ -48,16 +50,14 @@ export async function listVersions(
   args: Args,
   frozen?: CheckedRange,
 ): Promise<Result> {
-  if (args.limit < 0 || args.limit > LIST_LIMIT_MAX) {
-    throw new StoreError('INVALID_ARGUMENT', { limit: args.limit });
-  }
+  boundedLimit(args.limit);
   checkPosition(args.after);
   const scan = new VersionScan(records, args, frozen);
   try {
     if (args.limit > 0) while (await scan.step());
     return scan.result();
   } finally {
-    if (frozen === undefined) await scan.close();
+    if (frozen === undefined) await scan.range.close();
   }
 }
 
@@ -76,7 +76,7 @@ class VersionScan {
   readonly #prefix: Buffer;
   readonly #delimiter: Buffer;
   readonly #after: Buffer | null;
-  readonly #range: CheckedRange;
+  readonly range: CheckedRange;
   readonly #current: RecordCursor;
   readonly #older: RecordCursor;
   readonly #entries: ListVersionEntry[] = [];
@@ -86,7 +86,7 @@ class VersionScan {
   #rowsBytes = 0;
   #versionsCount = 0;
   /** The common prefix or the version that was taken last. */
-  #last: string | Pair | null = null;
+  #last: string | KeyValuePair | null = null;
   #isTruncated = false;
 
   constructor(records: CheckedStore, args: Args, frozen: CheckedRange | undefined) {
@@ -97,10 +97,10 @@ class VersionScan {
     this.#after = args.after === null ? null : Buffer.from(args.after.key);
     const from = this.#positionOf('k', this.#prefix);
     const olderFrom = this.#positionOf('v', this.#prefix);
-    this.#range = frozen ?? records.range({ from, to: pastPrefix(olderFrom) });
+    this.range = frozen ?? records.range({ from, to: pastPrefix(olderFrom) });
     this.#rows = args.withRows === true ? new ListRowWriter() : null;
-    this.#current = new RecordCursor(this.#range, from, pastPrefix(from));
-    this.#older = new RecordCursor(this.#range, olderFrom, pastPrefix(olderFrom));
+    this.#current = new RecordCursor(this.range, from, pastPrefix(from));
+    this.#older = new RecordCursor(this.range, olderFrom, pastPrefix(olderFrom));
     this.#passMarker();
     // The first record may be that of the marker, and the last one shows that the list goes on.
     if (args.withRows === true) this.#current.expect(args.limit + 2);
@@ -141,10 +141,6 @@ class VersionScan {
       next: this.#last === null ? null : positionAfter(this.#last),
       ...(this.#rows !== null && { rows: this.#rows.finish() }),
     };
-  }
-
-  close(): Promise<void> {
-    return this.#range.close();
   }
 
   /** Moves to the first key of the page. */
@@ -247,7 +243,7 @@ class RecordCursor {
   readonly #to: Buffer;
   /** Everything from this key on has not been read yet. */
   #from: Buffer;
-  #buffered: Pair[] = [];
+  #buffered: KeyValuePair[] = [];
   #readSize = READ_SIZE_MIN;
 
   constructor(range: CheckedRange, from: Buffer, to: Buffer) {
@@ -257,13 +253,13 @@ class RecordCursor {
   }
 
   /** Returns the next record; null at the end. */
-  async peek(): Promise<Pair | null> {
+  async peek(): Promise<KeyValuePair | null> {
     if (this.#buffered.length === 0) await this.#read();
     return this.#buffered.at(-1) ?? null;
   }
 
   /** Removes and returns the next record; null when `peek` has to read more. */
-  take(): Pair | null {
+  take(): KeyValuePair | null {
     return this.#buffered.pop() ?? null;
   }
 
@@ -298,7 +294,7 @@ class RecordCursor {
   }
 }
 
-function positionAfter(last: string | Pair): VersionPosition {
+function positionAfter(last: string | KeyValuePair): VersionPosition {
   if (typeof last === 'string') return { key: last, versionId: null, isPrefix: true };
   const { key, versionId } = decodeVersion(last[0].toString('utf8'), last[1]).head;
   return { key, versionId, isPrefix: false };

@@ -2,9 +2,7 @@ import { decodeRecord, encodeRecord } from '@azimuth/records';
 import type { RuleBacklog, VersionHead } from '@azimuth/records';
 
 import type { CheckedStore } from '../../engine/checked-store';
-import { bucketBytes, pastPrefix, plainKey } from '../../record-keys';
-
-const BUCKET_ID_BYTES = 16;
+import { BUCKET_ID_BYTES, bucketBytes, pastPrefix, plainKey } from '../record-keys';
 
 /** The reason of copies that are PENDING. Those that have FAILED have another one. */
 const PENDING = '';
@@ -43,12 +41,11 @@ export class CopyCounts {
   }
 
   #add(key: Buffer, [versions, bytes]: Counts): void {
-    const content = this.#records.get(key);
-    const before = content === null ? ([0, 0] as const) : (decodeRecord(content) as Counts);
+    const before = (this.#records.getRecord(key) ?? [0, 0]) as Counts;
     const after: Counts = [before[0] + versions, before[1] + bytes];
     // A wrong count must not stop a replica, so there is no assertion.
     if (after[0] <= 0) this.#records.delete(key);
-    else this.#records.put(key, encodeRecord(after));
+    else this.#records.putRecord(key, after);
   }
 
   /** The counts of a bucket that are not 0, by destination and rule. */

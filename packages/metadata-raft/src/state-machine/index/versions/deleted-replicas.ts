@@ -1,9 +1,9 @@
 import { SharedRoom, StoreError } from '@azimuth/common';
-import { decodeRecord, encodeRecord } from '@azimuth/records';
+import { decodeRecord } from '@azimuth/records';
 import type { ReplicaOrigin, VersionHead } from '@azimuth/records';
 
 import type { CheckedStore } from '../../engine/checked-store';
-import { plainKey, recordKey, uploadSuffix } from '../../record-keys';
+import { plainKey, recordKey, uploadSuffix } from '../record-keys';
 import { isFromElsewhere, placeOf } from './version-order';
 import type { KeyAddress } from './version-store';
 
@@ -39,7 +39,7 @@ export class DeletedReplicas {
   readonly #room: SharedRoom;
   /** By account. None is empty. */
   readonly #queues = new Map<string, Queue>();
-  /** No record expires before this time. It only saves looks at the queues. */
+  /** No record expires before this time. It only saves reading the queues. */
   #quietUntilMs = 0;
 
   constructor(records: CheckedStore, deletedMax = DELETED_MAX) {
@@ -69,23 +69,21 @@ export class DeletedReplicas {
     if (!isPossible) return;
     const key = deletedKey(at, versionId);
     const isKnown = this.#records.get(key) !== null;
-    this.#records.put(key, encodeRecord(head === null ? 0 : placeOf(head.replica ?? head)));
+    this.#records.putRecord(key, head === null ? 0 : placeOf(head.replica ?? head));
     if (isKnown) return;
     for (let count = 0; count < FORGOTTEN_PER_ADD && !this.#room.fits(account, 1); count += 1)
       this.#forgetOldest(account);
     const expiresMs = nowMs + OUTAGE_MS_MAX;
     const [first, next, firstMs] = this.#queues.get(account) ?? [0, 0, expiresMs];
-    this.#records.put(placeKey(account, next), encodeRecord([expiresMs, key]));
+    this.#records.putRecord(placeKey(account, next), [expiresMs, key]);
     this.#store(account, [first, next + 1, firstMs]);
     this.#room.add(account, 1);
   }
 
   /** True when this version was deleted here, or a later one with the same id `null`. */
   has(at: KeyAddress, replica: ReplicaOrigin): boolean {
-    const content = this.#records.get(deletedKey(at, replica.versionId));
-    if (content === null) return false;
-    const place = decodeRecord(content) as number;
-    return place === 0 || placeOf(replica) <= place;
+    const place = this.#records.getRecord(deletedKey(at, replica.versionId)) as number | null;
+    return place !== null && (place === 0 || placeOf(replica) <= place);
   }
 
   /** Deletes a bounded number of expired records. All replicas choose the same. */
@@ -123,7 +121,7 @@ export class DeletedReplicas {
 
   #store(account: string, queue: Queue): void {
     this.#queues.set(account, queue);
-    this.#records.put(queueKey(account), encodeRecord(queue));
+    this.#records.putRecord(queueKey(account), queue);
     this.#quietUntilMs = Math.min(this.#quietUntilMs, queue[2]);
   }
 }

@@ -1,9 +1,9 @@
 import { lockEndMs } from '@azimuth/bucket-rules';
-import { decodeRecord, encodeRecord } from '@azimuth/records';
+import { decodeRecord } from '@azimuth/records';
 import type { VersionHead } from '@azimuth/records';
 
 import type { CheckedStore } from '../../engine/checked-store';
-import { invertedSequence, plainKey } from '../../record-keys';
+import { invertedSequence, plainKey } from '../record-keys';
 
 /**
  * The locked versions of each KMS key, the longest lock first. So one read says how long a key is
@@ -21,19 +21,15 @@ export class LockedKeys {
     const [old, next] = [entryOf(address, before), entryOf(address, after)];
     if (old !== null && next !== null && old.key.equals(next.key)) return;
     if (old !== null) this.#records.delete(old.key);
-    if (next !== null) this.#records.put(next.key, encodeRecord(next.endMs));
+    if (next !== null) this.#records.putRecord(next.key, next.endMs);
   }
 
   /** Returns the end of the longest lock, as `lockEndMs`. */
   async endMs(keyArn: string): Promise<number> {
     const from = prefixOf(keyArn);
-    const range = this.#records.range({ from, to: Buffer.concat([from, invertedSequence(0)]) });
-    try {
-      const [first] = await range.next(1);
-      return first === undefined ? 0 : (decodeRecord(first[1]) as number);
-    } finally {
-      await range.close();
-    }
+    const to = Buffer.concat([from, invertedSequence(0)]);
+    const [first] = await this.#records.readPage({ from, to }, 1);
+    return first === undefined ? 0 : (decodeRecord(first[1]) as number);
   }
 }
 

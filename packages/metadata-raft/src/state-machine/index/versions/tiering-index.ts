@@ -1,9 +1,9 @@
 import { isTiered } from '@azimuth/bucket-rules';
-import { decodeRecord, encodeRecord } from '@azimuth/records';
+import { decodeRecord } from '@azimuth/records';
 import type { IndexQueries, Restore, VersionHead } from '@azimuth/records';
 
 import type { CheckedStore } from '../../engine/checked-store';
-import { bucketBytes, encodeAddress, invertedSequence, plainKey } from '../../record-keys';
+import { bucketBytes, encodeAddress, invertedSequence, plainKey } from '../record-keys';
 
 const TIME_BYTES = 6;
 const YES = Buffer.from([1]);
@@ -30,26 +30,16 @@ export class TieringIndex {
       this.#records.put(plainKey('i', bucketBytes(bucketId)), YES);
     const { key, versionId, restore } = after;
     if (restore === undefined) return;
-    this.#records.put(
-      restoreKey(bucketId, after, restore),
-      encodeRecord({ bucketId, key, versionId }),
-    );
+    this.#records.putRecord(restoreKey(bucketId, after, restore), { bucketId, key, versionId });
   }
 
   hasTieredVersions(bucketId: string): boolean {
     return this.#records.get(plainKey('i', bucketBytes(bucketId))) !== null;
   }
 
-  /** May return fewer than `limit` although more are due. */
   async dueRestores(nowMs: number, limit: number): Promise<DueRestores['result']> {
-    const range = this.#records.range({ from: timeKey(0), to: timeKey(nowMs + 1) });
-    try {
-      return (await range.next(limit)).map(([, content]) =>
-        decodeRecord(content),
-      ) as DueRestores['result'];
-    } finally {
-      await range.close();
-    }
+    const page = await this.#records.readPage({ from: timeKey(0), to: timeKey(nowMs + 1) }, limit);
+    return page.map(([, content]) => decodeRecord(content)) as DueRestores['result'];
   }
 }
 

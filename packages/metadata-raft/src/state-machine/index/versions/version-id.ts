@@ -1,8 +1,9 @@
 import { crc32c } from '@node-rs/crc32';
 
-const ALPHABET = '0123456789abcdefghijklmnopqrstuv';
 const ALL_ONES = 0xffff_ffff_ffff_ffffn;
 const FORMAT = /^[0-9a-v]{32}$/;
+/** Five bytes are eight digits of base 32, and fit into a number. */
+const GROUPS = [0, 1, 2, 3];
 
 /** The id of the only version that an unversioned or suspended bucket writes. */
 export const NULL_VERSION_ID = 'null';
@@ -16,19 +17,8 @@ export function encodeVersionId(nowMs: number, sequence: number): string {
   bytes.writeBigUInt64BE(ALL_ONES - BigInt(nowMs), 0);
   bytes.writeBigUInt64BE(ALL_ONES - BigInt(sequence), 8);
   bytes.writeUInt32BE(crc32c(bytes.subarray(0, 16)), 16);
-  let text = '';
-  let bits = 0;
-  let bitCount = 0;
-  for (const byte of bytes) {
-    bits = (bits << 8) | byte;
-    bitCount += 8;
-    while (bitCount >= 5) {
-      bitCount -= 5;
-      text += ALPHABET[(bits >>> bitCount) & 31] as string;
-    }
-    bits &= (1 << bitCount) - 1;
-  }
-  return text;
+  const digitsOf = (group: number): string => bytes.readUIntBE(5 * group, 5).toString(32);
+  return GROUPS.map((group) => digitsOf(group).padStart(8, '0')).join('');
 }
 
 /** What {@link encodeVersionId} put into an id. */
@@ -45,18 +35,9 @@ export interface VersionIdParts {
 export function decodeVersionId(versionId: string): VersionIdParts | null {
   if (!FORMAT.test(versionId)) return null;
   const bytes = Buffer.allocUnsafe(20);
-  let bits = 0;
-  let bitCount = 0;
-  let position = 0;
-  for (const letter of versionId) {
-    bits = (bits << 5) | Number.parseInt(letter, 32);
-    bitCount += 5;
-    if (bitCount >= 8) {
-      bitCount -= 8;
-      bytes[position] = bits >>> bitCount;
-      position += 1;
-      bits &= (1 << bitCount) - 1;
-    }
+  for (const group of GROUPS) {
+    const digits = versionId.slice(8 * group, 8 * group + 8);
+    bytes.writeUIntBE(Number.parseInt(digits, 32), 5 * group, 5);
   }
   if (crc32c(bytes.subarray(0, 16)) !== bytes.readUInt32BE(16)) return null;
   const timeMs = Number(ALL_ONES - bytes.readBigUInt64BE(0));

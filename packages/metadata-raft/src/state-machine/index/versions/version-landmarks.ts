@@ -1,9 +1,7 @@
 import { hash } from 'node:crypto';
 
-import { decodeRecord, encodeRecord } from '@azimuth/records';
-
 import type { CheckedStore } from '../../engine/checked-store';
-import { invertedSequence, recordKey } from '../../record-keys';
+import { invertedSequence, recordKey } from '../record-keys';
 
 /** Each level has about one in 16 of the versions of the level below. */
 const LEVEL_BITS = 4;
@@ -70,13 +68,12 @@ export class VersionLandmarks {
   }
 
   #next(at: KeyPlace, level: number, sequence: number): number {
-    const content = this.#records.get(linkKey(at, level, sequence));
-    return content === null ? END : (decodeRecord(content) as number);
+    return (this.#records.getRecord(linkKey(at, level, sequence)) ?? END) as number;
   }
 
   #link(at: KeyPlace, level: number, sequence: number, next: number): void {
     if (next === END) this.#records.delete(linkKey(at, level, sequence));
-    else this.#records.put(linkKey(at, level, sequence), encodeRecord(next));
+    else this.#records.putRecord(linkKey(at, level, sequence), next);
   }
 }
 

@@ -2,9 +2,9 @@ import { assert, required, StoreError } from '@azimuth/common';
 import type { VersionBody, VersionHead } from '@azimuth/records';
 
 import type { CheckedStore } from '../../engine/checked-store';
-import { invertedSequence, recordKey, uploadSuffix } from '../../record-keys';
 import { decodeBody, decodeVersion, encodeBody, encodeVersion } from '../record-codec';
 import type { StoredVersion } from '../record-codec';
+import { invertedSequence, recordKey, uploadSuffix } from '../record-keys';
 import { CopyCounts } from './copy-counts';
 import { LockedKeys } from './locked-keys';
 import { TieringIndex } from './tiering-index';
@@ -38,14 +38,14 @@ export interface KeyAddress {
  */
 export class VersionStore {
   readonly #records: CheckedStore;
-  readonly #copies: CopyCounts;
+  readonly copies: CopyCounts;
   readonly tiering: TieringIndex;
   readonly lockedKeys: LockedKeys;
   readonly #landmarks: VersionLandmarks;
 
   constructor(records: CheckedStore) {
     this.#records = records;
-    this.#copies = new CopyCounts(records);
+    this.copies = new CopyCounts(records);
     this.tiering = new TieringIndex(records);
     this.lockedKeys = new LockedKeys(records);
     this.#landmarks = new VersionLandmarks(records);
@@ -67,6 +67,11 @@ export class VersionStore {
       if (found?.head.versionId === versionId) return found;
     }
     return null;
+  }
+
+  /** Like `find`, but null means the current version. */
+  findOrCurrent(at: KeyAddress, versionId: string | null): StoredVersion | null {
+    return versionId === null ? this.current(at) : this.find(at, versionId);
   }
 
   /** Returns the id of the version that an upload became; null when there is none. */
@@ -243,7 +248,7 @@ export class VersionStore {
     before: VersionHead | null,
     after: VersionHead | null,
   ): void {
-    this.#copies.change(bucketId, before, after);
+    this.copies.change(bucketId, before, after);
     this.tiering.change(bucketId, before, after);
     this.lockedKeys.change(address, before, after);
     if (before === null && after?.uploadId !== undefined)

@@ -1,5 +1,7 @@
 import { isDictionary, lookUp } from '@azimuth/common';
-import { ATTRIBUTE_CHECKS, hasOnly, isCount, isText, isTextUpTo } from '@azimuth/records';
+
+import { hasOnly, isCount, isText, isTextUpTo } from '../field-checks';
+import { ATTRIBUTE_CHECKS } from '../objects/version-attributes';
 
 /**
  * A fast check, without Zod, for the most common commit: an inline object without conditions and

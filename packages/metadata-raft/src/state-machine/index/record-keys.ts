@@ -35,7 +35,7 @@ import { assert } from '@azimuth/common';
 const TERMINATOR = Buffer.from([0x00, 0x01]);
 const PAST_TERMINATOR = Buffer.from([0x00, 0x02]);
 const PAST_PREFIX = Buffer.from([0xff]);
-const BUCKET_ID_BYTES = 16;
+export const BUCKET_ID_BYTES = 16;
 
 export type AddressKind = 'k' | 'v' | 'd' | 'l' | 'u' | 'w' | 'p' | 'y' | 't' | 'r' | 'U' | 'V';
 
@@ -121,7 +121,7 @@ export function uploadOrderSuffix(initiatedMs: number, uploadId: string): Buffer
 
 /** A record key made of a letter and bytes that are not an address. */
 export function plainKey(
-  kind: 'b' | 'e' | 'f' | 'g' | 'h' | 'i' | 'j' | 'm' | 'n' | 'o' | 'q' | 's' | 'x' | 'z',
+  kind: 'b' | 'e' | 'f' | 'g' | 'h' | 'i' | 'j' | 'n' | 'o' | 'q' | 's' | 'x' | 'z',
   rest: Buffer,
 ): Buffer {
   return Buffer.concat([Buffer.from(kind, 'latin1'), rest]);

@@ -1,3 +1,18 @@
+import { StoreError } from '@azimuth/common';
+
+export const QUERY_LIMIT_MAX = 1_000;
+/** A head may have 50 KB, so a number of them is no bound. */
+export const PAGE_BYTES_MAX = 1024 * 1024;
+/** A list doubles the number of records that it reads at once, until a seek skips some. */
+export const READ_SIZE_MIN = 16;
+export const READ_SIZE_MAX = QUERY_LIMIT_MAX + 1;
+
+/** @throws StoreError INVALID_ARGUMENT */
+export function boundedLimit(limit: number): number {
+  if (limit < 0 || limit > QUERY_LIMIT_MAX) throw new StoreError('INVALID_ARGUMENT', { limit });
+  return limit;
+}
+
 /**
  * Returns the common prefix that represents a key in a list (K-2): the key up to and including the
  * first delimiter after `prefix`. Null when the key is listed itself. All values are UTF-8. An

@@ -1,8 +1,6 @@
-import { COMMAND_VERSION } from '@azimuth/records';
-import type { ChecksumAlgorithm, Command } from '@azimuth/records';
-
-import { checkCommand } from '../../src/state-machine/command-schema';
-import { isPlainCommit } from '../../src/state-machine/index/commands/plain-commit';
+import { checkCommand, COMMAND_VERSION } from '../src';
+import type { ChecksumAlgorithm, Command } from '../src';
+import { isPlainCommit } from '../src/commands/plain-commit';
 
 function plainCommit(): Command {
   return {

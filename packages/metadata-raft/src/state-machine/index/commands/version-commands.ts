@@ -1,0 +1,73 @@
+import { plainAttributes } from '@azimuth/records';
+import type { VersionBody } from '@azimuth/records';
+
+import type { CommandContext } from '../../command-context';
+import { checkEncryption, checkSize } from '../blob-ledger';
+import { addressOf, versionOwner } from '../index-state';
+import type { IndexHandlers, IndexState } from '../index-state';
+import { NULL_VERSION_ID } from '../versions/version-id';
+import type { KeyAddress } from '../versions/version-store';
+import { acceptRepeatedCopy } from './repeated-copy';
+import {
+  checkDecision,
+  checkDeletePrecondition,
+  checkWritePrecondition,
+} from './write-precondition';
+
+/** The commands that add and delete versions. */
+export const VERSION_COMMANDS = {
+  CommitVersion(state, args, context) {
+    const { draft, data } = args;
+    const at = addressOf(args);
+    state.usage.checkOpen(args.bucketId);
+    state.region.check(draft.replica);
+    checkSize(draft.sizeBytes, data);
+    checkEncryption(draft, data);
+    state.blobs.check(at, data.blobs, context.nowMs);
+    state.fences.check(data);
+    if (args.precondition !== null || args.decidedOn !== undefined) {
+      const current = state.versions.current(at)?.head ?? null;
+      checkDecision(args, current);
+      checkWritePrecondition(args.precondition, current);
+    }
+    const earlier = acceptRepeatedCopy(state, at, draft, context);
+    if (earlier !== null) {
+      state.blobs.abandon(data.blobs, context.nowMs);
+      return earlier;
+    }
+    const body: VersionBody = { parts: null, ...data };
+    const result = state.putVersion(at, args, { draft, partsCount: 0, body }, context);
+    state.blobs.add(data, versionOwner(at, result.sequence), context.nowMs);
+    return result;
+  },
+
+  DeleteVersion(state, args, context) {
+    const at = addressOf(args);
+    state.usage.checkOpen(args.bucketId);
+    state.region.check(args.marker?.replica);
+    const { versionId } = args;
+    const target = state.versions.findOrCurrent(at, versionId)?.head ?? null;
+    checkDecision(args, target);
+    if (!checkDeletePrecondition(args.precondition, target)) {
+      return { versionId, isDeleteMarker: false };
+    }
+    if (versionId !== null) {
+      const removed = state.deleteVersion(at, versionId, args.owner, context);
+      return { versionId, isDeleteMarker: removed?.isDeleteMarker ?? false };
+    }
+    if (args.versioning === 'unversioned' && args.marker?.replica === undefined) {
+      deleteObject(state, at, context);
+      return { versionId: null, isDeleteMarker: false };
+    }
+    const copy = { ...plainAttributes(args.owner), ...args.marker, etag: '' };
+    const earlier = acceptRepeatedCopy(state, at, copy, context);
+    if (earlier !== null) return { versionId: earlier.versionId, isDeleteMarker: true };
+    return { versionId: state.putMarker(at, args, context), isDeleteMarker: true };
+  },
+} satisfies Partial<IndexHandlers>;
+
+function deleteObject(state: IndexState, at: KeyAddress, context: CommandContext): void {
+  const removed = state.removeVersion(at, NULL_VERSION_ID, context);
+  if (removed === null) state.events.notice('absent-key-deleted', at, {}, context);
+  else state.events.append('deleted', at, removed, context);
+}

@@ -1,0 +1,91 @@
+import { lookUp, StoreError } from '@azimuth/common';
+import type { BucketRecord } from '@azimuth/records';
+
+import { refused } from '../command-context';
+import { changeConfiguration, checkConfigurations, claimOf } from './bucket-configurations';
+import { bucketCharge } from './root-room';
+import type { RootHandlers, RootState } from './root-state';
+import { removeWalks } from './walk-commands';
+
+/** The commands for buckets. */
+export const BUCKET_COMMANDS = {
+  CreateBucket(state, args, context) {
+    const existing = state.get('bucket', args.name);
+    if (existing !== null) throw new StoreError('BUCKET_EXISTS', { owner: existing.owner });
+    const { versioning, configurations } = args;
+    checkConfigurations(configurations);
+    const bucket: BucketRecord = {
+      name: args.name,
+      bucketId: args.bucketId,
+      createdMs: context.nowMs,
+      owner: args.owner,
+      versioning,
+      configurations,
+      deletingSinceMs: null,
+      deletionMark: 0,
+    };
+    state.room.require([], [bucketCharge(bucket)], 'share');
+    state.put('bucket', bucket.name, bucket);
+    return bucket;
+  },
+
+  SetBucketConfiguration(state, args) {
+    const bucket = requireBucket(state, args.name, args.bucketId);
+    const before = bucket.configurations;
+    const current = lookUp(before, args.configuration) ?? null;
+    if (current === args.document) return;
+    if (args.configuration === 'object-lock' && args.document === null) {
+      throw refused('Object Lock cannot be turned off');
+    }
+    if (args.expected !== undefined && args.expected !== current) {
+      throw new StoreError('PRECONDITION_FAILED', { configuration: args.configuration });
+    }
+    if (args.versioning !== undefined && args.versioning !== bucket.versioning) {
+      throw new StoreError('PRECONDITION_FAILED', { versioning: bucket.versioning });
+    }
+    const configurations = changeConfiguration(before, args.configuration, args.document);
+    checkConfigurations(configurations);
+    const changed = { ...bucket, configurations };
+    const claim = claimOf(args.configuration);
+    state.room.require([bucketCharge(bucket)], [bucketCharge(changed)], claim);
+    state.put('bucket', args.name, changed);
+  },
+
+  SetBucketVersioning(state, { name, bucketId, versioning, without = [] }) {
+    const bucket = requireBucket(state, name, bucketId);
+    if (versioning === bucket.versioning) return;
+    // V-1: a bucket never becomes unversioned again.
+    if (versioning === 'unversioned') throw new StoreError('INVALID_ARGUMENT', { versioning });
+    const configuration = without.find((each) => Object.hasOwn(bucket.configurations, each));
+    if (configuration !== undefined) throw new StoreError('PRECONDITION_FAILED', { configuration });
+    state.put('bucket', name, { ...bucket, versioning });
+  },
+
+  MarkBucketDeleting(state, args, { nowMs, index }) {
+    const bucket = requireBucket(state, args.name, args.bucketId);
+    const isMarked = bucket.deletingSinceMs !== null;
+    const isChange = args.isDeleting ? !isMarked : isMarked && bucket.deletionMark === args.mark;
+    if (!isChange) return { mark: bucket.deletionMark };
+    const changed: BucketRecord = args.isDeleting
+      ? { ...bucket, deletingSinceMs: nowMs, deletionMark: index }
+      : { ...bucket, deletingSinceMs: null };
+    state.put('bucket', args.name, changed);
+    return { mark: changed.deletionMark };
+  },
+
+  RemoveBucket(state, { name, bucketId, mark }) {
+    const bucket = state.get('bucket', name);
+    if (bucket?.bucketId !== bucketId) return;
+    if (bucket.deletingSinceMs === null || bucket.deletionMark !== mark) {
+      throw refused('the mark was taken back', { mark });
+    }
+    state.delete('bucket', name);
+    removeWalks(state, bucketId);
+  },
+} satisfies Partial<RootHandlers>;
+
+function requireBucket(state: RootState, name: string, bucketId: string): BucketRecord {
+  const bucket = state.get('bucket', name);
+  if (bucket?.bucketId !== bucketId) throw new StoreError('BUCKET_NOT_FOUND', { name });
+  return bucket;
+}

@@ -1,0 +1,164 @@
+import { isDeepStrictEqual } from 'node:util';
+
+import { lookUp, StoreError } from '@azimuth/common';
+import {
+  classProblem,
+  profileProblem,
+  promisedNodes,
+  regionStateOf,
+  SHARDS_PER_BLOB_MAX,
+} from '@azimuth/placement';
+import type { ClusterSettings } from '@azimuth/placement';
+import type { RepairRecord } from '@azimuth/records';
+
+import { refused } from '../command-context';
+import { documentCharge, SYSTEM } from './root-room';
+import type { RootHandlers } from './root-state';
+
+const NO_REPAIR: RepairRecord = { reportedMs: 0, report: null, censusRequestedMs: 0 };
+
+/** The commands for the settings, the metadata nodes and other records of the whole cluster. */
+export const CLUSTER_COMMANDS = {
+  InitializeCluster(state, { settings }) {
+    const existing = state.settings();
+    if (existing !== null) {
+      if (isDeepStrictEqual(existing, settings)) return;
+      throw new StoreError('ALREADY_EXISTS', { clusterId: existing.clusterId });
+    }
+    checkSettings(settings);
+    state.put('settings', '', settings);
+  },
+
+  RaiseApplyVersion(state, { applyVersion }) {
+    const { settings } = state.map();
+    if (applyVersion > (settings.applyVersion ?? 0))
+      state.put('settings', '', { ...settings, applyVersion });
+  },
+
+  SetStorageClass(state, { storageClass, placement, restoreSeconds }) {
+    const map = state.map();
+    const old = lookUp(map.settings.classes, storageClass);
+    const chosen = {
+      placement: placement ?? old?.placement,
+      restoreSeconds: { ...old?.restoreSeconds, ...restoreSeconds },
+    };
+    const settings = {
+      ...map.settings,
+      classes: { ...map.settings.classes, [storageClass]: chosen },
+    };
+    const problem =
+      placement === undefined ? null : classProblem({ ...map, settings }, storageClass);
+    if (problem !== null) throw refused(problem);
+    state.put('settings', '', settings);
+  },
+
+  SetRegionMode(state, { mode, expectedEpoch }, { nowMs }) {
+    const current = regionStateOf({ regionState: state.get('region', '') });
+    if (current.mode === mode) return current;
+    if (current.epoch !== expectedEpoch) {
+      throw new StoreError('PRECONDITION_FAILED', {
+        reason: 'somebody else has changed the region meanwhile',
+        epoch: current.epoch,
+      });
+    }
+    const changed = { mode, epoch: current.epoch + 1, changedMs: nowMs };
+    state.put('region', '', changed);
+    return changed;
+  },
+
+  AcquireLease(state, args, context) {
+    const { name, holder, ttlMs } = args;
+    const current = state.get('lease', name);
+    const isHeldByOther =
+      current !== null && current.holder !== holder && current.expiresMs > context.nowMs;
+    if (isHeldByOther) return current;
+    const lease = {
+      name,
+      holder,
+      epoch: current?.holder === holder ? current.epoch : (current?.epoch ?? 0) + 1,
+      expiresMs: context.nowMs + ttlMs,
+    };
+    state.put('lease', name, lease);
+    return lease;
+  },
+
+  SetDocument(state, { name, document, expected, account }) {
+    const existing = state.get('document', name);
+    if ((existing?.[1] ?? null) !== expected)
+      throw new StoreError('PRECONDITION_FAILED', { document: name });
+    if (document === null) {
+      state.delete('document', name);
+      return;
+    }
+    const record = [name, document, account ?? existing?.[2] ?? SYSTEM] as const;
+    state.room.require(
+      existing === null ? [] : [documentCharge(existing)],
+      [documentCharge(record)],
+      account === undefined ? 'reserve' : 'share',
+    );
+    state.put('document', name, record);
+  },
+
+  /** Changes all or nothing, and only if the nodes are still as the caller saw them. */
+  ChangeMetadataNodes(state, { expected, put, remove }) {
+    const nodes = state.metadataNodes();
+    if (!isDeepStrictEqual(nodes, expected)) {
+      throw new StoreError('PRECONDITION_FAILED', { reason: 'the metadata nodes have changed' });
+    }
+    for (const nodeId of remove) state.delete('metadata', nodeId);
+    for (const node of put) state.put('metadata', node.nodeId, node);
+  },
+
+  /**
+   * A node reports its address and the incarnation of its log. A node with another log has lost the
+   * log with which it voted and acknowledged entries, so it is refused unless it rejoins
+   * (pitfall 17).
+   */
+  RegisterMetadataNode(state, args) {
+    const { nodeId, zone, host, port, incarnation, isRejoining } = args;
+    const known = state.get('metadata', nodeId);
+    if (known === null) throw new StoreError('NOT_FOUND', { nodeId });
+    if (known.zone !== zone) {
+      throw refused('the node was in another zone', { nodeId });
+    }
+    const isOther = known.incarnation !== null && known.incarnation !== incarnation;
+    if (isOther && !isRejoining) {
+      throw new StoreError('ALREADY_EXISTS', { reason: 'the node had another log', nodeId });
+    }
+    const entry = { ...known, host, port, incarnation };
+    if (!isDeepStrictEqual(known, entry)) state.put('metadata', nodeId, entry);
+  },
+
+  ReportRepair(state, { report }, { nowMs }) {
+    const before = state.get('repair', '') ?? NO_REPAIR;
+    state.put('repair', '', { ...before, reportedMs: nowMs, report });
+  },
+
+  RequestCensus(state, _args, { nowMs }) {
+    const before = state.get('repair', '') ?? NO_REPAIR;
+    state.put('repair', '', { ...before, censusRequestedMs: nowMs });
+    return { requestedMs: nowMs };
+  },
+
+  MarkHistory(state, _args, { index }) {
+    state.markIndex = index;
+  },
+} satisfies Partial<RootHandlers>;
+
+/** @throws StoreError INVALID_ARGUMENT */
+function checkSettings(settings: ClusterSettings): void {
+  const { zones, indexGroups, erasureProfile, replicaProfile } = settings;
+  const isPromiseKept = [erasureProfile, replicaProfile].every(
+    (profile) => profileProblem(profile, zones.length, promisedNodes({ settings })) === null,
+  );
+  const problems = [
+    new Set(zones).size !== zones.length || zones.length === 0 ? 'zones' : null,
+    indexGroups < 1 || indexGroups > 256 ? 'indexGroups' : null,
+    erasureProfile.k + erasureProfile.m > SHARDS_PER_BLOB_MAX ? 'erasureProfile' : null,
+    replicaProfile.k !== 1 || replicaProfile.m + 1 > SHARDS_PER_BLOB_MAX ? 'replicaProfile' : null,
+    settings.survive === 'zone+1' && !isPromiseKept ? 'survive' : null,
+  ].filter((problem) => problem !== null);
+  if (problems.length > 0) {
+    throw new StoreError('INVALID_ARGUMENT', { settings: problems.join(', ') });
+  }
+}

@@ -1,0 +1,434 @@
+import { SHARDS_PER_BLOB_MAX } from '@azimuth/placement';
+import * as z from 'zod';
+
+import {
+  count,
+  hexId,
+  name,
+  profile,
+  regionMode,
+  storageClass,
+  text,
+  versioning,
+} from '../field-schemas';
+import type { Commands, Infer } from '../field-schemas';
+import { isBlobId } from '../objects/blob-id';
+import { REQUEST_STREAMS_MAX } from '../objects/encryption-records';
+import {
+  ACCESS_TIERS,
+  NEWER_VERSIONS_MAX,
+  RESTORE_DAYS_MAX,
+  RESTORE_DELAY_MS_MAX,
+  RESTORE_TIERS,
+} from '../objects/lifecycle-records';
+import type { LifecycleEffect } from '../objects/lifecycle-records';
+import { RETENTION_MODES } from '../objects/lock-records';
+import type { Actor, VersionLock } from '../objects/lock-records';
+import { CHECKSUM_ALGORITHMS } from '../objects/object-records';
+import type {
+  BlobRef,
+  MissingShards,
+  UploadRecord,
+  VersionBody,
+  VersionDraft,
+} from '../objects/object-records';
+import { ATTRIBUTE_CHECKS, isAttributeChange } from '../objects/version-attributes';
+import type { AttributeChange, VersionAttributes } from '../objects/version-attributes';
+import { isInlineBytes, isObjectKey, isStream } from './plain-commit';
+
+const PART_NUMBER_MAX = 10_000;
+const DAY_MS = 24 * 3_600_000;
+
+/** The data of a new version or part, as stored by the data path. */
+export interface CommittedData extends Pick<VersionBody, 'streams'> {
+  readonly inline: Uint8Array | null;
+  readonly blobs: readonly BlobRef[];
+  readonly missing: readonly MissingShards[];
+  /**
+   * Version of the cluster map with which the writer checked that the shards are where readers look
+   * for them. With several blobs, the oldest version: see `FenceGroup`. Absent for inline data.
+   */
+  readonly mapVersion?: number;
+}
+
+export interface CommitVersionResult {
+  readonly versionId: string;
+  readonly sequence: number;
+  readonly lastModifiedMs: number;
+}
+
+// Plain functions check the fields of every commit: Zod needed half the time of the check for them.
+const key = z.custom<string>(isObjectKey);
+const uploadId = z.string().regex(/^[\x21-\x7e]{1,128}$/);
+const blobId = z.string().refine(isBlobId);
+
+const attributes = Object.fromEntries(
+  Object.entries(ATTRIBUTE_CHECKS).map(([field, isValid]) => {
+    const schema = z.custom(isValid);
+    return [field, isValid(undefined) ? schema.optional() : schema];
+  }),
+) as unknown as {
+  readonly [Name in keyof VersionAttributes]-?: z.ZodType<Required<VersionAttributes>[Name]>;
+};
+const { owner, tags, acl, replica, replication, retention, legalHold } = attributes;
+const defaultRetention = z
+  .strictObject({ mode: z.enum(RETENTION_MODES), periodMs: count })
+  .optional();
+
+const checksumAlgorithm = z.enum(CHECKSUM_ALGORITHMS);
+const checksumType = z.enum(['FULL_OBJECT', 'COMPOSITE']);
+const checksum = z.strictObject({ algorithm: checksumAlgorithm, type: checksumType, value: text });
+const shardIndexes = z.array(count.max(SHARDS_PER_BLOB_MAX - 1)).max(SHARDS_PER_BLOB_MAX);
+
+const blob = z.strictObject({
+  blobId,
+  pgId: count,
+  sizeBytes: count,
+  profile,
+  blockBytes: count,
+  isReduced: z.boolean(),
+  plainBytes: count.optional(),
+}) as z.ZodType<BlobRef>;
+const missing = z.strictObject({ blobId, shardIndexes });
+const data = z.strictObject({
+  streams: z.array(z.custom(isStream)).max(PART_NUMBER_MAX).optional(),
+  inline: z.custom(isInlineBytes).nullable(),
+  blobs: z.array(blob).max(PART_NUMBER_MAX),
+  missing: z.array(missing).max(PART_NUMBER_MAX),
+  mapVersion: count.optional(),
+}) as z.ZodType<CommittedData>;
+const draft: z.ZodType<VersionDraft> = z.strictObject({
+  key,
+  sizeBytes: count,
+  etag: text,
+  checksum: checksum.nullable(),
+  ...attributes,
+});
+const marker: z.ZodType<Pick<VersionAttributes, 'replica' | 'replication'>> = z.strictObject({
+  replica,
+  replication,
+});
+const lock: z.ZodType<VersionLock> = z.strictObject({ retention, legalHold });
+const etags = z.array(text).max(1_000).nullable();
+const precondition = z.strictObject({ ifMatch: etags, ifNoneMatch: etags }).nullable();
+const address = { bucketId: hexId, key };
+const actor = z.strictObject({
+  name: text,
+  bypassesGovernance: z.boolean(),
+  allowance: z.strictObject({ account: text, entriesPerDay: count }).optional(),
+}) as z.ZodType<Actor>;
+/** For a write whose permission depends on the version that it replaces or changes. */
+const decided = {
+  /**
+   * For the lock trail. Error: OBJECT_LOCKED when the command would remove a locked version or
+   * shorten its retention, with or without this field.
+   */
+  actor: actor.optional(),
+  /**
+   * The traits of that version when the permission was checked; null when there was no version.
+   * Absent when the permission does not depend on the version. Error: VERSION_CHANGED when the
+   * traits are different now. The data of the command is then not garbage, because a client that
+   * still has the permission commits it again.
+   */
+  decidedOn: z
+    .strictObject({ isDeleteMarker: z.boolean(), owner, tags, acl })
+    .nullable()
+    .optional(),
+};
+
+/** New states for the copies of a version in other regions. */
+export type ReplicationUpdate = Infer<typeof replicationUpdate>;
+const replicationUpdate = z.strictObject({
+  /** By destination. PENDING asks for a copy, unless it only marks the copy as overdue. */
+  states: replication.nonoptional(),
+  /**
+   * `changed.timeMs` of the version that was copied; 0 when it had none. COMPLETED and FAILED have
+   * no effect when tags or ACL have changed since, or when the copy is COMPLETED already (R-12).
+   */
+  changedMs: count,
+  /** `changed.region` of that version: two regions can change it in the same millisecond. */
+  changedRegion: name.optional(),
+});
+
+/** The arguments of each command of an index group. */
+export const INDEX_ARGS = {
+  /**
+   * Makes a version current. A replica instead gets its own place in the order of the versions, by
+   * the time in its id. When the key has this version already, the command changes nothing. Errors:
+   * BUCKET_FENCED, PRECONDITION_FAILED (also for a replica that has no place), KEY_NOT_FOUND,
+   * INVALID_ARGUMENT (a blob too old to commit), QUORUM_NOT_REACHED (its group is fenced).
+   */
+  CommitVersion: z.strictObject({
+    ...address,
+    ...decided,
+    versioning,
+    draft,
+    defaultRetention,
+    data,
+    precondition,
+  }),
+  /**
+   * DELETE with the rules V-5 to V-8. With `versionId` null, it deletes the key, not one version.
+   * Deleting something absent succeeds. Errors: BUCKET_FENCED, PRECONDITION_FAILED.
+   */
+  DeleteVersion: z.strictObject({
+    ...address,
+    ...decided,
+    versioning,
+    versionId: text.nullable(),
+    owner: text,
+    precondition,
+    /** Attributes of the marker. Only with `versionId` null. */
+    marker: marker.optional(),
+  }),
+  /**
+   * Changes tags, ACL or lock of a version without a new version (V-23), or records the state
+   * of its copies in other regions. `versionId` null means the current version. An absent field
+   * stays unchanged. Errors: KEY_NOT_FOUND when there is no such version, or when its sequence is
+   * not `sequence`, because the id `null` can pass to a new version; BUCKET_FENCED; DELETE_MARKER
+   * with `detail.versionId` when tags or ACL of a marker should change.
+   */
+  UpdateVersion: z.strictObject({
+    ...address,
+    ...decided,
+    versionId: text.nullable(),
+    sequence: count.optional(),
+    /**
+     * Who changes tags and ACL: the name of this region; or a change that another region made,
+     * with all that it changed. An older change than the last one has no effect.
+     */
+    change: z.union([name, z.custom<AttributeChange>(isAttributeChange)]).optional(),
+    /** Where the change is copied to when the version is itself a replica (R-9). */
+    replicaCopies: replication.optional(),
+    replication: replicationUpdate.optional(),
+    tags: tags.optional(),
+    acl: acl.optional(),
+    /** Null removes the retention. */
+    retention: retention.nullable().optional(),
+    /** Places or releases the legal hold. */
+    isHeld: z.boolean().optional(),
+    /** The lock of the version in another region. It can only add protection (O-25). */
+    remoteLock: lock.optional(),
+  }),
+  /**
+   * Compare-and-set: applies a lifecycle action, if it is due by the log's time and the version
+   * still has `stamp` and fulfils `condition` (L-17). Errors: PRECONDITION_FAILED, OBJECT_LOCKED,
+   * BUCKET_FENCED, and those of the data in `CommitVersion`. Refused data becomes garbage.
+   */
+  ApplyLifecycle: z.strictObject({
+    ...address,
+    versionId: text,
+    versioning,
+    /** The owner of the bucket. A deleted replica is remembered in its share. */
+    owner: text.optional(),
+    /** The `lifecycleStamp` of the version that the rules were evaluated for. */
+    stamp: text,
+    /** Destinations whose copies no rule wants any more, so that nothing waits (L-20). */
+    abandoned: z.array(text).optional(),
+    dueMs: z.number(),
+    effect: z.discriminatedUnion('kind', [
+      z.strictObject({ kind: z.enum(['delete', 'add-marker']) }),
+      z.strictObject({
+        kind: z.literal('transition'),
+        storageClass,
+        accessTier: z.enum(ACCESS_TIERS).optional(),
+      }),
+    ]) as z.ZodType<LifecycleEffect>,
+    condition: z.discriminatedUnion('place', [
+      z.strictObject({ place: z.enum(['any', 'current', 'only']) }),
+      z.strictObject({
+        place: z.literal('noncurrent'),
+        sinceMsMax: z.number(),
+        newerMin: count.max(NEWER_VERSIONS_MAX),
+      }),
+    ]),
+    /** The verified copy that replaces the bytes in a transition; null when they stay. */
+    data: data.nullable(),
+  }),
+  /**
+   * RestoreObject (S-6). `versionId` null means the current version. `delayMs` is the time that the
+   * tier takes. Errors: VERSION_CHANGED when the version is gone, has another `sequence` or is not
+   * archived; ALREADY_EXISTS while a restore runs that is not slower.
+   */
+  RestoreVersion: z.strictObject({
+    ...address,
+    ...decided,
+    versionId: text.nullable(),
+    sequence: count,
+    tier: z.enum(RESTORE_TIERS),
+    delayMs: count.max(RESTORE_DELAY_MS_MAX),
+    days: count.max(RESTORE_DAYS_MAX),
+    dayMs: count.min(1).max(DAY_MS),
+  }),
+  /**
+   * Compare-and-set: wraps the data key of a version anew, or replaces its plain bytes by encrypted
+   * `data`. Errors: PRECONDITION_FAILED, BUCKET_FENCED, and those of the data in `CommitVersion`.
+   */
+  SetEncryption: z.strictObject({
+    ...address,
+    versionId: text,
+    /** The `lifecycleStamp` and the wrapped key of the version that the author has read. */
+    stamp: text,
+    expectedKey: text.nullable(),
+    encryption: attributes.encryption.nonoptional(),
+    data: data.nullable(),
+  }),
+  /** Completes or ends the restore of a version, if that is due by the log's time. */
+  SettleRestore: z.strictObject({ ...address, versionId: text }),
+  /** Records the read of a version in INTELLIGENT_TIERING. */
+  NoteAccess: z.strictObject({ ...address, versionId: text }),
+  CreateUpload: z.strictObject({
+    upload: z.strictObject({
+      ...address,
+      uploadId,
+      initiator: text.optional(),
+      initiatorId: text.optional(),
+      checksumAlgorithm: checksumAlgorithm.nullable(),
+      checksumType: checksumType.nullable(),
+      whole: z
+        .strictObject({
+          sizeBytes: count,
+          etag: text,
+          checksum: checksum.nullable(),
+          streams: z.array(z.custom(isStream)).max(REQUEST_STREAMS_MAX).optional(),
+        })
+        .optional(),
+      ...attributes,
+    }) as z.ZodType<Omit<UploadRecord, 'initiatedMs'>>,
+  }),
+  /**
+   * Adds or replaces a part. Errors: UPLOAD_NOT_FOUND, BUCKET_FENCED, INVALID_ARGUMENT,
+   * QUORUM_NOT_REACHED (the group of its blob is fenced).
+   */
+  CommitPart: z.strictObject({
+    ...address,
+    uploadId,
+    part: z.strictObject({
+      partNumber: z.number().int().min(1).max(PART_NUMBER_MAX),
+      etag: text,
+      sizeBytes: count,
+      checksum: checksum.nullable(),
+    }),
+    data,
+  }),
+  /**
+   * Creates a version from the named parts, in order. The other parts become garbage. The gateway
+   * has computed `draft` (etag, checksum, size) from ListParts. Apply checks that each named part
+   * still has the given etag. A repeated completion gets the first answer for 24 h. Errors:
+   * UPLOAD_NOT_FOUND, PART_NOT_FOUND (`detail.partNumber`), PRECONDITION_FAILED, KEY_NOT_FOUND,
+   * KEY_CHANGED, BUCKET_FENCED.
+   */
+  CompleteUpload: z.strictObject({
+    ...address,
+    ...decided,
+    uploadId,
+    versioning,
+    draft,
+    defaultRetention,
+    parts: z
+      .array(z.strictObject({ partNumber: z.number().int(), etag: text }))
+      .max(PART_NUMBER_MAX),
+    precondition,
+  }),
+  /** Errors: UPLOAD_NOT_FOUND. */
+  AbortUpload: z.strictObject({ ...address, uploadId }),
+  /**
+   * Fences a bucket, so that no command can add to it, or removes the fence, unless it was set for
+   * a later mark. A fence is removed only after its mark was taken back. Otherwise a process that
+   * still has the mark could remove data that was added later. Returns whether versions or uploads
+   * are left in this group at that moment. Uploads do not count as content: the owner of the fence
+   * aborts them before RemoveBucket.
+   */
+  FenceBucket: z.strictObject({ bucketId: hexId, isFenced: z.boolean(), mark: count }),
+  /**
+   * Fences a placement group because one of its slots begins to move. From now on, a commit is
+   * refused when its writer used an older cluster map than `mapVersion`. Such a writer counted a
+   * shard at the old place of the slot, and the move may have missed that shard. A scan of the
+   * group that begins after this command therefore finds all its blobs. The fence is never removed.
+   * A later move sets a later version.
+   */
+  FenceGroup: z.strictObject({ pgId: count, mapVersion: count }),
+  /**
+   * Makes the group refuse the writes of clients, or take them again, because the region has the
+   * given state. When this command has been applied, no gateway can add a write that it began
+   * before. An earlier epoch than that of the last fence has no effect.
+   */
+  FenceRegion: z.strictObject({ mode: regionMode, epoch: count }),
+  /**
+   * Registers a consumer for the future changes to the versions of a bucket, or removes it.
+   * `leftover` is the number of events that no consumer needs: repeat the removal until it is 0.
+   * The events count against the share of `owner`, the canonical id of the owner of the bucket.
+   * Errors: INVALID_ARGUMENT for too many consumers.
+   */
+  SetEventConsumer: z.strictObject({
+    bucketId: hexId,
+    consumer: name,
+    isActive: z.boolean(),
+    owner: name.optional(),
+  }),
+  /**
+   * Records that the consumer has handled every event before `position`. The position never goes
+   * back. Returns the position of the next event. When the answer comes, lists show all changes
+   * before that position. Errors: NOT_FOUND for an unknown consumer; INVALID_ARGUMENT for a
+   * position past the end.
+   */
+  AdvanceEventConsumer: z.strictObject({ bucketId: hexId, consumer: name, position: count }),
+  /** Begins to count the bytes of a bucket, unless the group does so already. */
+  StartMeter: z.strictObject({ bucketId: hexId }),
+  /**
+   * Adds the difference that a recount has found. Errors: PRECONDITION_FAILED when another
+   * correction came after the scan that showed `revision`.
+   */
+  CorrectMeter: z.strictObject({ bucketId: hexId, revision: count, bytes: z.int() }),
+  /**
+   * Reserves room under a quota for a minute, or releases it with null (Q-5). Returns the time of
+   * the log. Errors: INVALID_ARGUMENT with `detail.limit`.
+   */
+  ReserveRoom: z.strictObject({
+    bucketId: hexId,
+    id: name,
+    amount: z.strictObject({ bytes: count, versions: count }).nullable(),
+  }),
+  /** Removes outbox entries whose work is done. Unknown ids are ignored. */
+  AcknowledgeOutbox: z.strictObject({ ids: z.array(name).max(10_000) }),
+  /**
+   * Adds repair work that a scrub, the curator or a reader found. Unreferenced blobs are ignored.
+   */
+  ReportMissingShards: z.strictObject({ missing: z.array(missing).max(10_000) }),
+  /**
+   * Compare-and-set: replaces `oldBlobId` by `blob` in the record that references it, and turns the
+   * old blob into garbage. When no record references the old blob any more, the new blob becomes
+   * garbage. Errors: INVALID_ARGUMENT; QUORUM_NOT_REACHED (the group is fenced).
+   */
+  ReplaceBlob: z.strictObject({
+    oldBlobId: blobId,
+    blob,
+    missing: z.array(missing).max(32),
+    /** See `CommittedData`. */
+    mapVersion: count,
+  }),
+};
+
+interface IndexResults {
+  readonly CommitVersion: CommitVersionResult;
+  readonly DeleteVersion: {
+    /** Version id for the response header; null for an unversioned bucket. */
+    readonly versionId: string | null;
+    /** True when the command created a delete marker or removed one. */
+    readonly isDeleteMarker: boolean;
+  };
+  readonly UpdateVersion: { readonly versionId: string };
+  readonly RestoreVersion: { readonly isReady: boolean };
+  readonly CreateUpload: UploadRecord;
+  readonly CommitPart: { readonly lastModifiedMs: number };
+  readonly CompleteUpload: CommitVersionResult & Pick<VersionDraft, 'etag' | 'checksum'>;
+  readonly FenceBucket: { readonly hasVersions: boolean; readonly hasUploads: boolean };
+  readonly SetEventConsumer: { readonly leftover: number };
+  readonly AdvanceEventConsumer: { readonly next: number };
+  readonly StartMeter: { readonly isExact: boolean };
+  readonly ReserveRoom: { readonly nowMs: number };
+  readonly ReplaceBlob: { readonly isReplaced: boolean };
+}
+
+export type IndexCommands = Commands<typeof INDEX_ARGS, IndexResults>;
+export type IndexCommandName = keyof IndexCommands;

@@ -1,0 +1,283 @@
+import { dictionaryOf } from '@azimuth/common';
+import { SHARDS_PER_BLOB_MAX } from '@azimuth/placement';
+import type { ClusterSettings, PlacementGroup, RegionState } from '@azimuth/placement';
+import * as z from 'zod';
+
+import type { BucketRecord, LeaseRecord } from '../cluster/bucket-records';
+import { identityChange } from '../cluster/identity-records';
+import { METADATA_NODES_MAX, metadataAddress, metadataNode } from '../cluster/metadata-records';
+import { repairReport } from '../cluster/repair-records';
+import { WALK_PURPOSES } from '../cluster/walk-records';
+import type { WalkRecord } from '../cluster/walk-records';
+import { isTextUpTo } from '../field-checks';
+import {
+  count,
+  diskState,
+  hexId,
+  name,
+  profile,
+  regionMode,
+  storageClass,
+  text,
+  versioning,
+} from '../field-schemas';
+import type { Commands } from '../field-schemas';
+import { RESTORE_DELAY_MS_MAX, RESTORE_TIERS } from '../objects/lifecycle-records';
+import { isObjectKey } from './plain-commit';
+
+/** S3 allows 20 KiB for the largest kind of document, and a thousand rules for another kind. */
+const DOCUMENT_LENGTH_MAX = 256 * 1024;
+const IDENTITY_CHANGES_MAX = 1_000;
+/** Far more than anyone changes at a time. Every answer to a first watch contains all of them. */
+const INTENTS_MAX = 1_000;
+
+const document = z.custom<string>((value) => isTextUpTo(value, DOCUMENT_LENGTH_MAX));
+const disk = z.strictObject({
+  diskId: name,
+  capacityBytes: count,
+  state: diskState,
+  pool: name.optional(),
+});
+const node = z.strictObject({
+  nodeId: name,
+  zone: name,
+  host: name,
+  bulkPort: count,
+  rpcPort: count,
+  adminPort: count,
+  incarnation: name,
+});
+const settings = z.strictObject({
+  clusterId: name,
+  region: name,
+  zones: z.array(name).max(64),
+  erasureProfile: profile,
+  replicaProfile: profile,
+  inlineBytesMax: count,
+  replicaBytesMax: count,
+  blockBytes: count,
+  indexGroups: count,
+  survive: z.enum(['zone', 'zone+1']).optional(),
+  lifecycleDaySeconds: count.min(1).optional(),
+  canGrow: z.boolean().optional(),
+  applyVersion: count.optional(),
+}) as z.ZodType<ClusterSettings>;
+const group = z.strictObject({
+  profile,
+  slots: z.array(name).max(SHARDS_PER_BLOB_MAX),
+  isReduced: z.boolean(),
+  zone: name.optional(),
+  storageClass: name.optional(),
+  interim: z.literal('used').optional(),
+}) as z.ZodType<Omit<PlacementGroup, 'pgId' | 'backfill' | 'state'>>;
+const slotMove = z.strictObject({ pgId: count, slot: count, targetDiskId: name });
+
+/** The arguments of each command of the group `root`. */
+export const ROOT_ARGS = {
+  /** Runs once, when the cluster is created. Another run with equal settings changes nothing. */
+  InitializeCluster: z.strictObject({ settings }),
+  /**
+   * Errors: BUCKET_EXISTS with `detail.owner`; INVALID_ARGUMENT with `detail.limit` when the
+   * cluster has the maximum number of buckets or the maximum size of all configurations.
+   */
+  CreateBucket: z.strictObject({
+    name,
+    bucketId: hexId,
+    owner: text,
+    versioning,
+    configurations: dictionaryOf(name, document),
+  }),
+  /**
+   * Puts one configuration document of a bucket, or removes it when `document` is null. With
+   * `expected`, only if that is the present document; null means none. With `versioning`, only if
+   * the bucket has this state.
+   * Errors: BUCKET_NOT_FOUND; INVALID_ARGUMENT when the document is too large or there are too
+   * many; PRECONDITION_FAILED when another document or state is there.
+   */
+  SetBucketConfiguration: z.strictObject({
+    name,
+    bucketId: hexId,
+    configuration: name,
+    document: document.nullable(),
+    expected: document.nullable().optional(),
+    versioning: versioning.optional(),
+  }),
+  /**
+   * Changes identities, all or none. The author computed the changes from revision
+   * `expectedRevision`. Errors: PRECONDITION_FAILED with `detail.revision` when another change in
+   * the same account came first. The author must then compute the changes again.
+   */
+  CommitIdentities: z.strictObject({
+    expectedRevision: count,
+    changes: z.array(identityChange).max(IDENTITY_CHANGES_MAX),
+  }),
+  /**
+   * With `without`, only if the bucket has none of these configurations.
+   * Errors: BUCKET_NOT_FOUND, also when the bucket of that name has another id; INVALID_ARGUMENT
+   * for a change back to `unversioned` (V-1); PRECONDITION_FAILED when there is a configuration.
+   */
+  SetBucketVersioning: z.strictObject({
+    name,
+    bucketId: hexId,
+    versioning,
+    without: z.array(name).max(10).optional(),
+  }),
+  /**
+   * Marks the bucket as being deleted and returns the mark. A bucket that is marked already keeps
+   * its mark. With `isDeleting` false, takes back `mark`, unless a new mark has replaced it.
+   */
+  MarkBucketDeleting: z.discriminatedUnion('isDeleting', [
+    z.strictObject({ name, bucketId: hexId, isDeleting: z.literal(true) }),
+    z.strictObject({ name, bucketId: hexId, isDeleting: z.literal(false), mark: count }),
+  ]),
+  /**
+   * Removes the bucket. Before this, all index groups must have been fenced for `mark` and found
+   * empty. Idempotent. Errors: INVALID_ARGUMENT when the mark was taken back in the meantime.
+   */
+  RemoveBucket: z.strictObject({ name, bucketId: hexId, mark: count }),
+  /**
+   * Registers a storage node that has started. Its entry becomes `up`, missing disks become `lost`,
+   * and new disks are added. Errors: INVALID_ARGUMENT when a disk id belongs to another node or the
+   * zone is unknown.
+   */
+  RegisterNode: z.strictObject({ node, disks: z.array(disk).max(1_000) }),
+  SetNodeState: z.strictObject({ nodeId: name, incarnation: name, state: z.enum(['up', 'down']) }),
+  SetDiskState: z.strictObject({ diskId: name, state: diskState }),
+  /** Adds groups. Apply assigns each `pgId`. Refuses a group that violates the zone condition. */
+  OpenGroups: z.strictObject({ groups: z.array(group).max(1_000) }),
+  SealGroup: z.strictObject({ pgId: count, isSealed: z.boolean() }),
+  /** Seals the group and sets the disk to which the slot moves. */
+  BeginBackfill: slotMove,
+  /**
+   * Completes the move of the slot to the target. A normal group becomes active again, a reduced
+   * one does not.
+   */
+  FinishBackfill: slotMove,
+  /** Removes an empty sealed reduced group. */
+  RemoveGroup: z.strictObject({ pgId: count }),
+  /**
+   * Sets what an operator wants for a disk, a node or a zone; null puts it back into service.
+   * `others` are the keys of the other intents that the author has seen, ascending, because the
+   * zone condition depends on all intents. Errors: NOT_FOUND; PRECONDITION_FAILED when the other
+   * intents have changed; INVALID_ARGUMENT with `detail.reason` when too few zones would remain.
+   */
+  SetIntent: z.strictObject({
+    scope: z.enum(['disk', 'node', 'zone']),
+    name,
+    kind: z.enum(['drain', 'replace', 'retire', 'maintenance']).nullable(),
+    others: z.array(z.string().max(300)).max(INTENTS_MAX),
+  }),
+  /**
+   * Records that a check found no referenced data on a disk that is leaving. Errors: NOT_FOUND;
+   * INVALID_ARGUMENT when a slot is still or again on the disk, or when the disk is not leaving.
+   */
+  ConfirmDrained: z.strictObject({ diskId: name }),
+  /** The curator has verified that no object refers to a sealed interim group any more. */
+  ConfirmEmptied: z.strictObject({ pgId: count }),
+  /**
+   * Removes a disk, or a node with all its disks, from the map. It must be gone, and either
+   * verified to be empty, lost, or given up by an intent. Idempotent. Errors: INVALID_ARGUMENT with
+   * `detail.reason` when it still has a slot, is still present, or may hold data that was not
+   * checked.
+   */
+  RemoveDisk: z.strictObject({ diskId: name }),
+  RemoveNode: z.strictObject({ nodeId: name }),
+  /**
+   * Errors: INVALID_ARGUMENT for a second zone, because a cluster with one zone only promises to
+   * survive the loss of nodes.
+   */
+  AddZone: z.strictObject({ zone: name }),
+  /** Errors: INVALID_ARGUMENT unless the zone is drained or retired and has no nodes left. */
+  RemoveZone: z.strictObject({ zone: name }),
+  /**
+   * Changes the set of metadata nodes. `expected` is the whole set as the author saw it. Errors:
+   * PRECONDITION_FAILED when another change came first.
+   */
+  ChangeMetadataNodes: z.strictObject({
+    expected: z.array(metadataNode).max(METADATA_NODES_MAX),
+    put: z.array(metadataNode).max(METADATA_NODES_MAX),
+    remove: z.array(name).max(METADATA_NODES_MAX),
+  }),
+  /**
+   * Registers a metadata node that started with the log `incarnation`. Errors: NOT_FOUND for a node
+   * that was never added; ALREADY_EXISTS when the node had another log, unless `isRejoining`
+   * confirms that an operator accepts this.
+   */
+  RegisterMetadataNode: metadataAddress.extend({ incarnation: name, isRejoining: z.boolean() }),
+  /**
+   * Makes the region take or refuse the writes of clients. `expectedEpoch` is the epoch that the
+   * author saw. The mode that the region has already changes nothing. Returns the state. Errors:
+   * PRECONDITION_FAILED when another change came first.
+   */
+  SetRegionMode: z.strictObject({ mode: regionMode, expectedEpoch: count }),
+  /**
+   * Changes the settings of a storage class. An absent field stays unchanged. Errors:
+   * INVALID_ARGUMENT with `detail.reason` when the disks cannot hold the placement.
+   */
+  SetStorageClass: z.strictObject({
+    storageClass,
+    placement: z.strictObject({ profile, pool: name.optional() }).optional(),
+    restoreSeconds: z
+      .partialRecord(z.enum(RESTORE_TIERS), count.max(RESTORE_DELAY_MS_MAX / 1_000))
+      .optional(),
+  }),
+  /** Records that every metadata node applies entries with this version. It never goes back. */
+  RaiseApplyVersion: z.strictObject({ applyVersion: count }),
+  /**
+   * Compare-and-set of a document of the cluster: a JSON text that all watchers get, such as a key
+   * of the keyring. Null means none. With `account`, the document counts against the share of that
+   * account from now on. Without, the change may use the reserve of the system. Errors:
+   * PRECONDITION_FAILED; INVALID_ARGUMENT with `detail.limit`, or before the cluster is upgraded.
+   */
+  SetDocument: z.strictObject({
+    name: text.refine((value) => value !== ''),
+    document: document.nullable(),
+    expected: document.nullable(),
+    account: name.optional(),
+  }),
+  /** Takes or renews a lease. Returns the lease with its present holder. */
+  AcquireLease: z.strictObject({
+    name,
+    holder: name,
+    ttlMs: z.number().int().min(1).max(3_600_000),
+  }),
+  /** Stores the repair progress for `azimuth status`. Sent by the curator that holds the lease. */
+  ReportRepair: z.strictObject({ report: repairReport }),
+  /** Changes nothing. Its place in the log shows that objects have changed before it. */
+  MarkHistory: z.strictObject({}),
+  /** Asks the curator for a census of every group. Returns the leader's time. */
+  RequestCensus: z.strictObject({}),
+  /**
+   * Asks the curator for a walk over all versions of a bucket. Returns the running walk if there is
+   * one. A running walk for replication then begins again after its end, because it may already
+   * have passed what it is asked for now. Errors: BUCKET_NOT_FOUND.
+   */
+  BeginWalk: z.strictObject({ bucket: name, bucketId: hexId, purpose: z.enum(WALK_PURPOSES) }),
+  /**
+   * Stores how far a walk is. `revision` is that of the record from which the author went on.
+   * Errors: NOT_FOUND when the bucket was removed; PRECONDITION_FAILED when another curator has
+   * stored its progress meanwhile.
+   */
+  SaveWalk: z.strictObject({
+    bucketId: hexId,
+    purpose: z.enum(WALK_PURPOSES),
+    revision: count,
+    isFinished: z.boolean(),
+    afterKey: z.custom<string>(isObjectKey).nullable(),
+    result: text,
+  }),
+};
+
+interface RootResults {
+  readonly CreateBucket: BucketRecord;
+  readonly CommitIdentities: { readonly revision: number };
+  readonly MarkBucketDeleting: { readonly mark: number };
+  readonly OpenGroups: { readonly pgIds: readonly number[] };
+  readonly SetRegionMode: RegionState;
+  readonly AcquireLease: LeaseRecord;
+  readonly RequestCensus: { readonly requestedMs: number };
+  readonly BeginWalk: WalkRecord;
+}
+
+export type RootCommands = Commands<typeof ROOT_ARGS, RootResults>;
+export type RootCommandName = keyof RootCommands;

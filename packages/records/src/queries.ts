@@ -1,0 +1,300 @@
+import type { BucketRecord, LeaseRecord } from './cluster/bucket-records';
+import type { IdentityEntry } from './cluster/identity-records';
+import type { RepairRecord } from './cluster/repair-records';
+import type { Amount, MeteredUsage } from './cluster/usage-records';
+import type { WalkRecord } from './cluster/walk-records';
+import type { EventLogFilter, EventLogSummary, VersionEvent } from './objects/event-records';
+import type { LockTrailEntry } from './objects/lock-records';
+import type {
+  BlobOwner,
+  BlobRef,
+  ChecksumAlgorithm,
+  ChecksumType,
+  PartRecord,
+  UploadRecord,
+  VersionBody,
+  VersionHead,
+} from './objects/object-records';
+import type { OutboxEntry, OutboxEntryCounts, OutboxKind } from './objects/outbox-records';
+
+/** A query of a metadata group: its arguments and its result. */
+interface Of<Args, Result> {
+  readonly args: Args;
+  readonly result: Result;
+}
+
+interface ObjectAddress {
+  readonly bucketId: string;
+  readonly key: string;
+}
+
+interface VersionAddress extends ObjectAddress {
+  readonly versionId: string;
+}
+
+/** The greatest times that the replicas from each region have brought. See `ReplicaOrigin`. */
+export type RecoveryPoints = readonly (readonly [
+  region: string,
+  completeMs: number,
+  revokedMs: number,
+])[];
+
+/** The copies of a bucket's versions that have not arrived in other regions. */
+export interface CopyBacklog {
+  /** Exact. Rules without such copies are absent. */
+  readonly rules: readonly RuleBacklog[];
+  /** For each destination, the version that waits longest. */
+  readonly oldest: readonly PendingCopy[];
+}
+
+/** The copies that one replication rule still has to make. */
+export interface RuleBacklog {
+  readonly destination: string;
+  readonly rule: string;
+  readonly pendingVersions: number;
+  readonly pendingBytes: number;
+  /** Numbers of versions whose copy has FAILED, by reason; `Unknown` for those without one. */
+  readonly failed: Readonly<Record<string, number>>;
+}
+
+export interface PendingCopy {
+  readonly destination: string;
+  readonly key: string;
+  readonly versionId: string;
+  /** Time of the change that has not arrived. */
+  readonly sinceMs: number;
+}
+
+/** Start of a list page: strictly after `key`, or after all keys that begin with it. */
+export interface ListPosition {
+  readonly key: string;
+  readonly isPrefix: boolean;
+}
+
+export interface ListEntry {
+  readonly key: string;
+  readonly sizeBytes: number;
+  readonly etag: string;
+  readonly lastModifiedMs: number;
+  readonly storageClass: string;
+  readonly owner: string;
+  readonly checksumAlgorithm: ChecksumAlgorithm | null;
+  readonly checksumType: ChecksumType | null;
+}
+
+export interface ListObjectsResult {
+  /** Ascending UTF-8 byte order. `limit` applies to entries and common prefixes together. */
+  readonly entries: readonly ListEntry[];
+  /** The entries for `decodeListRows`, instead of `entries`, when the query has `withRows`. */
+  readonly rows?: Uint8Array;
+  readonly commonPrefixes: readonly string[];
+  readonly isTruncated: boolean;
+  /** Position of the last returned entry or prefix; null when there was none. */
+  readonly next: ListPosition | null;
+}
+
+export interface ListVersionEntry extends ListEntry {
+  readonly versionId: string;
+  readonly isLatest: boolean;
+  readonly isDeleteMarker: boolean;
+  /** Everything about the version, when the query has `withHeads`. */
+  readonly head?: VersionHead;
+}
+
+/**
+ * Start of a page of versions: strictly after the version, after all versions of the key when
+ * `versionId` is null, or after all keys that begin with `key`.
+ */
+export interface VersionPosition {
+  readonly key: string;
+  readonly versionId: string | null;
+  readonly isPrefix: boolean;
+}
+
+export interface ListVersionsResult {
+  /** Keys in ascending UTF-8 byte order, the versions of a key newest first (V-14). */
+  readonly entries: readonly ListVersionEntry[];
+  /** The entries for `decodeVersionRows`, instead of `entries`, when the query has `withRows`. */
+  readonly rows?: Uint8Array;
+  readonly commonPrefixes: readonly string[];
+  readonly isTruncated: boolean;
+  /** Position of the last returned entry or prefix; null when there was none. */
+  readonly next: VersionPosition | null;
+}
+
+export interface RootQueries {
+  readonly GetBucket: Of<{ readonly name: string }, BucketRecord | null>;
+  /** Ascending by name, strictly after `after`. */
+  readonly ListBuckets: Of<
+    { readonly after: string | null; readonly prefix: string; readonly limit: number },
+    { readonly buckets: readonly BucketRecord[]; readonly isTruncated: boolean }
+  >;
+  /** All identities but access keys and token keys, which are secret. */
+  readonly ListIdentities: Of<Record<string, never>, readonly IdentityEntry[]>;
+  readonly GetDocument: Of<{ readonly name: string }, string | null>;
+  readonly GetLease: Of<{ readonly name: string }, LeaseRecord | null>;
+  /** The leases whose name begins with `prefix`, also those that have expired. */
+  readonly ListLeases: Of<{ readonly prefix: string }, readonly LeaseRecord[]>;
+  readonly GetRepair: Of<Record<string, never>, RepairRecord | null>;
+  readonly GetWalk: Of<Pick<WalkRecord, 'bucketId' | 'purpose'>, WalkRecord | null>;
+  /** The running walks, at most `limit` of each account. The oldest progress comes first. */
+  readonly ListRunningWalks: Of<
+    { readonly limit: number; readonly purposes?: readonly string[] },
+    readonly WalkRecord[]
+  >;
+}
+
+export interface IndexQueries {
+  /** With `versionId` null, returns the current version, which may be a delete marker. */
+  readonly GetVersion: Of<
+    ObjectAddress & { readonly versionId: string | null; readonly withBody: boolean },
+    { readonly head: VersionHead; readonly body: VersionBody | null } | null
+  >;
+  readonly ListObjects: Of<
+    {
+      readonly bucketId: string;
+      readonly prefix: string;
+      /** Empty for no delimiter. */
+      readonly delimiter: string;
+      readonly after: ListPosition | null;
+      readonly limit: number;
+      /** Asks for `rows` instead of `entries`. */
+      readonly withRows?: boolean;
+    },
+    ListObjectsResult
+  >;
+  /**
+   * Lists all versions and delete markers. A position stays valid after its version was removed
+   * (V-15).
+   */
+  readonly ListVersions: Of<
+    {
+      readonly bucketId: string;
+      readonly prefix: string;
+      /** Empty for no delimiter. */
+      readonly delimiter: string;
+      readonly after: VersionPosition | null;
+      readonly limit: number;
+      readonly withHeads?: boolean;
+      /** Lists the frozen state of this scan. Errors: NOT_FOUND. */
+      readonly scanId?: string;
+      /** As for `ListObjects`. A page with large heads may end before the limit. */
+      readonly withRows?: boolean;
+    },
+    ListVersionsResult
+  >;
+  readonly GetUpload: Of<ObjectAddress & { readonly uploadId: string }, UploadRecord | null>;
+  /** Null for an upload that is unknown or aborted, or whose version is gone. */
+  readonly GetPart: Of<
+    ObjectAddress & { readonly uploadId: string; readonly partNumber: number },
+    | { readonly status: 'open'; readonly upload: UploadRecord; readonly part: PartRecord | null }
+    | { readonly status: 'completed'; readonly versionId: string }
+    | null
+  >;
+  /**
+   * Parts in ascending order, strictly after `afterPartNumber`; null when the upload does not
+   * exist.
+   */
+  readonly ListParts: Of<
+    ObjectAddress & {
+      readonly uploadId: string;
+      readonly afterPartNumber: number;
+      readonly limit: number;
+    },
+    {
+      readonly upload: UploadRecord;
+      readonly parts: readonly Omit<PartRecord, 'inline' | 'blobs'>[];
+      readonly isTruncated: boolean;
+      /** Of the whole upload. */
+      readonly partsCount: number;
+    } | null
+  >;
+  /** Sorted by key, then initiation time, then id. Strictly after the given key and id. */
+  readonly ListUploads: Of<
+    {
+      readonly bucketId: string;
+      readonly prefix: string;
+      readonly after: { readonly key: string; readonly uploadId: string | null } | null;
+      readonly limit: number;
+    },
+    { readonly uploads: readonly UploadRecord[]; readonly isTruncated: boolean }
+  >;
+  /** One answer for each blob id, in the same order; null when no record references the blob. */
+  readonly ResolveBlobs: Of<
+    { readonly blobIds: readonly string[] },
+    readonly ({ readonly blob: BlobRef; readonly owner: BlobOwner } | null)[]
+  >;
+  /** Oldest first, strictly after `afterId`. */
+  readonly ListOutbox: Of<
+    { readonly kind: OutboxKind; readonly afterId: string | null; readonly limit: number },
+    { readonly entries: readonly OutboxEntry[]; readonly isTruncated: boolean }
+  >;
+  /** Null when the bucket has no log in this group, because it has no consumer. */
+  readonly GetEventLog: Of<{ readonly bucketId: string }, EventLogSummary | null>;
+  /** Ascending by bucket id, strictly after `after`. */
+  readonly ListEventLogs: Of<
+    { readonly after: string | null; readonly limit: number } & EventLogFilter,
+    readonly EventLogSummary[]
+  >;
+  /** Events of a bucket in this group, from `position` on. */
+  readonly ReadEvents: Of<
+    { readonly bucketId: string; readonly position: number; readonly limit: number },
+    readonly VersionEvent[]
+  >;
+  /**
+   * The latest recovery points that replicas of a bucket have brought to this group, one for each
+   * region.
+   */
+  readonly GetRecoveryPoints: Of<{ readonly bucketId: string }, RecoveryPoints>;
+  /** What replication still has to copy of the bucket's versions in this group. */
+  readonly GetCopyBacklog: Of<{ readonly bucketId: string }, CopyBacklog>;
+  /** Entries of the lock trail from `position` on, and the number of all its entries. */
+  readonly ReadLockTrail: Of<
+    { readonly position: number; readonly limit: number },
+    { readonly entries: readonly LockTrailEntry[]; readonly length: number }
+  >;
+  /** The versions whose restore needs `SettleRestore` at `nowMs`, the most urgent first. */
+  readonly ListDueRestores: Of<
+    { readonly nowMs: number; readonly limit: number },
+    readonly VersionAddress[]
+  >;
+  /** True when the bucket has ever had a version here that the curator moves without a rule. */
+  readonly HasTieredVersions: Of<{ readonly bucketId: string }, boolean>;
+  /** When the last lock of a version under this KMS key ends, as `lockEndMs`. One read. */
+  readonly GetLockEndOfKey: Of<{ readonly keyArn: string }, number>;
+  /** The stored number of versions and delete markers of a bucket in this group. */
+  readonly CountVersions: Of<{ readonly bucketId: string }, number>;
+  /** One answer for each bucket, in the same order. */
+  readonly GetUsage: Of<
+    { readonly bucketIds: readonly string[]; readonly nowMs: number },
+    readonly MeteredUsage[]
+  >;
+  /**
+   * Freezes the state for later queries with this id. A scan lives in the memory of the leader, so
+   * it ends with a leadership, and after ten minutes without a query.
+   */
+  readonly OpenScan: Of<
+    { readonly scanId: string; readonly bucketId: string; readonly isHeld: boolean },
+    null
+  >;
+  readonly CloseScan: Of<{ readonly scanId: string }, null>;
+  /** Counts a page of the versions and parts in a scan. One page has the meter. Errors: NOT_FOUND. */
+  readonly CountScan: Of<
+    { readonly scanId: string; readonly bucketId: string; readonly from: Uint8Array | null },
+    {
+      readonly counted: Amount;
+      readonly meter: (Amount & { readonly revision: number }) | null;
+      readonly next: Uint8Array | null;
+    }
+  >;
+  readonly CountOutbox: Of<
+    Record<string, never>,
+    OutboxEntryCounts & {
+      /** Shards that the repair entries list. */
+      readonly missingShards: number;
+    }
+  >;
+}
+
+export type RootQueryName = keyof RootQueries;
+export type IndexQueryName = keyof IndexQueries;

@@ -1,0 +1,139 @@
+import { StoreError } from '@azimuth/common';
+import * as z from 'zod';
+
+import { greetingSchema } from './cluster/history-records';
+import { METADATA_NODES_MAX, metadataAddress } from './cluster/metadata-records';
+import { decodeRecord } from './codec';
+import type { Command } from './commands/command';
+import { diskState, hexId } from './field-schemas';
+import type { Infer } from './field-schemas';
+
+const TEXT_LENGTH_MAX = 256;
+
+const count = z.number().min(0).max(Number.MAX_SAFE_INTEGER);
+const text = z.string().max(TEXT_LENGTH_MAX);
+const nodeIds = z.array(text).max(METADATA_NODES_MAX);
+/** Asks for the log index of the command or query in the answer. Used to check histories. */
+const wantsIndex = z.boolean().optional();
+
+/** What an operator wants to change about the metadata nodes. */
+export type MetadataIntent = Infer<typeof intent>;
+const intent = z.discriminatedUnion('kind', [
+  z.object({
+    kind: z.literal('change'),
+    add: z.array(z.object(metadataAddress.shape)).max(METADATA_NODES_MAX),
+    remove: nodeIds,
+  }),
+  // For one node, or for all nodes of a zone.
+  z.object({
+    kind: z.literal('lead'),
+    nodeId: text.nullable(),
+    zone: text.nullable(),
+    mayLead: z.boolean(),
+  }),
+]);
+
+const diskStatistics = z.object({
+  diskId: text,
+  state: diskState,
+  capacityBytes: count,
+  usedBytes: count,
+  shardCount: count,
+  /** Corrupt shards from the last scrub that are not repaired yet. */
+  corruptShards: count,
+});
+
+/** Each storage node sends one to the root leader every second. After 3 s without, it is `down`. */
+export type NodeHeartbeat = Infer<typeof heartbeat>;
+const heartbeat = z.object({
+  nodeId: text,
+  incarnation: text,
+  disks: z.array(diskStatistics).max(1_000),
+});
+
+/**
+ * A request in a frame of `azimuth.metadata.v1.Metadata/Session`, encoded by `codec.ts`. A client
+ * may send it to any metadata node. A node that is not the leader of the group answers NOT_LEADER
+ * with `detail.leader` (a node id, when known).
+ */
+export type SessionRequest = Infer<typeof requestSchema>;
+const requestSchema = z.discriminatedUnion('kind', [
+  z.object({
+    kind: z.literal('propose'),
+    group: text,
+    command: z.looseObject({ name: text }) as unknown as z.ZodType<Command>,
+    wantsIndex,
+  }),
+  // Linearizable through ReadIndex.
+  z.object({
+    kind: z.literal('query'),
+    group: text,
+    name: text,
+    args: z.looseObject({}) as z.ZodType,
+    /** Listings of different senders take turns. Absent for the system's own work. */
+    sender: z.string().optional(),
+    wantsIndex,
+  }),
+  // Long poll on the root leader: answers when a change after `since` is applied, or after
+  // `waitMs`. Only some roles may ask for identities, because they contain secrets.
+  z.object({ kind: z.literal('watch'), since: count, waitMs: count, withIdentities: z.boolean() }),
+  z.object({ kind: z.literal('heartbeat'), heartbeat }),
+  // Every node answers from its own replica, without a quorum: see `BlobWitness`.
+  z.object({ kind: z.literal('witness'), group: text, blobIds: z.array(hexId).max(1_000) }),
+  z.object({ kind: z.literal('status') }),
+  // Every node answers with a `GroupLeader` for each group, as it sees it.
+  z.object({ kind: z.literal('leaders') }),
+  // Every node answers with its own greeting. `clusterId` is the cluster that the caller expects.
+  z.object({ kind: z.literal('greet'), clusterId: text, greeting: greetingSchema.nullable() }),
+  // From the root leader to the leader of `group`, like `members`.
+  z.object({ kind: z.literal('lead'), group: text, target: text }),
+  z.object({
+    kind: z.literal('members'),
+    group: text,
+    expectedIndex: count,
+    voters: nodeIds,
+    learners: nodeIds,
+  }),
+  // From an operator to the leader of `group`, which has halted at this entry.
+  z.object({ kind: z.literal('skip'), group: text, index: count, term: count }),
+  // From an operator to the root leader.
+  z.object({ kind: z.literal('intent'), intent, isDryRun: z.boolean() }),
+]);
+
+/**
+ * Decodes the request in a frame. The arguments of commands and queries are checked later, where
+ * they are used.
+ *
+ * @throws StoreError INVALID_ARGUMENT
+ */
+export function decodeRequest(body: Buffer): SessionRequest {
+  let request: unknown;
+  try {
+    request = decodeRecord(body);
+  } catch {
+    throw new StoreError('INVALID_ARGUMENT', { reason: 'the request is not a record' });
+  }
+  if (!isCommonRequest(request) && !requestSchema.safeParse(request).success) {
+    throw new StoreError('INVALID_ARGUMENT', { reason: 'the request is malformed' });
+  }
+  return request as SessionRequest;
+}
+
+/**
+ * Checks commands and queries without the schema, which takes longer than a read. The schema would
+ * accept them too.
+ */
+function isCommonRequest(request: unknown): boolean {
+  if (!isObject(request) || !isText(request['group'])) return false;
+  const { kind, name, command, args } = request;
+  if (kind === 'query') return isText(name) && isObject(args);
+  return kind === 'propose' && isObject(command) && isText(command['name']);
+}
+
+function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+function isText(value: unknown): boolean {
+  return typeof value === 'string' && value.length <= TEXT_LENGTH_MAX;
+}
