@@ -24,6 +24,10 @@ export interface ClusterAccess {
   readonly rootKey: Buffer | null;
   /** Name of the region. Null when the admin settings do not have it. */
   readonly region: string | null;
+  /** The faults that only the data directory of this server shows, one sentence for each. */
+  readonly serverFaults: () => readonly string[];
+  /** Where the curators serve their metrics. Empty when that is unknown. */
+  readonly curatorUrls: () => readonly string[];
   /** Returns null when no root leader answers in time. */
   map(timeoutMs: number): Promise<ClusterMap | null>;
   close(): Promise<void>;

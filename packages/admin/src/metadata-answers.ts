@@ -1,5 +1,6 @@
 import type { FailedEntry, MetadataNodeEntry, MetadataStatus } from '@azimuth/records';
 
+import { ANSWER_TIMEOUT_MS } from './cluster-access';
 import type { ClusterAccess } from './cluster-access';
 
 /** A metadata node as `root` describes it or, if no node answers, as the settings do. */
@@ -13,7 +14,7 @@ export interface MetadataAnswers {
 /** Queries all metadata nodes of the cluster. The settings only provide the first addresses. */
 export async function askMetadataNodes(
   { metadata, metadataPeers }: ClusterAccess,
-  timeoutMs: number,
+  timeoutMs = ANSWER_TIMEOUT_MS,
 ): Promise<MetadataAnswers> {
   const first = await metadata.status({ timeoutMs });
   const known = (rootLeaderOf(first) ?? first[0])?.metadataNodes ?? [];
@@ -22,12 +23,9 @@ export async function askMetadataNodes(
     state !== 'joining' && !metadataPeers.some((peer) => peer.nodeId === nodeId);
   const statuses = known.some(isNew) ? await metadata.status({ timeoutMs }) : first;
   if (known.length > 0) return { metadataNodes: known, statuses };
-  const ofSettings = metadataPeers.map(({ nodeId, zone }) => ({ nodeId, zone }));
-  const metadataNodes = ofSettings.map((node) => ({
-    ...node,
-    state: 'voter' as const,
-    mayLead: true,
-  }));
+  const metadataNodes = metadataPeers.map(
+    ({ nodeId, zone }) => ({ nodeId, zone, state: 'voter', mayLead: true }) as const,
+  );
   return { metadataNodes, statuses };
 }
 

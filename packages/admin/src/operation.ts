@@ -9,6 +9,9 @@ export const flag = z.boolean().default(false);
 /** How long an operation waits for background work. The work continues afterwards. */
 export const timeLimitSeconds = z.number().nonnegative().default(86_400);
 
+/** The input that a shape of schemas has checked. */
+export type Fields<Shape extends z.ZodRawShape> = z.output<z.ZodObject<Shape>>;
+
 /** One call of an operation: the cluster, and the way back to the caller. */
 export interface Call<Step = never> extends ClusterAccess {
   /** All regions that the caller can reach, this one first. */
@@ -36,7 +39,7 @@ export interface Operation<Input = unknown, Result = unknown, Step = unknown> {
 /** Declares an operation that changes nothing. `shape` has the schema of each input field. */
 export function reads<Shape extends z.ZodRawShape, Result, Step = never>(
   shape: Shape,
-  run: (call: Call<Step>, input: z.output<z.ZodObject<Shape>>) => Result | Promise<Result>,
+  run: (call: Call<Step>, input: Fields<Shape>) => Result | Promise<Result>,
 ): Operation<z.input<z.ZodObject<Shape>>, Result, Step> {
   return { input: z.strictObject(shape), isReadOnly: true, needsQuorum: true, run };
 }

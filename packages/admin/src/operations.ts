@@ -1,13 +1,40 @@
-import { StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
+import { AUDIT_OPERATIONS } from './audit/audit-operations';
+import { TRAIL_OPERATIONS } from './audit/trail-operations';
+import { BUCKET_OPERATIONS } from './buckets/bucket-operations';
+import { INVENTORY_OPERATIONS } from './buckets/inventory-operations';
 import { LIMIT_OPERATIONS } from './buckets/limit-operations';
-import { requireMap } from './cluster-access';
+import { NOTIFICATION_OPERATIONS } from './buckets/notification-operations';
+import { refusal, requireMap } from './cluster-access';
 import type { ClusterAccess } from './cluster-access';
+import { EXPLAIN_OPERATIONS } from './explain/explain-operations';
+import { KEY_OPERATIONS } from './keys/key-operations';
 import type { Operation } from './operation';
+import { REGION_OPERATIONS } from './regions/region-operations';
+import { REPLICATION_OPERATIONS } from './regions/replication-operations';
+import { STATUS_OPERATIONS } from './status/status-operations';
+import { METADATA_OPERATIONS } from './topology/metadata-operations';
+import { PLAN_OPERATIONS } from './topology/plan-operations';
+import { STORAGE_CLASS_OPERATIONS } from './topology/storage-class-operations';
+import { TOPOLOGY_OPERATIONS } from './topology/topology-operations';
 
 const TABLE = {
+  ...STATUS_OPERATIONS,
+  ...EXPLAIN_OPERATIONS,
+  ...PLAN_OPERATIONS,
+  ...TOPOLOGY_OPERATIONS,
+  ...METADATA_OPERATIONS,
+  ...STORAGE_CLASS_OPERATIONS,
+  ...REGION_OPERATIONS,
+  ...REPLICATION_OPERATIONS,
+  ...BUCKET_OPERATIONS,
   ...LIMIT_OPERATIONS,
+  ...NOTIFICATION_OPERATIONS,
+  ...INVENTORY_OPERATIONS,
+  ...AUDIT_OPERATIONS,
+  ...TRAIL_OPERATIONS,
+  ...KEY_OPERATIONS,
 };
 
 export type OperationName = keyof typeof TABLE;
@@ -49,12 +76,11 @@ export async function callOperation<Name extends OperationName>(
 ): Promise<ResultOf<Name>> {
   const { signal = new AbortController().signal, onProgress, otherRegions = [] } = options;
   const operation = OPERATIONS.get(name);
-  if (operation === undefined)
-    throw new StoreError('INVALID_ARGUMENT', { reason: `there is no operation ${name}` });
+  if (operation === undefined) throw refusal(`there is no operation ${name}`);
   const { data, error } = operation.input.safeParse(input);
   if (error !== undefined) {
     const refused = error.issues.map(({ path, message }) => [...path, message].join(': '));
-    throw new StoreError('INVALID_ARGUMENT', { reason: `wrong input: ${refused.join('; ')}` });
+    throw refusal(`wrong input: ${refused.join('; ')}`);
   }
   if (operation.needsQuorum) await requireMap(cluster);
   signal.throwIfAborted();

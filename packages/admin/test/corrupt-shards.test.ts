@@ -5,7 +5,6 @@ import type { MetadataStatus } from '@azimuth/records';
 import { countCorruptShards } from '../src/status/corrupt-shards';
 import type { ShardFinding } from '../src/storage-inspector';
 
-const TIMEOUT_MS = 1_000;
 const LIVE = '00'.repeat(16);
 const DELETED = '01'.repeat(16);
 const DISKS = ['disk-a', 'disk-b', 'disk-c'];
@@ -65,7 +64,7 @@ async function count(options: {
     },
   } as unknown as Parameters<typeof countCorruptShards>[0];
   const statuses = heard(options.heartbeats ?? { 'disk-a': 7 });
-  return Object.fromEntries(await countCorruptShards(cluster, MAP, statuses, TIMEOUT_MS));
+  return Object.fromEntries(await countCorruptShards(cluster, MAP, statuses));
 }
 
 describe('corrupt shards that count as missing', () => {

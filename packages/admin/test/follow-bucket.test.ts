@@ -33,10 +33,10 @@ describe('azimuth bucket follow', () => {
   let written: string;
   const options = {
     bucket: 'photos',
-    isOnce: true,
+    once: true,
     clock: new VirtualClock(),
-    write: (text: string) => {
-      written += text;
+    report: (changes: object) => {
+      for (const change of [changes].flat()) written += `${JSON.stringify(change)}\n`;
       return Promise.resolve();
     },
   };
@@ -73,13 +73,13 @@ describe('azimuth bucket follow', () => {
 
   it('ends when nobody takes its output, or when its consumer was removed', async () => {
     const closed = Object.assign(new Error('write'), { code: 'EPIPE' });
-    const write = (): Promise<void> => Promise.reject(closed);
-    const isOnce = false;
-    await expect(followBucket(consumerOf(deliver), { ...options, isOnce, write })).rejects.toBe(
+    const report = (): Promise<void> => Promise.reject(closed);
+    const once = false;
+    await expect(followBucket(consumerOf(deliver), { ...options, once, report })).rejects.toBe(
       closed,
     );
     const removed: Attempt = () => Promise.reject(new StoreError('NOT_FOUND'));
-    await expect(followBucket(consumerOf(removed), { ...options, isOnce })).rejects.toThrow(
+    await expect(followBucket(consumerOf(removed), { ...options, once })).rejects.toThrow(
       'NOT_FOUND',
     );
   });

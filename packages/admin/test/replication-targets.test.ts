@@ -3,11 +3,13 @@ import { openSealedText, seededRandom, StoreError, systemRandom } from '@azimuth
 import { MemoryMetadataClient, VirtualClock } from '@azimuth/testkit';
 
 import { listTargets, removeTarget, setTarget } from '../src/regions/replication-targets';
-import type { StatedTarget } from '../src/regions/replication-targets';
 
 const bucketId = 'ab'.repeat(16);
-const place = { bucket: 'photos', destination: 'photos' };
+type StatedTarget = Parameters<typeof setTarget>[1];
+
 const stated: StatedTarget = {
+  bucket: 'photos',
+  destination: 'photos',
   endpoint: 'https://s3.west.test:9000/',
   region: 'us-west-2',
   kind: 'azimuth',
@@ -51,8 +53,8 @@ describe('the replication targets of a bucket', () => {
     });
   });
 
-  const set = (change: Partial<StatedTarget> = {}, key: Buffer | null = rootKey): Promise<void> =>
-    setTarget({ metadata, rootKey: key }, place, { ...stated, ...change });
+  const set = (change: Partial<StatedTarget> = {}): Promise<void> =>
+    setTarget({ metadata, rootKey }, { ...stated, ...change });
 
   it('are listed without the secret key, which is stored encrypted', async () => {
     await set();
@@ -101,9 +103,5 @@ describe('the replication targets of a bucket', () => {
     expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' });
     expect(String(error)).not.toContain(stated.secretKey);
     expect(await listTargets({ metadata }, 'photos')).toEqual([]);
-  });
-
-  it('need the root key', async () => {
-    await expect(set({}, null)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
   });
 });

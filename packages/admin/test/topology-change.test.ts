@@ -75,9 +75,9 @@ describe('progress of a change', () => {
   });
 
   it('a disk may be named by the beginning of its id, when that is one disk', () => {
-    expect(resolveName(mapOf({}), 'disk', '1a')).toBe('1a');
-    expect(() => resolveName(mapOf({}), 'disk', '1')).toThrow('INVALID_ARGUMENT');
-    expect(() => resolveName(mapOf({}), 'disk', '2')).toThrow('NOT_FOUND');
-    expect(() => resolveName(mapOf({}), 'node', '1a')).toThrow('NOT_FOUND');
+    expect(resolveName(mapOf({}), { scope: 'disk', name: '1a' })).toBe('1a');
+    expect(() => resolveName(mapOf({}), { scope: 'disk', name: '1' })).toThrow('INVALID_ARGUMENT');
+    expect(() => resolveName(mapOf({}), { scope: 'disk', name: '2' })).toThrow('NOT_FOUND');
+    expect(() => resolveName(mapOf({}), { scope: 'node', name: '1a' })).toThrow('NOT_FOUND');
   });
 });

@@ -68,12 +68,16 @@ export class AdminSession {
     else this.#context.print(lines.join('\n'));
   }
 
+  async close(): Promise<void> {
+    await Promise.all(this.#regions.map((region) => region.close()));
+  }
+
   /** Runs `work`, and then closes the connections. */
   async use<Result>(work: (admin: this) => Promise<Result>): Promise<Result> {
     try {
       return await work(this);
     } finally {
-      await Promise.all(this.#regions.map((region) => region.close()));
+      await this.close();
     }
   }
 

@@ -17,16 +17,16 @@ interface Binding<Name extends OperationName> extends Output<Name> {
 
 /** A command of `azimuth`. One for operators ends its declaration with `calls` or `runs`. */
 export class CliCommand extends Command {
-  readonly #context: CliContext;
+  readonly context: CliContext;
   #isForAllRegions = false;
 
   constructor(name: string, context: CliContext) {
     super(name);
-    this.#context = context;
+    this.context = context;
   }
 
   override createCommand(name: string): CliCommand {
-    return new CliCommand(name, this.#context);
+    return new CliCommand(name, this.context);
   }
 
   json(description = 'print one JSON document'): this {
@@ -60,22 +60,24 @@ export class CliCommand extends Command {
     });
   }
 
-  /**
-   * As `calls`, for a command that chooses among operations or uses local files. `values` has its
-   * arguments and options by their names.
-   */
+  /** As `calls`, for a command that chooses among operations or uses local files. */
   runs(work: (admin: AdminSession, values: never) => Promise<unknown>): this {
     if (!this.options.some(({ long }) => long === '--data')) this.#addLocation();
     return this.action(() => {
       const flags = this.optsWithGlobals<{ data: string; json?: boolean }>();
       const locations = this.#isForAllRegions ? regionLocations(flags) : [flags];
-      const values = Object.fromEntries([
-        ...Object.entries(this.opts()).filter(([name]) => !SESSION_OPTIONS.includes(name)),
-        ...this.registeredArguments.map((each, at) => [each.name(), this.processedArgs[at]]),
-      ]) as never;
-      const admin = new AdminSession(this.#context, locations, flags.json);
-      return admin.useAndExit(() => work(admin, values));
+      const admin = new AdminSession(this.context, locations, flags.json);
+      return admin.useAndExit(() => work(admin, this.values() as never));
     });
+  }
+
+  /** The arguments and the own options, by their names. */
+  values(): object {
+    const args: readonly unknown[] = this.processedArgs;
+    return Object.fromEntries([
+      ...Object.entries<unknown>(this.opts()).filter(([name]) => !SESSION_OPTIONS.includes(name)),
+      ...this.registeredArguments.map((argument, at) => [argument.name(), args[at]] as const),
+    ]);
   }
 
   #addLocation(): void {

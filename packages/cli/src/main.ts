@@ -24,8 +24,8 @@ const context: CliContext = {
     }),
 };
 
-createProgram(context, process.argv[2])
-  .then((program) => program.parseAsync())
+createProgram(context)
+  .parseAsync()
   .catch((error: unknown) => {
     const lines =
       error instanceof StoreError

@@ -1,13 +1,15 @@
-import { createStorageInspector, VIEW_POLL_MS } from '@azimuth/admin';
+import { StorageInspector, VIEW_POLL_MS } from '@azimuth/admin';
 import type { ClusterAccess } from '@azimuth/admin';
 import { createClusterView, createMetadataClient } from '@azimuth/clients';
 import { NODE_CONFIG_SHAPE, parseConfig, silentLogger, StoreError } from '@azimuth/common';
-import type { Clock, ConfigSources, Random } from '@azimuth/common';
+import type { ConfigSources } from '@azimuth/common';
 import { adminConfigPath, readClusterDocument } from '@azimuth/dev-cluster';
 import { loadTlsMaterial } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
 import { adminSettingsOf, serverFaultsOf } from '@azimuth/server';
 import * as z from 'zod';
+
+import type { CliContext } from './cli-context';
 
 export const DEFAULT_DATA = '.azimuth';
 
@@ -28,11 +30,6 @@ export interface ClusterLocation {
   readonly server?: ConfigSources;
 }
 
-interface AccessSources extends Pick<ConfigSources, 'env'> {
-  readonly clock: Clock;
-  readonly random: Random;
-}
-
 type AdminSettings = Omit<z.infer<typeof adminConfigSchema>, 'tlsDirectory' | 'rootKey'> & {
   readonly tls: TlsMaterial;
   readonly rootKey?: Buffer | undefined;
@@ -40,7 +37,7 @@ type AdminSettings = Omit<z.infer<typeof adminConfigSchema>, 'tlsDirectory' | 'r
 
 function adminSettings(
   { config, data = DEFAULT_DATA, region, server }: ClusterLocation,
-  env: ConfigSources['env'] = {},
+  env: CliContext['env'],
 ): AdminSettings {
   const ofServer =
     config === undefined ? adminSettingsOf(server ?? { flags: { data }, env }) : null;
@@ -65,21 +62,17 @@ export function regionLocations(flags: {
   );
 }
 
-/** Returns the faults that only the data directory of `location` shows, one line for each. */
-export function localFaults({ config, data = DEFAULT_DATA }: ClusterLocation): string[] {
-  return config === undefined ? serverFaultsOf(data) : [];
-}
-
 /** @throws StoreError NOT_FOUND, INVALID_ARGUMENT, UNAUTHENTICATED */
 export function openCluster(
   location: ClusterLocation,
-  { clock, random, env }: AccessSources,
+  { clock, random, env }: CliContext,
 ): ClusterAccess {
   const { clusterId, tls, metadataPeers, rootKey, region } = adminSettings(location, env);
+  const { config, data } = location;
   const sources = { clock, random, logger: silentLogger };
   const metadata = createMetadataClient({ peers: metadataPeers, tls, clusterId, ...sources });
   const view = createClusterView({ metadata, ...sources });
-  const storage = createStorageInspector(tls, clusterId);
+  const storage = new StorageInspector(tls, clusterId);
   return {
     metadata,
     view,
@@ -88,6 +81,8 @@ export function openCluster(
     metadataPeers,
     rootKey: rootKey ?? null,
     region: region ?? null,
+    serverFaults: () => (config === undefined ? serverFaultsOf(data ?? DEFAULT_DATA) : []),
+    curatorUrls: () => (data === undefined ? [] : curatorUrlsOf(data)),
     map: async (timeoutMs) => {
       const deadlineMs = clock.monotonicMs() + timeoutMs;
       while (view.ageMs() > timeoutMs) {
@@ -104,21 +99,9 @@ export function openCluster(
   };
 }
 
-/**
- * Runs a command against the cluster, then exits the process. We exit explicitly because a
- * connection attempt to a node that drops packets cannot be cancelled, and would keep the process
- * alive for minutes.
- */
-export async function runAgainstCluster(
-  location: ClusterLocation,
-  sources: AccessSources,
-  command: (cluster: ClusterAccess) => Promise<void>,
-): Promise<never> {
-  const cluster = openCluster(location, sources);
-  try {
-    await command(cluster);
-  } finally {
-    await cluster.close();
-  }
-  process.exit();
+function curatorUrlsOf(directory: string): readonly string[] {
+  return readClusterDocument(directory)
+    .regions.flatMap(({ processes }) => processes)
+    .filter(({ role }) => role === 'curator')
+    .map(({ admin }) => admin);
 }

@@ -20,6 +20,14 @@ export const positive = numberWhere(
   'write a positive integer',
 );
 
+/** The option of a command that waits for background work. */
+export const TIME_LIMIT = [
+  '--time-limit <seconds>',
+  'give up waiting after this time',
+  numberWhere((value) => value >= 0 && value < Infinity, 'write a number of seconds'),
+  86_400,
+] as const;
+
 /** `1.5KiB` → `1536`. NaN for a text that is no size. */
 export function bytesOf(text: string): number {
   const [, number, unit = '', binary] = /^(\d+(?:\.\d+)?) ?(?:([KMGTP])(i)?)?B?$/.exec(text) ?? [];

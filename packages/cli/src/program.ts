@@ -1,16 +1,20 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { refusal } from '@azimuth/admin';
 import { ownProcess } from '@azimuth/clients';
-import { StoreError } from '@azimuth/common';
+import type { Service } from '@azimuth/common';
 import { checkSettingNames, ROLES, startRole } from '@azimuth/server';
 import type { NodeRole } from '@azimuth/server';
 import { Command } from 'commander';
 
+import { CliCommand } from './cli-command';
 import type { CliContext } from './cli-context';
-import { bucketCommand } from './commands/buckets/bucket';
-import { lifecycleCommand } from './commands/buckets/lifecycle';
+import { auditCommand } from './commands/audit/audit';
+import { bucketCommand, lifecycleCommand } from './commands/buckets/bucket';
+import { inventoryCommand } from './commands/buckets/inventory';
 import { quotaCommand, rateLimitCommand } from './commands/buckets/limits';
+import { notificationCommand } from './commands/buckets/notification';
 import { devCommand } from './commands/dev/dev';
 import { explainCommand } from './commands/explain';
 import { gameDayCommand } from './commands/game-day';
@@ -38,8 +42,8 @@ const ROLE_SUMMARY: Readonly<Record<NodeRole, string>> = {
   replication: 'run a replication worker, which copies versions to buckets in other regions',
 };
 
-/** Creates the command line program. It has at least the command `wanted`. */
-export async function createProgram(context: CliContext, wanted?: string): Promise<Command> {
+/** Creates the command line program. */
+export function createProgram(context: CliContext): Command {
   const program = new Command('azimuth')
     .description(
       'Azimuth is an S3-compatible object store that loses no data when a whole zone fails.',
@@ -58,17 +62,10 @@ export async function createProgram(context: CliContext, wanted?: string): Promi
   add('Change the cluster:', regionCommand(context), storageClassCommand(context));
   add(BUCKETS, bucketCommand(context), lifecycleCommand(context));
   add(BUCKETS, quotaCommand(context), rateLimitCommand(context));
+  add(BUCKETS, notificationCommand(context), inventoryCommand(context), auditCommand(context));
   add('Encryption:', kmsCommand(context), encryptCommand(context));
   add('Kubernetes:', rolloutCommand(context), cosiCommand(context));
   add('Single roles:', ...ROLES.map((role) => roleCommand(role, context)));
-  if (program.commands.some((command) => command.name() === wanted)) return program;
-  // These load the reports, which would slow the start of every other command.
-  add(
-    BUCKETS,
-    (await import('./commands/buckets/notification.js')).notificationCommand(context),
-    (await import('./commands/buckets/inventory.js')).inventoryCommand(context),
-    (await import('./commands/audit/audit.js')).auditCommand(context),
-  );
   return program;
 }
 
@@ -78,29 +75,23 @@ function ownVersion(): string {
 }
 
 function roleCommand(role: NodeRole, context: CliContext): Command {
-  const command = new Command(role)
+  const command = new CliCommand(role, context)
     .description(ROLE_SUMMARY[role])
     .option('--config <file>', 'JSON file with the settings; AZIMUTH_* variables override it')
     .option('--exit-with-parent', 'stop when standard input ends', false);
   if (role === 'gateway') addGatewayOptions(command);
   // Do not make `--config` a required option: the subcommands of the role would then require it
   // too.
-  if (role === 'metadata') addMetadataCommands(command, context);
-  if (role === 'replication') addReplicationCommands(command, context);
+  if (role === 'metadata') addMetadataCommands(command);
+  if (role === 'replication') addReplicationCommands(command);
   return command.action(({ config, exitWithParent, ...flags }: RoleFlags) => {
     if (config === undefined)
-      throw new StoreError('INVALID_ARGUMENT', {
-        reason: `a ${role} needs its settings`,
-        hint: 'pass them with --config FILE',
-      });
-    return runRoleProcess({
-      async start() {
-        await checkSettingNames({ file: config });
-        const sources = { file: config, flags: settingsOf(flags), env: context.env };
-        return startRole(role, sources, ownProcess());
-      },
-      exitWithParent,
-      schedule: (delayMs, callback) => context.clock.schedule(delayMs, callback),
-    });
+      throw refusal(`a ${role} needs its settings`, 'pass them with --config FILE');
+    const start = async (): Promise<Service> => {
+      await checkSettingNames({ file: config });
+      const sources = { file: config, flags: settingsOf(flags), env: context.env };
+      return startRole(role, sources, ownProcess());
+    };
+    return runRoleProcess(context, start, exitWithParent);
   });
 }

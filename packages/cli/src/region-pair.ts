@@ -1,8 +1,8 @@
-import { listTargets, setTarget } from '@azimuth/admin';
-import type { ClusterAccess } from '@azimuth/admin';
 import type { Clock } from '@azimuth/common';
 import type { RegionDocument } from '@azimuth/dev-cluster';
 import { Provisioner } from '@azimuth/s3-client';
+
+import type { AdminSession } from './admin-session';
 
 /** The bucket that a development cluster with two regions has in both. */
 export const PAIRED_BUCKET = 'mirrored';
@@ -13,7 +13,7 @@ const RULE_PAUSE_MS = 500;
 
 export interface PairedRegion {
   readonly document: Pick<RegionDocument, 'name' | 'endpoint' | 'accessKey' | 'secretKey'>;
-  readonly cluster: Pick<ClusterAccess, 'metadata' | 'rootKey'>;
+  readonly admin: AdminSession;
 }
 
 /**
@@ -51,9 +51,8 @@ function inRegion<T>(
 /** Lets the bucket of `from` copy to that of `to`. */
 async function connect(from: PairedRegion, to: PairedRegion, clock: Clock): Promise<void> {
   const { endpoint, name: region } = to.document;
-  const [target] = (await listTargets(from.cluster, PAIRED_BUCKET)).filter(
-    ({ destination }) => destination === PAIRED_BUCKET,
-  );
+  const targets = await from.admin.call('ListReplicationTargets', { bucket: PAIRED_BUCKET });
+  const target = targets.find(({ destination }) => destination === PAIRED_BUCKET);
   // The port of the other region may have changed since the last start.
   if (target?.endpoint !== endpoint) {
     const sender = {
@@ -63,8 +62,8 @@ async function connect(from: PairedRegion, to: PairedRegion, clock: Clock): Prom
       actions: ['s3:*', 'kms:GenerateDataKey', 'kms:Decrypt'],
     };
     const credentials = await inRegion(to, clock, (store) => store.createUser(sender));
-    const place = { bucket: PAIRED_BUCKET, destination: PAIRED_BUCKET };
-    await setTarget(from.cluster, place, { endpoint, region, kind: 'azimuth', ...credentials });
+    const place = { bucket: PAIRED_BUCKET, destination: PAIRED_BUCKET, endpoint, region };
+    await from.admin.call('SetReplicationTarget', { ...place, kind: 'azimuth', ...credentials });
   }
   await inRegion(from, clock, async (store) => {
     if (await store.isConfigured(PAIRED_BUCKET, 'replication')) return;

@@ -3,6 +3,7 @@ import { setFlagsFromString } from 'node:v8';
 import { StoreError } from '@azimuth/common';
 import type { Service } from '@azimuth/common';
 
+import type { CliContext } from './cli-context';
 import { renderError } from './output/error-text';
 import { describeError, logProcessEvents } from './process-events';
 import type { LogEvent } from './process-events';
@@ -18,22 +19,19 @@ const CLOSE_TIMEOUT_MS = 60_000;
  */
 const HEAP_GROWING_PERCENT = 300;
 
-export interface RoleProcessOptions {
-  readonly start: () => Promise<Service>;
-  /**
-   * Close when standard input ends, because the parent process has then ended. The parent also
-   * handles Ctrl-C.
-   */
-  readonly exitWithParent: boolean;
-  readonly schedule: (delayMs: number, callback: () => void) => () => void;
-}
-
 /**
  * Runs a service until SIGTERM or SIGINT, then closes it and ends the process. An unhandled error
  * ends the process at once with code 1, because a process with possibly wrong state must not
  * acknowledge any request.
+ *
+ * @param exitWithParent close when standard input ends, because the parent process has then ended.
+ *   The parent also handles Ctrl-C.
  */
-export async function runRoleProcess(options: RoleProcessOptions): Promise<void> {
+export async function runRoleProcess(
+  { clock }: CliContext,
+  start: () => Promise<Service>,
+  exitWithParent = false,
+): Promise<void> {
   setFlagsFromString(`--heap-growing-percent=${HEAP_GROWING_PERCENT}`);
   logProcessEvents(process, log, () => process.exit(1));
   let service: Service | null = null;
@@ -42,7 +40,7 @@ export async function runRoleProcess(options: RoleProcessOptions): Promise<void>
     if (isClosing) return;
     isClosing = true;
     log('info', { why }, 'closing');
-    options.schedule(CLOSE_TIMEOUT_MS, () => crash('close timed out', new StoreError('TIMEOUT')));
+    clock.schedule(CLOSE_TIMEOUT_MS, () => crash('close timed out', new StoreError('TIMEOUT')));
     (service?.close() ?? Promise.resolve()).then(
       () => process.exit(0),
       (error: unknown) => crash('close failed', error),
@@ -50,18 +48,18 @@ export async function runRoleProcess(options: RoleProcessOptions): Promise<void>
   };
   process.on('SIGTERM', () => close('SIGTERM'));
   process.on('SIGINT', () => {
-    if (!options.exitWithParent) close('SIGINT');
+    if (!exitWithParent) close('SIGINT');
   });
   // Without a listener, SIGHUP would end the process. A role that has no files to reload ignores
   // it.
   process.on('SIGHUP', () => service?.reload?.());
-  if (options.exitWithParent) {
+  if (exitWithParent) {
     process.stdin.on('error', () => close('parent is gone'));
     process.stdin.on('end', () => close('parent is gone'));
     process.stdin.resume();
   }
   try {
-    service = await options.start();
+    service = await start();
   } catch (error) {
     if (error instanceof StoreError) process.stderr.write(`${renderError(error).join('\n')}\n`);
     crash('start failed', error);

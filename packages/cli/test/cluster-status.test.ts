@@ -1,9 +1,11 @@
-import { servesAllData, summarizeCluster, unreadableSlots } from '@azimuth/admin';
-import type { ClusterAnswers, KnownMetadataNode } from '@azimuth/admin';
+import { servesAllData } from '@azimuth/admin';
 import { intentKey } from '@azimuth/placement';
 import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
 import type { MetadataStatus, VolumeStatus } from '@azimuth/records';
 
+import type { KnownMetadataNode } from '../../admin/src/metadata-answers';
+import { summarizeCluster, unreadableSlots } from '../../admin/src/status/cluster-status';
+import type { ClusterAnswers } from '../../admin/src/status/cluster-status';
 import { parseS3Url } from '../src/commands/explain';
 import { renderStatus } from '../src/output/status-text';
 import { renderBytes, renderTable } from '../src/output/table';

@@ -1,8 +1,11 @@
-import { durabilityStatement, evenlySpaced, summarizeBucket } from '@azimuth/admin';
-import type { BucketSample, DurabilityAnswers, Explanation, RepairAnswers } from '@azimuth/admin';
+import type { Explanation } from '@azimuth/admin';
 import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
 import type { BucketRecord, MetadataStatus, OutboxEntry } from '@azimuth/records';
 
+import { evenlySpaced, summarizeBucket } from '../../admin/src/explain/bucket-explanation';
+import type { BucketSample } from '../../admin/src/explain/bucket-explanation';
+import { durabilityStatement } from '../../admin/src/status/durability-statement';
+import type { DurabilityAnswers, RepairAnswers } from '../../admin/src/status/durability-statement';
 import { renderDurability } from '../src/output/durability-text';
 import { renderBucket, renderExplanation, renderVersions } from '../src/output/explanation-text';
 

@@ -1,13 +1,8 @@
-import {
-  DEFAULT_CONDITIONS,
-  DEFAULT_HARDWARE,
-  measureRepairSpeed,
-  parseProfile,
-  planLayouts,
-  withSettings,
-} from '@azimuth/admin';
+import { DEFAULT_CONDITIONS, planLayouts } from '@azimuth/admin';
 import type { Clock } from '@azimuth/common';
 
+import { DEFAULT_HARDWARE, parseProfile, withSettings } from '../../admin/src/topology/layout-plan';
+import { measureRepairSpeed } from '../../admin/src/topology/repair-speed';
 import { renderPlan } from '../src/output/plan-text';
 
 const request = {

@@ -1,8 +1,9 @@
-import { failOver, switchOver } from '@azimuth/admin';
-import type { Backlog, RecoveryPoint, RegionAccess } from '@azimuth/admin';
+import type { Backlog, RecoveryPoint } from '@azimuth/admin';
 import { StoreError } from '@azimuth/common';
 import type { RegionState } from '@azimuth/placement';
 
+import { failOver, switchOver } from '../../admin/src/regions/region-switch';
+import type { RegionAccess } from '../../admin/src/regions/region-switch';
 import { renderRegions, renderSwitch } from '../src/output/region-text';
 
 const NOW_MS = Date.UTC(2026, 11, 24);
@@ -68,7 +69,7 @@ function tools() {
       return Promise.resolve();
     },
   };
-  return { clock, report: () => undefined };
+  return { clock, report: () => Promise.resolve() };
 }
 
 let east: FakeRegion;

@@ -1,8 +1,7 @@
-import type { OutageStatus } from '@azimuth/admin';
+import type { OutageStatus, RepairOutlook } from '@azimuth/admin';
 import type { RepairRecord, RepairReport } from '@azimuth/records';
 
 import { renderRepair } from '../src/output/repair-text';
-import type { RepairOutlook } from '../src/output/repair-text';
 
 const NOW_MS = 1_700_000_000_000;
 const MIB = 1024 * 1024;

@@ -1,9 +1,9 @@
-import { replicationReports } from '@azimuth/admin';
 import { seededRandom } from '@azimuth/common';
 import { indexSlotOfKey } from '@azimuth/records';
 import type { ReplicationState } from '@azimuth/records';
 import { MemoryMetadataClient, VirtualClock } from '@azimuth/testkit';
 
+import { replicationReports } from '../../admin/src/regions/replication-status';
 import { renderReplication } from '../src/output/replication-text';
 
 const BUCKET = { name: 'photos', bucketId: '00112233445566778899aabbccddeeff' };

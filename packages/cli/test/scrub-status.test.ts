@@ -1,7 +1,7 @@
-import { summarizeScrub } from '@azimuth/admin';
-import type { ScrubAnswer } from '@azimuth/admin';
 import type { ClusterMap } from '@azimuth/placement';
 
+import { summarizeScrub } from '../../admin/src/status/scrub-status';
+import type { ScrubAnswer } from '../../admin/src/status/scrub-status';
 import { renderScrub } from '../src/output/scrub-text';
 
 const END_MS = Date.UTC(2026, 10, 20);

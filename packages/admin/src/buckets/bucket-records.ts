@@ -1,9 +1,13 @@
 import type { BucketConfigurationName, BucketConfigurations } from '@azimuth/bucket-rules';
-import type { MetadataClient } from '@azimuth/clients';
-import { StoreError } from '@azimuth/common';
-import type { BucketRecord } from '@azimuth/records';
+import { indexGroupsOf, walkVersions } from '@azimuth/clients';
+import type { MetadataClient, VersionPage } from '@azimuth/clients';
+import { mapLimited, StoreError } from '@azimuth/common';
+import type { BucketRecord, IndexQueries, IndexQueryName } from '@azimuth/records';
 
-import { IN_TIME } from '../cluster-access';
+import { IN_TIME, PARALLEL_MAX, requireMap } from '../cluster-access';
+import type { ClusterAccess } from '../cluster-access';
+
+const PAGE_BUCKETS_MAX = 1_000;
 
 export interface WithMetadata {
   readonly metadata: MetadataClient;
@@ -36,4 +40,47 @@ export async function configureBucket<Name extends BucketConfigurationName>(
     document: value === null ? null : JSON.stringify(value),
     ...(ifUnchanged && { expected: configurations[configuration] ?? null }),
   });
+}
+
+/** Asks the root leader for all buckets, so that none is missing that the view lacks yet. */
+export async function listBuckets({ metadata }: WithMetadata): Promise<readonly BucketRecord[]> {
+  const all: BucketRecord[] = [];
+  for (;;) {
+    const args = { after: all.at(-1)?.name ?? null, prefix: '', limit: PAGE_BUCKETS_MAX };
+    const { buckets, isTruncated } = await metadata.queryRoot('ListBuckets', args);
+    all.push(...buckets);
+    if (!isTruncated) return all;
+  }
+}
+
+/** Sends a query to all index groups, and returns their answers. */
+export async function askIndexGroups<Name extends IndexQueryName>(
+  cluster: Pick<ClusterAccess, 'metadata' | 'map'>,
+  name: Name,
+  args: IndexQueries[Name]['args'],
+): Promise<readonly IndexQueries[Name]['result'][]> {
+  const groups = indexGroupsOf(await requireMap(cluster));
+  return mapLimited(groups, PARALLEL_MAX, (group) =>
+    cluster.metadata.queryIndex(group, name, args),
+  );
+}
+
+/** Returns the number of versions and delete markers that the metadata keeps with every write. */
+export async function countStoredVersions(
+  cluster: ClusterAccess,
+  bucketId: string,
+): Promise<number> {
+  const counts = await askIndexGroups(cluster, 'CountVersions', { bucketId });
+  return counts.reduce((sum, count) => sum + count, 0);
+}
+
+/** Yields the versions of a bucket in pages, by key, and the newest of a key first. */
+export function versionPages(
+  metadata: MetadataClient,
+  indexGroups: readonly string[],
+  { bucketId }: BucketRecord,
+): AsyncGenerator<VersionPage> {
+  return walkVersions({ indexGroups, bucketId, afterKey: null }, (group, query) =>
+    metadata.queryIndex(group, 'ListVersions', query),
+  );
 }

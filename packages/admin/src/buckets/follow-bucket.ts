@@ -1,33 +1,35 @@
 import type { EventConsumer } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
 import type { VersionEvent } from '@azimuth/records';
+
+import type { Call } from '../operation';
 
 const POLL_MS = 500;
 
-export interface FollowOptions {
+/** A change to a version, or the news that changes were lost. */
+export type BucketChange =
+  ReturnType<typeof changeOf> | { readonly event: 'events-lost'; readonly bucket: string };
+
+interface FollowOptions extends Pick<Call<BucketChange>, 'clock' | 'report'> {
   readonly bucket: string;
   /** True to stop after the changes so far. */
-  readonly isOnce: boolean;
-  readonly clock: Clock;
-  /** Resolves when the output has taken the text. */
-  readonly write: (text: string) => Promise<void>;
+  readonly once: boolean;
 }
 
 /**
- * Writes each change to a bucket as a line of JSON. A change counts as handled when the output has
- * taken its line. Without a leader, it waits for the next one.
+ * Reports each change to a bucket. A change counts as handled when the caller has taken it. Without
+ * a leader, it waits for the next one.
  *
- * @throws StoreError NOT_FOUND when the consumer is removed meanwhile; the errors of the output
+ * @throws StoreError NOT_FOUND when the consumer is removed meanwhile; the errors of `report`
  */
 export async function followBucket(
   consumer: Pick<EventConsumer, 'register' | 'catchUp'>,
-  { bucket, isOnce, clock, write }: FollowOptions,
+  { bucket, once, clock, report }: FollowOptions,
 ): Promise<void> {
   const handler = {
     handle: (events: readonly VersionEvent[]) =>
-      write(events.map((event) => (event.versionId === '' ? '' : lineOf(bucket, event))).join('')),
-    compareAll: () => write(`${JSON.stringify({ event: 'events-lost', bucket })}\n`),
+      report(events.flatMap((event) => (event.versionId === '' ? [] : changeOf(bucket, event)))),
+    compareAll: () => report({ event: 'events-lost', bucket }),
   };
   await consumer.register();
   for (;;) {
@@ -35,13 +37,14 @@ export async function followBucket(
       if (error instanceof StoreError && error.isRetryable) return null;
       throw error;
     });
-    if (isOnce && handled !== null) return;
+    if (once && handled !== null) return;
     if (handled === null || handled === 0) await clock.sleep(POLL_MS);
   }
 }
 
-function lineOf(bucket: string, event: VersionEvent): string {
-  const { event: name, key, versionId, sequence, timeMs, cause } = event;
-  const time = new Date(timeMs).toISOString();
-  return `${JSON.stringify({ event: name, bucket, key, versionId, sequence, time, cause })}\n`;
+function changeOf(
+  bucket: string,
+  { event, key, versionId, sequence, timeMs, cause }: VersionEvent,
+) {
+  return { event, bucket, key, versionId, sequence, time: new Date(timeMs).toISOString(), cause };
 }

@@ -9,10 +9,12 @@ import {
   parseLifecycleProgress,
 } from '@azimuth/bucket-rules';
 import type { PlannedVersion } from '@azimuth/bucket-rules';
-import { indexGroupsOf, walkUploads, walkVersions } from '@azimuth/clients';
+import { indexGroupsOf, walkUploads } from '@azimuth/clients';
 import type { MetadataClient } from '@azimuth/clients';
 import type { ClusterMap } from '@azimuth/placement';
 import type { BucketRecord, LifecycleProgress } from '@azimuth/records';
+
+import { versionPages } from './bucket-records';
 
 /** One action that lifecycle would take. */
 export interface PreviewLine {
@@ -39,20 +41,15 @@ export async function previewLifecycle(
   const bucket = withDisabled ? withAllRules(stored) : stored;
   const dayMs = dayMsOf(map.settings);
   const planner = new LifecyclePlanner(bucket, dayMs);
-  const walk = {
-    indexGroups: indexGroupsOf(map),
-    bucketId: bucket.bucketId,
-    afterKey: null,
-  };
+  const indexGroups = indexGroupsOf(map);
   let progress = parseLifecycleProgress();
-  for await (const page of walkVersions(walk, (group, query) =>
-    metadata.queryIndex(group, 'ListVersions', query),
-  )) {
+  for await (const page of versionPages(metadata, indexGroups, bucket)) {
     const planned = planner.plan(page, nowMs);
     progress = addToProgress(progress, planned, nowMs);
     await report(planned.flatMap((version) => [...linesOf(version, nowMs)]));
   }
-  for await (const { upload } of walkUploads(metadata, walk)) {
+  const scan = { indexGroups, bucketId: bucket.bucketId, afterKey: null };
+  for await (const { upload } of walkUploads(metadata, scan)) {
     const abort = abortDateOf(bucket, upload, dayMs);
     if (abort === null) continue;
     const { key, uploadId: id } = upload;

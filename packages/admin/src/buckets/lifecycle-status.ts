@@ -10,7 +10,7 @@ import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import { mapLimited } from '@azimuth/common';
 import type { LifecycleProgress, WalkRecord } from '@azimuth/records';
 
-const PARALLEL_MAX = 8;
+import { PARALLEL_MAX } from '../cluster-access';
 
 /** The lifecycle passes of a bucket that has rules. */
 export interface LifecycleStatus {

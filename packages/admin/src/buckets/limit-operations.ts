@@ -9,12 +9,12 @@ import * as z from 'zod';
 
 import { refusal } from '../cluster-access';
 import { flag, reads, text, writes } from '../operation';
-import type { Call } from '../operation';
+import type { Call, Fields } from '../operation';
 import { bucketNamed, configureBucket } from './bucket-records';
 
 /** `name` is that of a bucket or, with `account`, the id of an account. */
 const LIMITED = { name: text, account: flag };
-type Limited = z.output<z.ZodObject<typeof LIMITED>>;
+type Limited = Fields<typeof LIMITED>;
 
 const limit = z.int().positive().optional();
 

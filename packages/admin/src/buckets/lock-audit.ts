@@ -18,13 +18,13 @@ export interface TrailAnchor {
 export async function* readLockTrail(
   metadata: Metadata,
   group: string,
+  signal?: AbortSignal,
 ): AsyncGenerator<LockTrailEntry> {
   let end = Infinity;
   for (let position = 0; position < end; position += PAGE_ENTRIES) {
-    const page = await metadata.queryIndex(group, 'ReadLockTrail', {
-      position,
-      limit: PAGE_ENTRIES,
-    });
+    signal?.throwIfAborted();
+    const args = { position, limit: PAGE_ENTRIES };
+    const page = await metadata.queryIndex(group, 'ReadLockTrail', args);
     end = Math.min(end, page.length);
     yield* page.entries.slice(0, end - position);
   }
@@ -35,7 +35,8 @@ interface TrailCheck {
   /** The result of an earlier check. */
   readonly anchor: TrailAnchor | undefined;
   readonly clock: Pick<Clock, 'wallMs'>;
-  readonly report: (problem: string) => void;
+  readonly signal?: AbortSignal;
+  readonly report: (problem: string) => Promise<void> | void;
 }
 
 /**
@@ -45,20 +46,21 @@ interface TrailCheck {
  */
 export async function verifyLockTrail(
   metadata: Metadata,
-  { group, anchor, clock, report }: TrailCheck,
+  { group, anchor, clock, signal, report }: TrailCheck,
 ): Promise<TrailAnchor> {
   let end: TrailAnchor = { length: 0, hash: '' };
   let isAnchored = anchor === undefined || anchor.length === 0;
-  for await (const { decision, hash } of readLockTrail(metadata, group)) {
+  for await (const { decision, hash } of readLockTrail(metadata, group, signal)) {
     const problem =
       hash === lockTrailHash(end.hash, decision)
         ? await problemOf(JSON.parse(decision) as LockDecision, metadata, { group, clock })
         : 'the hash does not match';
-    if (problem !== null) report(`${group}, entry ${end.length}: ${problem}: ${decision}`);
+    if (problem !== null) await report(`${group}, entry ${end.length}: ${problem}: ${decision}`);
     end = { length: end.length + 1, hash };
     isAnchored ||= end.length === anchor?.length && hash === anchor.hash;
   }
-  if (!isAnchored) report(`${group}: the trail was cut or rewritten since the anchor was saved`);
+  if (!isAnchored)
+    await report(`${group}: the trail was cut or rewritten since the anchor was saved`);
   return end;
 }
 

@@ -1,11 +1,16 @@
-import type { MetadataClient } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
 import type { WalkPurpose, WalkRecord } from '@azimuth/records';
 
+import type { ClusterAccess } from '../cluster-access';
 import { bucketNamed } from './bucket-records';
 
 const POLL_MS = 1_000;
+
+interface WalkRequest {
+  readonly bucket: string;
+  readonly purpose: WalkPurpose;
+  readonly timeLimitSeconds: number;
+}
 
 /**
  * Asks the curator to walk over all versions of a bucket, and waits for the end.
@@ -13,22 +18,13 @@ const POLL_MS = 1_000;
  * @throws StoreError BUCKET_NOT_FOUND, also when the bucket is deleted meanwhile; TIMEOUT
  */
 export async function walkBucket(
-  cluster: { readonly metadata: MetadataClient },
-  { bucket, purpose }: { readonly bucket: string; readonly purpose: WalkPurpose },
-  {
-    clock,
-    timeLimitMs,
-    onProgress,
-  }: {
-    readonly clock: Clock;
-    readonly timeLimitMs: number;
-    readonly onProgress?: (result: string) => void;
-  },
+  { metadata, clock }: ClusterAccess,
+  { bucket, purpose, timeLimitSeconds }: WalkRequest,
+  onProgress?: (result: string) => Promise<void>,
 ): Promise<WalkRecord> {
-  const { metadata } = cluster;
-  const { bucketId } = await bucketNamed(cluster, bucket);
+  const { bucketId } = await bucketNamed({ metadata }, bucket);
   const key = { bucketId, purpose };
-  const endMs = clock.monotonicMs() + timeLimitMs;
+  const endMs = clock.monotonicMs() + 1_000 * timeLimitSeconds;
   let walk: WalkRecord | null = await metadata.root('BeginWalk', { ...key, bucket });
   while (walk.finishedMs === null) {
     if (clock.monotonicMs() > endMs) {
@@ -41,7 +37,7 @@ export async function walkBucket(
     await clock.sleep(POLL_MS);
     walk = await metadata.queryRoot('GetWalk', key);
     if (walk === null) throw new StoreError('BUCKET_NOT_FOUND', { bucket });
-    if (walk.result !== result) onProgress?.(walk.result);
+    if (walk.result !== result) await onProgress?.(walk.result);
   }
   return walk;
 }

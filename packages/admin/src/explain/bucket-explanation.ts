@@ -2,11 +2,11 @@ import { outagePolicyOf } from '@azimuth/bucket-rules';
 import { indexGroupsOf } from '@azimuth/clients';
 import { mapLimited } from '@azimuth/common';
 import { weakestLosses } from '@azimuth/placement';
-import type { ClusterMap } from '@azimuth/placement';
 import type { BlobRef, BucketRecord, ListVersionEntry } from '@azimuth/records';
 
-import { bucketNamed } from '../buckets/bucket-records';
+import { IN_TIME, PARALLEL_MAX } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
+import type { Call } from '../operation';
 import {
   BLOBS_SHOWN_MAX,
   blobsBelowPromise,
@@ -15,21 +15,15 @@ import {
   profileDurability,
   stated,
 } from '../status/durability-statement';
-import type {
-  DurabilityAnswers,
-  LossStatement,
-  RepairAnswers,
-} from '../status/durability-statement';
+import type { DurabilityAnswers, LossStatement } from '../status/durability-statement';
 import { collectRepairs } from '../status/repair-answers';
 import type { BucketExplanation } from './explanation';
 import { explainedCluster } from './object-explanation';
 
-const ANSWER_TIMEOUT_MS = 5_000;
 /** Maximum versions to list in each index group, in one query. */
 const LISTED_PER_GROUP_MAX = 1_000;
 /** Maximum versions whose manifests are read, over all index groups. */
 const READ_MAX = 256;
-const PARALLEL_MAX = 8;
 
 /** One version of the sample, and where its bytes are stored. */
 export interface SampledVersion {
@@ -46,16 +40,12 @@ export interface BucketSample {
 }
 
 /** @throws StoreError BUCKET_NOT_FOUND, UNAVAILABLE */
-export async function explainBucket(
-  cluster: ClusterAccess,
-  bucket: string,
-): Promise<BucketExplanation> {
-  const { map, metadataNodes, statuses } = await explainedCluster(cluster);
-  const record = await bucketNamed(cluster, bucket);
+export async function explainBucket(call: Call, bucket: string): Promise<BucketExplanation> {
+  const { map, metadataNodes, statuses, record } = await explainedCluster(call, bucket);
   const groups = indexGroupsOf(map);
   const [sample, repairs] = await Promise.all([
-    sampleBucket(cluster, record, groups),
-    collectRepairs(cluster, groups, ANSWER_TIMEOUT_MS),
+    sampleBucket(call, record, groups),
+    collectRepairs(call, groups),
   ]);
   return summarizeBucket(record, sample, { map, metadataNodes, statuses, repairs });
 }
@@ -71,7 +61,9 @@ export function summarizeBucket(
   const blobs = versions.flatMap((version) => version.blobs);
   const used = new Set(blobs.map(({ pgId }) => pgId));
   const profiles = profileDurability(map, (pgId) => used.has(pgId));
-  const blobsAtRisk = repairs === null ? null : repairsOfBucket(map, repairs, record.name);
+  const blobsAtRisk =
+    repairs &&
+    blobsBelowPromise(map, repairs).filter(({ object }) => object?.bucket === record.name);
   const metadata = metadataDurability(answers);
   const all = [...profiles, ...(blobsAtRisk ?? []), ...metadata];
   return {
@@ -98,14 +90,6 @@ export function summarizeBucket(
   };
 }
 
-function repairsOfBucket(
-  map: ClusterMap,
-  repairs: RepairAnswers,
-  bucket: string,
-): BucketExplanation['blobsAtRisk'] {
-  return blobsBelowPromise(map, repairs).filter(({ object }) => object?.bucket === bucket);
-}
-
 function atLeast(answers: DurabilityAnswers): LossStatement | null {
   const { losses, survives, blobsAtRiskTotal, blobsInspected } = durabilityStatement(answers);
   if (blobsAtRiskTotal === null || blobsAtRiskTotal !== blobsInspected) return null;
@@ -117,18 +101,17 @@ async function sampleBucket(
   { bucketId }: BucketRecord,
   groups: readonly string[],
 ): Promise<BucketSample> {
-  const options = { timeoutMs: ANSWER_TIMEOUT_MS };
   const readMax = Math.max(1, Math.floor(READ_MAX / groups.length));
   const samples = await mapLimited(groups, PARALLEL_MAX, async (group) => {
     const page = { bucketId, prefix: '', delimiter: '', after: null, limit: LISTED_PER_GROUP_MAX };
-    const listed = await metadata.queryIndex(group, 'ListVersions', page, options);
+    const listed = await metadata.queryIndex(group, 'ListVersions', page, IN_TIME);
     const chosen = evenlySpaced(listed.entries, readMax);
     const found = await mapLimited(chosen, PARALLEL_MAX, ({ key, versionId }) =>
       metadata.queryIndex(
         group,
         'GetVersion',
         { bucketId, key, versionId, withBody: true },
-        options,
+        IN_TIME,
       ),
     );
     return { listed, found };

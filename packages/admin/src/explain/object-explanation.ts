@@ -2,13 +2,13 @@ import { mapLimited, StoreError } from '@azimuth/common';
 import { describeReason, groupDurability, isDiskReadable, weakestLosses } from '@azimuth/placement';
 import type { ClusterMap } from '@azimuth/placement';
 import { indexGroupOfKey } from '@azimuth/records';
-import type { BlobRef, BucketRecord, MetadataStatus, VersionBody } from '@azimuth/records';
+import type { BlobRef, BucketRecord } from '@azimuth/records';
 
 import { bucketNamed } from '../buckets/bucket-records';
-import { requireMap } from '../cluster-access';
-import type { ClusterAccess } from '../cluster-access';
+import { IN_TIME } from '../cluster-access';
 import { askMetadataNodes } from '../metadata-answers';
-import type { KnownMetadataNode } from '../metadata-answers';
+import type { MetadataAnswers } from '../metadata-answers';
+import type { Call } from '../operation';
 import { metadataDurability, stated } from '../status/durability-statement';
 import type {
   BlobExplanation,
@@ -17,7 +17,6 @@ import type {
   VersionsExplanation,
 } from './explanation';
 
-const ANSWER_TIMEOUT_MS = 5_000;
 /**
  * Limits the work: each version of a large object has thousands of shards to read. Use --version-id
  * for further versions.
@@ -25,41 +24,34 @@ const ANSWER_TIMEOUT_MS = 5_000;
 const VERSIONS_MAX = 100;
 const VERSIONS_AT_ONCE = 4;
 
-export interface ObjectAddress {
+interface ObjectAddress {
   readonly bucket: string;
   readonly key: string;
 }
 
 /** The cluster state that all explanations need. We read it only once. */
-export interface ExplainedCluster {
-  readonly cluster: ClusterAccess;
+export interface ExplainedCluster extends MetadataAnswers {
+  readonly call: Call;
   readonly map: ClusterMap;
-  readonly metadataNodes: readonly KnownMetadataNode[];
-  readonly statuses: readonly MetadataStatus[];
+  readonly record: BucketRecord;
 }
 
-/** @throws StoreError UNAVAILABLE */
-export async function explainedCluster(cluster: ClusterAccess): Promise<ExplainedCluster> {
-  const [map, answers] = await Promise.all([
-    requireMap(cluster),
-    askMetadataNodes(cluster, ANSWER_TIMEOUT_MS),
-  ]);
-  return { cluster, map, ...answers };
+/** @throws StoreError BUCKET_NOT_FOUND, UNAVAILABLE */
+export async function explainedCluster(call: Call, bucket: string): Promise<ExplainedCluster> {
+  const answers = await askMetadataNodes(call);
+  return { call, map: call.view.map(), record: await bucketNamed(call, bucket), ...answers };
 }
 
 /**
- * Explains one version. A null `versionId` selects the current version.
+ * Explains one version. Without `versionId`, it is the current one.
  *
  * @throws StoreError BUCKET_NOT_FOUND, KEY_NOT_FOUND, UNAVAILABLE
  */
-export async function explain(
-  cluster: ClusterAccess,
-  address: ObjectAddress,
-  versionId: string | null,
+export async function explainObject(
+  call: Call,
+  { bucket, key, versionId }: ObjectAddress & { readonly versionId?: string | undefined },
 ): Promise<Explanation> {
-  const explained = await explainedCluster(cluster);
-  const record = await bucketNamed(cluster, address.bucket);
-  return explainVersion(explained, record, address.key, versionId);
+  return explainVersion(await explainedCluster(call, bucket), key, versionId ?? null);
 }
 
 /**
@@ -68,22 +60,16 @@ export async function explain(
  * @throws StoreError BUCKET_NOT_FOUND, KEY_NOT_FOUND, UNAVAILABLE
  */
 export async function explainVersions(
-  cluster: ClusterAccess,
+  call: Call,
   { bucket, key }: ObjectAddress,
 ): Promise<VersionsExplanation> {
-  const explained = await explainedCluster(cluster);
-  const record = await bucketNamed(cluster, bucket);
-  const { entries } = await cluster.metadata.queryIndex(
-    indexGroupOfKey({ bucketId: record.bucketId, key }, explained.map.settings.indexGroups),
+  const explained = await explainedCluster(call, bucket);
+  const { bucketId } = explained.record;
+  const { entries } = await call.metadata.queryIndex(
+    indexGroupOfKey({ bucketId, key }, explained.map.settings.indexGroups),
     'ListVersions',
-    {
-      bucketId: record.bucketId,
-      prefix: key,
-      delimiter: '',
-      after: null,
-      limit: VERSIONS_MAX + 1,
-    },
-    { timeoutMs: ANSWER_TIMEOUT_MS },
+    { bucketId, prefix: key, delimiter: '', after: null, limit: VERSIONS_MAX + 1 },
+    IN_TIME,
   );
   // The query matches a prefix, but the key itself sorts before all longer keys.
   const found = entries.filter((entry) => entry.key === key);
@@ -91,30 +77,30 @@ export async function explainVersions(
   const versions = await mapLimited(
     found.slice(0, VERSIONS_MAX),
     VERSIONS_AT_ONCE,
-    ({ versionId }) => explainVersion(explained, record, key, versionId),
+    ({ versionId }) => explainVersion(explained, key, versionId),
   );
   return { bucket, key, versions, isTruncated: found.length > VERSIONS_MAX };
 }
 
 async function explainVersion(
   explained: ExplainedCluster,
-  { bucketId, name }: BucketRecord,
   key: string,
   versionId: string | null,
 ): Promise<Explanation> {
-  const { cluster, map, metadataNodes, statuses } = explained;
+  const { call, map, record } = explained;
+  const { bucketId, name } = record;
   const indexGroup = indexGroupOfKey({ bucketId, key }, map.settings.indexGroups);
-  const found = await cluster.metadata.queryIndex(
+  const found = await call.metadata.queryIndex(
     indexGroup,
     'GetVersion',
     { bucketId, key, versionId, withBody: true },
-    { timeoutMs: ANSWER_TIMEOUT_MS },
+    IN_TIME,
   );
   if (found === null) throw new StoreError('KEY_NOT_FOUND', { bucket: name, key });
-  const metadata =
-    metadataDurability({ metadataNodes, statuses }).find(({ group }) => group === indexGroup) ??
-    null;
-  const blobs = await explainBlobs(explained, found.body);
+  const metadata = metadataDurability(explained).find(({ group }) => group === indexGroup) ?? null;
+  const blobs: BlobExplanation[] = [];
+  // One blob at a time: a large object has thousands of blobs, and we read all of their shards.
+  for (const blob of found.body?.blobs ?? []) blobs.push(await explainBlob(explained, blob));
   const parts = [...blobs, ...(metadata === null ? [] : [metadata])];
   return {
     bucket: name,
@@ -127,29 +113,20 @@ async function explainVersion(
   };
 }
 
-async function explainBlobs(
-  explained: ExplainedCluster,
-  body: VersionBody | null,
-): Promise<BlobExplanation[]> {
-  const blobs: BlobExplanation[] = [];
-  // One blob at a time: a large object has thousands of blobs, and we read all of their shards.
-  for (const blob of body?.blobs ?? []) blobs.push(await explainBlob(explained, blob));
-  return blobs;
-}
-
 async function explainBlob(
-  { cluster, map }: ExplainedCluster,
+  { call, map }: ExplainedCluster,
   blob: BlobRef,
 ): Promise<BlobExplanation> {
+  call.signal.throwIfAborted();
   const known = map.groups.get(blob.pgId);
   const slots = known?.slots ?? [];
   const shards = await Promise.all(
     slots.map(async (diskId, shardIndex): Promise<ShardExplanation> => {
       const disk = map.disks.get(diskId);
       const node = map.nodes.get(disk?.nodeId ?? '');
-      const shard = { diskId, blobId: blob.blobId, shardIndex };
+      const shard = { blobId: blob.blobId, shardIndex };
       const presence =
-        node === undefined ? 'unreachable' : await cluster.storage.verifyShard(node, shard);
+        node === undefined ? 'unreachable' : await call.storage.verifyShard(node, diskId, shard);
       const { nodeId = '?', zone = '?' } = disk ?? {};
       return { shardIndex, zone, nodeId, diskId, presence };
     }),

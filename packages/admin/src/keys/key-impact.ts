@@ -1,11 +1,11 @@
 import { bucketKeysOf, isLocked } from '@azimuth/bucket-rules';
-import { indexGroupsOf, walkVersions } from '@azimuth/clients';
-import type { MetadataClient } from '@azimuth/clients';
+import { indexGroupsOf } from '@azimuth/clients';
 import { required } from '@azimuth/common';
 import { keyIdOfCiphertext } from '@azimuth/encryption';
 import type { KeyRecord } from '@azimuth/encryption';
 
-import type { ClusterAccess } from '../cluster-access';
+import { versionPages } from '../buckets/bucket-records';
+import type { Call } from '../operation';
 
 /** The data of one bucket that nobody can read without a key. */
 export interface KeyImpact {
@@ -18,24 +18,18 @@ export interface KeyImpact {
 
 /** Reads the heads of all versions in the cluster, and counts those that need the key. */
 export async function keyImpact(
-  { metadata, view }: Pick<ClusterAccess, 'view'> & { readonly metadata: MetadataClient },
+  { metadata, view, clock, signal }: Call,
   { keyId, arn }: KeyRecord,
-  nowMs: number,
 ): Promise<KeyImpact[]> {
+  const nowMs = clock.wallMs();
   const impacts: KeyImpact[] = [];
   for (const bucket of [...view.buckets()]) {
     const impact = { bucket: bucket.name, versions: 0, bytes: 0, lockedVersions: 0 };
     const isSealedByKey = bucketKeysOf(bucket).map(
       ({ sealed }) => keyIdOfCiphertext(Buffer.from(sealed, 'base64')) === keyId,
     );
-    const walk = {
-      indexGroups: indexGroupsOf(view.map()),
-      bucketId: bucket.bucketId,
-      afterKey: null,
-    };
-    for await (const { versions } of walkVersions(walk, (group, query) =>
-      metadata.queryIndex(group, 'ListVersions', query),
-    )) {
+    for await (const { versions } of versionPages(metadata, indexGroupsOf(view.map()), bucket)) {
+      signal.throwIfAborted();
       for (const head of versions.map((version) => required(version.head, 'head'))) {
         const { keyArn, bucketKey = -1 } = head.encryption ?? {};
         if (keyArn !== arn && isSealedByKey[bucketKey] !== true) continue;

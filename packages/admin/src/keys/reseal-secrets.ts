@@ -9,29 +9,29 @@ import {
   tryOpenText,
 } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import type { Keyring, RootKey } from '@azimuth/encryption';
+import { Keyring } from '@azimuth/encryption';
+import type { RootKey } from '@azimuth/encryption';
 import { targetPurpose, Targets } from '@azimuth/notifications';
 import { accessKeyPurpose } from '@azimuth/records';
 
+import { requireRootKey } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
+import { storeTargets } from '../regions/replication-targets';
 import { changeIdentities } from './change-identities';
 
 /** Nodes look for a roll call once a second. */
 const ROLL_CALL_MS = 3_000;
 
-type Cluster = Pick<ClusterAccess, 'metadata' | 'view'>;
-
 /**
  * Makes the first root key of the settings the only one that the cluster needs. Returns the number
- * of secrets that it has sealed. It can be repeated after a crash at any step.
+ * of secrets that it has sealed, and the fingerprint of the key. It can be repeated after a crash
+ * at any step.
  *
  * @throws StoreError PRECONDITION_FAILED, before any change, when a running node lacks the key
  */
-export async function resealSecrets(
-  cluster: Cluster,
-  keyring: Keyring,
-  clock: Clock,
-): Promise<number> {
+export async function resealSecrets(cluster: ClusterAccess) {
+  await requireRootKey(cluster);
+  const [keyring, clock] = [new Keyring(cluster), cluster.clock];
   const { rootKey } = keyring;
   const wanted = required(rootKey.held[0], 'root key');
   if (rootKey.record?.needed[0] !== wanted) await requireHeldByAll(rootKey, wanted, clock);
@@ -41,12 +41,12 @@ export async function resealSecrets(
   // After this time, a node knows which key seals now, or it refuses writes.
   if (needed.length > 1) await clock.sleep(WATCH_AGE_MAX_MS);
   requireRecentView(cluster.view);
-  const count = await resealAll(cluster, keyring, clock);
+  const count = await resealAll(cluster, keyring);
   await rootKey.change((record) => {
     if (String(record?.needed) === String(needed)) return { needed: [wanted] };
     throw new StoreError('PRECONDITION_FAILED', { reason: 'another reseal runs' });
   });
-  return count;
+  return { count, fingerprint: wanted };
 }
 
 async function requireHeldByAll(rootKey: RootKey, wanted: string, clock: Clock): Promise<void> {
@@ -66,7 +66,7 @@ async function requireHeldByAll(rootKey: RootKey, wanted: string, clock: Clock):
 }
 
 /** Token keys stay as they are, so that their sessions end with the old root key. */
-async function resealAll(cluster: Cluster, keyring: Keyring, clock: Clock): Promise<number> {
+async function resealAll(cluster: ClusterAccess, keyring: Keyring): Promise<number> {
   const rootKey = keyring.rootKey.opening();
   const reseal = (purpose: string, sealed: string): string =>
     sealText(rootKey, purpose, openSealedText(rootKey, purpose, sealed));
@@ -80,7 +80,7 @@ async function resealAll(cluster: Cluster, keyring: Keyring, clock: Clock): Prom
     await keyring.keys.update(keyId, (key) => key && keyring.resealed(key));
     count += 1;
   }
-  const { records } = new Targets({ ...cluster, clock });
+  const { records } = new Targets(cluster);
   for (const name of records.all().keys()) {
     await records.update(
       name,
@@ -89,24 +89,12 @@ async function resealAll(cluster: Cluster, keyring: Keyring, clock: Clock): Prom
     count += 1;
   }
   for (const bucket of [...cluster.view.buckets()]) {
-    const { name, bucketId } = bucket;
-    const configuration = 'replication-targets';
-    const expected = bucket.configurations[configuration];
-    if (expected === undefined) continue;
-    const targets = Object.entries(replicationTargetsOf(bucket)).map(([destination, target]) => [
-      destination,
-      {
-        ...target,
-        sealedSecretKey: reseal(targetSecretPurpose(bucketId, destination), target.sealedSecretKey),
-      },
-    ]);
-    await cluster.metadata.root('SetBucketConfiguration', {
-      name,
-      bucketId,
-      configuration,
-      expected,
-      document: JSON.stringify(Object.fromEntries(targets)),
+    const targets = Object.entries(replicationTargetsOf(bucket)).map(([destination, target]) => {
+      const purpose = targetSecretPurpose(bucket.bucketId, destination);
+      const sealedSecretKey = reseal(purpose, target.sealedSecretKey);
+      return [destination, { ...target, sealedSecretKey }] as const;
     });
+    if (targets.length > 0) await storeTargets(cluster, bucket, Object.fromEntries(targets));
     count += targets.length;
   }
   return count;

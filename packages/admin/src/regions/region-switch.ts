@@ -1,6 +1,7 @@
 import { hasCode, StoreError } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
 import type { RegionState } from '@azimuth/placement';
+
+import type { Call } from '../operation';
 
 /** Changes in a region that have not arrived in another one. */
 export interface Backlog {
@@ -48,18 +49,21 @@ export interface SwitchReport {
   readonly recoveryPoints: readonly RecoveryPoint[];
 }
 
-interface SwitchTools {
-  readonly clock: Clock;
-  readonly report: (region: string, backlog: Backlog) => void;
+/** A switch reports each region whose copies it waits for. */
+export interface AwaitedCopies {
+  readonly waitsFor: string;
+  readonly backlog: Backlog;
 }
+
+type SwitchTools = Pick<Call<AwaitedCopies>, 'clock' | 'report'>;
 
 /** A switch stops the writes only when the copies are less than this behind. */
 const CAUGHT_UP_MS = 10_000;
 const POLL_MS = 1_000;
 
 /**
- * Makes `to` the only region that takes writes, at once. First fences the other regions that answer,
- * so that two regions never take writes, and reports what has not arrived.
+ * Makes `to` the only region that takes writes, at once. First fences the other regions that
+ * answer, so that two regions never take writes, and reports what has not arrived.
  *
  * @throws StoreError NOT_FOUND; UNAVAILABLE when `to` does not answer. Nothing has changed then.
  */
@@ -166,7 +170,7 @@ async function waitForCopies(
     );
     const late = found.filter(({ backlog }) => !isEnough(backlog));
     if (late.length === 0) return found;
-    for (const { name, backlog } of late) report(name, backlog);
+    await report(late.map(({ name, backlog }) => ({ waitsFor: name, backlog })));
     if (clock.monotonicMs() >= deadlineMs) {
       throw new StoreError('TIMEOUT', {
         reason: `not everything has arrived in ${to}; the other regions take the writes`,

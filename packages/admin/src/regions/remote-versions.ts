@@ -1,9 +1,11 @@
-import { StoreError } from '@azimuth/common';
+import { hasCode, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { decodeReplicaHeader, REPLICA_HEADER } from '@azimuth/records';
 import type { ReplicaAttributes } from '@azimuth/records';
-import { parseVersionPage, versionsQuery } from '@azimuth/s3-client';
+import { parseVersionPage, textOf, versionsQuery } from '@azimuth/s3-client';
 import type { ListedVersion, S3Answer, S3Call, VersionPage } from '@azimuth/s3-client';
+
+import { refusal } from '../cluster-access';
 
 const PAGE_VERSIONS = 1_000;
 const ATTEMPTS_MAX = 5;
@@ -69,22 +71,18 @@ async function pageAfter(
       const answer = await send({ method: 'GET', path: `/${bucket}`, query });
       return requireList(answer);
     } catch (error) {
-      const isTemporary = error instanceof StoreError && isRetried(error);
+      const isTemporary = hasCode(error, 'UNAVAILABLE', 'TIMEOUT');
       if (!isTemporary || attempt === ATTEMPTS_MAX) throw error;
       await clock.sleep(RETRY_MS * attempt);
     }
   }
 }
 
-function isRetried({ code }: StoreError): boolean {
-  return code === 'UNAVAILABLE' || code === 'TIMEOUT';
-}
-
 function requireList({ status, body }: S3Answer): string {
   const text = body.toString('utf8');
   if (status === 200) return text;
-  const code = /<Code>([^<]*)</.exec(text)?.[1];
-  const reason = `the other region answers ${code ?? String(status)}`;
+  const code = textOf(text, 'Code');
+  const reason = `the other region answers ${code || String(status)}`;
   if (status >= 500) throw new StoreError('UNAVAILABLE', { reason });
   if (status !== 403) throw new StoreError('INVALID_ARGUMENT', { reason });
   throw new StoreError('PERMISSION_DENIED', {
@@ -100,10 +98,10 @@ function described(version: ListedVersion): RemoteVersion {
   const { key, versionId, isDeleteMarker, sizeBytes, etag, replica } = version;
   const attributes = decodeReplicaHeader(replica);
   if (attributes === null) {
-    throw new StoreError('INVALID_ARGUMENT', {
-      reason: 'the other region does not describe its versions',
-      hint: 'both regions need this release of Azimuth',
-    });
+    throw refusal(
+      'the other region does not describe its versions',
+      'both regions need this release of Azimuth',
+    );
   }
   return { key, versionId, isDeleteMarker, sizeBytes, etag, attributes };
 }

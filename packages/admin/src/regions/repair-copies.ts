@@ -1,20 +1,16 @@
-import type { MetadataClient } from '@azimuth/clients';
-import { hasCode, lookUp, mapLimited, StoreError } from '@azimuth/common';
+import { hasCode, lookUp, mapLimited } from '@azimuth/common';
 import { indexGroupOfKey } from '@azimuth/records';
 import type { BucketRecord, ReplicationState, WalkRecord } from '@azimuth/records';
 
+import { refusal } from '../cluster-access';
 import type { Verdict, VersionVerdict } from './compare-versions';
 import { destinationsOf } from './verify-copies';
+import type { IndexedCluster } from './verify-copies';
 
 const REPAIRED: ReadonlySet<Verdict> = new Set(['missing', 'different', 'failed']);
 const KEYS_IN_PARALLEL = 16;
 const BATCH_VERSIONS = 10_000;
 const PURPOSE = 'replication-repair';
-
-interface Cluster {
-  readonly metadata: MetadataClient;
-  readonly indexGroups: readonly string[];
-}
 
 /** The destinations whose repair has begun, and has not reached its end. */
 export function unrepairedOf(walk: WalkRecord | null): readonly string[] {
@@ -27,7 +23,7 @@ export function unrepairedOf(walk: WalkRecord | null): readonly string[] {
  * cut off leaves the bucket without one.
  */
 export class CopyRepair {
-  readonly #cluster: Cluster;
+  readonly #cluster: IndexedCluster;
   readonly #bucket: BucketRecord;
   readonly #destination: string;
   /** The ids of versions by key, newest first. */
@@ -37,11 +33,9 @@ export class CopyRepair {
   #hasGap = false;
 
   /** @throws StoreError INVALID_ARGUMENT when no worker would make the copies */
-  constructor(cluster: Cluster, bucket: BucketRecord, destination: string) {
+  constructor(cluster: IndexedCluster, bucket: BucketRecord, destination: string) {
     if (!destinationsOf(bucket).includes(destination)) {
-      throw new StoreError('INVALID_ARGUMENT', {
-        reason: `bucket ${bucket.name} has no replication rule for ${destination}`,
-      });
+      throw refusal(`bucket ${bucket.name} has no replication rule for ${destination}`);
     }
     this.#cluster = cluster;
     this.#bucket = bucket;

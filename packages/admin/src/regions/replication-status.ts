@@ -1,6 +1,5 @@
 import { replicationOf } from '@azimuth/bucket-rules';
 import { readReplicationBacklog } from '@azimuth/clients';
-import type { MetadataClient } from '@azimuth/clients';
 import { mapLimited } from '@azimuth/common';
 import type {
   BucketRecord,
@@ -10,11 +9,10 @@ import type {
   WalkPurpose,
 } from '@azimuth/records';
 
-import { bucketNamed } from '../buckets/bucket-records';
+import { bucketNamed, listBuckets } from '../buckets/bucket-records';
+import { PARALLEL_MAX } from '../cluster-access';
 import { unrepairedOf } from './repair-copies';
-
-const PARALLEL_MAX = 8;
-const PAGE_BUCKETS = 500;
+import type { IndexedCluster } from './verify-copies';
 
 /** What replication still has to copy of a bucket. */
 export interface ReplicationReport {
@@ -36,41 +34,25 @@ interface RunningWalk {
   readonly requested: CopyRequests;
 }
 
-interface Cluster {
-  readonly metadata: MetadataClient;
-  readonly indexGroups: readonly string[];
-}
-
 /**
  * Reports on one bucket, or on all buckets that have a replication configuration.
  *
  * @throws StoreError BUCKET_NOT_FOUND, UNAVAILABLE
  */
 export async function replicationReports(
-  cluster: Cluster,
+  cluster: IndexedCluster,
   name: string | undefined,
   nowMs: number,
 ): Promise<readonly ReplicationReport[]> {
   const buckets =
-    name === undefined ? await replicatedBuckets(cluster) : [await bucketNamed(cluster, name)];
+    name === undefined
+      ? (await listBuckets(cluster)).filter((bucket) => replicationOf(bucket) !== null)
+      : [await bucketNamed(cluster, name)];
   return mapLimited(buckets, PARALLEL_MAX, (bucket) => reportOf(cluster, bucket, nowMs));
 }
 
-async function replicatedBuckets({ metadata }: Cluster): Promise<readonly BucketRecord[]> {
-  const found: BucketRecord[] = [];
-  let after: string | null = null;
-  do {
-    const query = { after, prefix: '', limit: PAGE_BUCKETS };
-    const page: { readonly buckets: readonly BucketRecord[]; readonly isTruncated: boolean } =
-      await metadata.queryRoot('ListBuckets', query);
-    found.push(...page.buckets.filter((bucket) => replicationOf(bucket) !== null));
-    after = page.isTruncated ? (page.buckets.at(-1)?.name ?? null) : null;
-  } while (after !== null);
-  return found;
-}
-
 async function reportOf(
-  { metadata, indexGroups }: Cluster,
+  { metadata, indexGroups }: IndexedCluster,
   bucket: BucketRecord,
   nowMs: number,
 ): Promise<ReplicationReport> {

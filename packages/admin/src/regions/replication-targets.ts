@@ -1,34 +1,34 @@
 import { replicationOf, replicationTargetsOf, targetSecretPurpose } from '@azimuth/bucket-rules';
-import type { BucketConfigurationName, ReplicationTarget } from '@azimuth/bucket-rules';
-import type { MetadataClient } from '@azimuth/clients';
+import type { ReplicationTarget } from '@azimuth/bucket-rules';
 import { sealText, StoreError } from '@azimuth/common';
+import type { Dictionary } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
+import * as z from 'zod';
 
-import type { ClusterAccess } from '../cluster-access';
-import { bucketNamed } from '../buckets/bucket-records';
-
-interface Metadata {
-  readonly metadata: MetadataClient;
-}
-type Targets = Readonly<Record<string, ReplicationTarget>>;
+import { bucketNamed, configureBucket } from '../buckets/bucket-records';
+import type { WithMetadata } from '../buckets/bucket-records';
+import { refusal } from '../cluster-access';
+import { text } from '../operation';
+import type { Fields } from '../operation';
 
 const BUCKET_NAME = /^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/;
 const REGION_NAME = /^[a-z0-9-]{1,32}$/;
 /** The document of a bucket's targets is limited, and so is the work for each version. */
 const TARGETS_MAX = 32;
 
-/** A target as an operator states it. */
-export interface StatedTarget extends Omit<ReplicationTarget, 'sealedSecretKey'> {
-  readonly secretKey: string;
-}
+/** A target as an operator states it: `destination` is a bucket at `endpoint`. */
+export const STATED_TARGET = {
+  bucket: text,
+  destination: text,
+  endpoint: text,
+  region: text,
+  kind: z.enum(['azimuth', 's3']),
+  accessKey: text,
+  secretKey: text,
+};
 
-/** A target without its secret key. */
-export interface ListedTarget extends Omit<ReplicationTarget, 'sealedSecretKey'> {
-  readonly destination: string;
-}
-
-/** @throws StoreError BUCKET_NOT_FOUND, UNAVAILABLE */
-export async function listTargets(cluster: Metadata, name: string): Promise<ListedTarget[]> {
+/** Lists the targets without their secret keys. */
+export async function listTargets(cluster: WithMetadata, name: string) {
   const targets = replicationTargetsOf(await bucketNamed(cluster, name));
   return Object.entries(targets).map(([destination, target]) => {
     const { endpoint, region, kind, accessKey } = target;
@@ -39,37 +39,27 @@ export async function listTargets(cluster: Metadata, name: string): Promise<List
 /**
  * Adds or replaces the target for a destination bucket.
  *
- * @throws StoreError BUCKET_NOT_FOUND; INVALID_ARGUMENT for a wrong setting or a missing root key;
+ * @throws StoreError BUCKET_NOT_FOUND; INVALID_ARGUMENT for a wrong setting;
  *   PRECONDITION_FAILED when somebody else changes the targets at the same time.
  */
 export async function setTarget(
-  cluster: Metadata & Pick<ClusterAccess, 'rootKey'>,
-  place: { readonly bucket: string; readonly destination: string },
-  { secretKey, ...stated }: StatedTarget,
+  cluster: WithMetadata & { readonly rootKey: Buffer },
+  { bucket: name, destination, secretKey, ...stated }: Fields<typeof STATED_TARGET>,
 ): Promise<void> {
   const { rootKey } = cluster;
-  const { destination } = place;
-  if (rootKey === null) {
-    throw new StoreError('INVALID_ARGUMENT', {
-      reason: 'the admin settings have no root key, which encrypts the secret key',
-      hint: 'add `rootKey` with the value that the gateways have',
-    });
-  }
   requireName(destination, BUCKET_NAME, 'bucket name');
   requireName(stated.region, REGION_NAME, 'region name');
   requireName(stated.accessKey, /^\S{1,256}$/, 'access key');
-  if (secretKey === '') throw new StoreError('INVALID_ARGUMENT', { reason: 'empty secret key' });
+  if (secretKey === '') throw refusal('empty secret key');
   const endpoint = parseEndpoint(stated.endpoint);
-  const bucket = await bucketNamed(cluster, place.bucket);
+  const bucket = await bucketNamed(cluster, name);
   const purpose = targetSecretPurpose(bucket.bucketId, destination);
   const target = { ...stated, endpoint, sealedSecretKey: sealText(rootKey, purpose, secretKey) };
   const targets = { ...replicationTargetsOf(bucket), [destination]: target };
   if (Object.keys(targets).length > TARGETS_MAX) {
-    throw new StoreError('INVALID_ARGUMENT', {
-      reason: `a bucket has at most ${TARGETS_MAX} targets`,
-    });
+    throw refusal(`a bucket has at most ${TARGETS_MAX} targets`);
   }
-  await store(cluster, bucket, targets);
+  await storeTargets(cluster, bucket, targets);
 }
 
 /**
@@ -79,7 +69,7 @@ export async function setTarget(
  *   PRECONDITION_FAILED as `setTarget`.
  */
 export async function removeTarget(
-  cluster: Metadata,
+  cluster: WithMetadata,
   name: string,
   destination: string,
 ): Promise<void> {
@@ -96,22 +86,17 @@ export async function removeTarget(
       rules: users.map(({ id }) => id).join(', '),
     });
   }
-  await store(cluster, bucket, targets);
+  await storeTargets(cluster, bucket, targets);
 }
 
-async function store(
-  { metadata }: Metadata,
-  { name, bucketId, configurations }: BucketRecord,
-  targets: Targets,
+/** @throws StoreError PRECONDITION_FAILED when the targets have changed since `bucket` was read */
+export function storeTargets(
+  cluster: WithMetadata,
+  bucket: BucketRecord,
+  targets: Dictionary<ReplicationTarget>,
 ): Promise<void> {
-  const configuration = 'replication-targets' satisfies BucketConfigurationName;
-  await metadata.root('SetBucketConfiguration', {
-    name,
-    bucketId,
-    configuration,
-    document: Object.keys(targets).length === 0 ? null : JSON.stringify(targets),
-    expected: configurations[configuration] ?? null,
-  });
+  const stored = Object.keys(targets).length === 0 ? null : targets;
+  return configureBucket(cluster, bucket, 'replication-targets', stored, { ifUnchanged: true });
 }
 
 /** Returns only the origin, because S3 has no path before the name of a bucket. */
@@ -119,13 +104,13 @@ function parseEndpoint(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : null;
   const isOrigin = url !== null && [url.origin, `${url.origin}/`].includes(url.href);
   if (isOrigin && ['http:', 'https:'].includes(url.protocol)) return url.origin;
-  throw new StoreError('INVALID_ARGUMENT', {
-    reason: 'the endpoint is not an http or https URL without a path',
-    hint: 'for example https://s3.example.com',
-  });
+  throw refusal(
+    'the endpoint is not an http or https URL without a path',
+    'for example https://s3.example.com',
+  );
 }
 
 function requireName(text: string, pattern: RegExp, what: string): void {
   if (pattern.test(text)) return;
-  throw new StoreError('INVALID_ARGUMENT', { reason: `${text} is not a valid ${what}` });
+  throw refusal(`${text} is not a valid ${what}`);
 }

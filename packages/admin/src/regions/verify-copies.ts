@@ -1,22 +1,24 @@
 import { replicationOf, replicationTargetsOf, targetSecretPurpose } from '@azimuth/bucket-rules';
-import type { ReplicationTarget } from '@azimuth/bucket-rules';
-import { walkVersions } from '@azimuth/clients';
-import type { MetadataClient } from '@azimuth/clients';
-import { lookUp, openSealedText, StoreError } from '@azimuth/common';
+import { lookUp, openSealedText, required } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { BucketRecord, VersionHead } from '@azimuth/records';
 import { S3Session } from '@azimuth/s3-client';
 import type { S3Answer, S3Call } from '@azimuth/s3-client';
 
+import { versionPages } from '../buckets/bucket-records';
+import type { WithMetadata } from '../buckets/bucket-records';
+import { refusal } from '../cluster-access';
 import { compareContents, compareVersions } from './compare-versions';
 import type { VersionVerdict } from './compare-versions';
 import { listedVersions, remoteVersions } from './remote-versions';
 
 const SILENT_MS_MAX = 30_000;
 
-export interface ComparedCluster {
-  readonly metadata: MetadataClient;
+export interface IndexedCluster extends WithMetadata {
   readonly indexGroups: readonly string[];
+}
+
+export interface ComparedCluster extends IndexedCluster {
   /** Name of this region. */
   readonly region: string;
   readonly rootKey: Buffer | null;
@@ -34,13 +36,24 @@ export async function* verifyCopies(
   bucket: BucketRecord,
   destination: string,
 ): AsyncGenerator<VersionVerdict> {
-  const { region, clock } = cluster;
-  const target = requireTarget(bucket, destination);
+  const { region, clock, rootKey } = cluster;
+  const target = lookUp(replicationTargetsOf(bucket), destination);
+  if (target === undefined) {
+    const hint = 'see `azimuth replication target list`';
+    throw refusal(`bucket ${bucket.name} has no target for ${destination}`, hint);
+  }
+  if (rootKey === null) {
+    throw refusal(
+      'the admin settings have no root key, which opens the secret key of the target',
+      'add `rootKey` with the value that the gateways have',
+    );
+  }
+  const purpose = targetSecretPurpose(bucket.bucketId, destination);
   const endpoint = {
     url: target.endpoint,
     region: target.region,
     accessKey: target.accessKey,
-    secretKey: secretKeyOf(cluster, bucket, destination),
+    secretKey: openSealedText(rootKey, purpose, target.sealedSecretKey),
   };
   const session = new S3Session(endpoint, clock, { silentMsMax: SILENT_MS_MAX });
   try {
@@ -64,45 +77,8 @@ export function destinationsOf(bucket: BucketRecord): readonly string[] {
 
 async function* versionsHere(
   { metadata, indexGroups }: ComparedCluster,
-  { bucketId }: BucketRecord,
-): AsyncGenerator<VersionHead> {
-  const walk = { indexGroups, bucketId, afterKey: null };
-  const pages = walkVersions(walk, (group, query) =>
-    metadata.queryIndex(group, 'ListVersions', query),
-  );
-  for await (const { versions } of pages) {
-    for (const { head } of versions) {
-      if (head === undefined) {
-        throw new StoreError('UNAVAILABLE', { reason: 'a metadata node has an older release' });
-      }
-      yield head;
-    }
-  }
-}
-
-function requireTarget(bucket: BucketRecord, destination: string): ReplicationTarget {
-  const target = lookUp(replicationTargetsOf(bucket), destination);
-  if (target === undefined) {
-    throw new StoreError('INVALID_ARGUMENT', {
-      reason: `bucket ${bucket.name} has no target for ${destination}`,
-      hint: 'see `azimuth replication target list`',
-    });
-  }
-  return target;
-}
-
-function secretKeyOf(
-  { rootKey }: ComparedCluster,
   bucket: BucketRecord,
-  destination: string,
-): string {
-  if (rootKey === null) {
-    throw new StoreError('INVALID_ARGUMENT', {
-      reason: 'the admin settings have no root key, which opens the secret key of the target',
-      hint: 'add `rootKey` with the value that the gateways have',
-    });
-  }
-  const purpose = targetSecretPurpose(bucket.bucketId, destination);
-  const sealed = lookUp(replicationTargetsOf(bucket), destination)?.sealedSecretKey ?? '';
-  return openSealedText(rootKey, purpose, sealed);
+): AsyncGenerator<VersionHead> {
+  for await (const { versions } of versionPages(metadata, indexGroups, bucket))
+    for (const { head } of versions) yield required(head, 'head');
 }

@@ -66,7 +66,7 @@ export interface ClusterStatus {
   readonly damagedReplicas: readonly { readonly nodeId: string; readonly group: string }[];
   readonly haltedGroups: readonly HaltedGroup[];
   readonly repair: RepairRecord | null;
-  /** Progress of the scrub tours; empty without a cluster map. */
+  /** Progress of the scrubs; empty without a cluster map. */
   readonly scrub: readonly ScrubZoneStatus[];
   /** Shards to rebuild, corrupt shards, and shards on unreadable disks; null when unknown. */
   readonly shardsMissing: number | null;
@@ -248,7 +248,10 @@ function storageNodes(map: ClusterMap, statuses: readonly MetadataStatus[]): Sto
         return {
           diskId: disk.diskId,
           state: disk.state,
-          intent: disk.drainedMs === undefined ? intentText(map, disk.diskId) : 'drained',
+          intent:
+            disk.drainedMs === undefined
+              ? (intentsOf(map, disk.diskId)[0]?.kind ?? null)
+              : 'drained',
           capacityBytes: disk.capacityBytes,
           usedBytes: seen?.usedBytes ?? null,
           shardCount: seen?.shardCount ?? null,
@@ -300,10 +303,6 @@ function raftGroups(statuses: readonly MetadataStatus[]): RaftGroupStatus[] {
       applyLag: commitIndex - Math.min(...views.map((view) => view.lastApplied)),
     };
   });
-}
-
-function intentText(map: ClusterMap, diskId: DiskId): string | null {
-  return intentsOf(map, diskId)[0]?.kind ?? null;
 }
 
 function countGroups(map: ClusterMap | null): PlacementGroupCounts {

@@ -4,11 +4,11 @@ import { isDiskReadable } from '@azimuth/placement';
 import type { ClusterMap, DiskId, StorageNodeEntry } from '@azimuth/placement';
 import type { MetadataStatus } from '@azimuth/records';
 
+import { IN_TIME, PARALLEL_MAX } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 
 /** A disk with more findings keeps the count that its node reports. */
 const FINDINGS_MAX = 1_000;
-const PARALLEL_MAX = 8;
 
 interface CorruptDisk {
   readonly diskId: DiskId;
@@ -27,7 +27,6 @@ export async function countCorruptShards(
   cluster: Pick<ClusterAccess, 'metadata' | 'storage'>,
   map: ClusterMap,
   statuses: readonly MetadataStatus[],
-  timeoutMs: number,
 ): Promise<ReadonlyMap<DiskId, number>> {
   const counts = await mapLimited(
     corruptDisks(map, statuses),
@@ -42,9 +41,9 @@ export async function countCorruptShards(
       );
       const blobIds = inPlace.map(({ blobId }) => blobId);
       const { indexGroups } = map.settings;
-      const resolved = await resolveBlobs(cluster.metadata, indexGroups, blobIds, {
-        timeoutMs,
-      }).catch(() => null);
+      const resolved = await resolveBlobs(cluster.metadata, indexGroups, blobIds, IN_TIME).catch(
+        () => null,
+      );
       if (resolved === null) return null;
       const referenced = blobIds.filter((blobId) => !isUnreferenced(resolved, blobId));
       return [diskId, referenced.length] as const;

@@ -3,12 +3,12 @@ import type { ClusterMap } from '@azimuth/placement';
 /** Scrub progress of one disk, as its storage node reports it. */
 export interface ScrubAnswer {
   readonly diskId: string;
-  /** Finished share of the tour, from 0 to 1. `tourBytes` is the size of the whole tour. */
+  /** Finished share of the scrub, from 0 to 1. `tourBytes` is the size of the whole scrub. */
   readonly share: number;
   readonly tourBytes: number;
-  /** Expected end of the tour, or its actual end; by the clock of the node. */
+  /** Expected end of the scrub, or its actual end; by the clock of the node. */
   readonly expectedEndMs: number;
-  /** End of the last complete tour; null before the first one. */
+  /** End of the last complete scrub; null before the first one. */
   readonly lastPassMs: number | null;
   readonly isLate: boolean;
   /** Damaged shards that have not been repaired yet. */
@@ -29,7 +29,7 @@ export interface ScrubZoneStatus {
   readonly tourBytes: number;
   /** The latest expected end of all disks; null when none is known. */
   readonly expectedEndMs: number | null;
-  /** The oldest end of a complete tour; null until every disk has finished one. */
+  /** The oldest end of a complete scrub; null until every disk has finished one. */
   readonly lastPassMs: number | null;
   readonly corruptShards: number;
   readonly byDisk: readonly ScrubDiskStatus[];
@@ -60,7 +60,7 @@ export function summarizeScrub(
       tourBytes,
       expectedEndMs:
         byDisk.length === 0 ? null : Math.max(...byDisk.map((disk) => disk.expectedEndMs)),
-      lastPassMs: passes.length < disks.length ? null : Math.min(...passes),
+      lastPassMs: disks.length === 0 || passes.length < disks.length ? null : Math.min(...passes),
       corruptShards: byDisk.reduce((sum, disk) => sum + disk.corruptShards, 0),
       byDisk,
     };

@@ -16,6 +16,8 @@ import type {
 } from '@azimuth/placement';
 import type { MetadataStatus } from '@azimuth/records';
 
+import { refusal } from '../cluster-access';
+
 /** The output of `azimuth plan --json`. */
 export interface LayoutPlan {
   readonly hardware: Hardware;
@@ -166,10 +168,7 @@ export function hardwareOf(
 export function parseProfile(text: string): Profile {
   const [, k = 0, m = 0] = (/^(\d+)\+(\d+)$/.exec(text) ?? []).map(Number);
   if (k < 1 || m < 1 || k + m > SHARDS_PER_BLOB_MAX) {
-    throw new StoreError('INVALID_ARGUMENT', {
-      reason: `${text} is not a profile`,
-      hint: 'write the data shards and the parity shards as 4+2',
-    });
+    throw refusal(`${text} is not a profile`, 'write the data shards and the parity shards as 4+2');
   }
   return { k, m };
 }
@@ -189,16 +188,16 @@ export function withSettings(
     const value = Number(text);
     if (!Object.hasOwn(changed, name) || text === '' || !Number.isFinite(value) || value < 0) {
       const known = Object.keys(conditions).join(', ');
-      throw new StoreError('INVALID_ARGUMENT', {
-        reason: `${setting} is not a known condition with a number`,
-        hint: `write name=number; the names are ${known}`,
-      });
+      throw refusal(
+        `${setting} is not a known condition with a number`,
+        `write name=number; the names are ${known}`,
+      );
     }
     if (MUST_BE_POSITIVE.has(name) && value === 0) {
-      throw new StoreError('INVALID_ARGUMENT', { reason: `${name} must be more than 0` });
+      throw refusal(`${name} must be more than 0`);
     }
     if (MUST_BE_PART.has(name) && value >= 1) {
-      throw new StoreError('INVALID_ARGUMENT', { reason: `${name} must be less than 1` });
+      throw refusal(`${name} must be less than 1`);
     }
     changed[name] = value;
   }

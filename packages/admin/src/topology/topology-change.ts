@@ -1,5 +1,4 @@
 import { hasCode, StoreError } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
 import {
   forecastTopology,
   intentKey,
@@ -11,17 +10,14 @@ import type {
   ClusterMap,
   DiskEntry,
   DiskId,
-  IntentScope,
   PlacementGroup,
   TopologyChange,
   TopologyForecast,
 } from '@azimuth/placement';
-import type { MetadataStatus } from '@azimuth/records';
 
-import { requireMap } from '../cluster-access';
+import { IN_TIME, refusal, requireMap } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 
-const ANSWER_TIMEOUT_MS = 5_000;
 const POLL_MS = 500;
 /** Maximum attempts when other operators change the topology at the same time. */
 const ATTEMPTS_MAX = 5;
@@ -38,12 +34,14 @@ export interface TopologyProgress {
   readonly isDone: boolean;
 }
 
+type Place = Pick<TopologyChange, 'scope' | 'name'>;
+
 /**
  * Returns the full name. A disk may be given by the first characters of its id.
  *
  * @throws StoreError NOT_FOUND; INVALID_ARGUMENT when several disks match.
  */
-export function resolveName(map: ClusterMap, scope: IntentScope, name: string): string {
+export function resolveName(map: ClusterMap, { scope, name }: Place): string {
   if (scope === 'zone') {
     if (map.settings.zones.includes(name)) return name;
   } else if (scope === 'node') {
@@ -51,10 +49,10 @@ export function resolveName(map: ClusterMap, scope: IntentScope, name: string): 
   } else {
     const found = [...map.disks.keys()].filter((diskId) => diskId.startsWith(name));
     if (found.length > 1)
-      throw new StoreError('INVALID_ARGUMENT', {
-        reason: `${found.length} disks start with ${name}`,
-        hint: `give more characters of one of these ids: ${found.join(', ')}`,
-      });
+      throw refusal(
+        `${found.length} disks start with ${name}`,
+        `give more characters of one of these ids: ${found.join(', ')}`,
+      );
     if (found[0] !== undefined) return found[0];
   }
   throw new StoreError('NOT_FOUND', {
@@ -68,18 +66,10 @@ export async function forecastChange(
   cluster: ClusterAccess,
   change: TopologyChange,
 ): Promise<TopologyForecast> {
-  const statuses = await cluster.metadata
-    .status({ timeoutMs: ANSWER_TIMEOUT_MS })
-    .catch(() => [] as readonly MetadataStatus[]);
-  return forecastTopology(await requireMap(cluster), change, usedBytesOf(statuses));
-}
-
-function usedBytesOf(statuses: readonly MetadataStatus[]): ReadonlyMap<DiskId, number> {
-  const used = new Map<DiskId, number>();
-  for (const { disks } of statuses.flatMap(({ storage }) => storage)) {
-    for (const { diskId, usedBytes } of disks) used.set(diskId, usedBytes);
-  }
-  return used;
+  const statuses = await cluster.metadata.status(IN_TIME).catch(() => []);
+  const disks = statuses.flatMap(({ storage }) => storage).flatMap((node) => node.disks);
+  const used = new Map(disks.map(({ diskId, usedBytes }) => [diskId, usedBytes]));
+  return forecastTopology(await requireMap(cluster), change, used);
 }
 
 /**
@@ -97,7 +87,7 @@ export async function commitChange(
     const map = await requireMap(cluster);
     const forecast = await forecastChange(cluster, change);
     if (forecast.problems.length > 0) {
-      throw new StoreError('INVALID_ARGUMENT', { reason: forecast.problems.join('; ') });
+      throw refusal(forecast.problems.join('; '));
     }
     const others = [...(map.intents?.keys() ?? [])].filter((key) => key !== own).sort();
     try {
@@ -112,10 +102,7 @@ export async function commitChange(
 }
 
 /** The disks in the map that belong to the disk, node or zone. */
-export function disksOfScope(
-  map: ClusterMap,
-  { scope, name }: Pick<TopologyChange, 'scope' | 'name'>,
-): readonly DiskEntry[] {
+export function disksOfScope(map: ClusterMap, { scope, name }: Place): readonly DiskEntry[] {
   const isMeant = ({ diskId, nodeId, zone }: DiskEntry): boolean =>
     ({ disk: diskId, node: nodeId, zone })[scope] === name;
   return [...map.disks.values()].filter(isMeant);
@@ -159,19 +146,16 @@ function writesElsewhere(groups: readonly PlacementGroup[], ids: ReadonlySet<Dis
   return groups.some((group) => kindOfProfile(group.profile) === 'replica' && isElsewhere(group));
 }
 
-/** Reports each change of the progress until the topology change is complete. */
+/** Reports the progress until the topology change is complete. */
 export async function followChange(
   cluster: ClusterAccess,
   change: TopologyChange,
-  { clock, report }: { readonly clock: Clock; readonly report: (at: TopologyProgress) => void },
+  report: (progress: TopologyProgress) => Promise<void>,
 ): Promise<void> {
-  let last = '';
   for (;;) {
     const progress = progressOf(await requireMap(cluster), change);
-    const text = JSON.stringify(progress);
-    if (text !== last) report(progress);
-    last = text;
+    await report(progress);
     if (progress.isDone) return;
-    await clock.sleep(POLL_MS);
+    await cluster.clock.sleep(POLL_MS);
   }
 }

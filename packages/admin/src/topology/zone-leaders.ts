@@ -1,12 +1,30 @@
 import { hasCode } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
 
+import { IN_TIME } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 import { askMetadataNodes, groupsLedBy } from '../metadata-answers';
 
-const ANSWER_TIMEOUT_MS = 5_000;
 const POLL_MS = 500;
 const LEAVE_TIMEOUT_MS = 60_000;
+
+export interface LeaderMove {
+  readonly mayLead: boolean;
+  /** See `setZoneMayLead`. */
+  readonly refusal: string | null;
+  /** Null when nobody has waited for the leaders to leave. */
+  readonly isFreeOfLeaders: boolean | null;
+}
+
+/** Moves Raft leaders out of a zone before maintenance, or allows them there again. */
+export async function moveLeaders(
+  cluster: ClusterAccess,
+  zone: string,
+  { mayLead, wait }: { readonly mayLead: boolean; readonly wait: boolean },
+): Promise<LeaderMove> {
+  const refusal = await setZoneMayLead(cluster, zone, mayLead);
+  const isFreeOfLeaders = wait && !mayLead ? await waitForLeadersToLeave(cluster, zone) : null;
+  return { mayLead, refusal, isFreeOfLeaders };
+}
 
 /**
  * Allows or forbids the metadata nodes of a zone to lead Raft groups. Returns the reason when the
@@ -20,7 +38,7 @@ export async function setZoneMayLead(
 ): Promise<string | null> {
   try {
     const intent = { kind: 'lead' as const, nodeId: null, zone, mayLead };
-    await metadata.intend(intent, false, { timeoutMs: ANSWER_TIMEOUT_MS });
+    await metadata.intend(intent, false, IN_TIME);
     return null;
   } catch (error) {
     if (hasCode(error, 'INVALID_ARGUMENT')) return String(error.detail['reason']);
@@ -32,14 +50,11 @@ export async function setZoneMayLead(
  * Waits until no node of the zone leads a Raft group. Returns false if one still does after a
  * minute.
  */
-export async function waitForLeadersToLeave(
-  cluster: ClusterAccess,
-  zone: string,
-  clock: Clock,
-): Promise<boolean> {
+async function waitForLeadersToLeave(cluster: ClusterAccess, zone: string): Promise<boolean> {
+  const { clock } = cluster;
   const deadlineMs = clock.monotonicMs() + LEAVE_TIMEOUT_MS;
   for (;;) {
-    const { metadataNodes, statuses } = await askMetadataNodes(cluster, ANSWER_TIMEOUT_MS);
+    const { metadataNodes, statuses } = await askMetadataNodes(cluster);
     const isLeading = metadataNodes.some(
       (node) => node.zone === zone && groupsLedBy(node.nodeId, statuses).length > 0,
     );

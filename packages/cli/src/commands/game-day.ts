@@ -1,5 +1,5 @@
-import { explain, failOver, switchOver } from '@azimuth/admin';
-import type { ClusterAccess } from '@azimuth/admin';
+import { ClusterRegion, collectStatus } from '@azimuth/admin';
+import type { InputOf, OperationName } from '@azimuth/admin';
 import { runDeployedGameDay, runGameDay, scenarioNames } from '@azimuth/game-day';
 import type {
   ClusterInspector,
@@ -12,16 +12,15 @@ import { podApi, PodFaults } from '@azimuth/kubernetes';
 import { rootCredentialsOf } from '@azimuth/server';
 import { Command, InvalidArgumentError } from 'commander';
 
+import { AdminSession } from '../admin-session';
 import type { CliContext } from '../cli-context';
-import { runAgainstCluster } from '../open-cluster';
-import { withRegions } from '../region-access';
+import { regionLocations } from '../open-cluster';
+import { positive } from '../option-parsers';
 import { PAIRED_BUCKET } from '../region-pair';
-import { positive } from './positive';
-import { collectStatus } from './status';
 
 const CLIENTS = 16;
 const CLIENTS_MAX = 256;
-const FAIL_BACK_MS_MAX = 300_000;
+const FAIL_BACK_SECONDS_MAX = 300;
 
 interface GameDayFlags {
   readonly data: string;
@@ -77,8 +76,8 @@ export function gameDayCommand(context: CliContext): Command {
     .action((flags: GameDayFlags) => {
       const release = flags.kubernetes ? releaseOf(context) : null;
       const data = flags.kubernetes ? context.env['AZIMUTH_DATA'] : flags.data;
-      return runAgainstCluster({ data }, context, async (access) => {
-        const [plan, tools] = [planOf(flags), gameDayContext(access, flags.data, context)];
+      return new AdminSession(context, [{ data }]).useAndExit(async (admin) => {
+        const [plan, tools] = [planOf(flags), gameDayContext(admin, flags.data, context)];
         const hasPassed = await (release === null
           ? runGameDay(plan, tools)
           : runDeployedGameDay(release, plan, tools));
@@ -108,36 +107,30 @@ function planOf(flags: GameDayFlags): GameDayPlan {
   };
 }
 
-function gameDayContext(
-  access: ClusterAccess,
-  data: string,
-  { clock, random, print }: CliContext,
-): GameDayContext {
-  const sources = { clock, random };
+function gameDayContext(admin: AdminSession, data: string, context: CliContext): GameDayContext {
+  const { cluster } = admin;
   const inspector: ClusterInspector = {
-    status: () => collectStatus(access, clock),
-    explain: (object) => explain(access, object, null),
-    map: (timeoutMs) => access.map(timeoutMs),
+    status: () => collectStatus(cluster),
+    explain: ({ bucket, key }) => admin.call('ExplainObject', { bucket, key }),
+    map: (timeoutMs) => cluster.map(timeoutMs),
   };
+  const inRegions = <Name extends OperationName>(name: Name, input: InputOf<Name>) =>
+    new AdminSession(context, regionLocations({ data })).use((all) => all.call(name, input));
   const regions: RegionSwitch = {
     bucket: PAIRED_BUCKET,
     backlog: (from, to) =>
-      withRegions({ data }, sources, async (all) => {
-        const backlog = await all.find(({ name }) => name === from)?.backlog(to);
-        return backlog?.versions ?? 0;
-      }),
-    failOver: (to) =>
-      withRegions({ data }, sources, async (all) => {
-        const { former } = await failOver(all, to);
-        return former.reduce((sum, { backlog }) => sum + (backlog?.versions ?? NaN), 0);
-      }),
-    failBack: (to) =>
-      withRegions({ data }, sources, async (all) => {
-        const tools = { clock, report: () => undefined };
-        await switchOver(all, { to, timeLimitMs: FAIL_BACK_MS_MAX }, tools);
-      }),
+      new AdminSession(context, [{ data, region: from }]).use(
+        async (source) => (await new ClusterRegion(source.cluster).backlog(to)).versions,
+      ),
+    failOver: async (to) => {
+      const { former } = await inRegions('FailOver', { to });
+      return former.reduce((sum, { backlog }) => sum + (backlog?.versions ?? NaN), 0);
+    },
+    failBack: async (to) => {
+      await inRegions('SwitchOver', { to, timeLimitSeconds: FAIL_BACK_SECONDS_MAX });
+    },
   };
-  return { inspector, regions, clock, random, print };
+  return { ...context, inspector, regions };
 }
 
 function clientCount(text: string): number {

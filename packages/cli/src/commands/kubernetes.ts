@@ -1,24 +1,15 @@
-import {
-  commitChange,
-  progressOf,
-  protectionGap,
-  requireMap,
-  setZoneMayLead,
-} from '@azimuth/admin';
-import type { ClusterAccess, DiskStatus } from '@azimuth/admin';
 import { createLogger, hasCode, parseConfig, StoreError } from '@azimuth/common';
-import type { Clock, Service } from '@azimuth/common';
+import type { Service } from '@azimuth/common';
 import { planRelease, podApi, runController, startCosiDriver } from '@azimuth/kubernetes';
 import type { StoreControl } from '@azimuth/kubernetes';
 import { runServer } from '@azimuth/server';
 import { Command } from 'commander';
 import * as z from 'zod';
 
+import { AdminSession } from '../admin-session';
 import type { CliContext } from '../cli-context';
-import { openCluster } from '../open-cluster';
+import { positive } from '../option-parsers';
 import { runRoleProcess } from '../role-process';
-import { positive } from './positive';
-import { collectStatus } from './status';
 
 const POLL_MS = 1_000;
 /** The driver is a client of S3 and IAM, so it needs no secret of the cluster. */
@@ -43,7 +34,7 @@ export function rolloutCommand(context: CliContext): Command {
   command
     .command('controller')
     .description('upgrade the pods zone by zone; the Helm chart runs this')
-    .action(() => runService(context, () => Promise.resolve(startController(context))));
+    .action(() => runRoleProcess(context, () => Promise.resolve(startController(context))));
   return command;
 }
 
@@ -55,18 +46,10 @@ export function cosiCommand(context: CliContext): Command {
     .option('--socket <path>', 'Unix socket for the sidecar', '/var/lib/cosi/cosi.sock')
     .action((flags: Readonly<Record<'name' | 'endpoint' | 'socket', string>>) => {
       const endpoint = { ...parseConfig(cosiSchema, { env: context.env }), url: flags.endpoint };
-      return runService(context, () =>
+      return runRoleProcess(context, () =>
         startCosiDriver({ ...flags, endpoint, clock: context.clock }),
       );
     });
-}
-
-function runService({ clock }: CliContext, start: () => Promise<Service>): Promise<void> {
-  return runRoleProcess({
-    start,
-    exitWithParent: false,
-    schedule: (delayMs, callback) => clock.schedule(delayMs, callback),
-  });
 }
 
 async function followRollout(context: CliContext, seconds: number): Promise<never> {
@@ -108,52 +91,15 @@ function startController(context: CliContext): Service {
 
 /** Opens the cluster as soon as this pod has joined it. */
 function storeControl(context: CliContext): StoreControl {
-  let opened: ClusterAccess | undefined;
-  const cluster = (): ClusterAccess =>
-    (opened ??= openCluster({ data: context.env['AZIMUTH_DATA'] }, context));
+  const admin = new AdminSession(context, [{ data: context.env['AZIMUTH_DATA'] }]);
   return {
-    async state() {
-      try {
-        return await stateOf(cluster(), context.clock);
-      } catch (error) {
+    state: () =>
+      admin.call('GetRolloutState', {}).catch((error: unknown) => {
         if (!(error instanceof StoreError)) throw error;
-        return {
-          gap: 'an answer of the cluster',
-          maintainedZone: null,
-          isVacated: false,
-          hurtZones: [],
-        };
-      }
-    },
-    async vacate(name) {
-      await commitChange(cluster(), { scope: 'zone', name, kind: 'maintenance' });
-      await setZoneMayLead(cluster(), name, false);
-    },
-    async resume(name) {
-      // The maintenance ends last, so that a successor repeats both.
-      await setZoneMayLead(cluster(), name, true);
-      await commitChange(cluster(), { scope: 'zone', name, kind: null });
-    },
-  };
-}
-
-async function stateOf(cluster: ClusterAccess, clock: Clock): ReturnType<StoreControl['state']> {
-  const map = await requireMap(cluster);
-  const status = await collectStatus(cluster, clock);
-  const name = status.zones.find(({ intent }) => intent === 'maintenance')?.zone ?? null;
-  const isInService = ({ intent }: DiskStatus): boolean =>
-    intent === null || intent === 'maintenance';
-  const down = [
-    ...status.storage.filter(({ state, disks }) => state !== 'up' && disks.some(isInService)),
-    ...status.metadata.filter(({ isReachable }) => !isReachable),
-  ];
-  return {
-    gap: protectionGap(status),
-    maintainedZone: name,
-    isVacated:
-      name !== null &&
-      progressOf(map, { scope: 'zone', name, kind: 'maintenance' }).isDone &&
-      status.metadata.every(({ zone, leads }) => zone !== name || leads.length === 0),
-    hurtZones: down.map(({ zone }) => zone),
+        const gap = 'an answer of the cluster';
+        return { gap, maintainedZone: null, isVacated: false, hurtZones: [] };
+      }),
+    vacate: (zone) => admin.call('VacateZone', { zone }),
+    resume: (zone) => admin.call('ResumeZone', { zone }),
   };
 }

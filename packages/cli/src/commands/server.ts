@@ -12,8 +12,8 @@ import {
 import type { RunningServer } from '@azimuth/server';
 import { Command } from 'commander';
 
+import { AdminSession } from '../admin-session';
 import type { CliContext } from '../cli-context';
-import { runAgainstCluster } from '../open-cluster';
 import { runRoleProcess } from '../role-process';
 import { addGatewayOptions, settingsOf } from './gateway-options';
 import type { RoleFlags } from './gateway-options';
@@ -57,7 +57,8 @@ export function serverCommand(context: CliContext): Command {
       'print the key that encrypts the secrets in the metadata; needs the running cluster',
     )
     .action(() =>
-      runAgainstCluster({ server: sources() }, context, async (cluster) =>
+      // The key comes from the local settings. No operation returns it, so no API can.
+      new AdminSession(context, [{ server: sources() }]).useAndExit(async ({ cluster }) =>
         context.print(formatRootKey(await requireRootKey(cluster))),
       ),
     );
@@ -77,11 +78,7 @@ export function serverCommand(context: CliContext): Command {
       for (const line of await declareLost(sources(), lost)) context.print(line);
     });
   return addGatewayOptions(command).action(({ exitWithParent }: RoleFlags) =>
-    runRoleProcess({
-      start: () => start(sources()),
-      exitWithParent,
-      schedule: (delayMs, callback) => context.clock.schedule(delayMs, callback),
-    }),
+    runRoleProcess(context, () => start(sources()), exitWithParent),
   );
 }
 

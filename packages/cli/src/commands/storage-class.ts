@@ -1,37 +1,23 @@
-import { requireMap } from '@azimuth/admin';
-import { dayMsOf, restoreSecondsOf, STORAGE_CLASSES } from '@azimuth/bucket-rules';
+import { DEFAULT_POOL } from '@azimuth/admin';
+import type { ResultOf } from '@azimuth/admin';
+import { STORAGE_CLASSES } from '@azimuth/bucket-rules';
 import { counted } from '@azimuth/common';
-import { mapOfClass } from '@azimuth/placement';
-import type { ClassSettings, ClusterMap, Profile } from '@azimuth/placement';
+import type { Profile } from '@azimuth/placement';
 import { RESTORE_TIERS } from '@azimuth/records';
-import { Argument, Command, InvalidArgumentError } from 'commander';
+import { Argument, InvalidArgumentError } from 'commander';
 
+import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
-import { runAgainstCluster } from '../open-cluster';
-import type { ClusterLocation } from '../open-cluster';
 import { renderTable } from '../output/table';
-import { located } from './located';
 
-const DEFAULT_POOL = 'default';
-
-interface SetFlags extends ClusterLocation {
-  readonly profile?: Profile;
-  readonly pool?: string;
-  readonly restoreSeconds?: Readonly<Record<string, number>>;
-}
-
-export function storageClassCommand(context: CliContext): Command {
-  const command = new Command('storage-class').summary(
-    'choose the disks and the erasure profile of each storage class',
-  );
-  located(command.command('list'))
+export function storageClassCommand(context: CliContext): CliCommand {
+  const command = new CliCommand('storage-class', context);
+  command
+    .command('list')
     .summary('show the settings of all storage classes')
-    .action((flags: ClusterLocation) =>
-      runAgainstCluster(flags, context, async (cluster) => {
-        for (const line of renderClasses(await requireMap(cluster))) context.print(line);
-      }),
-    );
-  located(command.command('set'))
+    .calls('ListStorageClasses', { text: renderClasses });
+  command
+    .command('set')
     .summary('change the settings of a storage class')
     .description(
       'New objects and transitions use the new settings. Stored objects keep their profile.',
@@ -44,41 +30,22 @@ export function storageClassCommand(context: CliContext): Command {
       'delays of restores: Standard=600,Bulk=3600',
       parseDelays,
     )
-    .action((storageClass: string, flags: SetFlags) =>
-      runAgainstCluster(flags, context, async (cluster) => {
-        const placement = placementOf(flags, mapOfClass(await requireMap(cluster), storageClass));
-        const { restoreSeconds } = flags;
-        await cluster.metadata.root('SetStorageClass', { storageClass, placement, restoreSeconds });
-        context.print(`saved the settings of ${storageClass}`);
-      }),
-    );
-  return command;
+    .calls('SetStorageClass', {
+      fields: { class: 'storageClass' },
+      text: (_, { storageClass }) => `saved the settings of ${storageClass}`,
+    });
+  return command.summary('choose the disks and the erasure profile of each storage class');
 }
 
-function placementOf({ profile, pool }: SetFlags, present: ClusterMap): ClassSettings['placement'] {
-  if (profile === undefined && pool === undefined) return undefined;
-  return {
-    profile: profile ?? present.settings.erasureProfile,
-    pool: pool === DEFAULT_POOL ? undefined : (pool ?? present.pool),
-  };
-}
-
-function renderClasses(cluster: ClusterMap): string[] {
-  const rows = [...STORAGE_CLASSES].map(([name, { isArchive, spread }]) => {
-    const { settings, pool, disks } = mapOfClass(cluster, name);
-    const { k, m } = settings.erasureProfile;
-    const delays = RESTORE_TIERS.map((tier) => `${tier}=${restoreSecondsOf(settings, name, tier)}`);
-    return [
-      name,
-      spread === 'zones' ? `${k}+${m}` : `up to ${k}+${m}, in one zone`,
-      pool ?? DEFAULT_POOL,
-      [...disks.values()].filter((disk) => disk.pool === pool).length,
-      isArchive ? delays.join(',') : '-',
-    ];
+function renderClasses({ classes, daySeconds }: ResultOf<'ListStorageClasses'>): string[] {
+  const rows = classes.map(({ name, spread, profile: { k, m }, pool, disks, restoreSeconds }) => {
+    const profile = spread === 'zones' ? `${k}+${m}` : `up to ${k}+${m}, in one zone`;
+    const delays = Object.entries(restoreSeconds ?? {}).map((delay) => delay.join('='));
+    return [name, profile, pool, disks, delays.join(',') || '-'];
   });
   return [
     ...renderTable(['CLASS', 'PROFILE', 'POOL', 'DISKS', 'RESTORE SECONDS'], rows),
-    `a day of lifecycle rules and restores has ${counted(dayMsOf(cluster.settings) / 1_000, 'second')}`,
+    `a day of lifecycle rules and restores has ${counted(daySeconds, 'second')}`,
   ];
 }
 

@@ -1,17 +1,13 @@
-import type { Backlog, FormerRegion, RecoveryPoint, SwitchReport } from '@azimuth/admin';
+import type {
+  Backlog,
+  FormerRegion,
+  RecoveryPoint,
+  RegionStatus,
+  SwitchReport,
+} from '@azimuth/admin';
 import { counted } from '@azimuth/common';
-import type { RegionState } from '@azimuth/placement';
 
 import { renderBytes, renderTable } from './table';
-
-/** One region in `azimuth region status`. */
-export interface RegionStatus {
-  readonly name: string;
-  /** Null when the region does not answer. */
-  readonly state: RegionState | null;
-  /** What has not arrived in each other region. */
-  readonly backlogs: readonly { readonly to: string; readonly backlog: Backlog }[];
-}
 
 export function renderRegions(regions: readonly RegionStatus[]): string[] {
   const rows = regions.map(({ name, state }) => [

@@ -1,5 +1,5 @@
 import { DEFAULT_CONDITIONS } from '@azimuth/admin';
-import type { OutageStatus, SlotWork } from '@azimuth/admin';
+import type { OutageStatus, RepairOutlook, SlotWork } from '@azimuth/admin';
 import { counted } from '@azimuth/common';
 import type { CensusRecord, RepairRecord, RepairReport } from '@azimuth/records';
 
@@ -10,16 +10,6 @@ import { renderBytes } from './table';
  */
 const REPORT_OLD_MS = 60_000;
 const STUCK_SHOWN_MAX = 5;
-
-/** The repair work that must wait, and the reasons. */
-export interface RepairOutlook {
-  readonly outages: readonly OutageStatus[];
-  /** See `waitingShare`. */
-  readonly waitingShare: number | null;
-  readonly slots?: SlotWork;
-  /** Null when a part of the cluster does not answer. Absent when nobody has counted. */
-  readonly shardsMissing?: number | null;
-}
 
 /** Renders the remaining repair work, its expected duration and the state of the census. */
 export function renderRepair(

@@ -1,10 +1,26 @@
-import type { ReplicationReport } from '@azimuth/admin';
+import type { ReplicationReport, StepOf, Verdict } from '@azimuth/admin';
 import { counted } from '@azimuth/common';
 import type { RuleBacklog } from '@azimuth/records';
 
 import { renderBytes, renderTable } from './table';
 
 const HEADINGS = ['BUCKET', 'RULE', 'DESTINATION', 'PENDING', 'SIZE', 'FAILED', 'BEHIND'];
+
+/** What a version with this verdict means. */
+const VERDICTS: Readonly<Record<Verdict, string>> = {
+  equal: 'equal',
+  pending: 'not copied yet: PENDING',
+  failed: 'not copied: FAILED',
+  missing: 'missing there, or deleted there by its id',
+  different: 'different there',
+  'not-requested': 'no rule has asked for a copy',
+  outdated: 'newest here and not copied, so another version is served there',
+  'hidden-here': 'deleted here by a marker that is not copied, so still served there',
+  'not-kept': 'replaced there, because that store keeps no versions of this key',
+  'deleted-here': 'deleted here by its id, which is not copied',
+  'deleted-there': 'deleted there by its id, which is not copied',
+  'written-there': 'written there, and not here',
+};
 
 /** Renders a table of all rules. Below are the details of what is not copied. */
 export function renderReplication(reports: readonly ReplicationReport[]): string[] {
@@ -53,4 +69,27 @@ function detailsOf({ bucket, rules, oldest, walks, unrepaired }: ReplicationRepo
         `${counted(requested.versions, 'version')}, ${renderBytes(requested.bytes)}`,
     ),
   ];
+}
+
+/** Renders a version that is not equal in the other region, or the totals of a destination. */
+export function renderComparison(bucket: string, step: StepOf<'VerifyCopies'>): string[] {
+  if ('verdict' in step) {
+    const { verdict, key, versionId, differences } = step;
+    const details = differences.length === 0 ? '' : ` (${differences.join(', ')})`;
+    return [`${JSON.stringify(key)} ${versionId}: ${VERDICTS[verdict]}${details}`];
+  }
+  const { destination, isEqual, requested, versions } = step;
+  const sums = Object.entries(versions).map(
+    ([verdict, count]) => `${counted(count, 'version')} ${VERDICTS[verdict as Verdict]}`,
+  );
+  const lines = [
+    `${bucket} → ${destination}: ${sums.join('; ') || 'no versions'}`,
+    isEqual ? 'all copies are there and equal' : 'not all copies are there and equal',
+  ];
+  const hidden = versions['hidden-here'];
+  if (hidden !== undefined)
+    lines.push(`the other side still serves ${counted(hidden, 'deleted key')}`);
+  if (requested !== undefined)
+    lines.push(`asked again for copies of ${counted(requested, 'version')}`);
+  return lines;
 }

@@ -6,7 +6,7 @@ import { renderBytes, renderTable } from './table';
 /** Maximum disks that are listed by name. For the others we show only their number. */
 const DISKS_SHOWN_MAX = 10;
 
-/** Renders the progress of the scrub tours by zone, and the disks that need attention. */
+/** Renders the progress of the scrubs by zone, and the disks that need attention. */
 export function renderScrub(zones: readonly ScrubZoneStatus[]): string[] {
   if (zones.length === 0) return [];
   const disks = zones.flatMap(({ byDisk }) => byDisk);

@@ -1,6 +1,6 @@
-import type { TopologyProgress } from '@azimuth/admin';
+import type { LeaderMove, ResultOf, TopologyProgress, TopologyStep } from '@azimuth/admin';
 import { counted } from '@azimuth/common';
-import type { ForecastMove, TopologyChange, TopologyForecast } from '@azimuth/placement';
+import type { ForecastMove, TopologyChange } from '@azimuth/placement';
 
 import { renderBytes, renderTable } from './table';
 
@@ -10,14 +10,14 @@ import { renderBytes, renderTable } from './table';
 const MOVES_SHOWN_MAX = 40;
 
 /** Renders the expected effects of a change. */
-export function renderForecast(change: TopologyChange, forecast: TopologyForecast): string[] {
-  const { moves, opened, emptied, lost, meanwhile, problems } = forecast;
+export function renderForecast(forecast: ResultOf<'PreviewTopologyChange'>): string[] {
+  const { change, moves, opened, emptied, lost, meanwhile, problems } = forecast;
   const known = moves.filter(({ sizeBytes }) => sizeBytes !== null);
   const bytes = known.reduce((sum, { sizeBytes }) => sum + (sizeBytes ?? 0), 0);
   const unknown = moves.length - known.length;
   const groups = new Set(moves.map(({ pgId }) => pgId)).size;
   return [
-    `${change.scope} ${change.name}: ${change.kind ?? 'return to service'}`,
+    describeChange(change),
     `to move: ${counted(moves.length, 'slot')} of ${counted(groups, 'placement group')}, ` +
       `about ${renderBytes(bytes)}` +
       (unknown > 0 ? ` and ${counted(unknown, 'slot')} of unknown size` : '') +
@@ -71,7 +71,26 @@ function renderMoves(moves: readonly ForecastMove[]): string[] {
   );
 }
 
-export function renderProgress(progress: TopologyProgress): string {
+/** Renders a step of the change to the disk, node or zone `name`. */
+export function renderStep(step: TopologyStep, name: string): string {
+  if ('committed' in step)
+    return `${describeChange(step.committed)}; ${counted(step.moves, 'slot')} to move`;
+  if ('waitsFor' in step) return `waiting for ${step.waitsFor}`;
+  return 'mayLead' in step ? renderLeaders(step, name) : renderProgress(step);
+}
+
+function describeChange({ scope, name, kind }: TopologyChange): string {
+  return `${scope} ${name}: ${kind ?? 'return to service'}`;
+}
+
+function renderLeaders({ mayLead, refusal, isFreeOfLeaders }: LeaderMove, zone: string): string {
+  if (refusal !== null) return `the metadata leaders do not move: ${refusal}`;
+  if (mayLead) return `metadata nodes of zone ${zone} may lead again`;
+  if (isFreeOfLeaders === false) return `nodes of zone ${zone} still lead metadata groups`;
+  return `the metadata leaders ${isFreeOfLeaders === true ? 'have left' : 'are leaving'} zone ${zone}`;
+}
+
+function renderProgress(progress: TopologyProgress): string {
   const { slotsLeft, slotsMoving, disksProven, disksToProve, isDone } = progress;
   if (isDone) return 'done';
   const proven =

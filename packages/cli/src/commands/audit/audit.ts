@@ -1,94 +1,121 @@
 import { existsSync, readFileSync } from 'node:fs';
 
-import { bucketNamed, readLockTrail, requireMap, verifyLockTrail } from '@azimuth/admin';
-import type { ClusterAccess, TrailAnchor } from '@azimuth/admin';
-import { indexGroupsOf } from '@azimuth/clients';
-import { counted, dictionaryOf, lookUp, StoreError, writeDurably } from '@azimuth/common';
-import type { LockDecision } from '@azimuth/records';
-import { Command } from 'commander';
+import { counted, dictionaryOf, StoreError, writeDurably } from '@azimuth/common';
+import { baselineSchema, SEVERITIES } from '@azimuth/reports';
+import type { AuditedBucket, Baseline } from '@azimuth/reports';
+import { InvalidArgumentError } from 'commander';
 import * as z from 'zod';
 
+import type { AdminSession } from '../../admin-session';
+import { CliCommand } from '../../cli-command';
 import type { CliContext } from '../../cli-context';
-import { runAgainstCluster } from '../../open-cluster';
-import type { ClusterLocation } from '../../open-cluster';
-import { located } from '../located';
-import { addBucketAudit } from './audit-buckets';
+import { renderBucketAudit } from '../../output/bucket-audit';
 import { addAuditTrail } from './audit-trail';
 
-const anchorsSchema = dictionaryOf(
-  z.string(),
-  z.object({ length: z.number().int(), hash: z.string() }),
-);
+const anchorsSchema = dictionaryOf(z.string(), z.object({ length: z.int(), hash: z.string() }));
+
+const BASELINE = [
+  '--baseline <file>',
+  'JSON file with the settings that buckets must have',
+  readBaseline,
+] as const;
+
+interface AuditValues {
+  readonly name: string[];
+  readonly baseline?: Baseline;
+  readonly failOn: (typeof SEVERITIES)[number];
+}
 
 /** `azimuth audit`. Its commands `verify` and `log` are for the decisions of Object Lock. */
-export function auditCommand(context: CliContext): Command {
-  const command = new Command('audit').summary(
-    'check the settings of buckets, the requests, and the decisions of Object Lock',
-  );
-  addBucketAudit(command, context);
-  addAuditTrail(command, context);
-  located(command.command('verify'))
+export function auditCommand(context: CliContext): CliCommand {
+  const audit = new CliCommand('audit', context);
+  audit
+    .command('buckets [name...]')
+    .summary('check all buckets; with names, also show who may reach them')
+    .option(...BASELINE)
+    .json('print one line of JSON for each bucket')
+    .choice('--fail-on <severity>', 'exit with 1 from this severity on', SEVERITIES, 'high')
+    .runs(auditBuckets);
+  const report = audit
+    .command('report')
+    .summary('write the audit of all buckets to a bucket every day');
+  report
+    .command('set <bucket>')
+    .summary('begin the reports')
+    .option(...BASELINE)
+    .calls('SetAuditReport', {
+      text: (_, { bucket }) =>
+        `a gateway writes the report to s3://${bucket}/bucket-audit/ now, and then daily`,
+    });
+  report
+    .command('remove')
+    .summary('end the reports')
+    .calls('RemoveAuditReport', { text: () => 'no more reports are written' });
+  addAuditTrail(audit, context);
+  audit
+    .command('verify')
     .summary('check that no lock was broken and no decision was changed')
     .description(
       'Checks the hash chain of every index group, each decision, and that every version under ' +
         'COMPLIANCE retention still exists. The exit code is 1 when a check fails.',
     )
     .option('--anchors <file>', 'check against the hashes in this file, then save the latest ones')
-    .action((flags: ClusterLocation & { readonly anchors?: string }) =>
-      runAgainstCluster(flags, context, (cluster) => verify(cluster, flags.anchors, context)),
-    );
-  located(command.command('log'))
+    .runs(verifyLocks);
+  audit
+    .command('log')
     .summary('print the decisions of Object Lock, one line of JSON each')
     .argument('[bucket]', 'default: all buckets, also deleted ones')
-    .action((name: string | undefined, flags: ClusterLocation) =>
-      runAgainstCluster(flags, context, async (cluster) => {
-        const bucket = name === undefined ? null : await bucketNamed(cluster, name);
-        for (const group of indexGroupsOf(await requireMap(cluster))) {
-          for await (const { decision } of readLockTrail(cluster.metadata, group)) {
-            const { bucketId } = JSON.parse(decision) as LockDecision;
-            if (bucket === null || bucketId === bucket.bucketId)
-              await context.write(`${decision}\n`);
-          }
-        }
-      }),
-    );
-  return command;
+    .calls('ListLockDecisions', { progress: (decision) => decision, mustArrive: true });
+  return audit.summary(
+    'check the settings of buckets, the requests, and the decisions of Object Lock',
+  );
 }
 
-async function verify(
-  cluster: ClusterAccess,
-  file: string | undefined,
-  { clock, print }: CliContext,
-): Promise<void> {
-  const anchors = file !== undefined && existsSync(file) ? readAnchors(file) : {};
-  let problems = 0;
-  const report = (problem: string): void => {
-    problems += 1;
-    print(problem);
-  };
-  for (const group of indexGroupsOf(await requireMap(cluster))) {
-    const end = await verifyLockTrail(cluster.metadata, {
-      group,
-      anchor: lookUp(anchors, group),
-      clock,
-      report,
-    });
-    print(`${group}: ${counted(end.length, 'decision')}, last hash ${end.hash || 'none'}`);
-    anchors[group] = end;
-  }
-  print(problems === 0 ? 'the lock trail is intact' : `found ${counted(problems, 'problem')}`);
-  if (problems > 0) process.exitCode = 1;
-  else if (file !== undefined) writeDurably(file, `${JSON.stringify(anchors)}\n`);
-}
-
-function readAnchors(file: string): Record<string, TrailAnchor> {
+function readBaseline(file: string): Baseline {
   try {
-    return anchorsSchema.parse(JSON.parse(readFileSync(file, 'utf8')));
+    return baselineSchema.parse(JSON.parse(readFileSync(file, 'utf8')));
   } catch (error) {
-    throw new StoreError(
-      'INVALID_ARGUMENT',
-      { reason: `cannot read the anchors in ${file}` },
-      error,
+    throw new InvalidArgumentError(
+      error instanceof z.ZodError ? z.prettifyError(error) : String(error),
     );
+  }
+}
+
+function auditBuckets(admin: AdminSession, { name: names, baseline, failOn }: AuditValues) {
+  const failing = SEVERITIES.slice(0, SEVERITIES.indexOf(failOn) + 1);
+  const fails = ({ findings }: AuditedBucket): boolean =>
+    findings.some(({ severity }) => failing.includes(severity));
+  const input = { names, baseline };
+  return admin.call('AuditBuckets', input, {
+    text: (buckets) => renderBucketAudit(buckets, names.length > 0),
+    json: (buckets) => buckets,
+    exitCode: (buckets) => (buckets.some(fails) ? 1 : 0),
+    mustArrive: true,
+  });
+}
+
+async function verifyLocks(admin: AdminSession, { anchors: file }: { readonly anchors?: string }) {
+  const input = { anchors: file !== undefined && existsSync(file) ? readAnchors(file) : [] };
+  const result = await admin.call('VerifyLockTrail', input, {
+    progress: (step) =>
+      'problem' in step
+        ? step.problem
+        : `${step.group}: ${counted(step.length, 'decision')}, last hash ${step.hash || 'none'}`,
+    text: ({ problems }) =>
+      problems === 0 ? 'the lock trail is intact' : `found ${counted(problems, 'problem')}`,
+    exitCode: ({ problems }) => (problems > 0 ? 1 : 0),
+  });
+  if (result.problems > 0 || file === undefined) return;
+  const ends = Object.fromEntries(result.anchors.map(({ group, ...end }) => [group, end]));
+  writeDurably(file, `${JSON.stringify(ends)}\n`);
+}
+
+function readAnchors(file: string) {
+  try {
+    const ends = anchorsSchema.parse(JSON.parse(readFileSync(file, 'utf8')));
+    return Object.entries(ends).map(([group, end]) => ({ group, ...end }));
+  } catch (error) {
+    const reason = `cannot read the anchors in ${file}`;
+    throw new StoreError('INVALID_ARGUMENT', { reason }, error);
   }
 }

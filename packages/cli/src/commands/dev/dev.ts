@@ -1,43 +1,31 @@
 import { join, resolve } from 'node:path';
 
+import { refusal } from '@azimuth/admin';
 import { ACCESS_KEY_LENGTH_MIN, hasCode, SECRET_KEY_LENGTH_MIN, StoreError } from '@azimuth/common';
 import {
-  CONTROL_ACTIONS,
   DevCluster,
   LINK_KINDS,
   readClusterDocument,
   REGION_PORT_STEP,
   runTool,
-  sendControl,
   STORAGE_PER_ZONE_MAX,
   ZONES_MAX,
 } from '@azimuth/dev-cluster';
-import type {
-  ControlAction,
-  DevClusterOptions,
-  DevGatewayOptions,
-  DevRole,
-  LinkKind,
-} from '@azimuth/dev-cluster';
+import type { DevClusterOptions, DevGatewayOptions, DevRole, LinkKind } from '@azimuth/dev-cluster';
 import { ROLES } from '@azimuth/server';
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 
+import { AdminSession } from '../../admin-session';
+import { CliCommand } from '../../cli-command';
 import type { CliContext } from '../../cli-context';
-import { openCluster } from '../../open-cluster';
+import { numberWhere } from '../../option-parsers';
 import { renderError } from '../../output/error-text';
 import { PAIRED_BUCKET, pairRegions } from '../../region-pair';
-import { faultCommand, linkCommand } from './dev-faults';
-import { addNodeCommands } from './dev-nodes';
+import { controlCommands } from './dev-control';
 
 const INDEX_GROUPS_MAX = 64;
-
-const ACTION_SUMMARY: Readonly<Record<ControlAction, string>> = {
-  kill: 'kill its processes with SIGKILL; they stay stopped until you start them',
-  freeze: 'stop its processes with SIGSTOP; they keep their connections but do not answer',
-  thaw: 'continue its frozen processes with SIGCONT',
-  start: 'start its stopped processes and wait until they are ready',
-  separate: 'move its nodes from the server of their zone into processes of their own',
-};
+const BULK_MODES = ['crc', 'secure'];
+const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'silent'];
 
 interface DevFlags {
   readonly data: string;
@@ -65,8 +53,10 @@ interface DevFlags {
   readonly configOverride?: DevClusterOptions['overrides'];
 }
 
-export function devCommand(context: CliContext): Command {
-  const command = addTestOptions(addEndpointOptions(addLayoutOptions(new Command('dev'))))
+export function devCommand(context: CliContext): CliCommand {
+  const command = addTestOptions(
+    addEndpointOptions(addLayoutOptions(new CliCommand('dev', context))),
+  )
     .summary('run a development cluster on this machine')
     .description(
       'Runs a whole cluster on this machine. Each zone has a metadata node, storage nodes, a ' +
@@ -101,29 +91,18 @@ export function devCommand(context: CliContext): Command {
         .argParser(integer(1, 2))
         .default(1),
     )
-    .addOption(
-      new Option('--bulk-mode <mode>', 'protection of shard bytes between nodes')
-        .choices(['crc', 'secure'])
-        .default('crc'),
-    )
-    .addOption(
-      new Option('--log-level <level>', 'log level of all processes')
-        .choices(['debug', 'info', 'warn', 'error', 'silent'])
-        .default('info'),
-    )
+    .choice('--bulk-mode <mode>', 'protection of shard bytes between nodes', BULK_MODES, 'crc')
+    .choice('--log-level <level>', 'log level of all processes', LOG_LEVELS, 'info')
     .addOption(
       new Option('--exit-with-parent', 'stop when standard input ends').default(false).hideHelp(),
     )
     .action((flags: DevFlags) => runDevCluster(flags, context));
-  command.addCommand(actionCommands('zone', context));
-  command.addCommand(addNodeCommands(actionCommands('node', context), context));
-  command.addCommand(linkCommand(context));
-  command.addCommand(faultCommand(context));
+  for (const control of controlCommands(context)) command.addCommand(control);
   return command;
 }
 
 /** Options for the number of nodes and groups. */
-function addLayoutOptions(command: Command): Command {
+function addLayoutOptions(command: CliCommand): CliCommand {
   return command
     .option(
       '--zones <count>',
@@ -145,7 +124,7 @@ function addLayoutOptions(command: Command): Command {
 }
 
 /** Options for fault tests that do more than kill processes. */
-function addTestOptions(command: Command): Command {
+function addTestOptions(command: CliCommand): CliCommand {
   return command
     .addOption(
       new Option(
@@ -174,7 +153,7 @@ function addTestOptions(command: Command): Command {
 }
 
 /** Options for the gateways: further endpoints, identities and signatures. */
-function addEndpointOptions(command: Command): Command {
+function addEndpointOptions(command: CliCommand): CliCommand {
   return command
     .option(
       '--https-port <port>',
@@ -194,31 +173,6 @@ function addEndpointOptions(command: Command): Command {
     .option('--identities <file>', 'JSON file with accounts and users; SIGHUP reloads it')
     .option('--allow-signature-v2', 'accept Signature Version 2 in headers', false)
     .option('--refuse-presigned-v2', 'refuse Signature Version 2 in URLs and POST forms', false);
-}
-
-function actionCommands(scope: 'zone' | 'node', context: CliContext): Command {
-  const group = new Command(scope).summary(`kill, freeze, thaw or start a ${scope}`);
-  group.description(`Kills, freezes, thaws or starts a ${scope} of a running development cluster.`);
-  for (const action of CONTROL_ACTIONS) {
-    group
-      .command(action)
-      .description(`${action} a ${scope}: ${ACTION_SUMMARY[action]}`)
-      .argument(
-        `<${scope}...>`,
-        scope === 'zone' ? 'a, b, c, …' : 'names from cluster.json: a-storage-1, …',
-      )
-      .option('--data <dir>', 'directory of the running cluster')
-      .option('--region <name>', 'region (default: the first)')
-      .action(async (names: string[], _flags: unknown, self: Command) => {
-        // Accepts `--data` before or after the subcommand.
-        const { data, region } = self.optsWithGlobals<{ data: string; region?: string }>();
-        const own = self.opts<{ data?: string }>();
-        const request = { action, scope, names, region: region ?? null };
-        const nodes = await sendControl(own.data ?? data, request);
-        context.print(`${action}: ${nodes.join(', ')}`);
-      });
-  }
-  return group;
 }
 
 async function runDevCluster(flags: DevFlags, context: CliContext): Promise<void> {
@@ -281,12 +235,8 @@ async function runDevCluster(flags: DevFlags, context: CliContext): Promise<void
 function gatewayOptions(flags: DevFlags): DevGatewayOptions {
   const { httpsPort = null, websitePort = null, httpsCertificate, httpsKey } = flags;
   const { identities, allowSignatureV2, refusePresignedV2 } = flags;
-  if ((httpsCertificate === undefined) !== (httpsKey === undefined)) {
-    throw new StoreError('INVALID_ARGUMENT', {
-      reason: '--https-certificate and --https-key need each other',
-      hint: 'pass both or neither',
-    });
-  }
+  if ((httpsCertificate === undefined) !== (httpsKey === undefined))
+    throw refusal('--https-certificate and --https-key need each other', 'pass both or neither');
   return {
     httpsPort,
     websitePort,
@@ -306,7 +256,7 @@ async function pair(data: string, context: CliContext): Promise<void> {
   const { clock, print } = context;
   const [one, two] = readClusterDocument(data).regions.map((document) => ({
     document,
-    cluster: openCluster({ data, region: document.name }, context),
+    admin: new AdminSession(context, [{ data, region: document.name }]),
   }));
   if (one === undefined || two === undefined) return;
   try {
@@ -316,7 +266,7 @@ async function pair(data: string, context: CliContext): Promise<void> {
     print(`the bucket ${PAIRED_BUCKET} is not copied between the regions:`);
     for (const line of renderError(error)) print(`  ${line}`);
   } finally {
-    await Promise.all([one, two].map(({ cluster }) => cluster.close()));
+    await Promise.all([one, two].map(({ admin }) => admin.close()));
   }
 }
 
@@ -386,11 +336,8 @@ function childEnvironment(env: CliContext['env']): Record<string, string | undef
 }
 
 function integer(min: number, max: number): (text: string) => number {
-  return (text) => {
-    const value = Number(text);
-    if (Number.isInteger(value) && value >= min && value <= max) return value;
-    throw new InvalidArgumentError(`write an integer from ${min} to ${max}`);
-  };
+  const isValid = (value: number) => Number.isInteger(value) && value >= min && value <= max;
+  return numberWhere(isValid, `write an integer from ${min} to ${max}`);
 }
 
 type Overrides = Partial<Record<DevRole, Record<string, unknown>>>;

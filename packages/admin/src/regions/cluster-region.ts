@@ -1,61 +1,14 @@
-import { requireMap } from '@azimuth/admin';
-import type { Backlog, ClusterAccess, RecoveryPoint, RegionAccess } from '@azimuth/admin';
 import { replicationTargetsOf } from '@azimuth/bucket-rules';
 import { indexGroupsOf } from '@azimuth/clients';
-import { mapLimited, StoreError } from '@azimuth/common';
-import type { Clock, Random } from '@azimuth/common';
-import { readClusterDocument } from '@azimuth/dev-cluster';
+import { mapLimited } from '@azimuth/common';
 import { regionStateOf } from '@azimuth/placement';
 import type { RegionState } from '@azimuth/placement';
-import type { BucketRecord, CopyBacklog, RootQueries } from '@azimuth/records';
+import type { BucketRecord, CopyBacklog } from '@azimuth/records';
 
-import { openCluster } from './open-cluster';
-
-const ANSWER_TIMEOUT_MS = 5_000;
-const BUCKETS_PAGE_MAX = 1_000;
-const PARALLEL_MAX = 8;
-
-/** All regions: those of a development cluster, or one for each file with admin settings. */
-export interface RegionsLocation {
-  readonly data: string;
-  readonly config?: readonly string[];
-}
-
-interface Sources {
-  readonly clock: Clock;
-  readonly random: Random;
-}
-
-/**
- * Runs a command against all regions, then exits the process, as `runAgainstCluster` does.
- *
- * @throws StoreError NOT_FOUND, INVALID_ARGUMENT
- */
-export async function runAgainstRegions(
-  location: RegionsLocation,
-  sources: Sources,
-  command: (regions: readonly RegionAccess[]) => Promise<void>,
-): Promise<never> {
-  await withRegions(location, sources, command);
-  process.exit();
-}
-
-/** @throws StoreError NOT_FOUND, INVALID_ARGUMENT */
-export async function withRegions<T>(
-  { data, config }: RegionsLocation,
-  sources: Sources,
-  use: (regions: readonly RegionAccess[]) => Promise<T>,
-): Promise<T> {
-  const locations =
-    config?.map((file) => ({ config: file })) ??
-    readClusterDocument(data).regions.map(({ name }) => ({ data, region: name }));
-  const clusters = locations.map((location) => openCluster(location, sources));
-  try {
-    return await use(clusters.map((cluster) => new ClusterRegion(cluster)));
-  } finally {
-    await Promise.all(clusters.map((cluster) => cluster.close()));
-  }
-}
+import { askIndexGroups, listBuckets } from '../buckets/bucket-records';
+import { ANSWER_TIMEOUT_MS, PARALLEL_MAX, refusal, requireMap } from '../cluster-access';
+import type { ClusterAccess } from '../cluster-access';
+import type { Backlog, RecoveryPoint, RegionAccess } from './region-switch';
 
 /** A region behind the metadata of its cluster. */
 export class ClusterRegion implements RegionAccess {
@@ -67,10 +20,10 @@ export class ClusterRegion implements RegionAccess {
   /** @throws StoreError INVALID_ARGUMENT when the admin settings do not name the region */
   constructor(cluster: Pick<ClusterAccess, 'metadata' | 'map' | 'region'>) {
     if (cluster.region === null) {
-      throw new StoreError('INVALID_ARGUMENT', {
-        reason: 'the admin settings do not name the region',
-        hint: 'add `region` with the value that the gateways have',
-      });
+      throw refusal(
+        'the admin settings do not name the region',
+        'add `region` with the value that the gateways have',
+      );
     }
     this.name = cluster.region;
     this.#cluster = cluster;
@@ -101,17 +54,14 @@ export class ClusterRegion implements RegionAccess {
   async backlog(to: string): Promise<Backlog> {
     const bucketsWithoutCopy: string[] = [];
     const found: CopyBacklog[] = [];
-    const groups = indexGroupsOf(await requireMap(this.#cluster));
-    for (const bucket of await this.#buckets()) {
+    for (const bucket of await listBuckets(this.#cluster)) {
       const destinations = destinationsIn(bucket, to);
       if (destinations.size === 0) {
         bucketsWithoutCopy.push(bucket.name);
         continue;
       }
       const { bucketId } = bucket;
-      const answers = await mapLimited(groups, PARALLEL_MAX, (group) =>
-        this.#cluster.metadata.queryIndex(group, 'GetCopyBacklog', { bucketId }),
-      );
+      const answers = await askIndexGroups(this.#cluster, 'GetCopyBacklog', { bucketId });
       for (const { rules, oldest } of answers) {
         found.push({
           rules: rules.filter(({ destination }) => destinations.has(destination)),
@@ -123,30 +73,15 @@ export class ClusterRegion implements RegionAccess {
   }
 
   async recoveryPoints(from: string): Promise<readonly RecoveryPoint[]> {
-    const groups = indexGroupsOf(await requireMap(this.#cluster));
     const times: RecoveryPoint[] = [];
-    for (const { name, bucketId } of await this.#buckets()) {
-      const answers = await mapLimited(groups, PARALLEL_MAX, (group) =>
-        this.#cluster.metadata.queryIndex(group, 'GetRecoveryPoints', { bucketId }),
-      );
+    for (const { name, bucketId } of await listBuckets(this.#cluster)) {
+      const answers = await askIndexGroups(this.#cluster, 'GetRecoveryPoints', { bucketId });
       const points = answers.flat().filter(([region]) => region === from);
       const latestMs = Math.max(0, ...points.map(([, completeMs]) => completeMs));
       const isRevoked = points.some(([, , revokedMs]) => revokedMs >= latestMs);
       times.push({ bucket: name, from, completeMs: isRevoked ? 0 : latestMs });
     }
     return times;
-  }
-
-  async #buckets(): Promise<readonly BucketRecord[]> {
-    const all: BucketRecord[] = [];
-    let page: RootQueries['ListBuckets']['result'];
-    do {
-      const after = all.at(-1)?.name ?? null;
-      const args = { after, prefix: '', limit: BUCKETS_PAGE_MAX };
-      page = await this.#cluster.metadata.queryRoot('ListBuckets', args);
-      all.push(...page.buckets);
-    } while (page.isTruncated);
-    return all;
   }
 }
 

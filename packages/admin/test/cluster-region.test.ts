@@ -2,7 +2,7 @@ import { seededRandom, systemClock } from '@azimuth/common';
 import type { IndexCommands, ReplicaOrigin } from '@azimuth/records';
 import { MemoryMetadataClient } from '@azimuth/testkit';
 
-import { ClusterRegion } from '../src/region-access';
+import { ClusterRegion } from '../src/regions/cluster-region';
 
 const BUCKET_ID = 'b'.repeat(32);
 const TARGET = {
@@ -70,7 +70,7 @@ beforeEach(async () => {
   });
 });
 
-describe('a region, as the command line changes it', () => {
+describe('a region, as an operator changes it', () => {
   it('takes no write after it became passive, also from a gateway that does not know', async () => {
     await commit('a', 'text');
     await region.setMode('passive');

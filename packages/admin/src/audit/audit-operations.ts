@@ -1,0 +1,73 @@
+/** The audit of the settings of buckets, and the trail of the decisions of Object Lock. */
+import { indexGroupsOf } from '@azimuth/clients';
+import type { LockDecision } from '@azimuth/records';
+import {
+  AUDIT_SCHEDULE_NAME,
+  auditBuckets,
+  auditSchedules,
+  baselineSchema,
+} from '@azimuth/reports';
+import type { AuditedBucket } from '@azimuth/reports';
+import * as z from 'zod';
+
+import { bucketNamed } from '../buckets/bucket-records';
+import { readLockTrail, verifyLockTrail } from '../buckets/lock-audit';
+import { reads, text, writes } from '../operation';
+import type { Call } from '../operation';
+
+const baseline = baselineSchema.default({ rules: [] });
+const anchor = z.strictObject({ group: text, length: z.int(), hash: text });
+
+/** A check of the lock trail reports each problem, and the end of each index group. */
+type LockFinding = { readonly problem: string } | z.infer<typeof anchor>;
+
+export const AUDIT_OPERATIONS = {
+  /** Without names, it audits all buckets. */
+  AuditBuckets: reads({ names: z.array(text).default([]), baseline }, async (call, input) => {
+    const { names } = input;
+    for (const name of names) await bucketNamed(call, name);
+    const buckets: AuditedBucket[] = [];
+    for await (const bucket of auditBuckets(call, input.baseline)) {
+      call.signal.throwIfAborted();
+      if (names.length === 0 || names.includes(bucket.name)) buckets.push(bucket);
+    }
+    return buckets;
+  }),
+  SetAuditReport: writes({ bucket: text, baseline }, async (call, input) => {
+    const { name, bucketId } = await bucketNamed(call, input.bucket);
+    const schedule = { bucket: { name, bucketId }, baseline: input.baseline, writtenMs: 0 };
+    await auditSchedules(call).update(AUDIT_SCHEDULE_NAME, () => schedule);
+  }),
+  RemoveAuditReport: writes({}, (call) =>
+    auditSchedules(call).update(AUDIT_SCHEDULE_NAME, () => null),
+  ),
+  /** `anchors` are the ends that an earlier check has returned. */
+  VerifyLockTrail: reads(
+    { anchors: z.array(anchor).default([]) },
+    async ({ metadata, view, clock, signal, report }: Call<LockFinding>, input) => {
+      const anchors = new Map(input.anchors.map((each) => [each.group, each]));
+      let problems = 0;
+      const reportProblem = (problem: string): Promise<void> => {
+        problems += 1;
+        return report({ problem });
+      };
+      for (const group of indexGroupsOf(view.map())) {
+        const check = { group, anchor: anchors.get(group), clock, signal, report: reportProblem };
+        const end = { group, ...(await verifyLockTrail(metadata, check)) };
+        await report(end);
+        anchors.set(group, end);
+      }
+      return { problems, anchors: [...anchors.values()] };
+    },
+  ),
+  /** Reports each decision as the JSON text that its hash covers. Default: of all buckets. */
+  ListLockDecisions: reads({ bucket: text.optional() }, async (call: Call<string>, input) => {
+    const bucket = input.bucket === undefined ? null : await bucketNamed(call, input.bucket);
+    for (const group of indexGroupsOf(call.view.map())) {
+      for await (const { decision } of readLockTrail(call.metadata, group, call.signal)) {
+        const { bucketId } = JSON.parse(decision) as LockDecision;
+        if (bucket === null || bucketId === bucket.bucketId) await call.report(decision);
+      }
+    }
+  }),
+};

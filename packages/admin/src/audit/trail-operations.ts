@@ -1,0 +1,85 @@
+/** The trail of the requests to S3, IAM, STS and KMS. */
+import { isAbsolute } from 'node:path';
+
+import { findStops, TRAIL_NAME, trailDocuments } from '@azimuth/reports';
+import type { ChainAnchor, TrailSettings } from '@azimuth/reports';
+import * as z from 'zod';
+
+import { bucketNamed } from '../buckets/bucket-records';
+import { notificationTargetNamed } from '../buckets/notification-operations';
+import { refusal } from '../cluster-access';
+import { reads, text, writes } from '../operation';
+import type { Call, Fields } from '../operation';
+
+/** A gateway looks for a probe each second. */
+const PROBE_WAIT_MS = 10_000;
+
+const TRAIL = {
+  bucket: text.optional(),
+  /** On the machine of each gateway. */
+  directory: text.refine(isAbsolute, 'not an absolute path').optional(),
+  /** The name of a notification target. */
+  target: text.optional(),
+  dataEvents: z.enum(['none', 'writes', 'all']).default('none'),
+};
+const PERIOD = { sinceMs: z.number().default(0), untilMs: z.number().optional() };
+
+export const TRAIL_OPERATIONS = {
+  SetAuditTrail: writes(TRAIL, async (call, input) => {
+    const destination = await destinationOf(call, input);
+    await trailDocuments(call).settings.update(TRAIL_NAME, (present) => ({
+      // Above the probes of a trail that was removed.
+      probe: Math.max(Math.floor(call.clock.wallMs()), (present?.probe ?? 0) + 1),
+      trailId: JSON.stringify(destination),
+      destination,
+      dataEvents: input.dataEvents,
+    }));
+  }),
+  RemoveAuditTrail: writes({}, (call) =>
+    trailDocuments(call).settings.update(TRAIL_NAME, () => null),
+  ),
+  /** Returns the id and the end of each chain of files, to check a copy of the trail against. */
+  ListAuditTrailChains: reads({}, (call) => [...chainsOf(call)]),
+  ProbeAuditTrail: writes(PERIOD, probeTrail),
+};
+
+async function destinationOf(
+  call: Call,
+  { bucket, directory, target }: Fields<typeof TRAIL>,
+): Promise<TrailSettings['destination']> {
+  if ([bucket, directory, target].filter((each) => each !== undefined).length > 1)
+    throw refusal('a trail has one destination');
+  if (bucket !== undefined)
+    return { bucket: { name: bucket, bucketId: (await bucketNamed(call, bucket)).bucketId } };
+  if (directory !== undefined) return { directory };
+  if (target === undefined) throw refusal('pass --bucket, --directory or --target');
+  await notificationTargetNamed(call, target);
+  return { target };
+}
+
+function chainsOf(call: Call): ReadonlyMap<string, ChainAnchor> {
+  const { anchors, settings } = trailDocuments(call);
+  const present = settings.all().get(TRAIL_NAME)?.trailId;
+  return new Map([...anchors.all()].filter(([, { trailId }]) => trailId === (present ?? trailId)));
+}
+
+/**
+ * Asks the gateways to confirm that they write the trail. Returns a sentence for each one that has
+ * stopped in the period. Null when the trail is off.
+ */
+async function probeTrail(call: Call, { sinceMs, untilMs = Infinity }: Fields<typeof PERIOD>) {
+  const { clock, view, signal } = call;
+  const isExpected = (timeMs: number): boolean => timeMs >= sinceMs && timeMs <= untilMs;
+  const settings = await trailDocuments(call).settings.update(
+    TRAIL_NAME,
+    (present) => present && { ...present, probe: present.probe + 1 },
+  );
+  if (settings === null) return null;
+  const endMs = clock.monotonicMs() + PROBE_WAIT_MS;
+  for (;;) {
+    const stops = findStops(chainsOf(call), settings.probe, isExpected);
+    if (stops.length === 0 || clock.monotonicMs() >= endMs) return stops;
+    await view.waitForChange(endMs - clock.monotonicMs());
+    signal.throwIfAborted();
+  }
+}

@@ -1,0 +1,60 @@
+/** What an operator does with a bucket that S3 has no operation for. */
+import { EventConsumer, indexGroupsOf, listEventConsumers } from '@azimuth/clients';
+import type { BucketUsage } from '@azimuth/records';
+import * as z from 'zod';
+
+import { flag, reads, text, timeLimitSeconds, writes } from '../operation';
+import type { Call, Fields } from '../operation';
+import { bucketNamed, configureBucket, countStoredVersions } from './bucket-records';
+import { followBucket } from './follow-bucket';
+import type { BucketChange } from './follow-bucket';
+import { previewLifecycle } from './lifecycle-preview';
+import type { PreviewLine } from './lifecycle-preview';
+import { walkBucket } from './walk-bucket';
+
+const CONSUMER = { bucket: text, consumer: text };
+
+export const BUCKET_OPERATIONS = {
+  SetOutagePolicy: writes(
+    { bucket: text, policy: z.enum(['strict', 'reduced']) },
+    async (call, { bucket, policy }) => {
+      // The default policy needs no document.
+      const stored = policy === 'strict' ? policy : null;
+      await configureBucket(call, await bucketNamed(call, bucket), 'outage-policy', stored);
+    },
+  ),
+  /** Registers a consumer, and reports the changes to the bucket from its position on. */
+  FollowBucket: writes({ ...CONSUMER, once: flag }, async (call: Call<BucketChange>, input) => {
+    await followBucket(await consumerOf(call, input), { ...call, ...input });
+  }),
+  ListBucketConsumers: reads({ bucket: text }, async (call, { bucket }) =>
+    listEventConsumers(call.metadata, await eventSource(call, bucket)),
+  ),
+  RemoveBucketConsumer: writes(CONSUMER, async (call, input) => {
+    await (await consumerOf(call, input)).remove();
+  }),
+  /** Lets the curator count. `versionsStored` is the number that the metadata keeps. */
+  CountBucketUsage: writes({ bucket: text, timeLimitSeconds }, async (call, input) => {
+    const { bucket } = input;
+    const { bucketId, startedMs, result } = await walkBucket(call, { ...input, purpose: 'usage' });
+    const versionsStored = await countStoredVersions(call, bucketId);
+    return { bucket, startedMs, ...(JSON.parse(result) as BucketUsage), versionsStored };
+  }),
+  PreviewLifecycle: reads(
+    { bucket: text, withDisabled: flag },
+    async (call: Call<PreviewLine>, { bucket, withDisabled }) => {
+      const source = { metadata: call.metadata, map: call.view.map() };
+      const options = { nowMs: call.clock.wallMs(), withDisabled };
+      return previewLifecycle(source, await bucketNamed(call, bucket), options, call.report);
+    },
+  ),
+};
+
+async function eventSource(call: Call, bucket: string) {
+  const { bucketId, owner } = await bucketNamed(call, bucket);
+  return { bucketId, owner, indexGroups: indexGroupsOf(call.view.map()) };
+}
+
+async function consumerOf(call: Call, { bucket, consumer }: Fields<typeof CONSUMER>) {
+  return new EventConsumer(call.metadata, { ...(await eventSource(call, bucket)), name: consumer });
+}

@@ -1,0 +1,32 @@
+/** Bucket owners configure inventories through S3. */
+import { inventoriesOf, lastRunOf, requestInventory } from '@azimuth/reports';
+
+import { refusal } from '../cluster-access';
+import { reads, text, writes } from '../operation';
+
+const POLL_MS = 500;
+
+export const INVENTORY_OPERATIONS = {
+  ListInventories: reads({}, ({ view }) =>
+    [...view.buckets()].flatMap(inventoriesOf).map((inventory) => {
+      const { delivery, id, isEnabled } = inventory;
+      const { written = null, failure = null } = lastRunOf(inventory) ?? {};
+      return { bucket: delivery.source.name, id, isEnabled, written, failure };
+    }),
+  ),
+  /** Lets a gateway write an inventory now, and waits for it. */
+  RunInventory: writes({ bucket: text, id: text }, async (call, { bucket: name, id }) => {
+    const { metadata, view, signal } = call;
+    for (let isRequested = false; ; isRequested = true) {
+      const bucket = await metadata.queryRoot('GetBucket', { name }, { signal });
+      const inventory =
+        bucket && inventoriesOf(bucket).find((each) => each.id === id && each.isEnabled);
+      if (inventory == null) throw refusal(`${name} has no enabled inventory ${id}`);
+      const { stamp = '', written, failure } = lastRunOf(inventory) ?? {};
+      if (!isRequested) await requestInventory(metadata, inventory);
+      else if (failure !== undefined) throw refusal(`the inventory failed: ${failure.reason}`);
+      else if (stamp !== '' && written !== undefined) return written;
+      await view.waitForChange(POLL_MS);
+    }
+  }),
+};

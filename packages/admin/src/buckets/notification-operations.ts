@@ -1,0 +1,115 @@
+/** The receivers of events. Bucket owners choose among them through S3. */
+import { notificationOf, notificationTargetsOf, targetOfArn } from '@azimuth/bucket-rules';
+import { indexGroupsOf, readEventLogs } from '@azimuth/clients';
+import { sealText } from '@azimuth/common';
+import {
+  describeFailure,
+  notificationConsumer,
+  PROTOCOLS,
+  targetPurpose,
+  Targets,
+  testMessage,
+} from '@azimuth/notifications';
+import type { TargetRecord } from '@azimuth/notifications';
+import { readAccounts } from '@azimuth/reports';
+import * as z from 'zod';
+
+import { refusal, requireRootKey } from '../cluster-access';
+import { reads, text, writes } from '../operation';
+import type { Call, Fields } from '../operation';
+import { bucketNamed } from './bucket-records';
+
+const TARGET = {
+  name: text,
+  /** May have credentials, so it is stored sealed. */
+  url: text,
+  /** Default: the name. */
+  topic: text.optional(),
+  format: z.enum(['s3', 'eventbridge']).default('s3'),
+  /** The ids of the accounts that may use it, or `*`. Default: the root account. */
+  accounts: z.array(text).optional(),
+  /** The bucket that takes the events which are not delivered after `deadAfterSeconds`. */
+  deadLetters: text.optional(),
+  deadAfterSeconds: z.int().positive().default(86_400),
+};
+
+export const NOTIFICATION_OPERATIONS = {
+  SetNotificationTarget: writes(TARGET, setNotificationTarget),
+  /** Sends a test event from the caller's process. */
+  TestNotificationTarget: writes({ name: text }, async (call, { name }) => {
+    const [targets, record] = [new Targets(call), await notificationTargetNamed(call, name)];
+    const nowMs = call.clock.wallMs();
+    await targets
+      .publish(name, record, testMessage('', String(nowMs), nowMs))
+      .catch((error: unknown) => {
+        throw refusal(`cannot deliver to ${record.shownUrl}: ${describeFailure(error)}`);
+      })
+      .finally(() => targets.close());
+    return { shownUrl: record.shownUrl };
+  }),
+  ListNotificationTargets: reads({}, listNotificationTargets),
+  /** Returns the buckets that still name the target. Their events wait. */
+  RemoveNotificationTarget: writes({ name: text }, async (call, { name }) => {
+    await notificationTargetNamed(call, name);
+    await new Targets(call).records.update(name, () => null);
+    return { buckets: bucketsOf(call, name) };
+  }),
+};
+
+/** @throws StoreError INVALID_ARGUMENT */
+export async function notificationTargetNamed(call: Call, name: string): Promise<TargetRecord> {
+  const record = await new Targets(call).records.read(name);
+  if (record !== null) return record;
+  throw refusal(`there is no target ${name}`, 'see `azimuth notification target list`');
+}
+
+async function setNotificationTarget(call: Call, input: Fields<typeof TARGET>) {
+  const { accounts: known, rootAccountId } = await readAccounts(call);
+  const { name, topic = name, format, accounts = [rootAccountId], deadLetters } = input;
+  const arn = `arn:aws:sqs:${call.view.map().settings.region}:${rootAccountId}:${name}`;
+  const url = URL.canParse(input.url) ? new URL(input.url) : null;
+  const unknown = accounts.find((id) => id !== '*' && known.byAccountId(id) === null);
+  if (targetOfArn(arn) !== name)
+    throw refusal('a name has 1 to 80 letters, digits, dots, hyphens or underscores');
+  if (url === null || !PROTOCOLS.includes(url.protocol))
+    throw refusal(`the URL must begin with one of ${PROTOCOLS.join(' ')}`);
+  if (unknown !== undefined) throw refusal(`there is no account ${unknown}`);
+  const bucket = deadLetters === undefined ? undefined : await bucketNamed(call, deadLetters);
+  const afterMs = input.deadAfterSeconds * 1_000;
+  const rootKey = await requireRootKey(call);
+  await new Targets(call).records.update(name, () => ({
+    sealedUrl: sealText(rootKey, targetPurpose(name), url.href),
+    shownUrl: `${url.protocol}//${url.host}`,
+    topic,
+    format,
+    accounts,
+    deadLetters: bucket && { name: bucket.name, bucketId: bucket.bucketId, afterMs },
+  }));
+  return { arn };
+}
+
+async function listNotificationTargets(call: Call) {
+  const groups = indexGroupsOf(call.view.map());
+  const logs = await Promise.all(
+    groups.map((group) => readEventLogs(call.metadata, group, call.signal)),
+  );
+  const waitingFor = (consumer: string): number =>
+    logs.flat().reduce((sum, { next, consumers }) => {
+      const position = consumers.find(({ name }) => name === consumer)?.position ?? next;
+      return sum + next - position;
+    }, 0);
+  return [...new Targets(call).records.all()].map(([name, { shownUrl, topic, deadLetters }]) => ({
+    name,
+    shownUrl,
+    topic,
+    deadLetters: deadLetters?.name ?? null,
+    buckets: bucketsOf(call, name),
+    waitingEvents: waitingFor(notificationConsumer(name)),
+  }));
+}
+
+function bucketsOf({ view }: Call, target: string): readonly string[] {
+  return [...view.buckets()]
+    .filter((bucket) => notificationTargetsOf(notificationOf(bucket)).includes(target))
+    .map(({ name }) => name);
+}

@@ -1,0 +1,121 @@
+/** The operator's side of the keyring. Clients use `aws kms`. */
+import { keyNotFound, Keyring } from '@azimuth/encryption';
+import type { KeyRecord } from '@azimuth/encryption';
+import { defaultKeyPolicy } from '@azimuth/identity';
+import type { EncryptionProgress } from '@azimuth/records';
+import * as z from 'zod';
+
+import { bucketNamed, countStoredVersions } from '../buckets/bucket-records';
+import { walkBucket } from '../buckets/walk-bucket';
+import { refusal, requireRootKey } from '../cluster-access';
+import { reads, text, writes } from '../operation';
+import type { Call } from '../operation';
+import { changeIdentities } from './change-identities';
+import { keyImpact } from './key-impact';
+import { backUpKeyring, restoreKeyring } from './keyring-backup';
+import { resealSecrets } from './reseal-secrets';
+
+/** The id of a key of any account, its ARN or an alias. */
+const KEY = { key: text };
+
+/** `total` is the number of versions that the bucket had at the start. */
+type Conversion = EncryptionProgress & { readonly bucket: string; readonly total: number };
+
+export const KEY_OPERATIONS = {
+  ListKeys: reads({}, (call) =>
+    [...new Keyring(call).keys.all().values()].map((key) => {
+      const { keyId, accountId, state, externalKey = null, description } = key;
+      return { keyId, accountId, state, externalKey, versions: key.materials.length, description };
+    }),
+  ),
+  GetKeyImpact: reads(KEY, async (call, input) => {
+    const key = keyNamed(call, input.key);
+    return { key: key.arn, buckets: await keyImpact(call, key) };
+  }),
+  RotateKey: writes(KEY, async (call, input) => {
+    await requireRootKey(call);
+    const { keyId, externalKey } = keyNamed(call, input.key);
+    if (externalKey !== undefined) throw refusal(`rotate ${externalKey} in its key server`);
+    const keyring = new Keyring(call);
+    const { materials } = await keyring.change(keyId, (key) => keyring.rotated(key, 'ON_DEMAND'));
+    return { keyId, versions: materials.length };
+  }),
+  /** Rotates the bucket keys and re-wraps all data keys. Default: of all buckets. */
+  RewrapDataKeys: writes({ bucket: text.optional() }, async (call: Call<Conversion>, input) => {
+    await requireRootKey(call);
+    const all = [...call.view.buckets()].map(({ name }) => name);
+    return convert(call, input.bucket === undefined ? all : [input.bucket], 'rewrap');
+  }),
+  EncryptBucket: writes({ bucket: text }, (call: Call<Conversion>, { bucket }) =>
+    convert(call, [bucket], 'encrypt'),
+  ),
+  // A client can make locked versions unreadable through their key. The next two undo that.
+  ResetKeyPolicy: writes(KEY, async (call, input) => {
+    const { keyId, accountId, isManaged } = keyNamed(call, input.key);
+    if (isManaged === true) throw refusal('the policy of a managed key is fixed');
+    // Not `keyring.change`: an account that has filled its share must not prevent this.
+    await new Keyring(call).keys.update(keyId, (key) => {
+      if (key === null) throw keyNotFound(keyId);
+      return { ...key, policy: defaultKeyPolicy(accountId) };
+    });
+    return { keyId, accountId };
+  }),
+  EnableKey: writes(KEY, async (call, input) => {
+    const { keyId } = keyNamed(call, input.key);
+    const enabled = { state: 'Enabled', deletionMs: undefined } as const;
+    await new Keyring(call).change(keyId, (key) => ({ ...key, ...enabled }));
+    return { keyId };
+  }),
+  ResealSecrets: writes({}, resealSecrets),
+  RotateTokenKey: writes({}, async (call) => {
+    await requireRootKey(call);
+    const removed = await changeIdentities(call.metadata, ({ kind, name }) =>
+      kind === 'token-key' ? { kind, name, record: null } : null,
+    );
+    return { removed };
+  }),
+  /** It changes nothing, but a read-only operator must not get key material, even sealed. */
+  BackUpKeyring: writes({}, async (call) => {
+    const keyring = new Keyring(call);
+    const backup = backUpKeyring(keyring, await requireRootKey(call));
+    return { backup, keys: keyring.keys.all().size };
+  }),
+  RestoreKeyring: writes({ backup: z.string() }, async (call, { backup }) => {
+    await requireRootKey(call);
+    const keyring = new Keyring(call);
+    // The backup may have an earlier root key, which the cluster no longer needs.
+    return { arns: await restoreKeyring(keyring, keyring.rootKey.opening(), backup) };
+  }),
+};
+
+function keyNamed(call: Call, name: string): KeyRecord {
+  const keyring = new Keyring(call);
+  const aliased = [...keyring.aliases.all()]
+    .filter(([alias]) => `:${keyring.arnPrefix}${alias}`.endsWith(`:${name}`))
+    .map(([, keyId]) => keyId);
+  const [key, other] = [...keyring.keys.all().values()].filter(
+    ({ keyId, arn }) => name === keyId || name === arn || aliased.includes(keyId),
+  );
+  if (key !== undefined && other === undefined) return key;
+  const reason = key === undefined ? `there is no key ${name}` : `several accounts have ${name}`;
+  throw refusal(reason, '`azimuth kms list` shows the ids');
+}
+
+/** Lets the curator convert one bucket after the other. Returns how many versions have failed. */
+async function convert(
+  call: Call<Conversion>,
+  buckets: readonly string[],
+  purpose: 'encrypt' | 'rewrap',
+) {
+  let failed = 0;
+  for (const bucket of buckets) {
+    const total = await countStoredVersions(call, (await bucketNamed(call, bucket)).bucketId);
+    const { result } = await walkBucket(
+      call,
+      { bucket, purpose, timeLimitSeconds: Infinity },
+      (at) => call.report({ bucket, total, ...(JSON.parse(at) as EncryptionProgress) }),
+    );
+    failed += (JSON.parse(result) as EncryptionProgress).failed;
+  }
+  return { failed };
+}

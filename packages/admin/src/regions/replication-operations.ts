@@ -1,0 +1,93 @@
+/** The copies of buckets in other regions, and the targets that they go to. */
+import { replicationOf } from '@azimuth/bucket-rules';
+import { indexGroupsOf } from '@azimuth/clients';
+import type { CopyRequests, WalkPurpose } from '@azimuth/records';
+
+import { bucketNamed } from '../buckets/bucket-records';
+import { walkBucket } from '../buckets/walk-bucket';
+import { refusal, requireRootKey } from '../cluster-access';
+import { reads, text, timeLimitSeconds, writes } from '../operation';
+import type { Call, Fields } from '../operation';
+import type { Verdict, VersionVerdict } from './compare-versions';
+import { CopyRepair } from './repair-copies';
+import { replicationReports } from './replication-status';
+import { listTargets, removeTarget, setTarget, STATED_TARGET } from './replication-targets';
+import { destinationsOf, verifyCopies } from './verify-copies';
+import type { ComparedCluster } from './verify-copies';
+
+const REQUEST = { bucket: text, timeLimitSeconds };
+/** Without a destination, all destinations of the rules are compared. */
+const COMPARED = { bucket: text, destination: text.optional() };
+
+/** The verdicts that replication should have prevented. */
+const FAULTS: readonly Verdict[] = ['pending', 'failed', 'missing', 'different', 'outdated'];
+
+/** The end of the comparison with one destination. */
+export interface ComparisonTotals {
+  /** True when every copy is there. */
+  readonly isEqual: boolean;
+  /** For a repair: the number of versions whose copies it has asked for again. */
+  readonly requested: number | undefined;
+  readonly versions: Partial<Record<Verdict, number>>;
+}
+
+/** A comparison reports each version that is not equal, and then the totals. */
+type Comparison = Call<{ readonly destination: string } & (VersionVerdict | ComparisonTotals)>;
+
+export const REPLICATION_OPERATIONS = {
+  GetReplicationStatus: reads({ bucket: text.optional() }, (call, { bucket }) =>
+    replicationReports(indexed(call), bucket, call.clock.wallMs()),
+  ),
+  /** Asks for copies of the versions that are older than the rules. */
+  BackfillCopies: writes(REQUEST, (call, input) => request(call, input, 'replication-backfill')),
+  RetryCopies: writes(REQUEST, (call, input) => request(call, input, 'replication-retry')),
+  VerifyCopies: reads(COMPARED, (call: Comparison, input) => compare(call, input, false)),
+  RepairCopies: writes(COMPARED, (call: Comparison, input) => compare(call, input, true)),
+  SetReplicationTarget: writes(STATED_TARGET, async (call, input) =>
+    setTarget({ ...call, rootKey: await requireRootKey(call) }, input),
+  ),
+  ListReplicationTargets: reads({ bucket: text }, (call, { bucket }) => listTargets(call, bucket)),
+  RemoveReplicationTarget: writes({ bucket: text, destination: text }, (call, input) =>
+    removeTarget(call, input.bucket, input.destination),
+  ),
+};
+
+function indexed(call: Call): ComparedCluster {
+  const map = call.view.map();
+  return { ...call, indexGroups: indexGroupsOf(map), region: map.settings.region };
+}
+
+/** Waits until the curator has asked for all copies. The copies themselves take longer. */
+async function request(call: Call, input: Fields<typeof REQUEST>, purpose: WalkPurpose) {
+  const { bucket } = input;
+  if (replicationOf(await bucketNamed(call, bucket)) === null)
+    throw refusal(
+      `bucket ${bucket} has no replication rules`,
+      'add them with PutBucketReplication',
+    );
+  const { result } = await walkBucket(call, { ...input, purpose });
+  const { versions, bytes } = JSON.parse(result) as CopyRequests;
+  return { bucket, versions, bytes };
+}
+
+async function compare(call: Comparison, input: Fields<typeof COMPARED>, isRepairing: boolean) {
+  const [cluster, bucket] = [indexed(call), await bucketNamed(call, input.bucket)];
+  const all = input.destination === undefined ? destinationsOf(bucket) : [input.destination];
+  if (all.length === 0) throw refusal(`bucket ${bucket.name} has no replication rules`);
+  let areAllEqual = true;
+  for (const destination of all) {
+    const repair = isRepairing ? new CopyRepair(cluster, bucket, destination) : null;
+    const versions: ComparisonTotals['versions'] = {};
+    for await (const found of verifyCopies(cluster, bucket, destination)) {
+      call.signal.throwIfAborted();
+      versions[found.verdict] = (versions[found.verdict] ?? 0) + 1;
+      if (found.verdict === 'equal') continue;
+      await repair?.add(found);
+      await call.report({ destination, ...found });
+    }
+    const isEqual = FAULTS.every((verdict) => versions[verdict] === undefined);
+    await call.report({ destination, isEqual, requested: await repair?.finish(), versions });
+    areAllEqual &&= isEqual;
+  }
+  return { isEqual: areAllEqual };
+}

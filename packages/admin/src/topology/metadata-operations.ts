@@ -1,0 +1,122 @@
+/** The metadata nodes. These operations must work while a Raft group has no leader. */
+import { StoreError } from '@azimuth/common';
+import * as z from 'zod';
+
+import { IN_TIME, refusal } from '../cluster-access';
+import { askMetadataNodes, groupsLedBy, haltedGroups, rootLeaderOf } from '../metadata-answers';
+import type { HaltedGroup } from '../metadata-answers';
+import { flag, reads, text, withoutQuorum, writes } from '../operation';
+import type { Call, Fields } from '../operation';
+
+const POLL_MS = 500;
+const CHANGE_TIMEOUT_MS = 300_000;
+const HALT_TIMEOUT_MS = 2_000;
+/** Followers learn of a commit with the next heartbeat, and apply it at their next tick. */
+const SETTLE_MS = 500;
+
+const port = z.int().min(1).max(65_535);
+const MEMBERS = {
+  add: z.array(z.strictObject({ nodeId: text, zone: text, host: text, port })).default([]),
+  remove: z.array(text).default([]),
+  dryRun: flag,
+  /** True to wait until every group has its new voters. */
+  wait: flag,
+};
+const LEADERS = {
+  outOfZone: text.optional(),
+  outOfNode: text.optional(),
+  backToZone: text.optional(),
+  backToNode: text.optional(),
+  dryRun: flag,
+};
+/** With `all`, the next entries that fail with the same error are skipped too. */
+const ENTRY = { group: text, index: z.int().positive(), all: flag };
+
+export const METADATA_OPERATIONS = {
+  ListMetadataNodes: withoutQuorum(reads({}, listNodes)),
+  ChangeMetadataNodes: withoutQuorum(writes(MEMBERS, changeNodes)),
+  TransferLeaders: withoutQuorum(writes(LEADERS, transferLeaders)),
+  SkipLogEntry: withoutQuorum(writes(ENTRY, skipEntry)),
+};
+
+/** Lists the nodes that the root leader knows or, without one, the first node that answers. */
+async function listNodes(call: Call) {
+  const { statuses } = await askMetadataNodes(call);
+  const source = rootLeaderOf(statuses) ?? statuses[0];
+  if (source === undefined)
+    throw new StoreError('UNAVAILABLE', {
+      reason: 'no metadata node answers',
+      hint: 'check that the metadata nodes run',
+    });
+  return (source.metadataNodes ?? []).map((node) => ({
+    ...node,
+    isReachable: statuses.some(({ nodeId }) => nodeId === node.nodeId),
+    leads: groupsLedBy(node.nodeId, statuses),
+  }));
+}
+
+/**
+ * Reports what the change does, in sentences.
+ *
+ * @throws StoreError TIMEOUT when the change takes too long. It continues in the background.
+ */
+async function changeNodes(
+  { metadata, clock, report }: Call<string>,
+  { add, remove, dryRun, wait }: Fields<typeof MEMBERS>,
+) {
+  await report((await metadata.intend({ kind: 'change', add, remove }, dryRun, IN_TIME)).lines);
+  if (dryRun || !wait) return { isDone: false };
+  const deadlineMs = clock.monotonicMs() + CHANGE_TIMEOUT_MS;
+  while (clock.monotonicMs() <= deadlineMs) {
+    await clock.sleep(POLL_MS);
+    const nodes = rootLeaderOf(await metadata.status(IN_TIME))?.metadataNodes ?? [];
+    // Check the names too: a newly elected leader may still report the members from before.
+    const has = (name: string): boolean => nodes.some(({ nodeId }) => nodeId === name);
+    const isSeen = nodes.length > 0 && add.every(({ nodeId }) => has(nodeId)) && !remove.some(has);
+    if (isSeen && nodes.every(({ state }) => state === 'voter')) return { isDone: true };
+  }
+  throw new StoreError('TIMEOUT', {
+    reason: 'some nodes do not vote yet',
+    hint: 'the change continues; `azimuth metadata list` shows its progress',
+  });
+}
+
+function transferLeaders({ metadata }: Call, input: Fields<typeof LEADERS>) {
+  const { outOfZone, outOfNode, backToZone, backToNode } = input;
+  const given = [outOfZone, outOfNode, backToZone, backToNode].filter((each) => each !== undefined);
+  if (given.length !== 1) {
+    const hint =
+      'pass exactly one of --out-of-zone, --out-of-node, --back-to-zone and --back-to-node';
+    throw refusal('one zone or node is needed', hint);
+  }
+  const place = { nodeId: outOfNode ?? backToNode ?? null, zone: outOfZone ?? backToZone ?? null };
+  const mayLead = (outOfZone ?? outOfNode) === undefined;
+  return metadata.intend({ kind: 'lead', ...place, mayLead }, input.dryRun, IN_TIME);
+}
+
+/** Makes all replicas of a halted group skip an entry, and reports each entry that they skip. */
+async function skipEntry(call: Call<HaltedGroup>, { group, index, all }: Fields<typeof ENTRY>) {
+  const findHalt = async (): Promise<HaltedGroup | undefined> => {
+    const { statuses } = await askMetadataNodes(call, HALT_TIMEOUT_MS);
+    return haltedGroups(statuses).find((each) => each.group === group && each.isLeaderHalted);
+  };
+  const first = await findHalt();
+  if (first?.index !== index) {
+    throw new StoreError('PRECONDITION_FAILED', {
+      reason: `${group} has no leader that has halted at entry ${index}`,
+      hint: '`azimuth status` names the entries that failed',
+    });
+  }
+  let halt: HaltedGroup | undefined = first;
+  do {
+    await call.metadata.skipEntry(group, halt);
+    await call.report(halt);
+    await call.clock.sleep(SETTLE_MS);
+    halt = await findHalt();
+  } while (all && halt?.error === first.error);
+  if (halt === undefined) return;
+  throw new StoreError('UNAVAILABLE', {
+    reason: `${group} has halted again, at entry ${halt.index}, ${halt.command}: ${halt.error}`,
+    hint: `skip it with \`azimuth metadata skip ${group} ${halt.index}\`; --all skips its repetitions too`,
+  });
+}

@@ -1,0 +1,92 @@
+import * as z from 'zod';
+
+import { IN_TIME } from '../cluster-access';
+import { reads, text } from '../operation';
+import type { Call, Fields } from '../operation';
+import {
+  DEFAULT_CONDITIONS,
+  DEFAULT_HARDWARE,
+  hardwareOf,
+  parseProfile,
+  planLayouts,
+  withSettings,
+} from './layout-plan';
+import type { PlanRequest } from './layout-plan';
+import { fetchMetrics, measureRepairSpeed } from './repair-speed';
+
+const count = z.int().positive().optional();
+
+/** What is absent comes from the cluster, or from the defaults. */
+const PLAN = {
+  zones: count,
+  nodesPerZone: count,
+  disksPerNode: count,
+  diskBytes: z.number().positive().optional(),
+  fill: z.number().positive().max(1).optional(),
+  voters: count,
+  /** Such as `4+2`. */
+  profiles: z.array(text).default([]),
+  /** Operating conditions, as `name=value`. */
+  conditions: z.array(text).default([]),
+  repairBytesPerSecond: z.number().positive().optional(),
+  /** Time to measure the speed of running repairs; 0 does not measure. */
+  measureSeconds: z.int().nonnegative().default(0),
+};
+
+export type PlanInput = Fields<typeof PLAN>;
+
+export const PLAN_OPERATIONS = {
+  /** Compares profiles for the machines, the profiles and the repair speed of the cluster. */
+  PlanLayouts: reads(PLAN, async (call, input) => {
+    const map = call.view.map();
+    const statuses = await call.metadata.status(IN_TIME).catch(() => []);
+    const request = planRequest(input, hardwareOf(map, statuses, call.metadataPeers.length));
+    const { erasureProfile, replicaProfile } = map.settings;
+    const { length: groups } = [...map.groups.values()].filter(
+      ({ profile, isReduced, zone }) =>
+        !isReduced && zone === undefined && profile.k === erasureProfile.k,
+    );
+    const isGiven = request.repairSpeedFrom === 'given';
+    const speed = isGiven ? null : await measure(call, input.measureSeconds);
+    return planLayouts({
+      hardware: request.hardware,
+      conditions: {
+        ...request.conditions,
+        groups: request.conditions.groups ?? (groups === 0 ? null : groups),
+        repairBytesPerSecond: speed ?? request.conditions.repairBytesPerSecond,
+      },
+      profiles: request.profiles.length === 0 ? [erasureProfile, replicaProfile] : request.profiles,
+      repairSpeedFrom: speed === null ? request.repairSpeedFrom : 'measured',
+    });
+  }),
+};
+
+/**
+ * Describes the machines as `input` does, and otherwise as `hardware`. Pure.
+ *
+ * @throws StoreError INVALID_ARGUMENT for a wrong profile or condition
+ */
+export function planRequest(input: PlanInput, hardware = DEFAULT_HARDWARE): PlanRequest {
+  const { repairBytesPerSecond: speed } = input;
+  const conditions = withSettings(DEFAULT_CONDITIONS, input.conditions);
+  const isGiven = input.conditions.some((each) => each.startsWith('repairBytesPerSecond='));
+  return {
+    hardware: {
+      zones: input.zones ?? hardware.zones,
+      nodesPerZone: input.nodesPerZone ?? hardware.nodesPerZone,
+      disksPerNode: input.disksPerNode ?? hardware.disksPerNode,
+      diskBytes: input.diskBytes ?? hardware.diskBytes,
+      fill: input.fill ?? hardware.fill,
+      voters: input.voters ?? hardware.voters,
+    },
+    conditions: { ...conditions, repairBytesPerSecond: speed ?? conditions.repairBytesPerSecond },
+    repairSpeedFrom: isGiven || speed !== undefined ? 'given' : 'assumed',
+    profiles: input.profiles.map(parseProfile),
+  };
+}
+
+async function measure({ curatorUrls, clock }: Call, seconds: number): Promise<number | null> {
+  const urls = seconds === 0 ? [] : curatorUrls();
+  if (urls.length === 0) return null;
+  return measureRepairSpeed(urls, seconds, { clock, readMetrics: fetchMetrics });
+}

@@ -1,0 +1,48 @@
+import { dayMsOf, restoreSecondsOf, STORAGE_CLASSES } from '@azimuth/bucket-rules';
+import { mapOfClass } from '@azimuth/placement';
+import { RESTORE_TIERS } from '@azimuth/records';
+import * as z from 'zod';
+
+import { reads, text, writes } from '../operation';
+
+/** The name of the disks that are in no pool. */
+export const DEFAULT_POOL = 'default';
+
+/** A setting that is absent stays as it is. */
+const SETTINGS = {
+  storageClass: z.enum([...STORAGE_CLASSES.keys()]),
+  profile: z.strictObject({ k: z.int().positive(), m: z.int().positive() }).optional(),
+  pool: text.optional(),
+  restoreSeconds: z.partialRecord(z.enum(RESTORE_TIERS), z.int().nonnegative()).optional(),
+};
+
+export const STORAGE_CLASS_OPERATIONS = {
+  /** `daySeconds` is the length of a day for lifecycle rules and restores. */
+  ListStorageClasses: reads({}, ({ view }) => {
+    const classes = [...STORAGE_CLASSES].map(([name, { isArchive, spread }]) => {
+      const { settings, pool, disks } = mapOfClass(view.map(), name);
+      const delays = RESTORE_TIERS.map(
+        (tier) => [tier, restoreSecondsOf(settings, name, tier)] as const,
+      );
+      return {
+        name,
+        spread,
+        profile: settings.erasureProfile,
+        pool: pool ?? DEFAULT_POOL,
+        disks: [...disks.values()].filter((disk) => disk.pool === pool).length,
+        restoreSeconds: isArchive ? Object.fromEntries(delays) : null,
+      };
+    });
+    return { classes, daySeconds: dayMsOf(view.map().settings) / 1_000 };
+  }),
+  SetStorageClass: writes(SETTINGS, async ({ metadata, view }, input) => {
+    const { storageClass, profile, pool, restoreSeconds } = input;
+    const present = mapOfClass(view.map(), storageClass);
+    const changed = {
+      profile: profile ?? present.settings.erasureProfile,
+      pool: pool === DEFAULT_POOL ? undefined : (pool ?? present.pool),
+    };
+    const placement = (profile ?? pool) === undefined ? undefined : changed;
+    await metadata.root('SetStorageClass', { storageClass, placement, restoreSeconds });
+  }),
+};
