@@ -1,4 +1,9 @@
-import { collectProcessMetrics, listenHostOf, startAdminServer, StoreError } from '@azimuth/common';
+import {
+  collectProcessMetrics,
+  invalidArgument,
+  listenHostOf,
+  startAdminServer,
+} from '@azimuth/common';
 import type { AdminEndpoints, NodeConfig } from '@azimuth/common';
 import { loadTlsMaterial } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
@@ -42,5 +47,5 @@ export function tlsOfNode(
   const { tlsDirectory, addressMap } = config;
   if (tls !== undefined) return { ...tls, addressMap };
   if (tlsDirectory !== undefined) return loadTlsMaterial(tlsDirectory, addressMap);
-  throw new StoreError('INVALID_ARGUMENT', { reason: 'the setting tlsDirectory is missing' });
+  throw invalidArgument('the setting tlsDirectory is missing');
 }

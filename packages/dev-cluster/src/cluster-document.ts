@@ -1,13 +1,4 @@
-import {
-  closeSync,
-  existsSync,
-  ftruncateSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { isOutOfSpace, StoreError } from '@azimuth/common';
@@ -145,17 +136,8 @@ export function rewriteJson(path: string, value: unknown, mode: number): void {
     writeJsonAtomically(path, value, mode);
   } catch (error) {
     if (!isOutOfSpace(error) || !existsSync(path)) throw error;
-    overwrite(path, asJson(value));
-  }
-}
-
-function overwrite(path: string, content: string): void {
-  const file = openSync(path, 'r+');
-  try {
-    writeFileSync(file, content);
-    ftruncateSync(file, Buffer.byteLength(content));
-  } finally {
-    closeSync(file);
+    writeFileSync(path, asJson(value), { flag: 'r+' });
+    truncateSync(path, Buffer.byteLength(asJson(value)));
   }
 }
 

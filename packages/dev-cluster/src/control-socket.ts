@@ -1,9 +1,10 @@
+import { once } from 'node:events';
 import { closeSync, openSync, rmSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
-import type { Server, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { join } from 'node:path';
 
-import { isStoreErrorCode, StoreError } from '@azimuth/common';
+import { isStoreErrorCode, listenOn, StoreError } from '@azimuth/common';
 import type { ErrorDetail, Faults } from '@azimuth/common';
 
 import { startHint } from './cluster-document';
@@ -87,7 +88,7 @@ export async function openControlSocket(
   });
   await withSocketPath(directory, (path) => {
     rmSync(path, { force: true });
-    return listen(server, path);
+    return listenOn(server, { path });
   });
   return {
     close: () => {
@@ -95,13 +96,6 @@ export async function openControlSocket(
       rmSync(join(directory, 'control.sock'), { force: true });
     },
   };
-}
-
-function listen(server: Server, path: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(path, resolve);
-  });
 }
 
 async function isLauncherRunning(directory: string): Promise<boolean> {
@@ -128,10 +122,7 @@ export function sendControl(
     socket.on('error', () => undefined);
     let line: string;
     try {
-      await new Promise<void>((resolve, reject) => {
-        socket.once('connect', resolve);
-        socket.once('error', reject);
-      });
+      await once(socket, 'connect');
       socket.write(`${JSON.stringify(request)}\n`);
       line = await readLine(socket);
     } catch (error) {

@@ -2,25 +2,25 @@ import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import { counted, isPortFree, ReserveFile, StoreError } from '@azimuth/common';
-import type { Clock, Random } from '@azimuth/common';
 
-import { ActiveDoor } from './active-door';
-import { ensureServerCertificate } from './dev-certificate';
+import { openActiveDoor } from './active-door';
 import { clusterDocumentPath, readLastDocument, writeJsonAtomically } from './cluster-document';
 import type { ClusterDocument } from './cluster-document';
 import { openControlSocket } from './control-socket';
 import type { ControlRequest } from './control-socket';
+import { ensureServerCertificate } from './dev-certificate';
 import { LOOPBACK, REGION_PORT_STEP, regionName, replicationNodes } from './dev-layout';
 import type { DevGatewaySettings, DevRegionPlan, DevShape } from './dev-layout';
 import type { DevProcess } from './dev-process';
 import { DevRegion } from './dev-region';
+import type { DevRegionOptions } from './dev-region';
 import { nodesOf, openRegionState } from './dev-state';
+import type { Door } from './door';
 import { removeAbandonedNetns } from './links/netns-links';
 import { chooseLinks } from './links/open-links';
 import type { LinkChoice, LinkKind } from './links/open-links';
 import { processStart } from './process-start';
 import type { RootCredentials } from './root-credentials';
-import type { RunTool } from './system-tool';
 
 const LEFTOVER_TIMEOUT_MS = 5_000;
 const LEFTOVER_POLL_MS = 50;
@@ -38,28 +38,20 @@ export interface DevGatewayOptions extends DevGatewaySettings {
   readonly websitePort: number | null;
 }
 
-export interface DevClusterOptions {
-  readonly directory: string;
+export interface DevClusterOptions
+  extends
+    Pick<DevRegionPlan, 'bulkMode' | 'logLevel' | 'overrides' | 'withFaults'>,
+    Pick<
+      DevRegionOptions,
+      'directory' | 'runTool' | 'separatesRoles' | 'main' | 'env' | 'clock' | 'random'
+    > {
   readonly port: number;
   readonly regions: number;
   readonly shape: Partial<DevShape>;
   readonly credentials: Partial<RootCredentials>;
-  readonly bulkMode: 'crc' | 'secure';
-  readonly logLevel: string;
   readonly gateway: DevGatewayOptions;
-  readonly overrides: DevRegionPlan['overrides'];
   /** Null uses direct links, which cannot be cut or slowed. */
   readonly links: LinkKind | null;
-  readonly runTool: RunTool;
-  /** See `DevRegionPlan`. */
-  readonly withFaults: boolean;
-  /** True gives each node a process. Otherwise the nodes of a zone share one server. */
-  readonly separatesRoles: boolean;
-  /** Path of the program that runs a role: `node main <role> --config FILE`. */
-  readonly main: string;
-  readonly env: Readonly<Record<string, string | undefined>>;
-  readonly clock: Clock;
-  readonly random: Random;
   readonly print: (line: string) => void;
 }
 
@@ -76,7 +68,7 @@ export class DevCluster {
   readonly #abort = new AbortController();
   #control: { close(): void } | null = null;
   readonly #reserve: ReserveFile;
-  #activeDoor: ActiveDoor | null = null;
+  #activeDoor: Door | null = null;
   #isReady = false;
   #isGone = false;
   #stopping: Promise<void> | null = null;
@@ -147,7 +139,7 @@ export class DevCluster {
     if (this.activeEndpoint === null) return;
     const listen = { host: LOOPBACK, port: this.#activePort };
     const regions = this.#regions.map(({ doorRegion }) => doorRegion);
-    this.#activeDoor = await ActiveDoor.open(listen, regions, this.#options.clock);
+    this.#activeDoor = await openActiveDoor(listen, regions, this.#options.clock);
   }
 
   async #stopAll(): Promise<void> {
@@ -242,10 +234,10 @@ export class DevCluster {
     this.#options.print(`${describeRequest(request)} (${region.name})`);
     switch (request.action) {
       case 'set-links':
-        await region.setLinks(request.rules);
+        await region.requireLinks().set(request.rules);
         return [];
       case 'heal-links':
-        await region.healLinks();
+        await region.requireLinks().heal();
         return [];
       case 'set-faults':
         return region.setFaults(request.names, request.faults);

@@ -1,4 +1,4 @@
-import { StoreError } from '@azimuth/common';
+import { invalidArgument, StoreError } from '@azimuth/common';
 import type { MetadataPeer } from '@azimuth/common';
 import { SHARDS_PER_BLOB_MAX } from '@azimuth/placement';
 import type { Profile } from '@azimuth/placement';
@@ -54,11 +54,8 @@ const PORT_NAMES: Readonly<Record<DevRole | 'server', readonly string[]>> = {
 
 export function regionName(index: number): string {
   const name = REGION_NAMES[index];
-  if (name === undefined)
-    throw new StoreError('INVALID_ARGUMENT', {
-      reason: `at most ${REGION_NAMES.length} regions are possible`,
-    });
-  return name;
+  if (name !== undefined) return name;
+  throw invalidArgument(`at most ${REGION_NAMES.length} regions are possible`);
 }
 
 /** Zones are `a`, `b`, `c`, … */
@@ -184,7 +181,7 @@ export function metadataPeers(plan: DevRegionPlan): MetadataPeer[] {
     }));
 }
 
-function requiredPort(plan: DevRegionPlan, nodeId: string, name: string): number {
+export function requiredPort(plan: DevRegionPlan, nodeId: string, name: string): number {
   const port = plan.ports.get(nodeId)?.[name];
   if (port === undefined) throw new StoreError('INTERNAL', { nodeId, name });
   return port;

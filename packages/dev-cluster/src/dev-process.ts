@@ -95,14 +95,12 @@ export class DevProcess {
     );
     if (log !== 'ignore') closeSync(log);
     const ended = new Promise<void>((resolve) => {
-      child.once('exit', (code, signal) => {
-        this.#onExit(child, signal ?? `code ${code ?? '?'}`);
+      const onEnd = (how: string): void => {
+        this.#onExit(child, how);
         resolve();
-      });
-      child.once('error', (error) => {
-        this.#onExit(child, error.message);
-        resolve();
-      });
+      };
+      child.once('exit', (code, signal) => onEnd(signal ?? `code ${code ?? '?'}`));
+      child.once('error', (error) => onEnd(error.message));
     });
     child.stdin?.on('error', () => undefined);
     if (child.pid === undefined) return;

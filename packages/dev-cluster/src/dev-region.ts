@@ -2,21 +2,29 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { availableParallelism, loadavg } from 'node:os';
 import { join } from 'node:path';
 
-import { findFreePorts, StoreError } from '@azimuth/common';
-import type { Clock, Faults, Random } from '@azimuth/common';
+import { findFreePorts, invalidArgument, StoreError } from '@azimuth/common';
+import type { Faults, Random } from '@azimuth/common';
 
 import type { DoorRegion } from './active-door';
 import { rewriteJson } from './cluster-document';
 import type { ProcessDocument, PrometheusTarget, RegionDocument } from './cluster-document';
 import type { ControlAction } from './control-socket';
-import { faultsPath, LOOPBACK, nodeConfig, portNames, sharedConfig, zoneNames } from './dev-layout';
+import {
+  faultsPath,
+  LOOPBACK,
+  nodeConfig,
+  portNames,
+  requiredPort,
+  sharedConfig,
+  zoneNames,
+} from './dev-layout';
 import type { AddableRole, DevPorts, DevRegionPlan, DevRole, ExtraPortName } from './dev-layout';
 import { DevProcess } from './dev-process';
-import type { DevUnit } from './dev-process';
+import type { DevProcessOptions, DevUnit } from './dev-process';
 import { DevServer } from './dev-server';
 import { addRegionNode, ADMIN_NODE_ID, markRegionFormed, removeRegionNode } from './dev-state';
-import { FrontDoor } from './front-door';
-import type { PlacedRule } from './links/link-rule';
+import type { Door } from './door';
+import { openFrontDoor } from './front-door';
 import { openLinks } from './links/open-links';
 import type { LinkChoice } from './links/open-links';
 import type { RegionLinks } from './links/region-links';
@@ -34,11 +42,15 @@ const NODE_FLAGS: Readonly<Partial<Record<DevUnit['role'], readonly string[]>>> 
   gateway: ['--max-semi-space-size=64'],
 };
 
-export interface DevRegionOptions {
+export interface DevRegionOptions extends Pick<
+  DevProcessOptions,
+  'env' | 'clock' | 'onCrash' | 'onChange'
+> {
   readonly directory: string;
   readonly plan: Omit<DevRegionPlan, 'ports' | 'nodeDirectory' | 'hostOf' | 'addressMapOf'>;
-  /** The kind of links that `setLinks` controls. */
+  /** The kind of links that can be cut and slowed. */
   readonly links: LinkChoice;
+  /** True gives each node a process. Otherwise the nodes of a zone share one server. */
   readonly separatesRoles: boolean;
   readonly runTool: RunTool;
   readonly frontDoorPort: number;
@@ -47,13 +59,9 @@ export interface DevRegionOptions {
   /** Null turns the website endpoint off. */
   readonly websitePort: number | null;
   readonly reservedPorts: ReadonlySet<number>;
-  /** Path of the program that runs a role (`main.js`). */
+  /** Path of the program that runs a role: `node main <role> --config FILE`. */
   readonly main: string;
-  readonly env: Readonly<Record<string, string | undefined>>;
-  readonly clock: Clock;
   readonly random: Random;
-  readonly onCrash: (process: DevProcess, how: string) => void;
-  readonly onChange: () => void;
 }
 
 /** One region: its processes and its front door. */
@@ -65,7 +73,7 @@ export class DevRegion {
   #processes: readonly DevProcess[];
   readonly #servers: readonly DevServer[];
   readonly #links: RegionLinks | null;
-  #frontDoors: readonly FrontDoor[] = [];
+  readonly #frontDoors: Door[] = [];
   #isStopping = false;
 
   private constructor(options: DevRegionOptions, plan: DevRegionPlan, links: RegionLinks | null) {
@@ -126,42 +134,39 @@ export class DevRegion {
 
   /** Starts all processes and the front door; resolves when all are ready. */
   async start(signal: AbortSignal): Promise<void> {
-    const { frontDoorPort } = this.#options;
-    this.#frontDoors = [await this.#openFrontDoor(frontDoorPort, 'httpPort')];
-    for (const [name, port] of extraPorts(this.#options)) {
-      this.#frontDoors = [...this.#frontDoors, await this.#openFrontDoor(port, name)];
-    }
+    const ports = [
+      ['httpPort', this.#options.frontDoorPort] as const,
+      ...extraPorts(this.#options),
+    ];
+    for (const [name, port] of ports) this.#frontDoors.push(await this.#openFrontDoor(port, name));
     await this.#startProcesses(this.#processes);
     await this.#waitReady(this.#processes, signal);
-    if (!this.#plan.isFormed) this.#noteFormed();
+    if (this.#plan.isFormed) return;
+    markRegionFormed(this.#options.directory);
+    this.#follow({ isFormed: true });
   }
 
   /** Makes the gateways reload identities and certificates. */
   reload(): void {
-    for (const { process } of this.#gateways()) this.#runner(process).reload();
+    for (const process of this.#gateways()) this.#runner(process).reload();
   }
 
   /** What a load balancer for several regions needs to know. */
   get doorRegion(): DoorRegion {
-    const gateways = this.#gateways().map(({ process }) => process.adminUrl);
+    const gateways = this.#gateways().map((process) => process.adminUrl);
     return { host: LOOPBACK, port: this.#options.frontDoorPort, gateways };
   }
 
-  #openFrontDoor(port: number, portName: 'httpPort' | ExtraPortName): Promise<FrontDoor> {
-    return FrontDoor.open(
+  #openFrontDoor(port: number, portName: 'httpPort' | ExtraPortName): Promise<Door> {
+    return openFrontDoor(
       { host: LOOPBACK, port },
-      this.#gateways().map(({ process }) => ({
+      this.#gateways().map((process) => ({
         host: this.#plan.hostOf(process.node.nodeId),
-        port: this.#port(process.node.nodeId, portName),
+        port: requiredPort(this.#plan, process.node.nodeId, portName),
         readyUrl: `${process.adminUrl}/readyz`,
       })),
       this.#options.clock,
     );
-  }
-
-  #noteFormed(): void {
-    markRegionFormed(this.#options.directory);
-    this.#follow({ isFormed: true });
   }
 
   /**
@@ -284,11 +289,8 @@ export class DevRegion {
   async removeNode(name: string): Promise<readonly string[]> {
     const process = this.#processes.find(({ node }) => node.nodeId === name);
     if (process === undefined) throw new StoreError('NOT_FOUND', { node: name });
-    if (!isDataRole(process.node.role)) {
-      throw new StoreError('INVALID_ARGUMENT', {
-        reason: 'only metadata and storage nodes can be removed',
-      });
-    }
+    if (!isDataRole(process.node.role))
+      throw invalidArgument('only metadata and storage nodes can be removed');
     await this.#serverOf(process)?.release(process);
     removeRegionNode(this.#options.directory, name);
     this.#follow({ nodes: this.#plan.nodes.filter(({ nodeId }) => nodeId !== name) });
@@ -324,21 +326,13 @@ export class DevRegion {
     writeConfigs(this.#plan);
   }
 
-  /**
-   * Sets rules for links.
-   *
-   * @throws StoreError UNAVAILABLE when the region was started without links; NOT_FOUND for an
-   *   unknown place; INVALID_ARGUMENT.
-   */
-  async setLinks(rules: readonly PlacedRule[]): Promise<void> {
-    if (this.#links === null) throw withoutLinks();
-    await this.#links.set(rules);
-  }
-
   /** @throws StoreError UNAVAILABLE when the region was started without links. */
-  async healLinks(): Promise<void> {
-    if (this.#links === null) throw withoutLinks();
-    await this.#links.heal();
+  requireLinks(): RegionLinks {
+    if (this.#links !== null) return this.#links;
+    throw new StoreError('UNAVAILABLE', {
+      reason: 'the links of this cluster cannot be changed',
+      hint: 'start it with --links',
+    });
   }
 
   /**
@@ -361,18 +355,15 @@ export class DevRegion {
   }
 
   describe(): RegionDocument {
+    const { httpsPort, websitePort } = this.#options;
     return {
       name: this.name,
       endpoint: this.endpoint,
-      ...(this.#options.httpsPort === null
-        ? {}
-        : { httpsEndpoint: `https://${LOOPBACK}:${this.#options.httpsPort}` }),
-      ...(this.#options.websitePort === null
-        ? {}
-        : { websiteEndpoint: `http://${LOOPBACK}:${this.#options.websitePort}` }),
-      gateways: this.#gateways().map(({ process, httpPort }) => ({
-        zone: process.node.zone,
-        url: `http://${this.#plan.hostOf(process.node.nodeId)}:${httpPort}`,
+      ...(httpsPort !== null && { httpsEndpoint: `https://${LOOPBACK}:${httpsPort}` }),
+      ...(websitePort !== null && { websiteEndpoint: `http://${LOOPBACK}:${websitePort}` }),
+      gateways: this.#gateways().map(({ node: { nodeId, zone } }) => ({
+        zone,
+        url: `http://${this.#plan.hostOf(nodeId)}:${requiredPort(this.#plan, nodeId, 'httpPort')}`,
       })),
       hasLinks: this.#links !== null,
       canDelayLinks: this.#links?.canDelay ?? false,
@@ -398,47 +389,30 @@ export class DevRegion {
 
   /** All processes, including stopped ones: alerts rely on targets that cannot be scraped. */
   prometheusTargets(): PrometheusTarget[] {
-    return this.#processes.map((process) => ({
-      targets: [new URL(process.adminUrl).host],
-      labels: {
-        region: this.name,
-        zone: process.node.zone,
-        role: process.node.role,
-        node: process.node.nodeId,
-      },
+    return this.#processes.map(({ adminUrl, node: { zone, role, nodeId } }) => ({
+      targets: [new URL(adminUrl).host],
+      labels: { region: this.name, zone, role, node: nodeId },
     }));
   }
 
   #makeProcess(node: DevUnit): DevProcess {
-    const { main, env, clock, onCrash, onChange } = this.#options;
     const directory = this.#plan.nodeDirectory(node.nodeId);
     return new DevProcess({
+      ...this.#options,
       node,
       configFile: join(directory, 'config.json'),
       logFile: join(directory, 'log'),
       host: this.#plan.hostOf(node.nodeId),
-      adminPort: this.#port(node.nodeId, 'adminPort'),
+      adminPort: requiredPort(this.#plan, node.nodeId, 'adminPort'),
       command: [
         ...(this.#links?.commandPrefixOf(node.nodeId) ?? []),
-        ...[process.execPath, ...(NODE_FLAGS[node.role] ?? []), main],
+        ...[process.execPath, ...(NODE_FLAGS[node.role] ?? []), this.#options.main],
       ],
-      env,
-      clock,
-      onCrash,
-      onChange,
     });
   }
 
-  #gateways(): { readonly process: DevProcess; readonly httpPort: number }[] {
-    return this.#processes
-      .filter(({ node }) => node.role === 'gateway')
-      .map((process) => ({ process, httpPort: this.#port(process.node.nodeId, 'httpPort') }));
-  }
-
-  #port(nodeId: string, name: string): number {
-    const port = this.#plan.ports.get(nodeId)?.[name];
-    if (port === undefined) throw new StoreError('INTERNAL', { nodeId, name });
-    return port;
+  #gateways(): DevProcess[] {
+    return this.#processes.filter(({ node }) => node.role === 'gateway');
   }
 
   /** @throws StoreError UNAVAILABLE with the late processes and their reasons; CANCELLED. */
@@ -464,13 +438,6 @@ export class DevRegion {
       logs: join(directory, 'NODE', 'log'),
     });
   }
-}
-
-function withoutLinks(): StoreError {
-  return new StoreError('UNAVAILABLE', {
-    reason: 'the links of this cluster cannot be changed',
-    hint: 'start it with --links',
-  });
 }
 
 /** Writes the configuration files that every process reads at its next start. */

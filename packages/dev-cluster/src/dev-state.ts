@@ -1,10 +1,15 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import {
+  invalidArgument,
+  requireStrongCredentials,
+  ROOT_KEY_BYTES,
+  StoreError,
+} from '@azimuth/common';
+import type { Clock, Random } from '@azimuth/common';
 import { createAuthority, issueCertificate } from '@azimuth/rpc';
 import type { AuthorityMaterial, Role } from '@azimuth/rpc';
-import { requireStrongCredentials, ROOT_KEY_BYTES, StoreError } from '@azimuth/common';
-import type { Clock, Random } from '@azimuth/common';
 
 import { readClusterDocument, writeAtomically, writeJsonAtomically } from './cluster-document';
 import { devNodes, LOOPBACK, replicationNodes } from './dev-layout';
@@ -130,21 +135,17 @@ function statePath(directory: string): string {
 }
 
 function readState(path: string): RegionState {
-  // Older directories do not have `added` and `removed`.
-  const kept = JSON.parse(readFileSync(path, 'utf8')) as Omit<RegionState, 'added' | 'removed'> &
-    Partial<RegionState>;
-  // Keep the order of the keys in the file, so that unchanged content is not written again.
-  return { ...kept, added: kept.added ?? [], removed: kept.removed ?? [] };
+  return JSON.parse(readFileSync(path, 'utf8')) as RegionState;
 }
 
 function refuseOtherShape(kept: DevShape, requested: Partial<DevShape>): void {
   for (const name of ['zones', 'storagePerZone', 'indexGroups'] as const) {
     const wanted = requested[name];
     if (wanted !== undefined && wanted !== kept[name]) {
-      throw new StoreError('INVALID_ARGUMENT', {
-        reason: `the cluster was created with ${name} ${kept[name]}, not ${wanted}`,
-        hint: 'omit the option, or choose another directory with --data',
-      });
+      throw invalidArgument(
+        `the cluster was created with ${name} ${kept[name]}, not ${wanted}`,
+        'omit the option, or choose another directory with --data',
+      );
     }
   }
 }

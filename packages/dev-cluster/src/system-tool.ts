@@ -30,12 +30,8 @@ export const runTool: RunTool = (command, input = '') => {
     child.once('error', (error) => fail(error.message));
     child.once('close', (code) => {
       if (code === 0) resolve(output);
-      else
-        fail(
-          complaint.trim() === ''
-            ? `the command ended with ${code === null ? 'a signal' : `code ${code}`}`
-            : complaint.trim(),
-        );
+      else if (complaint.trim() !== '') fail(complaint.trim());
+      else fail(`the command ended with ${code === null ? 'a signal' : `code ${code}`}`);
     });
     // The command may end before it reads all input. Its exit code then tells the reason.
     child.stdin.on('error', () => undefined);

@@ -4,18 +4,19 @@ import type { AddressInfo } from 'node:net';
 
 import { findFreePorts, systemClock, systemRandom } from '@azimuth/common';
 
-import { ActiveDoor, RegionChoice } from '../src/active-door';
-import type { RegionSighting } from '../src/active-door';
+import { openActiveDoor, RegionChoice } from '../src/active-door';
+import type { RegionHealth } from '../src/active-door';
+import type { Door } from '../src/door';
 
 const HOST = '127.0.0.1';
 
 describe('the region that clients should use', () => {
-  const after = (...rounds: readonly (readonly RegionSighting[])[]): number => {
+  const after = (...rounds: readonly (readonly RegionHealth[])[]): number => {
     const choice = new RegionChoice();
     for (const seen of rounds) choice.note(seen);
     return choice.current;
   };
-  const times = (count: number, ...seen: RegionSighting[]) =>
+  const times = (count: number, ...seen: RegionHealth[]) =>
     Array.from({ length: count }, () => seen);
 
   it('follows a failover at once, and stays when the old region returns and takes writes', () => {
@@ -33,7 +34,7 @@ describe('the region that clients should use', () => {
 
 describe('the failover endpoint', () => {
   const servers: Server[] = [];
-  let door: ActiveDoor | null = null;
+  let door: Door | null = null;
 
   afterEach(() => {
     door?.close();
@@ -69,7 +70,7 @@ describe('the failover endpoint', () => {
     );
     const reserved = new Set<number>();
     const [port = 0] = await findFreePorts(1, { host: HOST, reserved, random: systemRandom });
-    door = await ActiveDoor.open({ host: HOST, port }, regions, systemClock);
+    door = await openActiveDoor({ host: HOST, port }, regions, systemClock);
     expect(await ask(port)).toBe('two');
     active = 'one';
     while ((await ask(port).catch(() => 'cut')) !== 'one');

@@ -1,11 +1,10 @@
 import { createServer as createHttpServer, get } from 'node:http';
 import type { RequestListener, Server } from 'node:http';
-import type { createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, createServer } from 'node:net';
 
 import { findFreePorts, systemClock, systemRandom } from '@azimuth/common';
 
-import { FrontDoor } from '../src/front-door';
+import { openFrontDoor } from '../src/front-door';
 
 const HOST = '127.0.0.1';
 
@@ -46,7 +45,7 @@ describe('the front door', () => {
       port: ports[2 * index] ?? 0,
       readyUrl: `http://${HOST}:${ports[2 * index + 1] ?? 0}/readyz`,
     }));
-    const door = await FrontDoor.open({ host: HOST, port: doorPort }, targets, systemClock);
+    const door = await openFrontDoor({ host: HOST, port: doorPort }, targets, systemClock);
     closers.push(() => {
       door.close();
       for (const server of servers) {

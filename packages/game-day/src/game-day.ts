@@ -66,7 +66,7 @@ export async function runScenarios<Cluster extends TestedCluster>(
   context: GameDayContext,
   open: (random: Random) => { cluster: Cluster; scenarios: readonly Scenario<Cluster>[] },
 ): Promise<boolean> {
-  const { inspector, regions, clock, print } = context;
+  const { inspector, clock, print } = context;
   const seed = plan.seed ?? context.random.below(2 ** 31);
   const random = seededRandom(seed);
   const { cluster, scenarios } = open(random);
@@ -82,15 +82,10 @@ export async function runScenarios<Cluster extends TestedCluster>(
   );
   for (const scenario of rounds(scenarios, plan.operations, progress)) {
     const bucket = `game-day-${seed}-${results.length}`;
-    const result = await runOne(scenario, bucket, {
-      cluster,
-      inspector,
-      regions,
-      clock,
-      random,
-      clientCount: plan.clientCount,
-      phaseSeconds: plan.phaseSeconds,
-    }).catch((error: unknown) => brokenOffResult(scenario, error));
+    const options = { ...plan, ...context, cluster, random };
+    const result = await runOne(scenario, bucket, options).catch((error: unknown) =>
+      brokenOffResult(scenario, error),
+    );
     results.push(result);
     printResult(result, print);
     // Write the report after each scenario, so that an interrupted run keeps its results.

@@ -22,9 +22,9 @@ async function leaderAndOthers(
   return { leading, others: cluster.zones().filter((zone) => zone !== leading) };
 }
 
-/** Every pair of zones once. */
-function pairsOf(zones: readonly string[]): (readonly [string, string])[] {
-  return zones.flatMap((a, index) => zones.slice(index + 1).map((b) => [a, b] as const));
+/** The rule for all links between zones. */
+function betweenAll(zones: readonly string[], rule: LinkRule): PlacedRule[] {
+  return zones.flatMap((a, index) => zones.slice(index + 1).flatMap((b) => bothWays(a, b, rule)));
 }
 
 const heal = (cluster: ClusterUnderTest): Promise<void> => cluster.healLinks();
@@ -64,20 +64,16 @@ export const LINK_SCENARIOS: readonly Scenario[] = [
     name: 'random-loss',
     story: 'All links between zones lose 30 % of the packets.',
     outageMsMax: null,
-    async inject(cluster) {
-      const rule = { ...HEALTHY_LINK, lossRate: 0.3 };
-      await cluster.links(...pairsOf(cluster.zones()).flatMap(([a, b]) => bothWays(a, b, rule)));
-    },
+    inject: (cluster) =>
+      cluster.links(...betweenAll(cluster.zones(), { ...HEALTHY_LINK, lossRate: 0.3 })),
   },
   {
     ...common,
     name: 'slow-link',
     needs: ['links', 'delays'],
     story: 'All links between zones are 50 ms slower in each direction.',
-    async inject(cluster) {
-      const rule = { ...HEALTHY_LINK, delayMs: 50 };
-      await cluster.links(...pairsOf(cluster.zones()).flatMap(([a, b]) => bothWays(a, b, rule)));
-    },
+    inject: (cluster) =>
+      cluster.links(...betweenAll(cluster.zones(), { ...HEALTHY_LINK, delayMs: 50 })),
   },
   {
     ...common,

@@ -1,3 +1,4 @@
+import { countEach } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { S3Session } from '@azimuth/s3-client';
 
@@ -8,7 +9,7 @@ import { plainResult } from './scenario-result';
 import type { RunOptions, ScenarioResult } from './scenario-result';
 import type { TestedCluster } from './tested-cluster';
 import { Workload } from './workload/workload';
-import type { RequestFailure, RequestKind } from './workload/workload';
+import type { RequestKind } from './workload/workload';
 
 const REQUEST_TIMEOUT_MS = 10_000;
 const READ_BACK_ATTEMPTS = 5;
@@ -59,18 +60,17 @@ export async function runScenario<Cluster extends TestedCluster>(
       name: scenario.name,
       story: scenario.story,
       seconds: seconds(clock.monotonicMs()),
-      operations: verdict.operations,
-      witnessed: verdict.witnessed,
-      keys: verdict.keys,
+      ...verdict,
       requests: { ...workload.counts },
       failures: { read: countOf(workload, 'read'), write: countOf(workload, 'write') },
-      failureReasons: countReasons(workload.failures),
+      failureReasons: Object.fromEntries(
+        countEach(workload.failures.map(({ kind, reason }) => `${kind}: ${reason}`)),
+      ),
       outageMs,
       outageMsMax: scenario.outageMsMax,
       protectedAfterMs: protectedMs - healedMs,
       shardsVerified: shardCheck.verified,
       violations,
-      undecidedKeys: verdict.undecidedKeys,
       timeline: {
         faultAt: seconds(faultMs),
         healedAt: seconds(healedMs),
@@ -97,15 +97,6 @@ export function brokenOffResult(scenario: Scenario<never>, error: unknown): Scen
 
 function countOf(workload: Workload, kind: RequestKind): number {
   return workload.failures.filter((failure) => failure.kind === kind).length;
-}
-
-function countReasons(failures: readonly RequestFailure[]): Record<string, number> {
-  const counts: Record<string, number> = {};
-  for (const { kind, reason } of failures) {
-    const name = `${kind}: ${reason}`;
-    counts[name] = (counts[name] ?? 0) + 1;
-  }
-  return counts;
 }
 
 /** Reads every key at the end. A key that cannot be read has been lost. */

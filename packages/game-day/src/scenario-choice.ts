@@ -1,8 +1,8 @@
-import { required, StoreError } from '@azimuth/common';
+import { invalidArgument, required } from '@azimuth/common';
 import type { RegionDocument } from '@azimuth/dev-cluster';
 
 import type { Scenario, ScenarioNeed } from './scenario';
-import { PAIRS, pairOf, SCENARIOS } from './scenarios';
+import { pairOf, PAIRS, SCENARIOS } from './scenarios';
 
 /** The flag of `azimuth dev` that each need requires. */
 const STARTED_WITH: Readonly<Record<ScenarioNeed, string>> = {
@@ -19,8 +19,7 @@ type Abilities = Pick<RegionDocument, 'hasLinks' | 'canDelayLinks' | 'hasFaults'
 
 /** The names of all scenarios and pairs. */
 export function scenarioNames(): readonly string[] {
-  const pairs = PAIRS.map(({ first, second }) => `${first}+${second}`);
-  return [...SCENARIOS.map(({ name }) => name), ...pairs];
+  return chooseScenarios(null).map(({ name }) => name);
 }
 
 /**
@@ -43,14 +42,9 @@ export function pickScenarios<Cluster>(
   if (names === null) return every;
   return names.map((name) => {
     const found = every.find((each) => each.name === name);
-    if (found === undefined) {
-      const known = every.map((each) => each.name).join(', ');
-      throw new StoreError('INVALID_ARGUMENT', {
-        reason: `there is no scenario ${name}`,
-        hint: `choose from ${known}`,
-      });
-    }
-    return found;
+    if (found !== undefined) return found;
+    const known = every.map((each) => each.name).join(', ');
+    throw invalidArgument(`there is no scenario ${name}`, `choose from ${known}`);
   });
 }
 

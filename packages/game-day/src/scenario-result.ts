@@ -6,12 +6,6 @@ import type { Outage } from './outage';
 import type { RegionSwitch } from './region-switch';
 import type { RequestKind } from './workload/workload';
 
-/** Longest outages that P3 allows, in ms. */
-export interface OutageLimits {
-  readonly read: number;
-  readonly write: number;
-}
-
 export interface RunOptions<Cluster = ClusterUnderTest> {
   readonly cluster: Cluster;
   readonly inspector: ClusterInspector;
@@ -40,7 +34,8 @@ export interface ScenarioResult {
   readonly failureReasons: Readonly<Record<string, number>>;
   /** See `outageOf`. */
   readonly outageMs: Outage;
-  readonly outageMsMax: OutageLimits | null;
+  /** Longest outages that P3 allows. */
+  readonly outageMsMax: Outage | null;
   /** Time from the end of the fault until no shard is missing. */
   readonly protectedAfterMs: number;
   readonly shardsVerified: number;

@@ -1,3 +1,4 @@
+import { ClusterUnderTest } from './cluster-under-test';
 import { LINK_SCENARIOS, NODE_FAULT_SCENARIOS } from './link-scenarios';
 import { REGION_FAILOVER } from './region-failover';
 import { ZONE_LOSS } from './scenario';
@@ -13,78 +14,72 @@ export const CALM = {
   heal: () => Promise.resolve(),
 } satisfies Scenario<TestedCluster>;
 
+/** Most faults need no option of the cluster, and end when its stopped processes start again. */
+const PROCESS_FAULT = {
+  needs: [],
+  outageMsMax: ZONE_LOSS,
+  heal: (cluster: ClusterUnderTest): Promise<void> => cluster.startStopped(),
+};
+
 export const SCENARIOS: readonly Scenario[] = [
   CALM,
   {
+    ...PROCESS_FAULT,
     name: 'zone-kill',
     story: 'All processes in the zone of the root leader are killed.',
-    needs: [],
-    outageMsMax: ZONE_LOSS,
     inject: async (cluster) => cluster.zone('kill', await cluster.leadingZone()),
-    heal: (cluster) => cluster.startStopped(),
   },
   {
+    ...PROCESS_FAULT,
     name: 'zone-freeze',
     story: 'All processes in the zone of the root leader freeze. Their connections stay open.',
-    needs: [],
-    outageMsMax: ZONE_LOSS,
     inject: async (cluster) => cluster.zone('freeze', await cluster.leadingZone()),
     heal: (cluster) => cluster.thawFrozen(),
   },
   {
+    ...PROCESS_FAULT,
     name: 'leader-kill',
     separates: ['metadata'],
     story: 'The metadata node that leads the root group is killed.',
-    needs: [],
-    outageMsMax: ZONE_LOSS,
     inject: async (cluster) => cluster.node('kill', await cluster.leadingNode()),
-    heal: (cluster) => cluster.startStopped(),
   },
   {
+    ...PROCESS_FAULT,
     name: 'storage-kill',
     separates: ['storage'],
     story: 'One storage node is killed.',
-    needs: [],
-    outageMsMax: ZONE_LOSS,
     inject: (cluster) => cluster.node('kill', cluster.anyNode('storage')),
-    heal: (cluster) => cluster.startStopped(),
   },
   {
+    ...PROCESS_FAULT,
     name: 'storage-freeze',
     separates: ['storage'],
     story: 'One storage node freezes. Its connections stay open.',
-    needs: [],
-    outageMsMax: ZONE_LOSS,
     inject: (cluster) => cluster.node('freeze', cluster.anyNode('storage')),
     heal: (cluster) => cluster.thawFrozen(),
   },
   {
+    ...PROCESS_FAULT,
     name: 'gateway-kill',
     separates: ['gateway'],
     story: 'One gateway is killed. Clients use the front door.',
-    needs: [],
-    outageMsMax: ZONE_LOSS,
     inject: (cluster) => cluster.node('kill', cluster.anyNode('gateway')),
-    heal: (cluster) => cluster.startStopped(),
   },
   {
+    ...PROCESS_FAULT,
     name: 'node-wipe',
     separates: ['storage'],
     story: 'A storage node is killed and starts again with empty disks.',
-    needs: [],
-    outageMsMax: ZONE_LOSS,
     inject: async (cluster) => {
       const node = cluster.anyNode('storage');
       await cluster.node('kill', node);
       cluster.wipeDisks(node);
     },
-    heal: (cluster) => cluster.startStopped(),
   },
   {
+    ...PROCESS_FAULT,
     name: 'bit-rot',
     story: 'Fifty random bits flip in the segment files of one storage node.',
-    needs: [],
-    outageMsMax: ZONE_LOSS,
     inject: (cluster) => {
       cluster.flipBits(cluster.anyNode('storage'), 50);
       return Promise.resolve();
@@ -92,10 +87,9 @@ export const SCENARIOS: readonly Scenario[] = [
     heal: () => Promise.resolve(),
   },
   {
+    ...PROCESS_FAULT,
     name: 'rolling-restart',
     story: 'The zones are killed and started one after another, each when no shard is missing.',
-    needs: [],
-    outageMsMax: ZONE_LOSS,
     inject: async (cluster) => {
       for (const zone of cluster.zones()) {
         await cluster.zone('kill', zone);

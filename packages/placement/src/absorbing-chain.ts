@@ -1,4 +1,4 @@
-import { assert } from '@azimuth/common';
+import { addTo, assert, sumOf } from '@azimuth/common';
 
 /** A continuous-time Markov chain that reaches an end. State 0 is the start. */
 export interface AbsorbingChain {
@@ -32,7 +32,7 @@ export function absorptionOf(chain: AbsorbingChain): Absorption {
     const outRates = rates[out] as Map<number, number>;
     outRates.delete(out);
     const outEndings = endings[out] as Map<string, number>;
-    const total = sum(outRates) + sum(outEndings);
+    const total = sumOf(outRates.values()) + sumOf(outEndings.values());
     assert(total > 0, 'a state that is never left');
     for (let from = 0; from < out; from += 1) {
       const row = rates[from] as Map<number, number>;
@@ -40,26 +40,16 @@ export function absorptionOf(chain: AbsorbingChain): Absorption {
       if (rate === undefined) continue;
       row.delete(out);
       const share = rate / total;
-      for (const [to, onward] of outRates) if (to !== from) add(row, to, share * onward);
+      for (const [to, onward] of outRates) if (to !== from) addTo(row, to, share * onward);
       const ends = endings[from] as Map<string, number>;
-      for (const [cause, onward] of outEndings) add(ends, cause, share * onward);
+      for (const [cause, onward] of outEndings) addTo(ends, cause, share * onward);
       weights[from] = (weights[from] as number) + share * (weights[out] as number);
     }
   }
   const ends = endings[0] as Map<string, number>;
   const weight = weights[0] as number;
   return {
-    meanTime: weight / sum(ends),
+    meanTime: weight / sumOf(ends.values()),
     rateByCause: new Map([...ends].map(([cause, rate]) => [cause, rate / weight])),
   };
-}
-
-function add<Key>(row: Map<Key, number>, key: Key, rate: number): void {
-  row.set(key, (row.get(key) ?? 0) + rate);
-}
-
-function sum(row: ReadonlyMap<unknown, number>): number {
-  let total = 0;
-  for (const rate of row.values()) total += rate;
-  return total;
 }

@@ -1,3 +1,5 @@
+import { addTo, sumOf } from '@azimuth/common';
+
 import { binomial } from './loss-model';
 
 /** The parts of a cluster that serve one object. All zones are alike. */
@@ -50,7 +52,7 @@ export function forecastAvailability(
   rates: OutageRates,
 ): AvailabilityForecast {
   const { profile, shardsPerZone, votersPerZone, nodesPerZone, disksPerNode } = layout;
-  const majority = Math.floor(sum(votersPerZone) / 2) + 1;
+  const majority = Math.floor(sumOf(votersPerZone) / 2) + 1;
   const fraction = (
     amountOfZone: (zone: number) => ReadonlyMap<number, number>,
     needed: number,
@@ -156,7 +158,7 @@ function readableShards(
   for (let left = shardsPerZone[zone] ?? 0; left > 0; left -= shardsPerNode) {
     const disks = distribution(Math.min(left, shardsPerNode), 1 - rates.diskDown);
     const node = new Map([...disks].map(([up, chance]) => [up, chance * (1 - rates.nodeDown)]));
-    node.set(0, (node.get(0) ?? 0) + rates.nodeDown);
+    addTo(node, 0, rates.nodeDown);
     total = added(total, node);
   }
   return total;
@@ -171,9 +173,7 @@ function mapped(
   amountOf: (value: number) => number,
 ): ReadonlyMap<number, number> {
   const result = new Map<number, number>();
-  for (const [value, chance] of chances) {
-    result.set(amountOf(value), (result.get(amountOf(value)) ?? 0) + chance);
-  }
+  for (const [value, chance] of chances) addTo(result, amountOf(value), chance);
   return result;
 }
 
@@ -183,13 +183,7 @@ function added(
 ): ReadonlyMap<number, number> {
   const result = new Map<number, number>();
   for (const [a, chanceA] of first) {
-    for (const [b, chanceB] of second) {
-      result.set(a + b, (result.get(a + b) ?? 0) + chanceA * chanceB);
-    }
+    for (const [b, chanceB] of second) addTo(result, a + b, chanceA * chanceB);
   }
   return result;
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }

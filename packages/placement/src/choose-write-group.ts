@@ -27,8 +27,8 @@ export function isReducedIn(group: PlacementGroup, kind: GroupKind): boolean {
 export type OutagePolicy = 'strict' | 'reduced';
 
 /**
- * Where the shards of a blob lie: `zones` spreads them over all zones, so that the blob survives the
- * loss of any one. With `one-zone`, the blob may lie in one zone and be lost with it.
+ * Where the shards of a blob lie: `zones` spreads them over all zones, so that the blob survives
+ * the loss of any one. With `one-zone`, the blob may lie in one zone and be lost with it.
  */
 export type Spread = 'zones' | 'one-zone';
 

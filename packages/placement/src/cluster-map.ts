@@ -11,7 +11,7 @@ export type ZoneId = string;
  * new id.
  */
 export type DiskId = string;
-/** 32 hexadecimal digits. For their meaning, see `blob-id.ts` in `@azimuth/proto`. */
+/** 32 hexadecimal digits. For their meaning, see `blob-id.ts` in `@azimuth/records`. */
 export type BlobId = string;
 
 /** k data shards and m parity shards; k = 1 is replication with m + 1 copies. */
@@ -146,9 +146,13 @@ export interface ClusterSettings {
   readonly survive?: 'zone' | 'zone+1';
   /** For trials: the length of a day for lifecycle rules and restores (L-25). Absent: 24 hours. */
   readonly lifecycleDaySeconds?: number;
-  /** True when the cluster may start with one zone and get more. It has interim groups till then. */
+  /**
+   * True when the cluster may start with one zone and get more. It has interim groups till then.
+   */
   readonly canGrow?: boolean;
-  /** Every metadata node applies entries with at least this version. Absent before the first round. */
+  /**
+   * Every metadata node applies entries with at least this version. Absent before the first round.
+   */
   readonly applyVersion?: number;
   /** By the name of the storage class. */
   readonly classes?: Readonly<Record<string, ClassSettings>>;

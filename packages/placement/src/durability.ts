@@ -1,4 +1,4 @@
-import { counted } from '@azimuth/common';
+import { countEach, counted } from '@azimuth/common';
 
 import { isDiskReadable } from './cluster-map';
 import type { ClusterMap, DiskId, NodeId, PlacementGroup, ZoneId } from './cluster-map';
@@ -115,7 +115,7 @@ function riskReasons(
   missingSlots: readonly number[],
 ): RiskReason[] {
   const disks = group.slots.map((diskId) => ({ diskId, disk: map.disks.get(diskId) }));
-  const downNodes = countBy(
+  const downNodes = countEach(
     disks
       .map(({ disk }) => map.nodes.get(disk?.nodeId ?? ''))
       .filter((node) => node?.state === 'down')
@@ -145,9 +145,9 @@ function riskReasons(
 export function describeReason(reason: RiskReason): string {
   switch (reason.kind) {
     case 'zone-down':
-      return `zone ${reason.zone} is down with ${slotCount(reason.slots)}`;
+      return `zone ${reason.zone} is down with ${counted(reason.slots, 'shard')}`;
     case 'node-down':
-      return `node ${reason.nodeId} is down with ${slotCount(reason.slots)}`;
+      return `node ${reason.nodeId} is down with ${counted(reason.slots, 'shard')}`;
     case 'disk-state':
       return `disk ${reason.diskId.slice(0, 8)} is ${reason.state}`;
     case 'missing':
@@ -157,14 +157,4 @@ export function describeReason(reason: RiskReason): string {
     case 'reduced':
       return 'reduced profile, to be re-striped';
   }
-}
-
-function slotCount(slots: number): string {
-  return counted(slots, 'shard');
-}
-
-function countBy(keys: readonly string[]): Map<string, number> {
-  const counts = new Map<string, number>();
-  for (const key of keys) counts.set(key, (counts.get(key) ?? 0) + 1);
-  return counts;
 }

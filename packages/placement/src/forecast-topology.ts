@@ -1,9 +1,8 @@
-import { counted } from '@azimuth/common';
+import { addTo, countEach, counted } from '@azimuth/common';
 
-import { groupClasses, mapOfClass } from './class-map';
-import { blobSurvival } from './durability';
 import { kindOfProfile } from './choose-write-group';
 import type { GroupKind } from './choose-write-group';
+import { groupClasses, mapOfClass } from './class-map';
 import {
   intentKey,
   intentsOf,
@@ -19,15 +18,15 @@ import type {
   IntentKind,
   IntentScope,
   PlacementGroup,
-  ZoneId,
 } from './cluster-map';
-import { disksInService } from './place-slots';
+import { blobSurvival } from './durability';
 import { DEFAULT_GROUP_PLAN_OPTIONS } from './group-plan';
+import { disksInService } from './place-slots';
 import { carryOutPlan, finishBackfills, isEmptyPlan, planGroups } from './plan-groups';
 import { hasSources } from './plan-moves';
 import { isLostInZone, isToBeEmptied } from './plan-one-zone';
-import { profileProblem, promisedNodes } from './zone-condition';
 import { reducedProfile } from './reduced-profile';
+import { profileProblem, promisedNodes } from './zone-condition';
 
 /** A change of an operator's intent. `kind` null puts the disk, node or zone back into service. */
 export interface TopologyChange {
@@ -134,19 +133,13 @@ export function zoneIntentProblem(map: ClusterMap, change: TopologyChange): stri
   const zones = zonesInService(after);
   const erasure = groupClasses(map).map((name) => mapOfClass(map, name).settings.erasureProfile);
   for (const profile of [...erasure, map.settings.replicaProfile]) {
-    const problem = zoneProfileProblem(map, profile, zones);
+    const problem =
+      zones.length < 2
+        ? 'with one zone nothing survives its loss'
+        : profileProblem(profile, zones.length, promisedNodes(map));
     if (problem !== null) return `too few zones would remain: ${problem}`;
   }
   return null;
-}
-
-function zoneProfileProblem(
-  map: ClusterMap,
-  profile: ClusterMap['settings']['erasureProfile'],
-  zones: readonly ZoneId[],
-): string | null {
-  if (zones.length < 2) return 'with one zone nothing survives its loss';
-  return profileProblem(profile, zones.length, promisedNodes(map));
 }
 
 function isSame(intent: Intent, change: TopologyChange): boolean {
@@ -203,10 +196,7 @@ function slotBytes(
   map: ClusterMap,
   usedBytes: ReadonlyMap<DiskId, number>,
 ): ReadonlyMap<string, number> {
-  const counts = new Map<DiskId, number>();
-  for (const { slots } of map.groups.values()) {
-    for (const diskId of slots) counts.set(diskId, (counts.get(diskId) ?? 0) + 1);
-  }
+  const counts = countEach([...map.groups.values()].flatMap(({ slots }) => slots));
   const sizes = new Map<string, number>();
   for (const { pgId, slots } of map.groups.values()) {
     slots.forEach((diskId, slot) => {
@@ -234,7 +224,7 @@ function survivalMeanwhile(
       isDiskReadable(map, group.slots[slot] ?? ''),
     );
     const { text } = blobSurvival(map, group, present);
-    texts.set(text, (texts.get(text) ?? 0) + 1);
+    addTo(texts, text);
   }
   return [...texts].map(([text, groups]) => ({ text, groups }));
 }
@@ -277,7 +267,7 @@ function fullDisks(
 ): readonly string[] {
   const filled = new Map(run.usedBytes);
   for (const { to, sizeBytes } of run.moves) {
-    if (sizeBytes !== null) filled.set(to, (filled.get(to) ?? 0) + sizeBytes);
+    if (sizeBytes !== null) addTo(filled, to, sizeBytes);
   }
   const targets = new Set(run.moves.map(({ to }) => to));
   return [...targets].flatMap((diskId) => {

@@ -25,6 +25,9 @@ export const DEFAULT_GROUP_PLAN_OPTIONS = {
   nodeGraceMs: 15 * 60_000,
 } as const;
 
+/** Limit of groups opened by one plan. The next plan continues. */
+export const OPEN_PER_PLAN_MAX = 64;
+
 export type NewGroup = Omit<PlacementGroup, 'pgId' | 'backfill' | 'state'>;
 
 /**

@@ -1,7 +1,7 @@
-import { StoreError } from '@azimuth/common';
+import { addTo, invalidArgument } from '@azimuth/common';
 
 import { absorptionOf } from './absorbing-chain';
-import type { Absorption, AbsorbingChain } from './absorbing-chain';
+import type { AbsorbingChain, Absorption } from './absorbing-chain';
 import type { Profile } from './cluster-map';
 
 /** The distribution of the shards of one object. Only the numbers matter. */
@@ -34,7 +34,7 @@ export interface LossRates {
   readonly repairs: number;
   /** Rebuilds of a whole lost zone, in other zones or in a new one: 1 / mean time. */
   readonly zoneRebuilds: number;
-  /** Detection and repair of a corrupt page: 1 / mean time, which is half of a scrub tour. */
+  /** Detection and repair of a corrupt page: 1 / mean time, which is half of a scrub period. */
   readonly rotRepairs: number;
 }
 
@@ -104,17 +104,16 @@ function lossChain({ profile, ...layout }: ObjectLayout, rates: LossRates): Abso
     for (const { rate, to, event } of transitions(state, layout.shardsPerNode, rates)) {
       if (rate === 0) continue;
       if (badShards(to) > profile.m) {
-        const cause = causeOf(state, event);
-        ends.set(cause, (ends.get(cause) ?? 0) + rate);
+        addTo(ends, causeOf(state, event), rate);
         continue;
       }
       const key = keyOf(to);
       const number = numberOf.get(key) ?? states.push(to) - 1;
       numberOf.set(key, number);
-      row.set(number, (row.get(number) ?? 0) + rate);
+      addTo(row, number, rate);
     }
     if (states.length > STATES_MAX) {
-      throw new StoreError('INVALID_ARGUMENT', { reason: 'layout too large for the model' });
+      throw invalidArgument('layout too large for the model');
     }
     rows.push(row);
     endings.push(ends);

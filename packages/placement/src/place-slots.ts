@@ -1,5 +1,7 @@
+import { addTo, countEach, groupBy } from '@azimuth/common';
+
 import { isDiskWritable, leavingIntent, zonesInService } from './cluster-map';
-import type { ClusterMap, DiskEntry, DiskId, NodeId, Profile, ZoneId } from './cluster-map';
+import type { ClusterMap, DiskEntry, DiskId, Profile, ZoneId } from './cluster-map';
 import { failureDomainOf } from './zone-condition';
 
 /**
@@ -21,7 +23,7 @@ export function loadOfDisks(map: ClusterMap): DiskLoad {
 
 export function addLoad(load: DiskLoad, map: ClusterMap, diskId: DiskId): void {
   const capacityBytes = Math.max(1, map.disks.get(diskId)?.capacityBytes ?? 1);
-  load.set(diskId, (load.get(diskId) ?? 0) + 1 / capacityBytes);
+  addTo(load, diskId, 1 / capacityBytes);
 }
 
 export interface SlotRules {
@@ -82,8 +84,7 @@ export function leastLoaded(
   taken: readonly DiskEntry[],
   load: DiskLoad,
 ): DiskEntry | null {
-  const nodes = new Map<NodeId, number>();
-  for (const disk of taken) nodes.set(disk.nodeId, (nodes.get(disk.nodeId) ?? 0) + 1);
+  const nodes = countEach(taken.map(({ nodeId }) => nodeId));
   let best: DiskEntry | null = null;
   let bestScore: readonly [number, number] = [Number.POSITIVE_INFINITY, 0];
   for (const disk of disks) {
@@ -125,18 +126,11 @@ function disksByDomain(
   isWanted: (disk: DiskEntry) => boolean,
   insideZone?: ZoneId,
 ): DisksByDomain {
-  const domains = new Map<string, DiskEntry[]>();
   const disks = [...map.disks.values()].filter((disk) => disk.pool === map.pool && isWanted(disk));
   disks.sort(
     (a, b) => compare(a.zone, b.zone) || compare(a.nodeId, b.nodeId) || compare(a.diskId, b.diskId),
   );
-  for (const disk of disks) {
-    const domain = failureDomainOf(map, disk.diskId, insideZone) as string;
-    const list = domains.get(domain);
-    if (list === undefined) domains.set(domain, [disk]);
-    else list.push(disk);
-  }
-  return domains;
+  return groupBy(disks, ({ diskId }) => failureDomainOf(map, diskId, insideZone) as string);
 }
 
 function interleave(lists: readonly (readonly DiskEntry[])[]): DiskId[] {

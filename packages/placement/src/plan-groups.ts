@@ -1,9 +1,12 @@
+import { addTo, countEach } from '@azimuth/common';
+
+import { kindOfProfile } from './choose-write-group';
+import type { GroupKind } from './choose-write-group';
 import { groupClasses, mapOfClass } from './class-map';
 import { awaitsZones, isGroupWhole } from './cluster-map';
 import type { ClusterMap, DiskId, GroupState, PlacementGroup, Profile } from './cluster-map';
+import { OPEN_PER_PLAN_MAX } from './group-plan';
 import type { GroupPlan, GroupPlanOptions } from './group-plan';
-import { kindOfProfile } from './choose-write-group';
-import type { GroupKind } from './choose-write-group';
 import {
   addLoad,
   disksInService,
@@ -19,9 +22,6 @@ import { reducedProfile } from './reduced-profile';
 
 /** Far more than outages can cause. It stops a faulty planner from filling the root log. */
 export const GROUPS_MAX = 4_096;
-
-/** Limit of groups opened by one plan. The next plan continues. */
-const OPEN_PER_PLAN_MAX = 64;
 
 /**
  * Plans the changes to placement groups. Pure: equal maps and options give equal plans. After a
@@ -198,7 +198,7 @@ function openNormal(
   draft: Draft,
 ): number {
   const perDomainMax = slotsPerDomain(map, profile);
-  const slotsOfDisk = countSlots(wanted.normal);
+  const slotsOfDisk = countEach(wanted.normal.flatMap(({ slots }) => slots));
   const domains = disksInService(map);
   for (let opened = 0; ; opened += 1) {
     const rotation = wanted.normal.length + opened;
@@ -213,7 +213,7 @@ function openNormal(
     }
     for (const diskId of slots) {
       addLoad(draft.load, map, diskId);
-      slotsOfDisk.set(diskId, (slotsOfDisk.get(diskId) ?? 0) + 1);
+      addTo(slotsOfDisk, diskId);
     }
     draft.open.push({
       group: { profile, slots, isReduced: false },
@@ -246,14 +246,6 @@ function underusedDisks(
     }
   }
   return underused;
-}
-
-function countSlots(groups: readonly PlacementGroup[]): Map<DiskId, number> {
-  const counts = new Map<DiskId, number>();
-  for (const group of groups) {
-    for (const diskId of group.slots) counts.set(diskId, (counts.get(diskId) ?? 0) + 1);
-  }
-  return counts;
 }
 
 /** Reuses sealed reduced groups that are whole again before it opens new ones. */

@@ -1,3 +1,6 @@
+import { addTo, countEach, groupBy } from '@azimuth/common';
+
+import { kindOfProfile } from './choose-write-group';
 import {
   intentKey,
   isDiskReadable,
@@ -12,7 +15,6 @@ import type {
   PlacementGroup,
   StorageNodeEntry,
 } from './cluster-map';
-import { kindOfProfile } from './choose-write-group';
 import { addLoad, disksInService } from './place-slots';
 import type { DiskLoad, DisksByDomain } from './place-slots';
 import { nodesBesideDomain, promisedNodesOf, zoneConditionProblem } from './zone-condition';
@@ -153,7 +155,7 @@ function planLeaving(draft: MoveDraft, groups: readonly PlacementGroup[]): void 
     const target = group.backfill?.targetDiskId ?? null;
     if (target !== null && mayArrive(map, target, options)) return [];
     const slots = group.backfill === null ? [...group.slots.keys()] : [group.backfill.slot];
-    const leaves = slots.flatMap((slot) => {
+    return slots.flatMap((slot) => {
       const diskId = group.slots[slot] ?? '';
       const leave = reasonToLeave(map, diskId, options);
       if (leave !== null) return [{ group, slot, ...leave }];
@@ -162,7 +164,6 @@ function planLeaving(draft: MoveDraft, groups: readonly PlacementGroup[]): void 
       // disk.
       return [{ group, slot, urgency: 2 as const, reason: 'the target disk of its move is lost' }];
     });
-    return leaves;
   });
   leaving.sort((a, b) => a.urgency - b.urgency || a.group.pgId - b.group.pgId || a.slot - b.slot);
   const planned = new Set<number>();
@@ -187,22 +188,14 @@ export function stuckInZone(
   load: DiskLoad,
 ): ReadonlyMap<number, string> {
   const stuck = new Map<number, string>();
-  const draft: MoveDraft = {
-    map,
-    options,
-    load,
-    disks: disksInService(map),
-    running: 0,
-    stuckWhole: 0,
-    moves: [],
-  };
+  const choices = { map, load, disks: disksInService(map) };
   for (const group of map.groups.values()) {
     const { pgId, zone, backfill } = group;
     if (zone === undefined || backfill !== null) continue;
     for (const [slot, diskId] of group.slots.entries()) {
       const reason = reasonToLeave(map, diskId, options)?.reason ?? null;
       if (reason === null) continue;
-      if (chooseTarget(draft, group, slot, { floor: 0, reason }) !== null) continue;
+      if (chooseTarget(choices, group, slot, { floor: 0, reason }) !== null) continue;
       stuck.set(pgId, `${reason}; no other disk of zone ${zone} can take slot ${slot}`);
       break;
     }
@@ -296,7 +289,7 @@ interface Target {
  * survive fewer than `floor` nodes in addition to a zone.
  */
 function chooseTarget(
-  { map, load, disks }: MoveDraft,
+  { map, load, disks }: Pick<MoveDraft, 'map' | 'load' | 'disks'>,
   group: PlacementGroup,
   slot: number,
   rules: {
@@ -375,16 +368,12 @@ function planSpread(draft: MoveDraft, groups: readonly PlacementGroup[]): void {
  */
 function planEvenUse(draft: MoveDraft, groups: readonly PlacementGroup[]): void {
   const { map } = draft;
-  const families = new Map<string, PlacementGroup[]>();
-  for (const group of groups) {
-    const family = `${kindOfProfile(group.profile)}/${group.zone ?? ''}`;
-    families.set(family, [...(families.get(family) ?? []), group]);
-  }
+  const families = groupBy(
+    groups,
+    ({ profile, zone }) => `${kindOfProfile(profile)}/${zone ?? ''}`,
+  );
   for (const ofKind of families.values()) {
-    const slots = new Map<DiskId, number>();
-    for (const diskId of ofKind.flatMap((group) => group.slots)) {
-      slots.set(diskId, (slots.get(diskId) ?? 0) + 1);
-    }
+    const slots = countEach(ofKind.flatMap((group) => group.slots));
     const loadOf = (diskId: DiskId, added = 0): number =>
       ((slots.get(diskId) ?? 0) + added) / Math.max(1, map.disks.get(diskId)?.capacityBytes ?? 1);
     const moved = new Set<number>();
@@ -392,10 +381,9 @@ function planEvenUse(draft: MoveDraft, groups: readonly PlacementGroup[]): void 
       const move = bestEvenMove(draft, ofKind, { loadOf, moved });
       if (move === null) break;
       const { group, slot, target } = move;
-      const from = group.slots[slot] ?? '';
       moved.add(group.pgId);
-      slots.set(from, (slots.get(from) ?? 0) - 1);
-      slots.set(target.disk.diskId, (slots.get(target.disk.diskId) ?? 0) + 1);
+      addTo(slots, group.slots[slot] ?? '', -1);
+      addTo(slots, target.disk.diskId);
       addMove(draft, group, slot, target);
     }
   }

@@ -1,3 +1,5 @@
+import { hasWholeGroup, kindOfProfile } from './choose-write-group';
+import type { GroupKind } from './choose-write-group';
 import {
   awaitsZones,
   isDiskReadable,
@@ -7,8 +9,7 @@ import {
   zonesInService,
 } from './cluster-map';
 import type { ClusterMap, DiskEntry, DiskId, PlacementGroup, Profile, ZoneId } from './cluster-map';
-import { hasWholeGroup, kindOfProfile } from './choose-write-group';
-import type { GroupKind } from './choose-write-group';
+import { OPEN_PER_PLAN_MAX } from './group-plan';
 import type { GroupPlan, GroupPlanOptions } from './group-plan';
 import { addLoad, disksInsideZone, isDiskInService, placeSlots } from './place-slots';
 import type { DiskLoad } from './place-slots';
@@ -16,8 +17,6 @@ import { stuckInZone } from './plan-moves';
 import { reducedProfile } from './reduced-profile';
 import { zoneConditionProblem } from './zone-condition';
 
-/** Limit of groups opened by one plan. The next plan continues. */
-const OPEN_PER_PLAN_MAX = 64;
 /** Ensures that every disk of a zone is in some groups. */
 const SLOTS_PER_DISK_MIN = 2;
 

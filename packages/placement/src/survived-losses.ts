@@ -1,3 +1,5 @@
+import { countEach, groupBy, sumOf } from '@azimuth/common';
+
 import type { NodeId, ZoneId } from './cluster-map';
 
 /** A present shard, copy or voter, with the zone and node whose loss would remove it. */
@@ -27,7 +29,7 @@ export function survivedLosses(replicas: readonly PlacedReplica[], needed: numbe
   const visit = (index: number, lost: number, left: readonly number[]): void => {
     const shape = zones[index];
     if (shape === undefined) {
-      const spare = left.reduce((sum, count) => sum + count, 0) - needed;
+      const spare = sumOf(left) - needed;
       worst[lost] = Math.min(worst[lost] ?? Number.POSITIVE_INFINITY, worstNodes(left, spare));
       return;
     }
@@ -89,23 +91,15 @@ interface ZoneShape {
 
 /** Groups the zones by the numbers of replicas on their nodes. */
 function zoneShapes(replicas: readonly PlacedReplica[]): ZoneShape[] {
-  const nodesOfZone = new Map<ZoneId, Map<NodeId, number>>();
-  for (const { zone, nodeId } of replicas) {
-    const nodes = nodesOfZone.get(zone) ?? new Map<NodeId, number>();
-    nodes.set(nodeId, (nodes.get(nodeId) ?? 0) + 1);
-    nodesOfZone.set(zone, nodes);
-  }
-  const shapes = new Map<string, ZoneShape>();
-  for (const nodes of nodesOfZone.values()) {
-    const perNode = [...nodes.values()].sort((a, b) => b - a);
-    const key = perNode.join();
-    shapes.set(key, { zones: (shapes.get(key)?.zones ?? 0) + 1, perNode });
-  }
-  return [...shapes.values()];
+  const zones = [...groupBy(replicas, ({ zone }) => zone).values()].map((ofZone) =>
+    [...countEach(ofZone.map(({ nodeId }) => nodeId)).values()].sort((a, b) => b - a),
+  );
+  const alike = [...groupBy(zones, (perNode) => perNode.join()).values()];
+  return alike.map((same) => ({ zones: same.length, perNode: same[0] ?? [] }));
 }
 
 /** Returns how many of the fullest nodes fit into `spare`; -1 when `spare` is negative. */
-function worstNodes(perNode: readonly number[], spare: number): number {
+export function worstNodes(perNode: readonly number[], spare: number): number {
   let left = spare;
   if (left < 0) return -1;
   let nodes = 0;

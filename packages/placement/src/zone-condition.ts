@@ -1,6 +1,7 @@
-import { counted } from '@azimuth/common';
+import { countEach, counted } from '@azimuth/common';
 
 import type { ClusterMap, DiskId, PlacementGroup, Profile, ZoneId } from './cluster-map';
+import { worstNodes } from './survived-losses';
 
 /** Why a list of slots cannot become a placement group. */
 export type ZoneConditionProblem =
@@ -87,19 +88,8 @@ export function nodesBesideDomain(
   let fewest = placed.length >= profile.k ? Number.POSITIVE_INFINITY : -1;
   for (const lost of new Set(placed.map(({ domain }) => domain))) {
     const left = placed.filter(({ domain }) => domain !== lost);
-    const perNode = new Map<string, number>();
-    for (const { disk } of left) {
-      const nodeId = disk?.nodeId ?? '';
-      perNode.set(nodeId, (perNode.get(nodeId) ?? 0) + 1);
-    }
-    let spare = left.length - profile.k;
-    let nodes = spare < 0 ? -1 : 0;
-    for (const count of [...perNode.values()].sort((a, b) => b - a)) {
-      spare -= count;
-      if (spare < 0) break;
-      nodes += 1;
-    }
-    fewest = Math.min(fewest, nodes);
+    const perNode = countEach(left.map(({ disk }) => disk?.nodeId));
+    fewest = Math.min(fewest, worstNodes([...perNode.values()], left.length - profile.k));
   }
   return Number.isFinite(fewest) ? fewest : -1;
 }

@@ -1,4 +1,4 @@
-import { StoreError } from '@azimuth/common';
+import { invalidArgument } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import type { TlsMaterial } from '@azimuth/rpc';
 
@@ -60,10 +60,10 @@ export function provenCredentialsOf(sources: ConfigSources): RootCredentials {
   const keys = requireKeys(config);
   const started = requireCertificates(config.data, keys).credentialsHash;
   if (started === credentialsHash(keys)) return credentialsOf(config, keys);
-  throw new StoreError('INVALID_ARGUMENT', {
-    reason: `the server has ${started === null ? 'no gateway' : 'other root credentials than these settings give'}`,
-    hint: 'ask a server with a gateway, and set AZIMUTH_ACCESS_KEY and AZIMUTH_SECRET_KEY as for it',
-  });
+  throw invalidArgument(
+    `the server has ${started === null ? 'no gateway' : 'other root credentials than these settings give'}`,
+    'ask a server with a gateway, and set AZIMUTH_ACCESS_KEY and AZIMUTH_SECRET_KEY as for it',
+  );
 }
 
 function credentialsOf(

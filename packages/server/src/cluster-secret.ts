@@ -3,11 +3,11 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import {
+  invalidArgument,
   parseConfig,
   requireStrongCredentials,
   sealText,
   splitRootKey,
-  StoreError,
   tryOpenText,
   writeDurably,
 } from '@azimuth/common';
@@ -68,10 +68,10 @@ export function refuseExposedSecret(config: ServerConfig): void {
   if (rootKey !== undefined || (roles.includes('metadata') && roles.includes('gateway'))) return;
   const stored = storedText(data);
   if (stored === null ? clusterSecret.length > 0 : stored.startsWith(SEALED)) return;
-  throw new StoreError('INVALID_ARGUMENT', {
-    reason: `a server with the roles "${roles.join()}" must not keep the cluster secret in its data directory`,
-    hint: `keep it on another device, not in ${secretPath(data)}, and set AZIMUTH_CLUSTER_SECRET to it or to file:PATH`,
-  });
+  throw invalidArgument(
+    `a server with the roles "${roles.join()}" must not keep the cluster secret in its data directory`,
+    `keep it on another device, not in ${secretPath(data)}, and set AZIMUTH_CLUSTER_SECRET to it or to file:PATH`,
+  );
 }
 
 /** Returns the cluster secrets in clear, from the settings or else from the data directory. */
@@ -82,10 +82,10 @@ export function secretsOf({ data, clusterSecret, rootKey }: ServerConfig): reado
     if (!secret.startsWith(SEALED)) return secret;
     const text = rootKey === undefined ? null : tryOpen(secret, rootKey);
     if (text !== null) return parse(text);
-    throw new StoreError('INVALID_ARGUMENT', {
-      reason: `the cluster secret is sealed, and the root key is ${rootKey === undefined ? 'missing' : 'wrong'}`,
-      hint: 'set AZIMUTH_ROOT_KEY as at the last start of the server; to change it, name both keys: NEW,OLD',
-    });
+    throw invalidArgument(
+      `the cluster secret is sealed, and the root key is ${rootKey === undefined ? 'missing' : 'wrong'}`,
+      'set AZIMUTH_ROOT_KEY as at the last start of the server; to change it, name both keys: NEW,OLD',
+    );
   });
 }
 
@@ -99,10 +99,10 @@ export function requireKeys(config: ServerConfig): ClusterKeys {
   const secrets = secretsOf(config);
   const [secret] = secrets;
   if (secret === undefined) {
-    throw new StoreError('INVALID_ARGUMENT', {
-      reason: 'the cluster secret is missing',
-      hint: `set AZIMUTH_CLUSTER_SECRET as for the servers, or copy the file ${FILE} of the first server to ${secretPath(config.data)}`,
-    });
+    throw invalidArgument(
+      'the cluster secret is missing',
+      `set AZIMUTH_CLUSTER_SECRET as for the servers, or copy the file ${FILE} of the first server to ${secretPath(config.data)}`,
+    );
   }
   const {
     rootKey = Buffer.concat(secrets.map((each) => derive(each, 'root key'))),

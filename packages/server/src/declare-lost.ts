@@ -2,13 +2,20 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import { HISTORY_FILE_NAME } from '@azimuth/clients';
-import { isPortFree, StoreError, systemClock, systemRandom, writeDurably } from '@azimuth/common';
+import {
+  invalidArgument,
+  isPortFree,
+  StoreError,
+  systemClock,
+  systemRandom,
+  writeDurably,
+} from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 
 import { metadataDirectory, setAside } from './joining/replica-directory';
 import { parseServerConfig, PORT_OFFSETS } from './server-config';
 import { findDisks } from './server-disks';
-import { LOST_MARK, readState, refuse, withoutReplica, writeState } from './server-state';
+import { LOST_MARK, readState, withoutReplica, writeState } from './server-state';
 import type { ServerState } from './server-state';
 
 /**
@@ -24,15 +31,11 @@ export async function declareLost(sources: ConfigSources, lost: string): Promise
   await requireStopped(state);
   const path = resolve(lost);
   if (path === data) return loseServer(data, state);
-  if (state?.cluster == null) refuse(`no server has a cluster in ${data}`, 'check --data');
+  if (state?.cluster == null)
+    throw invalidArgument(`no server has a cluster in ${data}`, 'check --data');
   if (lost === 'history') {
-    for (const directory of [
-      data,
-      metadataDirectory(data),
-      ...state.disks.map((disk) => disk.path),
-    ]) {
-      rmSync(join(directory, HISTORY_FILE_NAME), { force: true });
-    }
+    const directories = [data, metadataDirectory(data), ...state.disks.map((disk) => disk.path)];
+    for (const each of directories) rmSync(join(each, HISTORY_FILE_NAME), { force: true });
     writeState(data, { ...state, secondCluster: undefined, hasOldDisks: undefined });
     return [
       'the server accepts older metadata; newer objects are lost, and their shards will be deleted',
@@ -40,7 +43,10 @@ export async function declareLost(sources: ConfigSources, lost: string): Promise
   }
   if (path === metadataDirectory(data)) {
     if (state.cluster.metadataPeers.length < 3) {
-      refuse('the other servers have no quorum without this metadata', 'mount or restore it');
+      throw invalidArgument(
+        'the other servers have no quorum without this metadata',
+        'mount or restore it',
+      );
     }
     writeState(data, withoutReplica(state, systemRandom));
     return [...moved(path), 'at its next start, the server fetches the metadata from the others'];
@@ -48,7 +54,10 @@ export async function declareLost(sources: ConfigSources, lost: string): Promise
   const disks = state.disks.filter((disk) => disk.path !== path);
   if (disks.length === state.disks.length) {
     const known = [data, metadataDirectory(data), ...disks.map((disk) => disk.path)];
-    refuse(`${path} is no directory of this server`, `name one of ${known.join(', ')}`);
+    throw invalidArgument(
+      `${path} is no directory of this server`,
+      `name one of ${known.join(', ')}`,
+    );
   }
   writeState(data, { ...state, disks });
   return [`the server can start without the disk of ${path}; the cluster then rebuilds its shards`];

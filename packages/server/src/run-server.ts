@@ -4,6 +4,7 @@ import {
   createLogger,
   isPortFree,
   startAdminServer,
+  startService,
   StoreError,
   systemClock,
   systemRandom,
@@ -55,38 +56,34 @@ export async function runServer(sources: ConfigSources): Promise<RunningServer> 
   const endpoints = nodes.endpoints();
   const conditions = { ...endpoints.conditions, ...(isNewSecret && formerClusterRoute(context)) };
   const listen = { host: config.listenHost, port: config.port + PORT_OFFSETS.admin };
-  const admin = await startAdminServer({ ...endpoints, conditions }, listen);
-  let roles: ServerRoles;
-  try {
+  return startService(async (onClose) => {
+    const admin = await startAdminServer({ ...endpoints, conditions }, listen);
+    onClose(() => admin.close());
+    onClose(() => nodes.close());
     if (state.current.cluster === null) await findCluster(context);
     await ensureCertificates(context);
     // It may have joined another cluster than that of its disks.
     requireOwnDisks(config, state.current, disks);
-    roles = new ServerRoles(context);
+    const roles = new ServerRoles(context);
     await roles.start(isNewSecret);
-  } catch (error) {
-    await nodes.close();
-    await admin.close();
-    throw error;
-  }
-  const stopped = new AbortController();
-  const running = Promise.all([
-    roles.supervise(stopped.signal),
-    adoptRootKey(context, stopped.signal),
-  ]);
-  let closing: Promise<void> | undefined;
-  return {
-    endpoint: `http://${config.host}:${config.port}`,
-    region: state.cluster.region,
-    accessKey: keys.accessKey,
-    secretKey: keys.secretKey,
-    whyNotReady: () => nodes.whyNotReady(),
-    reload: () => nodes.reload(),
-    close() {
+    const stopped = new AbortController();
+    const running = Promise.all([
+      roles.supervise(stopped.signal),
+      adoptRootKey(context, stopped.signal),
+    ]);
+    onClose(() => {
       stopped.abort();
-      return (closing ??= running.then(() => nodes.close()).then(() => admin.close()));
-    },
-  };
+      return running;
+    });
+    return {
+      endpoint: `http://${config.host}:${config.port}`,
+      region: state.cluster.region,
+      accessKey: keys.accessKey,
+      secretKey: keys.secretKey,
+      whyNotReady: () => nodes.whyNotReady(),
+      reload: () => nodes.reload(),
+    };
+  });
 }
 
 function openContext(sources: ConfigSources, config: ServerConfig): ServerContext {

@@ -1,6 +1,12 @@
 import { networkInterfaces } from 'node:os';
 
-import { listOf, NODE_CONFIG_SHAPE, parseConfig, secretSchema, StoreError } from '@azimuth/common';
+import {
+  invalidArgument,
+  listOf,
+  NODE_CONFIG_SHAPE,
+  parseConfig,
+  secretSchema,
+} from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import * as z from 'zod';
 
@@ -77,9 +83,9 @@ export function parseServerConfig(sources: ConfigSources): ServerConfig {
   const config = parseConfig(serverConfigSchema, sources);
   const { zone, topologyZone } = config;
   if (zone !== undefined && topologyZone !== '' && zone !== topologyZone) {
-    throw new StoreError('INVALID_ARGUMENT', {
-      reason: `this server belongs to zone ${zone}, but runs on a machine in zone ${topologyZone}`,
-    });
+    throw invalidArgument(
+      `this server belongs to zone ${zone}, but runs on a machine in zone ${topologyZone}`,
+    );
   }
   return {
     ...config,

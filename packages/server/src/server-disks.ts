@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-import { StoreError } from '@azimuth/common';
+import { invalidArgument, StoreError } from '@azimuth/common';
 import type { ClusterMapDelta, ClusterMapDocument } from '@azimuth/records';
 import type { DiskIdentity } from '@azimuth/storage-node';
 
@@ -67,10 +67,10 @@ export function requireOwnDisks(
     const owner = `the server ${nodeId} of the cluster ${clusterId}`;
     const isOwn = kept.cluster === null ? servers.length > 0 : kept.cluster.clusterId === clusterId;
     if (isOwn && kept.name === nodeId) continue;
-    throw new StoreError('INVALID_ARGUMENT', {
-      reason: `the disk ${path} belongs to ${owner}`,
-      hint: 'check the mounts and --disks; to be that server again, give its --name and --join',
-    });
+    throw invalidArgument(
+      `the disk ${path} belongs to ${owner}`,
+      'check the mounts and --disks; to be that server again, give its --name and --join',
+    );
   }
   const missing = kept.disks.find(({ diskId }) => !found.some((disk) => disk.diskId === diskId));
   if (missing === undefined) return;

@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 
 import {
+  invalidArgument,
   NODE_CONFIG_SHAPE,
   parseConfig,
   readSettings,
   required,
   requireFormat,
   splitRootKey,
-  StoreError,
   writeDurably,
 } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
@@ -49,7 +49,9 @@ const stateSchema = z.object({
   rootKeyHash: z.string(),
   /** Why this server's cluster is a second one. It does not start until an operator decides. */
   secondCluster: z.string().optional(),
-  /** All disks of the only server were once old copies. `status` says so until an operator decides. */
+  /**
+   * All disks of the only server were once old copies. `status` says so until an operator decides.
+   */
   hasOldDisks: z.boolean().optional(),
 });
 
@@ -106,7 +108,10 @@ export function writeState(data: string, state: ServerState): void {
 /** @throws StoreError INVALID_ARGUMENT for a directory that the server once had */
 export function refuseMissing(data: string, directory: string, reason: string): never {
   const command = `azimuth server declare-lost ${directory} --data ${data}`;
-  refuse(reason, `mount or restore ${directory}; if it is gone for good, run \`${command}\``);
+  throw invalidArgument(
+    reason,
+    `mount or restore ${directory}; if it is gone for good, run \`${command}\``,
+  );
 }
 
 /** What a server remembers about itself between starts. */
@@ -133,7 +138,8 @@ export class StateFile {
     };
     this.#data = data;
     if (kept?.cluster == null) {
-      if (hasLog(data)) refuse(`${data} has metadata, but no server.json`, 'restore that file');
+      if (hasLog(data))
+        throw invalidArgument(`${data} has metadata, but no server.json`, 'restore that file');
       // Other founders may have seen the id already.
       this.#state = kept?.name === name ? { ...fresh, metadataId: kept.metadataId } : fresh;
       // Only a server that founds a cluster alone knows that its root key is right.
@@ -143,7 +149,7 @@ export class StateFile {
       return;
     }
     if (kept.secondCluster !== undefined) {
-      refuse(`${SECOND_CLUSTER}: ${kept.secondCluster}`, secondClusterHint(data));
+      throw invalidArgument(`${SECOND_CLUSTER}: ${kept.secondCluster}`, secondClusterHint(data));
     }
     requireSame(kept, fresh);
     this.#state = kept;
@@ -179,7 +185,7 @@ function replicaIn(data: string, kept: ServerState): Partial<ServerState> {
   const { clusterId, metadataId } = owner;
   if (clusterId !== kept.cluster?.clusterId || serverNameOf(metadataId) !== kept.name) {
     const server = `the server ${serverNameOf(metadataId)} of the cluster ${clusterId}`;
-    refuse(`the metadata in ${directory} belongs to ${server}`, 'check the mounts');
+    throw invalidArgument(`the metadata in ${directory} belongs to ${server}`, 'check the mounts');
   }
   return metadataId === kept.metadataId ? {} : { metadataId, membership: 'voter' };
 }
@@ -188,7 +194,9 @@ function newMetadataId(name: string, random: Random): string {
   return `${name}-${random.bytes(SUFFIX_BYTES).toString('hex')}`;
 }
 
-/** A machine that returns with empty disks gets the same name, so its shards are rebuilt at once. */
+/**
+ * A machine that returns with empty disks gets the same name, so its shards are rebuilt at once.
+ */
 function defaultName(zone: string, { host, port }: ServerConfig): string {
   return `${zone}-${createHash('sha256').update(`${host}:${port}`).digest('hex').slice(0, 6)}`;
 }
@@ -196,17 +204,15 @@ function defaultName(zone: string, { host, port }: ServerConfig): string {
 function requireSame(kept: ServerState, wanted: ServerState): void {
   for (const key of ['zone', 'name'] as const) {
     if (kept[key] === wanted[key]) continue;
-    refuse(`this server has the ${key} ${kept[key]}, not ${wanted[key]}`, `omit --${key}`);
+    throw invalidArgument(
+      `this server has the ${key} ${kept[key]}, not ${wanted[key]}`,
+      `omit --${key}`,
+    );
   }
   if (!kept.rootKeyHash.split(',').some((hash) => wanted.rootKeyHash.includes(hash))) {
-    refuse(
+    throw invalidArgument(
       'the cluster secret or the root key has changed',
       'use those of the last start; to change one, name both: NEW,OLD',
     );
   }
-}
-
-/** @throws StoreError INVALID_ARGUMENT */
-export function refuse(reason: string, hint: string): never {
-  throw new StoreError('INVALID_ARGUMENT', { reason, hint });
 }

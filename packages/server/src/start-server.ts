@@ -38,7 +38,9 @@ export interface TestServer extends Pick<
     credentials: { accessKeyId: string; secretAccessKey: string };
   };
   readonly directory: string;
-  /** Stops the server and deletes its data. Safe to call twice. Rejects if the server has crashed. */
+  /**
+   * Stops the server and deletes its data. Safe to call twice. Rejects if the server has crashed.
+   */
   close(): Promise<void>;
 }
 

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { required } from '@azimuth/common';
+import { required, systemClock } from '@azimuth/common';
 import {
   liveNodes,
   readClusterDocument,
@@ -265,7 +265,7 @@ async function waitUntilProtected(
     } catch (error) {
       last = String(error);
     }
-    await pause(STATUS_POLL_MS);
+    await systemClock.sleep(STATUS_POLL_MS);
   }
   throw new Error(`not protected after ${timeoutMs} ms: ${JSON.stringify(last)}`);
 }
@@ -311,12 +311,8 @@ async function waitUntil(isDone: () => boolean, timeoutMs: number, what: string)
   const deadlineMs = performance.now() + timeoutMs;
   while (!isDone()) {
     if (performance.now() > deadlineMs) throw new Error(`waited ${timeoutMs} ms for ${what}`);
-    await pause(POLL_MS);
+    await systemClock.sleep(POLL_MS);
   }
-}
-
-function pause(delayMs: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, delayMs));
 }
 
 function collectOutput(launcher: ChildProcess): () => string {

@@ -20,16 +20,8 @@ import type {
   BucketRecord,
   Command,
   HeartbeatResult,
-  IndexCommandName,
-  IndexCommands,
-  IndexQueries,
-  IndexQueryName,
   MetadataStatus,
   NodeHeartbeat,
-  RootCommandName,
-  RootCommands,
-  RootQueries,
-  RootQueryName,
   SessionResponse,
 } from '@azimuth/records';
 
@@ -102,40 +94,19 @@ export class MemoryMetadataClient implements MetadataClient {
     return client;
   }
 
-  root<Name extends RootCommandName>(
-    name: Name,
-    args: RootCommands[Name]['args'],
-    options?: CallOptions,
-  ): Promise<RootCommands[Name]['result']> {
-    return this.#propose('root', this.#root, this.#command(name, args), options);
-  }
+  root: MetadataClient['root'] = (name, args, options) =>
+    this.#propose('root', this.#root, this.#command(name, args), options);
 
-  queryRoot<Name extends RootQueryName>(
-    name: Name,
-    args: RootQueries[Name]['args'],
-    options?: CallOptions,
-  ): Promise<RootQueries[Name]['result']> {
-    return this.#query(options, () => queryRoot(this.#root.machine.commands.state, name, args));
-  }
+  queryRoot: MetadataClient['queryRoot'] = (name, args, options) =>
+    this.#query(options, () => queryRoot(this.#root.machine.commands.state, name, args));
 
-  index<Name extends IndexCommandName>(
-    group: string,
-    name: Name,
-    args: IndexCommands[Name]['args'],
-    options?: CallOptions,
-  ): Promise<IndexCommands[Name]['result']> {
-    return this.#propose('index', this.#indexGroup(group), this.#command(name, args), options);
-  }
+  index: MetadataClient['index'] = (group, name, args, options) =>
+    this.#propose('index', this.#indexGroup(group), this.#command(name, args), options);
 
-  queryIndex<Name extends IndexQueryName>(
-    group: string,
-    name: Name,
-    args: IndexQueries[Name]['args'],
-    options?: CallOptions,
-  ): Promise<IndexQueries[Name]['result']> {
+  queryIndex: MetadataClient['queryIndex'] = (group, name, args, options) => {
     const { machine } = this.#indexGroup(group);
     return this.#query(options, () => queryIndex(machine.commands.state, name, args));
-  }
+  };
 
   heartbeat(heartbeat: NodeHeartbeat): Promise<HeartbeatResult> {
     this.#heartbeats.set(heartbeat.nodeId, heartbeat);

@@ -1,3 +1,4 @@
+import { addTo } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import type { Disk, DiskFile, FreeSpace, OpenMode } from '@azimuth/storage-node';
 
@@ -30,7 +31,8 @@ interface Inode {
   unsynced: Change[];
 }
 
-type Change =
+/** A change of the content of a file. */
+export type Change =
   | { readonly kind: 'write'; readonly offsetBytes: number; readonly bytes: Buffer }
   | { readonly kind: 'truncate'; readonly sizeBytes: number };
 
@@ -38,7 +40,7 @@ type NameChange =
   | { readonly kind: 'link'; readonly path: string; readonly inode: Inode }
   | { readonly kind: 'unlink'; readonly path: string };
 
-const SECTOR_BYTES = 512;
+export const SECTOR_BYTES = 512;
 
 /**
  * A simulated `Disk` with a page cache. In a power loss, each unsynced write is lost, kept or torn
@@ -113,12 +115,7 @@ export class SimDisk implements Disk {
 
   /** Replaces a file's content durably. */
   replace(path: string, content: Uint8Array): void {
-    const inode: Inode = {
-      content: Buffer.from(content),
-      sizeBytes: content.byteLength,
-      durable: Buffer.from(content),
-      unsynced: [],
-    };
+    const inode = newInode(content);
     this.#names.set(path, inode);
     this.#durableNames.set(path, inode);
   }
@@ -132,13 +129,7 @@ export class SimDisk implements Disk {
     if (mode.startsWith('create')) {
       if (this.#names.has(path)) throw systemError('EEXIST', path);
       this.#count('create');
-      const inode: Inode = {
-        content: Buffer.alloc(0),
-        sizeBytes: 0,
-        durable: Buffer.alloc(0),
-        unsynced: [],
-      };
-      this.#changeName({ kind: 'link', path, inode });
+      this.#changeName({ kind: 'link', path, inode: newInode(Buffer.alloc(0)) });
     }
     await Promise.resolve();
     return this.#fileOf(this.#inode(path));
@@ -313,9 +304,7 @@ export class SimDisk implements Disk {
 
   #count(operation: SimOperation): void {
     this.#requirePower();
-    for (const key of ['all', operation] as const) {
-      this.#counts.set(key, (this.#counts.get(key) ?? 0) + 1);
-    }
+    for (const key of ['all', operation] as const) addTo(this.#counts, key);
     const fault = this.#faults.find(
       ({ of, atOperation }) =>
         (of === undefined || of === operation) && this.#counts.get(of ?? 'all') === atOperation,
@@ -348,12 +337,18 @@ export class SimDisk implements Disk {
   }
 }
 
+function newInode(bytes: Uint8Array): Inode {
+  const [content, durable] = [Buffer.from(bytes), Buffer.from(bytes)];
+  return { content, sizeBytes: bytes.byteLength, durable, unsynced: [] };
+}
+
 function applyName(names: Map<string, Inode>, change: NameChange): void {
   if (change.kind === 'link') names.set(change.path, change.inode);
   else names.delete(change.path);
 }
 
-function applyChange(content: Buffer, change: Change): Buffer {
+/** Returns new content, and leaves the old one as it is. */
+export function applyChange(content: Buffer, change: Change): Buffer {
   if (change.kind === 'truncate') {
     const cut = Buffer.alloc(change.sizeBytes);
     content.copy(cut);

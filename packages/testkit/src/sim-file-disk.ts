@@ -1,18 +1,14 @@
 import { StoreError } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 
+import { applyChange, SECTOR_BYTES } from './sim-disk';
+import type { Change } from './sim-disk';
 import type { VirtualClock } from './virtual-clock';
-
-interface Write {
-  readonly offset: number;
-  /** Null means that the file was truncated or extended with zeros to `offset` bytes. */
-  readonly bytes: Buffer | null;
-}
 
 class Inode {
   durable: Buffer = Buffer.alloc(0);
   current: Buffer = Buffer.alloc(0);
-  unsynced: Write[] = [];
+  unsynced: Change[] = [];
 }
 
 type DirectoryChange =
@@ -36,8 +32,6 @@ export interface SimMount {
   rename(source: string, target: string): Promise<void>;
   syncDirectory(): Promise<void>;
 }
-
-const SECTOR_BYTES = 512;
 
 /**
  * A flat directory with a page cache. In a power loss, each unsynced write is lost, kept or torn,
@@ -170,8 +164,8 @@ export class SimFileDisk {
 
   #openFile(name: string, turn: <T>(action: () => T, delayMs?: number) => Promise<T>): SimFile {
     const inode = this.#inode(name);
-    const apply = (write: Write): void => {
-      inode.current = applyWrite(inode.current, write);
+    const apply = (write: Change): void => {
+      inode.current = applyChange(inode.current, write);
       inode.unsynced.push(write);
     };
     return {
@@ -180,9 +174,9 @@ export class SimFileDisk {
       },
       write: (offset, bytes) => {
         const copy = Buffer.from(bytes);
-        return turn(() => apply({ offset, bytes: copy }), 0.02);
+        return turn(() => apply({ kind: 'write', offsetBytes: offset, bytes: copy }), 0.02);
       },
-      truncate: (sizeBytes) => turn(() => apply({ offset: sizeBytes, bytes: null })),
+      truncate: (sizeBytes) => turn(() => apply({ kind: 'truncate', sizeBytes })),
       sync: () => {
         // A sync covers only writes from before the call.
         const covered = this.isSyncForgotten(name) ? 0 : inode.unsynced.length;
@@ -193,7 +187,7 @@ export class SimFileDisk {
             throw new StoreError('DISK_FENCED', { errno: 'EIO' });
           }
           for (const write of inode.unsynced.splice(0, covered)) {
-            inode.durable = applyWrite(inode.durable, write);
+            inode.durable = applyChange(inode.durable, write);
           }
         }, this.#syncMs());
       },
@@ -207,15 +201,15 @@ export class SimFileDisk {
     for (const write of inode.unsynced) {
       const fate = this.#random.below(3);
       if (fate === 0) continue;
-      if (fate === 1 && write.bytes !== null) {
+      if (fate === 1 && write.kind === 'write') {
         const sectors = Math.ceil(write.bytes.length / SECTOR_BYTES);
         const keepBytes =
           this.#random.below(2) === 0
             ? this.#random.below(sectors + 1) * SECTOR_BYTES
             : this.#random.below(write.bytes.length + 1);
         const bytes = write.bytes.subarray(0, keepBytes);
-        inode.durable = applyWrite(inode.durable, { offset: write.offset, bytes });
-      } else inode.durable = applyWrite(inode.durable, write);
+        inode.durable = applyChange(inode.durable, { ...write, bytes });
+      } else inode.durable = applyChange(inode.durable, write);
     }
     inode.unsynced = [];
     inode.current = inode.durable;
@@ -224,16 +218,4 @@ export class SimFileDisk {
   #syncMs(): number {
     return this.syncMsMin + this.#random.next() * (this.syncMsMax - this.syncMsMin);
   }
-}
-
-function applyWrite(target: Buffer, { offset, bytes }: Write): Buffer {
-  if (bytes === null) {
-    const cut = Buffer.alloc(offset);
-    target.copy(cut, 0, 0, offset);
-    return cut;
-  }
-  const result = Buffer.alloc(Math.max(target.length, offset + bytes.length));
-  target.copy(result);
-  bytes.copy(result, offset);
-  return result;
 }

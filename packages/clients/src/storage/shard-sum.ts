@@ -1,4 +1,4 @@
-import { StoreError } from '@azimuth/common';
+import { invalidArgument, StoreError } from '@azimuth/common';
 import type { BlobId, DiskId, StorageNodeEntry } from '@azimuth/placement';
 
 /**
@@ -118,5 +118,5 @@ function decimal(text: string | null | undefined, max: number): number {
 }
 
 function invalid(reason: string): StoreError {
-  return new StoreError('INVALID_ARGUMENT', { reason: `malformed sum: ${reason}` });
+  return invalidArgument(`malformed sum: ${reason}`);
 }

@@ -93,7 +93,10 @@ export interface ShardSumReader {
   ): Promise<Uint8Array>;
 }
 
-/** Errors: SHARD_NOT_FOUND, SHARD_CORRUPT, DISK_FULL, DISK_FENCED, DISK_UNKNOWN, UNAVAILABLE, TIMEOUT. */
+/**
+ * Errors: SHARD_NOT_FOUND, SHARD_CORRUPT, DISK_FULL, DISK_FENCED, DISK_UNKNOWN, UNAVAILABLE,
+ * TIMEOUT.
+ */
 export interface StorageClient {
   openShard(address: ShardAddress, attributes: ShardAttributes, signal?: AbortSignal): ShardWriter;
 

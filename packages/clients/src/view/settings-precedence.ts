@@ -9,7 +9,9 @@ import type { NodeAddress } from '../metadata/node-address';
 export class SettingsPrecedence {
   readonly #firstSaid = new Map<string, string>();
 
-  /** @param isReplayed true when the report is from before the start, as in a log that is replayed. */
+  /**
+   * @param isReplayed true when the report is from before the start, as in a log that is replayed.
+   */
   isOlderThanSettings({ nodeId, host, port }: NodeAddress, isReplayed = false): boolean {
     const address = `${host}:${port}`;
     const first = (isReplayed ? undefined : this.#firstSaid.get(nodeId)) ?? address;

@@ -1,11 +1,11 @@
 import { connect, createServer } from 'node:net';
-import type { AddressInfo, Server, Socket } from 'node:net';
+import type { Server, Socket } from 'node:net';
 
-import { StoreError } from '@azimuth/common';
+import { listenOn, portOf, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 
 import { LinkPipe } from './link-pipe';
-import type { LinkEnd, LinkRules } from './link-rule';
+import type { LinkEnd, LinkRule, LinkRules } from './link-rule';
 
 const CONNECTIONS_MAX = 1_024;
 const HOST = '127.0.0.1';
@@ -41,16 +41,15 @@ export class LinkProxy {
   /** @throws StoreError UNAVAILABLE when there is no port to listen on. */
   static async open(options: LinkProxyOptions): Promise<LinkProxy> {
     const proxy = new LinkProxy(options);
-    await new Promise<void>((resolve, reject) => {
-      proxy.#server.once('error', (error) => reject(new StoreError('UNAVAILABLE', {}, error)));
-      proxy.#server.listen(0, HOST, resolve);
+    await listenOn(proxy.#server, { host: HOST, port: 0 }).catch((error: unknown) => {
+      throw new StoreError('UNAVAILABLE', {}, error);
     });
     return proxy;
   }
 
   /** The address to which the near end connects. */
   get address(): string {
-    return `${HOST}:${(this.#server.address() as AddressInfo).port}`;
+    return `${HOST}:${portOf(this.#server)}`;
   }
 
   close(): void {
@@ -93,20 +92,11 @@ export class LinkProxy {
     });
     upstream.once('connect', () => {
       upstream.removeListener('error', onRefused);
-      const shared = { clock, random };
+      const pipeOf = (source: Socket, target: Socket, rule: () => LinkRule): LinkPipe =>
+        new LinkPipe({ from: source, to: target, rule, clock, random });
       const pipes = [
-        new LinkPipe({
-          from: client,
-          to: upstream,
-          ...shared,
-          rule: () => rules.ruleOf(from, to),
-        }),
-        new LinkPipe({
-          from: upstream,
-          to: client,
-          ...shared,
-          rule: () => rules.ruleOf(to, from),
-        }),
+        pipeOf(client, upstream, () => rules.ruleOf(from, to)),
+        pipeOf(upstream, client, () => rules.ruleOf(to, from)),
       ];
       const stop = rules.onChange(() => {
         for (const pipe of pipes) pipe.deliver();

@@ -1,4 +1,4 @@
-import { StoreError } from '@azimuth/common';
+import { invalidArgument } from '@azimuth/common';
 
 /** How a link treats the bytes of one direction. */
 export interface LinkRule {
@@ -38,19 +38,17 @@ export interface LinkEnd {
 const DELAY_MS_MAX = 60_000;
 
 /** @throws StoreError INVALID_ARGUMENT */
-export function checkRule(rule: LinkRule): LinkRule {
-  const { delayMs, bytesPerSecond, lossRate } = rule;
+export function checkRule({ delayMs, bytesPerSecond, lossRate }: LinkRule): void {
   const isValid =
     delayMs >= 0 &&
     delayMs <= DELAY_MS_MAX &&
     (bytesPerSecond === null || bytesPerSecond > 0) &&
     lossRate >= 0 &&
     lossRate < 1;
-  if (!isValid)
-    throw new StoreError('INVALID_ARGUMENT', {
-      reason: `the delay must be 0 to ${DELAY_MS_MAX} ms, the loss 0 to below 1, the limit above 0`,
-    });
-  return rule;
+  if (isValid) return;
+  throw invalidArgument(
+    `the delay must be 0 to ${DELAY_MS_MAX} ms, the loss 0 to below 1, the limit above 0`,
+  );
 }
 
 /**

@@ -165,7 +165,7 @@ export async function tryNetns(runTool: RunTool, launcherPid: number): Promise<N
     return { canUse: true, canDelay };
   } catch (error) {
     if (!hasCode(error, 'UNAVAILABLE')) throw error;
-    return { canUse: false, reason: reasonOf(error) };
+    return { canUse: false, reason: String(error.detail['reason'] ?? error.message) };
   } finally {
     await runTool(['ip', 'netns', 'del', namespace]).catch(() => undefined);
   }
@@ -200,8 +200,4 @@ function ip(namespace: string | null): readonly string[] {
  */
 function within(namespace: string): readonly string[] {
   return ['nsenter', `--net=${NAMESPACE_DIRECTORY}/${namespace}`, '--'];
-}
-
-function reasonOf(error: StoreError): string {
-  return String(error.detail['reason'] ?? error.message);
 }

@@ -1,11 +1,11 @@
 import { StoreError } from '@azimuth/common';
-import type { Clock, Random } from '@azimuth/common';
 
-import type { DevNode, DevPorts } from '../dev-layout';
-import { NetnsLinks, tryNetns } from './netns-links';
-import { ProxyLinks } from './proxy-links';
-import type { RegionLinks } from './region-links';
 import type { RunTool } from '../system-tool';
+import { NetnsLinks, tryNetns } from './netns-links';
+import type { NetnsLinksOptions } from './netns-links';
+import { ProxyLinks } from './proxy-links';
+import type { ProxyLinksOptions } from './proxy-links';
+import type { RegionLinks } from './region-links';
 
 /** The values of `--links`. */
 export const LINK_KINDS = ['auto', 'proxy', 'netns'] as const;
@@ -31,13 +31,9 @@ export async function chooseLinks(
   if (wanted === 'proxy') return { kind: 'proxy', because: '--links=proxy was given' };
   const ability = await tryNetns(runTool, launcherPid);
   if (!ability.canUse) {
-    const { reason } = ability;
-    if (wanted === 'netns')
-      throw new StoreError('UNAVAILABLE', {
-        reason: `network namespaces do not work here: ${reason}`,
-        hint: 'start with --links=proxy',
-      });
-    return { kind: 'proxy', because: `network namespaces do not work here: ${reason}` };
+    const reason = `network namespaces do not work here: ${ability.reason}`;
+    if (wanted !== 'netns') return { kind: 'proxy', because: reason };
+    throw new StoreError('UNAVAILABLE', { reason, hint: 'start with --links=proxy' });
   }
   if (wanted === 'auto' && !ability.canDelay) {
     return { kind: 'proxy', because: 'this kernel cannot delay packets, because it lacks netem' };
@@ -45,15 +41,7 @@ export async function chooseLinks(
   return { kind: 'netns', canDelay: ability.canDelay };
 }
 
-export interface LinksOptions {
-  readonly nodes: readonly DevNode[];
-  readonly region: string;
-  readonly ports: ReadonlyMap<string, DevPorts>;
-  readonly runTool: RunTool;
-  readonly launcherPid: number;
-  readonly clock: Clock;
-  readonly random: Random;
-}
+export type LinksOptions = ProxyLinksOptions & Omit<NetnsLinksOptions, 'canDelay'>;
 
 /** Returns null for direct links, which cannot be cut or slowed. */
 export async function openLinks(

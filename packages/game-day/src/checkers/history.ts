@@ -34,35 +34,9 @@ export interface HistoryVerdict {
 /** Above this limit, the search for a key gives up. The replay can still check the key. */
 const CONFIGURATIONS_MAX = 400_000;
 
-/** The history of one independent object, such as a key or an upload, and its checks. */
-class Register<State, Input, Output> {
-  readonly operations: WitnessedOperation<Input, Output>[] = [];
-  readonly #model: SequentialModel<State, Input, Output>;
-
-  constructor(model: SequentialModel<State, Input, Output>) {
-    this.#model = model;
-  }
-
-  /** Runs two independent checks: the replay in log order, and the search for a valid order. */
-  check(name: string, violations: string[]): 'decided' | 'undecided' {
-    const { verdict: replay, failedAt } = replayInLogOrder(this.#model, this.operations);
-    if (replay === 'disagrees') {
-      const where = failedAt === null ? 'the end' : JSON.stringify(failedAt);
-      violations.push(
-        `${name}: the Raft log explains other answers than the clients got, at ${where}`,
-      );
-    }
-    const search = checkLinearizability(this.#model, this.operations, {
-      configurationsMax: CONFIGURATIONS_MAX,
-    });
-    if (search === 'not-linearizable') violations.push(`${name}: the answers are not linearizable`);
-    return search === 'undecided' && replay === 'undecided' ? 'undecided' : 'decided';
-  }
-}
-
-/** All registers of one kind, by name. */
+/** The histories of independent objects of one kind, such as keys or uploads, by name. */
 class Registers<State, Input, Output> {
-  readonly byName = new Map<string, Register<State, Input, Output>>();
+  readonly byName = new Map<string, WitnessedOperation<Input, Output>[]>();
   readonly #model: SequentialModel<State, Input, Output>;
 
   constructor(model: SequentialModel<State, Input, Output>) {
@@ -70,12 +44,32 @@ class Registers<State, Input, Output> {
   }
 
   record(name: string, operation: WitnessedOperation<Input, Output>): void {
-    let register = this.byName.get(name);
-    if (register === undefined) {
-      register = new Register(this.#model);
-      this.byName.set(name, register);
+    const operations = this.byName.get(name);
+    if (operations === undefined) this.byName.set(name, [operation]);
+    else operations.push(operation);
+  }
+
+  /**
+   * Runs two independent checks on each object: the replay in log order, and the search for a valid
+   * order. Returns the names for which neither reached a result.
+   */
+  check(violations: string[]): string[] {
+    const undecided: string[] = [];
+    for (const [name, operations] of this.byName) {
+      const { verdict: replay, failedAt } = replayInLogOrder(this.#model, operations);
+      if (replay === 'disagrees') {
+        const where = failedAt === null ? 'the end' : JSON.stringify(failedAt);
+        violations.push(
+          `${name}: the Raft log explains other answers than the clients got, at ${where}`,
+        );
+      }
+      const limits = { configurationsMax: CONFIGURATIONS_MAX };
+      const search = checkLinearizability(this.#model, operations, limits);
+      if (search === 'not-linearizable')
+        violations.push(`${name}: the answers are not linearizable`);
+      if (search === 'undecided' && replay === 'undecided') undecided.push(name);
     }
-    register.operations.push(operation);
+    return undecided;
   }
 }
 
@@ -119,20 +113,12 @@ export class History {
    */
   check(): HistoryVerdict {
     const violations = [...this.violations];
-    const undecidedKeys: string[] = [];
     const all = [this.#objects, this.#versions, this.#uploads];
-    let keys = 0;
-    for (const { byName } of all) {
-      for (const [name, register] of byName) {
-        keys += 1;
-        if (register.check(name, violations) === 'undecided') undecidedKeys.push(name);
-      }
-    }
-    const operations: WitnessedOperation<unknown, unknown>[] = all.flatMap(({ byName }) =>
-      [...byName.values()].flatMap(
-        (register) => register.operations as WitnessedOperation<unknown, unknown>[],
-      ),
-    );
+    const undecidedKeys = all.flatMap((registers) => registers.check(violations));
+    const histories = all.flatMap(({ byName }): WitnessedOperation<unknown, unknown>[][] => [
+      ...byName.values(),
+    ]);
+    const operations = histories.flat();
     for (const { position } of misplacedInTime(operations)) {
       violations.push(
         `${position?.group ?? '?'}: entry ${position?.index ?? '?'} of the log precedes an ` +
@@ -143,7 +129,7 @@ export class History {
     return {
       operations: operations.length + this.#lists.length,
       witnessed: operations.filter(({ position }) => position != null).length,
-      keys,
+      keys: histories.length,
       violations,
       undecidedKeys,
     };
@@ -156,7 +142,7 @@ export class History {
   #checkLists(): string[] {
     const violations: string[] = [];
     for (const list of this.#lists) {
-      for (const [key, { operations }] of this.#objects.byName) {
+      for (const [key, operations] of this.#objects.byName) {
         if (list.lastKey !== null && key > list.lastKey) continue;
         const presence = presenceDuring(operations, list);
         const isListed = list.keys.has(key);

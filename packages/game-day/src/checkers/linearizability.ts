@@ -1,4 +1,4 @@
-import { assert } from '@azimuth/common';
+import { required } from '@azimuth/common';
 
 /**
  * One operation of a history. All times come from one monotonic clock; only their order matters.
@@ -127,9 +127,7 @@ class Search<State, Input, Output> {
   }
 
   #operation(entry: Entry): HistoryOperation<Input, Output> {
-    const operation = this.#operations[entry.operation];
-    assert(operation !== undefined, 'an entry without operation');
-    return operation;
+    return required(this.#operations[entry.operation], 'operation');
   }
 
   /**

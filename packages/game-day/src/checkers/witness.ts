@@ -1,3 +1,5 @@
+import { groupBy } from '@azimuth/common';
+
 import type { HistoryOperation, SequentialModel } from './linearizability';
 
 /** The position in a Raft log at which an answer is valid, as the gateway reports it. */
@@ -36,15 +38,8 @@ const FLOATING_MAX = 7;
 export function misplacedInTime<Operation extends WitnessedOperation<unknown, unknown>>(
   operations: readonly Operation[],
 ): readonly Operation[] {
-  const byGroup = new Map<string, Operation[]>();
-  for (const operation of operations) {
-    if (operation.position == null) continue;
-    const { group } = operation.position;
-    const others = byGroup.get(group);
-    if (others === undefined) byGroup.set(group, [operation]);
-    else others.push(operation);
-  }
-  return [...byGroup.values()].flatMap((each) => misplacedInGroup(each));
+  const placed = operations.filter(({ position }) => position != null);
+  return [...groupBy(placed, ({ position }) => position?.group).values()].flatMap(misplacedInGroup);
 }
 
 function misplacedInGroup<Operation extends WitnessedOperation<unknown, unknown>>(

@@ -5,16 +5,15 @@ import type { UploadInput } from '../checkers/upload-model';
 import type { KeyInUse } from './keys-in-use';
 import {
   describe,
-  etagOf,
-  hasEtag,
   isDone,
   md5,
   newBody,
   positionOf,
   requireOk,
+  sendRead,
   sendTimed,
 } from './workload-request';
-import type { RequestContext } from './workload-request';
+import type { RequestContext, TimedAnswer } from './workload-request';
 
 const LIST_KEYS_MAX = 1_000;
 
@@ -70,14 +69,13 @@ export class ObjectRequests {
     };
     const call: S3Call = { method: 'PUT', path: this.#path(target.name), headers };
     const input = { kind: 'put', etag, onlyIfAbsent: false, ifMatch: null } as const;
-    await this.#write(session, target, input, call, (answer, calledAt, returnedAt) => {
+    await this.#write(session, target, input, call, ({ answer, ...times }) => {
       // The source has changed or no longer exists, so the target was not written.
       if (!isDone(answer)) return answer.status === 412 || answer.status === 404;
       this.#context.history.record(source.name, {
         input: { kind: 'get' },
         output: { kind: 'found', etag },
-        calledAt,
-        returnedAt,
+        ...times,
         position: positionOf(answer, 'query'),
       });
       return false;
@@ -101,9 +99,9 @@ export class ObjectRequests {
     const input = { kind: 'put', etag, onlyIfAbsent: false, ifMatch: null } as const;
     const call = { method: 'POST', path, query: upload, body: Buffer.from(document) } as const;
     const name = `upload ${uploadId}`;
-    const ending = this.#write(session, key, input, call, (answer, calledAt, returnedAt) => {
-      this.#recordEnd(name, { kind: 'complete' }, { answer, calledAt, returnedAt });
-      return answer.status === 404;
+    const ending = this.#write(session, key, input, call, (timed) => {
+      this.#recordEnd(name, { kind: 'complete' }, timed);
+      return timed.answer.status === 404;
     }).catch((error: unknown) => {
       this.#recordUnknownEnd(name, 'complete');
       throw error;
@@ -120,20 +118,15 @@ export class ObjectRequests {
   ): Promise<void> {
     const { history } = this.#context;
     const call = { method, path: this.#path(name) } as const;
-    const { answer, calledAt, returnedAt } = await sendTimed(session, call, this.#context);
-    const { status, body } = answer;
-    if (status !== 200 && status !== 404) throw new Error(describe(answer));
-    const etag = status === 404 ? null : etagOf(answer);
+    const { answer, etag, ...times } = await sendRead(session, name, call, this.#context);
     const output = { kind: 'found', etag } as const;
-    const position = positionOf(answer);
-    history.record(name, { input: { kind: 'get' }, output, calledAt, returnedAt, position });
-    if (etag === null) return;
-    if (key !== undefined) key.lastEtag = etag;
-    if (method === 'GET' && !hasEtag(body, etag)) {
-      history.violations.push(
-        `${name}: the body (${body.length} bytes) does not match its ETag ${etag}`,
-      );
-    }
+    history.record(name, {
+      ...times,
+      input: { kind: 'get' },
+      output,
+      position: positionOf(answer),
+    });
+    if (key !== undefined && etag !== null) key.lastEtag = etag;
   }
 
   async list(session: S3Session): Promise<void> {
@@ -157,7 +150,7 @@ export class ObjectRequests {
     key: KeyInUse,
     input: WriteInput,
     call: S3Call,
-    hear: (answer: S3Answer, calledAt: number, returnedAt: number) => boolean = () => false,
+    hear: (timed: TimedAnswer) => boolean = () => false,
   ): Promise<void> {
     const { history, clock } = this.#context;
     const calledAt = clock.monotonicMs();
@@ -174,7 +167,7 @@ export class ObjectRequests {
       record(null, null);
       throw error;
     }
-    if (hear(answer, calledAt, clock.monotonicMs())) return;
+    if (hear({ answer, calledAt, returnedAt: clock.monotonicMs() })) return;
     if (isDone(answer)) {
       record({ kind: 'done' }, answer);
       if (input.kind === 'put') key.lastEtag = input.etag;
@@ -210,9 +203,8 @@ export class ObjectRequests {
   #recordEnd(
     name: string,
     input: UploadInput,
-    timed: { readonly answer: S3Answer; readonly calledAt: number; readonly returnedAt: number },
+    { answer, calledAt, returnedAt }: TimedAnswer,
   ): void {
-    const { answer, calledAt, returnedAt } = timed;
     const isGone = answer.status === 404;
     if (!isDone(answer) && !isGone) return;
     const output = isGone ? 'gone' : 'done';

@@ -2,16 +2,7 @@ import type { S3Answer, S3Call, S3Session } from '@azimuth/s3-client';
 
 import type { VersionInput, VersionOutput } from '../checkers/version-model';
 import type { KeyInUse } from './keys-in-use';
-import {
-  describe,
-  etagOf,
-  hasEtag,
-  isDone,
-  md5,
-  newBody,
-  positionOf,
-  sendTimed,
-} from './workload-request';
+import { describe, isDone, md5, newBody, positionOf, sendRead } from './workload-request';
 import type { RequestContext } from './workload-request';
 
 /** Maximum versions of a key that we remember for later requests. */
@@ -43,14 +34,10 @@ export class VersionRequests {
   }
 
   async deleteVersion(session: S3Session, key: KeyInUse): Promise<void> {
-    const version = key.versions[this.#context.random.below(Math.max(1, key.versions.length))];
-    if (version === undefined) return this.get(session, key.name, key);
-    const { versionId } = version;
-    const call: S3Call = {
-      method: 'DELETE',
-      path: this.#path(key.name),
-      query: `versionId=${encodeURIComponent(versionId)}`,
-    };
+    const version = this.#anyVersion(key);
+    if (version === null) return this.get(session, key.name, key);
+    const { versionId, ...target } = version;
+    const call = { method: 'DELETE', ...target } as const;
     await this.#change(session, key, { kind: 'delete-version', versionId }, call);
     return undefined;
   }
@@ -58,22 +45,15 @@ export class VersionRequests {
   /** Reads the current version. */
   async get(session: S3Session, name: string, key?: KeyInUse): Promise<void> {
     const call = { method: 'GET', path: this.#path(name) } as const;
-    const { answer, calledAt, returnedAt } = await sendTimed(session, call, this.#context);
-    const { status, headers } = answer;
-    if (status !== 200 && status !== 404) throw new Error(describe(answer));
-    const etag = status === 404 ? null : etagOf(answer);
-    const shown = headers['x-amz-version-id'];
+    const { answer, etag, ...times } = await sendRead(session, name, call, this.#context);
+    const shown = answer.headers['x-amz-version-id'];
     const versionId = typeof shown === 'string' ? shown : null;
-    const output: VersionOutput = { kind: 'found', etag, versionId };
-    const position = positionOf(answer);
     this.#context.history.recordVersion(name, {
+      ...times,
       input: { kind: 'get' },
-      output,
-      calledAt,
-      returnedAt,
-      position,
+      output: { kind: 'found', etag, versionId },
+      position: positionOf(answer),
     });
-    this.#checkBytes(name, answer, etag);
     if (key !== undefined && etag !== null && versionId !== null) {
       const isNew = key.versions.every((each) => each.versionId !== versionId);
       if (isNew) key.versions.push({ versionId, etag });
@@ -82,23 +62,26 @@ export class VersionRequests {
 
   /** Reads one version by id. It must not change until it is deleted. */
   async getVersion(session: S3Session, key: KeyInUse): Promise<void> {
-    const version = key.versions[this.#context.random.below(Math.max(1, key.versions.length))];
-    if (version === undefined) return this.get(session, key.name, key);
-    const { versionId } = version;
-    const query = `versionId=${encodeURIComponent(versionId)}`;
-    const call = { method: 'GET', path: this.#path(key.name), query } as const;
-    const { answer, calledAt, returnedAt } = await sendTimed(session, call, this.#context);
-    if (answer.status !== 200 && answer.status !== 404) throw new Error(describe(answer));
-    const etag = answer.status === 404 ? null : etagOf(answer);
+    const version = this.#anyVersion(key);
+    if (version === null) return this.get(session, key.name, key);
+    const { versionId, ...target } = version;
+    const call = { method: 'GET', ...target } as const;
+    const { answer, etag, ...times } = await sendRead(session, key.name, call, this.#context);
     this.#context.history.recordVersion(key.name, {
-      calledAt,
-      returnedAt,
-      position: positionOf(answer),
+      ...times,
       input: { kind: 'get-version', versionId },
       output: { kind: 'found', etag, versionId },
+      position: positionOf(answer),
     });
-    this.#checkBytes(key.name, answer, etag);
     return undefined;
+  }
+
+  /** A random known version of the key, with its address; null when none is known. */
+  #anyVersion({ name, versions }: KeyInUse): Record<'versionId' | 'path' | 'query', string> | null {
+    const { versionId } = versions[this.#context.random.below(Math.max(1, versions.length))] ?? {};
+    if (versionId === undefined) return null;
+    const query = `versionId=${encodeURIComponent(versionId)}`;
+    return { versionId, path: this.#path(name), query };
   }
 
   /**
@@ -136,12 +119,6 @@ export class VersionRequests {
     const position = positionOf(answer);
     history.recordVersion(key.name, { input, output, calledAt, returnedAt, position });
     return isMade ? shown : null;
-  }
-
-  #checkBytes(name: string, { body }: S3Answer, etag: string | null): void {
-    if (etag === null || hasEtag(body, etag)) return;
-    const { violations } = this.#context.history;
-    violations.push(`${name}: the body (${body.length} bytes) does not match its ETag ${etag}`);
   }
 
   #path(key: string): string {

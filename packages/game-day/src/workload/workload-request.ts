@@ -51,14 +51,14 @@ export function md5(bytes: Buffer): Buffer {
 }
 
 /** Checks that the ETag belongs to the body, uploaded as a whole or as a single part. */
-export function hasEtag(body: Buffer, etag: string): boolean {
+function hasEtag(body: Buffer, etag: string): boolean {
   const digest = md5(body);
   return etag.endsWith('-1')
     ? etag === `${md5(digest).toString('hex')}-1`
     : etag === digest.toString('hex');
 }
 
-export function etagOf({ headers }: S3Answer): string {
+function etagOf({ headers }: S3Answer): string {
   return String(headers['etag']).replaceAll('"', '');
 }
 
@@ -70,6 +70,29 @@ export async function sendTimed(
   const calledAt = clock.monotonicMs();
   const answer = await session.send(call);
   return { answer, calledAt, returnedAt: clock.monotonicMs() };
+}
+
+/**
+ * Reads the object `name`, and records a violation when the body does not match its ETag. A null
+ * ETag means 404.
+ *
+ * @throws Error with status and code unless the answer is 200 or 404.
+ */
+export async function sendRead(
+  session: S3Session,
+  name: string,
+  call: S3Call,
+  context: RequestContext,
+): Promise<TimedAnswer & { readonly etag: string | null }> {
+  const timed = await sendTimed(session, call, context);
+  if (timed.answer.status === 404) return { ...timed, etag: null };
+  const { body } = requireOk(timed.answer);
+  const etag = etagOf(timed.answer);
+  if (call.method === 'GET' && !hasEtag(body, etag)) {
+    const problem = `the body (${body.length} bytes) does not match its ETag ${etag}`;
+    context.history.violations.push(`${name}: ${problem}`);
+  }
+  return { ...timed, etag };
 }
 
 /** @throws Error with status and code when the answer is not a success. */

@@ -1,4 +1,3 @@
-import type { Clock } from '@azimuth/common';
 import type { S3Session } from '@azimuth/s3-client';
 
 import { KeysInUse } from './keys-in-use';
@@ -106,15 +105,11 @@ export class Workload {
         await action(session);
         this.counts[kind] += 1;
       } catch (error) {
-        this.#note(kind, error, clock);
+        const reason = error instanceof Error ? error.message : String(error);
+        this.failures.push({ kind, atMs: clock.monotonicMs(), reason });
         await clock.sleep(PAUSE_AFTER_FAILURE_MS);
       }
     }
-  }
-
-  #note(kind: RequestKind, error: unknown, clock: Clock): void {
-    const reason = error instanceof Error ? error.message : String(error);
-    this.failures.push({ kind, atMs: clock.monotonicMs(), reason });
   }
 
   #choose(): Share {

@@ -1,5 +1,5 @@
 import { createMetadataClient } from '@azimuth/clients';
-import { hasCode, StoreError } from '@azimuth/common';
+import { hasCode, invalidArgument, StoreError } from '@azimuth/common';
 import type { MetadataPeer } from '@azimuth/common';
 import type { ClusterMapDocument } from '@azimuth/records';
 import { askIdentity, startRpcServer } from '@azimuth/rpc';
@@ -70,10 +70,10 @@ function found(
 ): void {
   const { region, indexGroups, roles } = config;
   if (!roles.includes('metadata')) {
-    throw new StoreError('INVALID_ARGUMENT', {
-      reason: 'a server without the metadata role cannot found a cluster',
-      hint: 'name other servers with --join',
-    });
+    throw invalidArgument(
+      'a server without the metadata role cannot found a cluster',
+      'name other servers with --join',
+    );
   }
   state.change({
     membership: 'founding',
@@ -128,8 +128,8 @@ function requireFreeName(
   const isHere =
     namesake.host === config.host && namesake.rpcPort === config.port + PORT_OFFSETS.storage;
   if (namesake.zone === zone && (isHere || namesake.state === 'down')) return;
-  throw new StoreError('INVALID_ARGUMENT', {
-    reason: `the server at ${namesake.host} in zone ${namesake.zone} has the name ${name}`,
-    hint: 'choose another name with --name',
-  });
+  throw invalidArgument(
+    `the server at ${namesake.host} in zone ${namesake.zone} has the name ${name}`,
+    'choose another name with --name',
+  );
 }

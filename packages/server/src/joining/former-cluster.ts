@@ -13,7 +13,7 @@ import type { ServerContext } from '../server-context';
 
 const CALL_TIMEOUT_MS = 1_000;
 
-/** The route that receives the proof. Only for the run that has created the cluster secret. */
+/** The route that the old servers call. Only for the run that has created the cluster secret. */
 export function formerClusterRoute(context: ServerContext): AdminEndpoints['conditions'] {
   const { state, nodes } = context;
   const notice = (): null => {

@@ -42,7 +42,7 @@ export class HistoryFiles {
     if (old.length === 0) return;
     const hint = 'see "Old disks under newer metadata" in docs/operations/server.md';
     logger.error({ disks: old, hint }, 'disks are old copies; they lack the newer shards');
-    // The census finds a missing shard only when another disk has a shard of that blob.
+    // Verification finds a missing shard only when another disk has a shard of that blob.
     const isAlone = hasReplica && state.cluster.metadataPeers.length === 1;
     if (isAlone && old.length === disks.length) state.change({ hasOldDisks: true });
   }

@@ -142,7 +142,8 @@ export class ServerContacts {
       if (peer.nodeId === state.current.metadataId || this.#moved.has(peer.nodeId)) continue;
       const known = others.filter(({ nodeId }) => nodeId === peer.nodeId);
       if (known.some(({ host, port }) => host === peer.host && port === peer.port)) continue;
-      // `join` may have another name for the same address. One lost answer must not cause a restart.
+      // `join` may have another name for the same address. One lost answer must not cause a
+      // restart.
       const recorded = known.length > 0 ? known : others;
       if ((await this.#isAnyAnswering(recorded)) || (await this.#isAnyAnswering(recorded)))
         continue;
@@ -182,7 +183,9 @@ export class ServerContacts {
     return (this.#issuer ??= openIssuer(this.#context.keys, this.#context.clock));
   }
 
-  /** Greets a metadata node of `clusterId`. Returns null without an answer; a later round retries. */
+  /**
+   * Greets a metadata node of `clusterId`. Returns null without an answer; a later round retries.
+   */
   async #greet(address: Address, clusterId: string, tls: TlsMaterial): Promise<Greeting | null> {
     const { clock, random } = this.#context;
     const request = this.#requestWith(await this.#greetOwnNode(null));

@@ -1,6 +1,6 @@
 import { PAGE_BYTES, PageChecksums, SUM_RANGE_BYTES_MAX } from '@azimuth/clients';
 import type { ShardAttributes } from '@azimuth/clients';
-import { assert, FairSemaphore, hasCode, StoreError } from '@azimuth/common';
+import { assert, FairSemaphore, hasCode, invalidArgument, StoreError } from '@azimuth/common';
 import type { Clock, Logger, Pace, Random } from '@azimuth/common';
 import { coefficientsOf } from '@azimuth/erasure';
 import type { Codec } from '@azimuth/erasure';
@@ -286,7 +286,7 @@ function termsOf({ id, attributes, sources }: RebuildRequest): readonly RebuildT
     new Set([...indexes, id.shardIndex]).size === profile.k + 1 &&
     sources.length === profile.k &&
     [...indexes, id.shardIndex].every((index) => index < profile.k + profile.m);
-  if (!isValid) throw new StoreError('INVALID_ARGUMENT', { reason: 'the sources are not valid' });
+  if (!isValid) throw invalidArgument('the sources are not valid');
   const coefficients = coefficientsOf(profile, indexes, id.shardIndex);
   return sources.map((source, index) => ({
     ...source,

@@ -2,7 +2,7 @@ import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 
 import type { InPlaceReader } from '@azimuth/clients';
-import { assert, firstBytes, StoreError } from '@azimuth/common';
+import { assert, firstBytes, invalidArgument, StoreError } from '@azimuth/common';
 import type { PeerIdentity } from '@azimuth/rpc';
 
 import type { BodySink } from './body-sink';
@@ -337,7 +337,7 @@ export class RequestConnection {
         this.#pending = NO_BYTES;
         break;
       default:
-        throw new StoreError('INVALID_ARGUMENT', { reason: 'bytes follow the request' });
+        throw invalidArgument('bytes follow the request');
     }
   }
 

@@ -1,4 +1,4 @@
-import { StoreError } from '@azimuth/common';
+import { invalidArgument, StoreError } from '@azimuth/common';
 
 /** A request head in the HTTP subset of `request-connection.ts`. */
 export interface RequestHead {
@@ -59,5 +59,5 @@ function parseContentLength(text: string | undefined): number {
 }
 
 function malformed(reason: string): StoreError {
-  return new StoreError('INVALID_ARGUMENT', { reason: `malformed request: ${reason}` });
+  return invalidArgument(`malformed request: ${reason}`);
 }

@@ -1,6 +1,6 @@
 import { isShardSumTarget, parseShardSum } from '@azimuth/clients';
 import type { ShardAttributes, ShardSumRequest } from '@azimuth/clients';
-import { invalidArgument, StoreError } from '@azimuth/common';
+import { invalidArgument } from '@azimuth/common';
 import { SHARDS_PER_BLOB_MAX, stripeLayout } from '@azimuth/placement';
 import { isBlobId } from '@azimuth/records';
 
@@ -52,7 +52,7 @@ function parseOfDisk(method: string, target: string): ShardRequest {
   const diskMatch = DISK_PATH.exec(path);
   if (diskMatch !== null && method === 'GET') return parseList(diskMatch[1] ?? '', query);
   const match = SHARD_PATH.exec(path);
-  if (match === null) throw new StoreError('INVALID_ARGUMENT', { reason: 'unknown path' });
+  if (match === null) throw invalidArgument('unknown path');
   const [, diskId = '', blobId = '', index = ''] = match;
   const id: ShardId = { blobId, shardIndex: Number(index) };
   if (id.shardIndex >= SHARDS_PER_BLOB_MAX) throw invalidArgument('shardIndex');

@@ -1,12 +1,11 @@
 import { deepStrictEqual, ok, rejects, strictEqual } from 'node:assert';
 
-import type { Random } from '@azimuth/common';
 import { hasCode, seededRandom } from '@azimuth/common';
-import type { StoreErrorCode } from '@azimuth/common';
+import type { Random, StoreErrorCode } from '@azimuth/common';
 import type { ShardStore } from '@azimuth/storage-node';
 
-import type { ShardFixture } from './shard-fixture';
 import { copyIntoUpload, makeShard, putShard, readShard, wireOf } from './shard-fixture';
+import type { ShardFixture } from './shard-fixture';
 
 /** A store under test. `reopen` closes the store cleanly and opens it again. */
 export interface ShardStoreHarness {
@@ -210,9 +209,7 @@ export const SHARD_STORE_CASES: readonly ShardStoreCase[] = [
   },
   {
     name: 'does what the model does, for random commands',
-    async run(harness, random) {
-      await runRandomCommands(harness, random);
-    },
+    run: runRandomCommands,
   },
 ];
 

@@ -1,0 +1,105 @@
+import { Agent } from 'node:http';
+import { connect, createServer } from 'node:net';
+import type { Server, Socket } from 'node:net';
+
+import { listenOn, StoreError } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
+import type { Address } from '@azimuth/rpc';
+
+import { probe } from './dev-process';
+
+const CONNECT_TIMEOUT_MS = 1_000;
+const CONNECTIONS_MAX = 4_096;
+
+/** A TCP proxy that checks the health of its targets. `serve` chooses the target of a client. */
+export class Door {
+  /**
+   * Keeps one connection to each gateway: a new one for every probe costs the gateway as much CPU
+   * as a small GET.
+   */
+  readonly #probes = new Agent({ keepAlive: true, maxSockets: 1 });
+  readonly #clients = new Set<Socket>();
+  readonly #server: Server;
+  #cancelCheck: () => void = () => undefined;
+  #isClosed = false;
+
+  /** @param serve gets each client while it is paused */
+  constructor(serve: (client: Socket) => Promise<void>) {
+    this.#server = createServer({ allowHalfOpen: true, noDelay: true }, (client) => {
+      this.#clients.add(client);
+      client.on('error', () => client.destroy());
+      client.on('close', () => this.#clients.delete(client));
+      void serve(client.pause());
+    });
+    this.#server.maxConnections = CONNECTIONS_MAX;
+  }
+
+  /** @throws StoreError UNAVAILABLE when the port is taken. */
+  async listen(address: Address): Promise<void> {
+    await listenOn(this.#server, address).catch((error: unknown) => {
+      throw new StoreError('UNAVAILABLE', { reason: 'the port is in use', ...address }, error);
+    });
+  }
+
+  /** Runs `check` after each pause of `intervalMs`, until `close`. */
+  checkEvery(intervalMs: number, clock: Clock, check: () => Promise<unknown>): void {
+    if (this.#isClosed) return;
+    this.#cancelCheck = clock.schedule(intervalMs, () => {
+      void check().then(() => this.checkEvery(intervalMs, clock, check));
+    });
+  }
+
+  /** The status of the answer at `url`; null without an answer. */
+  async statusOf(url: string): Promise<number | null> {
+    return (await probe(url, this.#probes))?.status ?? null;
+  }
+
+  cutClients(): void {
+    for (const client of this.#clients) client.destroy();
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#cancelCheck();
+    this.#probes.destroy();
+    this.#server.close();
+    this.cutClients();
+  }
+}
+
+/**
+ * Connects `client` to `target` in both directions, and returns the connection to the target.
+ * Returns null when the target refuses or does not answer in time, or the client has left.
+ */
+export async function forward(client: Socket, target: Address): Promise<Socket | null> {
+  const upstream = await connectTo(target);
+  if (upstream === null || client.destroyed) {
+    upstream?.destroy();
+    return null;
+  }
+  upstream.on('error', () => upstream.destroy());
+  upstream.on('close', () => client.destroy());
+  client.on('close', () => upstream.destroy());
+  client.pipe(upstream);
+  upstream.pipe(client);
+  return upstream;
+}
+
+function connectTo({ host, port }: Address): Promise<Socket | null> {
+  return new Promise((resolve) => {
+    const options = { allowHalfOpen: true, noDelay: true, timeout: CONNECT_TIMEOUT_MS };
+    const socket = connect({ host, port, ...options });
+    const giveUp = (): void => {
+      socket.destroy();
+      resolve(null);
+    };
+    socket.once('timeout', giveUp);
+    socket.once('error', giveUp);
+    socket.once('connect', () => {
+      socket.setTimeout(0);
+      socket.removeListener('timeout', giveUp);
+      resolve(socket);
+    });
+  });
+}
