@@ -1,5 +1,6 @@
+import type { Outage } from './outage';
 import type { ClusterUnderTest } from './cluster-under-test';
-import type { OutageLimits, RunOptions, ScenarioResult } from './scenario-result';
+import type { RunOptions, ScenarioResult } from './scenario-result';
 
 /** An option that the development cluster needs for a scenario. */
 export type ScenarioNeed = 'links' | 'delays' | 'faults' | 'regions';
@@ -13,7 +14,7 @@ export interface Scenario<Cluster = ClusterUnderTest> {
    * Longest outages after the fault that P3 allows, in ms. Null when the fault affects more than
    * one zone. Service may then stop until `heal`, but no data may be lost.
    */
-  readonly outageMsMax: OutageLimits | null;
+  readonly outageMsMax: Outage | null;
   readonly needs: readonly ScenarioNeed[];
   /** Roles whose nodes must leave the servers of their zones before the scenario begins. */
   readonly separates?: readonly string[];

@@ -1,3 +1,4 @@
+import type { ClusterStatus, Explanation } from '@azimuth/admin';
 import { execFile, spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -24,65 +25,10 @@ const STATUS_POLL_MS = 1_000;
 const OUTPUT_CHARACTERS_MAX = 20_000;
 const ANSWER_BYTES_MAX = 64 * 1024 * 1024;
 
-/** The parts of `azimuth status --json` that tests use. */
-export interface DevStatus {
-  /** Null when a part of the cluster does not answer. */
-  readonly shardsMissing: number | null;
-  readonly placementGroups: {
-    readonly whole: number;
-    readonly degraded: number;
-    readonly reduced: number;
-  };
-  readonly backlog: {
-    readonly repairEntries: number;
-    readonly garbageEntries: number;
-    readonly restripeEntries: number;
-  };
-  readonly durability: {
-    readonly losses: readonly number[];
-    readonly survives: string;
-    readonly groupsAtRisk: readonly { readonly reasons: readonly string[] }[];
-    readonly groupsAtRiskTotal: number;
-    readonly blobsAtRiskTotal: number | null;
-  } | null;
-  readonly metadata: readonly {
-    readonly nodeId: string;
-    readonly state: string;
-    readonly isReachable: boolean;
-  }[];
-  readonly damagedReplicas: readonly { readonly nodeId: string; readonly group: string }[];
-  readonly raftGroups: readonly { readonly group: string; readonly leader: string | null }[];
-  readonly storage: readonly {
-    readonly nodeId: string;
-    readonly state: string;
-    readonly disks: readonly {
-      readonly diskId: string;
-      readonly state: string;
-      readonly usedBytes: number | null;
-      readonly shardCount: number | null;
-    }[];
-  }[];
-}
-
-/** The parts of `azimuth explain --json` that tests use. */
-export interface DevExplanation {
-  readonly inlineBytes: number | null;
-  readonly blobs: readonly {
-    readonly blobId: string;
-    readonly pgId: number;
-    readonly profile: string;
-    readonly isReduced: boolean;
-    /** A text that says which failures the blob survives now. */
-    readonly survives: string;
-    readonly shards: readonly {
-      readonly shardIndex: number;
-      readonly zone: string;
-      readonly nodeId: string;
-      /** `intact` if the storage node has just read the shard and found it intact. */
-      readonly presence: string;
-    }[];
-  }[];
-}
+/** What `azimuth status --json` prints. */
+export type DevStatus = ClusterStatus;
+/** What `azimuth explain --json` prints for an object. */
+export type DevExplanation = Explanation;
 
 /**
  * A development cluster of real processes. All members are plain properties, so the object can be

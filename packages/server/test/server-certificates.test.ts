@@ -1,0 +1,61 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
+
+import { adminSettingsOf, clusterSecretOf, provenCredentialsOf } from '../src/admin-settings';
+import { requireKeys } from '../src/cluster-secret';
+import { NodeSet } from '../src/node-set';
+import { ensureCertificates } from '../src/server-certificates';
+import { parseServerConfig } from '../src/server-config';
+import { StateFile } from '../src/server-state';
+import { useDataDirectory } from './data-directory';
+
+const SECRET = 's'.repeat(32);
+const DAY_MS = 86_400_000;
+const nodes = new NodeSet();
+const data = useDataDirectory();
+const sourcesOf = (flags: object = {}) => ({
+  flags: { data: data(), clusterSecret: SECRET, ...flags },
+});
+
+/** Does what a start does for the certificates. Returns their file. */
+async function start(flags: object = {}, laterMs = 0): Promise<string> {
+  const sources = sourcesOf(flags);
+  const config = parseServerConfig(sources);
+  const [keys, random] = [requireKeys(config), seededRandom(1)];
+  const state = new StateFile(config, keys.rootKey, random);
+  const metadataPeers = [{ nodeId: 'a', zone: 'a', host: 'a', port: 1 }];
+  state.change({
+    cluster: { clusterId: 'c'.repeat(32), region: 'r', indexGroups: 1, metadataPeers },
+  });
+  const clock = { ...systemClock, wallMs: () => Date.UTC(2026, 0) + laterMs };
+  const parts = { nodes, clock, random, logger: silentLogger };
+  await ensureCertificates({ ...parts, sources, config, keys, state });
+  return readFileSync(join(data(), 'certificates.sealed'), 'utf8');
+}
+
+describe('the certificates of a server', () => {
+  it('are kept for the next start, and renewed after a month', async () => {
+    const first = await start();
+    expect(await start()).toBe(first);
+    expect(await start({}, 31 * DAY_MS)).not.toBe(first);
+  });
+
+  it('give a copy of the data directory no identity without the secret', async () => {
+    expect(adminSettingsOf(sourcesOf())).toBeNull();
+    expect(await start()).not.toContain('PRIVATE KEY');
+    expect(String(adminSettingsOf(sourcesOf())?.tls.keyPem)).toContain('PRIVATE KEY');
+    const other = sourcesOf({ clusterSecret: 'o'.repeat(32) });
+    expect(() => adminSettingsOf(other)).toThrow('UNAUTHENTICATED');
+    expect(() => clusterSecretOf(other)).toThrow('UNAUTHENTICATED');
+  });
+
+  it('show only the root credentials with which the gateway has started', async () => {
+    await start({ accessKey: 'OWNACCESSKEY' });
+    expect(provenCredentialsOf(sourcesOf({ accessKey: 'OWNACCESSKEY' })).region).toBe('r');
+    expect(() => provenCredentialsOf(sourcesOf())).toThrow('other root credentials');
+    await start({ roles: 'storage' });
+    expect(() => provenCredentialsOf(sourcesOf())).toThrow('no gateway');
+  });
+});
