@@ -20,6 +20,7 @@ module.exports = {
     project('chaos-long', ['test/chaos/long/*.test.ts']),
     project('services', ['test/services/*.test.ts']),
   ],
+  testSequencer: require.resolve('./test/jest/sequencer.js'),
   testTimeout: 120_000,
   // Jest leaves one core to whoever watches; nobody watches here.
   maxWorkers: '100%',

@@ -13,19 +13,27 @@ const {
   statSync,
   writeFileSync,
 } = require('node:fs');
-const { tmpdir } = require('node:os');
+const { availableParallelism, tmpdir } = require('node:os');
 const { join } = require('node:path');
 
 const ROOT = join(__dirname, '..');
 const STAMP = join(ROOT, 'node_modules', '.azimuth-installed');
 const NODE_MIN = [20, 19];
-const SUITES = ['test:unit', 'test:simulation', 'test:integration', 'test:chaos'];
+const JEST = join(ROOT, 'node_modules', 'jest', 'bin', 'jest.js');
+/** The projects of one run share its workers, so that none waits for the last file of another. */
+const RUNS = [
+  // The extra worker uses the core of a test that waits for a timer.
+  { projects: ['unit', 'repo', 'simulation'], workers: availableParallelism() + 1 },
+  // These start clusters of real processes, which need all cores to meet their deadlines.
+  { projects: ['integration', 'chaos'], workers: availableParallelism() },
+];
 
 function main() {
   const [task, ...args] = process.argv.slice(2);
   checkNode();
   installIfNeeded();
-  run('npm', ['run', '--silent', 'build'], 'building');
+  // The tests use the sources and the bundled program. `npm run verify` checks the types.
+  run('npm', ['run', '--silent', task === 'test' ? 'bundle' : 'build'], 'building');
   if (task === 'start') start(args);
   else if (task === 'test') test(args);
   else fail(`unknown task ${task}; expected start or test`);
@@ -72,10 +80,16 @@ function test(args) {
   let passed = 0;
   let failed = 0;
   const failedFiles = [];
-  for (const suite of SUITES) {
-    const output = join(directory, `${suite.replace(':', '-')}.json`);
-    const jestArgs = ['--json', `--outputFile=${output}`, '--passWithNoTests', ...args];
-    const { status } = spawnSync('npm', ['run', '--silent', suite, '--', ...jestArgs], {
+  // Jest refuses an option that is given twice, so the caller's choice replaces ours.
+  const hasWorkers = args.some((arg) => /^(--maxWorkers|--runInBand|-[wi]\b)/.test(arg));
+  for (const { projects, workers } of RUNS) {
+    const output = join(directory, `${projects[0]}.json`);
+    const jestArgs = [
+      ...['--selectProjects', ...projects],
+      ...(hasWorkers ? [] : [`--maxWorkers=${workers}`]),
+      ...['--json', `--outputFile=${output}`, '--passWithNoTests'],
+    ];
+    const { status } = spawnSync(process.execPath, [JEST, ...jestArgs, ...args], {
       cwd: ROOT,
       // `--json` would print all results to standard output. Hide them, because the readable report
       // goes to standard error.

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
 const ROOT = resolve(__dirname, '../..');
-const TSX = join(ROOT, 'node_modules/tsx/dist/cli.mjs');
+const TSX = ['--conditions=source', '--require', 'tsx/cjs'];
 
 function contents(directory: string): Record<string, string> {
   const paths = readdirSync(directory, { recursive: true, withFileTypes: true })
@@ -21,7 +21,10 @@ describe('generated files', () => {
     const directory = mkdtempSync(join(tmpdir(), 'azimuth-proto-'));
     try {
       const script = join(ROOT, 'scripts/gen-proto.ts');
-      execFileSync(process.execPath, [TSX, script, '--out', directory], { stdio: 'pipe' });
+      execFileSync(process.execPath, [...TSX, script, '--out', directory], {
+        cwd: ROOT,
+        stdio: 'pipe',
+      });
       expect(contents(directory)).toEqual(contents(join(ROOT, 'packages/proto/src/gen')));
     } finally {
       rmSync(directory, { recursive: true, force: true });
@@ -35,7 +38,7 @@ describe('generated files', () => {
     ['docs/raft-pitfalls.md, with a test for each', 'gen-raft-pitfalls.ts'],
   ])('are current: %s', (_what, script) => {
     const run = (): Buffer =>
-      execFileSync(process.execPath, [TSX, join(ROOT, 'scripts', script), '--check'], {
+      execFileSync(process.execPath, [...TSX, join(ROOT, 'scripts', script), '--check'], {
         stdio: 'pipe',
         cwd: ROOT,
       });

@@ -1,17 +1,58 @@
 /** Every package can be imported alone, and its index names what it exports. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+
+import { build, stop } from 'esbuild';
 
 const ROOT = resolve(__dirname, '../..');
 const PACKAGES = readdirSync(join(ROOT, 'packages'));
 
+/** Lays the packages out in `copy` as `tsc -b` does, but without the time that type checks take. */
+async function transpileInto(copy: string): Promise<void> {
+  mkdirSync(join(copy, 'node_modules/@azimuth'), { recursive: true });
+  symlinkSync(join(ROOT, 'proto'), join(copy, 'proto'));
+  for (const name of PACKAGES) {
+    const [from, to] = [join(ROOT, 'packages', name), join(copy, 'packages', name)];
+    await build({
+      absWorkingDir: from,
+      entryPoints: ['src/**/*.ts'],
+      outbase: 'src',
+      outdir: join(to, 'dist'),
+      format: 'cjs',
+      target: 'node20',
+    });
+    cpSync(join(from, 'package.json'), join(to, 'package.json'));
+    symlinkSync(join(from, 'node_modules'), join(to, 'node_modules'));
+    symlinkSync(to, join(copy, 'node_modules/@azimuth', name));
+  }
+  await stop();
+}
+
 describe('imports', () => {
+  let copy: string;
+
+  beforeAll(async () => {
+    copy = mkdtempSync(join(tmpdir(), 'azimuth-imports-'));
+    await transpileInto(copy);
+  });
+
+  afterAll(() => rmSync(copy, { recursive: true, force: true }));
+
   it.each(PACKAGES)('%s loads alone, in a fresh process', (name) => {
-    const entry = join(ROOT, 'packages', name, 'dist/index.js');
-    expect(existsSync(entry)).toBe(true);
     const load = (): Buffer =>
-      execFileSync(process.execPath, ['-e', `require(${JSON.stringify(entry)})`], {
+      execFileSync(process.execPath, ['-e', `require('@azimuth/${name}')`], {
+        cwd: copy,
+        env: { NODE_PATH: join(ROOT, 'node_modules') },
         stdio: 'pipe',
       });
     expect(load).not.toThrow();
