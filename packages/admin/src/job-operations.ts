@@ -1,0 +1,31 @@
+/** Background jobs. See docs/operations/jobs.md. */
+import { PAUSABLE_JOBS, pausedJobs } from '@azimuth/jobs';
+import * as z from 'zod';
+
+import { reads, writes } from './operation';
+
+const PAUSE_MINUTES_MAX = 7 * 24 * 60;
+const SCANS_OF_ACCOUNT_MAX = 100;
+
+const name = z.enum(Object.keys(PAUSABLE_JOBS));
+
+export const JOB_OPERATIONS = {
+  /** The jobs that can be paused, and how far each running scan of a bucket is. */
+  ListJobs: reads({}, async (call) => {
+    const pauses = pausedJobs(call).all();
+    const jobs = Object.entries(PAUSABLE_JOBS).map(([job, purpose]) => {
+      const untilMs = pauses.get(job) ?? 0;
+      return { name: job, purpose, pausedUntilMs: untilMs > call.clock.wallMs() ? untilMs : null };
+    });
+    const query = { limit: SCANS_OF_ACCOUNT_MAX };
+    return { jobs, scans: await call.metadata.queryRoot('ListRunningWalks', query) };
+  }),
+  PauseJob: writes(
+    { name, minutes: z.int().positive().max(PAUSE_MINUTES_MAX).default(60) },
+    async (call, input) => {
+      const untilMs = call.clock.wallMs() + input.minutes * 60_000;
+      return { untilMs: await pausedJobs(call).update(input.name, () => untilMs) };
+    },
+  ),
+  ResumeJob: writes({ name }, (call, input) => pausedJobs(call).update(input.name, () => null)),
+};
