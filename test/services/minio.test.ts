@@ -83,14 +83,14 @@ function admin(...args: string[]): Promise<string> {
 }
 
 /** Creates the bucket in both stores, a user for it in MinIO, and the target. */
-async function prepare(actions = PLAIN): Promise<void> {
+async function prepare(actions = PLAIN, kind = 's3'): Promise<void> {
   for (const s3 of [server.s3, minio]) await createBucket(s3, actions !== PLAIN);
   await allow(actions);
   await admin('user', 'add', 'minio', Bucket, SECRET_KEY);
   await admin('policy', 'attach', 'minio', Bucket, '--user', Bucket);
   await server.azimuthWith(
     { AZIMUTH_TARGET_SECRET_KEY: SECRET_KEY },
-    ...['replication', 'target', 'set', Bucket, Bucket, '--kind', 's3', '--access-key', Bucket],
+    ...['replication', 'target', 'set', Bucket, Bucket, '--kind', kind, '--access-key', Bucket],
     ...['--endpoint', `http://127.0.0.1:${service.port}`, '--target-region', REGION],
   );
 }
@@ -229,6 +229,23 @@ it('copies folder keys, of which MinIO keeps no versions', async () => {
   expect(await copied()).toContain('3 versions replaced there');
 });
 
+it('R-26: keys that MinIO takes for other keys are FAILED, and change nothing', async () => {
+  await prepare();
+  await addRule();
+  await put('k', 'text');
+  await copied();
+  for (const key of ['/k', 'a//b', 'k__XLDIR__']) await put(key, 'other');
+  await remove('/k');
+  await soon(WAIT_MS, () => expect(replication('verify')).rejects.toThrow('4 versions not copied: FAILED'));
+  expect((await minio.listObjectVersions({ Bucket })).Versions).toHaveLength(1);
+  expect(await (await minio.getObject({ Bucket, Key: 'k' })).Body!.transformToString()).toBe('text');
+});
+
+it('R-28: refuses rules when the target calls MinIO an Azimuth region', async () => {
+  await prepare(PLAIN, 'azimuth');
+  await expect(addRule()).rejects.toThrow('--kind s3');
+});
+
 it('`verify --repair` finds the loss of a copy over one with the same bytes', async () => {
   await prepare();
   await addRule();
@@ -289,6 +306,17 @@ describe('O-25: a change from GOVERNANCE to a longer COMPLIANCE', () => {
     await tighten(LOCKED);
     await expectLocked();
     await server.s3.putObjectLegalHold({ Bucket, Key, LegalHold: { Status: 'ON' } });
+    await copied();
+    expect((await minio.getObjectLegalHold({ Bucket, Key })).LegalHold).toEqual({ Status: 'ON' });
+  });
+
+  it('`verify --repair` mends a lock that somebody has weakened there', async () => {
+    await prepare(LOCKED);
+    await addRule();
+    await put(Key, 'text', { ObjectLockLegalHoldStatus: 'ON' });
+    await copied();
+    await minio.putObjectLegalHold({ Bucket, Key, LegalHold: { Status: 'OFF' } });
+    await expect(replication('verify', '--repair')).rejects.toThrow('different there (lock)');
     await copied();
     expect((await minio.getObjectLegalHold({ Bucket, Key })).LegalHold).toEqual({ Status: 'ON' });
   });

@@ -148,6 +148,7 @@ export {
   encodeReplicaHeader,
   ETAG_KEY_HEADER,
   REPLICA_HEADER,
+  TAKES_REPLICAS_HEADER,
   WRAPPED_KEY_HEADER,
 } from './objects/replica-header';
 export type { CiphertextFacts, ReplicaAttributes, SentHead } from './objects/replica-header';

@@ -1,4 +1,4 @@
-import { isArchived, needsRestore } from '@azimuth/bucket-rules';
+import { hasLock, isArchived, needsRestore } from '@azimuth/bucket-rules';
 import type { ReplicationRule } from '@azimuth/bucket-rules';
 import type { MetadataClient } from '@azimuth/clients';
 import { hasCode, lookUp } from '@azimuth/common';
@@ -240,12 +240,16 @@ async function requestAgain(
  * sent again. Returns false when the version has no change, or is not there.
  */
 async function sendChange(context: CopyContext, version: OpenVersion): Promise<boolean> {
-  if (version.head.changed === undefined) return false;
+  const { head, state } = version;
+  // Somebody in a plain S3 store may have weakened the lock that came with the copy.
+  const mendsLock = state.isRepair === true && hasLock(head) && 'findOnTop' in context.destination;
+  if (head.changed === undefined && !mendsLock) return false;
   return context.destination.putAttributes(sentHead(context, version), context.signal);
 }
 
 function sentHead({ rules, recoveryPoint }: CopyContext, { head, state }: OpenVersion): SentHead {
-  return { ...withOverrides(head, rules, state.rule), ...recoveryPoint() };
+  const { isRepair } = state;
+  return { ...withOverrides(head, rules, state.rule), ...recoveryPoint(), ...(isRepair && { isRepair }) };
 }
 
 /** Returns what `putVersion` does; null for a delete marker. */

@@ -26,6 +26,25 @@ describe('azimuth replication verify --repair', () => {
     expect(await Promise.all(keys.map((key) => story.read(key)))).toEqual(['newest', null, null]);
   });
 
+  it('R-27: fills an Azimuth region whose versions were deleted by their ids', async () => {
+    story = await PlainTarget.start('azimuth');
+    await story.setRule(true);
+    for (const body of ['old', 'new']) await story.put('k', body);
+    await story.remove('k');
+    await story.here.putInParts('large');
+    await story.drain();
+    for (const copy of await story.heads(story.there)) await story.loseCopy(copy);
+    expect(await story.repair()).toEqual(['missing', 'missing', 'missing', 'missing']);
+    // Neither a failure nor a change makes the copy forget that it is a repair.
+    story.fault = () => 'refused';
+    await story.drain();
+    story.fault = () => 'none';
+    await story.tag((await story.heads())[1]!, 'changed');
+    await story.request('FAILED');
+    await story.drain();
+    expect(await story.repair()).toEqual(['equal', 'equal', 'equal', 'equal']);
+  });
+
   it.each([
     ['the same bytes', 'old', false],
     ['the same size, in a store with ETags of its own', 'new', true],

@@ -25,7 +25,7 @@ import {
   toS3Error,
 } from '@azimuth/messages';
 import type { RequestHead, RequestNotes, S3Response } from '@azimuth/messages';
-import { REPLICA_HEADER } from '@azimuth/records';
+import { REPLICA_HEADER, TAKES_REPLICAS_HEADER } from '@azimuth/records';
 import type { EventRequest } from '@azimuth/records';
 import type { ServedRequest } from '@azimuth/reports';
 
@@ -131,7 +131,7 @@ export class Pipeline {
     this.#options = options;
     this.#places = options.places;
     this.#ignoredHeaders = new IgnoredHeaders(options.logger, options.clock);
-    this.#baseHeaders = { 'x-amz-id-2': options.hostId, server: 'Azimuth' };
+    this.#baseHeaders = { 'x-amz-id-2': options.hostId, server: 'Azimuth', [TAKES_REPLICAS_HEADER]: '1' };
   }
 
   get requestsInFlight(): number {

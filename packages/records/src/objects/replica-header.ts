@@ -16,6 +16,11 @@ import type { ReplicaOrigin, VersionAttributes } from './version-attributes';
  * header whose name begins with `x-amz-`.
  */
 export const REPLICA_HEADER = 'x-amz-azimuth-replica';
+/**
+ * Each answer of an Azimuth gateway has this header. Any other store would ignore the one above,
+ * and report success for a copy without its id, its place and its lock.
+ */
+export const TAKES_REPLICAS_HEADER = 'x-azimuth-takes-replicas';
 /** The key of an ETag that is not an MD5, in base64. With it, a replica gets the same ETag. */
 export const ETAG_KEY_HEADER = 'x-amz-azimuth-etag-key';
 /**
@@ -48,7 +53,7 @@ const SENT_FIELDS = [...Object.keys(fieldsExcept(ATTRIBUTE_CHECKS, LOCAL_FIELDS)
 export type ReplicaAttributes = VersionAttributes & { readonly replica: ReplicaOrigin };
 
 /** A version on its way to another region, with the recovery point of its bucket. */
-export type SentHead = VersionHead & Pick<ReplicaOrigin, 'completeMs' | 'revokedMs'>;
+export type SentHead = VersionHead & Pick<ReplicaOrigin, 'completeMs' | 'revokedMs' | 'isRepair'>;
 
 /**
  * The value of {@link REPLICA_HEADER} for a copy of this version, which `region` sends. The version
@@ -56,7 +61,7 @@ export type SentHead = VersionHead & Pick<ReplicaOrigin, 'completeMs' | 'revoked
  * `isInParts`, the value also tells about the bytes, unless the version was uploaded in parts.
  */
 export function encodeReplicaHeader(sent: SentHead, region: string, isInParts = false): string {
-  const { completeMs, revokedMs, ...head } = sent;
+  const { completeMs, revokedMs, isRepair, ...head } = sent;
   const { versionId, sequence, lastModifiedMs } = head;
   const replica = head.replica ?? {
     region,
@@ -65,6 +70,7 @@ export function encodeReplicaHeader(sent: SentHead, region: string, isInParts = 
     lastModifiedMs,
     completeMs,
     revokedMs,
+    isRepair,
   };
   const attributes = { ...fieldsExcept(attributesOf(head), LOCAL_FIELDS), replica };
   const { sizeBytes, etag, checksum, partsCount } = head;

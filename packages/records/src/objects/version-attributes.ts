@@ -80,6 +80,8 @@ export interface ReplicaOrigin {
    * time, and travels like them.
    */
   readonly revokedMs?: number;
+  /** True when the copy brings back a version that was deleted here by its id. It is not stored. */
+  readonly isRepair?: true;
 }
 
 /** The state of the copy of a version in one destination bucket. */
@@ -91,6 +93,8 @@ export interface ReplicationState {
   readonly reason?: string;
   /** True for a PENDING copy that has missed the threshold of Replication Time Control (R-14). */
   readonly isOverdue?: true;
+  /** True from the request of `verify --repair` until the copy is COMPLETED (R-27). */
+  readonly isRepair?: true;
   /**
    * The ids that a plain S3 store gave to the last {@link COPY_IDS_MAX} copies, oldest first. An
    * update adds its ids to these. Delete markers have none.
@@ -139,13 +143,14 @@ function isTime(value: unknown): boolean {
 
 function isReplicaOrigin(value: unknown): boolean {
   const times = ['lastModifiedMs', 'receivedMs', 'completeMs', 'revokedMs'];
-  if (!hasOnly(value, ['region', 'versionId', 'sequence', ...times])) return false;
+  if (!hasOnly(value, ['region', 'versionId', 'sequence', 'isRepair', ...times])) return false;
   const { region, versionId, sequence, lastModifiedMs } = value;
-  const { receivedMs = 0, completeMs = 0, revokedMs = 0 } = value;
+  const { receivedMs = 0, completeMs = 0, revokedMs = 0, isRepair = true } = value;
   return (
     isName(region) &&
     isName(versionId) &&
     isCount(sequence) &&
+    isRepair === true &&
     [lastModifiedMs, receivedMs, completeMs, revokedMs].every(isTime)
   );
 }
@@ -163,13 +168,14 @@ function isReplication(value: unknown): boolean {
 }
 
 function isReplicationState(value: unknown): boolean {
-  if (!hasOnly(value, ['rule', 'status', 'reason', 'isOverdue', 'copyIds'])) return false;
-  const { rule, status, reason, isOverdue = true, copyIds = [] } = value;
+  if (!hasOnly(value, ['rule', 'status', 'reason', 'isOverdue', 'isRepair', 'copyIds'])) return false;
+  const { rule, status, reason, isOverdue = true, isRepair = true, copyIds = [] } = value;
   return (
     isText(rule) &&
     ['PENDING', 'COMPLETED', 'FAILED'].includes(status as string) &&
     (reason === undefined || isName(reason)) &&
     isOverdue === true &&
+    isRepair === true &&
     Array.isArray(copyIds) &&
     copyIds.length <= COPY_IDS_MAX &&
     copyIds.every(isName)

@@ -8,7 +8,6 @@ import {
   REPLICA_HEADER,
 } from '@azimuth/records';
 import type { EncryptedStream, SentHead, VersionHead } from '@azimuth/records';
-import { textOf, unquoted } from '@azimuth/s3-client';
 
 import { ciphertextHeader, ciphertextRequest } from './ciphertext-request';
 import { DestinationError } from './destination';
@@ -79,8 +78,7 @@ export class AzimuthDestination implements Destination {
       headers: { ...headers, ...others },
       body,
     } as const;
-    const answer = await this.#bucket.request('PutObject', call, signal);
-    requireUnderstood(head, content, String(answer.headers['etag']));
+    await this.#bucket.request('PutObject', call, signal);
   }
 
   /** Looks for the version first, because a second copy would cost much. */
@@ -94,8 +92,7 @@ export class AzimuthDestination implements Destination {
     const version = { head, content, headers, partBytes, isContinued: true };
     const streams = head.partsCount === 0 ? content.ciphertext?.streams : undefined;
     const sent = streams === undefined ? version : inSlices(version, streams);
-    const answer = await new MultipartCopy(this.#bucket, sent, signal).run();
-    requireUnderstood(head, content, textOf(answer.body.toString(), 'ETag'));
+    await new MultipartCopy(this.#bucket, sent, signal).run();
     // An upload from an earlier attempt has the tags of that time.
     if (head.changed !== undefined) await this.putAttributes(head, signal);
   }
@@ -153,14 +150,4 @@ function inSlices(version: SentVersion, streams: readonly EncryptedStream[]): Se
     head: { ...head, sizeBytes: encryptedSize(streams), checksum: null },
     headers: { ...headers, ...ciphertextHeader({ ...head, streams }) },
   };
-}
-
-/**
- * Another store behind a target of the kind `azimuth` could take a ciphertext for the content.
- *
- * @throws DestinationError when the ETag shows that
- */
-function requireUnderstood(head: VersionHead, { ciphertext }: VersionContent, etag: string): void {
-  if (ciphertext === undefined || unquoted(etag) === head.etag) return;
-  throw new DestinationError('version', 'DstCannotTakeSseC');
 }

@@ -1,7 +1,7 @@
 import type { ReplicationTarget } from '@azimuth/bucket-rules';
 import { StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import { WRAPPED_KEY_HEADER } from '@azimuth/records';
+import { TAKES_REPLICAS_HEADER, WRAPPED_KEY_HEADER } from '@azimuth/records';
 import { encodeKey, S3Session } from '@azimuth/s3-client';
 import type { S3Answer, S3Call } from '@azimuth/s3-client';
 
@@ -37,22 +37,43 @@ export interface RemoteAnswer extends S3Answer {
 const SOCKETS_MAX = 256;
 const SILENT_MS_MAX = 30_000;
 
+export const VERSIONING: RemoteCall = { method: 'GET', key: null, query: 'versioning=' };
+
 /** Sends requests about one bucket of another store. */
 export class RemoteBucket {
   readonly #path: string;
   readonly #url: URL;
   readonly #session: S3Session;
+  readonly #mustBeAzimuth: boolean;
+  /** True when the last answer came from an Azimuth region. */
+  #isAzimuth = false;
 
   constructor({ bucket, target, secretKey }: DestinationPlace, clock: Clock) {
     const { endpoint: url, region, accessKey } = target;
     this.#path = `/${bucket}`;
     this.#url = new URL(url);
+    this.#mustBeAzimuth = target.kind === 'azimuth';
     const limits = { silentMsMax: SILENT_MS_MAX, socketsMax: SOCKETS_MAX };
     this.#session = new S3Session({ url, region, accessKey, secretKey }, clock, limits);
   }
 
-  /** @throws DestinationError when no answer came */
-  async ask({ key, ...call }: RemoteCall, signal: AbortSignal): Promise<RemoteAnswer> {
+  /** @throws DestinationError when no answer came, or one from a store of the wrong kind */
+  async ask(call: RemoteCall, signal: AbortSignal): Promise<RemoteAnswer> {
+    if (!this.#mustBeAzimuth) return this.#send(call, signal);
+    // A read comes first, so that nothing is written to another store.
+    if (!this.#isAzimuth) this.#requireAzimuth(await this.#send(VERSIONING, signal));
+    return this.#requireAzimuth(await this.#send(call, signal));
+  }
+
+  #requireAzimuth(answer: RemoteAnswer): RemoteAnswer {
+    this.#isAzimuth = TAKES_REPLICAS_HEADER in answer.headers;
+    if (this.#isAzimuth) return answer;
+    // A proxy may have answered for a region that is out.
+    if (answer.status >= 500 || answer.status === 429) requireDone('GetBucketVersioning', answer);
+    throw new DestinationError('bucket', 'DstNotAzimuth');
+  }
+
+  async #send({ key, ...call }: RemoteCall, signal: AbortSignal): Promise<RemoteAnswer> {
     const path = key === null ? this.#path : `${this.#path}/${encodeKey(key)}`;
     try {
       const answer = await this.#session.send({ ...call, path }, signal);

@@ -13,13 +13,19 @@ import type { Destination, TopCopy, VersionContent } from './destination';
 import type { SentOperation } from './destination-failure';
 import { digestHeaders } from './digest-headers';
 import { MultipartCopy } from './multipart-copy';
-import { RemoteBucket, requireDone } from './remote-bucket';
+import { RemoteBucket, requireDone, VERSIONING } from './remote-bucket';
 import type { DestinationPlace, RemoteAnswer } from './remote-bucket';
 
 /** Metadata of a copy that names its source, because the copy gets an id of its own. */
 const SOURCE_HEADER = 'x-amz-meta-azimuth-version-id';
 /** The limit of S3 for user metadata. */
 const METADATA_BYTES_MAX = 2_048;
+/** With this user metadata, MinIO stores the files of an archive under their names instead. */
+const EXTRACT_METADATA = 'snowball-auto-extract';
+/** MinIO keeps the key `a/` under the name `a__XLDIR__`. */
+const FOLDER_SUFFIX = '__XLDIR__';
+/** Keys that change when they are cleaned like the path of a file. */
+const UNCLEAN_PATH = /^\/|\/\/|\\|(^|\/)\.\.?(\/|$)/;
 const PAGE_VERSIONS = 1_000;
 /** A change asks this many versions of its key whether they are copies whose id was not noted. */
 const UNKNOWN_COPIES_MAX = 8;
@@ -58,6 +64,9 @@ export class S3Destination implements Destination {
     if (content.ciphertext !== undefined)
       throw new DestinationError('version', 'DstCannotTakeSseC');
     const { key, sizeBytes, partsCount } = head;
+    if (lookUp(head.userMetadata, EXTRACT_METADATA) !== undefined)
+      throw new DestinationError('version', 'SrcObjectNotEligible');
+    await this.#requireOwnName(key, signal);
     const headers = {
       ...this.#bucket.encryptionHeaders(content),
       ...attributeHeaders(head),
@@ -80,6 +89,7 @@ export class S3Destination implements Destination {
   async putMarker({ key }: VersionHead, signal: AbortSignal): Promise<void> {
     // Without versioning there, the DELETE would destroy an object.
     await this.check(signal);
+    await this.#requireOwnName(key, signal);
     await this.#bucket.request('DeleteObject', { method: 'DELETE', key }, signal);
   }
 
@@ -124,13 +134,30 @@ export class S3Destination implements Destination {
   }
 
   async check(signal: AbortSignal): Promise<void> {
-    const call = { method: 'GET', key: null, query: 'versioning=' } as const;
-    const { body } = await this.#bucket.request('GetBucketVersioning', call, signal);
+    const { body } = await this.#bucket.request('GetBucketVersioning', VERSIONING, signal);
     if (textOf(body.toString(), 'Status') !== 'Enabled') throw unversioned();
   }
 
   close(): void {
     this.#bucket.close();
+  }
+
+  /**
+   * R-26: some stores take `/a` for `a`, so its copy would replace that of another key. The start
+   * of an upload changes no object, and its answer has the key as the store understands it.
+   */
+  async #requireOwnName(key: string, signal: AbortSignal): Promise<void> {
+    const refusal = (): Error => new DestinationError('version', 'DstCannotTakeKey');
+    if (key.endsWith(FOLDER_SUFFIX)) throw refusal();
+    if (!UNCLEAN_PATH.test(key)) return;
+    // The answer must need no escapes, and slashes alone could mean the bucket.
+    const probed = key.replace(/[\p{Cc}\ufffe\uffff&<>"']/gu, '_').replace(/^\/*$/, '$&_');
+    const answer = await this.#bucket.ask({ method: 'POST', key: probed, query: 'uploads=' }, signal);
+    if (answer.status === 400 || answer.code === 'SignatureDoesNotMatch') throw refusal();
+    const text = requireDone('CreateMultipartUpload', answer).body.toString();
+    const query = `uploadId=${encodeValue(textOf(text, 'UploadId'))}`;
+    await this.#bucket.ask({ method: 'DELETE', key: probed, query }, signal);
+    if (textOf(text, 'Key') !== probed) throw refusal();
   }
 
   /**

@@ -1,7 +1,4 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 
 import {
   CompleteMultipartUploadCommand,
@@ -140,19 +137,6 @@ describe('R-25: a version with SSE-C', () => {
     await copy();
     for (const each of [{}, ...reads]) expect(await read(two, each)).toEqual(await read(one, each));
     expect(await refusalOf(read(two, customerKey(2)))).toBe('AccessDenied');
-  });
-
-  it('is not COMPLETED in a store that takes the ciphertext for the content', async () => {
-    const server = createServer((request, response) => {
-      request.resume().on('end', () => response.setHeader('etag', '"its own"').end());
-    });
-    await once(server.listen(0, '127.0.0.1'), 'listening');
-    const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    place = { ...place, target: { ...place.target, endpoint } };
-    await put(100);
-    await expect(copy().finally(() => server.close())).rejects.toMatchObject({
-      reason: 'DstCannotTakeSseC',
-    });
   });
 
   it('is the source of a copy there, which belongs to that region', async () => {

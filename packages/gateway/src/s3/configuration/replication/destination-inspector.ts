@@ -2,6 +2,7 @@ import type { ReplicationTarget } from '@azimuth/bucket-rules';
 import { openSealedText, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { childText, parseXml, S3Error } from '@azimuth/messages';
+import { TAKES_REPLICAS_HEADER } from '@azimuth/records';
 import { S3Session } from '@azimuth/s3-client';
 import type { S3Answer } from '@azimuth/s3-client';
 
@@ -20,7 +21,7 @@ export interface InspectedDestination {
 
 /** `refused`: the credentials of the target may not read the versioning of the bucket. */
 export type DestinationState =
-  'ready' | 'missing' | 'unversioned' | 'without-lock' | 'other-owner' | 'refused' | 'unreachable';
+  'ready' | 'not-azimuth' | 'missing' | 'unversioned' | 'without-lock' | 'other-owner' | 'refused' | 'unreachable';
 
 /** Asks buckets in other regions whether they can take replicas. */
 export interface DestinationInspector {
@@ -50,8 +51,11 @@ export function destinationInspector(rootKey: Buffer | null, clock: Clock): Dest
         const lock = needsLock ? await ask({}, 'object-lock=') : null;
         if (lock?.body.includes('ObjectLockConfigurationNotFoundError') === true)
           return 'without-lock';
-        if (accountId === null) return stateOf(await ask({}));
-        const state = stateOf(await ask({ 'x-amz-expected-bucket-owner': accountId }));
+        const answer = await ask(accountId === null ? {} : { 'x-amz-expected-bucket-owner': accountId });
+        const state = stateOf(answer);
+        const isUnderstood = target.kind === 's3' || TAKES_REPLICAS_HEADER in answer.headers;
+        if (state === 'ready' && !isUnderstood) return 'not-azimuth';
+        if (accountId === null) return state;
         // The bucket gives the same answer to wrong credentials and to a wrong owner.
         return state === 'refused' && stateOf(await ask({})) !== 'refused' ? 'other-owner' : state;
       } catch (error) {

@@ -165,6 +165,11 @@ function refusalOf(
       return invalidRequest('Destination bucket must exist.');
     case 'unversioned':
       return invalidRequest('Destination bucket must have versioning enabled.');
+    case 'not-azimuth':
+      return invalidRequest(
+        `The target of the destination bucket ${bucket} is no Azimuth region. An operator must set ` +
+          'it again with "--kind s3".',
+      );
     case 'without-lock':
       return invalidRequest('Destination bucket must have Object Lock enabled.');
     case 'other-owner':

@@ -160,8 +160,8 @@ async function deleteEntry(
     if (refusal.code === 'InternalError') request.notes.internalError = error;
     others.push({ status: refusal.status, errorCode: refusal.code, ...touched });
     return element('Error', [
-      textElement('Key', entry.key),
-      optionalElement('VersionId', entry.versionId),
+      quotingElement('Key', entry.key),
+      entry.versionId === null ? null : quotingElement('VersionId', entry.versionId),
       textElement('Code', refusal.code),
       quotingElement('Message', refusal.message),
     ]);

@@ -13,7 +13,7 @@ type Copy = VersionAttributes & { readonly etag: string };
 
 /**
  * Handles the copy of a version that this region has already, or had until somebody deleted it
- * (R-19). Null when the copy creates a version.
+ * (R-19). Null when the copy creates a version, as that of a repair does after a deletion (R-27).
  *
  * The repeated copy can bring a later change of tags or ACL, because its sender does not know that
  * the first copy arrived. Of two versions with the id `null`, the one that was written last stays.
@@ -29,7 +29,7 @@ export function acceptRepeatedCopy(
   const { replica, changed, tags, acl, etag } = copy;
   if (replica === undefined) return null;
   const { versionId } = replica;
-  if (state.deletedReplicas.has(at, replica)) return identityOf(replica);
+  if (replica.isRepair !== true && state.deletedReplicas.has(at, replica)) return identityOf(replica);
   const head = state.versions.find(at, versionId)?.head;
   if (head === undefined) return null;
   if (versionId !== NULL_VERSION_ID && head.etag !== etag) {

@@ -166,9 +166,9 @@ function withChange(head: VersionHead, args: Args, { nowMs }: CommandContext): V
 /** Every region that has the version, or will get it, also gets the change (V-23). */
 function pendingAgain(states: VersionHead['replication'] = {}): Pick<VersionHead, 'replication'> {
   const pending = Object.entries(states).map(
-    ([destination, { rule, copyIds }]): [string, ReplicationState] => [
+    ([destination, { rule, copyIds, isRepair }]): [string, ReplicationState] => [
       destination,
-      { rule, status: 'PENDING', ...(copyIds && { copyIds }) },
+      { rule, status: 'PENDING', ...(copyIds && { copyIds }), ...(isRepair && { isRepair }) },
     ],
   );
   return pending.length === 0 ? {} : { replication: Object.fromEntries(pending) };
@@ -188,7 +188,8 @@ function withStates(head: VersionHead, update: ReplicationUpdate | undefined): V
   const accepted = Object.entries(update.states).flatMap(([destination, state]) => {
     const old = lookUp(head.replication, destination);
     if (isRequest(state) || (isCopied && mayFollow(state, old))) {
-      return [[destination, withCopyIds(state, old, state)] as const];
+      const isRepair = state.status !== 'COMPLETED' && old?.isRepair;
+      return [[destination, withCopyIds({ ...state, ...(isRepair && { isRepair }) }, old, state)] as const];
     }
     // The answer comes too late, but its copy exists, and needs the changes that follow.
     return old && state.copyIds ? [[destination, withCopyIds(old, old, state)] as const] : [];
