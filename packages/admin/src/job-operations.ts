@@ -3,6 +3,7 @@ import { PAUSABLE_JOBS, pausedJobs } from '@azimuth/jobs';
 import * as z from 'zod';
 
 import { reads, writes } from './operation';
+import type { Call } from './operation';
 
 const PAUSE_MINUTES_MAX = 7 * 24 * 60;
 const SCANS_OF_ACCOUNT_MAX = 100;
@@ -12,13 +13,8 @@ const name = z.enum(Object.keys(PAUSABLE_JOBS));
 export const JOB_OPERATIONS = {
   /** The jobs that can be paused, and how far each running scan of a bucket is. */
   ListJobs: reads({}, async (call) => {
-    const pauses = pausedJobs(call).all();
-    const jobs = Object.entries(PAUSABLE_JOBS).map(([job, purpose]) => {
-      const untilMs = pauses.get(job) ?? 0;
-      return { name: job, purpose, pausedUntilMs: untilMs > call.clock.wallMs() ? untilMs : null };
-    });
     const query = { limit: SCANS_OF_ACCOUNT_MAX };
-    return { jobs, scans: await call.metadata.queryRoot('ListRunningWalks', query) };
+    return { jobs: jobsOf(call), scans: await call.metadata.queryRoot('ListRunningWalks', query) };
   }),
   PauseJob: writes(
     { name, minutes: z.int().positive().max(PAUSE_MINUTES_MAX).default(60) },
@@ -29,3 +25,11 @@ export const JOB_OPERATIONS = {
   ),
   ResumeJob: writes({ name }, (call, input) => pausedJobs(call).update(input.name, () => null)),
 };
+
+export function jobsOf(call: Call) {
+  const pauses = pausedJobs(call).all();
+  return Object.entries(PAUSABLE_JOBS).map(([job, purpose]) => {
+    const untilMs = pauses.get(job) ?? 0;
+    return { name: job, purpose, pausedUntilMs: untilMs > call.clock.wallMs() ? untilMs : null };
+  });
+}

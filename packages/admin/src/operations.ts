@@ -9,6 +9,7 @@ import { NOTIFICATION_OPERATIONS } from './buckets/notification-operations';
 import { refusal, requireMap } from './cluster-access';
 import type { ClusterAccess } from './cluster-access';
 import { EXPLAIN_OPERATIONS } from './explain/explain-operations';
+import { JOB_OPERATIONS } from './job-operations';
 import { KEY_OPERATIONS } from './keys/key-operations';
 import type { Operation } from './operation';
 import { REGION_OPERATIONS } from './regions/region-operations';
@@ -35,6 +36,7 @@ const TABLE = {
   ...AUDIT_OPERATIONS,
   ...TRAIL_OPERATIONS,
   ...KEY_OPERATIONS,
+  ...JOB_OPERATIONS,
 };
 
 export type OperationName = keyof typeof TABLE;

@@ -34,7 +34,7 @@ export class CliCommand extends Command {
   }
 
   /** Adds an option that takes one of some words. */
-  choice(flags: string, description: string, words: readonly string[], usual: string): this {
+  choice(flags: string, description: string, words: readonly string[], usual?: string): this {
     return this.addOption(new Option(flags, description).choices(words).default(usual));
   }
 

@@ -20,6 +20,7 @@ import { explainCommand } from './commands/explain';
 import { gameDayCommand } from './commands/game-day';
 import { addGatewayOptions, settingsOf } from './commands/gateway-options';
 import type { RoleFlags } from './commands/gateway-options';
+import { jobsCommand } from './commands/jobs';
 import { encryptCommand, kmsCommand } from './commands/kms';
 import { cosiCommand, rolloutCommand } from './commands/kubernetes';
 import { addMetadataCommands } from './commands/metadata';
@@ -59,7 +60,7 @@ export function createProgram(context: CliContext): Command {
   add('Look and test:', statusCommand(context), explainCommand(context), repairCommand(context));
   add('Look and test:', planCommand(context), gameDayCommand(context));
   add('Change the cluster:', ...scopes.map((scope) => topologyCommand(scope, context)));
-  add('Change the cluster:', regionCommand(context), storageClassCommand(context));
+  add('Change the cluster:', regionCommand(context), storageClassCommand(context), jobsCommand(context));
   add(BUCKETS, bucketCommand(context), lifecycleCommand(context));
   add(BUCKETS, quotaCommand(context), rateLimitCommand(context));
   add(BUCKETS, notificationCommand(context), inventoryCommand(context), auditCommand(context));

@@ -1,4 +1,4 @@
-import { PutObjectCommand } from '@aws-sdk/client-s3';
+import { PutObjectCommand, PutObjectLegalHoldCommand, PutObjectLockConfigurationCommand } from '@aws-sdk/client-s3';
 
 import { BUCKET } from './destination/region';
 import { PlainTarget } from './plain-target';
@@ -75,6 +75,21 @@ describe('azimuth replication verify --repair', () => {
       expect(verdicts).toEqual(['equal', 'equal', 'hidden-here', 'outdated']);
     },
   );
+
+  it('O-25: mends the lock of a copy in a plain S3 store', async () => {
+    story = await PlainTarget.start();
+    const ObjectLockConfiguration = { ObjectLockEnabled: 'Enabled' } as const;
+    const enable = new PutObjectLockConfigurationCommand({ Bucket: BUCKET, ObjectLockConfiguration });
+    for (const { s3 } of [story.here, story.there]) await s3.send(enable);
+    await story.setRule(true);
+    await story.put('k', 'text', { ObjectLockLegalHoldStatus: 'ON' });
+    await story.drain();
+    const release = { Bucket: BUCKET, Key: 'k', LegalHold: { Status: 'OFF' } } as const;
+    await story.there.s3.send(new PutObjectLegalHoldCommand(release));
+    expect(await story.repair()).toEqual(['different']);
+    await story.drain();
+    expect(await story.repair()).toEqual(['equal']);
+  });
 
   it('R-24: puts the newest version on top again', async () => {
     story = await PlainTarget.start();

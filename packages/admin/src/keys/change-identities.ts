@@ -5,6 +5,13 @@ import type { IdentityChange, IdentityEntry } from '@azimuth/records';
 const CHANGES_PER_COMMIT_MAX = 1_000;
 const CONFLICTS_MAX = 20;
 
+/** All identities, as the root leader has them now. */
+export async function readIdentities(metadata: Pick<MetadataAdministration, 'watch'>) {
+  const answer = await metadata.watch({ since: 0, waitMs: 0, withIdentities: true });
+  assert(answer.kind === 'full', 'a first watch without the whole map');
+  return answer.map;
+}
+
 /**
  * Commits what `change` returns for each identity, and returns the number of changes. After a
  * conflict it reads all identities again, so `change` must return null for one that is done.
@@ -17,10 +24,9 @@ export async function changeIdentities(
 ): Promise<number> {
   let count = 0;
   for (let conflicts = 0; ; conflicts += 1) {
-    const answer = await metadata.watch({ since: 0, waitMs: 0, withIdentities: true });
-    assert(answer.kind === 'full', 'a first watch without the whole map');
-    const left = answer.map.identities.flatMap((entry) => change(entry) ?? []);
-    let revision = answer.map.identityRevision;
+    const { identities, identityRevision } = await readIdentities(metadata);
+    const left = identities.flatMap((entry) => change(entry) ?? []);
+    let revision = identityRevision;
     try {
       while (left.length > 0) {
         const changes = left.splice(0, CHANGES_PER_COMMIT_MAX);

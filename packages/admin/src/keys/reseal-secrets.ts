@@ -13,14 +13,16 @@ import { Keyring } from '@azimuth/encryption';
 import type { RootKey } from '@azimuth/encryption';
 import { targetPurpose, Targets } from '@azimuth/notifications';
 import { accessKeyPurpose } from '@azimuth/records';
+import type { RootCommands } from '@azimuth/records';
 
 import { requireRootKey } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 import { storeTargets } from '../regions/replication-targets';
-import { changeIdentities } from './change-identities';
+import { readIdentities } from './change-identities';
 
 /** Nodes look for a roll call once a second. */
 const ROLL_CALL_MS = 3_000;
+const SECRETS_PER_COMMAND = 1_000;
 
 /**
  * Makes the first root key of the settings the only one that the cluster needs. Returns the number
@@ -70,16 +72,7 @@ async function resealAll(cluster: ClusterAccess, keyring: Keyring): Promise<numb
   const rootKey = keyring.rootKey.opening();
   const reseal = (purpose: string, sealed: string): string =>
     sealText(rootKey, purpose, openSealedText(rootKey, purpose, sealed));
-  let count = await changeIdentities(cluster.metadata, ({ kind, name, record }) => {
-    if (!('sealedSecretKey' in record)) return null;
-    const [purpose, sealed] = [accessKeyPurpose(record), record.sealedSecretKey];
-    if (tryOpenText(rootKey.subarray(0, ROOT_KEY_BYTES), purpose, sealed) !== null) return null;
-    return { kind, name, record: { ...record, sealedSecretKey: reseal(purpose, sealed) } };
-  });
-  for (const keyId of keyring.keys.all().keys()) {
-    await keyring.keys.update(keyId, (key) => key && keyring.resealed(key));
-    count += 1;
-  }
+  let count = await resealOfAccounts(cluster, keyring);
   const { records } = new Targets(cluster);
   for (const name of records.all().keys()) {
     await records.update(
@@ -98,4 +91,28 @@ async function resealAll(cluster: ClusterAccess, keyring: Keyring): Promise<numb
     count += targets.length;
   }
   return count;
+}
+
+/** Seals the access keys and the KMS keys, which their accounts may be changing at the same time. */
+async function resealOfAccounts({ metadata }: ClusterAccess, keyring: Keyring): Promise<number> {
+  const rootKey = keyring.rootKey.opening();
+  const secrets: RootCommands['Reseal']['args']['secrets'][number][] = [];
+  for (const { kind, name, record } of (await readIdentities(metadata)).identities) {
+    if (!('sealedSecretKey' in record)) continue;
+    const [purpose, from] = [accessKeyPurpose(record), record.sealedSecretKey];
+    if (tryOpenText(rootKey.subarray(0, ROOT_KEY_BYTES), purpose, from) !== null) continue;
+    const to = sealText(rootKey, purpose, openSealedText(rootKey, purpose, from));
+    secrets.push({ kind: 'identity', name: `${kind}/${name}`, from, to });
+  }
+  for (const keyId of keyring.keys.all().keys()) {
+    const key = await keyring.keys.read(keyId);
+    if (key === null) continue;
+    keyring.resealed(key).materials.forEach(({ sealed: to }, version) => {
+      const from = required(key.materials[version], 'material').sealed;
+      secrets.push({ kind: 'document', name: keyring.keys.fullName(keyId), from, to });
+    });
+  }
+  for (let at = 0; at < secrets.length; at += SECRETS_PER_COMMAND)
+    await metadata.root('Reseal', { secrets: secrets.slice(at, at + SECRETS_PER_COMMAND) });
+  return secrets.length;
 }

@@ -56,7 +56,7 @@ export interface VersionVerdict {
   readonly key: string;
   readonly versionId: string;
   /**
-   * What differs: `size`, `etag`, `order`, `origin` (id, time and place), or the names of
+   * What differs: `size`, `etag`, `order`, `lock`, `origin` (id, time and place), or the names of
    * attributes.
    */
   readonly differences: readonly string[];
@@ -103,11 +103,14 @@ export async function* compareVersions(
  * Compares the versions of a bucket with those in a plain S3 store. Its list has other ids and no
  * attributes, so a version counts as copied when the list has one of the ids in its state. The
  * newest one must be on top (R-24). Keeps the ids of one key in memory.
+ *
+ * @param hasLockOf tells whether the copy with this id is locked at least as the version is
  */
 export async function* compareContents(
   here: AsyncIterable<VersionHead>,
   there: AsyncIterable<ListedVersion>,
   places: ComparedPlaces,
+  hasLockOf: (head: VersionHead, copyId: string) => Promise<boolean>,
 ): AsyncGenerator<VersionVerdict> {
   const theirs = new Lookahead(there);
   const ours = new Lookahead(here);
@@ -135,7 +138,13 @@ export async function* compareContents(
     } else if (isNewest && servesOther(contents.top, our)) {
       verdict = uncopiedVerdict(our);
     }
-    yield { verdict, key, versionId, differences: verdict === 'different' ? ['order'] : [] };
+    const { sizes } = contents;
+    const copyId = verdict === 'equal' ? idsOf(our).findLast((id) => sizes.has(id)) : undefined;
+    if (copyId !== undefined && !(await hasLockOf(our, copyId))) {
+      yield { verdict: 'different', key, versionId, differences: ['lock'] };
+    } else {
+      yield { verdict, key, versionId, differences: verdict === 'different' ? ['order'] : [] };
+    }
   }
 }
 

@@ -1,8 +1,9 @@
+import { coversRetention, isHeld } from '@azimuth/bucket-rules';
 import { hasCode, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import { decodeReplicaHeader, REPLICA_HEADER } from '@azimuth/records';
-import type { ReplicaAttributes } from '@azimuth/records';
-import { parseVersionPage, textOf, versionsQuery } from '@azimuth/s3-client';
+import { decodeReplicaHeader, REPLICA_HEADER, RETENTION_MODES } from '@azimuth/records';
+import type { ReplicaAttributes, VersionHead } from '@azimuth/records';
+import { encodeKey, encodeValue, parseVersionPage, textOf, versionsQuery } from '@azimuth/s3-client';
 import type { ListedVersion, S3Answer, S3Call, VersionPage } from '@azimuth/s3-client';
 
 import { refusal } from '../cluster-access';
@@ -53,23 +54,44 @@ export async function* listedVersions(
 ): AsyncGenerator<ListedVersion> {
   let after: VersionPage['next'] = null;
   do {
-    const page: VersionPage = parseVersionPage(await pageAfter(bucket, after, send, clock));
+    const query = versionsQuery({ prefix: '', after, limit: PAGE_VERSIONS });
+    const { body } = await ask({ method: 'GET', path: `/${bucket}`, query }, send, clock);
+    const page: VersionPage = parseVersionPage(body.toString());
     yield* page.versions;
     after = page.next;
   } while (after !== null);
 }
 
-async function pageAfter(
-  bucket: string,
-  after: VersionPage['next'],
+/**
+ * Asks a plain S3 store whether a copy has the legal hold of its version, and at least its
+ * retention (O-25). A version without a lock costs no request.
+ *
+ * @throws StoreError as `listedVersions`
+ */
+export async function hasLockOf(
+  head: VersionHead,
+  { bucket, copyId }: { readonly bucket: string; readonly copyId: string },
   send: Send,
   clock: Clock,
-): Promise<string> {
-  const query = versionsQuery({ prefix: '', after, limit: PAGE_VERSIONS });
+): Promise<boolean> {
+  const retention = (head.retention?.untilMs ?? 0) > clock.wallMs() ? head.retention : undefined;
+  if (retention === undefined && head.legalHold === undefined) return true;
+  const [path, query] = [`/${bucket}/${encodeKey(head.key)}`, `versionId=${encodeValue(copyId)}`];
+  const { headers } = await ask({ method: 'HEAD', path, query }, send, clock);
+  const mode = RETENTION_MODES.find((each) => each === headers['x-amz-object-lock-mode']);
+  // Some stores drop the milliseconds.
+  const untilMs = Date.parse(String(headers['x-amz-object-lock-retain-until-date'])) + 999;
+  const isHeldThere = headers['x-amz-object-lock-legal-hold'] === 'ON';
+  return (
+    coversRetention(mode && { mode, untilMs }, retention) &&
+    (head.legalHold === undefined || isHeld(head) === isHeldThere)
+  );
+}
+
+async function ask(call: S3Call, send: Send, clock: Clock): Promise<S3Answer> {
   for (let attempt = 1; ; attempt += 1) {
     try {
-      const answer = await send({ method: 'GET', path: `/${bucket}`, query });
-      return requireList(answer);
+      return requireSuccess(await send(call));
     } catch (error) {
       const isTemporary = hasCode(error, 'UNAVAILABLE', 'TIMEOUT');
       if (!isTemporary || attempt === ATTEMPTS_MAX) throw error;
@@ -78,19 +100,18 @@ async function pageAfter(
   }
 }
 
-function requireList({ status, body }: S3Answer): string {
-  const text = body.toString('utf8');
-  if (status === 200) return text;
-  const code = textOf(text, 'Code');
+function requireSuccess(answer: S3Answer): S3Answer {
+  const { status, body } = answer;
+  if (status === 200) return answer;
+  const code = textOf(body.toString(), 'Code');
   const reason = `the other region answers ${code || String(status)}`;
   if (status >= 500) throw new StoreError('UNAVAILABLE', { reason });
   if (status !== 403) throw new StoreError('INVALID_ARGUMENT', { reason });
   throw new StoreError('PERMISSION_DENIED', {
     reason,
-    hint:
-      code === 'AccessDenied'
-        ? 'the user of the target needs s3:ListBucketVersions there'
-        : 'check the access key, the secret key and the region of the target, and the clocks',
+    hint: ['AccessDenied', ''].includes(code)
+      ? 'the user of the target needs s3:ListBucketVersions and s3:GetObjectVersion there'
+      : 'check the access key, the secret key and the region of the target, and the clocks',
   });
 }
 
@@ -100,7 +121,7 @@ function described(version: ListedVersion): RemoteVersion {
   if (attributes === null) {
     throw refusal(
       'the other region does not describe its versions',
-      'both regions need this release of Azimuth',
+      'if it is another S3 store, set the target again with --kind s3',
     );
   }
   return { key, versionId, isDeleteMarker, sizeBytes, etag, attributes };

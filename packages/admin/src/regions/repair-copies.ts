@@ -99,7 +99,7 @@ export class CopyRepair {
     const found = await metadata.queryIndex(group, 'GetVersion', { ...at, withBody: false });
     const rule = lookUp(found?.head.replication, this.#destination)?.rule;
     if (found === null || rule === undefined) return;
-    const state: ReplicationState = { rule, status: 'PENDING' };
+    const state: ReplicationState = { rule, status: 'PENDING', isRepair: true };
     const replication = { states: { [this.#destination]: state }, changedMs: 0 };
     const args = { ...at, sequence: found.head.sequence, replication };
     try {

@@ -1,6 +1,6 @@
 import { replicationOf, replicationTargetsOf, targetSecretPurpose } from '@azimuth/bucket-rules';
 import type { ReplicationTarget } from '@azimuth/bucket-rules';
-import { sealText, StoreError } from '@azimuth/common';
+import { lookUp, sealText, StoreError } from '@azimuth/common';
 import type { Dictionary } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 import * as z from 'zod';
@@ -22,7 +22,8 @@ export const STATED_TARGET = {
   destination: text,
   endpoint: text,
   region: text,
-  kind: z.enum(['azimuth', 's3']),
+  /** Default: the kind that the target has, and `azimuth` for a new one. */
+  kind: z.enum(['azimuth', 's3']).optional(),
   accessKey: text,
   secretKey: text,
 };
@@ -54,7 +55,8 @@ export async function setTarget(
   const endpoint = parseEndpoint(stated.endpoint);
   const bucket = await bucketNamed(cluster, name);
   const purpose = targetSecretPurpose(bucket.bucketId, destination);
-  const target = { ...stated, endpoint, sealedSecretKey: sealText(rootKey, purpose, secretKey) };
+  const kind = stated.kind ?? lookUp(replicationTargetsOf(bucket), destination)?.kind ?? 'azimuth';
+  const target = { ...stated, kind, endpoint, sealedSecretKey: sealText(rootKey, purpose, secretKey) };
   const targets = { ...replicationTargetsOf(bucket), [destination]: target };
   if (Object.keys(targets).length > TARGETS_MAX) {
     throw refusal(`a bucket has at most ${TARGETS_MAX} targets`);

@@ -10,7 +10,7 @@ import type { WithMetadata } from '../buckets/bucket-records';
 import { refusal } from '../cluster-access';
 import { compareContents, compareVersions } from './compare-versions';
 import type { VersionVerdict } from './compare-versions';
-import { listedVersions, remoteVersions } from './remote-versions';
+import { hasLockOf, listedVersions, remoteVersions } from './remote-versions';
 
 const SILENT_MS_MAX = 30_000;
 
@@ -63,7 +63,7 @@ export async function* verifyCopies(
     const places = { region, destination, rules };
     yield* target.kind === 'azimuth'
       ? compareVersions(here, remoteVersions(destination, send, clock), places)
-      : compareContents(here, listedVersions(destination, send, clock), places);
+      : compareContents(here, listedVersions(destination, send, clock), places, (head, copyId) => hasLockOf(head, { bucket: destination, copyId }, send, clock));
   } finally {
     session.close();
   }

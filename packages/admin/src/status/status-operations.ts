@@ -3,6 +3,7 @@ import type { RepairRecord } from '@azimuth/records';
 
 import { collectLifecycle } from '../buckets/lifecycle-status';
 import { ANSWER_TIMEOUT_MS } from '../cluster-access';
+import { jobsOf } from '../job-operations';
 import { rootKeyFaults } from '../keys/root-key-faults';
 import { askMetadataNodes, rootLeaderOf } from '../metadata-answers';
 import { flag, reads, timeLimitSeconds, withoutQuorum, writes } from '../operation';
@@ -35,7 +36,8 @@ export const STATUS_OPERATIONS = {
       const nowMs = call.clock.wallMs();
       const lifecycle = await collectLifecycle(call, nowMs).catch(() => null);
       const keyFaults = rootKeyFaults(call, nowMs);
-      return { ...status, lifecycle, keyFaults, serverFaults: call.serverFaults() };
+      const pausedJobs = jobsOf(call).flatMap((job) => (job.pausedUntilMs === null ? [] : job.name));
+      return { ...status, lifecycle, pausedJobs, keyFaults, serverFaults: call.serverFaults() };
     }),
   ),
   GetRepairStatus: withoutQuorum(

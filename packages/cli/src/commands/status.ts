@@ -19,6 +19,7 @@ export function statusCommand(context: CliContext): CliCommand {
     .calls('GetStatus', {
       text: (status) => [
         ...faultsOf(status),
+        ...status.pausedJobs.map((name) => `the job ${name} is paused; see \`azimuth jobs\``),
         ...renderStatus(status, context.clock.wallMs(), status.lifecycle ?? []),
       ],
       exitCode: (status) => (servesAllData(status) && faultsOf(status).length === 0 ? 0 : 2),

@@ -89,6 +89,9 @@ export function renderComparison(bucket: string, step: StepOf<'VerifyCopies'>): 
   const hidden = versions['hidden-here'];
   if (hidden !== undefined)
     lines.push(`the other side still serves ${counted(hidden, 'deleted key')}`);
+  const lost = versions['deleted-there'];
+  if (lost !== undefined)
+    lines.push(`the other side lacks ${counted(lost, 'version')} of its own, which no copy brings back`);
   if (requested !== undefined)
     lines.push(`asked again for copies of ${counted(requested, 'version')}`);
   return lines;

@@ -49,6 +49,11 @@ export class Documents<Value> {
     return this.all().get(name) ?? this.read(name);
   }
 
+  /** The name under which the root group keeps a document. */
+  fullName(name: string): string {
+    return this.#prefix + name;
+  }
+
   /** A linearizable read. */
   async read(name: string): Promise<Value | null> {
     return JSON.parse((await this.#text(name)) ?? 'null') as Value | null;

@@ -43,6 +43,29 @@ it.each([
   expect(await add(driver, HONEST, 'other', 100_000)).toMatchObject(OK);
 });
 
+it('Reseal keeps what an account has changed meanwhile, and overtakes its older plans', async () => {
+  const driver = await open();
+  const [from, to] = ['o'.repeat(40), 'n'.repeat(40)];
+  const record = { accountId: HOSTILE, sealedSecretKey: from, status: 'Inactive' };
+  const plan = () => ({
+    expectedRevision: driver.machine.counters.identityRevision,
+    changes: [{ kind: 'access-key', name: 'K', record }],
+  });
+  await driver.run('CommitIdentities', plan());
+  await driver.run('SetDocument', { name: 'key', document: `new ${from}`, expected: null });
+  const older = plan();
+  const secrets = [
+    { kind: 'identity', name: 'access-key/K', from, to },
+    { kind: 'identity', name: 'access-key/gone', from, to },
+    { kind: 'document', name: 'key', from, to },
+  ];
+  expect(await driver.run('Reseal', { secrets })).toMatchObject(OK);
+  const { state } = driver.machine.commands;
+  expect(state.get('identity', 'access-key/K')?.record).toEqual({ ...record, sealedSecretKey: to });
+  expect(state.get('document', 'key')?.[1]).toBe(`new ${to}`);
+  expect(await driver.run('CommitIdentities', older)).toMatchObject({ code: 'PRECONDITION_FAILED' });
+});
+
 it('an account may have 10,000 buckets, and a removed one makes room', async () => {
   const driver = await open();
   for (let n = 0; n < 10_000; n += 1) await addBucket(driver, HOSTILE, `n${n}`, 0);

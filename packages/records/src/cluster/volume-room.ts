@@ -71,6 +71,7 @@ const LEAST_ROOMS: { readonly [Name in keyof Commands]: LeastRoom<Commands[Name]
   SaveWalk: 'scarce',
   RaiseApplyVersion: 'scarce',
   SetDocument: 'short',
+  Reseal: 'short',
   StartMeter: 'short',
   CorrectMeter: 'scarce',
   ReserveRoom: 'short',

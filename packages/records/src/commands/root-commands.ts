@@ -32,6 +32,8 @@ const IDENTITY_CHANGES_MAX = 1_000;
 const INTENTS_MAX = 1_000;
 
 const document = z.custom<string>((value) => isTextUpTo(value, DOCUMENT_LENGTH_MAX));
+/** As `sealText` returns it. It needs no escapes in JSON. */
+const sealed = z.string().regex(/^[\w-]{16,1024}$/);
 const disk = z.strictObject({
   diskId: name,
   capacityBytes: count,
@@ -234,6 +236,20 @@ export const ROOT_ARGS = {
     document: document.nullable(),
     expected: document.nullable(),
     account: name.optional(),
+  }),
+  /**
+   * Replaces sealed secrets where they still are: in an identity, named `KIND/NAME`, or in a
+   * document. It is no compare-and-set, so an account that keeps changing its records cannot hold
+   * up the rotation of the root key.
+   */
+  Reseal: z.strictObject({
+    secrets: z
+      .array(
+        z
+          .strictObject({ kind: z.enum(['identity', 'document']), name: text, from: sealed, to: sealed })
+          .refine(({ from, to }) => from.length === to.length),
+      )
+      .max(IDENTITY_CHANGES_MAX),
   }),
   /** Takes or renews a lease. Returns the lease with its present holder. */
   AcquireLease: z.strictObject({

@@ -59,6 +59,7 @@ export const ACTIONS = {
     's3:PutObjectRetention',
     's3:PutObjectLegalHold',
     's3:GetObjectRetention',
+    's3:GetObjectLegalHold',
     's3:BypassGovernanceRetention',
   ],
 };

@@ -18,7 +18,7 @@ interface SetValues extends Omit<InputOf<'SetReplicationTarget'>, 'region' | 'se
 /** Adds `azimuth replication target set|list|remove`. */
 export function addTargetCommands(role: CliCommand): void {
   const { env, print } = role.context;
-  const kinds = 'azimuth keeps version ids and times; s3 is any other store';
+  const kinds = 'azimuth, the default of a new target, keeps ids and times; s3 is any other store';
   const target = role
     .command('target')
     .summary('buckets in other regions that the rules of a bucket may copy to');
@@ -35,7 +35,7 @@ export function addTargetCommands(role: CliCommand): void {
     .requiredOption('--target-region <name>', 'name of the other region')
     .requiredOption('--access-key <key>', 'access key of a replication user in the other region')
     .option('--secret-key-file <file>', 'file that contains only the secret key')
-    .choice('--kind <kind>', kinds, ['azimuth', 's3'], 'azimuth')
+    .choice('--kind <kind>', kinds, ['azimuth', 's3'])
     .runs(async (admin, { targetRegion: region, secretKeyFile, ...rest }: SetValues) => {
       const secretKey = readSecretKey(secretKeyFile, env);
       await admin.call('SetReplicationTarget', { ...rest, region, secretKey });

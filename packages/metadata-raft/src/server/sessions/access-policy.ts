@@ -107,6 +107,9 @@ function checkCommandAccess(name: string, args: unknown, peer: PeerIdentity): vo
   if (allowed !== undefined && !allowed.has(name)) {
     throw new StoreError('PERMISSION_DENIED', { command: name, role: peer.role });
   }
+  if (name === 'Reseal' && peer.role !== 'admin') {
+    throw new StoreError('PERMISSION_DENIED', { command: name, role: peer.role });
+  }
   if (name === 'CommitIdentities' && !['gateway', 'admin'].includes(peer.role)) {
     throw new StoreError('PERMISSION_DENIED', { command: name, role: peer.role });
   }

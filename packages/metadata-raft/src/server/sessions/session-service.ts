@@ -62,6 +62,7 @@ const SETTLING_COMMANDS: ReadonlySet<string> = new Set<RootCommandName>([
   'CommitIdentities',
   'SetStorageClass',
   'SetDocument',
+  'Reseal',
 ]);
 
 const RANGE_QUERIES: ReadonlySet<string> = new Set<IndexQueryName>([

@@ -46,6 +46,28 @@ export function commitIdentities(state: RootState, args: Args, { index }: Comman
   return { revision: index };
 }
 
+/** The sizes stay, so no account needs room for it. */
+export function reseal(
+  state: RootState,
+  { secrets }: RootCommands['Reseal']['args'],
+  { index }: CommandContext,
+): void {
+  for (const { kind, name, from, to } of secrets) {
+    if (kind === 'document') {
+      const [, text, account = SYSTEM] = state.get(kind, name) ?? [];
+      if (text?.includes(from) === true) state.put(kind, name, [name, text.replace(from, to), account]);
+      continue;
+    }
+    const entry = state.get(kind, name);
+    if (entry === null || !('sealedSecretKey' in entry.record)) continue;
+    if (entry.record.sealedSecretKey !== from) continue;
+    state.put(kind, name, { ...entry, record: { ...entry.record, sealedSecretKey: to } });
+    // A change that was planned with the old secret must not bring it back.
+    for (const account of accountsOf(entry)) state.put('revision', account, index);
+    state.counters.identityRevision = index;
+  }
+}
+
 /** An account record also concerns the system, because its email is unique in the cluster. */
 function accountsOf({ kind, record }: IdentityEntry): readonly string[] {
   if (!('accountId' in record)) return [SYSTEM];

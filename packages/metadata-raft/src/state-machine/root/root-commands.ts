@@ -7,7 +7,7 @@ import type { CheckedStore } from '../engine/checked-store';
 import type { CommandSet } from '../group-state-machine';
 import { BUCKET_COMMANDS } from './bucket-commands';
 import { CLUSTER_COMMANDS } from './cluster-commands';
-import { commitIdentities } from './commit-identities';
+import { commitIdentities, reseal } from './commit-identities';
 import { epochsAfter } from './epochs';
 import { GROUP_COMMANDS } from './group-commands';
 import { RootState } from './root-state';
@@ -22,6 +22,7 @@ const HANDLERS: RootHandlers = {
   ...GROUP_COMMANDS,
   ...BUCKET_COMMANDS,
   CommitIdentities: commitIdentities,
+  Reseal: reseal,
   BeginWalk: beginWalk,
   SaveWalk: saveWalk,
 };
