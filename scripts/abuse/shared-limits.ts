@@ -1,9 +1,12 @@
-/** A tenant that takes all it can of what the accounts share. See docs/operations/shared-limits.md. */
+/**
+ * A tenant that takes all it can of what the accounts share. See docs/operations/shared-limits.md.
+ */
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import { BenchClient } from '../../test/bench/s3-client';
 import type { S3Answer, S3Call } from '../../test/bench/s3-client';
-import type { Attack } from './attack';
+import type { Attack, Scene } from './attack';
 import { repeat } from './attack';
 import { notifyRegularTarget, timeUntil } from './deliveries';
 import type { Tenant } from './tenant';
@@ -94,7 +97,22 @@ export const SHARED_LIMITS: readonly Attack[] = [
         ),
       );
     },
-    check: ({ hostile }) => sendAll(hostile, [{ method: 'DELETE', path: '/hostile-heavy' }]),
+    check: removeHeavyBucket,
+  },
+  {
+    name: 'growing-bucket',
+    start({ hostile }, onSent) {
+      const client = new BenchClient(hostile, 400);
+      const calls = names('m', 260).map((id) => putMetrics(id, 1_000));
+      // All changes of a round begin while the bucket is empty, and so looks cheap to change.
+      return repeat(1, onSent, async () => {
+        await client.call(createBucket('hostile-heavy'));
+        onSent();
+        await Promise.all(calls.map((call) => client.call(call)));
+        await client.call({ method: 'DELETE', path: '/hostile-heavy' });
+      });
+    },
+    check: removeHeavyBucket,
   },
   {
     name: 'refused-deletes',
@@ -214,6 +232,14 @@ function insist(
 function requireRefusal({ status, text }: S3Answer, code: string): void {
   if (status >= 500 || !text.includes(code))
     throw new Error(`expected ${code}, but got ${String(status)} ${text.slice(0, 200)}`);
+}
+
+/** Frees the share of the account. The changes of the attack may still make it wait. */
+async function removeHeavyBucket({ hostile }: Scene): Promise<void> {
+  const client = new BenchClient(hostile, 1);
+  while ((await client.call({ method: 'DELETE', path: '/hostile-heavy' })).status === 503)
+    await sleep(500);
+  client.close();
 }
 
 function createBucket(name: string): S3Call {

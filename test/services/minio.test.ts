@@ -236,9 +236,13 @@ it('R-26: keys that MinIO takes for other keys are FAILED, and change nothing', 
   await copied();
   for (const key of ['/k', 'a//b', 'k__XLDIR__']) await put(key, 'other');
   await remove('/k');
-  await soon(WAIT_MS, () => expect(replication('verify')).rejects.toThrow('4 versions not copied: FAILED'));
+  await soon(WAIT_MS, () =>
+    expect(replication('verify')).rejects.toThrow('4 versions not copied: FAILED'),
+  );
   expect((await minio.listObjectVersions({ Bucket })).Versions).toHaveLength(1);
-  expect(await (await minio.getObject({ Bucket, Key: 'k' })).Body!.transformToString()).toBe('text');
+  expect(await (await minio.getObject({ Bucket, Key: 'k' })).Body!.transformToString()).toBe(
+    'text',
+  );
 });
 
 it('R-28: refuses rules when the target calls MinIO an Azimuth region', async () => {

@@ -150,7 +150,10 @@ describe('a delete marker that a plain S3 store does not have', () => {
     ['is missing over the copy of a version that is gone here', [marker], [copy], 'missing'],
   ])('%s', async (_name, here, there, verdict) => {
     const found: VersionVerdict[] = [];
-    for await (const each of compareContents(listOf(here), listOf(there), PLACES, () => Promise.resolve(true))) found.push(each);
+    for await (const each of compareContents(listOf(here), listOf(there), PLACES, () =>
+      Promise.resolve(true),
+    ))
+      found.push(each);
     expect(found.find(({ versionId }) => versionId === marker.versionId)?.verdict).toBe(verdict);
   });
 });

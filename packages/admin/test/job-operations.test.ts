@@ -14,8 +14,11 @@ it('a pause lasts until it is resumed, or its time is over', async () => {
   expect(await paused()).toEqual([]);
 });
 
-it.each([{ name: 'audit-trail' }, { name: 'repair', minutes: 1e6 }])('refuses to pause %j', async (input) => {
-  const { cluster, commands } = await makeCluster();
-  await expect(callOperation(cluster, 'PauseJob', input)).rejects.toThrow('wrong input');
-  expect(commands).toEqual([]);
-});
+it.each([{ name: 'audit-trail' }, { name: 'repair', minutes: 1e6 }])(
+  'refuses to pause %j',
+  async (input) => {
+    const { cluster, commands } = await makeCluster();
+    await expect(callOperation(cluster, 'PauseJob', input)).rejects.toThrow('wrong input');
+    expect(commands).toEqual([]);
+  },
+);

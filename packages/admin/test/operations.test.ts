@@ -131,6 +131,7 @@ it('returns JSON values without secrets, and a read-only operation commits nothi
     ['ListMetadataNodes', {}],
     ['ListNotificationTargets', {}],
     ['ListQuotas', {}],
+    ['ListJobs', {}],
     ['ListRateLimits', {}],
     ['ListRecoveryPoints', { from: 'west' }],
     ['ListRegions', {}],

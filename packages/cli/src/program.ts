@@ -60,7 +60,12 @@ export function createProgram(context: CliContext): Command {
   add('Look and test:', statusCommand(context), explainCommand(context), repairCommand(context));
   add('Look and test:', planCommand(context), gameDayCommand(context));
   add('Change the cluster:', ...scopes.map((scope) => topologyCommand(scope, context)));
-  add('Change the cluster:', regionCommand(context), storageClassCommand(context), jobsCommand(context));
+  add(
+    'Change the cluster:',
+    regionCommand(context),
+    storageClassCommand(context),
+    jobsCommand(context),
+  );
   add(BUCKETS, bucketCommand(context), lifecycleCommand(context));
   add(BUCKETS, quotaCommand(context), rateLimitCommand(context));
   add(BUCKETS, notificationCommand(context), inventoryCommand(context), auditCommand(context));

@@ -2,7 +2,7 @@ import { bucketConfiguration } from '@azimuth/bucket-rules';
 import type { BucketConfigurationName, BucketConfigurations } from '@azimuth/bucket-rules';
 import { hasCode, lookUp } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
-import type { BucketRecord } from '@azimuth/records';
+import type { BucketRecord, RootCommands } from '@azimuth/records';
 
 import type { ObjectContext } from './object-context';
 import { requireFreshView } from './require-writes';
@@ -56,9 +56,8 @@ export async function updateConfiguration<Name extends BucketConfigurationName>(
     const document = value === null ? null : JSON.stringify(value);
     if (document === expected) return;
     const change = { name, bucketId, configuration, document, expected };
-    await context.changePace.take(current);
     try {
-      await translated(name, () => context.metadata.root('SetBucketConfiguration', change));
+      await commit(bucket, 'SetBucketConfiguration', change, context);
       await otherDocument(change, context);
       return;
     } catch (error) {
@@ -86,12 +85,11 @@ export async function changeDocument(
   const { name, bucketId } = bucket;
   const change = { name, bucketId, configuration, document };
   const needsVersions = document !== null && NEED_VERSIONS.includes(configuration);
-  await context.changePace.take(bucket);
-  await translated(name, () =>
-    context.metadata.root(
-      'SetBucketConfiguration',
-      needsVersions ? { ...change, versioning: 'enabled' } : change,
-    ),
+  await commit(
+    bucket,
+    'SetBucketConfiguration',
+    needsVersions ? { ...change, versioning: 'enabled' } : change,
+    context,
   );
   await otherDocument({ name, bucketId, configuration, expected }, context);
 }
@@ -130,10 +128,7 @@ export async function changeVersioning(
   if (bucket.versioning === versioning) return;
   const { name, bucketId } = bucket;
   const without = versioning === 'suspended' ? NEED_VERSIONS : [];
-  await context.changePace.take(bucket);
-  await translated(name, () =>
-    context.metadata.root('SetBucketVersioning', { name, bucketId, versioning, without }),
-  );
+  await commit(bucket, 'SetBucketVersioning', { name, bucketId, versioning, without }, context);
   await seen(
     name,
     (record) => record?.bucketId !== bucketId || record.versioning !== bucket.versioning,
@@ -141,9 +136,16 @@ export async function changeVersioning(
   );
 }
 
-async function translated(name: string, change: () => Promise<unknown>): Promise<void> {
+async function commit<Name extends 'SetBucketConfiguration' | 'SetBucketVersioning'>(
+  bucket: BucketRecord,
+  command: Name,
+  args: RootCommands[Name]['args'] & { readonly document?: string | null },
+  { metadata, changePace }: ObjectContext,
+): Promise<void> {
+  const { name } = bucket;
+  const addedBytes = Buffer.byteLength(args.document ?? '');
   try {
-    await change();
+    await changePace.change(bucket, () => metadata.root(command, args), addedBytes);
   } catch (error) {
     if (hasCode(error, 'BUCKET_NOT_FOUND')) {
       throw new S3Error('NoSuchBucket', { BucketName: name }, { cause: error });

@@ -46,6 +46,6 @@ export function objectContextOf(
     ...parts,
     accountQuotas: new Documents(parts, ACCOUNT_QUOTAS),
     accountUsage: new AccountUsage(parts),
-    changePace: new ChangePace(parts.clock),
+    changePace: new ChangePace(parts),
   };
 }

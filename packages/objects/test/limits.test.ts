@@ -44,3 +44,13 @@ it('slows down the changes to a large bucket, and not those of another account',
   expect(await codes.at(-1)).toBe('SlowDown');
   expect(await change('other', 0)).toBeNull();
 });
+
+it('a burst of changes pays for what the bucket has grown to, not for what it was', async () => {
+  const [empty, document] = [at.bucket(BUCKET), JSON.stringify('x'.repeat(15_000))];
+  let stored = 0;
+  for (let n = 0; n < 200; n += 1)
+    void changeDocument(empty, `metrics/${n}`, document, at.context).then(() => (stored += 1));
+  for (let round = 0; round < 200; round += 1) await new Promise(setImmediate);
+  // The clock stands still, so only the burst of the pace has passed.
+  expect(stored).toBeLessThan(40);
+});

@@ -249,7 +249,11 @@ async function sendChange(context: CopyContext, version: OpenVersion): Promise<b
 
 function sentHead({ rules, recoveryPoint }: CopyContext, { head, state }: OpenVersion): SentHead {
   const { isRepair } = state;
-  return { ...withOverrides(head, rules, state.rule), ...recoveryPoint(), ...(isRepair && { isRepair }) };
+  return {
+    ...withOverrides(head, rules, state.rule),
+    ...recoveryPoint(),
+    ...(isRepair && { isRepair }),
+  };
 }
 
 /** Returns what `putVersion` does; null for a delete marker. */

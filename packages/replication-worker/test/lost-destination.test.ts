@@ -1,4 +1,8 @@
-import { PutObjectCommand, PutObjectLegalHoldCommand, PutObjectLockConfigurationCommand } from '@aws-sdk/client-s3';
+import {
+  PutObjectCommand,
+  PutObjectLegalHoldCommand,
+  PutObjectLockConfigurationCommand,
+} from '@aws-sdk/client-s3';
 
 import { BUCKET } from './destination/region';
 import { PlainTarget } from './plain-target';
@@ -79,7 +83,10 @@ describe('azimuth replication verify --repair', () => {
   it('O-25: mends the lock of a copy in a plain S3 store', async () => {
     story = await PlainTarget.start();
     const ObjectLockConfiguration = { ObjectLockEnabled: 'Enabled' } as const;
-    const enable = new PutObjectLockConfigurationCommand({ Bucket: BUCKET, ObjectLockConfiguration });
+    const enable = new PutObjectLockConfigurationCommand({
+      Bucket: BUCKET,
+      ObjectLockConfiguration,
+    });
     for (const { s3 } of [story.here, story.there]) await s3.send(enable);
     await story.setRule(true);
     await story.put('k', 'text', { ObjectLockLegalHoldStatus: 'ON' });

@@ -3,7 +3,13 @@ import { hasCode, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { decodeReplicaHeader, REPLICA_HEADER, RETENTION_MODES } from '@azimuth/records';
 import type { ReplicaAttributes, VersionHead } from '@azimuth/records';
-import { encodeKey, encodeValue, parseVersionPage, textOf, versionsQuery } from '@azimuth/s3-client';
+import {
+  encodeKey,
+  encodeValue,
+  parseVersionPage,
+  textOf,
+  versionsQuery,
+} from '@azimuth/s3-client';
 import type { ListedVersion, S3Answer, S3Call, VersionPage } from '@azimuth/s3-client';
 
 import { refusal } from '../cluster-access';

@@ -56,7 +56,12 @@ export async function setTarget(
   const bucket = await bucketNamed(cluster, name);
   const purpose = targetSecretPurpose(bucket.bucketId, destination);
   const kind = stated.kind ?? lookUp(replicationTargetsOf(bucket), destination)?.kind ?? 'azimuth';
-  const target = { ...stated, kind, endpoint, sealedSecretKey: sealText(rootKey, purpose, secretKey) };
+  const target = {
+    ...stated,
+    kind,
+    endpoint,
+    sealedSecretKey: sealText(rootKey, purpose, secretKey),
+  };
   const targets = { ...replicationTargetsOf(bucket), [destination]: target };
   if (Object.keys(targets).length > TARGETS_MAX) {
     throw refusal(`a bucket has at most ${TARGETS_MAX} targets`);

@@ -63,7 +63,9 @@ export async function* verifyCopies(
     const places = { region, destination, rules };
     yield* target.kind === 'azimuth'
       ? compareVersions(here, remoteVersions(destination, send, clock), places)
-      : compareContents(here, listedVersions(destination, send, clock), places, (head, copyId) => hasLockOf(head, { bucket: destination, copyId }, send, clock));
+      : compareContents(here, listedVersions(destination, send, clock), places, (head, copyId) =>
+          hasLockOf(head, { bucket: destination, copyId }, send, clock),
+        );
   } finally {
     session.close();
   }

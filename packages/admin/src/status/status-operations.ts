@@ -36,7 +36,9 @@ export const STATUS_OPERATIONS = {
       const nowMs = call.clock.wallMs();
       const lifecycle = await collectLifecycle(call, nowMs).catch(() => null);
       const keyFaults = rootKeyFaults(call, nowMs);
-      const pausedJobs = jobsOf(call).flatMap((job) => (job.pausedUntilMs === null ? [] : job.name));
+      const pausedJobs = jobsOf(call).flatMap((job) =>
+        job.pausedUntilMs === null ? [] : job.name,
+      );
       return { ...status, lifecycle, pausedJobs, keyFaults, serverFaults: call.serverFaults() };
     }),
   ),

@@ -13,7 +13,7 @@ export function jobsCommand(context: CliContext): CliCommand {
     .json()
     .calls('ListJobs', {
       text: ({ jobs, scans }) => [
-        renderTable(
+        ...renderTable(
           ['JOB', 'PAUSED UNTIL', 'WHAT IT DOES'],
           jobs.map(({ name, pausedUntilMs, purpose }) => [
             name,

@@ -91,7 +91,9 @@ export function renderComparison(bucket: string, step: StepOf<'VerifyCopies'>): 
     lines.push(`the other side still serves ${counted(hidden, 'deleted key')}`);
   const lost = versions['deleted-there'];
   if (lost !== undefined)
-    lines.push(`the other side lacks ${counted(lost, 'version')} of its own, which no copy brings back`);
+    lines.push(
+      `the other side lacks ${counted(lost, 'version')} of its own, which no copy brings back`,
+    );
   if (requested !== undefined)
     lines.push(`asked again for copies of ${counted(requested, 'version')}`);
   return lines;

@@ -131,7 +131,11 @@ export class Pipeline {
     this.#options = options;
     this.#places = options.places;
     this.#ignoredHeaders = new IgnoredHeaders(options.logger, options.clock);
-    this.#baseHeaders = { 'x-amz-id-2': options.hostId, server: 'Azimuth', [TAKES_REPLICAS_HEADER]: '1' };
+    this.#baseHeaders = {
+      'x-amz-id-2': options.hostId,
+      server: 'Azimuth',
+      [TAKES_REPLICAS_HEADER]: '1',
+    };
   }
 
   get requestsInFlight(): number {

@@ -63,7 +63,9 @@ it('Reseal keeps what an account has changed meanwhile, and overtakes its older 
   const { state } = driver.machine.commands;
   expect(state.get('identity', 'access-key/K')?.record).toEqual({ ...record, sealedSecretKey: to });
   expect(state.get('document', 'key')?.[1]).toBe(`new ${to}`);
-  expect(await driver.run('CommitIdentities', older)).toMatchObject({ code: 'PRECONDITION_FAILED' });
+  expect(await driver.run('CommitIdentities', older)).toMatchObject({
+    code: 'PRECONDITION_FAILED',
+  });
 });
 
 it('an account may have 10,000 buckets, and a removed one makes room', async () => {

@@ -246,7 +246,12 @@ export const ROOT_ARGS = {
     secrets: z
       .array(
         z
-          .strictObject({ kind: z.enum(['identity', 'document']), name: text, from: sealed, to: sealed })
+          .strictObject({
+            kind: z.enum(['identity', 'document']),
+            name: text,
+            from: sealed,
+            to: sealed,
+          })
           .refine(({ from, to }) => from.length === to.length),
       )
       .max(IDENTITY_CHANGES_MAX),

@@ -168,7 +168,8 @@ function isReplication(value: unknown): boolean {
 }
 
 function isReplicationState(value: unknown): boolean {
-  if (!hasOnly(value, ['rule', 'status', 'reason', 'isOverdue', 'isRepair', 'copyIds'])) return false;
+  if (!hasOnly(value, ['rule', 'status', 'reason', 'isOverdue', 'isRepair', 'copyIds']))
+    return false;
   const { rule, status, reason, isOverdue = true, isRepair = true, copyIds = [] } = value;
   return (
     isText(rule) &&

@@ -152,7 +152,10 @@ export class S3Destination implements Destination {
     if (!UNCLEAN_PATH.test(key)) return;
     // The answer must need no escapes, and slashes alone could mean the bucket.
     const probed = key.replace(/[\p{Cc}\ufffe\uffff&<>"']/gu, '_').replace(/^\/*$/, '$&_');
-    const answer = await this.#bucket.ask({ method: 'POST', key: probed, query: 'uploads=' }, signal);
+    const answer = await this.#bucket.ask(
+      { method: 'POST', key: probed, query: 'uploads=' },
+      signal,
+    );
     if (answer.status === 400 || answer.code === 'SignatureDoesNotMatch') throw refusal();
     const text = requireDone('CreateMultipartUpload', answer).body.toString();
     const query = `uploadId=${encodeValue(textOf(text, 'UploadId'))}`;

@@ -36,20 +36,18 @@ export const createBucket: Operation = {
     await requireCreation(name, tagging, request);
 
     const bucketId = context.random.bytes(BUCKET_ID_BYTES).toString('hex');
+    const bucket = {
+      name,
+      bucketId,
+      owner: canonicalId,
+      versioning: 'object-lock' in configurations ? 'enabled' : 'unversioned',
+      configurations: documentsOf(
+        tagging === null ? configurations : { ...configurations, tagging },
+      ),
+    } as const;
+    const create = () => context.metadata.root('CreateBucket', bucket, { signal: request.signal });
     try {
-      await context.metadata.root(
-        'CreateBucket',
-        {
-          name,
-          bucketId,
-          owner: canonicalId,
-          versioning: 'object-lock' in configurations ? 'enabled' : 'unversioned',
-          configurations: documentsOf(
-            tagging === null ? configurations : { ...configurations, tagging },
-          ),
-        },
-        { signal: request.signal },
-      );
+      await context.changePace.change(bucket, create, document.byteLength);
     } catch (error) {
       if (isLimitExceeded(error)) throw new S3Error('TooManyBuckets', {}, { cause: error });
       if (!hasCode(error, 'BUCKET_EXISTS')) throw error;
@@ -93,8 +91,8 @@ async function acceptExisting(
   if (existing.owner !== principal.canonicalId) {
     throw new S3Error('BucketAlreadyExists', { BucketName: name });
   }
-  // In us-east-1, AWS answers the owner with success, and clients rely on it. But a success must not
-  // promise a lock that the bucket lacks, or tags.
+  // In us-east-1, AWS answers the owner with success, and clients rely on it. But a success must
+  // not promise a lock that the bucket lacks, or tags.
   const lacksLock = asksForBucketLock(headers) && objectLockOf(existing) === null;
   if (context.region !== 'us-east-1' || lacksLock || Object.keys(tags ?? NO_TAGS).length > 0) {
     throw new S3Error('BucketAlreadyOwnedByYou', { BucketName: name });

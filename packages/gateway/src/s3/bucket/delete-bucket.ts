@@ -27,7 +27,9 @@ export const deleteBucket: Operation = {
     // Check first without fences, so that writers of a bucket in use do not notice this attempt.
     if (await hasObjects(bucket, request, context)) throw notEmpty(bucket, true);
 
-    const { mark } = await markDeleting({ bucket, isDeleting: true }, context);
+    const { mark } = await context.changePace.change(bucket, () =>
+      markDeleting({ bucket, isDeleting: true }, context),
+    );
     const isEmpty = await fence(bucket, mark, context);
     if (!isEmpty) {
       await giveUp(bucket, mark, context);

@@ -55,7 +55,8 @@ export function reseal(
   for (const { kind, name, from, to } of secrets) {
     if (kind === 'document') {
       const [, text, account = SYSTEM] = state.get(kind, name) ?? [];
-      if (text?.includes(from) === true) state.put(kind, name, [name, text.replace(from, to), account]);
+      if (text?.includes(from) === true)
+        state.put(kind, name, [name, text.replace(from, to), account]);
       continue;
     }
     const entry = state.get(kind, name);

@@ -21,7 +21,14 @@ export interface InspectedDestination {
 
 /** `refused`: the credentials of the target may not read the versioning of the bucket. */
 export type DestinationState =
-  'ready' | 'not-azimuth' | 'missing' | 'unversioned' | 'without-lock' | 'other-owner' | 'refused' | 'unreachable';
+  | 'ready'
+  | 'not-azimuth'
+  | 'missing'
+  | 'unversioned'
+  | 'without-lock'
+  | 'other-owner'
+  | 'refused'
+  | 'unreachable';
 
 /** Asks buckets in other regions whether they can take replicas. */
 export interface DestinationInspector {
@@ -51,7 +58,9 @@ export function destinationInspector(rootKey: Buffer | null, clock: Clock): Dest
         const lock = needsLock ? await ask({}, 'object-lock=') : null;
         if (lock?.body.includes('ObjectLockConfigurationNotFoundError') === true)
           return 'without-lock';
-        const answer = await ask(accountId === null ? {} : { 'x-amz-expected-bucket-owner': accountId });
+        const answer = await ask(
+          accountId === null ? {} : { 'x-amz-expected-bucket-owner': accountId },
+        );
         const state = stateOf(answer);
         const isUnderstood = target.kind === 's3' || TAKES_REPLICAS_HEADER in answer.headers;
         if (state === 'ready' && !isUnderstood) return 'not-azimuth';

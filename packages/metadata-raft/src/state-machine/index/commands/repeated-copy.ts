@@ -29,7 +29,8 @@ export function acceptRepeatedCopy(
   const { replica, changed, tags, acl, etag } = copy;
   if (replica === undefined) return null;
   const { versionId } = replica;
-  if (replica.isRepair !== true && state.deletedReplicas.has(at, replica)) return identityOf(replica);
+  if (replica.isRepair !== true && state.deletedReplicas.has(at, replica))
+    return identityOf(replica);
   const head = state.versions.find(at, versionId)?.head;
   if (head === undefined) return null;
   if (versionId !== NULL_VERSION_ID && head.etag !== etag) {

@@ -189,7 +189,12 @@ function withStates(head: VersionHead, update: ReplicationUpdate | undefined): V
     const old = lookUp(head.replication, destination);
     if (isRequest(state) || (isCopied && mayFollow(state, old))) {
       const isRepair = state.status !== 'COMPLETED' && old?.isRepair;
-      return [[destination, withCopyIds({ ...state, ...(isRepair && { isRepair }) }, old, state)] as const];
+      return [
+        [
+          destination,
+          withCopyIds({ ...state, ...(isRepair && { isRepair }) }, old, state),
+        ] as const,
+      ];
     }
     // The answer comes too late, but its copy exists, and needs the changes that follow.
     return old && state.copyIds ? [[destination, withCopyIds(old, old, state)] as const] : [];
