@@ -92,6 +92,10 @@ module.exports = defineConfig(
     files: ['packages/*/src/**'],
     ignores: ['packages/common/src/on-abort.ts'],
     rules: {
+      'no-restricted-globals': [
+        'error',
+        { name: 'fetch', message: 'It has no limits: use sendHttp (common/http/send-http.ts).' },
+      ],
       'no-restricted-syntax': [
         'error',
         {

@@ -33,7 +33,7 @@ const EXPECTED: Readonly<Record<string, readonly string[]>> = {
   gateway: ['prom-client', 'zod'],
   access: ['zod'],
   admin: ['zod'],
-  identity: ['zod'],
+  identity: ['jose', 'zod'],
   jobs: ['prom-client'],
   messages: [],
   objects: [],

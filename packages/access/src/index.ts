@@ -25,8 +25,7 @@ export {
 export type { PrincipalIds } from './policy/bound-principals';
 export { parseBucketPolicy } from './policy/bucket-policy';
 export { conditionContext, lockConditions } from './policy/conditions/condition-keys';
-export { isInRange, normalizedIp, parseIpRange } from './policy/conditions/ip-range';
-export type { IpRange } from './policy/conditions/ip-range';
+export { IpRanges, normalizedIp, parseIpRange } from './policy/conditions/ip-range';
 export { decideAccess } from './policy/decide-access';
 export { IdentityPolicyIndex } from './policy/identity-policies';
 export { malformedPolicy } from './policy/malformed-policy';

@@ -11,6 +11,8 @@ export type { ConfigSources } from './config';
 export { counted } from './counted';
 export { dictionaryOf, isDictionary, lookUp } from './dictionary';
 export type { Dictionary } from './dictionary';
+export type { HttpAnswer, StreamedBody } from './http/exchange';
+export { sendHttp } from './http/send-http';
 export { FairSemaphore } from './limits/fair-semaphore';
 export { NO_FAULTS, openFaults, steppedClock } from './process/faults';
 export type { Faults, FaultSource } from './process/faults';

@@ -1,10 +1,9 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
-import { get } from 'node:http';
 import type { Agent } from 'node:http';
 
-import { isOutOfSpace } from '@azimuth/common';
+import { isOutOfSpace, sendHttp } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 import type { DevNode, DevRole } from './dev-layout';
@@ -224,16 +223,12 @@ export interface ProbeAnswer {
  *
  * @param agent keeps connections open for the next probe. Without it, each probe opens a new one.
  */
-export function probe(url: string, agent?: Agent): Promise<ProbeAnswer | null> {
-  return new Promise((resolve) => {
-    const options = { timeout: PROBE_TIMEOUT_MS, agent: agent ?? false };
-    const request = get(url, options, (response) => {
-      let text = '';
-      response.setEncoding('utf8').on('data', (chunk: string) => (text += chunk));
-      response.on('end', () => resolve({ status: response.statusCode ?? 0, text }));
-      response.on('error', () => resolve(null));
-    });
-    request.on('timeout', () => request.destroy());
-    request.on('error', () => resolve(null));
-  });
+export async function probe(url: string, agent?: Agent): Promise<ProbeAnswer | null> {
+  const request = {
+    timeoutMs: PROBE_TIMEOUT_MS,
+    isIdleTimeout: true,
+    connection: { agent: agent ?? false },
+  };
+  const answer = await sendHttp(url, request).catch(() => null);
+  return answer && { status: answer.status, text: answer.body.toString() };
 }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-import { parseIpRange } from '@azimuth/access';
+import { IpRanges } from '@azimuth/access';
 import { ACCOUNT_RATE_LIMITS } from '@azimuth/bucket-rules';
 import { Documents, ownProcess, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import type {
@@ -271,7 +271,7 @@ function pipelineOptionsOf(
     authenticator,
     authorizer: places.slicing(authorizer),
     queryApi,
-    trustedProxies: config.trustedProxies.map(parseIpRange).filter((range) => range !== null),
+    trustedProxies: new IpRanges(config.trustedProxies),
     domains: [...config.domains, LOCAL_DOMAIN],
     hostId: hostIdOf(config),
     requestIds: new RequestIds(random),

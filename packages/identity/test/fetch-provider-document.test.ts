@@ -73,10 +73,11 @@ it('gets a document, and nothing but a document', async () => {
   const at = (path: string): Promise<unknown> => fetched(`http://127.0.0.1:${portOf(http)}${path}`);
 
   expect(await at('/document')).toEqual({ a: 1 });
-  for (const path of ['/redirect', '/large', '/text', '/missing']) {
+  for (const path of ['/redirect', '/text', '/missing']) {
     expect([path, await at(path)]).toEqual([path, 'UNAVAILABLE']);
   }
-  expect(requests).toEqual(['/document', '/redirect', '/large', '/text', '/missing']);
+  expect(await at('/large')).toBe('OVERLOADED');
+  expect(requests).toEqual(['/document', '/redirect', '/text', '/missing', '/large']);
 });
 
 it.each<[string, string, Partial<FetchRules>]>([
@@ -97,8 +98,8 @@ it('trusts a certificate of the given authorities, or with the given thumbprint'
   const url = `https://localhost:${portOf(https)}/document`;
   const thumbprint = new X509Certificate(certificate.certPem).fingerprint.replaceAll(':', '');
 
-  expect(await fetched(url)).toMatch(/CERT|SIGNATURE/);
-  expect(await fetched(url, { thumbprints: ['0'.repeat(40)] })).toMatch(/CERT|SIGNATURE/);
+  await expect(fetchProviderDocument(url, TEST_RULES)).rejects.toThrow(/certificate/);
+  expect(await fetched(url, { thumbprints: ['0'.repeat(40)] })).toBe('UNAVAILABLE');
   expect(requests).toEqual([]);
   expect(await fetched(url, { authorities: [authority.certPem] })).toEqual({ a: 1 });
   expect(await fetched(url, { thumbprints: [thumbprint.toLowerCase()] })).toEqual({ a: 1 });

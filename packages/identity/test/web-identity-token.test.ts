@@ -54,11 +54,11 @@ function signed(header: Json, claims: Json, key: KeyObject): string {
 const rs256 = (claims: Json = CLAIMS, header: Json = {}): string =>
   signed({ alg: 'RS256', kid: 'r', ...header }, claims, rsa.privateKey);
 
-function outcome(token: string): string {
+async function outcome(token: string): Promise<string> {
   try {
     const parsed = parseWebIdentityToken(token);
-    const issuer = ISSUERS.find((each) => each.issuer === parsed.issuer) ?? null;
-    const { subject, audience } = verifyWebIdentityToken(parsed, issuer, NOW);
+    const issuer = ISSUERS.find((each) => each.issuer === parsed.payload.iss) ?? null;
+    const { subject, audience } = await verifyWebIdentityToken(parsed, issuer, NOW);
     return `${subject} for ${audience}`;
   } catch (error) {
     if (error instanceof Error && 'code' in error) return String(error.code);
@@ -84,8 +84,8 @@ describe('web identity tokens (table row 39)', () => {
     ['one audience of several', rs256({ ...CLAIMS, aud: ['x', 'cli'] }), 'alice for cli'],
     ['an authorized party', rs256({ ...CLAIMS, azp: 'cli' }), 'alice for azimuth'],
     ['the last second', rs256({ ...CLAIMS, exp: NOW_S + 1 }), 'alice for azimuth'],
-  ])('accepts %s', (_name, token, expected) => {
-    expect(outcome(token)).toBe(expected);
+  ])('accepts %s', async (_name, token, expected) => {
+    expect(await outcome(token)).toBe(expected);
   });
 
   const [header, payload, signature] = rs256().split('.') as [string, string, string];
@@ -147,13 +147,13 @@ describe('web identity tokens (table row 39)', () => {
     ],
     ['nothing', ''],
     ['far too much', 'a.'.repeat(20_000)],
-  ])('refuses %s', (_name, token) => {
-    expect(outcome(token)).toBe('InvalidIdentityToken');
+  ])('refuses %s', async (_name, token) => {
+    expect(await outcome(token)).toBe('InvalidIdentityToken');
   });
 
-  it('refuses what is expired, to the second', () => {
-    expect(outcome(rs256({ ...CLAIMS, exp: NOW_S }))).toBe('ExpiredTokenException');
-    expect(outcome(rs256({ ...CLAIMS, exp: 1 }))).toBe('ExpiredTokenException');
+  it('refuses what is expired, to the second', async () => {
+    expect(await outcome(rs256({ ...CLAIMS, exp: NOW_S }))).toBe('ExpiredTokenException');
+    expect(await outcome(rs256({ ...CLAIMS, exp: 1 }))).toBe('ExpiredTokenException');
   });
 });
 

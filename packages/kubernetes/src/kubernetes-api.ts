@@ -1,10 +1,8 @@
 import { readFileSync } from 'node:fs';
-import type { IncomingMessage } from 'node:http';
-import { request } from 'node:https';
+import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
-import { json } from 'node:stream/consumers';
 
-import { StoreError } from '@azimuth/common';
+import { hasCode, sendHttp, StoreError } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 
 import type { Pod, Resources } from './kubernetes-objects';
@@ -42,7 +40,7 @@ export interface KubernetesApi {
 export function podApi(env: NonNullable<ConfigSources['env']>): KubernetesApi {
   const {
     KUBERNETES_SERVICE_HOST: host,
-    KUBERNETES_SERVICE_PORT: port,
+    KUBERNETES_SERVICE_PORT: port = '443',
     AZIMUTH_RELEASE: release,
   } = env;
   if (host === undefined || release === undefined) {
@@ -51,6 +49,7 @@ export function podApi(env: NonNullable<ConfigSources['env']>): KubernetesApi {
       hint: 'put `kubectl exec deploy/azimuth-controller --` before it',
     });
   }
+  const origin = `https://${isIPv6(host) ? `[${host}]` : host}:${port}`;
   // The kubelet renews these files, so each request reads them.
   const read = (name: string): string => readFileSync(join(ACCOUNT, name), 'utf8');
   const send = async (
@@ -60,26 +59,27 @@ export function podApi(env: NonNullable<ConfigSources['env']>): KubernetesApi {
     body?: object,
   ): Promise<unknown> => {
     const path = `/${API_GROUPS[resource]}/namespaces/${read('namespace')}/${resource}${rest}`;
-    const text = body === undefined ? '' : JSON.stringify(body);
     const headers = {
       authorization: `Bearer ${read('token')}`,
       'content-type': `application/${method === 'PATCH' ? 'strategic-merge-patch+' : ''}json`,
-      'content-length': Buffer.byteLength(text),
     };
-    const signal = AbortSignal.timeout(TIMEOUT_MS);
     try {
-      const response = await new Promise<IncomingMessage>((resolve, reject) => {
-        request({ host, port, method, path, headers, signal, ca: read('ca.crt') }, resolve)
-          .on('error', reject)
-          .end(text);
+      const response = await sendHttp(origin, {
+        method,
+        path,
+        headers,
+        body: Buffer.from(body === undefined ? '' : JSON.stringify(body)),
+        connection: { ca: read('ca.crt') },
+        timeoutMs: TIMEOUT_MS,
       });
-      const answer = (await json(response)) as { readonly message?: string };
-      if ((response.statusCode ?? 500) >= 300) throw new Error(answer.message);
+      const answer = JSON.parse(response.body.toString()) as { readonly message?: string };
+      if (response.status >= 300) throw new Error(answer.message);
       return answer;
     } catch (error) {
-      throw new StoreError('UNAVAILABLE', {
-        reason: `Kubernetes API: ${(error as Error).message}`,
-      });
+      const reason = hasCode(error, 'UNAVAILABLE')
+        ? error.detail['reason']
+        : (error as Error).message;
+      throw new StoreError('UNAVAILABLE', { reason: `Kubernetes API: ${String(reason)}` });
     }
   };
   const labels = { 'app.kubernetes.io/name': 'azimuth', 'app.kubernetes.io/instance': release };

@@ -4,13 +4,15 @@ import { createHash } from 'node:crypto';
 import { StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
-import type { S3Answer } from './exchange';
+import { textOf } from './element-text';
 import { encodeValue, S3Session } from './s3-session';
-import type { S3Endpoint } from './s3-session';
+import type { S3Answer, S3Call, S3Endpoint } from './s3-session';
 
 const POLICY_NAME = 'bucket-access';
 const IAM_REGION = 'us-east-1';
 const SILENT_MS_MAX = 30_000;
+const VERSIONING_ENABLED =
+  '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>';
 
 /** A user who may do some actions in one bucket. */
 export interface BucketUser {
@@ -39,53 +41,31 @@ export class Provisioner {
     { isVersioned = false, hasObjectLock = false } = {},
   ): Promise<void> {
     const headers = hasObjectLock ? { 'x-amz-bucket-object-lock-enabled': 'true' } : {};
-    textOf(
-      await this.#s3.send({ method: 'PUT', path: pathOf(name), headers }),
-      'BucketAlreadyOwnedByYou',
-    );
-    if (!isVersioned) return;
-    await this.configure(
-      name,
-      'versioning',
-      '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>',
-    );
+    const answer = await this.#s3.send({ method: 'PUT', path: pathOf(name), headers });
+    requireSuccess(answer, 'BucketAlreadyOwnedByYou');
+    if (isVersioned) await this.configure(name, 'versioning', VERSIONING_ENABLED);
   }
 
   async configure(bucket: string, subresource: string, document: string): Promise<void> {
     const body = Buffer.from(document);
     const headers = { 'content-md5': createHash('md5').update(body).digest('base64') };
-    textOf(
-      await this.#s3.send({
-        method: 'PUT',
-        path: pathOf(bucket),
-        query: `${subresource}=`,
-        headers,
-        body,
-      }),
-    );
+    const [path, query] = [pathOf(bucket), `${subresource}=`];
+    requireSuccess(await this.#s3.send({ method: 'PUT', path, query, headers, body }));
   }
 
   async isConfigured(bucket: string, subresource: string): Promise<boolean> {
-    const { status } = await this.#s3.send({
-      method: 'GET',
-      path: pathOf(bucket),
-      query: `${subresource}=`,
-    });
-    return status === 200;
+    const call: S3Call = { method: 'GET', path: pathOf(bucket), query: `${subresource}=` };
+    return (await this.#s3.send(call)).status === 200;
   }
 
   /** Refuses a bucket that has objects. */
   async deleteBucket(name: string): Promise<void> {
-    textOf(await this.#s3.send({ method: 'DELETE', path: pathOf(name) }), 'NoSuchBucket');
+    requireSuccess(await this.#s3.send({ method: 'DELETE', path: pathOf(name) }), 'NoSuchBucket');
   }
 
   /** Returns a new key. The oldest key stays valid, because an earlier caller may use it. */
-  async createUser({
-    name,
-    path,
-    bucket,
-    actions,
-  }: BucketUser): Promise<Pick<S3Endpoint, 'accessKey' | 'secretKey'>> {
+  async createUser(user: BucketUser): Promise<Pick<S3Endpoint, 'accessKey' | 'secretKey'>> {
+    const { name: UserName, path: Path, bucket, actions } = user;
     const Resource = [
       `arn:aws:s3:::${bucket}`,
       `arn:aws:s3:::${bucket}/*`,
@@ -95,22 +75,18 @@ export class Provisioner {
       Version: '2012-10-17',
       Statement: { Effect: 'Allow', Action: actions, Resource },
     };
-    textOf(await this.#ask('CreateUser', name, { Path: path }), 'EntityAlreadyExists');
-    textOf(
-      await this.#ask('PutUserPolicy', name, {
-        PolicyName: POLICY_NAME,
-        PolicyDocument: JSON.stringify(policy),
-      }),
-    );
-    await this.#deleteKeys(name, 1);
-    const made = textOf(await this.#ask('CreateAccessKey', name));
-    return { accessKey: fieldOf(made, 'AccessKeyId'), secretKey: fieldOf(made, 'SecretAccessKey') };
+    await this.#ask('CreateUser', { UserName, Path }, 'EntityAlreadyExists');
+    const PolicyDocument = JSON.stringify(policy);
+    await this.#ask('PutUserPolicy', { UserName, PolicyName: POLICY_NAME, PolicyDocument });
+    await this.#deleteKeys(UserName, 1);
+    const made = await this.#ask('CreateAccessKey', { UserName });
+    return { accessKey: textOf(made, 'AccessKeyId'), secretKey: textOf(made, 'SecretAccessKey') };
   }
 
-  async deleteUser(name: string): Promise<void> {
-    await this.#deleteKeys(name, 0);
-    textOf(await this.#ask('DeleteUserPolicy', name, { PolicyName: POLICY_NAME }), 'NoSuchEntity');
-    textOf(await this.#ask('DeleteUser', name), 'NoSuchEntity');
+  async deleteUser(UserName: string): Promise<void> {
+    await this.#deleteKeys(UserName, 0);
+    await this.#ask('DeleteUserPolicy', { UserName, PolicyName: POLICY_NAME }, 'NoSuchEntity');
+    await this.#ask('DeleteUser', { UserName }, 'NoSuchEntity');
   }
 
   close(): void {
@@ -118,35 +94,23 @@ export class Provisioner {
     this.#iam.close();
   }
 
-  async #deleteKeys(user: string, keptCount: number): Promise<void> {
-    const keys = textOf(await this.#ask('ListAccessKeys', user), 'NoSuchEntity')
-      .split('<member>')
-      .slice(1);
-    keys.sort((a, b) => fieldOf(a, 'CreateDate').localeCompare(fieldOf(b, 'CreateDate')));
+  async #deleteKeys(UserName: string, keptCount: number): Promise<void> {
+    const list = await this.#ask('ListAccessKeys', { UserName }, 'NoSuchEntity');
+    const keys = list.split('<member>').slice(1);
+    keys.sort((a, b) => textOf(a, 'CreateDate').localeCompare(textOf(b, 'CreateDate')));
     for (const key of keys.slice(keptCount)) {
-      textOf(
-        await this.#ask('DeleteAccessKey', user, { AccessKeyId: fieldOf(key, 'AccessKeyId') }),
-      );
+      await this.#ask('DeleteAccessKey', { UserName, AccessKeyId: textOf(key, 'AccessKeyId') });
     }
   }
 
-  #ask(
+  async #ask(
     action: string,
-    user: string,
-    fields: Readonly<Record<string, string>> = {},
-  ): Promise<S3Answer> {
-    const form = new URLSearchParams({
-      Action: action,
-      Version: '2010-05-08',
-      UserName: user,
-      ...fields,
-    });
-    const body = Buffer.from(form.toString());
-    const headers = {
-      'content-type': 'application/x-www-form-urlencoded',
-      'x-amz-content-sha256': createHash('sha256').update(body).digest('hex'),
-    };
-    return this.#iam.send({ method: 'POST', path: '/', headers, body });
+    fields: Readonly<Record<string, string>>,
+    harmlessCode?: string,
+  ): Promise<string> {
+    const form = new URLSearchParams({ Action: action, Version: '2010-05-08', ...fields });
+    const headers = { 'content-type': 'application/x-www-form-urlencoded' };
+    return requireSuccess(await this.#iam.post(headers, form.toString()), harmlessCode);
   }
 }
 
@@ -154,14 +118,10 @@ function pathOf(bucket: string): string {
   return `/${encodeValue(bucket)}`;
 }
 
-function fieldOf(document: string, name: string): string {
-  return new RegExp(`<${name}>([^<]*)<`).exec(document)?.[1] ?? '';
-}
-
 /** Returns the body of a success, or of the error `harmlessCode`. */
-function textOf({ status, body }: S3Answer, harmlessCode?: string): string {
+function requireSuccess({ status, body }: S3Answer, harmlessCode?: string): string {
   const text = body.toString();
-  if (status < 300 || fieldOf(text, 'Code') === harmlessCode) return text;
-  const reason = fieldOf(text, 'Message') || `status ${status}`;
+  if (status < 300 || textOf(text, 'Code') === harmlessCode) return text;
+  const reason = textOf(text, 'Message') || `status ${status}`;
   throw new StoreError(status < 500 ? 'INVALID_ARGUMENT' : 'UNAVAILABLE', { reason });
 }

@@ -1,14 +1,14 @@
-import { Agent as HttpAgent, request as httpRequest } from 'node:http';
-import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import { hash } from 'node:crypto';
+import { Agent as HttpAgent } from 'node:http';
+import { Agent as HttpsAgent } from 'node:https';
 
-import type { Clock } from '@azimuth/common';
+import { sendHttp } from '@azimuth/common';
+import type { Clock, HttpAnswer, StreamedBody } from '@azimuth/common';
 
-import { Exchange } from './exchange';
-import type { S3Answer, StreamedBody } from './exchange';
 import { S3RequestSigner } from './s3-request-signer';
 import type { S3Credentials } from './s3-request-signer';
 
-export type { S3Answer, StreamedBody } from './exchange';
+export type S3Answer = HttpAnswer;
 
 /** An endpoint, and the credentials for it. */
 export interface S3Endpoint extends S3Credentials {
@@ -46,7 +46,6 @@ export class S3Session {
   readonly #clock: Clock;
   readonly #silentMsMax: number;
   readonly #agent: HttpAgent;
-  readonly #open: typeof httpRequest;
 
   constructor(endpoint: S3Endpoint, clock: Clock, limits: S3SessionLimits) {
     const { silentMsMax, socketsMax = 4, ca } = limits;
@@ -55,33 +54,30 @@ export class S3Session {
     this.#clock = clock;
     this.#silentMsMax = silentMsMax;
     const options = { keepAlive: true, maxSockets: socketsMax };
-    const isSecure = this.#url.protocol === 'https:';
-    this.#agent = isSecure
-      ? new HttpsAgent(ca === undefined ? options : { ...options, ca })
-      : new HttpAgent(options);
-    this.#open = isSecure ? httpsRequest : httpRequest;
+    this.#agent =
+      this.#url.protocol === 'https:' ? new HttpsAgent({ ...options, ca }) : new HttpAgent(options);
   }
 
-  /**
-   * Sends a request.
-   *
-   * @throws StoreError UNAVAILABLE when the connection is refused, reset or cut short; TIMEOUT when
-   *   the other side is silent; OVERLOADED when the answer is too long; CANCELLED when `signal`
-   *   aborts. Errors of the source of the body are thrown unchanged.
-   */
+  /** @throws the errors of `sendHttp` */
   send(call: S3Call, signal?: AbortSignal): Promise<S3Answer> {
-    const { hostname, port, host } = this.#url;
-    const path = call.query === undefined ? call.path : `${call.path}?${call.query}`;
-    const { body = Buffer.alloc(0), method } = call;
-    const headers = {
-      ...call.headers,
-      ...this.#signer.headers(call, host, this.#clock.wallMs()),
-      'content-length': String(Buffer.isBuffer(body) ? body.length : body.sizeBytes),
-    };
-    const agent = this.#agent;
-    const request = this.#open({ hostname, port, path, method, headers, agent });
-    const limits = { clock: this.#clock, silentMsMax: this.#silentMsMax, signal };
-    return new Exchange(request, limits).run(body);
+    const signature = this.#signer.headers(call, this.#url.host, this.#clock.wallMs());
+    return sendHttp(this.#url, {
+      method: call.method,
+      path: call.query === undefined ? call.path : `${call.path}?${call.query}`,
+      headers: { ...call.headers, ...signature },
+      body: call.body ?? Buffer.alloc(0),
+      connection: { agent: this.#agent },
+      timeoutMs: this.#silentMsMax,
+      isIdleTimeout: true,
+      clock: this.#clock,
+      signal,
+    });
+  }
+
+  /** Calls an API such as IAM or KMS, which needs a signature over the body. */
+  post(headers: S3Call['headers'], text: string): Promise<S3Answer> {
+    const signed = { ...headers, 'x-amz-content-sha256': hash('sha256', text) };
+    return this.send({ method: 'POST', path: '/', headers: signed, body: Buffer.from(text) });
   }
 
   close(): void {

@@ -1,5 +1,6 @@
+import type { StreamedBody } from '@azimuth/common';
+
 import type { S3Call } from './s3-session';
-import type { StreamedBody } from './exchange';
 
 export interface TrailingChecksum {
   /** `x-amz-checksum-crc32c` */

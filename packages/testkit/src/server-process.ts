@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 
-import { systemClock } from '@azimuth/common';
+import { sendHttp, systemClock } from '@azimuth/common';
 
 import { PROGRAM, readStatus } from './dev-cluster';
 import type { DevStatus } from './dev-cluster';
@@ -55,8 +55,9 @@ export class ServerProcess {
     }
     const deadlineMs = performance.now() + READY_TIMEOUT_MS;
     while (child.exitCode === null && child.signalCode === null && performance.now() < deadlineMs) {
-      const answer = await fetch(`http://127.0.0.1:${this.port + 4}/readyz`).catch(() => null);
-      if ((await answer?.text()) === 'ok\n') return;
+      const url = `http://127.0.0.1:${this.port + 4}/readyz`;
+      const answer = await sendHttp(url, { timeoutMs: READY_TIMEOUT_MS }).catch(() => null);
+      if (answer?.body.toString() === 'ok\n') return;
       await systemClock.sleep(POLL_MS);
     }
     await this.stop('SIGKILL');

@@ -58,7 +58,7 @@ function hasFixedAccount(arn: string): boolean {
   return !/[*?]/.test(arn) || /^arn:[^:]*:[^:]*:[^:]*:\d{12}:/.test(arn);
 }
 
-const PREFIX_LENGTH_MIN = { 4: 8, 6: 32 } as const;
+const PREFIX_LENGTH_MIN = { ipv4: 8, ipv6: 32 } as const;
 
 /** A private range counts like any other range. */
 function isNarrow(range: IpRange | null): boolean {

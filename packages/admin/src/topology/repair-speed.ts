@@ -1,3 +1,4 @@
+import { sendHttp } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 const SCRAPE_TIMEOUT_MS = 3_000;
@@ -49,12 +50,7 @@ async function rebuiltBytes(
 
 /** Reads the metrics over HTTP, like Prometheus. */
 export const fetchMetrics: ReadMetrics = async (adminUrl) => {
-  try {
-    const answer = await fetch(`${adminUrl}/metrics`, {
-      signal: AbortSignal.timeout(SCRAPE_TIMEOUT_MS),
-    });
-    return answer.ok ? await answer.text() : null;
-  } catch {
-    return null;
-  }
+  const limits = { timeoutMs: SCRAPE_TIMEOUT_MS };
+  const answer = await sendHttp(`${adminUrl}/metrics`, limits).catch(() => null);
+  return answer?.status === 200 ? answer.body.toString() : null;
 };

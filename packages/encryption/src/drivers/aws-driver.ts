@@ -1,5 +1,3 @@
-import { createHash } from 'node:crypto';
-
 import { secretSchema, StoreError } from '@azimuth/common';
 import type { Clock, StoreErrorCode } from '@azimuth/common';
 import { S3Session } from '@azimuth/s3-client';
@@ -32,15 +30,12 @@ export function awsDriver(config: z.infer<typeof awsSchema>, clock: Clock): KeyD
     socketsMax: 32,
   });
   const post = async (action: string, input: object): Promise<unknown> => {
-    const body = Buffer.from(
-      JSON.stringify({ ...input, EncryptionContext: { service: 'azimuth' } }),
-    );
     const headers = {
       'content-type': 'application/x-amz-json-1.1',
       'x-amz-target': `TrentService.${action}`,
-      'x-amz-content-sha256': createHash('sha256').update(body).digest('hex'),
     };
-    const answer = await session.send({ method: 'POST', path: '/', headers, body });
+    const body = JSON.stringify({ ...input, EncryptionContext: { service: 'azimuth' } });
+    const answer = await session.post(headers, body);
     const output = JSON.parse(answer.body.toString()) as { readonly __type?: string };
     if (answer.status === 200) return output;
     const type = output.__type?.split('#').at(-1) ?? `status ${answer.status}`;

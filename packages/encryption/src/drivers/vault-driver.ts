@@ -1,4 +1,5 @@
-import { secretSchema, StoreError } from '@azimuth/common';
+import { secretSchema, sendHttp, StoreError } from '@azimuth/common';
+import type { Dictionary, HttpAnswer } from '@azimuth/common';
 import * as z from 'zod';
 
 import { keyNotFound } from '../keyring';
@@ -14,35 +15,27 @@ export const vaultSchema = z.strictObject({
   namespace: z.string().optional(),
 });
 
+const REDIRECTS_MAX = 5;
+
 /**
  * The transit engine of HashiCorp Vault and OpenBao. It never calls `encrypt`, which would create
  * a key for a mistyped name.
  *
  * @see https://developer.hashicorp.com/vault/api-docs/secret/transit
  */
-export function vaultDriver({
-  url,
-  token,
-  mount,
-  namespace,
-}: z.infer<typeof vaultSchema>): KeyDriver {
-  const post = async (action: string, keyName: string, body: object): Promise<unknown> => {
-    const response = await fetch(
-      new URL(`/v1/${mount}/${action}/${encodeURIComponent(keyName)}`, url),
-      {
-        method: 'POST',
-        headers: {
-          'x-vault-token': secretSchema.parse(token),
-          ...(namespace !== undefined && { 'x-vault-namespace': namespace }),
-        },
-        body: JSON.stringify(body),
-        signal: AbortSignal.timeout(KEY_SERVER_TIMEOUT_MS),
-      },
-    );
-    const { data, errors } = (await response.json()) as { data?: unknown; errors?: unknown };
-    if (response.ok) return data;
+export function vaultDriver(config: z.infer<typeof vaultSchema>): KeyDriver {
+  const { url, token, mount, namespace } = config;
+  const post = async (action: string, keyName: string, input: object): Promise<unknown> => {
+    const headers = {
+      'x-vault-token': secretSchema.parse(token),
+      ...(namespace !== undefined && { 'x-vault-namespace': namespace }),
+    };
+    const target = new URL(`/v1/${mount}/${action}/${encodeURIComponent(keyName)}`, url);
+    const { status, body } = await postToActive(target, headers, JSON.stringify(input));
+    const { data, errors } = JSON.parse(body.toString()) as { data?: unknown; errors?: unknown };
+    if (status < 300) return data;
     const reason = String(errors);
-    if (response.status !== 400) throw new Error(`status ${response.status}: ${reason}`);
+    if (status !== 400) throw new Error(`status ${status}: ${reason}`);
     if (reason.includes('key not found')) throw keyNotFound(keyName);
     throw new StoreError(reason.includes('too old') ? 'KMS_KEY_DISABLED' : 'DECRYPTION_FAILED', {
       reason,
@@ -60,4 +53,21 @@ export function vaultDriver({
     unwrap: async (keyName, wrapped) =>
       opened.parse(await post('decrypt', keyName, { ciphertext: wrapped.toString() })).plaintext,
   };
+}
+
+/** A standby server that does not forward requests redirects them to the active one. */
+async function postToActive(first: URL, headers: Dictionary, text: string): Promise<HttpAnswer> {
+  const body = Buffer.from(text);
+  for (let url = first, redirects = 0; redirects <= REDIRECTS_MAX; redirects += 1) {
+    const answer = await sendHttp(url, {
+      method: 'POST',
+      headers,
+      body,
+      timeoutMs: KEY_SERVER_TIMEOUT_MS,
+    });
+    const { location } = answer.headers;
+    if (![307, 308].includes(answer.status) || typeof location !== 'string') return answer;
+    url = new URL(location, url);
+  }
+  throw new Error('too many redirects');
 }

@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http';
 import type { TLSSocket } from 'node:tls';
 
-import { isInRange, normalizedIp, parseIpRange } from '@azimuth/access';
-import type { IpRange } from '@azimuth/access';
+import { normalizedIp, parseIpRange } from '@azimuth/access';
+import type { IpRanges } from '@azimuth/access';
 import type { Headers } from '@azimuth/messages';
 
 /** Where a request comes from, and whether the connection is secure. */
@@ -22,11 +22,11 @@ export interface ClientFacts {
 export function clientFacts(
   { socket }: Pick<IncomingMessage, 'socket'>,
   headers: Headers,
-  trustedProxies: readonly IpRange[],
+  trustedProxies: IpRanges,
 ): ClientFacts {
   const peer = normalizedIp(socket.remoteAddress ?? '');
   const isEncrypted = 'encrypted' in socket && socket.encrypted === true;
-  if (!isTrusted(peer, trustedProxies)) {
+  if (!trustedProxies.has(peer)) {
     return {
       sourceIp: peer,
       isSecure: isEncrypted,
@@ -40,24 +40,16 @@ export function clientFacts(
   };
 }
 
-function forwardedFor(
-  peer: string,
-  header: string | undefined,
-  trustedProxies: readonly IpRange[],
-): string {
+function forwardedFor(peer: string, header: string | undefined, trustedProxies: IpRanges): string {
   let source = peer;
   for (const entry of (header ?? '').split(',').reverse()) {
     const address = normalizedIp(entry.trim());
     // No trusted proxy writes such an entry, so the entries further left prove nothing either.
     if (parseIpRange(address) === null || address.includes('/')) return source;
     source = address;
-    if (!isTrusted(address, trustedProxies)) return source;
+    if (!trustedProxies.has(address)) return source;
   }
   return source;
-}
-
-function isTrusted(address: string, trustedProxies: readonly IpRange[]): boolean {
-  return trustedProxies.length > 0 && trustedProxies.some((range) => isInRange(range, address));
 }
 
 /** Returns the last value, which comes from the nearest proxy. */

@@ -4,7 +4,7 @@ import { accessOf, ANONYMOUS } from '@azimuth/access';
 import type {
   Authenticator,
   Authorizer,
-  IpRange,
+  IpRanges,
   Principal,
   SignatureFacts,
 } from '@azimuth/access';
@@ -75,7 +75,7 @@ export interface PipelineOptions {
   /** Domains under which buckets are subdomains. */
   readonly domains: readonly string[];
   /** Proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` are believed. */
-  readonly trustedProxies: readonly IpRange[];
+  readonly trustedProxies: IpRanges;
   /** Value of `x-amz-id-2`. It names this gateway and reveals nothing else. */
   readonly hostId: string;
   readonly requestIds: RequestIds;

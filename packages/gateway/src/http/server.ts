@@ -5,7 +5,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 
-import type { IpRange } from '@azimuth/access';
+import type { IpRanges } from '@azimuth/access';
 import type { Clock, Logger } from '@azimuth/common';
 import { errorDocument, S3Error } from '@azimuth/messages';
 import type { S3ErrorCode } from '@azimuth/messages';
@@ -28,7 +28,7 @@ export interface ServerOptions {
   readonly connectionsMax: number;
   /** Most connections from one address that is not a trusted proxy. */
   readonly connectionsPerAddressMax: number;
-  readonly trustedProxies: readonly IpRange[];
+  readonly trustedProxies: IpRanges;
   /** Time limit for the whole header section of a request, from its first byte. */
   readonly headersTimeoutMs: number;
   readonly keepAliveTimeoutMs: number;

@@ -1,11 +1,11 @@
 import type { IncomingMessage } from 'node:http';
 
-import { parseIpRange } from '@azimuth/access';
+import { IpRanges } from '@azimuth/access';
 
 import { gatewayConfigSchema } from '../../src/gateway-config';
 import { clientFacts } from '../../src/http/client-facts';
 
-const PROXIES = ['10.0.0.0/8', '2001:db8::/32'].map(parseIpRange).filter((range) => range !== null);
+const PROXIES = new IpRanges(['10.0.0.0/8', '2001:db8::/32']);
 
 function factsOf(
   remoteAddress: string,

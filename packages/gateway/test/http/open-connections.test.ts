@@ -2,7 +2,7 @@ import { EventEmitter, once } from 'node:events';
 import { IncomingMessage, ServerResponse } from 'node:http';
 import { connect, Socket } from 'node:net';
 
-import { parseIpRange } from '@azimuth/access';
+import { IpRanges } from '@azimuth/access';
 import { silentLogger } from '@azimuth/common';
 
 import { OpenConnections } from '../../src/http/connections/open-connections';
@@ -35,7 +35,7 @@ function openConnections(connectionsPerAddressMax = 2): {
   const open = new OpenConnections({
     connectionsMax: 5,
     connectionsPerAddressMax,
-    trustedProxies: [parseIpRange('10.0.0.0/8')!],
+    trustedProxies: new IpRanges(['10.0.0.0/8', 'fd00::1']),
     logger: silentLogger,
   });
   const connectionOf = (socket: FakeSocket): OpenConnection => open.of(socket)!;
@@ -82,6 +82,7 @@ describe('connections of a server', () => {
     ['an address and the same one written for IPv6', '192.0.2.1', '::ffff:192.0.2.1', true],
     ['two addresses of IPv4', '192.0.2.1', '192.0.2.2', false],
     ['addresses of one network of 64 bits', '2001:db8:0:1::1', '2001:db8:0:1:ffff::2', true],
+    ['addresses of one network that ends in zeros', '2001:db8::1', '2001:db8::5:6:7:8', true],
     ['addresses of two such networks', '2001:db8:0:1::1', '2001:db8:0:2::1', false],
   ])('count together or not: %s', (_what, one, another, isSame) => {
     const { enter, work } = openConnections();
@@ -97,10 +98,10 @@ describe('connections of a server', () => {
     expect(newcomer?.destroyed).toBe(false);
   });
 
-  it('of a trusted proxy are limited by the total alone', () => {
+  it.each(['10.1.2.3', 'fd00::1'])('of the trusted proxy %s have only the total limit', (proxy) => {
     const { enter, work } = openConnections();
-    for (let count = 0; count < 5; count += 1) work(enter('10.1.2.3')!);
-    expect(enter('10.1.2.3')).toBeNull();
+    for (let count = 0; count < 5; count += 1) work(enter(proxy)!);
+    expect(enter(proxy)).toBeNull();
   });
 
   it('are served beside a flood of idle ones from the same address', async () => {

@@ -1,13 +1,12 @@
 import { lookup } from 'node:dns/promises';
-import { request as requestHttp } from 'node:http';
-import type { IncomingMessage, RequestOptions } from 'node:http';
-import { request as requestHttps } from 'node:https';
+import { once } from 'node:events';
+import type { RequestOptions } from 'node:https';
 import { isIP } from 'node:net';
 import type { LookupFunction } from 'node:net';
 import { connect } from 'node:tls';
 import type { DetailedPeerCertificate, SecureContextOptions } from 'node:tls';
 
-import { offAbort, onAbort, StoreError } from '@azimuth/common';
+import { hasCode, sendHttp, StoreError, systemClock, withTimeout } from '@azimuth/common';
 
 import { isLoopbackAddress } from './provider-address';
 
@@ -33,23 +32,24 @@ export type FetchProviderDocument = (url: string, rules: FetchRules) => Promise<
  * Fetches a JSON document of an identity provider over HTTPS. It does not follow redirects, because
  * they could lead to an address that the rules forbid.
  *
- * @throws StoreError INVALID_ARGUMENT for a URL or an address that the rules forbid; the error that
- *   ends the connection; StoreError UNAVAILABLE for any answer but a JSON document.
+ * @throws StoreError INVALID_ARGUMENT for a URL or an address that the rules forbid; the errors of
+ *   `sendHttp`; StoreError UNAVAILABLE for any answer but a JSON document.
  */
 export const fetchProviderDocument: FetchProviderDocument = async (text, rules) => {
   const url = new URL(text);
   // Always wait for the DNS lookup, because it occupies a thread of Node.js until it ends.
   const endpoint = await endpointOf(url, rules);
-  const signal = AbortSignal.timeout(FETCH_TIMEOUT_MS);
+  const deadlineMs = systemClock.monotonicMs() + FETCH_TIMEOUT_MS;
+  const leftMs = (): number => Math.max(0, deadlineMs - systemClock.monotonicMs());
   const trust = rules.authorities === null ? {} : { ca: [...rules.authorities] };
   try {
-    return await get(url, { ...endpoint, ...trust, signal });
+    return await get(url, { ...endpoint, ...trust }, leftMs());
   } catch (error) {
     if (!isUntrusted(error) || rules.thumbprints.length === 0) throw error;
-    const pinned = await pinnedCertificate(endpoint, rules.thumbprints, signal);
+    const pinned = await pinnedCertificate(endpoint, rules.thumbprints, leftMs());
     if (pinned === null) throw error;
     // Repeat all checks, with the pinned certificate instead of the authorities.
-    return get(url, { ...endpoint, ca: pinned, allowPartialTrustChain: true, signal });
+    return get(url, { ...endpoint, ca: pinned, allowPartialTrustChain: true }, leftMs());
   }
 };
 
@@ -90,33 +90,21 @@ function forbidden(reason: string): StoreError {
   return new StoreError('INVALID_ARGUMENT', { identityProvider: reason });
 }
 
-async function get(url: URL, options: RequestOptions & SecureContextOptions): Promise<unknown> {
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const request = url.protocol === 'http:' ? requestHttp : requestHttps;
-    const headers = { host: url.host, accept: 'application/json', 'user-agent': 'azimuth' };
-    const path = `${url.pathname}${url.search}`;
-    request({ ...options, path, headers, agent: false }, resolve)
-      .on('error', reject)
-      .end();
+async function get(
+  url: URL,
+  connection: RequestOptions & SecureContextOptions,
+  timeoutMs: number,
+): Promise<unknown> {
+  const { status, body } = await sendHttp(url, {
+    headers: { host: url.host, accept: 'application/json', 'user-agent': 'azimuth' },
+    // A pooled connection may have been made under the rules of another account.
+    connection: { ...connection, agent: false },
+    timeoutMs,
+    answerBytesMax: DOCUMENT_BYTES_MAX,
   });
+  if (status !== 200) throw unusable(`status ${status}`);
   try {
-    if (response.statusCode !== 200) throw unusable(`status ${response.statusCode ?? 0}`);
-    const chunks: Buffer[] = [];
-    let sizeBytes = 0;
-    for await (const chunk of response as AsyncIterable<Buffer>) {
-      sizeBytes += chunk.length;
-      if (sizeBytes > DOCUMENT_BYTES_MAX) throw unusable('too large');
-      chunks.push(chunk);
-    }
-    return parseJson(Buffer.concat(chunks).toString('utf8'));
-  } finally {
-    response.destroy();
-  }
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
+    return JSON.parse(body.toString('utf8'));
   } catch {
     throw unusable('not JSON');
   }
@@ -135,9 +123,8 @@ const UNTRUSTED: ReadonlySet<unknown> = new Set([
 ]);
 
 function isUntrusted(error: unknown): boolean {
-  return (
-    typeof error === 'object' && error !== null && 'code' in error && UNTRUSTED.has(error.code)
-  );
+  if (!hasCode(error, 'UNAVAILABLE')) return false;
+  return UNTRUSTED.has((error.cause as NodeJS.ErrnoException | undefined)?.code);
 }
 
 /**
@@ -147,16 +134,13 @@ function isUntrusted(error: unknown): boolean {
 async function pinnedCertificate(
   endpoint: Endpoint,
   thumbprints: readonly string[],
-  signal: AbortSignal,
+  timeoutMs: number,
 ): Promise<string | null> {
   const wanted = new Set(thumbprints.map((each) => each.toUpperCase()));
   const socket = connect({ ...endpoint, rejectUnauthorized: false });
-  const end = (): void => void socket.destroy(signal.reason as Error);
-  onAbort(signal, end);
+  socket.on('error', () => undefined);
   try {
-    await new Promise<void>((resolve, reject) => {
-      socket.once('secureConnect', resolve).once('error', reject);
-    });
+    await withTimeout(once(socket, 'secureConnect'), timeoutMs, systemClock);
     let certificate: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
     while (certificate !== undefined && !wanted.has(certificate.fingerprint.replaceAll(':', ''))) {
       const issuer: DetailedPeerCertificate | undefined = certificate.issuerCertificate;
@@ -167,7 +151,6 @@ async function pinnedCertificate(
     const base64 = certificate.raw.toString('base64');
     return `-----BEGIN CERTIFICATE-----\n${base64}\n-----END CERTIFICATE-----\n`;
   } finally {
-    offAbort(signal, end);
     socket.destroy();
   }
 }

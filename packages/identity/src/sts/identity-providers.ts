@@ -98,7 +98,7 @@ export class IdentityProviders {
    * @throws QueryError IDPCommunicationError
    */
   async issuerOf(
-    { issuer, keyId }: UnverifiedToken,
+    { header, payload: { iss: issuer } }: UnverifiedToken,
     accountId: string,
     snapshot: IdentitySnapshot,
   ): Promise<TokenIssuer | null> {
@@ -123,7 +123,7 @@ export class IdentityProviders {
             },
           }
         : { accountId: '', rules: { ...common, allowsAddress: () => true, thumbprints: [] } };
-    const keys = await this.#keys.keysOf({ issuer, ...fetched }, keyId);
+    const keys = await this.#keys.keysOf({ issuer, ...fetched }, header.kid ?? null);
     return { issuer, url, clientIds, keys };
   }
 

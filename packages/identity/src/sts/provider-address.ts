@@ -1,7 +1,6 @@
 import { isIPv4 } from 'node:net';
 
-import { isInRange, normalizedIp, parseIpRange } from '@azimuth/access';
-import type { IpRange } from '@azimuth/access';
+import { IpRanges, normalizedIp } from '@azimuth/access';
 
 /**
  * The addresses that an account's identity provider may have. Administrators of accounts register
@@ -10,9 +9,9 @@ import type { IpRange } from '@azimuth/access';
  * @see https://www.iana.org/assignments/iana-ipv4-special-registry
  * @see https://www.iana.org/assignments/iana-ipv6-special-registry
  */
-const LOOPBACK = rangesOf('127.0.0.0/8', '::1');
-const GLOBAL_UNICAST_V6 = rangesOf('2000::/3');
-const NOT_PUBLIC = rangesOf(
+const LOOPBACK = new IpRanges(['127.0.0.0/8', '::1']);
+const GLOBAL_UNICAST_V6 = new IpRanges(['2000::/3']);
+const NOT_PUBLIC = new IpRanges([
   '0.0.0.0/8',
   '10.0.0.0/8',
   '100.64.0.0/10',
@@ -33,22 +32,14 @@ const NOT_PUBLIC = rangesOf(
   '2001:db8::/32',
   '2002::/16',
   '3fff::/20',
-);
+]);
 
 export function isLoopbackAddress(address: string): boolean {
-  return isWithin(LOOPBACK, address);
+  return LOOPBACK.has(address);
 }
 
 /** True for addresses that the whole Internet can reach. */
 export function isPublicAddress(address: string): boolean {
-  if (isWithin(NOT_PUBLIC, address)) return false;
-  return isIPv4(normalizedIp(address)) || isWithin(GLOBAL_UNICAST_V6, address);
-}
-
-function isWithin(ranges: readonly IpRange[], address: string): boolean {
-  return ranges.some((range) => isInRange(range, address));
-}
-
-function rangesOf(...texts: readonly string[]): readonly IpRange[] {
-  return texts.map(parseIpRange).filter((range) => range !== null);
+  if (NOT_PUBLIC.has(address)) return false;
+  return isIPv4(normalizedIp(address)) || GLOBAL_UNICAST_V6.has(address);
 }

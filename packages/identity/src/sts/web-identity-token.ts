@@ -1,5 +1,4 @@
-import { verify } from 'node:crypto';
-
+import { compactVerify, decodeJwt, decodeProtectedHeader } from 'jose';
 import * as z from 'zod';
 
 import { QueryError } from '../query/query-error';
@@ -7,19 +6,11 @@ import type { TokenKey } from './json-web-keys';
 import type { SessionTags } from './session-tags';
 import { tagsOfToken } from './session-tags';
 
-/** The content of a token before it is verified. It is enough to find the issuer and the key. */
+/** A well-formed token. Nothing in it is verified, but it is enough to find the issuer and key. */
 export interface UnverifiedToken {
-  readonly issuer: string;
-  /** Null when the token does not name the key that has signed it. */
-  readonly keyId: string | null;
-}
-
-/** A well-formed token. Nothing in it is verified. */
-export interface ParsedToken extends UnverifiedToken {
+  readonly text: string;
   readonly header: z.infer<typeof headerSchema>;
   readonly payload: z.infer<typeof payloadSchema>;
-  readonly signed: Buffer;
-  readonly signature: Buffer;
 }
 
 /** An identity provider whose tokens are accepted. */
@@ -40,13 +31,13 @@ export interface WebIdentity {
   readonly subject: string;
   /** The client for which the token was issued. It is one of the issuer's `clientIds`. */
   readonly audience: string;
-  readonly expiresMs: number;
   readonly tags: SessionTags;
 }
 
 const TOKEN_LENGTH_MAX = 20_000;
 /** Accepts providers whose clocks are ahead. It does not extend the expiry. */
 const CLOCK_SKEW_SECONDS_MAX = 60;
+const NOT_A_JWT = 'The ID Token provided is not a valid JWT.';
 
 const headerSchema = z.looseObject({
   alg: z.string(),
@@ -64,26 +55,17 @@ const payloadSchema = z.looseObject({
 });
 
 /** @throws QueryError InvalidIdentityToken */
-export function parseWebIdentityToken(token: string): ParsedToken {
-  if (token.length > TOKEN_LENGTH_MAX) throw refused('The token is too long.');
-  const parts = token.split('.');
-  const [headerText, payloadText, signatureText] = parts;
-  if (
-    parts.length !== 3 ||
-    headerText === undefined ||
-    payloadText === undefined ||
-    signatureText === undefined
-  ) {
-    throw refused('The ID Token provided is not a valid JWT.');
-  }
-  const header = parsePart(headerText, headerSchema);
-  const payload = parsePart(payloadText, payloadSchema);
-  const signature = decodePart(signatureText);
+export function parseWebIdentityToken(text: string): UnverifiedToken {
+  if (text.length > TOKEN_LENGTH_MAX) throw refused('The token is too long.');
+  // Decoders also take text that is not valid base64url, but a token must have only one text.
+  const isCanonical = (part: string): boolean =>
+    Buffer.from(part, 'base64url').toString('base64url') === part;
+  if (!text.split('.').every(isCanonical)) throw refused(NOT_A_JWT);
+  const payload = parsePart(() => decodeJwt(text), payloadSchema);
+  const header = parsePart(() => decodeProtectedHeader(text), headerSchema);
   // The token has an extension that must be understood, but we know none (RFC 7515, 4.1.11).
   if (header.crit !== undefined) throw refused('The token needs an unknown extension.');
-  const signed = Buffer.from(`${headerText}.${payloadText}`, 'ascii');
-  const keyId = header.kid ?? null;
-  return { issuer: payload.iss, keyId, header, payload, signed, signature };
+  return { text, header, payload };
 }
 
 /**
@@ -94,43 +76,33 @@ export function parseWebIdentityToken(token: string): ParsedToken {
  * @param issuer the provider that the token names; null when there is none.
  * @throws QueryError InvalidIdentityToken, ExpiredTokenException
  */
-export function verifyWebIdentityToken(
-  { header, payload, signed, signature }: ParsedToken,
+export async function verifyWebIdentityToken(
+  token: UnverifiedToken,
   issuer: TokenIssuer | null,
   nowMs: number,
-): WebIdentity {
+): Promise<WebIdentity> {
+  const { payload } = token;
   if (issuer?.issuer !== payload.iss) {
     throw refused('No OpenIDConnect provider found in your account for the issuer of the token.');
   }
-  if (!keysFor(header, issuer).some((key) => isSigned(key, signed, signature))) {
-    throw refused("Couldn't verify the signature of the token.");
-  }
+  await requireSignature(token, issuer);
+  // `jwtVerify` knows no `azp`, and its tolerance for clocks would extend the expiry.
   const audience = audienceOf(payload, issuer);
   requireTime(payload, nowMs);
-  return {
-    issuer: issuer.issuer,
-    url: issuer.url,
-    subject: payload.sub,
-    audience,
-    expiresMs: payload.exp * 1000,
-    tags: tagsOfToken(payload),
-  };
+  const tags = tagsOfToken(payload);
+  return { issuer: issuer.issuer, url: issuer.url, subject: payload.sub, audience, tags };
 }
 
 /** If the token names a key, only that key may have signed it. Otherwise any key may have. */
-function keysFor(
-  { alg, kid }: z.infer<typeof headerSchema>,
+async function requireSignature(
+  { text, header }: UnverifiedToken,
   { keys }: TokenIssuer,
-): readonly TokenKey[] {
-  return keys.filter(
-    ({ algorithm, keyId }) => algorithm === alg && (kid === undefined || keyId === kid),
-  );
-}
-
-function isSigned({ algorithm, key }: TokenKey, signed: Buffer, signature: Buffer): boolean {
-  return algorithm === 'RS256'
-    ? verify('RSA-SHA256', signed, key, signature)
-    : verify('sha256', signed, { key, dsaEncoding: 'ieee-p1363' }, signature);
+): Promise<void> {
+  for (const { keyId, algorithm, key } of keys) {
+    if (header.kid !== undefined && header.kid !== keyId) continue;
+    if (await compactVerify(text, key, { algorithms: [algorithm] }).catch(() => false)) return;
+  }
+  throw refused("Couldn't verify the signature of the token.");
 }
 
 function audienceOf(
@@ -159,25 +131,19 @@ function requireTime({ exp, nbf, iat }: z.infer<typeof payloadSchema>, nowMs: nu
   }
 }
 
-function parsePart<Schema extends z.ZodType>(text: string, schema: Schema): z.infer<Schema> {
+function parsePart<Schema extends z.ZodType>(
+  decode: () => unknown,
+  schema: Schema,
+): z.infer<Schema> {
   let value: unknown;
   try {
-    value = JSON.parse(decodePart(text).toString('utf8'));
+    value = decode();
   } catch (error) {
-    throw refused('The ID Token provided is not a valid JWT.', error);
+    throw refused(NOT_A_JWT, error);
   }
   const parsed = schema.safeParse(value);
   if (!parsed.success) throw refused('Missing a required claim, or one of another type.');
   return parsed.data;
-}
-
-/** Node also decodes text that is not valid base64url, but a token must have only one text. */
-function decodePart(text: string): Buffer {
-  const bytes = Buffer.from(text, 'base64url');
-  if (bytes.toString('base64url') !== text) {
-    throw refused('The ID Token provided is not a valid JWT.');
-  }
-  return bytes;
 }
 
 function refused(message: string, cause?: unknown): QueryError {

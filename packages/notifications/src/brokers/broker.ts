@@ -1,3 +1,5 @@
+import { hasCode } from '@azimuth/common';
+
 export const BROKER_TIMEOUT_MS = 10_000;
 
 export interface Message {
@@ -32,6 +34,7 @@ export function credentialsOf(url: URL): { readonly username: string; readonly p
 
 /** Client libraries hide the useful part of an error in its cause. */
 export function describeFailure(error: unknown): string {
+  if (hasCode(error, 'UNAVAILABLE')) return String(error.detail['reason']);
   if (!(error instanceof Error)) return String(error);
   const cause: unknown = error instanceof AggregateError ? error.errors[0] : error.cause;
   return cause instanceof Error ? `${error.message}: ${cause.message}` : error.message;

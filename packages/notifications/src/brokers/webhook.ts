@@ -1,7 +1,11 @@
+import { sendHttp } from '@azimuth/common';
+
 import { BROKER_TIMEOUT_MS, credentialsOf, MessageRefused } from './broker';
 import type { Broker, BrokerAddress } from './broker';
 
 const FINAL_STATUSES = [400, 413, 415, 422];
+/** A longer answer counts too, but its connection is not used again. */
+const ANSWER_BYTES_MAX = 64 * 1024;
 
 /** POSTs each message. `USER:PASSWORD@` in the URL is basic authentication, `:TOKEN@` a bearer. */
 export function connectWebhook({ url }: BrokerAddress): Promise<Broker> {
@@ -11,21 +15,22 @@ export function connectWebhook({ url }: BrokerAddress): Promise<Broker> {
       ? `Bearer ${password}`
       : `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
   const publish: Broker['publish'] = async ({ id, body }) => {
-    const response = await fetch(url.origin + url.pathname + url.search, {
+    const { status } = await sendHttp(url.origin + url.pathname + url.search, {
       method: 'POST',
       headers: {
         'content-type': 'application/json',
         'idempotency-key': id,
+        'user-agent': 'azimuth',
         ...(username + password !== '' && { authorization }),
       },
-      body,
-      redirect: 'error',
-      signal: AbortSignal.timeout(BROKER_TIMEOUT_MS),
+      body: Buffer.from(body),
+      timeoutMs: BROKER_TIMEOUT_MS,
+      answerBytesMax: ANSWER_BYTES_MAX,
+      ignoresAnswerBody: true,
     });
-    await response.body?.cancel();
-    if (response.ok) return;
-    const reason = `the webhook answered ${response.status}`;
-    throw FINAL_STATUSES.includes(response.status) ? new MessageRefused(reason) : new Error(reason);
+    if (status >= 200 && status < 300) return;
+    const reason = `the webhook answered ${status}`;
+    throw FINAL_STATUSES.includes(status) ? new MessageRefused(reason) : new Error(reason);
   };
   return Promise.resolve({ publish, close: () => undefined });
 }

@@ -5,6 +5,7 @@
  */
 import { createHmac } from 'node:crypto';
 
+import { sendHttp } from '@azimuth/common';
 import type { AdminEndpoints } from '@azimuth/common';
 import type { Address } from '@azimuth/rpc';
 
@@ -30,10 +31,8 @@ export function formerClusterRoute(context: ServerContext): AdminEndpoints['cond
 export async function tellStranger(context: ServerContext, { host, port }: Address): Promise<void> {
   if (context.config.secretKey === undefined) return;
   const adminPort = port - PORT_OFFSETS.metadata + PORT_OFFSETS.admin;
-  const options = { signal: AbortSignal.timeout(CALL_TIMEOUT_MS), redirect: 'error' } as const;
-  await fetch(`http://${host}:${adminPort}${pathOf(context)}`, options)
-    .then((answer) => answer.body?.cancel())
-    .catch(() => undefined);
+  const url = `http://${host}:${adminPort}${pathOf(context)}`;
+  await sendHttp(url, { timeoutMs: CALL_TIMEOUT_MS, answerBytesMax: 0 }).catch(() => undefined);
 }
 
 function pathOf({ keys }: ServerContext): string {

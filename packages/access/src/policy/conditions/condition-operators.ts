@@ -2,7 +2,7 @@ import { Buffer } from 'node:buffer';
 
 import { matchesPattern, parsePattern, resolvePattern } from '../policy-pattern';
 import type { PolicyPattern, VariableSource } from '../policy-pattern';
-import { isInRange, parseIpRange } from './ip-range';
+import { IpRanges, parseIpRange } from './ip-range';
 
 /** True when a value of the request matches any value of the policy. */
 export type ConditionTest = (value: string, variables: VariableSource) => boolean;
@@ -74,9 +74,11 @@ const binaryEquals: Compile = (values) => {
 };
 
 const ipAddress: Compile = (values) => {
-  const ranges = values.map(({ source }) => parseIpRange(source)).filter((range) => range !== null);
-  if (ranges.length < values.length) return null;
-  return (value) => ranges.some((range) => isInRange(range, value));
+  const texts = values.map(({ source }) => source);
+  if (texts.some((text) => parseIpRange(text) === null)) return null;
+  // Most policies are compiled only to be checked, and a set takes native memory.
+  let ranges: IpRanges | undefined;
+  return (value) => (ranges ??= new IpRanges(texts)).has(value);
 };
 
 type Compare = (requested: number, limit: number) => boolean;

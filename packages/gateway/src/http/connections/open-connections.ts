@@ -1,8 +1,8 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
-import { isInRange, normalizedIp, parseIpRange } from '@azimuth/access';
-import type { IpRange } from '@azimuth/access';
+import { normalizedIp, parseIpRange } from '@azimuth/access';
+import type { IpRanges } from '@azimuth/access';
 import { Tally } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 
@@ -14,7 +14,7 @@ export interface ConnectionLimits {
    */
   readonly connectionsPerAddressMax: number;
   /** Proxies, each with many clients. Their connections count only towards `connectionsMax`. */
-  readonly trustedProxies: readonly IpRange[];
+  readonly trustedProxies: IpRanges;
   readonly logger: Logger;
 }
 
@@ -53,7 +53,7 @@ export class OpenConnections {
 
   /** Counts the connection until it closes. Returns false when there are too many. */
   admit(socket: Socket): boolean {
-    const source = sourceOf(socket.remoteAddress ?? '');
+    const source = sourceOf(socket.remoteAddress ?? '', this.#limits.trustedProxies);
     if (!this.#makeRoom(source)) return false;
     const peer = peerOf(socket);
     const open: OpenConnection = { socket, peer, source, answers: new Set(), isRefused: false };
@@ -98,7 +98,8 @@ export class OpenConnections {
   #makeRoom(source: string): boolean {
     const { connectionsMax, connectionsPerAddressMax, logger } = this.#limits;
     const ofSource = this.#countBySource.of(source);
-    const isSourceFull = ofSource >= connectionsPerAddressMax && !this.#isProxy(source);
+    const isSourceFull =
+      ofSource >= connectionsPerAddressMax && !this.#limits.trustedProxies.has(source);
     if (!isSourceFull && this.#byPeer.size < connectionsMax) return true;
     const replaced = isSourceFull ? firstOf(this.#idle, source) : this.#replacedFor(ofSource);
     if (replaced !== undefined) {
@@ -122,12 +123,8 @@ export class OpenConnections {
     const idle =
       firstOf(this.#idle, largest) ??
       [...this.#idle].find(({ source }) => this.#countBySource.of(source) >= ownCount);
-    const isFlood = most > 2 * (ownCount + 1) && !this.#isProxy(largest);
+    const isFlood = most > 2 * (ownCount + 1) && !this.#limits.trustedProxies.has(largest);
     return idle ?? (isFlood ? firstOf(this.#byPeer.values(), largest) : undefined);
-  }
-
-  #isProxy(source: string): boolean {
-    return this.#limits.trustedProxies.some((range) => isInRange(range, source));
   }
 }
 
@@ -143,9 +140,11 @@ function peerOf({ remoteAddress = '', remotePort = 0 }: Peer): string {
   return `${remoteAddress} ${remotePort}`;
 }
 
-/** Returns an IPv4 address, or the IPv6 network of 64 bits that belongs to one customer. */
-function sourceOf(remoteAddress: string): string {
+/** Returns the address of a proxy or of IPv4, or the IPv6 network of 64 bits of one customer. */
+function sourceOf(remoteAddress: string, trustedProxies: IpRanges): string {
   const address = normalizedIp(remoteAddress);
-  const range = parseIpRange(address);
-  return range?.family === 6 ? `${(range.bits >> 64n).toString(16)}::/64` : address;
+  if (parseIpRange(address)?.family !== 'ipv6' || trustedProxies.has(address)) return address;
+  const [front = [], back = []] = address.split('::').map((side) => side.match(/[^:]+/g) ?? []);
+  const zeros = Array<string>(8 - front.length - back.length).fill('0');
+  return `${[...front, ...zeros, ...back].slice(0, 4).join(':')}::/64`;
 }
