@@ -64,7 +64,7 @@ export interface AccessRequest {
   readonly target: AccessTarget;
   readonly facts: RequestFacts;
   /** Condition keys for this action only, such as `s3:RequestObjectTag/team` → values. */
-  readonly conditions?: Readonly<Record<string, readonly string[]>>;
+  readonly conditions?: Conditions | undefined;
 }
 
 /** Decides whether an action is allowed. */
@@ -90,19 +90,9 @@ export function accessOf(
   facts: RequestFacts,
 ): RequestAccess {
   const turns = new Turns();
-  const isAllowed = async (
-    action: string,
-    target: AccessTarget,
-    conditions?: Conditions,
-  ): Promise<boolean> => {
+  const isAllowed: RequestAccess['isAllowed'] = async (action, target, conditions) => {
     await turns.take();
-    return authorizer.isAllowed({
-      principal,
-      action,
-      target,
-      facts,
-      ...(conditions === undefined ? {} : { conditions }),
-    });
+    return authorizer.isAllowed({ principal, action, target, facts, conditions });
   };
   return {
     isAllowed,

@@ -16,6 +16,7 @@ export type { RequiredAccess } from './operation-access';
 export { aclRuleOf } from './policy/acl-access';
 export {
   bindPrincipals,
+  hasKnownIdentities,
   isKnownIdentity,
   principalIdOf,
   principalIds,
@@ -42,11 +43,13 @@ export { evaluateTrustPolicy, webIdentityNames } from './policy/trust-policy';
 export { accountDirectory } from './principals/accounts';
 export type { Account, AccountDirectory } from './principals/accounts';
 export {
-  groupArn,
+  iamArn,
   oidcProviderArn,
   parseIamArn,
   policyArn,
   roleArn,
+  rootArn,
+  sessionArn,
   userArn,
 } from './principals/arn';
 export { clusterRootPrincipal, singleCredentialStore } from './principals/credentials';

@@ -30,40 +30,33 @@ interface OperationAccess {
   /** Replaces `required` when the request names a version (V-13). */
   readonly requiredForVersion?: readonly RequiredAccess[];
   /** Additional permissions that the headers make necessary. */
-  readonly extra?: (request: RequestDetail) => readonly RequiredAccess[];
+  readonly extra?: ((request: RequestDetail) => readonly RequiredAccess[]) | undefined;
   /** Actions for which the operation may ask after it has read the body. */
   readonly actionsOfBody?: readonly string[];
   /** The tags in the headers are also condition values for writing the object. */
   readonly isTagged?: boolean;
 }
 
+type Entries = readonly (readonly [operation: string, access: OperationAccess])[];
+
 function onService(action: string): OperationAccess {
   return { required: [{ action: `s3:${action}`, on: 'service' }] };
 }
 
-function onBucket(action: string, extra?: OperationAccess['extra']): OperationAccess {
-  const required = [{ action: `s3:${action}`, on: 'bucket' as const }];
-  return extra === undefined ? { required } : { required, extra };
+function onBucket(action: string): OperationAccess {
+  return { required: [{ action: `s3:${action}`, on: 'bucket' }] };
 }
 
-function onObject(...actions: readonly string[]): OperationAccess {
-  return { required: actions.map(objectAccess) };
+function onObject(action: string, extra?: OperationAccess['extra']): OperationAccess {
+  return { required: [objectAccess(action)], extra };
 }
 
 /** Each pair has the action without a version, and the action with a version. */
-function onVersion(
-  pairs: readonly (readonly [string, string])[],
-  extra?: OperationAccess['extra'],
-): OperationAccess {
+function onVersion(...pairs: readonly (readonly [string, string])[]): OperationAccess {
   return {
     required: pairs.map(([action]) => objectAccess(action)),
     requiredForVersion: pairs.map(([, action]) => objectAccess(action)),
-    ...(extra === undefined ? {} : { extra }),
   };
-}
-
-function onNewObject(extra?: OperationAccess['extra']): OperationAccess {
-  return { ...onObject('PutObject'), ...(extra === undefined ? {} : { extra }) };
 }
 
 function objectAccess(action: string): RequiredAccess {
@@ -93,16 +86,15 @@ const OWNERSHIP = 'x-amz-object-ownership';
 function extraOfNewObject(request: RequestDetail): readonly RequiredAccess[] {
   const { headers } = request;
   const extra: RequiredAccess[] = [];
-  if (hasAclHeader(request)) extra.push({ ...objectAccess('PutObjectAcl'), isNew: true });
+  if (hasAclHeader(request)) extra.push(objectAccess('PutObjectAcl'));
   if (headers.has(TAGGING)) {
     const conditions = requestTagConditions(parseTaggingHeader(headers));
-    extra.push({ ...objectAccess('PutObjectTagging'), isNew: true, conditions });
+    extra.push({ ...objectAccess('PutObjectTagging'), conditions });
   }
-  if (headers.has(LOCK_MODE) || headers.has(LOCK_UNTIL)) {
-    extra.push({ ...objectAccess('PutObjectRetention'), isNew: true });
-  }
-  if (headers.has(LEGAL_HOLD)) extra.push({ ...objectAccess('PutObjectLegalHold'), isNew: true });
-  return extra;
+  if (headers.has(LOCK_MODE) || headers.has(LOCK_UNTIL))
+    extra.push(objectAccess('PutObjectRetention'));
+  if (headers.has(LEGAL_HOLD)) extra.push(objectAccess('PutObjectLegalHold'));
+  return extra.map((each) => ({ ...each, isNew: true }));
 }
 
 function extraOfBypass({ headers }: RequestDetail): readonly RequiredAccess[] {
@@ -126,11 +118,7 @@ const GET_OBJECT = ['GetObject', 'GetObjectVersion'] as const;
  * Get, Put and Delete of a bucket's configuration. Where AWS has no permission for Delete, Delete
  * needs the one for Put.
  */
-function configuration(
-  operation: string,
-  action: string,
-  deleteAction = `Put${action}`,
-): readonly (readonly [string, OperationAccess])[] {
+function configuration(operation: string, action: string, deleteAction = `Put${action}`): Entries {
   return [
     [`Get${operation}`, onBucket(`Get${action}`)],
     [`Put${operation}`, onBucket(`Put${action}`)],
@@ -139,7 +127,7 @@ function configuration(
 }
 
 /** Like `configuration`, for configurations that a bucket can have several of, and can list. */
-function identified(name: string): readonly (readonly [string, OperationAccess])[] {
+function identified(name: string): Entries {
   const action = `${name}Configuration`;
   return [
     ...configuration(`Bucket${name}Configuration`, action),
@@ -147,7 +135,7 @@ function identified(name: string): readonly (readonly [string, OperationAccess])
   ];
 }
 
-const BUCKETS: readonly (readonly [string, OperationAccess])[] = [
+const BUCKETS: Entries = [
   ['ListBuckets', onService('ListAllMyBuckets')],
   ['ListDirectoryBuckets', onService('ListAllMyDirectoryBuckets')],
   ['GetAccountPublicAccessBlock', onService('GetAccountPublicAccessBlock')],
@@ -199,33 +187,33 @@ const BUCKETS: readonly (readonly [string, OperationAccess])[] = [
   }),
 ];
 
-const OBJECTS: readonly (readonly [string, OperationAccess])[] = [
-  ['GetObject', onVersion([GET_OBJECT])],
-  ['HeadObject', onVersion([GET_OBJECT])],
+const OBJECTS: Entries = [
+  ['GetObject', onVersion(GET_OBJECT)],
+  ['HeadObject', onVersion(GET_OBJECT)],
   [
     'GetObjectAttributes',
-    onVersion([GET_OBJECT, ['GetObjectAttributes', 'GetObjectVersionAttributes']]),
+    onVersion(GET_OBJECT, ['GetObjectAttributes', 'GetObjectVersionAttributes']),
   ],
   ['SelectObjectContent', onObject('GetObject')],
   ['GetPart', askedByOperation('GetObject', 'GetObjectVersion')],
-  ['GetObjectTorrent', onVersion([['GetObjectTorrent', 'GetObjectVersionTorrent']])],
-  ['PutObject', { ...onNewObject(extraOfNewObject), isTagged: true }],
-  ['CopyObject', onNewObject(extraOfNewObject)],
-  ['RenameObject', onNewObject()],
+  ['GetObjectTorrent', onVersion(['GetObjectTorrent', 'GetObjectVersionTorrent'])],
+  ['PutObject', { ...onObject('PutObject', extraOfNewObject), isTagged: true }],
+  ['CopyObject', onObject('PutObject', extraOfNewObject)],
+  ['RenameObject', onObject('PutObject')],
   ['PostObject', askedByOperation()],
-  ['DeleteObject', onVersion([['DeleteObject', 'DeleteObjectVersion']], extraOfBypass)],
+  ['DeleteObject', { ...onVersion(['DeleteObject', 'DeleteObjectVersion']), extra: extraOfBypass }],
   ['DeleteObjects', askedByOperation('DeleteObject', 'DeleteObjectVersion')],
-  ['CreateMultipartUpload', { ...onNewObject(extraOfNewObject), isTagged: true }],
-  ['UploadPart', onNewObject()],
-  ['UploadPartCopy', onNewObject()],
-  ['CompleteMultipartUpload', onNewObject()],
+  ['CreateMultipartUpload', { ...onObject('PutObject', extraOfNewObject), isTagged: true }],
+  ['UploadPart', onObject('PutObject')],
+  ['UploadPartCopy', onObject('PutObject')],
+  ['CompleteMultipartUpload', onObject('PutObject')],
   ['AbortMultipartUpload', onObject('AbortMultipartUpload')],
   ['ListParts', onObject('ListMultipartUploadParts')],
-  ['GetObjectAcl', onVersion([['GetObjectAcl', 'GetObjectVersionAcl']])],
-  ['PutObjectAcl', onVersion([['PutObjectAcl', 'PutObjectVersionAcl']])],
-  ['GetObjectTagging', onVersion([['GetObjectTagging', 'GetObjectVersionTagging']])],
+  ['GetObjectAcl', onVersion(['GetObjectAcl', 'GetObjectVersionAcl'])],
+  ['PutObjectAcl', onVersion(['PutObjectAcl', 'PutObjectVersionAcl'])],
+  ['GetObjectTagging', onVersion(['GetObjectTagging', 'GetObjectVersionTagging'])],
   ['PutObjectTagging', askedByOperation('PutObjectTagging', 'PutObjectVersionTagging')],
-  ['DeleteObjectTagging', onVersion([['DeleteObjectTagging', 'DeleteObjectVersionTagging']])],
+  ['DeleteObjectTagging', onVersion(['DeleteObjectTagging', 'DeleteObjectVersionTagging'])],
   ['GetObjectRetention', onObject('GetObjectRetention')],
   ['PutObjectRetention', askedByOperation('PutObjectRetention')],
   ['GetObjectLegalHold', onObject('GetObjectLegalHold')],

@@ -101,12 +101,6 @@ function principalOf(
     tags: {},
     transitiveTagKeys: [],
   };
-  return (
-    account &&
-    sessionPrincipal(
-      { ...replicator, ...session, policies: [...replicator.policies] },
-      account,
-      snapshot,
-    )
-  );
+  const policies = [...replicator.policies];
+  return account && sessionPrincipal({ ...replicator, ...session, policies }, account, snapshot);
 }

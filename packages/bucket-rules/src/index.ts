@@ -88,15 +88,9 @@ export {
   parseLifecycleProgress,
 } from './lifecycle/lifecycle-progress';
 export { hasSizeFilter } from './object-filter';
-export type { FilteredVersion, ObjectFilter } from './object-filter';
+export type { FilteredVersion } from './object-filter';
 export { needsRestore, requestedRestore, restoreSecondsOf } from './lifecycle/restore';
-export {
-  bucketKeysOf,
-  DEFAULT_ENCRYPTION,
-  encryptionOf,
-  modeOfAlgorithm,
-  SSE_ALGORITHMS,
-} from './encryption';
+export { bucketKeysOf, encryptionOf, modeOfAlgorithm, SSE_ALGORITHMS } from './encryption';
 export type { BucketEncryption, BucketKey } from './encryption';
 export type { LoggingConfiguration } from './logging';
 export {

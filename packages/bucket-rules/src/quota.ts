@@ -1,4 +1,4 @@
-import type { Amount } from '@azimuth/records';
+import type { Amount, DocumentKind } from '@azimuth/records';
 
 /** The limits of a bucket or an account. */
 export type Quota = { readonly [Name in keyof Amount]?: number | undefined };
@@ -11,4 +11,4 @@ export function exceedsQuota(quota: Quota, used: Amount, growth: Amount): boolea
 }
 
 /** The kind of the documents with the quotas of accounts, by canonical id. */
-export const ACCOUNT_QUOTAS = 'account-quota';
+export const ACCOUNT_QUOTAS: DocumentKind<Quota> = 'account-quota';

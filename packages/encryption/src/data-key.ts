@@ -16,7 +16,7 @@ export function newEtagKey(): Buffer {
 export class DataKey {
   /** Private, so that no log line can contain it. */
   readonly #secret: Buffer;
-  /** Bucket id and object key. The wrapping and every package are bound to them. */
+  /** Bucket id and object key. The wrapping and every encrypted chunk are bound to them. */
   readonly name: string;
   /** As in `BodyKey`. */
   readonly #isForeign: boolean;

@@ -4,7 +4,7 @@ export { lockEndOfKey } from './key-locks';
 export { keyIdOfCiphertext } from './kms';
 export type { EncryptionContext, Kms } from './kms';
 export { Keyring, keyNotFound, requireEnabled } from './keyring';
-export type { KeyGrant, KeyRecord } from './keyring';
+export type { KeyRecord } from './keyring';
 export { kmsContextOf, ObjectKeys } from './object-keys';
 export type { DecryptGuard, Envelope, Wrapping } from './object-keys';
 export { RootKey } from './root-key';

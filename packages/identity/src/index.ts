@@ -1,16 +1,10 @@
-export { parseDeclaredIdentities } from './iam/declared-identities';
 export { IAM_ACTIONS } from './iam/iam-actions';
 export { iamService } from './iam/iam-service';
 export { IdentitiesFile } from './iam/identities-file';
 export { IdentityCommitter } from './iam/identity-committer';
-export { planDeclaredIdentities } from './iam/plan-declared-identities';
 export { isKmsRequest, serveKms } from './kms/kms-api';
 export { defaultKeyPolicy } from './kms/policy-actions';
 export { isQueryRequest, QueryApi } from './query/query-api';
 export { fetchProviderDocument } from './sts/fetch-provider-document';
 export { IdentityProviders, tokenIssuersSchema } from './sts/identity-providers';
-export { IssuerKeys } from './sts/issuer-keys';
-export type { FetchedIssuer } from './sts/issuer-keys';
-export { planTokenKey } from './sts/session-issuer';
-export { STS_ACTIONS } from './sts/sts-actions';
-export { stsService } from './sts/sts-service';
+export { STS_ACTIONS, stsService } from './sts/sts-service';

@@ -12,10 +12,10 @@ import type { EventLogSummary, VersionEvent } from '@azimuth/records';
 const READERS_OF_ACCOUNT_MAX = 8;
 const READERS_OF_TARGET_MAX = 32;
 /**
- * A survey reads all logs, to count the backlog and to register missing consumers. The more
- * subscriptions there are, the more rounds lie between two surveys, so their cost stays the same.
+ * A scan reads all logs, to count the backlog and to register missing consumers. The more
+ * subscriptions there are, the more rounds lie between two scans, so their cost stays the same.
  */
-const SURVEYED_PER_ROUND = 500;
+const SCANNED_PER_ROUND = 500;
 /** Stands for all blocked subscriptions. Tenants choose their names, so those are no labels. */
 const BLOCKED = `${DETAILED_CONSUMER}:blocked`;
 
@@ -72,7 +72,7 @@ const targetOf = ({ consumer, isBlocked }: Subscription): string =>
 
 /** Hands the event logs to their subscriptions (N-5). One process of a cluster runs it. */
 export class Dispatcher {
-  /** The events that wait, by consumer or `BLOCKED`, as of the last survey. */
+  /** The events that wait, by consumer or `BLOCKED`, as of the last scan. */
   backlog: ReadonlyMap<string, number> = new Map();
   readonly #options: DispatcherOptions;
   readonly #readers = new Map<string, Reader>();
@@ -81,7 +81,7 @@ export class Dispatcher {
   /** For each log with a backlog, the round in which it last had a reader. */
   #servedRounds = new Map<string, number>();
   #round = 0;
-  #surveyRound = -Infinity;
+  #scanRound = -Infinity;
   #lastSubscribed = indexSubscriptions([]);
 
   constructor(options: DispatcherOptions) {
@@ -97,8 +97,8 @@ export class Dispatcher {
     const groups = indexGroupsOf(view.map());
     const { all, pools } = this.#subscribed();
     this.#round += 1;
-    const isSurvey = (this.#round - this.#surveyRound) * SURVEYED_PER_ROUND >= all.length;
-    const waitingFor = isSurvey
+    const isScan = (this.#round - this.#scanRound) * SCANNED_PER_ROUND >= all.length;
+    const waitingFor = isScan
       ? undefined
       : pools
           .filter((each) => this.#hasRoom(each))
@@ -113,7 +113,7 @@ export class Dispatcher {
     for (const { subscription, abort } of this.#readers.values())
       if (this.#present(subscription)?.isBlocked !== subscription.isBlocked) abort.abort();
     const places = groups.flatMap((group, index) =>
-      logs[index] == null ? [] : this.#placesIn(group, logs[index], isSurvey),
+      logs[index] == null ? [] : this.#placesIn(group, logs[index], isScan),
     );
     const due = places
       .filter(
@@ -123,8 +123,8 @@ export class Dispatcher {
         const name = `${place.group} ${idOf(place.subscription)}`;
         return { ...place, name, round: this.#servedRounds.get(name) ?? 0 };
       });
-    if (isSurvey) {
-      this.#surveyRound = this.#round;
+    if (isScan) {
+      this.#scanRound = this.#round;
       this.backlog = backlogOf(places);
       this.#servedRounds = new Map(due.map(({ name, round }) => [name, round]));
     }
@@ -136,7 +136,7 @@ export class Dispatcher {
     const readers = [...this.#readers.values()];
     for (const { abort } of readers) abort.abort();
     this.backlog = new Map();
-    this.#surveyRound = -Infinity;
+    this.#scanRound = -Infinity;
     await Promise.all(readers.map(({ ended }) => ended));
   }
 
@@ -152,11 +152,11 @@ export class Dispatcher {
       ?.find((each) => each.consumer === consumer);
   }
 
-  /** A survey also covers the buckets that have no log yet. */
-  #placesIn(group: string, logs: readonly EventLogSummary[], isSurvey: boolean): Place[] {
+  /** A scan also covers the buckets that have no log yet. */
+  #placesIn(group: string, logs: readonly EventLogSummary[], isScan: boolean): Place[] {
     const { byBucket } = this.#subscribed();
     const logOf = new Map(logs.map((log) => [log.bucketId, log]));
-    return [...(isSurvey ? byBucket : logOf).keys()].flatMap((bucketId) => {
+    return [...(isScan ? byBucket : logOf).keys()].flatMap((bucketId) => {
       const { next = 0, consumers = [] } = logOf.get(bucketId) ?? {};
       return (byBucket.get(bucketId) ?? []).map((subscription) => {
         const position = consumers.find(({ name }) => name === subscription.consumer)?.position;

@@ -195,3 +195,4 @@ export type {
 } from './session';
 export { decodeRequest } from './session-request';
 export type { MetadataIntent, NodeHeartbeat, SessionRequest } from './session-request';
+export type { DocumentKind } from './cluster/document-kind';

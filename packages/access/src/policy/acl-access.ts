@@ -3,38 +3,31 @@ import { ALL_USERS_URI, AUTHENTICATED_USERS_URI } from '@azimuth/bucket-rules';
 
 import type { PrincipalMatch } from './policy-principal';
 
-/** Action in lower case → the permission on a bucket that allows it. */
-const ON_BUCKET: ReadonlyMap<string, AclPermission> = new Map([
-  ['s3:listbucket', 'READ'],
-  ['s3:listbucketversions', 'READ'],
-  ['s3:listbucketmultipartuploads', 'READ'],
-  ['s3:putobject', 'WRITE'],
-  ['s3:getbucketacl', 'READ_ACP'],
-  ['s3:putbucketacl', 'WRITE_ACP'],
-]);
-
-/** Action in lower case → the permission on an object that allows it. */
-const ON_OBJECT: ReadonlyMap<string, AclPermission> = new Map([
-  ['s3:getobject', 'READ'],
-  ['s3:getobjectversion', 'READ'],
-  ['s3:getobjectacl', 'READ_ACP'],
-  ['s3:getobjectversionacl', 'READ_ACP'],
-  ['s3:putobjectacl', 'WRITE_ACP'],
-  ['s3:putobjectversionacl', 'WRITE_ACP'],
-]);
-
-/** These need only WRITE on the bucket when the object belongs to the grantee. */
-const ON_OWN_OBJECT: ReadonlySet<string> = new Set(['s3:deleteobject', 's3:deleteobjectversion']);
-
-/** The ACL that decides about an action: of the bucket or of the object. */
-export type AclScope = 'bucket' | 'object';
-
 export interface AclRule {
-  readonly scope: AclScope;
+  /** The ACL that decides about the action: of the bucket or of the object. */
+  readonly scope: 'bucket' | 'object';
   readonly permission: AclPermission;
   /** The rule applies only to objects of the grantee. */
-  readonly ownOnly: boolean;
+  readonly ownOnly?: true;
 }
+
+/** By action in lower case. */
+const RULES: ReadonlyMap<string, AclRule> = new Map([
+  ['s3:listbucket', { scope: 'bucket', permission: 'READ' }],
+  ['s3:listbucketversions', { scope: 'bucket', permission: 'READ' }],
+  ['s3:listbucketmultipartuploads', { scope: 'bucket', permission: 'READ' }],
+  ['s3:putobject', { scope: 'bucket', permission: 'WRITE' }],
+  ['s3:deleteobject', { scope: 'bucket', permission: 'WRITE', ownOnly: true }],
+  ['s3:deleteobjectversion', { scope: 'bucket', permission: 'WRITE', ownOnly: true }],
+  ['s3:getbucketacl', { scope: 'bucket', permission: 'READ_ACP' }],
+  ['s3:putbucketacl', { scope: 'bucket', permission: 'WRITE_ACP' }],
+  ['s3:getobject', { scope: 'object', permission: 'READ' }],
+  ['s3:getobjectversion', { scope: 'object', permission: 'READ' }],
+  ['s3:getobjectacl', { scope: 'object', permission: 'READ_ACP' }],
+  ['s3:getobjectversionacl', { scope: 'object', permission: 'READ_ACP' }],
+  ['s3:putobjectacl', { scope: 'object', permission: 'WRITE_ACP' }],
+  ['s3:putobjectversionacl', { scope: 'object', permission: 'WRITE_ACP' }],
+]);
 
 /**
  * Returns the ACL permission that allows an action, as in "Mapping of ACL permissions and access
@@ -43,12 +36,7 @@ export interface AclRule {
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/acl-overview.html
  */
 export function aclRuleOf(action: string): AclRule | null {
-  const onBucket = ON_BUCKET.get(action);
-  if (onBucket !== undefined) return { scope: 'bucket', permission: onBucket, ownOnly: false };
-  const onObject = ON_OBJECT.get(action);
-  if (onObject !== undefined) return { scope: 'object', permission: onObject, ownOnly: false };
-  if (ON_OWN_OBJECT.has(action)) return { scope: 'bucket', permission: 'WRITE', ownOnly: true };
-  return null;
+  return RULES.get(action) ?? null;
 }
 
 export interface AclSubject {

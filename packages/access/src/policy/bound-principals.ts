@@ -2,8 +2,9 @@ import type { IdentitySnapshot } from '@azimuth/clients';
 import { identityName } from '@azimuth/records';
 import type { RoleRecord, UserRecord } from '@azimuth/records';
 
-import { parseIamArn, roleArn, userArn } from '../principals/arn';
+import { parseIamArn, roleArn, sessionArn, userArn } from '../principals/arn';
 import { replaceStrings } from './json-text';
+import type { PolicyDocument } from './policy-document';
 import type { PolicyPrincipal } from './policy-principal';
 
 /**
@@ -11,8 +12,8 @@ import type { PolicyPrincipal } from './policy-principal';
  * ARNs. So it still applies to a user who is renamed, and to nobody once the user is deleted, even
  * if another user gets the same name. The deleted user is then shown by the id.
  *
- * Policies that were stored by versions without this rule contain ARNs. Such an ARN stands for the
- * identity that has the name now, until the policy is put again.
+ * A declared trust policy keeps an ARN that no identity has yet. Such an ARN stands for the
+ * identity that has the name now, until the file is applied again.
  *
  * @see https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_elements_principal.html
  */
@@ -51,8 +52,7 @@ function indexOf(snapshot: IdentitySnapshot): PrincipalIds {
       const holder = holderOf(entityId);
       if (holder === null) return null;
       if ('userId' in holder) return sessionName === undefined ? userArn(holder) : null;
-      if (sessionName === undefined) return roleArn(holder);
-      return `arn:aws:sts::${holder.accountId}:assumed-role/${holder.roleName}/${sessionName}`;
+      return sessionName === undefined ? roleArn(holder) : sessionArn(holder, sessionName);
     },
   };
 }
@@ -83,6 +83,12 @@ export function principalIdOf(
 export function isKnownIdentity(principal: PolicyPrincipal, ids: PrincipalIds): boolean {
   if (principal.kind === 'arn') return ids.idOf(principal.arn) !== null;
   return principal.kind !== 'id' || ids.arnOf(principal.id) !== null;
+}
+
+/** True when every user and role exists that the policy names. */
+export function hasKnownIdentities({ statements }: PolicyDocument, ids: PrincipalIds): boolean {
+  const principals = statements.flatMap(({ principal }) => principal?.principals ?? []);
+  return principals.every((each) => isKnownIdentity(each, ids));
 }
 
 /**

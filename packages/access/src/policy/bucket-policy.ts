@@ -29,23 +29,16 @@ export function parseBucketPolicy(
   return policy;
 }
 
-const NAMES: readonly (readonly [string, ActionScope])[] = [...S3_ACTIONS].map(([name, scope]) => [
-  name.toLowerCase(),
-  scope,
-]);
+const NAMES = [...S3_ACTIONS].map(([name, scope]) => [name.toLowerCase(), scope] as const);
 
 /**
  * Returns the kinds of resources for each pattern of actions. Without an action, a set is empty.
  */
-function scopesOf(element: PatternElement): readonly ReadonlySet<ActionScope>[] {
-  return element.patterns.map(
-    (pattern) =>
-      new Set(
-        NAMES.filter(([name]) => matchesPattern(pattern, name, () => undefined)).map(
-          ([, scope]) => scope,
-        ),
-      ),
-  );
+function scopesOf({ patterns }: PatternElement): readonly ReadonlySet<ActionScope>[] {
+  return patterns.map((pattern) => {
+    const matching = NAMES.filter(([name]) => matchesPattern(pattern, name, () => undefined));
+    return new Set(matching.map(([, scope]) => scope));
+  });
 }
 
 function requireActions(action: PatternElement): void {

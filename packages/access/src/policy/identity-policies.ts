@@ -1,5 +1,6 @@
 import type { IdentitySnapshot } from '@azimuth/clients';
 import { identityName } from '@azimuth/records';
+import type { GroupRecord, RoleRecord, UserRecord } from '@azimuth/records';
 
 import { managedPolicyDocument } from '../managed-policies';
 import { roleArn } from '../principals/arn';
@@ -17,11 +18,6 @@ export interface IdentityPolicies {
   readonly boundary: PolicyDocument | null;
   /** ARN of a session's role. */
   readonly roleArn: string | null;
-}
-
-interface PolicySources {
-  readonly inlinePolicies: Readonly<Record<string, string>>;
-  readonly attachedPolicyArns: readonly string[];
 }
 
 const GONE: IdentityPolicies = {
@@ -59,30 +55,33 @@ export class IdentityPolicyIndex {
       const groups = user.groups.map((name) =>
         snapshot.get('group', identityName(accountId, name)),
       );
-      const holders = [user, ...groups.filter((group) => group !== null)];
-      return this.#put(holders, user.permissionsBoundaryArn, null, snapshot);
+      return this.#compile(
+        user,
+        groups.filter((group) => group !== null),
+        snapshot,
+      );
     }
     if (kind === 'assumed-role' && roleName !== null) {
       const role = snapshot.get('role', identityName(accountId, roleName));
       if (role?.roleId !== entityIdOf(principal)) return GONE;
-      return this.#put([role], role.permissionsBoundaryArn, roleArn(role), snapshot);
+      return this.#compile(role, [], snapshot);
     }
     return GONE;
   }
 
-  #put(
-    holders: readonly PolicySources[],
-    boundaryArn: string | null,
-    ofRole: string | null,
+  #compile(
+    holder: UserRecord | RoleRecord,
+    groups: readonly GroupRecord[],
     snapshot: IdentitySnapshot,
   ): IdentityPolicies {
+    const boundaryArn = holder.permissionsBoundaryArn;
     return {
-      policies: holders.flatMap(({ inlinePolicies, attachedPolicyArns }) => [
+      policies: [holder, ...groups].flatMap(({ inlinePolicies, attachedPolicyArns }) => [
         ...Object.values(inlinePolicies).map((text) => this.#cache.compile(text, 'identity')),
         ...attachedPolicyArns.map((arn) => this.#managed(arn, snapshot)),
       ]),
       boundary: boundaryArn === null ? null : this.#managed(boundaryArn, snapshot),
-      roleArn: ofRole,
+      roleArn: 'roleId' in holder ? roleArn(holder) : null,
     };
   }
 

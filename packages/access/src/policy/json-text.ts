@@ -1,7 +1,7 @@
 import { malformedPolicy } from './malformed-policy';
 
 const NOT_JSON = 'This policy contains invalid Json';
-const FIRST_BYTE = "Policies must be valid JSON and the first byte must be '{'";
+export const FIRST_BYTE = "Policies must be valid JSON and the first byte must be '{'";
 
 /**
  * Like JSON.parse, but refuses an object with the same name twice. Of two `Condition`s, the last
@@ -19,6 +19,11 @@ export function parseJson(text: string): unknown {
   }
   requireDistinctNames(text);
   return value;
+}
+
+/** A policy may give one value instead of a list. */
+export function listOf(value: unknown): readonly unknown[] {
+  return Array.isArray(value) ? value : [value];
 }
 
 /** Matches every string of a valid JSON text, and the marks between the strings. */

@@ -1,8 +1,8 @@
-import { Buffer } from 'node:buffer';
+import { isDictionary } from '@azimuth/common';
 
 import { OBJECT_TAG, parseConditions } from './conditions/condition';
 import type { Condition } from './conditions/condition';
-import { parseJson } from './json-text';
+import { FIRST_BYTE, listOf, parseJson } from './json-text';
 import { malformedPolicy } from './malformed-policy';
 import type { PatternElement, PolicyDocument, PolicyKind, Statement } from './policy-document';
 import { parsePattern } from './policy-pattern';
@@ -61,13 +61,11 @@ export function parsePolicyDocument(text: string, kind: PolicyKind): PolicyDocum
 }
 
 function requireFields(value: unknown, known: ReadonlySet<string>): Fields {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw malformedPolicy("Policies must be valid JSON and the first byte must be '{'");
-  }
+  if (!isDictionary(value)) throw malformedPolicy(FIRST_BYTE);
   for (const name of Object.keys(value)) {
     if (!known.has(name)) throw malformedPolicy(`Unknown field ${name}`);
   }
-  return value as Fields;
+  return value;
 }
 
 function parseStatement(value: unknown, kind: PolicyKind, hasVariables: boolean): Statement {
@@ -169,16 +167,9 @@ function requireDistinctSids(statements: readonly Statement[]): void {
 }
 
 function readsObjectTags({ conditions, resource }: Statement): boolean {
-  const patterns = [
-    ...(resource?.patterns ?? []),
-    ...conditions.flatMap(({ values }: Condition) => values),
-  ];
+  const patterns = [...(resource?.patterns ?? []), ...conditions.flatMap(({ values }) => values)];
   return (
     conditions.some(({ key }) => key.startsWith(OBJECT_TAG)) ||
     patterns.some(({ source }) => source.toLowerCase().includes(OBJECT_TAG))
   );
-}
-
-function listOf(value: unknown): readonly unknown[] {
-  return Array.isArray(value) ? (value as unknown[]) : [value];
 }

@@ -116,7 +116,7 @@ export class PolicyAuthorizer implements Authorizer {
 
   #policyOf(bucket: BucketRecord): PolicyDocument | null {
     if (bucket.configurations[POLICY] === undefined) return null;
-    const text: unknown = readPolicy(bucket);
+    const text = readPolicy(bucket);
     return typeof text === 'string' ? this.#cache.compile(text, 'resource') : denyAll('resource');
   }
 
@@ -216,13 +216,9 @@ export class PolicyAuthorizer implements Authorizer {
     if (isNew === true && WRITERS_ACL.has(action)) {
       return matchAcl(bucketAcl(bucket), 'WRITE', subject);
     }
-    const list =
-      aclRule.scope === 'bucket'
-        ? bucketAcl(bucket)
-        : object === null
-          ? null
-          : aclOf(object.acl, object.owner);
-    return list === null ? 'none' : matchAcl(list, aclRule.permission, subject);
+    if (aclRule.scope === 'bucket') return matchAcl(bucketAcl(bucket), aclRule.permission, subject);
+    if (object === null) return 'none';
+    return matchAcl(aclOf(object.acl, object.owner), aclRule.permission, subject);
   }
 }
 

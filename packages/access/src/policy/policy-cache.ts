@@ -6,7 +6,7 @@ import type { PolicyDocument, PolicyKind } from './policy-document';
 /** Limit for the texts of all policies. Compiled, they take a few times as much memory. */
 const CHARACTERS_MAX = 4 * 1024 * 1024;
 
-const DENY_ALL = {
+export const DENY_ALL = {
   identity: '{"Version":"2012-10-17","Statement":{"Effect":"Deny","Action":"*","Resource":"*"}}',
   resource:
     '{"Version":"2012-10-17","Statement":{"Effect":"Deny","Principal":"*","Action":"*",' +

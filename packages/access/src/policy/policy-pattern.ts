@@ -24,7 +24,6 @@ export interface PolicyPattern {
   readonly prefix: string;
   /** Only a star follows the prefix. */
   readonly isPrefix: boolean;
-  readonly hasWildcard: boolean;
   readonly hasVariable: boolean;
   /** Null when a match does not need them, or when a variable must be replaced first. */
   readonly runs: readonly PatternRun[] | null;
@@ -52,7 +51,6 @@ export function parsePattern(source: string, options: PatternOptions): PolicyPat
     literal: rest.length === 0 ? prefix : null,
     prefix,
     isPrefix,
-    hasWildcard: rest.some(({ kind }) => kind === 'any' || kind === 'one'),
     hasVariable,
     runs: isSearched ? runsOf(parts, () => undefined) : null,
   };
@@ -91,14 +89,8 @@ function variableEnd(source: string, at: number, { variables }: PatternOptions):
 
 /** Parses `aws:username` or `aws:username, 'nobody'`. */
 function parseVariable(text: string): Part {
-  const match = /^([^,]+),\s*'(.*)'\s*$/.exec(text);
-  return match === null
-    ? { kind: 'variable', key: text.trim().toLowerCase(), fallback: null }
-    : {
-        kind: 'variable',
-        key: (match[1] ?? '').trim().toLowerCase(),
-        fallback: match[2] ?? '',
-      };
+  const [, key = text, fallback = null] = /^([^,]+),\s*'(.*)'\s*$/.exec(text) ?? [];
+  return { kind: 'variable', key: key.trim().toLowerCase(), fallback };
 }
 
 /** True when the whole `value` matches. False when a variable of the pattern has no value. */

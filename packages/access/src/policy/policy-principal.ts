@@ -1,5 +1,8 @@
+import { isDictionary } from '@azimuth/common';
+
 import { entityIdOf } from '../principals/principal';
 import type { Principal } from '../principals/principal';
+import { listOf } from './json-text';
 import { malformedPolicy } from './malformed-policy';
 
 /**
@@ -104,7 +107,6 @@ function directIf(isNamed: boolean): PrincipalMatch {
   return isNamed ? 'direct' : 'none';
 }
 
-const PRINCIPAL_TYPES = ['AWS', 'CanonicalUser', 'Service', 'Federated'] as const;
 const INVALID = 'Invalid principal in policy';
 const ROOT_ARN = /^arn:aws:iam::(\d{12}):root$/;
 /** `arn:aws:iam::123456789012:user/path/name`, or the ARN of a session. There are no wildcards. */
@@ -115,13 +117,10 @@ const PRINCIPAL_ID = /^(?:AIDA[A-Z0-9]+|AROA[A-Z0-9]+(?::[\w+=,.@-]+)?)$/;
 /** @throws S3Error MalformedPolicy */
 export function parsePrincipal(element: unknown, isNegated: boolean): PrincipalElement {
   if (element === '*') return { isNegated, principals: [{ kind: 'everybody' }] };
-  if (typeof element !== 'object' || element === null || Array.isArray(element)) {
-    throw malformedPolicy(INVALID);
-  }
+  if (!isDictionary(element)) throw malformedPolicy(INVALID);
   const principals: PolicyPrincipal[] = [];
   for (const [type, value] of Object.entries(element)) {
-    const names: unknown[] = Array.isArray(value) ? value : [value];
-    for (const name of names) {
+    for (const name of listOf(value)) {
       if (typeof name !== 'string' || name === '') throw malformedPolicy(INVALID);
       principals.push(parseOne(type, name));
     }
@@ -131,21 +130,12 @@ export function parsePrincipal(element: unknown, isNegated: boolean): PrincipalE
 }
 
 function parseOne(type: string, name: string): PolicyPrincipal {
-  switch (PRINCIPAL_TYPES.find((each) => each === type)) {
-    case 'AWS':
-      return parseAws(name);
-    case 'CanonicalUser':
-      if (/^[0-9a-f]{64}$/.test(name)) return { kind: 'canonical-user', canonicalId: name };
-      break;
-    case 'Service':
-      if (/^[a-z0-9.-]+$/.test(name)) return { kind: 'service', service: name };
-      break;
-    case 'Federated':
-      if (/^[\w:/.-]+$/.test(name)) return { kind: 'federated', provider: name };
-      break;
-    case undefined:
-      break;
-  }
+  if (type === 'AWS') return parseAws(name);
+  if (type === 'CanonicalUser' && /^[0-9a-f]{64}$/.test(name))
+    return { kind: 'canonical-user', canonicalId: name };
+  if (type === 'Service' && /^[a-z0-9.-]+$/.test(name)) return { kind: 'service', service: name };
+  if (type === 'Federated' && /^[\w:/.-]+$/.test(name))
+    return { kind: 'federated', provider: name };
   throw malformedPolicy(INVALID);
 }
 

@@ -121,18 +121,11 @@ const SERVICE_ACTIONS = [
   'PutAccountPublicAccessBlock',
 ] as const;
 
-function scoped(
-  names: readonly string[],
-  scope: ActionScope,
-): readonly (readonly [string, ActionScope])[] {
-  return names.map((name) => [`s3:${name}`, scope] as const);
-}
-
 /** `s3:GetObject` → the kind of resource that it applies to. */
 export const S3_ACTIONS: ReadonlyMap<string, ActionScope> = new Map([
-  ...scoped(OBJECT_ACTIONS, 'object'),
-  ...scoped(BUCKET_ACTIONS, 'bucket'),
-  ...scoped(SERVICE_ACTIONS, 'service'),
+  ...OBJECT_ACTIONS.map((name) => [`s3:${name}`, 'object'] as const),
+  ...BUCKET_ACTIONS.map((name) => [`s3:${name}`, 'bucket'] as const),
+  ...SERVICE_ACTIONS.map((name) => [`s3:${name}`, 'service'] as const),
 ]);
 
 /**

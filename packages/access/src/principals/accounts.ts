@@ -1,14 +1,8 @@
 import type { ClusterView, IdentitySnapshot } from '@azimuth/clients';
+import type { AccountRecord } from '@azimuth/records';
 
 /** An account, with the fields that are shown for owners and grantees. */
-export interface Account {
-  readonly accountId: string;
-  readonly canonicalId: string;
-  readonly displayName: string;
-  readonly email: string;
-  /** Block Public Access of the whole account, as JSON. Null when it is not set. */
-  readonly publicAccessBlock: string | null;
-}
+export type Account = Omit<AccountRecord, 'createdMs' | 'isDeclared'>;
 
 /** Finds the accounts of the cluster by each of their names. */
 export interface AccountDirectory {
@@ -17,11 +11,7 @@ export interface AccountDirectory {
   byEmail(email: string): Account | null;
 }
 
-interface AccountIndex {
-  readonly byAccountId: ReadonlyMap<string, Account>;
-  readonly byCanonicalId: ReadonlyMap<string, Account>;
-  readonly byEmail: ReadonlyMap<string, Account>;
-}
+type AccountIndex = Readonly<Record<keyof AccountDirectory, ReadonlyMap<string, Account>>>;
 
 /**
  * Contains the accounts in the view, and the account that owns the cluster. That account exists

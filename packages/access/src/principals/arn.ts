@@ -1,41 +1,32 @@
-import type {
-  GroupRecord,
-  OidcProviderRecord,
-  PolicyRecord,
-  RoleRecord,
-  UserRecord,
-} from '@azimuth/records';
+import type { OidcProviderRecord, PolicyRecord, RoleRecord, UserRecord } from '@azimuth/records';
 
 /** Clients see identities as ARNs, such as `arn:aws:iam::123456789012:user/division/alice`. */
-type Names<Record, Name extends keyof Record> = Pick<Record, Name>;
+export function iamArn(accountId: string, type: string, path: string, name: string): string {
+  return `arn:aws:iam::${accountId}:${type}${path}${name}`;
+}
 
-export function userArn(user: Names<UserRecord, 'accountId' | 'path' | 'userName'>): string {
+export function rootArn(accountId: string): string {
+  return `arn:aws:iam::${accountId}:root`;
+}
+
+export function userArn(user: UserRecord): string {
   return iamArn(user.accountId, 'user', user.path, user.userName);
 }
 
-export function groupArn(group: Names<GroupRecord, 'accountId' | 'path' | 'groupName'>): string {
-  return iamArn(group.accountId, 'group', group.path, group.groupName);
-}
-
-export function roleArn(role: Names<RoleRecord, 'accountId' | 'path' | 'roleName'>): string {
+export function roleArn(role: RoleRecord): string {
   return iamArn(role.accountId, 'role', role.path, role.roleName);
 }
 
-export function policyArn(
-  policy: Names<PolicyRecord, 'accountId' | 'path' | 'policyName'>,
-): string {
+export function sessionArn({ accountId, roleName }: RoleRecord, sessionName: string): string {
+  return `arn:aws:sts::${accountId}:assumed-role/${roleName}/${sessionName}`;
+}
+
+export function policyArn(policy: Pick<PolicyRecord, 'accountId' | 'path' | 'policyName'>): string {
   return iamArn(policy.accountId, 'policy', policy.path, policy.policyName);
 }
 
-export function oidcProviderArn({
-  accountId,
-  url,
-}: Names<OidcProviderRecord, 'accountId' | 'url'>): string {
-  return `arn:aws:iam::${accountId}:oidc-provider/${url}`;
-}
-
-function iamArn(accountId: string, type: string, path: string, name: string): string {
-  return `arn:aws:iam::${accountId}:${type}${path}${name}`;
+export function oidcProviderArn(provider: Pick<OidcProviderRecord, 'accountId' | 'url'>): string {
+  return iamArn(provider.accountId, 'oidc-provider', '/', provider.url);
 }
 
 export interface IamArn {

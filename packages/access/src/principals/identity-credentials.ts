@@ -4,21 +4,18 @@ import { StoreError, tryOpenText } from '@azimuth/common';
 import type { RootKey } from '@azimuth/encryption';
 import { S3Error } from '@azimuth/messages';
 import { accessKeyPurpose, identityName } from '@azimuth/records';
-import type { RoleRecord, UserRecord } from '@azimuth/records';
 
 import { managedPolicyDocument } from '../managed-policies';
+import { DENY_ALL } from '../policy/policy-cache';
 import type { Account, AccountDirectory } from './accounts';
 import type { Credential, CredentialStore } from './credentials';
 import { principalOfRole, principalOfUser, rootOfAccount } from './principal';
-import type { Principal, PrincipalSession } from './principal';
+import type { Principal } from './principal';
 import { openSessionToken, openTokenKey } from './session-token';
 import type { SessionContent } from './session-token';
 
 /** How many credentials of one snapshot we keep. Beyond that, we look all of them up again. */
 const FOUND_MAX = 4_096;
-/** Replaces a session policy that no longer exists. Without it, the session could do more. */
-const NOTHING_ALLOWED =
-  '{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"*","Resource":"*"}]}';
 
 export interface IdentityCredentialOptions {
   readonly view: Pick<ClusterView, 'identities' | 'ageMs'>;
@@ -49,7 +46,7 @@ export function identityCredentialStore(options: IdentityCredentialOptions): Cre
       const credential =
         sessionToken === null
           ? longTermCredential(accessKeyId, snapshot, options)
-          : sessionCredential(accessKeyId, sessionToken, { snapshot, ...options });
+          : sessionCredential(accessKeyId, sessionToken, snapshot, options);
       // Do not keep unknown keys: an attacker can invent any number of them.
       if (credential === null) requireCertainty(options);
       else found.set(name, credential);
@@ -94,27 +91,24 @@ function longTermCredential(
   return { accessKeyId, secretKey, principal: principalOfUser(account, user) };
 }
 
-interface SessionSources extends IdentityCredentialOptions {
-  readonly snapshot: IdentitySnapshot;
-}
-
 /** @throws S3Error InvalidToken */
 function sessionCredential(
   accessKeyId: string,
   sessionToken: string,
-  sources: SessionSources,
+  snapshot: IdentitySnapshot,
+  options: IdentityCredentialOptions,
 ): Credential {
-  const { snapshot, accounts, rootKey } = sources;
+  const { accounts, rootKey } = options;
   const content = openSessionToken(sessionToken, accessKeyId, (keyId) => {
     const record = snapshot.get('token-key', keyId);
     const key = record && openTokenKey(record, rootKey.opening());
-    if (key === null) requireCertainty(sources);
+    if (key === null) requireCertainty(options);
     return key;
   });
   const account = accounts.byAccountId(content.accountId);
   const principal = account === null ? null : sessionPrincipal(content, account, snapshot);
   if (principal !== null) return { accessKeyId, secretKey: content.secretKey, principal };
-  requireCertainty(sources);
+  requireCertainty(options);
   throw new S3Error('InvalidToken');
 }
 
@@ -126,26 +120,20 @@ export function sessionPrincipal(
 ): Principal | null {
   const { kind, name, entityId, sessionName } = content;
   const { issuedMs, expiresMs, claims, tags, transitiveTagKeys } = content;
-  const policies = [
-    ...content.policies,
-    ...content.policyArns.map((arn) => managedPolicyDocument(snapshot, arn) ?? NOTHING_ALLOWED),
-  ];
-  const session: PrincipalSession = {
-    issuedMs,
-    expiresMs,
-    policies,
-    claims,
-    tags,
-    transitiveTagKeys,
-  };
+  // Without a policy that no longer exists, the session could do more.
+  const managed = content.policyArns.map(
+    (arn) => managedPolicyDocument(snapshot, arn) ?? DENY_ALL.identity,
+  );
+  const policies = [...content.policies, ...managed];
+  const session = { issuedMs, expiresMs, policies, claims, tags, transitiveTagKeys };
   if (kind === 'root') return { ...rootOfAccount(account), session };
   const recordName = identityName(account.accountId, name ?? '');
   if (kind === 'user') {
-    const user: UserRecord | null = snapshot.get('user', recordName);
+    const user = snapshot.get('user', recordName);
     if (user?.userId !== entityId) return null;
     return { ...principalOfUser(account, user), session };
   }
-  const role: RoleRecord | null = snapshot.get('role', recordName);
+  const role = snapshot.get('role', recordName);
   if (role?.roleId !== entityId || sessionName === null) return null;
   return principalOfRole(account, role, sessionName, session);
 }

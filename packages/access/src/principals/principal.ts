@@ -1,6 +1,6 @@
 import type { RoleRecord, UserRecord } from '@azimuth/records';
 
-import { parseIamArn, userArn } from './arn';
+import { parseIamArn, rootArn, sessionArn, userArn } from './arn';
 
 /** AWS shows this id as the owner of requests without credentials. */
 export const ANONYMOUS_CANONICAL_ID =
@@ -57,11 +57,7 @@ export const ANONYMOUS: Principal = {
   session: null,
 };
 
-interface AccountNames {
-  readonly accountId: string;
-  readonly canonicalId: string;
-  readonly displayName: string;
-}
+type AccountNames = Pick<Principal, 'accountId' | 'canonicalId' | 'displayName'>;
 
 /** The root of an account. */
 export function rootOfAccount(account: AccountNames): Principal {
@@ -71,7 +67,7 @@ export function rootOfAccount(account: AccountNames): Principal {
     accountId,
     canonicalId,
     displayName,
-    arn: `arn:aws:iam::${accountId}:root`,
+    arn: rootArn(accountId),
     userId: accountId,
     userName: null,
     roleName: null,
@@ -114,7 +110,7 @@ export function principalOfRole(
   return {
     ...rootOfAccount(account),
     kind: 'assumed-role',
-    arn: `arn:aws:sts::${account.accountId}:assumed-role/${role.roleName}/${sessionName}`,
+    arn: sessionArn(role, sessionName),
     userId: `${role.roleId}:${sessionName}`,
     roleName: role.roleName,
     tags: overridden(role.tags, session.tags),

@@ -1,7 +1,13 @@
-import { createCipheriv, createDecipheriv } from 'node:crypto';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 
-import { assert, dictionaryOf, sealText, tryOpenText } from '@azimuth/common';
+import {
+  assert,
+  dictionaryOf,
+  openSealedBytes,
+  sealBytes,
+  sealText,
+  tryOpenText,
+} from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 import type { TokenKeyRecord } from '@azimuth/records';
@@ -19,8 +25,6 @@ import * as z from 'zod';
 const VERSION = 1;
 const KEY_ID_BYTES = 8;
 const KEY_BYTES = 32;
-const NONCE_BYTES = 12;
-const TAG_BYTES = 16;
 const HEADER_BYTES = 1 + KEY_ID_BYTES;
 /** The limit for the header section (G-13) leaves no room for a longer token. */
 const TOKEN_LENGTH_MAX = 8 * 1024;
@@ -78,17 +82,14 @@ export function sealSessionToken(
   key: SessionKey,
   accessKeyId: string,
   content: SessionContent,
-  random: Random,
 ): string | null {
   const header = Buffer.concat([Buffer.of(VERSION), Buffer.from(key.keyId, 'hex')]);
   assert(header.length === HEADER_BYTES, 'a token key with an id of another length');
-  const nonce = random.bytes(NONCE_BYTES);
-  const cipher = createCipheriv('aes-256-gcm', Buffer.from(key.secret, 'base64'), nonce);
-  cipher.setAAD(Buffer.concat([header, Buffer.from(accessKeyId, 'utf8')]));
   const plain = Buffer.from(JSON.stringify(contentSchema.parse(content)), 'utf8');
   if (plain.length > CONTENT_BYTES_MAX) return null;
-  const sealed = Buffer.concat([cipher.update(deflateRawSync(plain)), cipher.final()]);
-  const token = Buffer.concat([header, nonce, sealed, cipher.getAuthTag()]).toString('base64url');
+  const secret = Buffer.from(key.secret, 'base64');
+  const sealed = sealBytes(secret, purposeOf(header, accessKeyId), deflateRawSync(plain));
+  const token = Buffer.concat([header, sealed]).toString('base64url');
   return token.length > TOKEN_LENGTH_MAX ? null : token;
 }
 
@@ -105,19 +106,13 @@ export function openSessionToken(
   const header = bytes.subarray(0, HEADER_BYTES);
   const key = header[0] === VERSION ? keyOf(header.subarray(1).toString('hex')) : null;
   if (key === null) throw invalidToken();
-  const nonceEnd = HEADER_BYTES + NONCE_BYTES;
-  const nonce = bytes.subarray(HEADER_BYTES, nonceEnd);
-  const sealed = bytes.subarray(nonceEnd, -TAG_BYTES);
   const secret = Buffer.from(key.secret, 'base64');
-  const decipher = createDecipheriv('aes-256-gcm', secret, nonce, { authTagLength: TAG_BYTES });
-  decipher.setAAD(Buffer.concat([header, Buffer.from(accessKeyId, 'utf8')]));
-  decipher.setAuthTag(bytes.subarray(-TAG_BYTES));
-  let plain: Buffer;
-  try {
-    plain = Buffer.concat([decipher.update(sealed), decipher.final()]);
-  } catch (error) {
-    throw invalidToken(error);
-  }
+  const plain = openSealedBytes(
+    secret,
+    purposeOf(header, accessKeyId),
+    bytes.subarray(HEADER_BYTES),
+  );
+  if (plain === null) throw invalidToken();
   // From here on, we know that a gateway of this cluster has written the content.
   const content = inflateRawSync(plain, { maxOutputLength: CONTENT_BYTES_MAX }).toString('utf8');
   const parsed = contentSchema.safeParse(JSON.parse(content));
@@ -125,12 +120,16 @@ export function openSessionToken(
   return parsed.data;
 }
 
+function purposeOf(header: Buffer, accessKeyId: string): string {
+  return `session-token:${header.toString('hex')}:${accessKeyId}`;
+}
+
 function decodeToken(token: string): Buffer {
   if (token.length > TOKEN_LENGTH_MAX) throw invalidToken();
   const bytes = Buffer.from(token, 'base64url');
   // Node also decodes text that is not valid base64url, but a token must have only one text.
   if (bytes.toString('base64url') !== token) throw invalidToken();
-  if (bytes.length <= HEADER_BYTES + NONCE_BYTES + TAG_BYTES) throw invalidToken();
+  if (bytes.length <= HEADER_BYTES) throw invalidToken();
   return bytes;
 }
 

@@ -1,5 +1,4 @@
-import { Buffer } from 'node:buffer';
-
+import type { Dictionary } from '@azimuth/common';
 import { invalidRequest, S3Error } from '@azimuth/messages';
 import type { RequestHead } from '@azimuth/messages';
 
@@ -130,25 +129,20 @@ export class Authenticator {
    * @throws S3Error InvalidArgument, InvalidAccessKeyId, SignatureDoesNotMatch, InvalidToken, …
    */
   authenticatePolicy(signed: SignedPolicy, nowMs: number): Principal {
-    const refuse = (message: string): S3Error => invalidRequest(message);
-    if (signed.algorithm !== ALGORITHM) throw refuse(`x-amz-algorithm must be ${ALGORITHM}`);
+    if (signed.algorithm !== ALGORITHM)
+      throw invalidRequest(`x-amz-algorithm must be ${ALGORITHM}`);
     const scope = parseCredentialScope(signed.credential);
-    if (scope === null) throw refuse('x-amz-credential is malformed');
-    if (parseTimestamp(signed.timestamp) === null) throw refuse('x-amz-date is malformed');
+    if (scope === null) throw invalidRequest('x-amz-credential is malformed');
+    if (parseTimestamp(signed.timestamp) === null) throw invalidRequest('x-amz-date is malformed');
     requireScope('query', scope, signed.timestamp, {
       service: S3_SERVICE,
       region: this.#region,
       otherRegions: this.#otherRegions,
     });
     const key = this.#signingKey(scope, signed.sessionToken);
-    if (!isSignature(sign(key.signingKey, signed.policy), signed.signatureHex)) {
-      throw key.principal === null
-        ? unknownKey(scope.accessKeyId)
-        : new S3Error('SignatureDoesNotMatch', {
-            AWSAccessKeyId: scope.accessKeyId,
-            StringToSign: signed.policy,
-            SignatureProvided: signed.signatureHex,
-          });
+    const { policy, signatureHex } = signed;
+    if (!isSignature(sign(key.signingKey, policy), signatureHex) && key.principal !== null) {
+      throw mismatch(scope.accessKeyId, policy, signatureHex);
     }
     return requireCurrent(key.principal, scope.accessKeyId, nowMs);
   }
@@ -163,13 +157,7 @@ export class Authenticator {
     const { policy, accessKeyId, signature, sessionToken } = signed;
     const credential = this.#credentials.lookup(accessKeyId, sessionToken);
     const isGood = isSignedByV2(policy, signature, credential?.secretKey ?? NO_SECRET);
-    if (!isGood && credential !== null) {
-      throw new S3Error('SignatureDoesNotMatch', {
-        AWSAccessKeyId: accessKeyId,
-        StringToSign: policy,
-        SignatureProvided: signature,
-      });
-    }
+    if (!isGood && credential !== null) throw mismatch(accessKeyId, policy, signature);
     return requireCurrent(credential?.principal ?? null, accessKeyId, nowMs);
   }
 
@@ -251,12 +239,7 @@ export class Authenticator {
     const credential = this.#credentials.lookup(accessKeyId, sessionTokenOf(mechanism, head));
     if (!isSignatureV2(signed, head, credential?.secretKey ?? NO_SECRET) && credential !== null) {
       const text = stringToSignV2(signed, head);
-      throw new S3Error('SignatureDoesNotMatch', {
-        AWSAccessKeyId: accessKeyId,
-        StringToSign: text,
-        SignatureProvided: signed.signature,
-        StringToSignBytes: hexBytes(text),
-      });
+      throw mismatch(accessKeyId, text, signed.signature, { StringToSignBytes: hexBytes(text) });
     }
     return {
       principal: requireCurrent(credential?.principal ?? null, accessKeyId, nowMs),
@@ -292,6 +275,16 @@ function unchainedPayload({ headers }: RequestHead): PayloadMode {
 
 function unknownKey(accessKeyId: string): S3Error {
   return new S3Error('InvalidAccessKeyId', { AWSAccessKeyId: accessKeyId });
+}
+
+function mismatch(
+  accessKeyId: string,
+  text: string,
+  signature: string,
+  more: Dictionary = {},
+): S3Error {
+  const detail = { AWSAccessKeyId: accessKeyId, StringToSign: text, SignatureProvided: signature };
+  return new S3Error('SignatureDoesNotMatch', { ...detail, ...more });
 }
 
 function requireCurrent(
@@ -341,10 +334,7 @@ function requireSignature(
     if (isSignature(sign(key.signingKey, other), signed.signatureHex)) return;
   }
   if (!key.isKeyKnown) throw unknownKey(signed.scope.accessKeyId);
-  throw new S3Error('SignatureDoesNotMatch', {
-    AWSAccessKeyId: signed.scope.accessKeyId,
-    StringToSign: text,
-    SignatureProvided: signed.signatureHex,
+  throw mismatch(signed.scope.accessKeyId, text, signed.signatureHex, {
     StringToSignBytes: hexBytes(text),
     CanonicalRequest: canonical,
     CanonicalRequestBytes: hexBytes(canonical),

@@ -1,6 +1,6 @@
-import { S3Error } from '@azimuth/messages';
+import { invalidArgument } from '@azimuth/messages';
 
-import { isLowerHex } from './sigv4';
+import { isSha256Hex } from './sigv4';
 
 /** How the bytes of a body are protected, from `x-amz-content-sha256`. */
 export type PayloadMode =
@@ -20,8 +20,6 @@ const MODES: ReadonlyMap<string, PayloadMode> = new Map<string, PayloadMode>([
   ],
 ]);
 
-const SHA256_HEX_LENGTH = 64;
-
 /**
  * Only this function decides which body modes exist. It refuses everything that is not in the
  * table, also the ECDSA modes. Other stores were broken into through modes that nobody verified.
@@ -31,14 +29,8 @@ const SHA256_HEX_LENGTH = 64;
 export function parsePayloadMode(value: string): PayloadMode {
   const mode = MODES.get(value);
   if (mode !== undefined) return mode;
-  if (value.length === SHA256_HEX_LENGTH && isLowerHex(value)) {
-    return { kind: 'hashed', sha256Hex: value };
-  }
-  throw new S3Error(
-    'InvalidArgument',
-    { ArgumentName: 'x-amz-content-sha256', ArgumentValue: value },
-    {
-      message: `x-amz-content-sha256 must be ${[...MODES.keys()].join(', ')}, or a valid sha256 value.`,
-    },
-  );
+  if (isSha256Hex(value)) return { kind: 'hashed', sha256Hex: value };
+  const header = 'x-amz-content-sha256';
+  const message = `${header} must be ${[...MODES.keys()].join(', ')}, or a valid sha256 value.`;
+  throw invalidArgument(message, header, value);
 }

@@ -122,10 +122,6 @@ export function requireSignedHeaders(signed: SignedRequest, head: RequestHead): 
 
 /** Formats the bytes as AWS does: `41 57 53 34 …`. */
 export function hexBytes(text: string): string {
-  let result = '';
-  for (let index = 0; index < text.length; index += 1) {
-    const byte = text.charCodeAt(index).toString(16).padStart(2, '0');
-    result = index === 0 ? byte : `${result} ${byte}`;
-  }
-  return result;
+  const bytes = text.split('').map((each) => each.charCodeAt(0).toString(16).padStart(2, '0'));
+  return bytes.join(' ');
 }

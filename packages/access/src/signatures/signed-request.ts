@@ -1,7 +1,7 @@
 import { invalidArgument, invalidRequest, S3Error } from '@azimuth/messages';
 import type { RequestHead } from '@azimuth/messages';
 
-import { ALGORITHM, parseCredentialScope, parseTimestamp } from './sigv4';
+import { ALGORITHM, formatTimestamp, parseCredentialScope, parseTimestamp } from './sigv4';
 import type { CredentialScope } from './sigv4';
 
 /** The place in which the signature was found. */
@@ -37,7 +37,8 @@ export type RequestSignature =
 export function parseSignature(head: RequestHead): RequestSignature {
   // An empty header signs nothing, so the request is anonymous, as without the header.
   const authorization = head.headers.get('authorization') || undefined;
-  const isQuery = head.query.size > 0 && hasQuerySignature(head);
+  const isQuery =
+    head.query.size > 0 && (isVersion4Query(head.query) || isVersion2Query(head.query));
   if (authorization !== undefined) {
     if (isQuery) {
       throw new S3Error(
@@ -50,26 +51,20 @@ export function parseSignature(head: RequestHead): RequestSignature {
     return { kind: 'v4', signed: parseAuthorization(authorization, head) };
   }
   if (!isQuery) return { kind: 'none' };
-  if (isVersion2Query(head.query) && !isVersion4Query(head.query)) {
-    return { kind: 'v2', mechanism: 'query' };
-  }
+  if (!isVersion4Query(head.query)) return { kind: 'v2', mechanism: 'query' };
   return { kind: 'v4', signed: parsePresigned(head) };
 }
 
 /** The error for requests with a V2 signature where that is not accepted. */
 export function unsupportedMechanism(): S3Error {
-  return invalidRequest(WRONG_MECHANISM);
+  return invalidRequest(
+    'The authorization mechanism you have provided is not supported. Please use AWS4-HMAC-SHA256.',
+  );
 }
 
 const ONE_MECHANISM =
   'only the X-Amz-Algorithm query parameter, Signature query string parameter or the ' +
   'Authorization header should be specified';
-const WRONG_MECHANISM =
-  'The authorization mechanism you have provided is not supported. Please use AWS4-HMAC-SHA256.';
-
-function hasQuerySignature({ query }: RequestHead): boolean {
-  return isVersion4Query(query) || isVersion2Query(query);
-}
 
 function isVersion4Query(query: RequestHead['query']): boolean {
   return (
@@ -108,14 +103,8 @@ function parseAuthorization(authorization: string, head: RequestHead): SignedReq
   };
 }
 
-interface AuthorizationFields {
-  readonly credential: string;
-  readonly signedHeaders: string;
-  readonly signatureHex: string;
-}
-
 /** Parses `Credential=…, SignedHeaders=…, Signature=…`. The order is free, and each occurs once. */
-function parseFields(text: string): AuthorizationFields {
+function parseFields(text: string) {
   let credential = '';
   let signedHeaders = '';
   let signatureHex = '';
@@ -151,10 +140,7 @@ function requireTimestamp({ headers }: RequestHead): { timestamp: string; timest
   } else {
     const date = headers.get('date');
     const timestampMs = date === undefined ? Number.NaN : Date.parse(date);
-    if (!Number.isNaN(timestampMs)) {
-      const text = new Date(timestampMs).toISOString();
-      return { timestamp: text.replaceAll(/[-:]|\.\d+/g, ''), timestampMs };
-    }
+    if (!Number.isNaN(timestampMs)) return { timestamp: formatTimestamp(timestampMs), timestampMs };
   }
   throw new S3Error(
     'AccessDenied',
@@ -164,22 +150,17 @@ function requireTimestamp({ headers }: RequestHead): { timestamp: string; timest
 }
 
 function parsePresigned({ query }: RequestHead): SignedRequest {
-  const algorithm = query.get('X-Amz-Algorithm');
-  const credential = query.get('X-Amz-Credential');
-  const timestamp = query.get('X-Amz-Date');
-  const expires = query.get('X-Amz-Expires');
-  const signedHeaders = query.get('X-Amz-SignedHeaders');
-  const signatureHex = query.get('X-Amz-Signature');
-  if (
-    algorithm === undefined ||
-    credential === undefined ||
-    timestamp === undefined ||
-    expires === undefined ||
-    signedHeaders === undefined ||
-    signatureHex === undefined
-  ) {
-    throw new S3Error('AuthorizationQueryParametersError');
-  }
+  const required = (name: string): string => {
+    const value = query.get(name);
+    if (value === undefined) throw new S3Error('AuthorizationQueryParametersError');
+    return value;
+  };
+  const algorithm = required('X-Amz-Algorithm');
+  const credential = required('X-Amz-Credential');
+  const timestamp = required('X-Amz-Date');
+  const expires = required('X-Amz-Expires');
+  const signedHeaders = required('X-Amz-SignedHeaders');
+  const signatureHex = required('X-Amz-Signature');
   if (algorithm !== ALGORITHM) {
     throw malformedQuery(`X-Amz-Algorithm only supports "${ALGORITHM}"`);
   }

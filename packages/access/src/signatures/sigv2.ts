@@ -14,7 +14,6 @@ import type { AuthMechanism } from './signed-request';
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/RESTAuthentication.html
  */
 export interface SignatureV2 {
-  readonly mechanism: AuthMechanism;
   readonly accessKeyId: string;
   /** Base64 of 20 bytes. */
   readonly signature: string;
@@ -98,7 +97,7 @@ function parseHeader({ headers }: RequestHead, nowMs: number): SignatureV2 {
   requireNoSkew(text, timestampMs, nowMs);
   const [, accessKeyId = '', signature = ''] = match;
   const dateLine = amzDate === undefined ? text : '';
-  return { mechanism: 'header', accessKeyId, signature, dateLine, timestampMs };
+  return { accessKeyId, signature, dateLine, timestampMs };
 }
 
 function parseQuery({ query }: RequestHead, nowMs: number): SignatureV2 {
@@ -113,7 +112,7 @@ function parseQuery({ query }: RequestHead, nowMs: number): SignatureV2 {
   if (!/^\d{1,11}$/.test(expires)) throw denied(`Invalid date (should be seconds since epoch)`);
   const expiresMs = Number(expires) * 1000;
   if (nowMs > expiresMs) throw requestExpired(expiresMs, nowMs, null);
-  return { mechanism: 'query', accessKeyId, signature, dateLine: expires, timestampMs: null };
+  return { accessKeyId, signature, dateLine: expires, timestampMs: null };
 }
 
 function denied(message: string): S3Error {

@@ -1,5 +1,3 @@
-import type { Buffer } from 'node:buffer';
-
 import { EMPTY_SHA256, isSignature, sign } from './sigv4';
 
 /**

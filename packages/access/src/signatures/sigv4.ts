@@ -1,11 +1,7 @@
-import { Buffer } from 'node:buffer';
 import { createHmac, hash, timingSafeEqual } from 'node:crypto';
-
-import { hexDigit } from '@azimuth/messages';
 
 export const ALGORITHM = 'AWS4-HMAC-SHA256';
 export const EMPTY_SHA256 = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855';
-const SIGNATURE_HEX_LENGTH = 64;
 const SIGNING_KEYS_MAX = 1024;
 
 /** `accessKeyId/date/region/service/terminal`. A signing key is valid only for the last four. */
@@ -72,19 +68,15 @@ export function sign(signingKey: Buffer, text: string): string {
 
 /** Compares in constant time. Returns false for anything but 64 lower-case hex digits. */
 export function isSignature(expectedHex: string, signatureHex: string): boolean {
-  if (signatureHex.length !== SIGNATURE_HEX_LENGTH || !isLowerHex(signatureHex)) return false;
+  if (!isSha256Hex(signatureHex)) return false;
   return timingSafeEqual(Buffer.from(expectedHex, 'latin1'), Buffer.from(signatureHex, 'latin1'));
 }
 
-export function isLowerHex(text: string): boolean {
-  for (let index = 0; index < text.length; index += 1) {
-    const code = text.charCodeAt(index);
-    if (hexDigit(code) < 0 || (code >= 0x41 && code <= 0x46)) return false;
-  }
-  return true;
+export function isSha256Hex(text: string): boolean {
+  return /^[0-9a-f]{64}$/.test(text);
 }
 
-const TIMESTAMP_LENGTH = 16;
+const TIMESTAMP = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/;
 
 /** The last parsed timestamp. Thousands of requests per second have the same one. */
 let lastTimestamp: { readonly text: string; readonly milliseconds: number | null } = {
@@ -101,31 +93,14 @@ export function parseTimestamp(text: string): number | null {
 }
 
 function parseNewTimestamp(text: string): number | null {
-  if (text.length !== TIMESTAMP_LENGTH || text[8] !== 'T' || text[15] !== 'Z') return null;
-  const year = digits(text, 0, 4);
-  const month = digits(text, 4, 6);
-  const day = digits(text, 6, 8);
-  const hour = digits(text, 9, 11);
-  const minute = digits(text, 11, 13);
-  const second = digits(text, 13, 15);
-  const milliseconds = Date.UTC(year, month - 1, day, hour, minute, second);
-  // Date.UTC turns 31 February into a day of March. Refuse a timestamp that changes in this way.
+  if (!TIMESTAMP.test(text)) return null;
+  const milliseconds = Date.parse(text.replace(TIMESTAMP, '$1-$2-$3T$4:$5:$6Z'));
+  // Date turns 31 February into a day of March. Refuse a timestamp that changes in this way.
   return Number.isNaN(milliseconds) || formatTimestamp(milliseconds) !== text ? null : milliseconds;
 }
 
-function digits(text: string, from: number, to: number): number {
-  let value = 0;
-  for (let index = from; index < to; index += 1) {
-    const digit = text.charCodeAt(index) - 0x30;
-    if (digit < 0 || digit > 9) return Number.NaN;
-    value = value * 10 + digit;
-  }
-  return value;
-}
-
 export function formatTimestamp(milliseconds: number): string {
-  const text = new Date(milliseconds).toISOString();
-  return `${text.slice(0, 4)}${text.slice(5, 7)}${text.slice(8, 13)}${text.slice(14, 16)}${text.slice(17, 19)}Z`;
+  return new Date(milliseconds).toISOString().replaceAll(/[-:]|\.\d+/g, '');
 }
 
 function hmac(key: string | Buffer, text: string): Buffer {

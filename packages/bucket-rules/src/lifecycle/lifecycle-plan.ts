@@ -59,7 +59,7 @@ export class LifecyclePlanner {
     this.#tierRules = tierRulesOf(bucket);
   }
 
-  /** Takes the next page of a walk: keys ascending, the versions of a key newest first. */
+  /** Takes the next page of a scan: keys ascending, the versions of a key newest first. */
   plan(
     {
       versions,

@@ -1,4 +1,5 @@
 import { hasCode, StoreError } from '@azimuth/common';
+import type { DocumentKind } from '@azimuth/records';
 
 import type { MetadataClient } from '../metadata/metadata-client';
 import type { ClusterView } from './cluster-view';
@@ -20,7 +21,7 @@ export class Documents<Value> {
   #texts: ReadonlyMap<string, string> = new Map();
   #values: ReadonlyMap<string, Value> = new Map();
 
-  constructor(access: DocumentAccess, kind: string) {
+  constructor(access: DocumentAccess, kind: DocumentKind<Value>) {
     this.#access = access;
     this.#prefix = `${kind}/`;
   }

@@ -303,9 +303,7 @@ describe('forgeries (table rows 1 to 8 and 23)', () => {
       {
         service: 'sts',
         version: '2011-06-15',
-        actions: [...STS_ACTIONS.values()]
-          .filter((each) => !each.isUnsigned)
-          .map(({ name }) => name),
+        actions: [...STS_ACTIONS.keys()].filter((name) => name !== 'AssumeRoleWithWebIdentity'),
       },
     ];
     const accepted: string[] = [];

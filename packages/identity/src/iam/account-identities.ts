@@ -1,20 +1,21 @@
-import { builtInPolicies, managedPolicy, parseIamArn, principalIds } from '@azimuth/access';
+import { managedPolicy, parseIamArn, principalIds } from '@azimuth/access';
 import type { PrincipalIds } from '@azimuth/access';
 import type { IdentitySnapshot } from '@azimuth/clients';
+import { assert } from '@azimuth/common';
 import { identityName } from '@azimuth/records';
 import type {
   AccessKeyRecord,
-  GroupRecord,
   IdentityChange,
-  IdentityKind,
   IdentityRecords,
-  OidcProviderRecord,
   PolicyRecord,
-  RoleRecord,
-  UserRecord,
 } from '@azimuth/records';
 
 import { QueryError } from '../query/query-error';
+import { placeOf } from './identity-place';
+import type { HolderName, HolderRecord, OwnedRecord } from './identity-place';
+
+/** The kinds of records whose names are unique in their account. */
+type NamedKind = HolderName | 'policy' | 'oidc-provider';
 
 /**
  * The identities of one account in one snapshot. This class does not read or change the identities
@@ -34,51 +35,20 @@ export class AccountIdentities {
     return principalIds(this.#snapshot);
   }
 
-  get users(): readonly UserRecord[] {
-    return this.#snapshot.list('user', this.#prefix);
+  /** In the order of their names. The built-in policies are not among them. */
+  list<Kind extends NamedKind>(kind: Kind): readonly IdentityRecords[Kind][] {
+    return this.#snapshot.list(kind, identityName(this.accountId, ''));
   }
 
-  get groups(): readonly GroupRecord[] {
-    return this.#snapshot.list('group', this.#prefix);
+  get<Kind extends NamedKind>(kind: Kind, name: string): IdentityRecords[Kind] | null {
+    return this.#snapshot.get(kind, identityName(this.accountId, name));
   }
 
-  get roles(): readonly RoleRecord[] {
-    return this.#snapshot.list('role', this.#prefix);
-  }
-
-  /** The policies of the account itself, without the built-in ones. */
-  get policies(): readonly PolicyRecord[] {
-    return this.#snapshot.list('policy', this.#prefix);
-  }
-
-  get builtInPolicies(): readonly PolicyRecord[] {
-    return builtInPolicies();
-  }
-
-  get oidcProviders(): readonly OidcProviderRecord[] {
-    return this.#snapshot.list('oidc-provider', this.#prefix);
-  }
-
-  get accessKeys(): readonly AccessKeyRecord[] {
-    return this.#snapshot
-      .list('access-key', '')
-      .filter(({ accountId }) => accountId === this.accountId);
-  }
-
-  user(name: string): UserRecord | null {
-    return this.#snapshot.get('user', this.#name(name));
-  }
-
-  group(name: string): GroupRecord | null {
-    return this.#snapshot.get('group', this.#name(name));
-  }
-
-  role(name: string): RoleRecord | null {
-    return this.#snapshot.get('role', this.#name(name));
-  }
-
-  oidcProvider(url: string): OidcProviderRecord | null {
-    return this.#snapshot.get('oidc-provider', this.#name(url));
+  /** @throws QueryError NoSuchEntity */
+  require<Kind extends HolderName>(kind: Kind, name: string): IdentityRecords[Kind] {
+    const holder = this.get(kind, name);
+    if (holder !== null) return holder;
+    throw new QueryError('NoSuchEntity', `The ${kind} with name ${name} cannot be found.`);
   }
 
   /** Finds a policy of this account, or a built-in one. */
@@ -88,8 +58,30 @@ export class AccountIdentities {
     return managedPolicy(this.#snapshot, arn);
   }
 
-  policyNamed(name: string): PolicyRecord | null {
-    return this.#snapshot.get('policy', this.#name(name));
+  /** @throws QueryError NoSuchEntity */
+  requirePolicy(arn: string): PolicyRecord {
+    const policy = this.policy(arn);
+    if (policy !== null) return policy;
+    throw new QueryError('NoSuchEntity', `Policy ${arn} does not exist or is not attachable.`);
+  }
+
+  /** Users, groups and roles to which a policy is attached. */
+  holdersOf(arn: string): readonly HolderRecord[] {
+    const holders = [...this.list('user'), ...this.list('group'), ...this.list('role')];
+    return holders.filter(({ attachedPolicyArns }) => attachedPolicyArns.includes(arn));
+  }
+
+  /** Users and roles that have a policy as their permissions boundary. */
+  boundedBy(arn: string): readonly HolderRecord[] {
+    const holders = [...this.list('user'), ...this.list('role')];
+    return holders.filter(({ permissionsBoundaryArn }) => permissionsBoundaryArn === arn);
+  }
+
+  /** The access keys of a user, or with null those of the root. */
+  keysOf(userName: string | null): readonly AccessKeyRecord[] {
+    return this.#snapshot
+      .list('access-key', '')
+      .filter((key) => key.accountId === this.accountId && isSameName(key.userName, userName));
   }
 
   accessKey(accessKeyId: string): AccessKeyRecord | null {
@@ -102,62 +94,20 @@ export class AccountIdentities {
     return this.#snapshot.get('access-key', accessKeyId) !== null;
   }
 
-  /** @throws QueryError NoSuchEntity */
-  requireUser(name: string): UserRecord {
-    return this.user(name) ?? refuse('user', name);
+  /** Creates or replaces the record. */
+  put(record: OwnedRecord): IdentityChange {
+    assert(record.accountId === this.accountId, 'a change of another account');
+    return { ...placeOf(record), record };
   }
 
-  /** @throws QueryError NoSuchEntity */
-  requireGroup(name: string): GroupRecord {
-    return this.group(name) ?? refuse('group', name);
-  }
-
-  /** @throws QueryError NoSuchEntity */
-  requireRole(name: string): RoleRecord {
-    return this.role(name) ?? refuse('role', name);
-  }
-
-  /** @throws QueryError NoSuchEntity */
-  requirePolicy(arn: string): PolicyRecord {
-    const policy = this.policy(arn);
-    if (policy !== null) return policy;
-    throw new QueryError('NoSuchEntity', `Policy ${arn} does not exist or is not attachable.`);
-  }
-
-  /** @throws QueryError NoSuchEntity */
-  requireAccessKey(accessKeyId: string, userName: string | null): AccessKeyRecord {
-    const key = this.accessKey(accessKeyId);
-    const isOfUser = (key?.userName ?? '').toLowerCase() === (userName ?? '').toLowerCase();
-    if (key !== null && isOfUser) return key;
-    throw new QueryError('NoSuchEntity', `The Access Key with id ${accessKeyId} cannot be found.`);
-  }
-
-  put<Kind extends 'user' | 'group' | 'role' | 'policy' | 'oidc-provider'>(
-    kind: Kind,
-    name: string,
-    record: IdentityRecords[Kind],
-  ): IdentityChange {
-    return { kind, name: this.#name(name), record };
-  }
-
-  remove(
-    kind: Exclude<IdentityKind, 'account' | 'access-key' | 'token-key'>,
-    name: string,
-  ): IdentityChange {
-    return { kind, name: this.#name(name), record: null };
-  }
-
-  get #prefix(): string {
-    return identityName(this.accountId, '');
-  }
-
-  #name(name: string): string {
-    return identityName(this.accountId, name);
+  remove(record: OwnedRecord): IdentityChange {
+    return { ...this.put(record), record: null };
   }
 }
 
-function refuse(kind: string, name: string): never {
-  throw new QueryError('NoSuchEntity', `The ${kind} with name ${name} cannot be found.`);
+/** Letter case does not matter in names of IAM. */
+export function isSameName(a: string | null, b: string | null): boolean {
+  return a?.toLowerCase() === b?.toLowerCase();
 }
 
 /**

@@ -128,18 +128,20 @@ const documentSchema = z
   });
 
 export type DeclaredIdentities = z.infer<typeof documentSchema>;
-export type DeclaredAccount = DeclaredIdentities['accounts'][number];
+export type DeclaredAccount = z.infer<typeof account>;
 
 /** Derives the canonical id for accounts that do not choose one. */
 function canonicalIdOf(accountId: string): string {
   return createHash('sha256').update(`azimuth account\n${accountId}`).digest('hex');
 }
 
-type Named = z.infer<typeof account>;
-
 /** Returns all names that must be unique. Letter case does not matter in names of IAM. */
-function namesOf(accounts: readonly Named[]): Readonly<Record<string, readonly string[]>> {
-  const inAccount = (pick: (each: Named) => readonly { readonly name: string }[]): string[] =>
+function namesOf(
+  accounts: readonly DeclaredAccount[],
+): Readonly<Record<string, readonly string[]>> {
+  const inAccount = (
+    pick: (each: DeclaredAccount) => readonly { readonly name: string }[],
+  ): string[] =>
     accounts.flatMap((each) => pick(each).map((one) => `${each.id}/${one.name.toLowerCase()}`));
   return {
     'account id': accounts.map(({ id }) => id),
@@ -165,7 +167,7 @@ export function parseDeclaredIdentities(text: string): DeclaredIdentities {
     value = JSON.parse(text);
   } catch {
     // The message of the parser would quote the text.
-    throw new StoreError('INVALID_ARGUMENT', { identities: 'not valid JSON' });
+    throw invalid('not valid JSON');
   }
   const parsed = documentSchema.safeParse(value);
   if (parsed.success) {
@@ -173,7 +175,11 @@ export function parseDeclaredIdentities(text: string): DeclaredIdentities {
     return parsed.data;
   }
   const issues = parsed.error.issues.map((issue) => `${issue.path.join('.')}: ${issue.message}`);
-  throw new StoreError('INVALID_ARGUMENT', { identities: issues.slice(0, 20).join('; ') });
+  throw invalid(issues.slice(0, 20).join('; '));
+}
+
+function invalid(reason: string): StoreError {
+  return new StoreError('INVALID_ARGUMENT', { identities: reason });
 }
 
 /** Requires that the groups of users exist, and the managed policies of the account too. */
@@ -183,22 +189,15 @@ function requireReferences({ accounts }: DeclaredIdentities): void {
     for (const one of each.users) {
       const missing = one.groups.find((groupName) => !groups.has(groupName.toLowerCase()));
       if (missing === undefined) continue;
-      throw new StoreError('INVALID_ARGUMENT', {
-        identities: `user ${one.name} of account ${each.id}: there is no group ${missing}`,
-      });
+      throw invalid(`user ${one.name} of account ${each.id}: there is no group ${missing}`);
     }
-    const bounded = [...each.users, ...each.roles].flatMap(
-      ({ name: holder, permissionsBoundary }) =>
-        permissionsBoundary === null ? [] : [{ holder, arn: permissionsBoundary }],
-    );
-    const attached = [...each.users, ...each.groups, ...each.roles].flatMap((one) =>
-      one.attachedPolicies.map((arn) => ({ holder: one.name, arn })),
-    );
-    for (const { holder, arn } of [...bounded, ...attached]) {
-      if (isKnownPolicy(arn, each)) continue;
-      throw new StoreError('INVALID_ARGUMENT', {
-        identities: `${holder} of account ${each.id}: there is no policy ${arn}`,
-      });
+    const groupHolders = each.groups.map((one) => ({ ...one, permissionsBoundary: null }));
+    for (const holder of [...each.users, ...groupHolders, ...each.roles]) {
+      const missing = [holder.permissionsBoundary, ...holder.attachedPolicies].find(
+        (arn) => arn !== null && !isKnownPolicy(arn, each),
+      );
+      if (missing == null) continue;
+      throw invalid(`${holder.name} of account ${each.id}: there is no policy ${missing}`);
     }
   }
 }

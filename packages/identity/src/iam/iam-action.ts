@@ -1,9 +1,9 @@
 import type { Conditions, Principal } from '@azimuth/access';
 import type { Random } from '@azimuth/common';
 import type { RootKey } from '@azimuth/encryption';
-import type { XmlFragment } from '@azimuth/messages';
 import type { IdentityChange } from '@azimuth/records';
 
+import type { Children } from '../query/query-document';
 import type { QueryParameters } from '../query/query-parameters';
 import type { AccountIdentities } from './account-identities';
 
@@ -23,13 +23,11 @@ export interface IamOutcome {
   /** All are committed or none, and only if nothing has changed since the snapshot of the call. */
   readonly changes: readonly IdentityChange[];
   /** Null for actions that return no result. */
-  readonly result: readonly (XmlFragment | null)[] | null;
+  readonly result: Children | null;
 }
 
 /** One action of the IAM API: a pure function from the call to its changes and its answer. */
 export interface IamAction {
-  /** The exact API name. The permission for the action is `iam:` followed by this name. */
-  readonly name: string;
   /** ARN of the entity that the action applies to, whether it exists or not. */
   resource(call: IamCall): string;
   /** Condition keys for this action only. */
@@ -38,8 +36,11 @@ export interface IamAction {
   run(call: IamCall): IamOutcome;
 }
 
-export function answer(result: readonly (XmlFragment | null)[]): IamOutcome {
-  return { changes: [], result };
+/** By their exact API names. The permission for an action is `iam:` followed by its name. */
+export type IamActions = Readonly<Record<string, IamAction>>;
+
+export function answer(result: Children, ...changes: readonly IdentityChange[]): IamOutcome {
+  return { changes, result };
 }
 
 export function done(...changes: readonly IdentityChange[]): IamOutcome {
@@ -48,12 +49,20 @@ export function done(...changes: readonly IdentityChange[]): IamOutcome {
 
 const ID_ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
 const ID_RANDOM_LENGTH = 17;
+const KEY_ID_RANDOM_LENGTH = 16;
+const SECRET_BYTES = 30;
 
 /** `AIDA` and 17 random letters and digits. These are 85 bits, so no id occurs twice. */
 export function newId(prefix: 'AIDA' | 'AGPA' | 'AROA' | 'ANPA', random: Random): string {
   return `${prefix}${randomLetters(random, ID_RANDOM_LENGTH)}`;
 }
 
-export function randomLetters(random: Random, length: number): string {
+/** A new access key: `AKIA…` for a stored one, `ASIA…` for a session. */
+export function newCredentials(prefix: 'AKIA' | 'ASIA', random: Random) {
+  const accessKeyId = `${prefix}${randomLetters(random, KEY_ID_RANDOM_LENGTH)}`;
+  return { accessKeyId, secretKey: random.bytes(SECRET_BYTES).toString('base64') };
+}
+
+function randomLetters(random: Random, length: number): string {
   return Array.from({ length }, () => ID_ALPHABET[random.below(ID_ALPHABET.length)]).join('');
 }

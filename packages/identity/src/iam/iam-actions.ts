@@ -13,7 +13,7 @@ import type { IamAction } from './iam-action';
 
 /** Every action of the IAM API that this gateway implements, by its exact name. */
 export const IAM_ACTIONS: ReadonlyMap<string, IamAction> = new Map(
-  [
+  Object.entries({
     ...USER_ACTIONS,
     ...ACCESS_KEY_ACTIONS,
     ...GROUP_ACTIONS,
@@ -25,5 +25,5 @@ export const IAM_ACTIONS: ReadonlyMap<string, IamAction> = new Map(
     ...OIDC_PROVIDER_ACTIONS,
     ...ACCOUNT_ACTIONS,
     ...ABSENT_ENTITY_ACTIONS,
-  ].map((action) => [action.name, action]),
+  }),
 );

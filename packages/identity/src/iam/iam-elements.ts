@@ -1,61 +1,49 @@
-import { groupArn, policyArn, roleArn, showPrincipals, userArn } from '@azimuth/access';
+import { iamArn, policyArn, showPrincipals } from '@azimuth/access';
 import { element, optionalElement, textElement } from '@azimuth/messages';
 import type { XmlFragment } from '@azimuth/messages';
-import type { GroupRecord, PolicyRecord, RoleRecord, UserRecord } from '@azimuth/records';
+import type { PolicyRecord, RoleRecord, UserRecord } from '@azimuth/records';
 
 import { dateElement, memberList } from '../query/query-document';
+import type { Children } from '../query/query-document';
 import type { AccountIdentities } from './account-identities';
+import { describeHolder } from './identity-place';
+import type { HolderRecord } from './identity-place';
 
-/** The elements of an entity in IAM's documents. Lists leave out tags and boundaries, as on AWS. */
-type Children = readonly (XmlFragment | null)[];
-
-export function userElements(user: UserRecord): Children {
+/** The elements of a user, group or role. Lists leave out tags and boundaries, as on AWS. */
+export function holderElements(holder: HolderRecord): Children {
+  const { kind, entity, name, id } = describeHolder(holder);
   return [
-    textElement('Path', user.path),
-    textElement('UserName', user.userName),
-    textElement('UserId', user.userId),
-    textElement('Arn', userArn(user)),
-    dateElement('CreateDate', user.createdMs),
-  ];
-}
-
-export function userDetailElements(user: UserRecord): Children {
-  return [...userElements(user), boundaryElement(user), tagsElement(user.tags)];
-}
-
-export function groupElements(group: GroupRecord): Children {
-  return [
-    textElement('Path', group.path),
-    textElement('GroupName', group.groupName),
-    textElement('GroupId', group.groupId),
-    textElement('Arn', groupArn(group)),
-    dateElement('CreateDate', group.createdMs),
+    textElement('Path', holder.path),
+    textElement(`${entity}Name`, name),
+    textElement(`${entity}Id`, id),
+    textElement('Arn', iamArn(holder.accountId, kind, holder.path, name)),
+    dateElement('CreateDate', holder.createdMs),
   ];
 }
 
 export function roleElements(role: RoleRecord, account: AccountIdentities): Children {
   return [
-    textElement('Path', role.path),
-    textElement('RoleName', role.roleName),
-    textElement('RoleId', role.roleId),
-    textElement('Arn', roleArn(role)),
-    dateElement('CreateDate', role.createdMs),
+    ...holderElements(role),
     documentElement(
       'AssumeRolePolicyDocument',
       showPrincipals(role.assumeRolePolicy, account.principalIds),
     ),
-    optionalElement('Description', role.description === '' ? null : role.description),
+    optionalElement('Description', role.description || null),
     textElement('MaxSessionDuration', role.maxSessionSeconds),
   ];
 }
 
-export function roleDetailElements(role: RoleRecord, account: AccountIdentities): Children {
-  return [
-    ...roleElements(role, account),
-    boundaryElement(role),
-    tagsElement(role.tags),
-    element('RoleLastUsed', []),
+/** The boundary and the tags of a user or role. */
+export function detailElements({
+  permissionsBoundaryArn: arn,
+  tags,
+}: UserRecord | RoleRecord): Children {
+  if (arn === null) return [tagsElement(tags)];
+  const boundary = [
+    textElement('PermissionsBoundaryType', 'Policy'),
+    textElement('PermissionsBoundaryArn', arn),
   ];
+  return [element('PermissionsBoundary', boundary), tagsElement(tags)];
 }
 
 export function policyElements(policy: PolicyRecord, account: AccountIdentities): Children {
@@ -66,19 +54,11 @@ export function policyElements(policy: PolicyRecord, account: AccountIdentities)
     textElement('Arn', arn),
     textElement('Path', policy.path),
     textElement('DefaultVersionId', policy.defaultVersionId),
-    textElement('AttachmentCount', holdersOf(arn, account).length),
-    textElement('PermissionsBoundaryUsageCount', boundedBy(arn, account).length),
+    textElement('AttachmentCount', account.holdersOf(arn).length),
+    textElement('PermissionsBoundaryUsageCount', account.boundedBy(arn).length),
     textElement('IsAttachable', true),
     dateElement('CreateDate', policy.createdMs),
     dateElement('UpdateDate', policy.updatedMs),
-  ];
-}
-
-export function policyDetailElements(policy: PolicyRecord, account: AccountIdentities): Children {
-  return [
-    ...policyElements(policy, account),
-    optionalElement('Description', policy.description === '' ? null : policy.description),
-    tagsElement(policy.tags),
   ];
 }
 
@@ -95,24 +75,12 @@ export function policyVersionElements(
   ];
 }
 
-/** Users, groups and roles to which a policy is attached. */
-export function holdersOf(
-  arn: string,
-  { users, groups, roles }: AccountIdentities,
-): readonly (UserRecord | GroupRecord | RoleRecord)[] {
-  return [...users, ...groups, ...roles].filter(({ attachedPolicyArns }) =>
-    attachedPolicyArns.includes(arn),
-  );
-}
-
-/** Users and roles that have a policy as their permissions boundary. */
-export function boundedBy(
-  arn: string,
-  { users, roles }: AccountIdentities,
-): readonly (UserRecord | RoleRecord)[] {
-  return [...users, ...roles].filter(
-    ({ permissionsBoundaryArn }) => permissionsBoundaryArn === arn,
-  );
+/** An entry in a list of attached policies. */
+export function attachmentElements(arn: string, account: AccountIdentities): Children {
+  return [
+    textElement('PolicyName', account.policy(arn)?.policyName ?? ''),
+    textElement('PolicyArn', arn),
+  ];
 }
 
 /** Policy documents are URL-encoded (RFC 3986) inside the XML. */
@@ -122,16 +90,6 @@ export function documentElement(name: string, document: string): XmlFragment {
     (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`,
   );
   return textElement(name, encoded);
-}
-
-export function boundaryElement({
-  permissionsBoundaryArn: arn,
-}: Pick<UserRecord, 'permissionsBoundaryArn'>): XmlFragment | null {
-  if (arn === null) return null;
-  return element('PermissionsBoundary', [
-    textElement('PermissionsBoundaryType', 'Policy'),
-    textElement('PermissionsBoundaryArn', arn),
-  ]);
 }
 
 export function tagsElement(tags: Readonly<Record<string, string>>): XmlFragment | null {

@@ -1,20 +1,37 @@
-import { parsePolicyDocument } from '@azimuth/access';
+import { parsePolicyDocument, requestTags, tagKeys } from '@azimuth/access';
 import type { Conditions } from '@azimuth/access';
 
 import { QueryError } from '../query/query-error';
 import type { QueryParameters } from '../query/query-parameters';
 import type { AccountIdentities } from './account-identities';
 import type { IamCall } from './iam-action';
-import { ARN, DOCUMENT, PATH, PATH_PREFIX, TAG_KEY, TAG_VALUE, TAGS_MAX } from './iam-limits';
+import {
+  ARN,
+  DOCUMENT,
+  PATH,
+  PATH_PREFIX,
+  POLICY_NAME,
+  TAG_KEY,
+  TAG_VALUE,
+  TAGS_MAX,
+} from './iam-limits';
 
 /** Parameters that several actions have. */
 
-export function pathOf(parameters: QueryParameters, name = 'Path'): string {
-  return parameters.optionalText(name, PATH) ?? '/';
+export function pathOf(parameters: QueryParameters): string {
+  return parameters.optionalText('Path', PATH) ?? '/';
 }
 
 export function pathPrefixOf(parameters: QueryParameters): string {
   return parameters.optionalText('PathPrefix', PATH_PREFIX) ?? '/';
+}
+
+export function policyArnOf({ parameters }: IamCall): string {
+  return parameters.requiredText('PolicyArn', ARN);
+}
+
+export function policyNameOf({ parameters }: IamCall): string {
+  return parameters.requiredText('PolicyName', POLICY_NAME);
 }
 
 /**
@@ -22,8 +39,8 @@ export function pathPrefixOf(parameters: QueryParameters): string {
  *
  * @throws QueryError ValidationError, LimitExceeded; S3Error MalformedPolicy.
  */
-export function documentOf(parameters: QueryParameters, name: string, lengthMax: number): string {
-  const document = parameters.requiredText(name, DOCUMENT);
+export function documentOf(parameters: QueryParameters, lengthMax: number): string {
+  const document = parameters.requiredText('PolicyDocument', DOCUMENT);
   requireDocumentLength(document, lengthMax);
   parsePolicyDocument(document, 'identity');
   return document;
@@ -36,22 +53,23 @@ export function requireDocumentLength(documents: string, lengthMax: number): voi
 
 /** @throws QueryError ValidationError, InvalidInput, LimitExceeded */
 export function tagsOf(parameters: QueryParameters): Readonly<Record<string, string>> {
-  const tags = new Map<string, string>();
+  const tags = new Map<string, readonly [string, string]>();
   for (const each of parameters.structures('Tags')) {
     const key = each.requiredText('Key', TAG_KEY);
     if (key.toLowerCase().startsWith('aws:')) {
       throw new QueryError('InvalidInput', 'Tag keys must not begin with aws:.');
     }
-    if (tags.has(key)) {
+    // A condition on `aws:RequestTag/team` would see only one of `team` and `Team`.
+    if (tags.has(key.toLowerCase())) {
       throw new QueryError(
         'InvalidInput',
         'Duplicate tag keys found. Tag keys are case insensitive.',
       );
     }
-    tags.set(key, each.requiredText('Value', TAG_VALUE));
+    tags.set(key.toLowerCase(), [key, each.requiredText('Value', TAG_VALUE)]);
   }
   requireTagCount(tags.size);
-  return Object.fromEntries(tags);
+  return Object.fromEntries(tags.values());
 }
 
 export function requireTagCount(count: number): void {
@@ -78,29 +96,22 @@ export function boundaryOf(parameters: QueryParameters, account: AccountIdentiti
 /**
  * Condition keys for a new entity: `iam:PermissionsBoundary`, `aws:RequestTag/…`, `aws:TagKeys`.
  */
-export function creationConditions({ parameters }: IamCall): Conditions {
-  const boundary = parameters.optional('PermissionsBoundary');
+export function creationConditions(call: IamCall): Conditions {
+  const boundary = call.parameters.optional('PermissionsBoundary');
+  return { ...tagConditions(call), ...conditionOf('iam:PermissionsBoundary', boundary) };
+}
+
+export function tagConditions({ parameters }: IamCall): Conditions {
+  const tags = parameters
+    .structures('Tags')
+    .map((each) => [each.optional('Key') ?? '', each.optional('Value') ?? ''] as const);
   return {
-    ...tagConditions(parameters),
-    ...(boundary === null ? {} : { 'iam:PermissionsBoundary': [boundary] }),
+    ...requestTags(Object.fromEntries(tags)),
+    ...tagKeys([...tags.map(([key]) => key), ...parameters.list('TagKeys')]),
   };
 }
 
-export function tagConditions(parameters: QueryParameters): Conditions {
-  const conditions: [string, readonly string[]][] = [];
-  const keys: string[] = [];
-  for (const each of parameters.structures('Tags')) {
-    const key = each.optional('Key') ?? '';
-    keys.push(key);
-    conditions.push([`aws:RequestTag/${key}`, [each.optional('Value') ?? '']]);
-  }
-  keys.push(...parameters.list('TagKeys'));
-  if (keys.length > 0) conditions.push(['aws:TagKeys', keys]);
-  return Object.fromEntries(conditions);
-}
-
-/** Condition key `iam:PolicyARN`: the policy that is attached or detached. */
-export function policyArnConditions({ parameters }: IamCall): Conditions {
-  const arn = parameters.optional('PolicyArn');
-  return arn === null ? {} : { 'iam:PolicyARN': [arn] };
+/** A condition key with one value. It is absent without a value. */
+export function conditionOf(key: string, value: string | null): Conditions {
+  return value === null ? {} : { [key]: [value] };
 }

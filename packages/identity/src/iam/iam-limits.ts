@@ -1,9 +1,6 @@
 import type { TextRule } from '../query/query-parameters';
 
 /** Quotas of an account, as on AWS. `GetAccountSummary` reports most of them. */
-export const USERS_MAX = 5_000;
-export const GROUPS_MAX = 300;
-export const ROLES_MAX = 1_000;
 export const POLICIES_MAX = 1_500;
 export const OIDC_PROVIDERS_MAX = 100;
 export const ACCESS_KEYS_PER_USER_MAX = 2;
@@ -14,13 +11,7 @@ export const TAGS_MAX = 50;
 export const CLIENT_IDS_MAX = 100;
 export const THUMBPRINTS_MAX = 5;
 
-/**
- * Characters that are not blank. For inline policies, this is the sum over all policies of a
- * holder.
- */
-export const USER_POLICY_LENGTH_MAX = 2_048;
-export const GROUP_POLICY_LENGTH_MAX = 5_120;
-export const ROLE_POLICY_LENGTH_MAX = 10_240;
+/** Characters that are not blank. */
 export const MANAGED_POLICY_LENGTH_MAX = 6_144;
 export const TRUST_POLICY_LENGTH_MAX = 2_048;
 
@@ -34,6 +25,19 @@ export const ROLE_NAME: TextRule = { lengthMax: 64, pattern: NAME };
 export const POLICY_NAME: TextRule = { lengthMax: 128, pattern: NAME };
 /** A request may name an existing entity with a longer name than a new entity can have. */
 export const EXISTING_NAME: TextRule = { lengthMax: 128, pattern: NAME };
+
+/** `policyLengthMax` counts the characters that are not blank, over all inline policies. */
+export const HOLDER_LIMITS = {
+  user: {
+    countMax: 5_000,
+    policyLengthMax: 2_048,
+    newName: USER_NAME,
+    existingName: EXISTING_NAME,
+  },
+  group: { countMax: 300, policyLengthMax: 5_120, newName: GROUP_NAME, existingName: GROUP_NAME },
+  role: { countMax: 1_000, policyLengthMax: 10_240, newName: ROLE_NAME, existingName: ROLE_NAME },
+};
+
 export const PATH: TextRule = { lengthMax: 512, pattern: /^(?:\/|\/[\u0021-\u007e]+\/)$/ };
 export const PATH_PREFIX: TextRule = { lengthMax: 512, pattern: /^\/[\u0021-\u007f]*$/ };
 export const DOCUMENT: TextRule = {

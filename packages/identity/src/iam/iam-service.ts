@@ -1,8 +1,8 @@
-import type { Authorizer, RequestFacts } from '@azimuth/access';
+import { NO_BUCKET } from '@azimuth/access';
+import type { Authorizer } from '@azimuth/access';
 import type { IdentitySnapshot } from '@azimuth/clients';
-import type { Random } from '@azimuth/common';
-import type { RootKey } from '@azimuth/encryption';
 
+import type { Children } from '../query/query-document';
 import { QueryError } from '../query/query-error';
 import type { QueryCall, QueryService } from '../query/query-service';
 import { AccountIdentities } from './account-identities';
@@ -10,12 +10,12 @@ import type { IamAction, IamCall, IamOutcome } from './iam-action';
 import { IAM_ACTIONS } from './iam-actions';
 import type { IdentityCommitter } from './identity-committer';
 
-export interface IamServiceOptions {
+export interface IamServiceOptions extends Pick<
+  IamCall,
+  'random' | 'rootKey' | 'allowsHttpProviders'
+> {
   readonly committer: IdentityCommitter;
   readonly authorizer: Authorizer;
-  readonly random: Random;
-  readonly rootKey: RootKey;
-  readonly allowsHttpProviders: boolean;
 }
 
 /** The IAM query API. Actions are pure functions. This service commits their changes. */
@@ -24,62 +24,43 @@ export function iamService(options: IamServiceOptions): QueryService {
     name: 'iam',
     version: '2010-05-08',
     namespace: 'https://iam.amazonaws.com/doc/2010-05-08/',
-    has: (action) => IAM_ACTIONS.has(action),
-    isUnsigned: () => false,
-    async call(call) {
-      const action = IAM_ACTIONS.get(call.action);
-      if (action === undefined) throw new QueryError('InvalidAction');
-      const callOn = (snapshot: IdentitySnapshot): IamCall => iamCall(call, snapshot, options);
-      await requireAllowed(
-        action,
-        callOn(options.committer.view.identities()),
-        call.facts,
-        options,
-      );
-      const outcome = await options.committer.commit<IamOutcome>(
-        (snapshot) => {
-          const planned = action.run(callOn(snapshot));
-          if (planned.changes.length > 0) call.parameters.refuseUnknown();
-          return planned;
-        },
-        call.signal,
-        call.caller?.accountId,
-      );
-      return outcome.result;
+    unsignedActions: [],
+    handlerOf(name) {
+      const action = IAM_ACTIONS.get(name);
+      return action && ((call) => serve(`iam:${name}`, action, call, options));
     },
   };
 }
 
-/** Only the signature decides which account's identities are used. No parameter can change this. */
-function iamCall(
-  { caller, parameters, facts }: QueryCall,
-  snapshot: IdentitySnapshot,
-  { random, rootKey, allowsHttpProviders }: IamServiceOptions,
-): IamCall {
-  if (caller === null) throw new QueryError('MissingAuthenticationToken');
-  const account = new AccountIdentities(snapshot, caller.accountId);
-  return { caller, parameters, account, nowMs: facts.nowMs, random, rootKey, allowsHttpProviders };
-}
-
 /** @throws QueryError AccessDenied with the caller, the action and the resource, as on AWS. */
-async function requireAllowed(
+async function serve(
+  permission: string,
   action: IamAction,
-  call: IamCall,
-  facts: RequestFacts,
-  { authorizer }: IamServiceOptions,
-): Promise<void> {
-  const resource = action.resource(call);
+  { caller, parameters, facts, signal }: QueryCall,
+  { committer, authorizer, ...tools }: IamServiceOptions,
+): Promise<Children | null> {
+  // Only the signature decides which account's identities are used. No parameter can change this.
+  const callOn = (snapshot: IdentitySnapshot): IamCall => {
+    const account = new AccountIdentities(snapshot, caller.accountId);
+    return { ...tools, caller, parameters, account, nowMs: facts.nowMs };
+  };
+  const call = callOn(committer.view.identities());
+  const arn = action.resource(call);
   const isAllowed = await authorizer.isAllowed({
-    principal: call.caller,
-    action: `iam:${action.name}`,
-    target: { bucket: null, bucketName: null, key: null, versionId: null, arn: resource },
+    principal: caller,
+    action: permission,
+    target: { ...NO_BUCKET, arn },
     facts,
     conditions: action.conditions?.(call) ?? {},
   });
-  if (isAllowed) return;
-  throw new QueryError(
-    'AccessDenied',
-    `User: ${call.caller.arn} is not authorized to perform: iam:${action.name} on resource: ` +
-      resource,
-  );
+  if (!isAllowed) {
+    const message = `User: ${caller.arn} is not authorized to perform: ${permission}`;
+    throw new QueryError('AccessDenied', `${message} on resource: ${arn}`);
+  }
+  const plan = (snapshot: IdentitySnapshot): IamOutcome => {
+    const outcome = action.run(callOn(snapshot));
+    if (outcome.changes.length > 0) parameters.refuseUnknown();
+    return outcome;
+  };
+  return (await committer.commit(plan, signal, caller.accountId)).result;
 }

@@ -9,6 +9,8 @@ import type { IdentityChange, IdentityKind, IdentityRecords } from '@azimuth/rec
 
 import type { DeclaredAccount, DeclaredIdentities } from './declared-identities';
 import { newId } from './iam-action';
+import { placeOf } from './identity-place';
+import type { OwnedRecord } from './identity-place';
 
 /** Most changes in one command. */
 export const CHANGES_PER_COMMIT_MAX = 1_000;
@@ -20,7 +22,10 @@ interface Sources {
   readonly rootKey: Buffer;
 }
 
-type Desired = Map<string, IdentityChange>;
+/** The records that the file declares, by kind and name. */
+type Declared = Map<string, IdentityChange>;
+
+const idOfPlace = ({ kind, name }: Omit<IdentityChange, 'record'>): string => `${kind} ${name}`;
 
 /**
  * Returns the changes that make the identities match a declared file. It writes records that are
@@ -29,25 +34,26 @@ type Desired = Map<string, IdentityChange>;
  * result is empty when everything matches.
  */
 export function planDeclaredIdentities(
-  declared: DeclaredIdentities,
+  { accounts }: DeclaredIdentities,
   sources: Sources,
 ): readonly IdentityChange[] {
-  const desired: Desired = new Map();
-  for (const account of declared.accounts) desireAccount(account, sources, desired);
-  bindTrustPolicies(desired, sources.snapshot);
-  const changes: IdentityChange[] = [];
-  for (const change of desired.values()) {
-    const existing = sources.snapshot.get(change.kind, change.name);
-    if (!isDeepStrictEqual(existing, change.record)) changes.push(change);
-  }
+  const { snapshot } = sources;
+  const puts = accounts
+    .flatMap((account) => recordsOf(account, sources))
+    .map((record) => ({ ...placeOf(record), record }));
+  const desired: Declared = new Map(puts.map((put) => [idOfPlace(put), put]));
+  bindTrustPolicies(desired, snapshot);
+  const changes = [...desired.values()].filter(
+    ({ kind, name, record }) => !isDeepStrictEqual(snapshot.get(kind, name), record),
+  );
   // Removals come first. If the rest is cut off, a new user must not get the old keys of that name.
-  return [...removals(sources.snapshot, desired), ...changes];
+  return [...removals(snapshot, desired), ...changes];
 }
 
 /** Puts ids into the trust policies, when every declared identity has an id. */
-function bindTrustPolicies(desired: Desired, snapshot: IdentitySnapshot): void {
+function bindTrustPolicies(desired: Declared, snapshot: IdentitySnapshot): void {
   const get: IdentitySnapshot['get'] = <Kind extends IdentityKind>(kind: Kind, name: string) =>
-    (desired.get(`${kind} ${name}`)?.record ?? null) as IdentityRecords[Kind] | null;
+    (desired.get(idOfPlace({ kind, name }))?.record ?? null) as IdentityRecords[Kind] | null;
   for (const [name, { record, ...change }] of desired) {
     if (record === null || !('roleId' in record)) continue;
     const { assumeRolePolicy: declared } = record;
@@ -77,206 +83,139 @@ function boundNames(declared: string, bound: string): ReadonlyMap<string, string
 
 const DECLARED_KINDS = ['account', 'user', 'group', 'role', 'policy', 'access-key'] as const;
 
-function removals(snapshot: IdentitySnapshot, desired: Desired): IdentityChange[] {
+function removals(snapshot: IdentitySnapshot, desired: Declared): IdentityChange[] {
+  const isInFile = (record: OwnedRecord): boolean => desired.has(idOfPlace(placeOf(record)));
+  const isGone = (kind: 'user' | 'group', accountId: string, name: string): boolean => {
+    const record = snapshot.get(kind, identityName(accountId, name));
+    return record === null || (record.isDeclared && !isInFile(record));
+  };
   const changes: IdentityChange[] = [];
-  const remove = (kind: IdentityKind, name: string): void => {
-    changes.push({ kind, name, record: null });
-  };
-  const isGone = (kind: 'user' | 'group', name: string): boolean => {
-    const record = snapshot.get(kind, name);
-    return record === null || (record.isDeclared && !desired.has(`${kind} ${name}`));
-  };
   // First remove what the API created for a declared user or group that is gone. Otherwise a
   // successor with the same name would get it.
   for (const key of snapshot.list('access-key', '')) {
     if (key.userName === null || key.isDeclared) continue;
-    if (isGone('user', identityName(key.accountId, key.userName))) {
-      remove('access-key', key.accessKeyId);
-    }
+    if (isGone('user', key.accountId, key.userName))
+      changes.push({ ...placeOf(key), record: null });
   }
   for (const user of snapshot.list('user', '')) {
-    if (user.isDeclared) continue;
-    const name = identityName(user.accountId, user.userName);
-    const groups = user.groups.filter(
-      (each) => !isGone('group', identityName(user.accountId, each)),
-    );
-    if (groups.length === user.groups.length || desired.has(`user ${name}`)) continue;
-    changes.push({ kind: 'user', name, record: { ...user, groups } });
+    if (user.isDeclared || isInFile(user)) continue;
+    const groups = user.groups.filter((name) => !isGone('group', user.accountId, name));
+    if (groups.length < user.groups.length)
+      changes.push({ ...placeOf(user), record: { ...user, groups } });
   }
-  for (const kind of DECLARED_KINDS) {
-    for (const record of snapshot.list(kind, '')) {
-      const name = recordName(kind, record);
-      if (record.isDeclared && !desired.has(`${kind} ${name}`)) remove(kind, name);
-    }
+  for (const record of DECLARED_KINDS.flatMap((kind) => snapshot.list(kind, ''))) {
+    if (record.isDeclared && !isInFile(record)) changes.push({ ...placeOf(record), record: null });
   }
   return changes;
 }
 
-function recordName<Kind extends (typeof DECLARED_KINDS)[number]>(
-  kind: Kind,
-  record: IdentityRecords[Kind],
-): string {
-  if (kind === 'account') return record.accountId;
-  if ('accessKeyId' in record) return record.accessKeyId;
-  const name =
-    'userId' in record
-      ? record.userName
-      : 'groupName' in record
-        ? record.groupName
-        : 'roleName' in record
-          ? record.roleName
-          : 'policyName' in record
-            ? record.policyName
-            : '';
-  return identityName(record.accountId, name);
-}
+/** The sources, for the records of one account. */
+type Scope = Sources & { readonly accountId: string };
 
-function desireAccount(account: DeclaredAccount, sources: Sources, desired: Desired): void {
-  const { snapshot, nowMs } = sources;
+function recordsOf(account: DeclaredAccount, sources: Sources): OwnedRecord[] {
   const { id: accountId, canonicalId, displayName, email } = account;
-  const existing = snapshot.get('account', accountId);
-  desire(desired, 'account', accountId, {
-    accountId,
-    canonicalId,
-    displayName,
-    email,
-    createdMs: existing?.createdMs ?? nowMs,
-    isDeclared: true,
-    publicAccessBlock: existing?.publicAccessBlock ?? null,
-  });
-  desireKeys(account.keys, { accountId, userName: null }, sources, desired);
-  for (const user of account.users) {
-    addDeclaredUser(accountId, user, sources, desired);
-    desireKeys(user.keys, { accountId, userName: user.name }, sources, desired);
-  }
-  for (const group of account.groups) desireGroup(accountId, group, sources, desired);
-  for (const role of account.roles) desireRole(accountId, role, sources, desired);
-  for (const policy of account.managedPolicies) desirePolicy(accountId, policy, sources, desired);
+  const scope = { ...sources, accountId };
+  const existing = sources.snapshot.get('account', accountId);
+  const publicAccessBlock = existing?.publicAccessBlock ?? null;
+  return [
+    { ...commonFields(existing, scope), canonicalId, displayName, email, publicAccessBlock },
+    ...account.keys.map((key) => keyRecord(key, null, scope)),
+    ...account.users.flatMap((user) => [
+      userRecord(user, scope),
+      ...user.keys.map((key) => keyRecord(key, user.name, scope)),
+    ]),
+    ...account.groups.map((group) => groupRecord(group, scope)),
+    ...account.roles.map((role) => roleRecord(role, scope)),
+    ...account.managedPolicies.map((policy) => policyRecord(policy, scope)),
+  ];
 }
 
-function desire<Kind extends IdentityKind>(
-  desired: Desired,
-  kind: Kind,
-  name: string,
-  record: IdentityRecords[Kind],
-): void {
-  desired.set(`${kind} ${name}`, { kind, name, record });
+function commonFields(existing: OwnedRecord | null, { accountId, nowMs }: Scope) {
+  return { accountId, createdMs: existing?.createdMs ?? nowMs, isDeclared: true };
 }
 
-function desireKeys(
-  keys: DeclaredAccount['keys'],
-  holder: { readonly accountId: string; readonly userName: string | null },
-  { snapshot, nowMs, rootKey }: Sources,
-  desired: Desired,
-): void {
-  for (const { accessKey: accessKeyId, secretKey } of keys) {
-    const existing = snapshot.get('access-key', accessKeyId);
-    const purpose = accessKeyPurpose({ accessKeyId, ...holder });
-    // Each sealing gives another text, which would look like a change.
-    const isSame =
-      existing !== null && tryOpenText(rootKey, purpose, existing.sealedSecretKey) === secretKey;
-    desire(desired, 'access-key', accessKeyId, {
-      accessKeyId,
-      sealedSecretKey: isSame ? existing.sealedSecretKey : sealText(rootKey, purpose, secretKey),
-      ...holder,
-      isActive: true,
-      createdMs: existing?.createdMs ?? nowMs,
-      isDeclared: true,
-    });
-  }
+function holderFields({ path, policies, attachedPolicies }: DeclaredAccount['groups'][number]) {
+  return { path, inlinePolicies: policies, attachedPolicyArns: attachedPolicies };
 }
 
-function addDeclaredUser(
-  accountId: string,
-  user: DeclaredAccount['users'][number],
-  { snapshot, nowMs, random }: Sources,
-  desired: Desired,
-): void {
-  const name = identityName(accountId, user.name);
-  const existing = snapshot.get('user', name);
-  desire(desired, 'user', name, {
-    accountId,
+function keyRecord(
+  { accessKey: accessKeyId, secretKey }: DeclaredAccount['keys'][number],
+  userName: string | null,
+  scope: Scope,
+): OwnedRecord {
+  const { snapshot, accountId, rootKey } = scope;
+  const existing = snapshot.get('access-key', accessKeyId);
+  const purpose = accessKeyPurpose({ accessKeyId, accountId, userName });
+  // Each sealing gives another text, which would look like a change.
+  const isSame =
+    existing !== null && tryOpenText(rootKey, purpose, existing.sealedSecretKey) === secretKey;
+  const sealedSecretKey = isSame ? existing.sealedSecretKey : sealText(rootKey, purpose, secretKey);
+  return {
+    ...commonFields(existing, scope),
+    accessKeyId,
+    sealedSecretKey,
+    userName,
+    isActive: true,
+  };
+}
+
+function userRecord(user: DeclaredAccount['users'][number], scope: Scope): OwnedRecord {
+  const existing = scope.snapshot.get('user', identityName(scope.accountId, user.name));
+  return {
+    ...commonFields(existing, scope),
+    ...holderFields(user),
     userName: user.name,
-    userId: existing?.userId ?? newId('AIDA', random),
-    path: user.path,
-    createdMs: existing?.createdMs ?? nowMs,
-    isDeclared: true,
+    userId: existing?.userId ?? newId('AIDA', scope.random),
     groups: user.groups,
-    inlinePolicies: user.policies,
-    attachedPolicyArns: user.attachedPolicies,
     permissionsBoundaryArn: user.permissionsBoundary,
     tags: user.tags,
-  });
+  };
 }
 
-function desireGroup(
-  accountId: string,
-  group: DeclaredAccount['groups'][number],
-  { snapshot, nowMs, random }: Sources,
-  desired: Desired,
-): void {
-  const name = identityName(accountId, group.name);
-  const existing = snapshot.get('group', name);
-  desire(desired, 'group', name, {
-    accountId,
+function groupRecord(group: DeclaredAccount['groups'][number], scope: Scope): OwnedRecord {
+  const existing = scope.snapshot.get('group', identityName(scope.accountId, group.name));
+  const groupId = existing?.groupId ?? newId('AGPA', scope.random);
+  return {
+    ...commonFields(existing, scope),
+    ...holderFields(group),
     groupName: group.name,
-    groupId: existing?.groupId ?? newId('AGPA', random),
-    path: group.path,
-    createdMs: existing?.createdMs ?? nowMs,
-    isDeclared: true,
-    inlinePolicies: group.policies,
-    attachedPolicyArns: group.attachedPolicies,
-  });
+    groupId,
+  };
 }
 
-function desireRole(
-  accountId: string,
-  role: DeclaredAccount['roles'][number],
-  { snapshot, nowMs, random }: Sources,
-  desired: Desired,
-): void {
-  const name = identityName(accountId, role.name);
-  const existing = snapshot.get('role', name);
-  desire(desired, 'role', name, {
-    accountId,
+function roleRecord(role: DeclaredAccount['roles'][number], scope: Scope): OwnedRecord {
+  const existing = scope.snapshot.get('role', identityName(scope.accountId, role.name));
+  return {
+    ...commonFields(existing, scope),
+    ...holderFields(role),
     roleName: role.name,
-    roleId: existing?.roleId ?? newId('AROA', random),
-    path: role.path,
-    createdMs: existing?.createdMs ?? nowMs,
-    isDeclared: true,
+    roleId: existing?.roleId ?? newId('AROA', scope.random),
     description: role.description,
     assumeRolePolicy: role.trustPolicy,
     maxSessionSeconds: role.maxSessionSeconds,
-    inlinePolicies: role.policies,
-    attachedPolicyArns: role.attachedPolicies,
     permissionsBoundaryArn: role.permissionsBoundary,
     tags: role.tags,
-  });
+  };
 }
 
-function desirePolicy(
-  accountId: string,
+function policyRecord(
   policy: DeclaredAccount['managedPolicies'][number],
-  { snapshot, nowMs, random }: Sources,
-  desired: Desired,
-): void {
-  const name = identityName(accountId, policy.name);
-  const existing = snapshot.get('policy', name);
+  scope: Scope,
+): OwnedRecord {
+  const { snapshot, accountId, nowMs, random } = scope;
+  const { name, path, description, document } = policy;
+  const existing = snapshot.get('policy', identityName(accountId, name));
   const version = existing?.versions[0];
-  const isSame = existing?.versions.length === 1 && version?.document === policy.document;
-  desire(desired, 'policy', name, {
-    accountId,
-    policyName: policy.name,
+  const isSame = existing?.versions.length === 1 && version?.document === document;
+  return {
+    ...commonFields(existing, scope),
+    policyName: name,
     policyId: existing?.policyId ?? newId('ANPA', random),
-    path: policy.path,
-    description: policy.description,
-    createdMs: existing?.createdMs ?? nowMs,
+    path,
+    description,
     updatedMs: isSame ? existing.updatedMs : nowMs,
-    isDeclared: true,
     defaultVersionId: 'v1',
-    versions: [
-      { versionId: 'v1', document: policy.document, createdMs: isSame ? version.createdMs : nowMs },
-    ],
+    versions: [{ versionId: 'v1', document, createdMs: isSame ? version.createdMs : nowMs }],
     tags: {},
-  });
+  };
 }

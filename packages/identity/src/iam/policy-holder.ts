@@ -1,89 +1,132 @@
-import type { GroupRecord, IdentityChange, RoleRecord, UserRecord } from '@azimuth/records';
+import { iamArn } from '@azimuth/access';
+import type { IdentityRecords } from '@azimuth/records';
 
+import { memberList } from '../query/query-document';
+import type { Children } from '../query/query-document';
+import { QueryError } from '../query/query-error';
+import { pageOf } from '../query/query-page';
 import { requireModifiable } from './account-identities';
 import type { AccountIdentities } from './account-identities';
-import { groupResource } from './actions/group-actions';
-import { roleResource } from './actions/role-actions';
-import { userResource } from './actions/user-actions';
-import type { IamCall } from './iam-action';
-import {
-  EXISTING_NAME,
-  GROUP_NAME,
-  GROUP_POLICY_LENGTH_MAX,
-  ROLE_NAME,
-  ROLE_POLICY_LENGTH_MAX,
-  USER_POLICY_LENGTH_MAX,
-} from './iam-limits';
+import { answer, done } from './iam-action';
+import type { IamAction, IamCall, IamOutcome } from './iam-action';
+import { pathOf, pathPrefixOf, requireRoom } from './iam-input';
+import { HOLDER_LIMITS } from './iam-limits';
+import { describeHolder } from './identity-place';
+import type { HolderName, HolderRecord } from './identity-place';
 
 /**
- * Users, groups and roles as holders of policies. IAM has separate actions for each of them
- * (PutUserPolicy, PutGroupPolicy, PutRolePolicy). This interface lets them share one
- * implementation.
+ * Users, groups or roles as holders of policies. IAM has separate actions for each of them
+ * (PutUserPolicy, PutGroupPolicy, PutRolePolicy). This class lets them share one implementation.
+ * Its methods throw QueryError.
  */
-export interface HolderKind<Holder extends HolderRecord = HolderRecord> {
+export class HolderKind<Kind extends HolderName> {
+  readonly kind: Kind;
   /** `User`, for example. It is part of the names of actions, and of the parameter `UserName`. */
-  readonly entity: 'User' | 'Group' | 'Role';
-  readonly inlinePoliciesLengthMax: number;
-  name(call: IamCall): string;
-  resource(account: AccountIdentities, name: string): string;
-  require(account: AccountIdentities, name: string): Holder;
-  put(account: AccountIdentities, holder: Holder): IdentityChange;
+  readonly entity: string;
+  readonly limits: (typeof HOLDER_LIMITS)[HolderName];
+
+  constructor(kind: Kind, entity: Capitalize<Kind>) {
+    this.kind = kind;
+    this.entity = entity;
+    this.limits = HOLDER_LIMITS[kind];
+  }
+
+  /** Returns the ARN of a holder that may not exist. A request contains only its name. */
+  arnOf(account: AccountIdentities, name: string): string {
+    const holder = account.get(this.kind, name);
+    const storedName = holder === null ? name : describeHolder(holder).name;
+    return iamArn(account.accountId, this.kind, holder?.path ?? '/', storedName);
+  }
+
+  /** The ARN of the holder that a call names. */
+  readonly resource = (call: IamCall): string => this.arnOf(call.account, this.#name(call));
+
+  /** The ARN of the holder that a call creates. */
+  readonly newResource = (call: IamCall): string =>
+    iamArn(call.account.accountId, this.kind, pathOf(call.parameters), this.#newName(call));
+
+  /** Returns the holder that a call names. */
+  readonly find = (call: IamCall): IdentityRecords[Kind] =>
+    call.account.require(this.kind, this.#name(call));
+
+  /** Like `find`, for a change of the holder. */
+  findModifiable(call: IamCall): IdentityRecords[Kind] {
+    const holder = this.find(call);
+    requireModifiable(holder, `${this.entity} ${describeHolder(holder).name}`);
+    return holder;
+  }
+
+  requireFreeName(account: AccountIdentities, name: string): void {
+    if (account.get(this.kind, name) === null) return;
+    throw new QueryError('EntityAlreadyExists', `${this.entity} with name ${name} already exists.`);
+  }
+
+  /** Returns the name of the holder that a call creates, and the fields that all kinds have. */
+  prepare(call: IamCall) {
+    const { account, parameters, nowMs } = call;
+    const name = this.#newName(call);
+    this.requireFreeName(account, name);
+    requireRoom(account.list(this.kind).length, this.limits.countMax, `${this.entity}sPerAccount`);
+    const fields = {
+      accountId: account.accountId,
+      path: pathOf(parameters),
+      createdMs: nowMs,
+      isDeclared: false,
+      inlinePolicies: {},
+      attachedPolicyArns: [],
+    };
+    return [name, fields] as const;
+  }
+
+  /** ListUsers, ListGroups or ListRoles. */
+  listAction(
+    render: (holder: IdentityRecords[Kind], account: AccountIdentities) => Children,
+  ): IamAction {
+    return {
+      resource: ({ account }) => this.arnOf(account, ''),
+      run: (call) => {
+        const prefix = pathPrefixOf(call.parameters);
+        const holders = call.account.list(this.kind).filter(({ path }) => path.startsWith(prefix));
+        return answer(this.page(call, holders, render));
+      },
+    };
+  }
+
+  /** `<Users>` with one page of the holders. */
+  page(
+    { parameters, account }: IamCall,
+    holders: readonly IdentityRecords[Kind][],
+    render: (holder: IdentityRecords[Kind], account: AccountIdentities) => Children,
+  ): Children {
+    const nameOf = (holder: HolderRecord): string => describeHolder(holder).name.toLowerCase();
+    return pageOf(parameters, holders, nameOf, (items) => [
+      memberList(
+        `${this.entity}s`,
+        items.map((holder) => render(holder, account)),
+      ),
+    ]);
+  }
+
+  #name({ parameters }: IamCall): string {
+    return parameters.requiredText(`${this.entity}Name`, this.limits.existingName);
+  }
+
+  #newName({ parameters }: IamCall): string {
+    return parameters.requiredText(`${this.entity}Name`, this.limits.newName);
+  }
 }
 
-export type HolderRecord = UserRecord | GroupRecord | RoleRecord;
+export const USERS = new HolderKind('user', 'User');
+export const GROUPS = new HolderKind('group', 'Group');
+export const ROLES = new HolderKind('role', 'Role');
 
-export const USER_HOLDER: HolderKind<UserRecord> = {
-  entity: 'User',
-  inlinePoliciesLengthMax: USER_POLICY_LENGTH_MAX,
-  name: ({ parameters }) => parameters.requiredText('UserName', EXISTING_NAME),
-  resource: userResource,
-  require: (account, name) => account.requireUser(name),
-  put: (account, user) => account.put('user', user.userName, user),
-};
-
-export const GROUP_HOLDER: HolderKind<GroupRecord> = {
-  entity: 'Group',
-  inlinePoliciesLengthMax: GROUP_POLICY_LENGTH_MAX,
-  name: ({ parameters }) => parameters.requiredText('GroupName', GROUP_NAME),
-  resource: groupResource,
-  require: (account, name) => account.requireGroup(name),
-  put: (account, group) => account.put('group', group.groupName, group),
-};
-
-export const ROLE_HOLDER: HolderKind<RoleRecord> = {
-  entity: 'Role',
-  inlinePoliciesLengthMax: ROLE_POLICY_LENGTH_MAX,
-  name: ({ parameters }) => parameters.requiredText('RoleName', ROLE_NAME),
-  resource: roleResource,
-  require: (account, name) => account.requireRole(name),
-  put: (account, role) => account.put('role', role.roleName, role),
-};
-
-/** Returns the holder that a call names. @throws QueryError ValidationError, NoSuchEntity */
-export function holderOf<Holder extends HolderRecord>(
-  kind: HolderKind<Holder>,
-  call: IamCall,
-): Holder {
-  return kind.require(call.account, kind.name(call));
+/** Deletes a holder that has no policies. @throws QueryError DeleteConflict */
+export function deleteHolder({ account }: IamCall, holder: HolderRecord): IamOutcome {
+  if (Object.keys(holder.inlinePolicies).length > 0) throw deleteConflict('delete policies');
+  if (holder.attachedPolicyArns.length > 0) throw deleteConflict('detach all policies');
+  return done(account.remove(holder));
 }
 
-/** Like `holderOf`, for a change of the holder. @throws QueryError also UnmodifiableEntity */
-export function modifiableHolderOf<Holder extends HolderRecord>(
-  kind: HolderKind<Holder>,
-  call: IamCall,
-): Holder {
-  const holder = holderOf(kind, call);
-  requireModifiable(holder, `${kind.entity} ${holderName(holder)}`);
-  return holder;
-}
-
-export function holderName(holder: HolderRecord): string {
-  if ('userName' in holder) return holder.userName;
-  return 'groupName' in holder ? holder.groupName : holder.roleName;
-}
-
-export function resourceOfHolder<Holder extends HolderRecord>(
-  kind: HolderKind<Holder>,
-): (call: IamCall) => string {
-  return (call) => kind.resource(call.account, kind.name(call));
+export function deleteConflict(step: string): QueryError {
+  return new QueryError('DeleteConflict', `Cannot delete entity, must ${step} first.`);
 }

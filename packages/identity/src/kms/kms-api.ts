@@ -110,11 +110,7 @@ async function run(
   });
 }
 
-function refusalOf(error: unknown): {
-  readonly status: number;
-  readonly type: string;
-  readonly message: string;
-} {
+function refusalOf(error: unknown): Pick<KmsError, 'type' | 'message'> & { status: number } {
   if (error instanceof KmsError) return { status: 400, type: error.type, message: error.message };
   if (error instanceof StoreError) {
     const type = ERROR_TYPES.get(error.code);

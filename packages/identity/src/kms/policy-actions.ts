@@ -3,10 +3,11 @@ import { createHash } from 'node:crypto';
 import {
   bindPrincipals,
   entityIdOf,
-  isKnownIdentity,
+  hasKnownIdentities,
   malformedPolicy,
   parsePolicyDocument,
   requireKeyAccess,
+  rootArn,
   showPrincipals,
 } from '@azimuth/access';
 import type { GuardedKey } from '@azimuth/access';
@@ -66,10 +67,7 @@ export async function checkedKeyPolicy(
   key: Omit<GuardedKey, 'policy'>,
   call: KmsCall,
 ): Promise<string> {
-  const principals = parsePolicyDocument(input.Policy, 'resource').statements.flatMap(
-    ({ principal }) => principal?.principals ?? [],
-  );
-  if (!principals.every((each) => isKnownIdentity(each, call.ids)))
+  if (!hasKnownIdentities(parsePolicyDocument(input.Policy, 'resource'), call.ids))
     throw malformedPolicy('Policy contains a statement with one or more invalid principals.');
   const policy = bindPrincipals(input.Policy, call.ids);
   if (input.BypassPolicyLockoutSafetyCheck) return policy;
@@ -208,8 +206,4 @@ function idOf(arn: string, { ids }: KmsCall): string {
 
 function arnOf(id: string, { ids }: KmsCall): string {
   return /^\d{12}$/.test(id) ? rootArn(id) : (ids.arnOf(id) ?? id);
-}
-
-function rootArn(accountId: string): string {
-  return `arn:aws:iam::${accountId}:root`;
 }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-import { parseSignature } from '@azimuth/access';
+import { ANONYMOUS, parseSignature } from '@azimuth/access';
 import type { Authenticator, Principal, RequestFacts } from '@azimuth/access';
 import { requireRecentView } from '@azimuth/clients';
 import type { ClusterView } from '@azimuth/clients';
@@ -72,7 +72,8 @@ export class QueryApi {
       const parameters = QueryParameters.parse(form.text);
       service = this.#serviceOf(request.head, parameters);
       const action = parameters.required('Action');
-      if (!service.has(action)) {
+      const handler = service.handlerOf(action);
+      if (handler === undefined) {
         const version = parameters.optional('Version') ?? service.version;
         const message = `Could not find operation ${action} for version ${version}`;
         throw new QueryError('InvalidAction', message);
@@ -80,12 +81,21 @@ export class QueryApi {
       request.onAction(action);
       request.notes.service = service.name;
       request.notes.parameters = targetsOf(parameters);
-      const caller = this.#authenticate(request, service, action, form.sha256Hex);
+      const { authenticator, view } = this.#options;
+      const { head, facts, signal } = request;
+      const caller = authenticator.authenticateQuery(
+        head,
+        form.sha256Hex,
+        service.name,
+        facts.nowMs,
+      );
+      if (caller === null && !service.unsignedActions.includes(action)) {
+        throw new QueryError('MissingAuthenticationToken');
+      }
       await request.onCaller(caller);
       // An old view would deny that a user exists, or give a session to one who is gone.
-      requireRecentView(this.#options.view);
-      const { facts, signal } = request;
-      const result = await service.call({ action, parameters, caller, facts, signal });
+      requireRecentView(view);
+      const result = await handler({ parameters, caller: caller ?? ANONYMOUS, facts, signal });
       const document = queryDocument(action, service.namespace, result, request.requestId);
       return { status: 200, headers: TEXT_XML, body: { kind: 'xml', document } };
     } catch (error) {
@@ -106,20 +116,6 @@ export class QueryApi {
         : services.find((each) => each.version === version);
     if (found !== undefined) return found;
     throw new QueryError('InvalidAction', `Could not find a service for version ${version ?? ''}`);
-  }
-
-  #authenticate(
-    { head, facts }: QueryRequest,
-    service: QueryService,
-    action: string,
-    bodySha256Hex: string,
-  ): Principal | null {
-    const { authenticator } = this.#options;
-    const caller = authenticator.authenticateQuery(head, bodySha256Hex, service.name, facts.nowMs);
-    if (caller === null && !service.isUnsigned(action)) {
-      throw new QueryError('MissingAuthenticationToken');
-    }
-    return caller;
   }
 
   #refusal(error: QueryError, service: QueryService | null, request: QueryRequest): S3Response {

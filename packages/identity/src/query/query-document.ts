@@ -3,13 +3,16 @@ import type { XmlFragment } from '@azimuth/messages';
 
 import type { QueryError } from './query-error';
 
+/** The content of an element. Nulls are left out. */
+export type Children = readonly (XmlFragment | null)[];
+
 const DECLARATION = '<?xml version="1.0" encoding="UTF-8"?>\n';
 
 /** `<CreateUserResponse>` with its result, if it has one, and the request id. */
 export function queryDocument(
   action: string,
   namespace: string,
-  result: readonly (XmlFragment | null)[] | null,
+  result: Children | null,
   requestId: string,
 ): string {
   return document(`${action}Response`, namespace, [
@@ -34,20 +37,13 @@ export function queryErrorDocument(
   ]);
 }
 
-function document(
-  name: string,
-  namespace: string,
-  children: readonly (XmlFragment | null)[],
-): string {
+function document(name: string, namespace: string, children: Children): string {
   const [opening, content] = [`${name} xmlns="${namespace}"`, element(name, children).xml];
   return `${DECLARATION}<${opening}${content.slice(name.length + 1)}`;
 }
 
 /** `<Users><member>…</member></Users>` */
-export function memberList(
-  name: string,
-  members: readonly (readonly (XmlFragment | null)[])[],
-): XmlFragment {
+export function memberList(name: string, members: readonly Children[]): XmlFragment {
   return element(
     name,
     members.map((children) => element('member', children)),

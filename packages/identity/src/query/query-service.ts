@@ -1,17 +1,13 @@
 import type { Principal, RequestFacts } from '@azimuth/access';
-import type { XmlFragment } from '@azimuth/messages';
 
+import type { Children } from './query-document';
 import type { QueryParameters } from './query-parameters';
 
 /** An authenticated call of IAM or STS. */
 export interface QueryCall {
-  readonly action: string;
   readonly parameters: QueryParameters;
-  /**
-   * Null when the request is not signed. This is only for actions that identify the sender
-   * differently.
-   */
-  readonly caller: Principal | null;
+  /** Anonymous only in the `unsignedActions` of the service. */
+  readonly caller: Principal;
   readonly facts: RequestFacts;
   readonly signal: AbortSignal;
 }
@@ -23,13 +19,11 @@ export interface QueryService {
   /** `2010-05-08` */
   readonly version: string;
   readonly namespace: string;
-  has(action: string): boolean;
-  /** True for actions that are not signed, because a token in them identifies the caller. */
-  isUnsigned(action: string): boolean;
+  /** Actions that are not signed, because a token in them identifies the caller. */
+  readonly unsignedActions: readonly string[];
   /**
-   * Returns the children of the result element, or null when there is no result.
-   *
-   * @throws QueryError, S3Error, StoreError
+   * Undefined for an unknown action. A handler returns the children of the result element, or null
+   * when there is no result. It throws QueryError, S3Error or StoreError.
    */
-  call(call: QueryCall): Promise<readonly (XmlFragment | null)[] | null>;
+  handlerOf(action: string): ((call: QueryCall) => Promise<Children | null>) | undefined;
 }

@@ -6,35 +6,36 @@ import {
   IdentityPolicyIndex,
   managedPolicy,
   namesOf,
+  NO_BUCKET,
   oidcProviderArn,
   parseIamArn,
   parsePolicyDocument,
   PolicyCache,
   roleArn,
+  sessionArn,
   webIdentityNames,
 } from '@azimuth/access';
-import type { AccessRequest, Conditions, Principal } from '@azimuth/access';
+import type { Conditions, Principal } from '@azimuth/access';
 import { assert } from '@azimuth/common';
 import { element, optionalElement, textElement } from '@azimuth/messages';
-import type { XmlFragment } from '@azimuth/messages';
 import { identityName } from '@azimuth/records';
 import type { RoleRecord } from '@azimuth/records';
 
+import { conditionOf } from '../iam/iam-input';
 import { ARN, DOCUMENT } from '../iam/iam-limits';
+import type { Children } from '../query/query-document';
 import { QueryError, validationError } from '../query/query-error';
 import type { QueryParameters } from '../query/query-parameters';
-import { packedPercent } from './session-issuer';
+import { DURATION_SECONDS_MIN, issueSession, packedPercent } from './session-issuer';
 import type { SessionRequest } from './session-issuer';
 import { sessionTagConditions, tagsOfRequest, withInheritedTags } from './session-tags';
 import type { SessionTags } from './session-tags';
-import { credentialsElement } from './sts-action';
 import type { StsAction, StsCall } from './sts-action';
 import { parseWebIdentityToken, verifyWebIdentityToken } from './web-identity-token';
 
 const SESSION_NAME = { lengthMin: 2, lengthMax: 64, pattern: /^[\w+=,.@-]*$/ };
 const EXTERNAL_ID = { lengthMin: 2, lengthMax: 1_224, pattern: /^[\w+=,.@:/-]*$/ };
 const TOKEN = { lengthMin: 4, lengthMax: 20_000 };
-const DURATION_SECONDS_MIN = 900;
 const DURATION_SECONDS_DEFAULT = 3_600;
 const DURATION_SECONDS_MAX = 43_200;
 /** Longest session when the caller is itself a session of a role. */
@@ -43,96 +44,78 @@ const SESSION_POLICY_LENGTH_MAX = 2_048;
 const POLICY_ARNS_MAX = 10;
 
 /** @see https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRole.html */
-export const assumeRole: StsAction = {
-  name: 'AssumeRole',
-  isUnsigned: false,
-  async run(call) {
-    const { caller, parameters } = call;
-    const arn = parameters.requiredText('RoleArn', ARN);
-    const sessionName = parameters.requiredText('RoleSessionName', SESSION_NAME);
-    refuseUnsupported(parameters);
-    if (caller === null) throw new QueryError('MissingAuthenticationToken');
-    if (caller.kind === 'root') {
-      throw new QueryError('AccessDenied', 'Roles may not be assumed by root accounts.');
-    }
-    const sourceIdentity = parameters.optionalText('SourceIdentity', SESSION_NAME);
-    const ownTags = tagsOfRequest(parameters);
-    const conditions: Record<string, readonly string[]> = {
-      'sts:RoleSessionName': [sessionName],
-      ...conditionOf('sts:ExternalId', parameters.optionalText('ExternalId', EXTERNAL_ID)),
-      ...conditionOf('sts:SourceIdentity', sourceIdentity),
-      ...sessionTagConditions(ownTags),
-    };
-    const tags = withInheritedTags(ownTags, caller.session);
-    const role = findRole(call, arn);
-    for (const action of actionsFor('sts:AssumeRole', tags)) {
-      // A role that does not exist gets the same error as a role that does not trust the caller.
-      if (role !== null && isTrusted(role, caller, { call, conditions, action })) continue;
-      throw new QueryError(
-        'AccessDenied',
-        `User: ${caller.arn} is not authorized to perform: ${action} on resource: ${arn}`,
-      );
-    }
-    assert(role !== null, 'a role that does not exist trusts somebody');
-    const isChained = caller.kind === 'assumed-role';
-    const secondsMax = isChained
-      ? Math.min(role.maxSessionSeconds, CHAINED_SECONDS_MAX)
-      : role.maxSessionSeconds;
-    const request = sessionOfRole(role, sessionName, { call, secondsMax });
-    const claims: Record<string, string> =
-      sourceIdentity === null ? {} : { 'sts:SourceIdentity': sourceIdentity };
-    const elements = await answerSession(role, { ...request, ...tags, claims }, call);
-    return [...elements, optionalElement('SourceIdentity', sourceIdentity)];
-  },
+export const assumeRole: StsAction = async (call) => {
+  const { caller, parameters } = call;
+  const { arn, sessionName } = commonInputOf(parameters);
+  if (caller.kind === 'root') {
+    throw new QueryError('AccessDenied', 'Roles may not be assumed by root accounts.');
+  }
+  const sourceIdentity = parameters.optionalText('SourceIdentity', SESSION_NAME);
+  const ownTags = tagsOfRequest(parameters);
+  const conditions: Conditions = {
+    'sts:RoleSessionName': [sessionName],
+    ...conditionOf('sts:ExternalId', parameters.optionalText('ExternalId', EXTERNAL_ID)),
+    ...conditionOf('sts:SourceIdentity', sourceIdentity),
+    ...sessionTagConditions(ownTags),
+  };
+  const tags = withInheritedTags(ownTags, caller.session);
+  const role = findRole(call, arn);
+  for (const action of actionsFor('sts:AssumeRole', tags)) {
+    // A role that does not exist gets the same error as a role that does not trust the caller.
+    if (role !== null && trustsCaller({ call, role, conditions, action })) continue;
+    const message = `User: ${caller.arn} is not authorized to perform: ${action}`;
+    throw new QueryError('AccessDenied', `${message} on resource: ${arn}`);
+  }
+  assert(role !== null, 'a role that does not exist trusts somebody');
+  const claims = sourceIdentity === null ? {} : { 'sts:SourceIdentity': sourceIdentity };
+  const isChained = caller.kind === 'assumed-role';
+  const elements = await startSession(call, role, { sessionName, claims, ...tags }, isChained);
+  return [...elements, optionalElement('SourceIdentity', sourceIdentity)];
 };
 
 /** @see https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRoleWithWebIdentity.html */
-export const assumeRoleWithWebIdentity: StsAction = {
-  name: 'AssumeRoleWithWebIdentity',
-  isUnsigned: true,
-  async run(call) {
-    const { parameters, facts, providers, snapshot } = call;
-    const arn = parameters.requiredText('RoleArn', ARN);
-    const sessionName = parameters.requiredText('RoleSessionName', SESSION_NAME);
-    refuseUnsupported(parameters);
-    const token = parseWebIdentityToken(parameters.requiredText('WebIdentityToken', TOKEN));
-    const accountId = parseIamArn(arn)?.accountId ?? '';
-    const issuer = await providers.issuerOf(token, accountId, snapshot);
-    const identity = await verifyWebIdentityToken(token, issuer, facts.nowMs);
-    const { url } = identity;
-    const role = findRole(call, arn);
-    const claims = { [`${url}:sub`]: identity.subject, [`${url}:aud`]: identity.audience };
-    const conditions: Conditions = {
-      'sts:RoleSessionName': [sessionName],
-      ...Object.fromEntries(Object.entries(claims).map(([key, value]) => [key, [value]])),
-      ...sessionTagConditions(identity.tags),
-    };
-    const names = webIdentityNames(oidcProviderArn({ accountId, url }));
-    for (const action of actionsFor('sts:AssumeRoleWithWebIdentity', identity.tags)) {
-      const verdict =
-        role === null
-          ? 'none'
-          : evaluateTrustPolicy(role.assumeRolePolicy, {
-              action,
-              names,
-              context: contextOf(ANONYMOUS, role, { call, conditions, action }),
-            });
-      if (verdict !== 'allow') {
-        throw new QueryError('AccessDenied', `Not authorized to perform ${action}`);
-      }
-    }
-    assert(role !== null, 'a role that does not exist trusts somebody');
-    const secondsMax = role.maxSessionSeconds;
-    const request = sessionOfRole(role, sessionName, { call, secondsMax });
-    const elements = await answerSession(role, { ...request, ...identity.tags, claims }, call);
-    return [
-      ...elements,
-      textElement('SubjectFromWebIdentityToken', identity.subject),
-      textElement('Provider', identity.issuer),
-      textElement('Audience', identity.audience),
-    ];
-  },
+export const assumeRoleWithWebIdentity: StsAction = async (call) => {
+  const { parameters, facts, providers, snapshot } = call;
+  const { arn, sessionName } = commonInputOf(parameters);
+  const token = parseWebIdentityToken(parameters.requiredText('WebIdentityToken', TOKEN));
+  const accountId = parseIamArn(arn)?.accountId ?? '';
+  const provider = await providers.issuerOf(token, accountId, snapshot);
+  const { issuer, url, subject, audience, tags } = await verifyWebIdentityToken(
+    token,
+    provider,
+    facts.nowMs,
+  );
+  const role = findRole(call, arn);
+  const claims = { [`${url}:sub`]: subject, [`${url}:aud`]: audience };
+  const conditions: Conditions = {
+    'sts:RoleSessionName': [sessionName],
+    ...Object.fromEntries(Object.entries(claims).map(([key, value]) => [key, [value]])),
+    ...sessionTagConditions(tags),
+  };
+  const providerArn = oidcProviderArn({ accountId, url });
+  for (const action of actionsFor('sts:AssumeRoleWithWebIdentity', tags)) {
+    if (role !== null && trustsProvider(providerArn, { call, role, conditions, action })) continue;
+    throw new QueryError('AccessDenied', `Not authorized to perform ${action}`);
+  }
+  assert(role !== null, 'a role that does not exist trusts somebody');
+  return [
+    ...(await startSession(call, role, { sessionName, claims, ...tags }, false)),
+    textElement('SubjectFromWebIdentityToken', subject),
+    textElement('Provider', issuer),
+    textElement('Audience', audience),
+  ];
 };
+
+/** Refuses unsupported parameters that would change what a session may do. */
+function commonInputOf(parameters: QueryParameters) {
+  const arn = parameters.requiredText('RoleArn', ARN);
+  const sessionName = parameters.requiredText('RoleSessionName', SESSION_NAME);
+  if (parameters.structures('ProvidedContexts').length > 0) {
+    throw new QueryError('NotImplemented', 'This server does not implement provided contexts.');
+  }
+  refuseSecondFactor(parameters);
+  return { arn, sessionName };
+}
 
 /** Tags need a separate permission, also the inherited ones. */
 function actionsFor(action: string, { tags }: SessionTags): readonly string[] {
@@ -141,6 +124,7 @@ function actionsFor(action: string, { tags }: SessionTags): readonly string[] {
 
 interface TrustSources {
   readonly call: StsCall;
+  readonly role: RoleRecord;
   readonly conditions: Conditions;
   readonly action: string;
 }
@@ -149,13 +133,13 @@ interface TrustSources {
  * The trust policy must name the caller or the caller's account, and no policy of the caller may
  * deny the action.
  */
-function isTrusted(role: RoleRecord, caller: Principal, sources: TrustSources): boolean {
-  const { snapshot } = sources.call;
+function trustsCaller(sources: TrustSources): boolean {
+  const { call, role, action } = sources;
+  const { caller, snapshot } = call;
   const cache = new PolicyCache();
   const identity = new IdentityPolicyIndex(cache).of(caller, snapshot);
   const names = namesOf(caller, identity.roleArn);
-  const { action } = sources;
-  const context = contextOf(caller, role, { ...sources, callerRoleArn: identity.roleArn });
+  const context = contextOf(caller, identity.roleArn, sources);
   const trust = evaluateTrustPolicy(role.assumeRolePolicy, { action, names, context });
   if (trust === 'deny' || trust === 'none') return false;
   const isOwn = role.accountId === caller.accountId;
@@ -175,21 +159,20 @@ function isTrusted(role: RoleRecord, caller: Principal, sources: TrustSources): 
   });
 }
 
+function trustsProvider(providerArn: string, sources: TrustSources): boolean {
+  const { role, action } = sources;
+  const [names, context] = [webIdentityNames(providerArn), contextOf(ANONYMOUS, null, sources)];
+  return evaluateTrustPolicy(role.assumeRolePolicy, { action, names, context }) === 'allow';
+}
+
 function contextOf(
   principal: Principal,
-  role: RoleRecord,
-  sources: TrustSources & { readonly callerRoleArn?: string | null },
+  callerRoleArn: string | null,
+  { call, role, conditions, action }: TrustSources,
 ): ReturnType<typeof conditionContext> {
-  const { call, conditions, action, callerRoleArn = null } = sources;
-  const request: AccessRequest = {
-    principal,
-    action,
-    target: { bucket: null, bucketName: null, key: null, versionId: null, arn: roleArn(role) },
-    facts: call.facts,
-    conditions,
-  };
+  const target = { ...NO_BUCKET, arn: roleArn(role) };
   return conditionContext({
-    request,
+    request: { principal, action, target, facts: call.facts, conditions },
     roleArn: callerRoleArn,
     region: call.region,
     resourceAccountId: role.accountId,
@@ -205,12 +188,14 @@ function findRole({ snapshot }: StsCall, arn: string): RoleRecord | null {
 }
 
 /** @throws QueryError ValidationError, MalformedPolicyDocument, PackedPolicyTooLarge */
-function sessionOfRole(
+async function startSession(
+  call: StsCall,
   role: RoleRecord,
-  sessionName: string,
-  { call, secondsMax }: { readonly call: StsCall; readonly secondsMax: number },
-): Omit<SessionRequest, 'claims' | keyof SessionTags> {
-  const { parameters, snapshot, facts } = call;
+  session: SessionTags & Pick<SessionRequest, 'claims'> & { readonly sessionName: string },
+  isChained: boolean,
+): Promise<Children> {
+  const { parameters, snapshot } = call;
+  const secondsMax = Math.min(role.maxSessionSeconds, isChained ? CHAINED_SECONDS_MAX : Infinity);
   const durationSeconds =
     parameters.optionalInteger('DurationSeconds', DURATION_SECONDS_MIN, DURATION_SECONDS_MAX) ??
     Math.min(DURATION_SECONDS_DEFAULT, secondsMax);
@@ -236,46 +221,24 @@ function sessionOfRole(
       throw validationError('PolicyArns', arn, 'name policies of the account of the role');
     }
   }
-  return {
+  const request: SessionRequest = {
+    ...session,
     accountId: role.accountId,
     kind: 'assumed-role',
     name: role.roleName,
     entityId: role.roleId,
-    sessionName,
     policies: policy === null ? [] : [policy],
     policyArns,
-    nowMs: facts.nowMs,
     durationSeconds,
   };
-}
-
-async function answerSession(
-  role: RoleRecord,
-  request: SessionRequest,
-  call: StsCall,
-): Promise<readonly (XmlFragment | null)[]> {
-  const credentials = await call.issue(request);
-  const { sessionName } = request;
-  const sessionArn = `arn:aws:sts::${role.accountId}:assumed-role/${role.roleName}/${sessionName}`;
-  const percent = packedPercent(request);
   return [
-    credentialsElement(credentials),
+    await issueSession(call, request),
     element('AssumedRoleUser', [
-      textElement('AssumedRoleId', `${role.roleId}:${sessionName}`),
-      textElement('Arn', sessionArn),
+      textElement('AssumedRoleId', `${role.roleId}:${session.sessionName}`),
+      textElement('Arn', sessionArn(role, session.sessionName)),
     ]),
-    percent === 0 ? null : textElement('PackedPolicySize', percent),
+    optionalElement('PackedPolicySize', packedPercent(request) || null),
   ];
-}
-
-/**
- * Refuses unsupported parameters that would change what a session may do, instead of ignoring them.
- */
-function refuseUnsupported(parameters: QueryParameters): void {
-  if (parameters.structures('ProvidedContexts').length > 0) {
-    throw new QueryError('NotImplemented', 'This server does not implement provided contexts.');
-  }
-  refuseSecondFactor(parameters);
 }
 
 /**
@@ -289,8 +252,4 @@ export function refuseSecondFactor(parameters: QueryParameters): void {
     'AccessDenied',
     'MultiFactorAuthentication failed with invalid MFA one time pass code.',
   );
-}
-
-function conditionOf(key: string, value: string | null): Conditions {
-  return value === null ? {} : { [key]: [value] };
 }

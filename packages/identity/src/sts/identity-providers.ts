@@ -3,13 +3,13 @@ import { rootCertificates } from 'node:tls';
 
 import type { IdentitySnapshot } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
-import type { Clock, Logger } from '@azimuth/common';
 import { identityName } from '@azimuth/records';
 import type { OidcProviderRecord } from '@azimuth/records';
 import * as z from 'zod';
 
-import type { FetchProviderDocument, FetchRules } from './fetch-provider-document';
+import type { FetchRules } from './fetch-provider-document';
 import { IssuerKeys } from './issuer-keys';
+import type { IssuerKeysOptions } from './issuer-keys';
 import { parseJsonWebKeys } from './json-web-keys';
 import type { TokenKey } from './json-web-keys';
 import { isLoopbackAddress, isPublicAddress } from './provider-address';
@@ -62,12 +62,6 @@ interface ConfiguredIssuer {
   readonly keys: readonly TokenKey[] | null;
 }
 
-export interface IdentityProviderParts {
-  readonly fetch: FetchProviderDocument;
-  readonly clock: Clock;
-  readonly logger: Logger;
-}
-
 /**
  * The issuers whose tokens AssumeRoleWithWebIdentity accepts. Issuers from the settings are valid
  * for the roles of every account. Issuers that an account has registered are valid for its own
@@ -79,7 +73,7 @@ export class IdentityProviders {
   #loaded: Loaded;
 
   /** @throws StoreError INVALID_ARGUMENT with the name of the unusable setting. */
-  constructor(settings: IdentityProviderSettings, parts: IdentityProviderParts) {
+  constructor(settings: IdentityProviderSettings, parts: IssuerKeysOptions) {
     this.#settings = settings;
     this.#keys = new IssuerKeys(parts);
     this.#loaded = load(settings);
@@ -108,22 +102,16 @@ export class IdentityProviders {
     if (clientIds === undefined) return null;
     const url = registered?.url ?? withoutScheme(issuer);
     if (configured?.keys != null) return { issuer, url, clientIds, keys: configured.keys };
-    const { oidcLoopbackHttp: allowsLoopbackHttp } = this.#settings;
-    const { authorities } = this.#loaded;
-    const common = { allowsLoopbackHttp, authorities };
     // Only the operator may make a gateway send requests into its own network.
-    const fetched =
-      configured === undefined
-        ? {
-            accountId,
-            rules: {
-              ...common,
-              allowsAddress: (address: string) => this.#isForAccounts(address),
-              thumbprints: registered?.thumbprints ?? [],
-            },
-          }
-        : { accountId: '', rules: { ...common, allowsAddress: () => true, thumbprints: [] } };
-    const keys = await this.#keys.keysOf({ issuer, ...fetched }, header.kid ?? null);
+    const isOfOperator = configured !== undefined;
+    const rules: FetchRules = {
+      allowsAddress: (address) => isOfOperator || this.#isForAccounts(address),
+      allowsLoopbackHttp: this.#settings.oidcLoopbackHttp,
+      authorities: this.#loaded.authorities,
+      thumbprints: isOfOperator ? [] : (registered?.thumbprints ?? []),
+    };
+    const fetched = { issuer, accountId: isOfOperator ? '' : accountId, rules };
+    const keys = await this.#keys.keysOf(fetched, header.kid ?? null);
     return { issuer, url, clientIds, keys };
   }
 

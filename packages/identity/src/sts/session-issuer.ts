@@ -2,44 +2,29 @@ import { deflateRawSync } from 'node:zlib';
 
 import { makeTokenKey, openTokenKey, sealSessionToken, sealTokenKey } from '@azimuth/access';
 import type { SessionContent, SessionKey } from '@azimuth/access';
+import { DAY_MS } from '@azimuth/bucket-rules';
 import type { IdentitySnapshot } from '@azimuth/clients';
 import { ROOT_KEY_BYTES } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
-import type { RootKey } from '@azimuth/encryption';
+import { element, textElement } from '@azimuth/messages';
+import type { XmlFragment } from '@azimuth/messages';
 import type { IdentityChange } from '@azimuth/records';
 
-import { randomLetters } from '../iam/iam-action';
-import type { IdentityCommitter } from '../iam/identity-committer';
+import { newCredentials } from '../iam/iam-action';
+import { dateElement } from '../query/query-document';
 import { QueryError } from '../query/query-error';
+import type { StsCall } from './sts-action';
 
-const DAY_MS = 24 * 3_600 * 1_000;
+export const DURATION_SECONDS_MIN = 900;
 /** A key seals tokens for this time. After that, the next session creates a new key. */
 const KEY_AGE_MS_MAX = 30 * DAY_MS;
 /** After this time, every token of a key has expired, because a session lasts 36 hours at most. */
 const KEY_KEPT_MS = KEY_AGE_MS_MAX + 2 * DAY_MS;
-const ID_RANDOM_LENGTH = 16;
-const SECRET_BYTES = 30;
-
-export interface SessionIssuerOptions {
-  readonly committer: IdentityCommitter;
-  readonly rootKey: RootKey;
-  readonly random: Random;
-}
-
-/** Temporary credentials, as the client gets them. */
-export interface SessionCredentials {
-  readonly accessKeyId: string;
-  readonly secretKey: string;
-  readonly sessionToken: string;
-  readonly expiresMs: number;
-}
-
 /** Limit for the compressed session policies and tags. A token has room for this many bytes. */
 const PACKED_BYTES_MAX = 4_096;
 
 /** The identity that the session belongs to, and its permissions. */
 export type SessionRequest = Omit<SessionContent, 'secretKey' | 'issuedMs' | 'expiresMs'> & {
-  readonly nowMs: number;
   readonly durationSeconds: number;
 };
 
@@ -52,15 +37,14 @@ export function packedPercent(request: SessionRequest): number {
 }
 
 /**
- * Creates temporary credentials. Only the key that seals them is stored.
+ * Creates temporary credentials, and returns them as XML. Only the key that seals them is stored.
  *
  * @throws QueryError PackedPolicyTooLarge; StoreError when a first key cannot be committed.
  */
 export async function issueSession(
+  { committer, rootKey, random, facts, signal }: StsCall,
   request: SessionRequest,
-  options: SessionIssuerOptions,
-  signal: AbortSignal,
-): Promise<SessionCredentials> {
+): Promise<XmlFragment> {
   const percent = packedPercent(request);
   if (percent > 100) {
     throw new QueryError(
@@ -68,24 +52,24 @@ export async function issueSession(
       `Session policies and tags need ${percent}% of the packed size that is allowed.`,
     );
   }
-  const { random } = options;
-  const { nowMs, durationSeconds, ...content } = request;
-  const { key } = await options.committer.commit(
-    (snapshot) => planTokenKey(snapshot, nowMs, random, options.rootKey.sealing()),
+  const { nowMs } = facts;
+  const { durationSeconds, ...content } = request;
+  const { key } = await committer.commit(
+    (snapshot) => planTokenKey(snapshot, nowMs, random, rootKey.sealing()),
     signal,
   );
-  const accessKeyId = `ASIA${randomLetters(random, ID_RANDOM_LENGTH)}`;
-  const secretKey = random.bytes(SECRET_BYTES).toString('base64');
+  const { accessKeyId, secretKey } = newCredentials('ASIA', random);
   // Clients see only whole seconds.
   const expiresMs = Math.floor(nowMs / 1000) * 1000 + durationSeconds * 1000;
-  const sessionToken = sealSessionToken(
-    key,
-    accessKeyId,
-    { ...content, secretKey, issuedMs: nowMs, expiresMs },
-    random,
-  );
+  const session = { ...content, secretKey, issuedMs: nowMs, expiresMs };
+  const sessionToken = sealSessionToken(key, accessKeyId, session);
   if (sessionToken === null) throw new QueryError('PackedPolicyTooLarge');
-  return { accessKeyId, secretKey, sessionToken, expiresMs };
+  return element('Credentials', [
+    textElement('AccessKeyId', accessKeyId),
+    textElement('SecretAccessKey', secretKey),
+    textElement('SessionToken', sessionToken),
+    dateElement('Expiration', expiresMs),
+  ]);
 }
 
 /**

@@ -1,5 +1,3 @@
-import { Buffer } from 'node:buffer';
-
 import { matchesPattern, parsePattern, resolvePattern } from '../policy-pattern';
 import type { PolicyPattern, VariableSource } from '../policy-pattern';
 import { IpRanges, parseIpRange } from './ip-range';
@@ -122,57 +120,35 @@ const COMPARISONS: Readonly<Record<string, Compare>> = {
   GreaterThanEquals: (requested, limit) => requested >= limit,
 };
 
-interface Family {
-  readonly positive: string;
-  readonly negative?: string;
-  readonly hasWildcards?: boolean;
-  readonly compile: Compile;
-}
-
-const FAMILIES: readonly Family[] = [
-  { positive: 'StringEquals', negative: 'StringNotEquals', compile: stringEquals },
-  {
-    positive: 'StringEqualsIgnoreCase',
-    negative: 'StringNotEqualsIgnoreCase',
-    compile: stringEqualsIgnoreCase,
-  },
-  {
-    positive: 'StringLike',
-    negative: 'StringNotLike',
-    hasWildcards: true,
-    compile: stringLike,
-  },
-  { positive: 'ArnEquals', negative: 'ArnNotEquals', hasWildcards: true, compile: arnLike },
-  { positive: 'ArnLike', negative: 'ArnNotLike', hasWildcards: true, compile: arnLike },
-  { positive: 'Bool', compile: bool },
-  { positive: 'BinaryEquals', compile: binaryEquals },
-  { positive: 'IpAddress', negative: 'NotIpAddress', compile: ipAddress },
-  {
-    positive: 'NumericEquals',
-    negative: 'NumericNotEquals',
-    compile: ordered(parseNumber, equals),
-  },
-  { positive: 'DateEquals', negative: 'DateNotEquals', compile: ordered(parseDate, equals) },
-  ...Object.entries(COMPARISONS).flatMap(([name, compare]): Family[] => [
-    { positive: `Numeric${name}`, compile: ordered(parseNumber, compare) },
-    { positive: `Date${name}`, compile: ordered(parseDate, compare) },
-  ]),
-];
-
-function operatorsOf(family: Family): [string, ConditionOperator][] {
-  const { positive, negative, compile, hasWildcards = false } = family;
-  const operator = { kind: 'comparison' as const, hasWildcards, compile };
-  const named: [string, ConditionOperator][] = [
-    [positive.toLowerCase(), { ...operator, isNegated: false }],
-  ];
-  if (negative !== undefined) {
-    named.push([negative.toLowerCase(), { ...operator, isNegated: true }]);
-  }
-  return named;
+/** The entries for an operator, and for its negation if it has one. */
+function named(compile: Compile, positive: string, negative?: string) {
+  const hasWildcards = compile === stringLike || compile === arnLike;
+  return [positive, ...(negative === undefined ? [] : [negative])].map((name) => {
+    const operator: ConditionOperator = {
+      kind: 'comparison',
+      isNegated: name === negative,
+      hasWildcards,
+      compile,
+    };
+    return [name.toLowerCase(), operator] as const;
+  });
 }
 
 /** Every operator of the policy language by lower-case name. */
 export const CONDITION_OPERATORS: ReadonlyMap<string, ConditionOperator> = new Map([
-  ...FAMILIES.flatMap(operatorsOf),
+  ...named(stringEquals, 'StringEquals', 'StringNotEquals'),
+  ...named(stringEqualsIgnoreCase, 'StringEqualsIgnoreCase', 'StringNotEqualsIgnoreCase'),
+  ...named(stringLike, 'StringLike', 'StringNotLike'),
+  ...named(arnLike, 'ArnEquals', 'ArnNotEquals'),
+  ...named(arnLike, 'ArnLike', 'ArnNotLike'),
+  ...named(bool, 'Bool'),
+  ...named(binaryEquals, 'BinaryEquals'),
+  ...named(ipAddress, 'IpAddress', 'NotIpAddress'),
+  ...named(ordered(parseNumber, equals), 'NumericEquals', 'NumericNotEquals'),
+  ...named(ordered(parseDate, equals), 'DateEquals', 'DateNotEquals'),
+  ...Object.entries(COMPARISONS).flatMap(([name, compare]) => [
+    ...named(ordered(parseNumber, compare), `Numeric${name}`),
+    ...named(ordered(parseDate, compare), `Date${name}`),
+  ]),
   ['null', { kind: 'null', isNegated: false, hasWildcards: false, compile: bool }],
 ]);

@@ -1,3 +1,6 @@
+import { isDictionary } from '@azimuth/common';
+
+import { listOf } from '../json-text';
 import { malformedPolicy } from '../malformed-policy';
 import { parsePattern } from '../policy-pattern';
 import type { PolicyPattern, VariableSource } from '../policy-pattern';
@@ -12,8 +15,6 @@ export interface Condition {
   readonly operator: ConditionOperator;
   readonly quantifier: Quantifier;
   readonly ifExists: boolean;
-  /** The key as it was written. */
-  readonly keyName: string;
   /** In lower case, because letter case does not matter in condition keys. */
   readonly key: string;
   readonly values: readonly PolicyPattern[];
@@ -85,11 +86,11 @@ const IF_EXISTS = 'ifexists';
 
 /** @throws S3Error MalformedPolicy */
 export function parseConditions(block: unknown, hasVariables: boolean): Condition[] {
-  if (!isRecord(block)) throw malformedPolicy('The policy contains an invalid Condition.');
+  if (!isDictionary(block)) throw malformedPolicy('The policy contains an invalid Condition.');
   const conditions: Condition[] = [];
   for (const [name, keys] of Object.entries(block)) {
     const head = parseOperator(name);
-    if (!isRecord(keys)) throw malformedPolicy(`Invalid Condition type : ${name}`);
+    if (!isDictionary(keys)) throw malformedPolicy(`Invalid Condition type : ${name}`);
     for (const [keyName, value] of Object.entries(keys)) {
       // `s3:prefix`, or a key of an identity provider such as `idp.example.com/realm:sub`.
       if (!/^[a-zA-Z0-9][\w.:/-]*:./.test(keyName)) {
@@ -103,7 +104,7 @@ export function parseConditions(block: unknown, hasVariables: boolean): Conditio
       if (test === null) throw malformedPolicy(`Invalid value for condition key ${keyName}`);
       const key = keyName.toLowerCase();
       const isAboutTarget = isTargetKey(key) || values.some(namesTarget);
-      conditions.push({ ...head, keyName, key, values, test, isAboutTarget });
+      conditions.push({ ...head, key, values, test, isAboutTarget });
     }
   }
   return conditions;
@@ -127,14 +128,9 @@ function parseOperator(name: string): Pick<Condition, 'operator' | 'quantifier' 
 }
 
 function textValues(value: unknown): string[] {
-  const values: unknown[] = Array.isArray(value) ? value : [value];
-  return values.map((each) => {
+  return listOf(value).map((each) => {
     if (typeof each === 'string') return each;
     if (typeof each === 'number' || typeof each === 'boolean') return String(each);
     throw malformedPolicy('The policy contains an invalid Condition.');
   });
-}
-
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

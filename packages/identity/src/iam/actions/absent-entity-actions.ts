@@ -8,52 +8,42 @@ import { textElement } from '@azimuth/messages';
 import { memberList } from '../../query/query-document';
 import { QueryError } from '../../query/query-error';
 import { answer } from '../iam-action';
-import type { IamAction, IamCall, IamOutcome } from '../iam-action';
-import { holderOf, resourceOfHolder, ROLE_HOLDER } from '../policy-holder';
-import { ownResource, userNameOrOwn } from './user-actions';
+import type { IamAction, IamActions, IamCall } from '../iam-action';
+import { ROLES } from '../policy-holder';
+import { ownResource, userOrRoot } from './user-actions';
 
-const LISTS_OF_USERS = [
-  ['ListMFADevices', 'MFADevices'],
-  ['ListServiceSpecificCredentials', 'ServiceSpecificCredentials'],
-  ['ListSigningCertificates', 'Certificates'],
-  ['ListSSHPublicKeys', 'SSHPublicKeys'],
-] as const;
+export const ABSENT_ENTITY_ACTIONS: IamActions = {
+  ListAccountAliases: emptyList('AccountAliases', () => '*'),
+  ListVirtualMFADevices: emptyList('VirtualMFADevices', () => '*'),
+  ListInstanceProfilesForRole: emptyList('InstanceProfiles', ROLES.resource, ROLES.find),
+  ListMFADevices: emptyListOfUser('MFADevices'),
+  ListServiceSpecificCredentials: emptyListOfUser('ServiceSpecificCredentials'),
+  ListSigningCertificates: emptyListOfUser('Certificates'),
+  ListSSHPublicKeys: emptyListOfUser('SSHPublicKeys'),
+  GetLoginProfile: { resource: ownResource, run: refuseLoginProfile },
+  DeleteLoginProfile: { resource: ownResource, run: refuseLoginProfile },
+};
 
-export const ABSENT_ENTITY_ACTIONS: readonly IamAction[] = [
-  { name: 'ListAccountAliases', resource: () => '*', run: () => emptyList('AccountAliases') },
-  { name: 'ListVirtualMFADevices', resource: () => '*', run: () => emptyList('VirtualMFADevices') },
-  {
-    name: 'ListInstanceProfilesForRole',
-    resource: resourceOfHolder(ROLE_HOLDER),
+/** @param findOwner throws when the owner of the list does not exist. */
+function emptyList(
+  name: string,
+  resource: IamAction['resource'],
+  findOwner?: (call: IamCall) => unknown,
+): IamAction {
+  return {
+    resource,
     run(call) {
-      holderOf(ROLE_HOLDER, call);
-      return emptyList('InstanceProfiles');
+      findOwner?.(call);
+      return answer([memberList(name, []), textElement('IsTruncated', false)]);
     },
-  },
-  ...LISTS_OF_USERS.map(([name, list]) => ({
-    name,
-    resource: ownResource,
-    run(call: IamCall) {
-      existingUserName(call);
-      return emptyList(list);
-    },
-  })),
-  ...['GetLoginProfile', 'DeleteLoginProfile'].map((name) => ({
-    name,
-    resource: ownResource,
-    run(call: IamCall): never {
-      const userName = existingUserName(call);
-      throw new QueryError('NoSuchEntity', `Login Profile for User ${userName} cannot be found.`);
-    },
-  })),
-];
-
-function emptyList(name: string): IamOutcome {
-  return answer([memberList(name, []), textElement('IsTruncated', false)]);
+  };
 }
 
-/** @throws QueryError NoSuchEntity */
-function existingUserName(call: IamCall): string {
-  const name = userNameOrOwn(call);
-  return name === null ? call.caller.displayName : call.account.requireUser(name).userName;
+function emptyListOfUser(name: string): IamAction {
+  return emptyList(name, ownResource, userOrRoot);
+}
+
+function refuseLoginProfile(call: IamCall): never {
+  const userName = userOrRoot(call)?.userName ?? call.caller.displayName;
+  throw new QueryError('NoSuchEntity', `Login Profile for User ${userName} cannot be found.`);
 }

@@ -1,30 +1,68 @@
-import { userArn } from '@azimuth/access';
+import { rootArn } from '@azimuth/access';
 import { element, textElement } from '@azimuth/messages';
+import type { XmlFragment } from '@azimuth/messages';
 import type { UserRecord } from '@azimuth/records';
 
-import { dateElement, memberList } from '../../query/query-document';
+import { dateElement } from '../../query/query-document';
 import { QueryError } from '../../query/query-error';
-import { pageOf } from '../../query/query-page';
-import { requireModifiable } from '../account-identities';
-import type { AccountIdentities } from '../account-identities';
+import { isSameName } from '../account-identities';
 import { answer, done, newId } from '../iam-action';
-import type { IamAction, IamCall } from '../iam-action';
-import { userDetailElements, userElements } from '../iam-elements';
-import {
-  boundaryOf,
-  creationConditions,
-  pathOf,
-  pathPrefixOf,
-  requireRoom,
-  tagsOf,
-} from '../iam-input';
-import { EXISTING_NAME, PATH, USER_NAME, USERS_MAX } from '../iam-limits';
+import type { IamActions, IamCall } from '../iam-action';
+import { detailElements, holderElements } from '../iam-elements';
+import { boundaryOf, creationConditions, tagsOf } from '../iam-input';
+import { EXISTING_NAME, PATH, USER_NAME } from '../iam-limits';
+import { deleteConflict, deleteHolder, USERS } from '../policy-holder';
 
-/** Returns the ARN of a user that may not exist. A request contains only the user's name. */
-export function userResource(account: AccountIdentities, userName: string): string {
-  const user = account.user(userName) ?? { accountId: account.accountId, path: '/', userName };
-  return userArn(user);
-}
+export const USER_ACTIONS: IamActions = {
+  CreateUser: {
+    resource: USERS.newResource,
+    conditions: creationConditions,
+    run(call) {
+      const { account, parameters, random } = call;
+      const [userName, fields] = USERS.prepare(call);
+      const user: UserRecord = {
+        ...fields,
+        userName,
+        userId: newId('AIDA', random),
+        groups: [],
+        permissionsBoundaryArn: boundaryOf(parameters, account),
+        tags: tagsOf(parameters),
+      };
+      return answer([userElement(user)], account.put(user));
+    },
+  },
+  GetUser: {
+    resource: ownResource,
+    run(call) {
+      const user = userOrRoot(call);
+      return answer([user === null ? rootElement(call) : userElement(user)]);
+    },
+  },
+  ListUsers: USERS.listAction(holderElements),
+  UpdateUser: {
+    resource: USERS.resource,
+    run(call) {
+      const { account, parameters } = call;
+      const user = USERS.findModifiable(call);
+      const userName = parameters.optionalText('NewUserName', USER_NAME) ?? user.userName;
+      const path = parameters.optionalText('NewPath', PATH) ?? user.path;
+      const put = account.put({ ...user, userName, path });
+      if (isSameName(userName, user.userName)) return done(put);
+      USERS.requireFreeName(account, userName);
+      const keys = account.keysOf(user.userName).map((key) => account.put({ ...key, userName }));
+      return done(account.remove(user), put, ...keys);
+    },
+  },
+  DeleteUser: {
+    resource: USERS.resource,
+    run(call) {
+      const user = USERS.findModifiable(call);
+      if (call.account.keysOf(user.userName).length > 0) throw deleteConflict('delete access keys');
+      if (user.groups.length > 0) throw deleteConflict('remove users from group');
+      return deleteHolder(call, user);
+    },
+  },
+};
 
 /**
  * Returns the user name in a request. Without a name, the request is about the caller. Null means
@@ -45,136 +83,26 @@ export function userNameOrOwn({ parameters, caller }: IamCall): string | null {
 
 export function ownResource(call: IamCall): string {
   const userName = userNameOrOwn(call);
-  return userName === null ? call.caller.arn : userResource(call.account, userName);
+  return userName === null ? call.caller.arn : USERS.arnOf(call.account, userName);
 }
 
-const existingUserResource = ({ account, parameters }: IamCall): string =>
-  userResource(account, parameters.requiredText('UserName', EXISTING_NAME));
+/** The record for {@link userNameOrOwn}. @throws QueryError also NoSuchEntity */
+export function userOrRoot(call: IamCall): UserRecord | null {
+  const userName = userNameOrOwn(call);
+  return userName === null ? null : call.account.require('user', userName);
+}
 
-const createUser: IamAction = {
-  name: 'CreateUser',
-  resource: ({ account, parameters }) =>
-    userArn({
-      accountId: account.accountId,
-      path: pathOf(parameters),
-      userName: parameters.requiredText('UserName', USER_NAME),
-    }),
-  conditions: creationConditions,
-  run({ account, parameters, nowMs, random }) {
-    const userName = parameters.requiredText('UserName', USER_NAME);
-    refuseExisting(account, userName);
-    requireRoom(account.users.length, USERS_MAX, 'UsersPerAccount');
-    const user: UserRecord = {
-      accountId: account.accountId,
-      userName,
-      userId: newId('AIDA', random),
-      path: pathOf(parameters),
-      createdMs: nowMs,
-      isDeclared: false,
-      groups: [],
-      inlinePolicies: {},
-      attachedPolicyArns: [],
-      permissionsBoundaryArn: boundaryOf(parameters, account),
-      tags: tagsOf(parameters),
-    };
-    return {
-      changes: [account.put('user', userName, user)],
-      result: [element('User', userDetailElements(user))],
-    };
-  },
-};
-
-const getUser: IamAction = {
-  name: 'GetUser',
-  resource: ownResource,
-  run(call) {
-    const userName = userNameOrOwn(call);
-    if (userName === null) return answer([element('User', rootElements(call))]);
-    return answer([element('User', userDetailElements(call.account.requireUser(userName)))]);
-  },
-};
+function userElement(user: UserRecord): XmlFragment {
+  return element('User', [...holderElements(user), ...detailElements(user)]);
+}
 
 /** The root as AWS shows it: a user with the name of the account and without a path. */
-function rootElements({ caller, account }: IamCall): ReturnType<typeof userElements> {
-  return [
+function rootElement({ caller, account }: IamCall): XmlFragment {
+  return element('User', [
     textElement('Path', '/'),
     textElement('UserName', caller.displayName),
     textElement('UserId', account.accountId),
-    textElement('Arn', `arn:aws:iam::${account.accountId}:root`),
+    textElement('Arn', rootArn(account.accountId)),
     dateElement('CreateDate', 0),
-  ];
+  ]);
 }
-
-const listUsers: IamAction = {
-  name: 'ListUsers',
-  resource: ({ account }) => userResource(account, ''),
-  run({ account, parameters }) {
-    const prefix = pathPrefixOf(parameters);
-    const users = account.users.filter(({ path }) => path.startsWith(prefix));
-    const page = pageOf(users, ({ userName }) => userName.toLowerCase(), parameters);
-    return answer([memberList('Users', page.items.map(userElements)), ...page.elements]);
-  },
-};
-
-const updateUser: IamAction = {
-  name: 'UpdateUser',
-  resource: existingUserResource,
-  run({ account, parameters }) {
-    const user = account.requireUser(parameters.requiredText('UserName', EXISTING_NAME));
-    requireModifiable(user, `User ${user.userName}`);
-    const userName = parameters.optionalText('NewUserName', USER_NAME) ?? user.userName;
-    const path = parameters.optionalText('NewPath', PATH) ?? user.path;
-    const changed: UserRecord = { ...user, userName, path };
-    const isSame = userName.toLowerCase() === user.userName.toLowerCase();
-    if (isSame) return done(account.put('user', userName, changed));
-    refuseExisting(account, userName);
-    const keys = keysOf(account, user.userName);
-    return done(
-      account.remove('user', user.userName),
-      account.put('user', userName, changed),
-      ...keys.map((key) => ({
-        kind: 'access-key' as const,
-        name: key.accessKeyId,
-        record: { ...key, userName },
-      })),
-    );
-  },
-};
-
-const deleteUser: IamAction = {
-  name: 'DeleteUser',
-  resource: existingUserResource,
-  run({ account, parameters }) {
-    const user = account.requireUser(parameters.requiredText('UserName', EXISTING_NAME));
-    requireModifiable(user, `User ${user.userName}`);
-    const refuse = (what: string): never => {
-      throw new QueryError('DeleteConflict', `Cannot delete entity, must ${what} first.`);
-    };
-    if (keysOf(account, user.userName).length > 0) refuse('delete access keys');
-    if (user.groups.length > 0) refuse('remove users from group');
-    if (Object.keys(user.inlinePolicies).length > 0) refuse('delete policies');
-    if (user.attachedPolicyArns.length > 0) refuse('detach all policies');
-    return done(account.remove('user', user.userName));
-  },
-};
-
-export function keysOf(
-  account: AccountIdentities,
-  userName: string | null,
-): AccountIdentities['accessKeys'] {
-  const wanted = userName?.toLowerCase();
-  return account.accessKeys.filter((key) => key.userName?.toLowerCase() === wanted);
-}
-
-function refuseExisting(account: AccountIdentities, userName: string): void {
-  if (account.user(userName) === null) return;
-  throw new QueryError('EntityAlreadyExists', `User with name ${userName} already exists.`);
-}
-
-export const USER_ACTIONS: readonly IamAction[] = [
-  createUser,
-  getUser,
-  listUsers,
-  updateUser,
-  deleteUser,
-];

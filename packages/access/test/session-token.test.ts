@@ -1,17 +1,13 @@
-import { makeTokenKey, openSessionToken, sealSessionToken } from '@azimuth/access';
-import type { SessionContent } from '@azimuth/access';
 import { seededRandom } from '@azimuth/common';
-import { planTokenKey } from '@azimuth/identity';
 import { S3Error } from '@azimuth/messages';
 
-import { identitiesOf } from '../support/identities';
+import { makeTokenKey, openSessionToken, sealSessionToken } from '../src/principals/session-token';
+import type { SessionContent } from '../src/principals/session-token';
 
 const random = seededRandom(7);
 const NOW = Date.UTC(2026, 0, 2);
-const ROOT_KEY = Buffer.alloc(32, 1);
 const KEY = makeTokenKey(random, NOW);
 const OTHER = makeTokenKey(random, NOW);
-const DAY_MS = 24 * 3_600_000;
 
 const CONTENT: SessionContent = {
   secretKey: 'canary secret of a session',
@@ -32,7 +28,7 @@ const CONTENT: SessionContent = {
 const keyOf = (keyId: string): typeof KEY | null => (keyId === KEY.keyId ? KEY : null);
 
 function seal(content = CONTENT, accessKeyId = 'ASIATEST'): string {
-  const token = sealSessionToken(KEY, accessKeyId, content, random);
+  const token = sealSessionToken(KEY, accessKeyId, content);
   if (token === null) throw new Error('too large');
   return token;
 }
@@ -108,40 +104,6 @@ describe('session tokens (P-12)', () => {
 
   it('are refused when their policies do not fit', () => {
     const policies = [random.bytes(20_000).toString('hex')];
-    expect(sealSessionToken(KEY, 'ASIATEST', { ...CONTENT, policies }, random)).toBeNull();
-  });
-});
-
-describe('token keys', () => {
-  it('are made once, and then used for 30 days', () => {
-    const none = planTokenKey(identitiesOf([]), NOW, random, ROOT_KEY);
-    const known = identitiesOf(none.changes);
-
-    expect(none.changes).toHaveLength(1);
-    expect(planTokenKey(known, NOW + 30 * DAY_MS - 1, random, ROOT_KEY)).toEqual({
-      key: none.key,
-      changes: [],
-    });
-  });
-
-  it('are replaced when another root key seals', () => {
-    const rootKey = Buffer.concat([Buffer.alloc(32, 2), ROOT_KEY]);
-    const first = planTokenKey(identitiesOf([]), NOW, random, ROOT_KEY);
-    const second = planTokenKey(identitiesOf(first.changes), NOW, random, rootKey);
-    const both = identitiesOf([...first.changes, ...second.changes]);
-
-    expect(second.key.keyId).not.toBe(first.key.keyId);
-    expect(planTokenKey(both, NOW, random, rootKey)).toEqual({ key: second.key, changes: [] });
-  });
-
-  it('are replaced afterwards, and kept until no token of theirs can be valid', () => {
-    const first = planTokenKey(identitiesOf([]), NOW, random, ROOT_KEY);
-    const second = planTokenKey(identitiesOf(first.changes), NOW + 31 * DAY_MS, random, ROOT_KEY);
-    const both = [...first.changes, ...second.changes];
-    const third = planTokenKey(identitiesOf(both), NOW + 62 * DAY_MS, random, ROOT_KEY);
-
-    expect(second.key.keyId).not.toBe(first.key.keyId);
-    expect(second.changes).toHaveLength(1);
-    expect(third.changes.find(({ record }) => record === null)?.name).toBe(first.key.keyId);
+    expect(sealSessionToken(KEY, 'ASIATEST', { ...CONTENT, policies })).toBeNull();
   });
 });

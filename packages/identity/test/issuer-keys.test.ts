@@ -1,10 +1,9 @@
 import { generateKeyPairSync } from 'node:crypto';
 
-import { IssuerKeys } from '@azimuth/identity';
-import type { FetchedIssuer } from '@azimuth/identity';
+import { silentLogger } from '@azimuth/common';
 
-import { LogLines } from '../support/cluster-gateway';
-import { ManualClock } from '../support/manual-clock';
+import { IssuerKeys } from '../src/sts/issuer-keys';
+import type { FetchedIssuer } from '../src/sts/issuer-keys';
 
 /** Keys of identity providers are fetched when needed, but strangers cannot cause many fetches. */
 const HOUR_MS = 3_600_000;
@@ -12,11 +11,11 @@ const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 const jwk = publicKey.export({ format: 'jwk' });
 
 class Provider {
-  readonly clock = new ManualClock();
+  nowMs = 0;
   readonly asked: string[] = [];
   readonly keys = new IssuerKeys({
-    clock: this.clock,
-    logger: new LogLines(),
+    clock: { monotonicMs: () => this.nowMs },
+    logger: silentLogger,
     fetch: (url) => {
       this.asked.push(url);
       const document = this.documents[new URL(url).pathname];
@@ -85,7 +84,7 @@ it('drops a key that the provider has withdrawn after an hour', async () => {
   const provider = new Provider('a', 'b');
   await provider.idsFor('a');
   provider.publish('a');
-  provider.clock.advance(HOUR_MS);
+  provider.nowMs += HOUR_MS;
 
   expect(await provider.idsFor('b')).toEqual(['a']);
 });
@@ -95,7 +94,7 @@ it('asks three times at once and then every 30 seconds, however many unknown key
   for (let number = 0; number < 100; number += 1) await provider.idsFor(`unknown ${number}`);
   expect(provider.asked).toHaveLength(3 * 2);
 
-  provider.clock.advance(30_000);
+  provider.nowMs += 30_000;
   for (let number = 0; number < 100; number += 1) await provider.idsFor(`unknown ${number}`);
 
   expect(provider.asked).toHaveLength(4 * 2);
@@ -106,10 +105,10 @@ it('uses the last keys for a day while the provider does not answer', async () =
   const provider = new Provider('a');
   await provider.idsFor('a');
   provider.documents = {};
-  provider.clock.advance(24 * HOUR_MS - 1);
+  provider.nowMs += 24 * HOUR_MS - 1;
   expect(await provider.idsFor('a')).toEqual(['a']);
 
-  provider.clock.advance(1);
+  provider.nowMs += 1;
 
   expect(await provider.idsFor('a')).toBe('IDPCommunicationError');
 });

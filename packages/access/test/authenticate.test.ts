@@ -1,15 +1,15 @@
+import { parseRequestHead, S3Error } from '@azimuth/messages';
+import type { RequestHead } from '@azimuth/messages';
+
+import { presign, sha256, signHeaders } from '../../gateway/test/support/sigv4-signer';
+import type { SignerOptions, UnsignedRequest } from '../../gateway/test/support/sigv4-signer';
 import {
   Authenticator,
   clusterRootPrincipal,
   parseTimestamp,
   sha256Hex,
   singleCredentialStore,
-} from '@azimuth/access';
-import { parseRequestHead, S3Error } from '@azimuth/messages';
-import type { RequestHead } from '@azimuth/messages';
-
-import { presign, sha256, signHeaders } from '../support/sigv4-signer';
-import type { SignerOptions, UnsignedRequest } from '../support/sigv4-signer';
+} from '../src';
 
 const EMPTY = sha256('');
 
