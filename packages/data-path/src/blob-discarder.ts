@@ -8,6 +8,13 @@ const DISCARDS_AT_A_TIME_MAX = 8;
 const DISCARD_AGAIN_MS = 5_000;
 const AGAIN_MAX = 1_000;
 
+interface DiscarderOptions {
+  readonly view: ClusterView;
+  readonly storage: StorageClient;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
 export type DiscardedBlob = Pick<BlobRef, 'blobId' | 'pgId'>;
 
 /**
@@ -16,25 +23,14 @@ export type DiscardedBlob = Pick<BlobRef, 'blobId' | 'pgId'>;
  * and the collector deletes it later.
  */
 export class BlobDiscarder {
-  readonly #view: ClusterView;
-  readonly #storage: StorageClient;
-  readonly #clock: Clock;
-  readonly #logger: Logger;
+  readonly #options: DiscarderOptions;
   readonly #queue: DiscardedBlob[] = [];
   #running = 0;
   #again = 0;
   #onIdle: (() => void)[] = [];
 
-  constructor(options: {
-    readonly view: ClusterView;
-    readonly storage: StorageClient;
-    readonly clock: Clock;
-    readonly logger: Logger;
-  }) {
-    this.#view = options.view;
-    this.#storage = options.storage;
-    this.#clock = options.clock;
-    this.#logger = options.logger;
+  constructor(options: DiscarderOptions) {
+    this.#options = options;
   }
 
   /**
@@ -45,7 +41,7 @@ export class BlobDiscarder {
     this.discard([blob]);
     if (this.#again >= AGAIN_MAX) return;
     this.#again += 1;
-    this.#clock.schedule(DISCARD_AGAIN_MS, () => {
+    this.#options.clock.schedule(DISCARD_AGAIN_MS, () => {
       this.#again -= 1;
       this.discard([blob]);
     });
@@ -77,23 +73,21 @@ export class BlobDiscarder {
   }
 
   async #delete({ blobId, pgId }: DiscardedBlob): Promise<void> {
+    const { view, storage, logger } = this.#options;
     try {
-      const map = this.#view.map();
+      const map = view.map();
       const slots = map.groups.get(pgId)?.slots ?? [];
       const deletions = slots.map(async (diskId, shardIndex) => {
         const node = map.nodes.get(map.disks.get(diskId)?.nodeId ?? '');
         if (node?.state !== 'up') return;
-        await this.#storage.deleteShard({ node, diskId, blobId, shardIndex });
+        await storage.deleteShard({ node, diskId, blobId, shardIndex });
       });
       const results = await Promise.allSettled(deletions);
       const failed = results.filter(({ status }) => status === 'rejected').length;
       if (failed > 0)
-        this.#logger.debug(
-          { blobId, pgId, failed },
-          'deleted only some shards of an abandoned write',
-        );
+        logger.debug({ blobId, pgId, failed }, 'deleted only some shards of an abandoned write');
     } catch (error) {
-      this.#logger.debug({ blobId, pgId, error }, 'cannot delete the shards of an abandoned write');
+      logger.debug({ blobId, pgId, error }, 'cannot delete the shards of an abandoned write');
     }
   }
 }

@@ -9,6 +9,8 @@ import { gunzip, gzip } from 'node:zlib';
 import { StoreError } from '@azimuth/common';
 import type { ByteSink, ByteSource } from '@azimuth/common';
 
+import type { ByteRange } from './data-path';
+
 const FRAME_BYTES = 1024 * 1024;
 const ENTRY_BYTES = 4;
 /** Compression that saves less is not worth its cost at every read. */
@@ -22,10 +24,7 @@ const compress = promisify(gzip);
 const decompress = promisify(gunzip);
 
 /** Pushes the bytes `[from, to)` of something into a sink. */
-export type RangeReader = (
-  range: { readonly from: number; readonly to: number },
-  sink: ByteSink,
-) => Promise<void>;
+export type RangeReader = (range: ByteRange, sink: ByteSink) => Promise<void>;
 
 /**
  * Prepares the compressed form of `plainBytes` bytes; null when it saves too little. A write needs

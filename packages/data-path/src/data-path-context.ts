@@ -8,19 +8,29 @@ import type { BlobDiscarder } from './blob-discarder';
 import type { ReadPacing } from './read-pacing';
 import type { StripePool } from './stripe-pool';
 
-/** The dependencies that reading and writing share. */
-export interface DataPathContext {
+export interface DataPathOptions {
   readonly view: ClusterView;
   readonly storage: StorageClient;
+  /**
+   * The memory of this codec limits all bodies in flight: one half is for writes, the other for
+   * reads.
+   */
   readonly codec: Codec;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  /** Zone of this process. Its shards are read first. */
   readonly zone: ZoneId;
+  /** Called repeatedly while reads wait for memory, with a sender that should free some. */
+  readonly onReadPressure?: ((sender: string | undefined) => void) | undefined;
+  /** Called when a read found a missing or corrupt shard. Must return at once; may drop reports. */
+  readonly onShardDamaged?: ((blob: BlobRef, shardIndex: number) => void) | undefined;
+}
+
+/** The dependencies that reading and writing share. */
+export interface DataPathContext extends DataPathOptions {
   readonly writePool: StripePool;
   readonly readPool: StripePool;
   readonly discarder: BlobDiscarder;
   readonly pacing: ReadPacing;
-  /** Called when a shard is missing or corrupt on its disk. Must not block; may drop reports. */
-  readonly onShardDamaged: (blob: BlobRef, shardIndex: number) => void;
 }

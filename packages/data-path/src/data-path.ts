@@ -2,7 +2,11 @@ import type { ByteSink, ByteSource } from '@azimuth/common';
 import type { OutagePolicy, Spread } from '@azimuth/placement';
 import type { BlobRef, ChecksumAlgorithm, CommittedData, VersionBody } from '@azimuth/records';
 
-export type DigestAlgorithm = ChecksumAlgorithm;
+/** A half-open range of bytes. */
+export interface ByteRange {
+  readonly from: number;
+  readonly to: number;
+}
 
 export interface WriteOptions {
   /** Exact length of the body. The source must deliver exactly this many bytes. */
@@ -12,7 +16,7 @@ export interface WriteOptions {
   /** Index slot of the key (`indexSlotOfKey`). It becomes a part of the blob id. */
   readonly indexSlot: number;
   /** Digests to compute while the body is stored. */
-  readonly digests: readonly DigestAlgorithm[];
+  readonly digests: readonly ChecksumAlgorithm[];
   /**
    * Default `reduced`. With `strict`, a write fails with QUORUM_NOT_REACHED while there is no whole
    * normal group.
@@ -34,7 +38,7 @@ export interface WrittenBody {
   /** Number of bytes that came from the source. */
   readonly sizeBytes: number;
   /** Raw digests of the bytes that came from the source, big-endian for CRCs. */
-  readonly digests: ReadonlyMap<DigestAlgorithm, Buffer>;
+  readonly digests: ReadonlyMap<ChecksumAlgorithm, Buffer>;
 }
 
 /** Stores and fetches bodies. It knows zones, groups and shards, but no HTTP, XML or keys. */
@@ -57,7 +61,7 @@ export interface DataPath {
    */
   read(
     body: VersionBody,
-    range: { readonly from: number; readonly to: number },
+    range: ByteRange,
     sink: ByteSink,
     signal?: AbortSignal,
     sender?: string,

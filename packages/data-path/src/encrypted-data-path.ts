@@ -6,8 +6,8 @@ import type { EncryptedStream, VersionBody } from '@azimuth/records';
 import { BodyDigests } from './checksums/checksum';
 import { decompressingReader } from './compressed-blob';
 import type { DataPath } from './data-path';
-import { decryptingReader, encryptingSink } from './packages';
-import type { BodyKey } from './packages';
+import { decryptingReader, encryptingSink } from './encrypted-chunks';
+import type { BodyKey } from './encrypted-chunks';
 
 /**
  * A data path for the body of one version. Digests describe the plain bytes. The erasure code and
@@ -40,7 +40,7 @@ export function encryptedDataPath(stored: DataPath, keys: BodyKey, firstNumber =
       return { data: { streams: [stream], ...data }, sizeBytes, digests: await digests.finish() };
     },
     async read(body, range, sink, signal, sender) {
-      const packages = ciphertextOf(body);
+      const chunks = ciphertextOf(body);
       let [plainStart, storedStart] = [0, 0];
       for (const stream of orderedStreams(body)) {
         const { plainBytes } = stream;
@@ -52,7 +52,7 @@ export function encryptedDataPath(stored: DataPath, keys: BodyKey, firstNumber =
         if (part.from < part.to) {
           const read = decryptingReader(keys, stream, ({ from, to }, into) =>
             stored.read(
-              packages,
+              chunks,
               { from: storedStart + from, to: storedStart + to },
               into,
               signal,
@@ -74,7 +74,7 @@ export function encryptedDataPath(stored: DataPath, keys: BodyKey, firstNumber =
   };
 }
 
-/** Each package is bound to the number of its stream, so this check finds swapped parts. */
+/** Each chunk is bound to the number of its stream, so this check finds swapped parts. */
 function orderedStreams({ streams = [] }: VersionBody): readonly EncryptedStream[] {
   if (streams.every(({ number }, index) => number > (streams[index - 1]?.number ?? -1)))
     return streams;

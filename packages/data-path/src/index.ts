@@ -1,6 +1,6 @@
 export { BodyDigests, digestBytes } from './checksums/checksum';
 export type { RangeReader } from './compressed-blob';
-export type { DataPath, DigestAlgorithm, WriteOptions, WrittenBody } from './data-path';
+export type { DataPath, WriteOptions, WrittenBody } from './data-path';
 export { ciphertextOf, encryptedDataPath } from './encrypted-data-path';
 export { createDataPath } from './erasure-data-path';
 export type { ErasureDataPath } from './erasure-data-path';

@@ -7,18 +7,15 @@ import type { BlobRef, VersionBody } from '@azimuth/records';
 
 import { decompressingReader } from './compressed-blob';
 import type { RangeReader } from './compressed-blob';
+import type { ByteRange } from './data-path';
 import type { DataPathContext } from './data-path-context';
 import { StripeReader } from './stripe-reader';
+import type { ShardWindow } from './stripe-reader';
 
 /** Number of stripes in one request to each shard. Fewer while memory is scarce. */
 const WINDOW_STRIPES_MAX = 4;
 
 const NO_BYTES = new Uint8Array(0);
-
-interface ByteRange {
-  readonly from: number;
-  readonly to: number;
-}
 
 interface ReadRequest {
   readonly range: ByteRange;
@@ -145,7 +142,7 @@ function shardWindow(
   blob: BlobRef,
   layout: StripeLayout,
   part: { readonly range: ByteRange; readonly firstStripe: number; readonly endStripe: number },
-): ConstructorParameters<typeof StripeReader>[1] {
+): ShardWindow {
   const wanted = new Set<number>();
   let from = Number.POSITIVE_INFINITY;
   let to = 0;

@@ -51,10 +51,6 @@ export class StripePool {
     return this.#heldBytes.total;
   }
 
-  get waiterCount(): number {
-    return [...this.#waiters.values()].reduce((count, { length }) => count + length, 0);
-  }
-
   /** True when more than half is lent. Callers should then take only what they need to continue. */
   get isTight(): boolean {
     return this.#waiters.size > 0 || this.#heldBytes.total * 2 > this.#options.budgetBytes;
@@ -102,7 +98,7 @@ export class StripePool {
     return held.sort((a, b) => a.bytes - b.bytes).map(({ sender }) => sender);
   }
 
-  /** By default for the first waiter of the sender. A sender that holds nothing is always served. */
+  /** By default for the first waiter of the sender. One that holds nothing is always served. */
   #isInShare(sender: Sender, sizeBytes = this.#waiters.get(sender)?.[0]?.sizeBytes ?? 0): boolean {
     const heldBytes = this.#heldBytes.of(sender);
     const leftBytes = this.#heldBytes.leftFor(sender, this.#options.budgetBytes);

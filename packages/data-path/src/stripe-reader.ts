@@ -394,7 +394,7 @@ export class StripeReader {
     const { onShardDamaged, logger } = this.#context;
     const { blob } = this.#window;
     logger.warn({ blobId: blob.blobId, shardIndex, diskId, code: error.code }, 'shard damaged');
-    onShardDamaged(blob, shardIndex);
+    onShardDamaged?.(blob, shardIndex);
   }
 
   #recordPace({ reader, startedMs }: ShardRead): void {

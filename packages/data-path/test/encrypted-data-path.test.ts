@@ -2,17 +2,17 @@ import { createDecipheriv, createHash, randomBytes } from 'node:crypto';
 
 import { mapLimited } from '@azimuth/common';
 import type { ByteSink, ByteSource } from '@azimuth/common';
-import { joinedStreams, PACKAGE_BYTES, PACKAGE_TAG_BYTES } from '@azimuth/records';
+import { CHUNK_TAG_BYTES, CHUNK_PLAIN_BYTES, joinedStreams } from '@azimuth/records';
 import type { VersionBody } from '@azimuth/records';
 import fc from 'fast-check';
 
 import type { DataPath } from '../src/data-path';
+import type { BodyKey } from '../src/encrypted-chunks';
 import { ciphertextOf, encryptedDataPath } from '../src/encrypted-data-path';
-import type { BodyKey } from '../src/packages';
 
 const KEYS: BodyKey = { key: Buffer.alloc(32, 1), innerKey: null, name: 'bucket/key' };
-const STORED = PACKAGE_BYTES + PACKAGE_TAG_BYTES;
-const PLAIN = randomBytes(10 * PACKAGE_BYTES);
+const STORED = CHUNK_PLAIN_BYTES + CHUNK_TAG_BYTES;
+const PLAIN = randomBytes(10 * CHUNK_PLAIN_BYTES);
 
 async function push(bytes: Uint8Array, chunkBytes: number, sink: ByteSink): Promise<void> {
   for (let at = 0; at < bytes.length; at += chunkBytes)
@@ -72,10 +72,10 @@ function joined(...bodies: VersionBody[]): VersionBody {
 it('returns every range of every body, however the bytes are cut', async () => {
   const nearEdge = fc
     .tuple(fc.nat(9), fc.integer({ min: -17, max: 17 }))
-    .map(([count, rest]) => Math.max(0, count * PACKAGE_BYTES + rest));
+    .map(([count, rest]) => Math.max(0, count * CHUNK_PLAIN_BYTES + rest));
   const chunk = fc.oneof(
     fc.integer({ min: 3_000, max: 300_000 }),
-    fc.integer({ min: PACKAGE_BYTES - 2, max: STORED + 2 }),
+    fc.integer({ min: CHUNK_PLAIN_BYTES - 2, max: STORED + 2 }),
   );
   await fc.assert(
     fc.asyncProperty(
@@ -101,17 +101,17 @@ it('returns every range of every body, however the bytes are cut', async () => {
   );
 });
 
-it('reads only the packages of a range', async () => {
+it('reads only the chunks of a range', async () => {
   const stored = inlinePath();
   const path = encryptedDataPath(stored, KEYS);
-  await read(path, await write(path, PLAIN), 3 * PACKAGE_BYTES - 1, 3 * PACKAGE_BYTES + 1);
+  await read(path, await write(path, PLAIN), 3 * CHUNK_PLAIN_BYTES - 1, 3 * CHUNK_PLAIN_BYTES + 1);
   expect(stored.readBytes).toBe(2 * STORED);
 });
 
 it('keeps the format of docs/on-disk-format.md', async () => {
   const { inline, streams } = await write(
     encryptedDataPath(inlinePath(), KEYS, 7),
-    PLAIN.subarray(0, PACKAGE_BYTES + 5),
+    PLAIN.subarray(0, CHUNK_PLAIN_BYTES + 5),
   );
   const decipher = createDecipheriv(
     'aes-256-gcm',
@@ -120,12 +120,12 @@ it('keeps the format of docs/on-disk-format.md', async () => {
   );
   decipher.setAAD(Buffer.from('\x01\0\0\0\x07bucket/key')).setAuthTag(inline!.subarray(-16));
   expect(Buffer.concat([decipher.update(inline!.subarray(STORED, -16)), decipher.final()])).toEqual(
-    PLAIN.subarray(PACKAGE_BYTES, PACKAGE_BYTES + 5),
+    PLAIN.subarray(CHUNK_PLAIN_BYTES, CHUNK_PLAIN_BYTES + 5),
   );
 });
 
 describe('E-10: a read refuses, and pushes no byte of', () => {
-  const plain = PLAIN.subarray(0, 3 * PACKAGE_BYTES);
+  const plain = PLAIN.subarray(0, 3 * CHUNK_PLAIN_BYTES);
   const written = (keys = KEYS, part = 1): Promise<VersionBody> =>
     write(encryptedDataPath(inlinePath(), keys, part), plain);
   const inOrder = (body: VersionBody, ...order: number[]): VersionBody => ({
@@ -140,12 +140,12 @@ describe('E-10: a read refuses, and pushes no byte of', () => {
   });
 
   it.each<[string, (body: VersionBody) => VersionBody | Promise<VersionBody>]>([
-    ['swapped packages', (body) => inOrder(body, 1, 0, 2)],
-    ['a repeated package', (body) => inOrder(body, 0, 0, 2)],
+    ['swapped chunks', (body) => inOrder(body, 1, 0, 2)],
+    ['a repeated chunk', (body) => inOrder(body, 0, 0, 2)],
     ['a truncated body', (body) => inOrder(body, 0)],
     [
       'a truncated body with a matching size',
-      (body) => claiming(inOrder(body, 0, 1), { sizeBytes: 2 * PACKAGE_BYTES }),
+      (body) => claiming(inOrder(body, 0, 1), { sizeBytes: 2 * CHUNK_PLAIN_BYTES }),
     ],
     [
       'a flipped bit',
@@ -165,7 +165,7 @@ describe('E-10: a read refuses, and pushes no byte of', () => {
       encryptedDataPath(inlinePath(), KEYS),
       await change(await written()),
       0,
-      2 * PACKAGE_BYTES,
+      2 * CHUNK_PLAIN_BYTES,
       pushed,
     );
     await expect(reading).rejects.toMatchObject({ code: 'DECRYPTION_FAILED' });

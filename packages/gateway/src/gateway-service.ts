@@ -98,7 +98,8 @@ export async function startGateway(
     config.logIntervalMs,
     registry,
   );
-  let servers: readonly GatewayServer[] = [];
+  // Each joins when it has started, so that a later failure closes it.
+  const servers: GatewayServer[] = [];
   let admin: AdminServer | null = null;
   let stopEnding: () => void = () => undefined;
   const closeAll = async (): Promise<void> => {
@@ -109,13 +110,13 @@ export async function startGateway(
     await identity.close();
   };
   try {
-    const { pipeline, ...started } = await startServers(
+    const shared = pipelineOptionsOf(config, parts, identity, context, reports);
+    const { pipeline, server, tlsServer, websiteServer } = await startServers(
       config,
-      pipelineOptionsOf(config, parts, identity, context, reports),
+      shared,
+      servers,
     );
-    const { server, tlsServer, websiteServer } = started;
     stopEnding = keepEndingStuckRequests(pipeline, parts.clock);
-    servers = [server, tlsServer, websiteServer].filter((each) => each !== null);
     const isServing = (): boolean => !server.isDraining && !pipeline.isCutOff;
     admin = await nodeHost.serveAdmin(endpointsOf(parts, isServing, identity), config);
     const ports = {
@@ -169,61 +170,45 @@ function takesWrites(view: ClusterView): boolean {
   return view.ageMs() <= WATCH_AGE_MAX_MS && regionStateOf(view.map()).mode === 'active';
 }
 
-interface GatewayServers {
-  readonly pipeline: Pipeline;
-  readonly server: GatewayServer;
-  readonly tlsServer: GatewayServer | null;
-  readonly websiteServer: GatewayServer | null;
+/** The options that the servers of HTTP, HTTPS and websites share. */
+function serverOptionsOf(config: GatewayConfig, shared: PipelineOptions): ServerOptions {
+  return {
+    ...shared,
+    host: listenHostOf(config),
+    port: config.httpPort,
+    connectionsMax: config.connectionsMax,
+    connectionsPerAddressMax: connectionsPerAddressMax(config, shared.logger),
+    headersTimeoutMs: config.headersTimeoutMs,
+    keepAliveTimeoutMs: config.keepAliveTimeoutMs,
+    drainMs: config.drainMs,
+  };
 }
 
 /** Starts one pipeline for HTTP and HTTPS, and the website endpoint, as far as configured. */
 async function startServers(
   config: GatewayConfig,
-  pipelineOptions: PipelineOptions,
-): Promise<GatewayServers> {
-  const { httpsPort } = config;
-  const certificate = httpsPort === undefined ? null : loadServerCertificate(config);
-  const { hostId, requestIds, trustedProxies, clock, logger, boundary } = pipelineOptions;
-  const pipeline = new Pipeline(pipelineOptions);
-  const options: ServerOptions = {
-    host: listenHostOf(config),
-    port: config.httpPort,
-    connectionsMax: config.connectionsMax,
-    connectionsPerAddressMax: connectionsPerAddressMax(config, logger),
-    trustedProxies,
-    headersTimeoutMs: config.headersTimeoutMs,
-    keepAliveTimeoutMs: config.keepAliveTimeoutMs,
-    drainMs: config.drainMs,
-    hostId,
-    requestIds,
-    clock,
-    logger,
-    boundary,
-  };
-  const started: GatewayServer[] = [];
-  const start = async (
-    handler: RequestHandler,
-    more: Partial<ServerOptions>,
-  ): Promise<GatewayServer> => {
+  shared: PipelineOptions,
+  started: GatewayServer[],
+) {
+  const { httpsPort, websitePort } = config;
+  const tls =
+    httpsPort === undefined
+      ? null
+      : { port: httpsPort, certificate: loadServerCertificate(config) };
+  const options = serverOptionsOf(config, shared);
+  const start = async (handler: RequestHandler, more?: Partial<ServerOptions>) => {
     const one = await startGatewayServer(handler, { ...options, ...more });
     started.push(one);
     return one;
   };
-  try {
-    const server = await start(pipeline, {});
-    const tlsServer =
-      httpsPort === undefined || certificate === null
-        ? null
-        : await start(pipeline, { port: httpsPort, certificate });
-    const websiteServer =
-      config.websitePort === undefined
-        ? null
-        : await start(new WebsiteEndpoint(pipelineOptions), { port: config.websitePort });
-    return { pipeline, server, tlsServer, websiteServer };
-  } catch (error) {
-    await Promise.all(started.map((each) => each.close()));
-    throw error;
-  }
+  const pipeline = new Pipeline(shared);
+  const server = await start(pipeline);
+  const tlsServer = tls && (await start(pipeline, tls));
+  const websiteServer =
+    websitePort === undefined
+      ? null
+      : await start(new WebsiteEndpoint(shared), { port: websitePort });
+  return { pipeline, server, tlsServer, websiteServer };
 }
 
 function operationContextOf(

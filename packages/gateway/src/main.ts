@@ -5,7 +5,8 @@ import type { ConfigSources } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
 import type { ErasureDataPath } from '@azimuth/data-path';
 import { createCodec } from '@azimuth/erasure';
-import { Counter, Gauge, Registry } from 'prom-client';
+import { Counter, Gauge } from 'prom-client';
+import type { Registry } from 'prom-client';
 
 import { DamageReporter } from './damage-reporter';
 import { gatewayConfigSchema } from './gateway-config';
@@ -90,11 +91,8 @@ function registerGauges(
     registers: [registry],
     collect() {
       this.reset();
-      const { primary, hedge, probe, replacement } = dataPath.readCounts();
-      this.inc({ kind: 'primary' }, primary);
-      this.inc({ kind: 'hedge' }, hedge);
-      this.inc({ kind: 'probe' }, probe);
-      this.inc({ kind: 'replacement' }, replacement);
+      const counts: Record<string, number> = { ...dataPath.readCounts() };
+      for (const [kind, count] of Object.entries(counts)) this.inc({ kind }, count);
     },
   });
   new Gauge({

@@ -74,6 +74,8 @@ async function start(config = configOf()): Promise<Fixture> {
       bucket: () => Promise.resolve(null),
       knownBucket: () => null,
       buckets: () => [],
+      waitForChange: (timeoutMs: number, signal?: AbortSignal) =>
+        systemClock.sleep(timeoutMs, signal).catch(() => undefined),
       documents: () => new Map([['root-key/cluster', '{"needed":[]}']]),
     } as unknown as ClusterView,
     leaders: { silentMs: () => leaders.silentMs, close: () => undefined },

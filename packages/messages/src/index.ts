@@ -1,13 +1,32 @@
 export { isBucketName } from './bucket-name';
-export { FORM_BYTES_MAX, parseBoundary, PostFormReader } from './form/post-form';
+export { checkFormSize, FORM_BYTES_MAX, parseBoundary, PostFormReader } from './form/post-form';
 export { PulledSource } from './form/pulled-source';
-export { COPY_SIZE_BYTES_MAX, COPY_SOURCE_HEADER, copySourceNames, copySourceTooLarge, parseCopySource, parseCopySourceRange } from './headers/copy-source';
+export {
+  COPY_SIZE_BYTES_MAX,
+  COPY_SOURCE_HEADER,
+  copySourceNames,
+  copySourceTooLarge,
+  parseCopySource,
+  parseCopySourceRange,
+} from './headers/copy-source';
 export type { CopySource } from './headers/copy-source';
-export { EMPTY_CHECKSUMS, headerText, isHeader, withHeaderParameters } from './headers/header-parameters';
-export { HEADER_SECTION_BYTES_MAX, parseHeaders } from './headers/headers';
+export {
+  EMPTY_CHECKSUMS,
+  headerText,
+  isHeader,
+  withHeaderParameters,
+} from './headers/header-parameters';
+export { checkHeaderSection, listItems, parseHeaders } from './headers/headers';
 export type { Headers } from './headers/headers';
 export { asksForNothing, changesEffect, checkHeaders } from './headers/known-headers';
-export { asksForBucketLock, asksForBypass, BYPASS, LEGAL_HOLD, LOCK_MODE, LOCK_UNTIL } from './headers/lock-headers';
+export {
+  asksForBucketLock,
+  asksForBypass,
+  BYPASS,
+  LEGAL_HOLD,
+  LOCK_MODE,
+  LOCK_UNTIL,
+} from './headers/lock-headers';
 export { contentRange, decideRange } from './headers/range';
 export type { ByteRange } from './headers/range';
 export { httpDate, isoDate, parseHttpDate, parseIsoDate, wholeSeconds } from './http-date';
@@ -20,14 +39,56 @@ export type { RequestNotes, TouchedObject } from './request-notes';
 export { resolveTarget } from './request-target';
 export { xmlResponse } from './response';
 export type { ResponseBody, S3Response } from './response';
-export { invalidArgument, invalidRequest, preconditionFailed, S3_ERRORS, S3Error, toS3Error } from './s3-error';
+export {
+  invalidArgument,
+  invalidRequest,
+  preconditionFailed,
+  S3_ERRORS,
+  S3Error,
+  toS3Error,
+} from './s3-error';
 export type { S3ErrorCode } from './s3-error';
 export { parseStrictJson } from './strict-json';
-export { BUCKET_TAG_LIMIT, checkedTags, checkTagCount, NO_TAGS, OBJECT_TAG_LIMIT, parseTaggingDocument, parseTaggingHeader, parseTagSet, tagElements, TAGGING_HEADER, taggingDocument } from './tags';
+export {
+  BUCKET_TAG_LIMIT,
+  checkedTags,
+  checkTagCount,
+  NO_TAGS,
+  OBJECT_TAG_LIMIT,
+  parseTaggingDocument,
+  parseTaggingHeader,
+  parseTagSet,
+  tagElements,
+  TAGGING_HEADER,
+  taggingDocument,
+} from './tags';
 export type { ObjectTags } from './tags';
 export { parseVersionId, refuseVersionId, versionIdOf } from './version-id';
 export { errorDocument } from './xml/error-document';
-export { childrenNamed, childrenOf, childText, elementsAt, malformedXml, parseXml, requireRoot, requireSetting, textAt, unimplementedElement } from './xml/xml-element';
+export {
+  childrenNamed,
+  childrenOf,
+  childText,
+  elementsAt,
+  malformedXml,
+  onlyChild,
+  parseXml,
+  requireRoot,
+  requireSetting,
+  textAt,
+  unimplementedElement,
+} from './xml/xml-element';
 export type { XmlElement } from './xml/xml-element';
-export { controlDocument, element, elementOfType, escapeXml, optionalElement, plainDocument, quotingElement, textDocument, textElement, xmlDocument } from './xml/xml-writer';
+export {
+  controlDocument,
+  element,
+  elementOfType,
+  escapeXml,
+  optionalElement,
+  plainDocument,
+  quotingElement,
+  textDocument,
+  textElement,
+  xmlDocument,
+} from './xml/xml-writer';
 export type { XmlFragment } from './xml/xml-writer';

@@ -1,4 +1,5 @@
 import { StoreError } from '@azimuth/common';
+import type { StoreErrorCode } from '@azimuth/common';
 
 /**
  * Every S3 error code that this gateway can return, with its status and default message. There is
@@ -182,11 +183,6 @@ export const S3_ERRORS = {
       'try again.',
   ],
   OwnershipControlsNotFoundError: [404, 'The bucket ownership controls were not found'],
-  PermanentRedirect: [
-    301,
-    'The bucket you are attempting to access must be addressed using the specified endpoint. ' +
-      'Please send all future requests to this endpoint.',
-  ],
   PreconditionFailed: [412, 'At least one of the pre-conditions you specified did not hold'],
   QuotaExceeded: [403, 'Your request was denied due to quota exceeded.'],
   ReplicationConfigurationNotFoundError: [404, 'The replication configuration was not found'],
@@ -339,36 +335,16 @@ export function toS3Error(error: unknown): S3Error {
 }
 
 function ofStoreError(error: StoreError): S3Error {
-  switch (error.code) {
-    case 'PRECONDITION_FAILED':
-      return new S3Error(
-        'PreconditionFailed',
-        { Condition: conditionName(error.detail['condition']) },
-        { cause: error },
-      );
-    case 'OBJECT_LOCKED': {
-      const message = 'Access Denied because object protected by object lock.';
-      return new S3Error('AccessDenied', {}, { message, cause: error });
-    }
-    case 'KEY_NOT_FOUND':
-      return new S3Error('NoSuchKey', {}, { cause: error });
-    case 'BUCKET_NOT_FOUND':
-      return new S3Error('NoSuchBucket', {}, { cause: error });
-    case 'BUCKET_EXISTS':
-      return new S3Error('BucketAlreadyExists', {}, { cause: error });
-    case 'BUCKET_NOT_EMPTY':
-      return new S3Error('BucketNotEmpty', {}, { cause: error });
-    case 'UPLOAD_NOT_FOUND':
-      return new S3Error('NoSuchUpload', {}, { cause: error });
-    case 'PART_NOT_FOUND':
-      return new S3Error('InvalidPart', {}, { cause: error });
-    case 'CANCELLED':
-      return new S3Error('RequestTimeout', {}, { cause: error });
-    default:
-      return error.isRetryable || SHOWN_AS_SLOW_DOWN.has(error.code)
-        ? new S3Error('SlowDown', {}, { cause: error })
-        : new S3Error('InternalError', {}, { cause: error });
+  if (error.code === 'PRECONDITION_FAILED') {
+    const detail = { Condition: conditionName(error.detail['condition']) };
+    return new S3Error('PreconditionFailed', detail, { cause: error });
   }
+  if (error.code === 'OBJECT_LOCKED') {
+    const message = 'Access Denied because object protected by object lock.';
+    return new S3Error('AccessDenied', {}, { message, cause: error });
+  }
+  const code = SHOWN_AS[error.code] ?? (error.isRetryable ? 'SlowDown' : 'InternalError');
+  return new S3Error(code, {}, { cause: error });
 }
 
 const KMS_REFUSALS: ReadonlyMap<string, S3ErrorCode> = new Map([
@@ -377,17 +353,25 @@ const KMS_REFUSALS: ReadonlyMap<string, S3ErrorCode> = new Map([
   ['KMS_KEY_PENDING_DELETION', 'KMS.KMSInvalidStateException'],
 ]);
 
-/** Errors that are not retryable inside the cluster, but that a client should retry. */
-const SHOWN_AS_SLOW_DOWN: ReadonlySet<string> = new Set([
-  'COMMAND_EXPIRED',
+/** Errors that become an S3 error with its default message. */
+const SHOWN_AS: Readonly<Partial<Record<StoreErrorCode, S3ErrorCode>>> = {
+  KEY_NOT_FOUND: 'NoSuchKey',
+  BUCKET_NOT_FOUND: 'NoSuchBucket',
+  BUCKET_EXISTS: 'BucketAlreadyExists',
+  BUCKET_NOT_EMPTY: 'BucketNotEmpty',
+  UPLOAD_NOT_FOUND: 'NoSuchUpload',
+  PART_NOT_FOUND: 'InvalidPart',
+  CANCELLED: 'RequestTimeout',
+  // The rest is not retryable inside the cluster, but a client should retry.
+  COMMAND_EXPIRED: 'SlowDown',
   // The bucket is being deleted. Soon it is either deleted, or the deletion is given up.
-  'BUCKET_FENCED',
+  BUCKET_FENCED: 'SlowDown',
   // The version was changed again at each of our attempts.
-  'VERSION_CHANGED',
-  'SHARD_CORRUPT',
-  'SHARD_NOT_FOUND',
-  'DISK_UNKNOWN',
-]);
+  VERSION_CHANGED: 'SlowDown',
+  SHARD_CORRUPT: 'SlowDown',
+  SHARD_NOT_FOUND: 'SlowDown',
+  DISK_UNKNOWN: 'SlowDown',
+};
 
 const CONDITION_NAMES: ReadonlyMap<string, string> = new Map([
   ['if-match', 'If-Match'],

@@ -7,7 +7,7 @@ import type { BucketRecord, RootCommands } from '@azimuth/records';
 import type { ObjectContext } from './object-context';
 import { requireFreshView } from './require-writes';
 
-/** How long we wait until a change is visible in this gateway's own view of the buckets. */
+/** How long we wait until a change is visible in the view of this process. */
 const VIEW_WAIT_MS_MAX = 2_000;
 const VIEW_WAIT_STEP_MS = 250;
 /** Configurations that have a meaning only while the bucket makes versions. */
@@ -16,7 +16,7 @@ const NEED_VERSIONS = ['object-lock', 'replication'];
 const ATTEMPTS_MAX = 20;
 
 /**
- * Stores a configuration, or removes it with null, and waits until this gateway uses the change. A
+ * Stores a configuration, or removes it with null, and waits until this process uses the change. A
  * client that has put a configuration relies on it, so the old one must not answer its next
  * request.
  *
@@ -94,14 +94,13 @@ export async function changeDocument(
   await otherDocument({ name, bucketId, configuration, expected }, context);
 }
 
-/** Waits until the document in this gateway's view differs from the previous one. */
+type DocumentChange = Record<'name' | 'bucketId' | 'configuration', string> & {
+  readonly expected: string | null;
+};
+
+/** Waits until the document in the view of this process differs from the previous one. */
 function otherDocument(
-  {
-    name,
-    bucketId,
-    configuration,
-    expected,
-  }: Record<'name' | 'bucketId' | 'configuration', string> & { readonly expected: string | null },
+  { name, bucketId, configuration, expected }: DocumentChange,
   context: ObjectContext,
 ): Promise<void> {
   return seen(

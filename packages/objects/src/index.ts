@@ -1,13 +1,31 @@
-export { changeConfiguration, changeDocument, changeVersioning, updateConfiguration } from './bucket-change';
+export {
+  changeConfiguration,
+  changeDocument,
+  changeVersioning,
+  updateConfiguration,
+} from './bucket-change';
 export { deleteVersion } from './delete-version';
 export type { DeleteConditions } from './delete-version';
-export { decisionOn, findVersion, requireReading, requireVersion, writeDecided } from './find-version';
+export {
+  decisionOn,
+  findVersion,
+  requireReading,
+  requireVersion,
+  writeDecided,
+} from './find-version';
 export type { FoundVersion } from './find-version';
 export { refuseMarkersOverQuota, refuseOverQuota, withinQuota } from './limits/quota';
 export { actorOf } from './lock-actor';
 export { objectContextOf } from './object-context';
 export type { Caller, ObjectContext } from './object-context';
-export { bucketTarget, isOwnedBy, isVersioned, locateObject, newObjectTarget, objectTarget } from './object-location';
+export {
+  bucketTarget,
+  isOwnedBy,
+  isVersioned,
+  locateObject,
+  newObjectTarget,
+  objectTarget,
+} from './object-location';
 export type { ObjectLocation } from './object-location';
 export { noteRead, notRestored, openContent } from './read-content';
 export { requireFreshView, requireWrites } from './require-writes';

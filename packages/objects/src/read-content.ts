@@ -41,7 +41,7 @@ export function notRestored({ storageClass, accessTier }: VersionHead): S3Error 
   });
 }
 
-/** Records the first read of each day for INTELLIGENT_TIERING. After a failure, the next read does. */
+/** Records the first read of each day for INTELLIGENT_TIERING. If that fails, the next does. */
 export async function noteRead(
   { group, address }: ObjectLocation,
   head: VersionHead,

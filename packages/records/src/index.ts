@@ -67,8 +67,8 @@ export {
 export {
   encryptedSize,
   joinedStreams,
-  PACKAGE_BYTES,
-  PACKAGE_TAG_BYTES,
+  CHUNK_PLAIN_BYTES,
+  CHUNK_TAG_BYTES,
   REQUEST_STREAMS_MAX,
   usesKms,
 } from './objects/encryption-records';

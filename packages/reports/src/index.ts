@@ -1,9 +1,14 @@
-export { AUDIT_SCHEDULE_NAME, auditBuckets, auditSchedules, readAccounts } from './audit/bucket-audit';
+export {
+  AUDIT_SCHEDULE_NAME,
+  auditBuckets,
+  auditSchedules,
+  readAccounts,
+} from './audit/bucket-audit';
 export type { AuditedBucket } from './audit/bucket-audit';
 export { baselineSchema, SEVERITIES } from './audit/bucket-findings';
 export type { Baseline } from './audit/bucket-findings';
 export { logDelivery, requireMayDeliver } from './delivery';
-export type { Delivery, DeliveryContext } from './delivery';
+export type { DeliveryContext } from './delivery';
 export { inventoriesOf, OPTIONAL_FIELDS, parseInventory } from './inventory/inventory';
 export { InventorySchedule, lastRunOf, requestInventory } from './inventory/inventory-schedule';
 export { writeInventory } from './inventory/write-inventory';

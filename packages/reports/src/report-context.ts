@@ -9,6 +9,7 @@ import type { DeliveryContext } from './delivery';
 
 export const REPORT_KINDS = ['inventory', 'access-log', 'audit-trail', 'bucket-audit'] as const;
 export const REPORT_OUTCOMES = ['delivered', 'failed', 'dropped'] as const;
+const REASON_LENGTH_MAX = 300;
 
 /** The dependencies of the background work of a gateway. */
 export interface ReportContext {
@@ -46,8 +47,6 @@ export async function deliverToChosen(
 /** Describes the failure of a delivery. A bug is also logged and counted. */
 export function reasonOf(error: unknown, { boundary }: ReportContext): string {
   if (isBug(error)) boundary.report('background', error);
-  return (error instanceof S3Error ? `${error.code}: ${error.message}` : String(error)).slice(
-    0,
-    300,
-  );
+  const reason = error instanceof S3Error ? `${error.code}: ${error.message}` : String(error);
+  return reason.slice(0, REASON_LENGTH_MAX);
 }

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 
-import { required, unreachable } from '@azimuth/common';
+import { required } from '@azimuth/common';
+import type { ChecksumAlgorithm } from '@azimuth/records';
 import { crc32, crc32c } from '@node-rs/crc32';
 
-import type { DigestAlgorithm } from '../data-path';
 import { crc64 } from './crc64';
 import { Md5Lanes } from './md5-lanes';
 import { openXxHash } from './xx-hash';
@@ -24,16 +24,16 @@ interface Digest {
  * second digest.
  */
 export class BodyDigests {
-  readonly #digests: ReadonlyMap<DigestAlgorithm, Digest>;
+  readonly #digests: ReadonlyMap<ChecksumAlgorithm, Digest>;
 
-  private constructor(digests: ReadonlyMap<DigestAlgorithm, Digest>) {
+  private constructor(digests: ReadonlyMap<ChecksumAlgorithm, Digest>) {
     this.#digests = digests;
   }
 
   /** @param sizeBytes the expected size, which only selects the faster method */
-  static async open(algorithms: Iterable<DigestAlgorithm>, sizeBytes = 0): Promise<BodyDigests> {
-    const digests = new Map<DigestAlgorithm, Digest>();
-    for (const name of new Set(algorithms)) digests.set(name, await openDigest(name, sizeBytes));
+  static async open(algorithms: Iterable<ChecksumAlgorithm>, sizeBytes = 0): Promise<BodyDigests> {
+    const digests = new Map<ChecksumAlgorithm, Digest>();
+    for (const name of new Set(algorithms)) digests.set(name, await OPENERS[name](sizeBytes));
     return new BodyDigests(digests);
   }
 
@@ -42,37 +42,25 @@ export class BodyDigests {
   }
 
   /** The raw digests. Numeric ones are big-endian. */
-  async finish(): Promise<ReadonlyMap<DigestAlgorithm, Buffer>> {
-    const results = new Map<DigestAlgorithm, Buffer>();
+  async finish(): Promise<ReadonlyMap<ChecksumAlgorithm, Buffer>> {
+    const results = new Map<ChecksumAlgorithm, Buffer>();
     for (const [name, digest] of this.#digests) results.set(name, await digest.finish());
     return results;
   }
 }
 
-function openDigest(algorithm: DigestAlgorithm, sizeBytes: number): Digest | Promise<Digest> {
-  switch (algorithm) {
-    case 'MD5':
-      return sizeBytes < LANE_BYTES_MIN ? hashDigest('md5') : largeMd5Digest();
-    case 'SHA1':
-      return hashDigest('sha1');
-    case 'SHA256':
-      return hashDigest('sha256');
-    case 'SHA512':
-      return hashDigest('sha512');
-    case 'CRC32':
-      return crcDigest(crc32);
-    case 'CRC32C':
-      return crcDigest(crc32c);
-    case 'CRC64NVME':
-      return crc64Digest();
-    case 'XXHASH64':
-    case 'XXHASH3':
-    case 'XXHASH128':
-      return openXxHash(algorithm);
-    default:
-      return unreachable(algorithm);
-  }
-}
+const OPENERS: Record<ChecksumAlgorithm, (sizeBytes: number) => Digest | Promise<Digest>> = {
+  MD5: (sizeBytes) => (sizeBytes < LANE_BYTES_MIN ? hashDigest('md5') : largeMd5Digest()),
+  SHA1: () => hashDigest('sha1'),
+  SHA256: () => hashDigest('sha256'),
+  SHA512: () => hashDigest('sha512'),
+  CRC32: () => crcDigest(crc32),
+  CRC32C: () => crcDigest(crc32c),
+  CRC64NVME: crc64Digest,
+  XXHASH64: () => openXxHash('XXHASH64'),
+  XXHASH3: () => openXxHash('XXHASH3'),
+  XXHASH128: () => openXxHash('XXHASH128'),
+};
 
 /** OpenSSL is faster for a single upload, and the lanes are faster for uploads that overlap. */
 function largeMd5Digest(): Digest {
@@ -90,9 +78,7 @@ function largeMd5Digest(): Digest {
 function hashDigest(name: string): Digest {
   const hash = createHash(name);
   return {
-    update(bytes) {
-      hash.update(bytes);
-    },
+    update: (bytes) => void hash.update(bytes),
     finish: () => hash.digest(),
   };
 }
@@ -129,7 +115,10 @@ function crc64Digest(): Digest {
  * Computes one digest of a few bytes in memory, such as documents and the digests of parts.
  * Numeric digests are big-endian.
  */
-export async function digestBytes(algorithm: DigestAlgorithm, bytes: Uint8Array): Promise<Buffer> {
+export async function digestBytes(
+  algorithm: ChecksumAlgorithm,
+  bytes: Uint8Array,
+): Promise<Buffer> {
   const digests = await BodyDigests.open([algorithm]);
   digests.update(bytes);
   return required((await digests.finish()).get(algorithm), 'digest');

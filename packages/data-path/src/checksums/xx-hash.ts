@@ -1,9 +1,8 @@
+import type { ChecksumAlgorithm } from '@azimuth/records';
 import { createXXHash128, createXXHash3, createXXHash64 } from 'hash-wasm';
 import type { IHasher } from 'hash-wasm';
 
-import type { DigestAlgorithm } from '../data-path';
-
-export type XxHashAlgorithm = Extract<DigestAlgorithm, 'XXHASH64' | 'XXHASH3' | 'XXHASH128'>;
+export type XxHashAlgorithm = Extract<ChecksumAlgorithm, 'XXHASH64' | 'XXHASH3' | 'XXHASH128'>;
 
 /** One hash of the xxHash family, with seed 0. Its digest is in canonical form: big-endian. */
 export interface XxHash {

@@ -1,15 +1,14 @@
-import { assert, hasCode } from '@azimuth/common';
+import { hasCode } from '@azimuth/common';
 import type { ByteSource } from '@azimuth/common';
 import { SHARDS_MAX, VECTOR_BYTES } from '@azimuth/erasure';
 import { stripeLayout } from '@azimuth/placement';
-import type { GroupKind, Profile } from '@azimuth/placement';
+import type { Profile } from '@azimuth/placement';
 import { newBlobId } from '@azimuth/records';
 
-import { wrongLength } from '../body-length';
-import type { BodyDigests } from '../checksums/checksum';
-import type { WriteOptions } from '../data-path';
+import { readExactly } from '../body-length';
 import type { DataPathContext } from '../data-path-context';
 import { chooseGroup, GROUP_WAIT_MS } from './choose-group';
+import type { BlobWrite } from './choose-group';
 import { StripeWriter } from './stripe-writer';
 import type { ChosenGroup, WrittenBlob } from './stripe-writer';
 
@@ -24,28 +23,17 @@ const ATTEMPTS_MAX = 4;
 export async function writeBuffered(
   context: DataPathContext,
   source: ByteSource,
-  options: WriteOptions & { readonly kind: GroupKind; readonly bodyDigests: BodyDigests },
+  options: BlobWrite,
 ): Promise<WrittenBlob> {
-  const { sizeBytes, kind, outagePolicy, spread, storageClass, signal } = options;
-  const first = await chooseGroup(context, {
-    kind,
-    outagePolicy,
-    spread,
-    storageClass,
-    excluded: new Set(),
-    signal,
-    deadlineMs: deadline(context),
-  });
+  const { sizeBytes, signal, sender, bodyDigests } = options;
+  const { memory } = context.codec;
+  const first = await chooseGroup(context, options);
   const parityRoom = parityBytes(sizeBytes, first);
   const dataRoom = roundUp(sizeBytes) + PADDING_BYTES;
-  const dataOffset = await context.writePool.allocate(
-    dataRoom + parityRoom,
-    signal,
-    options.sender,
-  );
+  const dataOffset = await context.writePool.allocate(dataRoom + parityRoom, signal, sender);
   try {
-    await fill(context, source, { ...options, dataOffset });
-    context.codec.memory.fill(0, dataOffset + sizeBytes, dataOffset + dataRoom);
+    await readExactly(source, memory.subarray(dataOffset, dataOffset + sizeBytes), bodyDigests);
+    memory.fill(0, dataOffset + sizeBytes, dataOffset + dataRoom);
     const buffer = { dataOffset, parityOffset: dataOffset + dataRoom, parityRoom };
     return await attemptAll(context, { ...options, first, buffer });
   } finally {
@@ -59,15 +47,14 @@ interface BodyBuffer {
   readonly parityRoom: number;
 }
 
-interface BufferedBody extends WriteOptions {
-  readonly kind: GroupKind;
+interface BufferedBody extends BlobWrite {
   readonly first: ChosenGroup;
   readonly buffer: BodyBuffer;
 }
 
 async function attemptAll(context: DataPathContext, body: BufferedBody): Promise<WrittenBlob> {
   const excluded = new Set<number>();
-  const deadlineMs = deadline(context);
+  const deadlineMs = context.clock.monotonicMs() + GROUP_WAIT_MS;
   let chosen = body.first;
   for (let attempt = 1; ; attempt += 1) {
     try {
@@ -76,9 +63,7 @@ async function attemptAll(context: DataPathContext, body: BufferedBody): Promise
       const isWorthRetrying = hasCode(error, 'QUORUM_NOT_REACHED', 'OVERLOADED');
       if (!isWorthRetrying || attempt === ATTEMPTS_MAX) throw error;
       excluded.add(chosen.group.pgId);
-      const { kind, outagePolicy, spread, storageClass, signal } = body;
-      const request = { kind, outagePolicy, spread, storageClass, excluded, deadlineMs, signal };
-      chosen = await chooseGroup(context, request);
+      chosen = await chooseGroup(context, body, excluded, deadlineMs);
     }
   }
 }
@@ -114,40 +99,10 @@ async function attemptOnce(
   }
 }
 
-async function fill(
-  { codec }: DataPathContext,
-  source: ByteSource,
-  target: {
-    readonly sizeBytes: number;
-    readonly dataOffset: number;
-    readonly bodyDigests: BodyDigests;
-  },
-): Promise<void> {
-  let received = 0;
-  let isOpen = true;
-  try {
-    await source.readInto((chunk) => {
-      assert(isOpen, 'a source pushed after its end');
-      if (received + chunk.length > target.sizeBytes) throw wrongLength(target.sizeBytes);
-      codec.memory.set(chunk, target.dataOffset + received);
-      target.bodyDigests.update(chunk);
-      received += chunk.length;
-      return undefined;
-    });
-  } finally {
-    isOpen = false;
-  }
-  if (received !== target.sizeBytes) throw wrongLength(target.sizeBytes);
-}
-
 function parityBytes(sizeBytes: number, { map, group }: ChosenGroup): number {
   const profile: Profile = group.profile;
   if (profile.k === 1) return 0;
   return profile.m * stripeLayout(sizeBytes, profile, map.settings.blockBytes).shardSizeBytes;
-}
-
-function deadline({ clock }: DataPathContext): number {
-  return clock.monotonicMs() + GROUP_WAIT_MS;
 }
 
 function roundUp(sizeBytes: number): number {

@@ -1,14 +1,10 @@
 import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import { hasCode, StoreError } from '@azimuth/common';
 import { chooseWriteGroup, hasWholeGroup, kindOfProfile, mapOfClass } from '@azimuth/placement';
-import type {
-  ClusterMap,
-  GroupKind,
-  OutagePolicy,
-  Spread,
-  WriteGroupChoice,
-} from '@azimuth/placement';
+import type { ClusterMap, GroupKind, Spread, WriteGroupChoice } from '@azimuth/placement';
 
+import type { BodyDigests } from '../checksums/checksum';
+import type { WriteOptions } from '../data-path';
 import type { DataPathContext } from '../data-path-context';
 import type { ChosenGroup } from './stripe-writer';
 
@@ -18,16 +14,10 @@ import type { ChosenGroup } from './stripe-writer';
 export const GROUP_WAIT_MS = 10_000;
 const POLL_MS = 200;
 
-export interface GroupRequest {
+/** A body that becomes a blob. */
+export interface BlobWrite extends WriteOptions {
   readonly kind: GroupKind;
-  readonly outagePolicy?: OutagePolicy | undefined;
-  readonly spread?: Spread | undefined;
-  readonly storageClass?: string | undefined;
-  /** Groups in which a write of this body has failed. */
-  readonly excluded: ReadonlySet<number>;
-  /** The deadline by the monotonic clock. */
-  readonly deadlineMs: number;
-  readonly signal?: AbortSignal | undefined;
+  readonly bodyDigests: BodyDigests;
 }
 
 /**
@@ -36,15 +26,19 @@ export interface GroupRequest {
  * suspicions may be wrong. A strict bucket does not wait for the end of an outage: the write is
  * refused when the map shows one.
  *
+ * @param excluded groups in which a write of this body has failed.
+ * @param deadlineMs by the monotonic clock.
  * @throws StoreError QUORUM_NOT_REACHED; UNAVAILABLE when the view of the cluster stays stale;
  *   CANCELLED.
  */
 export async function chooseGroup(
   context: DataPathContext,
-  request: GroupRequest,
+  request: BlobWrite,
+  excluded: ReadonlySet<number> = new Set(),
+  deadlineMs = context.clock.monotonicMs() + GROUP_WAIT_MS,
 ): Promise<ChosenGroup> {
   const { view, clock, random } = context;
-  const { kind, excluded, signal } = request;
+  const { kind, signal } = request;
   const oneZoneFrom = request.spread === 'one-zone' ? context.zone : undefined;
   const isSuspect = (diskId: string): boolean => view.isSuspect(diskId);
   const wholeOnly = request.outagePolicy === 'strict';
@@ -55,7 +49,7 @@ export async function chooseGroup(
     const wanted = { kind, wholeOnly, oneZoneFrom, isSuspect, random };
     const group = map === null ? null : chooseWriteGroup(map, { ...wanted, excluded });
     if (map !== null && group !== null) return { map, group, kind, isSuspect };
-    const leftMs = request.deadlineMs - clock.monotonicMs();
+    const leftMs = deadlineMs - clock.monotonicMs();
     if (leftMs <= 0) return lastResort(map, wanted);
     await view.waitForChange(Math.min(POLL_MS, leftMs));
   }
@@ -92,7 +86,7 @@ export function requireWholeGroup(map: ClusterMap, kind: GroupKind, spread?: Spr
 /**
  * The map, or null when the view is too old for writes: a zone may have been given up since then.
  */
-function freshMap({ view }: DataPathContext, { storageClass }: GroupRequest): ClusterMap | null {
+function freshMap({ view }: DataPathContext, { storageClass }: BlobWrite): ClusterMap | null {
   if (view.ageMs() > WATCH_AGE_MAX_MS) return null;
   try {
     return mapOfClass(view.map(), storageClass);

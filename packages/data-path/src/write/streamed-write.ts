@@ -1,13 +1,12 @@
 import { StoreError } from '@azimuth/common';
 import type { ByteSource } from '@azimuth/common';
-import type { GroupKind } from '@azimuth/placement';
 import { newBlobId } from '@azimuth/records';
 
 import { wrongLength } from '../body-length';
 import type { BodyDigests } from '../checksums/checksum';
-import type { WriteOptions } from '../data-path';
 import type { DataPathContext } from '../data-path-context';
-import { chooseGroup, GROUP_WAIT_MS } from './choose-group';
+import { chooseGroup } from './choose-group';
+import type { BlobWrite } from './choose-group';
 import { StripeWriter } from './stripe-writer';
 import type { WrittenBlob } from './stripe-writer';
 
@@ -18,29 +17,13 @@ const PATIENCE_MS = 3_000;
 export async function writeStreamed(
   context: DataPathContext,
   source: ByteSource,
-  options: WriteOptions & { readonly kind: GroupKind; readonly bodyDigests: BodyDigests },
+  options: BlobWrite,
 ): Promise<WrittenBlob> {
-  const { kind, outagePolicy, spread, storageClass, signal, indexSlot, sizeBytes, sender } =
-    options;
-  const deadlineMs = context.clock.monotonicMs() + GROUP_WAIT_MS;
-  const request = {
-    kind,
-    outagePolicy,
-    spread,
-    storageClass,
-    excluded: new Set<number>(),
-    deadlineMs,
-    signal,
-  };
-  const chosen = await chooseGroup(context, request);
+  const { signal, indexSlot, sizeBytes, sender } = options;
+  const chosen = await chooseGroup(context, options);
   const blobId = newBlobId(indexSlot, context.clock.wallMs(), context.random);
-  const writer = new StripeWriter(
-    context,
-    chosen,
-    { blobId, sizeBytes, sender },
-    signal,
-    PATIENCE_MS,
-  );
+  const blob = { blobId, sizeBytes, sender };
+  const writer = new StripeWriter(context, chosen, blob, signal, PATIENCE_MS);
   const pipeline = new StripePipeline(context, writer, options.bodyDigests, sender);
   try {
     await source.readInto((chunk) => pipeline.push(chunk));

@@ -1,7 +1,7 @@
 import { StoreError } from '@azimuth/common';
 import type { ByteSource } from '@azimuth/common';
 
-import { wrongLength } from '../body-length';
+import { readExactly } from '../body-length';
 import { BodyDigests } from '../checksums/checksum';
 import type { WriteOptions, WrittenBody } from '../data-path';
 import type { DataPathContext } from '../data-path-context';
@@ -30,7 +30,8 @@ export async function writeObject(
   if (nominalBytes <= settings.inlineBytesMax && options.isBlob !== true) {
     // Inline bytes are stored in the metadata, which also has fewer replicas during an outage.
     if (options.outagePolicy === 'strict') requireWholeGroup(context.view.map(), 'erasure');
-    const inline = await readInline(source, sizeBytes, bodyDigests);
+    const inline = Buffer.allocUnsafe(sizeBytes);
+    await readExactly(source, inline, bodyDigests);
     const data = { inline, blobs: [], missing: [] };
     return { data, sizeBytes, digests: await bodyDigests.finish() };
   }
@@ -54,22 +55,4 @@ export async function writeObject(
     sizeBytes,
     digests: await bodyDigests.finish(),
   };
-}
-
-async function readInline(
-  source: ByteSource,
-  sizeBytes: number,
-  digests: BodyDigests,
-): Promise<Buffer> {
-  const inline = Buffer.allocUnsafe(sizeBytes);
-  let received = 0;
-  await source.readInto((chunk) => {
-    if (received + chunk.length > sizeBytes) throw wrongLength(sizeBytes);
-    inline.set(chunk, received);
-    digests.update(chunk);
-    received += chunk.length;
-    return undefined;
-  });
-  if (received !== sizeBytes) throw wrongLength(sizeBytes);
-  return inline;
 }

@@ -5,11 +5,10 @@ import type { Hash } from 'node:crypto';
 import { EMPTY_SHA256, sha256Hex } from '@azimuth/access';
 import type { ChunkSignatureChain } from '@azimuth/access';
 import type { ByteSink, ByteSource } from '@azimuth/common';
-import { hexDigit, invalidRequest, S3Error } from '@azimuth/messages';
+import { invalidRequest, S3Error } from '@azimuth/messages';
 
 /** G-5: signing tiny chunks costs more than transferring them. */
 const SIGNED_CHUNK_BYTES_MIN = 8 * 1024;
-const SIZE_DIGITS_MAX = 12;
 const LINE_BYTES_MAX = 512;
 const TRAILER_LINES_MAX = 16;
 const SIGNATURE_EXTENSION = ';chunk-signature=';
@@ -148,7 +147,7 @@ export class AwsChunkedSource implements ByteSource {
       const wasShort = this.#decodedBytes > 0 && this.#chunkSizeBytes < SIGNED_CHUNK_BYTES_MIN;
       if (wasShort && chunkSizeBytes > 0) throw new S3Error('InvalidChunkSizeError');
     }
-    if (chunkSizeBytes > sizeBytes - this.#decodedBytes) throw incompleteBody();
+    if (chunkSizeBytes > sizeBytes - this.#decodedBytes) throw new S3Error('IncompleteBody');
     this.#chunkSizeBytes = chunkSizeBytes;
     this.#chunkBytesLeft = chunkSizeBytes;
     if (chunkSizeBytes > 0) {
@@ -200,7 +199,7 @@ export class AwsChunkedSource implements ByteSource {
     const { sizeBytes, signatures, hasTrailer, announcedTrailers } = this.#options;
     // The last line end may be missing, because signature and length prove that the body is whole.
     const hasLastChunk = this.#state === 'done' || this.#state === 'trailer';
-    if (!hasLastChunk || this.#decodedBytes !== sizeBytes) throw incompleteBody();
+    if (!hasLastChunk || this.#decodedBytes !== sizeBytes) throw new S3Error('IncompleteBody');
     const isLineEndCut = this.#state === 'trailer' && this.#line === '\r';
     if (this.#line !== '' && !isLineEndCut) throw malformedTrailer();
     if (announcedTrailers.some((name) => !this.#trailers.has(name))) throw malformedTrailer();
@@ -221,24 +220,13 @@ export class AwsChunkedSource implements ByteSource {
 }
 
 function parseChunkSize(text: string): number | null {
-  if (text.length === 0 || text.length > SIZE_DIGITS_MAX) return null;
-  let size = 0;
-  for (let index = 0; index < text.length; index += 1) {
-    const digit = hexDigit(text.charCodeAt(index));
-    if (digit < 0) return null;
-    size = size * 16 + digit;
-  }
-  return size;
+  return /^[0-9a-f]{1,12}$/i.test(text) ? Number.parseInt(text, 16) : null;
 }
 
 function asBuffer(chunk: Uint8Array): Buffer {
   return Buffer.isBuffer(chunk)
     ? chunk
     : Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength);
-}
-
-function incompleteBody(): S3Error {
-  return new S3Error('IncompleteBody');
 }
 
 function malformedTrailer(): S3Error {

@@ -148,7 +148,7 @@ export class IncomingBody implements ByteSource {
       };
       // 'close' also follows 'end'. Only a 'close' without 'end' means that bytes are missing.
       const onClose = (): void => {
-        if (!hasEnded) finish(incompleteBody());
+        if (!hasEnded) finish(new S3Error('IncompleteBody'));
       };
       const stopWatching = this.#watchProgress(
         () => isSinkBusy,
@@ -156,7 +156,7 @@ export class IncomingBody implements ByteSource {
       );
 
       if (this.#stopError !== null || (request.destroyed && !request.complete)) {
-        finish(this.#stopError ?? incompleteBody());
+        finish(this.#stopError ?? new S3Error('IncompleteBody'));
         return;
       }
       this.#failReading = finish;
@@ -183,8 +183,4 @@ export class IncomingBody implements ByteSource {
     arm();
     return () => cancel();
   }
-}
-
-function incompleteBody(): S3Error {
-  return new S3Error('IncompleteBody');
 }

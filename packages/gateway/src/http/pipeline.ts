@@ -35,6 +35,7 @@ import type { Operation, OperationContext } from '../s3/operation';
 import { isRefused } from '../s3/operations';
 import type { RefusedOperation } from '../s3/operations';
 import type { FormSender, RequestBody, S3Request, SignedForm } from '../s3/request';
+import { tooLong } from '../s3/request-document';
 import { clientFacts } from './client-facts';
 import type { ClientFacts } from './client-facts';
 import { bodyStreamOf } from './connections/http-connection';
@@ -50,14 +51,13 @@ import { concealMissing, requireOperationAccess } from './request-access';
 import { limitedSource, openRequestBody } from './request-body';
 import type { RequestIds } from './request-id';
 import type { RequestMetrics } from './request-metrics';
-import { endAnswer, writeResponse } from './response-writer';
+import { clientGone, endAnswer, writeResponse } from './response-writer';
 import { routeRequest } from './router';
 import { attributedMetadata, formatPositions, witnessedMetadata } from './witnessed-metadata';
 import type { LogPosition } from './witnessed-metadata';
 
 /** Largest body for an operation that needs none. It is read, verified and dropped. */
 const IGNORED_BODY_BYTES_MAX = 64 * 1024;
-const DOCUMENT_BYTES_MAX = 1024 * 1024;
 /** How much of a refused request's body we still read to keep its connection. */
 const DISCARDED_BODY_BYTES_MAX = 256 * 1024;
 /** A linearizable read takes milliseconds. After this time it is waiting for a leader. */
@@ -539,12 +539,8 @@ function attributed(
   return { ...context, metadata: attributedMetadata(context.metadata, origin) };
 }
 
-function ignore(): void {
+export function ignore(): void {
   // We act on the 'close' event that follows.
-}
-
-function clientGone(): StoreError {
-  return new StoreError('CANCELLED', { reason: 'the client closed the connection' });
 }
 
 function notImplemented(operation: string, reason: string | null): S3Error {
@@ -560,16 +556,11 @@ async function prepareBody(
 ): Promise<RequestBody> {
   if (body.sizeBytes === 0) return body;
   const sliced = place.sliced(body.source, client?.sourceIp ?? '');
-  if (operation.body === 'stream') return { ...body, source: sliced };
-  const isDocument = operation.body === 'document';
-  const bytesMax = isDocument
-    ? (operation.documentBytesMax ?? DOCUMENT_BYTES_MAX)
-    : IGNORED_BODY_BYTES_MAX;
-  if (body.sizeBytes !== null && body.sizeBytes > bytesMax) {
-    throw new S3Error('MaxMessageLengthExceeded', { MaxMessageLengthBytes: bytesMax });
-  }
+  if (operation.isStreamed === true) return { ...body, source: sliced };
+  const bytesMax = operation.documentBytesMax ?? IGNORED_BODY_BYTES_MAX;
+  if ((body.sizeBytes ?? 0) > bytesMax) throw tooLong(bytesMax);
   const source = limitedSource(sliced, bytesMax);
-  if (!isDocument) await source.readInto(() => undefined);
+  if (operation.documentBytesMax === undefined) await source.readInto(() => undefined);
   return { ...body, source };
 }
 

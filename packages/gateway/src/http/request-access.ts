@@ -20,8 +20,6 @@ import type { BucketRecord, UploadRecord } from '@azimuth/records';
 import type { OperationContext } from '../s3/operation';
 import { findUpload } from '../s3/upload-id';
 
-/** Operations that create the bucket in their request. */
-const MAKES_BUCKET: ReadonlySet<string> = new Set(['CreateBucket']);
 /** Their NoSuchKey is about the source object. They conceal it themselves (P-3). */
 const COPIES: ReadonlySet<string> = new Set(['CopyObject', 'UploadPartCopy']);
 const MISSING: ReadonlySet<string> = new Set(['NoSuchKey', 'NoSuchVersion']);
@@ -56,7 +54,7 @@ export async function requireOperationAccess(
 ): Promise<GrantedAccess> {
   const { operation, head, signal } = attempt;
   let bucketRecord: BucketRecord | null = null;
-  if (head.bucket !== null && !MAKES_BUCKET.has(operation)) {
+  if (head.bucket !== null && operation !== 'CreateBucket') {
     bucketRecord = await context.view.bucket(head.bucket, signal);
     if (bucketRecord === null) throw new S3Error('NoSuchBucket', { BucketName: head.bucket });
   }
@@ -95,16 +93,9 @@ function requireAccess(
     ...(conditions === undefined ? {} : { conditions }),
   });
   if (allowed === true) return undefined;
-  return refuseUnless(allowed, attempt, { action, target }, authorizer);
-}
-
-async function refuseUnless(
-  allowed: boolean | Promise<boolean>,
-  attempt: AccessAttempt,
-  refused: Pick<AccessRequest, 'action' | 'target'>,
-  authorizer: Authorizer,
-): Promise<void> {
-  if (!(await allowed)) throw await refusalOf(attempt, refused, authorizer);
+  return Promise.resolve(allowed).then(async (isAllowed) => {
+    if (!isAllowed) throw await refusalOf(attempt, { action, target }, authorizer);
+  });
 }
 
 /**

@@ -3,26 +3,21 @@ import { createHash } from 'node:crypto';
 import { EMPTY_SHA256 } from '@azimuth/access';
 import type { AuthenticatedRequest } from '@azimuth/access';
 import type { ByteSink, ByteSource } from '@azimuth/common';
-import { invalidRequest, S3Error } from '@azimuth/messages';
+import { invalidRequest, listItems, S3Error } from '@azimuth/messages';
 import type { Headers } from '@azimuth/messages';
 
-import { CHECKSUM_ALGORITHMS, checksumHeader } from '../s3/checksums/checksum-headers';
+import {
+  CHECKSUM_ALGORITHMS,
+  checksumHeader,
+  severalChecksums,
+} from '../s3/checksums/checksum-headers';
+import { NO_BODY } from '../s3/request';
 import type { RequestBody } from '../s3/request';
 import { AwsChunkedSource } from './aws-chunked';
 
 const TRAILER_NAMES: ReadonlySet<string> = new Set(CHECKSUM_ALGORITHMS.map(checksumHeader));
 
-const NO_TRAILERS: Headers = new Map();
-const NO_NAMES: readonly string[] = [];
-
-const EMPTY_SOURCE: ByteSource = { readInto: () => Promise.resolve() };
-const EMPTY_BODY: RequestBody = {
-  sizeBytes: 0,
-  source: EMPTY_SOURCE,
-  trailers: () => NO_TRAILERS,
-  announcedTrailers: NO_NAMES,
-};
-const ABSENT_BODY: RequestBody = { ...EMPTY_BODY, sizeBytes: null };
+const ABSENT_BODY: RequestBody = { ...NO_BODY, sizeBytes: null };
 
 /**
  * Wraps the raw bytes in the verification that the signature requires, so that no handler can read
@@ -37,7 +32,11 @@ export function openRequestBody(
   raw: ByteSource,
 ): RequestBody {
   const contentLength = headers.get('content-length');
-  const announcedTrailers = parseTrailerNames(headers);
+  const trailerHeader = headers.get('x-amz-trailer');
+  const announcedTrailers =
+    trailerHeader === undefined
+      ? NO_BODY.announcedTrailers
+      : listItems(trailerHeader.toLowerCase());
   if (payload.kind === 'chunked') {
     requireTrailersAllowed(announcedTrailers, payload.hasTrailer, headers);
     const sizeBytes = parseLength(headers.get('x-amz-decoded-content-length'));
@@ -55,16 +54,16 @@ export function openRequestBody(
     if (payload.kind === 'hashed' && payload.sha256Hex !== EMPTY_SHA256) {
       const mismatch = hashMismatch(payload.sha256Hex, EMPTY_SHA256);
       // An operation that needs a body must first report the missing length, so fail later.
-      if (contentLength === undefined) return { ...ABSENT_BODY, source: refusedSource(mismatch) };
-      throw mismatch;
+      if (contentLength !== undefined) throw mismatch;
+      return { ...ABSENT_BODY, source: { readInto: () => Promise.reject(mismatch) } };
     }
-    return contentLength === undefined ? ABSENT_BODY : EMPTY_BODY;
+    return contentLength === undefined ? ABSENT_BODY : NO_BODY;
   }
   return {
     sizeBytes: isStreamed ? null : parseLength(contentLength),
     source: payload.kind === 'hashed' ? hashedSource(raw, payload.sha256Hex) : raw,
-    trailers: () => NO_TRAILERS,
-    announcedTrailers: NO_NAMES,
+    trailers: NO_BODY.trailers,
+    announcedTrailers,
   };
 }
 
@@ -80,10 +79,6 @@ export function limitedSource(inner: ByteSource, bytesMax: number): ByteSource {
       });
     },
   };
-}
-
-function refusedSource(error: S3Error): ByteSource {
-  return { readInto: () => Promise.reject(error) };
 }
 
 /** Hashes the bytes that pass. Fails at the end if the client has signed another hash. */
@@ -117,16 +112,6 @@ function parseLength(text: string | undefined): number {
   return Number(text);
 }
 
-function parseTrailerNames(headers: Headers): readonly string[] {
-  const announced = headers.get('x-amz-trailer');
-  if (announced === undefined) return NO_NAMES;
-  return announced
-    .toLowerCase()
-    .split(',')
-    .map((name) => name.trim())
-    .filter((name) => name !== '');
-}
-
 function requireTrailersAllowed(
   names: readonly string[],
   hasTrailer: boolean,
@@ -140,9 +125,5 @@ function requireTrailersAllowed(
     throw invalidRequest('The value specified in the x-amz-trailer header is not supported');
   }
   const hasChecksumHeader = [...TRAILER_NAMES].some((name) => headers.has(name));
-  if (names.length > 1 || hasChecksumHeader) {
-    throw invalidRequest(
-      'Expecting a single x-amz-checksum- header. Multiple checksum Types are not allowed.',
-    );
-  }
+  if (names.length > 1 || hasChecksumHeader) throw severalChecksums();
 }

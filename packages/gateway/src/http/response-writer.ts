@@ -163,7 +163,7 @@ function socketSink(
   };
 }
 
-function clientGone(cause?: unknown): StoreError {
+export function clientGone(cause?: unknown): StoreError {
   return new StoreError('CANCELLED', { reason: 'the client closed the connection' }, cause);
 }
 
@@ -175,7 +175,7 @@ function writeHead(
   try {
     target.writeHead(status, headers);
   } catch (error) {
-    if (!hasErrorCode(error, 'ERR_INVALID_CHAR')) throw error;
+    if ((error as NodeJS.ErrnoException).code !== 'ERR_INVALID_CHAR') throw error;
     target.writeHead(status, encodeHeaders(headers));
   }
 }
@@ -191,8 +191,4 @@ function encodeHeaders(headers: Readonly<Record<string, string>>): Record<string
     encoded[name] = isWide ? Buffer.from(value, 'utf8').toString('latin1') : value;
   }
   return encoded;
-}
-
-function hasErrorCode(error: unknown, code: string): boolean {
-  return typeof error === 'object' && error !== null && 'code' in error && error.code === code;
 }

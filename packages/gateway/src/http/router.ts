@@ -1,4 +1,4 @@
-import { invalidArgument, S3Error } from '@azimuth/messages';
+import { COPY_SOURCE_HEADER, invalidArgument, S3Error } from '@azimuth/messages';
 import type { RequestHead } from '@azimuth/messages';
 
 /** The kind of resource that a request addresses. */
@@ -13,7 +13,8 @@ interface Route {
   readonly operation: string;
   readonly method: string;
   readonly scope: Scope;
-  readonly subresource?: string;
+  /** Empty for a route without a subresource. */
+  readonly subresource: string;
   /** A request with this header takes this route instead of the one without a header. */
   readonly header?: string;
   /** A request with this query parameter takes this route instead of the one without it. */
@@ -22,32 +23,31 @@ interface Route {
   readonly required?: readonly string[];
 }
 
-/** Subresources of buckets, with the operation for each method. */
-const BUCKET_CONFIGURATIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  abac: { GET: 'GetBucketAbac', PUT: 'PutBucketAbac' },
-  accelerate: {
-    GET: 'GetBucketAccelerateConfiguration',
-    PUT: 'PutBucketAccelerateConfiguration',
+/** The operation for each method. */
+type Methods = Readonly<Record<string, string>>;
+
+const getPut = (name: string): Methods => ({ GET: `Get${name}`, PUT: `Put${name}` });
+const getPutDelete = (name: string): Methods => ({ ...getPut(name), DELETE: `Delete${name}` });
+
+const BUCKET_SUBRESOURCES: Readonly<Record<string, Methods>> = {
+  '': {
+    PUT: 'CreateBucket',
+    HEAD: 'HeadBucket',
+    DELETE: 'DeleteBucket',
+    GET: 'ListObjects',
+    POST: 'PostObject',
   },
-  acl: { GET: 'GetBucketAcl', PUT: 'PutBucketAcl' },
-  cors: { GET: 'GetBucketCors', PUT: 'PutBucketCors', DELETE: 'DeleteBucketCors' },
-  'default-storage-class': {
-    GET: 'GetBucketDefaultStorageClass',
-    PUT: 'PutBucketDefaultStorageClass',
-  },
+  abac: getPut('BucketAbac'),
+  accelerate: getPut('BucketAccelerateConfiguration'),
+  acl: getPut('BucketAcl'),
+  cors: getPutDelete('BucketCors'),
+  'default-storage-class': getPut('BucketDefaultStorageClass'),
   delete: { POST: 'DeleteObjects' },
-  encryption: {
-    GET: 'GetBucketEncryption',
-    PUT: 'PutBucketEncryption',
-    DELETE: 'DeleteBucketEncryption',
-  },
-  lifecycle: {
-    GET: 'GetBucketLifecycleConfiguration',
-    PUT: 'PutBucketLifecycleConfiguration',
-    DELETE: 'DeleteBucketLifecycle',
-  },
+  encryption: getPutDelete('BucketEncryption'),
+  lifecycle: { ...getPut('BucketLifecycleConfiguration'), DELETE: 'DeleteBucketLifecycle' },
+  'list-type': { GET: 'ListObjectsV2' },
   location: { GET: 'GetBucketLocation' },
-  logging: { GET: 'GetBucketLogging', PUT: 'PutBucketLogging' },
+  logging: getPut('BucketLogging'),
   metadataAnnotationTable: { PUT: 'UpdateBucketMetadataAnnotationTableConfiguration' },
   metadataConfiguration: {
     GET: 'GetBucketMetadataConfiguration',
@@ -61,35 +61,20 @@ const BUCKET_CONFIGURATIONS: Readonly<Record<string, Readonly<Record<string, str
     POST: 'CreateBucketMetadataTableConfiguration',
     DELETE: 'DeleteBucketMetadataTableConfiguration',
   },
-  notification: {
-    GET: 'GetBucketNotificationConfiguration',
-    PUT: 'PutBucketNotificationConfiguration',
-  },
-  'object-lock': { GET: 'GetObjectLockConfiguration', PUT: 'PutObjectLockConfiguration' },
-  ownershipControls: {
-    GET: 'GetBucketOwnershipControls',
-    PUT: 'PutBucketOwnershipControls',
-    DELETE: 'DeleteBucketOwnershipControls',
-  },
-  policy: { GET: 'GetBucketPolicy', PUT: 'PutBucketPolicy', DELETE: 'DeleteBucketPolicy' },
+  notification: getPut('BucketNotificationConfiguration'),
+  'object-lock': getPut('ObjectLockConfiguration'),
+  ownershipControls: getPutDelete('BucketOwnershipControls'),
+  policy: getPutDelete('BucketPolicy'),
   policyStatus: { GET: 'GetBucketPolicyStatus' },
-  publicAccessBlock: {
-    GET: 'GetPublicAccessBlock',
-    PUT: 'PutPublicAccessBlock',
-    DELETE: 'DeletePublicAccessBlock',
-  },
-  replication: {
-    GET: 'GetBucketReplication',
-    PUT: 'PutBucketReplication',
-    DELETE: 'DeleteBucketReplication',
-  },
-  requestPayment: { GET: 'GetBucketRequestPayment', PUT: 'PutBucketRequestPayment' },
+  publicAccessBlock: getPutDelete('PublicAccessBlock'),
+  replication: getPutDelete('BucketReplication'),
+  requestPayment: getPut('BucketRequestPayment'),
   session: { GET: 'CreateSession' },
-  tagging: { GET: 'GetBucketTagging', PUT: 'PutBucketTagging', DELETE: 'DeleteBucketTagging' },
+  tagging: getPutDelete('BucketTagging'),
   uploads: { GET: 'ListMultipartUploads' },
-  versioning: { GET: 'GetBucketVersioning', PUT: 'PutBucketVersioning' },
+  versioning: getPut('BucketVersioning'),
   versions: { GET: 'ListObjectVersions' },
-  website: { GET: 'GetBucketWebsite', PUT: 'PutBucketWebsite', DELETE: 'DeleteBucketWebsite' },
+  website: getPutDelete('BucketWebsite'),
 };
 
 /** Configurations that a bucket can have several of, each with an id. GET without id lists them. */
@@ -100,167 +85,90 @@ const IDENTIFIED_CONFIGURATIONS: Readonly<Record<string, string>> = {
   metrics: 'Metrics',
 };
 
-const OBJECT_SUBRESOURCES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  acl: { GET: 'GetObjectAcl', PUT: 'PutObjectAcl' },
+const OBJECT_SUBRESOURCES: Readonly<Record<string, Methods>> = {
+  '': { PUT: 'PutObject', GET: 'GetObject', HEAD: 'HeadObject', DELETE: 'DeleteObject' },
+  acl: getPut('ObjectAcl'),
+  annotation: {
+    GET: 'ListObjectAnnotations',
+    PUT: 'PutObjectAnnotation',
+    DELETE: 'DeleteObjectAnnotation',
+  },
   attributes: { GET: 'GetObjectAttributes' },
   encryption: { PUT: 'UpdateObjectEncryption' },
-  'legal-hold': { GET: 'GetObjectLegalHold', PUT: 'PutObjectLegalHold' },
+  'legal-hold': getPut('ObjectLegalHold'),
   part: { GET: 'GetPart' },
   renameObject: { PUT: 'RenameObject' },
   restore: { POST: 'RestoreObject' },
-  retention: { GET: 'GetObjectRetention', PUT: 'PutObjectRetention' },
+  retention: getPut('ObjectRetention'),
   select: { POST: 'SelectObjectContent' },
-  tagging: {
-    GET: 'GetObjectTagging',
-    PUT: 'PutObjectTagging',
-    DELETE: 'DeleteObjectTagging',
-  },
+  tagging: getPutDelete('ObjectTagging'),
   torrent: { GET: 'GetObjectTorrent' },
+  uploadId: { GET: 'ListParts', POST: 'CompleteMultipartUpload', DELETE: 'AbortMultipartUpload' },
   uploads: { POST: 'CreateMultipartUpload' },
 };
 
-const COPY_SOURCE = 'x-amz-copy-source';
 const PART_PARAMETERS = ['uploadId', 'partNumber'] as const;
 
-const SERVICE_ROUTES: readonly Route[] = [
-  { operation: 'ListBuckets', method: 'GET', scope: 'service' },
-  {
-    operation: 'WriteGetObjectResponse',
-    method: 'POST',
-    scope: 'service',
-    header: 'x-amz-request-route',
-  },
-];
+type Needs = Pick<Route, 'header' | 'parameter' | 'required'>;
 
-/** Routes of S3 Control. */
-const CONTROL_ROUTES: readonly Route[] = [
-  { operation: 'GetAccountPublicAccessBlock', method: 'GET', scope: 'account' },
-  { operation: 'PutAccountPublicAccessBlock', method: 'PUT', scope: 'account' },
-  { operation: 'DeleteAccountPublicAccessBlock', method: 'DELETE', scope: 'account' },
-  { operation: 'ListTagsForResource', method: 'GET', scope: 'tags' },
-  { operation: 'TagResource', method: 'POST', scope: 'tags' },
-  { operation: 'UntagResource', method: 'DELETE', scope: 'tags' },
-];
-
-const BUCKET_ROUTES: readonly Route[] = [
-  { operation: 'CreateBucket', method: 'PUT', scope: 'bucket' },
-  { operation: 'HeadBucket', method: 'HEAD', scope: 'bucket' },
-  { operation: 'DeleteBucket', method: 'DELETE', scope: 'bucket' },
-  { operation: 'ListObjects', method: 'GET', scope: 'bucket' },
-  { operation: 'ListObjectsV2', method: 'GET', scope: 'bucket', subresource: 'list-type' },
-  { operation: 'PostObject', method: 'POST', scope: 'bucket' },
-];
-
-const OBJECT_ROUTES: readonly Route[] = [
-  { operation: 'CopyObject', method: 'PUT', scope: 'object', header: COPY_SOURCE },
-  { operation: 'PutObject', method: 'PUT', scope: 'object' },
-  { operation: 'GetObject', method: 'GET', scope: 'object' },
-  { operation: 'HeadObject', method: 'HEAD', scope: 'object' },
-  { operation: 'DeleteObject', method: 'DELETE', scope: 'object' },
-  { operation: 'ListParts', method: 'GET', scope: 'object', subresource: 'uploadId' },
-  {
-    operation: 'CompleteMultipartUpload',
-    method: 'POST',
-    scope: 'object',
-    subresource: 'uploadId',
-  },
-  {
-    operation: 'AbortMultipartUpload',
-    method: 'DELETE',
-    scope: 'object',
-    subresource: 'uploadId',
-  },
-  // A request with only a part number must not reach PutObject, which would replace the object.
-  ...(['uploadId', 'partNumber'] as const).flatMap((subresource): Route[] => [
-    {
-      operation: 'UploadPartCopy',
-      method: 'PUT',
-      scope: 'object',
-      subresource,
-      header: COPY_SOURCE,
-      required: PART_PARAMETERS,
-    },
-    {
-      operation: 'UploadPart',
-      method: 'PUT',
-      scope: 'object',
-      subresource,
-      required: PART_PARAMETERS,
-    },
-  ]),
-  {
-    operation: 'GetObjectAnnotation',
-    method: 'GET',
-    scope: 'object',
-    subresource: 'annotation',
-    parameter: 'annotationName',
-  },
-  {
-    operation: 'ListObjectAnnotations',
-    method: 'GET',
-    scope: 'object',
-    subresource: 'annotation',
-  },
-  { operation: 'PutObjectAnnotation', method: 'PUT', scope: 'object', subresource: 'annotation' },
-  {
-    operation: 'DeleteObjectAnnotation',
-    method: 'DELETE',
-    scope: 'object',
-    subresource: 'annotation',
-  },
-];
-
-function subresourceRoutes(
-  scope: Scope,
-  table: Readonly<Record<string, Readonly<Record<string, string>>>>,
-): Route[] {
+function routesOf(scope: Scope, table: Readonly<Record<string, Methods>>, needs?: Needs): Route[] {
   return Object.entries(table).flatMap(([subresource, methods]) =>
     Object.entries(methods).map(([method, operation]) => ({
       operation,
       method,
       scope,
       subresource,
+      ...needs,
     })),
   );
 }
 
-function identifiedRoutes(subresource: string, name: string): Route[] {
-  const scope = 'bucket';
-  const operation = `Bucket${name}Configuration`;
+function identifiedRoutes([subresource, kind]: readonly [string, string]): Route[] {
+  const name = `Bucket${kind}Configuration`;
   return [
-    { operation: `Get${operation}`, method: 'GET', scope, subresource, parameter: 'id' },
-    { operation: `List${operation}s`, method: 'GET', scope, subresource },
-    { operation: `Put${operation}`, method: 'PUT', scope, subresource },
-    { operation: `Delete${operation}`, method: 'DELETE', scope, subresource },
+    ...routesOf('bucket', { [subresource]: { GET: `Get${name}` } }, { parameter: 'id' }),
+    ...routesOf('bucket', { [subresource]: { ...getPutDelete(name), GET: `List${name}s` } }),
   ];
+}
+
+/** A request with only a part number must not reach PutObject, which would replace the object. */
+function partRoutes(PUT: string, needs?: Needs): Route[] {
+  const table = { uploadId: { PUT }, partNumber: { PUT } };
+  return routesOf('object', table, { ...needs, required: PART_PARAMETERS });
 }
 
 /** All routes. When two match, the first one wins. */
 export const ROUTES: readonly Route[] = [
-  ...SERVICE_ROUTES,
-  ...CONTROL_ROUTES,
-  ...BUCKET_ROUTES,
-  ...OBJECT_ROUTES,
-  ...subresourceRoutes('bucket', BUCKET_CONFIGURATIONS),
-  ...Object.entries(IDENTIFIED_CONFIGURATIONS).flatMap(([subresource, name]) =>
-    identifiedRoutes(subresource, name),
+  ...routesOf('service', { '': { GET: 'ListBuckets' } }),
+  ...routesOf(
+    'service',
+    { '': { POST: 'WriteGetObjectResponse' } },
+    { header: 'x-amz-request-route' },
   ),
-  ...subresourceRoutes('object', OBJECT_SUBRESOURCES),
+  // S3 Control.
+  ...routesOf('account', { '': getPutDelete('AccountPublicAccessBlock') }),
+  ...routesOf('tags', {
+    '': { GET: 'ListTagsForResource', POST: 'TagResource', DELETE: 'UntagResource' },
+  }),
+  ...routesOf('bucket', BUCKET_SUBRESOURCES),
+  ...Object.entries(IDENTIFIED_CONFIGURATIONS).flatMap(identifiedRoutes),
+  ...routesOf('object', { '': { PUT: 'CopyObject' } }, { header: COPY_SOURCE_HEADER }),
+  ...routesOf(
+    'object',
+    { annotation: { GET: 'GetObjectAnnotation' } },
+    { parameter: 'annotationName' },
+  ),
+  ...routesOf('object', OBJECT_SUBRESOURCES),
+  ...partRoutes('UploadPartCopy', { header: COPY_SOURCE_HEADER }),
+  ...partRoutes('UploadPart'),
 ];
 
-/** `PUT object uploadId` → its routes. The third part is '' for routes without a subresource. */
-const ROUTES_BY_SHAPE = groupRoutes((route) =>
-  shapeOf(route.method, route.scope, route.subresource ?? ''),
-);
-const METHODS_BY_TARGET = groupRoutes((route) => shapeOf('', route.scope, route.subresource ?? ''));
-
-const SUBRESOURCES: Readonly<Record<Scope, ReadonlySet<string>>> = {
-  service: new Set(),
-  account: new Set(),
-  tags: new Set(),
-  bucket: subresourcesOf('bucket'),
-  object: subresourcesOf('object'),
-};
+/** Scope and subresource, such as `object uploadId` → their routes. */
+const ROUTES_BY_TARGET = new Map<string, Route[]>();
+for (const route of ROUTES) {
+  const target = `${route.scope} ${route.subresource}`;
+  ROUTES_BY_TARGET.set(target, [...(ROUTES_BY_TARGET.get(target) ?? []), route]);
+}
 
 /** `uploadId` and `partNumber` select one API together. In a read, `partNumber` is a filter. */
 const PAIRED: ReadonlySet<string> = new Set(PART_PARAMETERS);
@@ -285,28 +193,6 @@ const READS_UPLOAD = /^(?:max-parts|part-number-marker|encoding-type|[_\d]+)$/;
 const SELECTS_NOTHING =
   /^(?:(?:x|if|response)-|(?:awsaccesskeyid|signature|expires|cache-control|content-(?:disposition|encoding|language|md5|type))$)/i;
 
-function shapeOf(method: string, scope: Scope, subresource: string): string {
-  return `${method} ${scope} ${subresource}`;
-}
-
-function groupRoutes(shape: (route: Route) => string): ReadonlyMap<string, readonly Route[]> {
-  const groups = new Map<string, Route[]>();
-  for (const route of ROUTES) {
-    const group = groups.get(shape(route));
-    if (group === undefined) groups.set(shape(route), [route]);
-    else group.push(route);
-  }
-  return groups;
-}
-
-function subresourcesOf(scope: Scope): ReadonlySet<string> {
-  const names = new Set<string>();
-  for (const route of ROUTES) {
-    if (route.scope === scope && route.subresource !== undefined) names.add(route.subresource);
-  }
-  return names;
-}
-
 /**
  * Returns the name of the operation that a request asks for, supported or not. Query parameters
  * of a read that do not select an API (`x-id`, `versionId`, `prefix`) are left to the operation.
@@ -317,9 +203,9 @@ function subresourcesOf(scope: Scope): ReadonlySet<string> {
 export function routeRequest(head: RequestHead): string {
   const scope = scopeOf(head);
   const subresource = selectSubresource(head, scope);
-  const routes = ROUTES_BY_SHAPE.get(shapeOf(head.method, scope, subresource));
-  const route = routes?.find((candidate) => matches(candidate, head));
-  if (route === undefined) throw methodNotAllowed(head.method, scope, subresource);
+  const routes = ROUTES_BY_TARGET.get(`${scope} ${subresource}`) ?? [];
+  const route = routes.find((candidate) => matches(candidate, head));
+  if (route === undefined) throw methodNotAllowed(head.method, scope, routes);
   refuseUnknownParameters(route, head);
   for (const name of route.required ?? []) {
     if (!head.query.has(name)) {
@@ -343,7 +229,7 @@ export function routeRequest(head: RequestHead): string {
  * a new one would get the list of parts as its bytes, as GetPart once did.
  */
 function refuseUnknownParameters(route: Route, { method, query }: RequestHead): void {
-  const { scope, subresource = '', required = [] } = route;
+  const { scope, subresource, required = [] } = route;
   const isRead = method === 'GET' || method === 'HEAD';
   if (isRead && (scope !== 'object' || !query.has('uploadId'))) return;
   const known = [
@@ -376,7 +262,7 @@ function selectSubresource(head: RequestHead, scope: Scope): string {
   let selected = '';
   if (head.query.size === 0) return selected;
   for (const name of head.query.keys()) {
-    if (!SUBRESOURCES[scope].has(name)) continue;
+    if (name === '' || !ROUTES_BY_TARGET.has(`${scope} ${name}`)) continue;
     if (name === 'partNumber' && head.method !== 'PUT') continue;
     if (name === 'uploadId' && head.query.has('part')) continue;
     if (selected === '' || (PAIRED.has(selected) && PAIRED.has(name))) {
@@ -394,13 +280,13 @@ function selectSubresource(head: RequestHead, scope: Scope): string {
 
 function matches(route: Route, head: RequestHead): boolean {
   return (
+    route.method === head.method &&
     (route.header === undefined || head.headers.has(route.header)) &&
     (route.parameter === undefined || head.query.has(route.parameter))
   );
 }
 
-function methodNotAllowed(method: string, scope: Scope, subresource: string): S3Error {
-  const routes = METHODS_BY_TARGET.get(shapeOf('', scope, subresource)) ?? [];
+function methodNotAllowed(method: string, scope: Scope, routes: readonly Route[]): S3Error {
   const allow = [...new Set(routes.map((route) => route.method))].join(', ');
   return new S3Error(
     'MethodNotAllowed',

@@ -1,12 +1,13 @@
+import { once } from 'node:events';
 import { createServer, STATUS_CODES } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { TLSSocket } from 'node:tls';
+import type { SecureContextOptions } from 'node:tls';
 
-import type { IpRanges } from '@azimuth/access';
-import type { Clock, Logger } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
 import { errorDocument, S3Error } from '@azimuth/messages';
 import type { S3ErrorCode } from '@azimuth/messages';
 
@@ -14,21 +15,17 @@ import { HttpConnection, readDecrypted, readIntoOwnBuffers } from './connections
 import type { WireOptions } from './connections/http-connection';
 import { lingeringEnd } from './connections/lingering-end';
 import { OpenConnections } from './connections/open-connections';
-import type { OpenConnection } from './connections/open-connections';
+import type { ConnectionLimits, OpenConnection } from './connections/open-connections';
 import { repairedRequest } from './connections/raw-target';
 import type { ParserError } from './connections/raw-target';
 import type { ErrorBoundary } from './error-boundary';
 import { WaitingRoom } from './limits/waiting-room';
 import type { RequestIds } from './request-id';
 
-export interface ServerOptions {
+export interface ServerOptions extends ConnectionLimits {
   readonly host: string;
   /** 0 picks a free port. */
   readonly port: number;
-  readonly connectionsMax: number;
-  /** Most connections from one address that is not a trusted proxy. */
-  readonly connectionsPerAddressMax: number;
-  readonly trustedProxies: IpRanges;
   /** Time limit for the whole header section of a request, from its first byte. */
   readonly headersTimeoutMs: number;
   readonly keepAliveTimeoutMs: number;
@@ -37,7 +34,6 @@ export interface ServerOptions {
   readonly hostId: string;
   readonly requestIds: RequestIds;
   readonly clock: Clock;
-  readonly logger: Logger;
   readonly boundary: ErrorBoundary;
   /** The server uses HTTPS with this certificate, and plain HTTP without one. */
   readonly certificate?: ServerCertificate;
@@ -142,7 +138,7 @@ export async function startGatewayServer(
   // TLS decrypts into its own buffers.
   const connections = certificate === undefined ? readIntoOwnBuffers(server, wire) : [];
   limitConnections(server, open);
-  await listen(server, options);
+  await once(server.listen(options.port, options.host), 'listening');
   boundary.guardEvents(server, destroyStreams);
 
   return {
@@ -262,22 +258,8 @@ function limitConnections(server: Server, open: OpenConnections): void {
   });
 }
 
-function tlsOptions({ certPem, keyPem }: ServerCertificate): {
-  cert: Buffer;
-  key: Buffer;
-  minVersion: 'TLSv1.2';
-} {
+function tlsOptions({ certPem, keyPem }: ServerCertificate): SecureContextOptions {
   return { cert: certPem, key: keyPem, minVersion: 'TLSv1.2' };
-}
-
-function listen(server: Server, { host, port }: ServerOptions): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(port, host, () => {
-      server.off('error', reject);
-      resolve();
-    });
-  });
 }
 
 function drain(

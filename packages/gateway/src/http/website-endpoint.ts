@@ -18,31 +18,19 @@ import type { Operation } from '../s3/operation';
 import { isRefused } from '../s3/operations';
 import { NO_BODY } from '../s3/request';
 import type { S3Request } from '../s3/request';
-import { answerWebsite, pageOf, requireWebsite } from '../s3/website/website';
+import { answerWebsite, pageOf } from '../s3/website/website';
 import type { WebsiteObjects } from '../s3/website/website';
 import { clientFacts } from './client-facts';
 import type { ClientFacts } from './client-facts';
 import { RequestPlace } from './limits/request-place';
+import { ignore } from './pipeline';
 import type { PipelineOptions } from './pipeline';
 import { concealMissing, requireOperationAccess } from './request-access';
 import { writeResponse } from './response-writer';
 
-export type WebsiteEndpointOptions = Pick<
+export type WebsiteEndpointOptions = Omit<
   PipelineOptions,
-  | 'operations'
-  | 'context'
-  | 'authorizer'
-  | 'trustedProxies'
-  | 'domains'
-  | 'hostId'
-  | 'requestIds'
-  | 'places'
-  | 'slowReaders'
-  | 'clock'
-  | 'logger'
-  | 'metrics'
-  | 'boundary'
-  | 'onServed'
+  'leaders' | 'authenticator' | 'queryApi' | 'minimumProgress' | 'tellsLogPositions'
 >;
 
 /** The headers of a reader that apply to an object. All others are dropped. */
@@ -186,7 +174,9 @@ export class WebsiteEndpoint {
     }
     const bucket = await context.view.bucket(bucketName, signal);
     if (bucket === null) throw new S3Error('NoSuchBucket', { BucketName: bucketName });
-    const website = requireWebsite(bucketConfiguration(bucket, 'website'), bucketName);
+    const website = bucketConfiguration(bucket, 'website');
+    if (website === null)
+      throw new S3Error('NoSuchWebsiteConfiguration', { BucketName: bucketName });
     place.useBucket(bucket);
     await place.takeTurn();
     const scheme = visit.client.isSecure ? 'https' : 'http';
@@ -317,8 +307,4 @@ function headOf(method: string, { bucket }: Address, key: string, headers: Heade
     key: key === '' ? null : key,
     control: null,
   };
-}
-
-function ignore(): void {
-  // We act on the 'close' event that follows.
 }

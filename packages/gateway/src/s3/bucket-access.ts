@@ -1,6 +1,6 @@
 import { paysForRequests } from '@azimuth/bucket-rules';
 import { indexGroupsOf } from '@azimuth/clients';
-import { required } from '@azimuth/common';
+import { mapLimited, required } from '@azimuth/common';
 import { checkKeyLength, S3Error } from '@azimuth/messages';
 import { isOwnedBy, isVersioned, locateObject, requireWrites } from '@azimuth/objects';
 import type { ObjectLocation } from '@azimuth/objects';
@@ -9,6 +9,7 @@ import type { BucketRecord } from '@azimuth/records';
 import type { OperationContext } from './operation';
 import type { S3Request } from './request';
 
+export const GROUPS_IN_FLIGHT_MAX = 8;
 /** An account id or a canonical id. */
 const OWNER_ID = /^(?:[0-9]{12}|[0-9a-f]{64})$/;
 
@@ -78,7 +79,8 @@ export async function requireObject(
   request: S3Request,
   context: OperationContext,
 ): Promise<ObjectLocation> {
-  const key = requireKey(request);
+  const key = required(request.key, 'object key');
+  checkKeyLength(key);
   return locateObject(await requireBucket(request, context), key, context);
 }
 
@@ -91,15 +93,12 @@ export async function requireWritableObject(
   return requireObject(request, context);
 }
 
-/** Every index group of the cluster. */
-export function indexGroups(context: OperationContext): readonly string[] {
-  return indexGroupsOf(context.view.map());
-}
-
-function requireKey(request: S3Request): string {
-  const key = required(request.key, 'object key');
-  checkKeyLength(key);
-  return key;
+/** Asks every index group of the cluster, a few at a time. */
+export function inEachGroup<Answer>(
+  { view }: OperationContext,
+  ask: (group: string) => Promise<Answer>,
+): Promise<Answer[]> {
+  return mapLimited(indexGroupsOf(view.map()), GROUPS_IN_FLIGHT_MAX, ask);
 }
 
 /**

@@ -1,7 +1,10 @@
+import { jsonOf } from '@azimuth/common';
 import { encodeKey, invalidArgument } from '@azimuth/messages';
 import type { Query } from '@azimuth/messages';
 import type { ListPosition } from '@azimuth/records';
 import * as z from 'zod';
+
+import type { OperationContext } from './operation';
 
 export const PAGE_LENGTH_MAX = 1000;
 const INT32_MAX = 2_147_483_647;
@@ -37,29 +40,18 @@ export function parseListingParameters(
   };
 }
 
-const ARGUMENT_NAMES = {
-  'max-keys': 'maxKeys',
-  'max-uploads': 'max-uploads',
-  'max-parts': 'max-parts',
-  'part-number-marker': 'part-number-marker',
-} as const;
-
 /** Reads a page length. Values above PAGE_LENGTH_MAX are reduced to it without an error (K-2). */
 export function parseLimit(query: Query, name: 'max-keys' | 'max-uploads' | 'max-parts'): number {
   return Math.min(parseCount(query, name, PAGE_LENGTH_MAX), PAGE_LENGTH_MAX);
 }
 
 /** Reads a query parameter that is an integer between 0 and 2147483647. */
-export function parseCount(
-  query: Query,
-  name: keyof typeof ARGUMENT_NAMES,
-  whenAbsent: number,
-): number {
+export function parseCount(query: Query, name: string, whenAbsent: number): number {
   const text = query.get(name);
   if (text === undefined || text === '') return whenAbsent;
   const count = /^\+?[0-9]+$/.test(text) ? Number(text) : Number.NaN;
   if (!(count <= INT32_MAX)) {
-    const argument = ARGUMENT_NAMES[name];
+    const argument = name === 'max-keys' ? 'maxKeys' : name;
     throw invalidArgument(
       `Argument ${argument} must be an integer between 0 and ${INT32_MAX}`,
       argument,
@@ -102,7 +94,7 @@ export function positionAfter(
   return rolledUp === null ? { key: marker, isPrefix: false } : { key: rolledUp, isPrefix: true };
 }
 
-const TOKEN_SCHEMA = z.tuple([z.literal(1), z.boolean(), z.string()]);
+const TOKEN_SCHEMA = jsonOf(z.tuple([z.literal(1), z.boolean(), z.string()]));
 
 /** Encodes a continuation token: a version and the position. Clients must not interpret it. */
 export function encodeToken(position: ListPosition): string {
@@ -112,14 +104,7 @@ export function encodeToken(position: ListPosition): string {
 
 /** Decodes a continuation token. @throws S3Error InvalidArgument when it is not valid (K-5). */
 export function decodeToken(token: string): ListPosition {
-  const json = Buffer.from(token, 'base64url').toString();
-  let content: unknown = null;
-  try {
-    content = JSON.parse(json);
-  } catch {
-    // The token is not JSON. It is refused below, like every other invalid token.
-  }
-  const parsed = TOKEN_SCHEMA.safeParse(content);
+  const parsed = TOKEN_SCHEMA.safeParse(Buffer.from(token, 'base64url').toString());
   if (!parsed.success) {
     throw invalidArgument(
       'The continuation token provided is incorrect',
@@ -132,10 +117,6 @@ export function decodeToken(token: string): ListPosition {
 }
 
 /** The region of the bucket. Clients that guessed another region learn it from any listing. */
-export function regionHeaders({
-  region,
-}: {
-  readonly region: string;
-}): Readonly<Record<string, string>> {
+export function regionHeaders({ region }: OperationContext): Readonly<Record<string, string>> {
   return { 'x-amz-bucket-region': region };
 }

@@ -27,11 +27,12 @@ export interface Operation {
   /** The exact API name. */
   readonly name: string;
   /**
-   * `none`: a body is read and ignored up to a small limit · `document`: the handler reads the
-   * whole body, at most `documentBytesMax` bytes · `stream`: object bytes.
+   * Set when the handler reads a whole document. Without it and `isStreamed`, a body is read and
+   * ignored up to a small limit.
    */
-  readonly body: 'none' | 'document' | 'stream';
   readonly documentBytesMax?: number;
+  /** The handler reads the bytes of an object, which no limit of the pipeline cuts. */
+  readonly isStreamed?: true;
   /** Accepts copies of versions from another region. All other operations refuse their header. */
   readonly takesReplicas?: true;
   /**

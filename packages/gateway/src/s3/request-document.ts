@@ -5,17 +5,13 @@ import { parseExpectedDigests, verifyDigests } from './checksums/checksum-header
 import type { ExpectedDigests } from './checksums/checksum-headers';
 import type { S3Request } from './request';
 
-export interface DocumentOptions {
-  readonly bytesMax: number;
-  /**
-   * `required`: Content-MD5 or a checksum must be sent (V-18) · `checked`: both are verified when
-   * sent · `content-md5`: only Content-MD5 is verified, because `x-amz-checksum-*` is not about the
-   * document (CompleteMultipartUpload).
-   */
-  readonly integrity: 'required' | 'checked' | 'content-md5';
-  /** The request is also valid without a document. */
-  readonly isOptional?: true;
-}
+/**
+ * `required`: Content-MD5 or a checksum must be sent (V-18) · `checked`: both are verified when
+ * sent · `optional`: the same, and the request is also valid without a document · `content-md5`:
+ * only Content-MD5 is verified, because `x-amz-checksum-*` is not about the document
+ * (CompleteMultipartUpload).
+ */
+export type Integrity = 'required' | 'checked' | 'optional' | 'content-md5';
 
 /**
  * Reads a whole request document.
@@ -23,10 +19,13 @@ export interface DocumentOptions {
  * @throws S3Error MissingContentLength when a required document is missing,
  *   MaxMessageLengthExceeded, BadDigest, and the errors of parsing the headers.
  */
-export async function readDocument(request: S3Request, options: DocumentOptions): Promise<Buffer> {
-  const { bytesMax } = options;
-  if (options.isOptional !== true) requireLength(request);
-  const expected = expectedDigests(request, options.integrity);
+export async function readDocument(
+  request: S3Request,
+  bytesMax: number,
+  integrity: Integrity = 'checked',
+): Promise<Buffer> {
+  if (integrity !== 'optional') requireLength(request);
+  const expected = expectedDigests(request, integrity);
   if ((request.body.sizeBytes ?? 0) > bytesMax) throw tooLong(bytesMax);
 
   const chunks: Buffer[] = [];
@@ -58,10 +57,7 @@ export function requireLength({ body, headers }: Pick<S3Request, 'body' | 'heade
   throw new S3Error('MissingContentLength');
 }
 
-function expectedDigests(
-  request: S3Request,
-  integrity: DocumentOptions['integrity'],
-): ExpectedDigests {
+function expectedDigests(request: S3Request, integrity: Integrity): ExpectedDigests {
   if (integrity === 'content-md5') {
     const headers = new Map(
       [...request.headers].filter(([name]) => !name.startsWith('x-amz-checksum-')),
@@ -77,6 +73,6 @@ function expectedDigests(
   return expected;
 }
 
-function tooLong(bytesMax: number): S3Error {
+export function tooLong(bytesMax: number): S3Error {
   return new S3Error('MaxMessageLengthExceeded', { MaxMessageLengthBytes: bytesMax });
 }

@@ -46,7 +46,7 @@ export interface FormSender {
 }
 
 export interface RequestBody {
-  /** Decoded length (x-amz-decoded-content-length for aws-chunked); null when the client sent none. */
+  /** Decoded length (x-amz-decoded-content-length for aws-chunked); null when none was sent. */
   readonly sizeBytes: number | null;
   /**
    * The decoded bytes. `readInto` resolves only when everything that the signature covers is
@@ -54,7 +54,7 @@ export interface RequestBody {
    */
   readonly source: ByteSource;
   /** Trailing headers (`x-amz-checksum-…`); complete once `source` was read. */
-  trailers(): Headers;
+  readonly trailers: () => Headers;
   /** Names announced by `x-amz-trailer`. */
   readonly announcedTrailers: readonly string[];
 }
@@ -63,9 +63,11 @@ export function objectUrl({ bucketUrl }: S3Request, key: string): string {
   return `${bucketUrl}/${key.split('/').map(encodeURIComponent).join('/')}`;
 }
 
+const NO_TRAILERS: Headers = new Map();
+
 export const NO_BODY: RequestBody = {
   sizeBytes: 0,
   source: { readInto: () => Promise.resolve() },
-  trailers: () => new Map(),
+  trailers: () => NO_TRAILERS,
   announcedTrailers: [],
 };

@@ -93,14 +93,15 @@ export class MemoryObjects {
 
 export function operation(
   name: string,
-  body: Operation['body'],
+  body: 'none' | 'document' | 'stream',
   handle: (
     ...args: Parameters<Operation['handle']>
   ) => Awaited<ReturnType<Operation['handle']>> | ReturnType<Operation['handle']>,
 ): Operation {
   return {
     name,
-    body,
+    ...(body === 'stream' && { isStreamed: true }),
+    ...(body === 'document' && { documentBytesMax: 1024 * 1024 }),
     handle: async (...args) => handle(...args),
   };
 }

@@ -1,4 +1,4 @@
-import { Buffer } from 'node:buffer';
+import { Buffer, isUtf8 } from 'node:buffer';
 
 import { S3Error } from '../s3-error';
 import type { PulledSource } from './pulled-source';
@@ -169,20 +169,19 @@ export class PostFormReader {
 
   #count(bytes: number): void {
     this.#formBytes += bytes;
-    if (this.#formBytes > FORM_BYTES_MAX) {
-      throw new S3Error('MaxPostPreDataLengthExceededError', {
-        MaxPostPreDataLength: FORM_BYTES_MAX,
-      });
-    }
+    checkFormSize(this.#formBytes);
   }
 }
 
-function decodeText(bytes: Uint8Array): string {
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch {
-    throw malformedForm();
-  }
+/** F1. @throws S3Error MaxPostPreDataLengthExceededError */
+export function checkFormSize(sizeBytes: number): void {
+  if (sizeBytes <= FORM_BYTES_MAX) return;
+  throw new S3Error('MaxPostPreDataLengthExceededError', { MaxPostPreDataLength: FORM_BYTES_MAX });
+}
+
+function decodeText(bytes: Buffer): string {
+  if (!isUtf8(bytes)) throw malformedForm();
+  return bytes.toString();
 }
 
 /** Sticky, so that text inside a quoted value is not taken for a parameter. */

@@ -53,10 +53,20 @@ export function parseHeaders(rawHeaders: readonly string[]): Headers {
       headers.set(name, `${previous},${value}`);
     }
   }
-  if (sectionBytes > HEADER_SECTION_BYTES_MAX) {
-    throw new S3Error('RequestHeaderSectionTooLarge', {
-      MaxSizeAllowed: HEADER_SECTION_BYTES_MAX,
-    });
-  }
+  checkHeaderSection(sectionBytes);
   return headers;
+}
+
+/** The items of a header that is a list (RFC 9110, section 5.6.1), without the empty ones. */
+export function listItems(header = ''): readonly string[] {
+  return header
+    .split(',')
+    .map((item) => item.trim())
+    .filter((item) => item !== '');
+}
+
+/** @throws S3Error RequestHeaderSectionTooLarge */
+export function checkHeaderSection(sizeBytes: number): void {
+  if (sizeBytes <= HEADER_SECTION_BYTES_MAX) return;
+  throw new S3Error('RequestHeaderSectionTooLarge', { MaxSizeAllowed: HEADER_SECTION_BYTES_MAX });
 }

@@ -6,7 +6,7 @@ export const LOCK_UNTIL = 'x-amz-object-lock-retain-until-date';
 export const LEGAL_HOLD = 'x-amz-object-lock-legal-hold';
 export const BYPASS = 'x-amz-bypass-governance-retention';
 
-/** True when the request asks to bypass GOVERNANCE retention. It needs the permission too (O-12). */
+/** True when a request asks to bypass GOVERNANCE retention. It needs the permission too (O-12). */
 export function asksForBypass(headers: Headers): boolean {
   return headers.get(BYPASS)?.toLowerCase() === 'true';
 }

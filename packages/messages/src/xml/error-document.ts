@@ -11,8 +11,8 @@ export interface ErrorContext {
 }
 
 /**
- * `<Error>` with Code, Message, the details of the error, Resource, RequestId and HostId. S3 Control
- * wraps it in `<ErrorResponse>`, and the AWS SDK for Go finds its code only there.
+ * `<Error>` with Code, Message, the details of the error, Resource, RequestId and HostId. S3
+ * Control wraps it in `<ErrorResponse>`, and the AWS SDK for Go finds its code only there.
  */
 export function errorDocument(error: S3Error, context: ErrorContext): string {
   const cause = [

@@ -256,12 +256,16 @@ export function childrenOf(parent: XmlElement, allowed: readonly string[]): read
  * MalformedXML.
  */
 export function childText(parent: XmlElement, name: string): string | null {
+  const only = onlyChild(parent, name);
+  if (only !== null && only.children.length > 0) throw malformedXml();
+  return only?.text ?? null;
+}
+
+/** The only child with this name, or null when there is none. Two are MalformedXML. */
+export function onlyChild(parent: XmlElement, name: string): XmlElement | null {
   const found = childrenNamed(parent, name);
   if (found.length > 1) throw malformedXml();
-  const [only] = found;
-  if (only === undefined) return null;
-  if (only.children.length > 0) throw malformedXml();
-  return only.text;
+  return found[0] ?? null;
 }
 
 /**

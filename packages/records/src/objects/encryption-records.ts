@@ -16,7 +16,7 @@ export interface VersionEncryption {
   readonly context?: Readonly<Record<string, string>>;
   /**
    * Set for a replica with SSE-C, which keeps the ciphertext of its source (R-25): the id of the
-   * bucket to which the wrapped key and the packages are bound. It gives no access to that bucket.
+   * bucket to which the wrapped key and the chunks are bound. It gives no access to that bucket.
    */
   readonly sourceBucketId?: string;
 }
@@ -36,15 +36,15 @@ export interface EncryptedStream {
 /** A form writes two streams, and every other request one. */
 export const REQUEST_STREAMS_MAX = 2;
 
-/** A stream consists of packages of this many bytes, each followed by its tag. */
-export const PACKAGE_BYTES = 64 * 1024;
-export const PACKAGE_TAG_BYTES = 16;
+/** A stream consists of chunks of this many bytes, each followed by its tag. */
+export const CHUNK_PLAIN_BYTES = 64 * 1024;
+export const CHUNK_TAG_BYTES = 16;
 
 /** The number of bytes that these streams take on the disks, before the erasure code. */
 export function encryptedSize(streams: readonly Pick<EncryptedStream, 'sizeBytes'>[]): number {
   return streams.reduce(
     (sum, { sizeBytes }) =>
-      sum + sizeBytes + Math.ceil(sizeBytes / PACKAGE_BYTES) * PACKAGE_TAG_BYTES,
+      sum + sizeBytes + Math.ceil(sizeBytes / CHUNK_PLAIN_BYTES) * CHUNK_TAG_BYTES,
     0,
   );
 }

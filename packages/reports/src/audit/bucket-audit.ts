@@ -76,11 +76,9 @@ export async function* auditBuckets(
 ): AsyncGenerator<AuditedBucket> {
   const { view, clock } = access;
   const { identities, accounts } = await readAccounts(access);
-  const [reach, keyring, targets] = [
-    new BucketReach(identities, accounts),
-    new Keyring(access),
-    new Targets(access),
-  ];
+  const reach = new BucketReach(identities, accounts);
+  const keyring = new Keyring(access);
+  const targets = new Targets(access);
   const durability = await durabilityOf(access);
   const buckets = [...view.buckets()].sort((a, b) => (a.name < b.name ? -1 : 1));
   while (buckets.length > 0) {
@@ -130,14 +128,10 @@ export async function writeDueAudit(
   let part = 0;
   const deliver = (): Promise<void> => {
     part += 1;
-    const key = `bucket-audit/${context.region}/${new Date(nowMs).toISOString().slice(0, 10)}/part-${part}.jsonl`;
-    return deliverToChosen(
-      schedule.bucket,
-      key,
-      Buffer.from(lines.splice(0).join('')),
-      context,
-      signal,
-    );
+    const day = new Date(nowMs).toISOString().slice(0, 10);
+    const key = `bucket-audit/${context.region}/${day}/part-${part}.jsonl`;
+    const content = Buffer.from(lines.splice(0).join(''));
+    return deliverToChosen(schedule.bucket, key, content, context, signal);
   };
   try {
     for await (const bucket of auditBuckets(context, schedule.baseline)) {

@@ -1,4 +1,4 @@
-/** Finds who may reach a bucket, and by which rule. It may name too many, but never too few. Pure. */
+/** Finds who may reach a bucket, and by which rule. It may name too many, never too few. Pure. */
 import {
   isPublicPolicy,
   managedPolicyDocument,

@@ -84,16 +84,11 @@ export async function writeInventory(
 }
 
 async function* batchesOf(
-  {
-    delivery: {
-      source: { bucketId },
-    },
-    prefix,
-    hasAllVersions,
-  }: Inventory,
+  { delivery, prefix, hasAllVersions }: Inventory,
   context: DeliveryContext,
   signal: AbortSignal,
 ): AsyncGenerator<readonly ListVersionEntry[]> {
+  const { bucketId } = delivery.source;
   const batch: ListVersionEntry[] = [];
   for await (const { versions } of scanVersions(context, { bucketId, prefix }, signal)) {
     batch.push(

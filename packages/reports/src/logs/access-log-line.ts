@@ -46,7 +46,7 @@ export type LogEntry = Readonly<
   Partial<Record<(typeof FIELDS)[number], string | number | null | undefined>>
 >;
 
-/** The resource in the name of an operation, by the first of these parameters that a request has. */
+/** The resource in the name of an operation, by the first of these parameters in a request. */
 const RESOURCES = Object.entries({
   uploadId: 'UPLOAD',
   delete: 'MULTI_OBJECT_DELETE',
@@ -153,13 +153,8 @@ const TRANSITIONS: Readonly<Record<string, string>> = {
 };
 
 /** Null unless a lifecycle rule caused the event. */
-export function entryOfEvent({
-  event,
-  cause,
-  key,
-  versionId,
-  details,
-}: VersionEvent): LogEntry | null {
+export function entryOfEvent(change: VersionEvent): LogEntry | null {
+  const { event, cause, key, versionId, details } = change;
   const operations: Partial<Record<VersionEventKind, string>> = {
     deleted: 'S3.EXPIRE.OBJECT',
     'marker-created': 'S3.CREATE.DELETEMARKER',

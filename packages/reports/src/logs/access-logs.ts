@@ -185,14 +185,6 @@ function keyOf(
   ).toISOString();
   const name = `${time.slice(0, 19).replace(/[T:]/g, '-')}-${random.bytes(8).toString('hex').toUpperCase()}`;
   if (keyFormat === 'Simple') return prefix + name;
-  return (
-    prefix +
-    [
-      accounts.byCanonicalId(source.owner)?.accountId,
-      region,
-      source.name,
-      ...time.slice(0, 10).split('-'),
-      name,
-    ].join('/')
-  );
+  const accountId = accounts.byCanonicalId(source.owner)?.accountId;
+  return prefix + [accountId, region, source.name, ...time.slice(0, 10).split('-'), name].join('/');
 }

@@ -33,11 +33,7 @@ export async function readRequestedAcl(
 ): Promise<AclFor> {
   const { accounts } = context;
   const requested = parseAclHeaders(request.headers, resource, accounts);
-  const document = await readDocument(request, {
-    bytesMax: ACL_BYTES_MAX,
-    integrity: 'checked',
-    isOptional: true,
-  });
+  const document = await readDocument(request, ACL_BYTES_MAX, 'optional');
   const hasDocument = document.byteLength > 0;
   if (requested !== null && hasDocument) throw new S3Error('UnexpectedContent');
   if (requested === null && !hasDocument) {

@@ -1,12 +1,10 @@
 import type { AccountDirectory } from '@azimuth/access';
 import { ACL_PERMISSIONS } from '@azimuth/bucket-rules';
-import type { AccessControlList, AclPermission, Grantee } from '@azimuth/bucket-rules';
+import type { AccessControlList, Grantee } from '@azimuth/bucket-rules';
 import {
   element,
   elementOfType,
   elementsAt,
-  parseXml,
-  requireRoot,
   S3Error,
   textAt,
   textElement,
@@ -14,8 +12,14 @@ import {
 } from '@azimuth/messages';
 import type { XmlElement, XmlFragment } from '@azimuth/messages';
 
-import { ANY_TEXT, elements, required, requireShape } from '../configuration/element-shape';
-import { requireFewGrants } from './acl-headers';
+import {
+  ANY_TEXT,
+  elements,
+  parseDocument,
+  repeated,
+  required,
+} from '../configuration/element-shape';
+import { GRANTS_MAX } from './acl-headers';
 import { resolveGrantee } from './grantee';
 import type { GranteeNaming } from './grantee';
 
@@ -24,16 +28,15 @@ const NAMINGS: readonly (readonly [element: string, naming: GranteeNaming])[] = 
   ['URI', 'uri'],
   ['EmailAddress', 'emailAddress'],
 ];
-const TEXT = { shape: ANY_TEXT };
 const GRANT = elements({
-  Grantee: required(elements({ ID: TEXT, URI: TEXT, EmailAddress: TEXT, DisplayName: TEXT })),
-  Permission: TEXT,
+  Grantee: required(
+    elements({ ID: ANY_TEXT, URI: ANY_TEXT, EmailAddress: ANY_TEXT, DisplayName: ANY_TEXT }),
+  ),
+  Permission: ANY_TEXT,
 });
 const SHAPE = elements({
-  Owner: { shape: elements({ ID: TEXT, DisplayName: TEXT }) },
-  AccessControlList: required(
-    elements({ Grant: { shape: GRANT, countMax: Number.POSITIVE_INFINITY } }),
-  ),
+  Owner: elements({ ID: ANY_TEXT, DisplayName: ANY_TEXT }),
+  AccessControlList: required(elements({ Grant: repeated(GRANT, GRANTS_MAX) })),
 });
 
 /**
@@ -49,8 +52,9 @@ export function parseAclDocument(
   owner: string,
   accounts: AccountDirectory,
 ): AccessControlList {
-  const { ownerId, grants } = malformedAsAcl(() => readPolicy(document));
-  if (ownerId !== null && ownerId !== owner) throw new S3Error('AccessDenied');
+  const root = readPolicy(document);
+  const grants = elementsAt(root, 'AccessControlList', 'Grant').map(readGrant);
+  if ((textAt(root, 'Owner', 'ID') ?? owner) !== owner) throw new S3Error('AccessDenied');
   return {
     grants: grants.map(({ naming, value, permission }) => ({
       // The owner's account may be deleted. The client must still be able to send back the list
@@ -64,24 +68,17 @@ export function parseAclDocument(
   };
 }
 
-interface NamedGrant {
-  readonly naming: GranteeNaming;
-  readonly value: string;
-  readonly permission: AclPermission;
+/** Replaces MalformedXML by the error code that AWS has for these documents. */
+function readPolicy(document: Uint8Array): XmlElement {
+  try {
+    return parseDocument(document, 'AccessControlPolicy', SHAPE);
+  } catch (error) {
+    if (!(error instanceof S3Error) || error.code !== 'MalformedXML') throw error;
+    throw new S3Error('MalformedACLError', {}, { cause: error });
+  }
 }
 
-function readPolicy(document: Uint8Array): {
-  readonly ownerId: string | null;
-  readonly grants: readonly NamedGrant[];
-} {
-  const root = requireRoot(parseXml(document), 'AccessControlPolicy');
-  const grants = elementsAt(root, 'AccessControlList', 'Grant');
-  requireFewGrants(grants);
-  requireShape(root, SHAPE);
-  return { ownerId: textAt(root, 'Owner', 'ID') ?? null, grants: grants.map(readGrant) };
-}
-
-function readGrant(grant: XmlElement): NamedGrant {
+function readGrant(grant: XmlElement) {
   const permission = ACL_PERMISSIONS.find((each) => each === textAt(grant, 'Permission'));
   if (permission === undefined) throw new S3Error('MalformedACLError');
   const named = NAMINGS.flatMap(([name, naming]) => {
@@ -91,18 +88,6 @@ function readGrant(grant: XmlElement): NamedGrant {
   const [only] = named;
   if (only === undefined || named.length > 1) throw new S3Error('MalformedACLError');
   return { ...only, permission };
-}
-
-/** Replaces MalformedXML by the error code that AWS has for these documents. */
-function malformedAsAcl<T>(read: () => T): T {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof S3Error && error.code === 'MalformedXML') {
-      throw new S3Error('MalformedACLError', {}, { cause: error });
-    }
-    throw error;
-  }
 }
 
 /** Renders the answer of GetBucketAcl and GetObjectAcl. */

@@ -1,6 +1,5 @@
 import type { AccountDirectory } from '@azimuth/access';
 import type { AccessControlList, AclPermission, Grant } from '@azimuth/bucket-rules';
-import { lookUp } from '@azimuth/common';
 import { invalidArgument, invalidRequest, S3Error } from '@azimuth/messages';
 import type { Headers } from '@azimuth/messages';
 
@@ -53,7 +52,7 @@ export function parseAclHeaders(
       grants.push({ grantee: resolveGrantee(naming, value, accounts), permission });
     }
   }
-  requireFewGrants(grants);
+  if (grants.length > GRANTS_MAX) throw new S3Error('MalformedACLError');
   return { kind: 'grants', grants };
 }
 
@@ -64,30 +63,18 @@ export function grantsOf(requested: RequestedAcl, owners: AclOwners): AccessCont
     : { grants: requested.grants };
 }
 
-/** Checks the number of grants. @throws S3Error MalformedACLError when there are too many. */
-export function requireFewGrants(grants: readonly unknown[]): void {
-  if (grants.length > GRANTS_MAX) throw new S3Error('MalformedACLError');
-}
-
 /** `id="…"`, `uri=…`. The sticky flag lets us parse the header in one pass. */
 const GRANTEE = /[ \t]*(id|uri|emailAddress)=(?:"([^"]*)"|([^",]*))[ \t]*(?:,|$)/iy;
 
-const NAMINGS: Readonly<Record<string, GranteeNaming>> = {
-  id: 'id',
-  uri: 'uri',
-  emailaddress: 'emailAddress',
-};
+const NAMINGS = ['id', 'uri', 'emailAddress'] as const;
 
-function parseGrantees(
-  header: string,
-  text: string,
-): readonly { readonly naming: GranteeNaming; readonly value: string }[] {
+function parseGrantees(header: string, text: string) {
   const grantees: { naming: GranteeNaming; value: string }[] = [];
   let at = 0;
   while (at < text.length) {
     GRANTEE.lastIndex = at;
     const match = GRANTEE.exec(text);
-    const naming = lookUp(NAMINGS, match?.[1]?.toLowerCase() ?? '');
+    const naming = NAMINGS.find((each) => each.toLowerCase() === match?.[1]?.toLowerCase());
     if (match === null || naming === undefined) {
       throw invalidArgument('Argument format not recognized', header, text);
     }

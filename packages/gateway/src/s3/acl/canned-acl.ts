@@ -7,17 +7,18 @@ import {
 import type { AccessControlList, AclPermission, Grant } from '@azimuth/bucket-rules';
 import { invalidArgument } from '@azimuth/messages';
 
-export const CANNED_ACLS = [
-  'private',
-  'public-read',
-  'public-read-write',
-  'authenticated-read',
-  'aws-exec-read',
-  'bucket-owner-read',
-  'bucket-owner-full-control',
-  'log-delivery-write',
-] as const;
-export type CannedAcl = (typeof CANNED_ACLS)[number];
+/** The canned ACLs, and what each grants besides full control for the owner. */
+const EXTRA_GRANTS = {
+  private: () => [],
+  'public-read': () => groupGrants(ALL_USERS_URI, 'READ'),
+  'public-read-write': () => groupGrants(ALL_USERS_URI, 'READ', 'WRITE'),
+  'authenticated-read': () => groupGrants(AUTHENTICATED_USERS_URI, 'READ'),
+  'aws-exec-read': () => [],
+  'bucket-owner-read': (owners) => bucketOwnerGrants(owners, 'READ'),
+  'bucket-owner-full-control': (owners) => bucketOwnerGrants(owners, 'FULL_CONTROL'),
+  'log-delivery-write': () => groupGrants(LOG_DELIVERY_URI, 'WRITE', 'READ_ACP'),
+} satisfies Record<string, (owners: AclOwners) => readonly Grant[]>;
+export type CannedAcl = keyof typeof EXTRA_GRANTS;
 
 /** The kind of resource that has the ACL. */
 export type AclResource = 'bucket' | 'object';
@@ -35,11 +36,13 @@ export interface AclOwners {
  * @throws S3Error InvalidArgument when the name does not exist or is not valid for objects.
  */
 export function parseCannedAclName(name: string, resource: AclResource): CannedAcl {
-  const found = CANNED_ACLS.find((each) => each === name);
-  if (found === undefined || (found === 'log-delivery-write' && resource === 'object')) {
+  if (
+    !Object.hasOwn(EXTRA_GRANTS, name) ||
+    (name === 'log-delivery-write' && resource === 'object')
+  ) {
     throw invalidArgument('The canned ACL you specified is not valid.', 'x-amz-acl', name);
   }
-  return found;
+  return name as CannedAcl;
 }
 
 /**
@@ -52,19 +55,6 @@ export function cannedGrants(name: CannedAcl, owners: AclOwners): AccessControlL
   const { grants } = privateAcl(owners.owner);
   return { grants: [...grants, ...EXTRA_GRANTS[name](owners)] };
 }
-
-const NO_GRANTS = (): readonly Grant[] => [];
-
-const EXTRA_GRANTS: Readonly<Record<CannedAcl, (owners: AclOwners) => readonly Grant[]>> = {
-  private: NO_GRANTS,
-  'public-read': () => groupGrants(ALL_USERS_URI, 'READ'),
-  'public-read-write': () => groupGrants(ALL_USERS_URI, 'READ', 'WRITE'),
-  'authenticated-read': () => groupGrants(AUTHENTICATED_USERS_URI, 'READ'),
-  'aws-exec-read': NO_GRANTS,
-  'bucket-owner-read': (owners) => bucketOwnerGrants(owners, 'READ'),
-  'bucket-owner-full-control': (owners) => bucketOwnerGrants(owners, 'FULL_CONTROL'),
-  'log-delivery-write': () => groupGrants(LOG_DELIVERY_URI, 'WRITE', 'READ_ACP'),
-};
 
 function groupGrants(uri: string, ...permissions: readonly AclPermission[]): readonly Grant[] {
   return permissions.map((permission) => ({ grantee: { type: 'group', uri }, permission }));

@@ -3,7 +3,7 @@ import { objectLockOf } from '@azimuth/bucket-rules';
 import type { BucketConfigurations } from '@azimuth/bucket-rules';
 import { hasCode, isLimitExceeded, required } from '@azimuth/common';
 import { asksForBucketLock, isBucketName, NO_TAGS, S3Error } from '@azimuth/messages';
-import type { ObjectTags, S3Response } from '@azimuth/messages';
+import type { ObjectTags } from '@azimuth/messages';
 import { requireFreshView } from '@azimuth/objects';
 
 import type { Operation, OperationContext } from '../operation';
@@ -17,7 +17,6 @@ const BUCKET_ID_BYTES = 16;
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_CreateBucket.html */
 export const createBucket: Operation = {
   name: 'CreateBucket',
-  body: 'document',
   documentBytesMax: DOCUMENT_BYTES_MAX,
 
   async handle(request, context) {
@@ -26,11 +25,7 @@ export const createBucket: Operation = {
     if (!isBucketName(name)) throw new S3Error('InvalidBucketName', { BucketName: name });
     const { canonicalId } = request.principal;
     const configurations = firstConfigurations(request.headers, canonicalId, context.accounts);
-    const document = await readDocument(request, {
-      bytesMax: DOCUMENT_BYTES_MAX,
-      integrity: 'checked',
-      isOptional: true,
-    });
+    const document = await readDocument(request, DOCUMENT_BYTES_MAX, 'optional');
     const tagging = parseBucketDocument(document, context.region);
     // The permissions for ACL headers and the like were checked with the request.
     await requireCreation(name, tagging, request);
@@ -53,7 +48,7 @@ export const createBucket: Operation = {
       if (!hasCode(error, 'BUCKET_EXISTS')) throw error;
       await acceptExisting(name, tagging, request, context);
     }
-    return created(name);
+    return { status: 200, headers: { location: `/${name}`, 'content-length': '0' } };
   },
 };
 
@@ -97,8 +92,4 @@ async function acceptExisting(
   if (context.region !== 'us-east-1' || lacksLock || Object.keys(tags ?? NO_TAGS).length > 0) {
     throw new S3Error('BucketAlreadyOwnedByYou', { BucketName: name });
   }
-}
-
-function created(name: string): S3Response {
-  return { status: 200, headers: { location: `/${name}`, 'content-length': '0' } };
 }

@@ -1,13 +1,12 @@
-import { hasCode, mapLimited } from '@azimuth/common';
+import { hasCode } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 import { abortUpload, isVersioned, locateObject, requireFreshView } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
-import { indexGroups, requireBucket } from '../bucket-access';
+import { inEachGroup, requireBucket } from '../bucket-access';
 import type { Operation, OperationContext } from '../operation';
 import type { S3Request } from '../request';
 
-const GROUPS_IN_FLIGHT_MAX = 8;
 const UPLOADS_PAGE_LENGTH = 1000;
 
 /**
@@ -19,7 +18,6 @@ const UPLOADS_PAGE_LENGTH = 1000;
  */
 export const deleteBucket: Operation = {
   name: 'DeleteBucket',
-  body: 'none',
 
   async handle(request, context) {
     await requireFreshView(context, request.signal);
@@ -28,9 +26,9 @@ export const deleteBucket: Operation = {
     if (await hasObjects(bucket, request, context)) throw notEmpty(bucket, true);
 
     const { mark } = await context.changePace.change(bucket, () =>
-      markDeleting({ bucket, isDeleting: true }, context),
+      markDeleting(bucket, { isDeleting: true }, context),
     );
-    const isEmpty = await fence(bucket, mark, context);
+    const isEmpty = await fence(bucket, { isFenced: true, mark }, context);
     if (!isEmpty) {
       await giveUp(bucket, mark, context);
       throw notEmpty(bucket, await hasObjects(bucket, request, context));
@@ -47,20 +45,20 @@ async function hasObjects(
   context: OperationContext,
 ): Promise<boolean> {
   const args = { bucketId: bucket.bucketId, prefix: '', delimiter: '', after: null, limit: 1 };
-  const pages = await mapLimited(indexGroups(context), GROUPS_IN_FLIGHT_MAX, (group) =>
+  const pages = await inEachGroup(context, (group) =>
     context.metadata.queryIndex(group, 'ListObjects', args, { signal: request.signal }),
   );
   return pages.some((page) => page.entries.length > 0);
 }
 
-/** Fences all groups. Returns true when no group has a version left. */
+/** Sets or lifts the fences of all groups. Returns true when no group has a version left. */
 async function fence(
   { bucketId }: BucketRecord,
-  mark: number,
+  change: { readonly isFenced: boolean; readonly mark: number },
   context: OperationContext,
 ): Promise<boolean> {
-  const answers = await mapLimited(indexGroups(context), GROUPS_IN_FLIGHT_MAX, (group) =>
-    context.metadata.index(group, 'FenceBucket', { bucketId, isFenced: true, mark }),
+  const answers = await inEachGroup(context, (group) =>
+    context.metadata.index(group, 'FenceBucket', { bucketId, ...change }),
   );
   return answers.every((answer) => !answer.hasVersions);
 }
@@ -75,11 +73,8 @@ async function giveUp(
   mark: number,
   context: OperationContext,
 ): Promise<void> {
-  const { bucketId } = bucket;
-  await markDeleting({ bucket, isDeleting: false, mark }, context);
-  await mapLimited(indexGroups(context), GROUPS_IN_FLIGHT_MAX, (group) =>
-    context.metadata.index(group, 'FenceBucket', { bucketId, isFenced: false, mark }),
-  );
+  await markDeleting(bucket, { isDeleting: false, mark }, context);
+  await fence(bucket, { isFenced: false, mark }, context);
 }
 
 async function remove(
@@ -99,20 +94,15 @@ async function remove(
 }
 
 async function markDeleting(
-  change: { readonly bucket: BucketRecord } & (
-    { readonly isDeleting: true } | { readonly isDeleting: false; readonly mark: number }
-  ),
+  { name, bucketId }: BucketRecord,
+  change: { readonly isDeleting: true } | { readonly isDeleting: false; readonly mark: number },
   context: OperationContext,
 ): Promise<{ readonly mark: number }> {
-  const { bucket, ...rest } = change;
-  const { name, bucketId } = bucket;
   try {
-    return await context.metadata.root('MarkBucketDeleting', { name, bucketId, ...rest });
+    return await context.metadata.root('MarkBucketDeleting', { name, bucketId, ...change });
   } catch (error) {
-    if (hasCode(error, 'BUCKET_NOT_FOUND')) {
-      throw new S3Error('NoSuchBucket', { BucketName: name }, { cause: error });
-    }
-    throw error;
+    if (!hasCode(error, 'BUCKET_NOT_FOUND')) throw error;
+    throw new S3Error('NoSuchBucket', { BucketName: name }, { cause: error });
   }
 }
 
@@ -122,7 +112,7 @@ async function markDeleting(
  */
 async function abortUploads(bucket: BucketRecord, context: OperationContext): Promise<void> {
   const { bucketId } = bucket;
-  await mapLimited(indexGroups(context), GROUPS_IN_FLIGHT_MAX, async (group) => {
+  await inEachGroup(context, async (group) => {
     // Each page is aborted before the next query, so every query reads the first page.
     const args = { bucketId, prefix: '', after: null, limit: UPLOADS_PAGE_LENGTH };
     let isTruncated = true;

@@ -28,7 +28,6 @@ interface BucketPage {
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListBuckets.html */
 export const listBuckets: Operation = {
   name: 'ListBuckets',
-  body: 'none',
 
   async handle(request, context) {
     const { query, principal } = request;

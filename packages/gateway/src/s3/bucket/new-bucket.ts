@@ -12,7 +12,7 @@ import {
   childrenOf,
   childText,
   invalidArgument,
-  malformedXml,
+  onlyChild,
   parseTagSet,
   parseXml,
   requireRoot,
@@ -91,24 +91,18 @@ export function parseBucketDocument(
     throw unimplementedElement(name, 'The element is for directory buckets.');
   }
   checkLocation(childText(root, 'LocationConstraint')?.trim() ?? '', region);
-  const [tags, another] = children.filter(({ name }) => name === 'Tags');
-  if (another !== undefined) throw malformedXml();
-  if (tags === undefined || childrenOf(tags, ['Tag']).length === 0) return null;
+  const tags = onlyChild(root, 'Tags');
+  if (tags === null || childrenOf(tags, ['Tag']).length === 0) return null;
   return parseTagSet(tags, BUCKET_TAG_LIMIT);
 }
 
 function checkLocation(constraint: string, region: string): void {
   if (constraint === '' || constraint === region) return;
   if (/^[a-z]{2}(?:-[a-z]+)+-\d+$/.test(constraint)) {
-    throw new S3Error(
-      'IllegalLocationConstraintException',
-      {},
-      {
-        message:
-          `The ${constraint} location constraint is incompatible for the region specific ` +
-          'endpoint this request was sent to.',
-      },
-    );
+    const message =
+      `The ${constraint} location constraint is incompatible for the region specific ` +
+      'endpoint this request was sent to.';
+    throw new S3Error('IllegalLocationConstraintException', {}, { message });
   }
   throw new S3Error('InvalidLocationConstraint', { LocationConstraint: constraint });
 }

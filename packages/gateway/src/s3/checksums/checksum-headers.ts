@@ -1,5 +1,4 @@
 import { required } from '@azimuth/common';
-import type { DigestAlgorithm } from '@azimuth/data-path';
 import { invalidArgument, invalidRequest, optionalElement, S3Error } from '@azimuth/messages';
 import type { Headers, XmlFragment } from '@azimuth/messages';
 import type { ChecksumAlgorithm, ChecksumType, StoredChecksum } from '@azimuth/records';
@@ -82,13 +81,15 @@ export function parseExpectedDigests(request: S3Request): ExpectedDigests {
   const header = checksumValueHeader(headers);
   const trailer = announcedChecksum(request.body.announcedTrailers);
   if (header !== null && trailer !== null) throw severalChecksums();
-  const announced = sdkAlgorithm(headers);
   const algorithm = header?.algorithm ?? trailer;
-  if (announced !== null) {
-    if (algorithm === null) throw noCorrespondingChecksum();
-    if (announced !== algorithm) {
-      throw invalidRequest('Value for x-amz-sdk-checksum-algorithm header is invalid.');
-    }
+  const announced = headers.get('x-amz-sdk-checksum-algorithm')?.toUpperCase();
+  if (announced !== undefined && announced !== algorithm) {
+    throw invalidRequest(
+      algorithm === null && Object.hasOwn(CHECKSUMS, announced)
+        ? 'x-amz-sdk-checksum-algorithm specified, but no corresponding x-amz-checksum-* or ' +
+            'x-amz-trailer headers were found.'
+        : 'Value for x-amz-sdk-checksum-algorithm header is invalid.',
+    );
   }
   return {
     contentMd5: parseContentMd5(headers.get('content-md5')),
@@ -100,10 +101,8 @@ export function parseExpectedDigests(request: S3Request): ExpectedDigests {
  * The decoded value of the only `x-amz-checksum-<algorithm>` header. Query parameters do not count
  * (G-14).
  */
-export function checksumValueHeader(
-  headers: Headers,
-): { readonly algorithm: ChecksumAlgorithm; readonly value: Buffer } | null {
-  let found: { algorithm: ChecksumAlgorithm; value: Buffer } | null = null;
+function checksumValueHeader(headers: Headers): ExpectedDigests['checksum'] {
+  let found: ExpectedDigests['checksum'] = null;
   for (const [name, text] of headers) {
     if (!name.startsWith(HEADER_PREFIX) || NOT_A_VALUE.has(name)) continue;
     const algorithm = algorithmOfHeader(name);
@@ -129,16 +128,6 @@ function announcedChecksum(trailers: readonly string[]): ChecksumAlgorithm | nul
 
 function algorithmOfHeader(name: string): ChecksumAlgorithm | null {
   return CHECKSUM_ALGORITHMS.find((algorithm) => checksumHeader(algorithm) === name) ?? null;
-}
-
-function sdkAlgorithm(headers: Headers): ChecksumAlgorithm | null {
-  const text = headers.get('x-amz-sdk-checksum-algorithm');
-  if (text === undefined) return null;
-  const found = CHECKSUM_ALGORITHMS.find((algorithm) => algorithm === text.toUpperCase());
-  if (found === undefined) {
-    throw invalidRequest('Value for x-amz-sdk-checksum-algorithm header is invalid.');
-  }
-  return found;
 }
 
 function parseContentMd5(text: string | undefined): Buffer | null {
@@ -173,7 +162,7 @@ function decodeBase64(text: string, sizeBytes: number): Buffer | null {
  */
 export function verifyDigests(
   expected: ExpectedDigests,
-  computed: ReadonlyMap<DigestAlgorithm, Buffer>,
+  computed: ReadonlyMap<ChecksumAlgorithm, Buffer>,
   trailers: Headers,
 ): void {
   const { contentMd5, checksum } = expected;
@@ -200,11 +189,8 @@ function trailingChecksum(algorithm: ChecksumAlgorithm, trailers: Headers): Buff
 }
 
 export function checksumMismatch(algorithm: ChecksumAlgorithm): S3Error {
-  return new S3Error(
-    'BadDigest',
-    {},
-    { message: `The ${algorithm} you specified did not match the calculated checksum.` },
-  );
+  const message = `The ${algorithm} you specified did not match the calculated checksum.`;
+  return new S3Error('BadDigest', {}, { message });
 }
 
 /** `x-amz-checksum-algorithm`; null when it is absent or empty. */
@@ -282,15 +268,8 @@ export function isChecksumWanted(headers: Headers): boolean {
   throw invalidArgument('Invalid value for x-amz-checksum-mode', 'x-amz-checksum-mode', mode);
 }
 
-function severalChecksums(): S3Error {
+export function severalChecksums(): S3Error {
   return invalidRequest(
     'Expecting a single x-amz-checksum- header. Multiple checksum Types are not allowed.',
-  );
-}
-
-function noCorrespondingChecksum(): S3Error {
-  return invalidRequest(
-    'x-amz-sdk-checksum-algorithm specified, but no corresponding x-amz-checksum-* or ' +
-      'x-amz-trailer headers were found.',
   );
 }

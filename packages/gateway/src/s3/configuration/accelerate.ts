@@ -7,18 +7,9 @@ import {
   xmlDocument,
 } from '@azimuth/messages';
 
-import type { Operation } from '../operation';
-import { getOperation, putOperation } from './configuration-operation';
+import { configurationOperations } from './configuration-operation';
 
 const ROOT = 'AccelerateConfiguration';
-
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketAccelerateConfiguration.html */
-const getBucketAccelerateConfiguration = getOperation({
-  name: 'GetBucketAccelerateConfiguration',
-  configuration: 'accelerate',
-  absent: () => xmlDocument(ROOT, []),
-  render: (status) => xmlDocument(ROOT, [textElement('Status', status)]),
-});
 
 /**
  * The setting is stored and returned, but has no effect: all endpoints of a cluster are equally
@@ -26,10 +17,11 @@ const getBucketAccelerateConfiguration = getOperation({
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketAccelerateConfiguration.html
  */
-const putBucketAccelerateConfiguration = putOperation({
-  name: 'PutBucketAccelerateConfiguration',
+export const ACCELERATE_OPERATIONS = configurationOperations({
+  name: 'BucketAccelerateConfiguration',
   configuration: 'accelerate',
-  integrity: 'checked',
+  absent: () => xmlDocument(ROOT, []),
+  render: (status) => xmlDocument(ROOT, [textElement('Status', status)]),
 
   parse(document, bucket) {
     const root = requireRoot(parseXml(document), ROOT);
@@ -42,8 +34,3 @@ const putBucketAccelerateConfiguration = putOperation({
     return status;
   },
 });
-
-export const ACCELERATE_OPERATIONS: readonly Operation[] = [
-  getBucketAccelerateConfiguration,
-  putBucketAccelerateConfiguration,
-];

@@ -9,99 +9,102 @@ import { requireBucket } from '../bucket-access';
 import type { Operation, OperationContext } from '../operation';
 import type { S3Request } from '../request';
 import { readDocument } from '../request-document';
-import type { DocumentOptions } from '../request-document';
+import type { Integrity } from '../request-document';
 
 /** Size limit of a configuration in a request. */
 export const CONFIGURATION_BYTES_MAX = 64 * 1024;
 
-interface Named<Name extends BucketConfigurationName> {
-  /** The exact API name. */
+/** A configuration that a bucket can have once. */
+interface Configuration<Name extends BucketConfigurationName, Value = BucketConfigurations[Name]> {
+  /** The name of its operations in the API, without the verb: `BucketCors`. */
   readonly name: string;
   readonly configuration: Name;
+  readonly render: (value: Value) => string;
+  /** The error of a GET when the bucket has none, or the document that says so. */
+  readonly absent: S3ErrorCode | ((bucket: BucketRecord, context: OperationContext) => string);
   /** The part of the configuration that responses have in headers. */
-  readonly headersOf?: (value: BucketConfigurations[Name]) => Record<string, string>;
+  readonly headersOf?: (value: Value) => Record<string, string>;
 }
 
-/**
- * A GET of a configuration. `render` gets null only for configurations whose absence is not an
- * error.
- */
+/** Arguments that follow the document or its value. */
+type Change = [bucket: BucketRecord, request: S3Request, context: OperationContext];
+
+interface Changeable<Name extends BucketConfigurationName, Value = BucketConfigurations[Name]>
+  extends Configuration<Name, Value>, Pick<Operation, 'documentBytesMax' | 'limitation'> {
+  readonly integrity?: 'required';
+  /** Parses the document. Throws the error for the client when it is not acceptable. */
+  readonly parse: (document: Buffer, ...change: Change) => Value | null;
+  /** Asks for a permission that depends on the parsed value. */
+  readonly authorize?: (value: Value | null, ...change: Change) => Promise<void>;
+  /** Runs after a PUT has stored its value. It gets the bucket as it was before. */
+  readonly onStored?: (...change: Change) => Promise<void>;
+  /** The status of a successful PUT; default 200. */
+  readonly statusFor?: (request: S3Request) => 200 | 204;
+  readonly hasDelete?: true;
+}
+
+/** The GET, the PUT and the DELETE of a configuration. */
+export function configurationOperations<Name extends BucketConfigurationName>(
+  spec: Changeable<Name>,
+): readonly Operation[] {
+  const removal = spec.hasDelete === true ? [deleteOperation(spec.name, spec.configuration)] : [];
+  return [getOperation(spec), putOperation(spec), ...removal];
+}
+
 export function getOperation<Name extends BucketConfigurationName>(
-  spec: Named<Name> & {
-    readonly render: (value: BucketConfigurations[Name]) => string;
-    readonly absent: S3ErrorCode | (() => string);
-  },
+  spec: Configuration<Name>,
 ): Operation {
-  const { name, configuration, render, absent } = spec;
+  const { name, configuration, render, absent, headersOf } = spec;
   return {
-    name,
-    body: 'none',
+    name: `Get${name}`,
     async handle(request, context) {
       const bucket = await requireBucket(request, context);
       const value = bucketConfiguration(bucket, configuration);
-      if (value !== null) {
-        return { ...xmlResponse(render(value)), headers: spec.headersOf?.(value) ?? {} };
-      }
-      if (typeof absent === 'function') return xmlResponse(absent());
+      if (value !== null) return xmlResponse(render(value), headersOf?.(value));
+      if (typeof absent === 'function') return xmlResponse(absent(bucket, context));
       throw new S3Error(absent, { BucketName: bucket.name });
     },
   };
 }
 
-/** A PUT of a configuration. */
-export function putOperation<Name extends BucketConfigurationName>(
-  spec: Named<Name> & {
-    readonly documentBytesMax?: number;
-    readonly integrity: DocumentOptions['integrity'];
-    /** The status of a success; default 200. */
-    readonly statusFor?: (request: S3Request) => 200 | 204;
-    /** Parses the document. Throws the error for the client when the document is not acceptable. */
-    readonly parse: (
-      document: Buffer,
-      bucket: BucketRecord,
-      request: S3Request,
-      context: OperationContext,
-    ) => BucketConfigurations[Name] | null;
-    /** Asks for a permission that depends on the parsed value. */
-    readonly authorize?: (
-      value: BucketConfigurations[Name] | null,
-      bucket: BucketRecord,
-      request: S3Request,
-      context: OperationContext,
-    ) => Promise<void>;
-  },
-): Operation {
-  const { name, configuration, integrity, parse, authorize, statusFor } = spec;
-  const bytesMax = spec.documentBytesMax ?? CONFIGURATION_BYTES_MAX;
+function putOperation<Name extends BucketConfigurationName>(spec: Changeable<Name>): Operation {
+  const { name, configuration, limitation, documentBytesMax = CONFIGURATION_BYTES_MAX } = spec;
   return {
-    name,
-    body: 'document',
-    documentBytesMax: bytesMax,
+    name: `Put${name}`,
+    documentBytesMax,
+    ...(limitation !== undefined && { limitation }),
     async handle(request, context) {
       const bucket = await requireBucket(request, context);
-      const document = await readDocument(request, { bytesMax, integrity });
-      if (document.byteLength === 0) throw new S3Error('MissingRequestBodyError');
-      const value = parse(document, bucket, request, context);
-      await authorize?.(value, bucket, request, context);
+      const document = await readConfiguration(request, documentBytesMax, spec.integrity);
+      const value = spec.parse(document, bucket, request, context);
+      await spec.authorize?.(value, bucket, request, context);
       await changeConfiguration(bucket, configuration, value, context);
+      await spec.onStored?.(bucket, request, context);
       const headers = value === null ? undefined : spec.headersOf?.(value);
-      return { status: statusFor?.(request) ?? 200, headers: headers ?? {} };
+      return { status: spec.statusFor?.(request) ?? 200, headers: headers ?? {} };
     },
   };
 }
 
 /** A DELETE of a configuration. It succeeds also when there is none. */
-export function deleteOperation<Name extends BucketConfigurationName>(
-  spec: Named<Name>,
-): Operation {
-  const { name, configuration } = spec;
+export function deleteOperation(name: string, configuration: BucketConfigurationName): Operation {
   return {
-    name,
-    body: 'none',
+    name: `Delete${name}`,
     async handle(request, context) {
       const bucket = await requireBucket(request, context);
       await changeConfiguration(bucket, configuration, null, context);
       return { status: 204 };
     },
   };
+}
+
+/** @throws S3Error MissingRequestBodyError for an empty document, and as `readDocument` */
+export async function readConfiguration(
+  request: S3Request,
+  bytesMax = CONFIGURATION_BYTES_MAX,
+  integrity?: Integrity,
+): Promise<Buffer> {
+  const document = await readDocument(request, bytesMax, integrity);
+  if (document.byteLength === 0) throw new S3Error('MissingRequestBodyError');
+  return document;
 }

@@ -3,24 +3,32 @@ import {
   childrenOf,
   element,
   malformedXml,
+  parseXml,
+  requireRoot,
   textElement,
   unimplementedElement,
 } from '@azimuth/messages';
 import type { XmlElement, XmlFragment } from '@azimuth/messages';
 
-/** The allowed content of an element: text that matches a pattern, or child elements. */
-export type ElementShape =
+/** The allowed content of an element, and how often it may occur in its parent. */
+export type ElementShape = (
   | { readonly kind: 'text'; readonly pattern: RegExp }
-  | { readonly kind: 'elements'; readonly members: Readonly<Record<string, Member>> }
-  /** At most one of the members may be present. */
-  | { readonly kind: 'choice'; readonly members: Readonly<Record<string, Member>> }
-  | { readonly kind: 'unimplemented'; readonly reason: string };
-
-export interface Member {
-  readonly shape: ElementShape;
+  /** Of a choice, at most one member may be present. */
+  | { readonly kind: 'elements' | 'choice'; readonly members: Members }
+  | { readonly kind: 'unimplemented'; readonly reason: string }
+) & {
   readonly isRequired?: boolean;
   /** Maximum number of occurrences; default 1. */
   readonly countMax?: number;
+};
+
+type Members = Readonly<Record<string, ElementShape>>;
+
+/** Parses a request document. @throws S3Error as `parseXml`, `requireRoot` and `requireShape` */
+export function parseDocument(document: Uint8Array, name: string, shape: ElementShape): XmlElement {
+  const root = requireRoot(parseXml(document), name);
+  requireShape(root, shape);
+  return root;
 }
 
 /**
@@ -39,7 +47,7 @@ export function requireShape(found: XmlElement, shape: ElementShape): void {
   // The children come first, because an unimplemented one may stand in for a required one.
   for (const child of children) {
     const member = lookUp(members, child.name);
-    if (member !== undefined) requireShape(child, member.shape);
+    if (member !== undefined) requireShape(child, member);
   }
   if (kind === 'choice' && children.length > 1) throw malformedXml();
   for (const [name, { isRequired = false, countMax = 1 }] of Object.entries(members)) {
@@ -59,39 +67,42 @@ export function text(pattern: RegExp): ElementShape {
   return { kind: 'text', pattern };
 }
 
-export function required(shape: ElementShape, countMax = 1): Member {
-  return { shape, countMax, isRequired: true };
+export function required(shape: ElementShape, countMax = 1): ElementShape {
+  return { ...shape, countMax, isRequired: true };
 }
 
-export function elements(members: Readonly<Record<string, Member>>): ElementShape {
+/** An optional element that may occur several times. */
+export function repeated(shape: ElementShape, countMax = Infinity): ElementShape {
+  return { ...shape, countMax };
+}
+
+export function elements(members: Members): ElementShape {
   return { kind: 'elements', members };
 }
 
+export function choice(members: Members): ElementShape {
+  return { kind: 'choice', members };
+}
+
 /** An element of the API that we refuse with 501. `reason` is a sentence for the client. */
-export function unimplemented(reason: string): Member {
-  return { shape: { kind: 'unimplemented', reason } };
+export function unimplemented(reason: string): ElementShape {
+  return { kind: 'unimplemented', reason };
 }
 
 /** An optional whole number. Its range has errors of its own. */
-export const INTEGER: Member = { shape: text(/^\s*-?\d{1,15}\s*$/) };
+export const INTEGER = text(/^\s*-?\d{1,15}\s*$/);
 export const ANY_TEXT = text(/^[^]{0,1024}$/);
-export const TAG: ElementShape = {
-  kind: 'elements',
-  members: { Key: required(text(/^[^]{1,128}$/)), Value: required(text(/^[^]{0,256}$/)) },
-};
-export const TAGS_MAX = 10;
+/** A text whose length has an error of its own, or no other limit than that of the document. */
+export const LONG_TEXT = text(/^/);
+export const TAG = elements({
+  Key: required(text(/^[^]{1,128}$/)),
+  Value: required(text(/^[^]{0,256}$/)),
+});
+const TAGS_MAX = 10;
 export const CONFIGURATION_ID = required(text(/^[\w.-]{1,64}$/));
 
 /** The filter of a configuration: a prefix, a tag, one of `more`, or several of them in `And`. */
-export function filter(more: Readonly<Record<string, Member>>): Member {
-  const and: ElementShape = {
-    kind: 'elements',
-    members: { Prefix: { shape: ANY_TEXT }, Tag: { shape: TAG, countMax: TAGS_MAX }, ...more },
-  };
-  return {
-    shape: {
-      kind: 'choice',
-      members: { Prefix: { shape: ANY_TEXT }, Tag: { shape: TAG }, And: { shape: and }, ...more },
-    },
-  };
+export function filter(more: Members): ElementShape {
+  const And = elements({ Prefix: ANY_TEXT, Tag: repeated(TAG, TAGS_MAX), ...more });
+  return choice({ Prefix: ANY_TEXT, Tag: TAG, And, ...more });
 }

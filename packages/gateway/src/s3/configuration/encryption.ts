@@ -1,52 +1,38 @@
-import {
-  bucketConfiguration,
-  encryptionOf,
-  modeOfAlgorithm,
-  SSE_ALGORITHMS,
-} from '@azimuth/bucket-rules';
+import { encryptionOf, modeOfAlgorithm, SSE_ALGORITHMS } from '@azimuth/bucket-rules';
 import type { BucketEncryption } from '@azimuth/bucket-rules';
 import {
   element,
   invalidArgument,
   malformedXml,
   optionalElement,
-  parseXml,
-  requireRoot,
   S3Error,
   textAt,
   textElement,
   xmlDocument,
-  xmlResponse,
 } from '@azimuth/messages';
 import { usesKms } from '@azimuth/records';
 
-import { requireBucket } from '../bucket-access';
 import { nonEmpty } from '../headers/object-headers';
-import type { Operation } from '../operation';
-import { deleteOperation, putOperation } from './configuration-operation';
-import { ANY_TEXT, elements, required, requireShape, text } from './element-shape';
+import { configurationOperations } from './configuration-operation';
+import { ANY_TEXT, elements, parseDocument, required, text } from './element-shape';
 
 const ROOT = 'ServerSideEncryptionConfiguration';
 const BY_DEFAULT = 'ApplyServerSideEncryptionByDefault';
 const SHAPE = elements({
   Rule: required(
     elements({
-      [BY_DEFAULT]: {
-        shape: elements({ SSEAlgorithm: required(ANY_TEXT), KMSMasterKeyID: { shape: ANY_TEXT } }),
-      },
-      BucketKeyEnabled: { shape: text(/^(true|false)$/) },
-      BlockedEncryptionTypes: {
-        shape: elements({ EncryptionType: { shape: text(/^(NONE|SSE-C)$/) } }),
-      },
+      [BY_DEFAULT]: elements({ SSEAlgorithm: required(ANY_TEXT), KMSMasterKeyID: ANY_TEXT }),
+      BucketKeyEnabled: text(/^(true|false)$/),
+      BlockedEncryptionTypes: elements({ EncryptionType: text(/^(NONE|SSE-C)$/) }),
     }),
   ),
 });
 
 function parseEncryption(document: Buffer): BucketEncryption {
-  const root = requireRoot(parseXml(document), ROOT);
-  requireShape(root, SHAPE);
+  const root = parseDocument(document, ROOT, SHAPE);
   const mode = modeOfAlgorithm(textAt(root, 'Rule', BY_DEFAULT, 'SSEAlgorithm') ?? 'AES256');
   const keyId = nonEmpty(textAt(root, 'Rule', BY_DEFAULT, 'KMSMasterKeyID')) ?? undefined;
+  const blockedType = textAt(root, 'Rule', 'BlockedEncryptionTypes', 'EncryptionType');
   if (mode === undefined) throw malformedXml();
   if (keyId !== undefined && !usesKms(mode)) {
     throw invalidArgument(
@@ -59,12 +45,7 @@ function parseEncryption(document: Buffer): BucketEncryption {
     mode,
     keyId,
     usesBucketKey: textAt(root, 'Rule', 'BucketKeyEnabled') === 'true',
-    blockedType: textAt(
-      root,
-      'Rule',
-      'BlockedEncryptionTypes',
-      'EncryptionType',
-    ) as BucketEncryption['blockedType'],
+    blockedType: blockedType as BucketEncryption['blockedType'],
   };
 }
 
@@ -83,28 +64,19 @@ function renderEncryption({ mode, keyId, usesBucketKey, blockedType }: BucketEnc
   ]);
 }
 
-/** E-1. It never claims a default that this gateway does not apply. */
-const getBucketEncryption: Operation = {
-  name: 'GetBucketEncryption',
-  body: 'none',
-  async handle(request, context) {
-    const bucket = await requireBucket(request, context);
-    if (context.encryptByDefault || bucketConfiguration(bucket, 'encryption') !== null)
-      return xmlResponse(renderEncryption(encryptionOf(bucket)));
+/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketEncryption.html */
+export const ENCRYPTION_OPERATIONS = configurationOperations({
+  name: 'BucketEncryption',
+  configuration: 'encryption',
+  hasDelete: true,
+  render: renderEncryption,
+  parse: parseEncryption,
+
+  // E-1. It never claims a default that this gateway does not apply.
+  absent(bucket, { encryptByDefault }) {
+    if (encryptByDefault) return renderEncryption(encryptionOf(bucket));
     throw new S3Error('ServerSideEncryptionConfigurationNotFoundError', {
       BucketName: bucket.name,
     });
   },
-};
-
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketEncryption.html */
-export const ENCRYPTION_OPERATIONS: readonly Operation[] = [
-  getBucketEncryption,
-  putOperation({
-    name: 'PutBucketEncryption',
-    configuration: 'encryption',
-    integrity: 'checked',
-    parse: parseEncryption,
-  }),
-  deleteOperation({ name: 'DeleteBucketEncryption', configuration: 'encryption' }),
-];
+});

@@ -4,8 +4,6 @@ import {
   element,
   invalidArgument,
   optionalElement,
-  parseXml,
-  requireRoot,
   S3Error,
   textElement,
   xmlDocument,
@@ -19,9 +17,8 @@ import { requireBucket } from '../bucket-access';
 import { decodeToken, encodeToken } from '../listing';
 import type { Operation, OperationContext } from '../operation';
 import type { S3Request } from '../request';
-import { readDocument } from '../request-document';
-import { CONFIGURATION_BYTES_MAX } from './configuration-operation';
-import { renderElement, requireShape } from './element-shape';
+import { CONFIGURATION_BYTES_MAX, readConfiguration } from './configuration-operation';
+import { parseDocument, renderElement } from './element-shape';
 import type { ElementShape } from './element-shape';
 
 /** Maximum number of configurations of one kind in a bucket. */
@@ -66,7 +63,6 @@ function requireStored(bucket: BucketRecord, kind: IdentifiedKind, id: string): 
 function getIdentified(kind: IdentifiedKind): Operation {
   return {
     name: `GetBucket${kind.name}Configuration`,
-    body: 'none',
     async handle(request, context) {
       const bucket = await requireBucket(request, context);
       const stored = requireStored(bucket, kind, requireId(request));
@@ -80,18 +76,12 @@ function putIdentified(kind: IdentifiedKind): Operation {
   const root = `${kind.name}Configuration`;
   return {
     name: `PutBucket${root}`,
-    body: 'document',
     documentBytesMax: CONFIGURATION_BYTES_MAX,
     async handle(request, context) {
       const bucket = await requireBucket(request, context);
       const id = requireId(request);
-      const document = await readDocument(request, {
-        bytesMax: CONFIGURATION_BYTES_MAX,
-        integrity: 'checked',
-      });
-      if (document.byteLength === 0) throw new S3Error('MissingRequestBodyError');
-      const parsed = requireRoot(parseXml(document), root);
-      requireShape(parsed, kind.shape);
+      const document = await readConfiguration(request);
+      const parsed = parseDocument(document, root, kind.shape);
       const documentId = childText(parsed, 'Id') ?? '';
       if (documentId !== id) {
         throw invalidArgument('The id of the request and of its document differ', 'Id', documentId);
@@ -111,7 +101,6 @@ function putIdentified(kind: IdentifiedKind): Operation {
 function deleteIdentified(kind: IdentifiedKind): Operation {
   return {
     name: `DeleteBucket${kind.name}Configuration`,
-    body: 'none',
     async handle(request, context) {
       const bucket = await requireBucket(request, context);
       const id = requireId(request);
@@ -126,7 +115,6 @@ function listIdentified(kind: IdentifiedKind): Operation {
   const name = `ListBucket${kind.name}Configurations`;
   return {
     name,
-    body: 'none',
     async handle(request, context) {
       const bucket = await requireBucket(request, context);
       const token = request.query.get('continuation-token');

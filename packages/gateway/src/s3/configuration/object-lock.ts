@@ -6,8 +6,6 @@ import {
   element,
   invalidArgument,
   malformedXml,
-  parseXml,
-  requireRoot,
   S3Error,
   textElement,
   xmlDocument,
@@ -15,32 +13,29 @@ import {
 import type { XmlElement } from '@azimuth/messages';
 
 import { EVENT_HOLD, parseRetentionMode } from '../object/lock/version-lock';
-import type { Operation } from '../operation';
-import { getOperation, putOperation } from './configuration-operation';
-import { ANY_TEXT, elements, INTEGER, required, requireShape, text } from './element-shape';
+import { configurationOperations } from './configuration-operation';
+import { ANY_TEXT, elements, INTEGER, parseDocument, required, text } from './element-shape';
 
 const ROOT = 'ObjectLockConfiguration';
 const DAYS_MAX = 36_500;
 
 const SHAPE = elements({
   ObjectLockEnabled: required(text(/^Enabled$/)),
-  Rule: {
-    shape: elements({
-      DefaultRetention: required(
-        elements({
-          Mode: required(ANY_TEXT),
-          Days: INTEGER,
-          Years: INTEGER,
-          DefaultEventHold: EVENT_HOLD,
-        }),
-      ),
-    }),
-  },
+  Rule: elements({
+    DefaultRetention: required(
+      elements({
+        Mode: required(ANY_TEXT),
+        Days: INTEGER,
+        Years: INTEGER,
+        DefaultEventHold: EVENT_HOLD,
+      }),
+    ),
+  }),
 });
 
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetObjectLockConfiguration.html */
-const getObjectLockConfiguration = getOperation({
-  name: 'GetObjectLockConfiguration',
+/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutObjectLockConfiguration.html */
+export const OBJECT_LOCK_OPERATIONS = configurationOperations({
+  name: 'ObjectLockConfiguration',
   configuration: 'object-lock',
   absent: 'ObjectLockConfigurationNotFoundError',
   render: ({ rule }) =>
@@ -54,21 +49,14 @@ const getObjectLockConfiguration = getOperation({
           ]),
         ]),
     ]),
-});
 
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutObjectLockConfiguration.html */
-const putObjectLockConfiguration = putOperation({
-  name: 'PutObjectLockConfiguration',
-  configuration: 'object-lock',
-  integrity: 'checked',
   parse(document, bucket) {
     if (bucket.versioning !== 'enabled') {
       const message =
         "Versioning must be 'Enabled' on the bucket to apply a Object Lock configuration";
       throw new S3Error('InvalidBucketState', {}, { message });
     }
-    const root = requireRoot(parseXml(document), ROOT);
-    requireShape(root, SHAPE);
+    const root = parseDocument(document, ROOT, SHAPE);
     const retention = childrenNamed(root, 'Rule')[0]?.children[0];
     return { rule: retention === undefined ? null : parseRule(retention) };
   },
@@ -94,8 +82,3 @@ function parseRule(retention: XmlElement): ObjectLockConfiguration['rule'] {
   }
   return { mode, unit, count };
 }
-
-export const OBJECT_LOCK_OPERATIONS: readonly Operation[] = [
-  getObjectLockConfiguration,
-  putObjectLockConfiguration,
-];

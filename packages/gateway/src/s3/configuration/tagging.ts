@@ -26,26 +26,19 @@ import type { BucketRecord } from '@azimuth/records';
 import { requireBucket } from '../bucket-access';
 import type { Operation, OperationContext } from '../operation';
 import type { S3Request } from '../request';
-import { readDocument } from '../request-document';
 import {
   CONFIGURATION_BYTES_MAX,
-  deleteOperation,
-  getOperation,
-  putOperation,
+  configurationOperations,
+  readConfiguration,
 } from './configuration-operation';
 
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketTagging.html */
-const getBucketTagging = getOperation({
-  name: 'GetBucketTagging',
+/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketTagging.html */
+const bucketTagging = configurationOperations({
+  name: 'BucketTagging',
   configuration: 'tagging',
+  hasDelete: true,
   absent: 'NoSuchTagSet',
   render: taggingDocument,
-});
-
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketTagging.html */
-const putBucketTagging = putOperation({
-  name: 'PutBucketTagging',
-  configuration: 'tagging',
   integrity: 'required',
   // AWS answers 204, but MinIO's JavaScript client (8.0.7) treats 204 as a failure.
   statusFor: ({ headers }) =>
@@ -63,16 +56,9 @@ const putBucketTagging = putOperation({
     access.require('s3:PutBucketTagging', bucketTarget({ bucket }), requestTags(tags ?? {})),
 });
 
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteBucketTagging.html */
-const deleteBucketTagging = deleteOperation({
-  name: 'DeleteBucketTagging',
-  configuration: 'tagging',
-});
-
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_control_ListTagsForResource.html */
 const listTagsForResource: Operation = {
   name: 'ListTagsForResource',
-  body: 'none',
   limitation: 'of buckets',
 
   async handle(request, context) {
@@ -89,47 +75,32 @@ const listTagsForResource: Operation = {
  */
 const tagResource: Operation = {
   name: 'TagResource',
-  body: 'document',
   documentBytesMax: CONFIGURATION_BYTES_MAX,
   limitation: 'of buckets',
 
   async handle(request, context) {
     const bucket = await requireTaggedBucket(request, context);
-    const document = await readDocument(request, {
-      bytesMax: CONFIGURATION_BYTES_MAX,
-      integrity: 'checked',
-    });
-    if (document.byteLength === 0) throw new S3Error('MissingRequestBodyError');
-    const added = parseTags(document);
+    const root = requireRoot(parseXml(await readConfiguration(request)), 'TagResourceRequest');
+    const [set, another] = childrenOf(root, ['Tags']);
+    if (set === undefined || another !== undefined) throw malformedXml();
+    const added = parseTagSet(set, BUCKET_TAG_LIMIT);
     await request.access.require('s3:TagResource', bucketTarget({ bucket }), requestTags(added));
     if (Object.keys(added).length === 0) return { status: 204 };
-    await updateConfiguration(
-      bucket,
-      'tagging',
-      (tags) => {
-        const all = { ...tags, ...added };
-        checkTagCount(Object.keys(all).length, BUCKET_TAG_LIMIT);
-        return all;
-      },
-      context,
-    );
+    const add = (tags: ObjectTags | null): ObjectTags => {
+      const all = { ...tags, ...added };
+      checkTagCount(Object.keys(all).length, BUCKET_TAG_LIMIT);
+      return all;
+    };
+    await updateConfiguration(bucket, 'tagging', add, context);
     return { status: 204 };
   },
 };
-
-function parseTags(document: Buffer): ObjectTags {
-  const root = requireRoot(parseXml(document), 'TagResourceRequest');
-  const [tags, another] = childrenOf(root, ['Tags']);
-  if (tags === undefined || another !== undefined) throw malformedXml();
-  return parseTagSet(tags, BUCKET_TAG_LIMIT);
-}
 
 const KEYS_PARAMETER = 'tagKeys';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_control_UntagResource.html */
 const untagResource: Operation = {
   name: 'UntagResource',
-  body: 'none',
   limitation: 'of buckets',
 
   async handle(request, context) {
@@ -142,15 +113,11 @@ const untagResource: Operation = {
     const bucket = await requireTaggedBucket(request, context);
     const target = bucketTarget({ bucket });
     await request.access.require('s3:UntagResource', target, tagKeys([...keys]));
-    await updateConfiguration(
-      bucket,
-      'tagging',
-      (tags) => {
-        const left = Object.entries(tags ?? {}).filter(([key]) => !keys.has(key));
-        return left.length === 0 ? null : Object.fromEntries(left);
-      },
-      context,
-    );
+    const remove = (tags: ObjectTags | null): ObjectTags | null => {
+      const left = Object.entries(tags ?? {}).filter(([key]) => !keys.has(key));
+      return left.length === 0 ? null : Object.fromEntries(left);
+    };
+    await updateConfiguration(bucket, 'tagging', remove, context);
     return { status: 204 };
   },
 };
@@ -175,9 +142,7 @@ async function requireTaggedBucket(
 }
 
 export const TAGGING_OPERATIONS: readonly Operation[] = [
-  getBucketTagging,
-  putBucketTagging,
-  deleteBucketTagging,
+  ...bucketTagging,
   listTagsForResource,
   tagResource,
   untagResource,

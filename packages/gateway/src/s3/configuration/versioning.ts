@@ -1,57 +1,38 @@
-import {
-  childrenOf,
-  childText,
-  malformedXml,
-  parseXml,
-  requireRoot,
-  S3Error,
-  textElement,
-  xmlDocument,
-  xmlResponse,
-} from '@azimuth/messages';
+import { optionalElement, S3Error, textAt, xmlDocument, xmlResponse } from '@azimuth/messages';
 import type { Headers } from '@azimuth/messages';
 import { changeVersioning } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
 import { requireBucket } from '../bucket-access';
 import type { Operation } from '../operation';
-import { readDocument } from '../request-document';
-import { CONFIGURATION_BYTES_MAX } from './configuration-operation';
+import { CONFIGURATION_BYTES_MAX, readConfiguration } from './configuration-operation';
+import { elements, parseDocument, text } from './element-shape';
+
+const SHAPE = elements({
+  Status: text(/^(?:Enabled|Suspended)$/),
+  MfaDelete: text(/^(?:Enabled|Disabled)$/),
+});
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketVersioning.html */
 const getBucketVersioning: Operation = {
   name: 'GetBucketVersioning',
-  body: 'none',
 
   async handle(request, context) {
     const { versioning } = await requireBucket(request, context);
     // A bucket that never had versioning has no Status at all (V-1).
     const status = { unversioned: null, enabled: 'Enabled', suspended: 'Suspended' }[versioning];
-    return xmlResponse(
-      xmlDocument('VersioningConfiguration', [
-        status === null ? null : textElement('Status', status),
-      ]),
-    );
+    return xmlResponse(xmlDocument('VersioningConfiguration', [optionalElement('Status', status)]));
   },
 };
-
-const STATES: ReadonlyMap<string, 'enabled' | 'suspended'> = new Map([
-  ['Enabled', 'enabled'],
-  ['Suspended', 'suspended'],
-]);
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketVersioning.html */
 const putBucketVersioning: Operation = {
   name: 'PutBucketVersioning',
-  body: 'document',
   documentBytesMax: CONFIGURATION_BYTES_MAX,
 
   async handle(request, context) {
     const bucket = await requireBucket(request, context);
-    const document = await readDocument(request, {
-      bytesMax: CONFIGURATION_BYTES_MAX,
-      integrity: 'checked',
-    });
+    const document = await readConfiguration(request);
     const versioning = parseVersioning(document, request.headers);
     if (versioning === 'suspended') requireNoNeedOfVersions(bucket);
     await changeVersioning(bucket, versioning, context);
@@ -87,28 +68,15 @@ function requireNoNeedOfVersions({ configurations }: BucketRecord): void {
  * its tokens. `Disabled` is accepted, because it is always so.
  */
 function parseVersioning(document: Buffer, headers: Headers): 'enabled' | 'suspended' {
-  if (document.byteLength === 0) throw new S3Error('MissingRequestBodyError');
-  const root = requireRoot(parseXml(document), 'VersioningConfiguration');
-  childrenOf(root, ['Status', 'MfaDelete']);
-  const status = childText(root, 'Status');
-  const mfaDelete = childText(root, 'MfaDelete');
-  if (mfaDelete !== null && mfaDelete !== 'Enabled' && mfaDelete !== 'Disabled') {
-    throw malformedXml();
-  }
-  const versioning = status === null ? undefined : STATES.get(status);
-  if (status !== null && versioning === undefined) throw malformedXml();
-  if (mfaDelete === 'Enabled' || headers.has('x-amz-mfa')) {
+  const root = parseDocument(document, 'VersioningConfiguration', SHAPE);
+  if (textAt(root, 'MfaDelete') === 'Enabled' || headers.has('x-amz-mfa')) {
     const message = 'Mfa Authentication must be used for this request';
     throw new S3Error('AccessDenied', {}, { message });
   }
-  if (versioning === undefined) {
-    throw new S3Error(
-      'IllegalVersioningConfigurationException',
-      {},
-      { message: 'The Versioning element must be specified' },
-    );
-  }
-  return versioning;
+  const status = textAt(root, 'Status');
+  if (status !== undefined) return status === 'Enabled' ? 'enabled' : 'suspended';
+  const message = 'The Versioning element must be specified';
+  throw new S3Error('IllegalVersioningConfigurationException', {}, { message });
 }
 
 export const VERSIONING_OPERATIONS: readonly Operation[] = [

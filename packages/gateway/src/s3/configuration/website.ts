@@ -1,54 +1,51 @@
 import type { RoutingRule, WebsiteConfiguration } from '@azimuth/bucket-rules';
 import {
-  childrenOf,
   childText,
   element,
   invalidArgument,
   invalidRequest,
   malformedXml,
+  onlyChild,
   optionalElement,
-  parseXml,
-  requireRoot,
   textElement,
   xmlDocument,
 } from '@azimuth/messages';
 import type { XmlElement, XmlFragment } from '@azimuth/messages';
 
-import type { Operation } from '../operation';
-import { deleteOperation, getOperation, putOperation } from './configuration-operation';
-
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketWebsite.html */
-const getBucketWebsite = getOperation({
-  name: 'GetBucketWebsite',
-  configuration: 'website',
-  absent: 'NoSuchWebsiteConfiguration',
-  render: renderWebsiteConfiguration,
-});
+import { configurationOperations } from './configuration-operation';
+import { elements, LONG_TEXT, parseDocument, repeated } from './element-shape';
 
 const DOCUMENT_BYTES_MAX = 128 * 1024;
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketWebsite.html */
-const putBucketWebsite = putOperation({
-  name: 'PutBucketWebsite',
+export const WEBSITE_OPERATIONS = configurationOperations({
+  name: 'BucketWebsite',
   configuration: 'website',
+  hasDelete: true,
+  absent: 'NoSuchWebsiteConfiguration',
+  render: renderWebsiteConfiguration,
   documentBytesMax: DOCUMENT_BYTES_MAX,
-  integrity: 'checked',
   parse: parseWebsiteConfiguration,
 });
 
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteBucketWebsite.html */
-const deleteBucketWebsite = deleteOperation({
-  name: 'DeleteBucketWebsite',
-  configuration: 'website',
-});
-
-export const WEBSITE_OPERATIONS: readonly Operation[] = [
-  getBucketWebsite,
-  putBucketWebsite,
-  deleteBucketWebsite,
-];
-
 const ROUTING_RULES_MAX = 50;
+
+const HOST = { HostName: LONG_TEXT, Protocol: LONG_TEXT };
+const RULE = elements({
+  Condition: elements({ KeyPrefixEquals: LONG_TEXT, HttpErrorCodeReturnedEquals: LONG_TEXT }),
+  Redirect: elements({
+    ...HOST,
+    HttpRedirectCode: LONG_TEXT,
+    ReplaceKeyPrefixWith: LONG_TEXT,
+    ReplaceKeyWith: LONG_TEXT,
+  }),
+});
+const SHAPE = elements({
+  ErrorDocument: elements({ Key: LONG_TEXT }),
+  IndexDocument: elements({ Suffix: LONG_TEXT }),
+  RedirectAllRequestsTo: elements(HOST),
+  RoutingRules: elements({ RoutingRule: repeated(RULE) }),
+});
 
 /**
  * Parses the document of PutBucketWebsite.
@@ -56,8 +53,7 @@ const ROUTING_RULES_MAX = 50;
  * @throws S3Error MalformedXML, InvalidArgument, InvalidRequest (Q-3).
  */
 export function parseWebsiteConfiguration(document: Uint8Array): WebsiteConfiguration {
-  const root = requireRoot(parseXml(document), 'WebsiteConfiguration');
-  childrenOf(root, ['ErrorDocument', 'IndexDocument', 'RedirectAllRequestsTo', 'RoutingRules']);
+  const root = parseDocument(document, 'WebsiteConfiguration', SHAPE);
   const redirectAll = onlyChild(root, 'RedirectAllRequestsTo');
   if (redirectAll !== null) {
     if (root.children.length > 1) {
@@ -65,7 +61,8 @@ export function parseWebsiteConfiguration(document: Uint8Array): WebsiteConfigur
         'RedirectAllRequestsTo cannot be provided in conjunction with other Routing Rules.',
       );
     }
-    return { ...NO_PAGES, redirectAll: parseRedirectAll(redirectAll) };
+    const noPages = { indexSuffix: null, errorKey: null, routingRules: [] };
+    return { redirectAll: parseRedirectAll(redirectAll), ...noPages };
   }
   const index = onlyChild(root, 'IndexDocument');
   const error = onlyChild(root, 'ErrorDocument');
@@ -78,21 +75,7 @@ export function parseWebsiteConfiguration(document: Uint8Array): WebsiteConfigur
   };
 }
 
-const NO_PAGES = {
-  redirectAll: null,
-  indexSuffix: null,
-  errorKey: null,
-  routingRules: [],
-} as const;
-
-function onlyChild(parent: XmlElement, name: string): XmlElement | null {
-  const [found, another] = parent.children.filter((child) => child.name === name);
-  if (another !== undefined) throw malformedXml();
-  return found ?? null;
-}
-
 function parseRedirectAll(found: XmlElement): NonNullable<WebsiteConfiguration['redirectAll']> {
-  childrenOf(found, ['HostName', 'Protocol']);
   const hostName = parseHostName(childText(found, 'HostName'));
   if (hostName === null) throw malformedXml();
   return { hostName, protocol: parseProtocol(childText(found, 'Protocol')) };
@@ -106,7 +89,6 @@ function parseSuffix(index: XmlElement | null): string {
       'null',
     );
   }
-  childrenOf(index, ['Suffix']);
   const suffix = childText(index, 'Suffix') ?? '';
   if (suffix === '' || suffix.includes('/')) {
     const message = 'The IndexDocument Suffix is not well formed';
@@ -116,7 +98,6 @@ function parseSuffix(index: XmlElement | null): string {
 }
 
 function parseErrorKey(error: XmlElement): string {
-  childrenOf(error, ['Key']);
   const key = childText(error, 'Key') ?? '';
   if (key === '') {
     throw invalidArgument('The ErrorDocument Key is not well formed', 'ErrorDocument', key);
@@ -143,8 +124,7 @@ function parseProtocol(text: string | null): string | null {
   return text;
 }
 
-function parseRules(found: XmlElement): readonly RoutingRule[] {
-  const rules = childrenOf(found, ['RoutingRule']);
+function parseRules({ children: rules }: XmlElement): readonly RoutingRule[] {
   if (rules.length === 0) throw malformedXml();
   if (rules.length > ROUTING_RULES_MAX) {
     throw invalidRequest(
@@ -156,7 +136,6 @@ function parseRules(found: XmlElement): readonly RoutingRule[] {
 }
 
 function parseRule(rule: XmlElement): RoutingRule {
-  childrenOf(rule, ['Condition', 'Redirect']);
   const condition = onlyChild(rule, 'Condition');
   const redirect = onlyChild(rule, 'Redirect');
   if (redirect === null) throw malformedXml();
@@ -167,8 +146,7 @@ function parseRule(rule: XmlElement): RoutingRule {
 }
 
 function parseCondition(found: XmlElement): NonNullable<RoutingRule['condition']> {
-  const children = childrenOf(found, ['KeyPrefixEquals', 'HttpErrorCodeReturnedEquals']);
-  if (children.length === 0) {
+  if (found.children.length === 0) {
     throw invalidRequest(
       'Condition cannot be empty. To redirect all requests without a condition, the condition ' +
         "element shouldn't be present.",
@@ -187,14 +165,7 @@ function parseCondition(found: XmlElement): NonNullable<RoutingRule['condition']
 }
 
 function parseRedirect(found: XmlElement): RoutingRule['redirect'] {
-  const children = childrenOf(found, [
-    'HostName',
-    'Protocol',
-    'HttpRedirectCode',
-    'ReplaceKeyPrefixWith',
-    'ReplaceKeyWith',
-  ]);
-  if (children.length === 0) throw malformedXml();
+  if (found.children.length === 0) throw malformedXml();
   const replaceKeyPrefixWith = childText(found, 'ReplaceKeyPrefixWith');
   const replaceKeyWith = childText(found, 'ReplaceKeyWith');
   if (replaceKeyPrefixWith !== null && replaceKeyWith !== null) {

@@ -1,26 +1,19 @@
 import { bucketConfiguration, matchCors } from '@azimuth/bucket-rules';
 import type { CorsQuestion, CorsRule } from '@azimuth/bucket-rules';
-import { S3Error } from '@azimuth/messages';
-import type { Headers, S3Response } from '@azimuth/messages';
-import type { BucketRecord } from '@azimuth/records';
+import type { ClusterView } from '@azimuth/clients';
+import { listItems, S3Error } from '@azimuth/messages';
+import type { RequestHead, S3Response } from '@azimuth/messages';
 
 /** Finds buckets by name. */
-interface BucketLookup {
-  bucket(name: string, signal?: AbortSignal): Promise<BucketRecord | null>;
-}
+type BucketLookup = Pick<ClusterView, 'bucket'>;
 
 /** The parts of a request head that CORS needs. */
-interface CrossOriginRequest {
-  readonly method: string;
-  readonly bucket: string | null;
-  readonly key: string | null;
-  readonly headers: Headers;
-}
+type CrossOriginRequest = Pick<RequestHead, 'method' | 'bucket' | 'key' | 'headers'>;
 
 /** The Vary header, so that caches do not give the answer for one origin to another. */
 const CORS_VARY = 'Origin, Access-Control-Request-Headers, Access-Control-Request-Method';
 
-const METHODS: ReadonlySet<string> = new Set(['GET', 'PUT', 'POST', 'DELETE', 'HEAD']);
+export const CORS_METHODS: ReadonlySet<string> = new Set(['GET', 'PUT', 'POST', 'DELETE', 'HEAD']);
 /** Each header is compared with every rule, so the number is limited. Browsers send far fewer. */
 const REQUEST_HEADERS_MAX = 100;
 
@@ -40,13 +33,10 @@ export async function answerPreflight(
     throw badRequest('Insufficient information. Origin request header needed.');
   }
   const method = headers.get('access-control-request-method') ?? '';
-  if (!METHODS.has(method)) {
+  if (!CORS_METHODS.has(method)) {
     throw badRequest(`Invalid Access-Control-Request-Method: ${method === '' ? 'null' : method}`);
   }
-  const asked = (headers.get('access-control-request-headers') ?? '')
-    .split(',')
-    .map((header) => header.trim().toLowerCase())
-    .filter((header) => header !== '');
+  const asked = listItems(headers.get('access-control-request-headers')?.toLowerCase());
   if (asked.length > REQUEST_HEADERS_MAX) throw badRequest('Too many headers.');
 
   const detail = { Method: method, ResourceType: key === null ? 'BUCKET' : 'OBJECT' };

@@ -21,7 +21,7 @@ export function quoteEtag(etag: string): string {
 }
 
 const OVERRIDE_PREFIX = 'response-';
-const OVERRIDABLE: ReadonlySet<string> = new Set([...STORED_HEADERS, 'content-type']);
+export const CONTENT_HEADERS: ReadonlySet<string> = new Set([...STORED_HEADERS, 'content-type']);
 
 /**
  * Reads the `response-*` query parameters as response headers.
@@ -39,7 +39,7 @@ export function parseResponseOverrides({
   for (const [parameter, value] of query) {
     if (!parameter.startsWith(OVERRIDE_PREFIX)) continue;
     const header = parameter.slice(OVERRIDE_PREFIX.length);
-    if (!OVERRIDABLE.has(header)) {
+    if (!CONTENT_HEADERS.has(header)) {
       throw invalidArgument(
         `${parameter} is not in the set of overridable response headers. Please refer to the S3 ` +
           'API documentation for a complete list of overridable response headers.',

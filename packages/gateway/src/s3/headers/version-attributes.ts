@@ -101,11 +101,8 @@ function parseRedirectLocation(headers: Headers): string | null {
   if (location === null) return null;
   if (!/^(?:\/|https?:\/\/)/.test(location)) throw new S3Error('InvalidRedirectLocation');
   if (location.length > REDIRECT_BYTES_MAX) {
-    throw new S3Error(
-      'InvalidRedirectLocation',
-      {},
-      { message: 'The length of website redirect location cannot exceed 2,048 characters.' },
-    );
+    const message = 'The length of website redirect location cannot exceed 2,048 characters.';
+    throw new S3Error('InvalidRedirectLocation', {}, { message });
   }
   return location;
 }

@@ -33,6 +33,7 @@ import {
   checksumHeader,
   checksumMismatch,
   parseChecksumType,
+  severalChecksums,
 } from '../checksums/checksum-headers';
 import {
   encryptionHeaders,
@@ -61,7 +62,6 @@ const PARTS_PAGE_LENGTH = 1000;
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_CompleteMultipartUpload.html */
 export const completeMultipartUpload: Operation = {
   name: 'CompleteMultipartUpload',
-  body: 'document',
   documentBytesMax: COMPLETION_BYTES_MAX,
 
   async handle(request, context) {
@@ -70,10 +70,7 @@ export const completeMultipartUpload: Operation = {
     const precondition = parseWritePrecondition(headers);
     const expected = parseExpectedWhole(headers);
     const location = await requireWritableObject(request, context);
-    const document = await readDocument(request, {
-      bytesMax: COMPLETION_BYTES_MAX,
-      integrity: 'content-md5',
-    });
+    const document = await readDocument(request, COMPLETION_BYTES_MAX, 'content-md5');
     const named = parseCompletion(document);
 
     const stored = await storedParts(location, named, request, context);
@@ -159,11 +156,7 @@ function parseExpectedWhole(headers: Headers): ExpectedWhole {
     const value = headers.get(checksumHeader(algorithm));
     return value === undefined ? [] : [{ algorithm, value }];
   });
-  if (given.length > 1) {
-    throw invalidRequest(
-      'Expecting a single x-amz-checksum- header. Multiple checksum Types are not allowed.',
-    );
-  }
+  if (given.length > 1) throw severalChecksums();
   const name = 'x-amz-mp-object-size';
   const size = headers.get(name);
   if (size !== undefined && !/^[0-9]{1,15}$/.test(size)) {

@@ -3,17 +3,12 @@ import { createHash } from 'node:crypto';
 import { required } from '@azimuth/common';
 import { digestBytes } from '@azimuth/data-path';
 import { invalidRequest } from '@azimuth/messages';
-import type { StoredChecksum, UploadRecord } from '@azimuth/records';
+import type { PartRecord, StoredChecksum, UploadRecord } from '@azimuth/records';
 
 import { combineCrcs, isCrc } from '../checksums/crc-combine';
 
 /** The fields of a stored part that the ETag and the checksum of the whole object need. */
-export interface CompletedPart {
-  readonly partNumber: number;
-  readonly sizeBytes: number;
-  readonly etag: string;
-  readonly checksum: StoredChecksum | null;
-}
+export type CompletedPart = Pick<PartRecord, 'partNumber' | 'sizeBytes' | 'etag' | 'checksum'>;
 
 /** hex(md5(binary MD5s of the parts)), followed by the number of parts (M-4). */
 export function multipartEtag(parts: readonly CompletedPart[]): string {

@@ -8,7 +8,7 @@ import {
   S3Error,
 } from '@azimuth/messages';
 import type { XmlElement } from '@azimuth/messages';
-import type { ChecksumAlgorithm } from '@azimuth/records';
+import type { StoredChecksum } from '@azimuth/records';
 
 import {
   CHECKSUM_ALGORITHMS,
@@ -30,10 +30,7 @@ export interface NamedPart {
 }
 
 /** The value is valid base64 of the right length. */
-export interface NamedChecksum {
-  readonly algorithm: ChecksumAlgorithm;
-  readonly value: string;
-}
+type NamedChecksum = Pick<StoredChecksum, 'algorithm' | 'value'>;
 
 const PART_CHILDREN = ['PartNumber', 'ETag', ...CHECKSUM_ALGORITHMS.map(checksumElement)];
 

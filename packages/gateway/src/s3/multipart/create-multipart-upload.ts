@@ -9,8 +9,7 @@ import { parseAttributes } from '../headers/version-attributes';
 import { receivedReplica } from '../object/replica/received-replica';
 import { newReplicaOf, newVersionOf } from '../object/write/new-object';
 import type { Operation } from '../operation';
-import { newUploadId } from '../upload-id';
-import { createReplicaUpload } from './create-replica-upload';
+import { createUpload } from './create-upload';
 import { initiatorOf } from './upload-initiator';
 
 /** An upload counts as the version that it will be. */
@@ -19,7 +18,6 @@ const GROWTH = { bytes: 0, versions: 1 };
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_CreateMultipartUpload.html */
 export const createMultipartUpload: Operation = {
   name: 'CreateMultipartUpload',
-  body: 'none',
   takesReplicas: true,
 
   async handle(request, context) {
@@ -44,17 +42,8 @@ export const createMultipartUpload: Operation = {
       initiator: initiatorOf(request.principal),
       initiatorId: request.principal.userId,
     };
-    const { group } = location;
-    const { signal } = request;
     const upload = await withinQuota(location, GROWTH, context, () =>
-      replica === null
-        ? context.metadata.index(
-            group,
-            'CreateUpload',
-            { upload: { ...draft, uploadId: newUploadId(context) } },
-            { signal },
-          )
-        : createReplicaUpload(draft, { replica, location, request }, context),
+      createUpload(location, draft, request, context),
     );
     const headers = {
       ...abortHeaders(bucket, upload, context),

@@ -38,7 +38,6 @@ interface FoundUpload extends FoundVersion {
 /** M-17. @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetPart.html */
 export const getPart: Operation = {
   name: 'GetPart',
-  body: 'none',
 
   async handle(request, context) {
     const { headers, query } = request;

@@ -20,7 +20,6 @@ import { uploadPage } from './upload-page';
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListMultipartUploads.html */
 export const listMultipartUploads: Operation = {
   name: 'ListMultipartUploads',
-  body: 'none',
 
   async handle(request, context) {
     const { query } = request;

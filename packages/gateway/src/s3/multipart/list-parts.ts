@@ -22,7 +22,6 @@ import { initiatorElement } from './upload-initiator';
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListParts.html */
 export const listParts: Operation = {
   name: 'ListParts',
-  body: 'none',
 
   async handle(request, context) {
     const { query, signal } = request;

@@ -1,14 +1,13 @@
-import { mapLimited } from '@azimuth/common';
 import { KEY_BYTES_MAX } from '@azimuth/messages';
-import { compareKeys } from '@azimuth/records';
-import type { BucketRecord, UploadRecord } from '@azimuth/records';
+import type { BucketRecord, IndexQueries, UploadRecord } from '@azimuth/records';
 
-import { indexGroups } from '../bucket-access';
+import { inEachGroup } from '../bucket-access';
 import { commonPrefixOf } from '../listing';
+import { mergePages } from '../object/list/list-page';
+import type { ListedPage } from '../object/list/list-page';
 import type { OperationContext } from '../operation';
 import type { S3Request } from '../request';
 
-const GROUPS_IN_FLIGHT_MAX = 8;
 /**
  * Page length with a delimiter. A query then often needs only its first upload, so we ask for few.
  */
@@ -59,7 +58,7 @@ export async function uploadPage(
     const query = { bucketId: bucket.bucketId, prefix, after, limit: pageLength };
     const merged = await mergedUploads(query, request, context);
     let isSkipping = false;
-    for (const upload of merged.uploads) {
+    for (const upload of merged.entries) {
       if (uploads.length + commonPrefixes.length === limit) {
         return { uploads, commonPrefixes, next: last };
       }
@@ -77,9 +76,9 @@ export async function uploadPage(
       }
     }
     if (isSkipping) continue;
-    if (!merged.isTruncated) return { uploads, commonPrefixes, next: null };
+    if (merged.next === null) return { uploads, commonPrefixes, next: null };
     // The uploads are so large that a group has ended its page early. More would fill our memory.
-    if (merged.uploads.length < pageLength) return { uploads, commonPrefixes, next: last };
+    if (merged.entries.length < pageLength) return { uploads, commonPrefixes, next: last };
   }
 }
 
@@ -102,33 +101,15 @@ function endOfPrefix(prefix: string): string {
 }
 
 async function mergedUploads(
-  args: {
-    readonly bucketId: string;
-    readonly prefix: string;
-    readonly after: UploadPosition | null;
-    readonly limit: number;
-  },
+  args: IndexQueries['ListUploads']['args'],
   { signal }: S3Request,
   context: OperationContext,
-): Promise<{ readonly uploads: readonly UploadRecord[]; readonly isTruncated: boolean }> {
-  const pages = await mapLimited(indexGroups(context), GROUPS_IN_FLIGHT_MAX, (group) =>
-    context.metadata.queryIndex(group, 'ListUploads', args, { signal }),
-  );
-  // All uploads of a key are in one group and sorted there. The sort is stable, so they stay in
-  // order.
-  const known = pages.flatMap((page) => page.uploads).sort((a, b) => compareKeys(a.key, b.key));
-  // The uploads after the end of a truncated page are unknown, so the merged page must end there.
-  const horizon = horizonOf(pages);
-  const uploads = known
-    .filter(({ key }) => horizon === null || compareKeys(key, horizon) <= 0)
-    .slice(0, args.limit);
-  return { uploads, isTruncated: horizon !== null || known.length > uploads.length };
-}
-
-/** The smallest last key of the truncated pages; null when all pages are complete. */
-function horizonOf(
-  pages: readonly { readonly uploads: readonly UploadRecord[]; readonly isTruncated: boolean }[],
-): string | null {
-  const ends = pages.flatMap((page) => (page.isTruncated ? page.uploads.slice(-1) : []));
-  return ends.map(({ key }) => key).sort(compareKeys)[0] ?? null;
+): Promise<ListedPage<UploadRecord, string>> {
+  const pages = await inEachGroup(context, async (group) => {
+    const page = await context.metadata.queryIndex(group, 'ListUploads', args, { signal });
+    const last = page.uploads.at(-1);
+    const next = last === undefined ? null : { key: last.key, isPrefix: false };
+    return { entries: page.uploads, commonPrefixes: [], isTruncated: page.isTruncated, next };
+  });
+  return mergePages(pages, args.limit, (key) => key);
 }

@@ -23,7 +23,6 @@ import { receivePart } from './receive-part';
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_UploadPartCopy.html */
 export const uploadPartCopy: Operation = {
   name: 'UploadPartCopy',
-  body: 'none',
 
   async handle(request, context) {
     const { headers, query } = request;

@@ -20,7 +20,7 @@ import { receivePart } from './receive-part';
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_UploadPart.html */
 export const uploadPart: Operation = {
   name: 'UploadPart',
-  body: 'stream',
+  isStreamed: true,
 
   async handle(request, context) {
     const { headers, query } = request;

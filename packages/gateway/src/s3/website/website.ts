@@ -1,7 +1,7 @@
 import { configuredRedirect, redirectOfObject, redirectToFolder } from '@azimuth/bucket-rules';
 import type { Redirect, WebsiteConfiguration, WebsiteLocation } from '@azimuth/bucket-rules';
-import { S3Error, toS3Error } from '@azimuth/messages';
-import type { S3Response } from '@azimuth/messages';
+import { toS3Error } from '@azimuth/messages';
+import type { ResponseBody, S3Error, S3Response } from '@azimuth/messages';
 
 import { REDIRECT_HEADER } from '../headers/version-attributes';
 import { errorPage, redirectPage } from './website-page';
@@ -98,40 +98,18 @@ async function answerError(
 /** Renders an error as an HTML page. Its code and message are also in headers, as in AWS. */
 export function pageOf(error: S3Error, context: PageContext): S3Response {
   const { status, headers, code } = error;
+  const oneLine = error.message.replace(/[^\x20-\x7e]+/g, ' ');
   return {
     status,
-    headers: { ...headers, 'x-amz-error-code': code, 'x-amz-error-message': oneLine(error) },
-    body: {
-      kind: 'text',
-      contentType: 'text/html; charset=utf-8',
-      text: errorPage(error, context),
-    },
+    headers: { ...headers, 'x-amz-error-code': code, 'x-amz-error-message': oneLine },
+    body: html(errorPage(error, context)),
   };
 }
 
-function oneLine({ message }: S3Error): string {
-  return message.replace(/[^\x20-\x7e]+/g, ' ');
+function redirect({ statusCode: status, location }: Redirect): S3Response {
+  return { status, headers: { location }, body: html(redirectPage(status, location)) };
 }
 
-function redirect({ statusCode, location }: Redirect): S3Response {
-  return {
-    status: statusCode,
-    headers: { location },
-    body: {
-      kind: 'text',
-      contentType: 'text/html; charset=utf-8',
-      text: redirectPage(statusCode, location),
-    },
-  };
-}
-
-/** The website configuration of the bucket. @throws S3Error NoSuchWebsiteConfiguration */
-export function requireWebsite(
-  website: WebsiteConfiguration | null,
-  bucketName: string,
-): WebsiteConfiguration {
-  if (website === null) {
-    throw new S3Error('NoSuchWebsiteConfiguration', { BucketName: bucketName });
-  }
-  return website;
+function html(text: string): ResponseBody {
+  return { kind: 'text', contentType: 'text/html; charset=utf-8', text };
 }

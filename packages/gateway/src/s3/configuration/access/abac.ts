@@ -10,13 +10,11 @@ import {
 
 import { requireBucket } from '../../bucket-access';
 import type { Operation } from '../../operation';
-import { readDocument } from '../../request-document';
-import { CONFIGURATION_BYTES_MAX } from '../configuration-operation';
+import { CONFIGURATION_BYTES_MAX, readConfiguration } from '../configuration-operation';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketAbac.html */
 const getBucketAbac: Operation = {
   name: 'GetBucketAbac',
-  body: 'none',
   limitation: 'always `Disabled`',
 
   async handle(request, context) {
@@ -28,17 +26,12 @@ const getBucketAbac: Operation = {
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketAbac.html */
 const putBucketAbac: Operation = {
   name: 'PutBucketAbac',
-  body: 'document',
   documentBytesMax: CONFIGURATION_BYTES_MAX,
   limitation: 'only `Disabled`',
 
   async handle(request, context) {
     await requireBucket(request, context);
-    const document = await readDocument(request, {
-      bytesMax: CONFIGURATION_BYTES_MAX,
-      integrity: 'checked',
-    });
-    if (document.byteLength === 0) throw new S3Error('MissingRequestBodyError');
+    const document = await readConfiguration(request);
     const root = requireRoot(parseXml(document), 'AbacStatus');
     const status = requireSetting(root, 'Status', ['Enabled', 'Disabled']);
     if (status === 'Disabled') return { status: 200 };

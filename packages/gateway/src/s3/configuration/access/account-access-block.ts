@@ -6,8 +6,7 @@ import type { AccountRecord } from '@azimuth/records';
 
 import type { Operation, OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
-import { readDocument } from '../../request-document';
-import { CONFIGURATION_BYTES_MAX } from '../configuration-operation';
+import { CONFIGURATION_BYTES_MAX, readConfiguration } from '../configuration-operation';
 import {
   parsePublicAccessBlock,
   PUBLIC_ACCESS_BLOCK_ELEMENT,
@@ -17,7 +16,6 @@ import {
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_control_GetPublicAccessBlock.html */
 const getAccountPublicAccessBlock: Operation = {
   name: 'GetAccountPublicAccessBlock',
-  body: 'none',
 
   // eslint-disable-next-line @typescript-eslint/require-await -- what it throws must reject
   async handle(request, context) {
@@ -34,16 +32,11 @@ const getAccountPublicAccessBlock: Operation = {
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_control_PutPublicAccessBlock.html */
 const putAccountPublicAccessBlock: Operation = {
   name: 'PutAccountPublicAccessBlock',
-  body: 'document',
   documentBytesMax: CONFIGURATION_BYTES_MAX,
 
   async handle(request, context) {
     const account = requireAccount(request, context);
-    const document = await readDocument(request, {
-      bytesMax: CONFIGURATION_BYTES_MAX,
-      integrity: 'checked',
-    });
-    if (document.byteLength === 0) throw new S3Error('MissingRequestBodyError');
+    const document = await readConfiguration(request);
     await changeAccountBlock(account, parsePublicAccessBlock(document), request, context);
     return { status: 200 };
   },
@@ -52,7 +45,6 @@ const putAccountPublicAccessBlock: Operation = {
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_control_DeletePublicAccessBlock.html */
 const deleteAccountPublicAccessBlock: Operation = {
   name: 'DeleteAccountPublicAccessBlock',
-  body: 'none',
 
   async handle(request, context) {
     await changeAccountBlock(requireAccount(request, context), null, request, context);

@@ -10,7 +10,6 @@ import type { Operation } from '../../operation';
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketAcl.html */
 const getBucketAcl: Operation = {
   name: 'GetBucketAcl',
-  body: 'none',
 
   async handle(request, context) {
     const bucket = await requireBucket(request, context);
@@ -24,7 +23,6 @@ const getBucketAcl: Operation = {
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketAcl.html */
 const putBucketAcl: Operation = {
   name: 'PutBucketAcl',
-  body: 'document',
   documentBytesMax: ACL_BYTES_MAX,
 
   async handle(request, context) {

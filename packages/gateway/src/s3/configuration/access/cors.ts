@@ -1,66 +1,44 @@
 import type { CorsRule } from '@azimuth/bucket-rules';
 import {
-  childrenOf,
   childText,
   element,
+  elementsAt,
   invalidRequest,
-  malformedXml,
   optionalElement,
-  parseXml,
-  requireRoot,
   textElement,
   xmlDocument,
 } from '@azimuth/messages';
 import type { XmlElement } from '@azimuth/messages';
 
-import type { Operation } from '../../operation';
-import { deleteOperation, getOperation, putOperation } from '../configuration-operation';
-
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketCors.html */
-const getBucketCors = getOperation({
-  name: 'GetBucketCors',
-  configuration: 'cors',
-  absent: 'NoSuchCORSConfiguration',
-  render: renderCorsConfiguration,
-});
+import { CORS_METHODS } from '../../headers/cross-origin';
+import { configurationOperations } from '../configuration-operation';
+import { elements, LONG_TEXT, parseDocument, repeated, required, text } from '../element-shape';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketCors.html */
-const putBucketCors = putOperation({
-  name: 'PutBucketCors',
+export const CORS_OPERATIONS = configurationOperations({
+  name: 'BucketCors',
   configuration: 'cors',
+  hasDelete: true,
+  absent: 'NoSuchCORSConfiguration',
+  render: renderCorsConfiguration,
   integrity: 'required',
   parse: parseCorsConfiguration,
 });
 
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteBucketCors.html */
-const deleteBucketCors = deleteOperation({
-  name: 'DeleteBucketCors',
-  configuration: 'cors',
-});
-
-export const CORS_OPERATIONS: readonly Operation[] = [
-  getBucketCors,
-  putBucketCors,
-  deleteBucketCors,
-];
-
 const CORS_RULES_MAX = 100;
-const ID_LENGTH_MAX = 255;
-const METHODS: ReadonlySet<string> = new Set(['GET', 'PUT', 'POST', 'DELETE', 'HEAD']);
-const ELEMENTS = [
-  'ID',
-  'AllowedOrigin',
-  'AllowedMethod',
-  'AllowedHeader',
-  'ExposeHeader',
-  'MaxAgeSeconds',
-];
+const RULE = elements({
+  ID: text(/^[^]{0,255}$/),
+  AllowedOrigin: required(LONG_TEXT, Infinity),
+  AllowedMethod: required(LONG_TEXT, Infinity),
+  AllowedHeader: repeated(LONG_TEXT),
+  ExposeHeader: repeated(LONG_TEXT),
+  MaxAgeSeconds: text(/^\s*\d{1,9}\s*$/),
+});
+const SHAPE = elements({ CORSRule: required(RULE, Infinity) });
 
 /** Parses the document of PutBucketCors. @throws S3Error MalformedXML, InvalidRequest (Q-1). */
 export function parseCorsConfiguration(document: Uint8Array): readonly CorsRule[] {
-  const root = requireRoot(parseXml(document), 'CORSConfiguration');
-  const rules = childrenOf(root, ['CORSRule']);
-  if (rules.length === 0) throw malformedXml();
+  const rules = parseDocument(document, 'CORSConfiguration', SHAPE).children;
   if (rules.length > CORS_RULES_MAX) {
     throw invalidRequest(
       `The number of CORS rules should not exceed allowed limit of ${CORS_RULES_MAX} rules.`,
@@ -70,39 +48,25 @@ export function parseCorsConfiguration(document: Uint8Array): readonly CorsRule[
 }
 
 function parseRule(rule: XmlElement): CorsRule {
-  childrenOf(rule, ELEMENTS);
-  const id = childText(rule, 'ID');
-  if (id !== null && id.length > ID_LENGTH_MAX) throw malformedXml();
-  const allowedOrigins = textsOf(rule, 'AllowedOrigin');
-  const allowedMethods = textsOf(rule, 'AllowedMethod');
-  if (allowedOrigins.length === 0 || allowedMethods.length === 0) throw malformedXml();
-  requireMethods(allowedMethods);
-  const allowedHeaders = textsOf(rule, 'AllowedHeader');
-  requireOneWildcard('AllowedOrigin', allowedOrigins);
-  requireOneWildcard('AllowedHeader', allowedHeaders);
-  const exposeHeaders = textsOf(rule, 'ExposeHeader');
-  requireHeaderNames(exposeHeaders);
-  return {
-    id,
-    allowedOrigins,
-    allowedMethods,
-    allowedHeaders,
-    exposeHeaders,
-    maxAgeSeconds: parseMaxAge(childText(rule, 'MaxAgeSeconds')),
+  const textsOf = (name: string): string[] => elementsAt(rule, name).map(({ text }) => text.trim());
+  const [maxAge] = textsOf('MaxAgeSeconds');
+  const parsed = {
+    id: childText(rule, 'ID'),
+    allowedOrigins: textsOf('AllowedOrigin'),
+    allowedMethods: textsOf('AllowedMethod'),
+    allowedHeaders: textsOf('AllowedHeader'),
+    exposeHeaders: textsOf('ExposeHeader'),
+    maxAgeSeconds: maxAge === undefined ? null : Number(maxAge),
   };
-}
-
-function textsOf(rule: XmlElement, name: string): readonly string[] {
-  return rule.children
-    .filter((child) => child.name === name)
-    .map(({ children, text }) => {
-      if (children.length > 0) throw malformedXml();
-      return text.trim();
-    });
+  requireMethods(parsed.allowedMethods);
+  requireOneWildcard('AllowedOrigin', parsed.allowedOrigins);
+  requireOneWildcard('AllowedHeader', parsed.allowedHeaders);
+  requireHeaderNames(parsed.exposeHeaders);
+  return parsed;
 }
 
 function requireMethods(methods: readonly string[]): void {
-  const unsupported = methods.find((method) => !METHODS.has(method));
+  const unsupported = methods.find((method) => !CORS_METHODS.has(method));
   if (unsupported === undefined) return;
   throw invalidRequest(
     `Found unsupported HTTP method in CORS config. Unsupported method is ${unsupported}`,
@@ -130,12 +94,6 @@ function requireHeaderNames(names: readonly string[]): void {
       throw invalidRequest(`ExposeHeader "${name}" contains invalid character.`);
     }
   }
-}
-
-function parseMaxAge(text: string | null): number | null {
-  if (text === null) return null;
-  if (!/^\d{1,9}$/.test(text.trim())) throw malformedXml();
-  return Number(text);
 }
 
 function renderCorsConfiguration(rules: readonly CorsRule[]): string {

@@ -1,8 +1,9 @@
+import { isUtf8 } from 'node:buffer';
+
 import {
   bindPrincipals,
   isKnownIdentity,
   isPublicPolicy,
-  malformedPolicy,
   parseBucketPolicy,
   parsePolicyDocument,
   POLICY_BYTES_MAX,
@@ -12,20 +13,18 @@ import {
 import type { PolicyPrincipal } from '@azimuth/access';
 import { bucketConfiguration, publicAccessBlockOf } from '@azimuth/bucket-rules';
 import { invalidRequest, S3Error, textElement, xmlDocument } from '@azimuth/messages';
-import { changeConfiguration } from '@azimuth/objects';
+import { bucketTarget, changeConfiguration } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
 import { requireBucket } from '../../bucket-access';
 import type { Operation, OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
-import { readDocument } from '../../request-document';
-import { getOperation } from '../configuration-operation';
+import { getOperation, readConfiguration } from '../configuration-operation';
 import { publicAccessRefusal } from './public-access-refusal';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketPolicy.html */
 const getBucketPolicy: Operation = {
   name: 'GetBucketPolicy',
-  body: 'none',
 
   async handle(request, context) {
     const bucket = await requireOwnBucket(request, context);
@@ -38,7 +37,7 @@ const getBucketPolicy: Operation = {
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketPolicyStatus.html */
 const getBucketPolicyStatus = getOperation({
-  name: 'GetBucketPolicyStatus',
+  name: 'BucketPolicyStatus',
   configuration: 'policy',
   absent: 'NoSuchBucketPolicy',
   render: (text) =>
@@ -56,16 +55,11 @@ const CONFIRM = 'x-amz-confirm-remove-self-bucket-access';
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketPolicy.html */
 const putBucketPolicy: Operation = {
   name: 'PutBucketPolicy',
-  body: 'document',
   documentBytesMax: DOCUMENT_BYTES_MAX,
 
   async handle(request, context) {
     const bucket = await requireOwnBucket(request, context);
-    const document = await readDocument(request, {
-      bytesMax: DOCUMENT_BYTES_MAX,
-      integrity: 'checked',
-    });
-    const text = decodeText(document);
+    const text = decodeText(await readConfiguration(request, DOCUMENT_BYTES_MAX));
     const policy = parseBucketPolicy(text, bucket.name, (principal) =>
       isKnownPrincipal(principal, context),
     );
@@ -82,12 +76,8 @@ const putBucketPolicy: Operation = {
 };
 
 function decodeText(document: Buffer): string {
-  if (document.byteLength === 0) throw new S3Error('MissingRequestBodyError');
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(document);
-  } catch {
-    throw malformedPolicy("Policies must be valid JSON and the first byte must be '{'");
-  }
+  if (isUtf8(document)) return document.toString();
+  throw new S3Error('MalformedPolicy');
 }
 
 /**
@@ -102,8 +92,7 @@ async function requireKeptAccess(
   if (principal.kind === 'root' || headers.get(CONFIRM)?.toLowerCase() === 'true') return;
   const configurations = { ...bucket.configurations, policy: JSON.stringify(text) };
   const changed: BucketRecord = { ...bucket, configurations };
-  const target = { bucket: changed, bucketName: bucket.name, key: null, versionId: null };
-  if (await access.isAllowed('s3:PutBucketPolicy', target)) return;
+  if (await access.isAllowed('s3:PutBucketPolicy', bucketTarget({ bucket: changed }))) return;
   throw invalidRequest(
     `This policy would remove your own permission to change it. Send ${CONFIRM}: true to put it.`,
   );
@@ -112,7 +101,6 @@ async function requireKeptAccess(
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteBucketPolicy.html */
 const deleteBucketPolicy: Operation = {
   name: 'DeleteBucketPolicy',
-  body: 'none',
 
   async handle(request, context) {
     const bucket = await requireOwnBucket(request, context);

@@ -10,36 +10,18 @@ import {
 } from '@azimuth/messages';
 import type { XmlFragment } from '@azimuth/messages';
 
-import type { Operation } from '../../operation';
-import { deleteOperation, getOperation, putOperation } from '../configuration-operation';
-
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetPublicAccessBlock.html */
-const getPublicAccessBlock = getOperation({
-  name: 'GetPublicAccessBlock',
-  configuration: 'public-access-block',
-  absent: 'NoSuchPublicAccessBlockConfiguration',
-  render: (block) => xmlDocument(PUBLIC_ACCESS_BLOCK_ELEMENT, publicAccessBlockElements(block)),
-});
+import { configurationOperations } from '../configuration-operation';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutPublicAccessBlock.html */
-const putPublicAccessBlock = putOperation({
-  name: 'PutPublicAccessBlock',
+export const PUBLIC_ACCESS_BLOCK_OPERATIONS = configurationOperations({
+  name: 'PublicAccessBlock',
   configuration: 'public-access-block',
+  hasDelete: true,
+  absent: 'NoSuchPublicAccessBlockConfiguration',
+  render: (block) => xmlDocument(PUBLIC_ACCESS_BLOCK_ELEMENT, publicAccessBlockElements(block)),
   integrity: 'required',
   parse: parsePublicAccessBlock,
 });
-
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeletePublicAccessBlock.html */
-const deletePublicAccessBlock = deleteOperation({
-  name: 'DeletePublicAccessBlock',
-  configuration: 'public-access-block',
-});
-
-export const PUBLIC_ACCESS_BLOCK_OPERATIONS: readonly Operation[] = [
-  getPublicAccessBlock,
-  putPublicAccessBlock,
-  deletePublicAccessBlock,
-];
 
 export const PUBLIC_ACCESS_BLOCK_ELEMENT = 'PublicAccessBlockConfiguration';
 

@@ -16,7 +16,7 @@ const NONCURRENT: Names = {
   expiration: 'NoncurrentVersionExpiration',
 };
 
-/** Checks that the parts of each rule fit together. @throws S3Error InvalidArgument, InvalidRequest */
+/** Checks that the parts of each rule agree. @throws S3Error InvalidArgument, InvalidRequest */
 export function checkLifecycleRules(rules: readonly LifecycleRule[]): void {
   const ids = new Set<string>();
   for (const rule of rules) {

@@ -22,42 +22,34 @@ import type { XmlElement, XmlFragment } from '@azimuth/messages';
 
 import {
   ANY_TEXT,
+  choice,
   elements,
   filter,
   INTEGER,
+  LONG_TEXT,
+  repeated,
   required,
   requireShape,
   text,
 } from '../element-shape';
 
 const ROOT = 'LifecycleConfiguration';
-const BOOLEAN = { shape: text(/^\s*(?:true|false)\s*$/) };
-const TEXT = { shape: ANY_TEXT };
+const BOOLEAN = text(/^\s*(?:true|false)\s*$/);
 const CLASS = required(text(new RegExp(`^(?:${TRANSITION_CLASSES.join('|')})$`)));
 const NONCURRENT = { NoncurrentDays: INTEGER, NewerNoncurrentVersions: INTEGER };
 const countMax = TRANSITION_CLASSES.length;
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_LifecycleRule.html */
 const RULE = elements({
-  ID: { shape: text(/^/) },
+  ID: LONG_TEXT,
   Status: required(text(/^(?:Enabled|Disabled)$/)),
-  Prefix: TEXT,
+  Prefix: ANY_TEXT,
   Filter: filter({ ObjectSizeGreaterThan: INTEGER, ObjectSizeLessThan: INTEGER }),
-  Expiration: {
-    shape: {
-      kind: 'choice',
-      members: { Days: INTEGER, Date: TEXT, ExpiredObjectDeleteMarker: BOOLEAN },
-    },
-  },
-  Transition: { shape: elements({ Days: INTEGER, Date: TEXT, StorageClass: CLASS }), countMax },
-  NoncurrentVersionExpiration: { shape: elements(NONCURRENT) },
-  NoncurrentVersionTransition: {
-    shape: elements({ ...NONCURRENT, StorageClass: CLASS }),
-    countMax,
-  },
-  AbortIncompleteMultipartUpload: {
-    shape: elements({ DaysAfterInitiation: required(INTEGER.shape) }),
-  },
+  Expiration: choice({ Days: INTEGER, Date: ANY_TEXT, ExpiredObjectDeleteMarker: BOOLEAN }),
+  Transition: repeated(elements({ Days: INTEGER, Date: ANY_TEXT, StorageClass: CLASS }), countMax),
+  NoncurrentVersionExpiration: elements(NONCURRENT),
+  NoncurrentVersionTransition: repeated(elements({ ...NONCURRENT, StorageClass: CLASS }), countMax),
+  AbortIncompleteMultipartUpload: elements({ DaysAfterInitiation: required(INTEGER) }),
 });
 const RULES_MAX = 1_000;
 /** Counts of days are 32-bit integers in the API. */

@@ -5,6 +5,7 @@ import type {
   ReplicationRule,
 } from '@azimuth/bucket-rules';
 import {
+  childrenNamed,
   childText,
   element,
   invalidArgument,
@@ -15,8 +16,6 @@ import {
   OBJECT_TAG_LIMIT,
   optionalElement,
   parseTagSet,
-  parseXml,
-  requireRoot,
   tagElements,
   textAt,
   textElement,
@@ -28,15 +27,17 @@ import type { XmlElement, XmlFragment } from '@azimuth/messages';
 import { nonEmpty } from '../../headers/object-headers';
 import {
   ANY_TEXT,
+  choice,
   elements,
   filter,
+  LONG_TEXT,
+  parseDocument,
+  repeated,
   required,
-  requireShape,
   TAG,
   text,
   unimplemented,
 } from '../element-shape';
-import type { ElementShape } from '../element-shape';
 
 const RULES_MAX = 1_000;
 const ID_LENGTH_MAX = 255;
@@ -53,48 +54,38 @@ const TIME = elements({ Minutes: required(text(/^-?\d{1,9}$/)) });
 
 const DESTINATION = elements({
   Bucket: required(ANY_TEXT),
-  Account: { shape: ANY_TEXT },
-  StorageClass: { shape: ANY_TEXT },
-  AccessControlTranslation: { shape: elements({ Owner: required(text(/^Destination$/)) }) },
-  EncryptionConfiguration: {
-    shape: elements({
-      ReplicaKmsKeyID: { shape: ANY_TEXT },
-      UseSourceMultiRegionKey: unimplemented('Name a key of the destination in ReplicaKmsKeyID.'),
-    }),
-  },
-  ReplicationTime: { shape: elements({ Status: required(SWITCH), Time: required(TIME) }) },
-  Metrics: { shape: elements({ Status: required(SWITCH), EventThreshold: { shape: TIME } }) },
+  Account: ANY_TEXT,
+  StorageClass: ANY_TEXT,
+  AccessControlTranslation: elements({ Owner: required(text(/^Destination$/)) }),
+  EncryptionConfiguration: elements({
+    ReplicaKmsKeyID: ANY_TEXT,
+    UseSourceMultiRegionKey: unimplemented('Name a key of the destination in ReplicaKmsKeyID.'),
+  }),
+  ReplicationTime: elements({ Status: required(SWITCH), Time: required(TIME) }),
+  Metrics: elements({ Status: required(SWITCH), EventThreshold: TIME }),
 });
 
-const OR = elements({
-  Prefix: { shape: ANY_TEXT, countMax: Number.POSITIVE_INFINITY },
-  Tag: { shape: TAG, countMax: Number.POSITIVE_INFINITY },
-});
-const NOT: ElementShape = {
-  kind: 'choice',
-  members: { Prefix: { shape: ANY_TEXT }, Tag: { shape: TAG }, Or: { shape: OR } },
-};
+const OR = elements({ Prefix: repeated(ANY_TEXT), Tag: repeated(TAG) });
+const NOT = choice({ Prefix: ANY_TEXT, Tag: TAG, Or: OR });
 
 const RULE = elements({
-  ID: { shape: text(/^/) },
-  Priority: { shape: text(/^-?\d{1,10}$/) },
-  Prefix: { shape: ANY_TEXT },
-  Filter: filter({ Not: { shape: NOT } }),
+  ID: LONG_TEXT,
+  Priority: text(/^-?\d{1,10}$/),
+  Prefix: ANY_TEXT,
+  Filter: filter({ Not: NOT }),
   Status: required(SWITCH),
-  SourceSelectionCriteria: {
-    shape: elements({
-      SseKmsEncryptedObjects: { shape: STATUS },
-      ReplicaModifications: { shape: STATUS },
-    }),
-  },
-  ExistingObjectReplication: { shape: STATUS },
+  SourceSelectionCriteria: elements({
+    SseKmsEncryptedObjects: STATUS,
+    ReplicaModifications: STATUS,
+  }),
+  ExistingObjectReplication: STATUS,
   Destination: required(DESTINATION),
-  DeleteMarkerReplication: { shape: STATUS },
+  DeleteMarkerReplication: STATUS,
 });
 
 const CONFIGURATION = elements({
   Role: required(text(/^[^]{0,2048}$/)),
-  Rule: required(RULE, Number.POSITIVE_INFINITY),
+  Rule: required(RULE, Infinity),
 });
 
 /**
@@ -108,9 +99,8 @@ export function parseReplicationConfiguration(
   document: Uint8Array,
   makeId: () => string,
 ): ReplicationConfiguration {
-  const root = requireRoot(parseXml(document), 'ReplicationConfiguration');
-  requireShape(root, CONFIGURATION);
-  const found = root.children.filter(({ name }) => name === 'Rule');
+  const root = parseDocument(document, 'ReplicationConfiguration', CONFIGURATION);
+  const found = childrenNamed(root, 'Rule');
   if (found.length > RULES_MAX) {
     throw invalidRequest(
       `The number of replication rules must not exceed the allowed limit of ${RULES_MAX} rules.`,
@@ -183,16 +173,14 @@ function requireSchema(name: string, isStated: boolean, version: 1 | 2): void {
 }
 
 /** R-5. `parent` is a filter, or a rule of the first version of the schema. */
-function parseFilter(parent: XmlElement): {
-  readonly prefix: string | null;
-  readonly tags: ReplicationRule['tags'];
-  readonly excluded: ReplicationRule['excluded'];
-} {
+function parseFilter(
+  parent: XmlElement,
+): Pick<ReplicationRule, 'tags' | 'excluded'> & { readonly prefix: string | null } {
   const and = child(parent, 'And');
   // `And` is for two or more conditions.
   if (and !== ABSENT && and.children.length < 2) throw malformedXml();
   const conditions = and === ABSENT ? parent : and;
-  const tags = conditions.children.filter(({ name }) => name === 'Tag');
+  const tags = childrenNamed(conditions, 'Tag');
   const keys = new Set(tags.map((tag) => childText(tag, 'Key')));
   if (keys.size < tags.length) throw invalidRequest('Duplicate Tag Keys are not allowed.');
   const set = { name: 'TagSet', text: '', children: tags };

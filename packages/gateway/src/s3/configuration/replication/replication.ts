@@ -14,8 +14,7 @@ import type { BucketRecord } from '@azimuth/records';
 import { requireBucket } from '../../bucket-access';
 import type { Operation, OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
-import { readDocument } from '../../request-document';
-import { deleteOperation, getOperation } from '../configuration-operation';
+import { deleteOperation, getOperation, readConfiguration } from '../configuration-operation';
 import type { DestinationState } from './destination-inspector';
 import {
   parseReplicationConfiguration,
@@ -24,7 +23,7 @@ import {
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketReplication.html */
 const getBucketReplication = getOperation({
-  name: 'GetBucketReplication',
+  name: 'BucketReplication',
   configuration: 'replication',
   absent: 'ReplicationConfigurationNotFoundError',
   render: renderReplicationConfiguration,
@@ -35,17 +34,12 @@ const DOCUMENT_BYTES_MAX = 2 * 1024 * 1024;
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketReplication.html */
 const putBucketReplication: Operation = {
   name: 'PutBucketReplication',
-  body: 'document',
   documentBytesMax: DOCUMENT_BYTES_MAX,
   limitation: 'to buckets that have a replication target',
 
   async handle(request, context) {
     const bucket = await latestBucket(await requireBucket(request, context), context);
-    const document = await readDocument(request, {
-      bytesMax: DOCUMENT_BYTES_MAX,
-      integrity: 'required',
-    });
-    if (document.byteLength === 0) throw new S3Error('MissingRequestBodyError');
+    const document = await readConfiguration(request, DOCUMENT_BYTES_MAX, 'required');
     const makeId = (): string => context.random.bytes(ID_BYTES).toString('base64url');
     const configuration = parseReplicationConfiguration(document, makeId);
     await requireRole(configuration.role, request);
@@ -74,16 +68,10 @@ async function latestBucket(
   throw new S3Error('NoSuchBucket', { BucketName: name });
 }
 
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteBucketReplication.html */
-const deleteBucketReplication = deleteOperation({
-  name: 'DeleteBucketReplication',
-  configuration: 'replication',
-});
-
 export const REPLICATION_OPERATIONS: readonly Operation[] = [
   getBucketReplication,
   putBucketReplication,
-  deleteBucketReplication,
+  deleteOperation('BucketReplication', 'replication'),
 ];
 
 /**

@@ -1,23 +1,26 @@
 import { checkKeyLength, isBucketName, S3Error } from '@azimuth/messages';
 import { OPTIONAL_FIELDS, parseInventory, requireMayDeliver } from '@azimuth/reports';
 
-import { ANY_TEXT, CONFIGURATION_ID, elements, required, text } from '../element-shape';
+import {
+  ANY_TEXT,
+  choice,
+  CONFIGURATION_ID,
+  elements,
+  repeated,
+  required,
+  text,
+} from '../element-shape';
 import { identifiedOperations } from '../identified-configuration';
 
 const DESTINATION = elements({
-  AccountId: { shape: text(/^\d{12}$/) },
+  AccountId: text(/^\d{12}$/),
   Bucket: required(ANY_TEXT),
   Format: required(text(/^(?:CSV|ORC|Parquet)$/)),
-  Prefix: { shape: ANY_TEXT },
-  Encryption: {
-    shape: {
-      kind: 'choice',
-      members: {
-        'SSE-S3': { shape: elements({}) },
-        'SSE-KMS': { shape: elements({ KeyId: required(ANY_TEXT) }) },
-      },
-    },
-  },
+  Prefix: ANY_TEXT,
+  Encryption: choice({
+    'SSE-S3': elements({}),
+    'SSE-KMS': elements({ KeyId: required(ANY_TEXT) }),
+  }),
 });
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_InventoryConfiguration.html */
@@ -25,16 +28,11 @@ const SHAPE = elements({
   Id: CONFIGURATION_ID,
   IsEnabled: required(text(/^(?:true|false)$/)),
   Destination: required(elements({ S3BucketDestination: required(DESTINATION) })),
-  Filter: { shape: elements({ Prefix: { shape: ANY_TEXT } }) },
+  Filter: elements({ Prefix: ANY_TEXT }),
   IncludedObjectVersions: required(text(/^(?:All|Current)$/)),
-  OptionalFields: {
-    shape: elements({
-      Field: {
-        shape: text(new RegExp(`^(?:${OPTIONAL_FIELDS.join('|')})$`)),
-        countMax: OPTIONAL_FIELDS.length,
-      },
-    }),
-  },
+  OptionalFields: elements({
+    Field: repeated(text(new RegExp(`^(?:${OPTIONAL_FIELDS.join('|')})$`)), OPTIONAL_FIELDS.length),
+  }),
   Schedule: required(elements({ Frequency: required(text(/^(?:Daily|Weekly)$/)) })),
 });
 
@@ -49,12 +47,10 @@ export const INVENTORY_OPERATIONS = identifiedOperations({
   async check(root, bucket, request, context) {
     const { format, delivery } = parseInventory(root, bucket);
     if (!isBucketName(delivery.bucket)) throw new S3Error('InvalidS3DestinationBucket');
-    if (format === 'ORC')
-      throw new S3Error(
-        'NotImplemented',
-        {},
-        { message: 'This server writes inventories as CSV or Parquet, but not as ORC.' },
-      );
+    if (format === 'ORC') {
+      const message = 'This server writes inventories as CSV or Parquet, but not as ORC.';
+      throw new S3Error('NotImplemented', {}, { message });
+    }
     checkKeyLength(delivery.key + '-'.repeat(FILE_NAME_LENGTH));
     await requireMayDeliver(delivery, request, context);
   },

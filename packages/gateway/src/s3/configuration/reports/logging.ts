@@ -5,8 +5,7 @@ import {
   element,
   elementsAt,
   isBucketName,
-  parseXml,
-  requireRoot,
+  optionalElement,
   S3Error,
   textAt,
   textElement,
@@ -16,75 +15,64 @@ import { usesKms } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
 import { logDelivery, requireMayDeliver } from '@azimuth/reports';
 
-import type { Operation, OperationContext } from '../../operation';
+import type { OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
-import { getOperation, putOperation } from '../configuration-operation';
-import { ANY_TEXT, elements, required, requireShape, text, unimplemented } from '../element-shape';
-import type { ElementShape } from '../element-shape';
+import { configurationOperations } from '../configuration-operation';
+import {
+  ANY_TEXT,
+  choice,
+  elements,
+  parseDocument,
+  required,
+  text,
+  unimplemented,
+} from '../element-shape';
 
-const KEY_FORMAT: ElementShape = {
-  kind: 'choice',
-  members: {
-    SimplePrefix: { shape: elements({}) },
-    PartitionedPrefix: {
-      shape: elements({ PartitionDateSource: { shape: text(/^(?:EventTime|DeliveryTime)$/) } }),
-    },
-  },
-};
+const KEY_FORMAT = choice({
+  SimplePrefix: elements({}),
+  PartitionedPrefix: elements({ PartitionDateSource: text(/^(?:EventTime|DeliveryTime)$/) }),
+});
 const SHAPE = elements({
-  LoggingEnabled: {
-    shape: elements({
-      TargetBucket: required(ANY_TEXT),
-      TargetPrefix: { shape: ANY_TEXT },
-      TargetGrants: {
-        shape: elements({
-          Grant: unimplemented('Use a policy of the target bucket instead of TargetGrants.'),
-        }),
-      },
-      TargetObjectKeyFormat: { shape: KEY_FORMAT },
+  LoggingEnabled: elements({
+    TargetBucket: required(ANY_TEXT),
+    TargetPrefix: ANY_TEXT,
+    TargetGrants: elements({
+      Grant: unimplemented('Use a policy of the target bucket instead of TargetGrants.'),
     }),
-  },
+    TargetObjectKeyFormat: KEY_FORMAT,
+  }),
 });
 
 /** The longest key of a log after its prefix. */
 const LOG_NAME_LENGTH = 160;
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketLogging.html */
-export const LOGGING_OPERATIONS: readonly Operation[] = [
-  getOperation({
-    name: 'GetBucketLogging',
-    configuration: 'logging',
-    absent: () => xmlDocument('BucketLoggingStatus', []),
-    render: ({ bucket, prefix, keyFormat }) =>
-      xmlDocument('BucketLoggingStatus', [
-        element('LoggingEnabled', [
-          textElement('TargetBucket', bucket),
-          textElement('TargetPrefix', prefix),
-          keyFormat === undefined
-            ? null
-            : element('TargetObjectKeyFormat', [
-                keyFormat === 'Simple'
-                  ? element('SimplePrefix', [])
-                  : element('PartitionedPrefix', [textElement('PartitionDateSource', keyFormat)]),
-              ]),
-        ]),
-      ]),
-  }),
-  {
-    ...putOperation({
-      name: 'PutBucketLogging',
-      configuration: 'logging',
-      integrity: 'checked',
-      parse: parseLogging,
-      authorize: requireTarget,
-    }),
-    limitation: 'without TargetGrants',
-  },
-];
+export const LOGGING_OPERATIONS = configurationOperations({
+  name: 'BucketLogging',
+  configuration: 'logging',
+  limitation: 'without TargetGrants',
+  absent: () => xmlDocument('BucketLoggingStatus', []),
+  render: renderLogging,
+  parse: parseLogging,
+  authorize: requireTarget,
+});
+
+function renderLogging({ bucket, prefix, keyFormat }: LoggingConfiguration): string {
+  const format =
+    keyFormat === 'Simple'
+      ? element('SimplePrefix', [])
+      : element('PartitionedPrefix', [optionalElement('PartitionDateSource', keyFormat ?? null)]);
+  return xmlDocument('BucketLoggingStatus', [
+    element('LoggingEnabled', [
+      textElement('TargetBucket', bucket),
+      textElement('TargetPrefix', prefix),
+      keyFormat === undefined ? null : element('TargetObjectKeyFormat', [format]),
+    ]),
+  ]);
+}
 
 function parseLogging(document: Buffer): LoggingConfiguration | null {
-  const root = requireRoot(parseXml(document), 'BucketLoggingStatus');
-  requireShape(root, SHAPE);
+  const root = parseDocument(document, 'BucketLoggingStatus', SHAPE);
   const [enabled] = root.children;
   if (enabled === undefined) return null;
   const prefix = textAt(enabled, 'TargetPrefix') ?? '';

@@ -1,29 +1,34 @@
+import { S3Error } from '@azimuth/messages';
+
+import { requireBucket } from '../../bucket-access';
 import type { Operation } from '../../operation';
-import { absentConfiguration, removesNothing } from '../nothing-configured';
 
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketMetadataConfiguration.html */
-const getBucketMetadataConfiguration = absentConfiguration({
-  name: 'GetBucketMetadataConfiguration',
-  error: 'MetadataConfigurationNotFound',
-});
+const limitation = 'there is never one';
 
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteBucketMetadataConfiguration.html */
-const deleteBucketMetadataConfiguration = removesNothing('DeleteBucketMetadataConfiguration');
-
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketMetadataTableConfiguration.html */
-const getBucketMetadataTableConfiguration = absentConfiguration({
-  name: 'GetBucketMetadataTableConfiguration',
-  error: 'MetadataConfigurationNotFound',
-});
-
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteBucketMetadataTableConfiguration.html */
-const deleteBucketMetadataTableConfiguration = removesNothing(
-  'DeleteBucketMetadataTableConfiguration',
+/**
+ * No bucket can have metadata tables here. So a GET answers that there is no configuration, which
+ * clients understand, and a DELETE succeeds, as every DELETE of an absent configuration.
+ *
+ * @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketMetadataConfiguration.html
+ * @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketMetadataTableConfiguration.html
+ */
+export const METADATA_TABLES_OPERATIONS = ['Metadata', 'MetadataTable'].flatMap(
+  (kind): Operation[] => [
+    {
+      name: `GetBucket${kind}Configuration`,
+      limitation,
+      async handle(request, context) {
+        const bucket = await requireBucket(request, context);
+        throw new S3Error('MetadataConfigurationNotFound', { BucketName: bucket.name });
+      },
+    },
+    {
+      name: `DeleteBucket${kind}Configuration`,
+      limitation,
+      async handle(request, context) {
+        await requireBucket(request, context);
+        return { status: 204 };
+      },
+    },
+  ],
 );
-
-export const METADATA_TABLES_OPERATIONS: readonly Operation[] = [
-  getBucketMetadataConfiguration,
-  deleteBucketMetadataConfiguration,
-  getBucketMetadataTableConfiguration,
-  deleteBucketMetadataTableConfiguration,
-];

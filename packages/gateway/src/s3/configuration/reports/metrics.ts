@@ -1,15 +1,11 @@
-import { CONFIGURATION_ID, filter, text } from '../element-shape';
-import type { ElementShape } from '../element-shape';
+import { CONFIGURATION_ID, elements, filter, text } from '../element-shape';
 import { identifiedOperations } from '../identified-configuration';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_MetricsConfiguration.html */
-const SHAPE: ElementShape = {
-  kind: 'elements',
-  members: {
-    Id: CONFIGURATION_ID,
-    Filter: filter({ AccessPointArn: { shape: text(/^arn:[^]{1,256}$/) } }),
-  },
-};
+const SHAPE = elements({
+  Id: CONFIGURATION_ID,
+  Filter: filter({ AccessPointArn: text(/^arn:[^]{1,256}$/) }),
+});
 
 export const METRICS_OPERATIONS = identifiedOperations({
   name: 'Metrics',

@@ -6,7 +6,7 @@ import {
   targetOfArn,
 } from '@azimuth/bucket-rules';
 import type { NotificationConfiguration, NotificationRule } from '@azimuth/bucket-rules';
-import { EventConsumer } from '@azimuth/clients';
+import { EventConsumer, indexGroupsOf } from '@azimuth/clients';
 import { formatUuid } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import {
@@ -14,8 +14,6 @@ import {
   elementsAt,
   invalidArgument,
   invalidRequest,
-  parseXml,
-  requireRoot,
   S3Error,
   textAt,
   textElement,
@@ -25,12 +23,18 @@ import type { XmlElement, XmlFragment } from '@azimuth/messages';
 import { notificationConsumer, testMessage } from '@azimuth/notifications';
 import type { BucketRecord } from '@azimuth/records';
 
-import { indexGroups, requireBucket } from '../../bucket-access';
 import { nonEmpty } from '../../headers/object-headers';
-import type { Operation, OperationContext } from '../../operation';
+import type { OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
-import { getOperation, putOperation } from '../configuration-operation';
-import { ANY_TEXT, elements, required, requireShape, unimplemented } from '../element-shape';
+import { configurationOperations } from '../configuration-operation';
+import {
+  ANY_TEXT,
+  elements,
+  parseDocument,
+  repeated,
+  required,
+  unimplemented,
+} from '../element-shape';
 
 const KINDS = ['Topic', 'Queue', 'CloudFunction'] as const;
 const RULES_MAX = 100;
@@ -38,77 +42,57 @@ const RULES_MAX = 100;
 const TARGETS_MAX = 15;
 
 const FILTER = elements({
-  S3Key: {
-    shape: elements({
-      FilterRule: {
-        shape: elements({ Name: required(ANY_TEXT), Value: required(ANY_TEXT) }),
-        countMax: 10,
-      },
-    }),
-  },
+  S3Key: elements({
+    FilterRule: repeated(elements({ Name: required(ANY_TEXT), Value: required(ANY_TEXT) }), 10),
+  }),
 });
 const SHAPE = elements({
-  EventBridgeConfiguration: { shape: elements({}) },
+  EventBridgeConfiguration: elements({}),
   ...Object.fromEntries(
     KINDS.map((kind) => [
       `${kind}Configuration`,
-      {
-        countMax: RULES_MAX,
-        shape: elements({
-          Id: { shape: ANY_TEXT },
+      repeated(
+        elements({
+          Id: ANY_TEXT,
           [kind]: required(ANY_TEXT),
           Event: required(ANY_TEXT, EVENT_NAMES.length),
-          Filter: { shape: FILTER },
+          Filter: FILTER,
           InvocationRole: unimplemented('An operator gives each target its credentials.'),
         }),
-      },
+        RULES_MAX,
+      ),
     ]),
   ),
 });
 
-const storeNotification = putOperation({
-  name: 'PutBucketNotificationConfiguration',
+/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketNotificationConfiguration.html */
+export const NOTIFICATION_OPERATIONS = configurationOperations({
+  name: 'BucketNotificationConfiguration',
   configuration: 'notification',
-  integrity: 'checked',
+  absent: () => xmlDocument('NotificationConfiguration', []),
+  render: ({ rules, hasEventBridge }) =>
+    xmlDocument('NotificationConfiguration', [
+      ...rules.map(renderRule),
+      hasEventBridge ? element('EventBridgeConfiguration', []) : null,
+    ]),
   parse: (document, _bucket, _request, { random }) => parseNotification(document, random),
   authorize: openTargets,
+
+  async onStored(before, _request, context) {
+    const after = context.view.knownBucket(before.name) ?? before;
+    const kept = notificationTargetsOf(notificationOf(after));
+    for (const name of notificationTargetsOf(notificationOf(before))) {
+      if (kept.includes(name)) continue;
+      // After a failure, the dispatcher removes the consumer.
+      await consumerOf(before, name, context)
+        .remove()
+        .catch(() => undefined);
+    }
+  },
 });
 
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketNotificationConfiguration.html */
-export const NOTIFICATION_OPERATIONS: readonly Operation[] = [
-  getOperation({
-    name: 'GetBucketNotificationConfiguration',
-    configuration: 'notification',
-    absent: () => xmlDocument('NotificationConfiguration', []),
-    render: ({ rules, hasEventBridge }) =>
-      xmlDocument('NotificationConfiguration', [
-        ...rules.map(renderRule),
-        hasEventBridge ? element('EventBridgeConfiguration', []) : null,
-      ]),
-  }),
-  {
-    ...storeNotification,
-    async handle(request, context) {
-      const answer = await storeNotification.handle(request, context);
-      const before = await requireBucket(request, context);
-      const kept = notificationTargetsOf(
-        notificationOf(context.view.knownBucket(before.name) ?? before),
-      );
-      for (const name of notificationTargetsOf(notificationOf(before))) {
-        // After a failure, the dispatcher removes the consumer.
-        if (!kept.includes(name))
-          await consumerOf(before, name, context)
-            .remove()
-            .catch(() => undefined);
-      }
-      return answer;
-    },
-  },
-];
-
 function parseNotification(document: Buffer, random: Random): NotificationConfiguration | null {
-  const root = requireRoot(parseXml(document), 'NotificationConfiguration');
-  requireShape(root, SHAPE);
+  const root = parseDocument(document, 'NotificationConfiguration', SHAPE);
   if (root.children.length === 0) return null;
   const rules = KINDS.flatMap((kind) =>
     elementsAt(root, `${kind}Configuration`).map((rule) => parseRule(rule, kind, random)),
@@ -152,18 +136,11 @@ function parseRule(
   for (const each of elementsAt(rule, 'Filter', 'S3Key', 'FilterRule')) {
     const given = textAt(each, 'Name') ?? '';
     const name = given.toLowerCase();
+    const refusal = (message: string): S3Error =>
+      invalidArgument(message, 'FilterRule.Name', given);
     if (name !== 'prefix' && name !== 'suffix')
-      throw invalidArgument(
-        'filter rule name must be either prefix or suffix',
-        'FilterRule.Name',
-        given,
-      );
-    if (name in filter)
-      throw invalidArgument(
-        `Cannot specify more than one ${name} rule in a filter.`,
-        'FilterRule.Name',
-        given,
-      );
+      throw refusal('filter rule name must be either prefix or suffix');
+    if (name in filter) throw refusal(`Cannot specify more than one ${name} rule in a filter.`);
     filter[name] = textAt(each, 'Value');
   }
   return {
@@ -230,7 +207,7 @@ function consumerOf(
   context: OperationContext,
 ): EventConsumer {
   return new EventConsumer(context.metadata, {
-    indexGroups: indexGroups(context),
+    indexGroups: indexGroupsOf(context.view.map()),
     bucketId,
     owner,
     name: notificationConsumer(target),

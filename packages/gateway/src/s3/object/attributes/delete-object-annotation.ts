@@ -10,7 +10,6 @@ const CONDITION = 'x-amz-object-if-match';
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteObjectAnnotation.html */
 export const deleteObjectAnnotation: Operation = {
   name: 'DeleteObjectAnnotation',
-  body: 'none',
   limitation: NO_ANNOTATIONS,
 
   async handle(request, context) {

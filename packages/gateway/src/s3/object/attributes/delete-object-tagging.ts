@@ -7,7 +7,6 @@ import type { Operation } from '../../operation';
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteObjectTagging.html */
 export const deleteObjectTagging: Operation = {
   name: 'DeleteObjectTagging',
-  body: 'none',
 
   async handle(request, context) {
     const versionId = versionIdOf(request.query);

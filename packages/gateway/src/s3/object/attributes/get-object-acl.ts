@@ -9,7 +9,6 @@ import type { Operation } from '../../operation';
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetObjectAcl.html */
 export const getObjectAcl: Operation = {
   name: 'GetObjectAcl',
-  body: 'none',
 
   async handle(request, context) {
     const versionId = versionIdOf(request.query);

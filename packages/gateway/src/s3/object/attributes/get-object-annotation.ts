@@ -6,7 +6,6 @@ import { describedVersion, NO_ANNOTATIONS } from './described-version';
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetObjectAnnotation.html */
 export const getObjectAnnotation: Operation = {
   name: 'GetObjectAnnotation',
-  body: 'none',
   limitation: NO_ANNOTATIONS,
 
   async handle(request, context) {

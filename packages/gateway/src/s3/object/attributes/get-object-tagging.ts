@@ -7,7 +7,6 @@ import { describedVersion } from './described-version';
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetObjectTagging.html */
 export const getObjectTagging: Operation = {
   name: 'GetObjectTagging',
-  body: 'none',
 
   async handle(request, context) {
     const { bucket, head } = await describedVersion(request, context);

@@ -16,7 +16,6 @@ const PAGE_LENGTH_MAX = 1000;
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectAnnotations.html */
 export const listObjectAnnotations: Operation = {
   name: 'ListObjectAnnotations',
-  body: 'none',
   limitation: NO_ANNOTATIONS,
 
   async handle(request, context) {

@@ -11,7 +11,6 @@ import type { Operation } from '../../operation';
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutObjectAcl.html */
 export const putObjectAcl: Operation = {
   name: 'PutObjectAcl',
-  body: 'document',
   documentBytesMax: ACL_BYTES_MAX,
 
   async handle(request, context) {

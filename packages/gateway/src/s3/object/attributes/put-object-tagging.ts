@@ -13,7 +13,6 @@ const DOCUMENT_BYTES_MAX = 64 * 1024;
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutObjectTagging.html */
 export const putObjectTagging: Operation = {
   name: 'PutObjectTagging',
-  body: 'document',
   documentBytesMax: DOCUMENT_BYTES_MAX,
   takesReplicas: true,
 
@@ -25,10 +24,7 @@ export const putObjectTagging: Operation = {
       await updateReplica(location, replica, request, context);
       return { status: 200, headers: { 'x-amz-version-id': replica.replica.versionId } };
     }
-    const document = await readDocument(request, {
-      bytesMax: DOCUMENT_BYTES_MAX,
-      integrity: 'checked',
-    });
+    const document = await readDocument(request, DOCUMENT_BYTES_MAX);
     const tags = parseTaggingDocument(document);
     // Policies may have conditions on the new tags, which are known only now.
     const action = versionId === null ? 's3:PutObjectTagging' : 's3:PutObjectVersionTagging';

@@ -21,9 +21,7 @@ import { readDocument } from '../../request-document';
 
 const DOCUMENT_BYTES_MAX = 16 * 1024;
 const SHAPE = elements({
-  'SSE-KMS': {
-    shape: elements({ KMSKeyArn: { shape: ANY_TEXT }, BucketKeyEnabled: { shape: ANY_TEXT } }),
-  },
+  'SSE-KMS': elements({ KMSKeyArn: ANY_TEXT, BucketKeyEnabled: ANY_TEXT }),
 });
 
 /**
@@ -33,26 +31,20 @@ const SHAPE = elements({
  */
 export const updateObjectEncryption: Operation = {
   name: 'UpdateObjectEncryption',
-  body: 'document',
   documentBytesMax: DOCUMENT_BYTES_MAX,
 
   async handle(request, context) {
     const { signal } = request;
     const { keys, accounts, metadata, clock } = context;
     const location = await requireWritableObject(request, context);
-    const { keyArn, usesBucketKey } = parseUpdate(
-      await readDocument(request, { bytesMax: DOCUMENT_BYTES_MAX, integrity: 'checked' }),
-    );
+    const { keyArn, usesBucketKey } = parseUpdate(await readDocument(request, DOCUMENT_BYTES_MAX));
     const versionId = versionIdOf(request.query);
     const { head } = await requireVersion(location, { versionId }, request, context);
     const old = requireChangeable(head, clock.wallMs());
     const kmsKey = await keys.kms.keyring.resolve('', keyArn);
     if (kmsKey.accountId !== accounts.byCanonicalId(location.bucket.owner)?.accountId) {
-      throw new S3Error(
-        'AccessDenied',
-        {},
-        { message: 'The KMS key in the request must be owned by the same account as the bucket.' },
-      );
+      const message = 'The KMS key in the request must be owned by the same account as the bucket.';
+      throw new S3Error('AccessDenied', {}, { message });
     }
     const kmsContext = kmsContextOf(location, usesBucketKey, old.context);
     await requireKmsUse('GenerateDataKey', kmsKey, kmsContext, request, context);
@@ -89,10 +81,7 @@ export const updateObjectEncryption: Operation = {
   },
 };
 
-function parseUpdate(document: Buffer): {
-  readonly keyArn: string;
-  readonly usesBucketKey: boolean;
-} {
+function parseUpdate(document: Buffer): { keyArn: string; usesBucketKey: boolean } {
   const root = requireRoot(parseXml(document), 'ObjectEncryption');
   const [kms] = childrenNamed(root, 'SSE-KMS');
   if (kms === undefined)
@@ -100,10 +89,8 @@ function parseUpdate(document: Buffer): {
       'Requests that modify an object encryption configuration require a valid new encryption type.',
     );
   requireShape(root, SHAPE);
-  const [keyArn, bucketKey] = [
-    childText(kms, 'KMSKeyArn') ?? '',
-    childText(kms, 'BucketKeyEnabled') ?? 'false',
-  ];
+  const keyArn = childText(kms, 'KMSKeyArn') ?? '';
+  const bucketKey = childText(kms, 'BucketKeyEnabled') ?? 'false';
   if (!keyArn.startsWith('arn:aws:kms:'))
     throw invalidRequest(
       "Requests that modify an object's encryption type to SSE-KMS require a valid KMS key ARN.",

@@ -12,7 +12,6 @@ import { parseConditionSize, parseConditionTime, refuseIdleBypass } from './dele
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteObject.html */
 export const deleteObject: Operation = {
   name: 'DeleteObject',
-  body: 'none',
   takesReplicas: true,
 
   async handle(request, context) {

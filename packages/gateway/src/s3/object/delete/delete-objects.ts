@@ -61,16 +61,12 @@ export function bulkDeleteSlots(): FairSemaphore {
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteObjects.html */
 export const deleteObjects: Operation = {
   name: 'DeleteObjects',
-  body: 'document',
   documentBytesMax: DOCUMENT_BYTES_MAX,
 
   async handle(request, context) {
     await requireWrites(request, context);
     const bucket = await requireBucket(request, context);
-    const document = await readDocument(request, {
-      bytesMax: DOCUMENT_BYTES_MAX,
-      integrity: 'required',
-    });
+    const document = await readDocument(request, DOCUMENT_BYTES_MAX, 'required');
     const { entries, isQuiet } = parseDelete(document);
     const deletesKeys = entries.some(({ versionId }) => versionId === null);
     // Tools that were written for Ceph empty any bucket with a quiet list of versions and a bypass.

@@ -4,9 +4,9 @@ import type { SignedPolicy, SignedPolicyV2 } from '@azimuth/access';
 import {
   asksForNothing,
   changesEffect,
+  checkFormSize,
+  checkHeaderSection,
   checkKeyLength,
-  FORM_BYTES_MAX,
-  HEADER_SECTION_BYTES_MAX,
   headerText,
   invalidArgument,
   parseTaggingDocument,
@@ -14,6 +14,8 @@ import {
   TAGGING_HEADER,
 } from '@azimuth/messages';
 import type { Headers, PostFormReader } from '@azimuth/messages';
+
+import { CONTENT_HEADERS } from '../../headers/object-headers';
 
 /** Fields by lower-case name. */
 export type FormFields = ReadonlyMap<string, string>;
@@ -68,11 +70,7 @@ function expanded(fields: FormFields, path: string): FormFields {
   for (const [name, value] of fields) {
     const pieces = name === 'policy' ? [value] : value.split(FILENAME_VARIABLE);
     length += value.length + (pieces.length - 1) * filename.length;
-    if (length > FORM_BYTES_MAX) {
-      throw new S3Error('MaxPostPreDataLengthExceededError', {
-        MaxPostPreDataLength: FORM_BYTES_MAX,
-      });
-    }
+    checkFormSize(length);
     result.set(name, pieces.join(filename));
   }
   return result;
@@ -133,14 +131,6 @@ export function signedPolicyOf(fields: FormFields): SignedPolicy | SignedPolicyV
   };
 }
 
-const HEADER_FIELDS: ReadonlySet<string> = new Set([
-  'cache-control',
-  'content-disposition',
-  'content-encoding',
-  'content-language',
-  'content-type',
-  'expires',
-]);
 const NO_HEADER_FIELDS: ReadonlySet<string> = new Set([...SIGNING_FIELDS, 'x-amz-security-token']);
 
 /**
@@ -156,17 +146,13 @@ export function headersOfForm(fields: FormFields, request: Headers): Headers {
   const expectedOwner = request.get('x-amz-expected-bucket-owner');
   if (expectedOwner !== undefined) headers.set('x-amz-expected-bucket-owner', expectedOwner);
   for (const [name, value] of fields) {
-    const isHeader = HEADER_FIELDS.has(name) || name.startsWith('x-amz-') || changesEffect(name);
+    const isHeader = CONTENT_HEADERS.has(name) || name.startsWith('x-amz-') || changesEffect(name);
     if (!isHeader || NO_HEADER_FIELDS.has(name)) continue;
     const text = headerText(name, value);
     sizeBytes += name.length + text.length;
     headers.set(name, text);
   }
-  if (sizeBytes > HEADER_SECTION_BYTES_MAX) {
-    throw new S3Error('RequestHeaderSectionTooLarge', {
-      MaxSizeAllowed: HEADER_SECTION_BYTES_MAX,
-    });
-  }
+  checkHeaderSection(sizeBytes);
   for (const [name, value] of headersOfOwnFields(fields)) {
     if ((headers.get(name) ?? value) !== value) {
       throw invalidArgument('Another field of the form contradicts this one', name, value);

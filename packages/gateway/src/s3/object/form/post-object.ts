@@ -63,7 +63,7 @@ const places = new SharedPlaces({
  */
 export const postObject: Operation = {
   name: 'PostObject',
-  body: 'stream',
+  isStreamed: true,
 
   async handle(request, context) {
     // A request that is not a form may still be signed in the usual way.
@@ -88,7 +88,7 @@ export const postObject: Operation = {
       const sender = upload.request.principal.accountId || upload.location.bucket.owner;
       places.enter(sender);
       try {
-        return await store(form, upload, { fields, requestBytes }, context);
+        return await store(form, upload, requestBytes, context);
       } finally {
         places.leave(sender);
       }
@@ -103,6 +103,7 @@ interface Upload {
   readonly request: S3Request;
   readonly location: ObjectLocation;
   readonly range: FileSizeRange;
+  readonly fields: FormFields;
 }
 
 /** Checks the sender and the permissions, before the file is read. */
@@ -128,7 +129,7 @@ async function authorizeUpload(
     });
   }
   refuseOutsideForm(request.headers, headers);
-  return { request: { ...put, decision }, location, range };
+  return { request: { ...put, decision }, location, range, fields };
 }
 
 /** Returns the allowed size of the file. Without a policy it is the general limit. */
@@ -156,17 +157,13 @@ function checkPolicy(
   return range;
 }
 
-interface Form {
-  readonly fields: FormFields;
-  readonly requestBytes: number;
-}
-
 async function store(
   form: PostFormReader,
-  { request, location, range }: Upload,
-  { fields, requestBytes }: Form,
+  upload: Upload,
+  requestBytes: number,
   context: OperationContext,
 ): Promise<S3Response> {
+  const { request, location, range } = upload;
   const given = parseAttributes(request.headers);
   const expected = parseExpectedDigests(request);
   const source: ContentSource = {
@@ -183,19 +180,12 @@ async function store(
     algorithm: parseObjectAlgorithm(request.headers, expected.checksum?.algorithm),
     precondition: parseWritePrecondition(request.headers),
   };
-  const stored = await storeVersion(location, version, request, context);
-  return answer({ fields, request, location, stored }, context);
-}
-
-interface Posted {
-  readonly fields: FormFields;
-  readonly request: S3Request;
-  readonly location: ObjectLocation;
-  readonly stored: StoredVersion;
+  return answer(upload, await storeVersion(location, version, request, context), context);
 }
 
 function answer(
-  { fields, request, location, stored }: Posted,
+  { fields, request, location }: Upload,
+  stored: StoredVersion,
   context: OperationContext,
 ): S3Response {
   const { bucket, key } = location;

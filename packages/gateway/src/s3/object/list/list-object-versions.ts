@@ -25,7 +25,6 @@ const VERSION_MARKER = 'version-id-marker';
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectVersions.html */
 export const listObjectVersions: Operation = {
   name: 'ListObjectVersions',
-  body: 'none',
   takesReplicas: true,
 
   async handle(request, context) {

@@ -25,7 +25,6 @@ import { contentsElements, prefixElements } from './listing-elements';
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectsV2.html */
 export const listObjectsV2: Operation = {
   name: 'ListObjectsV2',
-  body: 'none',
 
   async handle(request, context) {
     const { query } = request;

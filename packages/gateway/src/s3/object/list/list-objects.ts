@@ -17,7 +17,6 @@ import { contentsElements, prefixElements } from './listing-elements';
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjects.html */
 export const listObjects: Operation = {
   name: 'ListObjects',
-  body: 'none',
 
   async handle(request, context) {
     const parameters = parseListingParameters(request.query, 'max-keys');

@@ -1,3 +1,4 @@
+import { indexGroupsOf } from '@azimuth/clients';
 import { mapLimited } from '@azimuth/common';
 import { INDEX_SLOT_COUNT } from '@azimuth/placement';
 import { compareKeys, decodeListRows, decodeVersionRows } from '@azimuth/records';
@@ -10,11 +11,10 @@ import type {
   VersionPosition,
 } from '@azimuth/records';
 
-import { indexGroups } from '../../bucket-access';
+import { GROUPS_IN_FLIGHT_MAX, inEachGroup } from '../../bucket-access';
 import type { OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
 
-const GROUPS_IN_FLIGHT_MAX = 8;
 /**
  * Each group is asked for its expected share plus this many standard deviations. One group in a
  * thousand has more.
@@ -57,11 +57,15 @@ export async function listPage(
   if (query.limit === 0) return { entries: [], commonPrefixes: [], next: null };
   const { prefix, delimiter, after, limit } = query;
   const common = { bucketId: bucket.bucketId, prefix, delimiter, withRows: true };
-  const pages = await readEnough(indexGroups(context), { after, limit }, async (group, part) => {
-    const args: ListArgs = { ...common, ...part };
-    const page = await context.metadata.queryIndex(group, 'ListObjects', args, { signal });
-    return page.rows === undefined ? page : { ...page, entries: decodeListRows(page.rows) };
-  });
+  const pages = await readEnough(
+    indexGroupsOf(context.view.map()),
+    { after, limit },
+    async (group, part) => {
+      const args: ListArgs = { ...common, ...part };
+      const page = await context.metadata.queryIndex(group, 'ListObjects', args, { signal });
+      return page.rows === undefined ? page : { ...page, entries: decodeListRows(page.rows) };
+    },
+  );
   return mergePages(pages, limit, (key, entry) => ({ key, isPrefix: entry === null }));
 }
 
@@ -80,7 +84,7 @@ export async function listVersionPage(
   // Heads can be large, and only a page of rows is limited in bytes.
   const withRows = query.withHeads === true;
   const args: ListVersionsArgs = { bucketId: bucket.bucketId, withRows, ...query };
-  const pages = await mapLimited(indexGroups(context), GROUPS_IN_FLIGHT_MAX, async (group) => {
+  const pages = await inEachGroup(context, async (group) => {
     const page = await context.metadata.queryIndex(group, 'ListVersions', args, { signal });
     return page.rows === undefined ? page : { ...page, entries: decodeVersionRows(page.rows) };
   });

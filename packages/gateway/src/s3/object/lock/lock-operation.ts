@@ -24,14 +24,13 @@ import { requireLockBucket } from './version-lock';
 
 const DOCUMENT_BYTES_MAX = 4 * 1024;
 
-/** A GET of the retention or the legal hold. `render` returns null when the version has none (O-8). */
+/** A GET of the retention or the legal hold. `render` returns null when there is none (O-8). */
 export function getLockOperation(
   name: string,
   render: (lock: VersionLock) => string | null,
 ): Operation {
   return {
     name,
-    body: 'none',
 
     async handle(request, context) {
       const versionId = versionIdOf(request.query);
@@ -55,7 +54,6 @@ export function putLockOperation(
 ): Operation {
   return {
     name,
-    body: 'document',
     documentBytesMax: DOCUMENT_BYTES_MAX,
 
     async handle(request, context) {
@@ -73,10 +71,7 @@ export function putLockOperation(
       // Only a caller with the permission may learn that the bucket has no Object Lock.
       if (objectLockOf(location.bucket) === null) await requirePermission(name);
       requireLockBucket(location.bucket);
-      const document = await readDocument(request, {
-        bytesMax: DOCUMENT_BYTES_MAX,
-        integrity: 'checked',
-      });
+      const document = await readDocument(request, DOCUMENT_BYTES_MAX);
       const nowMs = context.clock.wallMs();
       const change = parse(parseXml(document), nowMs);
       const { retention, isHeld } = change;

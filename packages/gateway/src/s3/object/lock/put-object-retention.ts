@@ -5,8 +5,8 @@ import { putLockOperation } from './lock-operation';
 import { EVENT_HOLD, parseRetentionMode, pastRetention } from './version-lock';
 
 const SHAPE = elements({
-  Mode: { shape: ANY_TEXT },
-  RetainUntilDate: { shape: ANY_TEXT },
+  Mode: ANY_TEXT,
+  RetainUntilDate: ANY_TEXT,
   EventHold: EVENT_HOLD,
   EventHoldDuration: EVENT_HOLD,
 });

@@ -3,6 +3,7 @@ import {
   httpDate,
   invalidArgument,
   invalidRequest,
+  listItems,
   textElement,
   versionIdOf,
   xmlDocument,
@@ -28,7 +29,6 @@ const INT32_MAX = 2_147_483_647;
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetObjectAttributes.html */
 export const getObjectAttributes: Operation = {
   name: 'GetObjectAttributes',
-  body: 'none',
 
   async handle(request, context) {
     const { headers, query } = request;
@@ -69,11 +69,7 @@ function withoutPartsCount(checksum: StoredChecksum | null): StoredChecksum | nu
 }
 
 function parseAttributes(headers: Headers): ReadonlySet<Attribute> {
-  const text = headers.get(ATTRIBUTES_HEADER) ?? '';
-  const names = text
-    .split(',')
-    .map((name) => name.trim())
-    .filter((name) => name !== '');
+  const names = listItems(headers.get(ATTRIBUTES_HEADER));
   if (names.length === 0) {
     throw invalidRequest(
       'The x-amz-object-attributes header specifying the attributes to be retrieved is either ' +

@@ -23,7 +23,6 @@ const LOOKUPS_MAX = 3;
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetObject.html */
 export const getObject: Operation = {
   name: 'GetObject',
-  body: 'none',
 
   async handle(request, context) {
     const versionId = versionIdOf(request.query);

@@ -11,7 +11,6 @@ import { mayBeInOneZone } from './zone-headers';
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_HeadObject.html */
 export const headObject: Operation = {
   name: 'HeadObject',
-  body: 'none',
 
   async handle(request, context) {
     const { headers, query } = request;

@@ -55,14 +55,7 @@ export function selectRange(
         { headers: { 'content-range': `bytes */${sizeBytes}` } },
       );
     case 'whole':
-      return {
-        status: 200,
-        range: { from: 0, to: sizeBytes },
-        headers: {
-          'content-length': String(sizeBytes),
-          ...(isWanted ? checksumResponseHeaders(checksum) : {}),
-        },
-      };
+      return whole({ from: 0, to: sizeBytes }, isWanted ? checksum : null);
     case 'partial': {
       // When the range covers the whole object, the client can still verify the checksum (KC-7).
       const isWhole = decision.range.to - decision.range.from === sizeBytes;
@@ -71,11 +64,18 @@ export function selectRange(
   }
 }
 
+function whole(range: ByteRange, checksum: StoredChecksum | null): ObjectSelection {
+  const headers = { 'content-length': String(range.to - range.from) };
+  return { status: 200, range, headers: Object.assign(headers, checksumResponseHeaders(checksum)) };
+}
+
+/** A part has status 206 too, as in AWS. An empty part has no range, so its status is 200. */
 function partial(
   range: ByteRange,
   sizeBytes: number,
   checksum: StoredChecksum | null,
 ): ObjectSelection {
+  if (range.from === range.to) return whole(range, checksum);
   return {
     status: 206,
     range,
@@ -95,13 +95,17 @@ function selectPart(
 ): ObjectSelection {
   if (head.partsCount === 0) {
     if (partNumber !== 1) throw invalidPartNumber(partNumber, 1);
-    return partOf({ from: 0, to: head.sizeBytes }, head, isChecksumWanted ? head.checksum : null);
+    return partial(
+      { from: 0, to: head.sizeBytes },
+      head.sizeBytes,
+      isChecksumWanted ? head.checksum : null,
+    );
   }
 
   const part = findPart(partNumber, head, body);
   if (part === null) throw invalidPartNumber(partNumber, head.partsCount);
   const range = { from: part.from, to: part.from + part.sizeBytes };
-  const selection = partOf(range, head, isChecksumWanted ? part.checksum : null);
+  const selection = partial(range, head.sizeBytes, isChecksumWanted ? part.checksum : null);
   const headers = { ...selection.headers, 'x-amz-mp-parts-count': String(head.partsCount) };
   return { ...selection, headers };
 }
@@ -128,20 +132,6 @@ export function findPart(
     from += sizeBytes;
   }
   return null;
-}
-
-/** Answers with status 206, as AWS does. An empty part has no range, so its status is 200. */
-function partOf(
-  range: ByteRange,
-  head: VersionHead,
-  checksum: StoredChecksum | null,
-): ObjectSelection {
-  if (range.from < range.to) return partial(range, head.sizeBytes, checksum);
-  return {
-    status: 200,
-    range,
-    headers: { 'content-length': '0', ...checksumResponseHeaders(checksum) },
-  };
 }
 
 function invalidPartNumber(requested: number, count: number): S3Error {

@@ -11,8 +11,6 @@ import {
   childText,
   invalidArgument,
   malformedXml,
-  parseXml,
-  requireRoot,
   S3Error,
   versionIdOf,
 } from '@azimuth/messages';
@@ -25,8 +23,8 @@ import {
   ANY_TEXT,
   elements,
   INTEGER,
+  parseDocument,
   required,
-  requireShape,
   text,
   unimplemented,
 } from '../../configuration/element-shape';
@@ -38,9 +36,9 @@ const TIER = text(new RegExp(`^(?:${RESTORE_TIERS.join('|')})$`));
 const SELECT = unimplemented('A restore cannot run a query, or write to another place.');
 const SHAPE = elements({
   Days: INTEGER,
-  GlacierJobParameters: { shape: elements({ Tier: required(TIER) }) },
-  Tier: { shape: TIER },
-  Description: { shape: ANY_TEXT },
+  GlacierJobParameters: elements({ Tier: required(TIER) }),
+  Tier: TIER,
+  Description: ANY_TEXT,
   Type: SELECT,
   SelectParameters: SELECT,
   OutputLocation: SELECT,
@@ -49,17 +47,12 @@ const SHAPE = elements({
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_RestoreObject.html */
 export const restoreObject: Operation = {
   name: 'RestoreObject',
-  body: 'document',
   documentBytesMax: DOCUMENT_BYTES_MAX,
 
   async handle(request, context) {
     const versionId = versionIdOf(request.query);
     const location = await requireObject(request, context);
-    const document = await readDocument(request, {
-      bytesMax: DOCUMENT_BYTES_MAX,
-      integrity: 'checked',
-      isOptional: true,
-    });
+    const document = await readDocument(request, DOCUMENT_BYTES_MAX, 'optional');
     const { decision, signal } = request;
     const { settings } = context.view.map();
     const restore = async (): Promise<{ readonly isReady: boolean }> => {
@@ -99,8 +92,7 @@ function parseRestoreRequest(
   head: VersionHead,
 ): Pick<Restore, 'tier'> & { readonly days: number } {
   if (document.byteLength === 0) throw new S3Error('MissingRequestBodyError');
-  const root = requireRoot(parseXml(document), 'RestoreRequest');
-  requireShape(root, SHAPE);
+  const root = parseDocument(document, 'RestoreRequest', SHAPE);
   const [parameters = root] = childrenNamed(root, 'GlacierJobParameters');
   const tier = (childText(parameters, 'Tier') ?? 'Standard') as Restore['tier'];
   // The API has two places for the tier.

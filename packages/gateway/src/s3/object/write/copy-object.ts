@@ -8,10 +8,8 @@ import {
   textElement,
   xmlDocument,
 } from '@azimuth/messages';
-import type { CopySource } from '@azimuth/messages';
 import { findVersion, storeVersion } from '@azimuth/objects';
 import type { ObjectLocation } from '@azimuth/objects';
-import type { VersionHead } from '@azimuth/records';
 
 import { requireWritableObject, versionIdHeader } from '../../bucket-access';
 import { checksumElements, parseObjectAlgorithm } from '../../checksums/checksum-headers';
@@ -28,12 +26,12 @@ import type { GivenAttributes } from '../../headers/version-attributes';
 import type { Operation, OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
 import { copiedContent, copiedTags, requireCopySource } from './copied-version';
+import type { CopiedVersion } from './copied-version';
 import { newVersionOf } from './new-object';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_CopyObject.html */
 export const copyObject: Operation = {
   name: 'CopyObject',
-  body: 'none',
 
   async handle(request, context) {
     const { headers } = request;
@@ -53,8 +51,7 @@ export const copyObject: Operation = {
     if (head.sizeBytes > COPY_SIZE_BYTES_MAX) throw copySourceTooLarge();
     const algorithm = wantedChecksum ?? head.checksum?.algorithm ?? null;
     const changes = directive === 'REPLACE' || algorithm !== (head.checksum?.algorithm ?? null);
-    if (!changes)
-      await refuseCopyToItself({ source, location, target, head, given, request }, context);
+    if (!changes) await refuseCopyToItself(copied, target, given, request, context);
     const attributes = {
       ...(directive === 'REPLACE' ? given : withMetadataOf(head, given)),
       // As in AWS, `x-amz-tagging` is used only with the directive REPLACE.
@@ -85,35 +82,26 @@ export const copyObject: Operation = {
   },
 };
 
-interface SelfCopyCheck {
-  readonly source: CopySource;
-  readonly location: ObjectLocation;
-  readonly target: ObjectLocation;
-  readonly head: VersionHead;
-  readonly given: GivenAttributes;
-  readonly request: S3Request;
-}
-
 /**
  * V-20. A copy from an older version to the same key is allowed: clients restore versions this way.
  */
 async function refuseCopyToItself(
-  { source, location, target, head, given, request }: SelfCopyCheck,
+  { source, location, version }: CopiedVersion,
+  target: ObjectLocation,
+  given: GivenAttributes,
+  request: S3Request,
   context: OperationContext,
 ): Promise<void> {
   const isSame = location.bucket.bucketId === target.bucket.bucketId && location.key === target.key;
   if (!isSame) return;
-  if (
-    choosesEncryption(request.headers, target.bucket) ||
-    (head.encryption?.mode ?? 'SSE-S3') !== 'SSE-S3'
-  )
-    return;
+  const mode = version.head.encryption?.mode ?? 'SSE-S3';
+  if (choosesEncryption(request.headers, target.bucket) || mode !== 'SSE-S3') return;
   if (given.headers[REDIRECT_HEADER] !== undefined) return;
   // A storage class in the request counts as a change, even when the object has this class already.
   if (given.storageClass !== null) return;
   if (source.versionId !== null) {
     const current = await findVersion(target, { versionId: null }, request, context);
-    if (current?.head.sequence !== head.sequence) return;
+    if (current?.head.sequence !== version.head.sequence) return;
   }
   throw invalidRequest(
     'This copy request is illegal because it is trying to copy an object to itself without ' +

@@ -23,7 +23,7 @@ import { contentOfRequest, requireUploadSize } from './request-content';
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutObject.html */
 export const putObject: Operation = {
   name: 'PutObject',
-  body: 'stream',
+  isStreamed: true,
   takesReplicas: true,
 
   async handle(request, context) {

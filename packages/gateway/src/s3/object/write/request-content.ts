@@ -10,7 +10,7 @@ import { requireLength } from '../../request-document';
 
 /** Size limit of a single PUT and of a single part. */
 export const UPLOAD_SIZE_BYTES_MAX = 5 * 1024 ** 3;
-/** The same with the tags of its packages. */
+/** The same with the tags of its chunks. */
 const CIPHERTEXT_BYTES_MAX = encryptedSize([{ sizeBytes: UPLOAD_SIZE_BYTES_MAX }]);
 
 /**

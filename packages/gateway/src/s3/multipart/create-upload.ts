@@ -3,12 +3,7 @@ import { createHash } from 'node:crypto';
 import { hasCode } from '@azimuth/common';
 import type { ObjectLocation } from '@azimuth/objects';
 import { decodeWholeBody, REPLICA_HEADER } from '@azimuth/records';
-import type {
-  IndexCommands,
-  ReplicaAttributes,
-  ReplicaOrigin,
-  UploadRecord,
-} from '@azimuth/records';
+import type { IndexCommands, ReplicaOrigin, UploadRecord } from '@azimuth/records';
 
 import { parseWholeCiphertext } from '../object/replica/received-ciphertext';
 import type { OperationContext } from '../operation';
@@ -17,47 +12,38 @@ import { newUploadId, uploadIdFrom } from '../upload-id';
 
 type UploadDraft = Omit<IndexCommands['CreateUpload']['args']['upload'], 'uploadId'>;
 
-interface ReceivedUpload {
-  readonly replica: ReplicaAttributes;
-  readonly location: ObjectLocation;
-  readonly request: S3Request;
-}
-
 /** An id is taken for a day after its upload has ended. */
 const ENDED_UPLOADS_MAX = 16;
 
 /**
- * Creates the upload of a replica, or returns the one that an earlier attempt has begun. The parts
- * that it has need not be sent again (R-19). So the id of the upload follows from the version.
+ * Creates an upload. For a replica it returns the one that an earlier attempt has begun, whose
+ * parts need not be sent again (R-19). So the id of such an upload follows from its version.
  */
-export async function createReplicaUpload(
+export async function createUpload(
+  { group, address }: ObjectLocation,
   given: UploadDraft,
-  { replica: { replica }, location, request }: ReceivedUpload,
+  { signal, headers }: S3Request,
   context: OperationContext,
 ): Promise<UploadRecord> {
   const { metadata } = context;
-  const { group, address } = location;
-  const { signal, headers } = request;
+  const { replica } = given;
+  const create = (draft: UploadDraft, uploadId: string): Promise<UploadRecord> =>
+    metadata.index(group, 'CreateUpload', { upload: { ...draft, uploadId } }, { signal });
+  if (replica === undefined) return create(given, newUploadId(context));
   const whole = parseWholeCiphertext(headers) ?? decodeWholeBody(headers.get(REPLICA_HEADER) ?? '');
   const draft = whole === null ? given : { ...given, whole };
   for (let ended = 0; ended < ENDED_UPLOADS_MAX; ended += 1) {
     const uploadId = replicaUploadId(replica, ended);
     try {
-      const upload = { ...draft, uploadId };
-      return await metadata.index(group, 'CreateUpload', { upload }, { signal });
+      return await create(draft, uploadId);
     } catch (error) {
       if (!hasCode(error, 'ALREADY_EXISTS')) throw error;
     }
-    const begun = await metadata.queryIndex(
-      group,
-      'GetUpload',
-      { ...address, uploadId },
-      { signal },
-    );
+    const args = { ...address, uploadId };
+    const begun = await metadata.queryIndex(group, 'GetUpload', args, { signal });
     if (begun !== null) return begun;
   }
-  const upload = { ...draft, uploadId: newUploadId(context) };
-  return metadata.index(group, 'CreateUpload', { upload }, { signal });
+  return create(draft, newUploadId(context));
 }
 
 function replicaUploadId(
