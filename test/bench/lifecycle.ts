@@ -55,7 +55,7 @@ async function measure(cluster: DevCluster): Promise<void> {
     const calmMs = await p99Ms();
     const before = await evaluatedCount(cluster);
     await putNewRule(client);
-    // The survey of a new rule reads and evaluates exactly as the pass after it does.
+    // The preview of a new rule reads and evaluates exactly as the pass after it does.
     const busyMs = await p99Ms();
     const evaluated = await passRate(cluster, before);
     if (round === 0) continue;
@@ -64,7 +64,7 @@ async function measure(cluster: DevCluster): Promise<void> {
     );
     for (const [at, ms] of calmMs.entries()) {
       const ratio = (busyMs[at]! / ms).toFixed(2);
-      console.log(`  ${CLIENTS[at]} GET at a time: p99 ${ms.toFixed(1)} ms, ${ratio}× in a walk`);
+      console.log(`  ${CLIENTS[at]} GET at a time: p99 ${ms.toFixed(1)} ms, ${ratio}× in a scan`);
     }
   }
   await client.close();

@@ -158,8 +158,8 @@ describe('lifecycle passes', () => {
       await s3.metadata.index('index-0', 'UpdateVersion', args);
       await story.setRules([{ current: [NOW] }]);
       expect(await story.after(0)).toEqual(['a STANDARD']);
-      const pass = await s3.metadata.queryRoot('GetWalk', { bucketId, purpose: 'lifecycle' });
-      expect(JSON.parse(pass!.result)).toMatchObject({ actions: { 'awaits-copy': 1 } });
+      const pass = await s3.metadata.queryRoot('GetBucketScan', { bucketId, purpose: 'lifecycle' });
+      expect(pass!.result).toMatchObject({ actions: { 'awaits-copy': 1 } });
       await story.configure('replication', { rules: [{ ...rule, id: 'new', isEnabled: false }] });
       expect(await story.after(1)).toEqual(['a STANDARD']);
       await story.configure('replication', { rules: [{ ...rule, prefix: 'b' }] });

@@ -14,7 +14,7 @@ export const JOB_OPERATIONS = {
   /** The jobs that can be paused, and how far each running scan of a bucket is. */
   ListJobs: reads({}, async (call) => {
     const query = { limit: SCANS_OF_ACCOUNT_MAX };
-    return { jobs: jobsOf(call), scans: await call.metadata.queryRoot('ListRunningWalks', query) };
+    return { jobs: jobsOf(call), scans: await call.metadata.queryRoot('ListBucketScans', query) };
   }),
   PauseJob: writes(
     { name, minutes: z.int().positive().max(PAUSE_MINUTES_MAX).default(60) },

@@ -85,7 +85,7 @@ export {
   addToProgress,
   isMassExpiry,
   lifecycleLagSeconds,
-  parseLifecycleProgress,
+  NO_PROGRESS,
 } from './lifecycle/lifecycle-progress';
 export { hasSizeFilter } from './object-filter';
 export type { FilteredVersion } from './object-filter';

@@ -136,8 +136,8 @@ describe('azimuth status', () => {
     );
     const counts = { shardsToDo: 0, bytesToDo: 0, bytesPerSecond: 0, groupsUnproven: 0 };
     const stuckMoves = [{ pgId: 1, blobs: 14 }];
-    const report = { holder: 'c', ...counts, blobsAtRisk: [], census: null, stuckMoves };
-    const repair = { reportedMs: 0, censusRequestedMs: 0, report };
+    const report = { holder: 'c', ...counts, blobsAtRisk: [], verification: null, stuckMoves };
+    const repair = { reportedMs: 0, verificationRequestedMs: 0, report };
     const status = summarizeCluster(answers({ map: { ...one, nodes: new Map(nodes) }, repair }));
     expect(servesAllData(summarizeCluster(answers({ map: one })))).toBe(true);
     expect(servesAllData(status)).toBe(false);

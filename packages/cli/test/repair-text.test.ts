@@ -5,7 +5,7 @@ import { renderRepair } from '../src/output/repair-text';
 
 const NOW_MS = 1_700_000_000_000;
 const MIB = 1024 * 1024;
-const CENSUS = {
+const VERIFICATION = {
   startedMs: NOW_MS - 5_000,
   finishedMs: NOW_MS,
   groupsTotal: 8,
@@ -21,7 +21,7 @@ const IDLE: RepairReport = {
   bytesPerSecond: 0,
   blobsAtRisk: [],
   groupsUnproven: 0,
-  census: CENSUS,
+  verification: VERIFICATION,
 };
 
 const NOTHING_OUT: RepairOutlook = { outages: [], waitingShare: 0 };
@@ -31,7 +31,7 @@ function render(
   more: Partial<RepairRecord> = {},
   outlook: Partial<RepairOutlook> = {},
 ): string[] {
-  const record = { reportedMs: NOW_MS, report: { ...IDLE, ...report }, censusRequestedMs: 0 };
+  const record = { reportedMs: NOW_MS, report: { ...IDLE, ...report }, verificationRequestedMs: 0 };
   return renderRepair({ ...record, ...more }, { ...NOTHING_OUT, ...outlook }, NOW_MS);
 }
 
@@ -42,10 +42,10 @@ describe('what status says of repair', () => {
     ]);
   });
 
-  it('done, with the census that proves it', () => {
+  it('done, with the verification that proves it', () => {
     expect(render({})).toEqual([
       'repair: nothing to do',
-      'census: 0 of 720 shards missing (120 blobs), ended at 2023-11-14T22:13:20.000Z',
+      'verification: 0 of 720 shards missing (120 blobs), ended at 2023-11-14T22:13:20.000Z',
     ]);
   });
 
@@ -54,7 +54,7 @@ describe('what status says of repair', () => {
     expect(render({ ...work, blobsAtRisk: [1, 3], groupsUnproven: 2 })).toEqual([
       'repair: 7 shards (60.0 MiB) to rebuild, at 2.0 MiB/s, about 30 s left',
       'at risk: 1 blob is unreadable now or after 1 more node fails, 3 blobs are lost if 2 more nodes fail',
-      'census: 2 placement groups to verify; last census: 0 of 720 shards missing (120 blobs), ' +
+      'verification: 2 placement groups to verify; last verification: 0 of 720 shards missing (120 blobs), ' +
         'ended at 2023-11-14T22:13:20.000Z',
     ]);
   });
@@ -110,10 +110,16 @@ describe('what status says of repair', () => {
     expect(render({}, {}, { outages })[1]).toBe(`  ${line}`);
   });
 
-  it('a census that runs is not one that is over', () => {
-    const census = { ...CENSUS, finishedMs: null, groupsDone: 2, blobs: 30, shardsMissing: 1 };
-    expect(render({ census, groupsUnproven: 6 })[1]).toBe(
-      'census: running, 25 %: 2 of 8 groups, 30 blobs, 1 shard missing',
+  it('a verification that runs is not one that is over', () => {
+    const verification = {
+      ...VERIFICATION,
+      finishedMs: null,
+      groupsDone: 2,
+      blobs: 30,
+      shardsMissing: 1,
+    };
+    expect(render({ verification, groupsUnproven: 6 })[1]).toBe(
+      'verification: running, 25 %: 2 of 8 groups, 30 blobs, 1 shard missing',
     );
   });
 

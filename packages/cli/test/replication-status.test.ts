@@ -86,7 +86,7 @@ describe('azimuth replication status', () => {
     }
     await story.put('f', { rule: 'all', status: 'FAILED', reason: 'DstBucketNotFound' });
     await story.put('g', { rule: 'removed', status: 'FAILED' });
-    await story.metadata.root('BeginWalk', {
+    await story.metadata.root('BeginBucketScan', {
       bucket: BUCKET.name,
       bucketId: BUCKET.bucketId,
       purpose: 'replication-retry',
@@ -99,7 +99,7 @@ describe('azimuth replication status', () => {
         { rule: 'removed', pendingVersions: 0, failed: { Unknown: 1 } },
       ],
       oldest: [{ destination: 'copy', key: 'a', secondsBehind: 5 }],
-      walks: [{ purpose: 'replication-retry', requested: { versions: 0 } }],
+      scans: [{ purpose: 'replication-retry', requested: { versions: 0 } }],
     });
     const lines = renderReplication([report!]);
     expect(lines.slice(0, 3)).toEqual([

@@ -12,8 +12,8 @@ export type { EventHandler, EventLag } from './buckets/event-consumer';
 export { IdentityTable } from './view/identity-table';
 export type { CallOptions, MetadataClient } from './metadata/metadata-client';
 export { PageCursor } from './storage/page-cursor';
-export { walkVersions } from './buckets/walk-versions';
-export type { VersionPage, VersionWalk } from './buckets/walk-versions';
+export { scanVersions } from './buckets/scan-versions';
+export type { VersionPage, VersionScan } from './buckets/scan-versions';
 export { createMetadataClient } from './metadata/session-metadata-client';
 export type {
   MetadataAdministration,
@@ -45,7 +45,7 @@ export { isShardSumTarget, parseShardSum, SUM_RANGE_BYTES_MAX } from './storage/
 export type { ShardSumRequest, ShardSumTerm, SumNode } from './storage/shard-sum';
 export { SuspectDisks } from './storage/suspect-disks';
 export { readReplicationBacklog, recoveryPointOf } from './buckets/replication-backlog';
-export { walkUploads } from './buckets/walk-uploads';
+export { scanUploads } from './buckets/scan-uploads';
 export { LocalNodes } from './metadata/local-nodes';
 export type { LocalAccess, LocalShards, Staleness } from './metadata/local-nodes';
 export { HISTORY_FILE_NAME, HistoryFile } from './metadata/history-file';
@@ -57,8 +57,9 @@ export type { DocumentAccess } from './view/documents';
 export { readUsage, recountUsage, startMeters } from './buckets/bucket-usage';
 export { indexGroupsOf } from './view/index-groups';
 export { readEventLogs } from './buckets/read-event-logs';
-export { scanVersions } from './buckets/scan-versions';
+export { scanSnapshot } from './buckets/scan-snapshot';
 export { connectCluster, connectMetadata, runNode } from './run-node';
 export type { NodeRuntime } from './run-node';
 export type { InPlaceReader } from './storage/shard-connection';
 export { requestMac } from './storage/bulk-session';
+export { findScan } from './buckets/find-scan';

@@ -37,7 +37,7 @@ export const curatorConfigSchema = z.object({
   sealedAgeMinMs: durationMs.default(BLOB_COMMIT_AGE_MAX_MS + HOUR_MS),
   bucketDeletionAgeMinMs: durationMs.default(60_000),
   leavingAgeMinMs: durationMs.default(60_000),
-  tourIntervalMs: durationMs.default(HOUR_MS),
+  reconcileIntervalMs: durationMs.default(HOUR_MS),
 });
 
 export type CuratorConfig = Readonly<z.infer<typeof curatorConfigSchema>>;

@@ -25,7 +25,7 @@ export interface CuratorSettings {
    */
   readonly leavingAgeMinMs: number;
   /** Maximum time between two full listings of a group. */
-  readonly tourIntervalMs: number;
+  readonly reconcileIntervalMs: number;
 }
 
 /** The dependencies of the jobs. All side effects of a job go through this object. */

@@ -1,17 +1,18 @@
 import { requireRecentView } from '@azimuth/clients';
 import { lockEndOfKey } from '@azimuth/encryption';
-import { BucketSchedule, untilViewChanges } from '@azimuth/jobs';
+import { BucketSchedule, runningScans, untilViewChanges } from '@azimuth/jobs';
 import type { Job, Partition } from '@azimuth/jobs';
 import type { PlacementGroup } from '@azimuth/placement';
 import { OUTBOX_KIND_NAMES } from '@azimuth/records';
 import type { IndexQueries } from '@azimuth/records';
 
-import { ENCRYPTION_JOBS } from './buckets/encryption-walks';
+import { USAGE_SCAN } from './buckets/bucket-usage';
+import { ENCRYPTION_JOBS } from './buckets/encryption-scans';
 import { finishBucketDeletions } from './buckets/finish-bucket-deletion';
 import { measureReplication, replicatedBuckets } from './buckets/measure-replication';
 import { meterBuckets } from './buckets/meter-buckets';
 import { removeEventLogs } from './buckets/remove-event-logs';
-import { runningWalks } from './buckets/walk-buckets';
+import { COPY_SCAN } from './buckets/request-copies';
 import { indexGroups } from './curator-context';
 import type { CuratorContext } from './curator-context';
 import { collectGarbage } from './garbage/collect-garbage';
@@ -29,13 +30,20 @@ import { repairOutbox } from './repair/repair-outbox';
 import { reportFindings } from './repair/report-findings';
 import { ProgressReporter } from './repair/report-progress';
 import { verifyGroups } from './repair/verify-groups';
+import { GroupSchedule } from './schedules/group-schedule';
 import { RetrySchedule } from './schedules/retry-schedule';
-import { TourSchedule } from './schedules/tour-schedule';
 
 const RETRY_DELAY_MS = 5_000;
 const FINDING_AGAIN_MS = 10 * 60_000;
 /** Scans of one job at a time. */
 const SCAN_SLOTS = 4;
+/** Lifecycle and encryption have slots of their own, because they move bytes. */
+export const REQUESTED_SCANS = {
+  usage: USAGE_SCAN,
+  'replication-pending': COPY_SCAN,
+  'replication-retry': COPY_SCAN,
+  'replication-backfill': COPY_SCAN,
+};
 
 type Work<Result> = (context: CuratorContext) => Promise<Result> | Result;
 
@@ -69,7 +77,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
   const replicated = untilViewChanges(view, () => replicatedBuckets(view));
   const backfills = new Backfills();
   const reporter = new ProgressReporter();
-  const { tourIntervalMs } = settings;
+  const { reconcileIntervalMs } = settings;
   return [
     job('repair', 1_000, (c) => repairOutbox(c, repairs)),
     job('verify', 2_000, verifyGroups),
@@ -77,21 +85,21 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     job('backfill', 500, (c) => backfills.run(c, 'fresh')),
     job('stuck-backfill', 10_000, (c) => backfills.run(c, 'stuck')),
     job('drained', 2_000, confirmDrainedDisks),
-    job('strays', 60_000, eachGroup(tourIntervalMs, collectStrays)),
-    job('reconcile', 1_000, eachGroup(tourIntervalMs, reconcile)),
+    job('strays', 60_000, eachGroup(reconcileIntervalMs, collectStrays)),
+    job('reconcile', 1_000, eachGroup(reconcileIntervalMs, reconcile)),
     job('restripe', 2_000, (c) => restripeOutbox(c, restripes)),
     job('empty', 2_000, (c) => emptyGroups(c, departures)),
     job('garbage', 5_000, collectGarbage),
     job(
       'orphans',
       60_000,
-      eachGroup(tourIntervalMs, (c, group) => collectOrphans(c, group, candidates)),
+      eachGroup(reconcileIntervalMs, (c, group) => collectOrphans(c, group, candidates)),
     ),
     job('findings', 5_000, (c) => reportFindings(c, findings)),
     job('buckets', 30_000, finishBucketDeletions),
     job('event-logs', 60_000, removeEventLogs),
-    scans('scans', 2_000, runningWalks),
-    scans('encryption', 3_000, (c) => runningWalks(c, ENCRYPTION_JOBS)),
+    scans('scans', 2_000, (c) => runningScans(c, REQUESTED_SCANS)),
+    scans('encryption', 3_000, (c) => runningScans(c, ENCRYPTION_JOBS)),
     {
       ...job('meters', 60_000, (c) => meterBuckets(c, unmetered)),
       wakesOnChange: true,
@@ -111,7 +119,7 @@ function eachGroup(
   intervalMs: number,
   visit: (context: CuratorContext, group: PlacementGroup) => Promise<unknown>,
 ): Work<void> {
-  const schedule = new TourSchedule(intervalMs);
+  const schedule = new GroupSchedule(intervalMs);
   return async (context) => {
     for (const group of schedule.due(context)) {
       await visit(context, group);

@@ -246,7 +246,7 @@ export class FakeCluster {
         sealedAgeMinMs: 13 * 3_600_000,
         bucketDeletionAgeMinMs: 60_000,
         leavingAgeMinMs: 60_000,
-        tourIntervalMs: 3_600_000,
+        reconcileIntervalMs: 3_600_000,
         ...settings,
       },
       leaderNowMs: () => this.nowMs,
@@ -508,8 +508,8 @@ export class FakeCluster {
       },
       GetRepair: () => this.repairRecord,
       ReportRepair: ({ report }: { report: RepairReport }) => {
-        const { censusRequestedMs = 0 } = this.repairRecord ?? {};
-        this.repairRecord = { reportedMs: this.nowMs, report, censusRequestedMs };
+        const { verificationRequestedMs = 0 } = this.repairRecord ?? {};
+        this.repairRecord = { reportedMs: this.nowMs, report, verificationRequestedMs };
         return null;
       },
       ListBuckets: () => ({ buckets: this.buckets, isTruncated: false }),

@@ -16,7 +16,7 @@ function* choices(items: readonly number[], count: number): Generator<readonly n
   }
 }
 
-describe('what a walk over a group can miss', () => {
+describe('what a scan of a group can miss', () => {
   it('is no blob with k shards left, unless only the disk that is left has any of it', () => {
     const states = fc.array(fc.constantFrom<SlotState>('readable', 'out', 'lost'), {
       minLength: 6,

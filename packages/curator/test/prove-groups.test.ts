@@ -43,12 +43,12 @@ describe('repair is done', () => {
     cluster.putBlob(BYTES, 2);
     await turn();
     expect(report()).toMatchObject({ groupsUnproven: 0, shardsToDo: 0 });
-    expect(report().census).toMatchObject({ blobs: 2, shards: 9, shardsMissing: 0 });
-    const first = report().census!.startedMs;
+    expect(report().verification).toMatchObject({ blobs: 2, shards: 9, shardsMissing: 0 });
+    const first = report().verification!.startedMs;
 
     cluster.setNode('n2', 'down');
     await turn();
-    expect(report()).toMatchObject({ groupsUnproven: 2, census: { startedMs: first } });
+    expect(report()).toMatchObject({ groupsUnproven: 2, verification: { startedMs: first } });
 
     cluster.dropShard(blob, 1);
     cluster.addEntry('repair', blob, [1]);
@@ -57,12 +57,16 @@ describe('repair is done', () => {
 
     cluster.setNode('n2', 'up');
     await turn();
-    // The shard was rebuilt in this turn, but its tour began with work to do.
+    // The shard was rebuilt in this turn, but its scan began with work to do.
     expect(report()).toMatchObject({ groupsUnproven: 1 });
     await turn();
     expect(report()).toMatchObject({ groupsUnproven: 0, shardsToDo: 0, blobsAtRisk: [] });
-    expect(report().census).toMatchObject({ groupsTotal: 1, groupsDone: 1, shardsMissing: 0 });
-    expect(report().census!.startedMs).toBeGreaterThan(first);
+    expect(report().verification).toMatchObject({
+      groupsTotal: 1,
+      groupsDone: 1,
+      shardsMissing: 0,
+    });
+    expect(report().verification!.startedMs).toBeGreaterThan(first);
     expect(cluster.intactSlots(blob, BYTES)).toEqual([0, 1, 2, 3, 4, 5]);
   });
 
@@ -70,12 +74,12 @@ describe('repair is done', () => {
     const blob = cluster.putBlob(BYTES, 1);
     cluster.shard('n4d0', blob, 2)!.isCorrupt = true;
     await turn();
-    expect(report().census).toMatchObject({ shardsMissing: 1 });
+    expect(report().verification).toMatchObject({ shardsMissing: 1 });
     expect(report().groupsUnproven).toBe(1);
     expect(cluster.outbox).toMatchObject([{ kind: 'repair', shardIndexes: [2] }]);
     await turn();
     await turn();
-    expect(report()).toMatchObject({ groupsUnproven: 0, census: { shardsMissing: 0 } });
+    expect(report()).toMatchObject({ groupsUnproven: 0, verification: { shardsMissing: 0 } });
     expect(cluster.intactSlots(blob, BYTES)).toEqual([0, 1, 2, 3, 4, 5]);
   });
 
@@ -83,7 +87,10 @@ describe('repair is done', () => {
     const orphan = cluster.putBlob(BYTES, 1, { isReferenced: false });
     cluster.dropShard(orphan, 3);
     await turn();
-    expect(report()).toMatchObject({ groupsUnproven: 0, census: { blobs: 0, shardsMissing: 0 } });
+    expect(report()).toMatchObject({
+      groupsUnproven: 0,
+      verification: { blobs: 0, shardsMissing: 0 },
+    });
   });
 
   it('not when a list fails: unknown is not absent, and not intact either (R2)', async () => {
@@ -100,7 +107,7 @@ describe('repair is done', () => {
 });
 
 describe('another curator', () => {
-  const census = {
+  const verification = {
     startedMs: START_MS,
     finishedMs: START_MS,
     groupsTotal: 2,
@@ -110,18 +117,18 @@ describe('another curator', () => {
     shardsMissing: 0,
   };
   const counts = { shardsToDo: 0, bytesToDo: 0, bytesPerSecond: 0, blobsAtRisk: [] };
-  const clean = { holder: 'before', ...counts, groupsUnproven: 0, census };
+  const clean = { holder: 'before', ...counts, groupsUnproven: 0, verification };
 
   it('believes what was proven, and doubts everything when something was not', () => {
-    const record = { reportedMs: START_MS, report: clean, censusRequestedMs: 0 };
+    const record = { reportedMs: START_MS, report: clean, verificationRequestedMs: 0 };
     const trusting = new RepairProgress();
     trusting.restore(record, [1, 2]);
     expect([...trusting.unproven]).toEqual([]);
     for (const report of [
       null,
       { ...clean, groupsUnproven: 1 },
-      { ...clean, census: { ...census, finishedMs: null } },
-      { ...clean, census: null },
+      { ...clean, verification: { ...verification, finishedMs: null } },
+      { ...clean, verification: null },
     ]) {
       const doubting = new RepairProgress();
       doubting.restore({ ...record, report }, [1, 2]);
@@ -129,19 +136,19 @@ describe('another curator', () => {
     }
   });
 
-  it('takes the census that an operator asked for, once', async () => {
+  it('takes the verification that an operator asked for, once', async () => {
     cluster.putBlob(BYTES, 1);
     await turn();
-    const before = report().census!.startedMs;
+    const before = report().verification!.startedMs;
     await turn();
-    expect(report().census!.startedMs).toBe(before);
-    cluster.repairRecord = { ...cluster.repairRecord!, censusRequestedMs: cluster.nowMs };
+    expect(report().verification!.startedMs).toBe(before);
+    cluster.repairRecord = { ...cluster.repairRecord!, verificationRequestedMs: cluster.nowMs };
     cluster.nowMs += 10;
     await turn();
-    const asked = report().census!.startedMs;
+    const asked = report().verification!.startedMs;
     expect(asked).toBeGreaterThan(before);
     await turn();
-    expect(report().census!.startedMs).toBe(asked);
+    expect(report().verification!.startedMs).toBe(asked);
   });
 
   it('reports the rate of the rebuilt bytes', () => {

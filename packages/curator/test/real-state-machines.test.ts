@@ -240,7 +240,7 @@ describe('the tasks on the real state machines', () => {
     const { version } = cluster.map;
     const intent = { scope: 'disk', name: 'n0d0', kind: 'drain', others: [] } as const;
     await metadata.root('SetIntent', intent);
-    // A commit that comes before the fence is in the walk; the gateway of the other one stalls.
+    // A commit that comes before the fence is in the scan; the gateway of the other one stalls.
     await story.plan();
     await story.commit(early, [], version);
     await story.moveAll();
@@ -272,7 +272,7 @@ describe('the tasks on the real state machines', () => {
     expect(cluster.map.groups.get(held.pgId)!.slots[slot]).toBe('n0d1');
     expect(cluster.intactSlots(blob, BYTES)).toHaveLength(6);
 
-    // The walk of the backfill knew it as a shard that nothing references.
+    // The scan of the backfill knew it as a shard that nothing references.
     cluster.references.delete(late.blobId);
     cluster.dropShard(late, slot);
     await story.commit(late);

@@ -3,7 +3,7 @@ import { StoreError } from '@azimuth/common';
 import type { CopyRequests, ReplicationState, VersionEvent } from '@azimuth/records';
 
 import { measureReplication, replicatedBuckets } from '../src/buckets/measure-replication';
-import { BUCKET, giveTurns, WalkStory } from './walk-story';
+import { BUCKET, giveTurns, ScanStory } from './scan-story';
 
 const { bucketId } = BUCKET;
 const CONSUMER = 'replication:copy';
@@ -22,8 +22,8 @@ function rule(id: string, prefix: string, more: Partial<ReplicationRule> = {}): 
   };
 }
 
-async function begin(rules: readonly ReplicationRule[] = [rule('r', '')]): Promise<WalkStory> {
-  const story = await WalkStory.begin();
+async function begin(rules: readonly ReplicationRule[] = [rule('r', '')]): Promise<ScanStory> {
+  const story = await ScanStory.begin();
   const configuration: ReplicationConfiguration = { role: 'r', rules };
   await story.metadata.root('SetBucketConfiguration', {
     name: BUCKET.bucket,
@@ -42,12 +42,12 @@ function state(status: ReplicationState['status'], destination = 'copy') {
   return { replication: { [destination]: { rule: 'old', status } } };
 }
 
-async function statesOf(story: WalkStory, key: string): Promise<(string | undefined)[]> {
+async function statesOf(story: ScanStory, key: string): Promise<(string | undefined)[]> {
   const heads = await story.heads(key);
   return heads.map(({ replication }) => replication?.['copy']?.status);
 }
 
-async function requestsFor(story: WalkStory, key: string): Promise<readonly string[]> {
+async function requestsFor(story: ScanStory, key: string): Promise<readonly string[]> {
   const query = { bucketId, position: 0, limit: 1_000 };
   const events = await story.metadata.queryIndex(story.groupOf(key), 'ReadEvents', query);
   const isRequest = (event: VersionEvent): boolean =>
@@ -55,7 +55,7 @@ async function requestsFor(story: WalkStory, key: string): Promise<readonly stri
   return events.filter(isRequest).map(({ versionId }) => versionId);
 }
 
-describe('walks that ask for copies', () => {
+describe('scans that ask for copies', () => {
   it('backfill takes the versions that a rule matches and that have no state', async () => {
     const story = await begin([rule('r', 'a'), rule('tagged', '', { tags: { copy: 'yes' } })]);
     await story.put('a/old');
@@ -141,17 +141,17 @@ describe('walks that ask for copies', () => {
       }) as typeof context.metadata,
     };
     await giveTurns(busy);
-    expect(await story.walk('replication-backfill')).toMatchObject({ afterKey: null });
+    expect(await story.scan('replication-backfill')).toMatchObject({ afterKey: null });
     expect(await story.finish('replication-backfill')).toMatchObject({ versions: 6 });
   });
 
-  it('a walk that is asked for while it runs begins again after its end', async () => {
+  it('a scan that is asked for while it runs begins again after its end', async () => {
     const story = await begin();
     for (const key of ['a', 'b', 'c', 'd']) await story.put(key, 'enabled', state('PENDING'));
     await story.begin('replication-pending');
     story.beforePage = () => story.endTurn();
     await giveTurns(story.context());
-    const { afterKey } = (await story.walk('replication-pending'))!;
+    const { afterKey } = (await story.scan('replication-pending'))!;
     expect(afterKey).not.toBeNull();
     expect(await story.finish('replication-pending')).toBeDefined();
     expect(await requestsFor(story, 'a')).toHaveLength(2);

@@ -11,8 +11,8 @@ import { Backfills } from '../src/moves/run-backfills';
 import { findMissingShards } from '../src/repair/find-missing-shards';
 import { repairOutbox } from '../src/repair/repair-outbox';
 import { reportFindings } from '../src/repair/report-findings';
+import { GroupSchedule } from '../src/schedules/group-schedule';
 import { RetrySchedule } from '../src/schedules/retry-schedule';
-import { TourSchedule } from '../src/schedules/tour-schedule';
 import { dataPieces } from '../src/shards/blob-copy';
 import { crashAfter, encodeBlob, FakeCluster } from './fake-cluster';
 import { retireAfter } from './retire-after';
@@ -202,7 +202,7 @@ describe('missing shards', () => {
   });
 
   it('is due for the groups of a disk that came back, and once an interval', () => {
-    const schedule = new TourSchedule(HOUR_MS);
+    const schedule = new GroupSchedule(HOUR_MS);
     const context = cluster.context();
     const due = (): number[] =>
       schedule.due(context).map(({ pgId }) => {
@@ -326,7 +326,7 @@ describe('repair of what fails again and again', () => {
     };
     const context = cluster.context();
     const schedule = new RetrySchedule(context.clock, 5_000);
-    for (let tour = 0; tour < 4; tour += 1) await repairOutbox(context, schedule);
+    for (let scan = 0; scan < 4; scan += 1) await repairOutbox(context, schedule);
     expect(cluster.intactSlots(blob, LARGE_BYTES)).toEqual(ALL);
     expect(cluster.outbox).toHaveLength(300);
   });
@@ -574,7 +574,7 @@ describe('orphans', () => {
     const young = cluster.putBlob(LARGE_BYTES, 1, { isReferenced: false, ageMs: 23 * HOUR_MS });
     const used = cluster.putBlob(LARGE_BYTES, 1, { ageMs: 25 * HOUR_MS });
     const candidates = new OrphanCandidates();
-    for (let tour = 0; tour < 3; tour += 1) {
+    for (let scan = 0; scan < 3; scan += 1) {
       await collectOrphans(cluster.context(), groupOf(1), candidates);
       cluster.nowMs += 600_000;
     }
@@ -599,8 +599,8 @@ describe('orphans', () => {
     cluster.gate = (call) => {
       if (call === 'ResolveBlobs') throw new StoreError('TIMEOUT');
     };
-    const tour = collectOrphans(cluster.context(), groupOf(1), candidates);
-    await expect(tour).rejects.toThrow('TIMEOUT');
+    const scan = collectOrphans(cluster.context(), groupOf(1), candidates);
+    await expect(scan).rejects.toThrow('TIMEOUT');
     expect(cluster.shardsOf(orphan.blobId)).toHaveLength(6);
   });
 
@@ -624,7 +624,7 @@ describe('orphans', () => {
     const blob = cluster.putBlob(LARGE_BYTES, 1, old);
     const candidates = new OrphanCandidates();
     cluster.testimony = says;
-    for (let tour = 0; tour < 3; tour += 1) {
+    for (let scan = 0; scan < 3; scan += 1) {
       expect(await collectOrphans(cluster.context(), groupOf(1), candidates)).toBe(0);
       cluster.nowMs += 600_000;
     }

@@ -1,3 +1,5 @@
+export { runningScans, takeTurn } from './bucket-scans';
+export type { ScanJob } from './bucket-scans';
 export { BucketSchedule, untilViewChanges } from './bucket-schedule';
 export type { Job, Partition } from './job';
 export { createJobMetrics } from './job-metrics';

@@ -23,19 +23,21 @@ export type {
   MetadataNodeEntry,
 } from './cluster/metadata-records';
 export { STUCK_MOVES_MAX } from './cluster/repair-records';
-export type { CensusRecord, RepairRecord, RepairReport, StuckMove } from './cluster/repair-records';
+export type { Verification, RepairRecord, RepairReport, StuckMove } from './cluster/repair-records';
 export { SCAN_HOLD_MS, sumAmounts, sumUsages } from './cluster/usage-records';
 export type { Amount, MeteredUsage } from './cluster/usage-records';
 export { isTakenWith, VOLUME_ROOMS } from './cluster/volume-room';
 export type { VolumeRoom, VolumeStatus } from './cluster/volume-room';
-export { REPLICATION_WALKS, WALK_PURPOSES } from './cluster/walk-records';
+export { REPLICATION_SCANS } from './cluster/scan-records';
 export type {
+  BucketScan,
   BucketUsage,
   CopyRequests,
   EncryptionProgress,
-  WalkPurpose,
-  WalkRecord,
-} from './cluster/walk-records';
+  LifecycleProgress,
+  ScanPurpose,
+  ScanResult,
+} from './cluster/scan-records';
 export { decodeRecord, encodeRecord } from './codec';
 export {
   BLOB_COMMIT_AGE_MAX_MS,
@@ -98,7 +100,6 @@ export type {
   AccessTier,
   LifecycleCondition,
   LifecycleEffect,
-  LifecycleProgress,
   Restore,
   StorageClassName,
 } from './objects/lifecycle-records';

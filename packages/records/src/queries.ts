@@ -1,8 +1,8 @@
 import type { BucketRecord, LeaseRecord } from './cluster/bucket-records';
 import type { IdentityEntry } from './cluster/identity-records';
 import type { RepairRecord } from './cluster/repair-records';
+import type { BucketScan } from './cluster/scan-records';
 import type { Amount, MeteredUsage } from './cluster/usage-records';
-import type { WalkRecord } from './cluster/walk-records';
 import type { EventLogFilter, EventLogSummary, VersionEvent } from './objects/event-records';
 import type { LockTrailEntry } from './objects/lock-records';
 import type {
@@ -136,11 +136,11 @@ export interface RootQueries {
   /** The leases whose name begins with `prefix`, also those that have expired. */
   readonly ListLeases: Of<{ readonly prefix: string }, readonly LeaseRecord[]>;
   readonly GetRepair: Of<Record<string, never>, RepairRecord | null>;
-  readonly GetWalk: Of<Pick<WalkRecord, 'bucketId' | 'purpose'>, WalkRecord | null>;
-  /** The running walks, at most `limit` of each account. The oldest progress comes first. */
-  readonly ListRunningWalks: Of<
+  readonly GetBucketScan: Of<Pick<BucketScan, 'bucketId' | 'purpose'>, BucketScan | null>;
+  /** The running scans, at most `limit` of each account. The oldest progress comes first. */
+  readonly ListBucketScans: Of<
     { readonly limit: number; readonly purposes?: readonly string[] },
-    readonly WalkRecord[]
+    readonly BucketScan[]
   >;
 }
 

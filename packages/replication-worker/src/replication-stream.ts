@@ -4,8 +4,8 @@ import type { CallOptions, EventCursor, MetadataClient } from '@azimuth/clients'
 import { AssertionError, backoffMs, hasCode } from '@azimuth/common';
 import type { Clock, FairSemaphore, Logger, Random } from '@azimuth/common';
 
-import { beginWalks } from './begin-walks';
-import type { CopyWalk } from './begin-walks';
+import { beginScans } from './begin-scans';
+import type { CopyScan } from './begin-scans';
 import { CongestionWindow } from './congestion-window';
 import { CopyQueue } from './copy-queue';
 import type { CopyTask } from './copy-queue';
@@ -185,7 +185,7 @@ export class ReplicationStream {
   }
 
   /**
-   * Opens the event logs. For a new consumer, walks over the bucket ask for the copies of earlier
+   * Opens the event logs. For a new consumer, scans of the bucket ask for the copies of earlier
    * versions. They are begun before too, so that they are not forgotten when this process dies.
    */
   async #register(): Promise<void> {
@@ -210,8 +210,8 @@ export class ReplicationStream {
     return this.#request('replication-pending', 'replication-retry');
   }
 
-  #request(...purposes: readonly CopyWalk[]): Promise<void> {
-    return beginWalks(this.#context.metadata, this.#source, purposes);
+  #request(...purposes: readonly CopyScan[]): Promise<void> {
+    return beginScans(this.#context.metadata, this.#source, purposes);
   }
 
   async #follow(group: string, log: EventLogWatch): Promise<void> {
@@ -424,7 +424,7 @@ export class ReplicationStream {
   /** Already the first copy of a repair tells the destination that its recovery point is wrong. */
   async #noteRepair(): Promise<void> {
     const query = { bucketId: this.#source.bucketId, purpose: 'replication-repair' } as const;
-    const repair = await this.#context.metadata.queryRoot('GetWalk', query, {
+    const repair = await this.#context.metadata.queryRoot('GetBucketScan', query, {
       signal: this.#signal,
     });
     this.#revokedMs = Math.max(this.#revokedMs, repair?.startedMs ?? 0);

@@ -148,7 +148,7 @@ export class PlainTarget {
     return page.entries.map(({ head }) => head!);
   }
 
-  /** Asks for the copies that have this status, as the walks do. Undefined is a backfill. */
+  /** Asks for the copies that have this status, as the scans do. Undefined is a backfill. */
   async request(status?: 'FAILED'): Promise<void> {
     const bucket = required(await this.here.gateway.metadata.view.bucket(BUCKET), 'bucket');
     for (const head of [...(await this.heads())].reverse()) {

@@ -286,11 +286,11 @@ export class Region {
     return new MortalProcess(this, nodeId, callsLeft);
   }
 
-  /** Advances the time, with the walks that the curator would do. */
+  /** Advances the time, with the scans that the curator would do. */
   async pass(seconds: number): Promise<void> {
     for (let second = 0; second < seconds; second += 1) {
       await this.clock.runUntil(this.clock.monotonicMs() + 1_000);
-      await this.#walk();
+      await this.#scan();
     }
   }
 
@@ -371,11 +371,11 @@ export class Region {
     expect(await this.statuses()).toEqual(['COMPLETED']);
   }
 
-  /** Asks for copies as the walks of the curator do. */
-  async #walk(): Promise<void> {
-    for (const walk of await this.metadata.queryRoot('ListRunningWalks', { limit: 10 })) {
-      if (walk.purpose === 'replication-repair') continue;
-      const wanted = walk.purpose === 'replication-retry' ? 'FAILED' : 'PENDING';
+  /** Asks for copies as the scans of the curator do. */
+  async #scan(): Promise<void> {
+    for (const scan of await this.metadata.queryRoot('ListBucketScans', { limit: 10 })) {
+      if (scan.purpose === 'replication-repair') continue;
+      const wanted = scan.purpose === 'replication-retry' ? 'FAILED' : 'PENDING';
       for (const { key, versionId, sequence, replication } of await this.heads()) {
         const state = replication?.[NAME];
         if (state?.status !== wanted) continue;
@@ -384,9 +384,9 @@ export class Region {
         const update = { ...args, replication: { states, changedMs: 0 } };
         await this.metadata.index(groupOf(key), 'UpdateVersion', update);
       }
-      const { bucketId, purpose, revision } = walk;
-      const saved = { bucketId, purpose, revision, afterKey: null, result: '', isFinished: true };
-      await this.metadata.root('SaveWalk', saved).catch(() => undefined);
+      const { bucketId, purpose, revision } = scan;
+      const saved = { bucketId, purpose, revision, afterKey: null, result: null, isFinished: true };
+      await this.metadata.root('SaveBucketScan', saved).catch(() => undefined);
     }
   }
 }

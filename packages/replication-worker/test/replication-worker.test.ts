@@ -1,7 +1,7 @@
 import { EventConsumer, listEventConsumers } from '@azimuth/clients';
 import type { VersionEvent } from '@azimuth/records';
 
-import { beginWalks } from '../src/begin-walks';
+import { beginScans } from '../src/begin-scans';
 import { BUCKET_ID, Region } from './region-story';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e'];
@@ -20,7 +20,7 @@ describe('replication workers', () => {
     async (seed) => {
       const region = await Region.open(seed);
       const { random, other } = region;
-      // Versions from before the consumer was registered come with the walk, in another order.
+      // Versions from before the consumer was registered come with the scan, in another order.
       const first = region.start('a');
       await region.pass(10);
       first.kill();
@@ -106,7 +106,7 @@ describe('replication workers', () => {
     region.other.refusal = ['bucket', 'DstBucketUnversioned'];
     await region.put('late');
     await region.pass(30);
-    await beginWalks(region.metadata, { bucket: 'photos', bucketId: BUCKET_ID }, [
+    await beginScans(region.metadata, { bucket: 'photos', bucketId: BUCKET_ID }, [
       'replication-retry',
     ]);
     await region.pass(30);

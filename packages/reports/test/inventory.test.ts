@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { gunzipSync } from 'node:zlib';
 
 import { aclOf, DAY_MS } from '@azimuth/bucket-rules';
-import { scanVersions } from '@azimuth/clients';
+import { scanSnapshot } from '@azimuth/clients';
 import { parseXml, textAt } from '@azimuth/messages';
 import { inventoriesOf, InventorySchedule, lastRunOf, writeInventory } from '@azimuth/reports';
 
@@ -110,7 +110,7 @@ it('I-4: shows one moment while clients write, and splits large lists', async ()
   const keys = Array.from({ length: 4_100 }, (_, n) => String(10_000 + n));
   for (const key of keys) await at.store.put(key, '');
   const seen: string[] = [];
-  for await (const { versions } of scanVersions(
+  for await (const { versions } of scanSnapshot(
     at.store.context,
     { ...at.bucket(), prefix: '' },
     signal,

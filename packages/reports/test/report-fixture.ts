@@ -1,5 +1,5 @@
 import { accountDirectory, PolicyAuthorizer } from '@azimuth/access';
-import { scanVersions } from '@azimuth/clients';
+import { scanSnapshot } from '@azimuth/clients';
 import { silentLogger, throwUncaught } from '@azimuth/common';
 import { parseRequestHead } from '@azimuth/messages';
 import { Targets } from '@azimuth/notifications';
@@ -44,7 +44,7 @@ export async function openReports() {
   const delivered = async (): Promise<Map<string, Buffer>> => {
     const keys: string[] = [];
     const { bucketId } = store.bucket(TARGET);
-    for await (const { versions } of scanVersions(
+    for await (const { versions } of scanSnapshot(
       store.context,
       { bucketId, prefix: '' },
       signal,

@@ -1,6 +1,5 @@
 /** What an operator does with a bucket that S3 has no operation for. */
 import { EventConsumer, indexGroupsOf, listEventConsumers } from '@azimuth/clients';
-import type { BucketUsage } from '@azimuth/records';
 import * as z from 'zod';
 
 import { flag, reads, text, timeLimitSeconds, writes } from '../operation';
@@ -10,7 +9,7 @@ import { followBucket } from './follow-bucket';
 import type { BucketChange } from './follow-bucket';
 import { previewLifecycle } from './lifecycle-preview';
 import type { PreviewLine } from './lifecycle-preview';
-import { walkBucket } from './walk-bucket';
+import { scanBucket } from './scan-bucket';
 
 const CONSUMER = { bucket: text, consumer: text };
 
@@ -36,9 +35,9 @@ export const BUCKET_OPERATIONS = {
   /** Lets the curator count. `versionsStored` is the number that the metadata keeps. */
   CountBucketUsage: writes({ bucket: text, timeLimitSeconds }, async (call, input) => {
     const { bucket } = input;
-    const { bucketId, startedMs, result } = await walkBucket(call, { ...input, purpose: 'usage' });
+    const { bucketId, startedMs, result } = await scanBucket(call, { ...input, purpose: 'usage' });
     const versionsStored = await countStoredVersions(call, bucketId);
-    return { bucket, startedMs, ...(JSON.parse(result) as BucketUsage), versionsStored };
+    return { bucket, startedMs, ...result, versionsStored };
   }),
   PreviewLifecycle: reads(
     { bucket: text, withDisabled: flag },

@@ -1,5 +1,5 @@
 import type { BucketConfigurationName, BucketConfigurations } from '@azimuth/bucket-rules';
-import { indexGroupsOf, walkVersions } from '@azimuth/clients';
+import { indexGroupsOf, scanVersions } from '@azimuth/clients';
 import type { MetadataClient, VersionPage } from '@azimuth/clients';
 import { mapLimited, StoreError } from '@azimuth/common';
 import type { BucketRecord, IndexQueries, IndexQueryName } from '@azimuth/records';
@@ -80,7 +80,7 @@ export function versionPages(
   indexGroups: readonly string[],
   { bucketId }: BucketRecord,
 ): AsyncGenerator<VersionPage> {
-  return walkVersions({ indexGroups, bucketId, afterKey: null }, (group, query) =>
+  return scanVersions({ indexGroups, bucketId, afterKey: null }, (group, query) =>
     metadata.queryIndex(group, 'ListVersions', query),
   );
 }

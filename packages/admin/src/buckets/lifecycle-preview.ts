@@ -6,10 +6,10 @@ import {
   lifecycleOf,
   LifecyclePlanner,
   mayTransition,
-  parseLifecycleProgress,
+  NO_PROGRESS,
 } from '@azimuth/bucket-rules';
 import type { PlannedVersion } from '@azimuth/bucket-rules';
-import { indexGroupsOf, walkUploads } from '@azimuth/clients';
+import { indexGroupsOf, scanUploads } from '@azimuth/clients';
 import type { MetadataClient } from '@azimuth/clients';
 import type { ClusterMap } from '@azimuth/placement';
 import type { BucketRecord, LifecycleProgress } from '@azimuth/records';
@@ -42,14 +42,14 @@ export async function previewLifecycle(
   const dayMs = dayMsOf(map.settings);
   const planner = new LifecyclePlanner(bucket, dayMs);
   const indexGroups = indexGroupsOf(map);
-  let progress = parseLifecycleProgress();
+  let progress = NO_PROGRESS;
   for await (const page of versionPages(metadata, indexGroups, bucket)) {
     const planned = planner.plan(page, nowMs);
     progress = addToProgress(progress, planned, nowMs);
     await report(planned.flatMap((version) => [...linesOf(version, nowMs)]));
   }
   const scan = { indexGroups, bucketId: bucket.bucketId, afterKey: null };
-  for await (const { upload } of walkUploads(metadata, scan)) {
+  for await (const { upload } of scanUploads(metadata, scan)) {
     const abort = abortDateOf(bucket, upload, dayMs);
     if (abort === null) continue;
     const { key, uploadId: id } = upload;

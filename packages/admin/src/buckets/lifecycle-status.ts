@@ -4,22 +4,23 @@ import {
   isMassExpiry,
   lifecycleLagSeconds,
   lifecycleOf,
-  parseLifecycleProgress,
+  NO_PROGRESS,
 } from '@azimuth/bucket-rules';
+import { findScan } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import { mapLimited } from '@azimuth/common';
-import type { LifecycleProgress, WalkRecord } from '@azimuth/records';
+import type { LifecycleProgress, BucketScan } from '@azimuth/records';
 
 import { PARALLEL_MAX } from '../cluster-access';
 
 /** The lifecycle passes of a bucket that has rules. */
 export interface LifecycleStatus {
   readonly bucket: string;
-  readonly state: 'waiting' | 'surveying' | 'running' | 'done';
-  /** Of the running walk, or of the last pass. */
+  readonly state: 'waiting' | 'previewing' | 'running' | 'done';
+  /** Of the running scan, or of the last pass. */
   readonly progress: LifecycleProgress;
   readonly lagSeconds: number;
-  /** The survey of new rules that expire most of the bucket, for a week after it. */
+  /** The preview of new rules that expire most of the bucket, for a week after it. */
   readonly massExpiry: LifecycleProgress | null;
 }
 
@@ -33,24 +34,27 @@ export async function collectLifecycle(
   const dayMs = dayMsOf(view.map().settings);
   const buckets = [...view.buckets()].filter((bucket) => lifecycleOf(bucket) !== null);
   return mapLimited(buckets, PARALLEL_MAX, async ({ name, bucketId }) => {
-    const survey = await metadata.queryRoot('GetWalk', { bucketId, purpose: 'lifecycle-survey' });
-    const isSurveying = survey?.finishedMs === null;
-    const walk = isSurveying
-      ? survey
-      : await metadata.queryRoot('GetWalk', { bucketId, purpose: 'lifecycle' });
-    const surveyed = parseLifecycleProgress(survey?.result);
-    const isRecent = nowMs - (survey?.finishedMs ?? 0) < MASS_EXPIRY_SHOWN_MS;
+    const preview = await findScan(metadata, {
+      bucketId,
+      purpose: 'lifecycle-preview',
+    });
+    const isPreviewing = preview?.finishedMs === null;
+    const scan = isPreviewing
+      ? preview
+      : await findScan(metadata, { bucketId, purpose: 'lifecycle' });
+    const previewed = preview?.result ?? NO_PROGRESS;
+    const isRecent = nowMs - (preview?.finishedMs ?? 0) < MASS_EXPIRY_SHOWN_MS;
     return {
       bucket: name,
-      state: isSurveying ? 'surveying' : stateOf(walk),
-      progress: parseLifecycleProgress(walk?.result),
-      lagSeconds: walk === null ? 0 : lifecycleLagSeconds(walk, nowMs, dayMs),
-      massExpiry: isRecent && isMassExpiry(surveyed) ? surveyed : null,
+      state: isPreviewing ? 'previewing' : stateOf(scan),
+      progress: scan?.result ?? NO_PROGRESS,
+      lagSeconds: scan === null ? 0 : lifecycleLagSeconds(scan, nowMs, dayMs),
+      massExpiry: isRecent && isMassExpiry(previewed) ? previewed : null,
     };
   });
 }
 
-function stateOf(pass: WalkRecord | null): LifecycleStatus['state'] {
+function stateOf(pass: BucketScan | null): LifecycleStatus['state'] {
   if (pass === null) return 'waiting';
   return pass.finishedMs === null ? 'running' : 'done';
 }

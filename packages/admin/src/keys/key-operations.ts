@@ -6,7 +6,7 @@ import type { EncryptionProgress } from '@azimuth/records';
 import * as z from 'zod';
 
 import { bucketNamed, countStoredVersions } from '../buckets/bucket-records';
-import { walkBucket } from '../buckets/walk-bucket';
+import { scanBucket } from '../buckets/scan-bucket';
 import { refusal, requireRootKey } from '../cluster-access';
 import { reads, text, writes } from '../operation';
 import type { Call } from '../operation';
@@ -110,12 +110,12 @@ async function convert(
   let failed = 0;
   for (const bucket of buckets) {
     const total = await countStoredVersions(call, (await bucketNamed(call, bucket)).bucketId);
-    const { result } = await walkBucket(
+    const { result } = await scanBucket(
       call,
       { bucket, purpose, timeLimitSeconds: Infinity },
-      (at) => call.report({ bucket, total, ...(JSON.parse(at) as EncryptionProgress) }),
+      (at) => call.report({ bucket, total, ...at }),
     );
-    failed += (JSON.parse(result) as EncryptionProgress).failed;
+    failed += result.failed;
   }
   return { failed };
 }

@@ -1,6 +1,7 @@
+import { findScan } from '@azimuth/clients';
 import { hasCode, lookUp, mapLimited } from '@azimuth/common';
 import { indexGroupOfKey } from '@azimuth/records';
-import type { BucketRecord, ReplicationState, WalkRecord } from '@azimuth/records';
+import type { BucketRecord, ReplicationState } from '@azimuth/records';
 
 import { refusal } from '../cluster-access';
 import type { Verdict, VersionVerdict } from './compare-versions';
@@ -12,14 +13,9 @@ const KEYS_IN_PARALLEL = 16;
 const BATCH_VERSIONS = 10_000;
 const PURPOSE = 'replication-repair';
 
-/** The destinations whose repair has begun, and has not reached its end. */
-export function unrepairedOf(walk: WalkRecord | null): readonly string[] {
-  return walk === null || walk.result === '' ? [] : (JSON.parse(walk.result) as string[]);
-}
-
 /**
  * Asks again for the copies that a comparison finds missing, different or failed. From the first
- * gap to its end, a running walk keeps the bucket from having a recovery point. So a repair that is
+ * gap to its end, a running scan keeps the bucket from having a recovery point. So a repair that is
  * cut off leaves the bucket without one.
  */
 export class CopyRepair {
@@ -61,25 +57,24 @@ export class CopyRepair {
     return this.#requested;
   }
 
-  /** Adds the destination to those that the walk has not finished, or removes it. */
+  /** Adds the destination to those that the scan has not finished, or removes it. */
   async #record(isOpen: boolean): Promise<void> {
     const { metadata } = this.#cluster;
     const { name: bucket, bucketId } = this.#bucket;
     const at = { bucketId, purpose: PURPOSE } as const;
-    const walk = isOpen
-      ? await metadata.root('BeginWalk', { ...at, bucket })
-      : await metadata.queryRoot('GetWalk', at);
-    if (walk?.finishedMs !== null) return;
+    if (isOpen) await metadata.root('BeginBucketScan', { ...at, bucket });
+    const scan = await findScan(metadata, at);
+    if (scan?.finishedMs !== null) return;
     const others = destinationsOf(this.#bucket).filter(
-      (name) => name !== this.#destination && unrepairedOf(walk).includes(name),
+      (name) => name !== this.#destination && scan.result?.includes(name) === true,
     );
     const open = isOpen ? [...others, this.#destination] : others;
     const progress = {
       afterKey: null,
-      result: JSON.stringify(open),
+      result: open,
       isFinished: open.length === 0,
     };
-    await metadata.root('SaveWalk', { ...at, revision: walk.revision, ...progress });
+    await metadata.root('SaveBucketScan', { ...at, revision: scan.revision, ...progress });
   }
 
   /** Oldest first, because a plain S3 store orders versions by their arrival. */

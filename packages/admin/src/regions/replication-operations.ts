@@ -1,10 +1,9 @@
 /** The copies of buckets in other regions, and the targets that they go to. */
 import { replicationOf } from '@azimuth/bucket-rules';
 import { indexGroupsOf } from '@azimuth/clients';
-import type { CopyRequests, WalkPurpose } from '@azimuth/records';
 
 import { bucketNamed } from '../buckets/bucket-records';
-import { walkBucket } from '../buckets/walk-bucket';
+import { scanBucket } from '../buckets/scan-bucket';
 import { refusal, requireRootKey } from '../cluster-access';
 import { reads, text, timeLimitSeconds, writes } from '../operation';
 import type { Call, Fields } from '../operation';
@@ -58,16 +57,19 @@ function indexed(call: Call): ComparedCluster {
 }
 
 /** Waits until the curator has asked for all copies. The copies themselves take longer. */
-async function request(call: Call, input: Fields<typeof REQUEST>, purpose: WalkPurpose) {
+async function request(
+  call: Call,
+  input: Fields<typeof REQUEST>,
+  purpose: 'replication-backfill' | 'replication-retry',
+) {
   const { bucket } = input;
   if (replicationOf(await bucketNamed(call, bucket)) === null)
     throw refusal(
       `bucket ${bucket} has no replication rules`,
       'add them with PutBucketReplication',
     );
-  const { result } = await walkBucket(call, { ...input, purpose });
-  const { versions, bytes } = JSON.parse(result) as CopyRequests;
-  return { bucket, versions, bytes };
+  const { result } = await scanBucket(call, { ...input, purpose });
+  return { bucket, ...result };
 }
 
 async function compare(call: Comparison, input: Fields<typeof COMPARED>, isRepairing: boolean) {

@@ -6,12 +6,11 @@ import type {
   CopyRequests,
   PendingCopy,
   RuleBacklog,
-  WalkPurpose,
+  ScanPurpose,
 } from '@azimuth/records';
 
 import { bucketNamed, listBuckets } from '../buckets/bucket-records';
 import { PARALLEL_MAX } from '../cluster-access';
-import { unrepairedOf } from './repair-copies';
 import type { IndexedCluster } from './verify-copies';
 
 /** What replication still has to copy of a bucket. */
@@ -22,13 +21,13 @@ export interface ReplicationReport {
   /** For each destination that waits for copies, the version that waits longest. */
   readonly oldest: readonly (PendingCopy & { readonly secondsBehind: number })[];
   /** The curator asks for more copies of versions that are not new. */
-  readonly walks: readonly RunningWalk[];
+  readonly scans: readonly RunningScan[];
   /** Destinations whose `verify --repair` still runs, or was cut off. */
   readonly unrepaired: readonly string[];
 }
 
-interface RunningWalk {
-  readonly purpose: WalkPurpose;
+interface RunningScan {
+  readonly purpose: ScanPurpose;
   readonly startedMs: number;
   /** The versions for which it has asked for copies so far. */
   readonly requested: CopyRequests;
@@ -59,12 +58,12 @@ async function reportOf(
   const { name, bucketId } = bucket;
   const rules = replicationOf(bucket)?.rules ?? [];
   const backlog = await readReplicationBacklog(metadata, { indexGroups, bucketId, rules });
-  const walks = backlog.walks
+  const scans = backlog.scans
     .filter(({ finishedMs }) => finishedMs === null)
     .map(({ purpose, startedMs, result }) => ({
       purpose,
       startedMs,
-      requested: result === '' ? { versions: 0, bytes: 0 } : (JSON.parse(result) as CopyRequests),
+      requested: result ?? { versions: 0, bytes: 0 },
     }));
   const oldest = backlog.oldest.map((copy) => ({
     ...copy,
@@ -74,7 +73,7 @@ async function reportOf(
     bucket: name,
     rules: backlog.rules,
     oldest,
-    walks,
-    unrepaired: unrepairedOf(backlog.repair),
+    scans,
+    unrepaired: backlog.repair?.result ?? [],
   };
 }

@@ -55,14 +55,14 @@ export const STATUS_OPERATIONS = {
   VerifyAllShards: writes(
     { wait: flag, timeLimitSeconds },
     async (call: Call<{ readonly repair: RepairRecord | null }>, input) => {
-      const { requestedMs } = await call.metadata.root('RequestCensus', {});
+      const { requestedMs } = await call.metadata.root('RequestVerification', {});
       const endMs = call.clock.monotonicMs() + 1_000 * input.timeLimitSeconds;
       while (input.wait) {
         const repair = await readRepair(call).catch(() => null);
         await call.report({ repair });
-        const census = repair?.report?.census;
-        if (census?.finishedMs != null && census.startedMs >= requestedMs)
-          return { shardsMissing: census.shardsMissing };
+        const verification = repair?.report?.verification;
+        if (verification?.finishedMs != null && verification.startedMs >= requestedMs)
+          return { shardsMissing: verification.shardsMissing };
         if (call.clock.monotonicMs() > endMs) break;
         await call.clock.sleep(POLL_MS);
       }

@@ -1,9 +1,10 @@
-import type { LifecycleProgress, WalkRecord } from '@azimuth/records';
+import type { LifecycleProgress, BucketScan } from '@azimuth/records';
 
 import { midnightAfter } from './days';
 import type { PlannedVersion } from './lifecycle-plan';
 
-const NO_PROGRESS: LifecycleProgress = {
+/** The result of a lifecycle scan at its start. */
+export const NO_PROGRESS: LifecycleProgress = {
   rules: '',
   versions: 0,
   bytes: 0,
@@ -12,13 +13,8 @@ const NO_PROGRESS: LifecycleProgress = {
   actions: {},
 };
 
-/** Reads the result of a lifecycle walk, which is empty at its start. */
-export function parseLifecycleProgress(result = ''): LifecycleProgress {
-  return result === '' ? NO_PROGRESS : (JSON.parse(result) as LifecycleProgress);
-}
-
 /**
- * Adds versions to the totals of a walk. A weighted majority vote finds the leading rule in
+ * Adds versions to the totals of a scan. A weighted majority vote finds the leading rule in
  * constant memory (Boyer and Moore, "MJRTY", 1991).
  */
 export function addToProgress(
@@ -51,9 +47,9 @@ export function isMassExpiry({ bytes, expiringBytes }: LifecycleProgress): boole
   return 2 * expiringBytes > bytes;
 }
 
-/** Seconds for which the pass of a day is overdue, given the latest walk. 0 when it has ended. */
+/** Seconds for which the pass of a day is overdue, given the latest scan. 0 when it has ended. */
 export function lifecycleLagSeconds(
-  { startedMs, finishedMs }: WalkRecord,
+  { startedMs, finishedMs }: BucketScan,
   nowMs: number,
   dayMs: number,
 ): number {

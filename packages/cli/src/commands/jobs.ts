@@ -23,7 +23,7 @@ export function jobsCommand(context: CliContext): CliCommand {
         ),
         ...scans.map(({ purpose, bucket, startedMs, afterKey }) => {
           const place = afterKey === null ? 'its start' : `the key ${JSON.stringify(afterKey)}`;
-          return `scan ${purpose} of ${String(bucket)}, since ${renderTime(startedMs)}, is at ${place}`;
+          return `scan ${purpose} of ${bucket}, since ${renderTime(startedMs)}, is at ${place}`;
         }),
       ],
     });

@@ -11,16 +11,21 @@ export function repairCommand(context: CliContext): CliCommand {
   const command = new CliCommand('repair', context);
   command
     .command('status')
-    .summary('show the remaining repair work, its speed and the last census')
+    .summary('show the remaining repair work, its speed and the last verification')
     .json()
     .calls('GetRepairStatus', {
       text: ({ repair, outlook }) => renderRepair(repair, outlook, clock.wallMs()),
       json: ({ repair, outlook }) => [repair && { ...repair, ...outlook }],
     });
   command
-    .command('census')
+    .command('verify')
+    .alias('census')
     .summary('read every shard of the cluster and count the missing ones')
-    .option('--wait', 'wait until the census ends; exit with 2 when a shard is missing', false)
+    .option(
+      '--wait',
+      'wait until the verification ends; exit with 2 when a shard is missing',
+      false,
+    )
     .option(...TIME_LIMIT)
     .runs(async (admin, { wait, timeLimit }: { wait: boolean; timeLimit: number }) => {
       let last = '';
@@ -33,10 +38,10 @@ export function repairCommand(context: CliContext): CliCommand {
         },
         exitCode: (result) => ((result.shardsMissing ?? 0) > 0 ? 2 : 0),
       });
-      if (!wait) print('the census is requested; `azimuth repair status` shows its progress');
+      if (!wait) print('the verification is requested; `azimuth repair status` shows its progress');
       else if (shardsMissing === null)
         throw new StoreError('TIMEOUT', {
-          reason: `the census has not ended: ${last}`,
+          reason: `the verification has not ended: ${last}`,
           hint: 'it continues; `azimuth repair status` shows its progress',
         });
     });

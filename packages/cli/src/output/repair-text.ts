@@ -1,7 +1,7 @@
 import { DEFAULT_CONDITIONS } from '@azimuth/admin';
 import type { OutageStatus, RepairOutlook, SlotWork } from '@azimuth/admin';
 import { counted } from '@azimuth/common';
-import type { CensusRecord, RepairRecord, RepairReport } from '@azimuth/records';
+import type { Verification, RepairRecord, RepairReport } from '@azimuth/records';
 
 import { renderBytes } from './table';
 
@@ -11,7 +11,7 @@ import { renderBytes } from './table';
 const REPORT_OLD_MS = 60_000;
 const STUCK_SHOWN_MAX = 5;
 
-/** Renders the remaining repair work, its expected duration and the state of the census. */
+/** Renders the remaining repair work, its expected duration and the state of the verification. */
 export function renderRepair(
   repair: RepairRecord | null,
   outlook: RepairOutlook,
@@ -33,7 +33,7 @@ export function renderRepair(
     ...stuckOf(report, outlook.slots),
     ...waits,
     ...riskOf(report),
-    `census: ${censusOf(report)}`,
+    `verification: ${verificationOf(report)}`,
   ];
 }
 
@@ -122,21 +122,27 @@ function riskOf({ blobsAtRisk }: RepairReport): string[] {
   return parts.length === 0 ? [] : [`at risk: ${parts.join(', ')}`];
 }
 
-function censusOf({ census, groupsUnproven }: RepairReport): string {
-  if (census !== null && census.finishedMs === null) return runningCensus(census);
-  const last = census === null ? 'none yet' : lastCensus(census);
+function verificationOf({ verification, groupsUnproven }: RepairReport): string {
+  if (verification !== null && verification.finishedMs === null)
+    return runningVerification(verification);
+  const last = verification === null ? 'none yet' : lastVerification(verification);
   if (groupsUnproven === 0) return last;
-  return `${counted(groupsUnproven, 'placement group')} to verify; last census: ${last}`;
+  return `${counted(groupsUnproven, 'placement group')} to verify; last verification: ${last}`;
 }
 
-function runningCensus({ groupsDone, groupsTotal, blobs, shardsMissing }: CensusRecord): string {
+function runningVerification({
+  groupsDone,
+  groupsTotal,
+  blobs,
+  shardsMissing,
+}: Verification): string {
   const percent = groupsTotal === 0 ? 100 : Math.floor((100 * groupsDone) / groupsTotal);
   const missing = shardsMissing === 0 ? '' : `, ${counted(shardsMissing, 'shard')} missing`;
   const done = `${groupsDone} of ${counted(groupsTotal, 'group')}`;
   return `running, ${percent} %: ${done}, ${counted(blobs, 'blob')}${missing}`;
 }
 
-function lastCensus({ shardsMissing, blobs, shards, finishedMs }: CensusRecord): string {
+function lastVerification({ shardsMissing, blobs, shards, finishedMs }: Verification): string {
   const at = new Date(finishedMs ?? 0).toISOString();
   const missing = `${shardsMissing} of ${counted(shards, 'shard')} missing`;
   return `${missing} (${counted(blobs, 'blob')}), ended at ${at}`;

@@ -44,7 +44,7 @@ function rowOf({ bucket, oldest }: ReplicationReport, rule: RuleBacklog): (strin
   ];
 }
 
-function detailsOf({ bucket, rules, oldest, walks, unrepaired }: ReplicationReport): string[] {
+function detailsOf({ bucket, rules, oldest, scans, unrepaired }: ReplicationReport): string[] {
   return [
     ...oldest.map(
       ({ destination, key, versionId, sinceMs }) =>
@@ -63,7 +63,7 @@ function detailsOf({ bucket, rules, oldest, walks, unrepaired }: ReplicationRepo
         `${bucket} → ${destination}: copies are missing, and there is no recovery point until ` +
         `\`azimuth replication verify --repair ${bucket}\` has run to its end`,
     ),
-    ...walks.map(
+    ...scans.map(
       ({ purpose, requested }) =>
         `${bucket}: ${purpose} is running, and has asked for copies of ` +
         `${counted(requested.versions, 'version')}, ${renderBytes(requested.bytes)}`,

@@ -27,7 +27,7 @@ export interface EventHandler {
   handle(events: readonly VersionEvent[]): Promise<void>;
   /**
    * Compares all versions of the bucket, because the log has removed events that the consumer had
-   * not handled. For a large bucket, it may also store the order for a walk that begins afterwards.
+   * not handled. For a large bucket, it may also store the order for a scan that begins afterwards.
    * Events go on meanwhile.
    */
   compareAll(): Promise<void>;

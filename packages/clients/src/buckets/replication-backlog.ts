@@ -1,8 +1,9 @@
 import { lookUp, mapLimited } from '@azimuth/common';
-import { REPLICATION_WALKS } from '@azimuth/records';
-import type { CopyBacklog, PendingCopy, RuleBacklog, WalkRecord } from '@azimuth/records';
+import { REPLICATION_SCANS } from '@azimuth/records';
+import type { CopyBacklog, PendingCopy, RuleBacklog, BucketScan } from '@azimuth/records';
 
 import type { CallOptions, MetadataClient } from '../metadata/metadata-client';
+import { findScan } from './find-scan';
 
 const PARALLEL_MAX = 8;
 
@@ -10,10 +11,10 @@ const PARALLEL_MAX = 8;
 export interface ReplicationBacklog extends CopyBacklog {
   /** Destinations with a pending copy of unknown age: no event has asked for it yet. */
   readonly undated: readonly string[];
-  /** The walks that ask for copies of older versions, running or finished. */
-  readonly walks: readonly WalkRecord[];
+  /** The scans that ask for copies of older versions, running or finished. */
+  readonly scans: readonly BucketScan<(typeof REPLICATION_SCANS)[number]>[];
   /** The last `verify --repair` that has found a gap, running or finished. */
-  readonly repair: WalkRecord | null;
+  readonly repair: BucketScan<'replication-repair'> | null;
 }
 
 interface ReplicatedBucket {
@@ -39,16 +40,10 @@ export async function readReplicationBacklog(
   const backlogs = await mapLimited(indexGroups, PARALLEL_MAX, (group) =>
     metadata.queryIndex(group, 'GetCopyBacklog', { bucketId }, options),
   );
-  const walks = await Promise.all(
-    REPLICATION_WALKS.map((purpose) =>
-      metadata.queryRoot('GetWalk', { bucketId, purpose }, options),
-    ),
+  const scans = await Promise.all(
+    REPLICATION_SCANS.map((purpose) => findScan(metadata, { bucketId, purpose }, options)),
   );
-  const repair = await metadata.queryRoot(
-    'GetWalk',
-    { bucketId, purpose: 'replication-repair' },
-    options,
-  );
+  const repair = await findScan(metadata, { bucketId, purpose: 'replication-repair' }, options);
   const configured = rules.map(({ id, destination }) => ({
     destination: destination.bucket,
     rule: id,
@@ -60,7 +55,7 @@ export async function readReplicationBacklog(
     rules: sumByRule([...configured, ...backlogs.flatMap((backlog) => backlog.rules)]),
     oldest: oldestOf(backlogs),
     undated: backlogs.flatMap(undatedIn),
-    walks: walks.filter((walk) => walk !== null),
+    scans: scans.filter((scan) => scan !== null),
     repair,
   };
 }
@@ -72,7 +67,7 @@ export async function readReplicationBacklog(
  * @param readMs the time before the backlog was read.
  */
 export function recoveryPointOf(
-  { rules, oldest, undated, walks, repair }: ReplicationBacklog,
+  { rules, oldest, undated, scans, repair }: ReplicationBacklog,
   destination: string,
   readMs: number,
 ): number | null {
@@ -85,9 +80,9 @@ export function recoveryPointOf(
   const repairedMs = repair === null ? -Infinity : (repair.finishedMs ?? Infinity);
   if (repairedMs >= Math.min(sinceMs ?? readMs, readMs)) return null;
   if (sinceMs === undefined) return readMs;
-  // A walk makes new events for old versions, so the time of these events proves nothing.
-  const isWalked = walks.some(({ finishedMs }) => (finishedMs ?? Infinity) >= sinceMs);
-  return isWalked ? null : Math.min(sinceMs, readMs);
+  // A scan makes new events for old versions, so the time of these events proves nothing.
+  const isScanned = scans.some(({ finishedMs }) => (finishedMs ?? Infinity) >= sinceMs);
+  return isScanned ? null : Math.min(sinceMs, readMs);
 }
 
 function undatedIn({ rules, oldest }: CopyBacklog): readonly string[] {

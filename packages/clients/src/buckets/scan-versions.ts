@@ -1,54 +1,90 @@
-import { StoreError, systemRandom } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
-import { SCAN_HOLD_MS } from '@azimuth/records';
+import { compareKeys, decodeVersionRows } from '@azimuth/records';
+import type {
+  IndexQueries,
+  ListVersionEntry,
+  ListVersionsResult,
+  VersionPosition,
+} from '@azimuth/records';
 
-import { indexGroupsOf } from '../view/index-groups';
-import type { IndexAccess } from './bucket-usage';
-import { walkVersions } from './walk-versions';
-import type { VersionPage } from './walk-versions';
+import { PageCursor } from '../storage/page-cursor';
 
-const ATTEMPTS_MAX = 5;
-/** Leaves room for clocks that run at different speeds. */
-const OPENING_MS_MAX = 0.9 * SCAN_HOLD_MS;
+/** Limit for the versions in memory, over all index groups. */
+const VERSIONS_LOADED_MAX = 10_000;
+/** Requests of clients wait while the leader reads a page. Pages of 250 slow a scan by a third. */
+const PAGE_VERSIONS_MAX = 1_000;
+
+type VersionCursor = PageCursor<ListVersionEntry, VersionPosition>;
+
+/** Where a scan begins. */
+export interface VersionScan {
+  /** All index groups of the cluster. */
+  readonly indexGroups: readonly string[];
+  readonly bucketId: string;
+  /** The scan begins after this key; null for all keys. */
+  readonly afterKey: string | null;
+}
+
+export interface VersionPage {
+  /** Every entry has its head. */
+  readonly versions: readonly ListVersionEntry[];
+  /** False when a key has so many versions that the next page begins with more of them. */
+  readonly isKeyComplete: boolean;
+}
 
 /**
- * Yields the versions of a bucket as they were at one moment, in the order of `walkVersions`.
+ * Yields all versions and delete markers of a bucket whose keys are after `afterKey`, in pages. An
+ * error of any index group ends the scan with that error.
  *
- * @throws StoreError NOT_FOUND when a leader changes meanwhile; OVERLOADED when the index groups
- *   are too slow to agree on a moment
+ * W1 Keys ascend over all index groups (K-1). The versions of a key come together, newest first
+ *    (V-14).
+ * W2 Every version that exists from the beginning to the end comes at least once. A version that is
+ *    created or deleted meanwhile may be missing. A version may come twice when a version with the
+ *    id `null` is replaced.
+ * W3 The position is a key and names no index group. So a later scan can go on from any key of a
+ *    complete page, even when other groups have the keys then.
+ *
+ * @param read sends `ListVersions` to an index group.
  */
 export async function* scanVersions(
-  { metadata, view, clock }: IndexAccess & { readonly clock: Clock },
-  { bucketId, prefix }: { readonly bucketId: string; readonly prefix: string },
-  signal: AbortSignal,
+  { indexGroups, bucketId, afterKey }: VersionScan,
+  read: (group: string, query: IndexQueries['ListVersions']['args']) => Promise<ListVersionsResult>,
 ): AsyncGenerator<VersionPage> {
-  const indexGroups = indexGroupsOf(view.map());
-  const scan = {
-    scanId: systemRandom.bytes(16).toString('hex'),
-    bucketId,
-    isHeld: indexGroups.length > 1,
-  };
-  const askAll = (name: 'OpenScan' | 'CloseScan'): Promise<unknown> =>
-    Promise.all(indexGroups.map((group) => metadata.queryIndex(group, name, scan, { signal })));
-  try {
-    for (let attempt = 1; ; attempt += 1) {
-      const startedMs = clock.monotonicMs();
-      await askAll('OpenScan');
-      if (!scan.isHeld || clock.monotonicMs() - startedMs < OPENING_MS_MAX) break;
-      if (attempt === ATTEMPTS_MAX)
-        throw new StoreError('OVERLOADED', {
-          reason: 'the index groups answer too slowly for a scan',
-        });
+  const limit = Math.min(PAGE_VERSIONS_MAX, Math.ceil(VERSIONS_LOADED_MAX / indexGroups.length));
+  const cursors = indexGroups.map((group) => {
+    const start = afterKey === null ? null : { key: afterKey, versionId: null, isPrefix: false };
+    return new PageCursor(async (after: VersionPosition | null) => {
+      const query = { bucketId, prefix: '', delimiter: '', after, limit, withRows: true };
+      const { entries, rows, isTruncated, next } = await read(group, { ...query, withHeads: true });
+      return {
+        items: rows === undefined ? entries : decodeVersionRows(rows),
+        next: isTruncated ? next : null,
+      };
+    }, start);
+  });
+  yield* mergeVersions(cursors);
+}
+
+/** Merges the lists of the index groups. Yields what it has whenever one of them was loaded. */
+async function* mergeVersions(cursors: readonly VersionCursor[]): AsyncGenerator<VersionPage> {
+  let versions: ListVersionEntry[] = [];
+  for (;;) {
+    // A wait for every key would cost more than the rest of the scan.
+    const empty = cursors.filter((cursor) => cursor.needsPage);
+    if (empty.length > 0) await Promise.all(empty.map((cursor) => cursor.fill()));
+    const key = lowestKey(cursors);
+    if (versions.length > 0 && (key === null || empty.length > 0)) {
+      yield { versions, isKeyComplete: key !== versions.at(-1)?.key };
+      versions = [];
     }
-    yield* walkVersions({ indexGroups, bucketId, afterKey: null }, (group, query) =>
-      metadata.queryIndex(
-        group,
-        'ListVersions',
-        { ...query, prefix, scanId: scan.scanId },
-        { signal },
-      ),
-    );
-  } finally {
-    await askAll('CloseScan').catch(() => undefined);
+    if (key === null) return;
+    for (const cursor of cursors) versions.push(...cursor.take((version) => version.key === key));
   }
+}
+
+function lowestKey(cursors: readonly VersionCursor[]): string | null {
+  let lowest: string | null = null;
+  for (const { head } of cursors) {
+    if (head !== null && (lowest === null || compareKeys(head.key, lowest) < 0)) lowest = head.key;
+  }
+  return lowest;
 }

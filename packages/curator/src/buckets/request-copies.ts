@@ -1,17 +1,18 @@
 import { matchingRules, replicationOf } from '@azimuth/bucket-rules';
 import type { VersionPage } from '@azimuth/clients';
-import { hasCode, lookUp, mapLimited, StoreError } from '@azimuth/common';
+import { hasCode, lookUp, mapLimited, required, StoreError } from '@azimuth/common';
+import type { ScanJob } from '@azimuth/jobs';
 import { indexGroupOfKey } from '@azimuth/records';
 import type {
   BucketRecord,
   CopyRequests,
   ListVersionEntry,
   ListVersionsResult,
-  REPLICATION_WALKS,
+  REPLICATION_SCANS,
   ReplicationState,
   VersionHead,
   VersionPosition,
-  WalkRecord,
+  BucketScan,
 } from '@azimuth/records';
 
 import { indexGroups } from '../curator-context';
@@ -21,15 +22,15 @@ const KEYS_IN_PARALLEL = 16;
 const PAGE_VERSIONS = 500;
 const WAIT_MS = 1_000;
 /**
- * While a destination has more events to handle in an index group, walks wait. The log of a bucket
- * keeps a hundred times as many, so a walk never makes it drop events.
+ * While a destination has more events to handle in an index group, scans wait. The log of a bucket
+ * keeps a hundred times as many, so a scan never makes it drop events.
  */
 const WAITING_EVENTS_MAX = 10_000;
 
-export type ReplicationPurpose = (typeof REPLICATION_WALKS)[number];
+type ReplicationPurpose = (typeof REPLICATION_SCANS)[number];
 type CopyStates = readonly (readonly [destination: string, state: ReplicationState])[];
 
-/** The copies of a version that each kind of walk asks for. */
+/** The copies of a version that each kind of scan asks for. */
 const CHOICES: Readonly<
   Record<ReplicationPurpose, (bucket: BucketRecord, head: VersionHead) => CopyStates>
 > = {
@@ -46,6 +47,11 @@ const CHOICES: Readonly<
       .map(({ id, destination }) => [destination.bucket, { rule: id, status: 'PENDING' }]),
 };
 
+export const COPY_SCAN: ScanJob<ReplicationPurpose, CuratorContext> = {
+  add: requestCopies,
+  mayGoOn: areConsumersNear,
+};
+
 /** The states of copies that have `status`, as PENDING. */
 function statesWith(status: ReplicationState['status'], { replication }: VersionHead): CopyStates {
   return Object.entries(replication ?? {})
@@ -58,22 +64,21 @@ function statesWith(status: ReplicationState['status'], { replication }: Version
  * from the event log. For a key, the oldest version comes first: a destination that is no Azimuth
  * orders the versions by the time at which they arrive.
  */
-export async function requestCopies(
-  result: string,
+async function requestCopies(
+  result: CopyRequests | null,
   page: VersionPage,
   context: CuratorContext,
-  walk: WalkRecord,
-): Promise<string> {
-  const sum = result === '' ? { versions: 0, bytes: 0 } : (JSON.parse(result) as CopyRequests);
+  scan: BucketScan<ReplicationPurpose>,
+): Promise<CopyRequests> {
   const { signal, metadata } = context;
-  const bucket = await metadata.queryRoot('GetBucket', { name: walk.bucket ?? '' }, { signal });
-  // A deleted bucket takes its walks with it, also when a new one has its name.
-  if (bucket?.bucketId !== walk.bucketId) throw new StoreError('NOT_FOUND', { walk: 'bucket' });
-  const job = { context, bucket, choose: CHOICES[walk.purpose as ReplicationPurpose] };
+  const bucket = await metadata.queryRoot('GetBucket', { name: scan.bucket }, { signal });
+  // A deleted bucket takes its scans with it, also when a new one has its name.
+  if (bucket?.bucketId !== scan.bucketId) throw new StoreError('NOT_FOUND', { scan: 'bucket' });
+  const job = { context, bucket, choose: CHOICES[scan.purpose] };
   const sums = await mapLimited(keysOf(page), KEYS_IN_PARALLEL, (versions) =>
     requestForKey(job, versions),
   );
-  return JSON.stringify([sum, ...sums].reduce(add));
+  return sums.reduce(add, result ?? { versions: 0, bytes: 0 });
 }
 
 function add(a: CopyRequests, b: CopyRequests): CopyRequests {
@@ -125,8 +130,8 @@ async function requestForVersions(
   newestFirst: readonly ListVersionEntry[],
 ): Promise<CopyRequests> {
   const sum = { versions: 0, bytes: 0 };
-  for (const { head } of [...newestFirst].reverse()) {
-    if (head === undefined) throw new StoreError('UNAVAILABLE', { reason: 'older metadata node' });
+  for (const version of [...newestFirst].reverse()) {
+    const head = required(version.head, 'head');
     const states = choose(bucket, head);
     if (states.length === 0 || !(await requestCopy(context, bucket, head, states))) continue;
     sum.versions += 1;
@@ -186,17 +191,17 @@ async function* pagesOldestFirst(
 
 async function waitForConsumers(
   context: CuratorContext,
-  walk: { bucketId: string },
+  scan: { bucketId: string },
 ): Promise<void> {
-  while (!(await areConsumersNear(context, walk))) {
+  while (!(await areConsumersNear(context, scan))) {
     await context.clock.sleep(WAIT_MS, context.signal);
   }
 }
 
 /** False while a replication worker has many events of the bucket to handle. */
-export async function areConsumersNear(
+async function areConsumersNear(
   context: CuratorContext,
-  { bucketId }: Pick<WalkRecord, 'bucketId'>,
+  { bucketId }: Pick<BucketScan, 'bucketId'>,
 ): Promise<boolean> {
   const { metadata, signal } = context;
   const logs = await mapLimited(indexGroups(context), KEYS_IN_PARALLEL, (group) =>

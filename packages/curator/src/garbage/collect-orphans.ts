@@ -14,7 +14,7 @@ const DELETIONS_IN_PARALLEL = 4;
 const CANDIDATES_MAX = 100_000;
 
 /**
- * Old unreferenced blobs by id, with the time when a tour first saw them. Dropping an entry only
+ * Old unreferenced blobs by id, with the time when a scan first saw them. Dropping an entry only
  * delays its deletion.
  */
 export class OrphanCandidates {
@@ -38,13 +38,13 @@ export class OrphanCandidates {
  * true:
  * - (a) By the leader's clock, its id is too old to be committed.
  * - (b) A linearizable read finds no reference.
- * - (c) A tour saw this for the first time at least one grace period ago. So this task never
+ * - (c) A scan saw this for the first time at least one grace period ago. So this task never
  *   deletes garbage that the outbox still keeps for readers.
  * - (d) A majority of the replicas finds no reference either, each on its own disk.
  *
  * Condition (d) is necessary because no committed record marks a blob as an orphan. We only know
  * that a record is absent, and one corrupt byte can hide a record on one replica without an error.
- * Any error ends the tour of the group, because "unknown" must never count as "absent".
+ * Any error ends the scan of the group, because "unknown" must never count as "absent".
  */
 export async function collectOrphans(
   context: CuratorContext,
@@ -131,7 +131,7 @@ function isWitnessed(
   return new Set(knowing.map(({ nodeId }) => nodeId)).size > nodeCount / 2;
 }
 
-/** Deletes only the listed shards. Shards on unreachable disks are found by a later tour. */
+/** Deletes only the listed shards. Shards on unreachable disks are found by a later scan. */
 async function deleteFound(context: CuratorContext, orphan: ListedBlob): Promise<void> {
   const map = context.view.map();
   for (const { diskId, shardIndex } of orphan.found) {

@@ -4,17 +4,17 @@ import {
   lifecycleLagSeconds,
   lifecycleOf,
   midnightAfter,
-  parseLifecycleProgress,
 } from '@azimuth/bucket-rules';
-import { BucketSchedule } from '@azimuth/jobs';
+import { findScan } from '@azimuth/clients';
+import { BucketSchedule, takeTurn } from '@azimuth/jobs';
 import type { Partition } from '@azimuth/jobs';
-import type { BucketRecord, WalkPurpose, WalkRecord } from '@azimuth/records';
+import type { BucketRecord, LifecycleProgress, BucketScan } from '@azimuth/records';
 
-import { takeTurn } from '../buckets/walk-buckets';
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 import type { CuratorMetrics } from '../curator-metrics';
 import { LifecycleTurn, rulesDigest } from './lifecycle-turn';
+import type { LifecyclePurpose } from './lifecycle-turn';
 
 /** The least time between two passes on the same day. */
 const PAUSE_MS_MIN = 5_000;
@@ -23,10 +23,10 @@ const EXTRA_SHARE = 0.01;
 const RETRY_MS = 60_000;
 
 /**
- * Decides when the lifecycle walks of each bucket run. All their progress is in the root group.
+ * Decides when the lifecycle scans of each bucket run. All their progress is in the root group.
  *
- * L1 New rules get a survey before their first action, so that a mass expiry is announced.
- * L2 A pass begins after the survey and after each midnight.
+ * L1 New rules get a preview before their first action, so that a mass expiry is announced.
+ * L2 A pass begins after the preview and after each midnight.
  * L3 While the rules are young, more passes follow at doubling intervals, for owners who try them
  *    out. A pass that left actions undone is repeated soon.
  */
@@ -64,13 +64,13 @@ async function advance(context: CuratorContext, bucket: BucketRecord): Promise<n
     lagSeconds.remove({ bucket: bucket.name });
     return midnightAfter(nowMs + 1, 0, dayMs);
   }
-  const survey = await surveyed(context, bucket);
-  if (survey === null) return 0;
-  const pass = await findWalk(context, bucket, 'lifecycle');
+  const preview = await previewed(context, bucket);
+  if (preview === null) return 0;
+  const pass = await lastScan(context, bucket, 'lifecycle');
   if (pass !== null)
     lagSeconds.set({ bucket: bucket.name }, lifecycleLagSeconds(pass, nowMs, dayMs));
-  const dueMs = isFinishedFor(bucket, pass) ? nextPassMs(pass, survey, dayMs) : 0;
-  if (dueMs <= nowMs) await walkOn(context, bucket, 'lifecycle');
+  const dueMs = isFinishedFor(bucket, pass) ? nextPassMs(pass, preview, dayMs) : 0;
+  if (dueMs <= nowMs) await continueScan(context, bucket, 'lifecycle');
   return dueMs;
 }
 
@@ -85,14 +85,17 @@ async function needsPasses(context: CuratorContext, bucket: BucketRecord): Promi
   return false;
 }
 
-/** L1. Returns the survey of the present rules; null while it needs more turns. */
-async function surveyed(context: CuratorContext, bucket: BucketRecord): Promise<WalkRecord | null> {
-  const earlier = await findWalk(context, bucket, 'lifecycle-survey');
+/** L1. Returns the preview of the present rules; null while it needs more turns. */
+async function previewed(
+  context: CuratorContext,
+  bucket: BucketRecord,
+): Promise<LifecycleScan | null> {
+  const earlier = await lastScan(context, bucket, 'lifecycle-preview');
   if (isFinishedFor(bucket, earlier)) return earlier;
-  await walkOn(context, bucket, 'lifecycle-survey');
-  const survey = await findWalk(context, bucket, 'lifecycle-survey');
-  if (!isFinishedFor(bucket, survey)) return null;
-  const progress = parseLifecycleProgress(survey.result);
+  await continueScan(context, bucket, 'lifecycle-preview');
+  const preview = await lastScan(context, bucket, 'lifecycle-preview');
+  if (!isFinishedFor(bucket, preview)) return null;
+  const progress = preview.result;
   if (isMassExpiry(progress)) {
     const { bytes, expiringBytes, leadingRule } = progress;
     context.logger.warn(
@@ -100,45 +103,47 @@ async function surveyed(context: CuratorContext, bucket: BucketRecord): Promise<
       'lifecycle rules will expire more than half of the bucket',
     );
   }
-  return survey;
+  return preview;
 }
 
-type FinishedWalk = WalkRecord & { readonly finishedMs: number };
+type LifecycleScan = BucketScan<LifecyclePurpose>;
+type FinishedScan = LifecycleScan & {
+  readonly finishedMs: number;
+  readonly result: LifecycleProgress;
+};
 
-function isFinishedFor(bucket: BucketRecord, walk: WalkRecord | null): walk is FinishedWalk {
-  return (
-    walk?.finishedMs != null && parseLifecycleProgress(walk.result).rules === rulesDigest(bucket)
-  );
+function isFinishedFor(bucket: BucketRecord, scan: LifecycleScan | null): scan is FinishedScan {
+  return scan?.finishedMs != null && scan.result?.rules === rulesDigest(bucket);
 }
 
 /** L2, L3. */
 function nextPassMs(
-  { startedMs, finishedMs, result }: FinishedWalk,
-  survey: WalkRecord,
+  { startedMs, finishedMs, result }: FinishedScan,
+  preview: BucketScan,
   dayMs: number,
 ): number {
-  const { failed = 0, overtaken = 0 } = parseLifecycleProgress(result).actions;
+  const { failed = 0, overtaken = 0 } = result.actions;
   const tookMs = finishedMs - startedMs;
-  const pauseMs = Math.max(PAUSE_MS_MIN, finishedMs - survey.startedMs, tookMs / EXTRA_SHARE);
+  const pauseMs = Math.max(PAUSE_MS_MIN, finishedMs - preview.startedMs, tookMs / EXTRA_SHARE);
   const retryMs = failed + overtaken > 0 ? Math.max(RETRY_MS, tookMs) : Infinity;
   return Math.min(midnightAfter(startedMs + 1, 0, dayMs), finishedMs + Math.min(pauseMs, retryMs));
 }
 
-function findWalk(
+function lastScan(
   { metadata, signal }: CuratorContext,
   { bucketId }: BucketRecord,
-  purpose: WalkPurpose,
-): Promise<WalkRecord | null> {
-  return metadata.queryRoot('GetWalk', { bucketId, purpose }, { signal });
+  purpose: LifecyclePurpose,
+): Promise<LifecycleScan | null> {
+  return findScan(metadata, { bucketId, purpose }, { signal });
 }
 
-/** Gives a turn to the running walk, or to a new one. */
-async function walkOn(
+/** Gives a turn to the running scan, or to a new one. */
+async function continueScan(
   context: CuratorContext,
   bucket: BucketRecord,
-  purpose: WalkPurpose,
+  purpose: LifecyclePurpose,
 ): Promise<void> {
   const args = { bucket: bucket.name, bucketId: bucket.bucketId, purpose };
-  const walk = await context.metadata.root('BeginWalk', args, { signal: context.signal });
-  await takeTurn(context, walk, new LifecycleTurn(context, bucket));
+  const scan = await context.metadata.root('BeginBucketScan', args, { signal: context.signal });
+  await takeTurn(context, scan as LifecycleScan, new LifecycleTurn(context, bucket));
 }

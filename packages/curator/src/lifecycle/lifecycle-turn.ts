@@ -9,22 +9,25 @@ import {
   lifecycleOf,
   LifecyclePlanner,
   lifecycleStamp,
-  parseLifecycleProgress,
+  NO_PROGRESS,
   replicationOf,
   tierRulesOf,
 } from '@azimuth/bucket-rules';
 import type { LifecycleAction, PlannedVersion } from '@azimuth/bucket-rules';
-import { walkUploads, WATCH_AGE_MAX_MS } from '@azimuth/clients';
+import { scanUploads, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import { hasCode, lookUp, mapLimited, StoreError } from '@azimuth/common';
+import type { ScanJob } from '@azimuth/jobs';
 import { indexGroupOfKey } from '@azimuth/records';
 import type { BucketRecord, VersionHead } from '@azimuth/records';
 
-import type { WalkJob } from '../buckets/walk-buckets';
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 import { transitionCopy } from './transition-copy';
 
 const ACTIONS_IN_PARALLEL = 8;
+
+export type LifecyclePurpose = 'lifecycle' | 'lifecycle-preview';
+type LifecycleJob = ScanJob<LifecyclePurpose, CuratorContext>;
 
 const digests = new WeakMap<BucketRecord, string>();
 
@@ -41,10 +44,10 @@ export function rulesDigest(bucket: BucketRecord): string {
 }
 
 /**
- * One turn of a walk that surveys or applies the rules that `bucket` has. Each action is one
+ * One turn of a scan that previews or applies the rules that `bucket` has. Each action is one
  * compare-and-set, so the next curator can repeat the turn of a curator that died.
  */
-export class LifecycleTurn implements WalkJob {
+export class LifecycleTurn implements LifecycleJob {
   readonly #context: CuratorContext;
   readonly #bucket: BucketRecord;
   readonly #dayMs: number;
@@ -68,26 +71,22 @@ export class LifecycleTurn implements WalkJob {
     );
   };
 
-  readonly add: WalkJob['add'] = async (result, page, context, { purpose, startedMs }) => {
+  readonly add: LifecycleJob['add'] = async (result, page, context, { purpose, startedMs }) => {
     // The pass of a day must see that day, also when our last news of the leader's time is older.
     const nowMs = Math.max(context.leaderNowMs(), startedMs);
     const planned = this.#planner.plan(page, nowMs);
-    const progress = addToProgress(parseLifecycleProgress(result), planned, nowMs);
+    const progress = addToProgress(result ?? NO_PROGRESS, planned, nowMs);
     const actions = { ...progress.actions };
     const count = (outcome: string): void => {
       actions[outcome] = (lookUp(actions, outcome) ?? 0) + 1;
       context.metrics.lifecycle.actions.inc({ outcome });
     };
     if (purpose === 'lifecycle') {
-      if (result === '') await this.#abortUploads(nowMs, count);
+      if (result === null) await this.#abortUploads(nowMs, count);
       await this.#applyAll(planned, nowMs, count);
       context.metrics.lifecycle.versions.inc(planned.length);
     }
-    return JSON.stringify({
-      ...progress,
-      actions,
-      rules: progress.rules || rulesDigest(this.#bucket),
-    });
+    return { ...progress, actions, rules: progress.rules || rulesDigest(this.#bucket) };
   };
 
   async #applyAll(
@@ -138,8 +137,8 @@ export class LifecycleTurn implements WalkJob {
       return;
     const { metadata, signal } = this.#context;
     const { bucketId } = this.#bucket;
-    const walk = { indexGroups: indexGroups(this.#context), bucketId };
-    for await (const { group, upload } of walkUploads(metadata, walk, { signal })) {
+    const scan = { indexGroups: indexGroups(this.#context), bucketId };
+    for await (const { group, upload } of scanUploads(metadata, scan, { signal })) {
       if ((abortDateOf(this.#bucket, upload, this.#dayMs)?.dueMs ?? Infinity) > nowMs) continue;
       const { key, uploadId } = upload;
       const abort = () =>

@@ -20,7 +20,7 @@ const VERIFY_SHARDS_MAX = 32;
 /**
  * Moves a slot to another disk. For every referenced blob of the group, the shard of the slot is
  * copied to the target disk, or rebuilt there if the old disk cannot be read. Then it is verified
- * there. Only if a whole walk has verified every shard does the slot change its disk (R3).
+ * there. Only if a whole scan has verified every shard does the slot change its disk (R3).
  * Otherwise the slot keeps its disk and the move is retried. Shards on the target stay, and the
  * next attempt only verifies them. Returns the number of blobs whose shard the target lacks.
  *

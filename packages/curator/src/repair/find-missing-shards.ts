@@ -14,7 +14,7 @@ interface FoundShards {
  * Compares the shard lists of a group's disks with the referenced blobs, and reports shards that a
  * readable slot should list but does not. The repair outbox does the rest; if a shard only arrived
  * late, repair finds it intact. Unreachable slots are skipped, because their content is unknown.
- * The group is compared again when they return. In contrast to a census, no shard is read.
+ * The group is compared again when they return. In contrast to a verification, no shard is read.
  */
 export async function findMissingShards(
   context: CuratorContext,
@@ -46,5 +46,5 @@ async function reportShort(
     const shardIndexes = slots.filter((slot) => !present.has(slot));
     return isReferenced ? [{ blobId, shardIndexes }] : [];
   });
-  return reportMissing(context, missing, 'census');
+  return reportMissing(context, missing, 'reconcile');
 }

@@ -15,13 +15,13 @@ import { rebuildShards } from '../shards/rebuild-shards';
 import { RepairBacklog } from './repair-progress';
 
 const REPAIRS_IN_PARALLEL = 8;
-/** Limit for one tour. If there are more entries, those with the highest risk are kept. */
+/** Limit for one scan. If there are more entries, those with the highest risk are kept. */
 const QUEUE_ENTRIES_MAX = 20_000;
 const CHUNK_ENTRIES = 200;
 /** Number of entries with earlier failures that follow each chunk of new entries. */
 const RETRIES_ENTRIES = 50;
 /** After this time the outboxes are read again, because more urgent entries may have arrived. */
-const TOUR_MS = 30_000;
+const ROUND_MS = 30_000;
 
 interface QueuedEntry {
   readonly indexGroup: string;
@@ -53,8 +53,8 @@ export async function repairOutbox(context: CuratorContext, retries: RetrySchedu
       (retries.isPostponed(entry.id) ? failed : fresh).add({ indexGroup, entry }, level);
     }
   }
-  progress.toured(backlog);
-  const endMs = clock.monotonicMs() + TOUR_MS;
+  progress.setBacklog(backlog);
+  const endMs = clock.monotonicMs() + ROUND_MS;
   for (const chunk of inTurns(fresh.drain(CHUNK_ENTRIES), failed.drain(RETRIES_ENTRIES))) {
     await repairChunk(context, chunk, retries);
     if (clock.monotonicMs() > endMs) return;

@@ -1,10 +1,10 @@
-import type { CensusRecord, RepairRecord, RepairReport } from '@azimuth/records';
+import type { Verification, RepairRecord, RepairReport } from '@azimuth/records';
 
 import { RebuildRate } from '../shards/rebuild-rate';
 
 const LEVELS_MAX = 32;
 
-/** The open repair work that a tour over the repair outboxes has found. */
+/** The open repair work that a scan of the repair outboxes has found. */
 export class RepairBacklog {
   shards = 0;
   bytes = 0;
@@ -23,21 +23,21 @@ export class RepairBacklog {
 }
 
 function isProven(report: RepairReport | null): boolean {
-  return report?.groupsUnproven === 0 && report.census?.finishedMs != null;
+  return report?.groupsUnproven === 0 && report.verification?.finishedMs != null;
 }
 
 /**
  * The progress of repair. A group becomes unproven when one of its shards is missing. It stays
- * unproven until a census has read back all its shards. A new curator restores the state from the
- * root group. If the previous curator left any group unproven, or nothing is known, all groups
+ * unproven until a verification has read back all its shards. A new curator restores the state from
+ * the root group. If the previous curator left any group unproven, or nothing is known, all groups
  * count as unproven.
  */
 export class RepairProgress {
   #backlog: RepairBacklog | null = null;
   #unproven = new Set<number>();
-  #census: CensusRecord | null = null;
+  #verification: Verification | null = null;
   #isRestored = false;
-  #censusRequestedMs = 0;
+  #verificationRequestedMs = 0;
   #rebuiltBytes = 0;
   readonly #rate = new RebuildRate();
 
@@ -45,7 +45,7 @@ export class RepairProgress {
     return this.#isRestored;
   }
 
-  /** Null until this curator has finished its first tour. */
+  /** Null until this curator has finished its first scan. */
   get backlog(): RepairBacklog | null {
     return this.#backlog;
   }
@@ -54,8 +54,8 @@ export class RepairProgress {
     return this.#unproven;
   }
 
-  get census(): CensusRecord | null {
-    return this.#census;
+  get verification(): Verification | null {
+    return this.#verification;
   }
 
   /** Discards the known state, because another curator may have worked in the meantime. */
@@ -66,13 +66,16 @@ export class RepairProgress {
 
   /** Restores the state from the root group. `pgIds` are the ids of all groups. */
   restore(record: RepairRecord | null, pgIds: Iterable<number>): void {
-    const { report = null, censusRequestedMs = 0 } = record ?? {};
+    const { report = null, verificationRequestedMs = 0 } = record ?? {};
     const isNew = !this.#isRestored;
-    if (isNew) this.#census = report?.census ?? null;
-    const startedMs = this.#census?.startedMs ?? 0;
-    const isAsked = censusRequestedMs > Math.max(this.#censusRequestedMs, startedMs);
+    if (isNew) this.#verification = report?.verification ?? null;
+    const startedMs = this.#verification?.startedMs ?? 0;
+    const isAsked = verificationRequestedMs > Math.max(this.#verificationRequestedMs, startedMs);
     if (isAsked || (isNew && !isProven(report))) for (const pgId of pgIds) this.doubt(pgId);
-    this.#censusRequestedMs = Math.max(this.#censusRequestedMs, censusRequestedMs);
+    this.#verificationRequestedMs = Math.max(
+      this.#verificationRequestedMs,
+      verificationRequestedMs,
+    );
     this.#isRestored = true;
   }
 
@@ -80,7 +83,7 @@ export class RepairProgress {
     this.#unproven.add(pgId);
   }
 
-  toured(backlog: RepairBacklog): void {
+  setBacklog(backlog: RepairBacklog): void {
     this.#backlog = backlog;
     for (const pgId of backlog.groups) this.#unproven.add(pgId);
   }
@@ -95,8 +98,8 @@ export class RepairProgress {
     for (const pgId of this.#unproven) if (!pgIds.has(pgId)) this.#unproven.delete(pgId);
   }
 
-  beginCensus(groupsTotal: number, nowMs: number): void {
-    this.#census = {
+  beginVerification(groupsTotal: number, nowMs: number): void {
+    this.#verification = {
       startedMs: nowMs,
       finishedMs: null,
       groupsTotal,
@@ -108,9 +111,9 @@ export class RepairProgress {
   }
 
   /** Adds the result of a page of a group that was read back. */
-  counted(count: Pick<CensusRecord, 'blobs' | 'shards' | 'shardsMissing'>): void {
-    const { blobs = 0, shards = 0, shardsMissing = 0 } = this.#census ?? {};
-    this.#patchCensus({
+  counted(count: Pick<Verification, 'blobs' | 'shards' | 'shardsMissing'>): void {
+    const { blobs = 0, shards = 0, shardsMissing = 0 } = this.#verification ?? {};
+    this.#patchVerification({
       blobs: blobs + count.blobs,
       shards: shards + count.shards,
       shardsMissing: shardsMissing + count.shardsMissing,
@@ -118,12 +121,12 @@ export class RepairProgress {
   }
 
   groupDone(pgId: number, isProven: boolean): void {
-    this.#patchCensus({ groupsDone: (this.#census?.groupsDone ?? 0) + 1 });
+    this.#patchVerification({ groupsDone: (this.#verification?.groupsDone ?? 0) + 1 });
     if (isProven) this.#unproven.delete(pgId);
   }
 
-  endCensus(nowMs: number): void {
-    this.#patchCensus({ finishedMs: nowMs });
+  endVerification(nowMs: number): void {
+    this.#patchVerification({ finishedMs: nowMs });
   }
 
   /** Call it at regular intervals, because it also measures the rebuild rate. */
@@ -135,11 +138,11 @@ export class RepairProgress {
       bytesPerSecond: Math.round(this.#rate.bytesPerSecond(this.#rebuiltBytes, nowMs)),
       blobsAtRisk: [...(this.#backlog?.blobsAtRisk ?? [])],
       groupsUnproven: this.#unproven.size,
-      census: this.#census,
+      verification: this.#verification,
     };
   }
 
-  #patchCensus(change: Partial<CensusRecord>): void {
-    if (this.#census !== null) this.#census = { ...this.#census, ...change };
+  #patchVerification(change: Partial<Verification>): void {
+    if (this.#verification !== null) this.#verification = { ...this.#verification, ...change };
   }
 }

@@ -15,10 +15,10 @@ const VERIFY_BYTES_MAX = 64 * 1024 * 1024;
 const VERIFY_SHARDS_MAX = 200;
 
 /**
- * The census that confirms the end of repair. It reads back every shard of each group that had
- * missing shards since the last census. It starts when all disks of the group are readable and no
- * repair waits for the group. Damage that it finds becomes repair work, and the group is read again
- * later.
+ * The verification that confirms the end of repair. It reads back every shard of each group that
+ * had missing shards since the last verification. It starts when all disks of the group are
+ * readable and no repair waits for the group. Damage that it finds becomes repair work, and the
+ * group is read again later.
  */
 export async function verifyGroups(context: CuratorContext): Promise<void> {
   const { progress, view } = context;
@@ -35,21 +35,24 @@ export async function verifyGroups(context: CuratorContext): Promise<void> {
     .filter((group) => group !== undefined)
     .filter((group) => isReady(context, map, group));
   if (wanted.length === 0) return;
-  progress.beginCensus(wanted.length, context.leaderNowMs());
+  progress.beginVerification(wanted.length, context.leaderNowMs());
   for (const group of wanted) {
     const missing = await proveGroup(context, group);
     progress.groupDone(group.pgId, missing === 0 && isUnchanged(context, group));
   }
-  progress.endCensus(context.leaderNowMs());
-  const { blobs, shards, shardsMissing } = progress.census ?? {};
-  context.logger.info({ groups: wanted.length, blobs, shards, shardsMissing }, 'census finished');
+  progress.endVerification(context.leaderNowMs());
+  const { blobs, shards, shardsMissing } = progress.verification ?? {};
+  context.logger.info(
+    { groups: wanted.length, blobs, shards, shardsMissing },
+    'verification finished',
+  );
 }
 
 function hasAllDisks(map: ClusterMap, group: PlacementGroup): boolean {
   return group.slots.every((diskId) => isDiskReadable(map, diskId));
 }
 
-/** Wait until repair has finished. An earlier census would only find known problems. */
+/** Wait until repair has finished. An earlier verification would only find known problems. */
 function isReady({ progress }: CuratorContext, map: ClusterMap, group: PlacementGroup): boolean {
   const { backlog } = progress;
   const isWaiting = backlog === null || backlog.groups.has(group.pgId);
@@ -74,7 +77,7 @@ async function proveGroup(context: CuratorContext, group: PlacementGroup): Promi
       .map(({ blob }: ListedBlob) => blob);
     const short = await verifyBlobs(context, group, blobs);
     const shardsMissing = short.reduce((sum, { shardIndexes }) => sum + shardIndexes.length, 0);
-    if (short.length > 0) await reportMissing(context, short, 'census');
+    if (short.length > 0) await reportMissing(context, short, 'verify');
     const shards = blobs.length * group.slots.length;
     context.progress.counted({ blobs: blobs.length, shards, shardsMissing });
     missing += shardsMissing;

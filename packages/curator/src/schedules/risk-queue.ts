@@ -1,7 +1,7 @@
 /**
  * A queue that returns the items with the lowest risk level first, and within a level the oldest
  * first. The size is limited: when it is full, the newest item of the highest level is dropped, and
- * the next tour finds it again.
+ * the next scan finds it again.
  */
 export class RiskQueue<Item> {
   readonly #itemsMax: number;

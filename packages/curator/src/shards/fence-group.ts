@@ -9,7 +9,7 @@ import type { CuratorContext } from '../curator-context';
 const WATCH_SPREAD_MS = 1_000;
 
 /**
- * Blocks commits of writers that do not know the current state of the group. The walk after this
+ * Blocks commits of writers that do not know the current state of the group. The scan after this
  * call then sees all blobs that matter. Blobs committed earlier are referenced and their shards are
  * durable. Blobs committed later report the shard of a moving slot as missing, and an emptied group
  * gets no new blobs.

@@ -48,7 +48,7 @@ export function isEveryBlobListed(map: ClusterMap, group: PlacementGroup, slot: 
 
 /**
  * Lists all blobs of a group on `diskIds`, in ascending order of blob ids, in pages. An error of
- * any disk ends the walk with that error, because an incomplete list would make existing shards
+ * any disk ends the scan with that error, because an incomplete list would make existing shards
  * look absent.
  */
 export async function* listGroup(

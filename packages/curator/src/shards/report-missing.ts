@@ -3,11 +3,8 @@ import type { MissingShards } from '@azimuth/records';
 import type { CuratorContext } from '../curator-context';
 import { indexGroupOfBlob } from '../outbox';
 
-/**
- * The label of the metric. `census` is everything that the curator finds itself, and `scrub` what
- * the storage nodes report.
- */
-type MissingSource = 'census' | 'scrub';
+/** The label of the metric: the job of the curator that has found them, or a storage node. */
+type MissingSource = 'reconcile' | 'verify' | 'scrub';
 
 /** Adds repair work to the index groups of the blobs. Returns the number of shards. */
 export async function reportMissing(

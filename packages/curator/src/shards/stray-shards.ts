@@ -39,7 +39,7 @@ export async function restoreMisplacedShards(
   );
   const inPlace = await verdictsInPlace(context, group, found.page);
   const missing = await bringHome(context, group, found, { resolved, inPlace });
-  if (missing.length > 0) await reportMissing(context, missing, 'census');
+  if (missing.length > 0) await reportMissing(context, missing, 'reconcile');
   return { resolved, inPlace };
 }
 

@@ -166,7 +166,7 @@ async function copyNext(east: Side, west: Side, nowMs: number, random: Random): 
 }
 
 /** After lost events, every version that is still pending gets an event again. */
-async function walk(east: Side, west: Side, nowMs: number, random: Random): Promise<number> {
+async function scan(east: Side, west: Side, nowMs: number, random: Random): Promise<number> {
   let asked = 0;
   for await (const heads of east.heads()) {
     const open = heads.filter(isPending);
@@ -210,7 +210,7 @@ describe('two regions that were cut off from each other for an hour', () => {
     expect(position).toBeLessThan(first);
     while (await copyNext(east, west, nowMs, random));
     let rounds = 0;
-    while ((await walk(east, west, nowMs, random)) > 0) {
+    while ((await scan(east, west, nowMs, random)) > 0) {
       rounds += 1;
       if (rounds > ROUNDS_MAX) throw new Error(`SEED=${seed}: copies stay PENDING`);
     }

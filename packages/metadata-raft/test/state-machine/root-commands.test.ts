@@ -197,51 +197,60 @@ describe('root state machine', () => {
   it('what the curator says of repair, and what was asked of it, leave each other alone', async () => {
     const driver = await openCluster();
     const counts = { shardsToDo: 3, bytesToDo: 9, bytesPerSecond: 1, groupsUnproven: 2 };
-    const report = { census: null, blobsAtRisk: [0, 1], ...counts, holder: 'c' };
+    const report = { verification: null, blobsAtRisk: [0, 1], ...counts, holder: 'c' };
     const { version } = driver.watch(0);
     const repair = () => queryRoot(driver.machine.commands.state, 'GetRepair', {});
     expect(repair()).toBeNull();
     await driver.run('ReportRepair', { report });
     const reportedMs = driver.nowMs;
     driver.nowMs += 5;
-    await driver.run('RequestCensus', {});
+    await driver.run('RequestVerification', {});
     expect(repair()).toEqual({
       reportedMs,
       report,
-      censusRequestedMs: driver.nowMs,
+      verificationRequestedMs: driver.nowMs,
     });
     driver.nowMs += 5;
     await driver.run('ReportRepair', { report: { ...report, shardsToDo: 0 } });
     expect(repair()).toMatchObject({
       reportedMs: driver.nowMs,
       report: { shardsToDo: 0 },
-      censusRequestedMs: driver.nowMs - 5,
+      verificationRequestedMs: driver.nowMs - 5,
     });
     expect(driver.watch(version).kind).toBe('unchanged');
   });
 
-  it('a walk over a bucket has one author at a time, and goes with the bucket', async () => {
+  it('a scan of a bucket has one author at a time, and goes with the bucket', async () => {
     const driver = await openCluster();
     await driver.run('CreateBucket', newBucket());
     const { version } = driver.watch(0);
-    const walk = { bucketId: BUCKET_ID, purpose: 'usage' } as const;
+    const scan = { bucketId: BUCKET_ID, purpose: 'usage' } as const;
     const { state } = driver.machine.commands;
-    const stored = () => queryRoot(state, 'GetWalk', walk);
-    const running = () => queryRoot(state, 'ListRunningWalks', { limit: 10 });
-    const begin = (bucket = 'photos') => driver.run('BeginWalk', { ...walk, bucket });
+    const stored = () => queryRoot(state, 'GetBucketScan', scan);
+    const running = () => queryRoot(state, 'ListBucketScans', { limit: 10 });
+    const begin = (bucket = 'photos') => driver.run('BeginBucketScan', { ...scan, bucket });
     expect(await begin('other')).toMatchObject({ code: 'BUCKET_NOT_FOUND' });
-    expect(await begin()).toMatchObject({ ok: true, result: { afterKey: null, result: '' } });
+    expect(await begin()).toMatchObject({ ok: true, result: { afterKey: null, result: null } });
     expect(running()).toEqual([stored()]);
 
     const { revision } = stored()!;
-    const progress = { ...walk, revision, afterKey: 'a', result: '1', isFinished: false };
-    expect(await driver.run('SaveWalk', progress)).toMatchObject({ ok: true });
-    expect(await driver.run('SaveWalk', progress)).toMatchObject({ code: 'PRECONDITION_FAILED' });
+    const result = {
+      objects: 1,
+      objectBytes: 1,
+      olderVersions: 0,
+      olderBytes: 0,
+      deleteMarkers: 0,
+    };
+    const progress = { ...scan, revision, afterKey: 'a', result, isFinished: false };
+    expect(await driver.run('SaveBucketScan', progress)).toMatchObject({ ok: true });
+    expect(await driver.run('SaveBucketScan', progress)).toMatchObject({
+      code: 'PRECONDITION_FAILED',
+    });
     expect(await begin()).toMatchObject({ result: { afterKey: 'a' } });
 
     const end = { ...progress, revision: stored()!.revision, isFinished: true };
-    await driver.run('SaveWalk', end);
-    expect(stored()).toMatchObject({ finishedMs: driver.nowMs, result: '1' });
+    await driver.run('SaveBucketScan', end);
+    expect(stored()).toMatchObject({ finishedMs: driver.nowMs, result });
     expect(running()).toEqual([]);
     expect(await begin()).toMatchObject({ result: { afterKey: null, finishedMs: null } });
     expect(driver.watch(version).kind).toBe('unchanged');
@@ -251,7 +260,7 @@ describe('root state machine', () => {
     const { deletionMark: mark } = state.get('bucket', 'photos')!;
     await driver.run('RemoveBucket', { ...bucket, mark });
     expect(stored()).toBeNull();
-    expect(await driver.run('SaveWalk', end)).toMatchObject({ code: 'NOT_FOUND' });
+    expect(await driver.run('SaveBucketScan', end)).toMatchObject({ code: 'NOT_FOUND' });
   });
 
   it('deltas of the watch rebuild what a full document says, also after a restart', async () => {

@@ -109,13 +109,13 @@ it('the system can change the document of a full account, and it stays with that
   expect(driver.machine.commands.state.get('document', 'key')?.[2]).toBe(HOSTILE);
 });
 
-it('the walks of one account do not hide those of another', async () => {
+it('the scans of one account do not hide those of another', async () => {
   const driver = await open();
   for (const name of ['a1', 'a2', 'a3', 'b1']) {
     const bucketId = name.repeat(16);
     await driver.run('CreateBucket', newBucket({ name, bucketId, owner: name.charAt(0) }));
-    await driver.run('BeginWalk', { bucket: name, bucketId, purpose: 'usage' });
+    await driver.run('BeginBucketScan', { bucket: name, bucketId, purpose: 'usage' });
   }
-  const walks = queryRoot(driver.machine.commands.state, 'ListRunningWalks', { limit: 2 });
-  expect(walks.map(({ bucket }) => bucket)).toEqual(['a1', 'a2', 'b1']);
+  const scans = queryRoot(driver.machine.commands.state, 'ListBucketScans', { limit: 2 });
+  expect(scans.map(({ bucket }) => bucket)).toEqual(['a1', 'a2', 'b1']);
 });

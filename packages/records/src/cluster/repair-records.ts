@@ -6,9 +6,9 @@ import type { Infer } from '../field-schemas';
 /** As many as there can be placement groups. */
 export const STUCK_MOVES_MAX = 4_096;
 
-/** The result of a census, which reads every shard of the groups in question from its disk. */
-export type CensusRecord = Infer<typeof census>;
-const census = z.strictObject({
+/** The result of a verification, which reads every shard of the groups in question from its disk. */
+export type Verification = Infer<typeof verification>;
+const verification = z.strictObject({
   /** Time on the leader's clock, in ms. */
   startedMs: count,
   finishedMs: count.nullable(),
@@ -42,14 +42,14 @@ export const repairReport = z.strictObject({
   groupsUnproven: count,
   /** Absent when there is none. */
   stuckMoves: z.array(stuckMove).max(STUCK_MOVES_MAX).optional(),
-  /** The running census, or the last one. */
-  census: census.nullable(),
+  /** The running verification, or the last one. */
+  verification: verification.nullable(),
 });
 
 /** The only repair record of the root group. */
 export interface RepairRecord {
   readonly reportedMs: number;
   readonly report: RepairReport | null;
-  /** When an operator last asked for a census of all groups; 0 means never. */
-  readonly censusRequestedMs: number;
+  /** When an operator last asked for a verification of all groups; 0 means never. */
+  readonly verificationRequestedMs: number;
 }

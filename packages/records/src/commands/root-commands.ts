@@ -7,8 +7,8 @@ import type { BucketRecord, LeaseRecord } from '../cluster/bucket-records';
 import { identityChange } from '../cluster/identity-records';
 import { METADATA_NODES_MAX, metadataAddress, metadataNode } from '../cluster/metadata-records';
 import { repairReport } from '../cluster/repair-records';
-import { WALK_PURPOSES } from '../cluster/walk-records';
-import type { WalkRecord } from '../cluster/walk-records';
+import { SCAN_RESULTS } from '../cluster/scan-records';
+import type { BucketScan, ScanPurpose } from '../cluster/scan-records';
 import { isTextUpTo } from '../field-checks';
 import {
   count,
@@ -34,6 +34,7 @@ const INTENTS_MAX = 1_000;
 const document = z.custom<string>((value) => isTextUpTo(value, DOCUMENT_LENGTH_MAX));
 /** As `sealText` returns it. It needs no escapes in JSON. */
 const sealed = z.string().regex(/^[\w-]{16,1024}$/);
+const purpose = z.enum(Object.keys(SCAN_RESULTS) as ScanPurpose[]);
 const disk = z.strictObject({
   diskId: name,
   capacityBytes: count,
@@ -266,27 +267,33 @@ export const ROOT_ARGS = {
   ReportRepair: z.strictObject({ report: repairReport }),
   /** Changes nothing. Its place in the log shows that objects have changed before it. */
   MarkHistory: z.strictObject({}),
-  /** Asks the curator for a census of every group. Returns the leader's time. */
-  RequestCensus: z.strictObject({}),
+  /** Asks the curator for a verification of every group. Returns the leader's time. */
+  RequestVerification: z.strictObject({}),
   /**
-   * Asks the curator for a walk over all versions of a bucket. Returns the running walk if there is
-   * one. A running walk for replication then begins again after its end, because it may already
+   * Asks the curator for a scan of all versions of a bucket. Returns the running scan if there is
+   * one. A running scan for replication then begins again after its end, because it may already
    * have passed what it is asked for now. Errors: BUCKET_NOT_FOUND.
    */
-  BeginWalk: z.strictObject({ bucket: name, bucketId: hexId, purpose: z.enum(WALK_PURPOSES) }),
+  BeginBucketScan: z.strictObject({
+    bucket: name,
+    bucketId: hexId,
+    purpose,
+  }),
   /**
-   * Stores how far a walk is. `revision` is that of the record from which the author went on.
+   * Stores how far a scan is. `revision` is that of the record from which the author went on.
    * Errors: NOT_FOUND when the bucket was removed; PRECONDITION_FAILED when another curator has
    * stored its progress meanwhile.
    */
-  SaveWalk: z.strictObject({
-    bucketId: hexId,
-    purpose: z.enum(WALK_PURPOSES),
-    revision: count,
-    isFinished: z.boolean(),
-    afterKey: z.custom<string>(isObjectKey).nullable(),
-    result: text,
-  }),
+  SaveBucketScan: z
+    .strictObject({
+      bucketId: hexId,
+      purpose,
+      revision: count,
+      isFinished: z.boolean(),
+      afterKey: z.custom<string>(isObjectKey).nullable(),
+      result: z.union(Object.values(SCAN_RESULTS)).nullable(),
+    })
+    .refine((args) => SCAN_RESULTS[args.purpose].nullable().safeParse(args.result).success),
 };
 
 interface RootResults {
@@ -296,8 +303,8 @@ interface RootResults {
   readonly OpenGroups: { readonly pgIds: readonly number[] };
   readonly SetRegionMode: RegionState;
   readonly AcquireLease: LeaseRecord;
-  readonly RequestCensus: { readonly requestedMs: number };
-  readonly BeginWalk: WalkRecord;
+  readonly RequestVerification: { readonly requestedMs: number };
+  readonly BeginBucketScan: BucketScan;
 }
 
 export type RootCommands = Commands<typeof ROOT_ARGS, RootResults>;

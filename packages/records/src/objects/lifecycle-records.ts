@@ -75,20 +75,3 @@ export type LifecycleCondition =
       /** At least this many noncurrent versions are newer (L-8). */
       readonly newerMin: number;
     };
-
-/** The result of the walks `lifecycle-survey` and `lifecycle`. */
-export interface LifecycleProgress {
-  /** Digest of the rules with which the walk began. */
-  readonly rules: string;
-  readonly versions: number;
-  readonly bytes: number;
-  /** The size of the versions that were due to be deleted or hidden. */
-  readonly expiringBytes: number;
-  /** A rule that expires some of these bytes. A rule that expires most of them is always named. */
-  readonly leadingRule: { readonly id: string; readonly leadBytes: number };
-  /**
-   * By outcome: a kind of effect, `abort-upload`, `overtaken`, `failed`, or `awaits-copy` (L-20).
-   * Empty in a survey.
-   */
-  readonly actions: Readonly<Record<string, number>>;
-}

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 
 import { dayMsOf } from '@azimuth/bucket-rules';
-import { scanVersions } from '@azimuth/clients';
+import { scanSnapshot } from '@azimuth/clients';
 import { formatUuid } from '@azimuth/common';
 import type { ListVersionEntry } from '@azimuth/records';
 
@@ -28,7 +28,7 @@ export interface WrittenInventory {
  * Lists a bucket as it was at one moment, and delivers the files of I-2. The checksum comes last,
  * so it tells readers that the inventory is complete.
  *
- * @throws as `scanVersions` and `deliver`
+ * @throws as `scanSnapshot` and `deliver`
  */
 export async function writeInventory(
   inventory: Inventory,
@@ -90,7 +90,7 @@ async function* batchesOf(
 ): AsyncGenerator<readonly ListVersionEntry[]> {
   const { bucketId } = delivery.source;
   const batch: ListVersionEntry[] = [];
-  for await (const { versions } of scanVersions(context, { bucketId, prefix }, signal)) {
+  for await (const { versions } of scanSnapshot(context, { bucketId, prefix }, signal)) {
     batch.push(
       ...versions.filter((each) => hasAllVersions || (each.isLatest && !each.isDeleteMarker)),
     );

@@ -79,7 +79,7 @@ async function readFooter(
 }
 
 /**
- * Walks through the records and verifies every byte. An invalid record that is followed by a valid
+ * Scans the records and verifies every byte. An invalid record that is followed by a valid
  * one is damage: it is reported and skipped. Invalid bytes at the end come from an interrupted
  * write that was never acknowledged.
  */

@@ -40,7 +40,7 @@ export interface RecoveryResult {
 
 type SegmentFileName = Pick<Segment, 'kind' | 'number'>;
 
-/** The result of a walk over the whole index. */
+/** The result of a scan of the whole index. */
 interface IndexTotals {
   readonly bytesBySegment: ReadonlyMap<number, number>;
   readonly shardCount: number;

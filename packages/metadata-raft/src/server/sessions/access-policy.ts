@@ -33,7 +33,7 @@ const ALLOWED: Partial<Record<Role, ReadonlySet<string>>> = {
   ]),
   replication: new Set<RootCommandName | IndexCommandName>([
     'AcquireLease',
-    'BeginWalk',
+    'BeginBucketScan',
     'SetDocument',
     'SetEventConsumer',
     'AdvanceEventConsumer',

@@ -73,7 +73,7 @@ export interface SeparatedStoreOptions {
  *    closed, because the content of a store that was not closed is not used. Files that snapshots
  *    hold are synced earlier.
  * F2 A file is removed only when the store refers to nothing in it, no snapshot holds it and no
- *    reader from before that moment is open. A scan over the records of the file, or clearing the
+ *    reader from before that moment is open. A scan of the records of the file, or clearing the
  *    store, proves that the store does not refer to it.
  * F3 The number of live bytes of a file is written with every change to the file. It only decides
  *    which files are worth a scan.

@@ -5,7 +5,7 @@ import { refused } from '../command-context';
 import { changeConfiguration, checkConfigurations, claimOf } from './bucket-configurations';
 import { bucketCharge } from './root-room';
 import type { RootHandlers, RootState } from './root-state';
-import { removeWalks } from './walk-commands';
+import { removeScans } from './scan-commands';
 
 /** The commands for buckets. */
 export const BUCKET_COMMANDS = {
@@ -80,7 +80,7 @@ export const BUCKET_COMMANDS = {
       throw refused('the mark was taken back', { mark });
     }
     state.delete('bucket', name);
-    removeWalks(state, bucketId);
+    removeScans(state, bucketId);
   },
 } satisfies Partial<RootHandlers>;
 

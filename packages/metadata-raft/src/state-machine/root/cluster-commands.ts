@@ -15,7 +15,7 @@ import { refused } from '../command-context';
 import { documentCharge, SYSTEM } from './root-room';
 import type { RootHandlers } from './root-state';
 
-const NO_REPAIR: RepairRecord = { reportedMs: 0, report: null, censusRequestedMs: 0 };
+const NO_REPAIR: RepairRecord = { reportedMs: 0, report: null, verificationRequestedMs: 0 };
 
 /** The commands for the settings, the metadata nodes and other records of the whole cluster. */
 export const CLUSTER_COMMANDS = {
@@ -134,9 +134,9 @@ export const CLUSTER_COMMANDS = {
     state.put('repair', '', { ...before, reportedMs: nowMs, report });
   },
 
-  RequestCensus(state, _args, { nowMs }) {
+  RequestVerification(state, _args, { nowMs }) {
     const before = state.get('repair', '') ?? NO_REPAIR;
-    state.put('repair', '', { ...before, censusRequestedMs: nowMs });
+    state.put('repair', '', { ...before, verificationRequestedMs: nowMs });
     return { requestedMs: nowMs };
   },
 

@@ -12,8 +12,8 @@ import { epochsAfter } from './epochs';
 import { GROUP_COMMANDS } from './group-commands';
 import { RootState } from './root-state';
 import type { RootHandlers } from './root-state';
+import { beginScan, saveScan } from './scan-commands';
 import { TOPOLOGY_COMMANDS } from './topology-commands';
-import { beginWalk, saveWalk } from './walk-commands';
 import { WatchLog } from './watch-log';
 
 const HANDLERS: RootHandlers = {
@@ -23,8 +23,8 @@ const HANDLERS: RootHandlers = {
   ...BUCKET_COMMANDS,
   CommitIdentities: commitIdentities,
   Reseal: reseal,
-  BeginWalk: beginWalk,
-  SaveWalk: saveWalk,
+  BeginBucketScan: beginScan,
+  SaveBucketScan: saveScan,
 };
 
 /** The commands of the root group. */

@@ -1,5 +1,4 @@
 import { StoreError } from '@azimuth/common';
-import { WALK_PURPOSES } from '@azimuth/records';
 import type {
   BucketRecord,
   ClusterMapDelta,
@@ -13,7 +12,7 @@ import type {
 import { handlerOf } from '../command-context';
 import type { RootCommandSet } from './root-commands';
 import type { RootState } from './root-state';
-import { walkName } from './walk-commands';
+import { scanName } from './scan-commands';
 
 type Args<Name extends RootQueryName> = RootQueries[Name]['args'];
 type Result<Name extends RootQueryName> = RootQueries[Name]['result'];
@@ -35,8 +34,8 @@ const HANDLERS: Handlers = {
   ListLeases: (state, { prefix }) =>
     [...state.all('lease')].filter(({ name }) => name.startsWith(prefix)),
   GetRepair: (state) => state.get('repair', ''),
-  GetWalk: (state, args) => state.get('walk', walkName(args)),
-  ListRunningWalks: listRunningWalks,
+  GetBucketScan: (state, args) => state.get('scan', scanName(args)),
+  ListBucketScans: listRunningScans,
 };
 
 /** @throws StoreError INVALID_ARGUMENT */
@@ -61,15 +60,17 @@ function listBuckets(state: RootState, args: Args<'ListBuckets'>): Result<'ListB
   return { buckets: found.slice(0, limit), isTruncated: limit > 0 && found.length > limit };
 }
 
-function listRunningWalks(
+function listRunningScans(
   state: RootState,
-  { limit, purposes = WALK_PURPOSES }: Args<'ListRunningWalks'>,
-): Result<'ListRunningWalks'> {
+  { limit, purposes }: Args<'ListBucketScans'>,
+): Result<'ListBucketScans'> {
   const counts = new Map<string | undefined, number>();
-  return [...state.all('walk')]
-    .filter(({ finishedMs, purpose }) => finishedMs === null && purposes.includes(purpose))
+  return [...state.all('scan')]
+    .filter(
+      ({ finishedMs, purpose }) => finishedMs === null && purposes?.includes(purpose) !== false,
+    )
     .sort((a, b) => a.revision - b.revision)
-    .filter(({ bucket = '' }) => {
+    .filter(({ bucket }) => {
       const owner = state.get('bucket', bucket)?.owner;
       const count = (counts.get(owner) ?? 0) + 1;
       counts.set(owner, count);

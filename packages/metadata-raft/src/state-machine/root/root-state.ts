@@ -17,7 +17,7 @@ import type {
   MetadataNodeEntry,
   RepairRecord,
   RootCommands,
-  WalkRecord,
+  BucketScan,
 } from '@azimuth/records';
 
 import type { CommandHandlers } from '../command-context';
@@ -46,7 +46,7 @@ interface RootRecords {
   readonly identity: IdentityEntry;
   /** By account: the log index of the last change to its identities. */
   readonly revision: number;
-  readonly walk: WalkRecord;
+  readonly scan: BucketScan;
   readonly document: DocumentRecord;
   /** One record without a name. */
   readonly region: RegionState;
@@ -70,7 +70,7 @@ const LETTERS: Readonly<Record<RootKind, string>> = {
   intent: 'T',
   identity: 'I',
   revision: 'V',
-  walk: 'W',
+  scan: 'W',
   document: 'O',
   region: 'R',
   epochs: 'E',
@@ -83,7 +83,7 @@ const CHARGES: { readonly [Kind in RootKind]?: (record: RootRecords[Kind]) => Ch
   document: documentCharge,
 };
 /** Only its holder uses a lease, and those who need the others have queries. */
-const UNWATCHED: readonly RootKind[] = ['epochs', 'lease', 'repair', 'revision', 'walk'];
+const UNWATCHED: readonly RootKind[] = ['epochs', 'lease', 'repair', 'revision', 'scan'];
 
 /**
  * The root state. It is small, so all of it is also in memory, and every change goes to both

@@ -1,22 +1,22 @@
+import { indexGroupsOf, scanVersions } from '@azimuth/clients';
 import { seededRandom, StoreError } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { compareKeys } from '@azimuth/records';
 import type { BucketUsage } from '@azimuth/records';
 
-import { walkVersions } from '../src/buckets/walk-versions';
-import { BUCKET, giveTurns, WalkStory } from './walk-story';
+import { BUCKET, giveTurns, ScanStory } from './scan-story';
 
 const KEYS = ['a', 'a/b', 'b', 'c', 'é', '\uffee', '\u{1f600}'];
 
-async function usageOf(story: WalkStory): Promise<Partial<BucketUsage>> {
-  const walk = await story.walk('usage');
-  expect(walk?.finishedMs).not.toBeNull();
-  return JSON.parse(walk!.result) as BucketUsage;
+async function usageOf(story: ScanStory): Promise<Partial<BucketUsage>> {
+  const scan = await story.scan('usage');
+  expect(scan?.finishedMs).not.toBeNull();
+  return scan!.result as BucketUsage;
 }
 
-describe('a walk over the versions of a bucket', () => {
+describe('a scan of the versions of a bucket', () => {
   /** Changes one version at random. Versions that it touches leave `untouched`. */
-  async function change(story: WalkStory, random: Random, untouched: Set<string>): Promise<void> {
+  async function change(story: ScanStory, random: Random, untouched: Set<string>): Promise<void> {
     const key = KEYS[random.below(KEYS.length)]!;
     const [victim] = [...untouched].filter((id) => id.startsWith(`${key} `));
     const dice = random.below(4);
@@ -36,7 +36,7 @@ describe('a walk over the versions of a bucket', () => {
     'W1, W2: has every version that stays, in order, while others come and go (seed %d)',
     async (seed) => {
       const random = seededRandom(seed);
-      const story = await WalkStory.begin();
+      const story = await ScanStory.begin();
       const untouched = new Set<string>();
       for (let count = 0; count < 40; count += 1) {
         const key = KEYS[random.below(KEYS.length)]!;
@@ -50,8 +50,16 @@ describe('a walk over the versions of a bucket', () => {
       while (!isAtEnd) {
         isAtEnd = true;
         const keys: string[] = [];
-        const position = { bucketId: BUCKET.bucketId, afterKey };
-        for await (const page of walkVersions(story.context(), position)) {
+        const { metadata, view } = story.context();
+        const position = {
+          indexGroups: indexGroupsOf(view.map()),
+          bucketId: BUCKET.bucketId,
+          afterKey,
+        };
+        const pages = scanVersions(position, (group, query) =>
+          metadata.queryIndex(group, 'ListVersions', query),
+        );
+        for await (const page of pages) {
           for (const { key, versionId } of page.versions) {
             seen.add(`${key} ${versionId}`);
             if (keys.at(-1) !== key) keys.push(key);
@@ -68,7 +76,7 @@ describe('a walk over the versions of a bucket', () => {
   );
 
   it('counts every version once, over many turns and curators that die', async () => {
-    const story = await WalkStory.begin();
+    const story = await ScanStory.begin();
     for (let count = 0; count < 100; count += 1) await story.put(`k${count % 60}`);
     await story.delete('k0', null);
     await story.begin('usage');
@@ -78,9 +86,9 @@ describe('a walk over the versions of a bucket', () => {
       return isDead ? Promise.reject(new StoreError('UNAVAILABLE')) : story.endTurn();
     };
     const positions = new Set<string | null>();
-    while ((await story.walk('usage'))?.finishedMs === null) {
+    while ((await story.scan('usage'))?.finishedMs === null) {
       await giveTurns(story.context());
-      positions.add((await story.walk('usage'))!.afterKey);
+      positions.add((await story.scan('usage'))!.afterKey);
     }
     expect(positions.size).toBeGreaterThan(2);
     expect(await usageOf(story)).toMatchObject({
@@ -91,7 +99,7 @@ describe('a walk over the versions of a bucket', () => {
   });
 
   it('ignores the progress of a curator that lost the lease', async () => {
-    const story = await WalkStory.begin();
+    const story = await ScanStory.begin();
     for (const key of KEYS) await story.put(key);
     await story.begin('usage');
     story.beforePage = async () => {
@@ -104,7 +112,7 @@ describe('a walk over the versions of a bucket', () => {
   });
 
   it('ends with its bucket, also in the middle of a turn', async () => {
-    const story = await WalkStory.begin();
+    const story = await ScanStory.begin();
     await story.begin('usage');
     story.beforePage = async () => {
       const bucket = { name: BUCKET.bucket, bucketId: BUCKET.bucketId };
@@ -116,12 +124,12 @@ describe('a walk over the versions of a bucket', () => {
       story.beforePage = () => Promise.resolve();
     };
     await giveTurns(story.context());
-    expect(await story.walk('usage')).toBeNull();
+    expect(await story.scan('usage')).toBeNull();
   });
 
   it('W3: goes on when other index groups have the keys', async () => {
-    const story = await WalkStory.begin(3);
-    const later = await WalkStory.begin(5);
+    const story = await ScanStory.begin(3);
+    const later = await ScanStory.begin(5);
     for (let count = 0; count < 50; count += 1) {
       await story.put(`k${count}`);
       await later.put(`k${count}`);
@@ -131,11 +139,11 @@ describe('a walk over the versions of a bucket', () => {
     const context = story.context(() => place);
     story.beforePage = () => story.endTurn();
     await giveTurns(context);
-    const { afterKey } = (await story.walk('usage'))!;
+    const { afterKey } = (await story.scan('usage'))!;
     expect(afterKey).not.toBeNull();
     story.beforePage = () => Promise.resolve((place = later));
     await giveTurns(context);
-    expect((await story.walk('usage'))!.afterKey).toBe(afterKey);
+    expect((await story.scan('usage'))!.afterKey).toBe(afterKey);
     await giveTurns(context);
     expect(await usageOf(story)).toMatchObject({ objects: 50 });
   });

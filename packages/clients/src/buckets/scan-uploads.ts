@@ -1,14 +1,14 @@
 import type { IndexQueries, UploadRecord } from '@azimuth/records';
 
 import type { CallOptions, MetadataClient } from '../metadata/metadata-client';
-import type { VersionWalk } from './walk-versions';
+import type { VersionScan } from './scan-versions';
 
 const PAGE_UPLOADS = 500;
 
 /** Yields the incomplete multipart uploads of a bucket, one index group after the other. */
-export async function* walkUploads(
+export async function* scanUploads(
   metadata: Pick<MetadataClient, 'queryIndex'>,
-  { indexGroups, bucketId }: Pick<VersionWalk, 'indexGroups' | 'bucketId'>,
+  { indexGroups, bucketId }: Pick<VersionScan, 'indexGroups' | 'bucketId'>,
   options?: CallOptions,
 ): AsyncGenerator<{ readonly group: string; readonly upload: UploadRecord }> {
   for (const group of indexGroups) {

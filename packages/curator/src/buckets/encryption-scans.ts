@@ -3,19 +3,18 @@ import { hasCode, mapLimited, required, StoreError } from '@azimuth/common';
 import type { ByteSource } from '@azimuth/common';
 import { rewriteBody } from '@azimuth/data-path';
 import type { Wrapping } from '@azimuth/encryption';
+import type { ScanJob } from '@azimuth/jobs';
 import { indexGroupOfKey, usesKms } from '@azimuth/records';
 import type {
   BucketRecord,
-  EncryptionProgress,
   IndexCommands,
   IndexQueries,
   VersionHead,
-  WalkRecord,
+  BucketScan,
 } from '@azimuth/records';
 
 import type { CuratorContext } from '../curator-context';
 import { placementOf } from '../lifecycle/transition-copy';
-import type { WalkJob } from './walk-buckets';
 
 const VERSIONS_IN_PARALLEL = 4;
 const ATTEMPTS_MAX = 3;
@@ -25,7 +24,7 @@ type Change = Pick<IndexCommands['SetEncryption']['args'], 'encryption' | 'data'
 
 interface Conversion {
   /** Runs before the first version, and again when the first turn is repeated. */
-  begin?(context: CuratorContext, bucket: BucketRecord, walk: WalkRecord): Promise<void>;
+  begin?(context: CuratorContext, bucket: BucketRecord, scan: BucketScan): Promise<void>;
   concerns(head: VersionHead, bucket: BucketRecord): boolean;
   change(context: CuratorContext, bucket: BucketRecord, version: Found): Promise<Change>;
 }
@@ -49,17 +48,16 @@ export const ENCRYPTION_JOBS = {
   }),
 };
 
-function jobOf(conversion: Conversion): WalkJob {
+function jobOf(conversion: Conversion): ScanJob<'encrypt' | 'rewrap', CuratorContext> {
   return {
-    mayGoOn: () => Promise.resolve(true),
-    async add(result, { versions }, context, walk) {
-      if (result === '') await conversion.begin?.(context, await bucketOf(context, walk), walk);
-      const bucket = await bucketOf(context, walk);
+    async add(result, { versions }, context, scan) {
+      if (result === null) await conversion.begin?.(context, await bucketOf(context, scan), scan);
+      const bucket = await bucketOf(context, scan);
       const progress = {
         seen: 0,
         changed: 0,
         failed: 0,
-        ...(JSON.parse(result || '{}') as Partial<EncryptionProgress>),
+        ...result,
       };
       const heads = versions
         .map(({ head }) => required(head, 'head'))
@@ -84,14 +82,14 @@ function jobOf(conversion: Conversion): WalkJob {
           progress.reason = error.code;
         }
       });
-      return JSON.stringify({ ...progress, seen: progress.seen + versions.length });
+      return { ...progress, seen: progress.seen + versions.length };
     },
   };
 }
 
 async function bucketOf(
   { metadata, signal }: CuratorContext,
-  { bucket: name = '', bucketId }: WalkRecord,
+  { bucket: name, bucketId }: BucketScan,
 ): Promise<BucketRecord> {
   const bucket = await metadata.queryRoot('GetBucket', { name }, { signal });
   if (bucket?.bucketId !== bucketId) throw new StoreError('NOT_FOUND', { name });

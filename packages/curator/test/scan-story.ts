@@ -1,15 +1,16 @@
+import { runningScans } from '@azimuth/jobs';
 import { indexSlotOfKey } from '@azimuth/records';
 import type {
   IndexQueries,
   VersionAttributes,
   VersionHead,
   VersioningState,
-  WalkPurpose,
-  WalkRecord,
+  ScanPurpose,
+  BucketScan,
 } from '@azimuth/records';
 import { MemoryMetadataClient } from '@azimuth/testkit';
 
-import { runningWalks } from '../src/buckets/walk-buckets';
+import { REQUESTED_SCANS } from '../src/curator-jobs';
 import type { CuratorContext } from '../src/curator-context';
 import { FakeCluster } from './fake-cluster';
 
@@ -21,14 +22,16 @@ const LONG_MS = 60_000;
 
 type PageArgs = IndexQueries['ListVersions']['args'];
 
-/** Gives each running walk one turn. */
+/** Gives each running scan one turn. */
 export async function giveTurns(context: CuratorContext): Promise<void> {
   // A turn that fails is repeated later, as by the job runner.
-  await Promise.allSettled((await runningWalks(context)).map((turn) => turn.run(context.signal)));
+  await Promise.allSettled(
+    (await runningScans(context, REQUESTED_SCANS)).map((turn) => turn.run(context.signal)),
+  );
 }
 
 /** The real state machines of the metadata, and a hook before each page that a curator reads. */
-export class WalkStory {
+export class ScanStory {
   readonly metadata: MemoryMetadataClient;
   readonly #cluster: FakeCluster;
   beforePage: () => Promise<unknown> = () => Promise.resolve();
@@ -38,7 +41,7 @@ export class WalkStory {
     this.#cluster = cluster;
   }
 
-  static async begin(indexGroups = 3): Promise<WalkStory> {
+  static async begin(indexGroups = 3): Promise<ScanStory> {
     const cluster = new FakeCluster([]);
     const settings = { ...cluster.map.settings, indexGroups };
     const { clock, random } = cluster.context();
@@ -46,12 +49,12 @@ export class WalkStory {
     const bucket = { name: BUCKET.bucket, bucketId: BUCKET.bucketId, owner: 'me' };
     const state = { versioning: 'enabled' as const, configurations: {} };
     await metadata.root('CreateBucket', { ...bucket, ...state });
-    return new WalkStory(metadata, cluster);
+    return new ScanStory(metadata, cluster);
   }
 
   /** With `moved`, the index groups are those of another story. */
-  context(moved?: () => WalkStory): CuratorContext {
-    const place = moved ?? ((): WalkStory => this);
+  context(moved?: () => ScanStory): CuratorContext {
+    const place = moved ?? ((): ScanStory => this);
     const metadata: CuratorContext['metadata'] = Object.create(this.metadata, {
       root: { value: this.metadata.root.bind(this.metadata) },
       queryRoot: { value: this.metadata.queryRoot.bind(this.metadata) },
@@ -123,21 +126,21 @@ export class WalkStory {
     return entries.filter((entry) => entry.key === key).map(({ head }) => head!);
   }
 
-  begin(purpose: WalkPurpose): Promise<WalkRecord> {
-    return this.metadata.root('BeginWalk', { ...BUCKET, purpose });
+  begin(purpose: ScanPurpose): Promise<BucketScan> {
+    return this.metadata.root('BeginBucketScan', { ...BUCKET, purpose });
   }
 
-  walk(purpose: WalkPurpose): Promise<WalkRecord | null> {
-    return this.metadata.queryRoot('GetWalk', { bucketId: BUCKET.bucketId, purpose });
+  scan(purpose: ScanPurpose): Promise<BucketScan | null> {
+    return this.metadata.queryRoot('GetBucketScan', { bucketId: BUCKET.bucketId, purpose });
   }
 
-  /** Begins a walk, and gives it turns until it ends. Returns its result. */
-  async finish<Result>(purpose: WalkPurpose): Promise<Result> {
+  /** Begins a scan, and gives it turns until it ends. Returns its result. */
+  async finish<Result>(purpose: ScanPurpose): Promise<Result> {
     await this.begin(purpose);
     for (;;) {
       await giveTurns(this.context());
-      const walk = await this.walk(purpose);
-      if (walk?.finishedMs !== null) return JSON.parse(walk!.result) as Result;
+      const scan = await this.scan(purpose);
+      if (scan?.finishedMs !== null) return scan!.result as Result;
     }
   }
 

@@ -4,11 +4,11 @@ import type { PlacementGroup } from '@azimuth/placement';
 import type { CuratorContext } from '../curator-context';
 
 /**
- * Decides which placement groups are due for a tour: groups with a disk that has returned (its node
+ * Decides which placement groups are due for a scan: groups with a disk that has returned (its node
  * is up again, or has restarted), and every group once per interval. The state belongs to one
  * curator. For a new curator, all groups are due.
  */
-export class TourSchedule {
+export class GroupSchedule {
   readonly #intervalMs: number;
   readonly #seen = new Map<string, string>();
   readonly #dueMs = new Map<number, number>();
