@@ -275,7 +275,7 @@ describe('the tasks on the real state machines', () => {
     // The scan of the backfill knew it as a shard that nothing references.
     cluster.references.delete(late.blobId);
     cluster.dropShard(late, slot);
-    await story.commit(late);
+    await story.commit(late, [], cluster.map.version);
     expect(cluster.intactSlots(late, BYTES)).toHaveLength(5);
     await confirmDrainedDisks(story.context());
     await expect(metadata.root('RemoveDisk', disk)).rejects.toThrow('INVALID_ARGUMENT');

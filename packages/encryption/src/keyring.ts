@@ -3,7 +3,14 @@ import { createHash } from 'node:crypto';
 import { DAY_MS } from '@azimuth/bucket-rules';
 import { Documents } from '@azimuth/clients';
 import type { DocumentAccess } from '@azimuth/clients';
-import { formatUuid, openSealedText, sealText, StoreError, systemRandom } from '@azimuth/common';
+import {
+  formatUuid,
+  hasCode,
+  openSealedText,
+  sealText,
+  StoreError,
+  systemRandom,
+} from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 import { RootKey } from './root-key';
@@ -208,7 +215,7 @@ export class Keyring {
       const { keyId, arn } = due;
       const mayGo = isDoomed(due) && (await lockEndOf(arn)) <= nowMs;
       if (!mayGo && !isOld(due)) continue;
-      const left = await this.keys.update(keyId, (key) => {
+      const changed = this.keys.update(keyId, (key) => {
         if (key === null || (mayGo && isDoomed(key))) return null;
         if (key.rotation === undefined || !isOld(key)) return key;
         const { days } = key.rotation;
@@ -216,6 +223,11 @@ export class Keyring {
           ...this.rotated(key, 'AUTOMATIC'),
           rotation: { days, nextMs: nowMs + days * DAY_MS },
         };
+      });
+      // An account that keeps changing its key must not hold up the keys of the others.
+      const left = await changed.catch((error: unknown) => {
+        if (hasCode(error, 'OVERLOADED')) return due;
+        throw error;
       });
       if (left === null) destroyed.push(keyId);
     }

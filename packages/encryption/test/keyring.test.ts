@@ -1,4 +1,4 @@
-import { seededRandom } from '@azimuth/common';
+import { seededRandom, StoreError } from '@azimuth/common';
 import { MemoryMetadataClient, VirtualClock } from '@azimuth/testkit';
 
 import { ObjectKeys } from '../src/object-keys';
@@ -95,6 +95,14 @@ it('destroys a key and its aliases at its date, and not before', async () => {
   expect(await kms.keyring.maintain(100, noLock)).toEqual([key.keyId]);
   expect(kms.keyring.aliases.all().size).toBe(0);
   await expect(kms.decrypt(ciphertext, {})).rejects.toThrow('KMS_KEY_NOT_FOUND');
+});
+
+it('a key that its account keeps changing does not hold up the other keys', async () => {
+  const { keyring } = (await openCluster()).node(OLD).kms;
+  for (const key of [await keyring.create(NEW_KEY), await keyring.create(NEW_KEY)])
+    await keyring.change(key.keyId, () => ({ ...key, state: 'PendingDeletion', deletionMs: 100 }));
+  jest.spyOn(keyring.keys, 'update').mockRejectedValueOnce(new StoreError('OVERLOADED'));
+  expect(await keyring.maintain(100, noLock)).toHaveLength(1);
 });
 
 it('rotates a key once in its period, and still decrypts', async () => {
