@@ -20,7 +20,7 @@ export interface ClusterAccess {
   readonly clock: Clock;
   readonly storage: StorageInspector;
   readonly metadataPeers: readonly MetadataPeer[];
-  /** Not proven; see `requireRootKey`. Null when the admin settings do not have it. */
+  /** Not verified; see `requireRootKey`. Null when the admin settings do not have it. */
   readonly rootKey: Buffer | null;
   /** Name of the region. Null when the admin settings do not have it. */
   readonly region: string | null;
@@ -44,10 +44,10 @@ export async function requireMap(cluster: Pick<ClusterAccess, 'map'>): Promise<C
 }
 
 /**
- * Proves the root key of the admin settings against the cluster. Returns the keys that the cluster
- * needs; the one that seals comes first.
+ * Verifies the root key of the admin settings against the cluster. Returns the keys that the
+ * cluster needs; the one that seals comes first.
  *
- * @throws StoreError KMS_UNAVAILABLE for a missing or wrong key; UNAVAILABLE without a proof
+ * @throws StoreError KMS_UNAVAILABLE for a missing or wrong key; UNAVAILABLE without a record of it
  */
 export async function requireRootKey(cluster: ClusterAccess): Promise<Buffer> {
   await requireMap(cluster);

@@ -3,6 +3,7 @@ import type { VersionHead } from '@azimuth/records';
 
 import type {
   BlobAtRisk,
+  GroupAtRisk,
   LossStatement,
   MetadataDurability,
   ProfileDurability,
@@ -31,10 +32,9 @@ export interface Explanation extends LossStatement {
   readonly blobs: readonly BlobExplanation[];
 }
 
-export interface BlobExplanation extends LossStatement {
+/** `zones` counts the intact shards. `reasons` is empty when the blob has its full protection. */
+export interface BlobExplanation extends GroupAtRisk {
   readonly blobId: string;
-  readonly pgId: number;
-  readonly profile: string;
   readonly sizeBytes: number;
   readonly isReduced: boolean;
   /**
@@ -42,17 +42,6 @@ export interface BlobExplanation extends LossStatement {
    */
   readonly zone: string | null;
   readonly shards: readonly ShardExplanation[];
-  readonly zones: readonly {
-    readonly zone: string;
-    /** Number of intact shards, out of `slots`. */
-    readonly live: number;
-    readonly slots: number;
-  }[];
-  readonly risk: 'none' | 'degraded' | 'at-risk' | 'lost';
-  /** Zones whose loss alone would destroy the blob. */
-  readonly fatalZones: readonly string[];
-  /** Why the protection is below the profile's level; empty when it is not. */
-  readonly reasons: readonly string[];
 }
 
 export interface ShardExplanation {

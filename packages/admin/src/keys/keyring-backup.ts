@@ -6,7 +6,7 @@ interface Backup {
   readonly aliases: readonly (readonly [name: string, keyId: string])[];
 }
 
-/** Returns all keys and aliases, sealed by the root key. It first proves that they open. */
+/** Returns all keys and aliases, sealed by the root key. It first verifies that they open. */
 export function backUpKeyring(keyring: Keyring, rootKey: Buffer): string {
   const backup: Backup = {
     keys: [...keyring.keys.all().values()].map((key) => keyring.resealed(key)),

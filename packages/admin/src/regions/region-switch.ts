@@ -23,7 +23,7 @@ export interface RecoveryPoint {
   readonly completeMs: number;
 }
 
-/** One region, as an operator changes it. Calls reject with UNAVAILABLE or TIMEOUT when it is out. */
+/** A region, as an operator changes it. Calls reject with UNAVAILABLE or TIMEOUT when it is out. */
 export interface RegionAccess {
   readonly name: string;
   /** Null when the region does not answer. */

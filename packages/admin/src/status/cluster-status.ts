@@ -11,7 +11,7 @@ import type {
 } from '@azimuth/records';
 
 import { groupsLedBy, haltedGroups, rootLeaderOf } from '../metadata-answers';
-import type { HaltedGroup, KnownMetadataNode } from '../metadata-answers';
+import type { HaltedGroup, KnownMetadataNode, MetadataAnswers } from '../metadata-answers';
 import { byRaftGroup, durabilityStatement } from './durability-statement';
 import type { DurabilityStatement, RepairAnswers } from './durability-statement';
 import { outagesOf, waitingShare } from './outages';
@@ -22,10 +22,8 @@ import type { ScrubAnswer, ScrubZoneStatus } from './scrub-status';
 export type OutboxCounts = IndexQueries['CountOutbox']['result'];
 
 /** The answers of the cluster. Null means that a question was not answered. */
-export interface ClusterAnswers {
+export interface ClusterAnswers extends MetadataAnswers {
   readonly map: ClusterMap | null;
-  readonly metadataNodes: readonly KnownMetadataNode[];
-  readonly statuses: readonly MetadataStatus[];
   readonly outboxes: readonly { readonly group: string; readonly counts: OutboxCounts | null }[];
   /** Shards on disks that cannot be read now, estimated from the other disks of their groups. */
   readonly unreadableShards: number | null;

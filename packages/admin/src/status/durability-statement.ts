@@ -7,9 +7,9 @@ import {
   weakestLosses,
 } from '@azimuth/placement';
 import type { ClusterMap, PlacementGroup, Survival, SurvivedLosses } from '@azimuth/placement';
-import type { MetadataStatus, OutboxEntry } from '@azimuth/records';
+import type { OutboxEntry } from '@azimuth/records';
 
-import type { KnownMetadataNode } from '../metadata-answers';
+import type { MetadataAnswers } from '../metadata-answers';
 
 /** Maximum entries shown of a long list. The totals count all entries. */
 const GROUPS_SHOWN_MAX = 200;
@@ -65,7 +65,9 @@ export interface GroupAtRisk extends LossStatement {
     readonly live: number;
     readonly slots: number;
   }[];
+  /** Zones whose loss alone would destroy the data. */
   readonly fatalZones: readonly string[];
+  /** Why the protection is below the level of the profile. */
   readonly reasons: readonly string[];
 }
 
@@ -91,10 +93,8 @@ export interface MetadataDurability extends LossStatement {
 }
 
 /** The input for a durability statement. Null means that a question was not answered. */
-export interface DurabilityAnswers {
+export interface DurabilityAnswers extends MetadataAnswers {
   readonly map: ClusterMap;
-  readonly metadataNodes: readonly KnownMetadataNode[];
-  readonly statuses: readonly MetadataStatus[];
   readonly repairs: RepairAnswers | null;
 }
 
@@ -146,45 +146,32 @@ export function profileDurability(
   map: ClusterMap,
   isIncluded: (pgId: number) => boolean = () => true,
 ): ProfileDurability[] {
-  const byProfile = new Map<string, ProfileRows>();
+  const byProfile = new Map<string, ProfileDurability>();
   for (const group of map.groups.values()) {
     if (!isIncluded(group.pgId) || group.interim === 'emptied') continue;
     const profile = `${group.profile.k}+${group.profile.m}`;
     const { isReduced } = group;
     const isOneZone = isOfOneZoneClass(group);
     const key = `${profile} ${String(isReduced)} ${String(isOneZone)}`;
-    const known = byProfile.get(key) ?? { profile, isReduced, isOneZone, rows: [], slots: {} };
     const { zones, survival } = groupDurability(map, group);
-    known.rows.push(survival.losses);
-    for (const { zone, slots } of zones) {
-      known.slots[zone] = Math.max(lookUp(known.slots, zone) ?? 0, slots);
-    }
-    byProfile.set(key, known);
+    const { groups = 0, slotsByZone = {}, losses = survival.losses } = byProfile.get(key) ?? {};
+    const most = { ...slotsByZone };
+    for (const { zone, slots } of zones) most[zone] = Math.max(lookUp(most, zone) ?? 0, slots);
+    byProfile.set(key, {
+      profile,
+      isReduced,
+      isOneZone,
+      groups: groups + 1,
+      slotsByZone: Object.fromEntries(Object.entries(most).sort(([a], [b]) => (a < b ? -1 : 1))),
+      ...stated(weakestLosses([losses, survival.losses])),
+    });
   }
-  return [...byProfile.values()].map(({ profile, isReduced, isOneZone, rows, slots }) => ({
-    profile,
-    isReduced,
-    isOneZone,
-    groups: rows.length,
-    slotsByZone: sortedByKey(slots),
-    ...stated(weakestLosses(rows)),
-  }));
+  return [...byProfile.values()];
 }
 
 /** An interim group is inside one zone too, but its objects expect to survive that zone. */
 function isOfOneZoneClass(group: PlacementGroup | undefined): boolean {
   return group?.zone !== undefined && group.interim === undefined;
-}
-
-type Slots = Record<string, number>;
-
-interface ProfileRows extends Pick<ProfileDurability, 'profile' | 'isReduced' | 'isOneZone'> {
-  readonly rows: SurvivedLosses[];
-  readonly slots: Slots;
-}
-
-function sortedByKey(slots: Slots): Slots {
-  return Object.fromEntries(Object.entries(slots).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 const RISK_RANK = { lost: 0, 'at-risk': 1, degraded: 2, none: 3 } as const;
@@ -252,7 +239,7 @@ export function blobsBelowPromise(
 export function metadataDurability({
   metadataNodes: known,
   statuses,
-}: Pick<DurabilityAnswers, 'metadataNodes' | 'statuses'>): MetadataDurability[] {
+}: MetadataAnswers): MetadataDurability[] {
   const metadataNodes = known.filter(({ state }) => state !== 'joining');
   const names = [...new Set(statuses.flatMap(({ groups }) => groups.map(({ group }) => group)))];
   const majority = Math.floor(metadataNodes.length / 2) + 1;

@@ -51,7 +51,7 @@ export function summarizeScrub(
     });
     const tourBytes = byDisk.reduce((sum, disk) => sum + disk.tourBytes, 0);
     const doneBytes = byDisk.reduce((sum, disk) => sum + disk.share * disk.tourBytes, 0);
-    const passes = byDisk.map(({ lastPassMs }) => lastPassMs).filter((ms) => ms !== null);
+    const ends = byDisk.map(({ lastPassMs }) => lastPassMs).filter((ms) => ms !== null);
     return {
       zone,
       disks: disks.length,
@@ -60,7 +60,7 @@ export function summarizeScrub(
       tourBytes,
       expectedEndMs:
         byDisk.length === 0 ? null : Math.max(...byDisk.map((disk) => disk.expectedEndMs)),
-      lastPassMs: disks.length === 0 || passes.length < disks.length ? null : Math.min(...passes),
+      lastPassMs: disks.length === 0 || ends.length < disks.length ? null : Math.min(...ends),
       corruptShards: byDisk.reduce((sum, disk) => sum + disk.corruptShards, 0),
       byDisk,
     };

@@ -6,7 +6,7 @@ import { counted, StoreError, writeDurably } from '@azimuth/common';
 import type { Output } from '../admin-session';
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
-import { renderBytes, renderTable } from '../output/table';
+import { renderBytes, renderColumns, renderTable } from '../output/table';
 
 /** `azimuth kms`: the operator's side of the keyring. Clients use `aws kms`. */
 export function kmsCommand(context: CliContext): CliCommand {
@@ -107,16 +107,13 @@ function conversion(verb: string): Output<'EncryptBucket' | 'RewrapDataKeys'> {
 }
 
 function renderKeys(keys: ResultOf<'ListKeys'>): string[] {
-  return renderTable(
-    ['KEY', 'ACCOUNT', 'STATE', 'MATERIAL', 'DESCRIPTION'],
-    keys.map(({ keyId, accountId, state, externalKey, versions, description }) => [
-      keyId,
-      accountId,
-      state,
-      externalKey ?? counted(versions, 'version'),
-      JSON.stringify(description),
-    ]),
-  );
+  return renderColumns(keys, {
+    KEY: ({ keyId }) => keyId,
+    ACCOUNT: ({ accountId }) => accountId,
+    STATE: ({ state }) => state,
+    MATERIAL: ({ externalKey, versions }) => externalKey ?? counted(versions, 'version'),
+    DESCRIPTION: ({ description }) => JSON.stringify(description),
+  });
 }
 
 function renderImpact({ buckets }: ResultOf<'GetKeyImpact'>): string[] {

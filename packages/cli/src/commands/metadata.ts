@@ -5,7 +5,7 @@ import { InvalidArgumentError } from 'commander';
 import type { Output } from '../admin-session';
 import type { CliCommand } from '../cli-command';
 import { positive } from '../option-parsers';
-import { renderTable } from '../output/table';
+import { renderColumns } from '../output/table';
 
 type Change = InputOf<'ChangeMetadataNodes'>;
 
@@ -93,18 +93,15 @@ function changeCommand(role: CliCommand, usage: string): CliCommand {
 }
 
 function renderNodes(nodes: ResultOf<'ListMetadataNodes'>): string[] {
-  return renderTable(
-    ['NODE', 'ZONE', 'ADDRESS', 'STATE', 'ANSWERS', 'MAY LEAD', 'LEADS'],
-    nodes.map((node) => [
-      node.nodeId,
-      node.zone,
-      `${node.host}:${node.port}`,
-      node.state,
-      node.isReachable ? 'yes' : 'no',
-      node.mayLead ? 'yes' : 'no',
-      node.leads.join(' ') || '-',
-    ]),
-  );
+  return renderColumns(nodes, {
+    NODE: ({ nodeId }) => nodeId,
+    ZONE: ({ zone }) => zone,
+    ADDRESS: ({ host, port }) => `${host}:${port}`,
+    STATE: ({ state }) => state,
+    ANSWERS: ({ isReachable }) => (isReachable ? 'yes' : 'no'),
+    'MAY LEAD': ({ mayLead }) => (mayLead ? 'yes' : 'no'),
+    LEADS: ({ leads }) => leads.join(' ') || '-',
+  });
 }
 
 function collectNode(

@@ -2,20 +2,25 @@ import { counted } from '@azimuth/common';
 import { SEVERITIES } from '@azimuth/reports';
 import type { AuditedBucket } from '@azimuth/reports';
 
-import { renderBytes, renderTable } from './table';
+import { renderBytes, renderColumns } from './table';
+import type { Columns } from './table';
 
-const HEADINGS = [
-  'BUCKET',
-  'VERSIONING',
-  'LOCK',
-  'ENCRYPTION',
-  'REPLICATION',
-  'LIFECYCLE',
-  'PUBLIC',
-  'SIZE',
-  'IN 7 DAYS',
-  'INVENTORY',
-];
+const OVERVIEW: Columns<AuditedBucket> = {
+  BUCKET: ({ name }) => name,
+  VERSIONING: ({ settings }) => settings.versioning,
+  LOCK: ({ settings }) => settings.objectLock,
+  ENCRYPTION: ({ settings }) => settings.encryption,
+  REPLICATION: ({ settings }) => (settings.replication ? 'yes' : 'no'),
+  LIFECYCLE: ({ settings }) => (settings.lifecycle ? 'yes' : 'no'),
+  PUBLIC: ({ publicBy }) => (publicBy === null ? 'no' : 'yes'),
+  SIZE: ({ usage }) => (usage.isExact ? renderBytes(usage.bytes) : 'counting'),
+  'IN 7 DAYS': ({ usage }) =>
+    (usage.weekBytes < 0 ? '-' : '+') + renderBytes(Math.abs(usage.weekBytes)),
+  INVENTORY: ({ inventories }) => {
+    const lastMs = Math.max(0, ...inventories.map(({ written }) => written?.startedMs ?? 0));
+    return lastMs === 0 ? '-' : new Date(lastMs).toISOString().slice(0, 10);
+  },
+};
 
 /** The worst findings come last, so that they stay on the screen. */
 export function renderBucketAudit(
@@ -28,19 +33,16 @@ export function renderBucketAudit(
   const of = (severity: string): typeof findings =>
     findings.filter((each) => each.severity === severity);
   return [
-    ...renderTable(HEADINGS, buckets.map(rowOf)),
+    ...renderColumns(buckets, OVERVIEW),
     '',
     ...(showsReach
       ? buckets.flatMap(({ name, reach }) => [
-          ...renderTable(
-            [`WHO MAY REACH ${name}`, 'RIGHTS', 'WHY', 'LIMITED BY'],
-            reach.map(({ who, rights, why, limits }) => [
-              who,
-              rights.join(' ') || 'other',
-              why,
-              limits.join(', ') || '-',
-            ]),
-          ),
+          ...renderColumns(reach, {
+            [`WHO MAY REACH ${name}`]: ({ who }) => who,
+            RIGHTS: ({ rights }) => rights.join(' ') || 'other',
+            WHY: ({ why }) => why,
+            'LIMITED BY': ({ limits }) => limits.join(', ') || '-',
+          }),
           '',
         ])
       : []),
@@ -59,20 +61,4 @@ export function renderBucketAudit(
     `${counted(buckets.length, 'bucket')}: ${SEVERITIES.map((severity) => `${of(severity).length} ${severity}`).join(', ')}`,
     // Tenants write parts of these lines, and must not control the operator's terminal.
   ].map((line) => line.replace(/\p{Cc}/gu, '?'));
-}
-
-function rowOf({ name, settings, publicBy, usage, inventories }: AuditedBucket): readonly string[] {
-  const lastMs = Math.max(0, ...inventories.map(({ written }) => written?.startedMs ?? 0));
-  return [
-    name,
-    settings.versioning,
-    settings.objectLock,
-    settings.encryption,
-    ...[settings.replication, settings.lifecycle, publicBy !== null].map((isOn) =>
-      isOn ? 'yes' : 'no',
-    ),
-    usage.isExact ? renderBytes(usage.bytes) : 'counting',
-    (usage.weekBytes < 0 ? '-' : '+') + renderBytes(Math.abs(usage.weekBytes)),
-    lastMs === 0 ? '-' : new Date(lastMs).toISOString().slice(0, 10),
-  ];
 }

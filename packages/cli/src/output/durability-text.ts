@@ -9,7 +9,7 @@ import type {
 import { counted } from '@azimuth/common';
 import { describeSurvival } from '@azimuth/placement';
 
-import { renderTable } from './table';
+import { renderColumns } from './table';
 
 /** Renders the durability statement as text. */
 export function renderDurability(statement: DurabilityStatement): string[] {
@@ -37,32 +37,32 @@ function describeOneZone({ losses }: LossStatement): string {
 }
 
 export function renderProfiles(profiles: readonly ProfileDurability[]): string[] {
-  return renderTable(
-    ['PROFILE', 'GROUPS', 'SHARDS BY ZONE', 'SURVIVES LOSS OF'],
-    profiles.map(({ profile, isReduced, isOneZone, groups, slotsByZone, losses, survives }) => [
+  return renderColumns(profiles, {
+    PROFILE: ({ profile, isReduced, isOneZone }) =>
       profile + (isReduced ? ' reduced' : '') + (isOneZone ? ' in one zone' : ''),
-      groups,
+    GROUPS: ({ groups }) => groups,
+    'SHARDS BY ZONE': ({ slotsByZone }) =>
       Object.entries(slotsByZone)
         .map(([zone, slots]) => `${zone} ${slots}`)
         .join(', '),
+    'SURVIVES LOSS OF': ({ losses, survives }) =>
       losses.length === 0 ? 'cannot be read now' : survives,
-    ]),
-  );
+  });
 }
 
 export function renderMetadata(metadata: readonly MetadataDurability[]): string[] {
-  return renderTable(
-    ['METADATA', 'VOTERS BY ZONE', 'SURVIVES LOSS OF'],
-    metadata.map(({ group, votersByZone, hasQuorum, survives }) => [
-      group,
-      votersByZone
-        .map(({ zone, live, voters }) =>
-          live === voters ? `${zone} ${voters}` : `${zone} ${live} of ${voters}`,
-        )
-        .join(', '),
+  return renderColumns(metadata, {
+    METADATA: ({ group }) => group,
+    'VOTERS BY ZONE': describeVoters,
+    'SURVIVES LOSS OF': ({ hasQuorum, survives }) =>
       hasQuorum ? survives : 'no majority: reads and writes fail',
-    ]),
-  );
+  });
+}
+
+export function describeVoters({ votersByZone }: MetadataDurability): string {
+  return votersByZone
+    .map(({ zone, live, voters }) => `${zone} ${live === voters ? voters : `${live} of ${voters}`}`)
+    .join(', ');
 }
 
 /** Renders the groups at risk. Groups with the same description share a line. */

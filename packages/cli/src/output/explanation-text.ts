@@ -8,19 +8,17 @@ import type {
 import { counted } from '@azimuth/common';
 import { describeSurvival } from '@azimuth/placement';
 
-import { renderBlobAtRisk, renderMetadata, renderProfiles } from './durability-text';
-import { renderTable } from './table';
+import {
+  describeVoters,
+  renderBlobAtRisk,
+  renderMetadata,
+  renderProfiles,
+} from './durability-text';
+import { renderColumns } from './table';
 
 /** Renders the output of `azimuth explain s3://bucket/key`. */
-export function renderExplanation({
-  bucket,
-  head,
-  indexGroup,
-  metadata,
-  inlineBytes,
-  blobs,
-  ...version
-}: Explanation): string[] {
+export function renderExplanation(version: Explanation): string[] {
+  const { bucket, head, indexGroup, metadata, inlineBytes, blobs } = version;
   const lines = [
     `s3://${bucket}/${head.key}`,
     `  version ${head.versionId}${head.isDeleteMarker ? ', a delete marker' : ''}`,
@@ -37,11 +35,8 @@ export function renderExplanation({
 
 function describeMetadata(metadata: MetadataDurability | null): string {
   if (metadata === null) return 'no voter answers now';
-  const voters = metadata.votersByZone
-    .map(({ zone, live, voters: of }) => `${zone} ${live === of ? of : `${live} of ${of}`}`)
-    .join(', ');
   const survival = metadata.hasQuorum ? describeSurvival(metadata.losses) : 'has no majority now';
-  return `${survival} (voters: ${voters})`;
+  return `${survival} (voters: ${describeVoters(metadata)})`;
 }
 
 /** Renders the output of `azimuth explain --all-versions`. */
@@ -98,16 +93,13 @@ function renderBlob(blob: BlobExplanation): string[] {
   const inZone = blob.zone === null ? '' : `, all shards in zone ${blob.zone}`;
   const fatal = blob.zone === null ? '' : `, and is lost with zone ${blob.zone}`;
   const zones = blob.zones.map(({ zone, live, slots }) => `zone ${zone}: ${live} of ${slots}`);
-  const table = renderTable(
-    ['SHARD', 'ZONE', 'NODE', 'DISK', 'STATE'],
-    blob.shards.map(({ shardIndex, zone, nodeId, diskId, presence }) => [
-      shardIndex,
-      zone,
-      nodeId,
-      diskId.slice(0, 8),
-      presence,
-    ]),
-  );
+  const table = renderColumns(blob.shards, {
+    SHARD: ({ shardIndex }) => shardIndex,
+    ZONE: ({ zone }) => zone,
+    NODE: ({ nodeId }) => nodeId,
+    DISK: ({ diskId }) => diskId.slice(0, 8),
+    STATE: ({ presence }) => presence,
+  });
   return [
     '',
     `blob ${blob.blobId}: ${counted(blob.sizeBytes, 'byte')}, ` +

@@ -2,36 +2,29 @@ import type { LifecycleStatus, PreviewLine } from '@azimuth/admin';
 import { lookUp } from '@azimuth/common';
 import type { LifecycleProgress } from '@azimuth/records';
 
-import { renderBytes, renderTable } from './table';
+import { renderBytes, renderColumns } from './table';
+import type { Columns } from './table';
 
-const HEADINGS = [
-  'LIFECYCLE OF',
-  'PASS',
-  'LAG',
-  'VERSIONS',
-  'DELETED',
-  'HIDDEN',
-  'MOVED',
-  'ABORTED',
-  'FAILED',
-  'AWAIT COPY',
-];
-const OUTCOMES = ['delete', 'add-marker', 'transition', 'abort-upload', 'failed', 'awaits-copy'];
+const COLUMNS: Columns<LifecycleStatus> = {
+  'LIFECYCLE OF': ({ bucket }) => bucket,
+  PASS: ({ state }) => state,
+  LAG: ({ lagSeconds }) => `${Math.round(lagSeconds)} s`,
+  VERSIONS: ({ progress }) => progress.versions,
+  DELETED: ({ progress }) => lookUp(progress.actions, 'delete') ?? 0,
+  HIDDEN: ({ progress }) => lookUp(progress.actions, 'add-marker') ?? 0,
+  MOVED: ({ progress }) => lookUp(progress.actions, 'transition') ?? 0,
+  ABORTED: ({ progress }) => lookUp(progress.actions, 'abort-upload') ?? 0,
+  FAILED: ({ progress }) => lookUp(progress.actions, 'failed') ?? 0,
+  'AWAIT COPY': ({ progress }) => lookUp(progress.actions, 'awaits-copy') ?? 0,
+};
 
 /** The lifecycle section of `azimuth status`; empty when no bucket has rules. */
 export function renderLifecycle(statuses: readonly LifecycleStatus[]): string[] {
   if (statuses.length === 0) return [];
-  const rows = statuses.map(({ bucket, state, lagSeconds, progress }) => [
-    bucket,
-    state,
-    `${Math.round(lagSeconds)} s`,
-    progress.versions,
-    ...OUTCOMES.map((outcome) => lookUp(progress.actions, outcome) ?? 0),
-  ]);
   const warnings = statuses.flatMap(({ bucket, massExpiry }) =>
     massExpiry === null ? [] : describeMassExpiry(bucket, massExpiry),
   );
-  return [...renderTable(HEADINGS, rows), ...warnings, ''];
+  return [...renderColumns(statuses, COLUMNS), ...warnings, ''];
 }
 
 export function describeMassExpiry(

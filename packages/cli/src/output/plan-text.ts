@@ -2,7 +2,41 @@ import type { LayoutPlan, OneZoneForecast } from '@azimuth/admin';
 import { counted } from '@azimuth/common';
 import type { LayoutForecast, LayoutProblem } from '@azimuth/placement';
 
-import { renderBytes, renderTable } from './table';
+import { renderBytes, renderColumns } from './table';
+import type { Columns } from './table';
+
+const DURABILITY: Columns<LayoutForecast> = {
+  PROFILE: nameOf,
+  'SHARDS BY ZONE': ({ shardsPerZone }) => shardsPerZone.join(' '),
+  'SURVIVES LOSS OF': ({ survives }) => survives,
+  NINES: ({ durability }) => durability.nines.toFixed(1),
+  'NINES WITHOUT ZONE LOSS': ({ durability }) => durability.ninesWithoutZoneLoss.toFixed(1),
+  'ANY LOSS': ({ durability }) => durability.anyLossPerYear.toExponential(1),
+  'MAIN CAUSE': ({ durability }) =>
+    `${durability.dominatingCause ?? 'nothing'} (${percent(durability.dominatingShare)})`,
+};
+
+const SERVICE: Columns<LayoutForecast> = {
+  PROFILE: nameOf,
+  OVERHEAD: ({ overhead }) => `${overhead.toFixed(2)}x`,
+  'USABLE SPACE': ({ usableBytes }) => renderBytes(usableBytes),
+  READS: ({ availability }) => available(availability.readsDown),
+  WRITES: ({ availability }) => available(availability.writesDown),
+  'STRICT WRITES': ({ availability }) => available(availability.strictWritesDown),
+};
+
+const REPAIR: Columns<LayoutForecast> = {
+  PROFILE: nameOf,
+  DISK: ({ repairHours, isSelfHealing }) =>
+    `${hours(repairHours.disk)}${isSelfHealing ? '' : ' *'}`,
+  NODE: ({ repairHours }) => hours(repairHours.node),
+  ZONE: ({ repairHours }) => (repairHours.zone === null ? 'never' : hours(repairHours.zone)),
+  WRITE: ({ crossZone }) => crossZone.write.toFixed(2),
+  READ: ({ crossZone }) => crossZone.read.toFixed(2),
+  REBUILD: ({ crossZone }) => crossZone.rebuild,
+  'PARTIAL SUMS': ({ crossZone }) => crossZone.rebuildWithPartialSums,
+  'REPAIR A YEAR': ({ crossZone }) => renderBytes(crossZone.rebuildBytesPerYear),
+};
 
 /** Renders the output of `azimuth plan`. */
 export function renderPlan(plan: LayoutPlan): string[] {
@@ -20,42 +54,15 @@ export function renderPlan(plan: LayoutPlan): string[] {
       `a scrub of all disks takes ${counted(conditions.scrubDays, 'day')}`,
     '',
     'durability of one object in a year; ANY LOSS is the probability that any object is lost',
-    ...renderTable(
-      [
-        'PROFILE',
-        'SHARDS BY ZONE',
-        'SURVIVES LOSS OF',
-        'NINES',
-        'NINES WITHOUT ZONE LOSS',
-        'ANY LOSS',
-        'MAIN CAUSE',
-      ],
-      layouts.map(durabilityRow),
-    ),
+    ...renderColumns(layouts, DURABILITY),
     '',
     'availability of reads and writes; STRICT WRITES are for buckets with the outage policy strict',
-    ...renderTable(
-      ['PROFILE', 'OVERHEAD', 'USABLE SPACE', 'READS', 'WRITES', 'STRICT WRITES'],
-      layouts.map(serviceRow),
-    ),
+    ...renderColumns(layouts, SERVICE),
     '',
     'DISK, NODE, ZONE: time to rebuild one (* needs a new disk)',
     'WRITE to PARTIAL SUMS: bytes between zones for each byte written, read or rebuilt',
     'REPAIR A YEAR: bytes between zones for all repairs of a year',
-    ...renderTable(
-      [
-        'PROFILE',
-        'DISK',
-        'NODE',
-        'ZONE',
-        'WRITE',
-        'READ',
-        'REBUILD',
-        'PARTIAL SUMS',
-        'REPAIR A YEAR',
-      ],
-      layouts.map(repairRow),
-    ),
+    ...renderColumns(layouts, REPAIR),
     ...oneZone.map(describeOneZone),
     ...(oneZone.length > 0 || zones < 2 || plan.layouts.length === 0
       ? []
@@ -77,47 +84,6 @@ function describeOneZone(forecast: OneZoneForecast): string {
     `${nameOf(forecast)}: for ONEZONE_IA objects in a cluster with ` +
     `${forecast.beside.join(', ')}; they are lost with their zone`
   );
-}
-
-function durabilityRow(forecast: LayoutForecast): readonly (string | number)[] {
-  const { shardsPerZone, survives, durability } = forecast;
-  const { nines, ninesWithoutZoneLoss, anyLossPerYear } = durability;
-  return [
-    nameOf(forecast),
-    shardsPerZone.join(' '),
-    survives,
-    nines.toFixed(1),
-    ninesWithoutZoneLoss.toFixed(1),
-    anyLossPerYear.toExponential(1),
-    `${durability.dominatingCause ?? 'nothing'} (${percent(durability.dominatingShare)})`,
-  ];
-}
-
-function serviceRow(forecast: LayoutForecast): readonly (string | number)[] {
-  const { overhead, usableBytes, availability } = forecast;
-  return [
-    nameOf(forecast),
-    `${overhead.toFixed(2)}x`,
-    renderBytes(usableBytes),
-    available(availability.readsDown),
-    available(availability.writesDown),
-    available(availability.strictWritesDown),
-  ];
-}
-
-function repairRow(forecast: LayoutForecast): readonly (string | number)[] {
-  const { repairHours, isSelfHealing, crossZone } = forecast;
-  return [
-    nameOf(forecast),
-    `${hours(repairHours.disk)}${isSelfHealing ? '' : ' *'}`,
-    hours(repairHours.node),
-    repairHours.zone === null ? 'never' : hours(repairHours.zone),
-    crossZone.write.toFixed(2),
-    crossZone.read.toFixed(2),
-    crossZone.rebuild,
-    crossZone.rebuildWithPartialSums,
-    renderBytes(crossZone.rebuildBytesPerYear),
-  ];
 }
 
 function describeProblem(problem: LayoutProblem): string {

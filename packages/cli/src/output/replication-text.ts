@@ -2,9 +2,22 @@ import type { ReplicationReport, StepOf, Verdict } from '@azimuth/admin';
 import { counted } from '@azimuth/common';
 import type { RuleBacklog } from '@azimuth/records';
 
-import { renderBytes, renderTable } from './table';
+import { renderBytes, renderColumns } from './table';
+import type { Columns } from './table';
 
-const HEADINGS = ['BUCKET', 'RULE', 'DESTINATION', 'PENDING', 'SIZE', 'FAILED', 'BEHIND'];
+const COLUMNS: Columns<ReplicationReport & RuleBacklog> = {
+  BUCKET: ({ bucket }) => bucket,
+  RULE: ({ rule }) => rule,
+  DESTINATION: ({ destination }) => destination,
+  PENDING: ({ pendingVersions }) => pendingVersions,
+  SIZE: ({ pendingBytes }) => renderBytes(pendingBytes),
+  FAILED: ({ failed }) => Object.values(failed).reduce((sum, versions) => sum + versions, 0),
+  BEHIND: ({ oldest, destination, pendingVersions }) => {
+    if (pendingVersions === 0) return '0 s';
+    const waiting = oldest.find((copy) => copy.destination === destination);
+    return waiting === undefined ? '?' : `${Math.round(waiting.secondsBehind)} s`;
+  },
+};
 
 /** What a version with this verdict means. */
 const VERDICTS: Readonly<Record<Verdict, string>> = {
@@ -24,24 +37,9 @@ const VERDICTS: Readonly<Record<Verdict, string>> = {
 
 /** Renders a table of all rules. Below are the details of what is not copied. */
 export function renderReplication(reports: readonly ReplicationReport[]): string[] {
-  const rows = reports.flatMap((report) => report.rules.map((rule) => rowOf(report, rule)));
+  const rows = reports.flatMap((report) => report.rules.map((rule) => ({ ...report, ...rule })));
   if (rows.length === 0) return ['no bucket has a replication rule'];
-  return [...renderTable(HEADINGS, rows), ...reports.flatMap(detailsOf)];
-}
-
-function rowOf({ bucket, oldest }: ReplicationReport, rule: RuleBacklog): (string | number)[] {
-  const { destination, pendingVersions, pendingBytes, failed } = rule;
-  const waiting = oldest.find((copy) => copy.destination === destination);
-  const behind = waiting === undefined ? '?' : `${Math.round(waiting.secondsBehind)} s`;
-  return [
-    bucket,
-    rule.rule,
-    destination,
-    pendingVersions,
-    renderBytes(pendingBytes),
-    Object.values(failed).reduce((sum, versions) => sum + versions, 0),
-    pendingVersions === 0 ? '0 s' : behind,
-  ];
+  return [...renderColumns(rows, COLUMNS), ...reports.flatMap(detailsOf)];
 }
 
 function detailsOf({ bucket, rules, oldest, scans, unrepaired }: ReplicationReport): string[] {

@@ -1,7 +1,7 @@
 import type { ScrubDiskStatus, ScrubZoneStatus } from '@azimuth/admin';
 import { counted } from '@azimuth/common';
 
-import { renderBytes, renderTable } from './table';
+import { renderBytes, renderColumns } from './table';
 
 /** Maximum disks that are listed by name. For the others we show only their number. */
 const DISKS_SHOWN_MAX = 10;
@@ -15,26 +15,16 @@ export function renderScrub(zones: readonly ScrubZoneStatus[]): string[] {
   const hidden = troubled.length - lines.length;
   if (hidden > 0) lines.push(`and ${counted(hidden, 'more disk')}`);
   return [
-    ...renderTable(
-      [
-        'SCRUB IN ZONE',
-        'DISKS',
-        'DONE',
-        'OF',
-        'EXPECTED END',
-        'LAST COMPLETE SCRUB',
-        'CORRUPT SHARDS',
-      ],
-      zones.map((zone) => [
-        zone.zone,
-        zone.disksUnknown === 0 ? `${zone.disks}` : `${zone.disks}, ${zone.disksUnknown} unknown`,
-        zone.byDisk.length === 0 ? '?' : percentOf(zone.share),
-        renderBytes(zone.tourBytes),
-        timeOf(zone.expectedEndMs),
-        timeOf(zone.lastPassMs),
-        zone.corruptShards,
-      ]),
-    ),
+    ...renderColumns(zones, {
+      'SCRUB IN ZONE': ({ zone }) => zone,
+      DISKS: (zone) =>
+        `${zone.disks}${zone.disksUnknown === 0 ? '' : `, ${zone.disksUnknown} unknown`}`,
+      DONE: ({ byDisk, share }) => (byDisk.length === 0 ? '?' : percentOf(share)),
+      OF: ({ tourBytes }) => renderBytes(tourBytes),
+      'EXPECTED END': ({ expectedEndMs }) => timeOf(expectedEndMs),
+      'LAST COMPLETE SCRUB': ({ lastPassMs }) => timeOf(lastPassMs),
+      'CORRUPT SHARDS': ({ corruptShards }) => corruptShards,
+    }),
     ...lines.map((line) => `  ${line}`),
     '',
   ];

@@ -6,7 +6,7 @@ import { renderDurability } from './durability-text';
 import { renderLifecycle } from './lifecycle-text';
 import { renderRepair } from './repair-text';
 import { renderScrub } from './scrub-text';
-import { renderBytes, renderTable } from './table';
+import { renderBytes, renderColumns } from './table';
 
 /**
  * Renders the output of `azimuth status`. Scripts may rely on the last line: `<N> shards missing`.
@@ -21,39 +21,31 @@ export function renderStatus(
   return [
     `cluster ${status.clusterId ?? 'unknown'}, region ${status.region ?? 'unknown'}`,
     '',
-    ...renderTable(
-      ['ZONE', 'STATE', 'STORAGE NODES UP', 'METADATA NODES UP'],
-      status.zones.map((zone) => [
-        zone.zone,
-        zone.intent === null ? zone.state : `${zone.state}, ${zone.intent}`,
+    ...renderColumns(status.zones, {
+      ZONE: ({ zone }) => zone,
+      STATE: ({ state, intent }) => (intent === null ? state : `${state}, ${intent}`),
+      'STORAGE NODES UP': (zone) =>
         status.clusterId === null ? '?' : `${zone.storageNodesUp} of ${zone.storageNodes}`,
-        `${zone.metadataNodesUp} of ${zone.metadataNodes}`,
-      ]),
-    ),
+      'METADATA NODES UP': (zone) => `${zone.metadataNodesUp} of ${zone.metadataNodes}`,
+    }),
     '',
-    ...renderTable(
-      ['METADATA NODE', 'ZONE', 'STATE', 'FREE', 'CAPACITY', 'MAY LEAD', 'LEADS'],
-      status.metadata.map((node) => [
-        node.nodeId,
-        node.zone,
-        node.isReachable ? node.state : `${node.state}, unreachable`,
-        node.volume === null ? '?' : renderBytes(node.volume.freeBytes),
-        node.volume === null ? '?' : renderBytes(node.volume.capacityBytes),
-        node.mayLead ? 'yes' : 'no',
-        node.leads.join(' ') || '-',
-      ]),
-    ),
+    ...renderColumns(status.metadata, {
+      'METADATA NODE': ({ nodeId }) => nodeId,
+      ZONE: ({ zone }) => zone,
+      STATE: ({ state, isReachable }) => (isReachable ? state : `${state}, unreachable`),
+      FREE: ({ volume }) => (volume === null ? '?' : renderBytes(volume.freeBytes)),
+      CAPACITY: ({ volume }) => (volume === null ? '?' : renderBytes(volume.capacityBytes)),
+      'MAY LEAD': ({ mayLead }) => (mayLead ? 'yes' : 'no'),
+      LEADS: ({ leads }) => leads.join(' ') || '-',
+    }),
     '',
-    ...renderTable(
-      ['RAFT GROUP', 'LEADER', 'TERM', 'COMMITTED', 'APPLY LAG'],
-      status.raftGroups.map((group) => [
-        group.group,
-        group.leader ?? 'none',
-        group.term,
-        group.commitIndex,
-        group.applyLag,
-      ]),
-    ),
+    ...renderColumns(status.raftGroups, {
+      'RAFT GROUP': ({ group }) => group,
+      LEADER: ({ leader }) => leader ?? 'none',
+      TERM: ({ term }) => term,
+      COMMITTED: ({ commitIndex }) => commitIndex,
+      'APPLY LAG': ({ applyLag }) => applyLag,
+    }),
     '',
     ...renderDisks(status),
     '',
@@ -76,21 +68,17 @@ export function renderStatus(
 }
 
 function renderDisks({ storage }: ClusterStatus): string[] {
-  return renderTable(
-    ['NODE', 'ZONE', 'STATE', 'DISK', 'DISK STATE', 'USED', 'CAPACITY', 'SHARDS'],
-    storage.flatMap((node) =>
-      node.disks.map((disk) => [
-        node.nodeId,
-        node.zone,
-        node.state,
-        disk.diskId.slice(0, 8),
-        disk.intent === null ? disk.state : `${disk.state}, ${disk.intent}`,
-        disk.usedBytes === null ? '?' : renderBytes(disk.usedBytes),
-        renderBytes(disk.capacityBytes),
-        disk.shardCount ?? '?',
-      ]),
-    ),
-  );
+  const disks = storage.flatMap((node) => node.disks.map((disk) => ({ ...disk, node })));
+  return renderColumns(disks, {
+    NODE: ({ node }) => node.nodeId,
+    ZONE: ({ node }) => node.zone,
+    STATE: ({ node }) => node.state,
+    DISK: ({ diskId }) => diskId.slice(0, 8),
+    'DISK STATE': ({ state, intent }) => (intent === null ? state : `${state}, ${intent}`),
+    USED: ({ usedBytes }) => (usedBytes === null ? '?' : renderBytes(usedBytes)),
+    CAPACITY: ({ capacityBytes }) => renderBytes(capacityBytes),
+    SHARDS: ({ shardCount }) => shardCount ?? '?',
+  });
 }
 
 function renderBacklog(backlog: ClusterStatus['backlog']): string {

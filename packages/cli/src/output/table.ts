@@ -1,7 +1,18 @@
+type Cell = string | number;
+
+/** For each heading, how to get the cell of an item. */
+export type Columns<Item> = Readonly<Record<string, (item: Item) => Cell>>;
+
+/** Renders a table with a row for each item. */
+export function renderColumns<Item>(items: readonly Item[], columns: Columns<Item>): string[] {
+  const rows = items.map((item) => Object.values(columns).map((cellOf) => cellOf(item)));
+  return renderTable(Object.keys(columns), rows);
+}
+
 /** Renders a table with headings. Columns are aligned; numbers are aligned to the right. */
 export function renderTable(
   headings: readonly string[],
-  rows: readonly (readonly (string | number)[])[],
+  rows: readonly (readonly Cell[])[],
 ): string[] {
   const cells = [headings, ...rows];
   const widths = headings.map((_heading, column) =>

@@ -2,7 +2,7 @@ import type { LeaderMove, ResultOf, TopologyProgress, TopologyStep } from '@azim
 import { counted } from '@azimuth/common';
 import type { ForecastMove, TopologyChange } from '@azimuth/placement';
 
-import { renderBytes, renderTable } from './table';
+import { renderBytes, renderColumns } from './table';
 
 /**
  * Maximum moves that are listed one by one. Longer lists are summarized by source and target disk.
@@ -42,17 +42,14 @@ export function renderForecast(forecast: ResultOf<'PreviewTopologyChange'>): str
 
 function renderMoves(moves: readonly ForecastMove[]): string[] {
   if (moves.length <= MOVES_SHOWN_MAX) {
-    return renderTable(
-      ['GROUP', 'SLOT', 'FROM', 'TO', 'BYTES', 'WHY'],
-      moves.map(({ pgId, slot, from, to, sizeBytes, reason }) => [
-        pgId,
-        slot,
-        from.slice(0, 8),
-        to.slice(0, 8),
-        sizeBytes === null ? '?' : renderBytes(sizeBytes),
-        reason,
-      ]),
-    );
+    return renderColumns(moves, {
+      GROUP: ({ pgId }) => pgId,
+      SLOT: ({ slot }) => slot,
+      FROM: ({ from }) => from.slice(0, 8),
+      TO: ({ to }) => to.slice(0, 8),
+      BYTES: ({ sizeBytes }) => (sizeBytes === null ? '?' : renderBytes(sizeBytes)),
+      WHY: ({ reason }) => reason,
+    });
   }
   const pairs = new Map<string, { slots: number; bytes: number; move: ForecastMove }>();
   for (const move of moves) {
@@ -60,15 +57,12 @@ function renderMoves(moves: readonly ForecastMove[]): string[] {
     const bytes = pair.bytes + (move.sizeBytes ?? 0);
     pairs.set(`${move.from} ${move.to}`, { slots: pair.slots + 1, bytes, move });
   }
-  return renderTable(
-    ['FROM', 'TO', 'SLOTS', 'BYTES'],
-    [...pairs.values()].map(({ slots, bytes, move }) => [
-      move.from.slice(0, 8),
-      move.to.slice(0, 8),
-      slots,
-      renderBytes(bytes),
-    ]),
-  );
+  return renderColumns([...pairs.values()], {
+    FROM: ({ move }) => move.from.slice(0, 8),
+    TO: ({ move }) => move.to.slice(0, 8),
+    SLOTS: ({ slots }) => slots,
+    BYTES: ({ bytes }) => renderBytes(bytes),
+  });
 }
 
 /** Renders a step of the change to the disk, node or zone `name`. */

@@ -2,7 +2,7 @@ import { counted } from '@azimuth/common';
 
 import { CliCommand } from '../../cli-command';
 import type { CliContext } from '../../cli-context';
-import { renderTable } from '../../output/table';
+import { renderColumns } from '../../output/table';
 
 export function inventoryCommand(context: CliContext): CliCommand {
   const inventory = new CliCommand('inventory', context);
@@ -11,16 +11,13 @@ export function inventoryCommand(context: CliContext): CliCommand {
     .summary('show the last result of every inventory')
     .calls('ListInventories', {
       text: (inventories) =>
-        renderTable(
-          ['BUCKET', 'ID', 'ROWS', 'LAST MANIFEST', 'PROBLEM'],
-          inventories.map(({ bucket, id, isEnabled, written, failure }) => [
-            bucket,
-            id,
-            written?.rows ?? '-',
-            written?.manifest ?? '-',
-            isEnabled ? (failure?.reason ?? '-') : 'disabled',
-          ]),
-        ),
+        renderColumns(inventories, {
+          BUCKET: ({ bucket }) => bucket,
+          ID: ({ id }) => id,
+          ROWS: ({ written }) => written?.rows ?? '-',
+          'LAST MANIFEST': ({ written }) => written?.manifest ?? '-',
+          PROBLEM: ({ isEnabled, failure }) => (isEnabled ? (failure?.reason ?? '-') : 'disabled'),
+        }),
     });
   inventory
     .command('run <bucket> <id>')

@@ -3,7 +3,7 @@ import { counted } from '@azimuth/common';
 import { CliCommand } from '../../cli-command';
 import type { CliContext } from '../../cli-context';
 import { bytesOf, numberWhere, positive } from '../../option-parsers';
-import { renderBytes, renderTable } from '../../output/table';
+import { renderBytes, renderColumns, renderTable } from '../../output/table';
 
 const ACCOUNT = ['--account', 'the name is the id of an account, not a bucket'] as const;
 
@@ -84,15 +84,12 @@ export function rateLimitCommand(context: CliContext): CliCommand {
     .json()
     .calls('ListRateLimits', {
       text: (entries) =>
-        renderTable(
-          ['ACCOUNT', 'BUCKET', 'REQUESTS/S', 'BYTES/S'],
-          entries.map(({ accountId, bucket, requestsPerSecond, bytesPerSecond }) => [
-            accountId,
-            bucket,
-            requestsPerSecond ?? '-',
-            renderLimit(bytesPerSecond),
-          ]),
-        ),
+        renderColumns(entries, {
+          ACCOUNT: ({ accountId }) => accountId,
+          BUCKET: ({ bucket }) => bucket,
+          'REQUESTS/S': ({ requestsPerSecond }) => requestsPerSecond ?? '-',
+          'BYTES/S': ({ bytesPerSecond }) => renderLimit(bytesPerSecond),
+        }),
     });
   return rateLimit.summary('limit the requests and bytes a second of buckets and accounts');
 }

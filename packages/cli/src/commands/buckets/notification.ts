@@ -4,7 +4,7 @@ import { Option } from 'commander';
 import { CliCommand } from '../../cli-command';
 import type { CliContext } from '../../cli-context';
 import { positive } from '../../option-parsers';
-import { renderTable } from '../../output/table';
+import { renderColumns } from '../../output/table';
 
 export function notificationCommand(context: CliContext): CliCommand {
   const command = new CliCommand('notification', context);
@@ -37,17 +37,14 @@ export function notificationCommand(context: CliContext): CliCommand {
     .summary('list the targets and the events that wait for them')
     .calls('ListNotificationTargets', {
       text: (targets) =>
-        renderTable(
-          ['TARGET', 'URL', 'TOPIC', 'DEAD LETTERS', 'BUCKETS', 'WAITING'],
-          targets.map(({ name, shownUrl, topic, deadLetters, buckets, waitingEvents }) => [
-            name,
-            shownUrl,
-            topic,
-            deadLetters ?? '-',
-            buckets.length,
-            waitingEvents,
-          ]),
-        ),
+        renderColumns(targets, {
+          TARGET: ({ name }) => name,
+          URL: ({ shownUrl }) => shownUrl,
+          TOPIC: ({ topic }) => topic,
+          'DEAD LETTERS': ({ deadLetters }) => deadLetters ?? '-',
+          BUCKETS: ({ buckets }) => buckets.length,
+          WAITING: ({ waitingEvents }) => waitingEvents,
+        }),
     });
   target
     .command('remove <name>')
