@@ -93,10 +93,10 @@ export async function callOperation<Name extends OperationName>(
     signal,
     report: async (progress: unknown) => {
       signal.throwIfAborted();
-      await onProgress?.([progress].flat() as StepOf<Name>[]);
+      await onProgress?.([progress].flat());
     },
   };
-  return ((await operation.run(call, data as never)) ?? null) as ResultOf<Name>;
+  return (await operation.run(call, data as never)) ?? null;
 }
 
 function abortable(clock: Clock, signal: AbortSignal): Clock {

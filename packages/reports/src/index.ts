@@ -12,6 +12,7 @@ export type { DeliveryContext } from './delivery';
 export { inventoriesOf, OPTIONAL_FIELDS, parseInventory } from './inventory/inventory';
 export { InventorySchedule, lastRunOf, requestInventory } from './inventory/inventory-schedule';
 export { writeInventory } from './inventory/write-inventory';
+export type { WrittenInventory } from './inventory/write-inventory';
 export { entryOfRequest } from './logs/access-log-line';
 export { AccessLogs } from './logs/access-logs';
 export type { ReportContext } from './report-context';
