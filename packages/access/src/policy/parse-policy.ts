@@ -1,7 +1,6 @@
 import { isDictionary } from '@azimuth/common';
 
 import { OBJECT_TAG, parseConditions } from './conditions/condition';
-import type { Condition } from './conditions/condition';
 import { FIRST_BYTE, listOf, parseJson } from './json-text';
 import { malformedPolicy } from './malformed-policy';
 import type { PatternElement, PolicyDocument, PolicyKind, Statement } from './policy-document';

@@ -194,7 +194,7 @@ async function startSession(
   session: SessionTags & Pick<SessionRequest, 'claims'> & { readonly sessionName: string },
   isChained: boolean,
 ): Promise<Children> {
-  const { parameters, snapshot } = call;
+  const { parameters } = call;
   const secondsMax = Math.min(role.maxSessionSeconds, isChained ? CHAINED_SECONDS_MAX : Infinity);
   const durationSeconds =
     parameters.optionalInteger('DurationSeconds', DURATION_SECONDS_MIN, DURATION_SECONDS_MAX) ??
@@ -208,6 +208,26 @@ async function startSession(
         : 'The requested DurationSeconds exceeds the MaxSessionDuration set for this role.',
     );
   }
+  const request: SessionRequest = {
+    ...session,
+    accountId: role.accountId,
+    kind: 'assumed-role',
+    name: role.roleName,
+    entityId: role.roleId,
+    ...sessionPoliciesOf(call, role),
+    durationSeconds,
+  };
+  return [
+    await issueSession(call, request),
+    element('AssumedRoleUser', [
+      textElement('AssumedRoleId', `${role.roleId}:${session.sessionName}`),
+      textElement('Arn', sessionArn(role, session.sessionName)),
+    ]),
+    optionalElement('PackedPolicySize', packedPercent(request) || null),
+  ];
+}
+
+function sessionPoliciesOf({ parameters, snapshot }: StsCall, role: RoleRecord) {
   const policy = parameters.optionalText('Policy', DOCUMENT);
   const policyArns = parameters.structures('PolicyArns').map((each) => each.required('arn'));
   const isTooLong = (policy?.length ?? 0) > SESSION_POLICY_LENGTH_MAX;
@@ -221,24 +241,7 @@ async function startSession(
       throw validationError('PolicyArns', arn, 'name policies of the account of the role');
     }
   }
-  const request: SessionRequest = {
-    ...session,
-    accountId: role.accountId,
-    kind: 'assumed-role',
-    name: role.roleName,
-    entityId: role.roleId,
-    policies: policy === null ? [] : [policy],
-    policyArns,
-    durationSeconds,
-  };
-  return [
-    await issueSession(call, request),
-    element('AssumedRoleUser', [
-      textElement('AssumedRoleId', `${role.roleId}:${session.sessionName}`),
-      textElement('Arn', sessionArn(role, session.sessionName)),
-    ]),
-    optionalElement('PackedPolicySize', packedPercent(request) || null),
-  ];
+  return { policies: policy === null ? [] : [policy], policyArns };
 }
 
 /**
