@@ -52,6 +52,7 @@ export type {
   CommitVersionResult,
   IndexCommandName,
   IndexCommands,
+  LifecycleCondition,
   ReplicationUpdate,
 } from './commands/index-commands';
 export type { RootCommandName, RootCommands } from './commands/root-commands';
@@ -98,7 +99,6 @@ export {
 } from './objects/lifecycle-records';
 export type {
   AccessTier,
-  LifecycleCondition,
   LifecycleEffect,
   Restore,
   StorageClassName,

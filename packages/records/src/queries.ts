@@ -23,6 +23,19 @@ interface Of<Args, Result> {
   readonly result: Result;
 }
 
+interface ListQuery<Position> {
+  readonly bucketId: string;
+  readonly prefix: string;
+  /** Empty for no delimiter. */
+  readonly delimiter: string;
+  readonly after: Position | null;
+  readonly limit: number;
+  /**
+   * Asks for `rows` instead of `entries`. A page with large heads may then end before the limit.
+   */
+  readonly withRows?: boolean;
+}
+
 interface ObjectAddress {
   readonly bucketId: string;
   readonly key: string;
@@ -82,16 +95,21 @@ export interface ListEntry {
   readonly checksumType: ChecksumType | null;
 }
 
-export interface ListObjectsResult {
-  /** Ascending UTF-8 byte order. `limit` applies to entries and common prefixes together. */
-  readonly entries: readonly ListEntry[];
-  /** The entries for `decodeListRows`, instead of `entries`, when the query has `withRows`. */
+/** A page of a list, in ascending UTF-8 byte order of the keys. */
+interface ListPage<Entry, Position> {
+  /** `limit` applies to entries and common prefixes together. */
+  readonly entries: readonly Entry[];
+  /**
+   * The encoded entries, instead of `entries`, when the query has `withRows`: see `list-rows.ts`.
+   */
   readonly rows?: Uint8Array;
   readonly commonPrefixes: readonly string[];
   readonly isTruncated: boolean;
   /** Position of the last returned entry or prefix; null when there was none. */
-  readonly next: ListPosition | null;
+  readonly next: Position | null;
 }
+
+export type ListObjectsResult = ListPage<ListEntry, ListPosition>;
 
 export interface ListVersionEntry extends ListEntry {
   readonly versionId: string;
@@ -111,16 +129,8 @@ export interface VersionPosition {
   readonly isPrefix: boolean;
 }
 
-export interface ListVersionsResult {
-  /** Keys in ascending UTF-8 byte order, the versions of a key newest first (V-14). */
-  readonly entries: readonly ListVersionEntry[];
-  /** The entries for `decodeVersionRows`, instead of `entries`, when the query has `withRows`. */
-  readonly rows?: Uint8Array;
-  readonly commonPrefixes: readonly string[];
-  readonly isTruncated: boolean;
-  /** Position of the last returned entry or prefix; null when there was none. */
-  readonly next: VersionPosition | null;
-}
+/** The versions of a key come newest first (V-14). */
+export type ListVersionsResult = ListPage<ListVersionEntry, VersionPosition>;
 
 export interface RootQueries {
   readonly GetBucket: Of<{ readonly name: string }, BucketRecord | null>;
@@ -150,36 +160,16 @@ export interface IndexQueries {
     ObjectAddress & { readonly versionId: string | null; readonly withBody: boolean },
     { readonly head: VersionHead; readonly body: VersionBody | null } | null
   >;
-  readonly ListObjects: Of<
-    {
-      readonly bucketId: string;
-      readonly prefix: string;
-      /** Empty for no delimiter. */
-      readonly delimiter: string;
-      readonly after: ListPosition | null;
-      readonly limit: number;
-      /** Asks for `rows` instead of `entries`. */
-      readonly withRows?: boolean;
-    },
-    ListObjectsResult
-  >;
+  readonly ListObjects: Of<ListQuery<ListPosition>, ListObjectsResult>;
   /**
    * Lists all versions and delete markers. A position stays valid after its version was removed
    * (V-15).
    */
   readonly ListVersions: Of<
-    {
-      readonly bucketId: string;
-      readonly prefix: string;
-      /** Empty for no delimiter. */
-      readonly delimiter: string;
-      readonly after: VersionPosition | null;
-      readonly limit: number;
+    ListQuery<VersionPosition> & {
       readonly withHeads?: boolean;
       /** Lists the frozen state of this scan. Errors: NOT_FOUND. */
       readonly scanId?: string;
-      /** As for `ListObjects`. A page with large heads may end before the limit. */
-      readonly withRows?: boolean;
     },
     ListVersionsResult
   >;
@@ -278,7 +268,9 @@ export interface IndexQueries {
     null
   >;
   readonly CloseScan: Of<{ readonly scanId: string }, null>;
-  /** Counts a page of the versions and parts in a scan. One page has the meter. Errors: NOT_FOUND. */
+  /**
+   * Counts a page of the versions and parts in a scan. One page has the meter. Errors: NOT_FOUND.
+   */
   readonly CountScan: Of<
     { readonly scanId: string; readonly bucketId: string; readonly from: Uint8Array | null },
     {

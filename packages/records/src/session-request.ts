@@ -13,6 +13,7 @@ const TEXT_LENGTH_MAX = 256;
 const count = z.number().min(0).max(Number.MAX_SAFE_INTEGER);
 const text = z.string().max(TEXT_LENGTH_MAX);
 const nodeIds = z.array(text).max(METADATA_NODES_MAX);
+const queryArguments: z.ZodType = z.looseObject({});
 /** Asks for the log index of the command or query in the answer. Used to check histories. */
 const wantsIndex = z.boolean().optional();
 
@@ -69,7 +70,7 @@ const requestSchema = z.discriminatedUnion('kind', [
     kind: z.literal('query'),
     group: text,
     name: text,
-    args: z.looseObject({}) as z.ZodType,
+    args: queryArguments,
     /** Listings of different senders take turns. Absent for the system's own work. */
     sender: z.string().optional(),
     wantsIndex,

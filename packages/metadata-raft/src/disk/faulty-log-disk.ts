@@ -1,4 +1,4 @@
-import { StoreError, syncDirectory } from '@azimuth/common';
+import { StoreError } from '@azimuth/common';
 import type { Clock, FaultSource } from '@azimuth/common';
 
 import type { LogDisk, LogFile } from './log-disk';

@@ -4,11 +4,7 @@ import type { MembershipTarget } from '../core/membership';
 import type { LogIndex } from '../core/message';
 import type { RaftNode } from '../core/raft-node';
 import type { MembershipRefusal } from '../core/reconfigure';
-
-interface Waiting {
-  readonly resolve: () => void;
-  readonly reject: (error: StoreError) => void;
-}
+import type { Waiting } from './pending-reads';
 
 /** The reasons for refusals that are only temporary. */
 const REASONS: Readonly<Partial<Record<MembershipRefusal, string>>> = {

@@ -10,7 +10,7 @@ import { RaftNode } from '../core/raft-node';
 import type { VolumeReserve } from '../disk/volume-reserve';
 import type { GroupWrite } from '../log/log-storage';
 import { Wal } from '../log/wal';
-import type { WalOpening, WalOptions } from '../log/wal';
+import type { WalOptions } from '../log/wal';
 import type {
   GroupMessage,
   RaftTransport,
@@ -95,7 +95,6 @@ export class MetadataDriver implements TransportReceiver {
   readonly #silence: PeerSilence;
   #storage: Wal | null = null;
   #snapshots: SnapshotStore | null = null;
-  #condition: WalOpening['condition'] = 'created';
   #state: 'new' | 'running' | 'failed' | 'closed' = 'new';
   #isTurnScheduled = false;
   #syncing: Promise<void> | null = null;
@@ -140,11 +139,6 @@ export class MetadataDriver implements TransportReceiver {
     return this.#snapshots?.sizeBytes ?? 0;
   }
 
-  /** The condition of the log at the start. */
-  get logCondition(): WalOpening['condition'] {
-    return this.#condition;
-  }
-
   /**
    * Opens the log, brings the state machines into agreement with it, and starts the transport.
    *
@@ -157,7 +151,6 @@ export class MetadataDriver implements TransportReceiver {
     const incarnation = this.#options.random.bytes(16).toString('hex');
     const { wal, condition } = await Wal.open({ disk, whenEmpty, incarnation, ...walOptions });
     this.#storage = wal;
-    this.#condition = condition;
     this.#isVoteCheckDue = true;
     if (condition === 'damaged') {
       this.#options.onFinding?.({ group: null, problem: 'log', remedy: 'peers' });
@@ -263,14 +256,18 @@ export class MetadataDriver implements TransportReceiver {
     this.#replaceLeader(from);
   }
 
-  /** Elects new leaders for the groups that `from` led, without waiting for the election timeout. */
+  /**
+   * Elects new leaders for the groups that `from` led, without waiting for the election timeout.
+   */
   #replaceLeader(from: NodeId): void {
     for (const { node } of this.#groups.values()) {
       if (node.forgetLeader(from)) this.#campaignEarly(node, from);
     }
   }
 
-  /** Call this when the peers can reach this node. They refuse its pre-vote if they have a leader. */
+  /**
+   * Call this when the peers can reach this node. They refuse its pre-vote if they have a leader.
+   */
   seekLeaders(): void {
     for (const { node } of this.#groups.values()) this.#campaignEarly(node, null);
   }

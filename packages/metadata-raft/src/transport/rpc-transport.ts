@@ -6,7 +6,7 @@ import { peerOf, toServiceError } from '@azimuth/rpc';
 import type { PeerAddress, Registration, TlsMaterial } from '@azimuth/rpc';
 import type { sendUnaryData, ServerReadableStream } from '@grpc/grpc-js';
 
-import type { InstallSnapshot, NodeId } from '../core/message';
+import type { NodeId } from '../core/message';
 import { PeerStream } from './peer-stream';
 import { receiveSnapshotStream, sendSnapshotStream } from './snapshot-stream';
 import type { RaftTransport, SnapshotTransfer, TransportReceiver } from './transport';

@@ -1,15 +1,7 @@
 import { StoreError } from '@azimuth/common';
 import type { WireMessage } from '@azimuth/proto';
 
-import type {
-  AppendEntries,
-  AppendEntriesResponse,
-  Entry,
-  Heartbeat,
-  HeartbeatResponse,
-  Message,
-  TimeoutNow,
-} from '../core/message';
+import type { Entry, Message } from '../core/message';
 import type { GroupMessage } from './transport';
 
 type WireType = WireMessage['type'];

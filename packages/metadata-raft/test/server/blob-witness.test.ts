@@ -71,7 +71,7 @@ describe('witnesses of blobs', () => {
     expect(target.nowMs).toBe(START_MS);
   });
 
-  /** Why one replica is no proof: a flipped byte of a key hides its record without an error. */
+  /** Why one replica is not enough: a flipped byte of a key hides its record without an error. */
   it('P4: a replica that lost a record to a flipped byte differs from one that did not', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'azimuth-witness-'));
     try {

@@ -165,7 +165,7 @@ describe('topology commands', () => {
     expect(state.map().intents?.size).toBe(0);
   });
 
-  it('a node that is dead goes without a proof that nobody could give, once it is given up', async () => {
+  it('a node that is dead goes without a verification that nobody could make, once it is given up', async () => {
     const driver = await openCluster();
     expect(await driver.run('RemoveNode', { nodeId: 'b1' })).toMatchObject(REFUSED);
     await driver.run('SetNodeState', { nodeId: 'b1', incarnation: 'i1', state: 'down' });

@@ -150,6 +150,19 @@ const replicationUpdate = z.strictObject({
   changedRegion: name.optional(),
 });
 
+/** The place among the versions of its key that a version must have for an action (L-16, L-17). */
+export type LifecycleCondition = Infer<typeof condition>;
+const condition = z.discriminatedUnion('place', [
+  z.strictObject({ place: z.enum(['any', 'current', 'only']) }),
+  z.strictObject({
+    place: z.literal('noncurrent'),
+    /** Its successor was created at this time or earlier (L-7). */
+    sinceMsMax: z.number(),
+    /** At least this many noncurrent versions are newer (L-8). */
+    newerMin: count.max(NEWER_VERSIONS_MAX),
+  }),
+]);
+
 /** The arguments of each command of an index group. */
 export const INDEX_ARGS = {
   /**
@@ -234,14 +247,7 @@ export const INDEX_ARGS = {
         accessTier: z.enum(ACCESS_TIERS).optional(),
       }),
     ]) as z.ZodType<LifecycleEffect>,
-    condition: z.discriminatedUnion('place', [
-      z.strictObject({ place: z.enum(['any', 'current', 'only']) }),
-      z.strictObject({
-        place: z.literal('noncurrent'),
-        sinceMsMax: z.number(),
-        newerMin: count.max(NEWER_VERSIONS_MAX),
-      }),
-    ]),
+    condition,
     /** The verified copy that replaces the bytes in a transition; null when they stay. */
     data: data.nullable(),
   }),

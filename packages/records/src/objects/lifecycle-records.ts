@@ -64,14 +64,3 @@ export type LifecycleEffect =
       readonly storageClass: string;
       readonly accessTier?: AccessTier;
     };
-
-/** The place among the versions of its key that a version must have for an action (L-16, L-17). */
-export type LifecycleCondition =
-  | { readonly place: 'any' | 'current' | 'only' }
-  | {
-      readonly place: 'noncurrent';
-      /** Its successor was created at this time or earlier (L-7). */
-      readonly sinceMsMax: number;
-      /** At least this many noncurrent versions are newer (L-8). */
-      readonly newerMin: number;
-    };

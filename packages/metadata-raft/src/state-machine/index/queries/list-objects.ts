@@ -1,7 +1,6 @@
 import { ListRowWriter } from '@azimuth/records';
 import type { IndexQueries, ListEntry } from '@azimuth/records';
 
-import { step } from '../../../core/step';
 import type { CheckedRange, CheckedStore } from '../../engine/checked-store';
 import { decodeListEntry, isDeleteMarker, listFieldsOf } from '../record-codec';
 import { encodeAddressPrefix, keyBytesOf, pastKey, pastPrefix, recordKey } from '../record-keys';

@@ -7,7 +7,6 @@ import type {
   VersionPosition,
 } from '@azimuth/records';
 
-import { step } from '../../../core/step';
 import type { CheckedRange, CheckedStore } from '../../engine/checked-store';
 import type { KeyValuePair } from '../../engine/key-value-store';
 import { addressOf } from '../index-state';
