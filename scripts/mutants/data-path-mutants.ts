@@ -151,8 +151,8 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'a slot flips before every shard is there',
     file: `${CURATOR}/moves/backfill.ts`,
-    find: '  if (unproven > 0 || context',
-    replace: '  if (unproven > 1_000_000 || context',
+    find: '  if (unverified > 0 || context',
+    replace: '  if (unverified > 1_000_000 || context',
     by: [unit('curator/test')],
   },
   {

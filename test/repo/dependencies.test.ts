@@ -55,14 +55,7 @@ const EXPECTED: Readonly<Record<string, readonly string[]>> = {
   'replication-worker': ['prom-client', 'zod'],
   rpc: ['@grpc/grpc-js', '@peculiar/x509', 'reflect-metadata'],
   's3-client': [],
-  'storage-node': [
-    '@grpc/grpc-js',
-    '@node-rs/crc32',
-    'abstract-level',
-    'level',
-    'prom-client',
-    'zod',
-  ],
+  'storage-node': ['@node-rs/crc32', 'abstract-level', 'level', 'prom-client', 'zod'],
   testkit: ['memory-level'],
 };
 

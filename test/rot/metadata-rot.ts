@@ -3,6 +3,7 @@ import { join } from 'node:path';
 
 import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
+import { makeMetadataStatus, makeReplicaStatus } from '@azimuth/testkit';
 
 import { DEFAULT_RAFT_CONFIG } from '../../packages/metadata-raft/src/core/config';
 import { openFileLogDisk } from '../../packages/metadata-raft/src/disk/file-log-disk';
@@ -252,7 +253,7 @@ export class MetadataRot {
         const { role, term, leader, commitIndex, lastApplied } = endpoint.group.status();
         const integrity = integrityOf(endpoint);
         const group = { group: GROUP, role, term, leader, commitIndex, lastApplied, integrity };
-        return { nodeId: id, zone: id, groups: [group], storage: [] };
+        return makeMetadataStatus({ nodeId: id, zone: id, groups: [makeReplicaStatus(group)] });
       });
   }
 

@@ -86,9 +86,9 @@ export class StorageInspector {
     return (answer?.disks ?? []).map((disk) => ({
       diskId: disk.diskId,
       share: disk.scrubShare,
-      tourBytes: disk.scrubTourBytes,
+      tourBytes: disk.scrubTotalBytes,
       expectedEndMs: disk.scrubExpectedEndMs,
-      lastPassMs: disk.scrubLastPassMs === 0 ? null : disk.scrubLastPassMs,
+      lastPassMs: disk.scrubLastCompleteMs === 0 ? null : disk.scrubLastCompleteMs,
       isLate: disk.isScrubLate,
       corruptShards: disk.corruptShards,
     }));

@@ -1,6 +1,7 @@
 import { StoreError } from '@azimuth/common';
 import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
 import type { MetadataStatus } from '@azimuth/records';
+import { makeMetadataStatus } from '@azimuth/testkit';
 
 import { countCorruptShards } from '../src/status/corrupt-shards';
 import type { ShardFinding } from '../src/storage-inspector';
@@ -39,7 +40,7 @@ function heard(counts: Readonly<Record<string, number>>): MetadataStatus[] {
     usedBytes: 1,
   }));
   const storage = [{ nodeId: 'n', incarnation: 'x', ageMs: 1, disks }];
-  return [{ nodeId: 'm', zone: 'a', groups: [], storage }];
+  return [makeMetadataStatus({ storage })];
 }
 
 function finding(blobId: string, more: Partial<ShardFinding> = {}): ShardFinding {

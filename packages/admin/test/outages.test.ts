@@ -1,6 +1,7 @@
 import { intentKey } from '@azimuth/placement';
 import type { ClusterMap, PlacementGroup, StorageNodeEntry } from '@azimuth/placement';
 import type { MetadataStatus, OutboxEntry, StorageSighting } from '@azimuth/records';
+import { makeMetadataStatus } from '@azimuth/testkit';
 
 import { outagesOf, waitingShare } from '../src/status/outages';
 
@@ -53,7 +54,7 @@ function leaderOf(
     const sighting = { nodeId, incarnation: 'x', ageMs: 1, disks: [disk] };
     return holdDown === undefined ? sighting : { ...sighting, holdDown };
   });
-  return { nodeId: 'm', zone: 'a', groups: [], storage, nodeGraceMs: GRACE_MS };
+  return makeMetadataStatus({ storage, nodeGraceMs: GRACE_MS });
 }
 
 describe('what is out, and what ends that', () => {

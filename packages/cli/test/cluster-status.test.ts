@@ -2,6 +2,7 @@ import { servesAllData } from '@azimuth/admin';
 import { intentKey } from '@azimuth/placement';
 import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
 import type { MetadataStatus, VolumeStatus } from '@azimuth/records';
+import { makeMetadataStatus, makeReplicaStatus } from '@azimuth/testkit';
 
 import type { KnownMetadataNode } from '../../admin/src/metadata-answers';
 import { summarizeCluster, unreadableSlots } from '../../admin/src/status/cluster-status';
@@ -62,12 +63,8 @@ function makeMap(downZone: string | null = null, more: readonly PlacementGroup[]
 }
 
 function makeStatus(zone: string, role: string, term: number): MetadataStatus {
-  return {
-    nodeId: `${zone}-metadata-1`,
-    zone,
-    groups: [{ group: 'root', role, term, leader: null, commitIndex: 10, lastApplied: 8 }],
-    storage: [],
-  };
+  const groups = [makeReplicaStatus({ role, term, commitIndex: 10, lastApplied: 8 })];
+  return makeMetadataStatus({ nodeId: `${zone}-metadata-1`, zone, groups });
 }
 
 const OUTBOX = { repairEntries: 1, missingShards: 2, garbageEntries: 3, restripeEntries: 4 };
@@ -134,7 +131,7 @@ describe('azimuth status', () => {
     const nodes = [...one.nodes].map(
       ([id, node]) => [id, { ...node, state: node.zone === 'a' ? 'up' : 'down' }] as const,
     );
-    const counts = { shardsToDo: 0, bytesToDo: 0, bytesPerSecond: 0, groupsUnproven: 0 };
+    const counts = { shardsToDo: 0, bytesToDo: 0, bytesPerSecond: 0, groupsUnverified: 0 };
     const stuckMoves = [{ pgId: 1, blobs: 14 }];
     const report = { holder: 'c', ...counts, blobsAtRisk: [], verification: null, stuckMoves };
     const repair = { reportedMs: 0, verificationRequestedMs: 0, report };

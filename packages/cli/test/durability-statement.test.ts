@@ -1,6 +1,7 @@
 import type { Explanation } from '@azimuth/admin';
 import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
 import type { BucketRecord, MetadataStatus, OutboxEntry } from '@azimuth/records';
+import { makeMetadataStatus, makeReplicaStatus } from '@azimuth/testkit';
 
 import { evenlySpaced, summarizeBucket } from '../../admin/src/explain/bucket-explanation';
 import type { BucketSample } from '../../admin/src/explain/bucket-explanation';
@@ -73,19 +74,8 @@ const VOTERS = ZONES.map((zone) => ({
 }));
 
 function statusesOf(zones: readonly string[]): MetadataStatus[] {
-  return zones.map((zone) => ({
-    nodeId: `${zone}-metadata-1`,
-    zone,
-    groups: ['index-0', 'root'].map((group) => ({
-      group,
-      role: 'follower',
-      term: 1,
-      leader: null,
-      commitIndex: 1,
-      lastApplied: 1,
-    })),
-    storage: [],
-  }));
+  const groups = ['index-0', 'root'].map((group) => makeReplicaStatus({ group, role: 'follower' }));
+  return zones.map((zone) => makeMetadataStatus({ nodeId: `${zone}-metadata-1`, zone, groups }));
 }
 
 function repair(blobId: string, pgId: number, shardIndexes: readonly number[]): OutboxEntry {

@@ -20,7 +20,7 @@ const IDLE: RepairReport = {
   bytesToDo: 0,
   bytesPerSecond: 0,
   blobsAtRisk: [],
-  groupsUnproven: 0,
+  groupsUnverified: 0,
   verification: VERIFICATION,
 };
 
@@ -51,7 +51,7 @@ describe('what status says of repair', () => {
 
   it('work, rate, time left, and what is at risk', () => {
     const work = { shardsToDo: 7, bytesToDo: 60 * MIB, bytesPerSecond: 2 * MIB };
-    expect(render({ ...work, blobsAtRisk: [1, 3], groupsUnproven: 2 })).toEqual([
+    expect(render({ ...work, blobsAtRisk: [1, 3], groupsUnverified: 2 })).toEqual([
       'repair: 7 shards (60.0 MiB) to rebuild, at 2.0 MiB/s, about 30 s left',
       'at risk: 1 blob is unreadable now or after 1 more node fails, 3 blobs are lost if 2 more nodes fail',
       'verification: 2 placement groups to verify; last verification: 0 of 720 shards missing (120 blobs), ' +
@@ -118,7 +118,7 @@ describe('what status says of repair', () => {
       blobs: 30,
       shardsMissing: 1,
     };
-    expect(render({ verification, groupsUnproven: 6 })[1]).toBe(
+    expect(render({ verification, groupsUnverified: 6 })[1]).toBe(
       'verification: running, 25 %: 2 of 8 groups, 30 blobs, 1 shard missing',
     );
   });

@@ -3,8 +3,8 @@ import { LeaderSilence } from '../src/metadata/leader-silence';
 /** What a node says of `root` and of `index-0`, in term 1 unless given. */
 function words(root: string | null, index0: string | null, term = 1) {
   return [
-    { group: 'root', term, leader: root },
-    { group: 'index-0', term, leader: index0 },
+    { group: 'root', term, leader: root, wallMs: 0 },
+    { group: 'index-0', term, leader: index0, wallMs: 0 },
   ];
 }
 

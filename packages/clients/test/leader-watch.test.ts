@@ -11,8 +11,8 @@ function begin() {
   const clock = new VirtualClock();
   const reached = new Set(['a', 'b', 'c']);
   const leaders: GroupLeader[] = [
-    { group: 'root', term: 1, leader: 'a' },
-    { group: 'index-0', term: 1, leader: 'b' },
+    { group: 'root', term: 1, leader: 'a', wallMs: 0 },
+    { group: 'index-0', term: 1, leader: 'b', wallMs: 0 },
   ];
   const rounds = { count: 0 };
   const askLeaders = (listener: LeadersListener): readonly string[] => {
@@ -55,7 +55,7 @@ describe('the watch over leaders', () => {
     await run(5_900);
     reached.delete('b');
     expect(await run(2_000)).toBeLessThan(CUT_OFF_AGE_MS);
-    leaders[1] = { group: 'index-0', term: 2, leader: 'c' };
+    leaders[1] = { group: 'index-0', term: 2, leader: 'c', wallMs: 0 };
     for (let step = 0; step < 20; step += 1) {
       expect(await run(500)).toBeLessThan(CUT_OFF_AGE_MS);
     }
@@ -64,7 +64,7 @@ describe('the watch over leaders', () => {
   it('is calm while a node leads that is not asked yet: it joins, and requests find it', async () => {
     const { leaders, run } = begin();
     await run(5_500);
-    leaders[1] = { group: 'index-0', term: 2, leader: 'joining' };
+    leaders[1] = { group: 'index-0', term: 2, leader: 'joining', wallMs: 0 };
     for (let step = 0; step < 20; step += 1) {
       expect(await run(500)).toBeLessThan(CUT_OFF_AGE_MS);
     }

@@ -192,7 +192,7 @@ describe('SessionMetadataClient', () => {
 
 describe('asking who leads', () => {
   it('tells each answer by itself, and of a refusal that the node is there', async () => {
-    const groups = [{ group: 'root', term: 3, leader: 'a' }];
+    const groups = [{ group: 'root', term: 3, leader: 'a', wallMs: 0 }];
     const { client, nodes } = connect({
       a: () => ({ ok: true, result: groups }),
       b: () => failure('OVERLOADED'),

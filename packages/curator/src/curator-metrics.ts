@@ -41,8 +41,8 @@ export function createCuratorMetrics(registry: Registry) {
     outboxEntries: gauge('outbox_entries', 'Blobs in the backlog, by kind of work.', ['kind']),
     repairShardsToDo: gauge('repair_shards_to_do', 'Shards that wait for repair.'),
     repairBytesToDo: gauge('repair_bytes_to_do', 'Bytes of the shards that wait for repair.'),
-    groupsUnproven: gauge(
-      'repair_groups_unproven',
+    groupsUnverified: gauge(
+      'repair_groups_unverified',
       'Placement groups not read back since something of them was missing.',
     ),
     blobsAtRisk: gauge(

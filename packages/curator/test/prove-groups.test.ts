@@ -42,25 +42,25 @@ describe('repair is done', () => {
     const blob = cluster.putBlob(BYTES, 1);
     cluster.putBlob(BYTES, 2);
     await turn();
-    expect(report()).toMatchObject({ groupsUnproven: 0, shardsToDo: 0 });
+    expect(report()).toMatchObject({ groupsUnverified: 0, shardsToDo: 0 });
     expect(report().verification).toMatchObject({ blobs: 2, shards: 9, shardsMissing: 0 });
     const first = report().verification!.startedMs;
 
     cluster.setNode('n2', 'down');
     await turn();
-    expect(report()).toMatchObject({ groupsUnproven: 2, verification: { startedMs: first } });
+    expect(report()).toMatchObject({ groupsUnverified: 2, verification: { startedMs: first } });
 
     cluster.dropShard(blob, 1);
     cluster.addEntry('repair', blob, [1]);
     await turn();
-    expect(report()).toMatchObject({ groupsUnproven: 2, shardsToDo: 1, blobsAtRisk: [0, 1] });
+    expect(report()).toMatchObject({ groupsUnverified: 2, shardsToDo: 1, blobsAtRisk: [0, 1] });
 
     cluster.setNode('n2', 'up');
     await turn();
     // The shard was rebuilt in this turn, but its scan began with work to do.
-    expect(report()).toMatchObject({ groupsUnproven: 1 });
+    expect(report()).toMatchObject({ groupsUnverified: 1 });
     await turn();
-    expect(report()).toMatchObject({ groupsUnproven: 0, shardsToDo: 0, blobsAtRisk: [] });
+    expect(report()).toMatchObject({ groupsUnverified: 0, shardsToDo: 0, blobsAtRisk: [] });
     expect(report().verification).toMatchObject({
       groupsTotal: 1,
       groupsDone: 1,
@@ -75,11 +75,11 @@ describe('repair is done', () => {
     cluster.shard('n4d0', blob, 2)!.isCorrupt = true;
     await turn();
     expect(report().verification).toMatchObject({ shardsMissing: 1 });
-    expect(report().groupsUnproven).toBe(1);
+    expect(report().groupsUnverified).toBe(1);
     expect(cluster.outbox).toMatchObject([{ kind: 'repair', shardIndexes: [2] }]);
     await turn();
     await turn();
-    expect(report()).toMatchObject({ groupsUnproven: 0, verification: { shardsMissing: 0 } });
+    expect(report()).toMatchObject({ groupsUnverified: 0, verification: { shardsMissing: 0 } });
     expect(cluster.intactSlots(blob, BYTES)).toEqual([0, 1, 2, 3, 4, 5]);
   });
 
@@ -88,7 +88,7 @@ describe('repair is done', () => {
     cluster.dropShard(orphan, 3);
     await turn();
     expect(report()).toMatchObject({
-      groupsUnproven: 0,
+      groupsUnverified: 0,
       verification: { blobs: 0, shardsMissing: 0 },
     });
   });
@@ -99,10 +99,10 @@ describe('repair is done', () => {
       if (call === 'verifyShards') throw new Error('the node does not answer');
     };
     await expect(turn()).rejects.toThrow('does not answer');
-    expect(cluster.progress.unproven.size).toBe(2);
+    expect(cluster.progress.unverified.size).toBe(2);
     cluster.gate = () => undefined;
     await turn();
-    expect(report().groupsUnproven).toBe(0);
+    expect(report().groupsUnverified).toBe(0);
   });
 });
 
@@ -117,22 +117,22 @@ describe('another curator', () => {
     shardsMissing: 0,
   };
   const counts = { shardsToDo: 0, bytesToDo: 0, bytesPerSecond: 0, blobsAtRisk: [] };
-  const clean = { holder: 'before', ...counts, groupsUnproven: 0, verification };
+  const clean = { holder: 'before', ...counts, groupsUnverified: 0, verification };
 
   it('believes what was proven, and doubts everything when something was not', () => {
     const record = { reportedMs: START_MS, report: clean, verificationRequestedMs: 0 };
     const trusting = new RepairProgress();
     trusting.restore(record, [1, 2]);
-    expect([...trusting.unproven]).toEqual([]);
+    expect([...trusting.unverified]).toEqual([]);
     for (const report of [
       null,
-      { ...clean, groupsUnproven: 1 },
+      { ...clean, groupsUnverified: 1 },
       { ...clean, verification: { ...verification, finishedMs: null } },
       { ...clean, verification: null },
     ]) {
       const doubting = new RepairProgress();
       doubting.restore({ ...record, report }, [1, 2]);
-      expect([...doubting.unproven]).toEqual([1, 2]);
+      expect([...doubting.unverified]).toEqual([1, 2]);
     }
   });
 

@@ -149,8 +149,8 @@ export interface GroupLeader {
   readonly group: string;
   readonly term: number;
   readonly leader: string | null;
-  /** When the node saw this, by its own clock. Absent in answers of earlier releases. */
-  readonly wallMs?: number;
+  /** When the node saw this, by its own clock. */
+  readonly wallMs: number;
 }
 
 /** A storage node according to its last heartbeat to the root leader. */
@@ -176,20 +176,15 @@ export interface MetadataStatus {
     readonly leader: string | null;
     readonly commitIndex: number;
     readonly lastApplied: number;
-    /** Absent in answers of nodes from before this field existed. */
-    readonly integrity?: ReplicaIntegrity;
-    /** Absent in the same case. */
-    readonly membership?: GroupMembership;
+    readonly integrity: ReplicaIntegrity;
+    readonly membership: GroupMembership;
     readonly failedEntry?: FailedEntry | undefined;
   }[];
   /** Damage that the node found in its own data since its process started, newest last. */
-  readonly findings?: readonly MetadataFinding[];
-  /**
-   * The list in this replica of `root`, which may be out of date. Absent in answers of older nodes.
-   */
-  readonly metadataNodes?: readonly MetadataNodeEntry[];
-  /** Absent in answers of older nodes. */
-  readonly volume?: VolumeStatus;
+  readonly findings: readonly MetadataFinding[];
+  /** The list in this replica of `root`, which may be out of date. */
+  readonly metadataNodes: readonly MetadataNodeEntry[];
+  readonly volume: VolumeStatus;
   /** Only on the root leader: the last heartbeat of each storage node, with its statistics. */
   readonly storage: readonly StorageSighting[];
   /** Only on the root leader: after a node is down for this long, its slots move to other nodes. */

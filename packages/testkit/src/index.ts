@@ -22,3 +22,4 @@ export type { SmallVolume } from './small-volume';
 export { freePort } from './free-port';
 export { ServerProcess } from './server-process';
 export { TEST_ROOT_KEY } from './root-key';
+export { makeMetadataStatus, makeReplicaStatus } from './metadata-status';

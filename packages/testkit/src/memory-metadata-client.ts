@@ -25,6 +25,8 @@ import type {
   SessionResponse,
 } from '@azimuth/records';
 
+import { makeMetadataStatus, makeReplicaStatus } from './metadata-status';
+
 export interface MemoryMetadataOptions {
   readonly settings: ClusterSettings;
   readonly clock: Clock;
@@ -124,19 +126,13 @@ export class MemoryMetadataClient implements MetadataClient {
   }
 
   status(): Promise<readonly MetadataStatus[]> {
-    const groups = [['root', this.#root] as const, ...this.#indexes].map(
-      ([group, { machine }]) => ({
-        group,
-        role: 'leader',
-        term: 1,
-        leader: 'memory',
-        commitIndex: machine.lastApplied(),
-        lastApplied: machine.lastApplied(),
-      }),
-    );
+    const groups = [['root', this.#root] as const, ...this.#indexes].map(([group, { machine }]) => {
+      const index = machine.lastApplied();
+      return makeReplicaStatus({ group, leader: 'memory', commitIndex: index, lastApplied: index });
+    });
     const storage = [...this.#heartbeats.values()].map((heartbeat) => ({ ...heartbeat, ageMs: 0 }));
     const zone = this.#root.machine.commands.state.map().settings.zones[0] ?? '';
-    return Promise.resolve([{ nodeId: 'memory', zone, groups, storage }]);
+    return Promise.resolve([makeMetadataStatus({ nodeId: 'memory', zone, groups, storage })]);
   }
 
   close(): Promise<void> {

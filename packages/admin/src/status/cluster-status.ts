@@ -199,12 +199,10 @@ export function summarizeCluster(answers: ClusterAnswers): ClusterStatus {
     outages:
       map === null ? [] : outagesOf({ map, leader: rootLeaderOf(statuses), nowMs: answers.nowMs }),
     findings: statuses
-      .flatMap(({ nodeId, findings = [] }) => findings.map((finding) => ({ ...finding, nodeId })))
+      .flatMap(({ nodeId, findings }) => findings.map((finding) => ({ ...finding, nodeId })))
       .sort((a, b) => a.foundMs - b.foundMs),
     damagedReplicas: statuses.flatMap(({ nodeId, groups }) =>
-      groups
-        .filter(({ integrity }) => integrity?.isDamaged === true)
-        .map(({ group }) => ({ nodeId, group })),
+      groups.filter(({ integrity }) => integrity.isDamaged).map(({ group }) => ({ nodeId, group })),
     ),
     haltedGroups: haltedGroups(statuses),
     repair: answers.repair,

@@ -23,7 +23,7 @@ export function renderRepair(
     return ['repair: no curator has reported yet', ...waits];
   }
   const ageMs = nowMs - repair.reportedMs;
-  const isBusy = report.shardsToDo > 0 || report.groupsUnproven > 0;
+  const isBusy = report.shardsToDo > 0 || report.groupsUnverified > 0;
   const isOld = isBusy && ageMs > REPORT_OLD_MS;
   const age = isOld ? ` (reported ${renderDuration(ageMs / 1_000)} ago)` : '';
   const work =
@@ -122,12 +122,12 @@ function riskOf({ blobsAtRisk }: RepairReport): string[] {
   return parts.length === 0 ? [] : [`at risk: ${parts.join(', ')}`];
 }
 
-function verificationOf({ verification, groupsUnproven }: RepairReport): string {
+function verificationOf({ verification, groupsUnverified }: RepairReport): string {
   if (verification !== null && verification.finishedMs === null)
     return runningVerification(verification);
   const last = verification === null ? 'none yet' : lastVerification(verification);
-  if (groupsUnproven === 0) return last;
-  return `${counted(groupsUnproven, 'placement group')} to verify; last verification: ${last}`;
+  if (groupsUnverified === 0) return last;
+  return `${counted(groupsUnverified, 'placement group')} to verify; last verification: ${last}`;
 }
 
 function runningVerification({

@@ -41,16 +41,16 @@ export async function backfillGroup(
     throw new StoreError('UNAVAILABLE', { pgId, readableSlots: readable.length });
   }
   await fenceLateWriters(context, group);
-  let unproven = 0;
+  let unverified = 0;
   const disks = new Set([...readable, targetDiskId]);
   for await (const page of listGroup(context, group, [...disks])) {
-    unproven += await backfillPage(context, group, { slot, targetDiskId }, page);
+    unverified += await backfillPage(context, group, { slot, targetDiskId }, page);
   }
   // The result is valid only for this move. If the slot moved elsewhere and back meanwhile, the
   // collector may have deleted the target's shards as strays.
-  if (unproven > 0 || context.view.map().groups.get(pgId) !== group) {
-    context.logger.info({ pgId, slot, unproven }, 'cannot finish moving a slot yet; will retry');
-    return unproven;
+  if (unverified > 0 || context.view.map().groups.get(pgId) !== group) {
+    context.logger.info({ pgId, slot, unverified }, 'cannot finish moving a slot yet; will retry');
+    return unverified;
   }
   const args = { pgId, slot, targetDiskId };
   await context.metadata.root('FinishBackfill', args, { signal: context.signal });

@@ -34,21 +34,21 @@ function vacatedDisks(map: ClusterMap): readonly DiskEntry[] {
 }
 
 async function isProvenEmpty(context: CuratorContext, diskId: DiskId): Promise<boolean> {
-  let unproven = 0;
+  let unverified = 0;
   for (const group of context.view.map().groups.values()) {
     for await (const page of listGroup(context, group, [diskId])) {
-      unproven += await countUnproven(context, group, { diskId, page });
+      unverified += await countUnverified(context, group, { diskId, page });
     }
   }
-  if (unproven > 0) context.logger.info({ diskId, unproven }, 'disk not drained yet');
-  return unproven === 0;
+  if (unverified > 0) context.logger.info({ diskId, unverified }, 'disk not drained yet');
+  return unverified === 0;
 }
 
 /**
  * Counts the blobs of a page that may still need this disk. Reports shards that are missing on
  * their correct disk.
  */
-async function countUnproven(
+async function countUnverified(
   context: CuratorContext,
   group: PlacementGroup,
   { diskId, page }: { readonly diskId: DiskId; readonly page: readonly ListedBlob[] },
@@ -61,8 +61,8 @@ async function countUnproven(
   // A running write may still commit a blob that nothing references yet.
   const young = unreferenced.filter(({ blob }) => isYoung(blob.blobId));
   const referenced = page.filter(({ blob }) => !isUnreferenced(resolved, blob.blobId));
-  const unproven = referenced.filter(({ blob: { blobId }, found }) =>
+  const unverified = referenced.filter(({ blob: { blobId }, found }) =>
     found.some(({ shardIndex }) => inPlace.get(shardKey({ blobId, shardIndex })) !== 'intact'),
   );
-  return young.length + unproven.length;
+  return young.length + unverified.length;
 }

@@ -23,18 +23,18 @@ export class RepairBacklog {
 }
 
 function isProven(report: RepairReport | null): boolean {
-  return report?.groupsUnproven === 0 && report.verification?.finishedMs != null;
+  return report?.groupsUnverified === 0 && report.verification?.finishedMs != null;
 }
 
 /**
- * The progress of repair. A group becomes unproven when one of its shards is missing. It stays
- * unproven until a verification has read back all its shards. A new curator restores the state from
- * the root group. If the previous curator left any group unproven, or nothing is known, all groups
- * count as unproven.
+ * The progress of repair. A group becomes unverified when one of its shards is missing. It stays
+ * unverified until a verification has read back all its shards. A new curator restores the state
+ * from the root group. If the previous curator left any group unverified, or nothing is known, all
+ * groups count as unverified.
  */
 export class RepairProgress {
   #backlog: RepairBacklog | null = null;
-  #unproven = new Set<number>();
+  #unverified = new Set<number>();
   #verification: Verification | null = null;
   #isRestored = false;
   #verificationRequestedMs = 0;
@@ -50,8 +50,8 @@ export class RepairProgress {
     return this.#backlog;
   }
 
-  get unproven(): ReadonlySet<number> {
-    return this.#unproven;
+  get unverified(): ReadonlySet<number> {
+    return this.#unverified;
   }
 
   get verification(): Verification | null {
@@ -80,22 +80,22 @@ export class RepairProgress {
   }
 
   doubt(pgId: number): void {
-    this.#unproven.add(pgId);
+    this.#unverified.add(pgId);
   }
 
   setBacklog(backlog: RepairBacklog): void {
     this.#backlog = backlog;
-    for (const pgId of backlog.groups) this.#unproven.add(pgId);
+    for (const pgId of backlog.groups) this.#unverified.add(pgId);
   }
 
   rebuilt(pgId: number, bytes: number): void {
-    this.#unproven.add(pgId);
+    this.#unverified.add(pgId);
     this.#rebuiltBytes += bytes;
   }
 
   /** Forgets groups that no longer exist. */
   keepOnly(pgIds: { has(pgId: number): boolean }): void {
-    for (const pgId of this.#unproven) if (!pgIds.has(pgId)) this.#unproven.delete(pgId);
+    for (const pgId of this.#unverified) if (!pgIds.has(pgId)) this.#unverified.delete(pgId);
   }
 
   beginVerification(groupsTotal: number, nowMs: number): void {
@@ -122,7 +122,7 @@ export class RepairProgress {
 
   groupDone(pgId: number, isProven: boolean): void {
     this.#patchVerification({ groupsDone: (this.#verification?.groupsDone ?? 0) + 1 });
-    if (isProven) this.#unproven.delete(pgId);
+    if (isProven) this.#unverified.delete(pgId);
   }
 
   endVerification(nowMs: number): void {
@@ -137,7 +137,7 @@ export class RepairProgress {
       bytesToDo: this.#backlog?.bytes ?? 0,
       bytesPerSecond: Math.round(this.#rate.bytesPerSecond(this.#rebuiltBytes, nowMs)),
       blobsAtRisk: [...(this.#backlog?.blobsAtRisk ?? [])],
-      groupsUnproven: this.#unproven.size,
+      groupsUnverified: this.#unverified.size,
       verification: this.#verification,
     };
   }

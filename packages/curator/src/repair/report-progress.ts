@@ -16,7 +16,7 @@ export class ProgressReporter {
     };
     metrics.repairShardsToDo.set(report.shardsToDo);
     metrics.repairBytesToDo.set(report.bytesToDo);
-    metrics.groupsUnproven.set(report.groupsUnproven);
+    metrics.groupsUnverified.set(report.groupsUnverified);
     metrics.blobsAtRisk.reset();
     report.blobsAtRisk.forEach((blobs, lossesLeft) => {
       metrics.blobsAtRisk.set({ losses_left: String(lossesLeft) }, blobs);

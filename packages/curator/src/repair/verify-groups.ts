@@ -30,7 +30,7 @@ export async function verifyGroups(context: CuratorContext): Promise<void> {
   for (const group of map.groups.values()) {
     if (!hasAllDisks(map, group)) progress.doubt(group.pgId);
   }
-  const wanted = [...progress.unproven]
+  const wanted = [...progress.unverified]
     .map((pgId) => map.groups.get(pgId))
     .filter((group) => group !== undefined)
     .filter((group) => isReady(context, map, group));

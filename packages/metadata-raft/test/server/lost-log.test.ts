@@ -8,7 +8,7 @@ const diskWith = (...names: string[]) => ({ list: () => Promise.resolve(names) }
 const peer = (...commitIndexes: number[]): PeerSession => ({
   call: () => {
     const groups = commitIndexes.map((commitIndex) => ({ commitIndex }));
-    return Promise.resolve(encodeRecord({ ok: true, result: { groups } }));
+    return Promise.resolve(encodeRecord({ ok: true, result: { groups, metadataNodes: [] } }));
   },
 });
 const node = (whenEmpty: 'bootstrap' | 'rejoin' | 'join') => ({ nodeId: 'n1', whenEmpty });

@@ -196,7 +196,7 @@ describe('root state machine', () => {
 
   it('what the curator says of repair, and what was asked of it, leave each other alone', async () => {
     const driver = await openCluster();
-    const counts = { shardsToDo: 3, bytesToDo: 9, bytesPerSecond: 1, groupsUnproven: 2 };
+    const counts = { shardsToDo: 3, bytesToDo: 9, bytesPerSecond: 1, groupsUnverified: 2 };
     const report = { verification: null, blobsAtRisk: [0, 1], ...counts, holder: 'c' };
     const { version } = driver.watch(0);
     const repair = () => queryRoot(driver.machine.commands.state, 'GetRepair', {});

@@ -6,7 +6,9 @@ import type { Infer } from '../field-schemas';
 /** As many as there can be placement groups. */
 export const STUCK_MOVES_MAX = 4_096;
 
-/** The result of a verification, which reads every shard of the groups in question from its disk. */
+/**
+ * The result of a verification, which reads every shard of the groups in question from its disk.
+ */
 export type Verification = Infer<typeof verification>;
 const verification = z.strictObject({
   /** Time on the leader's clock, in ms. */
@@ -39,7 +41,7 @@ export const repairReport = z.strictObject({
   /** Blobs with missing shards, by the number of further losses that they survive, from 0. */
   blobsAtRisk: z.array(count).max(32),
   /** Placement groups that had missing data and were not read back completely since then. */
-  groupsUnproven: count,
+  groupsUnverified: count,
   /** Absent when there is none. */
   stuckMoves: z.array(stuckMove).max(STUCK_MOVES_MAX).optional(),
   /** The running verification, or the last one. */

@@ -107,11 +107,11 @@ function diskStatistics({ store, scrubber }: ServedDisk): object {
     diskId: store.diskId,
     ...store.statistics(),
     scrubbedBytes: progress.scrubbedBytes,
-    scrubTourStartedMs: Math.floor(progress.startedMs),
-    scrubTourBytes: progress.totalBytes,
+    scrubStartedMs: Math.floor(progress.startedMs),
+    scrubTotalBytes: progress.totalBytes,
     scrubShare: progress.share,
     scrubExpectedEndMs: Math.floor(progress.expectedEndMs),
-    scrubLastPassMs: Math.floor(progress.lastCompleteMs ?? 0),
+    scrubLastCompleteMs: Math.floor(progress.lastCompleteMs ?? 0),
     isScrubLate: progress.isLate,
   };
 }

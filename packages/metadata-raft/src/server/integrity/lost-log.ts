@@ -34,7 +34,7 @@ export async function meaningOfEmptyLog(
   const isEmpty = !(await disk.list()).includes(STATE_FILE_NAME);
   if (!isEmpty || whenEmpty === 'rejoin') return whenEmpty;
   const statuses = await statusesOf(peers);
-  const hadLog = statuses.some(({ metadataNodes = [] }) =>
+  const hadLog = statuses.some(({ metadataNodes }) =>
     metadataNodes.some((node) => node.nodeId === nodeId && node.incarnation !== null),
   );
   if (hadLog) {

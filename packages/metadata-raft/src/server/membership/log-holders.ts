@@ -46,9 +46,7 @@ export function isHeldByOthers(
 export function leadersOf(group: string, statuses: readonly MetadataStatus[]): LeaderView[] {
   return statuses.flatMap(({ nodeId, groups }) =>
     groups.flatMap(({ group: name, role, term, membership }) =>
-      name === group && role === 'leader' && membership !== undefined
-        ? [{ nodeId, term, membership }]
-        : [],
+      name === group && role === 'leader' ? [{ nodeId, term, membership }] : [],
     ),
   );
 }

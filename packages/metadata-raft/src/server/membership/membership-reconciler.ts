@@ -106,9 +106,7 @@ export class MembershipReconciler {
     this.#leaders = leaders;
     const isSteady = clock.monotonicMs() - this.#steadySinceMs >= STEADY_MS;
     const short = new Set(
-      statuses
-        .filter(({ volume }) => volume !== undefined && volume.room !== 'ample')
-        .map(({ nodeId }) => nodeId),
+      statuses.filter(({ volume }) => volume.room !== 'ample').map(({ nodeId }) => nodeId),
     );
     const steps = planMetadata({ nodes, short, groups, groupCount, isSteady });
     await Promise.all(steps.slice(0, STEPS_MAX).map((step) => this.#take(step, nodes)));
@@ -147,7 +145,7 @@ export function commonApplyVersion(
   statuses: readonly MetadataStatus[],
 ): number {
   const versions = new Map(
-    statuses.map(({ nodeId, groups }) => [nodeId, groups[0]?.integrity?.applyVersion]),
+    statuses.map(({ nodeId, groups }) => [nodeId, groups[0]?.integrity.applyVersion]),
   );
   return Math.min(...nodes.map(({ nodeId }) => versions.get(nodeId) ?? 0));
 }
@@ -157,7 +155,7 @@ function viewsOf(statuses: readonly MetadataStatus[]): GroupView[] {
   const views = new Map<string, GroupView & { readonly term: number }>();
   for (const { nodeId, groups } of statuses) {
     for (const { group, role, term, commitIndex, membership } of groups) {
-      if (role !== 'leader' || membership === undefined) continue;
+      if (role !== 'leader') continue;
       if (term < (views.get(group)?.term ?? 0)) continue;
       views.set(group, { group, leader: nodeId, term, commitIndex, membership });
     }

@@ -10,11 +10,11 @@ export interface DiskStatistics {
   'shardCount'?: (number | string | Long);
   'corruptShards'?: (number | string | Long);
   'scrubbedBytes'?: (number | string | Long);
-  'scrubTourStartedMs'?: (number | string | Long);
-  'scrubTourBytes'?: (number | string | Long);
+  'scrubStartedMs'?: (number | string | Long);
+  'scrubTotalBytes'?: (number | string | Long);
   'scrubShare'?: (number | string);
   'scrubExpectedEndMs'?: (number | string | Long);
-  'scrubLastPassMs'?: (number | string | Long);
+  'scrubLastCompleteMs'?: (number | string | Long);
   'isScrubLate'?: (boolean);
 }
 
@@ -26,10 +26,10 @@ export interface DiskStatistics__Output {
   'shardCount': (number);
   'corruptShards': (number);
   'scrubbedBytes': (number);
-  'scrubTourStartedMs': (number);
-  'scrubTourBytes': (number);
+  'scrubStartedMs': (number);
+  'scrubTotalBytes': (number);
   'scrubShare': (number);
   'scrubExpectedEndMs': (number);
-  'scrubLastPassMs': (number);
+  'scrubLastCompleteMs': (number);
   'isScrubLate': (boolean);
 }
