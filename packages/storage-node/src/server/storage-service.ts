@@ -6,7 +6,7 @@ import { isBlobId } from '@azimuth/records';
 import { unaryHandler } from '@azimuth/rpc';
 import type { Registration, Role } from '@azimuth/rpc';
 
-import { RepairService } from '../repair/repair-service';
+import type { RepairService } from '../repair/repair-service';
 import { FINDINGS_MAX } from '../scrubber/findings';
 import type { ScrubProgress } from '../scrubber/scrubber';
 import type { ShardStore, ShardVerdict } from '../store/shard-store';
