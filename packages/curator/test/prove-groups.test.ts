@@ -151,6 +151,14 @@ describe('another curator', () => {
     expect(report().verification!.startedMs).toBe(asked);
   });
 
+  it('a verification never seems to have begun before its request', async () => {
+    await turn();
+    const requestedMs = cluster.nowMs + 1_000;
+    cluster.repairRecord = { ...cluster.repairRecord!, verificationRequestedMs: requestedMs };
+    await turn();
+    expect(report().verification!.startedMs).toBe(requestedMs);
+  });
+
   it('reports the rate of the rebuilt bytes', () => {
     const progress = new RepairProgress();
     progress.restore(null, []);

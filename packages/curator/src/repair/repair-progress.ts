@@ -100,7 +100,8 @@ export class RepairProgress {
 
   beginVerification(groupsTotal: number, nowMs: number): void {
     this.#verification = {
-      startedMs: nowMs,
+      // The time of the lease can be older than the request, whose author waits for a later start.
+      startedMs: Math.max(nowMs, this.#verificationRequestedMs),
       finishedMs: null,
       groupsTotal,
       groupsDone: 0,
