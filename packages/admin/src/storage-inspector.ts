@@ -86,9 +86,9 @@ export class StorageInspector {
     return (answer?.disks ?? []).map((disk) => ({
       diskId: disk.diskId,
       share: disk.scrubShare,
-      tourBytes: disk.scrubTotalBytes,
+      totalBytes: disk.scrubTotalBytes,
       expectedEndMs: disk.scrubExpectedEndMs,
-      lastPassMs: disk.scrubLastCompleteMs === 0 ? null : disk.scrubLastCompleteMs,
+      lastCompleteMs: disk.scrubLastCompleteMs === 0 ? null : disk.scrubLastCompleteMs,
       isLate: disk.isScrubLate,
       corruptShards: disk.corruptShards,
     }));

@@ -96,7 +96,7 @@ describe('azimuth status', () => {
     expect(renderStatus(status, 0).at(-1)).toBe('42 shards missing');
   });
 
-  it('counts shards that a scrub tour found corrupt', () => {
+  it('counts shards that a scrub found corrupt', () => {
     const disk = { diskId: 'disk-a', state: 'online' as const, capacityBytes: 1024, usedBytes: 1 };
     const heartbeat = {
       nodeId: 'a-storage-1',

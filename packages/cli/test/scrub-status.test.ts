@@ -25,9 +25,9 @@ function answer(diskId: string, changes: Partial<ScrubAnswer> = {}): ScrubAnswer
   return {
     diskId,
     share: 0.5,
-    tourBytes: 100,
+    totalBytes: 100,
     expectedEndMs: END_MS,
-    lastPassMs: END_MS - 9_000,
+    lastCompleteMs: END_MS - 9_000,
     isLate: false,
     corruptShards: 0,
     ...changes,
@@ -37,18 +37,28 @@ function answer(diskId: string, changes: Partial<ScrubAnswer> = {}): ScrubAnswer
 describe('scrub in the status', () => {
   it('a zone is as far as its bytes are, and ends with its last disk', () => {
     const answers = [
-      answer('a1', { share: 1, tourBytes: 300, lastPassMs: END_MS - 5_000 }),
+      answer('a1', { share: 1, totalBytes: 300, lastCompleteMs: END_MS - 5_000 }),
       answer('a2', { expectedEndMs: END_MS + 1_000 }),
     ];
     const [a] = summarizeScrub(MAP, answers);
-    expect(a).toMatchObject({ disks: 2, disksUnknown: 0, share: 0.875, tourBytes: 400 });
-    expect(a).toMatchObject({ expectedEndMs: END_MS + 1_000, lastPassMs: END_MS - 9_000 });
+    expect(a).toMatchObject({ disks: 2, disksUnknown: 0, share: 0.875, totalBytes: 400 });
+    expect(a).toMatchObject({ expectedEndMs: END_MS + 1_000, lastCompleteMs: END_MS - 9_000 });
   });
 
   it('a disk of which nobody says anything is unknown, not done; a lost one is not waited for', () => {
     const [a, b] = summarizeScrub(MAP, [answer('b1', { share: 1 })]);
-    expect(a).toMatchObject({ disks: 2, disksUnknown: 2, expectedEndMs: null, lastPassMs: null });
-    expect(b).toMatchObject({ disks: 1, disksUnknown: 0, share: 1, lastPassMs: END_MS - 9_000 });
+    expect(a).toMatchObject({
+      disks: 2,
+      disksUnknown: 2,
+      expectedEndMs: null,
+      lastCompleteMs: null,
+    });
+    expect(b).toMatchObject({
+      disks: 1,
+      disksUnknown: 0,
+      share: 1,
+      lastCompleteMs: END_MS - 9_000,
+    });
   });
 
   it('warns of disks that are late or hold damage, and of no other', () => {

@@ -1,4 +1,4 @@
-import { ClusterUnderTest } from './cluster-under-test';
+import type { ClusterUnderTest } from './cluster-under-test';
 import { LINK_SCENARIOS, NODE_FAULT_SCENARIOS } from './link-scenarios';
 import { REGION_FAILOVER } from './region-failover';
 import { ZONE_LOSS } from './scenario';

@@ -19,7 +19,8 @@ import { BulkSessions } from './server/bulk-sessions';
 import { startShardServer } from './server/shard-server';
 import { storageRegistration } from './server/storage-service';
 import type { StorageConfig } from './storage-config';
-import { createStorageMetrics, StorageMetrics } from './storage-metrics';
+import { createStorageMetrics } from './storage-metrics';
+import type { StorageMetrics } from './storage-metrics';
 import { openStoreOf } from './store/open-store';
 import type { SegmentStore, SegmentStoreOptions } from './store/segment-store';
 

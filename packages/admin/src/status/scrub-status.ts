@@ -3,13 +3,13 @@ import type { ClusterMap } from '@azimuth/placement';
 /** Scrub progress of one disk, as its storage node reports it. */
 export interface ScrubAnswer {
   readonly diskId: string;
-  /** Finished share of the scrub, from 0 to 1. `tourBytes` is the size of the whole scrub. */
+  /** Finished share of the scrub, from 0 to 1. `totalBytes` is the size of the whole scrub. */
   readonly share: number;
-  readonly tourBytes: number;
+  readonly totalBytes: number;
   /** Expected end of the scrub, or its actual end; by the clock of the node. */
   readonly expectedEndMs: number;
   /** End of the last complete scrub; null before the first one. */
-  readonly lastPassMs: number | null;
+  readonly lastCompleteMs: number | null;
   readonly isLate: boolean;
   /** Damaged shards that have not been repaired yet. */
   readonly corruptShards: number;
@@ -26,11 +26,11 @@ export interface ScrubZoneStatus {
   readonly disks: number;
   readonly disksUnknown: number;
   readonly share: number;
-  readonly tourBytes: number;
+  readonly totalBytes: number;
   /** The latest expected end of all disks; null when none is known. */
   readonly expectedEndMs: number | null;
   /** The oldest end of a complete scrub; null until every disk has finished one. */
-  readonly lastPassMs: number | null;
+  readonly lastCompleteMs: number | null;
   readonly corruptShards: number;
   readonly byDisk: readonly ScrubDiskStatus[];
 }
@@ -49,18 +49,18 @@ export function summarizeScrub(
       const answer = byDiskId.get(diskId);
       return answer === undefined ? [] : [{ ...answer, nodeId }];
     });
-    const tourBytes = byDisk.reduce((sum, disk) => sum + disk.tourBytes, 0);
-    const doneBytes = byDisk.reduce((sum, disk) => sum + disk.share * disk.tourBytes, 0);
-    const ends = byDisk.map(({ lastPassMs }) => lastPassMs).filter((ms) => ms !== null);
+    const totalBytes = byDisk.reduce((sum, disk) => sum + disk.totalBytes, 0);
+    const doneBytes = byDisk.reduce((sum, disk) => sum + disk.share * disk.totalBytes, 0);
+    const ends = byDisk.map(({ lastCompleteMs }) => lastCompleteMs).filter((ms) => ms !== null);
     return {
       zone,
       disks: disks.length,
       disksUnknown: disks.length - byDisk.length,
-      share: tourBytes === 0 ? 1 : doneBytes / tourBytes,
-      tourBytes,
+      share: totalBytes === 0 ? 1 : doneBytes / totalBytes,
+      totalBytes,
       expectedEndMs:
         byDisk.length === 0 ? null : Math.max(...byDisk.map((disk) => disk.expectedEndMs)),
-      lastPassMs: disks.length === 0 || ends.length < disks.length ? null : Math.min(...ends),
+      lastCompleteMs: disks.length === 0 || ends.length < disks.length ? null : Math.min(...ends),
       corruptShards: byDisk.reduce((sum, disk) => sum + disk.corruptShards, 0),
       byDisk,
     };

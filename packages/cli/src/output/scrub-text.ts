@@ -20,9 +20,9 @@ export function renderScrub(zones: readonly ScrubZoneStatus[]): string[] {
       DISKS: (zone) =>
         `${zone.disks}${zone.disksUnknown === 0 ? '' : `, ${zone.disksUnknown} unknown`}`,
       DONE: ({ byDisk, share }) => (byDisk.length === 0 ? '?' : percentOf(share)),
-      OF: ({ tourBytes }) => renderBytes(tourBytes),
+      OF: ({ totalBytes }) => renderBytes(totalBytes),
       'EXPECTED END': ({ expectedEndMs }) => timeOf(expectedEndMs),
-      'LAST COMPLETE SCRUB': ({ lastPassMs }) => timeOf(lastPassMs),
+      'LAST COMPLETE SCRUB': ({ lastCompleteMs }) => timeOf(lastCompleteMs),
       'CORRUPT SHARDS': ({ corruptShards }) => corruptShards,
     }),
     ...lines.map((line) => `  ${line}`),

@@ -1,4 +1,5 @@
-import { invalidArgument, StoreError } from '@azimuth/common';
+import { invalidArgument } from '@azimuth/common';
+import type { StoreError } from '@azimuth/common';
 import type { BlobId, DiskId, StorageNodeEntry } from '@azimuth/placement';
 
 /**

@@ -22,7 +22,7 @@ export class RepairBacklog {
   }
 }
 
-function isProven(report: RepairReport | null): boolean {
+function isVerified(report: RepairReport | null): boolean {
   return report?.groupsUnverified === 0 && report.verification?.finishedMs != null;
 }
 
@@ -71,7 +71,7 @@ export class RepairProgress {
     if (isNew) this.#verification = report?.verification ?? null;
     const startedMs = this.#verification?.startedMs ?? 0;
     const isAsked = verificationRequestedMs > Math.max(this.#verificationRequestedMs, startedMs);
-    if (isAsked || (isNew && !isProven(report))) for (const pgId of pgIds) this.doubt(pgId);
+    if (isAsked || (isNew && !isVerified(report))) for (const pgId of pgIds) this.doubt(pgId);
     this.#verificationRequestedMs = Math.max(
       this.#verificationRequestedMs,
       verificationRequestedMs,
@@ -121,9 +121,9 @@ export class RepairProgress {
     });
   }
 
-  groupDone(pgId: number, isProven: boolean): void {
+  groupDone(pgId: number, isVerified: boolean): void {
     this.#patchVerification({ groupsDone: (this.#verification?.groupsDone ?? 0) + 1 });
-    if (isProven) this.#unverified.delete(pgId);
+    if (isVerified) this.#unverified.delete(pgId);
   }
 
   endVerification(nowMs: number): void {

@@ -1,4 +1,5 @@
-import { invalidArgument, StoreError } from '@azimuth/common';
+import { invalidArgument } from '@azimuth/common';
+import type { StoreError } from '@azimuth/common';
 
 /** A request head in the HTTP subset of `request-connection.ts`. */
 export interface RequestHead {

@@ -60,11 +60,8 @@ function parseOfDisk(method: string, target: string): ShardRequest {
   switch (method) {
     case 'PUT':
       return { kind: 'put', diskId, id, sender, attributes: parseAttributes(query) };
-    case 'GET': {
-      const offsetBytes = query.has('offset') ? count(query, 'offset') : 0;
-      const lengthBytes = query.has('length') ? count(query, 'length') : null;
-      return { kind: 'get', diskId, id, sender, offsetBytes, lengthBytes };
-    }
+    case 'GET':
+      return { kind: 'get', diskId, id, sender, ...parseRange(query) };
     case 'HEAD':
       return { kind: 'head', diskId, id };
     case 'DELETE':
@@ -72,6 +69,13 @@ function parseOfDisk(method: string, target: string): ShardRequest {
     default:
       throw invalidArgument('method');
   }
+}
+
+function parseRange(query: URLSearchParams): { offsetBytes: number; lengthBytes: number | null } {
+  return {
+    offsetBytes: query.has('offset') ? count(query, 'offset') : 0,
+    lengthBytes: query.has('length') ? count(query, 'length') : null,
+  };
 }
 
 function parseList(diskId: string, query: URLSearchParams): ShardRequest {
