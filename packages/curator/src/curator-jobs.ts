@@ -1,6 +1,6 @@
 import { requireRecentView } from '@azimuth/clients';
 import { lockEndOfKey } from '@azimuth/encryption';
-import { BucketSchedule, runningScans, untilViewChanges } from '@azimuth/jobs';
+import { BucketSchedule, isPaused, runningScans, untilViewChanges } from '@azimuth/jobs';
 import type { Job, Partition } from '@azimuth/jobs';
 import type { PlacementGroup } from '@azimuth/placement';
 import { OUTBOX_KIND_NAMES } from '@azimuth/records';
@@ -26,7 +26,7 @@ import { restripeOutbox } from './moves/restripe-outbox';
 import { retireGroups, SealedGroups } from './moves/retire-groups';
 import { Backfills } from './moves/run-backfills';
 import { findMissingShards } from './repair/find-missing-shards';
-import { repairOutbox } from './repair/repair-outbox';
+import { readRepairs, repairOutbox } from './repair/repair-outbox';
 import { reportFindings } from './repair/report-findings';
 import { ProgressReporter } from './repair/report-progress';
 import { verifyGroups } from './repair/verify-groups';
@@ -47,7 +47,7 @@ export const REQUESTED_SCANS = {
 
 type Work<Result> = (context: CuratorContext) => Promise<Result> | Result;
 
-/** The jobs of one term of the lease. Their names are labels of metrics. */
+/** The jobs of one term of the lease. Jobs with the same name share metrics and pauses. */
 export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Job[] {
   const { clock, view, settings } = shared;
   const contextOf = (signal: AbortSignal): CuratorContext => {
@@ -80,10 +80,14 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
   const { reconcileIntervalMs } = settings;
   return [
     job('repair', 1_000, (c) => repairOutbox(c, repairs)),
+    // What is missing must show also while nothing is repaired.
+    job('backlog', 5_000, async (c) => {
+      if (isPaused(view, 'repair', clock.wallMs())) await readRepairs(c, repairs);
+    }),
     job('verify', 2_000, verifyGroups),
     job('progress', 2_000, (c) => reporter.report(c, backfills.stuck(c))),
     job('backfill', 500, (c) => backfills.run(c, 'fresh')),
-    job('stuck-backfill', 10_000, (c) => backfills.run(c, 'stuck')),
+    job('backfill', 10_000, (c) => backfills.run(c, 'stuck')),
     job('drained', 2_000, confirmDrainedDisks),
     job('strays', 60_000, eachGroup(reconcileIntervalMs, collectStrays)),
     job('reconcile', 1_000, eachGroup(reconcileIntervalMs, reconcile)),
@@ -100,11 +104,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     job('event-logs', 60_000, removeEventLogs),
     scans('scans', 2_000, (c) => runningScans(c, REQUESTED_SCANS)),
     scans('encryption', 3_000, (c) => runningScans(c, ENCRYPTION_JOBS)),
-    {
-      ...job('meters', 60_000, (c) => meterBuckets(c, unmetered)),
-      wakesOnChange: true,
-      retryMs: 1_000,
-    },
+    job('meters', 1_000, (c) => meterBuckets(c, unmetered)),
     job('keys', 60_000, maintainKeys),
     scans('lifecycle', 1_000, (c) => passes.due(c)),
     job('restores', 1_000, settleRestores),

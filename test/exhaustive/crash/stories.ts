@@ -48,18 +48,18 @@ const missingShards = task(async (context) => {
   for (const group of context.view.map().groups.values()) await findMissingShards(context, group);
 });
 
-/** Two tours of one curator, with a grace period between them. */
+/** Two scans of one curator, with a grace period between them. */
 const orphans: Act = async (cluster, actor) => {
   const candidates = new OrphanCandidates();
-  const tour = task(async (context) => {
+  const scan = task(async (context) => {
     for (const group of context.view.map().groups.values()) {
       await collectOrphans(context, group, candidates);
     }
   });
-  await tour(cluster, actor);
+  await scan(cluster, actor);
   cluster.clock.leap(GRACE_MS);
   await cluster.metadata.index('index-0', 'AcknowledgeOutbox', { ids: [] });
-  await tour(cluster, actor);
+  await scan(cluster, actor);
 };
 
 /**

@@ -22,7 +22,7 @@ import * as z from 'zod';
  * its own access key, and no bit of it can be changed (CVE-2026-39944 was about a token that was
  * encrypted but not authenticated). A token without an expiry can be neither created nor opened.
  */
-const VERSION = 1;
+const VERSION = 2;
 const KEY_ID_BYTES = 8;
 const KEY_BYTES = 32;
 const HEADER_BYTES = 1 + KEY_ID_BYTES;

@@ -81,23 +81,22 @@ export async function hasLockOf(
   clock: Clock,
 ): Promise<boolean> {
   const retention = (head.retention?.untilMs ?? 0) > clock.wallMs() ? head.retention : undefined;
-  if (retention === undefined && head.legalHold === undefined) return true;
+  if (retention === undefined && !isHeld(head)) return true;
   const [path, query] = [`/${bucket}/${encodeKey(head.key)}`, `versionId=${encodeValue(copyId)}`];
   const { headers } = await ask({ method: 'HEAD', path, query }, send, clock);
   const mode = RETENTION_MODES.find((each) => each === headers['x-amz-object-lock-mode']);
   // Some stores drop the milliseconds.
   const untilMs = Date.parse(String(headers['x-amz-object-lock-retain-until-date'])) + 999;
   const isHeldThere = headers['x-amz-object-lock-legal-hold'] === 'ON';
-  return (
-    coversRetention(mode && { mode, untilMs }, retention) &&
-    (head.legalHold === undefined || isHeld(head) === isHeldThere)
-  );
+  return coversRetention(mode && { mode, untilMs }, retention) && (isHeldThere || !isHeld(head));
 }
 
 async function ask(call: S3Call, send: Send, clock: Clock): Promise<S3Answer> {
   for (let attempt = 1; ; attempt += 1) {
     try {
-      return requireSuccess(await send(call));
+      const answer = await send(call);
+      // A copy that was deleted meanwhile has no lock.
+      return call.method === 'HEAD' && answer.status === 404 ? answer : requireSuccess(answer);
     } catch (error) {
       const isTemporary = hasCode(error, 'UNAVAILABLE', 'TIMEOUT');
       if (!isTemporary || attempt === ATTEMPTS_MAX) throw error;

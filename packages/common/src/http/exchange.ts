@@ -28,13 +28,15 @@ export interface HttpLimits {
   readonly isIdleTimeout?: boolean;
   /** Default: 64 MiB. */
   readonly answerBytesMax?: number;
-  /** Resolves at the status line, with an empty body. The rest is read within the limits. */
+  /** Resolves at the status line, with an empty body. The rest gets a moment to arrive. */
   readonly ignoresAnswerBody?: boolean;
   readonly clock?: Clock;
   readonly signal?: AbortSignal | undefined;
 }
 
 const ANSWER_BYTES_MAX = 64 * 1024 * 1024;
+/** The caller has gone on, so a peer that is slow to end its answers would collect sockets. */
+const IGNORED_BODY_MS_MAX = 100;
 
 /**
  * Sends the body of a request that was opened, and receives the answer. An answer that comes before
@@ -115,7 +117,11 @@ export class Exchange {
     this.#waitFor('peer');
     const { answerBytesMax = ANSWER_BYTES_MAX, ignoresAnswerBody = false } = this.#limits;
     const { statusCode: status = 0, headers } = response;
-    if (ignoresAnswerBody) this.#settle?.resolve({ status, headers, body: Buffer.alloc(0) });
+    if (ignoresAnswerBody) {
+      this.#settle?.resolve({ status, headers, body: Buffer.alloc(0) });
+      this.#cancelTimer();
+      this.#cancelTimer = this.#clock.schedule(IGNORED_BODY_MS_MAX, this.#cancel);
+    }
     const chunks: Buffer[] = [];
     let bytes = 0;
     response.on('data', (chunk: Buffer) => {

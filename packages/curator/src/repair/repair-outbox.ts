@@ -36,7 +36,17 @@ interface QueuedEntry {
  * limited part of the work.
  */
 export async function repairOutbox(context: CuratorContext, retries: RetrySchedule): Promise<void> {
-  const { clock, progress } = context;
+  const { clock } = context;
+  const { fresh, failed } = await readRepairs(context, retries);
+  const endMs = clock.monotonicMs() + ROUND_MS;
+  for (const chunk of inTurns(fresh.drain(CHUNK_ENTRIES), failed.drain(RETRIES_ENTRIES))) {
+    await repairChunk(context, chunk, retries);
+    if (clock.monotonicMs() > endMs) return;
+  }
+}
+
+/** Counts the backlog, and returns the entries that can be repaired now. */
+export async function readRepairs(context: CuratorContext, retries: RetrySchedule) {
   const map = context.view.map();
   const backlog = new RepairBacklog();
   const makeQueue = (): RiskQueue<QueuedEntry> =>
@@ -53,12 +63,8 @@ export async function repairOutbox(context: CuratorContext, retries: RetrySchedu
       (retries.isPostponed(entry.id) ? failed : fresh).add({ indexGroup, entry }, level);
     }
   }
-  progress.setBacklog(backlog);
-  const endMs = clock.monotonicMs() + ROUND_MS;
-  for (const chunk of inTurns(fresh.drain(CHUNK_ENTRIES), failed.drain(RETRIES_ENTRIES))) {
-    await repairChunk(context, chunk, retries);
-    if (clock.monotonicMs() > endMs) return;
-  }
+  context.progress.setBacklog(backlog);
+  return { fresh, failed };
 }
 
 /** Alternates between the two iterators until both end. */

@@ -3,6 +3,7 @@ import type { IncomingHttpHeaders, RequestListener, Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 import { sealText, systemClock, systemRandom } from '@azimuth/common';
+import { TAKES_REPLICAS_HEADER } from '@azimuth/records';
 
 import { destinationInspector } from '../../src/s3/configuration/replication/destination-inspector';
 import type { DestinationState } from '../../src/s3/configuration/replication/destination-inspector';
@@ -16,13 +17,16 @@ describe('a bucket in another region is asked about its versioning', () => {
   let server: Server;
   let answer: (headers: IncomingHttpHeaders) => readonly [status: number, body: string];
   const seen: string[] = [];
+  let own: object;
+
+  beforeEach(() => (own = { [TAKES_REPLICAS_HEADER]: '1' }));
 
   beforeAll(async () => {
     const listener: RequestListener = (request, response) => {
       const { method = '', url = '', headers } = request;
       seen.push(`${method} ${url} ${headers.authorization ?? ''}`);
       const [status, body] = answer(headers);
-      response.writeHead(status, { location: 'http://127.0.0.1:1/' }).end(body);
+      response.writeHead(status, { location: 'http://127.0.0.1:1/', ...own }).end(body);
     };
     server = createServer(listener);
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -64,6 +68,11 @@ describe('a bucket in another region is asked about its versioning', () => {
     expect(seen).toEqual([
       expect.stringMatching(/^GET \/copy\?versioning= AWS4-HMAC-SHA256 Credential=AZREPLICATION/),
     ]);
+  });
+
+  it('R-28: notices another store behind a target of the kind azimuth', async () => {
+    [own, answer] = [{}, () => [200, VERSIONED]];
+    expect(await inspect()).toBe('not-azimuth');
   });
 
   it('tells another owner from wrong credentials', async () => {

@@ -1,12 +1,12 @@
 /**
- * Returns the record without one field. The others keep their order, because replicas must agree on
+ * Returns the record without these fields. The others keep their order, because replicas must agree on
  * the bytes.
  */
 export function withoutField<Record extends object, Field extends keyof Record>(
   record: Record,
-  field: Field,
+  ...fields: readonly Field[]
 ): Omit<Record, Field> {
   return Object.fromEntries(
-    Object.entries(record).filter(([name]) => name !== field),
+    Object.entries(record).filter(([name]) => !fields.includes(name as Field)),
   ) as unknown as Omit<Record, Field>;
 }

@@ -237,7 +237,7 @@ export const INDEX_ARGS = {
     /** The `lifecycleStamp` of the version that the rules were evaluated for. */
     stamp: text,
     /** Destinations whose copies no rule wants any more, so that nothing waits (L-20). */
-    abandoned: z.array(text).optional(),
+    abandoned: z.array(text).max(1_000).optional(),
     dueMs: z.number(),
     effect: z.discriminatedUnion('kind', [
       z.strictObject({ kind: z.enum(['delete', 'add-marker']) }),

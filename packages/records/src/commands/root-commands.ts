@@ -33,7 +33,7 @@ const INTENTS_MAX = 1_000;
 
 const document = z.custom<string>((value) => isTextUpTo(value, DOCUMENT_LENGTH_MAX));
 /** As `sealText` returns it. It needs no escapes in JSON. */
-const sealed = z.string().regex(/^[\w-]{16,1024}$/);
+const sealed = z.string().regex(/^[\w-]{16,4096}$/);
 const purpose = z.enum(Object.keys(SCAN_RESULTS) as ScanPurpose[]);
 const disk = z.strictObject({
   diskId: name,

@@ -61,16 +61,17 @@ export class RemoteBucket {
   async ask(call: RemoteCall, signal: AbortSignal): Promise<RemoteAnswer> {
     if (!this.#mustBeAzimuth) return this.#send(call, signal);
     // A read comes first, so that nothing is written to another store.
-    if (!this.#isAzimuth) this.#requireAzimuth(await this.#send(VERSIONING, signal));
-    return this.#requireAzimuth(await this.#send(call, signal));
-  }
-
-  #requireAzimuth(answer: RemoteAnswer): RemoteAnswer {
+    if (!this.#isAzimuth) {
+      const probe = await this.#send(VERSIONING, signal);
+      // A proxy may have answered for a region that is out.
+      if (probe.status >= 500 || probe.status === 429) requireDone('GetBucketVersioning', probe);
+      if (!(TAKES_REPLICAS_HEADER in probe.headers)) throw notAzimuth();
+    }
+    const answer = await this.#send(call, signal);
     this.#isAzimuth = TAKES_REPLICAS_HEADER in answer.headers;
-    if (this.#isAzimuth) return answer;
-    // A proxy may have answered for a region that is out.
-    if (answer.status >= 500 || answer.status === 429) requireDone('GetBucketVersioning', answer);
-    throw new DestinationError('bucket', 'DstNotAzimuth');
+    // A refusal keeps its meaning, also when it is that of a proxy.
+    if (!this.#isAzimuth && answer.code === null) throw notAzimuth();
+    return answer;
   }
 
   async #send({ key, ...call }: RemoteCall, signal: AbortSignal): Promise<RemoteAnswer> {
@@ -133,4 +134,8 @@ function codeOf({ status, body }: S3Answer): string | null {
   if (/<Message>[^<]*(?:protected by object lock|WORM protected)/.test(text)) return 'ObjectLocked';
   if (/<Message>This bucket has blocked [^<]*SSE-C/.test(text)) return 'SseCBlocked';
   return /<Code>([\w.]+)<\/Code>/.exec(text)?.[1] ?? `Status${String(status)}`;
+}
+
+function notAzimuth(): DestinationError {
+  return new DestinationError('bucket', 'DstNotAzimuth');
 }

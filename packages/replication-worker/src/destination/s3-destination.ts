@@ -66,9 +66,10 @@ export class S3Destination implements Destination {
     const { key, sizeBytes, partsCount } = head;
     if (lookUp(head.userMetadata, EXTRACT_METADATA) !== undefined)
       throw new DestinationError('version', 'SrcObjectNotEligible');
-    await this.#requireOwnName(key, signal);
+    const encryption = this.#bucket.encryptionHeaders(content);
+    await this.#requireOwnName(key, signal, encryption);
     const headers = {
-      ...this.#bucket.encryptionHeaders(content),
+      ...encryption,
       ...attributeHeaders(head),
       ...lockHeaders(head, this.#clock.wallMs()),
     };
@@ -146,18 +147,22 @@ export class S3Destination implements Destination {
    * R-26: some stores take `/a` for `a`, so its copy would replace that of another key. The start
    * of an upload changes no object, and its answer has the key as the store understands it.
    */
-  async #requireOwnName(key: string, signal: AbortSignal): Promise<void> {
+  async #requireOwnName(key: string, signal: AbortSignal, headers = {}): Promise<void> {
     const refusal = (): Error => new DestinationError('version', 'DstCannotTakeKey');
     if (key.endsWith(FOLDER_SUFFIX)) throw refusal();
     if (!UNCLEAN_PATH.test(key)) return;
     // The answer must need no escapes, and slashes alone could mean the bucket.
     const probed = key.replace(/[\p{Cc}\ufffe\uffff&<>"']/gu, '_').replace(/^\/*$/, '$&_');
-    const answer = await this.#bucket.ask(
-      { method: 'POST', key: probed, query: 'uploads=' },
-      signal,
-    );
-    if (answer.status === 400 || answer.code === 'SignatureDoesNotMatch') throw refusal();
-    const text = requireDone('CreateMultipartUpload', answer).body.toString();
+    const call = { method: 'POST', key: probed, query: 'uploads=', headers } as const;
+    const { body } = await this.#bucket
+      .request('CreateMultipartUpload', call, signal)
+      .catch(async (error: unknown) => {
+        if (!(error instanceof DestinationError) || error.scope === 'temporary') throw error;
+        // Unless the bucket takes no copies at all, one key must not stop the others.
+        await this.check(signal);
+        throw refusal();
+      });
+    const text = body.toString();
     const query = `uploadId=${encodeValue(textOf(text, 'UploadId'))}`;
     await this.#bucket.ask({ method: 'DELETE', key: probed, query }, signal);
     if (textOf(text, 'Key') !== probed) throw refusal();

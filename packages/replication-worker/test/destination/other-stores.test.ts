@@ -14,6 +14,7 @@ const EMPTY: VersionContent = { parts: null, read: () => ({ readInto: () => Prom
 
 let writes: string[];
 let status: number;
+let refusesUploads: boolean;
 let destination: Destination;
 
 /** Accepts everything, and drops the leading slashes of a key, as MinIO 2025-01-20 does. */
@@ -22,7 +23,9 @@ const store = createServer((request, response) => {
   const [path = '', query] = url.split('?');
   const key = path.replace(/^\/photos\/*/, '');
   if (query === undefined) writes.push(`${method} ${key}`);
-  response.writeHead(status, { 'x-amz-version-id': '1' });
+  response.writeHead(refusesUploads && method === 'POST' ? 403 : status, {
+    'x-amz-version-id': '1',
+  });
   request.resume().on('end', () => response.end(`<Status>Enabled</Status><Key>${key}</Key>`));
 });
 
@@ -31,7 +34,7 @@ afterAll(() => void store.close());
 afterEach(() => destination.close());
 
 function open(kind: 'azimuth' | 's3'): void {
-  [writes, status] = [[], 200];
+  [writes, status, refusesUploads] = [[], 200, false];
   const endpoint = `http://127.0.0.1:${(store.address() as AddressInfo).port}`;
   const target = { endpoint, region: 'there', kind, accessKey: 'a', sealedSecretKey: '' };
   const place = { bucket: 'photos', target, secretKey: 's', region: 'here' };
@@ -76,4 +79,12 @@ it('R-26: an archive that the store would unpack is not copied', async () => {
   const head = headOf('k', { 'snowball-auto-extract': 'true' });
   await expect(destination.putVersion(head, EMPTY, signal)).rejects.toThrow('SrcObjectNotEligible');
   expect(writes).toEqual([]);
+});
+
+it('R-26: a store that refuses the question about one key still gets the others', async () => {
+  open('s3');
+  refusesUploads = true;
+  await expect(destination.putVersion(headOf('a//b'), EMPTY, signal)).rejects.toMatchObject({
+    scope: 'version',
+  });
 });

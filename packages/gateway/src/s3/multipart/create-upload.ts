@@ -47,9 +47,10 @@ export async function createUpload(
 }
 
 function replicaUploadId(
-  { versionId, sequence, lastModifiedMs }: ReplicaOrigin,
+  { versionId, sequence, lastModifiedMs, isRepair }: ReplicaOrigin,
   ended: number,
 ): string {
-  const name = `${versionId} ${String(sequence)} ${String(ended)}`;
+  // The upload of an earlier attempt would not bring back a deleted version (R-27).
+  const name = [versionId, sequence, ended, isRepair].join(' ');
   return uploadIdFrom(lastModifiedMs, createHash('sha256').update(name).digest());
 }

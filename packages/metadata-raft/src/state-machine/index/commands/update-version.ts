@@ -188,13 +188,9 @@ function withStates(head: VersionHead, update: ReplicationUpdate | undefined): V
   const accepted = Object.entries(update.states).flatMap(([destination, state]) => {
     const old = lookUp(head.replication, destination);
     if (isRequest(state) || (isCopied && mayFollow(state, old))) {
-      const isRepair = state.status !== 'COMPLETED' && old?.isRepair;
-      return [
-        [
-          destination,
-          withCopyIds({ ...state, ...(isRepair && { isRepair }) }, old, state),
-        ] as const,
-      ];
+      const isRepair = state.status !== 'COMPLETED' && old?.isRepair === true;
+      const next = isRepair ? { ...state, isRepair } : state;
+      return [[destination, withCopyIds(next, old, state)] as const];
     }
     // The answer comes too late, but its copy exists, and needs the changes that follow.
     return old && state.copyIds ? [[destination, withCopyIds(old, old, state)] as const] : [];
