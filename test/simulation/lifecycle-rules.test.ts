@@ -3,6 +3,7 @@ import { seededRandom } from '@azimuth/common';
 import { decodeReplicaHeader, encodeReplicaHeader } from '@azimuth/records';
 
 import { previewLifecycle } from '../../packages/admin/src/buckets/lifecycle-preview';
+import type { PreviewLine } from '../../packages/admin/src/buckets/lifecycle-preview';
 import { collectLifecycle } from '../../packages/admin/src/buckets/lifecycle-status';
 import { renderLifecycle } from '../../packages/cli/src/output/lifecycle-text';
 import { BUCKET, documentOf, text, texts } from '../../packages/gateway/test/s3/harness';
@@ -214,15 +215,12 @@ describe('lifecycle passes', () => {
     const { metadata, view } = story.curator;
     const nowMs = s3.clock.wallMs();
     const lines: string[] = [];
-    const totals = await previewLifecycle(
-      { metadata, map: view.map() },
-      await story.bucket(),
-      { nowMs, withDisabled: true },
-      (more) =>
-        Promise.resolve(
-          void lines.push(...more.map(({ when, action, key }) => `${key} ${action} ${when}`)),
-        ),
-    );
+    const report = (more: PreviewLine | readonly PreviewLine[]): Promise<void> => {
+      lines.push(...[more].flat().map(({ when, action, key }) => `${key} ${action} ${when}`));
+      return Promise.resolve();
+    };
+    const call = { metadata, view, clock: s3.clock, report };
+    const totals = await previewLifecycle(call, { bucket: BUCKET, withDisabled: true });
     expect(lines).toEqual([
       'a move to GLACIER 2026-01-04T00:00:00.000Z',
       'a delete 2026-01-06T00:00:00.000Z',

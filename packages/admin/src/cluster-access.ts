@@ -59,8 +59,3 @@ export async function requireRootKey(cluster: ClusterAccess): Promise<Buffer> {
   }
   return rootKey.sealing();
 }
-
-/** The error for a request that cannot succeed as it is. `hint` says what to do. */
-export function refusal(reason: string, hint?: string): StoreError {
-  return new StoreError('INVALID_ARGUMENT', hint === undefined ? { reason } : { reason, hint });
-}

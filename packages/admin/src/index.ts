@@ -1,13 +1,9 @@
 export type { PreviewLine } from './buckets/lifecycle-preview';
 export type { LifecycleStatus } from './buckets/lifecycle-status';
-export { refusal, requireRootKey, VIEW_POLL_MS } from './cluster-access';
+export { requireRootKey, VIEW_POLL_MS } from './cluster-access';
 export type { ClusterAccess } from './cluster-access';
-export type {
-  BlobExplanation,
-  BucketExplanation,
-  Explanation,
-  VersionsExplanation,
-} from './explain/explanation';
+export type { BucketExplanation } from './explain/bucket-explanation';
+export type { BlobExplanation, Explanation } from './explain/object-explanation';
 export { callOperation, OPERATIONS } from './operations';
 export type { InputOf, OperationName, ResultOf, StepOf } from './operations';
 export { ClusterRegion } from './regions/cluster-region';

@@ -1,3 +1,4 @@
+import { invalidArgument } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 import { AUDIT_OPERATIONS } from './audit/audit-operations';
@@ -6,7 +7,7 @@ import { BUCKET_OPERATIONS } from './buckets/bucket-operations';
 import { INVENTORY_OPERATIONS } from './buckets/inventory-operations';
 import { LIMIT_OPERATIONS } from './buckets/limit-operations';
 import { NOTIFICATION_OPERATIONS } from './buckets/notification-operations';
-import { refusal, requireMap } from './cluster-access';
+import { requireMap } from './cluster-access';
 import type { ClusterAccess } from './cluster-access';
 import { EXPLAIN_OPERATIONS } from './explain/explain-operations';
 import { JOB_OPERATIONS } from './job-operations';
@@ -14,6 +15,7 @@ import { KEY_OPERATIONS } from './keys/key-operations';
 import type { Operation } from './operation';
 import { REGION_OPERATIONS } from './regions/region-operations';
 import { REPLICATION_OPERATIONS } from './regions/replication-operations';
+import { TARGET_OPERATIONS } from './regions/target-operations';
 import { STATUS_OPERATIONS } from './status/status-operations';
 import { METADATA_OPERATIONS } from './topology/metadata-operations';
 import { PLAN_OPERATIONS } from './topology/plan-operations';
@@ -29,6 +31,7 @@ const TABLE = {
   ...STORAGE_CLASS_OPERATIONS,
   ...REGION_OPERATIONS,
   ...REPLICATION_OPERATIONS,
+  ...TARGET_OPERATIONS,
   ...BUCKET_OPERATIONS,
   ...LIMIT_OPERATIONS,
   ...NOTIFICATION_OPERATIONS,
@@ -78,11 +81,11 @@ export async function callOperation<Name extends OperationName>(
 ): Promise<ResultOf<Name>> {
   const { signal = new AbortController().signal, onProgress, otherRegions = [] } = options;
   const operation = OPERATIONS.get(name);
-  if (operation === undefined) throw refusal(`there is no operation ${name}`);
+  if (operation === undefined) throw invalidArgument(`there is no operation ${name}`);
   const { data, error } = operation.input.safeParse(input);
   if (error !== undefined) {
     const refused = error.issues.map(({ path, message }) => [...path, message].join(': '));
-    throw refusal(`wrong input: ${refused.join('; ')}`);
+    throw invalidArgument(`wrong input: ${refused.join('; ')}`);
   }
   if (operation.needsQuorum) await requireMap(cluster);
   signal.throwIfAborted();

@@ -9,7 +9,9 @@ it.each([
 ])('a list that is refused with %s gives a hint about %s', async (code, words) => {
   const body = Buffer.from(`<Error><Code>${code}</Code></Error>`);
   const send = () => Promise.resolve({ status: 403, headers: {}, body });
-  await expect(listedVersions('copy', send, systemClock).next()).rejects.toMatchObject({
+  await expect(
+    listedVersions({ bucket: 'copy', send, clock: systemClock }).next(),
+  ).rejects.toMatchObject({
     detail: { hint: expect.stringContaining(words) as string },
   });
 });

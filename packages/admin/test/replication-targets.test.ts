@@ -1,11 +1,13 @@
 import { bucketConfiguration, targetSecretPurpose } from '@azimuth/bucket-rules';
-import { openSealedText, seededRandom, StoreError, systemRandom } from '@azimuth/common';
-import { MemoryMetadataClient, VirtualClock } from '@azimuth/testkit';
+import { openSealedText, StoreError } from '@azimuth/common';
+import { TEST_ROOT_KEY as rootKey } from '@azimuth/testkit';
 
-import { listTargets, removeTarget, setTarget } from '../src/regions/replication-targets';
+import type { ClusterAccess } from '../src/cluster-access';
+import { callOperation } from '../src/operations';
+import type { InputOf } from '../src/operations';
+import { BUCKET_ID as bucketId, makeCluster } from './memory-cluster';
 
-const bucketId = 'ab'.repeat(16);
-type StatedTarget = Parameters<typeof setTarget>[1];
+type StatedTarget = InputOf<'SetReplicationTarget'>;
 
 const stated: StatedTarget = {
   bucket: 'photos',
@@ -25,41 +27,22 @@ const listed = {
 };
 
 describe('the replication targets of a bucket', () => {
-  const rootKey = systemRandom.bytes(32);
-  let metadata: MemoryMetadataClient;
+  let cluster: ClusterAccess;
 
   beforeEach(async () => {
-    metadata = await MemoryMetadataClient.create({
-      settings: {
-        clusterId: '0'.repeat(32),
-        region: 'us-east-1',
-        zones: ['a'],
-        indexGroups: 1,
-        erasureProfile: { k: 1, m: 0 },
-        replicaProfile: { k: 1, m: 0 },
-        inlineBytesMax: 1,
-        replicaBytesMax: 2,
-        blockBytes: 3,
-      },
-      clock: new VirtualClock(),
-      random: seededRandom(1),
-    });
-    await metadata.root('CreateBucket', {
-      name: 'photos',
-      bucketId,
-      owner: 'owner',
-      versioning: 'enabled',
-      configurations: {},
-    });
+    ({ cluster } = await makeCluster());
   });
 
-  const set = (change: Partial<StatedTarget> = {}): Promise<void> =>
-    setTarget({ metadata, rootKey }, { ...stated, ...change });
+  const set = (change: Partial<StatedTarget> = {}) =>
+    callOperation(cluster, 'SetReplicationTarget', { ...stated, ...change });
+  const list = () => callOperation(cluster, 'ListReplicationTargets', { bucket: 'photos' });
+  const remove = () =>
+    callOperation(cluster, 'RemoveReplicationTarget', { bucket: 'photos', destination: 'photos' });
 
   it('are listed without the secret key, which is stored encrypted', async () => {
     await set();
-    expect(await listTargets({ metadata }, 'photos')).toEqual([listed]);
-    const record = (await metadata.queryRoot('GetBucket', { name: 'photos' }))!;
+    expect(await list()).toEqual([listed]);
+    const record = (await cluster.metadata.queryRoot('GetBucket', { name: 'photos' }))!;
     expect(JSON.stringify(record)).not.toContain(stated.secretKey);
     const { sealedSecretKey } = bucketConfiguration(record, 'replication-targets')!['photos']!;
     const purpose = targetSecretPurpose(bucketId, 'photos');
@@ -69,10 +52,10 @@ describe('the replication targets of a bucket', () => {
   it('can be replaced and removed', async () => {
     await set();
     await set({ accessKey: 'AZANOTHER' });
-    expect(await listTargets({ metadata }, 'photos')).toMatchObject([{ accessKey: 'AZANOTHER' }]);
-    await removeTarget({ metadata }, 'photos', 'photos');
-    expect(await listTargets({ metadata }, 'photos')).toEqual([]);
-    await expect(removeTarget({ metadata }, 'photos', 'photos')).rejects.toThrow('NOT_FOUND');
+    expect(await list()).toMatchObject([{ accessKey: 'AZANOTHER' }]);
+    await remove();
+    expect(await list()).toEqual([]);
+    await expect(remove()).rejects.toThrow('NOT_FOUND');
   });
 
   it('stay while a rule uses them', async () => {
@@ -80,12 +63,12 @@ describe('the replication targets of a bucket', () => {
     const rules = [{ id: 'everything', destination: { bucket: 'photos' } }];
     const document = JSON.stringify({ role: '', rules });
     const at = { name: 'photos', bucketId, configuration: 'replication' };
-    await metadata.root('SetBucketConfiguration', { ...at, document });
-    await expect(removeTarget({ metadata }, 'photos', 'photos')).rejects.toMatchObject({
+    await cluster.metadata.root('SetBucketConfiguration', { ...at, document });
+    await expect(remove()).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
       detail: { rules: 'everything' },
     });
-    expect(await listTargets({ metadata }, 'photos')).toEqual([listed]);
+    expect(await list()).toEqual([listed]);
   });
 
   it.each<[string, Partial<StatedTarget>]>([
@@ -102,6 +85,6 @@ describe('the replication targets of a bucket', () => {
     expect(error).toBeInstanceOf(StoreError);
     expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' });
     expect(String(error)).not.toContain(stated.secretKey);
-    expect(await listTargets({ metadata }, 'photos')).toEqual([]);
+    expect(await list()).toEqual([]);
   });
 });

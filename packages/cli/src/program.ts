@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { refusal } from '@azimuth/admin';
 import { ownProcess } from '@azimuth/clients';
+import { invalidArgument } from '@azimuth/common';
 import type { Service } from '@azimuth/common';
 import { checkSettingNames, ROLES, startRole } from '@azimuth/server';
 import type { NodeRole } from '@azimuth/server';
@@ -92,7 +92,7 @@ function roleCommand(role: NodeRole, context: CliContext): Command {
   if (role === 'replication') addReplicationCommands(command);
   return command.action(({ config, exitWithParent, ...flags }: RoleFlags) => {
     if (config === undefined)
-      throw refusal(`a ${role} needs its settings`, 'pass them with --config FILE');
+      throw invalidArgument(`a ${role} needs its settings`, 'pass them with --config FILE');
     const start = async (): Promise<Service> => {
       await checkSettingNames({ file: config });
       const sources = { file: config, flags: settingsOf(flags), env: context.env };

@@ -397,7 +397,7 @@ describe('the explanation of an object', () => {
       storageClass: 'STANDARD',
       lastModifiedMs: 0,
       isDeleteMarker: false,
-    },
+    } as Explanation['head'],
     indexGroup: 'index-0',
     metadata: root ?? null,
     inlineBytes: 5,

@@ -17,16 +17,14 @@ export type { VersionPage, VersionScan } from './buckets/scan-versions';
 export { createMetadataClient } from './metadata/session-metadata-client';
 export type {
   MetadataAdministration,
-  MetadataClientOptions,
   WatchingMetadataClient,
 } from './metadata/session-metadata-client';
 export { watchLeaders } from './metadata/leader-watch';
 export type { LeaderWatch } from './metadata/leader-watch';
 export { createClusterView } from './view/watched-cluster-view';
-export type { ClosableClusterView, ClusterViewOptions } from './view/watched-cluster-view';
+export type { ClosableClusterView } from './view/watched-cluster-view';
 export { PAGE_BYTES, PAGE_CHECKSUM_BYTES } from './storage/storage-client';
 export type {
-  ReadShardOptions,
   ShardAddress,
   ShardAttributes,
   ShardListEntry,
@@ -35,8 +33,8 @@ export type {
   ShardWriter,
   StorageClient,
 } from './storage/storage-client';
-export type { SessionIssuer, SignedRequest } from './storage/bulk-session';
-export type { BulkSessionKey } from './storage/bulk-session';
+export { requestMac } from './storage/bulk-session';
+export type { BulkSessionKey, SignedRequest } from './storage/bulk-session';
 export { createStorageClient } from './storage/http-storage-client';
 export type { StorageClientOptions } from './storage/http-storage-client';
 export { checksumTableBytes, pageChecksum, PageChecksums } from './storage/page-checksums';
@@ -61,5 +59,4 @@ export { scanSnapshot } from './buckets/scan-snapshot';
 export { connectCluster, connectMetadata, runNode } from './run-node';
 export type { NodeRuntime } from './run-node';
 export type { InPlaceReader } from './storage/shard-connection';
-export { requestMac } from './storage/bulk-session';
 export { findScan } from './buckets/find-scan';

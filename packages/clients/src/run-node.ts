@@ -24,9 +24,7 @@ import type { MetadataAdministration } from './metadata/session-metadata-client'
 import { tlsOfNode } from './node-host';
 import type { NodeHost } from './node-host';
 import { createStorageClient } from './storage/http-storage-client';
-import type { StorageClient } from './storage/storage-client';
 import { createClusterView } from './view/watched-cluster-view';
-import type { ClosableClusterView } from './view/watched-cluster-view';
 
 /** What the node of every role gets from its process. */
 export interface NodeRuntime {
@@ -74,22 +72,12 @@ export function connectMetadata(config: NodeConfig, runtime: NodeRuntime): Metad
   return metadata;
 }
 
-/** The clients of a role that reads and writes objects, and what they were made with. */
-export interface ClusterClients extends Pick<
-  NodeRuntime,
-  'clock' | 'random' | 'logger' | 'registry'
-> {
-  readonly metadata: MetadataAdministration;
-  readonly view: ClosableClusterView;
-  readonly storage: StorageClient;
-}
-
 /** Opens the clients of a role that reads and writes objects. They close with the node. */
 export function connectCluster(
   config: NodeConfig,
   runtime: NodeRuntime,
   { withIdentities = false } = {},
-): ClusterClients {
+) {
   const { clusterId, bulkMode } = config;
   const { clock, random, logger, registry, onClose } = runtime;
   const metadata = connectMetadata(config, runtime);

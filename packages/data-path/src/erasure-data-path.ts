@@ -5,7 +5,6 @@ import { readObject } from './read-object';
 import { ReadPacing } from './read-pacing';
 import type { ReadCounts } from './read-pacing';
 import { StripePool } from './stripe-pool';
-import type { StripePoolOptions } from './stripe-pool';
 import { writeObject } from './write/write-object';
 
 /** A data path that can be drained. */
@@ -18,27 +17,15 @@ export interface ErasureDataPath extends DataPath {
   memoryBytes(): { readonly writing: number; readonly reading: number };
 }
 
-const WAITERS_MAX = 1_024;
-/** How long a body waits for memory before it is refused. */
-const MEMORY_WAIT_MS = 30_000;
-
 /** Creates the data path from a storage client and a codec. */
 export function createDataPath(options: DataPathOptions): ErasureDataPath {
   const { codec, clock } = options;
-  const makePool = (onPressure: StripePoolOptions['onPressure']): StripePool =>
-    new StripePool({
-      arena: codec.arena,
-      budgetBytes: Math.floor(codec.arena.freeBytes / 2),
-      waitersMax: WAITERS_MAX,
-      waitTimeoutMs: MEMORY_WAIT_MS,
-      onPressure,
-      clock,
-    });
+  const pool = { arena: codec.arena, budgetBytes: Math.floor(codec.arena.freeBytes / 2), clock };
   const discarder = new BlobDiscarder(options);
   const context: DataPathContext = {
     ...options,
-    writePool: makePool(() => undefined),
-    readPool: makePool(options.onReadPressure ?? (() => undefined)),
+    writePool: new StripePool(pool),
+    readPool: new StripePool({ ...pool, onPressure: options.onReadPressure }),
     discarder,
     pacing: new ReadPacing(clock),
   };

@@ -9,13 +9,10 @@ export interface StripePoolOptions {
   readonly arena: Arena;
   /** Maximum part of the arena that this pool may hold. */
   readonly budgetBytes: number;
-  /** For each sender. */
-  readonly waitersMax: number;
-  readonly waitTimeoutMs: number;
   /**
    * Called repeatedly while a caller waits, so that the owner can make this sender free memory.
    */
-  readonly onPressure: (sender: Sender) => void;
+  readonly onPressure?: ((sender: Sender) => void) | undefined;
   readonly clock: Clock;
 }
 
@@ -25,6 +22,10 @@ interface Waiter {
   reject(error: StoreError): void;
 }
 
+/** For each sender. */
+const WAITERS_MAX = 1_024;
+/** How long a body waits for memory before it is refused. */
+const WAIT_TIMEOUT_MS = 30_000;
 const PRESSURE_INTERVAL_MS = 100;
 /** The part of the memory that others leave which one sender may hold, as in `SharedPlaces`. */
 const SENDER_SHARE_MAX = 3 / 4;
@@ -65,9 +66,9 @@ export class StripePool {
       const offset = this.#take(sizeBytes, sender);
       if (offset !== null) return offset;
     }
-    const { waitersMax, budgetBytes } = this.#options;
-    if ((this.#waiters.get(sender)?.length ?? 0) >= waitersMax || sizeBytes > budgetBytes) {
-      throw new StoreError('OVERLOADED', { waitersMax, sizeBytes });
+    const { budgetBytes } = this.#options;
+    if ((this.#waiters.get(sender)?.length ?? 0) >= WAITERS_MAX || sizeBytes > budgetBytes) {
+      throw new StoreError('OVERLOADED', { waitersMax: WAITERS_MAX, sizeBytes });
     }
     return this.#wait(sizeBytes, signal, sender);
   }
@@ -140,7 +141,7 @@ export class StripePool {
         },
       };
       const cancel = (): void => waiter.reject(new StoreError('CANCELLED'));
-      const cancelTimer = this.#options.clock.schedule(this.#options.waitTimeoutMs, () =>
+      const cancelTimer = this.#options.clock.schedule(WAIT_TIMEOUT_MS, () =>
         waiter.reject(new StoreError('OVERLOADED', { waiters: queue.length })),
       );
       queue.push(waiter);
@@ -162,7 +163,7 @@ export class StripePool {
       const pressed = [...this.#waiters.keys()].map((sender) =>
         this.#isInShare(sender) ? largest : sender,
       );
-      for (const sender of new Set(pressed)) this.#options.onPressure(sender);
+      for (const sender of new Set(pressed)) this.#options.onPressure?.(sender);
     });
   }
 }

@@ -34,7 +34,6 @@ const RELEASED = new StoreError('CANCELLED');
 interface ShardRead {
   readonly reader: ShardReader;
   readonly abort: AbortController;
-  readonly settled: Promise<void>;
   readonly startedMs: number;
 }
 
@@ -171,7 +170,6 @@ export class StripeReader {
     const { view, zone, random, pacing } = this.#context;
     return chooseReaders(view.map(), group, {
       zone,
-      prefer: 'data',
       isSuspect: (diskId) => view.isSuspect(diskId) || pacing.isSlow(diskId),
       random,
     });
@@ -361,7 +359,7 @@ export class StripeReader {
     );
     this.#settling.add(settled);
     void settled.then(() => this.#settling.delete(settled));
-    this.#reading.set(shardIndex, { reader, abort, settled, startedMs: clock.monotonicMs() });
+    this.#reading.set(shardIndex, { reader, abort, startedMs: clock.monotonicMs() });
   }
 
   #onRead(shardIndex: number, error: unknown): void {

@@ -336,7 +336,7 @@ export function toS3Error(error: unknown): S3Error {
 
 function ofStoreError(error: StoreError): S3Error {
   if (error.code === 'PRECONDITION_FAILED') {
-    const detail = { Condition: conditionName(error.detail['condition']) };
+    const detail = { Condition: String(error.detail['condition'] ?? 'If-Match') };
     return new S3Error('PreconditionFailed', detail, { cause: error });
   }
   if (error.code === 'OBJECT_LOCKED') {
@@ -372,15 +372,3 @@ const SHOWN_AS: Readonly<Partial<Record<StoreErrorCode, S3ErrorCode>>> = {
   SHARD_NOT_FOUND: 'SlowDown',
   DISK_UNKNOWN: 'SlowDown',
 };
-
-const CONDITION_NAMES: ReadonlyMap<string, string> = new Map([
-  ['if-match', 'If-Match'],
-  ['if-none-match', 'If-None-Match'],
-  ['ifMatch', 'If-Match'],
-  ['ifNoneMatch', 'If-None-Match'],
-]);
-
-function conditionName(condition: string | number | boolean | undefined): string {
-  const name = String(condition ?? 'If-Match');
-  return CONDITION_NAMES.get(name) ?? name;
-}

@@ -1,6 +1,7 @@
 import { compareKeys } from '@azimuth/records';
 
 import type { Headers } from './headers/headers';
+import { splitQuery } from './query';
 import { invalidArgument, S3Error } from './s3-error';
 import { childrenOf, childText, malformedXml, parseXml, requireRoot } from './xml/xml-element';
 import type { XmlElement } from './xml/xml-element';
@@ -48,14 +49,8 @@ export const NO_TAGS: ObjectTags = {};
 export function parseTaggingHeader(headers: Headers): ObjectTags | null {
   const text = headers.get(TAGGING_HEADER);
   if (text === undefined || text === '') return null;
-  const tags = text
-    .split('&')
-    .filter((pair) => pair !== '')
-    .map((pair): Tag => {
-      const equals = pair.indexOf('=');
-      const key = equals < 0 ? pair : pair.slice(0, equals);
-      return [decodePart(key, text), decodePart(equals < 0 ? '' : pair.slice(equals + 1), text)];
-    })
+  const tags = splitQuery(text)
+    .map(({ name, value }): Tag => [decodePart(name, text), decodePart(value, text)])
     .sort(([a], [b]) => compareKeys(a, b));
   if (new Set(tags.map(([key]) => key)).size < tags.length) throw malformedHeader(text);
   return checkedTags(tags, OBJECT_TAG_LIMIT);

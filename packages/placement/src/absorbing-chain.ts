@@ -1,19 +1,11 @@
 import { addTo, assert, sumOf } from '@azimuth/common';
 
 /** A continuous-time Markov chain that reaches an end. State 0 is the start. */
-export interface AbsorbingChain {
+export interface AbsorbingChain<Cause> {
   /** For each state, the rates to other states. */
   readonly rates: readonly ReadonlyMap<number, number>[];
   /** For each state, the rates into the ends, by the name of the end. */
-  readonly endings: readonly ReadonlyMap<string, number>[];
-}
-
-/** The mean time until the chain ends, and the rate of each cause. */
-export interface Absorption {
-  /** In the time unit of the rates; infinite when no end can be reached. */
-  readonly meanTime: number;
-  /** Ends for each unit of time, by cause. Their sum is 1 / `meanTime`. */
-  readonly rateByCause: ReadonlyMap<string, number>;
+  readonly endings: readonly ReadonlyMap<Cause, number>[];
 }
 
 /**
@@ -22,7 +14,7 @@ export interface Absorption {
  * It never subtracts, so a result of 1e-25 is as exact as one of 0.1. Solving the linear equations
  * would lose such small results to cancellation.
  */
-export function absorptionOf(chain: AbsorbingChain): Absorption {
+export function absorptionOf<Cause>(chain: AbsorbingChain<Cause>) {
   const rates = chain.rates.map((row) => new Map(row));
   const endings = chain.endings.map((row) => new Map(row));
   // `weights[i]` is a mean time multiplied by the rate of leaving state i. The time runs from
@@ -31,7 +23,7 @@ export function absorptionOf(chain: AbsorbingChain): Absorption {
   for (let out = rates.length - 1; out > 0; out -= 1) {
     const outRates = rates[out] as Map<number, number>;
     outRates.delete(out);
-    const outEndings = endings[out] as Map<string, number>;
+    const outEndings = endings[out] as Map<Cause, number>;
     const total = sumOf(outRates.values()) + sumOf(outEndings.values());
     assert(total > 0, 'a state that is never left');
     for (let from = 0; from < out; from += 1) {
@@ -41,15 +33,17 @@ export function absorptionOf(chain: AbsorbingChain): Absorption {
       row.delete(out);
       const share = rate / total;
       for (const [to, onward] of outRates) if (to !== from) addTo(row, to, share * onward);
-      const ends = endings[from] as Map<string, number>;
+      const ends = endings[from] as Map<Cause, number>;
       for (const [cause, onward] of outEndings) addTo(ends, cause, share * onward);
       weights[from] = (weights[from] as number) + share * (weights[out] as number);
     }
   }
-  const ends = endings[0] as Map<string, number>;
+  const ends = endings[0] as Map<Cause, number>;
   const weight = weights[0] as number;
   return {
+    /** Until the chain ends, in the time unit of the rates; infinite when it cannot end. */
     meanTime: weight / sumOf(ends.values()),
+    /** Ends for each unit of time. Their sum is 1 / `meanTime`. */
     rateByCause: new Map([...ends].map(([cause, rate]) => [cause, rate / weight])),
   };
 }

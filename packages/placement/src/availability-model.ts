@@ -28,35 +28,21 @@ export interface OutageRates {
   readonly writeFailoverSeconds: number;
 }
 
-/** Fractions of time without service: 1e-5 means an availability of 99.999 %. */
-export interface AvailabilityForecast {
-  readonly readsDown: number;
-  /** With the declared reduced profile during outages. */
-  readonly writesDown: number;
-  /** For buckets that refuse reduced writes. */
-  readonly strictWritesDown: number;
-}
-
 const SECONDS_PER_YEAR = 365.25 * 86_400;
 
 /**
- * Computes the availability exactly, for independent outages of zones and nodes.
+ * Computes the fractions of time without service exactly, for independent outages of zones and
+ * nodes: 1e-5 means an availability of 99.999 %.
  *
  * Reads need k shards and a majority of voters. Writes need two live failure domains and a
  * majority, because the reduced profile goes down to two copies. Strict writes need enough live
  * nodes for a group of the full profile. An object in only one of several zones can be written
  * while any zone is live, and strictly while some zone has enough live nodes for its group.
  */
-export function forecastAvailability(
-  layout: ServiceLayout,
-  rates: OutageRates,
-): AvailabilityForecast {
+export function forecastAvailability(layout: ServiceLayout, rates: OutageRates) {
   const { profile, shardsPerZone, votersPerZone, nodesPerZone, disksPerNode } = layout;
   const majority = Math.floor(sumOf(votersPerZone) / 2) + 1;
-  const fraction = (
-    amountOfZone: (zone: number) => ReadonlyMap<number, number>,
-    needed: number,
-  ): number => {
+  const fraction = (amountOfZone: (zone: number) => Chances, needed: number): number => {
     const zones = shardsPerZone.map((_shards, zone) =>
       zoneOutcomes(amountOfZone(zone), votersPerZone[zone] ?? 0, rates),
     );
@@ -78,7 +64,9 @@ export function forecastAvailability(
       );
   return {
     readsDown: reads + failovers * rates.readFailoverSeconds,
+    /** With the declared reduced profile during outages. */
     writesDown: writes + failovers * rates.writeFailoverSeconds,
+    /** For buckets that refuse reduced writes. */
     strictWritesDown: strict + failovers * rates.writeFailoverSeconds,
   };
 }
@@ -100,17 +88,16 @@ function fitsInZone(
   return nodes * perNode >= profile.k + profile.m;
 }
 
+/** The probability of each value. */
+type Chances = ReadonlyMap<number, number>;
+
 interface Outcome {
   readonly probability: number;
   readonly voters: number;
   readonly amount: number;
 }
 
-function zoneOutcomes(
-  amounts: ReadonlyMap<number, number>,
-  voters: number,
-  rates: OutageRates,
-): Outcome[] {
+function zoneOutcomes(amounts: Chances, voters: number, rates: OutageRates): Outcome[] {
   const outcomes: Outcome[] = [{ probability: rates.zoneDown, voters: 0, amount: 0 }];
   for (const [liveVoters, ofVoters] of distribution(voters, 1 - rates.nodeDown)) {
     for (const [amount, ofAmount] of amounts) {
@@ -153,8 +140,8 @@ function readableShards(
   { shardsPerZone, shardsPerNode }: ServiceLayout,
   zone: number,
   rates: OutageRates,
-): ReadonlyMap<number, number> {
-  let total: ReadonlyMap<number, number> = new Map([[0, 1]]);
+): Chances {
+  let total: Chances = new Map([[0, 1]]);
   for (let left = shardsPerZone[zone] ?? 0; left > 0; left -= shardsPerNode) {
     const disks = distribution(Math.min(left, shardsPerNode), 1 - rates.diskDown);
     const node = new Map([...disks].map(([up, chance]) => [up, chance * (1 - rates.nodeDown)]));
@@ -164,23 +151,17 @@ function readableShards(
   return total;
 }
 
-function distribution(count: number, chance: number): ReadonlyMap<number, number> {
+function distribution(count: number, chance: number): Chances {
   return new Map(Array.from({ length: count + 1 }, (_, i) => [i, binomial(count, i, chance)]));
 }
 
-function mapped(
-  chances: ReadonlyMap<number, number>,
-  amountOf: (value: number) => number,
-): ReadonlyMap<number, number> {
+function mapped(chances: Chances, amountOf: (value: number) => number): Chances {
   const result = new Map<number, number>();
   for (const [value, chance] of chances) addTo(result, amountOf(value), chance);
   return result;
 }
 
-function added(
-  first: ReadonlyMap<number, number>,
-  second: ReadonlyMap<number, number>,
-): ReadonlyMap<number, number> {
+function added(first: Chances, second: Chances): Chances {
   const result = new Map<number, number>();
   for (const [a, chanceA] of first) {
     for (const [b, chanceB] of second) addTo(result, a + b, chanceA * chanceB);

@@ -9,12 +9,6 @@ export interface ReaderChoice {
    * matter.
    */
   readonly zone: ZoneId | null;
-  /**
-   * `data`: data shards before parity, then the reader's own zone first. This avoids decoding, and
-   * a range read touches only the blocks in its range. `zone`: own zone first, then data shards.
-   * This moves the fewest bytes between zones.
-   */
-  readonly prefer: 'data' | 'zone';
   isSuspect(diskId: DiskId): boolean;
   readonly random: Random;
 }
@@ -30,9 +24,10 @@ export interface ShardReader {
 
 /**
  * Returns all readable shards in the order in which to ask them. The first k serve the read, the
- * others are for hedged reads and replacements. Disks that failed recently come last. Equal choices
- * are in random order. Fewer than k entries mean that the blob cannot be read now. With k = 1 every
- * copy counts as data.
+ * others are for hedged reads and replacements. Data shards come before parity, which avoids
+ * decoding and lets a range read touch only its blocks. Then the reader's own zone comes first.
+ * Disks that failed recently come last. Equal choices are in random order. Fewer than k entries
+ * mean that the blob cannot be read now. With k = 1 every copy counts as data.
  */
 export function chooseReaders(
   map: ClusterMap,
@@ -40,7 +35,6 @@ export function chooseReaders(
   choice: ReaderChoice,
 ): readonly ShardReader[] {
   const { k } = group.profile;
-  const [parityWeight, zoneWeight] = choice.prefer === 'data' ? [4, 2] : [2, 4];
   const ranked: { readonly rank: number; readonly reader: ShardReader }[] = [];
   group.slots.forEach((diskId, shardIndex) => {
     const node = map.nodes.get(map.disks.get(diskId)?.nodeId ?? '');
@@ -48,8 +42,7 @@ export function chooseReaders(
     const isOwnZone = node.zone === choice.zone;
     const isSuspect = choice.isSuspect(diskId);
     const isParity = k > 1 && shardIndex >= k;
-    const weight =
-      (isSuspect ? 8 : 0) + (isParity ? parityWeight : 0) + (isOwnZone ? 0 : zoneWeight);
+    const weight = (isSuspect ? 8 : 0) + (isParity ? 4 : 0) + (isOwnZone ? 0 : 2);
     ranked.push({
       rank: weight + choice.random.next(),
       reader: { shardIndex, diskId, node, isOwnZone, isSuspect },

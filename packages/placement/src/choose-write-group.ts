@@ -12,6 +12,11 @@ export function kindOfProfile(profile: Profile): GroupKind {
   return profile.k === 1 ? 'replica' : 'erasure';
 }
 
+/** The profile that the settings have for a kind. It may be one of copies also for `erasure`. */
+export function profileOfKind({ settings }: ClusterMap, kind: GroupKind): Profile {
+  return kind === 'erasure' ? settings.erasureProfile : settings.replicaProfile;
+}
+
 /**
  * True when a blob of this kind must move from `group` to a normal group later. Inside one zone,
  * copies are not reduced, because its nodes may allow nothing else.

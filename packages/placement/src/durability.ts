@@ -3,27 +3,9 @@ import { countEach, counted } from '@azimuth/common';
 import { isDiskReadable } from './cluster-map';
 import type { ClusterMap, DiskId, NodeId, PlacementGroup, ZoneId } from './cluster-map';
 import { describeSurvival, survivedLosses } from './survived-losses';
-import type { SurvivedLosses } from './survived-losses';
-
-/** The losses that a blob still survives with its present shards. */
-export interface Survival {
-  readonly shardsPresent: number;
-  readonly shardsTotal: number;
-  /**
-   * Number of shards (and so of disks) that may still be lost. Negative when the blob cannot be
-   * read.
-   */
-  readonly spareShards: number;
-  readonly losses: SurvivedLosses;
-  /** Zones whose loss alone would make the blob unreadable. */
-  readonly fatalZones: readonly ZoneId[];
-  /** See {@link blobSurvival}. */
-  readonly risk: 'none' | 'degraded' | 'at-risk' | 'lost';
-  readonly text: string;
-}
 
 /**
- * Computes the survival exactly from the positions of the present shards. `degraded`: shards are
+ * Computes exactly which losses a blob survives with its present shards. `degraded`: shards are
  * missing. `at-risk`: no further shard may be lost. `lost`: fewer than k shards can be read now,
  * but shards on nodes that are down may return.
  */
@@ -31,36 +13,31 @@ export function blobSurvival(
   map: ClusterMap,
   group: Pick<PlacementGroup, 'slots' | 'profile'>,
   presentSlots: Iterable<number>,
-): Survival {
+) {
   const { k, m } = group.profile;
   const disks = [...new Set(presentSlots)]
     .map((slot) => map.disks.get(group.slots[slot] ?? ''))
     .filter((disk) => disk !== undefined);
   const spareShards = disks.length - k;
   const zones = [...new Set(disks.map(({ zone }) => zone))].sort();
-  const survival = {
+  const losses = survivedLosses(disks, k);
+  return {
     shardsPresent: disks.length,
     shardsTotal: k + m,
+    /** Shards (and so disks) that may still be lost. Negative when the blob cannot be read. */
     spareShards,
-    losses: survivedLosses(disks, k),
+    losses,
+    /** Zones whose loss alone would make the blob unreadable. */
     fatalZones: zones.filter((lost) => disks.filter(({ zone }) => zone !== lost).length < k),
     risk: riskOf(spareShards, m),
+    text: `${k}+${m}, ${disks.length} of ${k + m} shards: ${describeSurvival(losses)}`,
   };
-  return { ...survival, text: describe(group, survival) };
 }
 
-function riskOf(spareShards: number, m: number): Survival['risk'] {
+function riskOf(spareShards: number, m: number): 'none' | 'degraded' | 'at-risk' | 'lost' {
   if (spareShards < 0) return 'lost';
   if (spareShards === 0) return 'at-risk';
   return spareShards < m ? 'degraded' : 'none';
-}
-
-function describe(
-  group: Pick<PlacementGroup, 'profile'>,
-  { shardsPresent, shardsTotal, losses, risk }: Omit<Survival, 'text'>,
-): string {
-  const state = `${group.profile.k}+${group.profile.m}, ${shardsPresent} of ${shardsTotal} shards`;
-  return `${state}: ${describeSurvival(risk === 'lost' ? [] : losses)}`;
 }
 
 /** Why a group protects less than its profile does on healthy nodes, or may do so soon. */
@@ -72,28 +49,16 @@ export type RiskReason =
   | { readonly kind: 'backfill'; readonly slot: number; readonly targetDiskId: DiskId }
   | { readonly kind: 'missing'; readonly slots: readonly number[] };
 
-export interface GroupDurability {
-  readonly zones: readonly {
-    readonly zone: ZoneId;
-    /** Shards that can be read now, of `slots`. */
-    readonly live: number;
-    readonly slots: number;
-  }[];
-  readonly survival: Survival;
-  /** Empty when the group is healthy. */
-  readonly reasons: readonly RiskReason[];
-}
-
 /**
  * Returns what the blobs of a group survive now. This applies to blobs with all their shards or,
  * with `missingSlots`, to one blob without these shards. Data that is still being written to the
- * target of a backfill does not count.
+ * target of a backfill does not count. `reasons` is empty when the group is healthy.
  */
 export function groupDurability(
   map: ClusterMap,
   group: Omit<PlacementGroup, 'pgId' | 'state'>,
   missingSlots: readonly number[] = [],
-): GroupDurability {
+) {
   const live = group.slots.flatMap((diskId, slot) =>
     isDiskReadable(map, diskId) && !missingSlots.includes(slot) ? [slot] : [],
   );
@@ -101,6 +66,7 @@ export function groupDurability(
   const allSlots = group.slots.map((_disk, slot) => slot);
   const zones = [...new Set(allSlots.map(zoneOf))].sort().map((zone) => ({
     zone,
+    /** Shards that can be read now, of `slots`. */
     live: live.filter((slot) => zoneOf(slot) === zone).length,
     slots: allSlots.filter((slot) => zoneOf(slot) === zone).length,
   }));

@@ -1,10 +1,10 @@
 import { forecastAvailability, isInOneZone } from './availability-model';
-import type { AvailabilityForecast } from './availability-model';
+import type { OutageRates } from './availability-model';
 import { kindOfProfile } from './choose-write-group';
 import type { Profile } from './cluster-map';
 import { DEFAULT_GROUP_PLAN_OPTIONS } from './group-plan';
 import { forecastLoss } from './loss-model';
-import type { LossCause, LossForecast, LossRates, ObjectLayout } from './loss-model';
+import type { LossRates, ObjectLayout } from './loss-model';
 import { groupsWantedInZone } from './plan-one-zone';
 import { profileForCounts } from './reduced-profile';
 import { describeLosses, survivedLosses } from './survived-losses';
@@ -51,61 +51,7 @@ export interface OperatingConditions {
   readonly groups: number | null;
 }
 
-export interface LayoutForecast {
-  readonly profile: string;
-  /**
-   * True when the whole object is in one of several zones and is lost with it (class ONEZONE_IA).
-   */
-  readonly isOneZone: boolean;
-  readonly shardsPerZone: readonly number[];
-  readonly survives: string;
-  /** Bytes on disk for each stored byte. */
-  readonly overhead: number;
-  readonly usableBytes: number;
-  readonly durability: DurabilityForecast;
-  readonly availability: AvailabilityForecast;
-  /** `zone` is null when no data is left to rebuild the zone from. */
-  readonly repairHours: {
-    readonly disk: number;
-    readonly node: number;
-    readonly zone: number | null;
-  };
-  /** True when a lost disk is rebuilt on other disks of its zone, without waiting for a new one. */
-  readonly isSelfHealing: boolean;
-  readonly crossZone: CrossZoneTraffic;
-}
-
-export interface DurabilityForecast {
-  /**
-   * Probability that a given object is lost within a year. `nines` is its negative decimal
-   * logarithm.
-   */
-  readonly lossPerYear: number;
-  readonly nines: number;
-  /** The same values if a zone were never lost permanently. */
-  readonly lossPerYearWithoutZoneLoss: number;
-  readonly ninesWithoutZoneLoss: number;
-  /** Probability that any object is lost within a year. */
-  readonly anyLossPerYear: number;
-  readonly groups: number;
-  /** The most frequent cause of a loss, and its share of all losses. */
-  readonly dominatingCause: LossCause | null;
-  readonly dominatingShare: number;
-  readonly causes: readonly { readonly cause: LossCause; readonly lossPerYear: number }[];
-}
-
-/** Bytes between zones for each byte that is stored, read or rebuilt. */
-export interface CrossZoneTraffic {
-  readonly write: number;
-  /** With data shards first, which is the default of gateways. */
-  readonly read: number;
-  /** For a shard that is rebuilt from k others, fetched one by one. */
-  readonly rebuild: number;
-  /** The same when each zone sends one partial sum. */
-  readonly rebuildWithPartialSums: number;
-  /** Expected bytes in a year for failed disks and nodes, with partial sums. */
-  readonly rebuildBytesPerYear: number;
-}
+export type LayoutForecast = ReturnType<typeof forecastPlaced>;
 
 export type LayoutProblem =
   | { readonly kind: 'too-few-disks'; readonly disks: number; readonly needed: number }
@@ -169,7 +115,7 @@ function forecastPlaced(
   { profile, shardsPerZone }: Pick<ObjectLayout, 'profile' | 'shardsPerZone'>,
   hardware: Hardware,
   conditions: OperatingConditions,
-): LayoutForecast {
+) {
   const { zones, nodesPerZone, disksPerNode, diskBytes, fill } = hardware;
   const shardsPerNode = Math.ceil(Math.max(...shardsPerZone) / nodesPerZone);
   const layout = { profile, shardsPerZone, shardsPerNode };
@@ -181,9 +127,11 @@ function forecastPlaced(
   const rates = lossRates(layout, conditions, repairHours);
   return {
     profile: `${profile.k}+${profile.m}`,
+    /** True when the object is in one of several zones and is lost with it (ONEZONE_IA). */
     isOneZone,
     shardsPerZone,
     survives: describeLosses(survivedLosses(placedReplicas(layout, nodesPerZone), profile.k)),
+    /** Bytes on disk for each stored byte. */
     overhead,
     usableBytes: rawBytes / overhead,
     durability: forecastDurability(layout, rates, {
@@ -195,7 +143,9 @@ function forecastPlaced(
       { ...layout, nodesPerZone, disksPerNode, votersPerZone: spread(hardware.voters, zones) },
       outageRates(conditions, rates),
     ),
+    /** `zone` is null when no data is left to rebuild the zone from. */
     repairHours: isOneZone ? { ...repairHours, zone: null } : repairHours,
+    /** True when a lost disk is rebuilt on other disks of its zone, and waits for no new one. */
     isSelfHealing,
     crossZone: crossZoneTraffic(layout, hardware, conditions),
   };
@@ -229,17 +179,11 @@ function placedReplicas(
   );
 }
 
-interface RepairHours {
-  readonly disk: number;
-  readonly node: number;
-  readonly zone: number;
-}
-
 function repairTimes(
   { nodesPerZone, disksPerNode, diskBytes, fill }: Hardware,
   conditions: OperatingConditions,
   isSelfHealing: boolean,
-): RepairHours {
+) {
   const { repairBytesPerSecond, detectHours, replaceHours, zoneReplaceHours } = conditions;
   const copyHours = (disks: number): number =>
     (disks * diskBytes * fill) / repairBytesPerSecond / 3_600;
@@ -254,7 +198,7 @@ function repairTimes(
 function lossRates(
   { profile }: ObjectLayout,
   conditions: OperatingConditions,
-  repairHours: RepairHours,
+  repairHours: ReturnType<typeof repairTimes>,
 ): LossRates {
   const diskFailures = -Math.log1p(-conditions.diskAfr);
   const nodeLosses = conditions.nodeLossesPerYear;
@@ -278,7 +222,7 @@ function forecastDurability(
   placed: ObjectLayout,
   rates: LossRates,
   amount: { readonly objects: number; readonly groups: number; readonly zones: number },
-): DurabilityForecast {
+) {
   const { objects, groups, zones } = amount;
   const layout = { ...placed, shardsPerZone: placed.shardsPerZone.filter((shards) => shards > 0) };
   const object = forecastLoss(layout, rates);
@@ -296,26 +240,23 @@ function forecastDurability(
     .sort((a, b) => b.lossPerYear - a.lossPerYear);
   const [first] = causes;
   return {
+    /** Probability that a given object is lost within a year. */
     lossPerYear: object.lossPerYear,
-    nines: ninesOf(object),
+    nines: -Math.log10(object.lossPerYear),
+    /** The same if a zone were never lost permanently. */
     lossPerYearWithoutZoneLoss: withoutZoneLoss.lossPerYear,
-    ninesWithoutZoneLoss: ninesOf(withoutZoneLoss),
+    ninesWithoutZoneLoss: -Math.log10(withoutZoneLoss.lossPerYear),
+    /** Probability that any object is lost within a year. */
     anyLossPerYear: -Math.expm1(-(byZone + groups * group.lossPerYear + objects * byRot)),
     groups,
+    /** The most frequent cause of a loss, and its share of all losses. */
     dominatingCause: first?.cause ?? null,
     dominatingShare: (first?.lossPerYear ?? 0) * object.meanYearsToLoss,
     causes,
   };
 }
 
-function ninesOf({ lossPerYear }: LossForecast): number {
-  return -Math.log10(lossPerYear);
-}
-
-function outageRates(
-  conditions: OperatingConditions,
-  rates: LossRates,
-): Parameters<typeof forecastAvailability>[1] {
+function outageRates(conditions: OperatingConditions, rates: LossRates): OutageRates {
   const { zoneOutagesPerYear, zoneOutageHours, nodeOutagesPerYear, nodeOutageHours } = conditions;
   const zoneLossHours = HOURS_PER_YEAR / rates.zoneRebuilds;
   const fraction = (hoursPerYear: number): number => hoursPerYear / (hoursPerYear + HOURS_PER_YEAR);
@@ -329,12 +270,15 @@ function outageRates(
   };
 }
 
-/** Assumes that the gateway and the new shard are in the first zone, which has the most shards. */
+/**
+ * Bytes between zones for each byte that is stored, read or rebuilt. Assumes that the gateway and
+ * the new shard are in the first zone, which has the most shards.
+ */
 function crossZoneTraffic(
   { profile, shardsPerZone }: ObjectLayout,
   { zones, nodesPerZone, disksPerNode, diskBytes, fill }: Hardware,
   conditions: OperatingConditions,
-): CrossZoneTraffic {
+) {
   const { k, m } = profile;
   const [own = 0, ...others] = shardsPerZone;
   // Averaged over the possible zones of a gateway. Slots rotate, so data shards are spread evenly
@@ -351,10 +295,13 @@ function crossZoneTraffic(
   const lostDisksPerYear = disks * (conditions.diskAfr + conditions.nodeLossesPerYear);
   return {
     write,
-    // A read needs only one copy, and a copy in the own zone comes first.
+    /** Data shards come first. A read needs only one copy, and prefers that in its own zone. */
     read: k === 1 && !isOneZone ? Math.max(0, 1 - (k + m) / zones) : 1 - 1 / zones,
+    /** For a shard that is rebuilt from k others, fetched one by one. */
     rebuild: foreign,
+    /** The same when each zone sends one partial sum. */
     rebuildWithPartialSums: zonesNeeded,
+    /** Expected bytes in a year for failed disks and nodes, with partial sums. */
     rebuildBytesPerYear: lostDisksPerYear * diskBytes * fill * zonesNeeded,
   };
 }

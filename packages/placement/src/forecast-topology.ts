@@ -1,25 +1,11 @@
 import { addTo, countEach, counted } from '@azimuth/common';
 
-import { kindOfProfile } from './choose-write-group';
+import { kindOfProfile, profileOfKind } from './choose-write-group';
 import type { GroupKind } from './choose-write-group';
 import { groupClasses, mapOfClass } from './class-map';
-import {
-  intentKey,
-  intentsOf,
-  isDiskReadable,
-  isGroupWhole,
-  leavingIntent,
-  zonesInService,
-} from './cluster-map';
-import type {
-  ClusterMap,
-  DiskId,
-  Intent,
-  IntentKind,
-  IntentScope,
-  PlacementGroup,
-} from './cluster-map';
-import { blobSurvival } from './durability';
+import { intentKey, intentsOf, isGroupWhole, leavingIntent, zonesInService } from './cluster-map';
+import type { ClusterMap, DiskId, IntentKind, IntentScope, PlacementGroup } from './cluster-map';
+import { groupDurability } from './durability';
 import { DEFAULT_GROUP_PLAN_OPTIONS } from './group-plan';
 import { disksInService } from './place-slots';
 import { carryOutPlan, finishBackfills, isEmptyPlan, planGroups } from './plan-groups';
@@ -46,30 +32,7 @@ export interface ForecastMove {
   readonly sizeBytes: number | null;
 }
 
-export interface TopologyForecast {
-  readonly moves: readonly ForecastMove[];
-  /** Slots that no disk can take. */
-  readonly stuck: readonly {
-    readonly pgId: number;
-    readonly slot: number;
-    readonly from: DiskId;
-  }[];
-  /** Number of placement groups opened during the change. */
-  readonly opened: number;
-  /** Groups in one zone whose blobs are copied to other groups, because their slots cannot move. */
-  readonly emptied: readonly number[];
-  /** Groups in one zone whose disks will not return. Their blobs are lost. */
-  readonly lost: readonly number[];
-  /**
-   * What the blobs of the moving groups survive during the moves, with the number of groups for
-   * each text.
-   */
-  readonly meanwhile: readonly { readonly text: string; readonly groups: number }[];
-  /** The reasons to refuse the change; empty when it is allowed. */
-  readonly problems: readonly string[];
-  /** The map after all moves. */
-  readonly after: ClusterMap;
-}
+export type TopologyForecast = ReturnType<typeof forecastTopology>;
 
 /** A change may fill a disk up to this fraction of its capacity. */
 const FILL_MAX = 0.9;
@@ -84,7 +47,7 @@ export function forecastTopology(
   map: ClusterMap,
   change: TopologyChange,
   usedBytes: ReadonlyMap<DiskId, number>,
-): TopologyForecast {
+) {
   const start = withIntent(map, change);
   const run = runToRest(start, { isEven: change.kind === null, usedBytes });
   const { after } = run;
@@ -92,22 +55,27 @@ export function forecastTopology(
   const stuck = [...after.groups.values()].flatMap((group) => {
     if (lost.includes(group)) return [];
     return group.slots.flatMap((from, slot) => {
-      const isOfChange = intentsOf(start, from).some((each) => isSame(each, change));
+      const isOfChange = intentsOf(start, from).some(
+        ({ scope, name }) => scope === change.scope && name === change.name,
+      );
       if (!isOfChange || leavingIntent(start, from) === null) return [];
       return [{ pgId: group.pgId, slot, from }];
     });
   });
   return {
     ...run,
+    /** Slots that no disk can take. */
     stuck,
+    /** Groups in one zone whose disks will not return. Their blobs are lost. */
     lost: lost.map(({ pgId }) => pgId),
     meanwhile: survivalMeanwhile(start, run.moves),
+    /** The reasons to refuse the change; empty when it is allowed. */
     problems: problemsOf(start, change, { ...run, stuck, usedBytes }),
   };
 }
 
 /** Returns the map as it is after the change is committed. */
-export function withIntent(map: ClusterMap, change: TopologyChange): ClusterMap {
+function withIntent(map: ClusterMap, change: TopologyChange): ClusterMap {
   const intents = new Map(map.intents);
   const { scope, name, kind } = change;
   if (kind === null) intents.delete(intentKey(scope, name));
@@ -142,14 +110,15 @@ export function zoneIntentProblem(map: ClusterMap, change: TopologyChange): stri
   return null;
 }
 
-function isSame(intent: Intent, change: TopologyChange): boolean {
-  return intent.scope === change.scope && intent.name === change.name;
-}
+type StuckSlots = readonly { readonly pgId: number; readonly slot: number }[];
 
 interface Run {
   readonly moves: readonly ForecastMove[];
+  /** Number of placement groups opened during the change. */
   readonly opened: number;
+  /** Groups in one zone whose blobs are copied to other groups, because their slots cannot move. */
   readonly emptied: readonly number[];
+  /** The map after all moves. */
   readonly after: ClusterMap;
 }
 
@@ -210,29 +179,20 @@ function slotBytes(
 }
 
 /**
- * A slot is read at its old place until it has moved, so only slots that are out now are missing.
+ * What the blobs of the moving groups survive during the moves, with the number of groups for each
+ * text. A slot is read at its old place until it has moved, so only slots that are out are missing.
  */
-function survivalMeanwhile(
-  map: ClusterMap,
-  moves: readonly ForecastMove[],
-): TopologyForecast['meanwhile'] {
-  const texts = new Map<string, number>();
-  for (const pgId of new Set(moves.map((move) => move.pgId))) {
-    const group = map.groups.get(pgId);
-    if (group === undefined) continue;
-    const present = [...group.slots.keys()].filter((slot) =>
-      isDiskReadable(map, group.slots[slot] ?? ''),
-    );
-    const { text } = blobSurvival(map, group, present);
-    addTo(texts, text);
-  }
-  return [...texts].map(([text, groups]) => ({ text, groups }));
+function survivalMeanwhile(map: ClusterMap, moves: readonly ForecastMove[]) {
+  const texts = [...new Set(moves.map(({ pgId }) => pgId))]
+    .flatMap((pgId) => map.groups.get(pgId) ?? [])
+    .map((group) => groupDurability(map, group).survival.text);
+  return [...countEach(texts)].map(([text, groups]) => ({ text, groups }));
 }
 
 function problemsOf(
   map: ClusterMap,
   change: TopologyChange,
-  run: Run & Pick<TopologyForecast, 'stuck'> & { readonly usedBytes: ReadonlyMap<DiskId, number> },
+  run: Run & { readonly stuck: StuckSlots; readonly usedBytes: ReadonlyMap<DiskId, number> },
 ): readonly string[] {
   if (change.kind === null) return [];
   const problems: string[] = [];
@@ -250,7 +210,7 @@ function problemsOf(
   return problems;
 }
 
-function stuckProblems(stuck: TopologyForecast['stuck']): readonly string[] {
+function stuckProblems(stuck: StuckSlots): readonly string[] {
   const [first] = stuck;
   if (first === undefined) return [];
   const groups = new Set(stuck.map(({ pgId }) => pgId)).size;
@@ -288,9 +248,8 @@ function writeProblem(
   after: ClusterMap,
   { kind, change }: { readonly kind: GroupKind; readonly change: TopologyChange },
 ): string | null {
-  const { erasureProfile, replicaProfile } = before.settings;
-  const profile = kind === 'erasure' ? erasureProfile : replicaProfile;
-  if (kindOfProfile(profile) !== kind) return null;
+  const { replicaProfile } = before.settings;
+  if (kindOfProfile(profileOfKind(before, kind)) !== kind) return null;
   if (change.kind === 'maintenance') {
     // Two disks are too few for an erasure code. Large bodies then become copies, as in an outage.
     if (reducedProfile(disksInService(after), replicaProfile, 'replica') !== null) return null;

@@ -44,3 +44,9 @@ export interface GroupPlan {
   readonly backfill: readonly SlotMove[];
   readonly remove: readonly { readonly pgId: number; readonly reason: string }[];
 }
+
+/** The part of a plan that the planners add to. */
+export interface GroupDraft {
+  readonly open: GroupPlan['open'][number][];
+  readonly seal: GroupPlan['seal'][number][];
+}

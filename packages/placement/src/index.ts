@@ -32,10 +32,10 @@ export type {
   StorageNodeEntry,
   ZoneId,
 } from './cluster-map';
-export { BLOCK_ALIGNMENT_BYTES, stripeLayout } from './stripe-layout';
+export { stripeLayout } from './stripe-layout';
 export type { StripeLayout } from './stripe-layout';
 export { chooseReaders } from './choose-readers';
-export type { ReaderChoice, ShardReader } from './choose-readers';
+export type { ShardReader } from './choose-readers';
 export {
   chooseWriteGroup,
   hasWholeGroup,
@@ -44,10 +44,10 @@ export {
   kindOfProfile,
 } from './choose-write-group';
 export type { GroupKind, OutagePolicy, Spread, WriteGroupChoice } from './choose-write-group';
-export { forecastTopology, withIntent, zoneIntentProblem } from './forecast-topology';
+export { forecastTopology, zoneIntentProblem } from './forecast-topology';
 export type { ForecastMove, TopologyChange, TopologyForecast } from './forecast-topology';
 export { describeReason, groupDurability } from './durability';
-export type { GroupDurability, RiskReason, Survival } from './durability';
+export type { RiskReason } from './durability';
 export {
   forecastInOneZone,
   forecastLayout,
@@ -61,7 +61,7 @@ export type {
   OperatingConditions,
 } from './forecast-layout';
 export { forecastLoss } from './loss-model';
-export type { LossRates, ObjectLayout } from './loss-model';
+export type { LossCause, LossRates, ObjectLayout } from './loss-model';
 export { describeLosses, describeSurvival, survivedLosses, weakestLosses } from './survived-losses';
 export type { PlacedReplica, SurvivedLosses } from './survived-losses';
 export { DEFAULT_GROUP_PLAN_OPTIONS } from './group-plan';

@@ -1,7 +1,7 @@
 import { addTo, invalidArgument } from '@azimuth/common';
 
 import { absorptionOf } from './absorbing-chain';
-import type { AbsorbingChain, Absorption } from './absorbing-chain';
+import type { AbsorbingChain } from './absorbing-chain';
 import type { Profile } from './cluster-map';
 
 /** The distribution of the shards of one object. Only the numbers matter. */
@@ -44,28 +44,18 @@ export interface LossRates {
  */
 export type LossCause = 'disks' | 'zone outage' | 'rot' | 'zone loss' | 'zone loss and rot';
 
-export interface LossForecast {
-  readonly meanYearsToLoss: number;
-  /** Losses per year, by cause. */
-  readonly rateByCause: ReadonlyMap<LossCause, number>;
-  /** Probability that the object is lost within a year. */
-  readonly lossPerYear: number;
-}
-
 const STATES_MAX = 4_000;
 
 /**
  * Computes the probability that an object is lost or, without rot, a whole placement group. Similar
  * zones are interchangeable. A state is therefore the sorted list of zones, each with its lost
  * shards, its corrupt shards, and whether the whole zone is gone. The object is lost when more than
- * m of its n shards are bad.
+ * m of its n shards are bad. `rateByCause` has losses per year, and `lossPerYear` is a probability.
  *
  * @throws StoreError INVALID_ARGUMENT for a layout with too many states.
  */
-export function forecastLoss(layout: ObjectLayout, rates: LossRates): LossForecast {
-  const { meanTime, rateByCause } = absorptionOf(lossChain(layout, rates)) as Absorption & {
-    readonly rateByCause: ReadonlyMap<LossCause, number>;
-  };
+export function forecastLoss(layout: ObjectLayout, rates: LossRates) {
+  const { meanTime, rateByCause } = absorptionOf(lossChain(layout, rates));
   return { meanYearsToLoss: meanTime, rateByCause, lossPerYear: -Math.expm1(-1 / meanTime) };
 }
 
@@ -86,7 +76,10 @@ interface Transition {
   readonly event: 'disk' | 'outage' | 'zone' | 'rot' | 'repair';
 }
 
-function lossChain({ profile, ...layout }: ObjectLayout, rates: LossRates): AbsorbingChain {
+function lossChain(
+  { profile, ...layout }: ObjectLayout,
+  rates: LossRates,
+): AbsorbingChain<LossCause> {
   const start = layout.shardsPerZone.map((shards) => ({
     shards,
     lost: 0,
@@ -96,11 +89,11 @@ function lossChain({ profile, ...layout }: ObjectLayout, rates: LossRates): Abso
   const states: GroupState[] = [start];
   const numberOf = new Map([[keyOf(start), 0]]);
   const rows: Map<number, number>[] = [];
-  const endings: Map<string, number>[] = [];
+  const endings: Map<LossCause, number>[] = [];
   for (let from = 0; from < states.length; from += 1) {
     const state = states[from] as GroupState;
     const row = new Map<number, number>();
-    const ends = new Map<string, number>();
+    const ends = new Map<LossCause, number>();
     for (const { rate, to, event } of transitions(state, layout.shardsPerNode, rates)) {
       if (rate === 0) continue;
       if (badShards(to) > profile.m) {

@@ -134,15 +134,8 @@ function disksByDomain(
 }
 
 function interleave(lists: readonly (readonly DiskEntry[])[]): DiskId[] {
-  const result: DiskId[] = [];
-  const longest = Math.max(0, ...lists.map((list) => list.length));
-  for (let index = 0; index < longest; index += 1) {
-    for (const list of lists) {
-      const disk = list[index];
-      if (disk !== undefined) result.push(disk.diskId);
-    }
-  }
-  return result;
+  const length = Math.max(0, ...lists.map((list) => list.length));
+  return Array.from({ length }, (_, at) => lists.flatMap((list) => list[at]?.diskId ?? [])).flat();
 }
 
 function rotate(slots: readonly DiskId[], by: number): DiskId[] {

@@ -1,12 +1,12 @@
 import { addTo, countEach } from '@azimuth/common';
 
-import { kindOfProfile } from './choose-write-group';
+import { kindOfProfile, profileOfKind } from './choose-write-group';
 import type { GroupKind } from './choose-write-group';
 import { groupClasses, mapOfClass } from './class-map';
 import { awaitsZones, isGroupWhole } from './cluster-map';
 import type { ClusterMap, DiskId, GroupState, PlacementGroup, Profile } from './cluster-map';
 import { OPEN_PER_PLAN_MAX } from './group-plan';
-import type { GroupPlan, GroupPlanOptions } from './group-plan';
+import type { GroupDraft, GroupPlan, GroupPlanOptions } from './group-plan';
 import {
   addLoad,
   disksInService,
@@ -76,8 +76,7 @@ function hasFormerProfile(
 /** Plans the groups of a map from `mapOfClass`. */
 function planFamily(map: ClusterMap, options: GroupPlanOptions): GroupPlan {
   const load = loadOfDisks(map);
-  const open: GroupPlan['open'][number][] = [];
-  const seal: GroupPlan['seal'][number][] = [];
+  const { open, seal }: GroupDraft = { open: [], seal: [] };
   for (const kind of ['erasure', 'replica'] as const) {
     planKind(map, options, kind, { load, open, seal });
   }
@@ -151,15 +150,10 @@ export function isEmptyPlan({ open, seal, backfill, remove }: GroupPlan): boolea
   return open.length + seal.length + backfill.length + remove.length === 0;
 }
 
-interface Draft {
-  readonly load: DiskLoad;
-  readonly open: GroupPlan['open'][number][];
-  readonly seal: GroupPlan['seal'][number][];
-}
+type Draft = GroupDraft & { readonly load: DiskLoad };
 
 function planKind(map: ClusterMap, options: GroupPlanOptions, kind: GroupKind, draft: Draft): void {
-  const { settings } = map;
-  const profile = kind === 'erasure' ? settings.erasureProfile : settings.replicaProfile;
+  const profile = profileOfKind(map, kind);
   // A cluster may use only copies. The replica groups then hold every blob.
   if (kindOfProfile(profile) !== kind || awaitsZones(map)) return;
   const groups = [...map.groups.values()].filter(
@@ -183,7 +177,7 @@ function planKind(map: ClusterMap, options: GroupPlanOptions, kind: GroupKind, d
       draft.seal.push({ pgId: group.pgId, isSealed: true, reason: 'a whole normal group exists' });
     }
   } else if (normal.length > 0 || options.isSettled) {
-    openReduced(map, options, { kind, profile, reduced }, draft);
+    openReduced(map, options, { kind, reduced }, draft);
   }
 }
 
@@ -252,16 +246,16 @@ function underusedDisks(
 function openReduced(
   map: ClusterMap,
   options: GroupPlanOptions,
-  kind: {
-    readonly kind: GroupKind;
-    readonly profile: Profile;
-    readonly reduced: readonly PlacementGroup[];
-  },
+  { kind, reduced }: { readonly kind: GroupKind; readonly reduced: readonly PlacementGroup[] },
   draft: Draft,
 ): void {
-  const { domains, profile } = reducedPlace(map, kind.profile, kind.kind);
+  const normal = profileOfKind(map, kind);
+  // Uses the disks that are in service or, if they are too few, all writable disks.
+  const inService = disksInService(map);
+  const domains = reducedProfile(inService, normal, kind) === null ? writableDisks(map) : inService;
+  const profile = reducedProfile(domains, normal, kind);
   if (profile === null) return;
-  const usable = kind.reduced.filter(
+  const usable = reduced.filter(
     (group) => isGroupWhole(map, group) && group.profile.k >= profile.k && group.backfill === null,
   );
   for (const { pgId } of usable.filter(({ state }) => state === 'sealed')) {
@@ -277,17 +271,4 @@ function openReduced(
       reason: 'no whole normal group is left',
     });
   }
-}
-
-/** Uses the disks that are in service or, if they are too few, all writable disks. */
-function reducedPlace(
-  map: ClusterMap,
-  normal: Profile,
-  kind: GroupKind,
-): { readonly domains: DisksByDomain; readonly profile: Profile | null } {
-  const domains = disksInService(map);
-  const profile = reducedProfile(domains, normal, kind);
-  if (profile !== null) return { domains, profile };
-  const every = writableDisks(map);
-  return { domains: every, profile: reducedProfile(every, normal, kind) };
 }

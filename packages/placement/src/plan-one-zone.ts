@@ -1,4 +1,4 @@
-import { hasWholeGroup, kindOfProfile } from './choose-write-group';
+import { hasWholeGroup, kindOfProfile, profileOfKind } from './choose-write-group';
 import type { GroupKind } from './choose-write-group';
 import {
   awaitsZones,
@@ -10,7 +10,7 @@ import {
 } from './cluster-map';
 import type { ClusterMap, DiskEntry, DiskId, PlacementGroup, Profile, ZoneId } from './cluster-map';
 import { OPEN_PER_PLAN_MAX } from './group-plan';
-import type { GroupPlan, GroupPlanOptions } from './group-plan';
+import type { GroupDraft, GroupPlanOptions } from './group-plan';
 import { addLoad, disksInsideZone, isDiskInService, placeSlots } from './place-slots';
 import type { DiskLoad } from './place-slots';
 import { stuckInZone } from './plan-moves';
@@ -19,11 +19,6 @@ import { zoneConditionProblem } from './zone-condition';
 
 /** Ensures that every disk of a zone is in some groups. */
 const SLOTS_PER_DISK_MIN = 2;
-
-interface OneZonePlan {
-  readonly open: GroupPlan['open'][number][];
-  readonly seal: GroupPlan['seal'][number][];
-}
 
 /**
  * Plans the groups inside each zone, for blobs that need not survive the loss of a zone. Pure.
@@ -42,8 +37,8 @@ export function planOneZone(
   map: ClusterMap,
   options: GroupPlanOptions,
   load: DiskLoad,
-): OneZonePlan {
-  const draft: OneZonePlan = { open: [], seal: [] };
+): GroupDraft {
+  const draft: GroupDraft = { open: [], seal: [] };
   const { settings } = map;
   const isInterim = awaitsZones(map);
   draft.seal.push(...outgrownGroups(map));
@@ -67,7 +62,7 @@ export function planOneZone(
 }
 
 /** Z4. A group of copies can take blobs of every size. */
-function outgrownGroups(map: ClusterMap): OneZonePlan['seal'] {
+function outgrownGroups(map: ClusterMap): GroupDraft['seal'] {
   const active = [...map.groups.values()].filter(({ state }) => state === 'active');
   const hasSuccessor = active.some(
     (group) => group.zone === undefined && group.profile.k === 1 && isGroupWhole(map, group),
@@ -124,8 +119,7 @@ function reasonToEmpty(
 
 /** Z1. Counts all present nodes, up or down, because a node that reboots comes back. */
 function oneZoneProfile(map: ClusterMap, zone: ZoneId, kind: GroupKind): Profile | null {
-  const { erasureProfile, replicaProfile } = map.settings;
-  const normal = kind === 'erasure' ? erasureProfile : replicaProfile;
+  const normal = profileOfKind(map, kind);
   if (kindOfProfile(normal) !== kind) return null;
   const profile = reducedProfile(disksInsideZone(map, zone, isMember(map)), normal, kind);
   return profile ?? (awaitsZones(map) && kind === 'replica' ? { k: 1, m: 0 } : null);
@@ -167,7 +161,7 @@ function openInZone(
     /** Groups that this plan seals. */
     readonly sealed: ReadonlySet<number>;
   },
-  draft: Pick<OneZonePlan, 'open'> & { readonly load: DiskLoad },
+  draft: Pick<GroupDraft, 'open'> & { readonly load: DiskLoad },
 ): void {
   const { zone, kind, sealed } = wanted;
   const profile = oneZoneProfile(map, zone, kind);

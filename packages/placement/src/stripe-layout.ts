@@ -3,7 +3,7 @@ import type { Profile } from './cluster-map';
 /**
  * A tail block is rounded up to a multiple of this, so that SIMD kernels never read past its end.
  */
-export const BLOCK_ALIGNMENT_BYTES = 16;
+const BLOCK_ALIGNMENT_BYTES = 16;
 
 /**
  * The division of a blob of `sizeBytes` into stripes. It has `fullStripes` stripes of k ×

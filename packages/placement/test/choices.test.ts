@@ -122,7 +122,7 @@ describe('chooseReaders', () => {
   const group = groupOf(healthy, 4);
 
   it('asks data shards first, in the own zone first', () => {
-    const readers = chooseReaders(healthy, group, { zone: 'a', prefer: 'data', ...nothingSuspect });
+    const readers = chooseReaders(healthy, group, { zone: 'a', ...nothingSuspect });
     expect(readers.map(({ shardIndex }) => shardIndex >= 4)).toEqual([
       ...[false, false, false, false],
       ...[true, true],
@@ -131,19 +131,10 @@ describe('chooseReaders', () => {
     expect(own).toEqual([...own].sort().reverse());
   });
 
-  it('asks the own zone first when told so', () => {
-    const readers = chooseReaders(healthy, group, { zone: 'b', prefer: 'zone', ...nothingSuspect });
-    expect(readers.map(({ isOwnZone }) => isOwnZone)).toEqual([
-      true,
-      true,
-      ...Array(4).fill(false),
-    ]);
-  });
-
   it('leaves out what cannot be read, and puts suspects last', () => {
     const map = withStates(healthy, { nodes: { n0: 'down' }, disks: { n1d0: 'lost' } });
     const isSuspect = (diskId: string): boolean => diskId === 'n2d0';
-    const readers = chooseReaders(map, group, { zone: 'b', prefer: 'data', isSuspect, random });
+    const readers = chooseReaders(map, group, { zone: 'b', isSuspect, random });
     expect(readers).toHaveLength(4);
     expect(readers.at(-1)?.diskId).toBe('n2d0');
   });

@@ -92,8 +92,10 @@ export class PlainTarget {
     const stored = required(await metadata.view.bucket(BUCKET), 'bucket');
     const configurations = { ...stored.configurations, 'replication-targets': targets };
     const bucket = { ...stored, configurations };
-    const place = { region: 'one', rootKey: TEST_ROOT_KEY, clock: systemClock };
-    const cluster = { metadata, indexGroups: [GROUP], ...place };
+    const map = metadata.view.map();
+    const named = { ...map, settings: { ...map.settings, region: 'one' } };
+    const view = { ...metadata.view, map: () => named };
+    const cluster = { metadata, view, rootKey: TEST_ROOT_KEY, clock: systemClock };
     const repair = new CopyRepair(cluster, bucket, BUCKET);
     const verdicts: string[] = [];
     for await (const found of verifyCopies(cluster, bucket, BUCKET)) {

@@ -14,8 +14,7 @@ async function write(): Promise<void> {
 }
 
 async function beginRepair(missing: readonly VersionHead[]): Promise<CopyRepair> {
-  const cluster = { metadata: region.metadata, indexGroups: ['index-0', 'index-1'] };
-  const repair = new CopyRepair(cluster, (await region.view.bucket('photos'))!, 'photos');
+  const repair = new CopyRepair(region, (await region.view.bucket('photos'))!, 'photos');
   for (const head of missing) await repair.add({ ...head, verdict: 'missing', differences: [] });
   return repair;
 }

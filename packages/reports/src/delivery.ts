@@ -170,11 +170,7 @@ export async function requireMayDeliver(
   await access.require('s3:PutObject', target);
 }
 
-interface Sender extends Readonly<Record<'asService' | 'asAccount', RequestAccess['isAllowed']>> {
-  readonly principal: Principal;
-}
-
-function senderOf(delivery: Delivery, { accounts, authorizer, clock }: DeliveryContext): Sender {
+function senderOf(delivery: Delivery, { accounts, authorizer, clock }: DeliveryContext) {
   const { service, source } = delivery;
   const account = accounts.byCanonicalId(source.owner);
   if (account === null) throw new S3Error('AccessDenied');

@@ -1,13 +1,13 @@
 /** The trail of the requests to S3, IAM, STS and KMS. */
 import { isAbsolute } from 'node:path';
 
+import { invalidArgument } from '@azimuth/common';
 import { findStops, TRAIL_NAME, trailDocuments } from '@azimuth/reports';
 import type { ChainAnchor, TrailSettings } from '@azimuth/reports';
 import * as z from 'zod';
 
 import { bucketNamed } from '../buckets/bucket-records';
 import { notificationTargetNamed } from '../buckets/notification-operations';
-import { refusal } from '../cluster-access';
 import { reads, text, writes } from '../operation';
 import type { Call, Fields } from '../operation';
 
@@ -48,11 +48,11 @@ async function destinationOf(
   { bucket, directory, target }: Fields<typeof TRAIL>,
 ): Promise<TrailSettings['destination']> {
   if ([bucket, directory, target].filter((each) => each !== undefined).length > 1)
-    throw refusal('a trail has one destination');
+    throw invalidArgument('a trail has one destination');
   if (bucket !== undefined)
     return { bucket: { name: bucket, bucketId: (await bucketNamed(call, bucket)).bucketId } };
   if (directory !== undefined) return { directory };
-  if (target === undefined) throw refusal('pass --bucket, --directory or --target');
+  if (target === undefined) throw invalidArgument('pass --bucket, --directory or --target');
   await notificationTargetNamed(call, target);
   return { target };
 }

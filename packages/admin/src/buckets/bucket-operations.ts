@@ -39,13 +39,8 @@ export const BUCKET_OPERATIONS = {
     const versionsStored = await countStoredVersions(call, bucketId);
     return { bucket, startedMs, ...result, versionsStored };
   }),
-  PreviewLifecycle: reads(
-    { bucket: text, withDisabled: flag },
-    async (call: Call<PreviewLine>, { bucket, withDisabled }) => {
-      const source = { metadata: call.metadata, map: call.view.map() };
-      const options = { nowMs: call.clock.wallMs(), withDisabled };
-      return previewLifecycle(source, await bucketNamed(call, bucket), options, call.report);
-    },
+  PreviewLifecycle: reads({ bucket: text, withDisabled: flag }, (call: Call<PreviewLine>, input) =>
+    previewLifecycle(call, input),
   ),
 };
 

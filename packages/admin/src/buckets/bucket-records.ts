@@ -1,7 +1,7 @@
 import type { BucketConfigurationName, BucketConfigurations } from '@azimuth/bucket-rules';
 import { indexGroupsOf, scanVersions } from '@azimuth/clients';
 import type { MetadataClient, VersionPage } from '@azimuth/clients';
-import { mapLimited, StoreError } from '@azimuth/common';
+import { mapLimited, StoreError, sumOf } from '@azimuth/common';
 import type { BucketRecord, IndexQueries, IndexQueryName } from '@azimuth/records';
 
 import { IN_TIME, PARALLEL_MAX, requireMap } from '../cluster-access';
@@ -12,6 +12,8 @@ const PAGE_BUCKETS_MAX = 1_000;
 export interface WithMetadata {
   readonly metadata: MetadataClient;
 }
+
+export type ViewedCluster = WithMetadata & Pick<ClusterAccess, 'view'>;
 
 /** @throws StoreError BUCKET_NOT_FOUND, UNAVAILABLE */
 export async function bucketNamed({ metadata }: WithMetadata, name: string): Promise<BucketRecord> {
@@ -70,17 +72,14 @@ export async function countStoredVersions(
   cluster: ClusterAccess,
   bucketId: string,
 ): Promise<number> {
-  const counts = await askIndexGroups(cluster, 'CountVersions', { bucketId });
-  return counts.reduce((sum, count) => sum + count, 0);
+  return sumOf(await askIndexGroups(cluster, 'CountVersions', { bucketId }));
 }
 
 /** Yields the versions of a bucket in pages, by key, and the newest of a key first. */
 export function versionPages(
-  metadata: MetadataClient,
-  indexGroups: readonly string[],
+  { metadata, view }: ViewedCluster,
   { bucketId }: BucketRecord,
 ): AsyncGenerator<VersionPage> {
-  return scanVersions({ indexGroups, bucketId, afterKey: null }, (group, query) =>
-    metadata.queryIndex(group, 'ListVersions', query),
-  );
+  const scan = { indexGroups: indexGroupsOf(view.map()), bucketId, afterKey: null };
+  return scanVersions(scan, (group, query) => metadata.queryIndex(group, 'ListVersions', query));
 }

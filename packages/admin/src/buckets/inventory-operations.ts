@@ -1,7 +1,7 @@
 /** Bucket owners configure inventories through S3. */
+import { invalidArgument } from '@azimuth/common';
 import { inventoriesOf, lastRunOf, requestInventory } from '@azimuth/reports';
 
-import { refusal } from '../cluster-access';
 import { reads, text, writes } from '../operation';
 
 const POLL_MS = 500;
@@ -21,10 +21,11 @@ export const INVENTORY_OPERATIONS = {
       const bucket = await metadata.queryRoot('GetBucket', { name }, { signal });
       const inventory =
         bucket && inventoriesOf(bucket).find((each) => each.id === id && each.isEnabled);
-      if (inventory == null) throw refusal(`${name} has no enabled inventory ${id}`);
+      if (inventory == null) throw invalidArgument(`${name} has no enabled inventory ${id}`);
       const { stamp = '', written, failure } = lastRunOf(inventory) ?? {};
       if (!isRequested) await requestInventory(metadata, inventory);
-      else if (failure !== undefined) throw refusal(`the inventory failed: ${failure.reason}`);
+      else if (failure !== undefined)
+        throw invalidArgument(`the inventory failed: ${failure.reason}`);
       else if (stamp !== '' && written !== undefined) return written;
       await view.waitForChange(POLL_MS);
     }

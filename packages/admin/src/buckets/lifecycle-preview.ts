@@ -10,11 +10,11 @@ import {
 } from '@azimuth/bucket-rules';
 import type { PlannedVersion } from '@azimuth/bucket-rules';
 import { indexGroupsOf, scanUploads } from '@azimuth/clients';
-import type { MetadataClient } from '@azimuth/clients';
-import type { ClusterMap } from '@azimuth/placement';
 import type { BucketRecord, LifecycleProgress } from '@azimuth/records';
 
-import { versionPages } from './bucket-records';
+import type { Call } from '../operation';
+import { bucketNamed, versionPages } from './bucket-records';
+import type { ViewedCluster } from './bucket-records';
 
 /** One action that lifecycle would take. */
 export interface PreviewLine {
@@ -33,22 +33,22 @@ export interface PreviewLine {
  * changes nothing. Disabled rules count only with `withDisabled`.
  */
 export async function previewLifecycle(
-  { metadata, map }: { readonly metadata: MetadataClient; readonly map: ClusterMap },
-  stored: BucketRecord,
-  { nowMs, withDisabled }: { readonly nowMs: number; readonly withDisabled: boolean },
-  report: (lines: readonly PreviewLine[]) => Promise<void>,
+  call: ViewedCluster & Pick<Call<PreviewLine>, 'clock' | 'report'>,
+  input: { readonly bucket: string; readonly withDisabled: boolean },
 ): Promise<LifecycleProgress> {
-  const bucket = withDisabled ? withAllRules(stored) : stored;
+  const { metadata, report } = call;
+  const [map, nowMs] = [call.view.map(), call.clock.wallMs()];
+  const stored = await bucketNamed(call, input.bucket);
+  const bucket = input.withDisabled ? withAllRules(stored) : stored;
   const dayMs = dayMsOf(map.settings);
   const planner = new LifecyclePlanner(bucket, dayMs);
-  const indexGroups = indexGroupsOf(map);
   let progress = NO_PROGRESS;
-  for await (const page of versionPages(metadata, indexGroups, bucket)) {
+  for await (const page of versionPages(call, bucket)) {
     const planned = planner.plan(page, nowMs);
     progress = addToProgress(progress, planned, nowMs);
     await report(planned.flatMap((version) => [...linesOf(version, nowMs)]));
   }
-  const scan = { indexGroups, bucketId: bucket.bucketId, afterKey: null };
+  const scan = { indexGroups: indexGroupsOf(map), bucketId: bucket.bucketId };
   for await (const { upload } of scanUploads(metadata, scan)) {
     const abort = abortDateOf(bucket, upload, dayMs);
     if (abort === null) continue;

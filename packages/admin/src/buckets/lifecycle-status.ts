@@ -7,37 +7,23 @@ import {
   NO_PROGRESS,
 } from '@azimuth/bucket-rules';
 import { findScan } from '@azimuth/clients';
-import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import { mapLimited } from '@azimuth/common';
-import type { LifecycleProgress, BucketScan } from '@azimuth/records';
+import type { BucketScan } from '@azimuth/records';
 
 import { PARALLEL_MAX } from '../cluster-access';
+import type { ViewedCluster } from './bucket-records';
 
 /** The lifecycle passes of a bucket that has rules. */
-export interface LifecycleStatus {
-  readonly bucket: string;
-  readonly state: 'waiting' | 'previewing' | 'running' | 'done';
-  /** Of the running scan, or of the last pass. */
-  readonly progress: LifecycleProgress;
-  readonly lagSeconds: number;
-  /** The preview of new rules that expire most of the bucket, for a week after it. */
-  readonly massExpiry: LifecycleProgress | null;
-}
+export type LifecycleStatus = Awaited<ReturnType<typeof collectLifecycle>>[number];
 
 const MASS_EXPIRY_SHOWN_MS = 7 * DAY_MS;
 
 /** @throws StoreError UNAVAILABLE, TIMEOUT */
-export async function collectLifecycle(
-  { metadata, view }: { readonly metadata: MetadataClient; readonly view: ClusterView },
-  nowMs: number,
-): Promise<readonly LifecycleStatus[]> {
+export async function collectLifecycle({ metadata, view }: ViewedCluster, nowMs: number) {
   const dayMs = dayMsOf(view.map().settings);
   const buckets = [...view.buckets()].filter((bucket) => lifecycleOf(bucket) !== null);
   return mapLimited(buckets, PARALLEL_MAX, async ({ name, bucketId }) => {
-    const preview = await findScan(metadata, {
-      bucketId,
-      purpose: 'lifecycle-preview',
-    });
+    const preview = await findScan(metadata, { bucketId, purpose: 'lifecycle-preview' });
     const isPreviewing = preview?.finishedMs === null;
     const scan = isPreviewing
       ? preview
@@ -47,14 +33,16 @@ export async function collectLifecycle(
     return {
       bucket: name,
       state: isPreviewing ? 'previewing' : stateOf(scan),
+      /** Of the running scan, or of the last one. */
       progress: scan?.result ?? NO_PROGRESS,
       lagSeconds: scan === null ? 0 : lifecycleLagSeconds(scan, nowMs, dayMs),
+      /** The preview of new rules that expire most of the bucket, for a week after it. */
       massExpiry: isRecent && isMassExpiry(previewed) ? previewed : null,
     };
   });
 }
 
-function stateOf(pass: BucketScan | null): LifecycleStatus['state'] {
+function stateOf(pass: BucketScan | null): 'waiting' | 'running' | 'done' {
   if (pass === null) return 'waiting';
   return pass.finishedMs === null ? 'running' : 'done';
 }

@@ -2,12 +2,11 @@
 import { ACCOUNT_QUOTAS, ACCOUNT_RATE_LIMITS, bucketConfiguration } from '@azimuth/bucket-rules';
 import type { Quota, RateLimit } from '@azimuth/bucket-rules';
 import { Documents, readUsage, recountUsage, startMeters } from '@azimuth/clients';
-import { required } from '@azimuth/common';
+import { invalidArgument, required } from '@azimuth/common';
 import { sumUsages } from '@azimuth/records';
 import { readAccounts } from '@azimuth/reports';
 import * as z from 'zod';
 
-import { refusal } from '../cluster-access';
 import { flag, reads, text, writes } from '../operation';
 import type { Call, Fields } from '../operation';
 import { bucketNamed, configureBucket } from './bucket-records';
@@ -22,7 +21,8 @@ export const LIMIT_OPERATIONS = {
   SetQuota: writes(
     { ...LIMITED, bytes: z.int().nonnegative().optional(), versions: limit },
     (call, { bytes, versions, ...limited }) => {
-      if ((bytes ?? versions) === undefined) throw refusal('pass --size, --versions or both');
+      if ((bytes ?? versions) === undefined)
+        throw invalidArgument('pass --size, --versions or both');
       return setQuota(call, limited, { bytes, versions });
     },
   ),
@@ -39,7 +39,7 @@ export const LIMIT_OPERATIONS = {
     { ...LIMITED, requestsPerSecond: limit, bytesPerSecond: limit },
     (call, { requestsPerSecond, bytesPerSecond, ...limited }) => {
       if ((requestsPerSecond ?? bytesPerSecond) === undefined)
-        throw refusal('pass --requests, --bytes or both');
+        throw invalidArgument('pass --requests, --bytes or both');
       return setRateLimit(call, limited, { requestsPerSecond, bytesPerSecond });
     },
   ),
@@ -69,7 +69,7 @@ async function setRateLimit(call: Call, { name, account }: Limited, rates: RateL
 
 async function canonicalIdOf(call: Call, accountId: string): Promise<string> {
   const id = (await readAccounts(call)).accounts.byAccountId(accountId)?.canonicalId;
-  if (id === undefined) throw refusal(`there is no account ${accountId}`);
+  if (id === undefined) throw invalidArgument(`there is no account ${accountId}`);
   return id;
 }
 

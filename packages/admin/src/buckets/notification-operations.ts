@@ -1,7 +1,7 @@
 /** The receivers of events. Bucket owners choose among them through S3. */
 import { notificationOf, notificationTargetsOf, targetOfArn } from '@azimuth/bucket-rules';
 import { indexGroupsOf, readEventLogs } from '@azimuth/clients';
-import { sealText } from '@azimuth/common';
+import { invalidArgument, sealText } from '@azimuth/common';
 import {
   describeFailure,
   notificationConsumer,
@@ -14,7 +14,7 @@ import type { TargetRecord } from '@azimuth/notifications';
 import { readAccounts } from '@azimuth/reports';
 import * as z from 'zod';
 
-import { refusal, requireRootKey } from '../cluster-access';
+import { requireRootKey } from '../cluster-access';
 import { reads, text, writes } from '../operation';
 import type { Call, Fields } from '../operation';
 import { bucketNamed } from './bucket-records';
@@ -42,7 +42,7 @@ export const NOTIFICATION_OPERATIONS = {
     await targets
       .publish(name, record, testMessage('', String(nowMs), nowMs))
       .catch((error: unknown) => {
-        throw refusal(`cannot deliver to ${record.shownUrl}: ${describeFailure(error)}`);
+        throw invalidArgument(`cannot deliver to ${record.shownUrl}: ${describeFailure(error)}`);
       })
       .finally(() => targets.close());
     return { shownUrl: record.shownUrl };
@@ -60,7 +60,7 @@ export const NOTIFICATION_OPERATIONS = {
 export async function notificationTargetNamed(call: Call, name: string): Promise<TargetRecord> {
   const record = await new Targets(call).records.read(name);
   if (record !== null) return record;
-  throw refusal(`there is no target ${name}`, 'see `azimuth notification target list`');
+  throw invalidArgument(`there is no target ${name}`, 'see `azimuth notification target list`');
 }
 
 async function setNotificationTarget(call: Call, input: Fields<typeof TARGET>) {
@@ -70,10 +70,10 @@ async function setNotificationTarget(call: Call, input: Fields<typeof TARGET>) {
   const url = URL.canParse(input.url) ? new URL(input.url) : null;
   const unknown = accounts.find((id) => id !== '*' && known.byAccountId(id) === null);
   if (targetOfArn(arn) !== name)
-    throw refusal('a name has 1 to 80 letters, digits, dots, hyphens or underscores');
+    throw invalidArgument('a name has 1 to 80 letters, digits, dots, hyphens or underscores');
   if (url === null || !PROTOCOLS.includes(url.protocol))
-    throw refusal(`the URL must begin with one of ${PROTOCOLS.join(' ')}`);
-  if (unknown !== undefined) throw refusal(`there is no account ${unknown}`);
+    throw invalidArgument(`the URL must begin with one of ${PROTOCOLS.join(' ')}`);
+  if (unknown !== undefined) throw invalidArgument(`there is no account ${unknown}`);
   const bucket = deadLetters === undefined ? undefined : await bucketNamed(call, deadLetters);
   const afterMs = input.deadAfterSeconds * 1_000;
   const rootKey = await requireRootKey(call);

@@ -1,7 +1,6 @@
 import { outagePolicyOf } from '@azimuth/bucket-rules';
 import { indexGroupsOf } from '@azimuth/clients';
 import { mapLimited } from '@azimuth/common';
-import { weakestLosses } from '@azimuth/placement';
 import type { BlobRef, BucketRecord, ListVersionEntry } from '@azimuth/records';
 
 import { IN_TIME, PARALLEL_MAX } from '../cluster-access';
@@ -13,11 +12,10 @@ import {
   durabilityStatement,
   metadataDurability,
   profileDurability,
-  stated,
+  weakestOf,
 } from '../status/durability-statement';
 import type { DurabilityAnswers, LossStatement } from '../status/durability-statement';
 import { collectRepairs } from '../status/repair-answers';
-import type { BucketExplanation } from './explanation';
 import { explainedCluster } from './object-explanation';
 
 /** Maximum versions to list in each index group, in one query. */
@@ -31,6 +29,8 @@ export interface SampledVersion {
   readonly hasInline: boolean;
   readonly blobs: readonly Pick<BlobRef, 'pgId'>[];
 }
+
+export type BucketExplanation = ReturnType<typeof summarizeBucket>;
 
 export interface BucketSample {
   readonly versionsListed: number;
@@ -50,12 +50,15 @@ export async function explainBucket(call: Call, bucket: string): Promise<BucketE
   return summarizeBucket(record, sample, { map, metadataNodes, statuses, repairs });
 }
 
-/** Builds the explanation from the answers. Pure. */
+/**
+ * The losses that a bucket survives, from a limited sample. `sample` tells how much was inspected,
+ * and `survives` covers only that part. Pure.
+ */
 export function summarizeBucket(
   record: BucketRecord,
   sample: BucketSample,
   answers: DurabilityAnswers,
-): BucketExplanation {
+) {
   const { map, repairs } = answers;
   const { versions } = sample;
   const blobs = versions.flatMap((version) => version.blobs);
@@ -65,7 +68,6 @@ export function summarizeBucket(
     repairs &&
     blobsBelowPromise(map, repairs).filter(({ object }) => object?.bucket === record.name);
   const metadata = metadataDurability(answers);
-  const all = [...profiles, ...(blobsAtRisk ?? []), ...metadata];
   return {
     bucket: record.name,
     versioning: record.versioning,
@@ -86,10 +88,11 @@ export function summarizeBucket(
     blobsAtRisk: blobsAtRisk?.slice(0, BLOBS_SHOWN_MAX) ?? null,
     metadata,
     atLeast: atLeast(answers),
-    ...stated(weakestLosses(all.map(({ losses }) => losses))),
+    ...weakestOf([...profiles, ...(blobsAtRisk ?? []), ...metadata]),
   };
 }
 
+/** What all data in the cluster survives, so also the other versions; null when unknown. */
 function atLeast(answers: DurabilityAnswers): LossStatement | null {
   const { losses, survives, blobsAtRiskTotal, blobsInspected } = durabilityStatement(answers);
   if (blobsAtRiskTotal === null || blobsAtRiskTotal !== blobsInspected) return null;
@@ -106,14 +109,10 @@ async function sampleBucket(
     const page = { bucketId, prefix: '', delimiter: '', after: null, limit: LISTED_PER_GROUP_MAX };
     const listed = await metadata.queryIndex(group, 'ListVersions', page, IN_TIME);
     const chosen = evenlySpaced(listed.entries, readMax);
-    const found = await mapLimited(chosen, PARALLEL_MAX, ({ key, versionId }) =>
-      metadata.queryIndex(
-        group,
-        'GetVersion',
-        { bucketId, key, versionId, withBody: true },
-        IN_TIME,
-      ),
-    );
+    const found = await mapLimited(chosen, PARALLEL_MAX, ({ key, versionId }) => {
+      const query = { bucketId, key, versionId, withBody: true };
+      return metadata.queryIndex(group, 'GetVersion', query, IN_TIME);
+    });
     return { listed, found };
   });
   return {

@@ -1,21 +1,13 @@
 import { mapLimited, StoreError } from '@azimuth/common';
-import { describeReason, groupDurability, isDiskReadable, weakestLosses } from '@azimuth/placement';
-import type { ClusterMap } from '@azimuth/placement';
+import { describeReason, groupDurability, isDiskReadable } from '@azimuth/placement';
 import { indexGroupOfKey } from '@azimuth/records';
-import type { BlobRef, BucketRecord } from '@azimuth/records';
+import type { BlobRef } from '@azimuth/records';
 
 import { bucketNamed } from '../buckets/bucket-records';
 import { IN_TIME } from '../cluster-access';
 import { askMetadataNodes } from '../metadata-answers';
-import type { MetadataAnswers } from '../metadata-answers';
 import type { Call } from '../operation';
-import { metadataDurability, stated } from '../status/durability-statement';
-import type {
-  BlobExplanation,
-  Explanation,
-  ShardExplanation,
-  VersionsExplanation,
-} from './explanation';
+import { metadataDurability, stated, weakestOf } from '../status/durability-statement';
 
 /**
  * Limits the work: each version of a large object has thousands of shards to read. Use --version-id
@@ -29,15 +21,12 @@ interface ObjectAddress {
   readonly key: string;
 }
 
-/** The cluster state that all explanations need. We read it only once. */
-export interface ExplainedCluster extends MetadataAnswers {
-  readonly call: Call;
-  readonly map: ClusterMap;
-  readonly record: BucketRecord;
-}
+export type Explanation = Awaited<ReturnType<typeof explainVersion>>;
+export type BlobExplanation = Awaited<ReturnType<typeof explainBlob>>;
+type ExplainedCluster = Awaited<ReturnType<typeof explainedCluster>>;
 
-/** @throws StoreError BUCKET_NOT_FOUND, UNAVAILABLE */
-export async function explainedCluster(call: Call, bucket: string): Promise<ExplainedCluster> {
+/** Reads what all explanations need, once. @throws StoreError BUCKET_NOT_FOUND, UNAVAILABLE */
+export async function explainedCluster(call: Call, bucket: string) {
   const answers = await askMetadataNodes(call);
   return { call, map: call.view.map(), record: await bucketNamed(call, bucket), ...answers };
 }
@@ -59,10 +48,7 @@ export async function explainObject(
  *
  * @throws StoreError BUCKET_NOT_FOUND, KEY_NOT_FOUND, UNAVAILABLE
  */
-export async function explainVersions(
-  call: Call,
-  { bucket, key }: ObjectAddress,
-): Promise<VersionsExplanation> {
+export async function explainVersions(call: Call, { bucket, key }: ObjectAddress) {
   const explained = await explainedCluster(call, bucket);
   const { bucketId } = explained.record;
   const { entries } = await call.metadata.queryIndex(
@@ -82,46 +68,38 @@ export async function explainVersions(
   return { bucket, key, versions, isTruncated: found.length > VERSIONS_MAX };
 }
 
-async function explainVersion(
-  explained: ExplainedCluster,
-  key: string,
-  versionId: string | null,
-): Promise<Explanation> {
+/** Where one version is stored, and which losses it survives now. */
+async function explainVersion(explained: ExplainedCluster, key: string, versionId: string | null) {
   const { call, map, record } = explained;
   const { bucketId, name } = record;
   const indexGroup = indexGroupOfKey({ bucketId, key }, map.settings.indexGroups);
-  const found = await call.metadata.queryIndex(
-    indexGroup,
-    'GetVersion',
-    { bucketId, key, versionId, withBody: true },
-    IN_TIME,
-  );
+  const query = { bucketId, key, versionId, withBody: true };
+  const found = await call.metadata.queryIndex(indexGroup, 'GetVersion', query, IN_TIME);
   if (found === null) throw new StoreError('KEY_NOT_FOUND', { bucket: name, key });
   const metadata = metadataDurability(explained).find(({ group }) => group === indexGroup) ?? null;
   const blobs: BlobExplanation[] = [];
   // One blob at a time: a large object has thousands of blobs, and we read all of their shards.
   for (const blob of found.body?.blobs ?? []) blobs.push(await explainBlob(explained, blob));
-  const parts = [...blobs, ...(metadata === null ? [] : [metadata])];
   return {
     bucket: name,
     head: found.head,
     indexGroup,
+    /** Durability of the index group; null when no voter answers. */
     metadata,
+    /** Size of a body that is stored in the metadata itself; null for a body in blobs. */
     inlineBytes: found.body?.inline?.length ?? null,
     blobs,
-    ...stated(weakestLosses(parts.map(({ losses }) => losses))),
+    ...weakestOf(metadata === null ? blobs : [...blobs, metadata]),
   };
 }
 
-async function explainBlob(
-  { call, map }: ExplainedCluster,
-  blob: BlobRef,
-): Promise<BlobExplanation> {
+/** `zones` counts the intact shards. `reasons` is empty when the blob has its full protection. */
+async function explainBlob({ call, map }: ExplainedCluster, blob: BlobRef) {
   call.signal.throwIfAborted();
   const known = map.groups.get(blob.pgId);
   const slots = known?.slots ?? [];
   const shards = await Promise.all(
-    slots.map(async (diskId, shardIndex): Promise<ShardExplanation> => {
+    slots.map(async (diskId, shardIndex) => {
       const disk = map.disks.get(diskId);
       const node = map.nodes.get(disk?.nodeId ?? '');
       const shard = { blobId: blob.blobId, shardIndex };
@@ -135,18 +113,15 @@ async function explainBlob(
     .filter(({ presence, diskId }) => presence !== 'intact' && isDiskReadable(map, diskId))
     .map(({ shardIndex }) => shardIndex);
   const { profile, isReduced } = blob;
-  const backfill = known?.backfill ?? null;
-  const { zones, survival, reasons } = groupDurability(
-    map,
-    { slots, profile, isReduced, backfill },
-    missing,
-  );
+  const group = { slots, profile, isReduced, backfill: known?.backfill ?? null };
+  const { zones, survival, reasons } = groupDurability(map, group, missing);
   return {
     blobId: blob.blobId,
     pgId: blob.pgId,
     profile: `${profile.k}+${profile.m}`,
     sizeBytes: blob.sizeBytes,
     isReduced,
+    /** The zone of a blob that is stored in a single zone and is lost with it. */
     zone: known?.zone ?? null,
     shards,
     zones,

@@ -1,4 +1,5 @@
 /** The operator's side of the keyring. Clients use `aws kms`. */
+import { invalidArgument } from '@azimuth/common';
 import { keyNotFound, Keyring } from '@azimuth/encryption';
 import type { KeyRecord } from '@azimuth/encryption';
 import { defaultKeyPolicy } from '@azimuth/identity';
@@ -7,7 +8,7 @@ import * as z from 'zod';
 
 import { bucketNamed, countStoredVersions } from '../buckets/bucket-records';
 import { scanBucket } from '../buckets/scan-bucket';
-import { refusal, requireRootKey } from '../cluster-access';
+import { requireRootKey } from '../cluster-access';
 import { reads, text, writes } from '../operation';
 import type { Call } from '../operation';
 import { changeIdentities } from './change-identities';
@@ -35,7 +36,7 @@ export const KEY_OPERATIONS = {
   RotateKey: writes(KEY, async (call, input) => {
     await requireRootKey(call);
     const { keyId, externalKey } = keyNamed(call, input.key);
-    if (externalKey !== undefined) throw refusal(`rotate ${externalKey} in its key server`);
+    if (externalKey !== undefined) throw invalidArgument(`rotate ${externalKey} in its key server`);
     const keyring = new Keyring(call);
     const { materials } = await keyring.change(keyId, (key) => keyring.rotated(key, 'ON_DEMAND'));
     return { keyId, versions: materials.length };
@@ -52,7 +53,7 @@ export const KEY_OPERATIONS = {
   // A client can make locked versions unreadable through their key. The next two undo that.
   ResetKeyPolicy: writes(KEY, async (call, input) => {
     const { keyId, accountId, isManaged } = keyNamed(call, input.key);
-    if (isManaged === true) throw refusal('the policy of a managed key is fixed');
+    if (isManaged === true) throw invalidArgument('the policy of a managed key is fixed');
     // Not `keyring.change`: an account that has filled its share must not prevent this.
     await new Keyring(call).keys.update(keyId, (key) => {
       if (key === null) throw keyNotFound(keyId);
@@ -98,7 +99,7 @@ function keyNamed(call: Call, name: string): KeyRecord {
   );
   if (key !== undefined && other === undefined) return key;
   const reason = key === undefined ? `there is no key ${name}` : `several accounts have ${name}`;
-  throw refusal(reason, '`azimuth kms list` shows the ids');
+  throw invalidArgument(reason, '`azimuth kms list` shows the ids');
 }
 
 /** Lets the curator convert one bucket after the other. Returns how many versions have failed. */

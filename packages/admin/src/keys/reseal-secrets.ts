@@ -17,7 +17,7 @@ import type { RootCommands } from '@azimuth/records';
 
 import { requireRootKey } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
-import { storeTargets } from '../regions/replication-targets';
+import { storeTargets } from '../regions/target-operations';
 import { readIdentities } from './change-identities';
 
 /** Nodes look for a roll call once a second. */

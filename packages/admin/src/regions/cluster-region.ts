@@ -1,12 +1,12 @@
 import { replicationTargetsOf } from '@azimuth/bucket-rules';
 import { indexGroupsOf } from '@azimuth/clients';
-import { mapLimited } from '@azimuth/common';
+import { invalidArgument, mapLimited, sumOf } from '@azimuth/common';
 import { regionStateOf } from '@azimuth/placement';
 import type { RegionState } from '@azimuth/placement';
-import type { BucketRecord, CopyBacklog } from '@azimuth/records';
+import type { BucketRecord, RuleBacklog } from '@azimuth/records';
 
 import { askIndexGroups, listBuckets } from '../buckets/bucket-records';
-import { ANSWER_TIMEOUT_MS, PARALLEL_MAX, refusal, requireMap } from '../cluster-access';
+import { ANSWER_TIMEOUT_MS, PARALLEL_MAX, requireMap } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 import type { Backlog, RecoveryPoint, RegionAccess } from './region-switch';
 
@@ -20,7 +20,7 @@ export class ClusterRegion implements RegionAccess {
   /** @throws StoreError INVALID_ARGUMENT when the admin settings do not name the region */
   constructor(cluster: Pick<ClusterAccess, 'metadata' | 'map' | 'region'>) {
     if (cluster.region === null) {
-      throw refusal(
+      throw invalidArgument(
         'the admin settings do not name the region',
         'add `region` with the value that the gateways have',
       );
@@ -53,7 +53,8 @@ export class ClusterRegion implements RegionAccess {
 
   async backlog(to: string): Promise<Backlog> {
     const bucketsWithoutCopy: string[] = [];
-    const found: CopyBacklog[] = [];
+    const rules: RuleBacklog[] = [];
+    const times: number[] = [];
     for (const bucket of await listBuckets(this.#cluster)) {
       const destinations = destinationsIn(bucket, to);
       if (destinations.size === 0) {
@@ -61,15 +62,19 @@ export class ClusterRegion implements RegionAccess {
         continue;
       }
       const { bucketId } = bucket;
-      const answers = await askIndexGroups(this.#cluster, 'GetCopyBacklog', { bucketId });
-      for (const { rules, oldest } of answers) {
-        found.push({
-          rules: rules.filter(({ destination }) => destinations.has(destination)),
-          oldest: oldest.filter(({ destination }) => destinations.has(destination)),
-        });
+      const isThere = ({ destination }: { destination: string }) => destinations.has(destination);
+      for (const found of await askIndexGroups(this.#cluster, 'GetCopyBacklog', { bucketId })) {
+        rules.push(...found.rules.filter(isThere));
+        times.push(...found.oldest.filter(isThere).map(({ sinceMs }) => sinceMs));
       }
     }
-    return { ...sumOf(found), bucketsWithoutCopy };
+    return {
+      versions: sumOf(rules.map(({ pendingVersions }) => pendingVersions)),
+      bytes: sumOf(rules.map(({ pendingBytes }) => pendingBytes)),
+      failedVersions: sumOf(rules.flatMap(({ failed }) => Object.values(failed))),
+      sinceMs: times.length === 0 ? null : Math.min(...times),
+      bucketsWithoutCopy,
+    };
   }
 
   async recoveryPoints(from: string): Promise<readonly RecoveryPoint[]> {
@@ -89,16 +94,4 @@ export class ClusterRegion implements RegionAccess {
 function destinationsIn(bucket: BucketRecord, region: string): ReadonlySet<string> {
   const targets = Object.entries(replicationTargetsOf(bucket));
   return new Set(targets.filter(([, target]) => target.region === region).map(([name]) => name));
-}
-
-function sumOf(found: readonly CopyBacklog[]): Omit<Backlog, 'bucketsWithoutCopy'> {
-  const rules = found.flatMap((each) => each.rules);
-  const times = found.flatMap(({ oldest }) => oldest.map(({ sinceMs }) => sinceMs));
-  const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
-  return {
-    versions: sum(rules.map(({ pendingVersions }) => pendingVersions)),
-    bytes: sum(rules.map(({ pendingBytes }) => pendingBytes)),
-    failedVersions: sum(rules.flatMap(({ failed }) => Object.values(failed))),
-    sinceMs: times.length === 0 ? null : Math.min(...times),
-  };
 }

@@ -370,12 +370,8 @@ function differencesOf(
 
 /** The time when the copy arrived does not count. */
 function isSameOrigin(a: ReplicaOrigin, b: ReplicaOrigin): boolean {
-  return (
-    a.region === b.region &&
-    a.versionId === b.versionId &&
-    a.sequence === b.sequence &&
-    a.lastModifiedMs === b.lastModifiedMs
-  );
+  const compared = ['region', 'versionId', 'sequence', 'lastModifiedMs'] as const;
+  return compared.every((name) => a[name] === b[name]);
 }
 
 /** The attributes that the copy of a version should have. */

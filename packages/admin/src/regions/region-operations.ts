@@ -1,21 +1,14 @@
 /** Which region takes the writes. */
-import type { RegionState } from '@azimuth/placement';
 import * as z from 'zod';
 
 import { reads, text, timeLimitSeconds, withoutQuorum, writes } from '../operation';
 import type { Call } from '../operation';
 import { ClusterRegion } from './cluster-region';
 import { failOver, switchOver } from './region-switch';
-import type { AwaitedCopies, Backlog, RegionAccess } from './region-switch';
+import type { AwaitedCopies, RegionAccess } from './region-switch';
 
 /** One region, and what it has not copied. */
-export interface RegionStatus {
-  readonly name: string;
-  /** Null when the region does not answer. */
-  readonly state: RegionState | null;
-  /** What has not arrived in each other region. */
-  readonly backlogs: readonly { readonly to: string; readonly backlog: Backlog }[];
-}
+export type RegionStatus = Awaited<ReturnType<typeof statusOf>>;
 
 export const REGION_OPERATIONS = {
   ListRegions: withoutQuorum(
@@ -49,10 +42,8 @@ function ownRegion(call: Call): RegionAccess {
   return new ClusterRegion({ ...call, region: call.view.map().settings.region });
 }
 
-async function statusOf(
-  region: RegionAccess,
-  regions: readonly RegionAccess[],
-): Promise<RegionStatus> {
+/** `state` is null when the region does not answer. `backlogs` has what each other region lacks. */
+async function statusOf(region: RegionAccess, regions: readonly RegionAccess[]) {
   const { name } = region;
   const state = await region.state();
   const others = state === null ? [] : regions.filter((other) => other !== region);

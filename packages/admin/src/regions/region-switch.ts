@@ -120,10 +120,7 @@ export async function switchOver(
   }
 }
 
-async function chooseTarget(
-  regions: readonly RegionAccess[],
-  to: string,
-): Promise<{ readonly target: RegionAccess; readonly others: readonly RegionAccess[] }> {
+async function chooseTarget(regions: readonly RegionAccess[], to: string) {
   const target = regions.find(({ name }) => name === to);
   if (target === undefined) {
     const known = regions.map(({ name }) => name).join(', ');

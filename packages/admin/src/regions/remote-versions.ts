@@ -1,5 +1,5 @@
 import { coversRetention, isHeld } from '@azimuth/bucket-rules';
-import { hasCode, StoreError } from '@azimuth/common';
+import { hasCode, invalidArgument, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { decodeReplicaHeader, REPLICA_HEADER, RETENTION_MODES } from '@azimuth/records';
 import type { ReplicaAttributes, VersionHead } from '@azimuth/records';
@@ -12,38 +12,38 @@ import {
 } from '@azimuth/s3-client';
 import type { ListedVersion, S3Answer, S3Call, VersionPage } from '@azimuth/s3-client';
 
-import { refusal } from '../cluster-access';
-
 const PAGE_VERSIONS = 1_000;
 const ATTEMPTS_MAX = 5;
 const RETRY_MS = 1_000;
 
 /** A version in another region, as a list for that purpose describes it. */
-export interface RemoteVersion {
-  readonly key: string;
-  readonly versionId: string;
-  readonly isDeleteMarker: boolean;
-  readonly sizeBytes: number;
-  readonly etag: string;
+export interface RemoteVersion extends Omit<ListedVersion, 'isLatest' | 'replica'> {
   /** The attributes that a copy of this version has. */
   readonly attributes: ReplicaAttributes;
 }
 
-type Send = (call: S3Call) => Promise<S3Answer>;
+interface RemoteBucket {
+  readonly bucket: string;
+  readonly send: (call: S3Call) => Promise<S3Answer>;
+  readonly clock: Clock;
+}
 
 /**
  * Lists all versions and delete markers of a bucket in another Azimuth region.
  *
  * @throws StoreError as `listedVersions`; INVALID_ARGUMENT when the endpoint is no Azimuth
  */
-export async function* remoteVersions(
-  bucket: string,
-  send: Send,
-  clock: Clock,
-): AsyncGenerator<RemoteVersion> {
-  const headers = { [REPLICA_HEADER]: 'list' };
-  for await (const version of listedVersions(bucket, (call) => send({ ...call, headers }), clock)) {
-    yield described(version);
+export async function* remoteVersions(remote: RemoteBucket): AsyncGenerator<RemoteVersion> {
+  const send = (call: S3Call) => remote.send({ ...call, headers: { [REPLICA_HEADER]: 'list' } });
+  for await (const { replica, ...version } of listedVersions({ ...remote, send })) {
+    const attributes = decodeReplicaHeader(replica);
+    if (attributes === null) {
+      throw invalidArgument(
+        'the other region does not describe its versions',
+        'if it is another S3 store, set the target again with --kind s3',
+      );
+    }
+    yield { ...version, attributes };
   }
 }
 
@@ -53,15 +53,11 @@ export async function* remoteVersions(
  *
  * @throws StoreError UNAVAILABLE, TIMEOUT, PERMISSION_DENIED, INVALID_ARGUMENT
  */
-export async function* listedVersions(
-  bucket: string,
-  send: Send,
-  clock: Clock,
-): AsyncGenerator<ListedVersion> {
+export async function* listedVersions(remote: RemoteBucket): AsyncGenerator<ListedVersion> {
   let after: VersionPage['next'] = null;
   do {
     const query = versionsQuery({ prefix: '', after, limit: PAGE_VERSIONS });
-    const { body } = await ask({ method: 'GET', path: `/${bucket}`, query }, send, clock);
+    const { body } = await ask(remote, { method: 'GET', path: `/${remote.bucket}`, query });
     const page: VersionPage = parseVersionPage(body.toString());
     yield* page.versions;
     after = page.next;
@@ -75,15 +71,15 @@ export async function* listedVersions(
  * @throws StoreError as `listedVersions`
  */
 export async function hasLockOf(
+  remote: RemoteBucket,
   head: VersionHead,
-  { bucket, copyId }: { readonly bucket: string; readonly copyId: string },
-  send: Send,
-  clock: Clock,
+  copyId: string,
 ): Promise<boolean> {
+  const { bucket, clock } = remote;
   const retention = (head.retention?.untilMs ?? 0) > clock.wallMs() ? head.retention : undefined;
   if (retention === undefined && !isHeld(head)) return true;
   const [path, query] = [`/${bucket}/${encodeKey(head.key)}`, `versionId=${encodeValue(copyId)}`];
-  const { headers } = await ask({ method: 'HEAD', path, query }, send, clock);
+  const { headers } = await ask(remote, { method: 'HEAD', path, query });
   const mode = RETENTION_MODES.find((each) => each === headers['x-amz-object-lock-mode']);
   // Some stores drop the milliseconds.
   const untilMs = Date.parse(String(headers['x-amz-object-lock-retain-until-date'])) + 999;
@@ -91,7 +87,7 @@ export async function hasLockOf(
   return coversRetention(mode && { mode, untilMs }, retention) && (isHeldThere || !isHeld(head));
 }
 
-async function ask(call: S3Call, send: Send, clock: Clock): Promise<S3Answer> {
+async function ask({ send, clock }: RemoteBucket, call: S3Call): Promise<S3Answer> {
   for (let attempt = 1; ; attempt += 1) {
     try {
       const answer = await send(call);
@@ -111,23 +107,11 @@ function requireSuccess(answer: S3Answer): S3Answer {
   const code = textOf(body.toString(), 'Code');
   const reason = `the other region answers ${code || String(status)}`;
   if (status >= 500) throw new StoreError('UNAVAILABLE', { reason });
-  if (status !== 403) throw new StoreError('INVALID_ARGUMENT', { reason });
+  if (status !== 403) throw invalidArgument(reason);
   throw new StoreError('PERMISSION_DENIED', {
     reason,
     hint: ['AccessDenied', ''].includes(code)
       ? 'the user of the target needs s3:ListBucketVersions and s3:GetObjectVersion there'
       : 'check the access key, the secret key and the region of the target, and the clocks',
   });
-}
-
-function described(version: ListedVersion): RemoteVersion {
-  const { key, versionId, isDeleteMarker, sizeBytes, etag, replica } = version;
-  const attributes = decodeReplicaHeader(replica);
-  if (attributes === null) {
-    throw refusal(
-      'the other region does not describe its versions',
-      'if it is another S3 store, set the target again with --kind s3',
-    );
-  }
-  return { key, versionId, isDeleteMarker, sizeBytes, etag, attributes };
 }

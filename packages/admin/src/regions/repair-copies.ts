@@ -1,12 +1,11 @@
 import { findScan } from '@azimuth/clients';
-import { hasCode, lookUp, mapLimited } from '@azimuth/common';
+import { hasCode, invalidArgument, lookUp, mapLimited } from '@azimuth/common';
 import { indexGroupOfKey } from '@azimuth/records';
 import type { BucketRecord, ReplicationState } from '@azimuth/records';
 
-import { refusal } from '../cluster-access';
+import type { ViewedCluster } from '../buckets/bucket-records';
 import type { Verdict, VersionVerdict } from './compare-versions';
 import { destinationsOf } from './verify-copies';
-import type { IndexedCluster } from './verify-copies';
 
 const REPAIRED: ReadonlySet<Verdict> = new Set(['missing', 'different', 'failed']);
 const KEYS_IN_PARALLEL = 16;
@@ -19,7 +18,7 @@ const PURPOSE = 'replication-repair';
  * cut off leaves the bucket without one.
  */
 export class CopyRepair {
-  readonly #cluster: IndexedCluster;
+  readonly #cluster: ViewedCluster;
   readonly #bucket: BucketRecord;
   readonly #destination: string;
   /** The ids of versions by key, newest first. */
@@ -29,9 +28,9 @@ export class CopyRepair {
   #hasGap = false;
 
   /** @throws StoreError INVALID_ARGUMENT when no worker would make the copies */
-  constructor(cluster: IndexedCluster, bucket: BucketRecord, destination: string) {
+  constructor(cluster: ViewedCluster, bucket: BucketRecord, destination: string) {
     if (!destinationsOf(bucket).includes(destination)) {
-      throw refusal(`bucket ${bucket.name} has no replication rule for ${destination}`);
+      throw invalidArgument(`bucket ${bucket.name} has no replication rule for ${destination}`);
     }
     this.#cluster = cluster;
     this.#bucket = bucket;
@@ -69,11 +68,7 @@ export class CopyRepair {
       (name) => name !== this.#destination && scan.result?.includes(name) === true,
     );
     const open = isOpen ? [...others, this.#destination] : others;
-    const progress = {
-      afterKey: null,
-      result: open,
-      isFinished: open.length === 0,
-    };
+    const progress = { afterKey: null, result: open, isFinished: open.length === 0 };
     await metadata.root('SaveBucketScan', { ...at, revision: scan.revision, ...progress });
   }
 
@@ -87,10 +82,10 @@ export class CopyRepair {
   }
 
   async #request(key: string, versionId: string): Promise<void> {
-    const { metadata, indexGroups } = this.#cluster;
+    const { metadata, view } = this.#cluster;
     const { bucketId } = this.#bucket;
     const at = { bucketId, key, versionId };
-    const group = indexGroupOfKey(at, indexGroups.length);
+    const group = indexGroupOfKey(at, view.map().settings.indexGroups);
     const found = await metadata.queryIndex(group, 'GetVersion', { ...at, withBody: false });
     const rule = lookUp(found?.head.replication, this.#destination)?.rule;
     if (found === null || rule === undefined) return;

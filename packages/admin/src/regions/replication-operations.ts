@@ -1,18 +1,16 @@
-/** The copies of buckets in other regions, and the targets that they go to. */
+/** The copies of buckets in other regions. */
 import { replicationOf } from '@azimuth/bucket-rules';
 import { indexGroupsOf } from '@azimuth/clients';
+import { invalidArgument } from '@azimuth/common';
 
 import { bucketNamed } from '../buckets/bucket-records';
 import { scanBucket } from '../buckets/scan-bucket';
-import { refusal, requireRootKey } from '../cluster-access';
 import { reads, text, timeLimitSeconds, writes } from '../operation';
 import type { Call, Fields } from '../operation';
 import type { Verdict, VersionVerdict } from './compare-versions';
 import { CopyRepair } from './repair-copies';
 import { replicationReports } from './replication-status';
-import { listTargets, removeTarget, setTarget, STATED_TARGET } from './replication-targets';
 import { destinationsOf, verifyCopies } from './verify-copies';
-import type { ComparedCluster } from './verify-copies';
 
 const REQUEST = { bucket: text, timeLimitSeconds };
 /** Without a destination, all destinations of the rules are compared. */
@@ -34,27 +32,21 @@ export interface ComparisonTotals {
 type Comparison = Call<{ readonly destination: string } & (VersionVerdict | ComparisonTotals)>;
 
 export const REPLICATION_OPERATIONS = {
-  GetReplicationStatus: reads({ bucket: text.optional() }, (call, { bucket }) =>
-    replicationReports(indexed(call), bucket, call.clock.wallMs()),
+  GetReplicationStatus: reads(
+    { bucket: text.optional() },
+    ({ metadata, view, clock }, { bucket }) =>
+      replicationReports(
+        { metadata, indexGroups: indexGroupsOf(view.map()) },
+        bucket,
+        clock.wallMs(),
+      ),
   ),
   /** Asks for copies of the versions that are older than the rules. */
   BackfillCopies: writes(REQUEST, (call, input) => request(call, input, 'replication-backfill')),
   RetryCopies: writes(REQUEST, (call, input) => request(call, input, 'replication-retry')),
   VerifyCopies: reads(COMPARED, (call: Comparison, input) => compare(call, input, false)),
   RepairCopies: writes(COMPARED, (call: Comparison, input) => compare(call, input, true)),
-  SetReplicationTarget: writes(STATED_TARGET, async (call, input) =>
-    setTarget({ ...call, rootKey: await requireRootKey(call) }, input),
-  ),
-  ListReplicationTargets: reads({ bucket: text }, (call, { bucket }) => listTargets(call, bucket)),
-  RemoveReplicationTarget: writes({ bucket: text, destination: text }, (call, input) =>
-    removeTarget(call, input.bucket, input.destination),
-  ),
 };
-
-function indexed(call: Call): ComparedCluster {
-  const map = call.view.map();
-  return { ...call, indexGroups: indexGroupsOf(map), region: map.settings.region };
-}
 
 /** Waits until the curator has asked for all copies. The copies themselves take longer. */
 async function request(
@@ -64,7 +56,7 @@ async function request(
 ) {
   const { bucket } = input;
   if (replicationOf(await bucketNamed(call, bucket)) === null)
-    throw refusal(
+    throw invalidArgument(
       `bucket ${bucket} has no replication rules`,
       'add them with PutBucketReplication',
     );
@@ -73,14 +65,14 @@ async function request(
 }
 
 async function compare(call: Comparison, input: Fields<typeof COMPARED>, isRepairing: boolean) {
-  const [cluster, bucket] = [indexed(call), await bucketNamed(call, input.bucket)];
+  const bucket = await bucketNamed(call, input.bucket);
   const all = input.destination === undefined ? destinationsOf(bucket) : [input.destination];
-  if (all.length === 0) throw refusal(`bucket ${bucket.name} has no replication rules`);
+  if (all.length === 0) throw invalidArgument(`bucket ${bucket.name} has no replication rules`);
   let areAllEqual = true;
   for (const destination of all) {
-    const repair = isRepairing ? new CopyRepair(cluster, bucket, destination) : null;
+    const repair = isRepairing ? new CopyRepair(call, bucket, destination) : null;
     const versions: ComparisonTotals['versions'] = {};
-    for await (const found of verifyCopies(cluster, bucket, destination)) {
+    for await (const found of verifyCopies(call, bucket, destination)) {
       call.signal.throwIfAborted();
       versions[found.verdict] = (versions[found.verdict] ?? 0) + 1;
       if (found.verdict === 'equal') continue;

@@ -1,36 +1,17 @@
 import { replicationOf } from '@azimuth/bucket-rules';
 import { readReplicationBacklog } from '@azimuth/clients';
 import { mapLimited } from '@azimuth/common';
-import type {
-  BucketRecord,
-  CopyRequests,
-  PendingCopy,
-  RuleBacklog,
-  ScanPurpose,
-} from '@azimuth/records';
+import type { BucketRecord } from '@azimuth/records';
 
 import { bucketNamed, listBuckets } from '../buckets/bucket-records';
+import type { WithMetadata } from '../buckets/bucket-records';
 import { PARALLEL_MAX } from '../cluster-access';
-import type { IndexedCluster } from './verify-copies';
 
 /** What replication still has to copy of a bucket. */
-export interface ReplicationReport {
-  readonly bucket: string;
-  /** All rules, and removed rules that have left copies undone. */
-  readonly rules: readonly RuleBacklog[];
-  /** For each destination that waits for copies, the version that waits longest. */
-  readonly oldest: readonly (PendingCopy & { readonly secondsBehind: number })[];
-  /** The curator asks for more copies of versions that are not new. */
-  readonly scans: readonly RunningScan[];
-  /** Destinations whose `verify --repair` still runs, or was cut off. */
-  readonly unrepaired: readonly string[];
-}
+export type ReplicationReport = Awaited<ReturnType<typeof reportOf>>;
 
-interface RunningScan {
-  readonly purpose: ScanPurpose;
-  readonly startedMs: number;
-  /** The versions for which it has asked for copies so far. */
-  readonly requested: CopyRequests;
+interface IndexedCluster extends WithMetadata {
+  readonly indexGroups: readonly string[];
 }
 
 /**
@@ -54,7 +35,7 @@ async function reportOf(
   { metadata, indexGroups }: IndexedCluster,
   bucket: BucketRecord,
   nowMs: number,
-): Promise<ReplicationReport> {
+) {
   const { name, bucketId } = bucket;
   const rules = replicationOf(bucket)?.rules ?? [];
   const backlog = await readReplicationBacklog(metadata, { indexGroups, bucketId, rules });
@@ -63,6 +44,7 @@ async function reportOf(
     .map(({ purpose, startedMs, result }) => ({
       purpose,
       startedMs,
+      /** The versions for which it has asked for copies so far. */
       requested: result ?? { versions: 0, bytes: 0 },
     }));
   const oldest = backlog.oldest.map((copy) => ({
@@ -71,9 +53,13 @@ async function reportOf(
   }));
   return {
     bucket: name,
+    /** All rules, and removed rules that have left copies undone. */
     rules: backlog.rules,
+    /** For each destination that waits for copies, the version that waits longest. */
     oldest,
+    /** The curator asks for more copies of versions that are not new. */
     scans,
+    /** Destinations whose `verify --repair` still runs, or was cut off. */
     unrepaired: backlog.repair?.result ?? [],
   };
 }

@@ -1,23 +1,16 @@
+import { sumOf } from '@azimuth/common';
 import { hasSources, intentKey, intentsOf, isDiskReadable, isGroupWhole } from '@azimuth/placement';
-import type { ClusterMap, DiskId, PlacementGroup } from '@azimuth/placement';
+import type { ClusterMap, DiskId } from '@azimuth/placement';
 import { countOutboxEntries } from '@azimuth/records';
-import type {
-  IndexQueries,
-  MetadataFinding,
-  MetadataStatus,
-  OutboxEntryCounts,
-  RepairRecord,
-  VolumeStatus,
-} from '@azimuth/records';
+import type { IndexQueries, MetadataStatus, RepairRecord } from '@azimuth/records';
 
 import { groupsLedBy, haltedGroups, rootLeaderOf } from '../metadata-answers';
-import type { HaltedGroup, KnownMetadataNode, MetadataAnswers } from '../metadata-answers';
+import type { MetadataAnswers } from '../metadata-answers';
 import { byRaftGroup, durabilityStatement } from './durability-statement';
-import type { DurabilityStatement, RepairAnswers } from './durability-statement';
+import type { RepairAnswers } from './durability-statement';
 import { outagesOf, waitingShare } from './outages';
-import type { OutageStatus } from './outages';
 import { summarizeScrub } from './scrub-status';
-import type { ScrubAnswer, ScrubZoneStatus } from './scrub-status';
+import type { ScrubAnswer } from './scrub-status';
 
 export type OutboxCounts = IndexQueries['CountOutbox']['result'];
 
@@ -41,111 +34,17 @@ export interface ClusterAnswers extends MetadataAnswers {
   readonly nowMs: number;
 }
 
-export interface ClusterStatus {
-  readonly clusterId: string | null;
-  readonly region: string | null;
-  readonly zones: readonly ZoneStatus[];
-  readonly metadata: readonly MetadataNodeStatus[];
-  readonly raftGroups: readonly RaftGroupStatus[];
-  readonly storage: readonly StorageNodeStatus[];
-  readonly placementGroups: PlacementGroupCounts;
-  readonly slots: SlotWork;
-  /** The losses that all data survives now; null without a cluster map. */
-  readonly durability: DurabilityStatement | null;
-  readonly backlog: OutboxEntryCounts & {
-    /** Share of the repair work that waits for disks, from 0 to 1; null when unknown. */
-    readonly waitingShare: number | null;
-  };
-  /** Zones and storage nodes that are out, and for how long; empty without a cluster map. */
-  readonly outages: readonly OutageStatus[];
-  /** Stored data that metadata nodes had to rebuild, newest last. */
-  readonly findings: readonly (MetadataFinding & { readonly nodeId: string })[];
-  /** Replicas that do not vote until they have recovered their lost data. */
-  readonly damagedReplicas: readonly { readonly nodeId: string; readonly group: string }[];
-  readonly haltedGroups: readonly HaltedGroup[];
-  readonly repair: RepairRecord | null;
-  /** Progress of the scrubs; empty without a cluster map. */
-  readonly scrub: readonly ScrubZoneStatus[];
-  /** Shards to rebuild, corrupt shards, and shards on unreadable disks; null when unknown. */
-  readonly shardsMissing: number | null;
-}
-
-export interface ZoneStatus {
-  readonly zone: string;
-  /** `down` when none of its storage nodes is up or, if none is known, of its metadata nodes. */
-  readonly state: 'up' | 'down';
-  /** The state that an operator requested: `maintenance`, `drain`, …; null in service. */
-  readonly intent: string | null;
-  readonly storageNodesUp: number;
-  readonly storageNodes: number;
-  readonly metadataNodesUp: number;
-  readonly metadataNodes: number;
-}
-
-export interface MetadataNodeStatus extends KnownMetadataNode {
-  readonly isReachable: boolean;
-  /** The Raft groups that this node leads. */
-  readonly leads: readonly string[];
-  /** Null when the node does not report it. */
-  readonly volume: VolumeStatus | null;
-}
-
-export interface RaftGroupStatus {
-  readonly group: string;
-  readonly leader: string | null;
-  readonly term: number;
-  readonly commitIndex: number;
-  /** Entries that the slowest answering replica has not applied yet. */
-  readonly applyLag: number;
-}
-
-export interface StorageNodeStatus {
-  readonly nodeId: string;
-  readonly zone: string;
-  readonly state: string;
-  readonly disks: readonly DiskStatus[];
-}
-
-export interface DiskStatus {
-  readonly diskId: string;
-  readonly state: string;
-  /**
-   * The state that an operator requested for the disk, its node or its zone. `drained` when the
-   * disk provably holds no referenced data. Null in service.
-   */
-  readonly intent: string | null;
-  readonly capacityBytes: number;
-  /** Null when the root leader has received no heartbeat from the node. */
-  readonly usedBytes: number | null;
-  readonly shardCount: number | null;
-  /** Corrupt shards that the node reports; some may belong to deleted objects. */
-  readonly corruptShards: number;
-}
-
-/** Placement groups by state. Each group counts once. */
-export interface PlacementGroupCounts {
-  readonly whole: number;
-  /** Groups with a slot that cannot be written or is being moved. */
-  readonly degraded: number;
-  /** Groups opened while a node or zone was out. Their blobs will be re-striped. */
-  readonly reduced: number;
-}
+export type ClusterStatus = ReturnType<typeof summarizeCluster>;
+export type SlotWork = ReturnType<typeof slotWorkOf>;
 
 /** The repair of whole slots. Their shards are in no outbox, so the curator counts none. */
-export interface SlotWork {
-  readonly moving: number;
-  readonly unreadable: number;
-  /** Groups with too few readable slots to rebuild the others. */
-  readonly groupsWithoutSources: number;
-}
-
-/** Counts nothing without a map. */
-export function slotWorkOf(map: ClusterMap | null): SlotWork {
+export function slotWorkOf(map: ClusterMap | null) {
   if (map === null) return { moving: 0, unreadable: 0, groupsWithoutSources: 0 };
   const damaged = unreadableSlots(map);
   return {
     moving: [...map.groups.values()].filter(({ backfill }) => backfill !== null).length,
-    unreadable: damaged.reduce((sum, { slots }) => sum + slots.length, 0),
+    unreadable: sumOf(damaged.map(({ slots }) => slots.length)),
+    /** Groups with too few readable slots to rebuild the others. */
     groupsWithoutSources: damaged.filter(({ group }) => !hasSources(map, group)).length,
   };
 }
@@ -156,27 +55,16 @@ export function servesAllData({ shardsMissing, durability }: ClusterStatus): boo
 }
 
 /** Builds the status from the answers. Pure. */
-export function summarizeCluster(answers: ClusterAnswers): ClusterStatus {
+export function summarizeCluster(answers: ClusterAnswers) {
   const { map, statuses, outboxes } = answers;
   const storage = map === null ? [] : storageNodes(map, statuses);
-  const metadata = answers.metadataNodes.map(({ nodeId, zone, state, mayLead }) => ({
-    nodeId,
-    zone,
-    state,
-    mayLead,
-    isReachable: statuses.some((status) => status.nodeId === nodeId),
-    leads: groupsLedBy(nodeId, statuses),
-    volume: statuses.find((status) => status.nodeId === nodeId)?.volume ?? null,
-  }));
-  const sum = (pick: (counts: OutboxCounts) => number): number =>
-    outboxes.reduce((total, { counts }) => total + (counts === null ? 0 : pick(counts)), 0);
+  const metadata = metadataNodes(answers);
+  const sum = (name: keyof OutboxCounts): number =>
+    sumOf(outboxes.map(({ counts }) => counts?.[name] ?? 0));
   const corrupt = storage
     .filter(({ state }) => state === 'up')
     .flatMap(({ disks }) => disks)
-    .reduce(
-      (total, disk) => total + (answers.corruptShards.get(disk.diskId) ?? disk.corruptShards),
-      0,
-    );
+    .map((disk) => answers.corruptShards.get(disk.diskId) ?? disk.corruptShards);
   const isKnown =
     map !== null &&
     answers.unreadableShards !== null &&
@@ -191,24 +79,28 @@ export function summarizeCluster(answers: ClusterAnswers): ClusterStatus {
     storage,
     placementGroups: countGroups(map),
     slots: slotWorkOf(map),
+    /** The losses that all data survives now. */
     durability: map === null ? null : durabilityStatement({ ...answers, map }),
     backlog: {
-      ...countOutboxEntries((name) => sum((counts) => counts[name])),
+      ...countOutboxEntries(sum),
       waitingShare: map === null ? null : waitingShare(map, answers.repairs?.entries),
     },
     outages:
       map === null ? [] : outagesOf({ map, leader: rootLeaderOf(statuses), nowMs: answers.nowMs }),
+    /** Stored data that metadata nodes had to rebuild, newest last. */
     findings: statuses
       .flatMap(({ nodeId, findings }) => findings.map((finding) => ({ ...finding, nodeId })))
       .sort((a, b) => a.foundMs - b.foundMs),
+    /** Replicas that do not vote until they have recovered their lost data. */
     damagedReplicas: statuses.flatMap(({ nodeId, groups }) =>
       groups.filter(({ integrity }) => integrity.isDamaged).map(({ group }) => ({ nodeId, group })),
     ),
     haltedGroups: haltedGroups(statuses),
     repair: answers.repair,
     scrub: map === null ? [] : summarizeScrub(map, answers.scrubs),
+    /** Shards to rebuild, corrupt shards, and shards on unreadable disks; null when unknown. */
     shardsMissing: isKnown
-      ? sum((counts) => counts.missingShards) + answers.unreadableShards + corrupt
+      ? sum('missingShards') + answers.unreadableShards + sumOf(corrupt)
       : null,
   };
 }
@@ -216,9 +108,7 @@ export function summarizeCluster(answers: ClusterAnswers): ClusterStatus {
 /**
  * Slots that cannot be read now, by group. Their shards count as missing until the disk is back.
  */
-export function unreadableSlots(
-  map: ClusterMap,
-): { readonly group: PlacementGroup; readonly slots: readonly number[] }[] {
+export function unreadableSlots(map: ClusterMap) {
   // An emptied interim group has no blobs, and may have no other disk that could say so.
   return [...map.groups.values()]
     .filter(({ interim }) => interim !== 'emptied')
@@ -229,7 +119,19 @@ export function unreadableSlots(
     .filter(({ slots }) => slots.length > 0);
 }
 
-function storageNodes(map: ClusterMap, statuses: readonly MetadataStatus[]): StorageNodeStatus[] {
+function metadataNodes({ metadataNodes: known, statuses }: MetadataAnswers) {
+  return known.map(({ nodeId, zone, state, mayLead }) => ({
+    nodeId,
+    zone,
+    state,
+    mayLead,
+    isReachable: statuses.some((status) => status.nodeId === nodeId),
+    leads: groupsLedBy(nodeId, statuses),
+    volume: statuses.find((status) => status.nodeId === nodeId)?.volume ?? null,
+  }));
+}
+
+function storageNodes(map: ClusterMap, statuses: readonly MetadataStatus[]) {
   const heard = new Map(
     statuses.flatMap(({ storage }) => storage.map((entry) => [entry.nodeId, entry] as const)),
   );
@@ -244,13 +146,19 @@ function storageNodes(map: ClusterMap, statuses: readonly MetadataStatus[]): Sto
         return {
           diskId: disk.diskId,
           state: disk.state,
+          /**
+           * What an operator requested for the disk, its node or its zone; null in service.
+           * `drained` when the disk provably holds no referenced data.
+           */
           intent:
             disk.drainedMs === undefined
               ? (intentsOf(map, disk.diskId)[0]?.kind ?? null)
               : 'drained',
           capacityBytes: disk.capacityBytes,
+          /** Null when the root leader has received no heartbeat from the node. */
           usedBytes: seen?.usedBytes ?? null,
           shardCount: seen?.shardCount ?? null,
+          /** As the node reports them; some may belong to deleted objects. */
           corruptShards: seen?.corruptShards ?? 0,
         };
       }),
@@ -259,9 +167,9 @@ function storageNodes(map: ClusterMap, statuses: readonly MetadataStatus[]): Sto
 
 function zoneStatuses(
   map: ClusterMap | null,
-  storage: readonly StorageNodeStatus[],
-  metadata: readonly MetadataNodeStatus[],
-): ZoneStatus[] {
+  storage: ReturnType<typeof storageNodes>,
+  metadata: ReturnType<typeof metadataNodes>,
+) {
   const zones = map?.settings.zones ?? [...new Set(metadata.map(({ zone }) => zone))];
   return zones.map((zone) => {
     const ofZone = storage.filter((node) => node.zone === zone);
@@ -270,7 +178,9 @@ function zoneStatuses(
     const metadataNodesUp = voters.filter(({ isReachable }) => isReachable).length;
     return {
       zone,
+      /** The metadata nodes decide only when no storage node of the zone is known. */
       state: (ofZone.length > 0 ? up.length : metadataNodesUp) > 0 ? 'up' : 'down',
+      /** What an operator requested: `maintenance`, `drain`, …; null in service. */
       intent: map?.intents?.get(intentKey('zone', zone))?.kind ?? null,
       storageNodesUp: up.length,
       storageNodes: ofZone.length,
@@ -280,7 +190,7 @@ function zoneStatuses(
   });
 }
 
-function raftGroups(statuses: readonly MetadataStatus[]): RaftGroupStatus[] {
+function raftGroups(statuses: readonly MetadataStatus[]) {
   const names = new Set(statuses.flatMap(({ groups }) => groups.map(({ group }) => group)));
   return [...names].sort(byRaftGroup).map((name) => {
     const views = statuses.flatMap(({ nodeId, groups }) =>
@@ -296,12 +206,17 @@ function raftGroups(statuses: readonly MetadataStatus[]): RaftGroupStatus[] {
       leader: leader?.nodeId ?? null,
       term,
       commitIndex,
+      /** Entries that the slowest answering replica has not applied yet. */
       applyLag: commitIndex - Math.min(...views.map((view) => view.lastApplied)),
     };
   });
 }
 
-function countGroups(map: ClusterMap | null): PlacementGroupCounts {
+/**
+ * Counts each placement group once. A `degraded` one has a slot that cannot be written or is being
+ * moved. A `reduced` one was opened while a node or zone was out, and its blobs will be re-striped.
+ */
+function countGroups(map: ClusterMap | null) {
   const counts = { whole: 0, degraded: 0, reduced: 0 };
   if (map === null) return counts;
   for (const group of map.groups.values()) {

@@ -1,7 +1,7 @@
 import { isUnreferenced, resolveBlobs } from '@azimuth/clients';
 import { mapLimited } from '@azimuth/common';
 import { isDiskReadable } from '@azimuth/placement';
-import type { ClusterMap, DiskId, StorageNodeEntry } from '@azimuth/placement';
+import type { ClusterMap, DiskId } from '@azimuth/placement';
 import type { MetadataStatus } from '@azimuth/records';
 
 import { IN_TIME, PARALLEL_MAX } from '../cluster-access';
@@ -9,11 +9,6 @@ import type { ClusterAccess } from '../cluster-access';
 
 /** A disk with more findings keeps the count that its node reports. */
 const FINDINGS_MAX = 1_000;
-
-interface CorruptDisk {
-  readonly diskId: DiskId;
-  readonly node: StorageNodeEntry;
-}
 
 /**
  * Counts the corrupt shards that are still referenced, by disk. We ignore a shard of a deleted
@@ -53,7 +48,7 @@ export async function countCorruptShards(
 }
 
 /** Readable disks for which a heartbeat reported corrupt shards. */
-function corruptDisks(map: ClusterMap, statuses: readonly MetadataStatus[]): CorruptDisk[] {
+function corruptDisks(map: ClusterMap, statuses: readonly MetadataStatus[]) {
   const heard = new Set(
     statuses.flatMap(({ storage }) =>
       storage.flatMap(({ disks }) =>

@@ -6,7 +6,7 @@ import {
   survivedLosses,
   weakestLosses,
 } from '@azimuth/placement';
-import type { ClusterMap, PlacementGroup, Survival, SurvivedLosses } from '@azimuth/placement';
+import type { ClusterMap, PlacementGroup, SurvivedLosses } from '@azimuth/placement';
 import type { OutboxEntry } from '@azimuth/records';
 
 import type { MetadataAnswers } from '../metadata-answers';
@@ -22,28 +22,10 @@ export interface LossStatement {
   readonly survives: string;
 }
 
-/**
- * The durability of the cluster. `losses` covers the metadata and all data that is spread over the
- * zones.
- */
-export interface DurabilityStatement extends LossStatement {
-  /** The losses that data stored in a single zone survives; null without such placement groups. */
-  readonly oneZone: LossStatement | null;
-  readonly profiles: readonly ProfileDurability[];
-  /** Groups below normal protection, weakest first, at most {@link GROUPS_SHOWN_MAX}. */
-  readonly groupsAtRisk: readonly GroupAtRisk[];
-  readonly groupsAtRiskTotal: number;
-  /**
-   * Blobs with missing shards, weakest first, at most {@link BLOBS_SHOWN_MAX}. Null when an index
-   * group does not answer.
-   */
-  readonly blobsAtRisk: readonly BlobAtRisk[] | null;
-  /** Number of blobs with shards to rebuild; null when an index group does not answer. */
-  readonly blobsAtRiskTotal: number | null;
-  /** Number of these blobs that were inspected. `losses` covers only the inspected ones. */
-  readonly blobsInspected: number | null;
-  readonly metadata: readonly MetadataDurability[];
-}
+export type DurabilityStatement = ReturnType<typeof durabilityStatement>;
+export type GroupAtRisk = ReturnType<typeof groupsBelowPromise>[number];
+export type BlobAtRisk = ReturnType<typeof blobsBelowPromise>[number];
+export type MetadataDurability = ReturnType<typeof metadataDurability>[number];
 
 /** All groups of one profile. `losses` is the result of the weakest group. */
 export interface ProfileDurability extends LossStatement {
@@ -54,42 +36,6 @@ export interface ProfileDurability extends LossStatement {
   readonly groups: number;
   /** Maximum slots that one group has in each zone. */
   readonly slotsByZone: Readonly<Record<string, number>>;
-}
-
-export interface GroupAtRisk extends LossStatement {
-  readonly pgId: number;
-  readonly profile: string;
-  readonly risk: Survival['risk'];
-  readonly zones: readonly {
-    readonly zone: string;
-    readonly live: number;
-    readonly slots: number;
-  }[];
-  /** Zones whose loss alone would destroy the data. */
-  readonly fatalZones: readonly string[];
-  /** Why the protection is below the level of the profile. */
-  readonly reasons: readonly string[];
-}
-
-export interface BlobAtRisk extends LossStatement {
-  readonly blobId: string;
-  /** Null when nothing references the blob any more, or when the reference was not looked up. */
-  readonly object: { readonly bucket: string; readonly key: string } | null;
-  readonly pgId: number;
-  readonly profile: string;
-  readonly risk: Survival['risk'];
-  readonly missingShards: readonly number[];
-  readonly reasons: readonly string[];
-}
-
-export interface MetadataDurability extends LossStatement {
-  readonly group: string;
-  readonly votersByZone: readonly {
-    readonly zone: string;
-    readonly live: number;
-    readonly voters: number;
-  }[];
-  readonly hasQuorum: boolean;
 }
 
 /** The input for a durability statement. Null means that a question was not answered. */
@@ -108,31 +54,31 @@ export interface RepairAnswers {
 
 /**
  * Computes what the whole cluster survives, from its weakest placement group and Raft group. Pure.
+ * `losses` covers the metadata and all data that is spread over the zones. The fields about blobs
+ * are null when an index group does not answer.
  */
-export function durabilityStatement(answers: DurabilityAnswers): DurabilityStatement {
+export function durabilityStatement(answers: DurabilityAnswers) {
   const { map, repairs } = answers;
   const groupsAtRisk = groupsBelowPromise(map);
   const blobsAtRisk = repairs === null ? null : blobsBelowPromise(map, repairs);
   const profiles = profileDurability(map);
   const metadata = metadataDurability(answers);
-  const ofData = [
-    ...profiles,
-    ...(blobsAtRisk ?? []).map((blob) => ({
-      ...blob,
-      isOneZone: isOfOneZoneClass(map.groups.get(blob.pgId)),
-    })),
-  ];
-  const spread = [...ofData.filter(({ isOneZone }) => !isOneZone), ...metadata];
+  const blobs = (blobsAtRisk ?? []).map((blob) => ({
+    ...blob,
+    isOneZone: isOfOneZoneClass(map.groups.get(blob.pgId)),
+  }));
+  const ofData = [...profiles, ...blobs];
   const inOneZone = ofData.filter(({ isOneZone }) => isOneZone);
   return {
-    ...stated(weakestLosses(spread.map(({ losses }) => losses))),
-    oneZone:
-      inOneZone.length === 0 ? null : stated(weakestLosses(inOneZone.map(({ losses }) => losses))),
+    ...weakestOf([...ofData.filter(({ isOneZone }) => !isOneZone), ...metadata]),
+    /** The losses that data in a single zone survives; null without such placement groups. */
+    oneZone: inOneZone.length === 0 ? null : weakestOf(inOneZone),
     profiles,
     groupsAtRisk: groupsAtRisk.slice(0, GROUPS_SHOWN_MAX),
     groupsAtRiskTotal: groupsAtRisk.length,
     blobsAtRisk: blobsAtRisk?.slice(0, BLOBS_SHOWN_MAX) ?? null,
     blobsAtRiskTotal: repairs?.total ?? null,
+    /** `losses` covers only the inspected blobs. */
     blobsInspected: repairs?.entries.length ?? null,
     metadata,
   };
@@ -140,6 +86,11 @@ export function durabilityStatement(answers: DurabilityAnswers): DurabilityState
 
 export function stated(losses: SurvivedLosses): LossStatement {
   return { losses, survives: describeLosses(losses) };
+}
+
+/** The losses that all the parts survive. */
+export function weakestOf(parts: readonly LossStatement[]): LossStatement {
+  return stated(weakestLosses(parts.map(({ losses }) => losses)));
 }
 
 export function profileDurability(
@@ -176,7 +127,8 @@ function isOfOneZoneClass(group: PlacementGroup | undefined): boolean {
 
 const RISK_RANK = { lost: 0, 'at-risk': 1, degraded: 2, none: 3 } as const;
 
-function groupsBelowPromise(map: ClusterMap): GroupAtRisk[] {
+/** The groups below normal protection, weakest first. */
+function groupsBelowPromise(map: ClusterMap) {
   return (
     [...map.groups.values()]
       .filter(({ interim }) => interim !== 'emptied')
@@ -202,31 +154,24 @@ function groupsBelowPromise(map: ClusterMap): GroupAtRisk[] {
  * The blobs that wait for repair, weakest first. Skips blobs whose group is no longer in the map:
  * the curator is moving them, so their state is unknown.
  */
-export function blobsBelowPromise(
-  map: ClusterMap,
-  { entries, objects }: RepairAnswers,
-): BlobAtRisk[] {
+export function blobsBelowPromise(map: ClusterMap, { entries, objects }: RepairAnswers) {
   return entries
     .flatMap(({ blob, shardIndexes }) => {
       const group = map.groups.get(blob.pgId);
       if (group === undefined) return [];
-      const { survival, reasons } = groupDurability(
-        map,
-        { ...group, profile: blob.profile },
-        shardIndexes,
-      );
-      return [
-        {
-          blobId: blob.blobId,
-          object: objects.get(blob.blobId) ?? null,
-          pgId: blob.pgId,
-          profile: `${blob.profile.k}+${blob.profile.m}`,
-          risk: survival.risk,
-          missingShards: shardIndexes,
-          reasons: reasons.map(describeReason),
-          ...stated(survival.losses),
-        },
-      ];
+      const { blobId, pgId, profile } = blob;
+      const { survival, reasons } = groupDurability(map, { ...group, profile }, shardIndexes);
+      return {
+        blobId,
+        /** Null when nothing references the blob any more, or when that was not looked up. */
+        object: objects.get(blobId) ?? null,
+        pgId,
+        profile: `${profile.k}+${profile.m}`,
+        risk: survival.risk,
+        missingShards: shardIndexes,
+        reasons: reasons.map(describeReason),
+        ...stated(survival.losses),
+      };
     })
     .sort((a, b) => RISK_RANK[a.risk] - RISK_RANK[b.risk]);
 }
@@ -236,10 +181,7 @@ export function blobsBelowPromise(
  * alive. Each acknowledged entry is on the disks of a majority, so a minority of the voters may
  * also be lost permanently.
  */
-export function metadataDurability({
-  metadataNodes: known,
-  statuses,
-}: MetadataAnswers): MetadataDurability[] {
+export function metadataDurability({ metadataNodes: known, statuses }: MetadataAnswers) {
   const metadataNodes = known.filter(({ state }) => state !== 'joining');
   const names = [...new Set(statuses.flatMap(({ groups }) => groups.map(({ group }) => group)))];
   const majority = Math.floor(metadataNodes.length / 2) + 1;

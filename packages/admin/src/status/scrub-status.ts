@@ -1,3 +1,4 @@
+import { sumOf } from '@azimuth/common';
 import type { ClusterMap } from '@azimuth/placement';
 
 /** Scrub progress of one disk, as its storage node reports it. */
@@ -15,31 +16,11 @@ export interface ScrubAnswer {
   readonly corruptShards: number;
 }
 
-export interface ScrubDiskStatus extends ScrubAnswer {
-  readonly nodeId: string;
-}
-
-/** The combined scrub progress of a zone. */
-export interface ScrubZoneStatus {
-  readonly zone: string;
-  /** Number of disks that are not lost. `disksUnknown` is the number of these without a report. */
-  readonly disks: number;
-  readonly disksUnknown: number;
-  readonly share: number;
-  readonly totalBytes: number;
-  /** The latest expected end of all disks; null when none is known. */
-  readonly expectedEndMs: number | null;
-  /** The oldest end of a complete scrub; null until every disk has finished one. */
-  readonly lastCompleteMs: number | null;
-  readonly corruptShards: number;
-  readonly byDisk: readonly ScrubDiskStatus[];
-}
+export type ScrubZoneStatus = ReturnType<typeof summarizeScrub>[number];
+export type ScrubDiskStatus = ScrubZoneStatus['byDisk'][number];
 
 /** Combines the scrub progress by zone. Pure. */
-export function summarizeScrub(
-  map: ClusterMap,
-  answers: readonly ScrubAnswer[],
-): ScrubZoneStatus[] {
+export function summarizeScrub(map: ClusterMap, answers: readonly ScrubAnswer[]) {
   const byDiskId = new Map(answers.map((answer) => [answer.diskId, answer]));
   return map.settings.zones.map((zone) => {
     const disks = [...map.disks.values()].filter(
@@ -49,19 +30,22 @@ export function summarizeScrub(
       const answer = byDiskId.get(diskId);
       return answer === undefined ? [] : [{ ...answer, nodeId }];
     });
-    const totalBytes = byDisk.reduce((sum, disk) => sum + disk.totalBytes, 0);
-    const doneBytes = byDisk.reduce((sum, disk) => sum + disk.share * disk.totalBytes, 0);
+    const totalBytes = sumOf(byDisk.map((disk) => disk.totalBytes));
+    const doneBytes = sumOf(byDisk.map((disk) => disk.share * disk.totalBytes));
     const ends = byDisk.map(({ lastCompleteMs }) => lastCompleteMs).filter((ms) => ms !== null);
     return {
       zone,
+      /** Number of disks that are not lost. `disksUnknown` counts those without a report. */
       disks: disks.length,
       disksUnknown: disks.length - byDisk.length,
       share: totalBytes === 0 ? 1 : doneBytes / totalBytes,
       totalBytes,
+      /** The latest expected end of all disks; null when none is known. */
       expectedEndMs:
         byDisk.length === 0 ? null : Math.max(...byDisk.map((disk) => disk.expectedEndMs)),
+      /** The oldest end of a complete scrub; null until every disk has finished one. */
       lastCompleteMs: disks.length === 0 || ends.length < disks.length ? null : Math.min(...ends),
-      corruptShards: byDisk.reduce((sum, disk) => sum + disk.corruptShards, 0),
+      corruptShards: sumOf(byDisk.map((disk) => disk.corruptShards)),
       byDisk,
     };
   });

@@ -1,4 +1,4 @@
-import { StoreError } from '@azimuth/common';
+import { invalidArgument, StoreError } from '@azimuth/common';
 import {
   forecastInOneZone,
   forecastLayout,
@@ -10,34 +10,14 @@ import type {
   ClusterMap,
   Hardware,
   LayoutForecast,
-  LayoutProblem,
   OperatingConditions,
   Profile,
 } from '@azimuth/placement';
 import type { MetadataStatus } from '@azimuth/records';
 
-import { refusal } from '../cluster-access';
-
 /** The output of `azimuth plan --json`. */
-export interface LayoutPlan {
-  readonly hardware: Hardware;
-  readonly conditions: OperatingConditions;
-  /** Origin of `repairBytesPerSecond`. */
-  readonly repairSpeedFrom: 'assumed' | 'given' | 'measured';
-  readonly layouts: readonly LayoutForecast[];
-  /**
-   * Forecasts for objects that are stored in a single zone, in clusters with these layouts. Empty
-   * when the machines cannot store such objects.
-   */
-  readonly oneZone: readonly OneZoneForecast[];
-  /** Requested profiles that do not fit the machines. */
-  readonly refused: readonly { readonly profile: string; readonly problem: LayoutProblem }[];
-}
-
-export interface OneZoneForecast extends LayoutForecast {
-  /** The normal profiles of the clusters in which such objects get this profile. */
-  readonly beside: readonly string[];
-}
+export type LayoutPlan = ReturnType<typeof planLayouts>;
+export type OneZoneForecast = LayoutPlan['oneZone'][number];
 
 export const DEFAULT_HARDWARE: Hardware = {
   zones: 3,
@@ -84,13 +64,14 @@ const CANDIDATES: readonly Profile[] = [
 export interface PlanRequest {
   readonly hardware: Hardware;
   readonly conditions: OperatingConditions;
-  readonly repairSpeedFrom: LayoutPlan['repairSpeedFrom'];
+  /** Origin of `repairBytesPerSecond`. */
+  readonly repairSpeedFrom: 'assumed' | 'given' | 'measured';
   /** Empty selects the default profiles that fit. */
   readonly profiles: readonly Profile[];
 }
 
 /** Computes the forecasts, cheapest layout first. Pure. */
-export function planLayouts(request: PlanRequest): LayoutPlan {
+export function planLayouts(request: PlanRequest) {
   const { hardware, conditions, repairSpeedFrom, profiles } = request;
   const wanted = profiles.length === 0 ? CANDIDATES : profiles;
   const checked = wanted.map((profile) => ({ profile, problem: layoutProblem(profile, hardware) }));
@@ -103,16 +84,18 @@ export function planLayouts(request: PlanRequest): LayoutPlan {
       .map((profile) => forecastLayout(profile, hardware, conditions))
       .sort(cheapestFirst),
     oneZone: forecastOneZone(placed, request),
+    /** Requested profiles that do not fit the machines. */
     refused: checked.flatMap(({ profile, problem }) =>
       problem === null || profiles.length === 0 ? [] : [{ profile: nameOf(profile), problem }],
     ),
   };
 }
 
-function forecastOneZone(
-  profiles: readonly Profile[],
-  { hardware, conditions }: Pick<PlanRequest, 'hardware' | 'conditions'>,
-): readonly OneZoneForecast[] {
+/**
+ * Forecasts for objects in a single zone; empty when the machines cannot store such objects.
+ * `beside` has the normal profiles of the clusters in which such objects get this profile.
+ */
+function forecastOneZone(profiles: readonly Profile[], { hardware, conditions }: PlanRequest) {
   const found = new Map<string, { readonly profile: Profile; readonly beside: string[] }>();
   for (const normal of profiles) {
     const profile = profileInOneZone(normal, hardware);
@@ -168,7 +151,10 @@ export function hardwareOf(
 export function parseProfile(text: string): Profile {
   const [, k = 0, m = 0] = (/^(\d+)\+(\d+)$/.exec(text) ?? []).map(Number);
   if (k < 1 || m < 1 || k + m > SHARDS_PER_BLOB_MAX) {
-    throw refusal(`${text} is not a profile`, 'write the data shards and the parity shards as 4+2');
+    throw invalidArgument(
+      `${text} is not a profile`,
+      'write the data shards and the parity shards as 4+2',
+    );
   }
   return { k, m };
 }
@@ -188,16 +174,16 @@ export function withSettings(
     const value = Number(text);
     if (!Object.hasOwn(changed, name) || text === '' || !Number.isFinite(value) || value < 0) {
       const known = Object.keys(conditions).join(', ');
-      throw refusal(
+      throw invalidArgument(
         `${setting} is not a known condition with a number`,
         `write name=number; the names are ${known}`,
       );
     }
     if (MUST_BE_POSITIVE.has(name) && value === 0) {
-      throw refusal(`${name} must be more than 0`);
+      throw invalidArgument(`${name} must be more than 0`);
     }
     if (MUST_BE_PART.has(name) && value >= 1) {
-      throw refusal(`${name} must be less than 1`);
+      throw invalidArgument(`${name} must be less than 1`);
     }
     changed[name] = value;
   }

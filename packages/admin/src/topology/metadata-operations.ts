@@ -1,8 +1,8 @@
 /** The metadata nodes. These operations must work while a Raft group has no leader. */
-import { StoreError } from '@azimuth/common';
+import { invalidArgument, StoreError } from '@azimuth/common';
 import * as z from 'zod';
 
-import { IN_TIME, refusal } from '../cluster-access';
+import { IN_TIME } from '../cluster-access';
 import { askMetadataNodes, groupsLedBy, haltedGroups, rootLeaderOf } from '../metadata-answers';
 import type { HaltedGroup } from '../metadata-answers';
 import { flag, reads, text, withoutQuorum, writes } from '../operation';
@@ -87,7 +87,7 @@ function transferLeaders({ metadata }: Call, input: Fields<typeof LEADERS>) {
   if (given.length !== 1) {
     const hint =
       'pass exactly one of --out-of-zone, --out-of-node, --back-to-zone and --back-to-node';
-    throw refusal('one zone or node is needed', hint);
+    throw invalidArgument('one zone or node is needed', hint);
   }
   const place = { nodeId: outOfNode ?? backToNode ?? null, zone: outOfZone ?? backToZone ?? null };
   const mayLead = (outOfZone ?? outOfNode) === undefined;

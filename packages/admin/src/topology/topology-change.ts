@@ -1,4 +1,4 @@
-import { hasCode, StoreError } from '@azimuth/common';
+import { hasCode, invalidArgument, StoreError } from '@azimuth/common';
 import {
   forecastTopology,
   intentKey,
@@ -15,25 +15,14 @@ import type {
   TopologyForecast,
 } from '@azimuth/placement';
 
-import { IN_TIME, refusal, requireMap } from '../cluster-access';
+import { IN_TIME, requireMap } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 
 const POLL_MS = 500;
 /** Maximum attempts when other operators change the topology at the same time. */
 const ATTEMPTS_MAX = 5;
 
-/**
- * Progress of a change. We compute it from the cluster map only, so a command can resume at any
- * time.
- */
-export interface TopologyProgress {
-  readonly slotsLeft: number;
-  readonly slotsMoving: number;
-  readonly disksProven: number;
-  readonly disksToProve: number;
-  readonly isDone: boolean;
-}
-
+export type TopologyProgress = ReturnType<typeof progressOf>;
 type Place = Pick<TopologyChange, 'scope' | 'name'>;
 
 /**
@@ -49,7 +38,7 @@ export function resolveName(map: ClusterMap, { scope, name }: Place): string {
   } else {
     const found = [...map.disks.keys()].filter((diskId) => diskId.startsWith(name));
     if (found.length > 1)
-      throw refusal(
+      throw invalidArgument(
         `${found.length} disks start with ${name}`,
         `give more characters of one of these ids: ${found.join(', ')}`,
       );
@@ -87,7 +76,7 @@ export async function commitChange(
     const map = await requireMap(cluster);
     const forecast = await forecastChange(cluster, change);
     if (forecast.problems.length > 0) {
-      throw refusal(forecast.problems.join('; '));
+      throw invalidArgument(forecast.problems.join('; '));
     }
     const others = [...(map.intents?.keys() ?? [])].filter((key) => key !== own).sort();
     try {
@@ -109,10 +98,10 @@ export function disksOfScope(map: ClusterMap, { scope, name }: Place): readonly 
 }
 
 /**
- * Computes the progress of a change. `isDone` also means that the disks may be removed, or that the
- * zone may be switched off. Pure.
+ * Computes the progress of a change from the map only, so that a command can resume at any time.
+ * `isDone` also means that the disks may be removed, or that the zone may be switched off. Pure.
  */
-export function progressOf(map: ClusterMap, change: TopologyChange): TopologyProgress {
+export function progressOf(map: ClusterMap, change: TopologyChange) {
   const isSeen =
     (map.intents?.get(intentKey(change.scope, change.name))?.kind ?? null) === change.kind;
   const disks = disksOfScope(map, change);

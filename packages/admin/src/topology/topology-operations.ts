@@ -1,14 +1,13 @@
 /** Which disks, nodes and zones store data. */
 import { isDeepStrictEqual } from 'node:util';
 
+import { invalidArgument } from '@azimuth/common';
 import { intentKey, leavingIntent } from '@azimuth/placement';
 import type { TopologyChange } from '@azimuth/placement';
 import * as z from 'zod';
 
-import { refusal } from '../cluster-access';
 import { flag, reads, text, writes } from '../operation';
 import type { Call, Fields } from '../operation';
-import type { DiskStatus } from '../status/cluster-status';
 import { collectStatus } from '../status/collect-status';
 import { protectionGap } from '../status/protection-gap';
 import {
@@ -42,10 +41,8 @@ export type TopologyStep =
 export const TOPOLOGY_OPERATIONS = {
   PreviewTopologyChange: reads(CHANGE, async (call, input) => {
     const change = { ...input, name: resolveName(call.view.map(), input) };
-    const { moves, stuck, opened, emptied, lost, meanwhile, problems } = await forecastChange(
-      call,
-      change,
-    );
+    const forecast = await forecastChange(call, change);
+    const { moves, stuck, opened, emptied, lost, meanwhile, problems } = forecast;
     return { change, moves, stuck, opened, emptied, lost, meanwhile, problems };
   }),
   /** Commits a change. With `wait`, it reports the progress until the change is complete. */
@@ -102,7 +99,7 @@ async function remove({ metadata, view }: Call, input: Fields<typeof REMOVAL>) {
   const isAlive = inService !== undefined && map.nodes.get(inService.nodeId)?.state === 'up';
   if (isAlive && inService.state !== 'lost') {
     const hint = `move its data first: azimuth ${scope} drain ${input.name} --wait`;
-    throw refusal(`${scope} ${input.name} is in service`, hint);
+    throw invalidArgument(`${scope} ${input.name} is in service`, hint);
   }
   const removed = { name, diskIds: disks.map(({ diskId }) => diskId) };
   if (dryRun) return removed;
@@ -120,7 +117,7 @@ async function rolloutState(call: Call) {
   const map = call.view.map();
   const status = await collectStatus(call);
   const name = status.zones.find(({ intent }) => intent === 'maintenance')?.zone ?? null;
-  const isInService = ({ intent }: DiskStatus): boolean =>
+  const isInService = ({ intent }: { readonly intent: string | null }): boolean =>
     intent === null || intent === 'maintenance';
   const down = [
     ...status.storage.filter(({ state, disks }) => state !== 'up' && disks.some(isInService)),

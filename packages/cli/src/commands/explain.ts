@@ -1,4 +1,4 @@
-import { refusal } from '@azimuth/admin';
+import { invalidArgument } from '@azimuth/common';
 
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
@@ -35,5 +35,5 @@ export function explainCommand(context: CliContext): CliCommand {
 export function parseS3Url(url: string): { readonly bucket: string; readonly key: string | null } {
   const [, bucket, key = ''] = /^s3:\/\/([^/]+)(?:\/(.*))?$/s.exec(url) ?? [];
   if (bucket !== undefined) return { bucket, key: key === '' ? null : key };
-  throw refusal(`${url} is not an S3 URL`, 'write s3://bucket/key or s3://bucket');
+  throw invalidArgument(`${url} is not an S3 URL`, 'write s3://bucket/key or s3://bucket');
 }

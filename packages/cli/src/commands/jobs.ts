@@ -1,9 +1,7 @@
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
 import { positive } from '../option-parsers';
-import { renderTable } from '../output/table';
-
-const renderTime = (timeMs: number): string => new Date(timeMs).toISOString();
+import { renderTable, renderTime } from '../output/table';
 
 export function jobsCommand(context: CliContext): CliCommand {
   const command = new CliCommand('jobs', context);

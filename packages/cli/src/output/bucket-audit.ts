@@ -2,7 +2,7 @@ import { counted } from '@azimuth/common';
 import { SEVERITIES } from '@azimuth/reports';
 import type { AuditedBucket } from '@azimuth/reports';
 
-import { renderBytes, renderColumns } from './table';
+import { renderBytes, renderColumns, renderTime } from './table';
 import type { Columns } from './table';
 
 const OVERVIEW: Columns<AuditedBucket> = {
@@ -18,7 +18,7 @@ const OVERVIEW: Columns<AuditedBucket> = {
     (usage.weekBytes < 0 ? '-' : '+') + renderBytes(Math.abs(usage.weekBytes)),
   INVENTORY: ({ inventories }) => {
     const lastMs = Math.max(0, ...inventories.map(({ written }) => written?.startedMs ?? 0));
-    return lastMs === 0 ? '-' : new Date(lastMs).toISOString().slice(0, 10);
+    return lastMs === 0 ? '-' : renderTime(lastMs).slice(0, 10);
   },
 };
 

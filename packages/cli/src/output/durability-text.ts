@@ -6,7 +6,7 @@ import type {
   MetadataDurability,
   ProfileDurability,
 } from '@azimuth/admin';
-import { counted } from '@azimuth/common';
+import { counted, groupBy } from '@azimuth/common';
 import { describeSurvival } from '@azimuth/placement';
 
 import { renderColumns } from './table';
@@ -68,15 +68,11 @@ export function describeVoters({ votersByZone }: MetadataDurability): string {
 /** Renders the groups at risk. Groups with the same description share a line. */
 function renderGroupsAtRisk(groups: readonly GroupAtRisk[], total: number): string[] {
   if (total === 0) return [];
-  const pgIdsByLine = new Map<string, number[]>();
-  for (const group of groups) {
-    const line = describeRisk(group);
-    pgIdsByLine.set(line, [...(pgIdsByLine.get(line) ?? []), group.pgId]);
-  }
+  const lines = [...groupBy(groups, describeRisk)];
   return [
     '',
     `${counted(total, 'placement group')} below normal protection${shown(groups.length, total)}:`,
-    ...[...pgIdsByLine].map(([line, pgIds]) => `  ${groupNames(pgIds)}, ${line}`),
+    ...lines.map(([line, alike]) => `  ${groupNames(alike.map(({ pgId }) => pgId))}, ${line}`),
   ];
 }
 

@@ -3,7 +3,7 @@ import type {
   BucketExplanation,
   Explanation,
   MetadataDurability,
-  VersionsExplanation,
+  ResultOf,
 } from '@azimuth/admin';
 import { counted } from '@azimuth/common';
 import { describeSurvival } from '@azimuth/placement';
@@ -14,7 +14,7 @@ import {
   renderMetadata,
   renderProfiles,
 } from './durability-text';
-import { renderColumns } from './table';
+import { renderColumns, renderTime } from './table';
 
 /** Renders the output of `azimuth explain s3://bucket/key`. */
 export function renderExplanation(version: Explanation): string[] {
@@ -23,7 +23,7 @@ export function renderExplanation(version: Explanation): string[] {
     `s3://${bucket}/${head.key}`,
     `  version ${head.versionId}${head.isDeleteMarker ? ', a delete marker' : ''}`,
     `  ${head.sizeBytes} bytes, ETag "${head.etag}", ${head.storageClass}, ` +
-      new Date(head.lastModifiedMs).toISOString(),
+      renderTime(head.lastModifiedMs),
     `  metadata in ${indexGroup}: ${describeMetadata(metadata)}`,
   ];
   if (inlineBytes !== null) {
@@ -40,7 +40,7 @@ function describeMetadata(metadata: MetadataDurability | null): string {
 }
 
 /** Renders the output of `azimuth explain --all-versions`. */
-export function renderVersions({ versions, isTruncated }: VersionsExplanation): string[] {
+export function renderVersions({ versions, isTruncated }: ResultOf<'ExplainVersions'>): string[] {
   const lines = versions.flatMap((version, index) => [
     ...(index === 0 ? [] : ['']),
     ...renderExplanation(version),

@@ -7,13 +7,13 @@ import type {
 } from '@azimuth/admin';
 import { counted } from '@azimuth/common';
 
-import { renderBytes, renderTable } from './table';
+import { renderBytes, renderTable, renderTime } from './table';
 
 export function renderRegions(regions: readonly RegionStatus[]): string[] {
   const rows = regions.map(({ name, state }) => [
     name,
     state === null ? 'no answer' : state.mode,
-    state === null || state.changedMs === 0 ? '' : timeOf(state.changedMs),
+    state === null || state.changedMs === 0 ? '' : renderTime(state.changedMs),
   ]);
   const active = regions.filter(({ state }) => state?.mode === 'active');
   const isComplete = regions.every(({ state }) => state !== null);
@@ -50,7 +50,7 @@ function renderFormer({ name, backlog }: FormerRegion, active: string): string[]
 
 export function describeBacklog(from: string, to: string, backlog: Backlog): string[] {
   const { versions, bytes, sinceMs, failedVersions, bucketsWithoutCopy } = backlog;
-  const since = sinceMs === null ? '' : `, the oldest since ${timeOf(sinceMs)}`;
+  const since = sinceMs === null ? '' : `, the oldest since ${renderTime(sinceMs)}`;
   const buckets = bucketsWithoutCopy.join(', ');
   return [
     versions === 0
@@ -71,14 +71,10 @@ function renderRecoveryPoints(times: readonly RecoveryPoint[]): string[] {
   const rows = times.map(({ bucket, from, completeMs }) => [
     bucket,
     from,
-    completeMs === 0 ? 'unknown' : timeOf(completeMs),
+    completeMs === 0 ? 'unknown' : renderTime(completeMs),
   ]);
   return [
     'every change before the recovery point has arrived; later changes may be missing:',
     ...renderTable(['BUCKET', 'FROM', 'RECOVERY POINT'], rows).map((line) => `  ${line}`),
   ];
-}
-
-function timeOf(ms: number): string {
-  return new Date(ms).toISOString();
 }

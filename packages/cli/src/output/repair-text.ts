@@ -3,7 +3,7 @@ import type { OutageStatus, RepairOutlook, SlotWork } from '@azimuth/admin';
 import { counted } from '@azimuth/common';
 import type { Verification, RepairRecord, RepairReport } from '@azimuth/records';
 
-import { renderBytes } from './table';
+import { renderBytes, renderTime } from './table';
 
 /**
  * An older report may come from a curator that no longer runs. The age uses this machine's clock.
@@ -84,7 +84,7 @@ function waitFor(outage: OutageStatus, nowMs: number): string {
   const what = `${scope} ${name}`;
   const left = renderDuration((leftMs ?? 0) / 1_000);
   if (reason === 'hold-down') {
-    const until = new Date(nowMs + (leftMs ?? 0)).toISOString();
+    const until = renderTime(nowMs + (leftMs ?? 0));
     const why = `it went down ${downs ?? 0} times in a short time`;
     return `${what} answers, but stays down until ${until} (${left}): ${why}`;
   }
@@ -143,7 +143,7 @@ function runningVerification({
 }
 
 function lastVerification({ shardsMissing, blobs, shards, finishedMs }: Verification): string {
-  const at = new Date(finishedMs ?? 0).toISOString();
+  const at = renderTime(finishedMs ?? 0);
   const missing = `${shardsMissing} of ${counted(shards, 'shard')} missing`;
   return `${missing} (${counted(blobs, 'blob')}), ended at ${at}`;
 }

@@ -2,7 +2,7 @@ import type { ReplicationReport, StepOf, Verdict } from '@azimuth/admin';
 import { counted } from '@azimuth/common';
 import type { RuleBacklog } from '@azimuth/records';
 
-import { renderBytes, renderColumns } from './table';
+import { renderBytes, renderColumns, renderTime } from './table';
 import type { Columns } from './table';
 
 const COLUMNS: Columns<ReplicationReport & RuleBacklog> = {
@@ -47,7 +47,7 @@ function detailsOf({ bucket, rules, oldest, scans, unrepaired }: ReplicationRepo
     ...oldest.map(
       ({ destination, key, versionId, sinceMs }) =>
         `${bucket} → ${destination}: the oldest waiting version is ${JSON.stringify(key)} ` +
-        `${versionId}, since ${new Date(sinceMs).toISOString()}`,
+        `${versionId}, since ${renderTime(sinceMs)}`,
     ),
     ...rules.flatMap(({ destination, rule, failed }) =>
       Object.entries(failed).map(

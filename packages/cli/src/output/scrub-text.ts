@@ -1,7 +1,7 @@
 import type { ScrubDiskStatus, ScrubZoneStatus } from '@azimuth/admin';
 import { counted } from '@azimuth/common';
 
-import { renderBytes, renderColumns } from './table';
+import { renderBytes, renderColumns, renderTime } from './table';
 
 /** Maximum disks that are listed by name. For the others we show only their number. */
 const DISKS_SHOWN_MAX = 10;
@@ -43,5 +43,5 @@ function percentOf(share: number): string {
 }
 
 function timeOf(ms: number | null): string {
-  return ms === null || !Number.isFinite(ms) ? 'unknown' : new Date(ms).toISOString();
+  return ms === null || !Number.isFinite(ms) ? 'unknown' : renderTime(ms);
 }

@@ -6,7 +6,7 @@ import { renderDurability } from './durability-text';
 import { renderLifecycle } from './lifecycle-text';
 import { renderRepair } from './repair-text';
 import { renderScrub } from './scrub-text';
-import { renderBytes, renderColumns } from './table';
+import { renderBytes, renderColumns, renderTime } from './table';
 
 /**
  * Renders the output of `azimuth status`. Scripts may rely on the last line: `<N> shards missing`.
@@ -142,5 +142,5 @@ function renderFinding(finding: ClusterStatus['findings'][number]): string {
     isPrecaution === true
       ? `rebuilt ${what} as a precaution, because the node stopped twice soon after its start`
       : `found a damaged ${what} and rebuilt it ${REMEDIES[remedy]}`;
-  return `${new Date(foundMs).toISOString()} ${nodeId}: ${text}`;
+  return `${renderTime(foundMs)} ${nodeId}: ${text}`;
 }

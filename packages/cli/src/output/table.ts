@@ -41,3 +41,8 @@ export function renderBytes(bytes: number): string {
   }
   return `${unit === 0 ? value : value.toFixed(1)} ${UNITS[unit] ?? ''}`;
 }
+
+/** ISO 8601, in UTC. */
+export function renderTime(timeMs: number): string {
+  return new Date(timeMs).toISOString();
+}

@@ -1,5 +1,5 @@
 import type { LeaderMove, ResultOf, TopologyProgress, TopologyStep } from '@azimuth/admin';
-import { counted } from '@azimuth/common';
+import { counted, groupBy, sumOf } from '@azimuth/common';
 import type { ForecastMove, TopologyChange } from '@azimuth/placement';
 
 import { renderBytes, renderColumns } from './table';
@@ -51,17 +51,12 @@ function renderMoves(moves: readonly ForecastMove[]): string[] {
       WHY: ({ reason }) => reason,
     });
   }
-  const pairs = new Map<string, { slots: number; bytes: number; move: ForecastMove }>();
-  for (const move of moves) {
-    const pair = pairs.get(`${move.from} ${move.to}`) ?? { slots: 0, bytes: 0, move };
-    const bytes = pair.bytes + (move.sizeBytes ?? 0);
-    pairs.set(`${move.from} ${move.to}`, { slots: pair.slots + 1, bytes, move });
-  }
+  const pairs = groupBy(moves, ({ from, to }) => `${from} ${to}`);
   return renderColumns([...pairs.values()], {
-    FROM: ({ move }) => move.from.slice(0, 8),
-    TO: ({ move }) => move.to.slice(0, 8),
-    SLOTS: ({ slots }) => slots,
-    BYTES: ({ bytes }) => renderBytes(bytes),
+    FROM: ([move]) => move?.from.slice(0, 8) ?? '',
+    TO: ([move]) => move?.to.slice(0, 8) ?? '',
+    SLOTS: (alike) => alike.length,
+    BYTES: (alike) => renderBytes(sumOf(alike.map(({ sizeBytes }) => sizeBytes ?? 0))),
   });
 }
 

@@ -1,12 +1,14 @@
 import { hasCode, mapLimited, required, StoreError, systemRandom } from '@azimuth/common';
 import { sumAmounts, sumUsages } from '@azimuth/records';
-import type { Amount, BucketRecord, IndexQueries, MeteredUsage } from '@azimuth/records';
+import type { BucketRecord, IndexQueries, MeteredUsage } from '@azimuth/records';
 
 import type { CallOptions, MetadataClient } from '../metadata/metadata-client';
 import type { ClusterView } from '../view/cluster-view';
 import { indexGroupsOf } from '../view/index-groups';
 
 const BUCKETS_PER_QUERY = 1_000;
+
+type CountedPage = IndexQueries['CountScan']['result'];
 
 export interface IndexAccess {
   readonly metadata: Pick<MetadataClient, 'index' | 'queryIndex'>;
@@ -52,14 +54,11 @@ export async function startMeters(
   }
 }
 
-export interface Recount {
-  readonly counted: Amount;
-  /** The counters of the same state, so writes during the count cause no difference. */
-  readonly metered: Amount;
-}
-
-/** Counts every version and part of a bucket, and corrects the bytes of its meters. */
-export async function recountUsage(access: IndexAccess, bucketId: string): Promise<Recount> {
+/**
+ * Counts every version and part of a bucket, and corrects the bytes of its meters. `metered` has
+ * the counters of the same state as `counted`, so writes during the count cause no difference.
+ */
+export async function recountUsage(access: IndexAccess, bucketId: string) {
   await startMeters(access, bucketId);
   const recounts = await mapLimited(indexGroupsOf(access.view.map()), 1, (group) =>
     recountIn(access, group, bucketId, {}),
@@ -75,25 +74,20 @@ async function recountIn(
   group: string,
   bucketId: string,
   options: CallOptions,
-): Promise<Recount> {
+) {
   const scan = { scanId: systemRandom.bytes(16).toString('hex'), bucketId };
-  let total: IndexQueries['CountScan']['result'] = {
-    counted: sumAmounts([]),
-    meter: null,
-    next: null,
-  };
+  let counted = sumAmounts([]);
+  let meter: CountedPage['meter'] = null;
+  let from: CountedPage['next'] = null;
   await metadata.queryIndex(group, 'OpenScan', { ...scan, isHeld: false }, options);
   do {
-    const { counted, meter, next } = await metadata.queryIndex(
-      group,
-      'CountScan',
-      { ...scan, from: total.next },
-      options,
-    );
-    total = { counted: sumAmounts([total.counted, counted]), meter: meter ?? total.meter, next };
-  } while (total.next !== null);
+    const query = { ...scan, from };
+    const page: CountedPage = await metadata.queryIndex(group, 'CountScan', query, options);
+    counted = sumAmounts([counted, page.counted]);
+    meter = page.meter ?? meter;
+    from = page.next;
+  } while (from !== null);
   await metadata.queryIndex(group, 'CloseScan', scan, options);
-  const { counted, meter } = total;
   if (meter === null)
     throw new StoreError('UNAVAILABLE', { reason: 'the meter has not started yet' });
   const correction = { bucketId, revision: meter.revision, bytes: counted.bytes - meter.bytes };

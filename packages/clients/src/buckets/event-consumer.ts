@@ -145,13 +145,6 @@ export class EventConsumer {
   }
 }
 
-/** The next events, at most {@link BATCH_EVENTS}. */
-interface EventBatch {
-  readonly events: readonly VersionEvent[];
-  /** True when the log has removed events before these, which this consumer has not read. */
-  readonly isGap: boolean;
-}
-
 /**
  * Reads the events of one index group in their order, ahead of the position that the group stores.
  * So a consumer can work on many events at once, and record that it has handled the first ones.
@@ -175,8 +168,11 @@ export class EventCursor {
     return this.#position;
   }
 
-  /** Returns the next events. There are none at the end of the log. */
-  async read(options: CallOptions = {}): Promise<EventBatch> {
+  /**
+   * Returns the next events, at most {@link BATCH_EVENTS}; none at the end of the log. `isGap` is
+   * true when the log has removed events before these, which this consumer has not read.
+   */
+  async read(options: CallOptions = {}) {
     const { group, bucketId } = this.#place;
     const args = { bucketId, position: this.#position, limit: BATCH_EVENTS };
     const events = await this.#metadata.queryIndex(group, 'ReadEvents', args, options);

@@ -12,17 +12,10 @@ export async function readEventLogs(
   filter: EventLogFilter = {},
 ): Promise<readonly EventLogSummary[]> {
   const all: EventLogSummary[] = [];
-  let after: string | null = null;
-  do {
-    const query = { after, limit: LOGS_LIMIT, ...filter };
-    const logs: readonly EventLogSummary[] = await metadata.queryIndex(
-      group,
-      'ListEventLogs',
-      query,
-      { signal },
-    );
+  for (;;) {
+    const query = { after: all.at(-1)?.bucketId ?? null, limit: LOGS_LIMIT, ...filter };
+    const logs = await metadata.queryIndex(group, 'ListEventLogs', query, { signal });
     all.push(...logs);
-    after = logs.length < LOGS_LIMIT ? null : (logs.at(-1)?.bucketId ?? null);
-  } while (after !== null);
-  return all;
+    if (logs.length < LOGS_LIMIT) return all;
+  }
 }

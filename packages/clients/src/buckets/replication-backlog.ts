@@ -1,4 +1,4 @@
-import { lookUp, mapLimited } from '@azimuth/common';
+import { groupBy, lookUp, mapLimited } from '@azimuth/common';
 import { REPLICATION_SCANS } from '@azimuth/records';
 import type { CopyBacklog, PendingCopy, RuleBacklog, BucketScan } from '@azimuth/records';
 
@@ -93,13 +93,8 @@ function undatedIn({ rules, oldest }: CopyBacklog): readonly string[] {
 }
 
 function sumByRule(rules: readonly RuleBacklog[]): readonly RuleBacklog[] {
-  const sums = new Map<string, RuleBacklog>();
-  for (const rule of rules) {
-    const id = JSON.stringify([rule.destination, rule.rule]);
-    const sum = sums.get(id);
-    sums.set(id, sum === undefined ? rule : addBacklogs(sum, rule));
-  }
-  return [...sums.values()];
+  const byRule = groupBy(rules, ({ destination, rule }) => JSON.stringify([destination, rule]));
+  return [...byRule.values()].map((same) => same.reduce(addBacklogs));
 }
 
 function addBacklogs(a: RuleBacklog, b: RuleBacklog): RuleBacklog {

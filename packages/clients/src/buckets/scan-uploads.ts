@@ -5,6 +5,8 @@ import type { VersionScan } from './scan-versions';
 
 const PAGE_UPLOADS = 500;
 
+type UploadPage = IndexQueries['ListUploads']['result'];
+
 /** Yields the incomplete multipart uploads of a bucket, one index group after the other. */
 export async function* scanUploads(
   metadata: Pick<MetadataClient, 'queryIndex'>,
@@ -12,23 +14,13 @@ export async function* scanUploads(
   options?: CallOptions,
 ): AsyncGenerator<{ readonly group: string; readonly upload: UploadRecord }> {
   for (const group of indexGroups) {
-    let query: IndexQueries['ListUploads']['args'] = {
-      bucketId,
-      prefix: '',
-      after: null,
-      limit: PAGE_UPLOADS,
-    };
-    for (;;) {
-      const { uploads, isTruncated } = await metadata.queryIndex(
-        group,
-        'ListUploads',
-        query,
-        options,
-      );
-      for (const upload of uploads) yield { group, upload };
-      const last = uploads.at(-1);
-      if (!isTruncated || last === undefined) break;
-      query = { ...query, after: { key: last.key, uploadId: last.uploadId } };
-    }
+    let after: IndexQueries['ListUploads']['args']['after'] = null;
+    do {
+      const query = { bucketId, prefix: '', after, limit: PAGE_UPLOADS };
+      const page: UploadPage = await metadata.queryIndex(group, 'ListUploads', query, options);
+      for (const upload of page.uploads) yield { group, upload };
+      const last = page.isTruncated ? page.uploads.at(-1) : undefined;
+      after = last === undefined ? null : { key: last.key, uploadId: last.uploadId };
+    } while (after !== null);
   }
 }

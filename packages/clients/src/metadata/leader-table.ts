@@ -2,22 +2,14 @@ import { assert } from '@azimuth/common';
 
 /** The known leader of each group, learned from answers. */
 export class LeaderTable {
-  #nodeIds: readonly string[];
+  readonly #nodes: ReadonlyMap<string, unknown>;
   readonly #leaders = new Map<string, string>();
   #next = 0;
 
-  constructor(nodeIds: readonly string[]) {
-    assert(nodeIds.length > 0, 'no metadata nodes');
-    this.#nodeIds = nodeIds;
-  }
-
-  /** Replaces the set of nodes. */
-  setNodes(nodeIds: readonly string[]): void {
-    assert(nodeIds.length > 0, 'no metadata nodes');
-    this.#nodeIds = nodeIds;
-    for (const [group, nodeId] of this.#leaders) {
-      if (!nodeIds.includes(nodeId)) this.#leaders.delete(group);
-    }
+  /** @param nodes the present nodes by id. The owner of this map keeps it current. */
+  constructor(nodes: ReadonlyMap<string, unknown>) {
+    assert(nodes.size > 0, 'no metadata nodes');
+    this.#nodes = nodes;
   }
 
   set(group: string, nodeId: string): void {
@@ -32,13 +24,15 @@ export class LeaderTable {
   /** The known leader, or else any node that did not fail just now. */
   choose(group: string, failed: ReadonlySet<string>): string {
     const leader = this.#leaders.get(group);
-    if (leader !== undefined && !failed.has(leader)) return leader;
-    for (let tries = 0; tries < this.#nodeIds.length; tries += 1) {
-      const nodeId = this.#nodeIds[(this.#next + tries) % this.#nodeIds.length] as string;
+    // A node may have answered as a leader after it has left.
+    if (leader !== undefined && this.#nodes.has(leader) && !failed.has(leader)) return leader;
+    const nodeIds = [...this.#nodes.keys()];
+    for (let tries = 0; tries < nodeIds.length; tries += 1) {
+      const nodeId = nodeIds[(this.#next + tries) % nodeIds.length] as string;
       if (failed.has(nodeId)) continue;
-      this.#next = (this.#next + tries + 1) % this.#nodeIds.length;
+      this.#next = (this.#next + tries + 1) % nodeIds.length;
       return nodeId;
     }
-    return this.#nodeIds[0] as string;
+    return nodeIds[0] as string;
   }
 }

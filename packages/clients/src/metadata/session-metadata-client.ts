@@ -252,7 +252,7 @@ export class SessionMetadataClient implements MetadataClient {
     const body = encodeRecord(request);
     const timeoutMs = options?.timeoutMs ?? STATUS_TIMEOUT_MS;
     const answers = await Promise.allSettled(
-      this.#sessions.all().map((session) => session.call(body, timeoutMs)),
+      this.#sessions.byNode().map(([, session]) => session.call(body, timeoutMs)),
     );
     return answers
       .filter((answer) => answer.status === 'fulfilled')

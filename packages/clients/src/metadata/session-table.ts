@@ -44,7 +44,7 @@ export class SessionTable {
     );
     this.#open = open;
     this.#clock = clock;
-    this.leaders = new LeaderTable([...sessions.keys()]);
+    this.leaders = new LeaderTable(this.#entries);
   }
 
   get size(): number {
@@ -53,10 +53,6 @@ export class SessionTable {
 
   get(nodeId: string): MetadataSession | undefined {
     return this.#entries.get(nodeId)?.session;
-  }
-
-  all(): MetadataSession[] {
-    return Array.from(this.#entries.values(), ({ session }) => session);
   }
 
   /** Each session with the id of its node. */
@@ -81,25 +77,22 @@ export class SessionTable {
       this.#entries.delete(nodeId);
       this.#retire(session);
     }
-    this.leaders.setNodes([...this.#entries.keys()]);
   }
 
   /** Learns the address of a node. Returns false when this table cannot open a session to it. */
   learn({ nodeId, host, port }: NodeAddress): boolean {
     const known = this.#entries.get(nodeId);
     const isSame = known?.address?.host === host && known.address.port === port;
-    if (isSame || this.#isClosed) return known !== undefined;
-    if (this.#open === null) return known !== undefined;
+    if (isSame || this.#isClosed || this.#open === null) return known !== undefined;
     if (known !== undefined) this.#retire(known.session);
     const address = { nodeId, host, port };
     this.#entries.set(nodeId, { session: this.#open(address), address });
-    this.leaders.setNodes([...this.#entries.keys()]);
     return true;
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const session of this.all()) session.close();
+    for (const { session } of this.#entries.values()) session.close();
     for (const [session, cancel] of this.#retired) {
       cancel();
       session.close();

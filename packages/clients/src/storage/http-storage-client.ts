@@ -9,19 +9,14 @@ import { checkPeerIdentity, dialedAddress, secureContextOf } from '@azimuth/rpc'
 import type { TlsMaterial } from '@azimuth/rpc';
 
 import type { LocalAccess, LocalShards } from '../metadata/local-nodes';
+import { BodyReceiver } from './body-receiver';
+import type { ExchangeEnd } from './body-receiver';
 import { BulkSessions, rpcSessionIssuer, sessionHeaders } from './bulk-session';
 import type { SessionIssuer, SignedRequest } from './bulk-session';
 import { ConnectionPool } from './connection-pool';
 import { checksumTableBytes } from './page-checksums';
-import { DocumentReceiver, ShardReceiver } from './response-receivers';
-import type { ExchangeEnd } from './response-receivers';
 import { unavailable } from './shard-connection';
-import type {
-  InPlaceReader,
-  ResponseReceiver,
-  ShardConnection,
-  SocketFactory,
-} from './shard-connection';
+import type { InPlaceReader, ShardConnection, SocketFactory } from './shard-connection';
 import { formatShardSum } from './shard-sum';
 import type { ShardSumRequest } from './shard-sum';
 import { HttpShardWriter } from './shard-writer';
@@ -64,6 +59,8 @@ export function createStorageClient(options: StorageClientOptions): StorageClien
 
 interface ExchangeRequest extends SignedRequest {
   readonly node: StorageNodeEntry;
+  /** The memory for the bytes of a shard. Without it, the answer is a document. */
+  readonly shard?: Uint8Array;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -145,16 +142,14 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
     assert(lengthBytes > 0, 'empty shard range');
     const memory = options.target ?? Buffer.allocUnsafe(lengthBytes);
     assert(memory.length >= lengthBytes, 'target shorter than the shard range');
-    const bytes = memory.subarray(0, lengthBytes);
-    await this.#exchange<undefined>(
-      { node, method: 'GET', target, contentLength: 0, signal },
-      (end) => new ShardReceiver(bytes, end),
-    );
-    return bytes;
+    const shard = memory.subarray(0, lengthBytes);
+    await this.#exchange({ node, method: 'GET', target, contentLength: 0, shard, signal });
+    return shard;
   }
 
   async deleteShard(address: ShardAddress, signal?: AbortSignal): Promise<void> {
-    await this.#document(address.node, 'DELETE', shardPath(address), signal);
+    const request = { method: 'DELETE', target: shardPath(address), contentLength: 0 };
+    await this.#exchange({ ...request, node: address.node, signal });
   }
 
   async listShards(
@@ -164,7 +159,8 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
   ): Promise<ShardPage> {
     const after = query.afterBlobId === null ? '' : `&after=${query.afterBlobId}`;
     const target = `/shards/${query.diskId}?pg=${query.pgId}${after}&limit=${query.limit}`;
-    return parseShardList(await this.#document(node, 'GET', target, signal));
+    const request = { node, method: 'GET', target, contentLength: 0, signal };
+    return parseShardList(await this.#exchange(request));
   }
 
   close(): Promise<void> {
@@ -175,21 +171,8 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
     return Promise.resolve();
   }
 
-  #document(
-    node: StorageNodeEntry,
-    method: string,
-    target: string,
-    signal?: AbortSignal,
-  ): Promise<Buffer> {
-    const request = { node, method, target, contentLength: 0, signal };
-    return this.#exchange(request, (end) => new DocumentReceiver(end));
-  }
-
   /** Repeats an idempotent request once when the peer had closed the kept-alive connection. */
-  async #exchange<Result>(
-    request: ExchangeRequest,
-    receive: (end: ExchangeEnd<Result>) => ResponseReceiver,
-  ): Promise<Result> {
+  async #exchange(request: ExchangeRequest): Promise<Buffer> {
     try {
       for (let attempt = 0; ; attempt += 1) {
         if (request.signal?.aborted === true) throw new StoreError('CANCELLED');
@@ -198,7 +181,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
         const connection = await pool.acquire(attempt > 0);
         const isReused = connection.exchangeCount > 0;
         try {
-          return await this.#run(pool, connection, head, request, receive);
+          return await this.#run(pool, connection, head, request);
         } catch (error) {
           const isLost = hasCode(error, 'UNAVAILABLE') && connection.isUnanswered;
           const isStale = isReused && attempt === 0 && isLost;
@@ -214,13 +197,12 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
     }
   }
 
-  #run<Result>(
+  #run(
     pool: ConnectionPool,
     connection: ShardConnection,
     head: string,
     request: ExchangeRequest,
-    receive: (end: ExchangeEnd<Result>) => ResponseReceiver,
-  ): Promise<Result> {
+  ): Promise<Buffer> {
     const { clock } = this.#options;
     return new Promise((resolve, reject) => {
       const onProgress = (): void => {
@@ -231,7 +213,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
         offAbort(request.signal, cancel);
         pool.release(connection);
       };
-      const receiver = receive({
+      const end: ExchangeEnd = {
         resolve(result) {
           settle();
           resolve(result);
@@ -241,9 +223,9 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
           reject(error);
         },
         onProgress,
-      });
+      };
       onProgress();
-      connection.begin(receiver);
+      connection.begin(new BodyReceiver(end, request.shard));
       connection.send([head], () => undefined);
       onAbort(request.signal, cancel);
     });

@@ -1,9 +1,9 @@
-import { unavailable } from './shard-connection';
 import { assert, offAbort, onAbort, StoreError } from '@azimuth/common';
 
 import type { ConnectionPool } from './connection-pool';
 import { PageChecksums } from './page-checksums';
-import { DocumentReceiver } from './response-receivers';
+import { BodyReceiver } from './body-receiver';
+import { unavailable } from './shard-connection';
 import type { ShardConnection } from './shard-connection';
 import type { ShardWriter } from './storage-client';
 
@@ -44,7 +44,7 @@ export class HttpShardWriter implements ShardWriter {
   #failure: StoreError | null = null;
   /** Rejects the current `write` when the shard fails for another reason. */
   #rejectWrite: ((error: StoreError) => void) | null = null;
-  readonly #cancel = (): void => this.#fail(new StoreError('CANCELLED'));
+  readonly #cancel = (): void => this.abort();
 
   constructor(options: ShardWriterOptions) {
     this.#options = options;
@@ -117,7 +117,7 @@ export class HttpShardWriter implements ShardWriter {
       this.#unsentHead = head;
       this.#connection = connection;
       connection.begin(
-        new DocumentReceiver({
+        new BodyReceiver({
           resolve: () => this.#succeed(),
           reject: (error) => this.#fail(error),
           onProgress: noop,

@@ -1,3 +1,4 @@
+import { lowerBound } from '@azimuth/common';
 import { IDENTITY_KINDS } from '@azimuth/records';
 import type {
   ClusterMapDelta,
@@ -77,16 +78,4 @@ export class IdentityTable implements IdentitySnapshot {
 function emptyTables(): Record<IdentityKind, Map<string, IdentityRecords[IdentityKind]>> {
   const pairs = IDENTITY_KINDS.map((kind) => [kind, new Map()]);
   return Object.fromEntries(pairs) as ReturnType<typeof emptyTables>;
-}
-
-/** Index of the first name ≥ `name`. */
-function lowerBound(names: readonly string[], name: string): number {
-  let low = 0;
-  let high = names.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((names[middle] as string) < name) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

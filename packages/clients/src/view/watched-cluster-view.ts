@@ -162,13 +162,13 @@ export class WatchedClusterView implements ClosableClusterView {
     this.#confirmedMs = askedMs;
     if (result.kind === 'unchanged') return;
     if (result.kind === 'full') {
-      this.#map = mapOfDocument(result.map, result.version);
+      this.#map = changedMap({ settings: result.map.settings }, result.map, result.version);
       this.#buckets = new Map(result.map.buckets.map((bucket) => [bucket.name, bucket]));
       this.#documents = new Map(result.map.documents);
       const { identityRevision, identities } = result.map;
       this.#identities = IdentityTable.of(identityRevision, identities);
     } else {
-      this.#map = applyDelta(this.map(), result.map, result.version);
+      this.#map = changedMap(this.map(), result.map, result.version);
       this.#documents = changeDocuments(this.#documents, result.map);
       this.#buckets = changeBuckets(this.#buckets, result.map);
       this.#identities = this.#identities.changed(result.map);
@@ -177,19 +177,12 @@ export class WatchedClusterView implements ClosableClusterView {
   }
 }
 
-function mapOfDocument(document: ClusterMapDocument, version: number): ClusterMap {
-  return {
-    version,
-    settings: document.settings,
-    nodes: new Map(document.nodes.map((node) => [node.nodeId, node])),
-    disks: new Map(document.disks.map((disk) => [disk.diskId, disk])),
-    groups: new Map(document.groups.map((group) => [group.pgId, group])),
-    intents: new Map(document.intents.map((intent) => [keyOf(intent), intent])),
-    ...stateOf(document),
-  };
-}
-
-function applyDelta(map: ClusterMap, delta: ClusterMapDelta, version: number): ClusterMap {
+/** A whole map is a change to one that has only its settings. */
+function changedMap(
+  map: Pick<ClusterMap, 'settings'> & Partial<ClusterMap>,
+  delta: Omit<ClusterMapDocument, 'settings'> & Partial<ClusterMapDelta>,
+  version: number,
+): ClusterMap {
   return {
     version,
     settings: map.settings,
@@ -197,14 +190,8 @@ function applyDelta(map: ClusterMap, delta: ClusterMapDelta, version: number): C
     disks: changed(map.disks, delta.disks, ({ diskId }) => diskId, delta.removedDisks),
     groups: changed(map.groups, delta.groups, ({ pgId }) => pgId, delta.removedGroups),
     intents: changed(map.intents, delta.intents, keyOf, delta.removedIntents),
-    ...stateOf(delta),
+    ...(delta.regionState != null && { regionState: delta.regionState }),
   };
-}
-
-function stateOf({
-  regionState,
-}: Pick<ClusterMapDocument, 'regionState'>): Pick<ClusterMap, 'regionState'> {
-  return regionState == null ? {} : { regionState };
 }
 
 function keyOf({ scope, name }: Intent): string {
@@ -215,7 +202,7 @@ function changed<Key, Entry>(
   before: ReadonlyMap<Key, Entry> | undefined,
   present: readonly Entry[],
   nameOf: (entry: Entry) => Key,
-  removed: readonly Key[],
+  removed: readonly Key[] = [],
 ): ReadonlyMap<Key, Entry> {
   const entries = new Map(before);
   for (const key of removed) entries.delete(key);

@@ -96,7 +96,6 @@ export async function withSources<T>(
     const map = context.view.map();
     const sources = chooseReaders(map, group, {
       zone: null,
-      prefer: 'data',
       isSuspect: (diskId) => context.view.isSuspect(diskId),
       random: context.random,
     })

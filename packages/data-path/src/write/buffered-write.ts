@@ -2,7 +2,6 @@ import { hasCode } from '@azimuth/common';
 import type { ByteSource } from '@azimuth/common';
 import { SHARDS_MAX, VECTOR_BYTES } from '@azimuth/erasure';
 import { stripeLayout } from '@azimuth/placement';
-import type { Profile } from '@azimuth/placement';
 import { newBlobId } from '@azimuth/records';
 
 import { readExactly } from '../body-length';
@@ -41,15 +40,9 @@ export async function writeBuffered(
   }
 }
 
-interface BodyBuffer {
-  readonly dataOffset: number;
-  readonly parityOffset: number;
-  readonly parityRoom: number;
-}
-
 interface BufferedBody extends BlobWrite {
   readonly first: ChosenGroup;
-  readonly buffer: BodyBuffer;
+  readonly buffer: Readonly<Record<'dataOffset' | 'parityOffset' | 'parityRoom', number>>;
 }
 
 async function attemptAll(context: DataPathContext, body: BufferedBody): Promise<WrittenBlob> {
@@ -100,7 +93,7 @@ async function attemptOnce(
 }
 
 function parityBytes(sizeBytes: number, { map, group }: ChosenGroup): number {
-  const profile: Profile = group.profile;
+  const { profile } = group;
   if (profile.k === 1) return 0;
   return profile.m * stripeLayout(sizeBytes, profile, map.settings.blockBytes).shardSizeBytes;
 }

@@ -17,7 +17,7 @@ import {
   replicationOf,
 } from '@azimuth/bucket-rules';
 import { Documents, IdentityTable, indexGroupsOf, readUsage } from '@azimuth/clients';
-import type { DocumentAccess, IdentitySnapshot } from '@azimuth/clients';
+import type { DocumentAccess } from '@azimuth/clients';
 import { hasCode, required } from '@azimuth/common';
 import { Keyring } from '@azimuth/encryption';
 import { Targets } from '@azimuth/notifications';
@@ -54,11 +54,7 @@ export function auditSchedules(access: DocumentAccess): Documents<AuditSchedule>
 }
 
 /** The identities without their secrets, also for processes that are not gateways. */
-export async function readAccounts({ metadata, view }: Omit<AuditAccess, 'clock'>): Promise<{
-  readonly identities: IdentitySnapshot;
-  readonly accounts: AccountDirectory;
-  readonly rootAccountId: string;
-}> {
+export async function readAccounts({ metadata, view }: Omit<AuditAccess, 'clock'>) {
   const { settings } = view.map();
   const identities = IdentityTable.of(0, await metadata.queryRoot('ListIdentities', {}));
   const root = clusterRootPrincipal(settings.clusterId);

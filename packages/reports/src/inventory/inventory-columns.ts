@@ -18,8 +18,6 @@ import {
 import type { AccessControlList } from '@azimuth/bucket-rules';
 import type { BucketRecord, VersionHead } from '@azimuth/records';
 
-import type { Inventory, OptionalField } from './inventory';
-
 export type Cell = string | number | boolean | null | undefined;
 
 export interface Column {
@@ -29,19 +27,72 @@ export interface Column {
   readonly read: (head: VersionHead, isLatest: boolean) => Cell;
 }
 
-type Definitions<Name extends string> = Readonly<
-  Record<Name, readonly [Column['type'], Column['read']]>
->;
+type Definitions<Read> = Readonly<Record<string, readonly [Column['type'], Read]>>;
+type OptionalRead = (
+  head: VersionHead,
+  facts: ReturnType<typeof factsOf>,
+  isLatest: boolean,
+) => Cell;
+
+/** I-1, in the order of the columns. */
+const OPTIONAL_COLUMNS = {
+  Size: ['integer', ({ sizeBytes }) => sizeBytes],
+  LastModifiedDate: ['time', ({ lastModifiedMs }) => lastModifiedMs],
+  ETag: ['text', ({ etag }) => etag],
+  StorageClass: ['text', ({ storageClass }) => storageClass],
+  IsMultipartUploaded: ['boolean', ({ etag }) => etag.includes('-')],
+  ReplicationStatus: ['text', (head) => replicationStatus(head)],
+  EncryptionStatus: ['text', ({ encryption }) => encryption?.mode ?? 'NOT-SSE'],
+  ObjectLockRetainUntilDate: ['time', ({ retention }) => retention?.untilMs],
+  ObjectLockMode: ['text', ({ retention }) => retention?.mode],
+  ObjectLockLegalHoldStatus: ['text', (head) => head.legalHold && (isHeld(head) ? 'ON' : 'OFF')],
+  IntelligentTieringAccessTier: [
+    'text',
+    ({ storageClass, accessTier }) =>
+      storageClass === INTELLIGENT_TIERING
+        ? (accessTier?.replace(/(?<!INSTANT)_ACCESS$/, '') ?? 'FREQUENT')
+        : null,
+  ],
+  BucketKeyStatus: [
+    'text',
+    ({ encryption }) =>
+      encryption?.mode === 'SSE-KMS' && encryption.bucketKey !== undefined ? 'ENABLED' : 'DISABLED',
+  ],
+  ChecksumAlgorithm: ['text', ({ checksum }) => checksum?.algorithm],
+  ObjectAccessControlList: [
+    'text',
+    ({ acl, owner }, { hasAcls, ownersAcl }) => (hasAcls ? aclCell(aclOf(acl, owner)) : ownersAcl),
+  ],
+  ObjectOwner: ['text', ({ owner }, { hasAcls, bucket }) => (hasAcls ? owner : bucket.owner)],
+  LifecycleExpirationDate: [
+    'time',
+    (head, { bucket, dayMs, hasLifecycle }, isLatest) => {
+      const dueMs = hasLifecycle && isLatest ? expirationOf(bucket, head, dayMs)?.dueMs : undefined;
+      return dueMs !== undefined && dueMs <= TIME_MS_MAX ? dueMs : null;
+    },
+  ],
+  IntelligentTieringReferenceDate: [
+    'time',
+    (head, { dayMs }) => (isMonitored(head) ? idleSinceMs(head, dayMs) : null),
+  ],
+  // No version here has an event hold.
+  ObjectLockEventHoldStatus: ['text', () => null],
+  ObjectLockEventHoldDuration: ['text', () => null],
+} as const satisfies Definitions<OptionalRead>;
+
+type OptionalField = keyof typeof OPTIONAL_COLUMNS;
+export const OPTIONAL_FIELDS = Object.keys(OPTIONAL_COLUMNS) as readonly OptionalField[];
 
 /** The optional fields that a delete marker has. */
 const OF_MARKERS: readonly OptionalField[] = ['LastModifiedDate', 'ObjectOwner'];
 const TIME_MS_MAX = Date.UTC(9999, 11, 31);
 
 export function columnsOf(
-  { hasAllVersions, fields, delivery: { source } }: Inventory,
+  source: BucketRecord,
+  { hasAllVersions, fields }: { hasAllVersions: boolean; fields: readonly OptionalField[] },
   dayMs: number,
 ): readonly Column[] {
-  const fixed: Definitions<string> = {
+  const fixed: Definitions<Column['read']> = {
     Bucket: ['text', () => source.name],
     Key: ['text', ({ key }) => key],
     ...(hasAllVersions && {
@@ -50,73 +101,24 @@ export function columnsOf(
       IsDeleteMarker: ['boolean', ({ isDeleteMarker }) => isDeleteMarker],
     }),
   };
-  const optional = optionalColumns(source, dayMs);
+  const facts = factsOf(source, dayMs);
   return [
     ...Object.entries(fixed).map(([name, [type, read]]) => ({ name, type, read })),
     ...fields.map((name): Column => {
-      const [type, read] = optional[name];
-      return {
-        name,
-        type,
-        read: OF_MARKERS.includes(name)
-          ? read
-          : (head, isLatest) => (head.isDeleteMarker ? null : read(head, isLatest)),
-      };
+      const [type, read]: Definitions<OptionalRead>[string] = OPTIONAL_COLUMNS[name];
+      const isOfMarkers = OF_MARKERS.includes(name);
+      const cellOf: Column['read'] = (head, isLatest) =>
+        head.isDeleteMarker && !isOfMarkers ? null : read(head, facts, isLatest);
+      return { name, type, read: cellOf };
     }),
   ];
 }
 
-function optionalColumns(bucket: BucketRecord, dayMs: number): Definitions<OptionalField> {
+/** What is the same for all rows. */
+function factsOf(bucket: BucketRecord, dayMs: number) {
   const hasAcls = ownershipOf(bucket) !== 'BucketOwnerEnforced';
   const ownersAcl = aclCell(privateAcl(bucket.owner));
-  const hasLifecycle = lifecycleOf(bucket) !== null;
-  return {
-    Size: ['integer', ({ sizeBytes }) => sizeBytes],
-    LastModifiedDate: ['time', ({ lastModifiedMs }) => lastModifiedMs],
-    ETag: ['text', ({ etag }) => etag],
-    StorageClass: ['text', ({ storageClass }) => storageClass],
-    IsMultipartUploaded: ['boolean', ({ etag }) => etag.includes('-')],
-    ReplicationStatus: ['text', (head) => replicationStatus(head)],
-    EncryptionStatus: ['text', ({ encryption }) => encryption?.mode ?? 'NOT-SSE'],
-    ObjectLockRetainUntilDate: ['time', ({ retention }) => retention?.untilMs],
-    ObjectLockMode: ['text', ({ retention }) => retention?.mode],
-    ObjectLockLegalHoldStatus: ['text', (head) => head.legalHold && (isHeld(head) ? 'ON' : 'OFF')],
-    IntelligentTieringAccessTier: [
-      'text',
-      ({ storageClass, accessTier }) =>
-        storageClass === INTELLIGENT_TIERING
-          ? (accessTier?.replace(/(?<!INSTANT)_ACCESS$/, '') ?? 'FREQUENT')
-          : null,
-    ],
-    BucketKeyStatus: [
-      'text',
-      ({ encryption }) =>
-        encryption?.mode === 'SSE-KMS' && encryption.bucketKey !== undefined
-          ? 'ENABLED'
-          : 'DISABLED',
-    ],
-    ChecksumAlgorithm: ['text', ({ checksum }) => checksum?.algorithm],
-    ObjectAccessControlList: [
-      'text',
-      ({ acl, owner }) => (hasAcls ? aclCell(aclOf(acl, owner)) : ownersAcl),
-    ],
-    ObjectOwner: ['text', ({ owner }) => (hasAcls ? owner : bucket.owner)],
-    IntelligentTieringReferenceDate: [
-      'time',
-      (head) => (isMonitored(head) ? idleSinceMs(head, dayMs) : null),
-    ],
-    // No version here has an event hold.
-    ObjectLockEventHoldStatus: ['text', () => null],
-    ObjectLockEventHoldDuration: ['text', () => null],
-    LifecycleExpirationDate: [
-      'time',
-      (head, isLatest) => {
-        const dueMs =
-          hasLifecycle && isLatest ? expirationOf(bucket, head, dayMs)?.dueMs : undefined;
-        return dueMs !== undefined && dueMs <= TIME_MS_MAX ? dueMs : null;
-      },
-    ],
-  };
+  return { bucket, dayMs, hasAcls, ownersAcl, hasLifecycle: lifecycleOf(bucket) !== null };
 }
 
 function aclCell(acl: AccessControlList): string {

@@ -3,42 +3,9 @@ import type { XmlElement } from '@azimuth/messages';
 import type { BucketRecord } from '@azimuth/records';
 
 import type { Delivery } from '../delivery';
+import { OPTIONAL_FIELDS } from './inventory-columns';
 
-/** I-1, in the order of the columns. */
-export const OPTIONAL_FIELDS = [
-  'Size',
-  'LastModifiedDate',
-  'ETag',
-  'StorageClass',
-  'IsMultipartUploaded',
-  'ReplicationStatus',
-  'EncryptionStatus',
-  'ObjectLockRetainUntilDate',
-  'ObjectLockMode',
-  'ObjectLockLegalHoldStatus',
-  'IntelligentTieringAccessTier',
-  'BucketKeyStatus',
-  'ChecksumAlgorithm',
-  'ObjectAccessControlList',
-  'ObjectOwner',
-  'LifecycleExpirationDate',
-  'IntelligentTieringReferenceDate',
-  'ObjectLockEventHoldStatus',
-  'ObjectLockEventHoldDuration',
-] as const;
-export type OptionalField = (typeof OPTIONAL_FIELDS)[number];
-
-export interface Inventory {
-  readonly id: string;
-  readonly isEnabled: boolean;
-  readonly isWeekly: boolean;
-  readonly hasAllVersions: boolean;
-  readonly prefix: string;
-  readonly format: string;
-  readonly fields: readonly OptionalField[];
-  /** Its key is the folder of all files (I-2). */
-  readonly delivery: Delivery;
-}
+export type Inventory = ReturnType<typeof parseInventory>;
 
 const parsed = new WeakMap<BucketRecord, readonly Inventory[]>();
 
@@ -53,7 +20,7 @@ export function inventoriesOf(bucket: BucketRecord): readonly Inventory[] {
 }
 
 /** `root` has the shape of an InventoryConfiguration. */
-export function parseInventory(root: XmlElement, source: BucketRecord): Inventory {
+export function parseInventory(root: XmlElement, source: BucketRecord) {
   const ofDestination = (...path: string[]): string | undefined =>
     textAt(root, 'Destination', 'S3BucketDestination', ...path);
   const id = textAt(root, 'Id') ?? '';
@@ -62,6 +29,15 @@ export function parseInventory(root: XmlElement, source: BucketRecord): Inventor
   );
   const [encryption] = elementsAt(root, 'Destination', 'S3BucketDestination', 'Encryption');
   const fields = elementsAt(root, 'OptionalFields', 'Field').map((field) => field.text);
+  /** Its key is the folder of all files (I-2). */
+  const delivery: Delivery = {
+    service: 's3.amazonaws.com',
+    source,
+    bucket: /^arn:aws:s3:::(.*)$/.exec(arn)?.[1] ?? '',
+    key: `${folder.replace(/[^/]$/u, '$&/')}${source.name}/${id}/`,
+    expectedOwner: ofDestination('AccountId'),
+    encryption: encryption && parseEncryption(encryption),
+  };
   return {
     id,
     format,
@@ -70,14 +46,7 @@ export function parseInventory(root: XmlElement, source: BucketRecord): Inventor
     hasAllVersions: textAt(root, 'IncludedObjectVersions') === 'All',
     prefix: textAt(root, 'Filter', 'Prefix') ?? '',
     fields: OPTIONAL_FIELDS.filter((name) => fields.includes(name)),
-    delivery: {
-      service: 's3.amazonaws.com',
-      source,
-      bucket: /^arn:aws:s3:::(.*)$/.exec(arn)?.[1] ?? '',
-      key: `${folder.replace(/[^/]$/u, '$&/')}${source.name}/${id}/`,
-      expectedOwner: ofDestination('AccountId'),
-      encryption: encryption && parseEncryption(encryption),
-    },
+    delivery,
   };
 }
 

@@ -39,10 +39,7 @@ export async function writeInventory(
   const { clock, random, view } = context;
   const { delivery } = inventory;
   await authorizeDelivery(delivery, context, signal);
-  const put = async (
-    name: string,
-    content: Uint8Array,
-  ): Promise<{ key: string; size: number; MD5checksum: string }> => {
+  const put = async (name: string, content: Uint8Array) => {
     const key = delivery.key + name;
     await deliver({ ...delivery, key }, content, context, signal);
     return {
@@ -51,7 +48,7 @@ export async function writeInventory(
       MD5checksum: createHash('md5').update(content).digest('hex'),
     };
   };
-  const columns = columnsOf(inventory, dayMsOf(view.map().settings));
+  const columns = columnsOf(delivery.source, inventory, dayMsOf(view.map().settings));
   const format = inventory.format === 'CSV' ? csvFormat(columns) : await parquetFormat(columns);
   const startedMs = clock.wallMs();
   const files = [];

@@ -32,13 +32,10 @@ export interface TrailSettings {
   readonly probe: number;
 }
 
-export function trailDocuments(access: DocumentAccess): {
-  readonly settings: Documents<TrailSettings>;
-  readonly anchors: Documents<ChainAnchor>;
-} {
+export function trailDocuments(access: DocumentAccess) {
   return {
-    settings: new Documents(access, 'audit-trail'),
-    anchors: new Documents(access, 'audit-chain'),
+    settings: new Documents<TrailSettings>(access, 'audit-trail'),
+    anchors: new Documents<ChainAnchor>(access, 'audit-chain'),
   };
 }
 

@@ -38,11 +38,6 @@ export function nextTrailFile(
   return { text, end: { length: chain.previous.length + 1, hash: hashOf(text), timeMs } };
 }
 
-export interface TrailCheck {
-  readonly events: number;
-  readonly problems: readonly string[];
-}
-
 /**
  * Finds the files that are missing or changed. Files may come in any order, and more than once.
  *
@@ -52,7 +47,7 @@ export function verifyTrail(
   files: Iterable<readonly [name: string, text: string]>,
   anchors: ReadonlyMap<string, ChainEnd>,
   isExpected: (timeMs: number) => boolean = () => true,
-): TrailCheck {
+): { readonly events: number; readonly problems: readonly string[] } {
   const problems: string[] = [];
   const found = new Map<string, { readonly name: string; readonly hash: string }>();
   const claims = [...anchors];

@@ -10,6 +10,7 @@ import type { AdminSession } from '../../admin-session';
 import type { CliCommand } from '../../cli-command';
 import type { CliContext } from '../../cli-context';
 import { numberWhere } from '../../option-parsers';
+import { renderTime } from '../../output/table';
 
 const FILE_BYTES_MAX = 64 * 1024 * 1024;
 const TRAIL_IS_OFF = 'the trail is off; pass --until to check the time when it was on';
@@ -67,7 +68,7 @@ async function verify(admin: AdminSession, values: VerifyValues, { print }: CliC
     const note = timeMs > until ? '; its end is after --until and was not checked' : '';
     if (timeMs >= since)
       print(
-        `${id}: ${counted(length, 'file')} until ${new Date(timeMs).toISOString()}, ${isClosed ? 'closed' : 'open (its gateway runs, or has crashed)'}${note}`,
+        `${id}: ${counted(length, 'file')} until ${renderTime(timeMs)}, ${isClosed ? 'closed' : 'open (its gateway runs, or has crashed)'}${note}`,
       );
   }
   for (const problem of problems) print(problem);

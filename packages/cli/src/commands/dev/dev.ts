@@ -1,7 +1,12 @@
 import { join, resolve } from 'node:path';
 
-import { refusal } from '@azimuth/admin';
-import { ACCESS_KEY_LENGTH_MIN, hasCode, SECRET_KEY_LENGTH_MIN, StoreError } from '@azimuth/common';
+import {
+  ACCESS_KEY_LENGTH_MIN,
+  hasCode,
+  invalidArgument,
+  SECRET_KEY_LENGTH_MIN,
+  StoreError,
+} from '@azimuth/common';
 import {
   DevCluster,
   LINK_KINDS,
@@ -236,7 +241,10 @@ function gatewayOptions(flags: DevFlags): DevGatewayOptions {
   const { httpsPort = null, websitePort = null, httpsCertificate, httpsKey } = flags;
   const { identities, allowSignatureV2, refusePresignedV2 } = flags;
   if ((httpsCertificate === undefined) !== (httpsKey === undefined))
-    throw refusal('--https-certificate and --https-key need each other', 'pass both or neither');
+    throw invalidArgument(
+      '--https-certificate and --https-key need each other',
+      'pass both or neither',
+    );
   return {
     httpsPort,
     websitePort,

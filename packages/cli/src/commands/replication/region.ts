@@ -5,6 +5,7 @@ import { CliCommand } from '../../cli-command';
 import type { CliContext } from '../../cli-context';
 import { numberWhere } from '../../option-parsers';
 import { describeBacklog, renderRegions, renderSwitch } from '../../output/region-text';
+import { renderTime } from '../../output/table';
 
 interface SwitchValues {
   readonly to: string;
@@ -73,5 +74,5 @@ function switchCommand(region: CliCommand, verb: string): CliCommand {
 
 function describePoint({ bucket, completeMs }: RecoveryPoint): string {
   if (completeMs === 0) return `${bucket}: no recovery point`;
-  return `${bucket}: complete until ${new Date(completeMs).toISOString()}`;
+  return `${bucket}: complete until ${renderTime(completeMs)}`;
 }

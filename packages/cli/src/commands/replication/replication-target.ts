@@ -1,8 +1,7 @@
 import { readFileSync } from 'node:fs';
 
-import { refusal } from '@azimuth/admin';
 import type { InputOf } from '@azimuth/admin';
-import { StoreError } from '@azimuth/common';
+import { invalidArgument, StoreError } from '@azimuth/common';
 
 import type { CliCommand } from '../../cli-command';
 import type { CliContext } from '../../cli-context';
@@ -67,7 +66,7 @@ function readSecretKey(file: string | undefined, env: CliContext['env']): string
     const secretKey = env[SECRET_KEY_VARIABLE] ?? '';
     if (secretKey !== '') return secretKey;
     const hint = `set ${SECRET_KEY_VARIABLE}, or pass --secret-key-file FILE`;
-    throw refusal('the secret key of the target is missing', hint);
+    throw invalidArgument('the secret key of the target is missing', hint);
   }
   try {
     return readFileSync(file, 'utf8').trim();

@@ -1,3 +1,5 @@
+import { lowerBound } from '@azimuth/common';
+
 import type { KeyRange, KeyValueOperation, KeyValueStore, RangeReader } from './key-value-store';
 
 /**
@@ -77,16 +79,4 @@ export class MemoryKeyValueStore implements KeyValueStore {
   close(): Promise<void> {
     return Promise.resolve();
   }
-}
-
-/** Position of the first key ≥ `name`. */
-function lowerBound(keys: readonly string[], name: string): number {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((keys[middle] as string) < name) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

@@ -1,25 +1,26 @@
+/** The buckets in other regions that the rules of a bucket may copy to. */
 import { replicationOf, replicationTargetsOf, targetSecretPurpose } from '@azimuth/bucket-rules';
 import type { ReplicationTarget } from '@azimuth/bucket-rules';
-import { lookUp, sealText, StoreError } from '@azimuth/common';
+import { invalidArgument, lookUp, sealText, StoreError } from '@azimuth/common';
 import type { Dictionary } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 import * as z from 'zod';
 
 import { bucketNamed, configureBucket } from '../buckets/bucket-records';
 import type { WithMetadata } from '../buckets/bucket-records';
-import { refusal } from '../cluster-access';
-import { text } from '../operation';
-import type { Fields } from '../operation';
+import { requireRootKey } from '../cluster-access';
+import { reads, text, writes } from '../operation';
+import type { Call, Fields } from '../operation';
 
 const BUCKET_NAME = /^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/;
 const REGION_NAME = /^[a-z0-9-]{1,32}$/;
 /** The document of a bucket's targets is limited, and so is the work for each version. */
 const TARGETS_MAX = 32;
 
+const TARGET = { bucket: text, destination: text };
 /** A target as an operator states it: `destination` is a bucket at `endpoint`. */
-export const STATED_TARGET = {
-  bucket: text,
-  destination: text,
+const STATED_TARGET = {
+  ...TARGET,
   endpoint: text,
   region: text,
   /** Default: the kind that the target has, and `azimuth` for a new one. */
@@ -28,14 +29,17 @@ export const STATED_TARGET = {
   secretKey: text,
 };
 
-/** Lists the targets without their secret keys. */
-export async function listTargets(cluster: WithMetadata, name: string) {
-  const targets = replicationTargetsOf(await bucketNamed(cluster, name));
-  return Object.entries(targets).map(([destination, target]) => {
-    const { endpoint, region, kind, accessKey } = target;
-    return { destination, endpoint, region, kind, accessKey };
-  });
-}
+export const TARGET_OPERATIONS = {
+  SetReplicationTarget: writes(STATED_TARGET, setTarget),
+  /** Lists the targets without their secret keys. */
+  ListReplicationTargets: reads({ bucket: text }, async (call, { bucket }) => {
+    const targets = Object.entries(replicationTargetsOf(await bucketNamed(call, bucket)));
+    return targets.map(([destination, { endpoint, region, kind, accessKey }]) => {
+      return { destination, endpoint, region, kind, accessKey };
+    });
+  }),
+  RemoveReplicationTarget: writes(TARGET, removeTarget),
+};
 
 /**
  * Adds or replaces the target for a destination bucket.
@@ -43,30 +47,24 @@ export async function listTargets(cluster: WithMetadata, name: string) {
  * @throws StoreError BUCKET_NOT_FOUND; INVALID_ARGUMENT for a wrong setting;
  *   PRECONDITION_FAILED when somebody else changes the targets at the same time.
  */
-export async function setTarget(
-  cluster: WithMetadata & { readonly rootKey: Buffer },
-  { bucket: name, destination, secretKey, ...stated }: Fields<typeof STATED_TARGET>,
-): Promise<void> {
-  const { rootKey } = cluster;
+async function setTarget(call: Call, input: Fields<typeof STATED_TARGET>) {
+  const { bucket: name, destination, secretKey, ...stated } = input;
+  const rootKey = await requireRootKey(call);
   requireName(destination, BUCKET_NAME, 'bucket name');
   requireName(stated.region, REGION_NAME, 'region name');
   requireName(stated.accessKey, /^\S{1,256}$/, 'access key');
-  if (secretKey === '') throw refusal('empty secret key');
+  if (secretKey === '') throw invalidArgument('empty secret key');
   const endpoint = parseEndpoint(stated.endpoint);
-  const bucket = await bucketNamed(cluster, name);
+  const bucket = await bucketNamed(call, name);
   const purpose = targetSecretPurpose(bucket.bucketId, destination);
   const kind = stated.kind ?? lookUp(replicationTargetsOf(bucket), destination)?.kind ?? 'azimuth';
-  const target = {
-    ...stated,
-    kind,
-    endpoint,
-    sealedSecretKey: sealText(rootKey, purpose, secretKey),
-  };
+  const sealedSecretKey = sealText(rootKey, purpose, secretKey);
+  const target = { ...stated, kind, endpoint, sealedSecretKey };
   const targets = { ...replicationTargetsOf(bucket), [destination]: target };
   if (Object.keys(targets).length > TARGETS_MAX) {
-    throw refusal(`a bucket has at most ${TARGETS_MAX} targets`);
+    throw invalidArgument(`a bucket has at most ${TARGETS_MAX} targets`);
   }
-  await storeTargets(cluster, bucket, targets);
+  await storeTargets(call, bucket, targets);
 }
 
 /**
@@ -75,12 +73,8 @@ export async function setTarget(
  * @throws StoreError BUCKET_NOT_FOUND; NOT_FOUND; INVALID_ARGUMENT while a rule uses the target;
  *   PRECONDITION_FAILED as `setTarget`.
  */
-export async function removeTarget(
-  cluster: WithMetadata,
-  name: string,
-  destination: string,
-): Promise<void> {
-  const bucket = await bucketNamed(cluster, name);
+async function removeTarget(call: Call, { bucket: name, destination }: Fields<typeof TARGET>) {
+  const bucket = await bucketNamed(call, name);
   const { [destination]: removed, ...targets } = replicationTargetsOf(bucket);
   if (removed === undefined) throw new StoreError('NOT_FOUND', { bucket: name, destination });
   const users = replicationOf(bucket)?.rules.filter(
@@ -93,7 +87,7 @@ export async function removeTarget(
       rules: users.map(({ id }) => id).join(', '),
     });
   }
-  await storeTargets(cluster, bucket, targets);
+  await storeTargets(call, bucket, targets);
 }
 
 /** @throws StoreError PRECONDITION_FAILED when the targets have changed since `bucket` was read */
@@ -111,7 +105,7 @@ function parseEndpoint(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : null;
   const isOrigin = url !== null && [url.origin, `${url.origin}/`].includes(url.href);
   if (isOrigin && ['http:', 'https:'].includes(url.protocol)) return url.origin;
-  throw refusal(
+  throw invalidArgument(
     'the endpoint is not an http or https URL without a path',
     'for example https://s3.example.com',
   );
@@ -119,5 +113,5 @@ function parseEndpoint(text: string): string {
 
 function requireName(text: string, pattern: RegExp, what: string): void {
   if (pattern.test(text)) return;
-  throw refusal(`${text} is not a valid ${what}`);
+  throw invalidArgument(`${text} is not a valid ${what}`);
 }

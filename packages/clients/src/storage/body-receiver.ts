@@ -1,0 +1,81 @@
+import { StoreError } from '@azimuth/common';
+
+import { checksumTableBytes, PageChecksums } from './page-checksums';
+import { responseError, unavailable } from './shard-connection';
+import type { ResponseHead, ResponseReceiver } from './shard-connection';
+
+/** Size limit of bodies that are not shards: lists and error documents. */
+const DOCUMENT_BYTES_MAX = 16 * 1024 * 1024;
+
+const NO_BYTES = Buffer.alloc(0);
+
+/**
+ * Callbacks for the end of an exchange. Its owner returns the connection to the pool and passes the
+ * result or the error to the caller.
+ */
+export interface ExchangeEnd {
+  resolve(document: Buffer): void;
+  reject(error: StoreError): void;
+  /** Called when bytes have arrived. */
+  onProgress(): void;
+}
+
+/**
+ * Receives a small document or, with `shard`, the bytes of a shard and then their checksum table.
+ * It writes these bytes into `shard`, and computes the checksum of each page while that is in the
+ * CPU cache. An error response ends with the error that it names.
+ */
+export class BodyReceiver implements ResponseReceiver {
+  readonly #end: ExchangeEnd;
+  #shard: Uint8Array;
+  #checksums: PageChecksums | null = null;
+  /** The bytes after those of the shard: the checksum table, or the whole document. */
+  #rest = NO_BYTES;
+  #received = 0;
+  #error: StoreError | null = null;
+
+  constructor(end: ExchangeEnd, shard: Uint8Array = NO_BYTES) {
+    this.#end = end;
+    this.#shard = shard;
+  }
+
+  onHead(head: ResponseHead): void {
+    if (head.status >= 400) [this.#error, this.#shard] = [responseError(head), NO_BYTES];
+    const { contentLength } = head;
+    const shardBytes = this.#shard.length;
+    if (shardBytes > 0) {
+      if (contentLength !== shardBytes + checksumTableBytes(shardBytes))
+        throw new StoreError('SHARD_SIZE_MISMATCH', { contentLength });
+      this.#checksums = new PageChecksums(shardBytes);
+    } else if (contentLength > DOCUMENT_BYTES_MAX) {
+      throw unavailable('the response is too long');
+    }
+    this.#rest = Buffer.allocUnsafe(contentLength - shardBytes);
+    this.#end.onProgress();
+  }
+
+  bodyTarget(): Uint8Array {
+    const beyond = this.#received - this.#shard.length;
+    return beyond >= 0 ? this.#rest.subarray(beyond) : this.#shard.subarray(this.#received);
+  }
+
+  onBody(count: number): void {
+    if (this.#received < this.#shard.length) {
+      this.#checksums?.update(this.#shard.subarray(this.#received, this.#received + count));
+    }
+    this.#received += count;
+    this.#end.onProgress();
+  }
+
+  onComplete(): void {
+    if (this.#checksums?.table().equals(this.#rest) === false) {
+      const reason = 'a page does not match its checksum';
+      this.#end.reject(new StoreError('SHARD_CORRUPT', { reason }));
+    } else if (this.#error !== null) this.#end.reject(this.#error);
+    else this.#end.resolve(this.#rest);
+  }
+
+  onFailure(error: StoreError): void {
+    this.#end.reject(error);
+  }
+}
