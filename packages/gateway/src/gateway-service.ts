@@ -34,7 +34,7 @@ import { RequestPlaces } from './http/limits/request-place';
 import { Pipeline } from './http/pipeline';
 import type { PipelineOptions } from './http/pipeline';
 import { RequestIds } from './http/request-id';
-import { RequestMetrics } from './http/request-metrics';
+import { createRequestMetrics } from './http/request-metrics';
 import { startGatewayServer } from './http/server';
 import type { GatewayServer, RequestHandler, ServerOptions } from './http/server';
 import { WebsiteEndpoint } from './http/website-endpoint';
@@ -266,7 +266,7 @@ function pipelineOptionsOf(
     tellsLogPositions: config.tellsLogPositions,
     clock,
     logger: limitedWarnings(parts.logger, clock),
-    metrics: new RequestMetrics(registry),
+    metrics: createRequestMetrics(registry),
     boundary: parts.boundary,
   };
 }

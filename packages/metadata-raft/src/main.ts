@@ -30,7 +30,7 @@ export async function runMetadata(
 }
 
 async function startMetadata(config: MetadataConfig, runtime: NodeRuntime): Promise<object> {
-  const { nodeHost, tls, local, faults, logger, onClose } = runtime;
+  const { nodeHost, faults, logger, onClose } = runtime;
   let node: MetadataNode | null = null;
   let isClosing = false;
 
@@ -55,11 +55,8 @@ async function startMetadata(config: MetadataConfig, runtime: NodeRuntime): Prom
   onClose(() => reserve.close());
   const options: MetadataNodeOptions = {
     ...config,
-    logger,
-    local,
-    tls,
+    ...runtime,
     onFatal,
-    faults,
     reserve,
     listenHost: listenHostOf(config),
     peers: config.metadataPeers,

@@ -2,12 +2,12 @@ import type { MetadataClient } from '@azimuth/clients';
 import type { Clock, Logger } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
 
-import type { ShardStore } from './store/shard-store';
+import type { SegmentStore } from './store/segment-store';
 
 export interface NodeMembershipOptions {
   readonly metadata: Pick<MetadataClient, 'root' | 'heartbeat'>;
   readonly node: Omit<StorageNodeEntry, 'state'>;
-  readonly stores: readonly ShardStore[];
+  readonly stores: readonly SegmentStore[];
   /** The pool of each store; undefined for the default pool. */
   readonly pools?: readonly (string | undefined)[];
   readonly clock: Clock;

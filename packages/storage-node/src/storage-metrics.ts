@@ -9,16 +9,10 @@ import type { StoreObserver } from './store/store-observer';
 
 const LATENCY_BUCKETS = [0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10];
 
-/** The metrics of a storage node. */
-export interface StorageMetrics {
-  readonly registry: Registry;
-  readonly onTraffic: (traffic: ShardTraffic) => void;
-  readonly onRepairTraffic: (traffic: RepairTraffic) => void;
-  onIndexDiscarded(disk: string): void;
-  observerOf(disk: string): StoreObserver;
-}
+export type StorageMetrics = ReturnType<typeof createStorageMetrics>;
 
-export function createStorageMetrics(disks: ReadonlyMap<string, ServedDisk>): StorageMetrics {
+/** The metrics of a storage node, and the functions that feed them. */
+export function createStorageMetrics(disks: ReadonlyMap<string, ServedDisk>) {
   const registry = new Registry();
   const registers = [registry];
   const counter = (name: string, help: string, ...labelNames: string[]): Counter =>
@@ -72,16 +66,16 @@ export function createStorageMetrics(disks: ReadonlyMap<string, ServedDisk>): St
   registerScrubGauges(diskGauge(registry, disks, ({ scrubber }) => scrubber.progress));
   return {
     registry,
-    onTraffic({ operation, code, seconds, receivedBytes, sentBytes }) {
+    onTraffic: ({ operation, code, seconds, receivedBytes, sentBytes }: ShardTraffic) => {
       received.inc(receivedBytes);
       sent.inc(sentBytes);
       requests.inc({ operation, code });
       requestSeconds.observe({ operation }, seconds);
     },
-    onRepairTraffic: ({ fromZone, toZone, purpose, bytes }) =>
+    onRepairTraffic: ({ fromZone, toZone, purpose, bytes }: RepairTraffic) =>
       zoneBytes.inc({ from_zone: fromZone, to_zone: toZone, purpose }, bytes),
-    onIndexDiscarded: (disk) => discarded.inc({ disk }),
-    observerOf: (disk) => ({
+    onIndexDiscarded: (disk: string) => discarded.inc({ disk }),
+    observerOf: (disk: string): StoreObserver => ({
       synced: (seconds) => syncSeconds.observe({ disk }, seconds),
       scrubbed: (bytes) => scrubbed.inc({ disk }, bytes),
       compacted: (bytes) => compacted.inc({ disk }, bytes),

@@ -18,6 +18,7 @@ import { Scrubber } from './scrubber/scrubber';
 import { BulkSessions } from './server/bulk-sessions';
 import { startShardServer } from './server/shard-server';
 import { storageRegistration } from './server/storage-service';
+import type { ServedDisk } from './server/storage-service';
 import type { StorageConfig } from './storage-config';
 import { createStorageMetrics } from './storage-metrics';
 import type { StorageMetrics } from './storage-metrics';
@@ -42,8 +43,7 @@ export interface StorageNode extends Service {
   readonly stores: ReadonlyMap<string, SegmentStore>;
 }
 
-interface RunningDisk {
-  readonly store: SegmentStore;
+interface RunningDisk extends ServedDisk {
   readonly scrubber: Scrubber;
   readonly starts: CrashLoopDetector;
 }

@@ -39,6 +39,18 @@ export class CrashLoopDetector {
     this.#options = options;
   }
 
+  /** Counts a start that runs `open`. With `isDue`, that must discard the store first. */
+  async guard<Opened>(open: (isDue: boolean) => Promise<Opened>): Promise<Opened> {
+    try {
+      const opened = await open(this.begin());
+      this.resetWhenStable();
+      return opened;
+    } catch (error) {
+      this.reset();
+      throw error;
+    }
+  }
+
   /** Counts this start durably. True when the caller must discard the store before it opens it. */
   begin(): boolean {
     const earlier = this.#read();

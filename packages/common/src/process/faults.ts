@@ -80,6 +80,25 @@ export function steppedClock(clock: Clock, faults: FaultSource | null): Clock {
   return { ...clock, wallMs: () => clock.wallMs() + faults.current().wallOffsetMs };
 }
 
+/** A full disk still allows `sync`, which needs no space. A failed sync means lost writes. */
+export type DiskAccess = 'read' | 'write' | 'sync';
+
+export interface DiskFaultOptions {
+  readonly faults: FaultSource;
+  readonly clock: Clock;
+}
+
+/** Waits as long as a slow disk would. Returns the error code of the access, if it fails. */
+export async function injectDiskFault(
+  access: DiskAccess,
+  { faults, clock }: DiskFaultOptions,
+): Promise<'EIO' | 'ENOSPC' | null> {
+  const { diskDelayMs, diskErrors, isDiskFull } = faults.current();
+  if (diskDelayMs > 0) await clock.sleep(diskDelayMs);
+  if (diskErrors === 'all' || diskErrors === (access === 'read' ? 'read' : 'write')) return 'EIO';
+  return isDiskFull && access === 'write' ? 'ENOSPC' : null;
+}
+
 function readText(path: string): string {
   try {
     return readFileSync(path, 'utf8');

@@ -223,7 +223,7 @@ export class Pipeline {
       if (!response.writableFinished) abort.abort(clientGone());
     });
     this.#inFlight.add(exchange);
-    metrics.setInFlight(this.#inFlight.size);
+    metrics.inFlight.set(this.#inFlight.size);
     let sentBytes = 0;
     try {
       sentBytes = await this.#answer(exchange);
@@ -236,7 +236,7 @@ export class Pipeline {
       // Reading the rest of a refused body may take long, so the request no longer counts.
       this.#inFlight.delete(exchange);
       exchange.place.leave();
-      metrics.setInFlight(this.#inFlight.size);
+      metrics.inFlight.set(this.#inFlight.size);
       this.#record(exchange, startedMs, sentBytes);
     }
     if (!response.writableEnded && !response.destroyed) await this.#readRest(exchange);
@@ -402,7 +402,7 @@ export class Pipeline {
   }
 
   #noteIgnored(name: string, { accountId }: Principal): void {
-    this.#options.metrics.countIgnoredHeader();
+    this.#options.metrics.ignoredHeaders.inc();
     this.#ignoredHeaders.note(name, accountId);
   }
 

@@ -14,94 +14,62 @@ export interface RequestMeasure {
   readonly sentBytes: number;
 }
 
-interface OperationSeries {
-  readonly duration: Histogram.Internal<'operation'>;
-  readonly received: Counter.Internal;
-  readonly sent: Counter.Internal;
-  readonly byStatus: Map<number, Counter.Internal>;
-}
+export type RequestMetrics = ReturnType<typeof createRequestMetrics>;
 
 /** Rate, errors and duration of every S3 operation. Label sets are looked up only once. */
-export class RequestMetrics {
-  readonly #requests: Counter<'operation' | 'status'>;
-  readonly #duration: Histogram<'operation'>;
-  readonly #received: Counter<'operation'>;
-  readonly #sent: Counter<'operation'>;
-  readonly #inFlight: Gauge;
-  readonly #ignoredHeaders: Counter;
-  readonly #series = new Map<string, OperationSeries>();
-
-  constructor(registry: Registry) {
-    const registers = [registry];
-    this.#requests = new Counter({
-      name: 'azimuth_s3_requests_total',
-      help: 'Requests answered, by operation and HTTP status (0: the client went away).',
-      labelNames: ['operation', 'status'],
-      registers,
-    });
-    this.#duration = new Histogram({
-      name: 'azimuth_s3_request_duration_seconds',
-      help: 'From the last header byte of the request to the last byte of the answer.',
-      labelNames: ['operation'],
-      buckets: SECONDS_BUCKETS,
-      registers,
-    });
-    this.#received = new Counter({
-      name: 'azimuth_s3_received_bytes_total',
-      help: 'Body bytes received from clients, as on the wire.',
-      labelNames: ['operation'],
-      registers,
-    });
-    this.#sent = new Counter({
-      name: 'azimuth_s3_sent_bytes_total',
-      help: 'Body bytes sent to clients.',
-      labelNames: ['operation'],
-      registers,
-    });
-    this.#inFlight = new Gauge({
+export function createRequestMetrics(registry: Registry) {
+  const registers = [registry];
+  const counter = (name: string, help: string, labelNames: string[] = []): Counter =>
+    new Counter({ name, help, labelNames, registers });
+  const requests = counter(
+    'azimuth_s3_requests_total',
+    'Requests answered, by operation and HTTP status (0: the client went away).',
+    ['operation', 'status'],
+  );
+  const duration = new Histogram({
+    name: 'azimuth_s3_request_duration_seconds',
+    help: 'From the last header byte of the request to the last byte of the answer.',
+    labelNames: ['operation'],
+    buckets: SECONDS_BUCKETS,
+    registers,
+  });
+  const received = counter(
+    'azimuth_s3_received_bytes_total',
+    'Body bytes received from clients, as on the wire.',
+    ['operation'],
+  );
+  const sent = counter('azimuth_s3_sent_bytes_total', 'Body bytes sent to clients.', ['operation']);
+  const seriesOf = memoized((operation: string) => ({
+    duration: duration.labels(operation),
+    received: received.labels(operation),
+    sent: sent.labels(operation),
+    withStatus: memoized((status: number) => requests.labels(operation, String(status))),
+  }));
+  return {
+    inFlight: new Gauge({
       name: 'azimuth_s3_requests_in_flight',
       help: 'Requests being served.',
       registers,
-    });
-    this.#ignoredHeaders = new Counter({
-      name: 'azimuth_s3_ignored_headers_total',
-      help: 'Unknown x-amz-* headers that were ignored. The log has their names.',
-      registers,
-    });
-  }
+    }),
+    ignoredHeaders: counter(
+      'azimuth_s3_ignored_headers_total',
+      'Unknown x-amz-* headers that were ignored. The log has their names.',
+    ),
+    record(measure: RequestMeasure): void {
+      const series = seriesOf(measure.operation);
+      series.duration.observe(measure.durationMs / 1000);
+      if (measure.receivedBytes > 0) series.received.inc(measure.receivedBytes);
+      if (measure.sentBytes > 0) series.sent.inc(measure.sentBytes);
+      series.withStatus(measure.status).inc();
+    },
+  };
+}
 
-  countIgnoredHeader(): void {
-    this.#ignoredHeaders.inc();
-  }
-
-  setInFlight(count: number): void {
-    this.#inFlight.set(count);
-  }
-
-  record(measure: RequestMeasure): void {
-    const series = this.#seriesOf(measure.operation);
-    series.duration.observe(measure.durationMs / 1000);
-    if (measure.receivedBytes > 0) series.received.inc(measure.receivedBytes);
-    if (measure.sentBytes > 0) series.sent.inc(measure.sentBytes);
-    let counter = series.byStatus.get(measure.status);
-    if (counter === undefined) {
-      counter = this.#requests.labels(measure.operation, String(measure.status));
-      series.byStatus.set(measure.status, counter);
-    }
-    counter.inc();
-  }
-
-  #seriesOf(operation: string): OperationSeries {
-    let series = this.#series.get(operation);
-    if (series === undefined) {
-      series = {
-        duration: this.#duration.labels(operation),
-        received: this.#received.labels(operation),
-        sent: this.#sent.labels(operation),
-        byStatus: new Map(),
-      };
-      this.#series.set(operation, series);
-    }
-    return series;
-  }
+function memoized<Key, Value>(create: (key: Key) => Value): (key: Key) => Value {
+  const values = new Map<Key, Value>();
+  return (key) => {
+    let value = values.get(key);
+    if (value === undefined) values.set(key, (value = create(key)));
+    return value;
+  };
 }

@@ -1,3 +1,4 @@
+import { groupBy } from '@azimuth/common';
 import { COPY_SOURCE_HEADER, invalidArgument, S3Error } from '@azimuth/messages';
 import type { RequestHead } from '@azimuth/messages';
 
@@ -164,11 +165,7 @@ export const ROUTES: readonly Route[] = [
 ];
 
 /** Scope and subresource, such as `object uploadId` → their routes. */
-const ROUTES_BY_TARGET = new Map<string, Route[]>();
-for (const route of ROUTES) {
-  const target = `${route.scope} ${route.subresource}`;
-  ROUTES_BY_TARGET.set(target, [...(ROUTES_BY_TARGET.get(target) ?? []), route]);
-}
+const ROUTES_BY_TARGET = groupBy(ROUTES, ({ scope, subresource }) => `${scope} ${subresource}`);
 
 /** `uploadId` and `partNumber` select one API together. In a read, `partNumber` is a filter. */
 const PAIRED: ReadonlySet<string> = new Set(PART_PARAMETERS);

@@ -230,7 +230,7 @@ export class WebsiteEndpoint {
     sent: Headers,
   ): Promise<S3Response> {
     const { context, authorizer, clock, trustedProxies } = this.#options;
-    const { bucket, key } = address;
+    const { key } = address;
     const received = parseHeaders(request.rawHeaders);
     const client = clientFacts(request, received, trustedProxies);
     const head = headOf(request.method ?? '', address, key, sent);
@@ -238,24 +238,18 @@ export class WebsiteEndpoint {
     const facts = { ...client, nowMs: clock.wallMs(), headers: received, query, signature: null };
     const access = accessOf(authorizer, ANONYMOUS, facts);
     const attempt = { operation: operation.name, head, principal: ANONYMOUS, facts, signal };
-    const { bucketRecord, decision } = await requireOperationAccess(attempt, authorizer, context);
+    const granted = await requireOperationAccess(attempt, authorizer, context);
     const s3Request: S3Request = {
+      ...head,
+      ...granted,
+      ...client,
       requestId,
-      method: head.method,
-      bucket,
       key,
-      query,
-      rawQuery: head.rawQuery,
-      headers: sent,
       principal: ANONYMOUS,
       access,
-      bucketRecord,
-      decision,
       authenticateForm: () => {
         throw new S3Error('MethodNotAllowed');
       },
-      sourceIp: client.sourceIp,
-      isSecure: client.isSecure,
       bucketUrl: '',
       body: NO_BODY,
       notes: {},
@@ -264,7 +258,7 @@ export class WebsiteEndpoint {
     try {
       return await operation.handle(s3Request, place.meter(context));
     } catch (error) {
-      throw await concealMissing(error, attempt, access, bucketRecord);
+      throw await concealMissing(error, attempt, access, granted.bucketRecord);
     }
   }
 

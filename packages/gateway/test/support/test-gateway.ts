@@ -29,7 +29,7 @@ import { RateLimits } from '../../src/http/limits/rate-limits';
 import { RequestPlaces } from '../../src/http/limits/request-place';
 import { Pipeline } from '../../src/http/pipeline';
 import { RequestIds } from '../../src/http/request-id';
-import { RequestMetrics } from '../../src/http/request-metrics';
+import { createRequestMetrics } from '../../src/http/request-metrics';
 import { startGatewayServer } from '../../src/http/server';
 import type { GatewayServer, ServerCertificate } from '../../src/http/server';
 import type { Operation, OperationContext } from '../../src/s3/operation';
@@ -190,7 +190,7 @@ export async function startTestGateway(options: TestGatewayOptions = {}): Promis
     minimumProgress: options.minimumProgress ?? DEFAULT_MINIMUM_PROGRESS,
     clock,
     logger: silentLogger,
-    metrics: new RequestMetrics(registry),
+    metrics: createRequestMetrics(registry),
   });
   const server = await startGatewayServer(pipeline, {
     host: '127.0.0.1',

@@ -69,7 +69,7 @@ const EARLY_ELECTION_STEP_MS = 50;
 const TICKS_PER_CHECKPOINT = 5;
 /** How long to wait before a write is repeated that found no room. */
 const FULL_RETRY_MS = 100;
-const COMPACTION_BYTES_MIN = 16 * 1024 * 1024;
+export const COMPACTION_BYTES_MIN = 16 * 1024 * 1024;
 /**
  * A log shorter than this many times `compactionBytesMin` keeps the entries that a member still
  * needs.

@@ -15,6 +15,7 @@ interface MetricSources extends Pick<MetadataNodeOptions, 'findings' | 'reserve'
 }
 
 interface Reading {
+  readonly help: string;
   readonly labelNames?: readonly string[];
   readonly collect: (gauge: Gauge, sources: MetricSources) => void;
 }
@@ -22,8 +23,9 @@ interface Reading {
 /** Metrics of a metadata process, read from the running node at each scrape. */
 export function createMetadataMetrics(current: () => MetricSources): Registry {
   const registry = new Registry();
-  for (const { collect, ...options } of GAUGES) {
+  for (const [name, { collect, ...options }] of Object.entries(GAUGES)) {
     new Gauge({
+      name,
       ...options,
       registers: [registry],
       collect() {
@@ -35,69 +37,52 @@ export function createMetadataMetrics(current: () => MetricSources): Registry {
   return registry;
 }
 
-const GAUGES: readonly (Reading & { readonly name: string; readonly help: string })[] = [
-  {
-    name: 'azimuth_raft_term',
-    help: 'Current term',
-    ...ofEachGroup(({ group }) => group.status().term),
-  },
-  {
-    name: 'azimuth_raft_has_leader',
-    help: '1 while this node knows a leader',
-    ...ofEachGroup(({ group }) => (group.leader() === null ? 0 : 1)),
-  },
-  {
-    name: 'azimuth_raft_commit_index',
-    help: 'Highest log index known to be committed',
-    ...ofEachGroup(({ group }) => group.status().commitIndex),
-  },
-  {
-    name: 'azimuth_raft_applied_index',
-    help: 'Highest log index in the state machine',
-    ...ofEachGroup(({ machine }) => machine.lastApplied()),
-  },
-  {
-    name: 'azimuth_raft_is_damaged',
-    help: '1 while the node abstains because its log lost acknowledged entries',
-    ...ofEachGroup(({ group }) => (group.status().isDamaged ? 1 : 0)),
-  },
-  {
-    name: 'azimuth_raft_is_halted',
-    help: '1 while the replica waits at a log entry that it cannot apply',
-    ...ofEachGroup(({ group }) => (group.failedEntry() === null ? 0 : 1)),
-  },
-  {
-    name: 'azimuth_metadata_proposals',
-    help: 'Commands this node proposed as leader since it started',
-    ...ofEachGroup(({ proposals }) => proposals),
-  },
-  {
-    name: 'azimuth_metadata_proposal_seconds',
-    help: 'Time from proposing a command to its answer, summed up',
-    ...ofEachGroup(({ proposalMs }) => proposalMs / 1_000),
-  },
-  {
-    name: 'azimuth_metadata_volume_capacity_bytes',
-    help: 'Size of the volume with log, state and snapshots',
-    ...ofVolume(({ capacityBytes }) => capacityBytes),
-  },
-  {
-    name: 'azimuth_metadata_volume_free_bytes',
-    help: 'Free space on that volume, with the reserve',
-    ...ofVolume(({ freeBytes }) => freeBytes),
-  },
-  {
-    name: 'azimuth_metadata_volume_needed_bytes',
-    help: 'Free space below which this node is short of room',
-    ...ofVolume(({ neededBytes }) => neededBytes),
-  },
-  {
-    name: 'azimuth_metadata_volume_shortage',
-    help: '0: ample; 1: short, new data is refused; 2: scarce, only deletions work; 3: exhausted',
-    ...ofVolume(({ room }) => VOLUME_ROOMS.indexOf(room)),
-  },
-  {
-    name: 'azimuth_raft_role',
+/** By the name of the metric. */
+const GAUGES: Readonly<Record<string, Reading>> = {
+  azimuth_raft_term: ofEachGroup('Current term', ({ group }) => group.status().term),
+  azimuth_raft_has_leader: ofEachGroup('1 while this node knows a leader', ({ group }) =>
+    group.leader() === null ? 0 : 1,
+  ),
+  azimuth_raft_commit_index: ofEachGroup(
+    'Highest log index known to be committed',
+    ({ group }) => group.status().commitIndex,
+  ),
+  azimuth_raft_applied_index: ofEachGroup('Highest log index in the state machine', ({ machine }) =>
+    machine.lastApplied(),
+  ),
+  azimuth_raft_is_damaged: ofEachGroup(
+    '1 while the node abstains because its log lost acknowledged entries',
+    ({ group }) => (group.status().isDamaged ? 1 : 0),
+  ),
+  azimuth_raft_is_halted: ofEachGroup(
+    '1 while the replica waits at a log entry that it cannot apply',
+    ({ group }) => (group.failedEntry() === null ? 0 : 1),
+  ),
+  azimuth_metadata_proposals: ofEachGroup(
+    'Commands this node proposed as leader since it started',
+    ({ proposals }) => proposals,
+  ),
+  azimuth_metadata_proposal_seconds: ofEachGroup(
+    'Time from proposing a command to its answer, summed up',
+    ({ proposalMs }) => proposalMs / 1_000,
+  ),
+  azimuth_metadata_volume_capacity_bytes: ofVolume(
+    'Size of the volume with log, state and snapshots',
+    ({ capacityBytes }) => capacityBytes,
+  ),
+  azimuth_metadata_volume_free_bytes: ofVolume(
+    'Free space on that volume, with the reserve',
+    ({ freeBytes }) => freeBytes,
+  ),
+  azimuth_metadata_volume_needed_bytes: ofVolume(
+    'Free space below which this node is short of room',
+    ({ neededBytes }) => neededBytes,
+  ),
+  azimuth_metadata_volume_shortage: ofVolume(
+    '0: ample; 1: short, new data is refused; 2: scarce, only deletions work; 3: exhausted',
+    ({ room }) => VOLUME_ROOMS.indexOf(room),
+  ),
+  azimuth_raft_role: {
     help: '1 for the role this node has in the group',
     labelNames: ['group', 'role'],
     collect(gauge, { node }) {
@@ -107,16 +92,14 @@ const GAUGES: readonly (Reading & { readonly name: string; readonly help: string
       }
     },
   },
-  {
-    name: 'azimuth_metadata_findings_total',
+  azimuth_metadata_findings_total: {
     help: 'Damaged data that this node found since it started',
     labelNames: ['problem'],
     collect(gauge, { findings }) {
       for (const problem of PROBLEMS) gauge.set({ problem }, findings.count(problem));
     },
   },
-  {
-    name: 'azimuth_metadata_replicas_differ',
+  azimuth_metadata_replicas_differ: {
     help: '1 while replicas of the group have different states at the same log index',
     labelNames: ['group'],
     collect(gauge, { node }) {
@@ -125,18 +108,15 @@ const GAUGES: readonly (Reading & { readonly name: string; readonly help: string
       }
     },
   },
-  {
-    name: 'azimuth_metadata_scrubs_completed',
+  azimuth_metadata_scrubs_completed: {
     help: 'Times that log, votes and snapshots were read against their checksums',
     collect: (gauge, { node }) => gauge.set(node?.guard.scrubsCompleted ?? 0),
   },
-  {
-    name: 'azimuth_metadata_scrub_ended_seconds',
+  azimuth_metadata_scrub_ended_seconds: {
     help: 'When that last ended, in seconds of Unix time; 0 before the first time',
     collect: (gauge, { node }) => gauge.set((node?.guard.scrubEndedMs ?? 0) / 1_000),
   },
-  {
-    name: 'azimuth_metadata_outbox_entries',
+  azimuth_metadata_outbox_entries: {
     help: 'Blobs in the backlog, by kind of work',
     labelNames: ['group', 'kind'],
     collect(gauge, { node }) {
@@ -147,18 +127,15 @@ const GAUGES: readonly (Reading & { readonly name: string; readonly help: string
       }
     },
   },
-  {
-    name: 'azimuth_metadata_missing_shards',
-    help: 'Shards known to be missing and waiting for repair',
-    ...ofCounter('missingShards'),
-  },
-  {
-    name: 'azimuth_metadata_early_deletes',
-    help: 'Versions deleted before the minimum duration of their storage class, ever',
-    ...ofCounter('earlyDeletes'),
-  },
-  {
-    name: 'azimuth_metadata_events_waiting',
+  azimuth_metadata_missing_shards: ofCounter(
+    'Shards known to be missing and waiting for repair',
+    'missingShards',
+  ),
+  azimuth_metadata_early_deletes: ofCounter(
+    'Versions deleted before the minimum duration of their storage class, ever',
+    'earlyDeletes',
+  ),
+  azimuth_metadata_events_waiting: {
     help: 'Changes to versions that a consumer has not handled yet, in all its buckets',
     labelNames: ['group', 'consumer'],
     collect(gauge, { node }) {
@@ -171,17 +148,14 @@ const GAUGES: readonly (Reading & { readonly name: string; readonly help: string
       }
     },
   },
-  { name: 'azimuth_metadata_nodes', help: 'Storage nodes by state', ...byState('node') },
-  { name: 'azimuth_metadata_disks', help: 'Disks by state', ...byState('disk') },
-  {
-    name: 'azimuth_metadata_placement_groups',
-    help: 'Placement groups by state',
-    ...byState('group'),
-  },
-];
+  azimuth_metadata_nodes: byState('Storage nodes by state', 'node'),
+  azimuth_metadata_disks: byState('Disks by state', 'disk'),
+  azimuth_metadata_placement_groups: byState('Placement groups by state', 'group'),
+};
 
-function ofEachGroup(read: (endpoint: AnyEndpoint) => number): Reading {
+function ofEachGroup(help: string, read: (endpoint: AnyEndpoint) => number): Reading {
   return {
+    help,
     labelNames: ['group'],
     collect(gauge, { node }) {
       for (const each of node?.endpoints() ?? []) gauge.set({ group: each.name }, read(each));
@@ -189,8 +163,9 @@ function ofEachGroup(read: (endpoint: AnyEndpoint) => number): Reading {
   };
 }
 
-function ofCounter(counter: keyof Counters): Reading {
+function ofCounter(help: string, counter: keyof Counters): Reading {
   return {
+    help,
     labelNames: ['group'],
     collect(gauge, { node }) {
       for (const { name, machine } of node?.indexes.values() ?? []) {
@@ -200,12 +175,13 @@ function ofCounter(counter: keyof Counters): Reading {
   };
 }
 
-function ofVolume(read: (volume: VolumeStatus) => number): Reading {
-  return { collect: (gauge, { reserve }) => gauge.set(read(reserve.status())) };
+function ofVolume(help: string, read: (volume: VolumeStatus) => number): Reading {
+  return { help, collect: (gauge, { reserve }) => gauge.set(read(reserve.status())) };
 }
 
-function byState(kind: 'node' | 'disk' | 'group'): Reading {
+function byState(help: string, kind: 'node' | 'disk' | 'group'): Reading {
   return {
+    help,
     labelNames: ['state'],
     collect(gauge, { node }) {
       for (const { state } of node?.root.commands.state.all(kind) ?? []) gauge.inc({ state });

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 
 import { createMetadataClient, NO_HISTORY } from '@azimuth/clients';
-import type { LocalAccess, MetadataAdministration } from '@azimuth/clients';
+import type { MetadataAdministration, NodeRuntime } from '@azimuth/clients';
 import { CrashLoopDetector, required } from '@azimuth/common';
-import type { Clock, FaultSource, Logger, MetadataPeer, Random, StoreError } from '@azimuth/common';
+import type { MetadataPeer, StoreError } from '@azimuth/common';
 import type { ClusterSettings } from '@azimuth/placement';
 import { metadataService } from '@azimuth/proto';
 import { encodeRecord, greetingSchema, historySchema } from '@azimuth/records';
@@ -16,7 +16,7 @@ import {
   serveSession,
   startRpcServer,
 } from '@azimuth/rpc';
-import type { Address, Registration, RpcServer, TlsMaterial } from '@azimuth/rpc';
+import type { Address, Registration, RpcServer } from '@azimuth/rpc';
 
 import type { VolumeReserve } from '../disk/volume-reserve';
 import { MetadataDriver } from '../driver/metadata-driver';
@@ -27,7 +27,7 @@ import { createRpcTransport } from '../transport/rpc-transport';
 import type { PeerGate, RpcTransport } from '../transport/rpc-transport';
 import { Controller } from './control/controller';
 import { NodeMonitor } from './control/node-monitor';
-import { NodeRegistration } from './control/node-registration';
+import { registerNode } from './control/node-registration';
 import { GroupEndpoint } from './group-endpoint';
 import type { AnyEndpoint } from './group-endpoint';
 import { markStateClosed, takeStateClosed } from './integrity/closed-state';
@@ -41,25 +41,17 @@ import { askHolders, askPeers, decodeWith, PeerGreeter } from './membership/peer
 import type { MetadataConfig } from './metadata-config';
 import { keepCopyOfReplica, markStatesDamaged, openMachine, openNodeDisk } from './node-storage';
 import { SessionService } from './sessions/session-service';
-import type { SessionServiceOptions } from './sessions/session-service';
 
 /** A node that was silent must send steady heartbeats for this long before it counts as up. */
 const STEADY_MS = 1_000;
 /** How long a suspected storage node has to answer a probe. */
 const PROBE_MS = 200;
 
-export interface MetadataNodeOptions extends MetadataConfig {
+export interface MetadataNodeOptions extends MetadataConfig, NodeRuntime {
   readonly listenHost: string;
   /** The founders of the cluster. A joining node asks them for the present metadata nodes. */
   readonly peers: readonly MetadataPeer[];
   readonly settings: ClusterSettings;
-  readonly tls: TlsMaterial;
-  readonly local: LocalAccess;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
-  /** Null except in development clusters. */
-  readonly faults: FaultSource | null;
   readonly findings: FindingsLog;
   /** The reserve of the volume with `dataDirectory`. */
   readonly reserve: VolumeReserve;
@@ -90,13 +82,12 @@ export class MetadataNode {
   readonly guard: IntegrityGuard;
   readonly #history: HistoryGuard;
   readonly #reconciler: MembershipReconciler;
-  readonly #registration: NodeRegistration;
   readonly #options: MetadataNodeOptions;
   readonly #network: Network;
   readonly #starts: CrashLoopDetector;
   #server: RpcServer | null = null;
   #isFatal = false;
-  #isClosed = false;
+  readonly #closed = new AbortController();
 
   private constructor(
     options: MetadataNodeOptions,
@@ -108,7 +99,7 @@ export class MetadataNode {
     },
     starts: CrashLoopDetector,
   ) {
-    const { clock, random, logger } = options;
+    const { clock, random } = options;
     this.#options = options;
     this.#driver = driver;
     this.#network = network;
@@ -124,46 +115,40 @@ export class MetadataNode {
       [...machines.indexes].map(([name, machine]) => [name, endpoint(name, machine)]),
     );
     this.#history = this.#openHistory();
+    const parts = { ...options, root: this.root, indexes: this.indexes, driver, client };
     this.#reconciler = new MembershipReconciler({
-      root: this.root,
-      client,
-      clock,
-      logger,
+      ...parts,
       groupCount: 1 + this.indexes.size,
       founders: () => options.peers.map(founderOf),
-    });
-    this.#registration = new NodeRegistration({
-      client,
-      clock,
-      logger,
-      isRejoining: options.whenEmpty === 'rejoin',
-      onRefused: (error) => this.fail(error),
     });
     const monitor = new NodeMonitor(options.heartbeatTimeoutMs / 2);
     const { heartbeatTimeoutMs, nodeGraceMs } = options;
     const control = { heartbeatTimeoutMs, nodeGraceMs, steadyMs: STEADY_MS };
-    this.service = this.#openService(monitor, control);
+    const onCorrupt = (group: string, error: StoreError): void => this.#rebuild(group, error);
+    this.service = new SessionService({
+      ...parts,
+      monitor,
+      control,
+      volume: () => options.reserve.status(),
+      onIntent: (request) => this.#reconciler.onIntent(request),
+      onSkip: (endpoint, entry) => this.guard.skipEntry(endpoint, entry),
+      onGreet: (request) => this.#history.answer(request),
+      onCorrupt,
+    });
     this.guard = new IntegrityGuard({
-      nodeId: options.nodeId,
+      ...parts,
       endpoints: this.endpoints(),
-      driver,
       periodMs: options.scrubPeriodMs,
-      findings: options.findings,
       askPeers: async () =>
         (await client.status()).filter(({ nodeId }) => nodeId !== options.nodeId),
-      onCorrupt: (group, error) => this.#rebuild(group, error),
-      clock,
-      logger,
+      onCorrupt,
     });
     this.#controller = new Controller({
-      root: this.root,
-      monitor,
-      settings: options.settings,
+      ...parts,
       ...control,
+      monitor,
       probe: ({ host, bulkPort: port }) =>
         probePort(dialedAddress(options.tls.addressMap, { host, port }), PROBE_MS, clock),
-      clock,
-      logger,
     });
   }
 
@@ -183,38 +168,9 @@ export class MetadataNode {
     });
   }
 
-  #openService(monitor: NodeMonitor, control: SessionServiceOptions['control']): SessionService {
-    const { nodeId, zone, clock, logger, findings, reserve } = this.#options;
-    return new SessionService({
-      nodeId,
-      zone,
-      root: this.root,
-      indexes: this.indexes,
-      monitor,
-      clock,
-      logger,
-      control,
-      findings,
-      volume: () => reserve.status(),
-      onIntent: (request) => this.#reconciler.onIntent(request),
-      onSkip: (endpoint, entry) => this.guard.skipEntry(endpoint, entry),
-      onGreet: (request) => this.#history.answer(request),
-      onCorrupt: (group, error) => this.#rebuild(group, error),
-    });
-  }
-
-  static async start(options: MetadataNodeOptions): Promise<MetadataNode> {
+  static start(options: MetadataNodeOptions): Promise<MetadataNode> {
     const starts = new CrashLoopDetector(join(options.dataDirectory, 'state.starts'), options);
-    try {
-      const isStateSuspected = starts.begin();
-      if (isStateSuspected) markStatesDamaged(options);
-      const node = await MetadataNode.#open(options, starts, isStateSuspected);
-      starts.resetWhenStable();
-      return node;
-    } catch (error) {
-      starts.reset();
-      throw error;
-    }
+    return starts.guard((isCrashLoop) => MetadataNode.#open(options, starts, isCrashLoop));
   }
 
   static async #open(
@@ -222,7 +178,8 @@ export class MetadataNode {
     starts: CrashLoopDetector,
     isStateSuspected: boolean,
   ): Promise<MetadataNode> {
-    const { clock, random, logger, dataDirectory, settings } = options;
+    const { dataDirectory, settings } = options;
+    if (isStateSuspected) markStatesDamaged(options);
     const isStateWhole = takeStateClosed(dataDirectory);
     const root = await openMachine(
       options,
@@ -247,7 +204,7 @@ export class MetadataNode {
     const client = createMetadataClient({ ...options, peers: book.peers });
     const disk = await openNodeDisk(join(dataDirectory, 'log'), options);
     const driver = new MetadataDriver({
-      nodeId: options.nodeId,
+      ...options,
       voters: options.peers.map(({ nodeId }) => nodeId),
       disk,
       whenEmpty: await askPeers(options, disk),
@@ -255,9 +212,6 @@ export class MetadataNode {
       isStateSuspected,
       compactionBytesMin: options.snapshotLogBytes,
       transport,
-      clock,
-      random,
-      logger,
       isHeldByOthers: (group, tail) => askHolders(options, book.peers, group, tail),
       beforeForget: () => keepCopyOfReplica(options),
       onFinding: (finding) => options.findings.add(finding),
@@ -293,7 +247,13 @@ export class MetadataNode {
     this.#reconciler.start();
     this.#followPeers();
     const { incarnation } = this.#driver;
-    this.#registration.start({ nodeId, zone, host, port: this.rpcPort, incarnation });
+    // With `rejoin`, an operator lets the node keep its name although its log was lost.
+    const isRejoining = this.#options.whenEmpty === 'rejoin';
+    void registerNode(
+      { nodeId, zone, host, port: this.rpcPort, incarnation, isRejoining },
+      { ...this.#options, client: this.#network.client, onRefused: (error) => this.fail(error) },
+      this.#closed.signal,
+    );
   }
 
   get rpcPort(): number {
@@ -327,10 +287,9 @@ export class MetadataNode {
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
+    this.#closed.abort();
     this.#options.local.nodes.metadata.delete(this.#options.nodeId);
     this.#time.close();
-    this.#registration.close();
     await this.#history.close();
     await this.#reconciler.close();
     await this.#controller.close();
@@ -374,7 +333,7 @@ export class MetadataNode {
 
   /** Connects to the metadata nodes that `root` names, and updates the list after each change. */
   #followPeers(): void {
-    if (this.#isClosed) return;
+    if (this.#closed.signal.aborted) return;
     const { book, transport, client } = this.#network;
     const { state, watchLog } = this.root.commands;
     const nodes = state.metadataNodes();
@@ -394,9 +353,8 @@ export class MetadataNode {
   #learnPeers({ members, mapVersion }: Greeting): void {
     const { book, transport } = this.#network;
     const isNews = members.some(({ nodeId }) => !book.peers.some((peer) => peer.nodeId === nodeId));
-    if (this.#isClosed || !isNews || mapVersion <= this.root.commands.state.counters.mapVersion) {
-      return;
-    }
+    const isNewer = mapVersion > this.root.commands.state.counters.mapVersion;
+    if (this.#closed.signal.aborted || !isNews || !isNewer) return;
     if (book.follow(members, mapVersion, true)) transport.setPeers(book.peers);
   }
 

@@ -1,8 +1,8 @@
 import { copyFileSync, linkSync, mkdirSync, readdirSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 
+import type { NodeRuntime } from '@azimuth/clients';
 import { makeSetAside } from '@azimuth/common';
-import type { Clock, FaultSource, Logger } from '@azimuth/common';
 import type { ClusterSettings } from '@azimuth/placement';
 
 import { faultyLogDisk } from '../disk/faulty-log-disk';
@@ -24,14 +24,10 @@ const INDEX_WRITE_BUFFER_BYTES = 16 * 1024 * 1024;
 const WRITE_BUFFER_SHARE = 1 / 4;
 const WRITE_BUFFER_BYTES_MIN = 4 * 1024 * 1024;
 
-export interface NodeStorageOptions {
+export interface NodeStorageOptions extends Pick<NodeRuntime, 'clock' | 'logger' | 'faults'> {
   readonly dataDirectory: string;
   readonly settings: Pick<ClusterSettings, 'indexGroups'>;
   readonly scrubPeriodMs: number;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  /** Null except in development clusters. */
-  readonly faults: FaultSource | null;
   readonly reserve: Pick<VolumeReserve, 'reserveBytes'>;
 }
 

@@ -133,13 +133,9 @@ export class PeerStream {
   }
 
   #bound(): void {
-    if (this.#isWithinBounds()) return;
+    if (this.#queue.length <= QUEUE_LENGTH_MAX && this.#queueBytes <= QUEUE_BYTES_MAX) return;
     this.#drop((queued) => queued.isHeartbeat);
     this.#drop(() => true);
-  }
-
-  #isWithinBounds(): boolean {
-    return this.#queue.length <= QUEUE_LENGTH_MAX && this.#queueBytes <= QUEUE_BYTES_MAX;
   }
 
   #drop(mayDrop: (queued: Queued) => boolean): void {

@@ -1,21 +1,17 @@
-import type { Clock, FaultSource } from '@azimuth/common';
+import { injectDiskFault } from '@azimuth/common';
+import type { DiskAccess, DiskFaultOptions } from '@azimuth/common';
 
 import type { Disk, DiskFile } from './disk';
 
-/**
- * A full disk still allows `sync`, because a sync needs no space. A failed sync means lost writes.
- */
-type Access = 'read' | 'write' | 'sync';
+const ERROR_TEXTS = { EIO: 'i/o error', ENOSPC: 'no space left on device' };
 
-export interface DiskFaultOptions {
-  readonly faults: FaultSource;
-  readonly clock: Clock;
-}
-
-/** A disk that is slow, full or failing when fault injection asks for it. */
+/** A disk that is slow, full or failing when fault injection asks for it, as a real one is. */
 export function faultyDisk(disk: Disk, options: DiskFaultOptions): Disk {
-  const after = <T>(access: Access, work: () => Promise<T>): Promise<T> =>
-    suffer(access, options).then(work);
+  const after = async <T>(access: DiskAccess, work: () => Promise<T>): Promise<T> => {
+    const code = await injectDiskFault(access, options);
+    if (code === null) return work();
+    throw Object.assign(new Error(`${code}: ${ERROR_TEXTS[code]} (injected)`), { code });
+  };
   const faultyFile = (file: DiskFile): DiskFile => ({
     write: (buffers, offsetBytes) => after('write', () => file.write(buffers, offsetBytes)),
     read: (target, offsetBytes) => after('read', () => file.read(target, offsetBytes)),
@@ -39,18 +35,4 @@ export function faultyDisk(disk: Disk, options: DiskFaultOptions): Disk {
       return options.faults.current().isDiskFull ? { ...space, freeBytes: 0 } : space;
     },
   };
-}
-
-/** @throws an error with `code` EIO or ENOSPC, like a real system call. */
-async function suffer(access: Access, { faults, clock }: DiskFaultOptions): Promise<void> {
-  const { diskDelayMs, diskErrors, isDiskFull } = faults.current();
-  if (diskDelayMs > 0) await clock.sleep(diskDelayMs);
-  const isWriting = access !== 'read';
-  if (diskErrors === 'all' || diskErrors === (isWriting ? 'write' : 'read'))
-    throw systemError('EIO', 'i/o error');
-  if (isDiskFull && access === 'write') throw systemError('ENOSPC', 'no space left on device');
-}
-
-function systemError(code: string, text: string): Error {
-  return Object.assign(new Error(`${code}: ${text} (injected)`), { code });
 }

@@ -102,6 +102,16 @@ export class ShardIndex {
     return location;
   }
 
+  /** Like `get`, but damage is a result. */
+  find(id: ShardId): ShardLocation | null | 'damaged' {
+    try {
+      return this.get(id);
+    } catch (error) {
+      if (!hasCode(error, 'SHARD_CORRUPT')) throw error;
+      return 'damaged';
+    }
+  }
+
   /**
    * Applies changes in order and atomically. Resolves when readers see them. Changes that arrive
    * during a write of a batch share the next batch.

@@ -6,7 +6,8 @@ import { coefficientsOf } from '@azimuth/erasure';
 import type { Codec } from '@azimuth/erasure';
 
 import type { ShardId } from '../segment/shard-id';
-import type { ShardStore, ShardUpload } from '../store/shard-store';
+import type { SegmentStore } from '../store/segment-store';
+import type { ShardUpload } from '../store/shard-store';
 import { directly, planStreams, termsFor } from './rebuild-plan';
 import type { RebuildStream, RebuildTerm } from './rebuild-plan';
 import { combineTerms, readAll } from './shard-summer';
@@ -98,7 +99,7 @@ export class ShardRebuilder {
    *   wrong), and errors of the store: DISK_FULL, DISK_FENCED.
    */
   async rebuild(
-    store: ShardStore,
+    store: SegmentStore,
     request: RebuildRequest,
     signal: AbortSignal,
   ): Promise<readonly FailedSource[]> {
@@ -126,7 +127,7 @@ export class ShardRebuilder {
     }
   }
 
-  async #store(store: ShardStore, rebuild: Rebuild): Promise<void> {
+  async #store(store: SegmentStore, rebuild: Rebuild): Promise<void> {
     const { id, attributes } = rebuild.request;
     const { shardSizeBytes } = attributes;
     const checkAt = this.#chooseCrossCheck(shardSizeBytes);

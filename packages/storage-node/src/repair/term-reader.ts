@@ -2,7 +2,8 @@ import type { ShardSumReader, ShardSumTerm, StorageClient, SumNode } from '@azim
 import { StoreError } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
 
-import type { ShardRange, ShardStore } from '../store/shard-store';
+import type { SegmentStore } from '../store/segment-store';
+import type { ShardRange } from '../store/shard-store';
 
 /** Bytes that this node received for a rebuild. */
 export interface RepairTraffic {
@@ -13,7 +14,7 @@ export interface RepairTraffic {
 }
 
 export interface TermReaderOptions {
-  readonly stores: ReadonlyMap<string, ShardStore>;
+  readonly stores: ReadonlyMap<string, SegmentStore>;
   readonly storage: StorageClient & ShardSumReader;
   readonly zone: string;
   onTraffic(traffic: RepairTraffic): void;

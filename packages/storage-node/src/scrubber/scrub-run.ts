@@ -1,5 +1,10 @@
 import type { ScrubPosition } from './scrub-position';
 
+type ScrubCounts = Record<
+  'lastSegment' | 'passedBytes' | 'scrubbedBytes' | 'skippedSegments',
+  number
+>;
+
 export interface ScrubPace {
   /** Time for one scrub, which reads everything once. */
   readonly periodMs: number;
@@ -42,37 +47,24 @@ export class ScrubRun {
   #paidUntilMs: number;
   #current: ScrubSegment | null = null;
   #currentBytes = 0;
-  #lastSegment: number;
-  #passedBytes: number;
-  #scrubbedBytes: number;
-  #skippedSegments: number;
+  readonly #done: ScrubCounts;
 
   /** Continues the scrub at `from`, which began `elapsedMs` ago. Null starts a new scrub. */
   constructor(pace: ScrubPace, nowMs: number, from: ScrubPosition | null = null, elapsedMs = 0) {
     this.#pace = pace;
     this.#startedMs = nowMs - elapsedMs;
     this.#paidUntilMs = nowMs;
-    this.#lastSegment = from?.lastSegment ?? 0;
-    this.#passedBytes = from?.passedBytes ?? 0;
-    this.#scrubbedBytes = from?.scrubbedBytes ?? 0;
-    this.#skippedSegments = from?.skippedSegments ?? 0;
+    const { lastSegment = 0, passedBytes = 0, scrubbedBytes = 0, skippedSegments = 0 } = from ?? {};
+    this.#done = { lastSegment, passedBytes, scrubbedBytes, skippedSegments };
   }
 
   get scrubbedBytes(): number {
-    return this.#scrubbedBytes;
+    return this.#done.scrubbedBytes;
   }
 
   /** See {@link ScrubPosition}. */
-  get passed(): Pick<
-    ScrubPosition,
-    'lastSegment' | 'passedBytes' | 'scrubbedBytes' | 'skippedSegments'
-  > {
-    return {
-      lastSegment: this.#lastSegment,
-      passedBytes: this.#passedBytes,
-      scrubbedBytes: this.#scrubbedBytes - this.#currentBytes,
-      skippedSegments: this.#skippedSegments,
-    };
+  get passed(): ScrubCounts {
+    return { ...this.#done, scrubbedBytes: this.#done.scrubbedBytes - this.#currentBytes };
   }
 
   /**
@@ -80,7 +72,7 @@ export class ScrubRun {
    * visit.
    */
   next(segments: readonly ScrubSegment[], nowMs: number): number | null {
-    const next = segments.find(({ number }) => number > this.#lastSegment);
+    const next = segments.find(({ number }) => number > this.#done.lastSegment);
     if (next === undefined) return null;
     this.#current = { number: next.number, sizeBytes: next.sizeBytes };
     this.#currentBytes = 0;
@@ -91,15 +83,15 @@ export class ScrubRun {
   /** Finishes the current segment. `isSkipped` means that it could not be read. */
   pass(isSkipped: boolean): void {
     if (this.#current === null) return;
-    this.#lastSegment = this.#current.number;
-    this.#passedBytes += this.#current.sizeBytes;
-    if (isSkipped) this.#skippedSegments += 1;
+    this.#done.lastSegment = this.#current.number;
+    this.#done.passedBytes += this.#current.sizeBytes;
+    if (isSkipped) this.#done.skippedSegments += 1;
     this.#current = null;
     this.#currentBytes = 0;
   }
 
   add(bytes: number, nowMs: number): void {
-    this.#scrubbedBytes += bytes;
+    this.#done.scrubbedBytes += bytes;
     this.#currentBytes += bytes;
     this.#paidUntilMs = Math.max(this.#paidUntilMs, nowMs - BURST_MS) + bytes / this.#bytesPerMs;
   }
@@ -122,14 +114,14 @@ export class ScrubRun {
   leftBytes(segments: readonly ScrubSegment[]): number {
     let bytes = 0;
     for (const { number, sizeBytes } of segments) {
-      if (number > this.#lastSegment) bytes += sizeBytes;
+      if (number > this.#done.lastSegment) bytes += sizeBytes;
     }
     return Math.max(0, bytes - this.#currentBytes);
   }
 
   /** Total size of all finished and remaining segments of the scrub. */
   sizeBytes(segments: readonly ScrubSegment[]): number {
-    return this.#passedBytes + this.leftBytes(segments) + this.#currentBytes;
+    return this.#done.passedBytes + this.leftBytes(segments) + this.#currentBytes;
   }
 
   /** Time for the remaining segments at the current rate. */

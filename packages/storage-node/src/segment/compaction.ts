@@ -8,15 +8,13 @@ import { findBadPage } from './page-checksums';
 import {
   decodeRecordHeader,
   decodeRecordTrailer,
-  encodeRecordEnd,
-  encodeRecordHeader,
   entryBytes,
   RECORD_HEADER_BYTES,
   saltOfRecordHeader,
   trailerOffset,
 } from './segment-format';
 import type { RecordEntry } from './segment-format';
-import type { Appended, SegmentContext, SegmentLog } from './segment-log';
+import type { SegmentContext, SegmentLog } from './segment-log';
 import { readSegment } from './segment-scan';
 import type { Segment } from './segment-table';
 import type { ShardId } from './shard-id';
@@ -135,7 +133,7 @@ async function moveShard(
     return 'damaged';
   }
   const body = record.subarray(RECORD_HEADER_BYTES, trailerOffset(entry.attributes.shardSizeBytes));
-  const appended = await appendCopy(access.log, entry, body);
+  const appended = await access.log.append(entry, [body], () => entry);
   const location = { ...appended.entry, kind: 'shard', segment: appended.segment.number } as const;
   await access.apply([{ kind: 'put', location }]);
   segment.liveBytes -= entryBytes(entry);
@@ -154,19 +152,8 @@ async function moveTombstone(
       return isOther && other.minSequence < entry.sequence;
     });
   if (!isNeeded) return 'dead';
-  await appendCopy(access.log, entry, Buffer.alloc(0));
+  await access.log.append(entry, [], () => entry);
   return 'moved';
-}
-
-function appendCopy(log: SegmentLog, entry: RecordEntry, body: Uint8Array): Promise<Appended> {
-  return log.append({
-    sizeBytes: entryBytes(entry),
-    encode: (binding, offsetBytes) => {
-      const header = encodeRecordHeader(entry, binding, offsetBytes);
-      const end = encodeRecordEnd(header, entry, entry.attributes.shardSizeBytes);
-      return { buffers: [header, body, end], entry: { ...entry, offsetBytes } };
-    },
-  });
 }
 
 /** Checks a record before it is copied. Returns the problem, or null if the record is intact. */

@@ -59,15 +59,13 @@ export interface RecordHead {
 }
 
 /** The description of a record in footers and in the index. */
-export interface RecordEntry extends RecordHead {
+export interface RecordEntry extends RecordHead, RecordTrailer {
   readonly offsetBytes: number;
-  readonly sequence: number;
-  /** CRC-32C of the page checksum table: equal tables mean equal shard bytes. */
-  readonly tableChecksum: number;
 }
 
 export interface RecordTrailer {
   readonly sequence: number;
+  /** CRC-32C of the page checksum table: equal tables mean equal shard bytes. */
   readonly tableChecksum: number;
 }
 
@@ -82,8 +80,13 @@ export function recordBytes(shardSizeBytes: number): number {
   return Math.ceil(bytes / RECORD_ALIGNMENT_BYTES) * RECORD_ALIGNMENT_BYTES;
 }
 
-export function entryBytes(entry: RecordEntry): number {
+export function entryBytes(entry: RecordHead): number {
   return recordBytes(entry.attributes.shardSizeBytes);
+}
+
+/** File size of an own segment whose single record takes `bytes`. */
+export function ownSegmentBytes(bytes: number): number {
+  return SEGMENT_HEADER_BYTES + bytes + FOOTER_ENTRY_BYTES + FOOTER_TAIL_BYTES;
 }
 
 export function encodeSegmentHeader(header: SegmentHeader): Buffer {

@@ -7,11 +7,13 @@ import type { DiskHealth } from '../disk/disk-health';
 import type { GroupSync } from '../disk/group-sync';
 import {
   encodeFooter,
+  encodeRecordEnd,
+  encodeRecordHeader,
   encodeSegmentHeader,
   entryBytes,
   SEGMENT_HEADER_BYTES,
 } from './segment-format';
-import type { RecordEntry, SegmentBinding } from './segment-format';
+import type { RecordEntry, RecordHead, RecordTrailer, SegmentBinding } from './segment-format';
 import { segmentPath } from './segment-table';
 import type { Segment, SegmentTable } from './segment-table';
 
@@ -35,22 +37,15 @@ export interface SegmentContext {
   onSync(seconds: number): void;
 }
 
-/** One record to append. `encode` is called when the record's offset is known. */
-export interface AppendRequest {
-  readonly sizeBytes: number;
-  encode(
-    binding: SegmentBinding,
-    offsetBytes: number,
-  ): { readonly buffers: readonly Uint8Array[]; readonly entry: RecordEntry };
-}
-
 export interface Appended {
   readonly segment: Segment;
   readonly entry: RecordEntry;
 }
 
 interface QueuedAppend {
-  readonly request: AppendRequest;
+  readonly head: RecordHead;
+  readonly body: readonly Uint8Array[];
+  readonly trailerOf: () => RecordTrailer;
   resolve(appended: Appended): void;
   reject(error: Error): void;
 }
@@ -89,11 +84,17 @@ export class SegmentLog {
   /**
    * Appends one record. Resolves when it is durable.
    *
+   * @param body the shard bytes and their page checksums
+   * @param trailerOf called when the record gets its place, so that sequences follow the offsets
    * @throws StoreError DISK_FULL · DISK_FENCED.
    */
-  append(request: AppendRequest): Promise<Appended> {
+  append(
+    head: RecordHead,
+    body: readonly Uint8Array[],
+    trailerOf: () => RecordTrailer,
+  ): Promise<Appended> {
     return new Promise<Appended>((resolve, reject) => {
-      this.#queue.push({ request, resolve, reject });
+      this.#queue.push({ head, body, trailerOf, resolve, reject });
       this.#loop ??= this.#drain();
     });
   }
@@ -129,9 +130,9 @@ export class SegmentLog {
   #takeBatch(): QueuedAppend[] {
     let bytes = 0;
     let count = 0;
-    for (const { request } of this.#queue) {
-      if (count > 0 && bytes + request.sizeBytes > BATCH_BYTES_MAX) break;
-      bytes += request.sizeBytes;
+    for (const { head } of this.#queue) {
+      bytes += entryBytes(head);
+      if (count > 0 && bytes > BATCH_BYTES_MAX) break;
       count += 1;
     }
     return this.#queue.splice(0, count);
@@ -145,11 +146,13 @@ export class SegmentLog {
     const buffers: Uint8Array[] = [];
     const entries: RecordEntry[] = [];
     let endBytes = startBytes;
-    for (const { request } of batch) {
-      const encoded = request.encode(binding, endBytes);
-      buffers.push(...encoded.buffers);
-      entries.push(encoded.entry);
-      endBytes += request.sizeBytes;
+    for (const { head, body, trailerOf } of batch) {
+      const { sequence, tableChecksum } = trailerOf();
+      const entry = { ...head, offsetBytes: endBytes, sequence, tableChecksum };
+      const header = encodeRecordHeader(head, binding, endBytes);
+      buffers.push(header, ...body, encodeRecordEnd(header, entry, head.attributes.shardSizeBytes));
+      entries.push(entry);
+      endBytes += entryBytes(head);
     }
     await writeOrFence(this.#context, open.file, buffers, startBytes);
     await syncOrFence(this.#context, open.file);

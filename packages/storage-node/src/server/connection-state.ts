@@ -1,4 +1,4 @@
-import type { BodySink } from './body-sink';
+import type { BodySink } from '../store/shard-store';
 
 /**
  * The state of a connection, and what follows it:

@@ -11,7 +11,7 @@ import {
 import type { Clock } from '@azimuth/common';
 
 import type { ShardId } from '../segment/shard-id';
-import type { BodySink } from './body-sink';
+import type { BodySink } from '../store/shard-store';
 import type { AnswerFields, Exchange } from './request-connection';
 import type { ShardRequest } from './shard-request';
 

@@ -1,7 +1,7 @@
 import { hasCode } from '@azimuth/common';
 import type { Pace } from '@azimuth/common';
 
-import type { BodySink } from './body-sink';
+import type { BodySink } from '../store/shard-store';
 
 /**
  * A repair upload waits for the pace after each piece of this size, so that other uploads get their

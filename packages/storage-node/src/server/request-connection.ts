@@ -5,7 +5,7 @@ import type { InPlaceReader } from '@azimuth/clients';
 import { assert, firstBytes, invalidArgument, StoreError } from '@azimuth/common';
 import type { PeerIdentity } from '@azimuth/rpc';
 
-import type { BodySink } from './body-sink';
+import type { BodySink } from '../store/shard-store';
 import type {
   AnswerState,
   BodyState,

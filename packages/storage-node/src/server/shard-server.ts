@@ -9,7 +9,7 @@ import type { ShardSum } from '../repair/shard-summer';
 import { UNWRITTEN_BYTES_MAX } from '../segment/own-segment-writer';
 import { SHARD_SIZE_BYTES_MAX } from '../segment/segment-format';
 import { READ_PIECE_BYTES } from '../store/segment-shard-reader';
-import type { ShardStore } from '../store/shard-store';
+import type { SegmentStore } from '../store/segment-store';
 import type { BulkSessions } from './bulk-sessions';
 import { InFlightBytes } from './in-flight-bytes';
 import { localShards } from './local-shards';
@@ -32,7 +32,7 @@ export interface ShardTraffic {
 }
 
 export interface ShardServerOptions extends Omit<ShardListenerOptions, 'onExchange'> {
-  readonly stores: ReadonlyMap<string, ShardStore>;
+  readonly stores: ReadonlyMap<string, SegmentStore>;
   readonly sessions: BulkSessions;
   readonly clusterId: string;
   readonly inFlightBytesMax: number;
@@ -214,7 +214,7 @@ class ShardRequestHandler {
   }
 
   async #put(
-    store: ShardStore,
+    store: SegmentStore,
     { id, attributes, sender }: Extract<ShardRequest, { kind: 'put' }>,
     exchange: Exchange,
     isRepair: boolean,
@@ -244,7 +244,7 @@ class ShardRequestHandler {
   }
 
   async #get(
-    store: ShardStore,
+    store: SegmentStore,
     { id, offsetBytes, lengthBytes, sender }: Extract<ShardRequest, { kind: 'get' }>,
     exchange: Exchange,
   ): Promise<Outcome> {

@@ -9,14 +9,15 @@ import type { Registration, Role } from '@azimuth/rpc';
 import type { RepairService } from '../repair/repair-service';
 import { FINDINGS_MAX } from '../scrubber/findings';
 import type { ScrubProgress } from '../scrubber/scrubber';
-import type { ShardStore, ShardVerdict } from '../store/shard-store';
+import type { SegmentStore } from '../store/segment-store';
+import type { ShardVerdict } from '../store/shard-store';
 import type { BulkSessions } from './bulk-sessions';
 import { parseRebuildRequest } from './rebuild-message';
 import { BULK_ROLES, SESSION_ROLES } from './shard-server';
 
 /** One disk in the view of the control service. */
 export interface ServedDisk {
-  readonly store: ShardStore;
+  readonly store: SegmentStore;
   readonly scrubber: { readonly progress: ScrubProgress };
 }
 

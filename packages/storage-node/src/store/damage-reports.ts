@@ -1,5 +1,4 @@
 import type { Logger } from '@azimuth/common';
-import { hasCode } from '@azimuth/common';
 
 import type { ShardLocation } from '../index/index-record';
 import type { IndexChange, ShardIndex } from '../index/shard-index';
@@ -49,12 +48,12 @@ export class DamageReports {
    * (D1).
    */
   async metEntry(id: ShardId): Promise<void> {
-    const { findings } = this.#options;
+    const { findings, index } = this.#options;
     if (findings.has(id)) return;
     const finding = { id, pgId: 0, problem: 'index entry' };
     await this.note(finding);
     await this.#exclusive(id, async () => {
-      if (findings.get(id) === finding && this.#locate(id) !== 'damaged') await this.#forget(id);
+      if (findings.get(id) === finding && index.find(id) !== 'damaged') await this.#forget(id);
     });
   }
 
@@ -86,18 +85,9 @@ export class DamageReports {
   }
 
   #isAt({ id, segment, offsetBytes }: ShardLocation): boolean {
-    const current = this.#locate(id);
+    const current = this.#options.index.find(id);
     if (current === 'damaged' || current === null) return false;
     return current.segment === segment && current.offsetBytes === offsetBytes;
-  }
-
-  #locate(id: ShardId): ShardLocation | null | 'damaged' {
-    try {
-      return this.#options.index.get(id);
-    } catch (error) {
-      if (!hasCode(error, 'SHARD_CORRUPT')) throw error;
-      return 'damaged';
-    }
   }
 
   async #exclusive(id: ShardId, task: () => Promise<void>): Promise<void> {

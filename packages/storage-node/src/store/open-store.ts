@@ -9,24 +9,19 @@ import { SegmentStore } from './segment-store';
  *
  * @throws StoreError see {@link SegmentStore.open}.
  */
-export async function openStoreOf(
+export function openStoreOf(
   options: SegmentStoreOptions,
   starts: CrashLoopDetector,
   onDiscard: () => void,
 ): Promise<SegmentStore> {
-  try {
-    if (starts.begin()) {
+  return starts.guard(async (isCrashLoop) => {
+    if (isCrashLoop) {
       const { logger, identity, indexBackend } = options;
       const { diskId } = identity;
       logger.warn({ diskId }, 'crash loop detected; shard index is rebuilt as a precaution');
       await indexBackend.destroy();
       onDiscard();
     }
-    const store = await SegmentStore.open(options);
-    starts.resetWhenStable();
-    return store;
-  } catch (error) {
-    starts.reset();
-    throw error;
-  }
+    return SegmentStore.open(options);
+  });
 }

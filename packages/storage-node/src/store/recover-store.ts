@@ -10,8 +10,7 @@ import type { Finding } from '../scrubber/findings';
 import {
   encodeFooter,
   entryBytes,
-  FOOTER_ENTRY_BYTES,
-  FOOTER_TAIL_BYTES,
+  ownSegmentBytes,
   SEGMENT_HEADER_BYTES,
 } from '../segment/segment-format';
 import type { RecordEntry } from '../segment/segment-format';
@@ -402,9 +401,4 @@ function shardBytes(entries: readonly RecordEntry[]): number {
   let bytes = 0;
   for (const entry of entries) if (entry.kind === 'shard') bytes += entryBytes(entry);
   return bytes;
-}
-
-/** File size of an own segment whose single record takes `bytes`. */
-function ownSegmentBytes(bytes: number): number {
-  return SEGMENT_HEADER_BYTES + bytes + FOOTER_ENTRY_BYTES + FOOTER_TAIL_BYTES;
 }

@@ -22,13 +22,10 @@ import { chooseSegment, compactSegment } from '../segment/compaction';
 import type { CompactionAccess } from '../segment/compaction';
 import { OwnSegmentWriter, WRITE_BYTES } from '../segment/own-segment-writer';
 import {
-  encodeRecordEnd,
-  encodeRecordHeader,
   entryBytes,
   FOOTER_ENTRY_BYTES,
-  FOOTER_TAIL_BYTES,
+  ownSegmentBytes,
   recordBytes,
-  SEGMENT_HEADER_BYTES,
 } from '../segment/segment-format';
 import type { RecordHead } from '../segment/segment-format';
 import { SegmentLog } from '../segment/segment-log';
@@ -48,7 +45,6 @@ import { isSameAttributes, READ_PIECE_BYTES, SegmentShardReader } from './segmen
 import type {
   ShardRange,
   ShardReader,
-  ShardStore,
   ShardStoreStatistics,
   ShardUpload,
   ShardVerdict,
@@ -93,7 +89,7 @@ export const LIST_LIMIT_MAX = 10_000;
  * S3 Shards are immutable. A PUT of other bytes under a stored id is refused, unless the stored
  *    shard is damaged.
  */
-export class SegmentStore implements ShardStore, ScrubSource {
+export class SegmentStore implements ScrubSource {
   readonly diskId: string;
   readonly #options: SegmentStoreOptions;
   readonly #context: SegmentContext;
@@ -165,6 +161,12 @@ export class SegmentStore implements ShardStore, ScrubSource {
     }
   }
 
+  /**
+   * Starts to receive a shard. If the same shard is already stored and intact, its bytes are
+   * received again and compared, so that a retried PUT succeeds.
+   *
+   * @throws StoreError SHARD_EXISTS · DISK_FULL · DISK_FENCED · INVALID_ARGUMENT.
+   */
   async beginPut(id: ShardId, attributes: ShardAttributes): Promise<ShardUpload> {
     requireValid(id, attributes);
     this.#health.requireUnfenced();
@@ -176,10 +178,10 @@ export class SegmentStore implements ShardStore, ScrubSource {
     }
     const head: RecordHead = { kind: 'shard', id, attributes };
     const isOwn = shardSizeBytes > this.#options.ownSegmentAboveBytes;
-    const overheadBytes = isOwn
-      ? SEGMENT_HEADER_BYTES + FOOTER_ENTRY_BYTES + FOOTER_TAIL_BYTES
-      : FOOTER_ENTRY_BYTES;
-    const release = await this.#space.reserve(recordBytes(shardSizeBytes) + overheadBytes);
+    const bytes = recordBytes(shardSizeBytes);
+    const release = await this.#space.reserve(
+      isOwn ? ownSegmentBytes(bytes) : bytes + FOOTER_ENTRY_BYTES,
+    );
     try {
       const target = isOwn
         ? await this.#ownTarget(head, release)
@@ -191,6 +193,7 @@ export class SegmentStore implements ShardStore, ScrubSource {
     }
   }
 
+  /** @throws StoreError SHARD_NOT_FOUND · SHARD_CORRUPT · INVALID_ARGUMENT (offset in a page). */
   async openRead(id: ShardId, range: ShardRange): Promise<ShardReader> {
     // Compaction may move the shard between the lookup and the open. Then look it up again.
     for (let attempt = 0; attempt < 3; attempt += 1) {
@@ -217,10 +220,12 @@ export class SegmentStore implements ShardStore, ScrubSource {
     throw await this.#lostFile(id);
   }
 
+  /** Returns null if the shard does not exist. @throws StoreError SHARD_CORRUPT. */
   stat(id: ShardId): ShardAttributes | null {
     return this.#index.get(id)?.attributes ?? null;
   }
 
+  /** Deletes a shard durably. Succeeds if it does not exist. @throws StoreError DISK_FENCED. */
   async delete(id: ShardId): Promise<void> {
     await this.#exclusive(id, async () => {
       this.#health.requireUnfenced();
@@ -243,6 +248,10 @@ export class SegmentStore implements ShardStore, ScrubSource {
     });
   }
 
+  /**
+   * Lists shards of a group in ascending order, starting after `afterBlobId`. All shards of a blob
+   * are on the same page.
+   */
   async list(pgId: number, afterBlobId: string | null, limit: number): Promise<ShardPage> {
     const shards: ShardListEntry[] = [];
     for await (const id of this.#index.groupIds(pgId, afterBlobId)) {
@@ -257,18 +266,15 @@ export class SegmentStore implements ShardStore, ScrubSource {
     return { shards, isTruncated: false };
   }
 
+  /** Reads the whole shard from the disk and verifies all its checksums. */
   async verify(id: ShardId): Promise<ShardVerdict> {
-    let location: ShardLocation | null;
-    try {
-      location = this.#index.get(id);
-    } catch (error) {
-      if (!hasCode(error, 'SHARD_CORRUPT')) throw error;
-      return 'corrupt';
-    }
+    const location = this.#index.find(id);
+    if (location === 'damaged') return 'corrupt';
     if (location === null) return this.#findings.has(id) ? 'corrupt' : 'absent';
     return (await this.#readsIntact(location)) ? 'intact' : 'corrupt';
   }
 
+  /** Damage that is not repaired yet, oldest first. */
   findings(limit: number): readonly Finding[] {
     return this.#findings.list(limit);
   }
@@ -317,6 +323,7 @@ export class SegmentStore implements ShardStore, ScrubSource {
     }
   }
 
+  /** Aborts uploads, waits for running operations and closes the store. */
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -346,18 +353,9 @@ export class SegmentStore implements ShardStore, ScrubSource {
   }
 
   #track(shardSizeBytes: number, target: UploadTarget): ShardUpload {
-    const upload: ShardUpload = new WireShardUpload(shardSizeBytes, {
-      room: () => target.room(),
-      fill: (count) => target.fill(count),
-      commit: async (table) => {
-        await target.commit(table);
-        this.#uploads.delete(upload);
-      },
-      discard: async () => {
-        this.#uploads.delete(upload);
-        await target.discard();
-      },
-    });
+    const upload: ShardUpload = new WireShardUpload(shardSizeBytes, target, () =>
+      this.#uploads.delete(upload),
+    );
     this.#uploads.add(upload);
     return upload;
   }
@@ -418,18 +416,10 @@ export class SegmentStore implements ShardStore, ScrubSource {
   }
 
   #append(head: RecordHead, chunks: readonly Uint8Array[], table: Buffer): Promise<Appended> {
-    const { shardSizeBytes } = head.attributes;
-    return this.#log.append({
-      sizeBytes: recordBytes(shardSizeBytes),
-      encode: (binding, offsetBytes) => {
-        const sequence = this.#takeSequence();
-        const tableChecksum = crc32c(table);
-        const header = encodeRecordHeader(head, binding, offsetBytes);
-        const end = encodeRecordEnd(header, { sequence, tableChecksum }, shardSizeBytes);
-        const entry = { ...head, offsetBytes, sequence, tableChecksum };
-        return { buffers: [header, ...chunks, table, end], entry };
-      },
-    });
+    return this.#log.append(head, [...chunks, table], () => ({
+      sequence: this.#takeSequence(),
+      tableChecksum: crc32c(table),
+    }));
   }
 
   /** Runs `task` while nothing else changes the shard. `close` waits for the task. */
@@ -486,13 +476,10 @@ export class SegmentStore implements ShardStore, ScrubSource {
 
   /** Looks up a shard. An entry with a wrong checksum becomes a finding and counts as absent. */
   #locateOrDamaged(id: ShardId): ShardLocation | null {
-    try {
-      return this.#index.get(id);
-    } catch (error) {
-      if (!hasCode(error, 'SHARD_CORRUPT')) throw error;
-      void this.#damage.metEntry(id);
-      return null;
-    }
+    const location = this.#index.find(id);
+    if (location !== 'damaged') return location;
+    void this.#damage.metEntry(id);
+    return null;
   }
 
   #locateOrFinding(id: ShardId): ShardLocation {

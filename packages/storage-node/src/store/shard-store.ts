@@ -1,8 +1,5 @@
-import type { ShardAttributes, ShardPage } from '@azimuth/clients';
+import type { ShardAttributes } from '@azimuth/clients';
 import type { DiskState } from '@azimuth/placement';
-
-import type { Finding } from '../scrubber/findings';
-import type { ShardId } from '../segment/shard-id';
 
 export interface ShardRange {
   /** Must be a multiple of the page size. */
@@ -11,23 +8,24 @@ export interface ShardRange {
   readonly lengthBytes: number;
 }
 
-/**
- * Receives one shard in its wire form: first the shard's bytes, then the page checksum table. If
- * `fill` or `finish` fails, or after `abort`, nothing of the shard is stored.
- */
-export interface ShardUpload {
-  /**
-   * The memory for the next bytes. Empty when all bytes have arrived. Valid until `fill`, `finish`
-   * or `abort`.
-   */
+/** The receiver of a request body. */
+export interface BodySink {
+  /** The memory for the next bytes, valid until the next call. Empty only after the last byte. */
   room(): Uint8Array;
   /**
    * Accepts the first `count` bytes of the last `room()`. If it returns a promise, the sender must
    * wait for it. The promise never rejects.
    *
-   * @throws StoreError DISK_FULL · DISK_FENCED.
+   * @throws StoreError DISK_FULL · DISK_FENCED. A connection then skips the rest of the body.
    */
   fill(count: number): Promise<void> | undefined;
+}
+
+/**
+ * Receives one shard in its wire form: first the shard's bytes, then the page checksum table. If
+ * `fill` or `finish` fails, or after `abort`, nothing of the shard is stored.
+ */
+export interface ShardUpload extends BodySink {
   /**
    * Resolves when the shard is durable.
    *
@@ -65,54 +63,4 @@ export interface ShardStoreStatistics {
   readonly shardCount: number;
   /** Shards that are known to be damaged and not repaired yet. */
   readonly corruptShards: number;
-}
-
-/** The shards of one disk. */
-export interface ShardStore {
-  readonly diskId: string;
-
-  /**
-   * Starts to receive a shard. If the same shard is already stored and intact, its bytes are
-   * received again and compared, so that a retried PUT succeeds.
-   *
-   * @throws StoreError SHARD_EXISTS · DISK_FULL · DISK_FENCED · INVALID_ARGUMENT.
-   */
-  beginPut(id: ShardId, attributes: ShardAttributes): Promise<ShardUpload>;
-
-  /**
-   * @throws StoreError SHARD_NOT_FOUND · SHARD_CORRUPT · INVALID_ARGUMENT (an offset inside a
-   *   page).
-   */
-  openRead(id: ShardId, range: ShardRange): Promise<ShardReader>;
-
-  /**
-   * Returns null if the shard does not exist.
-   *
-   * @throws StoreError SHARD_CORRUPT.
-   */
-  stat(id: ShardId): ShardAttributes | null;
-
-  /**
-   * Deletes a shard durably. Succeeds if the shard does not exist.
-   *
-   * @throws StoreError DISK_FENCED.
-   */
-  delete(id: ShardId): Promise<void>;
-
-  /**
-   * Lists shards of a group in ascending order, starting after `afterBlobId`. All shards of a blob
-   * are on the same page.
-   */
-  list(pgId: number, afterBlobId: string | null, limit: number): Promise<ShardPage>;
-
-  /** Reads the whole shard from the disk and verifies all its checksums. */
-  verify(id: ShardId): Promise<ShardVerdict>;
-
-  /** Damage that is not repaired yet, oldest first. */
-  findings(limit: number): readonly Finding[];
-
-  statistics(): ShardStoreStatistics;
-
-  /** Aborts uploads, waits for running operations and closes the store. */
-  close(): Promise<void>;
 }

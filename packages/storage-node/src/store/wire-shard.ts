@@ -1,15 +1,12 @@
 import { checksumTableBytes, PageChecksums } from '@azimuth/clients';
 import { assert, firstBytes, StoreError } from '@azimuth/common';
 
-import type { ShardUpload } from './shard-store';
+import type { BodySink, ShardUpload } from './shard-store';
 
 const NO_ROOM = new Uint8Array();
 
-/** The destination of an upload's bytes. */
-export interface UploadTarget {
-  /** Never empty. May be longer than the rest of the shard. */
-  room(): Uint8Array;
-  fill(count: number): Promise<void> | undefined;
+/** The destination of an upload's bytes. Its room may be longer than the rest of the shard. */
+export interface UploadTarget extends BodySink {
   /** Stores the shard. Called when all bytes have arrived and match `table`. */
   commit(table: Buffer): Promise<void>;
   discard(): Promise<void>;
@@ -22,15 +19,18 @@ export interface UploadTarget {
 export class WireShardUpload implements ShardUpload {
   readonly #shardSizeBytes: number;
   readonly #target: UploadTarget;
+  readonly #onEnded: () => void;
   readonly #checksums: PageChecksums;
   readonly #table: Buffer;
   #receivedBytes = 0;
   #room: Uint8Array = NO_ROOM;
   #state: 'receiving' | 'ended' = 'receiving';
 
-  constructor(shardSizeBytes: number, target: UploadTarget) {
+  /** @param onEnded called when the shard is stored, and before it is discarded */
+  constructor(shardSizeBytes: number, target: UploadTarget, onEnded: () => void) {
     this.#shardSizeBytes = shardSizeBytes;
     this.#target = target;
+    this.#onEnded = onEnded;
     this.#checksums = new PageChecksums(shardSizeBytes);
     this.#table = Buffer.alloc(checksumTableBytes(shardSizeBytes));
   }
@@ -67,7 +67,9 @@ export class WireShardUpload implements ShardUpload {
       }
       if (!this.#checksums.table().equals(this.#table)) throw new StoreError('CHECKSUM_MISMATCH');
       await this.#target.commit(this.#table);
+      this.#onEnded();
     } catch (error) {
+      this.#onEnded();
       await this.#target.discard();
       throw error;
     }
@@ -76,6 +78,7 @@ export class WireShardUpload implements ShardUpload {
   async abort(): Promise<void> {
     if (this.#state === 'ended') return;
     this.#state = 'ended';
+    this.#onEnded();
     await this.#target.discard();
   }
 }

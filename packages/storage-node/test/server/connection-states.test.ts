@@ -4,9 +4,9 @@ import type { Socket } from 'node:net';
 
 import { StoreError } from '@azimuth/common';
 
-import type { BodySink } from '../../src/server/body-sink';
 import { RequestConnection } from '../../src/server/request-connection';
 import type { ShardExchange } from '../../src/server/request-connection';
+import type { BodySink } from '../../src/store/shard-store';
 
 /** A socket that the test plays. It notes what the connection does with it. */
 class PlayedSocket extends EventEmitter {

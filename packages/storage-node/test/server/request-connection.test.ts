@@ -5,10 +5,10 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 import { StoreError } from '@azimuth/common';
 import fc from 'fast-check';
 
-import type { BodySink } from '../../src/server/body-sink';
 import { readInPlace } from '../../src/server/in-place-socket';
 import { RequestConnection } from '../../src/server/request-connection';
 import type { ShardExchange } from '../../src/server/request-connection';
+import type { BodySink } from '../../src/store/shard-store';
 
 const KIB = 1024;
 const BODY = Buffer.from(Array.from({ length: 3 * KIB }, (_, index) => index % 251));

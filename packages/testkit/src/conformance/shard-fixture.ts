@@ -2,7 +2,7 @@ import type { ShardAttributes } from '@azimuth/clients';
 import { PageChecksums } from '@azimuth/clients';
 import type { Random } from '@azimuth/common';
 import { StoreError } from '@azimuth/common';
-import type { ShardId, ShardStore, ShardUpload } from '@azimuth/storage-node';
+import type { ShardId, SegmentStore, ShardUpload } from '@azimuth/storage-node';
 
 /** A shard and its bytes, for tests. */
 export interface ShardFixture {
@@ -41,7 +41,7 @@ export function wireOf(bytes: Buffer): Buffer {
 
 /** Puts a shard in chunks of `chunkBytes`, with back-pressure. */
 export async function putShard(
-  store: ShardStore,
+  store: SegmentStore,
   shard: ShardFixture,
   wire = wireOf(shard.bytes),
   chunkBytes = 64 * 1024,
@@ -78,7 +78,7 @@ export async function copyIntoUpload(upload: ShardUpload, bytes: Uint8Array): Pr
 
 /** Reads a range and verifies it against the checksums that the reader returns. */
 export async function readShard(
-  store: ShardStore,
+  store: SegmentStore,
   id: ShardId,
   offsetBytes = 0,
   lengthBytes = 2 ** 40,

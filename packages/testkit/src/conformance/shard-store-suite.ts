@@ -2,14 +2,14 @@ import { deepStrictEqual, ok, rejects, strictEqual } from 'node:assert';
 
 import { hasCode, seededRandom } from '@azimuth/common';
 import type { Random, StoreErrorCode } from '@azimuth/common';
-import type { ShardStore } from '@azimuth/storage-node';
+import type { SegmentStore } from '@azimuth/storage-node';
 
 import { copyIntoUpload, makeShard, putShard, readShard, wireOf } from './shard-fixture';
 import type { ShardFixture } from './shard-fixture';
 
 /** A store under test. `reopen` closes the store cleanly and opens it again. */
 export interface ShardStoreHarness {
-  readonly store: ShardStore;
+  readonly store: SegmentStore;
   reopen(): Promise<void>;
   dispose(): Promise<void>;
 }
@@ -260,7 +260,7 @@ async function runRandomCommands(harness: ShardStoreHarness, random: Random): Pr
   );
 }
 
-async function expectAbsent(store: ShardStore, shard: ShardFixture): Promise<void> {
+async function expectAbsent(store: SegmentStore, shard: ShardFixture): Promise<void> {
   strictEqual(store.stat(shard.id), null);
   strictEqual(await store.verify(shard.id), 'absent');
   await rejectsWith('SHARD_NOT_FOUND', readShard(store, shard.id));

@@ -1,3 +1,4 @@
+import { countEach } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 export interface WaitingRoomOptions {
@@ -49,8 +50,7 @@ export class WaitingRoom {
   }
 
   #makeRoom(): void {
-    const counts = new Map<string, number>();
-    for (const { address } of this.#waiting) counts.set(address, (counts.get(address) ?? 0) + 1);
+    const counts = countEach(Array.from(this.#waiting, ({ address }) => address));
     const most = Math.max(...counts.values());
     [...this.#waiting].find(({ address }) => counts.get(address) === most)?.sendAway();
   }

@@ -1,4 +1,4 @@
-import { counted, StoreError } from '@azimuth/common';
+import { countEach, counted, StoreError } from '@azimuth/common';
 import type { MetadataIntent, MetadataNodeAddress, MetadataNodeEntry } from '@azimuth/records';
 
 /** The changes that an intent makes to the record, and the messages for the operator. */
@@ -214,11 +214,9 @@ function requireSpread(
 }
 
 function fullestZone(nodes: readonly MetadataNodeEntry[]): [zone: string, share: number] {
-  const zones = [...new Set(nodes.map(({ zone }) => zone))].map((zone): [string, number] => [
-    zone,
-    nodes.filter((node) => node.zone === zone).length / nodes.length,
-  ]);
-  return zones.sort(([, a], [, b]) => b - a)[0] ?? ['', 0];
+  const counts = [...countEach(nodes.map(({ zone }) => zone))];
+  const [fullest] = counts.sort(([, a], [, b]) => b - a);
+  return fullest === undefined ? ['', 0] : [fullest[0], fullest[1] / nodes.length];
 }
 
 function tolerance(voters: readonly MetadataNodeEntry[]): string {

@@ -1,10 +1,9 @@
 /** What a starting metadata node asks the others, over sessions of its own. */
+import type { NodeRuntime } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
-import type { Clock, Logger, Random } from '@azimuth/common';
 import { decodeRecord, encodeRecord, greetingSchema } from '@azimuth/records';
 import type { Greeting, SessionRequest } from '@azimuth/records';
 import { SessionClient } from '@azimuth/rpc';
-import type { TlsMaterial } from '@azimuth/rpc';
 import * as z from 'zod';
 
 import type { LogPosition } from '../../core/message';
@@ -19,15 +18,11 @@ const HOLDERS_TIMEOUT_MS = 10_000;
 const GREETING_TIMEOUT_MS = 2_000;
 const greetingAnswer = z.object({ result: greetingSchema });
 
-interface PeerQuestionOptions {
+interface PeerQuestionOptions extends Pick<NodeRuntime, 'tls' | 'clock' | 'random' | 'logger'> {
   readonly nodeId: string;
   readonly clusterId: string;
   readonly whenEmpty: 'bootstrap' | 'rejoin' | 'join';
   readonly peers: readonly RaftPeer[];
-  readonly tls: TlsMaterial;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
 }
 
 /** Decides what an empty log means, from the setting and from the answers of the other nodes. */

@@ -41,6 +41,14 @@ const ALLOWED: Partial<Record<Role, ReadonlySet<string>>> = {
   ]),
 };
 
+/** The commands that only some roles may propose. The root leader alone changes the members. */
+const PROPOSERS: ReadonlyMap<string, readonly Role[]> = new Map<RootCommandName, Role[]>([
+  ['Reseal', ['admin']],
+  ['CommitIdentities', ['gateway', 'admin']],
+  ['RegisterMetadataNode', ['metadata']],
+  ['ChangeMetadataNodes', []],
+]);
+
 /** Gateways verify signatures, workers ask key policies, and operators reseal the secrets. */
 const READS_IDENTITIES: readonly Role[] = ['gateway', 'replication', 'admin'];
 
@@ -103,23 +111,11 @@ function checkScope({ name: command, args }: Command, { role, nodeId }: PeerIden
 }
 
 function checkCommandAccess(name: string, args: unknown, peer: PeerIdentity): void {
-  const allowed = ALLOWED[peer.role];
-  if (allowed !== undefined && !allowed.has(name)) {
-    throw new StoreError('PERMISSION_DENIED', { command: name, role: peer.role });
-  }
-  if (name === 'Reseal' && peer.role !== 'admin') {
-    throw new StoreError('PERMISSION_DENIED', { command: name, role: peer.role });
-  }
-  if (name === 'CommitIdentities' && !['gateway', 'admin'].includes(peer.role)) {
-    throw new StoreError('PERMISSION_DENIED', { command: name, role: peer.role });
-  }
-  if (name === 'ChangeMetadataNodes' || name === 'RegisterMetadataNode') {
-    const { nodeId } = args as { nodeId?: string };
-    const isSelf = name === 'RegisterMetadataNode' && nodeId === peer.nodeId;
-    if (peer.role !== 'metadata' || !isSelf) {
-      throw new StoreError('PERMISSION_DENIED', { command: name, role: peer.role });
-    }
-  }
+  const isRefused =
+    ALLOWED[peer.role]?.has(name) === false ||
+    PROPOSERS.get(name)?.includes(peer.role) === false ||
+    (name === 'RegisterMetadataNode' && (args as { nodeId?: string }).nodeId !== peer.nodeId);
+  if (isRefused) throw new StoreError('PERMISSION_DENIED', { command: name, role: peer.role });
   if (name !== 'RegisterNode') return;
   const { node } = args as { node?: { nodeId?: string; zone?: string } };
   if (peer.role === 'storage' && (node?.nodeId !== peer.nodeId || node.zone !== peer.zone)) {
