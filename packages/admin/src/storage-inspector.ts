@@ -1,13 +1,13 @@
+import { StorageStubs } from '@azimuth/clients';
 import { lookUp } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
-import { StorageStub } from '@azimuth/proto';
 import type {
   ListFindingsResponse,
   ListShardsResponse,
   Statistics,
   StorageStubClient,
 } from '@azimuth/proto';
-import { createClient, unaryCall } from '@azimuth/rpc';
+import { unaryCall } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
 
 import { IN_TIME } from './cluster-access';
@@ -29,11 +29,10 @@ type ClientCall = ReturnType<StorageStubClient['ListShards']>;
 
 /** The queries that operators send to storage nodes. They return failures as values. */
 export class StorageInspector {
-  readonly #identity: { readonly tls: TlsMaterial; readonly clusterId: string };
-  readonly #stubs = new Map<string, StorageStubClient>();
+  readonly #stubs: StorageStubs;
 
   constructor(tls: TlsMaterial, clusterId: string) {
-    this.#identity = { tls, clusterId };
+    this.#stubs = new StorageStubs(tls, clusterId);
   }
 
   /** Reads the shard from its disk and verifies it. */
@@ -95,7 +94,7 @@ export class StorageInspector {
   }
 
   close(): void {
-    for (const stub of this.#stubs.values()) stub.close();
+    this.#stubs.close();
   }
 
   /** Returns null when the call fails. */
@@ -103,15 +102,7 @@ export class StorageInspector {
     node: StorageNodeEntry,
     send: (stub: StorageStubClient, ...rest: CallArguments<Answer>) => ClientCall,
   ): Promise<Answer | null> {
-    const answer = unaryCall<Answer>((...rest) => send(this.#stubOf(node), ...rest), IN_TIME);
+    const answer = unaryCall<Answer>((...rest) => send(this.#stubs.of(node), ...rest), IN_TIME);
     return answer.catch(() => null);
-  }
-
-  #stubOf({ nodeId, incarnation, host, rpcPort: port }: StorageNodeEntry): StorageStubClient {
-    const key = `${nodeId}/${incarnation}`;
-    const peer = { host, port, expectedRole: 'storage', expectedNodeId: nodeId } as const;
-    const stub = this.#stubs.get(key) ?? createClient(StorageStub, { ...this.#identity, ...peer });
-    this.#stubs.set(key, stub);
-    return stub;
   }
 }

@@ -41,8 +41,10 @@ export { checksumTableBytes, pageChecksum, PageChecksums } from './storage/page-
 export { SettingsPrecedence } from './view/settings-precedence';
 export { isShardSumTarget, parseShardSum, SUM_RANGE_BYTES_MAX } from './storage/shard-sum';
 export type { ShardSumRequest, ShardSumTerm, SumNode } from './storage/shard-sum';
+export { StorageStubs } from './storage/storage-stubs';
 export { SuspectDisks } from './storage/suspect-disks';
 export { readReplicationBacklog, recoveryPointOf } from './buckets/replication-backlog';
+export { abandonedConsumersJob } from './buckets/abandoned-consumers';
 export { scanUploads } from './buckets/scan-uploads';
 export { LocalNodes } from './metadata/local-nodes';
 export type { LocalAccess, LocalShards, Staleness } from './metadata/local-nodes';

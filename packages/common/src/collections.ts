@@ -42,3 +42,8 @@ export function lowerBound(names: readonly string[], name: string): number {
   }
   return low;
 }
+
+/** Splits the items, in their order, into lists of at most `sizeMax`. No list is empty. */
+export function* inBatches<Item>(items: readonly Item[], sizeMax: number): Generator<Item[]> {
+  for (let at = 0; at < items.length; at += sizeMax) yield items.slice(at, at + sizeMax);
+}

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import * as z from 'zod';
 
-import { StoreError } from './store-error';
+import { invalidArgument, StoreError } from './store-error';
 
 /** Where configuration may come from, highest priority first. Keys are the schema's camelCase names. */
 export interface ConfigSources {
@@ -39,7 +39,7 @@ export function parseConfig<Shape extends z.ZodRawShape>(
   const result = schema.safeParse(merged);
   if (result.success) return Object.freeze(result.data);
   const refused = result.error.issues.map((issue) => `${issue.path.join('.')}: ${issue.message}`);
-  throw new StoreError('INVALID_ARGUMENT', { reason: `wrong settings: ${refused.join('; ')}` });
+  throw invalidArgument(`wrong settings: ${refused.join('; ')}`);
 }
 
 /**
@@ -59,7 +59,8 @@ function valueOfText(text: string, field: z.core.$ZodType): unknown {
   return typeof json === 'number' ? json : text;
 }
 
-function parseJson(text: string): unknown {
+/** Undefined when the text is not JSON. */
+export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -83,8 +84,6 @@ export function readSettings(path: string): Readonly<Record<string, unknown>> {
     return JSON.parse(text) as Record<string, unknown>;
   } catch {
     // Drop the original error: its message quotes the file, which may hold secrets.
-    throw new StoreError('INVALID_ARGUMENT', {
-      reason: `the settings in ${path} are not valid JSON`,
-    });
+    throw invalidArgument(`the settings in ${path} are not valid JSON`);
   }
 }

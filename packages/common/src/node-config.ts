@@ -2,14 +2,16 @@ import { readFileSync } from 'node:fs';
 
 import * as z from 'zod';
 
-const port = z.coerce.number().int().min(0).max(65535);
+import { parseJson } from './config';
+
+export const portSchema = z.coerce.number().int().min(0).max(65535);
 
 /** How other processes reach a metadata node. */
 export const metadataPeerSchema = z.object({
   nodeId: z.string().min(1),
   zone: z.string().min(1),
   host: z.string().min(1),
-  port,
+  port: portSchema,
 });
 export type MetadataPeer = z.infer<typeof metadataPeerSchema>;
 
@@ -37,7 +39,7 @@ export const NODE_CONFIG_SHAPE = {
   host: z.string().default('127.0.0.1'),
   /** The address to listen on. Default: `host`. */
   listenHost: z.string().min(1).optional(),
-  adminPort: port.default(0),
+  adminPort: portSchema.default(0),
   /** Directory with ca.pem, node.pem and node-key.pem. Only `azimuth server` needs none. */
   tlsDirectory: z.string().min(1).optional(),
   metadataPeers: z.array(metadataPeerSchema).min(1),
@@ -62,13 +64,8 @@ export const NODE_CONFIG_SHAPE = {
 
 export type NodeConfig = Readonly<z.infer<z.ZodObject<typeof NODE_CONFIG_SHAPE>>>;
 
-export { port as portSchema };
-
 /** The address that a node listens on. */
-export function listenHostOf(config: {
-  readonly host: string;
-  readonly listenHost?: string | undefined;
-}): string {
+export function listenHostOf(config: Pick<NodeConfig, 'host' | 'listenHost'>): string {
   return config.listenHost ?? config.host;
 }
 
@@ -82,14 +79,9 @@ export function listOf<Item extends z.ZodType>(item: Item): z.ZodPreprocess<z.Zo
 
 /** Accepts JSON text in the environment, and the value itself in a file. */
 export function jsonOf<Value extends z.ZodType>(schema: Value): z.ZodPreprocess<Value> {
-  return z.preprocess((value): unknown => {
-    try {
-      return typeof value === 'string' ? JSON.parse(value) : value;
-    } catch {
-      // No schema accepts null.
-      return null;
-    }
-  }, schema);
+  // No schema accepts null.
+  const read = (value: unknown) => (typeof value === 'string' ? (parseJson(value) ?? null) : value);
+  return z.preprocess(read, schema);
 }
 
 /** A running role. `close` drains, stops and releases everything; it is safe to call twice. */

@@ -71,3 +71,17 @@ it('work of the system takes all permits, and a second release gives nothing bac
   void semaphore.acquire();
   await expect(semaphore.acquire()).rejects.toMatchObject({ code: 'OVERLOADED' });
 });
+
+it('run holds the permits during the work, and gives them back when it fails', async () => {
+  const semaphore = new FairSemaphore({ permits: 1 });
+  const steps: string[] = [];
+  const work = async (): Promise<void> => {
+    steps.push('begins');
+    await setImmediate();
+    steps.push('fails');
+    throw new Error('failed');
+  };
+  const outcomes = await Promise.allSettled([semaphore.run(work), semaphore.run(work)]);
+  expect(outcomes.map(({ status }) => status)).toEqual(['rejected', 'rejected']);
+  expect(steps).toEqual(['begins', 'fails', 'begins', 'fails']);
+});

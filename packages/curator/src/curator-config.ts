@@ -28,15 +28,23 @@ export const curatorConfigSchema = z.object({
     .min(1024 * 1024)
     .default(1024 * 1024 * 1024),
   repairOperationsPerSecond: z.coerce.number().int().min(1).default(2_000),
+  /** Garbage is kept for this time, so that readers with an old manifest can finish. */
   garbageGraceMs: durationMs.default(10 * 60_000),
+  /** An unreferenced blob younger than this may still be committed. */
   orphanAgeMinMs: durationMs.default(ORPHAN_AGE_MIN_MS),
   /**
    * Must be longer than the maximum age of a blob at its commit. After this time, no new commit can
    * refer to a blob of a sealed group.
    */
   sealedAgeMinMs: durationMs.default(BLOB_COMMIT_AGE_MAX_MS + HOUR_MS),
+  /** If a bucket deletion takes longer than this, its gateway has abandoned it. */
   bucketDeletionAgeMinMs: durationMs.default(60_000),
+  /**
+   * An unreferenced blob younger than this may belong to a running write, so its disk must not
+   * leave yet.
+   */
   leavingAgeMinMs: durationMs.default(60_000),
+  /** Maximum time between two full listings of a group. */
   reconcileIntervalMs: durationMs.default(HOUR_MS),
 });
 

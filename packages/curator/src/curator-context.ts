@@ -1,32 +1,18 @@
-import { indexGroupsOf } from '@azimuth/clients';
+import { indexGroupsOf, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import type { ClusterView, MetadataClient, StorageClient } from '@azimuth/clients';
 import type { Clock, FairSemaphore, Logger, Pace, Random, Throttle } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import type { ObjectKeys } from '@azimuth/encryption';
 import type { Codec } from '@azimuth/erasure';
+import type { PlacementGroup } from '@azimuth/placement';
 
+import type { CuratorConfig } from './curator-config';
 import type { CuratorMetrics } from './curator-metrics';
 import type { RepairProgress } from './repair/repair-progress';
 import type { StorageControl } from './storage-control';
 
-/** Settings of the jobs. Only tests may lower the ages. */
-export interface CuratorSettings {
-  /** Garbage is kept for this time, so that readers with an old manifest can finish. */
-  readonly garbageGraceMs: number;
-  /** An unreferenced blob younger than this may still be committed. */
-  readonly orphanAgeMinMs: number;
-  /** A commit may still refer to a group that was sealed more recently than this. */
-  readonly sealedAgeMinMs: number;
-  /** If a bucket deletion takes longer than this, its gateway has abandoned it. */
-  readonly bucketDeletionAgeMinMs: number;
-  /**
-   * An unreferenced blob younger than this may belong to a running write, so its disk must not
-   * leave yet.
-   */
-  readonly leavingAgeMinMs: number;
-  /** Maximum time between two full listings of a group. */
-  readonly reconcileIntervalMs: number;
-}
+/** The settings that the jobs read: the ages and intervals. */
+export type CuratorSettings = Pick<CuratorConfig, keyof CuratorConfig & `${string}Ms`>;
 
 /** The dependencies of the jobs. All side effects of a job go through this object. */
 export interface CuratorContext {
@@ -65,4 +51,9 @@ export interface CuratorContext {
 /** All index groups of the cluster. */
 export function indexGroups(context: CuratorContext): readonly string[] {
   return indexGroupsOf(context.view.map());
+}
+
+/** True when the view is recent, and the placement group has not changed since `group` was read. */
+export function isCurrent({ view }: CuratorContext, group: PlacementGroup): boolean {
+  return view.ageMs() <= WATCH_AGE_MAX_MS && view.map().groups.get(group.pgId) === group;
 }

@@ -1,4 +1,5 @@
 import { requireRecentView } from '@azimuth/clients';
+import { sumOf } from '@azimuth/common';
 import { lockEndOfKey } from '@azimuth/encryption';
 import { BucketSchedule, isPaused, runningScans, untilViewChanges } from '@azimuth/jobs';
 import type { Job, Partition } from '@azimuth/jobs';
@@ -148,8 +149,7 @@ async function countOutboxes(context: CuratorContext): Promise<void> {
   for (const group of indexGroups(context)) {
     counts.push(await metadata.queryIndex(group, 'CountOutbox', {}, { signal }));
   }
-  const sum = (name: keyof (typeof counts)[number]): number =>
-    counts.reduce((total, ofGroup) => total + ofGroup[name], 0);
+  const sum = (name: keyof (typeof counts)[number]) => sumOf(counts.map((each) => each[name]));
   for (const kind of OUTBOX_KIND_NAMES) metrics.outboxEntries.set({ kind }, sum(`${kind}Entries`));
   metrics.missingShards.set(sum('missingShards'));
 }

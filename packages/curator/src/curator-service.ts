@@ -1,7 +1,6 @@
 import { awaitedView, ownProcess } from '@azimuth/clients';
-import type { ClusterView, MetadataClient, StorageClient } from '@azimuth/clients';
 import { FairSemaphore, Pace, Throttle } from '@azimuth/common';
-import type { Clock, Logger, Random, Service } from '@azimuth/common';
+import type { Service } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
 import { awaitedRootKey, ObjectKeys, watchRootKey } from '@azimuth/encryption';
 import { createCodec } from '@azimuth/erasure';
@@ -13,23 +12,10 @@ import type { CuratorContext } from './curator-context';
 import { curatorJobs } from './curator-jobs';
 import { createCuratorMetrics } from './curator-metrics';
 import { RepairProgress } from './repair/repair-progress';
-import { WINDOW_BYTES } from './shards/rebuild-shards';
-import type { StorageControl } from './storage-control';
+import { WINDOW_BYTES } from './shards/blob-shards';
 
-export interface CuratorParts {
-  readonly metadata: MetadataClient;
-  readonly view: ClusterView;
-  readonly storage: StorageClient;
-  readonly control: StorageControl;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
-  readonly registry: Registry;
-}
-
-export interface CuratorService extends Service {
-  readonly adminPort: number;
-}
+type Clients = 'metadata' | 'view' | 'storage' | 'control' | 'clock' | 'random' | 'logger';
+type CuratorParts = Pick<CuratorContext, Clients> & { readonly registry: Registry };
 
 /**
  * Arena windows for one rebuild or copy: all shards of the source and of the copy, for profiles
@@ -49,7 +35,7 @@ export async function startCurator(
   config: CuratorConfig,
   parts: CuratorParts,
   nodeHost = ownProcess(),
-): Promise<CuratorService> {
+): Promise<Service> {
   const { metadata, view, clock, logger, registry } = parts;
   const metrics = createCuratorMetrics(registry);
   const lease = new Lease({ metadata, clock, logger, name: 'curator', holder: config.nodeId });
@@ -99,7 +85,6 @@ export async function startCurator(
   const stopWatching = watchRootKey(rootKey, { ...parts, role: 'curator', nodeId: config.nodeId });
   logger.info({ adminPort: admin.port }, 'curator started');
   return {
-    adminPort: admin.port,
     async close() {
       stopWatching();
       stopped.abort();

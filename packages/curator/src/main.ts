@@ -19,7 +19,7 @@ export async function runCurator(
   const config = parseConfig(curatorConfigSchema, sources);
   return runNode('curator', config, nodeHost, async (_, runtime) => {
     const clients = connectCluster(config, runtime);
-    const control = createStorageControl({ tls: runtime.tls, clusterId: config.clusterId });
+    const control = createStorageControl(runtime.tls, config.clusterId);
     runtime.onClose(() => control.close());
     const curator = await startCurator(config, { ...clients, control }, nodeHost);
     runtime.onClose(() => curator.close());

@@ -26,24 +26,20 @@ export async function* outboxPages(
 }
 
 export async function acknowledge(
-  context: CuratorContext,
+  { metadata, signal }: CuratorContext,
   indexGroup: string,
   entries: readonly OutboxEntry[],
 ): Promise<void> {
   if (entries.length === 0) return;
   const ids = entries.map(({ id }) => id);
-  await context.metadata.index(
-    indexGroup,
-    'AcknowledgeOutbox',
-    { ids },
-    { signal: context.signal },
-  );
+  await metadata.index(indexGroup, 'AcknowledgeOutbox', { ids }, { signal });
 }
 
-/** Finds the references to each blob; see `resolveBlobs` of the clients. */
+/** Finds the references to the blob of each item; see `resolveBlobs` of the clients. */
 export function resolveBlobs(
   { metadata, view, signal }: CuratorContext,
-  blobIds: readonly string[],
+  items: readonly { readonly blob: { readonly blobId: string } }[],
 ): Promise<ReadonlyMap<string, Resolution>> {
+  const blobIds = items.map(({ blob }) => blob.blobId);
   return resolveByReads(metadata, view.map().settings.indexGroups, blobIds, { signal });
 }

@@ -1,9 +1,9 @@
+import { StorageStubs } from '@azimuth/clients';
 import type { ShardAddress, ShardAttributes } from '@azimuth/clients';
 import { lookUp } from '@azimuth/common';
 import type { DiskId, StorageNodeEntry } from '@azimuth/placement';
-import { StorageStub } from '@azimuth/proto';
-import type { StorageStubClient } from '@azimuth/proto';
-import { createClient, unaryCall } from '@azimuth/rpc';
+import type { ListFindingsResponse } from '@azimuth/proto';
+import { unaryCall } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
 
 export interface ShardName {
@@ -73,7 +73,6 @@ const REBUILD_TIMEOUT_MS = 60_000;
  * its rebuilds together.
  */
 const REBUILD_BYTES_PER_MS_MIN = 256;
-const STUBS_MAX = 1_024;
 
 const VERDICTS: Readonly<Record<string, ShardVerdict>> = {
   INTACT: 'intact',
@@ -81,108 +80,54 @@ const VERDICTS: Readonly<Record<string, ShardVerdict>> = {
   CORRUPT: 'corrupt',
 };
 
-export function createStorageControl(options: {
-  readonly tls: TlsMaterial;
-  readonly clusterId: string;
-}): StorageControl {
-  return new RpcStorageControl(options.tls, options.clusterId);
-}
+export function createStorageControl(tls: TlsMaterial, clusterId: string): StorageControl {
+  const stubs = new StorageStubs(tls, clusterId);
+  return {
+    async verifyShards(node, diskId, shards, signal) {
+      const request = { diskId, shards: [...shards] };
+      const { verdicts } = await unaryCall<{ verdicts: readonly string[] }>(
+        (options, done) => stubs.of(node).VerifyShards(request, options, done),
+        { timeoutMs: VERIFY_TIMEOUT_MS, signal },
+      );
+      return shards.map((_, index) => lookUp(VERDICTS, verdicts[index] ?? '') ?? 'unknown');
+    },
 
-class RpcStorageControl implements StorageControl {
-  readonly #tls: TlsMaterial;
-  readonly #clusterId: string;
-  /** Clients by node, address and incarnation. A restarted node therefore gets a new connection. */
-  readonly #stubs = new Map<string, StorageStubClient>();
+    async rebuildShard(target, attributes, sources, signal) {
+      const { diskId, blobId, shardIndex } = target;
+      const { pgId, profile, blobSizeBytes, blockBytes, shardSizeBytes } = attributes;
+      const request = {
+        diskId,
+        shard: { blobId, shardIndex },
+        pgId,
+        k: profile.k,
+        m: profile.m,
+        blobSizeBytes,
+        blockBytes,
+        sources: sources.map(({ node, ...source }) => ({
+          shardIndex: source.shardIndex,
+          diskId: source.diskId,
+          nodeId: node.nodeId,
+          zone: node.zone,
+          incarnation: node.incarnation,
+          host: node.host,
+          bulkPort: node.bulkPort,
+          rpcPort: node.rpcPort,
+        })),
+      };
+      return unaryCall<RebuildOutcome>(
+        (options, done) => stubs.of(target.node).RebuildShard(request, options, done),
+        { timeoutMs: REBUILD_TIMEOUT_MS + shardSizeBytes / REBUILD_BYTES_PER_MS_MIN, signal },
+      );
+    },
 
-  constructor(tls: TlsMaterial, clusterId: string) {
-    this.#tls = tls;
-    this.#clusterId = clusterId;
-  }
+    async listFindings(node, diskId, limit, signal) {
+      const { findings } = await unaryCall<ListFindingsResponse>(
+        (options, done) => stubs.of(node).ListFindings({ diskId, limit }, options, done),
+        { timeoutMs: LIST_TIMEOUT_MS, signal },
+      );
+      return findings.flatMap(({ pgId, shard }) => (shard === null ? [] : [{ pgId, ...shard }]));
+    },
 
-  async verifyShards(
-    node: StorageNodeEntry,
-    diskId: DiskId,
-    shards: readonly ShardName[],
-    signal?: AbortSignal,
-  ): Promise<readonly ShardVerdict[]> {
-    const request = { diskId, shards: [...shards] };
-    const response = await unaryCall<{ verdicts: readonly string[] }>(
-      (options, done) => this.#stub(node).VerifyShards(request, options, done),
-      { timeoutMs: VERIFY_TIMEOUT_MS, signal },
-    );
-    return shards.map((_, index) => lookUp(VERDICTS, response.verdicts[index] ?? '') ?? 'unknown');
-  }
-
-  async rebuildShard(
-    target: ShardAddress,
-    attributes: ShardAttributes,
-    sources: readonly ShardAddress[],
-    signal?: AbortSignal,
-  ): Promise<RebuildOutcome> {
-    const { diskId, blobId, shardIndex } = target;
-    const { pgId, profile, blobSizeBytes, blockBytes, shardSizeBytes } = attributes;
-    const request = {
-      diskId,
-      shard: { blobId, shardIndex },
-      pgId,
-      k: profile.k,
-      m: profile.m,
-      blobSizeBytes,
-      blockBytes,
-      sources: sources.map(({ node, ...source }) => ({
-        shardIndex: source.shardIndex,
-        diskId: source.diskId,
-        nodeId: node.nodeId,
-        zone: node.zone,
-        incarnation: node.incarnation,
-        host: node.host,
-        bulkPort: node.bulkPort,
-        rpcPort: node.rpcPort,
-      })),
-    };
-    return unaryCall<RebuildOutcome>(
-      (options, done) => this.#stub(target.node).RebuildShard(request, options, done),
-      { timeoutMs: REBUILD_TIMEOUT_MS + shardSizeBytes / REBUILD_BYTES_PER_MS_MIN, signal },
-    );
-  }
-
-  async listFindings(
-    node: StorageNodeEntry,
-    diskId: DiskId,
-    limit: number,
-    signal?: AbortSignal,
-  ): Promise<readonly ShardFinding[]> {
-    const response = await unaryCall<{
-      findings: readonly { pgId: number; shard: ShardName | null }[];
-    }>((options, done) => this.#stub(node).ListFindings({ diskId, limit }, options, done), {
-      timeoutMs: LIST_TIMEOUT_MS,
-      signal,
-    });
-    return response.findings.flatMap(({ pgId, shard }) =>
-      shard === null ? [] : [{ pgId, blobId: shard.blobId, shardIndex: shard.shardIndex }],
-    );
-  }
-
-  close(): void {
-    for (const stub of this.#stubs.values()) stub.close();
-    this.#stubs.clear();
-  }
-
-  #stub(node: StorageNodeEntry): StorageStubClient {
-    const key = `${node.nodeId} ${node.host}:${node.rpcPort} ${node.incarnation}`;
-    let stub = this.#stubs.get(key);
-    if (stub === undefined) {
-      if (this.#stubs.size >= STUBS_MAX) this.close();
-      stub = createClient(StorageStub, {
-        host: node.host,
-        port: node.rpcPort,
-        tls: this.#tls,
-        clusterId: this.#clusterId,
-        expectedRole: 'storage',
-        expectedNodeId: node.nodeId,
-      });
-      this.#stubs.set(key, stub);
-    }
-    return stub;
-  }
+    close: () => stubs.close(),
+  };
 }

@@ -1,11 +1,11 @@
 import { seededRandom, silentLogger } from '@azimuth/common';
+import type { Service } from '@azimuth/common';
 import { fieldsExcept, indexSlotOfKey } from '@azimuth/records';
 import { MemoryMetadataClient, VirtualClock } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 
 import { curatorConfigSchema } from '../src/curator-config';
 import { startCurator } from '../src/curator-service';
-import type { CuratorService } from '../src/curator-service';
 import { FakeCluster } from './fake-cluster';
 
 const BUCKET_ID = '00112233445566778899aabbccddeeff';
@@ -21,7 +21,7 @@ async function advance(clock: VirtualClock, untilMs: number): Promise<void> {
 }
 
 describe('startCurator', () => {
-  const services: CuratorService[] = [];
+  const services: Service[] = [];
 
   afterEach(async () => {
     await Promise.all(services.splice(0).map((service) => service.close()));

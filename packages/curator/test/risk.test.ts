@@ -46,7 +46,7 @@ describe('the order of repair', () => {
     queue.add(work('middle', 2), 1);
     const order = [...queue.drain(2)].flat().map(({ name }) => name);
     expect(order).toEqual(['old', 'young', 'middle', 'safe', 'waits']);
-    expect(queue.size).toBe(0);
+    expect([...queue.drain(2)]).toEqual([]);
   });
 
   it('keeps the riskiest when there is more than it may hold', () => {
@@ -54,7 +54,6 @@ describe('the order of repair', () => {
     for (let at = 0; at < 100; at += 1) queue.add(work(`safe-${at}`, at), 2);
     queue.add(work('risky', 200), 0);
     queue.add(work('middle', 201), 1);
-    expect(queue.size).toBe(3);
     const order = [...queue.drain(10)].flat().map(({ name }) => name);
     expect(order).toEqual(['risky', 'middle', 'safe-0']);
   });

@@ -1,25 +1,22 @@
-import { Counter, Gauge } from 'prom-client';
+import { metricsIn } from '@azimuth/common';
 import type { Registry } from 'prom-client';
 
-export interface JobMetrics {
-  readonly runs: Counter<'name' | 'outcome'>;
-  readonly partitions: Gauge<'name'>;
-}
+export type JobMetrics = ReturnType<typeof createJobMetrics>;
 
 /** The label is `name`, because Prometheus adds a label `job` of its own. */
-export function createJobMetrics(role: string, registry: Registry): JobMetrics {
+export function createJobMetrics(role: string, registry: Registry) {
+  const { counter, gauge } = metricsIn(registry, `azimuth_${role}_job_`);
   return {
-    runs: new Counter({
-      name: `azimuth_${role}_job_runs_total`,
-      help: 'Runs of background jobs and of their partitions: done, failed or paused.',
-      labelNames: ['name', 'outcome'],
-      registers: [registry],
-    }),
-    partitions: new Gauge({
-      name: `azimuth_${role}_job_partitions`,
-      help: 'Partitions of a background job that run, or wait for a slot.',
-      labelNames: ['name'],
-      registers: [registry],
-    }),
+    runs: counter(
+      'runs_total',
+      'Runs of background jobs and of their partitions: done, failed or paused.',
+      'name',
+      'outcome',
+    ),
+    partitions: gauge(
+      'partitions',
+      'Partitions of a background job that run, or wait for a slot.',
+      'name',
+    ),
   };
 }

@@ -1,6 +1,6 @@
 import { EventConsumer, indexGroupsOf, readEventLogs } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
-import { isBug, Tally } from '@azimuth/common';
+import { addTo, groupBy, isBug, Tally } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import { DETAILED_CONSUMER } from '@azimuth/records';
 import type { EventLogSummary, VersionEvent } from '@azimuth/records';
@@ -64,9 +64,6 @@ interface Place {
   readonly waiting: number | null;
 }
 
-const idOf = ({ bucketId, consumer }: Pick<Subscription, 'bucketId' | 'consumer'>): string =>
-  `${bucketId} ${consumer}`;
-
 const targetOf = ({ consumer, isBlocked }: Subscription): string =>
   isBlocked ? BLOCKED : consumer;
 
@@ -120,7 +117,7 @@ export class Dispatcher {
         ({ subscription, waiting }) => waiting === null || (waiting > 0 && !subscription.isBlocked),
       )
       .map((place) => {
-        const name = `${place.group} ${idOf(place.subscription)}`;
+        const name = `${place.group} ${place.subscription.bucketId} ${place.subscription.consumer}`;
         return { ...place, name, round: this.#servedRounds.get(name) ?? 0 };
       });
     if (isScan) {
@@ -140,13 +137,21 @@ export class Dispatcher {
     await Promise.all(readers.map(({ ended }) => ended));
   }
 
+  /** True for a consumer of notifications that no subscription needs. */
+  isAbandoned(bucketId: string, consumer: string): boolean {
+    return consumer.startsWith(DETAILED_CONSUMER) && !this.#present({ bucketId, consumer });
+  }
+
   #subscribed(): Subscribed {
     const all = this.#options.subscriptions();
     if (all !== this.#lastSubscribed.all) this.#lastSubscribed = indexSubscriptions(all);
     return this.#lastSubscribed;
   }
 
-  #present({ bucketId, consumer }: Subscription): Subscription | undefined {
+  #present({
+    bucketId,
+    consumer,
+  }: Pick<Subscription, 'bucketId' | 'consumer'>): Subscription | undefined {
     return this.#subscribed()
       .byBucket.get(bucketId)
       ?.find((each) => each.consumer === consumer);
@@ -232,50 +237,13 @@ function poolsOf(subscription: Subscription): readonly [ofTarget: string, ofAcco
 }
 
 function indexSubscriptions(all: readonly Subscription[]): Subscribed {
-  const byBucket = new Map<string, Subscription[]>();
-  const pools = new Map<string, Subscription>();
-  for (const each of all) {
-    const ofBucket = byBucket.get(each.bucketId) ?? [];
-    ofBucket.push(each);
-    byBucket.set(each.bucketId, ofBucket);
-    if (!each.isBlocked) pools.set(poolsOf(each)[1], each);
-  }
-  return { all, byBucket, pools: [...pools.values()] };
+  const usable = all.filter(({ isBlocked }) => !isBlocked);
+  const pools = new Map(usable.map((each) => [poolsOf(each)[1], each]));
+  return { all, byBucket: groupBy(all, ({ bucketId }) => bucketId), pools: [...pools.values()] };
 }
 
 function backlogOf(places: readonly Place[]): ReadonlyMap<string, number> {
   const backlog = new Map<string, number>();
-  for (const { subscription, waiting } of places) {
-    const target = targetOf(subscription);
-    backlog.set(target, (backlog.get(target) ?? 0) + (waiting ?? 0));
-  }
+  for (const place of places) addTo(backlog, targetOf(place.subscription), place.waiting ?? 0);
   return backlog;
-}
-
-/**
- * Removes the consumers that have no subscription now and had none at the call before: a consumer
- * is registered shortly before its configuration. Returns the suspects for the next call.
- */
-export async function removeAbandonedConsumers(
-  { metadata, view, subscriptions }: Omit<DispatcherOptions, 'onBug'>,
-  suspects: ReadonlySet<string>,
-  signal: AbortSignal,
-): Promise<ReadonlySet<string>> {
-  const found = new Set<string>();
-  for (const group of indexGroupsOf(view.map())) {
-    const logs = await readEventLogs(metadata, group, signal);
-    const wanted = new Set(subscriptions().map(idOf));
-    for (const { bucketId, consumers } of logs) {
-      for (const { name } of consumers) {
-        const id = idOf({ bucketId, consumer: name });
-        if (!name.startsWith(DETAILED_CONSUMER) || wanted.has(id)) continue;
-        if (suspects.has(id))
-          await new EventConsumer(metadata, { indexGroups: [group], bucketId, name }).remove({
-            signal,
-          });
-        else found.add(id);
-      }
-    }
-  }
-  return found;
 }

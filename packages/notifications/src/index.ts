@@ -1,4 +1,4 @@
-export { Dispatcher, removeAbandonedConsumers } from './dispatcher';
+export { Dispatcher } from './dispatcher';
 export type { Subscription } from './dispatcher';
 export { testMessage } from './messages';
 export { notificationConsumer, Notifier } from './notifier';

@@ -1,5 +1,5 @@
 import { notificationOf, notificationTargetsOf } from '@azimuth/bucket-rules';
-import { backoffMs, mapLimited, required } from '@azimuth/common';
+import { backoffMs, groupBy, mapLimited, required } from '@azimuth/common';
 import type { Clock, Logger, Random } from '@azimuth/common';
 import { DETAILED_CONSUMER } from '@azimuth/records';
 import type { BucketRecord, VersionEvent } from '@azimuth/records';
@@ -53,8 +53,7 @@ export class Notifier {
       consumer: notificationConsumer(target),
       isBlocked: this.#options.targets.find(target, source.accountId) === null,
       handle: async (events, signal) => {
-        const byKey = new Map<string, VersionEvent[]>();
-        for (const event of events) byKey.set(event.key, [...(byKey.get(event.key) ?? []), event]);
+        const byKey = groupBy(events, ({ key }) => key);
         await mapLimited([...byKey.values()], KEYS_IN_PARALLEL, async (ofKey) => {
           for (const event of ofKey) await this.#deliver(source, event, target, signal);
         });

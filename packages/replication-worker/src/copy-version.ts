@@ -1,7 +1,7 @@
 import { hasLock, isArchived, needsRestore } from '@azimuth/bucket-rules';
 import type { ReplicationRule } from '@azimuth/bucket-rules';
 import type { MetadataClient } from '@azimuth/clients';
-import { hasCode, lookUp } from '@azimuth/common';
+import { hasCode, lookUp, sumOf } from '@azimuth/common';
 import type { FairSemaphore } from '@azimuth/common';
 import { BUCKET_OWNER } from '@azimuth/records';
 import type {
@@ -249,8 +249,13 @@ async function sendChange(context: CopyContext, version: OpenVersion): Promise<b
 
 function sentHead({ rules, recoveryPoint }: CopyContext, { head, state }: OpenVersion): SentHead {
   const { isRepair } = state;
+  // What the rule says about copies.
+  const destination = rules.find(({ id }) => id === state.rule)?.destination;
+  const { storageClass = head.storageClass, overridesOwner = false } = destination ?? {};
   return {
-    ...withOverrides(head, rules, state.rule),
+    ...head,
+    storageClass,
+    ...(overridesOwner && { owner: BUCKET_OWNER, acl: null }),
     ...recoveryPoint(),
     ...(isRepair && { isRepair }),
   };
@@ -277,28 +282,13 @@ async function send(context: CopyContext, version: OpenVersion): Promise<string 
     body: body ?? { inline: null, blobs: [], parts: null },
   });
   const blobBytes = sumOf((body?.blobs ?? []).map(({ sizeBytes }) => sizeBytes));
-  const release = await memory.acquire(owner, Math.min(blobBytes, COPY_MEMORY_BYTES), signal);
-  try {
-    return await destination.putVersion(sent, content, signal);
-  } finally {
-    release();
-  }
-}
-
-function sumOf(numbers: readonly number[]): number {
-  return numbers.reduce((sum, number) => sum + number, 0);
-}
-
-/** What the rule says about copies. */
-function withOverrides(
-  head: VersionHead,
-  rules: readonly ReplicationRule[],
-  ruleId: string,
-): VersionHead {
-  const destination = rules.find(({ id }) => id === ruleId)?.destination;
-  const { storageClass = head.storageClass, overridesOwner = false } = destination ?? {};
-  const sent = { ...head, storageClass };
-  return overridesOwner ? { ...sent, owner: BUCKET_OWNER, acl: null } : sent;
+  const memoryBytes = Math.min(blobBytes, COPY_MEMORY_BYTES);
+  return memory.run(
+    () => destination.putVersion(sent, content, signal),
+    owner,
+    memoryBytes,
+    signal,
+  );
 }
 
 async function recordState(

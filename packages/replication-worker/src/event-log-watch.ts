@@ -20,6 +20,12 @@ interface EventPlace {
   readonly position: number;
 }
 
+interface WatchOptions {
+  readonly metadata: Pick<MetadataClient, 'queryIndex'>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
 interface Waiter extends EventPlace {
   readonly event: Wakeup;
   isRegistered: boolean;
@@ -30,25 +36,14 @@ interface Waiter extends EventPlace {
  * a bucket without changes costs almost nothing.
  */
 export class EventLogWatch {
-  readonly #metadata: Pick<MetadataClient, 'queryIndex'>;
   readonly #group: string;
-  readonly #clock: Clock;
-  readonly #logger: Logger;
+  readonly #options: WatchOptions;
   readonly #waiters = new Set<Waiter>();
   readonly #arrival = new Wakeup();
 
-  constructor(
-    group: string,
-    options: {
-      readonly metadata: Pick<MetadataClient, 'queryIndex'>;
-      readonly clock: Clock;
-      readonly logger: Logger;
-    },
-  ) {
+  constructor(group: string, options: WatchOptions) {
     this.#group = group;
-    this.#metadata = options.metadata;
-    this.#clock = options.clock;
-    this.#logger = options.logger;
+    this.#options = options;
   }
 
   /**
@@ -71,13 +66,13 @@ export class EventLogWatch {
     let pauseMs = PAUSE_MS_MIN;
     while (!signal.aborted) {
       if (this.#waiters.size === 0) await this.#arrival.wait(signal);
-      await this.#clock.sleep(pauseMs, signal).catch(() => undefined);
+      await this.#options.clock.sleep(pauseMs, signal).catch(() => undefined);
       try {
         const isNew = await this.#look(signal);
         pauseMs = isNew ? PAUSE_MS_MIN : Math.min(PAUSE_MS_MAX, 1.5 * pauseMs);
       } catch (error) {
         if (error instanceof AssertionError) throw error;
-        this.#logger.debug({ group: this.#group, error }, 'cannot read the event logs');
+        this.#options.logger.debug({ group: this.#group, error }, 'cannot read the event logs');
       }
     }
   }
@@ -86,7 +81,7 @@ export class EventLogWatch {
   async #look(signal: AbortSignal): Promise<boolean> {
     // A waiter that comes during the look may already have read what the look finds.
     const waiters = [...this.#waiters];
-    const found = await readEventLogs(this.#metadata, this.#group, signal, {
+    const found = await readEventLogs(this.#options.metadata, this.#group, signal, {
       consumerPrefix: CONSUMER_PREFIX,
     });
     const logs = new Map(found.map((log) => [log.bucketId, log]));

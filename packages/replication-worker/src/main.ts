@@ -1,16 +1,22 @@
-import { connectCluster, runNode } from '@azimuth/clients';
+import { awaitedView, connectCluster, runNode } from '@azimuth/clients';
 import type { ClusterView, NodeHost } from '@azimuth/clients';
-import { parseConfig } from '@azimuth/common';
+import { FairSemaphore, parseConfig, StoreError } from '@azimuth/common';
 import type { Clock, ConfigSources, Service } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
+import { awaitedRootKey, ObjectKeys, watchRootKey } from '@azimuth/encryption';
 import type { DecryptGuard } from '@azimuth/encryption';
 import { createCodec } from '@azimuth/erasure';
+import { createJobMetrics, WorkerGroup } from '@azimuth/jobs';
 
-import type { Destination } from './destination/destination';
+import { bandwidthPace } from './bandwidth';
 import { replicationConfigSchema } from './replication-config';
-import { startReplication } from './replication-service';
+import { createReplicationMetrics } from './replication-metrics';
+import { ReplicationWorker } from './replication-worker';
 import { destinationOfTarget } from './target-destination';
-import type { WantedStream } from './wanted-streams';
+import { openContent } from './version-content';
+
+/** Limits the copies of a worker. One account gets half of them. */
+const DESTINATIONS_AT_FULL_SPEED = 8;
 
 /**
  * Runs a replication worker until `close`.
@@ -31,22 +37,51 @@ export async function runReplication(
 ): Promise<Service> {
   const config = parseConfig(replicationConfigSchema, sources);
   return runNode('replication', config, nodeHost, async (_, runtime) => {
-    const { clusterId, zone, region, rootKey } = config;
+    const { clusterId, nodeId, zone, region, copiesPerDestinationMax: copiesMax } = config;
+    const { bytesPerSecond = null, bandwidthPeriods: periods } = config;
     const clients = connectCluster(config, runtime, { withIdentities: true });
-    const { view, clock, logger } = clients;
+    const { view, clock, logger, registry } = clients;
     const codec = createCodec({ arenaBytes: config.bodyMemoryBytes });
     const dataPath = createDataPath({ ...clients, codec, zone });
-    const openDestination = (wanted: WantedStream): Destination =>
-      destinationOfTarget(wanted, { region, rootKey, clock, logger });
     const mayDecrypt = openGuard({ clusterId, region, view, clock });
-    const parts = { ...clients, dataPath, openDestination, mayDecrypt };
-    const worker = await startReplication(config, parts, nodeHost);
+    const workers = new WorkerGroup({ ...clients, name: 'replication', nodeId });
+    const bandwidth = bandwidthPace({ bytesPerSecond, periods }, clock, () => workers.size);
+    const keys = new ObjectKeys(config, clients);
+    const stopped = new AbortController();
+    const worker: ReplicationWorker = new ReplicationWorker(
+      {
+        ...clients,
+        workers,
+        jobMetrics: createJobMetrics('replication', registry),
+        openDestination: (wanted) => destinationOfTarget(wanted, config, clients),
+        contentOf: async (name, version) => {
+          const bucket = await view.bucket(name);
+          if (bucket === null) throw new StoreError('BUCKET_NOT_FOUND', { name });
+          return openContent({ ...version, bucket }, { dataPath, keys, mayDecrypt, bandwidth });
+        },
+        // The data path uses half of it for reads.
+        memory: new FairSemaphore({ permits: config.bodyMemoryBytes / 2, share: 3 / 4 }),
+        copies: new FairSemaphore({ permits: DESTINATIONS_AT_FULL_SPEED * copiesMax }),
+        copiesMax,
+        metrics: createReplicationMetrics(registry, () => worker.inFlight()),
+      },
+      stopped.signal,
+    );
+    const { rootKey } = keys.kms.keyring;
+    const admin = await nodeHost.serveAdmin(
+      { registry, whyNotReady: () => awaitedRootKey(rootKey) ?? awaitedView(view) },
+      config,
+    );
+    runtime.onClose(() => admin.close());
+    const running = worker.run();
     runtime.onClose(() => {
-      const closed = worker.close();
+      stopped.abort();
       // The worker waits for a change of the view, and a closed view ends that wait.
       view.close();
-      return closed;
+      return running;
     });
-    return worker;
+    runtime.onClose(watchRootKey(rootKey, { ...clients, role: 'replication', nodeId }));
+    logger.info({ adminPort: admin.port }, 'replication worker started');
+    return {};
   });
 }

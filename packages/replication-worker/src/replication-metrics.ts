@@ -1,45 +1,28 @@
-import { Counter, Gauge } from 'prom-client';
+import { metricsIn, sumOf } from '@azimuth/common';
+import { Gauge } from 'prom-client';
 import type { Registry } from 'prom-client';
 
-/** What the gauges show about a stream. */
-export interface StreamProgress {
-  readonly bucket: string;
-  readonly destination: string;
-  readonly inFlight: number;
-}
+export type ReplicationMetrics = ReturnType<typeof createReplicationMetrics>;
 
-export interface ReplicationMetrics {
-  readonly operations: Counter;
-  readonly bytes: Counter;
-  readonly failures: Counter<'reason'>;
-  readonly retries: Counter;
-}
-
-/** @param progress returns the streams of this worker. */
-export function createReplicationMetrics(
-  registry: Registry,
-  progress: () => readonly StreamProgress[],
-): ReplicationMetrics {
-  const registers = [registry];
+/** @param inFlight returns how many copies each stream of this worker sends now. */
+export function createReplicationMetrics(registry: Registry, inFlight: () => readonly number[]) {
   new Gauge({
     name: 'azimuth_replication_copies_in_flight',
     help: 'Copies that this worker sends now.',
-    registers,
+    registers: [registry],
     collect() {
-      this.set(progress().reduce((sum, { inFlight }) => sum + inFlight, 0));
+      this.set(sumOf(inFlight()));
     },
   });
-  const counter = (name: string, help: string): Counter =>
-    new Counter({ name: `azimuth_replication_${name}`, help, registers });
+  const { counter } = metricsIn(registry, 'azimuth_replication_');
   return {
     operations: counter('copies_total', 'Versions, delete markers and changes copied.'),
     bytes: counter('bytes_total', 'Size of the copied versions.'),
-    failures: new Counter({
-      name: 'azimuth_replication_failures_total',
-      help: 'Versions that became FAILED, and destinations that take no copies, by reason.',
-      labelNames: ['reason'],
-      registers,
-    }),
+    failures: counter(
+      'failures_total',
+      'Versions that became FAILED, and destinations that take no copies, by reason.',
+      'reason',
+    ),
     retries: counter('retries_total', 'Copies that failed for the moment and are tried again.'),
   };
 }

@@ -1,11 +1,9 @@
 import type { ReplicationRule } from '@azimuth/bucket-rules';
-import { EventConsumer, readReplicationBacklog, recoveryPointOf } from '@azimuth/clients';
+import { EventConsumer, findScan, readReplicationBacklog, recoveryPointOf } from '@azimuth/clients';
 import type { CallOptions, EventCursor, MetadataClient } from '@azimuth/clients';
 import { AssertionError, backoffMs, hasCode } from '@azimuth/common';
 import type { Clock, FairSemaphore, Logger, Random } from '@azimuth/common';
 
-import { beginScans } from './begin-scans';
-import type { CopyScan } from './begin-scans';
 import { CongestionWindow } from './congestion-window';
 import { CopyQueue } from './copy-queue';
 import type { CopyTask } from './copy-queue';
@@ -58,16 +56,6 @@ export interface StreamContext {
   readonly logger: Logger;
 }
 
-/** Name of the event consumer for copies to this destination bucket. */
-export function consumerName(destination: string): string {
-  return CONSUMER_PREFIX + destination;
-}
-
-/** Null for a consumer that is not ours. */
-export function destinationOfConsumer(name: string): string | null {
-  return name.startsWith(CONSUMER_PREFIX) ? name.slice(CONSUMER_PREFIX.length) : null;
-}
-
 /**
  * Copies the versions of a bucket to one destination, until `close`.
  *
@@ -82,7 +70,6 @@ export class ReplicationStream {
   readonly #source: StreamSource;
   readonly #context: StreamContext;
   readonly #copying: CopyContext;
-  readonly #retriesFailed: boolean;
   readonly #ending = new AbortController();
   readonly #consumer: EventConsumer;
   readonly #cursors = new Map<string, EventCursor>();
@@ -107,44 +94,25 @@ export class ReplicationStream {
   /** Tasks whose versions are marked as overdue. */
   readonly #overdue = new WeakSet<CopyTask>();
 
-  constructor(
-    source: StreamSource,
-    {
-      context,
-      destination,
-      retriesFailed = false,
-    }: {
-      readonly context: StreamContext;
-      readonly destination: Destination;
-      /** True to try all FAILED versions again. */
-      readonly retriesFailed?: boolean;
-    },
-  ) {
+  constructor(source: StreamSource, destination: Destination, context: StreamContext) {
     const { metadata, contentOf, memory, logs } = context;
-    const { bucketId, owner, name, rules } = source;
     this.#source = source;
-    this.#retriesFailed = retriesFailed;
     this.#context = context;
-    const { signal } = this.#ending;
     this.#copying = {
+      ...source,
       metadata,
-      bucketId,
-      owner,
-      name,
-      rules,
       destination,
       contentOf: (version) => contentOf(source.bucket, version),
       memory,
-      signal,
+      signal: this.#signal,
       recoveryPoint: () => ({ completeMs: this.#completeMs, revokedMs: this.#revokedMs }),
     };
     this.#window = new CongestionWindow(context.copiesMax, context.random);
-    const indexGroups = [...logs.keys()];
+    const name = CONSUMER_PREFIX + source.name;
     this.#consumer = new EventConsumer(metadata, {
-      indexGroups,
-      bucketId,
-      owner,
-      name: consumerName(name),
+      ...source,
+      name,
+      indexGroups: [...logs.keys()],
     });
   }
 
@@ -165,12 +133,13 @@ export class ReplicationStream {
   /**
    * Runs until `close`.
    *
+   * @param retriesFailed true to try all FAILED versions again
    * @throws StoreError NOT_FOUND when somebody has removed the consumer: begin again
    */
-  async run(): Promise<void> {
+  async run({ retriesFailed }: { readonly retriesFailed: boolean }): Promise<void> {
     try {
       await this.#persist(() => this.#register());
-      if (this.#retriesFailed) await this.#persist(() => this.#request('replication-retry'));
+      if (retriesFailed) await this.#persist(() => this.#request('replication-retry'));
       const groups = [...this.#context.logs];
       await Promise.all([
         this.#watchThreshold(),
@@ -206,12 +175,18 @@ export class ReplicationStream {
     }
   }
 
-  #requestAll(): Promise<void> {
-    return this.#request('replication-pending', 'replication-retry');
+  async #requestAll(): Promise<void> {
+    await this.#request('replication-pending');
+    await this.#request('replication-retry');
   }
 
-  #request(...purposes: readonly CopyScan[]): Promise<void> {
-    return beginScans(this.#context.metadata, this.#source, purposes);
+  /**
+   * Begins a scan of the curator, which asks for the copies that no event asks for: of the versions
+   * that are PENDING, or FAILED.
+   */
+  async #request(purpose: 'replication-pending' | 'replication-retry'): Promise<void> {
+    const { bucket, bucketId } = this.#source;
+    await this.#context.metadata.root('BeginBucketScan', { bucket, bucketId, purpose });
   }
 
   async #follow(group: string, log: EventLogWatch): Promise<void> {
@@ -238,7 +213,7 @@ export class ReplicationStream {
         continue;
       }
       const { position } = cursor;
-      await log.changed({ bucketId, consumer: consumerName(name), position }, signal);
+      await log.changed({ bucketId, consumer: CONSUMER_PREFIX + name, position }, signal);
     }
   }
 
@@ -293,8 +268,8 @@ export class ReplicationStream {
   async #copy(task: CopyTask): Promise<void> {
     const { metrics, copies } = this.#context;
     await this.#checkThreshold(task);
-    const release = await copies.acquire(this.#source.owner, 1, this.#signal);
-    const outcome = await copyVersion(this.#copying, task).finally(release);
+    const copy = () => copyVersion(this.#copying, task);
+    const outcome = await copies.run(copy, this.#source.owner, 1, this.#signal);
     if (outcome.kind === 'copied') {
       this.#probes = 0;
       metrics.operations.inc();
@@ -424,9 +399,7 @@ export class ReplicationStream {
   /** Already the first copy of a repair tells the destination that its recovery point is wrong. */
   async #noteRepair(): Promise<void> {
     const query = { bucketId: this.#source.bucketId, purpose: 'replication-repair' } as const;
-    const repair = await this.#context.metadata.queryRoot('GetBucketScan', query, {
-      signal: this.#signal,
-    });
+    const repair = await findScan(this.#context.metadata, query, { signal: this.#signal });
     this.#revokedMs = Math.max(this.#revokedMs, repair?.startedMs ?? 0);
   }
 

@@ -1,13 +1,11 @@
-import { indexGroupsOf } from '@azimuth/clients';
+import { abandonedConsumersJob, indexGroupsOf } from '@azimuth/clients';
 import type { ClusterView } from '@azimuth/clients';
 import { hasCode, onAbort } from '@azimuth/common';
 import { JobRunner, RENEW_INTERVAL_MS, untilViewChanges } from '@azimuth/jobs';
 import type { Job, JobHost, Partition, WorkerGroup } from '@azimuth/jobs';
 
-import { AbandonedConsumers } from './abandoned-consumers';
 import type { Destination } from './destination/destination';
-import { EventLogWatch } from './event-log-watch';
-import type { StreamProgress } from './replication-metrics';
+import { CONSUMER_PREFIX, EventLogWatch } from './event-log-watch';
 import { ReplicationStream } from './replication-stream';
 import type { StreamContext } from './replication-stream';
 import { wantedStreams } from './wanted-streams';
@@ -49,18 +47,26 @@ export class ReplicationWorker {
     });
   }
 
-  progress(): readonly StreamProgress[] {
-    return [...this.#running.values()].map(({ wanted: { source }, stream }) => ({
-      bucket: source.bucket,
-      destination: source.name,
-      inFlight: stream.inFlight,
-    }));
+  /** How many copies each stream sends now. */
+  inFlight(): readonly number[] {
+    return [...this.#running.values()].map(({ stream }) => stream.inFlight);
   }
 
   /** Resolves when the signal has aborted and all streams have ended. */
   async run(): Promise<void> {
-    const { view, workers } = this.#context;
-    const abandoned = new AbandonedConsumers(this.#context);
+    const { workers, logger } = this.#context;
+    const destinationOf = (consumer: string): string => consumer.slice(CONSUMER_PREFIX.length);
+    const removeAbandoned = abandonedConsumersJob(
+      this.#context,
+      ({ bucketId, name }) =>
+        name.startsWith(CONSUMER_PREFIX) &&
+        !this.#wanted().has(`${bucketId}/${destinationOf(name)}`),
+      ({ bucketId, name }) =>
+        logger.info(
+          { bucketId, destination: destinationOf(name) },
+          'removed the events of a deleted rule',
+        ),
+    );
     const jobs: readonly Job[] = [
       {
         name: 'lease',
@@ -85,8 +91,7 @@ export class ReplicationWorker {
         intervalMs: SWEEP_MS,
         retryMs: SWEEP_MS,
         isDelayed: true,
-        run: (signal) =>
-          abandoned.remove(indexGroupsOf(view.map()), (id) => this.#wanted().has(id), signal),
+        run: removeAbandoned,
       },
     ];
     const runner = new JobRunner(jobs, this.#context);
@@ -95,14 +100,13 @@ export class ReplicationWorker {
 
   /** Watches all index groups of the cluster. */
   #watchLogs(): void {
-    const { view, metadata, clock, logger } = this.#context;
-    const groups = indexGroupsOf(view.map());
+    const groups = indexGroupsOf(this.#context.view.map());
     if (groups.length === this.#logs.size) return;
     this.#logs = new Map(
       groups.map((group) => {
         const known = this.#logs.get(group);
         if (known !== undefined) return [group, known];
-        const log = new EventLogWatch(group, { metadata, clock, logger });
+        const log = new EventLogWatch(group, this.#context);
         void log.run(this.#signal);
         return [group, log];
       }),
@@ -135,18 +139,17 @@ export class ReplicationWorker {
     const { id, source } = wanted;
     const { logger, openDestination } = this.#context;
     const logs = this.#logs;
-    const stream = new ReplicationStream(source, {
-      context: { ...this.#context, logs },
-      destination: openDestination(wanted),
-      // AWS never tries a FAILED version again. We do when somebody has changed something (R-11).
-      retriesFailed: this.#changed.delete(id),
+    const stream = new ReplicationStream(source, openDestination(wanted), {
+      ...this.#context,
+      logs,
     });
     this.#running.set(id, { wanted, stream, logs });
     onAbort(signal, () => stream.close());
     const names = { bucket: source.bucket, destination: source.name };
     logger.info(names, 'replication begins');
     try {
-      await stream.run();
+      // AWS never tries a FAILED version again. We do when somebody has changed something (R-11).
+      await stream.run({ retriesFailed: this.#changed.delete(id) });
     } catch (error) {
       if (!hasCode(error, 'NOT_FOUND')) throw error;
       logger.warn(names, 'somebody has removed the event consumer; beginning again');

@@ -1,20 +1,12 @@
 import { targetSecretPurpose } from '@azimuth/bucket-rules';
-import { openSealedText, StoreError } from '@azimuth/common';
+import { invalidArgument, openSealedText, StoreError } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 
 import { DestinationError } from './destination/destination';
 import type { Destination } from './destination/destination';
 import { openDestination } from './destination/open-destination';
+import type { ReplicationConfig } from './replication-config';
 import type { WantedStream } from './wanted-streams';
-
-export interface DestinationOptions {
-  /** Name of this region. */
-  readonly region: string;
-  /** The key of the secrets in the metadata. */
-  readonly rootKey: Buffer | undefined;
-  readonly clock: Clock;
-  readonly logger: Logger;
-}
 
 /**
  * Opens the destination of a stream with the credentials of its target. Without usable credentials,
@@ -22,16 +14,15 @@ export interface DestinationOptions {
  */
 export function destinationOfTarget(
   { source: { bucketId, name }, target }: WantedStream,
-  { region, rootKey, clock, logger }: DestinationOptions,
+  { region, rootKey }: ReplicationConfig,
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): Destination {
   try {
     if (target === null) {
       const hint = 'set it with `azimuth replication target set`';
       throw new StoreError('NOT_FOUND', { reason: 'the destination has no target', hint });
     }
-    if (rootKey === undefined) {
-      throw new StoreError('INVALID_ARGUMENT', { reason: 'the setting rootKey is missing' });
-    }
+    if (rootKey === undefined) throw invalidArgument('the setting rootKey is missing');
     const purpose = targetSecretPurpose(bucketId, name);
     const secretKey = openSealedText(rootKey, purpose, target.sealedSecretKey);
     return openDestination({ bucket: name, target, secretKey, region }, clock);

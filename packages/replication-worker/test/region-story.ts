@@ -159,7 +159,7 @@ class MortalProcess {
         memory: new FairSemaphore({ permits: 1 }),
         copies: new FairSemaphore({ permits: 2_048 }),
         copiesMax: 8,
-        metrics: createReplicationMetrics(new Registry(), () => worker.progress()),
+        metrics: createReplicationMetrics(new Registry(), () => worker.inFlight()),
       },
       this.#signal.signal,
     );

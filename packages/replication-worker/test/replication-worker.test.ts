@@ -1,7 +1,6 @@
 import { EventConsumer, listEventConsumers } from '@azimuth/clients';
 import type { VersionEvent } from '@azimuth/records';
 
-import { beginScans } from '../src/begin-scans';
 import { BUCKET_ID, Region } from './region-story';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e'];
@@ -106,9 +105,11 @@ describe('replication workers', () => {
     region.other.refusal = ['bucket', 'DstBucketUnversioned'];
     await region.put('late');
     await region.pass(30);
-    await beginScans(region.metadata, { bucket: 'photos', bucketId: BUCKET_ID }, [
-      'replication-retry',
-    ]);
+    await region.metadata.root('BeginBucketScan', {
+      bucket: 'photos',
+      bucketId: BUCKET_ID,
+      purpose: 'replication-retry',
+    });
     await region.pass(30);
     expect(await region.statuses()).toEqual(['FAILED']);
   });
@@ -134,7 +135,7 @@ describe('replication workers', () => {
     const region = await Region.open(4);
     const processes = ['a', 'b', 'c'].map((node) => region.start(node));
     await region.pass(10);
-    const busy = processes.filter(({ worker }) => worker.progress().length > 0);
+    const busy = processes.filter(({ worker }) => worker.inFlight().length > 0);
     expect(busy).toHaveLength(1);
     busy[0]!.kill();
     await region.put('a');

@@ -1,8 +1,9 @@
+import { abandonedConsumersJob } from '@azimuth/clients';
 import type { Documents } from '@azimuth/clients';
 import { StoreError, withTimeout } from '@azimuth/common';
 import { createJobMetrics, JobRunner, Lease, untilViewChanges } from '@azimuth/jobs';
 import type { Job, JobHost } from '@azimuth/jobs';
-import { Dispatcher, Notifier, removeAbandonedConsumers } from '@azimuth/notifications';
+import { Dispatcher, Notifier } from '@azimuth/notifications';
 import type { Subscription } from '@azimuth/notifications';
 import { DETAILED_CONSUMER, REPORTS_LEASE } from '@azimuth/records';
 import { Counter, Gauge } from 'prom-client';
@@ -167,18 +168,17 @@ export class Reports {
   }
 
   #leasedJobs(): readonly Job[] {
-    const { context, logger } = this.#reports;
+    const { context } = this.#reports;
     const subscriptions = this.#subscriptions;
     const inventories = new InventorySchedule(this.#reports);
-    let suspects: ReadonlySet<string> = new Set();
+    const removeAbandoned = abandonedConsumersJob(context, ({ bucketId, name }) =>
+      this.#dispatcher.isAbandoned(bucketId, name),
+    );
     return [
       job('notifications', DISPATCH_MS, (signal) =>
         subscriptions().length > 0 ? this.#dispatcher.dispatch(signal) : this.#dispatcher.stop(),
       ),
-      job('abandoned-consumers', SWEEP_MS, async (signal) => {
-        const access = { ...context, logger, subscriptions };
-        suspects = await removeAbandonedConsumers(access, suspects, signal);
-      }),
+      job('abandoned-consumers', SWEEP_MS, removeAbandoned),
       job('bucket-audit', BEAT_MS, (signal) =>
         writeDueAudit(this.#schedules, this.#reports, signal),
       ),

@@ -1,4 +1,4 @@
-import { groupBy } from '@azimuth/common';
+import { groupBy, inBatches } from '@azimuth/common';
 import { indexGroupOfSlot } from '@azimuth/placement';
 import { indexSlotOfBlob } from '@azimuth/records';
 import type { IndexQueries } from '@azimuth/records';
@@ -30,8 +30,7 @@ export async function resolveBlobs(
   const byGroup = groupBy(new Set(blobIds), (blobId) => indexGroupOfBlob(blobId, indexGroups));
   const resolved = new Map<string, Resolution>();
   for (const [group, ids] of byGroup) {
-    for (let at = 0; at < ids.length; at += RESOLVE_BLOBS_MAX) {
-      const page = ids.slice(at, at + RESOLVE_BLOBS_MAX);
+    for (const page of inBatches(ids, RESOLVE_BLOBS_MAX)) {
       const answers = await metadata.queryIndex(group, 'ResolveBlobs', { blobIds: page }, options);
       page.forEach((blobId, index) => {
         const answer = answers[index];

@@ -3,9 +3,10 @@ import { createHmac } from 'node:crypto';
 import { StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
-import { StorageStub } from '@azimuth/proto';
-import { createClient, unaryCall } from '@azimuth/rpc';
+import { unaryCall } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
+
+import { StorageStubs } from './storage-stubs';
 
 /** A key that a storage node issued for signing shard requests. Never logged. */
 export interface BulkSessionKey {
@@ -43,20 +44,13 @@ const REQUEST_VALID_MS = 60_000;
 /** Gets session keys over mutual TLS, only from the node that the cluster map names. */
 export function rpcSessionIssuer(tls: TlsMaterial, clusterId: string): SessionIssuer {
   return async (node) => {
-    const stub = createClient(StorageStub, {
-      host: node.host,
-      port: node.rpcPort,
-      tls,
-      clusterId,
-      expectedRole: 'storage',
-      expectedNodeId: node.nodeId,
-    });
+    const stubs = new StorageStubs(tls, clusterId);
     try {
-      return await unaryCall((options, done) => stub.IssueSession({}, options, done), {
+      return await unaryCall((options, done) => stubs.of(node).IssueSession({}, options, done), {
         timeoutMs: ISSUE_TIMEOUT_MS,
       });
     } finally {
-      stub.close();
+      stubs.close();
     }
   };
 }

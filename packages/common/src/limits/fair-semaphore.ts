@@ -60,6 +60,16 @@ export class FairSemaphore {
     };
   }
 
+  /** Holds permits while `work` runs. For `claim` and the errors, see `acquire`. */
+  async run<T>(work: () => Promise<T>, ...claim: Parameters<FairSemaphore['acquire']>): Promise<T> {
+    const release = await this.acquire(...claim);
+    try {
+      return await work();
+    } finally {
+      release();
+    }
+  }
+
   #wait(account: string, permits: number, signal?: AbortSignal): Promise<void> {
     const { waitingMax = Infinity } = this.#options;
     const queue = this.#waiting.get(account) ?? new Set();

@@ -15,6 +15,7 @@ import type {
 
 import type { CuratorContext } from '../curator-context';
 import { placementOf } from '../lifecycle/transition-copy';
+import { bucketOf } from './read-buckets';
 
 const VERSIONS_IN_PARALLEL = 4;
 const ATTEMPTS_MAX = 3;
@@ -85,15 +86,6 @@ function jobOf(conversion: Conversion): ScanJob<'encrypt' | 'rewrap', CuratorCon
       return { ...progress, seen: progress.seen + versions.length };
     },
   };
-}
-
-async function bucketOf(
-  { metadata, signal }: CuratorContext,
-  { bucket: name, bucketId }: BucketScan,
-): Promise<BucketRecord> {
-  const bucket = await metadata.queryRoot('GetBucket', { name }, { signal });
-  if (bucket?.bucketId !== bucketId) throw new StoreError('NOT_FOUND', { name });
-  return bucket;
 }
 
 /** Returns false when the version is gone, or needs no change any more. */

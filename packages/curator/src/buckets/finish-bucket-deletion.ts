@@ -2,7 +2,7 @@ import type { BucketRecord } from '@azimuth/records';
 
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
-import { listBuckets } from './list-buckets';
+import { listBuckets } from './read-buckets';
 
 const UPLOAD_PAGE = 200;
 

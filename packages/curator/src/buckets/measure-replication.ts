@@ -1,6 +1,7 @@
 import { replicationOf } from '@azimuth/bucket-rules';
 import { readReplicationBacklog } from '@azimuth/clients';
 import type { ClusterView } from '@azimuth/clients';
+import { sumOf } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 
 import { indexGroups } from '../curator-context';
@@ -33,10 +34,7 @@ export async function measureReplication(
       const labels = { bucket, destination, rule };
       gauges.pendingOperations.set(labels, pendingVersions);
       gauges.pendingBytes.set(labels, pendingBytes);
-      gauges.failedOperations.set(
-        labels,
-        Object.values(failed).reduce((sum, n) => sum + n, 0),
-      );
+      gauges.failedOperations.set(labels, sumOf(Object.values(failed)));
       const oldest = backlog.oldest.find((copy) => copy.destination === destination);
       const behindMs = Math.max(0, context.clock.wallMs() - (oldest?.sinceMs ?? NaN));
       gauges.secondsBehind.set(labels, pendingVersions === 0 ? 0 : behindMs / 1_000);

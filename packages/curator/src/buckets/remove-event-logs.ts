@@ -3,7 +3,7 @@ import type { EventLogSummary } from '@azimuth/records';
 
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
-import { listBuckets } from './list-buckets';
+import { listBuckets } from './read-buckets';
 
 /** Removes the event logs of deleted buckets. */
 export async function removeEventLogs(context: CuratorContext): Promise<void> {

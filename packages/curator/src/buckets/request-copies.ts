@@ -1,6 +1,6 @@
 import { matchingRules, replicationOf } from '@azimuth/bucket-rules';
 import type { VersionPage } from '@azimuth/clients';
-import { hasCode, lookUp, mapLimited, required, StoreError } from '@azimuth/common';
+import { groupBy, hasCode, lookUp, mapLimited, required } from '@azimuth/common';
 import type { ScanJob } from '@azimuth/jobs';
 import { indexGroupOfKey } from '@azimuth/records';
 import type {
@@ -17,6 +17,7 @@ import type {
 
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
+import { bucketOf } from './read-buckets';
 
 const KEYS_IN_PARALLEL = 16;
 const PAGE_VERSIONS = 500;
@@ -70,13 +71,13 @@ async function requestCopies(
   context: CuratorContext,
   scan: BucketScan<ReplicationPurpose>,
 ): Promise<CopyRequests> {
-  const { signal, metadata } = context;
-  const bucket = await metadata.queryRoot('GetBucket', { name: scan.bucket }, { signal });
-  // A deleted bucket takes its scans with it, also when a new one has its name.
-  if (bucket?.bucketId !== scan.bucketId) throw new StoreError('NOT_FOUND', { scan: 'bucket' });
+  const bucket = await bucketOf(context, scan);
   const job = { context, bucket, choose: CHOICES[scan.purpose] };
-  const sums = await mapLimited(keysOf(page), KEYS_IN_PARALLEL, (versions) =>
-    requestForKey(job, versions),
+  // A key with several pages gets its turn at its last page, when its oldest version is known.
+  const byKey = groupBy(page.versions, ({ key }) => key);
+  if (!page.isKeyComplete) byKey.delete(page.versions.at(-1)?.key ?? '');
+  const sums = await mapLimited([...byKey], KEYS_IN_PARALLEL, ([key, versions]) =>
+    requestForKey(job, key, versions),
   );
   return sums.reduce(add, result ?? { versions: 0, bytes: 0 });
 }
@@ -91,35 +92,19 @@ interface Job {
   readonly choose: (typeof CHOICES)[ReplicationPurpose];
 }
 
-/** The versions of one key in a page, newest first. */
-interface KeyVersions {
-  readonly versions: readonly ListVersionEntry[];
-  /** False when later pages have more of them. */
-  readonly isAtEnd: boolean;
-}
-
-function keysOf({ versions, isKeyComplete }: VersionPage): readonly KeyVersions[] {
-  const byKey = new Map<string, ListVersionEntry[]>();
-  for (const version of versions) {
-    const others = byKey.get(version.key);
-    if (others === undefined) byKey.set(version.key, [version]);
-    else others.push(version);
-  }
-  const lastKey = versions.at(-1)?.key;
-  return [...byKey].map(([key, ofKey]) => ({
-    versions: ofKey,
-    isAtEnd: isKeyComplete || key !== lastKey,
-  }));
-}
-
-async function requestForKey(job: Job, { versions, isAtEnd }: KeyVersions): Promise<CopyRequests> {
+/** @param versions those of the key in one page, newest first */
+async function requestForKey(
+  job: Job,
+  key: string,
+  versions: readonly ListVersionEntry[],
+): Promise<CopyRequests> {
+  if (versions[0]?.isLatest === true) return requestForVersions(job, versions);
+  const { context, bucket } = job;
   let sum: CopyRequests = { versions: 0, bytes: 0 };
-  // A key with several pages gets its turn at its last page, when its oldest version is known.
-  if (!isAtEnd) return sum;
-  const [first] = versions;
-  if (first?.isLatest === true) return requestForVersions(job, versions);
-  for await (const page of pagesOldestFirst(job, first?.key ?? '')) {
-    await waitForConsumers(job.context, job.bucket);
+  for await (const page of pagesOldestFirst(job, key)) {
+    while (!(await areConsumersNear(context, bucket))) {
+      await context.clock.sleep(WAIT_MS, context.signal);
+    }
     sum = add(sum, await requestForVersions(job, page));
   }
   return sum;
@@ -186,15 +171,6 @@ async function* pagesOldestFirst(
     const query = { ...at, after: start, withHeads: true };
     const { entries } = await metadata.queryIndex(group, 'ListVersions', query, { signal });
     yield entries.filter((entry) => entry.key === key);
-  }
-}
-
-async function waitForConsumers(
-  context: CuratorContext,
-  scan: { bucketId: string },
-): Promise<void> {
-  while (!(await areConsumersNear(context, scan))) {
-    await context.clock.sleep(WAIT_MS, context.signal);
   }
 }
 

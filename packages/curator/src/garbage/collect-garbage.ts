@@ -1,6 +1,6 @@
 import { isUnreferenced } from '@azimuth/clients';
 import { mapLimited } from '@azimuth/common';
-import { isGivenUp } from '@azimuth/placement';
+import { isDiskReadable, isGivenUp } from '@azimuth/placement';
 import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
 import type { OutboxEntry } from '@azimuth/records';
 
@@ -39,10 +39,7 @@ async function collectPage(
 ): Promise<void> {
   const possible = due.filter((entry) => canDelete(context.view.map(), entry));
   if (possible.length === 0) return;
-  const resolved = await resolveBlobs(
-    context,
-    possible.map(({ blob }) => blob.blobId),
-  );
+  const resolved = await resolveBlobs(context, possible);
   const deleted = await mapLimited(possible, DELETIONS_IN_PARALLEL, async (entry) => {
     if (!isUnreferenced(resolved, entry.blob.blobId)) {
       context.logger.error(
@@ -70,7 +67,8 @@ async function collectPage(
  */
 function canDelete(map: ClusterMap, entry: OutboxEntry): boolean {
   const group = map.groups.get(entry.blob.pgId);
-  return group !== undefined && disksToAsk(map, group).every((disk) => disk.isReachable);
+  const isReachable = ({ diskId }: { readonly diskId: string }) => isDiskReadable(map, diskId);
+  return group !== undefined && disksToAsk(map, group).every(isReachable);
 }
 
 /**
@@ -80,12 +78,11 @@ function canDelete(map: ClusterMap, entry: OutboxEntry): boolean {
 function disksToAsk(
   map: ClusterMap,
   group: PlacementGroup,
-): { readonly diskId: string; readonly slot: number; readonly isReachable: boolean }[] {
+): { readonly diskId: string; readonly slot: number }[] {
   return disksOfGroup(group)
     .map((diskId, index) => ({
       diskId,
       slot: index < group.slots.length ? index : (group.backfill?.slot ?? 0),
-      isReachable: addressOf(map, diskId, '', 0) !== null,
     }))
     .filter(({ diskId }) => !isGivenUp(map, diskId));
 }

@@ -1,5 +1,5 @@
 import { isUnreferenced } from '@azimuth/clients';
-import { mapLimited } from '@azimuth/common';
+import { groupBy, mapLimited } from '@azimuth/common';
 import type { PlacementGroup } from '@azimuth/placement';
 import { BLOB_COMMIT_AGE_MAX_MS, createdMsOfBlob } from '@azimuth/records';
 import type { BlobWitnesses } from '@azimuth/records';
@@ -59,10 +59,7 @@ export async function collectOrphans(
       ({ blob }) => context.leaderNowMs() - createdMsOfBlob(blob.blobId) > ageMinMs,
     );
     if (old.length === 0) continue;
-    const resolved = await resolveBlobs(
-      context,
-      old.map(({ blob }) => blob.blobId),
-    );
+    const resolved = await resolveBlobs(context, old);
     const suspected = old.filter(({ blob: { blobId } }) => {
       if (!isUnreferenced(resolved, blobId)) {
         candidates.forget(blobId);
@@ -90,22 +87,14 @@ export async function withWitnesses(
   context: CuratorContext,
   suspected: readonly ListedBlob[],
 ): Promise<readonly ListedBlob[]> {
-  const byGroup = new Map<string, ListedBlob[]>();
-  for (const listed of suspected) {
-    const indexGroup = indexGroupOfBlob(context, listed.blob.blobId);
-    const inGroup = byGroup.get(indexGroup);
-    if (inGroup === undefined) byGroup.set(indexGroup, [listed]);
-    else inGroup.push(listed);
-  }
+  const byGroup = groupBy(suspected, ({ blob }) => indexGroupOfBlob(context, blob.blobId));
   const proven: ListedBlob[] = [];
   for (const [indexGroup, listed] of byGroup) {
     const blobIds = listed.map(({ blob }) => blob.blobId);
     const answer = await context.metadata.witnessBlobs(indexGroup, blobIds, {
       signal: context.signal,
     });
-    const isProven = (blobId: string, index: number): boolean =>
-      isWitnessed(context, answer, { blobId, index });
-    proven.push(...listed.filter(({ blob }, index) => isProven(blob.blobId, index)));
+    proven.push(...listed.filter(({ blob }, at) => isWitnessed(context, answer, blob.blobId, at)));
   }
   return proven;
 }
@@ -113,7 +102,8 @@ export async function withWitnesses(
 function isWitnessed(
   { settings, logger }: CuratorContext,
   { nodeCount, witnesses }: BlobWitnesses,
-  { blobId, index }: { readonly blobId: string; readonly index: number },
+  blobId: string,
+  index: number,
 ): boolean {
   const commitAgeMs = Math.min(BLOB_COMMIT_AGE_MAX_MS, settings.orphanAgeMinMs);
   const holder = witnesses.find(({ isReferenced }) => isReferenced[index] === true);

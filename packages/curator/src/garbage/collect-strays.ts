@@ -1,13 +1,14 @@
-import { WATCH_AGE_MAX_MS, isUnreferenced } from '@azimuth/clients';
+import { isUnreferenced } from '@azimuth/clients';
 import { leavingIntent } from '@azimuth/placement';
-import type { DiskId, PlacementGroup } from '@azimuth/placement';
+import type { PlacementGroup } from '@azimuth/placement';
 import { createdMsOfBlob } from '@azimuth/records';
 
+import { isCurrent } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 import { addressOf } from '../shards/blob-shards';
 import { disksOfGroup, listGroup, readableDisks } from '../shards/group-listing';
-import type { ListedBlob } from '../shards/group-listing';
 import { restoreMisplacedShards, shardKey } from '../shards/stray-shards';
+import type { DiskPage } from '../shards/stray-shards';
 import { withWitnesses } from './collect-orphans';
 
 /**
@@ -37,7 +38,7 @@ export async function collectStrays(context: CuratorContext, group: PlacementGro
 async function collectPage(
   context: CuratorContext,
   group: PlacementGroup,
-  { diskId, page }: { readonly diskId: DiskId; readonly page: readonly ListedBlob[] },
+  { diskId, page }: DiskPage,
 ): Promise<void> {
   const { resolved, inPlace } = await restoreMisplacedShards(context, group, { diskId, page });
   const old = page.filter(
@@ -59,8 +60,7 @@ async function collectPage(
   for (const { blobId, shardIndex } of strays) {
     // The check is valid only for the slots at that time. If a slot of the group moves to this disk
     // meanwhile, the disk needs its shards again.
-    const isStale = context.view.ageMs() > WATCH_AGE_MAX_MS;
-    if (isStale || context.view.map().groups.get(group.pgId) !== group) return;
+    if (!isCurrent(context, group)) return;
     const address = addressOf(context.view.map(), diskId, blobId, shardIndex);
     if (address === null) return;
     await context.throttle.run(

@@ -1,21 +1,20 @@
 import { isUnreferenced } from '@azimuth/clients';
-import { mapLimited, StoreError } from '@azimuth/common';
+import { inBatches, mapLimited, StoreError } from '@azimuth/common';
 import { isDiskWritable } from '@azimuth/placement';
 import type { PlacementGroup } from '@azimuth/placement';
 
 import type { CuratorContext } from '../curator-context';
 import { resolveBlobs } from '../outbox';
-import { addressOf } from '../shards/blob-shards';
+import { readableNodeOf } from '../shards/blob-shards';
 import { copyShard } from '../shards/copy-shard';
 import { fenceLateWriters } from '../shards/fence-group';
 import { isEveryBlobListed, listGroup, readableDisks } from '../shards/group-listing';
 import type { ListedBlob } from '../shards/group-listing';
 import { rebuildShards } from '../shards/rebuild-shards';
+import { VERIFY_SHARDS_MAX } from '../shards/stray-shards';
 import type { ShardName } from '../storage-control';
 
 const REBUILDS_IN_PARALLEL = 8;
-/** Limit for one call, because the node reads all these shards before its time-out. */
-const VERIFY_SHARDS_MAX = 32;
 
 /**
  * Moves a slot to another disk. For every referenced blob of the group, the shard of the slot is
@@ -70,8 +69,7 @@ async function backfillPage(
   page: readonly ListedBlob[],
 ): Promise<number> {
   const { slot, targetDiskId } = move;
-  const ids = page.map(({ blob }) => blob.blobId);
-  const resolved = await resolveBlobs(context, ids);
+  const resolved = await resolveBlobs(context, page);
   const wanted = page.filter(({ blob }) => !isUnreferenced(resolved, blob.blobId));
   const proven = await intactOn(
     context,
@@ -108,10 +106,9 @@ async function intactOn(
   shards: readonly ShardName[],
 ): Promise<ReadonlySet<string>> {
   const intact = new Set<string>();
-  const node = addressOf(context.view.map(), diskId, '', 0)?.node;
-  if (node === undefined) throw new StoreError('UNAVAILABLE', { diskId });
-  for (let at = 0; at < shards.length; at += VERIFY_SHARDS_MAX) {
-    const names = shards.slice(at, at + VERIFY_SHARDS_MAX);
+  const node = readableNodeOf(context.view.map(), diskId);
+  if (node === null) throw new StoreError('UNAVAILABLE', { diskId });
+  for (const names of inBatches(shards, VERIFY_SHARDS_MAX)) {
     const verdicts = await context.control.verifyShards(node, diskId, names, context.signal);
     names.forEach(({ blobId }, index) => {
       if (verdicts[index] === 'intact') intact.add(blobId);

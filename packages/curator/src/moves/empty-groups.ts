@@ -56,9 +56,8 @@ async function confirmEmptied(context: CuratorContext, group: PlacementGroup): P
   if (readableDisks(context.view.map(), group.slots).length < group.slots.length) return;
   await fenceLateWriters(context, group);
   for await (const page of listGroup(context, group, group.slots)) {
-    const blobIds = page.map(({ blob }) => blob.blobId);
-    const resolved = await resolveBlobs(context, blobIds);
-    if (!blobIds.every((blobId) => isUnreferenced(resolved, blobId))) return;
+    const resolved = await resolveBlobs(context, page);
+    if (!page.every(({ blob }) => isUnreferenced(resolved, blob.blobId))) return;
   }
   await context.metadata.root('ConfirmEmptied', { pgId: group.pgId }, { signal: context.signal });
 }
@@ -70,9 +69,9 @@ async function emptyPage(
   page: readonly ListedBlob[],
   retries: RetrySchedule,
 ): Promise<number> {
-  const due = page.map(({ blob }) => blob.blobId).filter((blobId) => retries.isDue(blobId));
+  const due = page.filter(({ blob }) => retries.isDue(blob.blobId));
   const resolved = await resolveBlobs(context, due);
-  const moves = await mapLimited(due, COPIES_IN_PARALLEL, async (blobId) => {
+  const moves = await mapLimited(due, COPIES_IN_PARALLEL, async ({ blob: { blobId } }) => {
     const blob = resolved.get(blobId)?.blob;
     if (blob === undefined || blob.pgId !== group.pgId) return false;
     context.signal.throwIfAborted();

@@ -5,23 +5,23 @@ import { createdMsOfBlob } from '@azimuth/records';
 
 import type { CuratorContext } from '../curator-context';
 import { disksOfGroup, listGroup, readableDisks } from '../shards/group-listing';
-import type { ListedBlob } from '../shards/group-listing';
 import { restoreMisplacedShards, shardKey } from '../shards/stray-shards';
+import type { DiskPage } from '../shards/stray-shards';
 
 /**
- * Checks leaving disks on which no group has a slot any more. Proves that they are not needed:
+ * Checks leaving disks on which no group has a slot any more. Verifies that nothing needs them:
  * every referenced shard on them is intact on its correct disk. This also finds and repairs shards
- * of writes that ran while a slot moved. Only after this proof may a disk be removed.
+ * of writes that ran while a slot moved. Only after this check may a disk be removed.
  */
 export async function confirmDrainedDisks(context: CuratorContext): Promise<void> {
   for (const { diskId } of vacatedDisks(context.view.map())) {
-    if (!(await isProvenEmpty(context, diskId))) continue;
+    if (!(await isDrained(context, diskId))) continue;
     await context.metadata.root('ConfirmDrained', { diskId }, { signal: context.signal });
     context.logger.info({ diskId }, 'disk drained');
   }
 }
 
-/** Disks to check: leaving, readable, without a slot, and not proven yet. */
+/** Disks to check: leaving, readable, without a slot, and not confirmed yet. */
 function vacatedDisks(map: ClusterMap): readonly DiskEntry[] {
   const used = new Set([...map.groups.values()].flatMap((group) => disksOfGroup(group)));
   return [...map.disks.values()].filter(
@@ -33,7 +33,7 @@ function vacatedDisks(map: ClusterMap): readonly DiskEntry[] {
   );
 }
 
-async function isProvenEmpty(context: CuratorContext, diskId: DiskId): Promise<boolean> {
+async function isDrained(context: CuratorContext, diskId: DiskId): Promise<boolean> {
   let unverified = 0;
   for (const group of context.view.map().groups.values()) {
     for await (const page of listGroup(context, group, [diskId])) {
@@ -51,7 +51,7 @@ async function isProvenEmpty(context: CuratorContext, diskId: DiskId): Promise<b
 async function countUnverified(
   context: CuratorContext,
   group: PlacementGroup,
-  { diskId, page }: { readonly diskId: DiskId; readonly page: readonly ListedBlob[] },
+  { diskId, page }: DiskPage,
 ): Promise<number> {
   const { resolved, inPlace } = await restoreMisplacedShards(context, group, { diskId, page });
   const { leavingAgeMinMs } = context.settings;

@@ -37,10 +37,7 @@ async function restripePage(
   retries: RetrySchedule,
 ): Promise<void> {
   if (due.length === 0) return;
-  const resolved = await resolveBlobs(
-    context,
-    due.map(({ blob }) => blob.blobId),
-  );
+  const resolved = await resolveBlobs(context, due);
   const obsolete = due.filter(({ blob }) => isUnreferenced(resolved, blob.blobId));
   await acknowledge(context, indexGroup, obsolete);
   await mapLimited(due, COPIES_IN_PARALLEL, async (entry) => {

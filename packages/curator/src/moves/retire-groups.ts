@@ -1,9 +1,8 @@
-import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import { isGivenUp, isToBeEmptied } from '@azimuth/placement';
 import type { PlacementGroup } from '@azimuth/placement';
 import { OUTBOX_KIND_NAMES } from '@azimuth/records';
 
-import { indexGroups } from '../curator-context';
+import { indexGroups, isCurrent } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 import { outboxPages } from '../outbox';
 import { fenceLateWriters } from '../shards/fence-group';
@@ -57,8 +56,7 @@ export async function retireGroups(context: CuratorContext, sealed: SealedGroups
       await fenceLateWriters(context, group);
       if (!(await isEmpty(context, group))) continue;
     }
-    const isStale = context.view.ageMs() > WATCH_AGE_MAX_MS;
-    if (isStale || context.view.map().groups.get(group.pgId) !== group) continue;
+    if (!isCurrent(context, group)) continue;
     await context.metadata.root('RemoveGroup', { pgId: group.pgId }, { signal: context.signal });
     context.logger.info({ pgId: group.pgId }, 'removed an empty placement group');
   }

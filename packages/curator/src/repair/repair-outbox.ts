@@ -1,5 +1,5 @@
 import { isUnreferenced } from '@azimuth/clients';
-import { hasCode, mapLimited } from '@azimuth/common';
+import { groupBy, hasCode, mapLimited } from '@azimuth/common';
 import { isDiskWritable, isLostInZone, isToBeEmptied } from '@azimuth/placement';
 import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
 import type { OutboxEntry } from '@azimuth/records';
@@ -23,9 +23,8 @@ const RETRIES_ENTRIES = 50;
 /** After this time the outboxes are read again, because more urgent entries may have arrived. */
 const ROUND_MS = 30_000;
 
-interface QueuedEntry {
+interface QueuedEntry extends OutboxEntry {
   readonly indexGroup: string;
-  readonly entry: OutboxEntry;
 }
 
 /**
@@ -50,17 +49,19 @@ export async function readRepairs(context: CuratorContext, retries: RetrySchedul
   const map = context.view.map();
   const backlog = new RepairBacklog();
   const makeQueue = (): RiskQueue<QueuedEntry> =>
-    new RiskQueue(QUEUE_ENTRIES_MAX, ({ entry }) => entry.createdMs);
+    new RiskQueue(QUEUE_ENTRIES_MAX, ({ createdMs }) => createdMs);
   const [fresh, failed] = [makeQueue(), makeQueue()];
   for (const indexGroup of indexGroups(context)) {
-    for await (const entry of repairEntries(context, indexGroup)) {
-      const { blob, shardIndexes } = entry;
-      const level = riskLevel(map, entry);
-      const lossesLeft = level === LEVEL_UNREADABLE ? 0 : level;
-      const { shardSizeBytes } = attributesOf(blob);
-      backlog.add(blob.pgId, lossesLeft, shardIndexes.length, shardSizeBytes);
-      if (!retries.isDue(entry.id) || !canProgress(map, entry)) continue;
-      (retries.isPostponed(entry.id) ? failed : fresh).add({ indexGroup, entry }, level);
+    for await (const page of outboxPages(context, indexGroup, 'repair')) {
+      for (const entry of page) {
+        const { blob, shardIndexes } = entry;
+        const level = riskLevel(map, entry);
+        const lossesLeft = level === LEVEL_UNREADABLE ? 0 : level;
+        const { shardSizeBytes } = attributesOf(blob);
+        backlog.add(blob.pgId, lossesLeft, shardIndexes.length, shardSizeBytes);
+        if (!retries.isDue(entry.id) || !canProgress(map, entry)) continue;
+        (retries.isPostponed(entry.id) ? failed : fresh).add({ ...entry, indexGroup }, level);
+      }
     }
   }
   context.progress.setBacklog(backlog);
@@ -76,33 +77,17 @@ function* inTurns<T>(first: Iterator<T>, second: Iterator<T>): Generator<T> {
   }
 }
 
-/** Yields the entries of an outbox, oldest first. */
-async function* repairEntries(
-  context: CuratorContext,
-  indexGroup: string,
-): AsyncGenerator<OutboxEntry> {
-  for await (const entries of outboxPages(context, indexGroup, 'repair')) yield* entries;
-}
-
 async function repairChunk(
   context: CuratorContext,
   chunk: readonly QueuedEntry[],
   retries: RetrySchedule,
 ): Promise<void> {
-  const blobIds = chunk.map(({ entry }) => entry.blob.blobId);
-  const resolved = await resolveBlobs(context, blobIds);
-  const isObsolete = ({ entry }: QueuedEntry): boolean =>
-    isUnreferenced(resolved, entry.blob.blobId);
-  for (const indexGroup of indexGroups(context)) {
-    const obsolete = chunk
-      .filter((queued) => queued.indexGroup === indexGroup && isObsolete(queued))
-      .map(({ entry }) => entry);
-    await acknowledge(context, indexGroup, obsolete);
-  }
-  const wanted = chunk.filter((queued) => !isObsolete(queued));
-  await mapLimited(wanted, REPAIRS_IN_PARALLEL, ({ indexGroup, entry }) =>
-    repairEntry(context, indexGroup, entry, retries),
-  );
+  const resolved = await resolveBlobs(context, chunk);
+  const isObsolete = ({ blob }: QueuedEntry): boolean => isUnreferenced(resolved, blob.blobId);
+  const obsolete = groupBy(chunk.filter(isObsolete), ({ indexGroup }) => indexGroup);
+  for (const [indexGroup, entries] of obsolete) await acknowledge(context, indexGroup, entries);
+  const wanted = chunk.filter((entry) => !isObsolete(entry));
+  await mapLimited(wanted, REPAIRS_IN_PARALLEL, (entry) => repairEntry(context, entry, retries));
 }
 
 /**
@@ -119,22 +104,20 @@ function canProgress(map: ClusterMap, entry: OutboxEntry): boolean {
 
 async function repairEntry(
   context: CuratorContext,
-  indexGroup: string,
-  entry: OutboxEntry,
+  entry: QueuedEntry,
   retries: RetrySchedule,
 ): Promise<void> {
   context.signal.throwIfAborted();
-  const group = context.view.map().groups.get(entry.blob.pgId);
+  const map = context.view.map();
+  const group = map.groups.get(entry.blob.pgId);
   if (group === undefined) return;
+  const targets = entry.shardIndexes
+    .map((shardIndex) => ({ shardIndex, diskId: group.slots[shardIndex] ?? '' }))
+    .filter(({ diskId }) => isDiskWritable(map, diskId));
   try {
-    const proven = await rebuildShards(
-      context,
-      entry.blob,
-      group,
-      targetsOf(context, group, entry),
-    );
+    const proven = await rebuildShards(context, entry.blob, group, targets);
     if (entry.shardIndexes.every((index) => proven.has(index)) && isAtRest(context, group, entry)) {
-      await acknowledge(context, indexGroup, [entry]);
+      await acknowledge(context, entry.indexGroup, [entry]);
       retries.forget(entry.id);
       return;
     }
@@ -146,17 +129,6 @@ async function repairEntry(
     );
   }
   retries.postpone(entry.id);
-}
-
-function targetsOf(
-  context: CuratorContext,
-  group: PlacementGroup,
-  entry: OutboxEntry,
-): { shardIndex: number; diskId: string }[] {
-  const map = context.view.map();
-  return entry.shardIndexes
-    .map((shardIndex) => ({ shardIndex, diskId: group.slots[shardIndex] ?? '' }))
-    .filter(({ diskId }) => isDiskWritable(map, diskId));
 }
 
 /**

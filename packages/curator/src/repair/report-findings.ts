@@ -1,9 +1,9 @@
-import { isDiskReadable } from '@azimuth/placement';
-
 import type { CuratorContext } from '../curator-context';
 import { resolveBlobs } from '../outbox';
 import type { RetrySchedule } from '../schedules/retry-schedule';
+import { readableNodeOf } from '../shards/blob-shards';
 import { reportMissing } from '../shards/report-missing';
+import { shardKey } from '../shards/stray-shards';
 
 const FINDINGS_MAX = 500;
 
@@ -18,9 +18,9 @@ export async function reportFindings(
   reported: RetrySchedule,
 ): Promise<void> {
   const map = context.view.map();
-  for (const { diskId, nodeId } of map.disks.values()) {
-    const node = map.nodes.get(nodeId);
-    if (node === undefined || !isDiskReadable(map, diskId)) continue;
+  for (const diskId of map.disks.keys()) {
+    const node = readableNodeOf(map, diskId);
+    if (node === null) continue;
     const all = await context.control
       .listFindings(node, diskId, FINDINGS_MAX, context.signal)
       .catch((error: unknown) => {
@@ -32,19 +32,19 @@ export async function reportFindings(
         return [];
       });
     const fresh = all.filter(
-      ({ pgId, blobId, shardIndex }) =>
-        map.groups.get(pgId)?.slots[shardIndex] === diskId &&
-        reported.isDue(`${blobId}/${shardIndex}`),
+      (shard) =>
+        map.groups.get(shard.pgId)?.slots[shard.shardIndex] === diskId &&
+        reported.isDue(shardKey(shard)),
     );
     if (fresh.length === 0) continue;
     const resolved = await resolveBlobs(
       context,
-      fresh.map(({ blobId }) => blobId),
+      fresh.map((blob) => ({ blob })),
     );
     const missing = fresh
       .filter(({ blobId }) => resolved.get(blobId) != null)
       .map(({ blobId, shardIndex }) => ({ blobId, shardIndexes: [shardIndex] }));
     await reportMissing(context, missing, 'scrub');
-    for (const { blobId, shardIndex } of fresh) reported.postpone(`${blobId}/${shardIndex}`);
+    for (const shard of fresh) reported.postpone(shardKey(shard));
   }
 }

@@ -1,12 +1,13 @@
+import { sumOf } from '@azimuth/common';
 import { isDiskReadable } from '@azimuth/placement';
 import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
+import type { MissingShards } from '@azimuth/records';
 
 import type { CuratorContext } from '../curator-context';
 import { resolveBlobs } from '../outbox';
-import { addressOf, attributesOf } from '../shards/blob-shards';
+import { attributesOf, readableNodeOf } from '../shards/blob-shards';
 import type { BlobShape } from '../shards/blob-shards';
 import { listGroup } from '../shards/group-listing';
-import type { ListedBlob } from '../shards/group-listing';
 import { reportMissing } from '../shards/report-missing';
 import type { ShardVerdict } from '../storage-control';
 
@@ -23,8 +24,7 @@ const VERIFY_SHARDS_MAX = 200;
 export async function verifyGroups(context: CuratorContext): Promise<void> {
   const { progress, view } = context;
   const map = view.map();
-  const args = {};
-  const record = await context.metadata.queryRoot('GetRepair', args, { signal: context.signal });
+  const record = await context.metadata.queryRoot('GetRepair', {}, { signal: context.signal });
   progress.restore(record, map.groups.keys());
   progress.keepOnly(map.groups);
   for (const group of map.groups.values()) {
@@ -37,7 +37,7 @@ export async function verifyGroups(context: CuratorContext): Promise<void> {
   if (wanted.length === 0) return;
   progress.beginVerification(wanted.length, context.leaderNowMs());
   for (const group of wanted) {
-    const missing = await proveGroup(context, group);
+    const missing = await verifyGroup(context, group);
     progress.groupDone(group.pgId, missing === 0 && isUnchanged(context, group));
   }
   progress.endVerification(context.leaderNowMs());
@@ -65,19 +65,15 @@ function isUnchanged({ view }: CuratorContext, group: PlacementGroup): boolean {
 }
 
 /** Returns the number of shards that are not intact on the disk of their slot. */
-async function proveGroup(context: CuratorContext, group: PlacementGroup): Promise<number> {
+async function verifyGroup(context: CuratorContext, group: PlacementGroup): Promise<number> {
   let missing = 0;
   for await (const page of listGroup(context, group, group.slots)) {
-    const resolved = await resolveBlobs(
-      context,
-      page.map(({ blob }) => blob.blobId),
-    );
+    const resolved = await resolveBlobs(context, page);
     const blobs = page
       .filter(({ blob }) => resolved.get(blob.blobId) != null)
-      .map(({ blob }: ListedBlob) => blob);
+      .map(({ blob }) => blob);
     const short = await verifyBlobs(context, group, blobs);
-    const shardsMissing = short.reduce((sum, { shardIndexes }) => sum + shardIndexes.length, 0);
-    if (short.length > 0) await reportMissing(context, short, 'verify');
+    const shardsMissing = short.length > 0 ? await reportMissing(context, short, 'verify') : 0;
     const shards = blobs.length * group.slots.length;
     context.progress.counted({ blobs: blobs.length, shards, shardsMissing });
     missing += shardsMissing;
@@ -90,35 +86,32 @@ async function verifyBlobs(
   context: CuratorContext,
   group: PlacementGroup,
   blobs: readonly BlobShape[],
-): Promise<{ readonly blobId: string; readonly shardIndexes: readonly number[] }[]> {
-  const missing = new Map<string, number[]>();
+): Promise<MissingShards[]> {
+  const missing: MissingShards[] = [];
   for (const batch of batches(blobs)) {
-    await context.throttle.run(async () => {
-      const bySlot = await Promise.all(
-        group.slots.map((diskId, slot) => verdictsOf(context, { diskId, slot }, batch)),
-      );
-      batch.forEach(({ blobId }, index) => {
-        const bad = [...group.slots.keys()].filter((slot) => bySlot[slot]?.[index] !== 'intact');
-        if (bad.length > 0) missing.set(blobId, bad);
-      });
-    }, context.signal);
+    const verify = () =>
+      Promise.all(group.slots.map((diskId, slot) => verdictsOf(context, diskId, slot, batch)));
+    const bySlot = await context.throttle.run(verify, context.signal);
+    batch.forEach(({ blobId }, index) => {
+      const bad = [...group.slots.keys()].filter((slot) => bySlot[slot]?.[index] !== 'intact');
+      if (bad.length > 0) missing.push({ blobId, shardIndexes: bad });
+    });
   }
-  return [...missing].map(([blobId, shardIndexes]) => ({ blobId, shardIndexes }));
+  return missing;
 }
 
 async function verdictsOf(
   context: CuratorContext,
-  { diskId, slot }: { readonly diskId: string; readonly slot: number },
+  diskId: string,
+  slot: number,
   blobs: readonly BlobShape[],
 ): Promise<readonly ShardVerdict[]> {
-  const [first] = blobs;
-  const address =
-    first === undefined ? null : addressOf(context.view.map(), diskId, first.blobId, slot);
-  if (address === null) return [];
-  const bytes = blobs.reduce((sum, blob) => sum + attributesOf(blob).shardSizeBytes, 0);
+  const node = readableNodeOf(context.view.map(), diskId);
+  if (node === null) return [];
+  const bytes = sumOf(blobs.map((blob) => attributesOf(blob).shardSizeBytes));
   await context.repairPace.take({ bytes, operations: blobs.length }, { signal: context.signal });
   const names = blobs.map(({ blobId }) => ({ blobId, shardIndex: slot }));
-  return context.control.verifyShards(address.node, diskId, names, context.signal);
+  return context.control.verifyShards(node, diskId, names, context.signal);
 }
 
 /** Splits the list, so that no call reads for too long. */

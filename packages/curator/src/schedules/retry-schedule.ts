@@ -1,5 +1,7 @@
 import type { Clock } from '@azimuth/common';
 
+const ENTRIES_MAX = 100_000;
+
 /**
  * Remembers when to retry work that could not be finished. The size is limited: when it is full,
  * the oldest entry is dropped, which only causes an earlier retry.
@@ -7,13 +9,11 @@ import type { Clock } from '@azimuth/common';
 export class RetrySchedule {
   readonly #clock: Clock;
   readonly #delayMs: number;
-  readonly #entriesMax: number;
   readonly #dueMs = new Map<string, number>();
 
-  constructor(clock: Clock, delayMs: number, entriesMax = 100_000) {
+  constructor(clock: Clock, delayMs: number) {
     this.#clock = clock;
     this.#delayMs = delayMs;
-    this.#entriesMax = entriesMax;
   }
 
   isDue(id: string): boolean {
@@ -27,19 +27,12 @@ export class RetrySchedule {
 
   postpone(id: string): void {
     this.#dueMs.delete(id);
-    const oldest = this.#dueMs.keys().next();
-    if (this.#dueMs.size >= this.#entriesMax && oldest.done !== true) {
-      this.#dueMs.delete(oldest.value);
-    }
+    const [oldest = id] = this.#dueMs.keys();
+    if (this.#dueMs.size >= ENTRIES_MAX) this.#dueMs.delete(oldest);
     this.#dueMs.set(id, this.#clock.monotonicMs() + this.#delayMs);
   }
 
   forget(id: string): void {
     this.#dueMs.delete(id);
-  }
-
-  /** Makes everything due again. Call it when the cluster has changed. */
-  clear(): void {
-    this.#dueMs.clear();
   }
 }

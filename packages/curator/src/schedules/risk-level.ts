@@ -1,3 +1,4 @@
+import { addTo } from '@azimuth/common';
 import { isDiskReadable } from '@azimuth/placement';
 import type { ClusterMap } from '@azimuth/placement';
 import type { OutboxEntry } from '@azimuth/records';
@@ -20,8 +21,7 @@ export function riskLevel(
   let spare = -blob.profile.k;
   map.groups.get(blob.pgId)?.slots.forEach((diskId, slot) => {
     if (shardIndexes.includes(slot) || !isDiskReadable(map, diskId)) return;
-    const nodeId = map.disks.get(diskId)?.nodeId ?? '';
-    perNode.set(nodeId, (perNode.get(nodeId) ?? 0) + 1);
+    addTo(perNode, map.disks.get(diskId)?.nodeId ?? '');
     spare += 1;
   });
   if (spare < 0) return LEVEL_UNREADABLE;

@@ -15,10 +15,6 @@ export class RiskQueue<Item> {
     this.#ageOf = ageOf;
   }
 
-  get size(): number {
-    return this.#size;
-  }
-
   /** Add the items of each level roughly in order of age, oldest first. */
   add(item: Item, level: number): void {
     const items = this.#levels.get(level);

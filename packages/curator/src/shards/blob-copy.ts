@@ -4,11 +4,8 @@ import { shardCount, stripeLayout } from '@azimuth/placement';
 import type { PlacementGroup, StripeLayout } from '@azimuth/placement';
 
 import type { CuratorContext } from '../curator-context';
-import { addressOf, attributesOf, readSources, withSources } from './blob-shards';
+import { addressOf, attributesOf, decodeWindows, WINDOW_BYTES, withSources } from './blob-shards';
 import type { BlobShape } from './blob-shards';
-
-/** Bytes that are read from each source shard at a time, but at least one block. */
-const READ_WINDOW_BYTES = 256 * 1024;
 
 /**
  * Copies the blob `source` to `copy`, with the profile of the copy. Resolves when all shards of the
@@ -24,9 +21,8 @@ export async function copyBlob(
   copy: { readonly blob: BlobShape; readonly group: PlacementGroup },
 ): Promise<void> {
   const { blob, group } = source;
-  const release = await context.rebuilds.acquire();
-  try {
-    await withSources(context, blob, group, [], async (sources) => {
+  await context.rebuilds.run(() =>
+    withSources(context, blob, group, [], async (sources) => {
       const writer = new StripeWriter(context, copy.blob, copy.group);
       try {
         await readBlob(context, blob, sources, (bytes) => writer.write(bytes));
@@ -35,10 +31,8 @@ export async function copyBlob(
         writer.abort();
         throw error;
       }
-    });
-  } finally {
-    release();
-  }
+    }),
+  );
 }
 
 /** Reads a blob from k shards and passes its bytes to `sink` in order. */
@@ -49,35 +43,16 @@ async function readBlob(
   sink: (bytes: Uint8Array) => Promise<void>,
 ): Promise<void> {
   const layout = stripeLayout(blob.sizeBytes, blob.profile, blob.blockBytes);
-  const blocksAtATime = Math.max(1, Math.floor(READ_WINDOW_BYTES / blob.blockBytes));
-  const windowBytes = Math.min(blocksAtATime * blob.blockBytes, layout.shardSizeBytes);
-  const { codec } = context;
-  const base = codec.arena.allocate(windowBytes * shardCount(blob.profile));
-  if (base === null) throw new StoreError('OVERLOADED', { arenaFreeBytes: codec.arena.freeBytes });
-  const offsetOf = (shardIndex: number): number => base + shardIndex * windowBytes;
-  const blocks = new Array<number | null>(shardCount(blob.profile)).fill(null);
-  for (const { shardIndex } of sources) blocks[shardIndex] = offsetOf(shardIndex);
-  const targets = Array.from({ length: blob.profile.k }, (_, shardIndex) => shardIndex)
-    .filter((shardIndex) => blocks[shardIndex] === null)
-    .map((shardIndex) => ({ shardIndex, offset: offsetOf(shardIndex) }));
-  try {
-    for (let from = 0; from < layout.shardSizeBytes; from += windowBytes) {
-      const to = Math.min(from + windowBytes, layout.shardSizeBytes);
-      await context.throttle.run(async () => {
-        const bytes = await readSources(context, sources, layout.shardSizeBytes, { from, to });
-        sources.forEach(({ shardIndex }, index) => {
-          codec.memory.set(bytes[index] as Uint8Array, offsetOf(shardIndex));
-        });
-        if (targets.length > 0) codec.reconstruct(blob.profile, blocks, targets, to - from);
-        for (const piece of dataPieces(layout, from, to)) {
-          const start = offsetOf(piece.shardIndex) + piece.from - from;
-          await sink(codec.memory.slice(start, start + piece.lengthBytes));
-        }
-      }, context.signal);
+  // A window has whole blocks, and at least one.
+  const windowBytesMax = Math.max(1, Math.floor(WINDOW_BYTES / blob.blockBytes)) * blob.blockBytes;
+  const wanted = Array.from({ length: blob.profile.k }, (_, shardIndex) => shardIndex);
+  const plan = { sources, wanted, windowBytesMax };
+  await decodeWindows(context, blob, plan, async (bytesOf, from, to) => {
+    for (const piece of dataPieces(layout, from, to)) {
+      const start = piece.from - from;
+      await sink(bytesOf(piece.shardIndex).slice(start, start + piece.lengthBytes));
     }
-  } finally {
-    codec.arena.free(base);
-  }
+  });
 }
 
 interface DataPiece {

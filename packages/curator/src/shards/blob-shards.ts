@@ -1,21 +1,30 @@
 import { PAGE_BYTES } from '@azimuth/clients';
-import type { ShardAddress, ShardAttributes } from '@azimuth/clients';
+import type { ShardAddress, ShardAttributes, ShardWriter } from '@azimuth/clients';
 import { hasCode, StoreError } from '@azimuth/common';
-import { chooseReaders, isDiskReadable, stripeLayout } from '@azimuth/placement';
-import type { BlobId, ClusterMap, DiskId, PlacementGroup, Profile } from '@azimuth/placement';
+import { chooseReaders, isDiskReadable, shardCount, stripeLayout } from '@azimuth/placement';
+import type {
+  BlobId,
+  ClusterMap,
+  DiskId,
+  PlacementGroup,
+  StorageNodeEntry,
+} from '@azimuth/placement';
+import type { BlobRef } from '@azimuth/records';
 
 import type { CuratorContext } from '../curator-context';
 
+/** Size of each shard's window in the codec's memory; a multiple of the page size. */
+export const WINDOW_BYTES = 256 * 1024;
 const OVERLOADED_RETRIES_MAX = 6;
 const OVERLOADED_PAUSE_MS = 250;
 
 /** The attributes of a blob that are needed to read and write its shards. */
-export interface BlobShape {
-  readonly blobId: BlobId;
-  readonly pgId: number;
-  readonly sizeBytes: number;
-  readonly profile: Profile;
-  readonly blockBytes: number;
+export type BlobShape = Pick<BlobRef, 'blobId' | 'pgId' | 'sizeBytes' | 'profile' | 'blockBytes'>;
+
+/** The node of a disk, or null if the disk cannot be read now. */
+export function readableNodeOf(map: ClusterMap, diskId: DiskId): StorageNodeEntry | null {
+  const node = map.nodes.get(map.disks.get(diskId)?.nodeId ?? '');
+  return node === undefined || !isDiskReadable(map, diskId) ? null : node;
 }
 
 /** The address of a shard on a disk, or null if the disk cannot be read now. */
@@ -25,9 +34,8 @@ export function addressOf(
   blobId: BlobId,
   shardIndex: number,
 ): ShardAddress | null {
-  const node = map.nodes.get(map.disks.get(diskId)?.nodeId ?? '');
-  if (node === undefined || !isDiskReadable(map, diskId)) return null;
-  return { node, diskId, blobId, shardIndex };
+  const node = readableNodeOf(map, diskId);
+  return node && { node, diskId, blobId, shardIndex };
 }
 
 export function attributesOf(blob: BlobShape): ShardAttributes {
@@ -47,7 +55,7 @@ export async function readRange(
   const to = Math.min(shardSizeBytes, Math.ceil(range.to / PAGE_BYTES) * PAGE_BYTES);
   const pages = { offsetBytes: from, lengthBytes: to - from };
   const bytes = await readPatiently(context, address, pages);
-  countZoneBytes(context, { fromZone: address.node.zone, toZone: context.zone }, to - from);
+  countZoneBytes(context, address.node.zone, context.zone, to - from);
   return bytes.subarray(range.from - from, range.to - from);
 }
 
@@ -72,7 +80,8 @@ async function readPatiently(
 /** Counts bytes that pass through this curator. */
 export function countZoneBytes(
   { metrics }: CuratorContext,
-  { fromZone, toZone }: { readonly fromZone: string; readonly toZone: string },
+  fromZone: string,
+  toZone: string,
   bytes: number,
 ): void {
   metrics.zoneBytes.inc({ from_zone: fromZone, to_zone: toZone, purpose: 'curator' }, bytes);
@@ -118,7 +127,7 @@ export async function withSources<T>(
 }
 
 /** A source shard could not be read. Another shard may replace it. */
-export class SourceError extends Error {
+class SourceError extends Error {
   readonly shardIndex: number;
 
   constructor(shardIndex: number, cause: unknown) {
@@ -127,8 +136,56 @@ export class SourceError extends Error {
   }
 }
 
+/**
+ * Reads `sources` window by window, decodes those of the `wanted` shards that are not among them,
+ * and calls `use` for each window [from, to). `bytesOf` returns a shard's bytes of that window.
+ * They lie in the codec's memory, and are valid only until `use` resolves.
+ *
+ * @throws StoreError OVERLOADED when the memory is full; the errors that `withSources` handles
+ */
+export async function decodeWindows(
+  context: CuratorContext,
+  blob: BlobShape,
+  plan: {
+    readonly sources: readonly ShardAddress[];
+    readonly wanted: readonly number[];
+    readonly windowBytesMax: number;
+  },
+  use: (bytesOf: (shardIndex: number) => Uint8Array, from: number, to: number) => Promise<void>,
+): Promise<void> {
+  const { codec } = context;
+  const { sources, wanted, windowBytesMax } = plan;
+  const { shardSizeBytes } = attributesOf(blob);
+  const windowBytes = Math.min(windowBytesMax, shardSizeBytes);
+  const base = codec.arena.allocate(windowBytes * shardCount(blob.profile));
+  if (base === null) throw new StoreError('OVERLOADED', { arenaFreeBytes: codec.arena.freeBytes });
+  const offsetOf = (shardIndex: number): number => base + shardIndex * windowBytes;
+  const blocks = new Array<number | null>(shardCount(blob.profile)).fill(null);
+  for (const { shardIndex } of sources) blocks[shardIndex] = offsetOf(shardIndex);
+  const targets = wanted
+    .filter((shardIndex) => blocks[shardIndex] === null)
+    .map((shardIndex) => ({ shardIndex, offset: offsetOf(shardIndex) }));
+  try {
+    for (let from = 0; from < shardSizeBytes; from += windowBytes) {
+      const to = Math.min(from + windowBytes, shardSizeBytes);
+      const bytesOf = (shardIndex: number): Uint8Array =>
+        codec.memory.subarray(offsetOf(shardIndex), offsetOf(shardIndex) + to - from);
+      await context.throttle.run(async () => {
+        const bytes = await readSources(context, sources, shardSizeBytes, { from, to });
+        sources.forEach(({ shardIndex }, index) => {
+          codec.memory.set(bytes[index] as Uint8Array, offsetOf(shardIndex));
+        });
+        if (targets.length > 0) codec.reconstruct(blob.profile, blocks, targets, to - from);
+        await use(bytesOf, from, to);
+      }, context.signal);
+    }
+  } finally {
+    codec.arena.free(base);
+  }
+}
+
 /** Reads the same range of each source. Throws a SourceError that names a failed source. */
-export async function readSources(
+async function readSources(
   context: CuratorContext,
   sources: readonly ShardAddress[],
   shardSizeBytes: number,
@@ -142,4 +199,18 @@ export async function readSources(
     if (context.signal.aborted) throw new StoreError('CANCELLED');
     throw new SourceError(sources[index]?.shardIndex ?? -1, result.reason);
   });
+}
+
+/** Stores what `fill` writes, and resolves when the shard is durable. The caller must verify it. */
+export async function writeShard(writer: ShardWriter, fill: () => Promise<void>): Promise<void> {
+  try {
+    await fill();
+    await writer.finish().catch((error: unknown) => {
+      // An earlier attempt or another writer has stored the shard.
+      if (!hasCode(error, 'SHARD_EXISTS')) throw error;
+    });
+  } catch (error) {
+    writer.abort();
+    throw error;
+  }
 }

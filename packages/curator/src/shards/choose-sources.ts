@@ -1,17 +1,10 @@
-import { isDiskReadable } from '@azimuth/placement';
-import type {
-  ClusterMap,
-  DiskId,
-  PlacementGroup,
-  StorageNodeEntry,
-  ZoneId,
-} from '@azimuth/placement';
+import type { ShardAddress } from '@azimuth/clients';
+import { countEach } from '@azimuth/common';
+import type { ClusterMap, DiskId, PlacementGroup, ZoneId } from '@azimuth/placement';
 
-export interface RebuildSource {
-  readonly shardIndex: number;
-  readonly diskId: DiskId;
-  readonly node: StorageNodeEntry;
-}
+import { readableNodeOf } from './blob-shards';
+
+type RebuildSource = Omit<ShardAddress, 'blobId'>;
 
 /**
  * Chooses the k shards for a rebuild in `zone` that need the fewest streams between zones. It takes
@@ -29,13 +22,11 @@ export function chooseSources(
   },
 ): readonly RebuildSource[] {
   const candidates = group.slots.flatMap((diskId, shardIndex) => {
-    const node = map.nodes.get(map.disks.get(diskId)?.nodeId ?? '');
-    const isOut = node === undefined || !isDiskReadable(map, diskId);
-    return isOut || choice.excluded.has(shardIndex) ? [] : [{ shardIndex, diskId, node }];
+    const node = readableNodeOf(map, diskId);
+    return node === null || choice.excluded.has(shardIndex) ? [] : [{ shardIndex, diskId, node }];
   });
   const trusted = candidates.filter(({ diskId }) => !choice.isSuspect(diskId));
-  const perZone = new Map<ZoneId, number>();
-  for (const { node } of trusted) perZone.set(node.zone, (perZone.get(node.zone) ?? 0) + 1);
+  const perZone = countEach(trusted.map(({ node }) => node.zone));
   const rank = (source: RebuildSource): readonly number[] => [
     choice.isSuspect(source.diskId) ? 1 : 0,
     source.node.zone === zone ? 0 : 1,

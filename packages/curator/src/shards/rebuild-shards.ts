@@ -1,10 +1,17 @@
-import type { ShardAddress, ShardWriter } from '@azimuth/clients';
+import type { ShardAddress } from '@azimuth/clients';
 import { hasCode, StoreError } from '@azimuth/common';
-import { shardCount } from '@azimuth/placement';
 import type { PlacementGroup } from '@azimuth/placement';
 
 import type { CuratorContext } from '../curator-context';
-import { addressOf, attributesOf, countZoneBytes, readSources, withSources } from './blob-shards';
+import {
+  addressOf,
+  attributesOf,
+  countZoneBytes,
+  decodeWindows,
+  WINDOW_BYTES,
+  withSources,
+  writeShard,
+} from './blob-shards';
 import type { BlobShape } from './blob-shards';
 import { chooseSources } from './choose-sources';
 
@@ -14,8 +21,14 @@ export interface RebuildTarget {
   readonly diskId: string;
 }
 
-/** Size of each shard's window in the codec's memory; a multiple of the page size. */
-export const WINDOW_BYTES = 256 * 1024;
+/** One shard to rebuild. */
+interface Rebuild {
+  readonly blob: BlobShape;
+  readonly group: PlacementGroup;
+  readonly address: ShardAddress;
+  /** The indexes of the shards that cannot serve as sources. This shard is one of them. */
+  readonly absent: readonly number[];
+}
 
 /**
  * Ensures that every target shard is intact on its disk. Asks the disk to verify the shard,
@@ -48,7 +61,7 @@ export async function rebuildShards(
       const absent = addresses
         .map(({ shardIndex }) => shardIndex)
         .filter((shardIndex) => !proven.has(shardIndex));
-      await rebuildOne(context, blob, group, { address, absent });
+      await rebuildOne(context, { blob, group, address, absent });
     } catch (error) {
       if (context.signal.aborted) throw error;
       // Continue, because the other shards of the blob are equally urgent.
@@ -69,18 +82,12 @@ export async function rebuildShards(
  * Asks the node of the target disk to rebuild the shard. If the node cannot, this curator rebuilds
  * it.
  */
-async function rebuildOne(
-  context: CuratorContext,
-  blob: BlobShape,
-  group: PlacementGroup,
-  target: { readonly address: ShardAddress; readonly absent: readonly number[] },
-): Promise<void> {
-  const { address, absent } = target;
-  const attributes = attributesOf(blob);
-  const bytes = attributes.shardSizeBytes * (blob.profile.k + 1);
+async function rebuildOne(context: CuratorContext, rebuild: Rebuild): Promise<void> {
+  const { blob, address } = rebuild;
+  const bytes = attributesOf(blob).shardSizeBytes * (blob.profile.k + 1);
   await context.repairPace.take({ bytes, operations: 1 }, { signal: context.signal });
   try {
-    await rebuildAtNode(context, blob, group, target);
+    await rebuildAtNode(context, rebuild);
     return;
   } catch (error) {
     const isFinal = hasCode(
@@ -97,12 +104,7 @@ async function rebuildOne(
     const fields = { blobId, shardIndex, nodeId: node.nodeId, error };
     context.logger.warn(fields, 'storage node could not rebuild a shard; rebuilding it here');
   }
-  const release = await context.rebuilds.acquire();
-  try {
-    await rebuildHere(context, blob, group, { address, absent });
-  } finally {
-    release();
-  }
+  await context.rebuilds.run(() => rebuildHere(context, rebuild));
 }
 
 /**
@@ -111,12 +113,8 @@ async function rebuildOne(
  *
  * @throws StoreError TOO_FEW_SHARDS when fewer than k sources remain, and errors of the node.
  */
-async function rebuildAtNode(
-  context: CuratorContext,
-  blob: BlobShape,
-  group: PlacementGroup,
-  { address, absent }: { readonly address: ShardAddress; readonly absent: readonly number[] },
-): Promise<void> {
+async function rebuildAtNode(context: CuratorContext, rebuild: Rebuild): Promise<void> {
+  const { blob, group, address, absent } = rebuild;
   const { control, view, signal } = context;
   const { blobId } = blob;
   const excluded = new Set(absent);
@@ -157,70 +155,17 @@ async function verdictOf(context: CuratorContext, address: ShardAddress): Promis
 /**
  * Rebuilds the shard in this process, window by window, from k others. Resolves when it is durable.
  */
-async function rebuildHere(
-  context: CuratorContext,
-  blob: BlobShape,
-  group: PlacementGroup,
-  { address, absent }: { readonly address: ShardAddress; readonly absent: readonly number[] },
-): Promise<void> {
+async function rebuildHere(context: CuratorContext, rebuild: Rebuild): Promise<void> {
+  const { blob, group, address, absent } = rebuild;
+  const { shardIndex, node } = address;
   const attributes = attributesOf(blob);
-  await withSources(context, blob, group, absent, async (sources) => {
+  await withSources(context, blob, group, absent, (sources) => {
     const writer = context.storage.openShard(address, attributes, context.signal);
-    try {
-      await rebuildFrom(context, blob, { sources, target: address, writer });
-      await finishShard(writer);
-    } catch (error) {
-      writer.abort();
-      throw error;
-    }
+    const plan = { sources, wanted: [shardIndex], windowBytesMax: WINDOW_BYTES };
+    return writeShard(writer, () =>
+      decodeWindows(context, blob, plan, (bytesOf) => writer.write(bytesOf(shardIndex))),
+    );
   });
-  const toZone = address.node.zone;
-  countZoneBytes(context, { fromZone: context.zone, toZone }, attributes.shardSizeBytes);
+  countZoneBytes(context, context.zone, node.zone, attributes.shardSizeBytes);
   context.metrics.rebuilds.inc({ by: 'curator' });
-}
-
-async function finishShard(writer: ShardWriter): Promise<void> {
-  try {
-    await writer.finish();
-  } catch (error) {
-    // Another writer has stored the shard in the meantime. The caller verifies it next.
-    if (!hasCode(error, 'SHARD_EXISTS')) throw error;
-  }
-}
-
-async function rebuildFrom(
-  context: CuratorContext,
-  blob: BlobShape,
-  parties: {
-    readonly sources: readonly ShardAddress[];
-    readonly target: ShardAddress;
-    readonly writer: ShardWriter;
-  },
-): Promise<void> {
-  const { codec } = context;
-  const { sources, target, writer } = parties;
-  const { shardIndex } = target;
-  const { shardSizeBytes } = attributesOf(blob);
-  const windowBytes = Math.min(WINDOW_BYTES, shardSizeBytes);
-  const base = codec.arena.allocate(windowBytes * shardCount(blob.profile));
-  if (base === null) throw new StoreError('OVERLOADED', { arenaFreeBytes: codec.arena.freeBytes });
-  const offsetOf = (shardIndex: number): number => base + shardIndex * windowBytes;
-  const blocks = new Array<number | null>(shardCount(blob.profile)).fill(null);
-  for (const source of sources) blocks[source.shardIndex] = offsetOf(source.shardIndex);
-  const output = { shardIndex, offset: offsetOf(shardIndex) };
-  try {
-    for (let from = 0; from < shardSizeBytes; from += windowBytes) {
-      const to = Math.min(from + windowBytes, shardSizeBytes);
-      await context.throttle.run(async () => {
-        const bytes = await readSources(context, sources, shardSizeBytes, { from, to });
-        sources.forEach((source, index) => {
-          codec.memory.set(bytes[index] as Uint8Array, offsetOf(source.shardIndex));
-        });
-        codec.reconstruct(blob.profile, blocks, [output], to - from);
-        await writer.write(codec.memory.subarray(output.offset, output.offset + to - from));
-      }, context.signal);
-    }
-  } finally {
-    codec.arena.free(base);
-  }
 }

@@ -1,3 +1,4 @@
+import { groupBy, sumOf } from '@azimuth/common';
 import type { MissingShards } from '@azimuth/records';
 
 import type { CuratorContext } from '../curator-context';
@@ -12,21 +13,12 @@ export async function reportMissing(
   missing: readonly MissingShards[],
   source: MissingSource,
 ): Promise<number> {
-  const byGroup = new Map<string, MissingShards[]>();
-  for (const item of missing) {
-    const indexGroup = indexGroupOfBlob(context, item.blobId);
-    byGroup.set(indexGroup, [...(byGroup.get(indexGroup) ?? []), item]);
-  }
-  let shards = 0;
+  const { metadata, signal } = context;
+  const byGroup = groupBy(missing, ({ blobId }) => indexGroupOfBlob(context, blobId));
   for (const [indexGroup, items] of byGroup) {
-    await context.metadata.index(
-      indexGroup,
-      'ReportMissingShards',
-      { missing: items },
-      { signal: context.signal },
-    );
-    shards += items.reduce((sum, { shardIndexes }) => sum + shardIndexes.length, 0);
+    await metadata.index(indexGroup, 'ReportMissingShards', { missing: items }, { signal });
   }
+  const shards = sumOf(missing.map(({ shardIndexes }) => shardIndexes.length));
   context.metrics.missingReported.inc({ source }, shards);
   return shards;
 }

@@ -1,17 +1,25 @@
 import type { Resolution } from '@azimuth/clients';
+import { groupBy, inBatches } from '@azimuth/common';
 import { isDiskWritable } from '@azimuth/placement';
 import type { DiskId, PlacementGroup } from '@azimuth/placement';
+import type { MissingShards } from '@azimuth/records';
 
 import type { CuratorContext } from '../curator-context';
 import { resolveBlobs } from '../outbox';
 import type { ShardName } from '../storage-control';
-import { addressOf } from './blob-shards';
+import { readableNodeOf } from './blob-shards';
 import { copyShard } from './copy-shard';
 import type { ListedBlob } from './group-listing';
 import { reportMissing } from './report-missing';
 
 /** Limit for one call, because the node reads all these shards before its time-out. */
-const VERIFY_SHARDS_MAX = 32;
+export const VERIFY_SHARDS_MAX = 32;
+
+/** A page of the blobs that one disk lists. */
+export interface DiskPage {
+  readonly diskId: DiskId;
+  readonly page: readonly ListedBlob[];
+}
 
 /** Information about a page of shards that were found on a disk that does not have their slots. */
 export interface StrayPage {
@@ -31,14 +39,11 @@ export interface StrayPage {
 export async function restoreMisplacedShards(
   context: CuratorContext,
   group: PlacementGroup,
-  found: { readonly diskId: DiskId; readonly page: readonly ListedBlob[] },
+  found: DiskPage,
 ): Promise<StrayPage> {
-  const resolved = await resolveBlobs(
-    context,
-    found.page.map(({ blob }) => blob.blobId),
-  );
+  const resolved = await resolveBlobs(context, found.page);
   const inPlace = await verdictsInPlace(context, group, found.page);
-  const missing = await bringHome(context, group, found, { resolved, inPlace });
+  const missing = await copyToSlots(context, group, found, { resolved, inPlace });
   if (missing.length > 0) await reportMissing(context, missing, 'reconcile');
   return { resolved, inPlace };
 }
@@ -52,20 +57,19 @@ async function verdictsInPlace(
   group: PlacementGroup,
   listed: readonly ListedBlob[],
 ): Promise<ReadonlyMap<string, string>> {
-  const byDisk = new Map<DiskId, ShardName[]>();
-  for (const { blob, found } of listed) {
-    for (const { shardIndex } of found) {
-      const diskId = group.slots[shardIndex];
-      if (diskId === undefined) continue;
-      const names = byDisk.get(diskId) ?? [];
-      names.push({ blobId: blob.blobId, shardIndex });
-      byDisk.set(diskId, names);
-    }
-  }
+  const { control, throttle, view, signal } = context;
+  const shards = listed.flatMap(({ blob: { blobId }, found }) =>
+    found.map(({ shardIndex }) => ({ blobId, shardIndex })),
+  );
   const inPlace = new Map<string, string>();
-  for (const [diskId, names] of byDisk) {
-    const verdicts = await verdictsOn(context, diskId, names);
-    names.forEach((name, index) => inPlace.set(shardKey(name), verdicts[index] ?? 'unknown'));
+  for (const [diskId, ofDisk] of groupBy(shards, ({ shardIndex }) => group.slots[shardIndex])) {
+    const node = readableNodeOf(view.map(), diskId ?? '');
+    if (diskId === undefined || node === null) continue;
+    for (const names of inBatches(ofDisk, VERIFY_SHARDS_MAX)) {
+      const verify = () => control.verifyShards(node, diskId, names, signal);
+      const verdicts = await throttle.run(verify, signal);
+      names.forEach((name, index) => inPlace.set(shardKey(name), verdicts[index] ?? 'unknown'));
+    }
   }
   return inPlace;
 }
@@ -76,13 +80,13 @@ async function verdictsInPlace(
  * are misplaced, only this copy makes the blob readable again. Returns the shards that repair must
  * verify.
  */
-async function bringHome(
+async function copyToSlots(
   context: CuratorContext,
   group: PlacementGroup,
-  found: { readonly diskId: DiskId; readonly page: readonly ListedBlob[] },
+  found: DiskPage,
   known: StrayPage,
-): Promise<{ readonly blobId: string; readonly shardIndexes: readonly number[] }[]> {
-  const missing: { blobId: string; shardIndexes: number[] }[] = [];
+): Promise<MissingShards[]> {
+  const missing: MissingShards[] = [];
   for (const { blob, found: shards } of found.page) {
     const { blobId } = blob;
     if (known.resolved.get(blobId)?.blob.pgId !== group.pgId) continue;
@@ -102,22 +106,4 @@ async function bringHome(
 
 export function shardKey({ blobId, shardIndex }: ShardName): string {
   return `${blobId}/${shardIndex}`;
-}
-
-async function verdictsOn(
-  context: CuratorContext,
-  diskId: DiskId,
-  names: readonly ShardName[],
-): Promise<readonly string[]> {
-  const node = addressOf(context.view.map(), diskId, '', 0)?.node;
-  if (node === undefined) return names.map(() => 'unknown');
-  const verdicts: string[] = [];
-  for (let at = 0; at < names.length; at += VERIFY_SHARDS_MAX) {
-    const some = names.slice(at, at + VERIFY_SHARDS_MAX);
-    await context.throttle.run(async () => {
-      const answer = await context.control.verifyShards(node, diskId, some, context.signal);
-      verdicts.push(...some.map((_, index) => answer[index] ?? 'unknown'));
-    }, context.signal);
-  }
-  return verdicts;
 }

@@ -49,14 +49,15 @@ class Pkcs11Driver implements KeyDriver {
 
   async generate(label: string): ReturnType<KeyDriver['generate']> {
     const [plaintext, iv] = [systemRandom.bytes(KEY_BYTES), systemRandom.bytes(IV_BYTES)];
-    const sealed = await this.#run('Encrypt', label, iv, plaintext);
+    const sealed = await this.#turns.run(() => this.#run('Encrypt', label, iv, plaintext));
     return { plaintext, wrapped: Buffer.concat([iv, sealed]) };
   }
 
   async unwrap(label: string, wrapped: Buffer): Promise<Buffer> {
     if (wrapped.length !== IV_BYTES + KEY_BYTES + TAG_BYTES)
       throw new StoreError('DECRYPTION_FAILED');
-    return this.#run('Decrypt', label, wrapped.subarray(0, IV_BYTES), wrapped.subarray(IV_BYTES));
+    const [iv, sealed] = [wrapped.subarray(0, IV_BYTES), wrapped.subarray(IV_BYTES)];
+    return this.#turns.run(() => this.#run('Decrypt', label, iv, sealed));
   }
 
   async #run(
@@ -65,7 +66,6 @@ class Pkcs11Driver implements KeyDriver {
     iv: Buffer,
     input: Buffer,
   ): Promise<Buffer> {
-    const release = await this.#turns.acquire();
     try {
       if (this.#pinRefusal !== undefined) throw this.#pinRefusal;
       const { call, gcmBytes } = (this.#cryptoki ??= await loadCryptoki(this.#config.module));
@@ -103,8 +103,6 @@ class Pkcs11Driver implements KeyDriver {
       this.#session = undefined;
       await this.#cryptoki?.call('Finalize', null).catch(() => undefined);
       throw error;
-    } finally {
-      release();
     }
   }
 }

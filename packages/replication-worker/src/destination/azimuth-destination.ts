@@ -13,7 +13,7 @@ import { ciphertextHeader, ciphertextRequest } from './ciphertext-request';
 import { DestinationError } from './destination';
 import type { Destination, VersionContent } from './destination';
 import { digestHeaders } from './digest-headers';
-import { MultipartCopy } from './multipart-copy';
+import { copyInParts } from './multipart-copy';
 import type { SentVersion } from './multipart-copy';
 import { RemoteBucket, requireDone } from './remote-bucket';
 import type { DestinationPlace } from './remote-bucket';
@@ -92,7 +92,7 @@ export class AzimuthDestination implements Destination {
     const version = { head, content, headers, partBytes, isContinued: true };
     const streams = head.partsCount === 0 ? content.ciphertext?.streams : undefined;
     const sent = streams === undefined ? version : inSlices(version, streams);
-    await new MultipartCopy(this.#bucket, sent, signal).run();
+    await copyInParts(this.#bucket, sent, signal);
     // An upload from an earlier attempt has the tags of that time.
     if (head.changed !== undefined) await this.putAttributes(head, signal);
   }

@@ -1,9 +1,10 @@
 import { required } from '@azimuth/common';
 import { encryptedSize } from '@azimuth/records';
-import type { EncryptedStream, StoredChecksum, VersionHead } from '@azimuth/records';
+import type { EncryptedStream, VersionHead } from '@azimuth/records';
 import { textOf, unquoted } from '@azimuth/s3-client';
 
 import type { VersionContent } from './destination';
+import type { Digests } from './digest-headers';
 
 /** A part of a copy: the bytes [from, to) of its content. */
 export interface CopiedPart {
@@ -11,14 +12,9 @@ export interface CopiedPart {
   readonly from: number;
   readonly to: number;
   /** What the source knows of these bytes; null when its parts have other boundaries. */
-  readonly digests: PartDigests | null;
+  readonly digests: Digests | null;
   /** Set when the bytes are the ciphertext of a part of the source. */
   readonly stream?: EncryptedStream | undefined;
-}
-
-interface PartDigests {
-  readonly etag: string;
-  readonly checksum: Pick<StoredChecksum, 'algorithm' | 'value'> | null;
 }
 
 /** A part that the destination has. */

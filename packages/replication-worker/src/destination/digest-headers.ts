@@ -5,19 +5,19 @@ import { withTrailingChecksum } from '@azimuth/s3-client';
 
 import type { VersionContent } from './destination';
 
+/** What the source has stored about the bytes of a version or of a part. */
+export interface Digests {
+  readonly etag: string;
+  readonly checksum: Pick<StoredChecksum, 'algorithm' | 'value'> | null;
+}
+
 /**
  * The digests of a body that was uploaded in one request. Its ETag tells its MD5.
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/checking-object-integrity.html
  */
 export function digestHeaders(
-  {
-    etag,
-    checksum,
-  }: {
-    readonly etag: string;
-    readonly checksum: Pick<StoredChecksum, 'algorithm' | 'value'> | null;
-  },
+  { etag, checksum }: Digests,
   { kms }: VersionContent,
 ): Readonly<Record<string, string>> {
   const md5 = {

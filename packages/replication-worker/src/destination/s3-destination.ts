@@ -12,7 +12,7 @@ import { DestinationError } from './destination';
 import type { Destination, TopCopy, VersionContent } from './destination';
 import type { SentOperation } from './destination-failure';
 import { digestHeaders } from './digest-headers';
-import { MultipartCopy } from './multipart-copy';
+import { copyInParts } from './multipart-copy';
 import { RemoteBucket, requireDone, VERSIONING } from './remote-bucket';
 import type { DestinationPlace, RemoteAnswer } from './remote-bucket';
 
@@ -75,7 +75,7 @@ export class S3Destination implements Destination {
     };
     if (partsCount > 0) {
       const version = { head, content, headers, partBytes: sizeBytes, isContinued: false };
-      return this.#idIn(await new MultipartCopy(this.#bucket, version, signal).run(), signal);
+      return this.#idIn(await copyInParts(this.#bucket, version, signal), signal);
     }
     const body = { sizeBytes, source: content.read(0, sizeBytes, signal) };
     const call = {
