@@ -1,6 +1,6 @@
 /**
- * Returns the record without these fields. The others keep their order, because replicas must agree on
- * the bytes.
+ * Returns the record without these fields. The others keep their order, because replicas must agree
+ * on the bytes.
  */
 export function withoutField<Record extends object, Field extends keyof Record>(
   record: Record,
