@@ -63,7 +63,7 @@ export async function openActiveDoor(
   });
   const check = async (): Promise<void> => {
     const seen = await Promise.all(regions.map((region) => healthOf(region, door)));
-    if (choice.note(seen)) door.cutClients();
+    if (choice.note(seen)) door.cutConnections();
   };
   // The region may have changed before this start.
   await check();

@@ -19,16 +19,17 @@ export type ControlAction = (typeof CONTROL_ACTIONS)[number];
  * response are one line of JSON each.
  */
 export type ControlRequest = {
-  /** Null selects the first region. */
-  readonly region: string | null;
+  /** Default: the first region. */
+  readonly region?: string | null;
 } & (
   | {
-      readonly action: ControlAction | 'ping';
+      readonly action: ControlAction;
       readonly scope: 'zone' | 'node';
       readonly names: readonly string[];
     }
   | { readonly action: 'set-links'; readonly rules: readonly PlacedRule[] }
   | { readonly action: 'heal-links' }
+  | { readonly action: 'ping' }
   | { readonly action: 'add-node'; readonly role: AddableRole; readonly zone: string }
   | { readonly action: 'remove-node'; readonly name: string }
   | { readonly action: 'set-faults'; readonly names: readonly string[]; readonly faults: Faults }
@@ -66,7 +67,7 @@ export async function openControlSocket(
   directory: string,
   handle: (request: ControlRequest) => Promise<readonly string[]>,
 ): Promise<{ close(): void }> {
-  if (await isLauncherRunning(directory)) {
+  if ((await sendControl(directory, { action: 'ping' }).catch(() => null)) !== null) {
     throw new StoreError('ALREADY_EXISTS', {
       reason: `a cluster already runs in ${directory}`,
       hint: 'stop it, or choose another directory with --data',
@@ -74,11 +75,8 @@ export async function openControlSocket(
   }
   const server = createServer((socket) => {
     readLine(socket)
-      .then(async (line) => {
-        const request = JSON.parse(line) as ControlRequest;
-        const nodes = request.action === 'ping' ? [] : await handle(request);
-        return { ok: true as const, nodes };
-      })
+      .then((line) => handle(JSON.parse(line) as ControlRequest))
+      .then((nodes) => ({ ok: true as const, nodes }))
       .catch((error: unknown): ControlResponse => {
         const known = error instanceof StoreError ? error : new StoreError('INTERNAL', {}, error);
         return { ok: false, code: known.code, detail: known.detail };
@@ -96,15 +94,6 @@ export async function openControlSocket(
       rmSync(join(directory, 'control.sock'), { force: true });
     },
   };
-}
-
-async function isLauncherRunning(directory: string): Promise<boolean> {
-  try {
-    await sendControl(directory, { action: 'ping', scope: 'node', names: [], region: null });
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 /**

@@ -6,8 +6,8 @@ import type { Clock } from '@azimuth/common';
 import { issueServerCertificate } from '@azimuth/rpc';
 
 import { writeAtomically } from './cluster-document';
-import type { DevGatewaySettings } from './dev-layout';
 import { LOOPBACK } from './dev-layout';
+import { readAuthority } from './dev-state';
 
 const RENEWED_BEFORE_MS = 30 * 24 * 3_600_000;
 /**
@@ -23,22 +23,19 @@ const DNS_NAMES = ['localhost', '*.localhost'];
 export async function ensureServerCertificate(
   directory: string,
   clock: Clock,
-): Promise<NonNullable<DevGatewaySettings['certificate']>> {
+): Promise<Record<'httpsCertificate' | 'httpsKey', string>> {
   const files = {
-    certificateFile: join(directory, 'https', 'certificate.pem'),
-    keyFile: join(directory, 'https', 'key.pem'),
+    httpsCertificate: join(directory, 'https', 'certificate.pem'),
+    httpsKey: join(directory, 'https', 'key.pem'),
   };
-  if (existsSync(files.keyFile) && isCurrent(files.certificateFile, clock)) return files;
+  if (existsSync(files.httpsKey) && isCurrent(files.httpsCertificate, clock)) return files;
   mkdirSync(join(directory, 'https'), { recursive: true, mode: 0o700 });
-  const authority = {
-    certPem: readFileSync(join(directory, 'authority', 'ca.pem'), 'utf8'),
-    keyPem: readFileSync(join(directory, 'authority', 'ca-key.pem'), 'utf8'),
-  };
+  const authority = readAuthority(join(directory, 'authority'));
   const names = { dnsNames: DNS_NAMES, addresses: [LOOPBACK, '::1'] };
   const { certPem, keyPem } = await issueServerCertificate(authority, names, clock);
-  writeFileSync(files.keyFile, keyPem, { mode: 0o600 });
+  writeFileSync(files.httpsKey, keyPem, { mode: 0o600 });
   // Write this file last: its presence means that both files are complete.
-  writeAtomically(files.certificateFile, certPem, 0o644);
+  writeAtomically(files.httpsCertificate, certPem, 0o644);
   return files;
 }
 

@@ -10,7 +10,7 @@ import { openControlSocket } from './control-socket';
 import type { ControlRequest } from './control-socket';
 import { ensureServerCertificate } from './dev-certificate';
 import { LOOPBACK, REGION_PORT_STEP, regionName, replicationNodes } from './dev-layout';
-import type { DevGatewaySettings, DevRegionPlan, DevShape } from './dev-layout';
+import type { DevRegionPlan, DevShape, DoorPorts } from './dev-layout';
 import type { DevProcess } from './dev-process';
 import { DevRegion } from './dev-region';
 import type { DevRegionOptions } from './dev-region';
@@ -26,32 +26,25 @@ const LEFTOVER_TIMEOUT_MS = 5_000;
 const LEFTOVER_POLL_MS = 50;
 /** Larger than all the small files that a start writes. */
 const RESERVE_BYTES = 1024 * 1024;
+const PORT_FLAGS = { httpPort: '--port', httpsPort: '--https-port', websitePort: '--website-port' };
 const NETNS_NOTE = 'the links connect network namespaces, one for each node';
-
-/** Settings of the gateways. Without a certificate, the region's own authority issues one. */
-export interface DevGatewayOptions extends DevGatewaySettings {
-  /** Port for HTTPS; null turns it off. Each further region adds `REGION_PORT_STEP`. */
-  readonly httpsPort: number | null;
-  /**
-   * Port for buckets as websites; null turns it off. Each further region adds `REGION_PORT_STEP`.
-   */
-  readonly websitePort: number | null;
-}
 
 export interface DevClusterOptions
   extends
-    Pick<DevRegionPlan, 'bulkMode' | 'logLevel' | 'overrides' | 'withFaults'>,
+    Pick<DevRegionPlan, 'bulkMode' | 'logLevel' | 'overrides' | 'withFaults' | 'gateway'>,
     Pick<
       DevRegionOptions,
       'directory' | 'runTool' | 'separatesRoles' | 'main' | 'env' | 'clock' | 'random'
     > {
+  /** Ports of the first region. Each further region adds `REGION_PORT_STEP`. */
   readonly port: number;
+  readonly httpsPort?: number;
+  readonly websitePort?: number;
   readonly regions: number;
   readonly shape: Partial<DevShape>;
   readonly credentials: Partial<RootCredentials>;
-  readonly gateway: DevGatewayOptions;
-  /** Null uses direct links, which cannot be cut or slowed. */
-  readonly links: LinkKind | null;
+  /** Default: direct links, which cannot be cut or slowed. */
+  readonly links?: LinkKind;
   readonly print: (line: string) => void;
 }
 
@@ -62,9 +55,9 @@ export interface DevClusterOptions
  * one.
  */
 export class DevCluster {
+  readonly regions: DevRegion[] = [];
   readonly #options: DevClusterOptions;
   readonly #directory: string;
-  readonly #regions: DevRegion[] = [];
   readonly #abort = new AbortController();
   #control: { close(): void } | null = null;
   readonly #reserve: ReserveFile;
@@ -77,10 +70,6 @@ export class DevCluster {
     this.#options = options;
     this.#directory = resolve(options.directory);
     this.#reserve = new ReserveFile(join(this.#directory, 'reserve'));
-  }
-
-  get regions(): readonly DevRegion[] {
-    return this.#regions;
   }
 
   /** S3 endpoint of the region that takes writes. Null with one region. */
@@ -112,7 +101,7 @@ export class DevCluster {
       for (let i = 0; i < this.#options.regions; i += 1) await this.#prepareRegion(i, links);
       this.#writeTargets();
       this.#writeDocument();
-      await Promise.all(this.#regions.map((region) => region.start(this.#abort.signal)));
+      await Promise.all(this.regions.map((region) => region.start(this.#abort.signal)));
       if (this.#abort.signal.aborted) throw new StoreError('CANCELLED');
       await this.#openActiveDoor();
       this.#isReady = true;
@@ -126,7 +115,7 @@ export class DevCluster {
 
   /** Makes the gateways reload identities and certificates. */
   reload(): void {
-    for (const region of this.#regions) region.reload();
+    for (const region of this.regions) region.reload();
   }
 
   /** Stops all processes and keeps the data. */
@@ -138,7 +127,7 @@ export class DevCluster {
   async #openActiveDoor(): Promise<void> {
     if (this.activeEndpoint === null) return;
     const listen = { host: LOOPBACK, port: this.#activePort };
-    const regions = this.#regions.map(({ doorRegion }) => doorRegion);
+    const regions = this.regions.map(({ doorRegion }) => doorRegion);
     this.#activeDoor = await openActiveDoor(listen, regions, this.#options.clock);
   }
 
@@ -146,15 +135,15 @@ export class DevCluster {
     this.#abort.abort();
     this.#activeDoor?.close();
     this.#isReady = false;
-    if (this.#regions.length > 0) this.#writeDocument();
-    await Promise.all(this.#regions.map((region) => region.stop()));
+    if (this.regions.length > 0) this.#writeDocument();
+    await Promise.all(this.regions.map((region) => region.stop()));
     this.#isGone = true;
     rmSync(clusterDocumentPath(this.#directory), { force: true });
     this.#control?.close();
   }
 
   async #chooseLinks(): Promise<LinkChoice> {
-    const { links, runTool, print } = this.#options;
+    const { links = null, runTool, print } = this.#options;
     const launcherPid = process.pid;
     const choice = await chooseLinks(links, { runTool, launcherPid });
     if (choice.kind === 'none') return choice;
@@ -167,98 +156,82 @@ export class DevCluster {
   }
 
   async #prepareRegion(index: number, links: LinkChoice): Promise<void> {
-    const { port, regions, shape, credentials, bulkMode, logLevel, overrides } = this.#options;
-    const { clock, random, gateway, withFaults } = this.#options;
-    const frontDoorPorts = Array.from({ length: regions }, (_, i) => port + i * REGION_PORT_STEP);
-    const frontDoorPort = port + index * REGION_PORT_STEP;
-    const portsFrom = (first: number | null): readonly number[] =>
-      first === null ? [] : frontDoorPorts.map((each) => each - port + first);
-    const httpsPorts = portsFrom(gateway.httpsPort);
-    const websitePorts = portsFrom(gateway.websitePort);
-    const httpsPort = httpsPorts[index] ?? null;
-    const websitePort = websitePorts[index] ?? null;
-    await requireFreePort(frontDoorPort, '--port');
-    if (httpsPort !== null) await requireFreePort(httpsPort, '--https-port');
-    if (websitePort !== null) await requireFreePort(websitePort, '--website-port');
+    const { regions, shape, credentials, gateway, clock } = this.#options;
+    const doorPorts = this.#doorPorts(index);
+    for (const [name, port] of Object.entries(doorPorts)) {
+      await requireFreePort(port, PORT_FLAGS[name as keyof DoorPorts]);
+    }
+    const names = Array.from({ length: regions }, (_, i) => regionName(i));
     const name = regionName(index);
     const directory = join(this.#directory, name);
-    const state = await openRegionState(
-      directory,
-      { shape, credentials: this.#regions[0]?.credentials ?? credentials },
-      { clock, random },
-    );
-    const certificate =
-      httpsPort === null
-        ? null
-        : (gateway.certificate ?? (await ensureServerCertificate(directory, clock)));
-    const settings: DevGatewaySettings = { ...gateway, certificate };
+    const requested = { shape, credentials: this.regions[0]?.describe() ?? credentials };
+    const state = await openRegionState(directory, requested, this.#options);
+    const isIssued = doorPorts.httpsPort !== undefined && gateway.httpsCertificate === undefined;
+    const allDoorPorts = names.flatMap((_, i) => Object.values(this.#doorPorts(i)));
     const region = await DevRegion.prepare({
       ...this.#options,
       directory,
       plan: {
+        ...this.#options,
         ...state,
         nodes: [...nodesOf(state), ...(regions > 1 ? replicationNodes(state.shape) : [])],
         name,
-        otherRegions: Array.from({ length: regions }, (_, i) => regionName(i)).filter(
-          (other) => other !== name,
-        ),
-        bulkMode,
-        logLevel,
-        overrides,
-        withFaults,
-        gateway: settings,
+        otherRegions: names.filter((other) => other !== name),
+        gateway: { ...gateway, ...(isIssued && (await ensureServerCertificate(directory, clock))) },
       },
       links,
       // Each node has a network namespace of its own, and a process can be in only one.
       separatesRoles: this.#options.separatesRoles || links.kind === 'netns',
-      frontDoorPort,
-      httpsPort,
-      websitePort,
-      reservedPorts: new Set([...frontDoorPorts, ...httpsPorts, ...websitePorts, this.#activePort]),
+      doorPorts,
+      reservedPorts: new Set([...allDoorPorts, this.#activePort]),
       onCrash: (process, how) => this.#printCrash(process, how),
       onChange: () => this.#writeDocument(),
     });
-    this.#regions.push(region);
+    this.regions.push(region);
+  }
+
+  #doorPorts(index: number): DoorPorts {
+    const { port, httpsPort, websitePort } = this.#options;
+    const step = index * REGION_PORT_STEP;
+    return {
+      httpPort: port + step,
+      ...(httpsPort !== undefined && { httpsPort: httpsPort + step }),
+      ...(websitePort !== undefined && { websitePort: websitePort + step }),
+    };
   }
 
   async #act(request: ControlRequest): Promise<readonly string[]> {
     if (request.action === 'ping') return [];
-    const { region: name } = request;
+    const { region: name = null } = request;
     const region =
-      name === null ? this.#regions[0] : this.#regions.find((candidate) => candidate.name === name);
+      name === null ? this.regions[0] : this.regions.find((candidate) => candidate.name === name);
     if (region === undefined)
       throw new StoreError('NOT_FOUND', {
         region: name ?? 'none',
         hint: 'see the regions in cluster.json',
       });
-    this.#options.print(`${describeRequest(request)} (${region.name})`);
+    const announce = (text: string): void => this.#options.print(`${text} (${region.name})`);
     switch (request.action) {
       case 'set-links':
+        announce(`links ${request.rules.map(({ from, to }) => `${from}->${to}`).join(' ')}`);
         await region.requireLinks().set(request.rules);
         return [];
       case 'heal-links':
+        announce('repair all links');
         await region.requireLinks().heal();
         return [];
       case 'set-faults':
+        announce(`faults of ${request.names.join(' ')}: ${JSON.stringify(request.faults)}`);
         return region.setFaults(request.names, request.faults);
       case 'add-node':
+        announce(`add a ${request.role} node in zone ${request.zone}`);
+        return region.addNode(request.role, request.zone).finally(() => this.#writeTargets());
       case 'remove-node':
-        return this.#changeNodes(region, request);
+        announce(`remove ${request.name}`);
+        return region.removeNode(request.name).finally(() => this.#writeTargets());
       default:
+        announce(`${request.action} ${request.scope} ${request.names.join(' ')}`);
         return region.act(request.action, request.scope, request.names);
-    }
-  }
-
-  async #changeNodes(
-    region: DevRegion,
-    request: Extract<ControlRequest, { action: 'add-node' | 'remove-node' }>,
-  ): Promise<readonly string[]> {
-    try {
-      return request.action === 'add-node'
-        ? await region.addNode(request.role, request.zone)
-        : await region.removeNode(request.name);
-    } finally {
-      this.#writeTargets();
     }
   }
 
@@ -266,17 +239,17 @@ export class DevCluster {
     if (this.#isGone) return;
     const launcherStart = processStart(process.pid);
     const document: ClusterDocument = {
-      ready: this.#isReady && this.#regions.every(({ isReady }) => isReady),
+      ready: this.#isReady && this.regions.every(({ isReady }) => isReady),
       launcherPid: process.pid,
       ...(launcherStart === null ? {} : { launcherStart }),
-      regions: this.#regions.map((region) => region.describe()),
+      regions: this.regions.map((region) => region.describe()),
       ...(this.activeEndpoint === null ? {} : { activeEndpoint: this.activeEndpoint }),
     };
     this.#write(clusterDocumentPath(this.#directory), document, 0o600);
   }
 
   #writeTargets(): void {
-    const targets = this.#regions.flatMap((region) => region.prometheusTargets());
+    const targets = this.regions.flatMap((region) => region.prometheusTargets());
     this.#write(join(this.#directory, 'prometheus-targets.json'), targets, 0o644);
   }
 
@@ -314,20 +287,15 @@ export class DevCluster {
   async #removeLeftovers(): Promise<void> {
     if (!existsSync(clusterDocumentPath(this.#directory))) return;
     const { regions } = readLastDocument(this.#directory);
-    const pids = regions
-      .flatMap(({ processes }) => processes.map(({ pid }) => pid))
-      .filter((pid) => this.#isOurs(pid));
-    const deadlineMs = this.#options.clock.monotonicMs() + LEFTOVER_TIMEOUT_MS;
-    let alive = pids;
-    while (alive.length > 0) {
-      if (this.#options.clock.monotonicMs() > deadlineMs) {
-        this.#options.print(
-          `killing ${counted(alive.length, 'process', 'processes')} of the previous run`,
-        );
+    const { clock, print } = this.#options;
+    const deadlineMs = clock.monotonicMs() + LEFTOVER_TIMEOUT_MS;
+    let alive = regions.flatMap(({ processes }) => processes.map(({ pid }) => pid));
+    while ((alive = alive.filter((pid) => this.#isOurs(pid))).length > 0) {
+      if (clock.monotonicMs() > deadlineMs) {
+        print(`killing ${counted(alive.length, 'process', 'processes')} of the previous run`);
         for (const pid of alive) killIfAlive(pid);
       }
-      await this.#options.clock.sleep(LEFTOVER_POLL_MS);
-      alive = alive.filter((pid) => this.#isOurs(pid));
+      await clock.sleep(LEFTOVER_POLL_MS);
     }
   }
 
@@ -342,23 +310,6 @@ export class DevCluster {
     } catch {
       return false;
     }
-  }
-}
-
-function describeRequest(request: ControlRequest): string {
-  switch (request.action) {
-    case 'set-links':
-      return `links ${request.rules.map(({ from, to }) => `${from}->${to}`).join(' ')}`;
-    case 'heal-links':
-      return 'repair all links';
-    case 'add-node':
-      return `add a ${request.role} node in zone ${request.zone}`;
-    case 'remove-node':
-      return `remove ${request.name}`;
-    case 'set-faults':
-      return `faults of ${request.names.join(' ')}: ${JSON.stringify(request.faults)}`;
-    default:
-      return `${request.action} ${request.scope} ${request.names.join(' ')}`;
   }
 }
 

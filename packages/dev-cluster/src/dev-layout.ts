@@ -1,7 +1,6 @@
 import { invalidArgument, StoreError } from '@azimuth/common';
 import type { MetadataPeer } from '@azimuth/common';
 import { SHARDS_PER_BLOB_MAX } from '@azimuth/placement';
-import type { Profile } from '@azimuth/placement';
 import type { Role } from '@azimuth/rpc';
 
 /** The roles that run in a development cluster. `admin` is the command line itself. */
@@ -47,7 +46,7 @@ const PORT_NAMES: Readonly<Record<DevRole | 'server', readonly string[]>> = {
   server: ['adminPort'],
   metadata: ['rpcPort', 'adminPort'],
   storage: ['rpcPort', 'bulkPort', 'adminPort'],
-  gateway: ['httpPort', 'adminPort'],
+  gateway: ['adminPort'],
   curator: ['adminPort'],
   replication: ['adminPort'],
 };
@@ -63,17 +62,12 @@ export function zoneNames(shape: DevShape): string[] {
   return Array.from({ length: shape.zones }, (_, i) => String.fromCharCode('a'.charCodeAt(0) + i));
 }
 
-interface Profiles {
-  readonly erasureProfile: Profile;
-  readonly replicaProfile: Profile;
-}
-
 /**
  * Default profiles for one disk per node. With two or more zones, data survives the loss of any one
  * zone, because there are as many parity shards as shards in one zone. Example: three zones with
  * two nodes each use 4+2 and three copies.
  */
-export function defaultProfiles({ zones, storagePerZone }: DevShape): Profiles {
+export function defaultProfiles({ zones, storagePerZone }: DevShape) {
   if (zones === 1) {
     const parity = Math.min(storagePerZone - 1, 2);
     return {
@@ -94,44 +88,39 @@ export function defaultProfiles({ zones, storagePerZone }: DevShape): Profiles {
  */
 export function devNodes(shape: DevShape): DevNode[] {
   return zoneNames(shape).flatMap((zone) => [
-    { nodeId: `${zone}-metadata-1`, role: 'metadata' as const, zone },
-    ...Array.from({ length: shape.storagePerZone }, (_, i) => ({
-      nodeId: `${zone}-storage-${i + 1}`,
-      role: 'storage' as const,
-      zone,
-    })),
-    { nodeId: `${zone}-gateway-1`, role: 'gateway' as const, zone },
-    { nodeId: `${zone}-curator-1`, role: 'curator' as const, zone },
+    devNode(zone, 'metadata'),
+    ...Array.from({ length: shape.storagePerZone }, (_, i) => devNode(zone, 'storage', i + 1)),
+    devNode(zone, 'gateway'),
+    devNode(zone, 'curator'),
   ]);
+}
+
+/** @param number counts the nodes of a role in a zone, from 1. */
+export function devNode(zone: string, role: DevRole, number = 1): DevNode {
+  return { nodeId: `${zone}-${role}-${number}`, role, zone };
 }
 
 /** One replication worker in each zone, for a region that has a second one beside it. */
 export function replicationNodes(shape: DevShape): DevNode[] {
-  return zoneNames(shape).map((zone) => ({
-    nodeId: `${zone}-replication-1`,
-    role: 'replication',
-    zone,
-  }));
+  return zoneNames(shape).map((zone) => devNode(zone, 'replication'));
 }
 
-/** The optional ports of a gateway besides HTTP. */
-export type ExtraPortName = 'httpsPort' | 'websitePort';
+/** The ports of a region's front doors, by the name of the gateways' port to which each leads. */
+export type DoorPorts = Readonly<{ httpPort: number; httpsPort?: number; websitePort?: number }>;
 
-/** @param extra optional ports of gateways. */
-export function portNames(
-  role: DevRole | 'server',
-  extra: readonly ExtraPortName[] = [],
-): readonly string[] {
-  return role === 'gateway' ? [...PORT_NAMES.gateway, ...extra] : PORT_NAMES[role];
+/** @param doors the names of the ports on which gateways serve clients. */
+export function portNames(role: DevRole | 'server', doors = ['httpPort']): readonly string[] {
+  return role === 'gateway' ? [...doors, ...PORT_NAMES.gateway] : PORT_NAMES[role];
 }
 
-/** Gateway settings of a region that differ from the defaults. */
+/** Settings of the gateways, by their names in the configuration. Paths are absolute. */
 export interface DevGatewaySettings {
-  /** PEM files for HTTPS; null turns HTTPS off. */
-  readonly certificate: { readonly certificateFile: string; readonly keyFile: string } | null;
-  readonly identitiesFile: string | null;
-  readonly allowSignatureV2: boolean;
-  readonly refusePresignedV2: boolean;
+  /** PEM files for HTTPS. Without them, the region's own authority issues a certificate. */
+  readonly httpsCertificate?: string | undefined;
+  readonly httpsKey?: string | undefined;
+  readonly identitiesFile?: string | undefined;
+  readonly allowSignatureV2?: boolean;
+  readonly refusePresignedV2?: boolean;
 }
 
 /** The input for all configuration files of one region. */
@@ -247,7 +236,7 @@ function roleConfig(plan: DevRegionPlan, node: DevNode): Record<string, unknown>
         rootKey: plan.rootKey,
         ...(plan.otherRegions.length === 0 ? {} : { otherRegions: plan.otherRegions }),
         ...(plan.withFaults ? { tellsLogPositions: true } : {}),
-        ...gatewaySettings(plan.gateway),
+        ...plan.gateway,
       };
     case 'replication':
     case 'curator':
@@ -263,16 +252,4 @@ function roleConfig(plan: DevRegionPlan, node: DevNode): Record<string, unknown>
 function meaningOfEmptyLog({ isFormed }: DevRegionPlan, { isAdded = false }: DevNode): string {
   if (isAdded) return 'join';
   return isFormed ? 'rejoin' : 'bootstrap';
-}
-
-function gatewaySettings(settings: DevGatewaySettings): Record<string, unknown> {
-  const { certificate, identitiesFile, allowSignatureV2, refusePresignedV2 } = settings;
-  return {
-    ...(certificate === null
-      ? {}
-      : { httpsCertificate: certificate.certificateFile, httpsKey: certificate.keyFile }),
-    ...(identitiesFile === null ? {} : { identitiesFile }),
-    ...(allowSignatureV2 ? { allowSignatureV2 } : {}),
-    ...(refusePresignedV2 ? { refusePresignedV2 } : {}),
-  };
 }

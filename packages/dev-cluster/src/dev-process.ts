@@ -4,13 +4,14 @@ import { closeSync, openSync } from 'node:fs';
 import type { Agent } from 'node:http';
 
 import { isOutOfSpace, sendHttp } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import type { Clock, HttpAnswer } from '@azimuth/common';
 
 import type { DevNode, DevRole } from './dev-layout';
 import type { StartPatience } from './start-patience';
 
 const PROBE_TIMEOUT_MS = 1_000;
 const READY_POLL_MS = 100;
+const NO_ANSWER = 'does not answer: it is still starting, or stuck';
 
 /** What a process runs: one node, or the server of a zone. */
 export type DevUnit = Omit<DevNode, 'role'> & { readonly role: DevRole | 'server' };
@@ -48,11 +49,17 @@ type State =
  */
 export class DevProcess {
   readonly node: DevUnit;
+  readonly adminUrl: string;
+  readonly configFile: string;
+  readonly logFile: string;
   readonly #options: DevProcessOptions;
   #state: State = { kind: 'stopped' };
 
   constructor(options: DevProcessOptions) {
     this.node = options.node;
+    this.adminUrl = `http://${options.host}:${options.adminPort}`;
+    this.configFile = options.configFile;
+    this.logFile = options.logFile;
     this.#options = options;
   }
 
@@ -67,18 +74,6 @@ export class DevProcess {
 
   get pid(): number | null {
     return this.#state.kind === 'stopped' ? null : this.#state.pid;
-  }
-
-  get adminUrl(): string {
-    return `http://${this.#options.host}:${this.#options.adminPort}`;
-  }
-
-  get configFile(): string {
-    return this.#options.configFile;
-  }
-
-  get logFile(): string {
-    return this.#options.logFile;
   }
 
   /** Starts the process unless it already runs. */
@@ -168,7 +163,7 @@ export class DevProcess {
         this.#options.onChange();
         return null;
       }
-      const waitsFor = answer?.text.trim() ?? 'does not answer: it is still starting, or stuck';
+      const waitsFor = answer?.body.toString().trim() ?? NO_ANSWER;
       if (!seen.has(waitsFor)) patience.noteChange(clock.monotonicMs());
       seen.add(waitsFor);
       if (signal?.aborted === true || patience.isOver(clock.monotonicMs())) return waitsFor;
@@ -213,22 +208,16 @@ function openLog(path: string): number | 'ignore' {
   }
 }
 
-export interface ProbeAnswer {
-  readonly status: number;
-  readonly text: string;
-}
-
 /**
  * Requests the URL. Resolves with null on an error or a timeout.
  *
  * @param agent keeps connections open for the next probe. Without it, each probe opens a new one.
  */
-export async function probe(url: string, agent?: Agent): Promise<ProbeAnswer | null> {
+export function probe(url: string, agent?: Agent): Promise<HttpAnswer | null> {
   const request = {
     timeoutMs: PROBE_TIMEOUT_MS,
     isIdleTimeout: true,
     connection: { agent: agent ?? false },
   };
-  const answer = await sendHttp(url, request).catch(() => null);
-  return answer && { status: answer.status, text: answer.body.toString() };
+  return sendHttp(url, request).catch(() => null);
 }

@@ -2,7 +2,7 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { availableParallelism, loadavg } from 'node:os';
 import { join } from 'node:path';
 
-import { findFreePorts, invalidArgument, StoreError } from '@azimuth/common';
+import { findFreePorts, invalidArgument, required, StoreError } from '@azimuth/common';
 import type { Faults, Random } from '@azimuth/common';
 
 import type { DoorRegion } from './active-door';
@@ -18,7 +18,7 @@ import {
   sharedConfig,
   zoneNames,
 } from './dev-layout';
-import type { AddableRole, DevPorts, DevRegionPlan, DevRole, ExtraPortName } from './dev-layout';
+import type { AddableRole, DevPorts, DevRegionPlan, DevRole, DoorPorts } from './dev-layout';
 import { DevProcess } from './dev-process';
 import type { DevProcessOptions, DevUnit } from './dev-process';
 import { DevServer } from './dev-server';
@@ -28,7 +28,6 @@ import { openFrontDoor } from './front-door';
 import { openLinks } from './links/open-links';
 import type { LinkChoice } from './links/open-links';
 import type { RegionLinks } from './links/region-links';
-import type { RootCredentials } from './root-credentials';
 import { describeLate, StartPatience } from './start-patience';
 import type { LateProcess } from './start-patience';
 import type { RunTool } from './system-tool';
@@ -53,11 +52,7 @@ export interface DevRegionOptions extends Pick<
   /** True gives each node a process. Otherwise the nodes of a zone share one server. */
   readonly separatesRoles: boolean;
   readonly runTool: RunTool;
-  readonly frontDoorPort: number;
-  /** Null turns HTTPS off. */
-  readonly httpsPort: number | null;
-  /** Null turns the website endpoint off. */
-  readonly websitePort: number | null;
+  readonly doorPorts: DoorPorts;
   readonly reservedPorts: ReadonlySet<number>;
   /** Path of the program that runs a role: `node main <role> --config FILE`. */
   readonly main: string;
@@ -90,16 +85,15 @@ export class DevRegion {
   /** Chooses ports and writes the configuration of every process. Does not start any process. */
   static async prepare(options: DevRegionOptions): Promise<DevRegion> {
     const ports = await assignPorts([...options.plan.nodes, ...serversOf(options)], options);
-    const nodeDirectory = (nodeId: string): string => join(options.directory, nodeId);
     const { nodes, name: region } = options.plan;
     const launcherPid = process.pid;
     const links = await openLinks(options.links, { ...options, nodes, region, ports, launcherPid });
     const plan: DevRegionPlan = {
       ...options.plan,
       ports,
-      nodeDirectory,
-      hostOf: (nodeId) => links?.hostOf(nodeId) ?? LOOPBACK,
-      addressMapOf: (nodeId) => links?.addressMapOf(nodeId) ?? {},
+      nodeDirectory: (nodeId) => join(options.directory, nodeId),
+      hostOf: (nodeId) => links?.hostOf?.(nodeId) ?? LOOPBACK,
+      addressMapOf: (nodeId) => links?.addressMapOf?.(nodeId) ?? {},
     };
     // Remove the faults of an earlier start.
     for (const { nodeId } of plan.nodes) rmSync(faultsPath(plan, nodeId), { force: true });
@@ -108,12 +102,7 @@ export class DevRegion {
   }
 
   get endpoint(): string {
-    return `http://${LOOPBACK}:${this.#options.frontDoorPort}`;
-  }
-
-  get credentials(): RootCredentials {
-    const { accessKey, secretKey } = this.#plan;
-    return { accessKey, secretKey };
+    return `http://${LOOPBACK}:${this.#options.doorPorts.httpPort}`;
   }
 
   get processCount(): number {
@@ -134,11 +123,9 @@ export class DevRegion {
 
   /** Starts all processes and the front door; resolves when all are ready. */
   async start(signal: AbortSignal): Promise<void> {
-    const ports = [
-      ['httpPort', this.#options.frontDoorPort] as const,
-      ...extraPorts(this.#options),
-    ];
-    for (const [name, port] of ports) this.#frontDoors.push(await this.#openFrontDoor(port, name));
+    for (const [name, port] of Object.entries(this.#options.doorPorts)) {
+      this.#frontDoors.push(await this.#openFrontDoor(port, name));
+    }
     await this.#startProcesses(this.#processes);
     await this.#waitReady(this.#processes, signal);
     if (this.#plan.isFormed) return;
@@ -154,10 +141,10 @@ export class DevRegion {
   /** What a load balancer for several regions needs to know. */
   get doorRegion(): DoorRegion {
     const gateways = this.#gateways().map((process) => process.adminUrl);
-    return { host: LOOPBACK, port: this.#options.frontDoorPort, gateways };
+    return { host: LOOPBACK, port: this.#options.doorPorts.httpPort, gateways };
   }
 
-  #openFrontDoor(port: number, portName: 'httpPort' | ExtraPortName): Promise<Door> {
+  #openFrontDoor(port: number, portName: string): Promise<Door> {
     return openFrontDoor(
       { host: LOOPBACK, port },
       this.#gateways().map((process) => ({
@@ -196,12 +183,11 @@ export class DevRegion {
     names: readonly string[],
   ): Promise<readonly string[]> {
     const chosen = names.flatMap((name) => this.#named(scope, name));
-    if (action === 'separate' || (scope === 'node' && (action === 'kill' || action === 'freeze'))) {
-      for (const process of chosen) {
-        if (action === 'separate' || names.includes(process.node.nodeId))
-          await this.#separate(process);
-        if (action === 'separate') await this.#waitReady([process]);
-      }
+    const hitsNode = scope === 'node' && (action === 'kill' || action === 'freeze');
+    for (const process of chosen) {
+      const isHitAlone = hitsNode && names.includes(process.node.nodeId);
+      if (action === 'separate' || isHitAlone) await this.#separate(process);
+      if (action === 'separate') await this.#waitReady([process]);
     }
     const runners = this.#runners(chosen);
     if (action === 'kill') await Promise.all(runners.map((process) => process.kill()));
@@ -355,12 +341,12 @@ export class DevRegion {
   }
 
   describe(): RegionDocument {
-    const { httpsPort, websitePort } = this.#options;
+    const { httpsPort, websitePort } = this.#options.doorPorts;
     return {
       name: this.name,
       endpoint: this.endpoint,
-      ...(httpsPort !== null && { httpsEndpoint: `https://${LOOPBACK}:${httpsPort}` }),
-      ...(websitePort !== null && { websiteEndpoint: `http://${LOOPBACK}:${websitePort}` }),
+      ...(httpsPort !== undefined && { httpsEndpoint: `https://${LOOPBACK}:${httpsPort}` }),
+      ...(websitePort !== undefined && { websiteEndpoint: `http://${LOOPBACK}:${websitePort}` }),
       gateways: this.#gateways().map(({ node: { nodeId, zone } }) => ({
         zone,
         url: `http://${this.#plan.hostOf(nodeId)}:${requiredPort(this.#plan, nodeId, 'httpPort')}`,
@@ -405,7 +391,7 @@ export class DevRegion {
       host: this.#plan.hostOf(node.nodeId),
       adminPort: requiredPort(this.#plan, node.nodeId, 'adminPort'),
       command: [
-        ...(this.#links?.commandPrefixOf(node.nodeId) ?? []),
+        ...(this.#links?.commandPrefixOf?.(node.nodeId) ?? []),
         ...[process.execPath, ...(NODE_FLAGS[node.role] ?? []), this.#options.main],
       ],
     });
@@ -464,34 +450,14 @@ function isDataRole(role: DevUnit['role']): boolean {
   return role === 'metadata' || role === 'storage';
 }
 
-function extraPorts({
-  httpsPort,
-  websitePort,
-}: DevRegionOptions): readonly (readonly [name: ExtraPortName, port: number])[] {
-  const all = [
-    ['httpsPort', httpsPort],
-    ['websitePort', websitePort],
-  ] as const;
-  return all.flatMap(([name, port]) => (port === null ? [] : [[name, port] as const]));
-}
-
 async function assignPorts(
   nodes: readonly DevUnit[],
-  options: DevRegionOptions,
+  { doorPorts, reservedPorts: reserved, random }: DevRegionOptions,
 ): Promise<Map<string, DevPorts>> {
-  const extra = extraPorts(options).map(([name]) => name);
-  const wanted = nodes.flatMap((node) =>
-    portNames(node.role, extra).map((name) => ({ nodeId: node.nodeId, name })),
-  );
-  const free = await findFreePorts(wanted.length, {
-    host: LOOPBACK,
-    reserved: options.reservedPorts,
-    random: options.random,
-  });
-  const ports = new Map<string, Record<string, number>>();
-  wanted.forEach(({ nodeId, name }, i) => {
-    const port = free[i];
-    if (port !== undefined) ports.set(nodeId, { ...ports.get(nodeId), [name]: port });
-  });
-  return ports;
+  const namesOf = ({ role }: DevUnit) => portNames(role, Object.keys(doorPorts));
+  const count = nodes.flatMap(namesOf).length;
+  const free = await findFreePorts(count, { host: LOOPBACK, reserved, random });
+  const portsOf = (node: DevUnit): DevPorts =>
+    Object.fromEntries(namesOf(node).map((name) => [name, required(free.shift(), 'port')]));
+  return new Map(nodes.map((node) => [node.nodeId, portsOf(node)]));
 }

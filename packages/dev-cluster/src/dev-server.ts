@@ -48,7 +48,7 @@ export class DevServer {
     const deadlineMs = this.#clock.monotonicMs() + RELEASE_TIMEOUT_MS;
     while (this.#clock.monotonicMs() < deadlineMs) {
       const answer = await probe(`${process.adminUrl}/nodes`);
-      if (answer?.text.includes(JSON.stringify(member.configFile)) === false) return;
+      if (answer?.body.includes(JSON.stringify(member.configFile)) === false) return;
       // A server that is still starting ignores the signal.
       if (answer !== null) process.reload();
       await this.#clock.sleep(RELEASE_POLL_MS);

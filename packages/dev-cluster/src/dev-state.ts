@@ -12,14 +12,14 @@ import { createAuthority, issueCertificate } from '@azimuth/rpc';
 import type { AuthorityMaterial, Role } from '@azimuth/rpc';
 
 import { readClusterDocument, writeAtomically, writeJsonAtomically } from './cluster-document';
-import { devNodes, LOOPBACK, replicationNodes } from './dev-layout';
+import { devNode, devNodes, LOOPBACK, replicationNodes } from './dev-layout';
 import type { AddableRole, DevNode, DevShape } from './dev-layout';
 import { generateCredentials } from './root-credentials';
 import type { RootCredentials } from './root-credentials';
 
 const PRIVATE_FILE = 0o600;
 const PRIVATE_DIRECTORY = 0o700;
-const SHAPE_DEFAULT: DevShape = { zones: 3, storagePerZone: 2, indexGroups: 1 };
+const SHAPE_DEFAULT = { zones: 3, storagePerZone: 2 };
 /**
  * With this many storage nodes, a single index group would be the bottleneck, so each zone gets
  * one.
@@ -54,10 +54,9 @@ export async function openRegionState(
   sources: { readonly clock: Clock; readonly random: Random },
 ): Promise<RegionState> {
   mkdirSync(directory, { recursive: true, mode: PRIVATE_DIRECTORY });
-  const path = statePath(directory);
-  const kept = existsSync(path) ? readState(path) : undefined;
+  const kept = existsSync(statePath(directory)) ? readState(directory) : undefined;
   if (kept !== undefined) refuseOtherShape(kept.shape, requested.shape);
-  const state: RegionState = {
+  const before: RegionState = kept ?? {
     ...generateCredentials(sources.random),
     clusterId: sources.random.bytes(16).toString('hex'),
     rootKey: sources.random.bytes(ROOT_KEY_BYTES).toString('base64'),
@@ -65,13 +64,13 @@ export async function openRegionState(
     isFormed: false,
     added: [],
     removed: [],
-    ...kept,
-    ...requested.credentials,
   };
+  const { accessKey = before.accessKey, secretKey = before.secretKey } = requested.credentials;
+  const state = { ...before, accessKey, secretKey };
   requireStrongCredentials(state.accessKey, state.secretKey);
   // Store the cluster id before we issue certificates that contain it. A start that fails in
   // between can then be repeated.
-  writeJsonAtomically(path, state, PRIVATE_FILE);
+  writeState(directory, state);
   await ensureIdentities(directory, state, sources.clock);
   return state;
 }
@@ -93,7 +92,7 @@ export async function addRegionNode(
   { role, zone }: { readonly role: AddableRole; readonly zone: string },
   clock: Clock,
 ): Promise<DevNode> {
-  const state = readState(statePath(directory));
+  const state = readState(directory);
   if (!state.isFormed)
     throw new StoreError('UNAVAILABLE', {
       reason: 'the cluster has never been ready',
@@ -102,40 +101,42 @@ export async function addRegionNode(
   const taken = new Set([...devNodes(state.shape), ...state.added].map(({ nodeId }) => nodeId));
   for (const nodeId of state.removed) taken.add(nodeId);
   let number = 1;
-  while (taken.has(`${zone}-${role}-${number}`)) number += 1;
-  const node: DevNode = { nodeId: `${zone}-${role}-${number}`, role, zone, isAdded: true };
+  while (taken.has(devNode(zone, role, number).nodeId)) number += 1;
+  const node = { ...devNode(zone, role, number), isAdded: true };
   const next = { ...state, added: [...state.added, node] };
-  writeJsonAtomically(statePath(directory), next, PRIVATE_FILE);
+  writeState(directory, next);
   await ensureIdentities(directory, next, clock);
   return node;
 }
 
 /** Records that a process was removed from the region. */
 export function removeRegionNode(directory: string, nodeId: string): void {
-  const state = readState(statePath(directory));
+  const state = readState(directory);
   const added = state.added.filter((node) => node.nodeId !== nodeId);
-  const next = { ...state, added, removed: [...state.removed, nodeId] };
-  writeJsonAtomically(statePath(directory), next, PRIVATE_FILE);
+  writeState(directory, { ...state, added, removed: [...state.removed, nodeId] });
 }
 
 /** Records that the region has been ready once. */
 export function markRegionFormed(directory: string): void {
-  const path = statePath(directory);
-  writeJsonAtomically(path, { ...readState(path), isFormed: true }, PRIVATE_FILE);
+  writeState(directory, { ...readState(directory), isFormed: true });
 }
 
 function defaultShape(requested: Partial<DevShape>): DevShape {
   const { zones, storagePerZone } = { ...SHAPE_DEFAULT, ...requested };
   const isMany = zones * storagePerZone >= STORAGE_NODES_OF_MANY_GROUPS;
-  return { zones, storagePerZone, indexGroups: isMany ? zones : 1, ...requested };
+  return { zones, storagePerZone, indexGroups: requested.indexGroups ?? (isMany ? zones : 1) };
 }
 
 function statePath(directory: string): string {
   return join(directory, 'region.json');
 }
 
-function readState(path: string): RegionState {
-  return JSON.parse(readFileSync(path, 'utf8')) as RegionState;
+function readState(directory: string): RegionState {
+  return JSON.parse(readFileSync(statePath(directory), 'utf8')) as RegionState;
+}
+
+function writeState(directory: string, state: RegionState): void {
+  writeJsonAtomically(statePath(directory), state, PRIVATE_FILE);
 }
 
 function refuseOtherShape(kept: DevShape, requested: Partial<DevShape>): void {
@@ -179,16 +180,18 @@ async function ensureAuthority(
   clusterId: string,
   clock: Clock,
 ): Promise<AuthorityMaterial> {
-  const certPath = join(directory, 'ca.pem');
   const keyPath = join(directory, 'ca-key.pem');
-  if (existsSync(keyPath)) {
-    return { certPem: readFileSync(certPath, 'utf8'), keyPem: readFileSync(keyPath, 'utf8') };
-  }
+  if (existsSync(keyPath)) return readAuthority(directory);
   mkdirSync(directory, { recursive: true, mode: PRIVATE_DIRECTORY });
   const authority = await createAuthority(clusterId, clock);
-  writeFileSync(certPath, authority.certPem);
+  writeFileSync(join(directory, 'ca.pem'), authority.certPem);
   writeAtomically(keyPath, authority.keyPem, PRIVATE_FILE);
   return authority;
+}
+
+export function readAuthority(directory: string): AuthorityMaterial {
+  const read = (file: string): string => readFileSync(join(directory, file), 'utf8');
+  return { certPem: read('ca.pem'), keyPem: read('ca-key.pem') };
 }
 
 /**

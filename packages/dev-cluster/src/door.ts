@@ -2,7 +2,7 @@ import { Agent } from 'node:http';
 import { connect, createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
 
-import { listenOn, StoreError } from '@azimuth/common';
+import { listenOn, portOf, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { Address } from '@azimuth/rpc';
 
@@ -11,27 +11,35 @@ import { probe } from './dev-process';
 const CONNECT_TIMEOUT_MS = 1_000;
 const CONNECTIONS_MAX = 4_096;
 
-/** A TCP proxy that checks the health of its targets. `serve` chooses the target of a client. */
+/** A TCP proxy that can check the health of its targets. `serve` chooses the target of a client. */
 export class Door {
   /**
    * Keeps one connection to each gateway: a new one for every probe costs the gateway as much CPU
    * as a small GET.
    */
   readonly #probes = new Agent({ keepAlive: true, maxSockets: 1 });
-  readonly #clients = new Set<Socket>();
+  readonly #sockets = new Set<Socket>();
   readonly #server: Server;
   #cancelCheck: () => void = () => undefined;
   #isClosed = false;
 
   /** @param serve gets each client while it is paused */
-  constructor(serve: (client: Socket) => Promise<void>) {
+  constructor(serve: (client: Socket) => unknown, connectionsMax = CONNECTIONS_MAX) {
     this.#server = createServer({ allowHalfOpen: true, noDelay: true }, (client) => {
-      this.#clients.add(client);
-      client.on('error', () => client.destroy());
-      client.on('close', () => this.#clients.delete(client));
-      void serve(client.pause());
+      serve(this.track(client).pause());
     });
-    this.#server.maxConnections = CONNECTIONS_MAX;
+    this.#server.maxConnections = connectionsMax;
+  }
+
+  get port(): number {
+    return portOf(this.#server);
+  }
+
+  /** Makes `socket` end with the connections of the clients. */
+  track(socket: Socket): Socket {
+    this.#sockets.add(socket);
+    socket.on('error', () => socket.destroy());
+    return socket.on('close', () => this.#sockets.delete(socket));
   }
 
   /** @throws StoreError UNAVAILABLE when the port is taken. */
@@ -54,8 +62,8 @@ export class Door {
     return (await probe(url, this.#probes))?.status ?? null;
   }
 
-  cutClients(): void {
-    for (const client of this.#clients) client.destroy();
+  cutConnections(): void {
+    for (const socket of this.#sockets) socket.destroy();
   }
 
   close(): void {
@@ -64,7 +72,7 @@ export class Door {
     this.#cancelCheck();
     this.#probes.destroy();
     this.#server.close();
-    this.cutClients();
+    this.cutConnections();
   }
 }
 

@@ -1,7 +1,7 @@
 export { DevCluster } from './dev-cluster';
-export type { DevClusterOptions, DevGatewayOptions } from './dev-cluster';
+export type { DevClusterOptions } from './dev-cluster';
 export { ADDABLE_ROLES, REGION_PORT_STEP, STORAGE_PER_ZONE_MAX, ZONES_MAX } from './dev-layout';
-export type { AddableRole, DevRole } from './dev-layout';
+export type { AddableRole, DevGatewaySettings, DevRole, DevShape } from './dev-layout';
 export { adminConfigPath } from './dev-state';
 export { liveNodes, readClusterDocument } from './cluster-document';
 export type { ProcessDocument, RegionDocument } from './cluster-document';
@@ -10,5 +10,4 @@ export type { ControlAction } from './control-socket';
 export { HEALTHY_LINK } from './links/link-rule';
 export type { LinkRule, PlacedRule } from './links/link-rule';
 export { LINK_KINDS } from './links/open-links';
-export type { LinkKind } from './links/open-links';
 export { runTool } from './system-tool';

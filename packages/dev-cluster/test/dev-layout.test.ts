@@ -21,7 +21,6 @@ const plan: DevRegionPlan = {
   bulkMode: 'secure',
   logLevel: 'warn',
   gateway: {
-    certificate: null,
     identitiesFile: '/data/identities.json',
     allowSignatureV2: true,
     refusePresignedV2: true,

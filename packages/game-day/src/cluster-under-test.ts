@@ -11,7 +11,7 @@ import {
 import { join } from 'node:path';
 
 import { assert, NO_FAULTS, required, StoreError } from '@azimuth/common';
-import type { Clock, Faults, Random } from '@azimuth/common';
+import type { Faults, Random } from '@azimuth/common';
 import { liveNodes, readClusterDocument, sendControl } from '@azimuth/dev-cluster';
 import type {
   ControlAction,
@@ -21,19 +21,16 @@ import type {
 } from '@azimuth/dev-cluster';
 import type { S3Endpoint } from '@azimuth/s3-client';
 
-import type { ClusterInspector } from './cluster-inspector';
+import type { GameDayContext } from './game-day-context';
 import { STATUS_PAUSE_MS, waitUntilProtected } from './tested-cluster';
 import type { TestedCluster } from './tested-cluster';
 
 const LEADER_TIMEOUT_MS = 15_000;
 const FAULTS_NOTICED_MS = 300;
 
-export interface ClusterUnderTestOptions {
+export interface ClusterUnderTestOptions extends GameDayContext {
   /** Directory of the development cluster. */
   readonly directory: string;
-  readonly inspector: ClusterInspector;
-  readonly clock: Clock;
-  readonly random: Random;
 }
 
 /** A development cluster, with methods to inject faults and to repair them. */
@@ -73,13 +70,12 @@ export class ClusterUnderTest implements TestedCluster {
 
   /** Sets faults on links. A new rule replaces the previous rule between the same two places. */
   async links(...rules: readonly PlacedRule[]): Promise<void> {
-    const { directory } = this.#options;
     this.#noteFault();
-    await sendControl(directory, { action: 'set-links', rules, region: null });
+    await sendControl(this.#options.directory, { action: 'set-links', rules });
   }
 
   async healLinks(): Promise<void> {
-    await sendControl(this.#options.directory, { action: 'heal-links', region: null });
+    await sendControl(this.#options.directory, { action: 'heal-links' });
   }
 
   /** Injects faults into nodes until `healFaults`. */
@@ -87,8 +83,6 @@ export class ClusterUnderTest implements TestedCluster {
     this.#noteFault();
     if (faults.diskErrors !== undefined) this.#failing = [...this.#failing, ...names];
     await this.#setFaults({ ...NO_FAULTS, ...faults }, names);
-    // Each node reads its faults file four times a second.
-    await this.#options.clock.sleep(FAULTS_NOTICED_MS);
   }
 
   /** `sinceMs` itself, followed by the times of all faults that were injected since then. */
@@ -100,7 +94,6 @@ export class ClusterUnderTest implements TestedCluster {
     const names = this.#all.map(({ node }) => node);
     this.#failing = [];
     await this.#setFaults(NO_FAULTS, names);
-    await this.#options.clock.sleep(FAULTS_NOTICED_MS);
   }
 
   /**
@@ -111,17 +104,15 @@ export class ClusterUnderTest implements TestedCluster {
     return this.#failing;
   }
 
-  /** The nodes with a role, in one zone or in all zones. */
-  nodes(role: string, zone?: string): readonly string[] {
-    return this.#all
-      .filter((each) => each.role === role && (zone === undefined || each.zone === zone))
-      .map(({ node }) => node);
+  /** The nodes with a role. */
+  nodes(role: string): readonly string[] {
+    return this.#all.filter((each) => each.role === role).map(({ node }) => node);
   }
 
   /** A random node with the role. */
   anyNode(role: string): string {
-    const nodes = this.#all.filter((each) => each.role === role);
-    return required(nodes[this.#options.random.below(nodes.length)], role).node;
+    const nodes = this.nodes(role);
+    return required(nodes[this.#options.random.below(nodes.length)], role);
   }
 
   /** The node that leads the root group. Waits while the group elects a new leader. */
@@ -141,10 +132,7 @@ export class ClusterUnderTest implements TestedCluster {
 
   async leadingZone(): Promise<string> {
     const leader = await this.leadingNode();
-    return required(
-      this.#all.find(({ node }) => node === leader),
-      'leader',
-    ).zone;
+    return required(this.#all.find(({ node }) => node === leader)?.zone, 'leader');
   }
 
   /** Gives each node of these roles a process of its own, so that it can fail alone. */
@@ -192,13 +180,13 @@ export class ClusterUnderTest implements TestedCluster {
   }
 
   endpoint(): S3Endpoint {
-    const { endpoint, name, accessKey, secretKey } = this.region();
-    return { url: endpoint, region: name, accessKey, secretKey };
+    return endpointOf(this.region());
   }
 
   async #setFaults(faults: Faults, names: readonly string[]): Promise<void> {
-    const { directory } = this.#options;
-    await sendControl(directory, { action: 'set-faults', names, faults, region: null });
+    await sendControl(this.#options.directory, { action: 'set-faults', names, faults });
+    // Each node reads its faults file four times a second.
+    await this.#options.clock.sleep(FAULTS_NOTICED_MS);
   }
 
   async #control(
@@ -207,7 +195,7 @@ export class ClusterUnderTest implements TestedCluster {
     names: readonly string[],
   ): Promise<void> {
     if (action === 'kill' || action === 'freeze') this.#noteFault();
-    await sendControl(this.#options.directory, { action, scope, names, region: null });
+    await sendControl(this.#options.directory, { action, scope, names });
   }
 
   #noteFault(): void {
@@ -222,10 +210,13 @@ export class ClusterUnderTest implements TestedCluster {
   }
 }
 
+export function endpointOf({ endpoint, name, accessKey, secretKey }: RegionDocument): S3Endpoint {
+  return { url: endpoint, region: name, accessKey, secretKey };
+}
+
 /** Flips one bit of a file. Does nothing when the file is empty or no longer exists. */
 function flipBit(path: string, { random }: { readonly random: Random }): void {
-  if (!existsSync(path)) return;
-  const { size } = statSync(path);
+  const size = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
   if (size === 0) return;
   const file = openSync(path, 'r+');
   try {

@@ -2,7 +2,7 @@ import { StoreError } from '@azimuth/common';
 import type { S3Endpoint } from '@azimuth/s3-client';
 
 import { runScenarios } from './game-day';
-import type { GameDayContext, GameDayPlan } from './game-day';
+import type { GameDayContext, GameDayPlan } from './game-day-context';
 import { ZONE_LOSS } from './scenario';
 import type { Scenario } from './scenario';
 import { pickScenarios } from './scenario-choice';

@@ -2,13 +2,12 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { counted, seededRandom, StoreError } from '@azimuth/common';
-import type { Clock, Random } from '@azimuth/common';
+import type { Random } from '@azimuth/common';
 import { Provisioner } from '@azimuth/s3-client';
 
-import type { ClusterInspector } from './cluster-inspector';
 import { ClusterUnderTest } from './cluster-under-test';
-import type { RegionSwitch } from './region-switch';
-import { hasPassed, renderMarkdown, renderTimeline } from './report';
+import type { ClusterInspector, GameDayContext, GameDayPlan } from './game-day-context';
+import { hasPassed, problemsOf, renderMarkdown, renderTimeline, seconds } from './report';
 import type { GameDayReport } from './report';
 import { brokenOffResult, runScenario } from './run-scenario';
 import type { RunOptions, ScenarioResult } from './scenario-result';
@@ -20,32 +19,6 @@ import type { TestedCluster } from './tested-cluster';
 
 const SETUP_TIMEOUT_MS = 10_000;
 
-export interface GameDayPlan {
-  /** Directory of the running development cluster. */
-  readonly directory: string;
-  /** Null runs every scenario and pair that the cluster supports. */
-  readonly scenarios: readonly string[] | null;
-  /** Duration of the workload in each phase: before the fault, during it and after the repair. */
-  readonly phaseSeconds: number;
-  readonly clientCount: number;
-  /** Repeat the scenarios until this many operations are checked; null runs them once. */
-  readonly operations: number | null;
-  /** Null chooses a random seed. */
-  readonly seed: number | null;
-  /** Null writes no report. */
-  readonly reportDirectory: string | null;
-  /** Continue the report: run only the scenarios that it lacks. */
-  readonly resumes: boolean;
-}
-
-export interface GameDayContext {
-  readonly inspector: ClusterInspector;
-  readonly regions: RegionSwitch;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly print: (line: string) => void;
-}
-
 /**
  * Runs the scenarios one after another and prints each result. Returns true when all promises were
  * kept.
@@ -55,7 +28,7 @@ export interface GameDayContext {
  */
 export function runGameDay(plan: GameDayPlan, context: GameDayContext): Promise<boolean> {
   return runScenarios(plan, context, (random) => {
-    const cluster = new ClusterUnderTest({ ...context, directory: plan.directory, random });
+    const cluster = new ClusterUnderTest({ ...context, directory: plan.data, random });
     return { cluster, scenarios: supportedScenarios(plan, cluster, context) };
   });
 }
@@ -80,17 +53,18 @@ export async function runScenarios<Cluster extends TestedCluster>(
     `${counted(scenarios.length, 'scenario')}, seed ${seed}; the report already has ` +
       counted(results.length, 'result'),
   );
-  for (const scenario of rounds(scenarios, plan.operations, progress)) {
+  for (const scenario of rounds(scenarios, plan.operations ?? null, progress)) {
     const bucket = `game-day-${seed}-${results.length}`;
-    const options = { ...plan, ...context, cluster, random };
-    const result = await runOne(scenario, bucket, options).catch((error: unknown) =>
+    const buckets = { bucket, versionedBucket: `${bucket}-versions` };
+    const options = { ...plan, ...context, ...buckets, cluster, random };
+    const result = await runOne(scenario, options).catch((error: unknown) =>
       brokenOffResult(scenario, error),
     );
     results.push(result);
     printResult(result, print);
     // Write the report after each scenario, so that an interrupted run keeps its results.
     const report = { startedAt, cluster: await describe(inspector), seed, results };
-    if (plan.reportDirectory !== null) writeReport(plan.reportDirectory, report);
+    if (plan.report !== undefined) writeReport(plan.report, report);
   }
   return results.every(hasPassed);
 }
@@ -118,14 +92,11 @@ function supportedScenarios(
 
 async function runOne<Cluster extends TestedCluster>(
   scenario: Scenario<Cluster>,
-  bucket: string,
-  options: Omit<RunOptions<Cluster>, 'bucket' | 'versionedBucket'>,
+  options: RunOptions<Cluster>,
 ): Promise<ScenarioResult> {
-  const versionedBucket = `${bucket}-versions`;
+  const { bucket, versionedBucket } = options;
   await options.cluster.waitUntilProtected();
-  if (scenario.run !== undefined) {
-    return scenario.run({ ...options, bucket, versionedBucket });
-  }
+  if (scenario.run !== undefined) return scenario.run(options);
   const store = new Provisioner(options.cluster.endpoint(), options.clock);
   try {
     await store.createBucket(bucket);
@@ -133,7 +104,7 @@ async function runOne<Cluster extends TestedCluster>(
   } finally {
     store.close();
   }
-  return runScenario(scenario, { ...options, bucket, versionedBucket });
+  return runScenario(scenario, options);
 }
 
 async function describe(inspector: ClusterInspector): Promise<string> {
@@ -148,22 +119,18 @@ async function describe(inspector: ClusterInspector): Promise<string> {
 
 function printResult(result: ScenarioResult, print: GameDayContext['print']): void {
   const { name, operations, witnessed, outageMs, protectedAfterMs } = result;
-  const { violations, undecidedKeys } = result;
-  const seconds = (milliseconds: number): string => (milliseconds / 1000).toFixed(1);
   print(
     `${hasPassed(result) ? 'PASS' : 'FAIL'} ${name}: ${operations} operations checked, ` +
-      `${witnessed} also in log order; reads failed for ${seconds(outageMs.read)} s, writes for ` +
-      `${seconds(outageMs.write)} s; no shard missing ${seconds(protectedAfterMs)} s after the ` +
-      'repair',
+      `${witnessed} also in log order; reads failed for ${seconds(outageMs.read)}, writes for ` +
+      `${seconds(outageMs.write)}; no shard missing ${seconds(protectedAfterMs)} after the repair`,
   );
-  for (const violation of violations) print(`  ${violation}`);
-  for (const key of undecidedKeys) print(`  ${key}: the check ran out of memory`);
+  for (const problem of problemsOf(result)) print(`  ${problem}`);
 }
 
 /** The results of an earlier run with the same report directory. */
-function earlierResults({ reportDirectory, resumes }: GameDayPlan): readonly ScenarioResult[] {
-  if (!resumes || reportDirectory === null) return [];
-  const path = join(reportDirectory, 'report.json');
+function earlierResults({ report, resume }: GameDayPlan): readonly ScenarioResult[] {
+  if (!resume || report === undefined) return [];
+  const path = join(report, 'report.json');
   if (!existsSync(path)) return [];
   return (JSON.parse(readFileSync(path, 'utf8')) as GameDayReport).results;
 }

@@ -14,12 +14,13 @@ function bothWays(a: string, b: string, rule: LinkRule): PlacedRule[] {
   ];
 }
 
-/** The zone with the leader of the root group, and the other zones. */
-async function leaderAndOthers(
-  cluster: ClusterUnderTest,
-): Promise<{ readonly leading: string; readonly others: readonly string[] }> {
-  const leading = await cluster.leadingZone();
-  return { leading, others: cluster.zones().filter((zone) => zone !== leading) };
+/** Returns a fault whose rules depend on the zone of the root leader and on the other zones. */
+function aroundLeader(rulesOf: (leading: string, others: readonly string[]) => PlacedRule[]) {
+  return async (cluster: ClusterUnderTest): Promise<void> => {
+    const leading = await cluster.leadingZone();
+    const others = cluster.zones().filter((zone) => zone !== leading);
+    await cluster.links(...rulesOf(leading, others));
+  };
 }
 
 /** The rule for all links between zones. */
@@ -36,28 +37,19 @@ export const LINK_SCENARIOS: readonly Scenario[] = [
     ...common,
     name: 'zone-partition',
     story: 'The zone of the root leader is cut off from the other zones. Clients still reach it.',
-    async inject(cluster) {
-      const { leading, others } = await leaderAndOthers(cluster);
-      await cluster.links(...others.flatMap((other) => bothWays(leading, other, CUT)));
-    },
+    inject: aroundLeader((leading, others) => others.flatMap((to) => bothWays(leading, to, CUT))),
   },
   {
     ...common,
     name: 'zone-partition-one-way',
     story: 'The zone of the root leader receives data from the other zones, but cannot send any.',
-    async inject(cluster) {
-      const { leading, others } = await leaderAndOthers(cluster);
-      await cluster.links(...others.map((other) => ({ from: leading, to: other, rule: CUT })));
-    },
+    inject: aroundLeader((from, others) => others.map((to) => ({ from, to, rule: CUT }))),
   },
   {
     ...common,
     name: 'zone-partition-bridge',
     story: 'The link between the zone of the root leader and one other zone is cut.',
-    async inject(cluster) {
-      const { leading, others } = await leaderAndOthers(cluster);
-      await cluster.links(...bothWays(leading, others[0] ?? leading, CUT));
-    },
+    inject: aroundLeader((leading, others) => bothWays(leading, others[0] ?? leading, CUT)),
   },
   {
     ...common,

@@ -3,8 +3,9 @@ import { createHash } from 'node:crypto';
 import { required, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { RegionDocument } from '@azimuth/dev-cluster';
-import { encodeKey, S3Session } from '@azimuth/s3-client';
+import { encodeKey, S3Session, textOf } from '@azimuth/s3-client';
 
+import { endpointOf } from './cluster-under-test';
 import type { Scenario } from './scenario';
 import { plainResult } from './scenario-result';
 import type { RunOptions, ScenarioResult } from './scenario-result';
@@ -31,12 +32,12 @@ export const REGION_FAILOVER: Scenario = {
 };
 
 async function runDrill(options: RunOptions): Promise<ScenarioResult> {
-  const { cluster, regions, clock, random, phaseSeconds } = options;
+  const { cluster, regions, clock, random, seconds: phaseSeconds } = options;
   const startMs = clock.monotonicMs();
   const prefix = `drill-${random.bytes(4).toString('hex')}`;
   const [first, second] = cluster.regions();
-  const one = new DrilledRegion(required(first, 'region'), regions.bucket, options);
-  const two = new DrilledRegion(required(second, 'second region'), regions.bucket, options);
+  const one = new DrilledRegion(required(first, 'region'), options);
+  const two = new DrilledRegion(required(second, 'second region'), options);
   try {
     const before = `${prefix}/before/`;
     await one.write(before, phaseSeconds);
@@ -99,40 +100,33 @@ async function waitUntilEqual(
 class DrilledRegion {
   readonly name: string;
   readonly acknowledged: string[] = [];
-  readonly #bucket: string;
+  readonly #path: string;
   readonly #session: S3Session;
-  readonly #options: Pick<RunOptions, 'clock' | 'clientCount'>;
+  readonly #options: RunOptions;
 
-  constructor(
-    { name, endpoint, accessKey, secretKey }: RegionDocument,
-    bucket: string,
-    options: Pick<RunOptions, 'clock' | 'clientCount'>,
-  ) {
-    this.name = name;
-    this.#bucket = bucket;
+  constructor(region: RegionDocument, options: RunOptions) {
+    this.name = region.name;
+    this.#path = `/${options.regions.bucket}`;
     this.#options = options;
-    this.#session = new S3Session(
-      { url: endpoint, region: name, accessKey, secretKey },
-      options.clock,
-      { silentMsMax: REQUEST_TIMEOUT_MS, socketsMax: options.clientCount },
-    );
+    const limits = { silentMsMax: REQUEST_TIMEOUT_MS, socketsMax: options.clients };
+    this.#session = new S3Session(endpointOf(region), options.clock, limits);
   }
 
   /** Writes new keys from all clients. A client stops at the first write that fails. */
   async write(prefix: string, seconds: number): Promise<void> {
-    const { clock, clientCount } = this.#options;
+    const { clock, clients } = this.#options;
     const endMs = clock.monotonicMs() + seconds * 1_000;
     const client = async (number: number): Promise<void> => {
       for (let count = 0; clock.monotonicMs() < endMs; count += 1) {
         const key = `${prefix}${number}-${count}`;
         const body = createHash('sha256').update(key).digest();
-        const call = { method: 'PUT', path: `/${this.#bucket}/${encodeKey(key)}`, body } as const;
+        const call = { method: 'PUT', path: `${this.#path}/${encodeKey(key)}`, body } as const;
         const answer = await this.#session.send(call).catch(() => null);
         if (answer?.status !== 200) return;
         this.acknowledged.push(key);
       }
     };
-    await Promise.all(Array.from({ length: clientCount }, (_, number) => client(number)));
+    await Promise.all(Array.from({ length: clients }, (_, number) => client(number)));
   }
 
   /** `KEY VERSION-ID ETAG TIME` of each version, in the order of the listing. */
@@ -141,25 +135,20 @@ class DrilledRegion {
     let marker = '';
     for (;;) {
       const query = `${marker}prefix=${encodeURIComponent(prefix)}&versions=`;
-      const path = `/${this.#bucket}`;
-      const { status, body } = await this.#session.send({ method: 'GET', path, query });
+      const { status, body } = await this.#session.send({ method: 'GET', path: this.#path, query });
       if (status !== 200) throw new StoreError('UNAVAILABLE', { region: this.name, status });
       const text = body.toString();
       for (const [version] of text.matchAll(/<(Version|DeleteMarker)>.*?<\/\1>/gs)) {
         const names = ['Key', 'VersionId', 'ETag', 'LastModified'];
-        found.push(names.map((name) => fieldOf(version, name)).join(' '));
+        found.push(names.map((name) => textOf(version, name)).join(' '));
       }
-      if (fieldOf(text, 'IsTruncated') !== 'true') return found;
+      if (textOf(text, 'IsTruncated') !== 'true') return found;
       // Every key has one version, so the next page begins after the key.
-      marker = `key-marker=${encodeURIComponent(fieldOf(text, 'NextKeyMarker'))}&`;
+      marker = `key-marker=${encodeURIComponent(textOf(text, 'NextKeyMarker'))}&`;
     }
   }
 
   close(): void {
     this.#session.close();
   }
-}
-
-function fieldOf(text: string, name: string): string {
-  return new RegExp(`<${name}>([^<]*)<`).exec(text)?.[1] ?? '';
 }

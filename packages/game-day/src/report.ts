@@ -10,8 +10,13 @@ export interface GameDayReport {
   readonly results: readonly ScenarioResult[];
 }
 
-export function hasPassed({ violations, undecidedKeys }: ScenarioResult): boolean {
-  return violations.length === 0 && undecidedKeys.length === 0;
+export function hasPassed(result: ScenarioResult): boolean {
+  return problemsOf(result).length === 0;
+}
+
+/** Why a scenario has failed, one sentence each. */
+export function problemsOf({ violations, undecidedKeys }: ScenarioResult): readonly string[] {
+  return [...violations, ...undecidedKeys.map((key) => `${key}: the check ran out of memory`)];
 }
 
 /** Renders the report as Markdown. */
@@ -68,10 +73,7 @@ function renderRow(result: ScenarioResult): string {
 }
 
 function renderStory(result: ScenarioResult): string[] {
-  const problems = [
-    ...result.violations,
-    ...result.undecidedKeys.map((key) => `${key}: the check ran out of memory`),
-  ];
+  const problems = problemsOf(result);
   return [
     `**${result.name}.** ${result.story}`,
     ...(problems.length === 0 ? [] : ['', ...problems.map((problem) => `- ${problem}`)]),
@@ -85,7 +87,7 @@ function availability({ requests, failures }: ScenarioResult, kind: 'read' | 'wr
   return asked === 0 ? '-' : `${((requests[kind] / asked) * 100).toFixed(2)} %`;
 }
 
-function seconds(milliseconds: number): string {
+export function seconds(milliseconds: number): string {
   return `${(milliseconds / 1000).toFixed(1)} s`;
 }
 

@@ -1,9 +1,10 @@
-import { countEach } from '@azimuth/common';
+import { countEach, required } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { S3Session } from '@azimuth/s3-client';
 
 import { History } from './checkers/history';
 import { outageOf } from './outage';
+import type { Outage } from './outage';
 import type { Scenario } from './scenario';
 import { plainResult } from './scenario-result';
 import type { RunOptions, ScenarioResult } from './scenario-result';
@@ -20,12 +21,12 @@ export async function runScenario<Cluster extends TestedCluster>(
   scenario: Scenario<Cluster>,
   options: RunOptions<Cluster>,
 ): Promise<ScenarioResult> {
-  const { cluster, clock, clientCount, phaseSeconds } = options;
+  const { cluster, clock, clients, seconds: phaseSeconds } = options;
   await cluster.separate?.(scenario.separates ?? []);
   const history = new History();
   const endpoint = cluster.endpoint();
   const sessions = Array.from(
-    { length: clientCount },
+    { length: clients },
     () => new S3Session(endpoint, clock, { silentMsMax: REQUEST_TIMEOUT_MS }),
   );
   const workload = new Workload({ ...options, sessions, history });
@@ -46,7 +47,7 @@ export async function runScenario<Cluster extends TestedCluster>(
     await workload.stop();
     await cluster.waitUntilProtected();
     const protectedMs = clock.monotonicMs();
-    await readBack(workload, sessions, clock);
+    await readBack(workload, required(sessions[0], 'client'), clock);
     const shardCheck = await verifyShards(history, options);
     const verdict = history.check();
     const outageMs = outageOf(workload.failures, cluster.faultsSince(faultMs), healMs);
@@ -100,13 +101,7 @@ function countOf(workload: Workload, kind: RequestKind): number {
 }
 
 /** Reads every key at the end. A key that cannot be read has been lost. */
-async function readBack(
-  workload: Workload,
-  sessions: readonly S3Session[],
-  clock: Clock,
-): Promise<void> {
-  const [session] = sessions;
-  if (session === undefined) return;
+async function readBack(workload: Workload, session: S3Session, clock: Clock): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {
     try {
       await workload.readAll(session);
@@ -126,8 +121,8 @@ async function verifyShards(
   const violations: string[] = [];
   let verified = 0;
   const locations = [
-    ...history.keys.map((key) => ({ bucket, key })),
-    ...history.versionedKeys.map((key) => ({ bucket: versionedBucket, key })),
+    ...history.objects.names.map((key) => ({ bucket, key })),
+    ...history.versions.names.map((key) => ({ bucket: versionedBucket, key })),
   ];
   for (const location of locations) {
     const { key } = location;
@@ -145,10 +140,7 @@ async function verifyShards(
   return { verified, violations };
 }
 
-function outageViolations(
-  outageMs: ScenarioResult['outageMs'],
-  allowed: Scenario['outageMsMax'],
-): string[] {
+function outageViolations(outageMs: Outage, allowed: Outage | null): string[] {
   if (allowed === null) return [];
   return (['read', 'write'] as const)
     .filter((kind) => outageMs[kind] > allowed[kind])

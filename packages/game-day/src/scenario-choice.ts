@@ -28,6 +28,8 @@ export function scenarioNames(): readonly string[] {
  * @throws StoreError INVALID_ARGUMENT
  */
 export function chooseScenarios(names: readonly string[] | null): readonly Scenario[] {
+  const byName = new Map(SCENARIOS.map((scenario) => [scenario.name, scenario]));
+  const find = (name: string): Scenario => required(byName.get(name), name);
   const pairs = PAIRS.map(({ first, second, keepsService }) =>
     pairOf(find(first), find(second), keepsService),
   );
@@ -58,11 +60,4 @@ export function missingFlags(
   return flags.includes(STARTED_WITH.delays)
     ? flags.filter((flag) => flag !== STARTED_WITH.links)
     : flags;
-}
-
-function find(name: string): Scenario {
-  return required(
-    SCENARIOS.find((each) => each.name === name),
-    name,
-  );
 }

@@ -1,33 +1,20 @@
-import type { Clock, Random } from '@azimuth/common';
-
-import type { ClusterInspector } from './cluster-inspector';
+import type { HistoryVerdict } from './checkers/history';
 import type { ClusterUnderTest } from './cluster-under-test';
+import type { GameDayContext, GameDayPlan } from './game-day-context';
 import type { Outage } from './outage';
-import type { RegionSwitch } from './region-switch';
 import type { RequestKind } from './workload/workload';
 
-export interface RunOptions<Cluster = ClusterUnderTest> {
+export interface RunOptions<Cluster = ClusterUnderTest> extends GameDayContext, GameDayPlan {
   readonly cluster: Cluster;
-  readonly inspector: ClusterInspector;
-  readonly regions: RegionSwitch;
   readonly bucket: string;
   /** A bucket with versioning. */
   readonly versionedBucket: string;
-  readonly clientCount: number;
-  /** Duration of the workload in each phase: before the fault, during it and after the repair. */
-  readonly phaseSeconds: number;
-  readonly clock: Clock;
-  readonly random: Random;
 }
 
-export interface ScenarioResult {
+export interface ScenarioResult extends HistoryVerdict {
   readonly name: string;
   readonly story: string;
   readonly seconds: number;
-  readonly operations: number;
-  /** Number of operations that were also replayed in the order of the Raft logs. */
-  readonly witnessed: number;
-  readonly keys: number;
   readonly requests: { readonly read: number; readonly write: number };
   readonly failures: { readonly read: number; readonly write: number };
   /** Number of failures by answer or error. */
@@ -39,9 +26,6 @@ export interface ScenarioResult {
   /** Time from the end of the fault until no shard is missing. */
   readonly protectedAfterMs: number;
   readonly shardsVerified: number;
-  /** Broken promises, one sentence each; empty when the scenario passed. */
-  readonly violations: readonly string[];
-  readonly undecidedKeys: readonly string[];
   /** Data for the chart, in seconds from the start. */
   readonly timeline: Timeline;
 }

@@ -100,12 +100,11 @@ export const SCENARIOS: readonly Scenario[] = [
     heal: () => Promise.resolve(),
   },
   {
+    ...PROCESS_FAULT,
     name: 'power-loss',
     story: 'All processes of all zones are killed at once and start again.',
-    needs: [],
     outageMsMax: null,
     inject: (cluster) => cluster.zone('kill', ...cluster.zones()),
-    heal: (cluster) => cluster.startStopped(),
   },
   REGION_FAILOVER,
   ...LINK_SCENARIOS,
@@ -113,11 +112,7 @@ export const SCENARIOS: readonly Scenario[] = [
 ];
 
 /** Pairs of simultaneous faults. `keepsService` tells whether P3 applies as for a single fault. */
-export const PAIRS: readonly {
-  readonly first: string;
-  readonly second: string;
-  readonly keepsService: boolean;
-}[] = [
+export const PAIRS = [
   { first: 'leader-kill', second: 'gateway-kill', keepsService: true },
   { first: 'leader-kill', second: 'storage-kill', keepsService: true },
   { first: 'storage-freeze', second: 'gateway-kill', keepsService: true },
@@ -140,7 +135,7 @@ export const PAIRS: readonly {
   { first: 'random-loss', second: 'storage-kill', keepsService: false },
   { first: 'disk-error', second: 'zone-kill', keepsService: false },
   { first: 'clock-step', second: 'power-loss', keepsService: false },
-];
+] as const;
 
 /** Limits the run when there are never enough operations. */
 const ROUNDS_MAX = 1_000;

@@ -2,7 +2,7 @@ import { StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { S3Endpoint } from '@azimuth/s3-client';
 
-import type { ClusterInspector } from './cluster-inspector';
+import type { ClusterInspector } from './game-day-context';
 
 const PROTECTED_TIMEOUT_MS = 180_000;
 export const STATUS_PAUSE_MS = 500;

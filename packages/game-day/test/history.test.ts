@@ -19,9 +19,9 @@ function violationsOf(
 ): readonly string[] {
   const history = new History();
   for (const { input, output, times } of changes) {
-    history.record('k', { input, output, calledAt: times[0], returnedAt: times[1] });
+    history.objects.record('k', { input, output, calledAt: times[0], returnedAt: times[1] });
   }
-  history.recordList({ keys: new Set(keys), lastKey, calledAt: 10, returnedAt: 20 });
+  history.lists.push({ keys: new Set(keys), lastKey, calledAt: 10, returnedAt: 20 });
   return history.check().violations;
 }
 
@@ -60,9 +60,14 @@ describe('the history of a game day (K-8: lists show what was acknowledged)', ()
 
   it('names the key that no order explains, and counts what was checked', () => {
     const history = new History();
-    history.record('k', { input: PUT, output: DONE, calledAt: 0, returnedAt: 1 });
+    history.objects.record('k', { input: PUT, output: DONE, calledAt: 0, returnedAt: 1 });
     const found = { kind: 'found', etag: null } as const;
-    history.record('k', { input: { kind: 'get' }, output: found, calledAt: 2, returnedAt: 3 });
+    history.objects.record('k', {
+      input: { kind: 'get' },
+      output: found,
+      calledAt: 2,
+      returnedAt: 3,
+    });
     const { operations, keys, violations } = history.check();
     expect({ operations, keys }).toEqual({ operations: 2, keys: 1 });
     expect(violations).toEqual(['k: the answers are not linearizable']);

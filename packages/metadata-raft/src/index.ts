@@ -1,3 +1,4 @@
+export type { LogDisk, LogFile } from './disk/log-disk';
 export { runMetadata } from './main';
 export { metadataConfigSchema } from './server/metadata-config';
 export { encodeEntry } from './state-machine/entry-codec';

@@ -99,59 +99,41 @@ async function selfSigned(
 }
 
 /** Issues a node's certificate, for both client and server use. */
-export async function issueCertificate(
+export function issueCertificate(
   authority: AuthorityMaterial,
   request: CertificateRequest,
   clock: Clock,
 ): Promise<TlsMaterial> {
-  const { serverAuth, clientAuth } = (await loadX509()).ExtendedKeyUsage;
-  return issue(
-    authority,
-    {
-      commonName: request.identity.nodeId,
-      usages: [serverAuth, clientAuth],
-      names: [
-        { type: 'url', value: identityUri(request.identity) },
-        ...request.addresses.map((address) => ({ type: 'ip' as const, value: address })),
-      ],
-    },
-    clock,
-  );
+  const { identity, addresses } = request;
+  const names = [{ type: 'url', value: identityUri(identity) }] as const;
+  const usages = ['serverAuth', 'clientAuth'] as const;
+  return issue(authority, { commonName: identity.nodeId, usages, names, addresses }, clock);
 }
 
 /**
  * Issues a certificate for a public HTTPS endpoint. It contains no node identity, so it gives no
  * access inside the cluster.
  */
-export async function issueServerCertificate(
+export function issueServerCertificate(
   authority: AuthorityMaterial,
-  names: { readonly dnsNames: readonly string[]; readonly addresses: readonly string[] },
+  { dnsNames, addresses }: Readonly<Record<'dnsNames' | 'addresses', readonly string[]>>,
   clock: Clock,
 ): Promise<TlsMaterial> {
-  const { serverAuth } = (await loadX509()).ExtendedKeyUsage;
-  return issue(
-    authority,
-    {
-      commonName: names.dnsNames[0] ?? 'Azimuth',
-      usages: [serverAuth],
-      names: [
-        ...names.dnsNames.map((name) => ({ type: 'dns' as const, value: name })),
-        ...names.addresses.map((address) => ({ type: 'ip' as const, value: address })),
-      ],
-    },
-    clock,
-  );
+  const commonName = dnsNames[0] ?? 'Azimuth';
+  const names = dnsNames.map((value) => ({ type: 'dns', value }) as const);
+  return issue(authority, { commonName, usages: ['serverAuth'], names, addresses }, clock);
 }
 
 interface CertificateSubject {
   readonly commonName: string;
-  readonly usages: readonly X509.ExtendedKeyUsage[];
-  readonly names: readonly { readonly type: 'url' | 'ip' | 'dns'; readonly value: string }[];
+  readonly usages: readonly (keyof typeof X509.ExtendedKeyUsage)[];
+  readonly names: readonly { readonly type: 'url' | 'dns'; readonly value: string }[];
+  readonly addresses: readonly string[];
 }
 
 async function issue(
   authority: AuthorityMaterial,
-  { commonName, usages, names }: CertificateSubject,
+  { commonName, usages, names, addresses }: CertificateSubject,
   clock: Clock,
 ): Promise<TlsMaterial> {
   const x509 = await loadX509();
@@ -164,6 +146,7 @@ async function issue(
     ['sign'],
   );
   const keys = await generateKeys();
+  const ipNames = addresses.map((value) => ({ type: 'ip', value }) as const);
   const certificate = await x509.X509CertificateGenerator.create({
     subject: `CN=${commonName}`,
     issuer: issuer.subject,
@@ -175,8 +158,8 @@ async function issue(
     extensions: [
       new x509.BasicConstraintsExtension(false, undefined, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
-      new x509.ExtendedKeyUsageExtension([...usages]),
-      new x509.SubjectAlternativeNameExtension([...names]),
+      new x509.ExtendedKeyUsageExtension(usages.map((usage) => x509.ExtendedKeyUsage[usage])),
+      new x509.SubjectAlternativeNameExtension([...names, ...ipNames]),
       await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey),
     ],
   });

@@ -120,7 +120,7 @@ export function clientCredentials(
 }
 
 /** Requires a client certificate from the private CA and at least TLS 1.3. */
-class MutualTlsServerCredentials extends ServerCredentials {
+export class MutualTlsServerCredentials extends ServerCredentials {
   constructor(tls: TlsMaterial) {
     super(
       {
@@ -137,8 +137,4 @@ class MutualTlsServerCredentials extends ServerCredentials {
   override _equals(other: ServerCredentials): boolean {
     return this === other;
   }
-}
-
-export function serverCredentials(tls: TlsMaterial): ServerCredentials {
-  return new MutualTlsServerCredentials(tls);
 }

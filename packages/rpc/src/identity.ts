@@ -35,14 +35,11 @@ export interface TlsMaterial {
  */
 export function loadTlsMaterial(directory: string, addressMap: AddressMap = {}): TlsMaterial {
   const read = (file: string): Buffer => {
+    const path = join(directory, file);
     try {
-      return readFileSync(join(directory, file));
+      return readFileSync(path);
     } catch (error) {
-      throw new StoreError(
-        'UNAUTHENTICATED',
-        { reason: `cannot read ${join(directory, file)}` },
-        error,
-      );
+      throw new StoreError('UNAUTHENTICATED', { reason: `cannot read ${path}` }, error);
     }
   };
   return {

@@ -3,17 +3,14 @@ import type { Logger } from '@azimuth/common';
 import { Server } from '@grpc/grpc-js';
 import type {
   sendUnaryData,
-  ServerDuplexStream,
-  ServerReadableStream,
   ServerUnaryCall,
-  ServerWritableStream,
   ServiceDefinition,
   UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 
 import { sessionOf } from './call-session';
 import { SERVER_CHANNEL_OPTIONS } from './channel-options';
-import { serverCredentials } from './credentials';
+import { MutualTlsServerCredentials } from './credentials';
 import { identityOfCertificate } from './identity';
 import type { PeerIdentity, Role, TlsMaterial } from './identity';
 import { widenReceiveWindow } from './receive-window';
@@ -46,11 +43,8 @@ export interface RpcServer {
 
 const CLOSE_TIMEOUT_MS = 1_000;
 
-type AnyCall =
-  | ServerUnaryCall<unknown, unknown>
-  | ServerReadableStream<unknown, unknown>
-  | ServerWritableStream<unknown, unknown>
-  | ServerDuplexStream<unknown, unknown>;
+/** What unary calls and streams have in common. */
+type AnyCall = Pick<ServerUnaryCall<unknown, unknown>, 'emit' | 'getAuthContext' | 'getPath'>;
 
 const peers = new WeakMap<object, PeerIdentity>();
 
@@ -86,7 +80,7 @@ export async function startRpcServer(
   }
   const port = await new Promise<number>((resolve, reject) => {
     const address = `${options.host}:${options.port}`;
-    server.bindAsync(address, serverCredentials(options.tls), (error, bound) => {
+    server.bindAsync(address, new MutualTlsServerCredentials(options.tls), (error, bound) => {
       if (error === null) resolve(bound);
       else reject(new StoreError('UNAVAILABLE', { reason: `cannot listen on ${address}` }, error));
     });

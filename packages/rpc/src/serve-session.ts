@@ -1,9 +1,10 @@
 import type { Logger } from '@azimuth/common';
 import type { Frames, MetadataHandlers } from '@azimuth/proto';
 
+import { FrameWriter } from './frame-writer';
 import type { PeerIdentity } from './identity';
 import { peerOf } from './rpc-server';
-import { FRAMES_BYTES_MAX, PREFACE_HEADER } from './session-client';
+import { PREFACE_HEADER } from './session-client';
 import { toServiceError } from './status';
 
 /** Most concurrent requests of one stream. At this limit, the server stops reading the stream. */
@@ -16,7 +17,6 @@ const CONCURRENCY_MAX = 8_192;
 export type SessionHandler = (body: Buffer, peer: PeerIdentity) => Promise<Buffer>;
 
 type SessionCall = Parameters<MetadataHandlers['Session']>[0];
-type AnswerFrame = { readonly id: number; readonly body: Buffer };
 
 /**
  * The server side of `Metadata/Session`. Requests run concurrently. All responses of one event-loop
@@ -26,116 +26,47 @@ type AnswerFrame = { readonly id: number; readonly body: Buffer };
 export function serveSession(
   call: SessionCall,
   handler: SessionHandler,
-  options: { readonly logger: Logger; readonly concurrencyMax?: number },
+  { logger }: { readonly logger: Logger },
 ): void {
-  new SessionServer(call, handler, options.logger, options.concurrencyMax ?? CONCURRENCY_MAX);
+  const peer = peerOf(call);
+  let inWork = 0;
+  let isOver = false;
+  const answers = new FrameWriter(() => {
+    inWork -= 1;
+    if (inWork < CONCURRENCY_MAX && call.isPaused()) call.resume();
+    return true;
+  });
+  const abandon = (): void => {
+    isOver = true;
+    answers.clear();
+  };
+  const answer = (id: number, body: Buffer): void => {
+    if (!isOver) answers.push({ id, body });
+  };
+  // A handler that rejects has a bug. The caller learns that the remaining responses are lost.
+  const fail = (error: unknown): void => {
+    if (isOver) return;
+    abandon();
+    logger.error({ error, peer: peer.nodeId }, 'session handler failed');
+    call.emit('error', toServiceError(error));
+  };
+  answers.use(call);
+  call.on('data', ({ frames }: Frames) => {
+    inWork += frames.length;
+    for (const { id, body } of frames) handler(body, peer).then((bytes) => answer(id, bytes), fail);
+    if (inWork >= CONCURRENCY_MAX) call.pause();
+  });
+  call.on('end', () => {
+    if (isOver) return;
+    abandon();
+    call.end();
+  });
+  call.on('cancelled', abandon);
+  call.on('error', abandon);
 }
 
 /** Returns the bytes with which the caller has opened the session; null without any. */
 export function prefaceOf(call: SessionCall): Buffer | null {
   const [preface] = call.metadata.get(PREFACE_HEADER);
   return Buffer.isBuffer(preface) ? preface : null;
-}
-
-class SessionServer {
-  readonly #call: SessionCall;
-  readonly #handler: SessionHandler;
-  readonly #logger: Logger;
-  readonly #concurrencyMax: number;
-  readonly #peer: PeerIdentity;
-  #answers: AnswerFrame[] = [];
-  #inWork = 0;
-  #isFlushScheduled = false;
-  #isWriting = false;
-  #isOver = false;
-
-  constructor(call: SessionCall, handler: SessionHandler, logger: Logger, concurrencyMax: number) {
-    this.#call = call;
-    this.#handler = handler;
-    this.#logger = logger;
-    this.#concurrencyMax = concurrencyMax;
-    this.#peer = peerOf(call);
-    call.on('data', (frames: Frames) => this.#receive(frames));
-    call.on('end', () => this.#finish());
-    call.on('cancelled', () => {
-      this.#isOver = true;
-    });
-    call.on('error', () => {
-      this.#isOver = true;
-    });
-  }
-
-  #receive({ frames }: Frames): void {
-    for (const { id, body } of frames) {
-      this.#inWork += 1;
-      this.#handler(body, this.#peer).then(
-        (answer) => this.#answer({ id, body: answer }),
-        (error: unknown) => this.#break(error),
-      );
-    }
-    if (this.#inWork >= this.#concurrencyMax) this.#call.pause();
-  }
-
-  #answer(frame: AnswerFrame): void {
-    if (this.#isOver) return;
-    this.#answers.push(frame);
-    this.#scheduleFlush();
-  }
-
-  #scheduleFlush(): void {
-    if (this.#isFlushScheduled) return;
-    this.#isFlushScheduled = true;
-    setImmediate(() => {
-      this.#isFlushScheduled = false;
-      this.#flush();
-    });
-  }
-
-  /** New responses wait while one message is being written. So batches grow with the load. */
-  #flush(): void {
-    if (this.#isOver) {
-      this.#answers = [];
-      return;
-    }
-    if (this.#answers.length > 0 && !this.#isWriting) {
-      const batch = this.#takeBatch();
-      this.#inWork -= batch.length;
-      this.#isWriting = true;
-      this.#call.write({ frames: batch }, () => {
-        this.#isWriting = false;
-        if (this.#answers.length > 0) this.#scheduleFlush();
-      });
-    }
-    if (this.#inWork < this.#concurrencyMax && this.#call.isPaused()) this.#call.resume();
-  }
-
-  #takeBatch(): AnswerFrame[] {
-    let batchBytes = 0;
-    let count = 0;
-    for (const { body } of this.#answers) {
-      if (count > 0 && batchBytes + body.length > FRAMES_BYTES_MAX) break;
-      batchBytes += body.length;
-      count += 1;
-    }
-    const batch = this.#answers.slice(0, count);
-    this.#answers = this.#answers.slice(count);
-    return batch;
-  }
-
-  /**
-   * Ends the stream after a handler rejected, which is a bug. The caller learns that the remaining
-   * responses are lost.
-   */
-  #break(error: unknown): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
-    this.#logger.error({ error, peer: this.#peer.nodeId }, 'session handler failed');
-    this.#call.emit('error', toServiceError(error));
-  }
-
-  #finish(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
-    this.#call.end();
-  }
 }

@@ -5,12 +5,11 @@ import { MetadataStub } from '@azimuth/proto';
 import type { Frames, MetadataStubClient } from '@azimuth/proto';
 
 import { CONNECT_TIMEOUT_MS } from './channel-options';
+import { FRAMES_BYTES_MAX, FrameWriter } from './frame-writer';
 import { createClient, grpcDeadline } from './rpc-client';
 import type { PeerAddress } from './rpc-client';
 import { toStoreError } from './status';
 
-/** Most bytes in one message of frames. This is far below the limit of the transport. */
-export const FRAMES_BYTES_MAX = 4 * 1024 * 1024;
 const IN_FLIGHT_CALLS_MAX = 8_192;
 const IN_FLIGHT_BYTES_MAX = 64 * 1024 * 1024;
 const RECONNECT_BACKOFF = { baseMs: 100, maxMs: 1_000 };
@@ -28,12 +27,6 @@ export interface SessionClientOptions {
   readonly clock?: Clock;
   readonly random?: Random;
   readonly inFlightCallsMax?: number;
-  readonly inFlightBytesMax?: number;
-}
-
-interface Outgoing {
-  readonly id: number;
-  readonly body: Buffer;
 }
 
 interface Pending {
@@ -61,7 +54,7 @@ type State =
  *    CANCELLED.
  * C2 UNAVAILABLE has `detail.sent`. False means that the body never left this process, so the peer
  *    cannot have acted on it.
- * C3 There are at most `inFlightCallsMax` calls and `inFlightBytesMax` bytes of bodies at a time.
+ * C3 There are at most `inFlightCallsMax` calls and IN_FLIGHT_BYTES_MAX bytes of bodies at a time.
  * C4 While the peer is known to be unreachable, calls fail at once, so that the caller can try
  *    another.
  *
@@ -74,15 +67,12 @@ export class SessionClient {
   readonly #random: Random;
   readonly #preface: (() => Buffer) | undefined;
   readonly #inFlightCallsMax: number;
-  readonly #inFlightBytesMax: number;
   readonly #pending = new Map<number, Pending>();
   #state: State = { kind: 'idle' };
-  #outgoing: Outgoing[] = [];
+  readonly #outgoing = new FrameWriter(({ id }) => this.#markSent(id));
   #inFlightBytes = 0;
   #nextId = 1;
   #attempt = 0;
-  #isFlushScheduled = false;
-  #isWriting = false;
   #cancelIdleCheck: () => void = () => undefined;
 
   constructor(peer: PeerAddress, options: SessionClientOptions = {}) {
@@ -91,7 +81,6 @@ export class SessionClient {
     this.#random = options.random ?? systemRandom;
     this.#preface = options.preface;
     this.#inFlightCallsMax = options.inFlightCallsMax ?? IN_FLIGHT_CALLS_MAX;
-    this.#inFlightBytesMax = options.inFlightBytesMax ?? IN_FLIGHT_BYTES_MAX;
   }
 
   /** True while a stream is open. */
@@ -120,7 +109,6 @@ export class SessionClient {
       });
       this.#inFlightBytes += body.length;
       this.#outgoing.push({ id, body });
-      this.#scheduleFlush();
     });
   }
 
@@ -145,7 +133,7 @@ export class SessionClient {
     if (bodyBytes > FRAMES_BYTES_MAX) return new StoreError('INVALID_ARGUMENT', { bodyBytes });
     if (
       this.#pending.size >= this.#inFlightCallsMax ||
-      this.#inFlightBytes + bodyBytes > this.#inFlightBytesMax
+      this.#inFlightBytes + bodyBytes > IN_FLIGHT_BYTES_MAX
     ) {
       return new StoreError('OVERLOADED', { inFlight: this.#pending.size, sent: false });
     }
@@ -182,7 +170,6 @@ export class SessionClient {
     if (this.#preface !== undefined) headers.set(PREFACE_HEADER, this.#preface());
     const stream = stub.Session(headers);
     this.#state = { kind: 'open', stub, stream };
-    this.#isWriting = false;
     const isCurrent = (): boolean => this.#state.kind === 'open' && this.#state.stream === stream;
     stream.on('data', (frames: Frames) => {
       if (isCurrent()) this.#receive(frames);
@@ -193,7 +180,7 @@ export class SessionClient {
     stream.on('end', () => {
       if (isCurrent()) this.#lose(new StoreError('UNAVAILABLE', { peer: this.#address() }));
     });
-    this.#scheduleFlush();
+    this.#outgoing.use(stream);
     this.#checkIdle();
   }
 
@@ -210,48 +197,11 @@ export class SessionClient {
     });
   }
 
-  #scheduleFlush(): void {
-    if (this.#isFlushScheduled) return;
-    this.#isFlushScheduled = true;
-    setImmediate(() => {
-      this.#isFlushScheduled = false;
-      this.#flush();
-    });
-  }
-
-  /** New calls wait while one message is being written. So batches grow with the load. */
-  #flush(): void {
-    const state = this.#state;
-    if (state.kind !== 'open' || this.#isWriting || this.#outgoing.length === 0) return;
-    const frames = this.#takeBatch();
-    if (frames.length === 0) return;
-    const { stream } = state;
-    this.#isWriting = true;
-    stream.write({ frames }, () => {
-      // The stream's events handle the failure of a stream.
-      if (this.#state.kind !== 'open' || this.#state.stream !== stream) return;
-      this.#isWriting = false;
-      if (this.#outgoing.length > 0) this.#scheduleFlush();
-    });
-  }
-
-  /** The next message: live calls from the head of the queue, up to FRAMES_BYTES_MAX. */
-  #takeBatch(): Outgoing[] {
-    const batch: Outgoing[] = [];
-    let batchBytes = 0;
-    let taken = 0;
-    for (const outgoing of this.#outgoing) {
-      if (batch.length > 0 && batchBytes + outgoing.body.length > FRAMES_BYTES_MAX) break;
-      taken += 1;
-      const pending = this.#pending.get(outgoing.id);
-      // This call timed out while it waited, so it must not be sent any more.
-      if (pending === undefined) continue;
-      pending.isSent = true;
-      batchBytes += outgoing.body.length;
-      batch.push(outgoing);
-    }
-    this.#outgoing = taken === this.#outgoing.length ? [] : this.#outgoing.slice(taken);
-    return batch;
+  /** False for a call that timed out while it waited. It must not be sent any more. */
+  #markSent(id: number): boolean {
+    const pending = this.#pending.get(id);
+    if (pending !== undefined) pending.isSent = true;
+    return pending !== undefined;
   }
 
   #receive({ frames }: Frames): void {
@@ -277,7 +227,7 @@ export class SessionClient {
   }
 
   #failAll(errorOf: (isSent: boolean) => StoreError): void {
-    this.#outgoing = [];
+    this.#outgoing.clear();
     for (const [id, pending] of [...this.#pending]) this.#fail(id, errorOf(pending.isSent));
   }
 
@@ -306,6 +256,7 @@ export class SessionClient {
   #release(): void {
     const state = this.#state;
     this.#cancelIdleCheck();
+    this.#outgoing.use(null);
     if (state.kind === 'waiting') state.cancelTimer();
     if (state.kind === 'open') {
       // `cancel` causes another error event. Ignore it.

@@ -4,6 +4,7 @@ import type { ChildProcess } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 
 import { required, systemClock } from '@azimuth/common';
 import {
@@ -12,7 +13,7 @@ import {
   REGION_PORT_STEP,
   sendControl,
 } from '@azimuth/dev-cluster';
-import type { ControlAction, ProcessDocument, RegionDocument } from '@azimuth/dev-cluster';
+import type { ControlAction, RegionDocument } from '@azimuth/dev-cluster';
 
 import { freePort } from './free-port';
 
@@ -27,45 +28,9 @@ const ANSWER_BYTES_MAX = 64 * 1024 * 1024;
 
 /** What `azimuth status --json` prints. */
 export type DevStatus = ClusterStatus;
-/** What `azimuth explain --json` prints for an object. */
-export type DevExplanation = Explanation;
 
-/**
- * A development cluster of real processes. All members are plain properties, so the object can be
- * spread.
- */
-export interface DevCluster {
-  readonly directory: string;
-  readonly endpoint: string;
-  readonly region: string;
-  readonly accessKey: string;
-  readonly secretKey: string;
-  readonly gateways: readonly { readonly zone: string; readonly url: string }[];
-  /** The processes that are alive now. */
-  processes(): readonly ProcessDocument[];
-  /** The nodes that are alive now, also those inside a server. */
-  nodes(): readonly ProcessDocument[];
-  zone(action: ControlAction, ...names: string[]): Promise<void>;
-  node(action: ControlAction, ...names: string[]): Promise<void>;
-  /** Runs `azimuth ARGS --data DIR` and returns its output. Rejects if the command fails. */
-  azimuth(...args: string[]): Promise<string>;
-  status(): Promise<DevStatus>;
-  explain(bucket: string, key: string): Promise<DevExplanation>;
-  /**
-   * The directory with all data of a node. The only disk of a storage node is its subdirectory
-   * `disk-1`.
-   */
-  nodeDirectory(nodeId: string): string;
-  /**
-   * Resolves when no shard is missing, every normal placement group is whole and no blob waits for
-   * re-striping. Rejects after `timeoutMs` with the last status.
-   */
-  waitUntilProtected(timeoutMs: number): Promise<void>;
-  /** Kills the launcher and all processes at once with `kill -9`. Keeps the directory. */
-  killEverything(): Promise<void>;
-  /** Stops all processes. Removes the directory if the harness created it. May be called twice. */
-  stop(): Promise<void>;
-}
+/** A cluster of real processes. Its members are plain properties, so it can be spread. */
+export type DevCluster = Readonly<ReturnType<typeof describeCluster>>;
 
 export interface DevClusterStart {
   /** Default: a new directory, which `stop` removes. */
@@ -93,15 +58,9 @@ export async function startDevCluster(options: DevClusterStart = {}): Promise<De
   if (options.directory === undefined) ownDirectories.add(directory);
   const port = options.port ?? (await freePort(2 * REGION_PORT_STEP));
   const args = ['dev', '--data', directory, '--port', `${port}`, '--exit-with-parent'];
-  const launcher = spawn(
-    process.execPath,
-    [options.program ?? PROGRAM, ...args, ...(options.args ?? [])],
-    {
-      stdio: ['pipe', 'pipe', 'pipe'],
-      // Use a separate process group, so that all its processes can be killed at once.
-      detached: true,
-    },
-  );
+  const command = [options.program ?? PROGRAM, ...args, ...(options.args ?? [])];
+  // Use a separate process group, so that all its processes can be killed at once.
+  const launcher = spawn(process.execPath, command, { detached: true });
   launchers.add(launcher);
   const ended = new Promise<void>((resolve) => {
     launcher.once('exit', () => {
@@ -114,33 +73,17 @@ export async function startDevCluster(options: DevClusterStart = {}): Promise<De
   return describeCluster(directory, launcher, ended);
 }
 
-function describeCluster(
-  directory: string,
-  launcher: ChildProcess,
-  ended: Promise<void>,
-): DevCluster {
+function describeCluster(directory: string, launcher: ChildProcess, ended: Promise<void>) {
   const read = (): RegionDocument => required(readClusterDocument(directory).regions[0], 'region');
   const { name: region, endpoint, accessKey, secretKey, gateways } = read();
   // Does the same as `azimuth dev zone|node ACTION`, but without a new process, which needs half a
   // second to load. So the action starts immediately, and tests can measure time from this call.
-  const act = async (
-    scope: 'zone' | 'node',
-    action: ControlAction,
-    names: readonly string[],
-  ): Promise<void> => {
-    await sendControl(directory, { action, scope, names, region: null });
-  };
-  const status = (): Promise<DevStatus> => readStatus(directory);
-  const explain = async (bucket: string, key: string): Promise<DevExplanation> => {
-    const args = ['explain', `s3://${bucket}/${key}`, '--data', directory, '--json'];
-    return JSON.parse(await runProgram(args)) as DevExplanation;
-  };
-  const killEverything = async (): Promise<void> => {
-    const pids = read().processes.map(({ pid }) => pid);
-    killGroup(launcher);
-    await ended;
-    await waitUntil(() => pids.every((pid) => !isAlive(pid)), STOP_TIMEOUT_MS, 'processes to end');
-  };
+  const actOn =
+    (scope: 'zone' | 'node') =>
+    async (action: ControlAction, ...names: string[]): Promise<void> => {
+      await sendControl(directory, { action, scope, names });
+    };
+  const azimuth = (...args: string[]) => runProgram([...args, '--data', directory]);
   return {
     directory,
     endpoint,
@@ -148,17 +91,33 @@ function describeCluster(
     accessKey,
     secretKey,
     gateways,
+    /** The processes that are alive now. */
     processes: () => read().processes,
+    /** The nodes that are alive now, also those inside a server. */
     nodes: () => liveNodes(read()),
-    zone: (action, ...names) => act('zone', action, names),
-    node: (action, ...names) => act('node', action, names),
-    azimuth: (...args) => runProgram([...args, '--data', directory]),
-    status,
-    explain,
-    nodeDirectory: (nodeId) => join(directory, region, nodeId),
-    waitUntilProtected: (timeoutMs) => waitUntilProtected(status, timeoutMs),
-    killEverything,
-    stop: async () => {
+    zone: actOn('zone'),
+    node: actOn('node'),
+    /** Runs `azimuth ARGS --data DIR` and returns its output. Rejects if the command fails. */
+    azimuth,
+    status: () => readStatus(directory),
+    explain: async (bucket: string, key: string) =>
+      JSON.parse(await azimuth('explain', `s3://${bucket}/${key}`, '--json')) as Explanation,
+    /** Holds all data of a node. The only disk of a storage node is its subdirectory `disk-1`. */
+    nodeDirectory: (nodeId: string) => join(directory, region, nodeId),
+    /**
+     * Resolves when no shard is missing, every normal placement group is whole and no blob waits
+     * for re-striping. Rejects after `timeoutMs` with the last status.
+     */
+    waitUntilProtected: (timeoutMs: number) => waitUntilProtected(directory, timeoutMs),
+    /** Kills the launcher and all processes at once with `kill -9`. Keeps the directory. */
+    killEverything: async (): Promise<void> => {
+      const pids = read().processes.map(({ pid }) => pid);
+      killGroup(launcher);
+      await ended;
+      await waitUntil(() => !pids.some(isAlive), STOP_TIMEOUT_MS, 'processes to end');
+    },
+    /** Stops all processes. Removes the directory if the harness created it. May run twice. */
+    stop: async (): Promise<void> => {
       if (launchers.has(launcher)) {
         launcher.kill('SIGTERM');
         const timer = setTimeout(() => killGroup(launcher), STOP_TIMEOUT_MS);
@@ -195,15 +154,12 @@ async function waitReady(
   }
 }
 
-async function waitUntilProtected(
-  status: () => Promise<DevStatus>,
-  timeoutMs: number,
-): Promise<void> {
+async function waitUntilProtected(directory: string, timeoutMs: number): Promise<void> {
   const deadlineMs = performance.now() + timeoutMs;
   let last: unknown;
   while (performance.now() < deadlineMs) {
     try {
-      const answer = await status();
+      const answer = await readStatus(directory);
       last = answer;
       const { shardsMissing, placementGroups, backlog } = answer;
       const isWhole = placementGroups.degraded === 0 && backlog.restripeEntries === 0;
@@ -216,26 +172,17 @@ async function waitUntilProtected(
   throw new Error(`not protected after ${timeoutMs} ms: ${JSON.stringify(last)}`);
 }
 
-export function runProgram(
+export async function runProgram(
   args: readonly string[],
   env?: Readonly<Record<string, string>>,
 ): Promise<string> {
-  return new Promise((resolve, reject) => {
-    execFile(
-      process.execPath,
-      [PROGRAM, ...args],
-      { maxBuffer: ANSWER_BYTES_MAX, env },
-      (error, stdout, stderr) => {
-        if (error === null) resolve(stdout);
-        else
-          reject(
-            new Error(`azimuth ${args.join(' ')}: ${stderr}`, {
-              cause: Object.assign(error, { stdout }),
-            }),
-          );
-      },
-    );
-  });
+  const options = { maxBuffer: ANSWER_BYTES_MAX, env };
+  try {
+    return (await promisify(execFile)(process.execPath, [PROGRAM, ...args], options)).stdout;
+  } catch (error) {
+    const { stderr } = error as { readonly stderr: string };
+    throw new Error(`azimuth ${args.join(' ')}: ${stderr}`, { cause: error });
+  }
 }
 
 /** Runs `azimuth status`. Rejects if it fails, unless only because some data cannot be read. */

@@ -58,10 +58,8 @@ interface MemoryGroup<T extends RootCommandSet | IndexCommandSet> {
 export class MemoryMetadataClient implements MetadataClient {
   readonly #root: MemoryGroup<RootCommandSet>;
   readonly #indexes: ReadonlyMap<string, MemoryGroup<IndexCommandSet>>;
-  readonly #clock: Clock;
-  readonly #random: Random;
+  readonly #options: MemoryMetadataOptions;
   readonly #hybridClock: HybridClock;
-  readonly #onApplied: MemoryMetadataOptions['onApplied'];
   readonly #heartbeats = new Map<string, NodeHeartbeat>();
   readonly view: ClusterView;
 
@@ -70,10 +68,8 @@ export class MemoryMetadataClient implements MetadataClient {
     root: MemoryGroup<RootCommandSet>,
     indexes: ReadonlyMap<string, MemoryGroup<IndexCommandSet>>,
   ) {
-    this.#clock = options.clock;
-    this.#random = options.random;
+    this.#options = options;
     this.#hybridClock = new HybridClock(options.clock);
-    this.#onApplied = options.onApplied;
     this.#root = root;
     this.#indexes = indexes;
     this.view = new MemoryClusterView(root.machine.commands, options.clock);
@@ -143,8 +139,8 @@ export class MemoryMetadataClient implements MetadataClient {
     return {
       version: COMMAND_VERSION,
       name,
-      commandId: this.#random.bytes(16).toString('hex'),
-      issuedMs: Math.floor(this.#clock.wallMs()),
+      commandId: this.#options.random.bytes(16).toString('hex'),
+      issuedMs: Math.floor(this.#options.clock.wallMs()),
       args,
     };
   }
@@ -163,7 +159,7 @@ export class MemoryMetadataClient implements MetadataClient {
     const answers = group.tail.then(() => group.machine.apply([{ index, term: 1, data }]));
     group.tail = answers;
     const answer = required((await answers)[0], 'answer');
-    this.#onApplied?.({ kind, command, data, answer });
+    this.#options.onApplied?.({ kind, command, data, answer });
     return unwrap(answer) as Result;
   }
 

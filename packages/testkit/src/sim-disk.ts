@@ -36,8 +36,9 @@ export type Change =
   | { readonly kind: 'write'; readonly offsetBytes: number; readonly bytes: Buffer }
   | { readonly kind: 'truncate'; readonly sizeBytes: number };
 
-type NameChange =
-  | { readonly kind: 'link'; readonly path: string; readonly inode: Inode }
+/** A change of a directory. */
+export type NameChange<File = Inode> =
+  | { readonly kind: 'link'; readonly path: string; readonly inode: File }
   | { readonly kind: 'unlink'; readonly path: string };
 
 export const SECTOR_BYTES = 512;
@@ -342,7 +343,7 @@ function newInode(bytes: Uint8Array): Inode {
   return { content, sizeBytes: bytes.byteLength, durable, unsynced: [] };
 }
 
-function applyName(names: Map<string, Inode>, change: NameChange): void {
+export function applyName<File>(names: Map<string, File>, change: NameChange<File>): void {
   if (change.kind === 'link') names.set(change.path, change.inode);
   else names.delete(change.path);
 }

@@ -1,36 +1,15 @@
 import { StoreError } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
+import type { LogDisk, LogFile } from '@azimuth/metadata-raft';
 
-import { applyChange, SECTOR_BYTES } from './sim-disk';
-import type { Change } from './sim-disk';
+import { applyChange, applyName, SECTOR_BYTES } from './sim-disk';
+import type { Change, NameChange } from './sim-disk';
 import type { VirtualClock } from './virtual-clock';
 
 class Inode {
   durable: Buffer = Buffer.alloc(0);
   current: Buffer = Buffer.alloc(0);
   unsynced: Change[] = [];
-}
-
-type DirectoryChange =
-  | { readonly type: 'link'; readonly name: string; readonly inode: Inode }
-  | { readonly type: 'unlink'; readonly name: string };
-
-/** A file of {@link SimFileDisk}, with the interface that logs and stores expect. */
-export interface SimFile {
-  readonly sizeBytes: number;
-  write(offset: number, bytes: Buffer): Promise<void>;
-  sync(): Promise<void>;
-  read(offset: number, lengthBytes: number): Buffer;
-  truncate(sizeBytes: number): Promise<void>;
-  close(): Promise<void>;
-}
-
-export interface SimMount {
-  list(): Promise<readonly string[]>;
-  open(name: string): Promise<SimFile>;
-  remove(name: string): Promise<void>;
-  rename(source: string, target: string): Promise<void>;
-  syncDirectory(): Promise<void>;
 }
 
 /**
@@ -42,7 +21,7 @@ export class SimFileDisk {
   readonly #random: Random;
   #names = new Map<string, Inode>();
   #durableNames = new Map<string, Inode>();
-  #directoryChanges: DirectoryChange[] = [];
+  #directoryChanges: NameChange<Inode>[] = [];
   #generation = 0;
   /** Range of the duration of a sync. */
   syncMsMin = 0.5;
@@ -60,7 +39,7 @@ export class SimFileDisk {
   /**
    * Returns the disk for one process. After the process has died, its pending calls never return.
    */
-  mount(): SimMount {
+  mount(): LogDisk {
     const generation = this.#generation;
     const turn = <T>(action: () => T, delayMs = 0.01): Promise<T> =>
       new Promise((resolve, reject) => {
@@ -78,16 +57,14 @@ export class SimFileDisk {
       open: (name) => turn(() => this.#openFile(name, turn)),
       remove: (name) =>
         turn(() => {
-          if (this.#names.delete(name)) this.#directoryChanges.push({ type: 'unlink', name });
+          if (this.#names.has(name)) this.#changeName({ kind: 'unlink', path: name });
         }),
       rename: (source, target) =>
         turn(() => {
           const inode = this.#names.get(source);
           if (inode === undefined) throw new Error(`ENOENT ${source}`);
-          this.#names.delete(source);
-          this.#names.set(target, inode);
-          this.#directoryChanges.push({ type: 'unlink', name: source });
-          this.#directoryChanges.push({ type: 'link', name: target, inode });
+          this.#changeName({ kind: 'unlink', path: source });
+          this.#changeName({ kind: 'link', path: target, inode });
         }),
       syncDirectory: () =>
         turn(() => {
@@ -103,10 +80,7 @@ export class SimFileDisk {
     if (kind === 'process') return;
     // The journal receives directory changes in order, so the first ones survive.
     const kept = this.#random.below(this.#directoryChanges.length + 1);
-    for (const change of this.#directoryChanges.slice(0, kept)) {
-      if (change.type === 'link') this.#durableNames.set(change.name, change.inode);
-      else this.#durableNames.delete(change.name);
-    }
+    for (const each of this.#directoryChanges.slice(0, kept)) applyName(this.#durableNames, each);
     this.#directoryChanges = [];
     const inodes = new Set([...this.#names.values(), ...this.#durableNames.values()]);
     this.#names = new Map(this.#durableNames);
@@ -152,18 +126,14 @@ export class SimFileDisk {
     this.#durableNames.set(name, inode);
   }
 
-  #inode(name: string): Inode {
-    let inode = this.#names.get(name);
-    if (inode === undefined) {
-      inode = new Inode();
-      this.#names.set(name, inode);
-      this.#directoryChanges.push({ type: 'link', name, inode });
-    }
-    return inode;
+  #changeName(change: NameChange<Inode>): void {
+    this.#directoryChanges.push(change);
+    applyName(this.#names, change);
   }
 
-  #openFile(name: string, turn: <T>(action: () => T, delayMs?: number) => Promise<T>): SimFile {
-    const inode = this.#inode(name);
+  #openFile(name: string, turn: <T>(action: () => T, delayMs?: number) => Promise<T>): LogFile {
+    const inode = this.#names.get(name) ?? new Inode();
+    if (!this.#names.has(name)) this.#changeName({ kind: 'link', path: name, inode });
     const apply = (write: Change): void => {
       inode.current = applyChange(inode.current, write);
       inode.unsynced.push(write);

@@ -3,7 +3,6 @@ import type { Clock } from '@azimuth/common';
 
 interface ScheduledEvent {
   readonly atMs: number;
-  readonly sequence: number;
   readonly run: () => void;
   isCancelled: boolean;
 }
@@ -13,9 +12,9 @@ interface ScheduledEvent {
  * same time run in the order in which they were scheduled, so a run depends only on its inputs.
  */
 export class VirtualClock implements Clock {
-  readonly #heap: ScheduledEvent[] = [];
+  /** Sorted, with the next event at the end. */
+  readonly #events: ScheduledEvent[] = [];
   #nowMs = 0;
-  #sequence = 0;
   #executed = 0;
 
   /** Number of events that have run. */
@@ -32,14 +31,8 @@ export class VirtualClock implements Clock {
   }
 
   schedule(delayMs: number, callback: () => void): () => void {
-    const event: ScheduledEvent = {
-      atMs: this.#nowMs + Math.max(0, delayMs),
-      sequence: this.#sequence,
-      run: callback,
-      isCancelled: false,
-    };
-    this.#sequence += 1;
-    this.#push(event);
+    const event = { atMs: this.#nowMs + Math.max(0, delayMs), run: callback, isCancelled: false };
+    this.#events.splice(this.#countAfter(event.atMs), 0, event);
     return () => {
       event.isCancelled = true;
     };
@@ -70,9 +63,9 @@ export class VirtualClock implements Clock {
   async runUntil(untilMs: number, afterEach: () => void = () => undefined): Promise<void> {
     await drainMicrotasks();
     for (;;) {
-      const next = this.#heap[0];
+      const next = this.#events.at(-1);
       if (next === undefined || next.atMs > untilMs) break;
-      this.#pop();
+      this.#events.pop();
       if (next.isCancelled) continue;
       this.#nowMs = next.atMs;
       this.#executed += 1;
@@ -83,38 +76,16 @@ export class VirtualClock implements Clock {
     this.#nowMs = Math.max(this.#nowMs, untilMs);
   }
 
-  #push(event: ScheduledEvent): void {
-    const heap = this.#heap;
-    let at = heap.push(event) - 1;
-    while (at > 0) {
-      const parent = (at - 1) >> 1;
-      if (!isBefore(event, heap[parent] as ScheduledEvent)) break;
-      heap[at] = heap[parent] as ScheduledEvent;
-      at = parent;
+  /** The number of events that are later than `atMs`, by binary search. */
+  #countAfter(atMs: number): number {
+    let [low, high] = [0, this.#events.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((this.#events[middle] as ScheduledEvent).atMs > atMs) low = middle + 1;
+      else high = middle;
     }
-    heap[at] = event;
+    return low;
   }
-
-  #pop(): void {
-    const heap = this.#heap;
-    const last = heap.pop();
-    if (last === undefined || heap.length === 0) return;
-    let at = 0;
-    for (;;) {
-      let child = 2 * at + 1;
-      if (child >= heap.length) break;
-      const right = heap[child + 1];
-      if (right !== undefined && isBefore(right, heap[child] as ScheduledEvent)) child += 1;
-      if (!isBefore(heap[child] as ScheduledEvent, last)) break;
-      heap[at] = heap[child] as ScheduledEvent;
-      at = child;
-    }
-    heap[at] = last;
-  }
-}
-
-function isBefore(a: ScheduledEvent, b: ScheduledEvent): boolean {
-  return a.atMs < b.atMs || (a.atMs === b.atMs && a.sequence < b.sequence);
 }
 
 /**

@@ -22,17 +22,10 @@ const CLIENTS = 16;
 const CLIENTS_MAX = 256;
 const FAIL_BACK_SECONDS_MAX = 300;
 
-interface GameDayFlags {
-  readonly data: string;
+interface GameDayFlags extends Omit<GameDayPlan, 'scenarios'> {
   readonly scenario?: readonly string[];
   readonly all: boolean;
   readonly kubernetes: boolean;
-  readonly seconds: number;
-  readonly clients: number;
-  readonly operations?: number;
-  readonly seed?: number;
-  readonly report?: string;
-  readonly resume: boolean;
 }
 
 export function gameDayCommand(context: CliContext): Command {
@@ -77,7 +70,8 @@ export function gameDayCommand(context: CliContext): Command {
       const release = flags.kubernetes ? releaseOf(context) : null;
       const data = flags.kubernetes ? context.env['AZIMUTH_DATA'] : flags.data;
       return new AdminSession(context, [{ data }]).useAndExit(async (admin) => {
-        const [plan, tools] = [planOf(flags), gameDayContext(admin, flags.data, context)];
+        const plan = { ...flags, scenarios: flags.all ? null : (flags.scenario ?? ['zone-kill']) };
+        const tools = gameDayContext(admin, flags.data, context);
         const hasPassed = await (release === null
           ? runGameDay(plan, tools)
           : runDeployedGameDay(release, plan, tools));
@@ -91,19 +85,6 @@ function releaseOf({ env, clock }: CliContext): DeployedCluster {
   return {
     faults: new PodFaults(podApi(env), pod, clock),
     endpoint: { ...rootCredentialsOf({ env }), url },
-  };
-}
-
-function planOf(flags: GameDayFlags): GameDayPlan {
-  return {
-    directory: flags.data,
-    scenarios: flags.all ? null : (flags.scenario ?? ['zone-kill']),
-    phaseSeconds: flags.seconds,
-    clientCount: flags.clients,
-    operations: flags.operations ?? null,
-    seed: flags.seed ?? null,
-    reportDirectory: flags.report ?? null,
-    resumes: flags.resume,
   };
 }
 

@@ -3,8 +3,6 @@ import type { Random } from '@azimuth/common';
 
 import { LOOPBACK } from '../dev-layout';
 import type { DevNode } from '../dev-layout';
-import { LinkRules } from './link-rule';
-import type { PlacedRule } from './link-rule';
 import {
   abandonedNamespaces,
   buildScripts,
@@ -17,8 +15,7 @@ import {
   UNSHAPED_SCRIPT,
 } from './netns-layout';
 import type { NetnsLayout } from './netns-layout';
-import { setAll } from './region-links';
-import type { RegionLinks } from './region-links';
+import { RegionLinks } from './region-links';
 import type { RunTool } from '../system-tool';
 
 /** Directory where iproute2 keeps named namespaces. */
@@ -48,20 +45,18 @@ export type NetnsAbility =
  * TCP retransmits by its own rules. The names of the namespaces contain the process id of the
  * launcher.
  */
-export class NetnsLinks implements RegionLinks {
-  readonly canDelay: boolean;
+export class NetnsLinks extends RegionLinks {
   readonly #layout: NetnsLayout;
   readonly #run: RunTool;
-  readonly #rules = new LinkRules();
   /** The last `tc` script of each node. */
   readonly #shaping = new Map<string, string>();
   /** Serializes the changes of the kernel's rules. */
   #changes: Promise<void> = Promise.resolve();
 
   private constructor(layout: NetnsLayout, { runTool, canDelay }: NetnsLinksOptions) {
+    super(layout.nodes, canDelay);
     this.#layout = layout;
     this.#run = runTool;
-    this.canDelay = canDelay;
   }
 
   /**
@@ -86,33 +81,13 @@ export class NetnsLinks implements RegionLinks {
     return links;
   }
 
-  hostOf(nodeId: string): string {
+  override hostOf(nodeId: string): string {
     return this.#layout.nodes.find((each) => each.nodeId === nodeId)?.address ?? LOOPBACK;
   }
 
-  addressMapOf(): Readonly<Record<string, string>> {
-    return {};
-  }
-
-  commandPrefixOf(nodeId: string): readonly string[] {
+  override commandPrefixOf(nodeId: string): readonly string[] {
     const node = this.#layout.nodes.find((each) => each.nodeId === nodeId);
     return node === undefined ? [] : within(node.namespace);
-  }
-
-  async set(rules: readonly PlacedRule[]): Promise<void> {
-    if (!this.canDelay && rules.some(({ rule }) => rule.delayMs > 0)) {
-      throw new StoreError('UNAVAILABLE', {
-        reason: 'this kernel cannot delay packets, because it lacks netem',
-        hint: 'start the cluster with --links=proxy',
-      });
-    }
-    setAll(this.#rules, rules, this.#layout.nodes);
-    await this.#apply();
-  }
-
-  async heal(): Promise<void> {
-    this.#rules.clear();
-    await this.#apply();
   }
 
   async close(): Promise<void> {
@@ -122,7 +97,7 @@ export class NetnsLinks implements RegionLinks {
     );
   }
 
-  #apply(): Promise<void> {
+  protected override apply(): Promise<void> {
     const change = this.#changes.then(() => this.#tellKernel());
     this.#changes = change.catch(() => undefined);
     return change;
@@ -130,7 +105,7 @@ export class NetnsLinks implements RegionLinks {
 
   async #tellKernel(): Promise<void> {
     const { switchName, nodes } = this.#layout;
-    const filter = filterScript(this.#layout, this.#rules);
+    const filter = filterScript(this.#layout, this.rules);
     await this.#run([...within(switchName), 'nft', '-f', '-'], filter);
     await Promise.all(
       nodes.map(({ nodeId, namespace }) =>
@@ -140,7 +115,7 @@ export class NetnsLinks implements RegionLinks {
   }
 
   async #shape(nodeId: string, tc: readonly string[]): Promise<void> {
-    const script = shapingScript(this.#layout, nodeId, this.#rules);
+    const script = shapingScript(this.#layout, nodeId, this.rules);
     const before = this.#shaping.get(nodeId) ?? '';
     if (script === before) return;
     // The kernel may have applied the previous script only partly.

@@ -2,11 +2,9 @@ import type { Clock, Random } from '@azimuth/common';
 
 import { LOOPBACK } from '../dev-layout';
 import type { DevNode, DevPorts } from '../dev-layout';
-import { LinkProxy } from './link-proxy';
-import { LinkRules } from './link-rule';
-import type { PlacedRule } from './link-rule';
-import { setAll } from './region-links';
-import type { RegionLinks } from './region-links';
+import type { Door } from '../door';
+import { openLinkProxy } from './link-proxy';
+import { RegionLinks } from './region-links';
 
 /** The ports to which other nodes connect. */
 const DIALED_PORTS = ['rpcPort', 'bulkPort'] as const;
@@ -23,20 +21,13 @@ export interface ProxyLinksOptions {
  * connection from a gateway to the metadata node of its own zone. Other traffic within a zone is
  * direct.
  */
-export class ProxyLinks implements RegionLinks {
-  readonly canDelay = true;
-  readonly #nodes: readonly DevNode[];
-  readonly #rules = new LinkRules();
-  readonly #proxies: LinkProxy[] = [];
+export class ProxyLinks extends RegionLinks {
+  readonly #proxies: Door[] = [];
   readonly #maps = new Map<string, Record<string, string>>();
-
-  private constructor(nodes: readonly DevNode[]) {
-    this.#nodes = nodes;
-  }
 
   static async open(options: ProxyLinksOptions): Promise<ProxyLinks> {
     const { nodes } = options;
-    const links = new ProxyLinks(nodes);
+    const links = new ProxyLinks(nodes, true);
     for (const from of nodes) {
       for (const to of nodes.filter((each) => isLinked(from, each))) {
         await links.#add(from, to, options);
@@ -45,31 +36,12 @@ export class ProxyLinks implements RegionLinks {
     return links;
   }
 
-  hostOf(): string {
-    return LOOPBACK;
+  override addressMapOf(nodeId: string): Readonly<Record<string, string>> | undefined {
+    return this.#maps.get(nodeId);
   }
 
-  addressMapOf(nodeId: string): Readonly<Record<string, string>> {
-    return this.#maps.get(nodeId) ?? {};
-  }
-
-  commandPrefixOf(): readonly string[] {
-    return [];
-  }
-
-  // eslint-disable-next-line @typescript-eslint/require-await -- so that it rejects, not throws
-  async set(rules: readonly PlacedRule[]): Promise<void> {
-    setAll(this.#rules, rules, this.#nodes);
-  }
-
-  heal(): Promise<void> {
-    this.#rules.clear();
-    return Promise.resolve();
-  }
-
-  close(): Promise<void> {
+  close(): void {
     for (const proxy of this.#proxies) proxy.close();
-    return Promise.resolve();
   }
 
   async #add(from: DevNode, to: DevNode, options: ProxyLinksOptions): Promise<void> {
@@ -77,10 +49,10 @@ export class ProxyLinks implements RegionLinks {
     for (const name of DIALED_PORTS) {
       const port = ports.get(to.nodeId)?.[name];
       if (port === undefined) continue;
-      const proxy = await LinkProxy.open({ from, to, port, rules: this.#rules, clock, random });
+      const proxy = await openLinkProxy({ from, to, port, rules: this.rules, clock, random });
       this.#proxies.push(proxy);
       const map = this.#maps.get(from.nodeId) ?? {};
-      map[`${LOOPBACK}:${port}`] = proxy.address;
+      map[`${LOOPBACK}:${port}`] = `${LOOPBACK}:${proxy.port}`;
       this.#maps.set(from.nodeId, map);
     }
   }

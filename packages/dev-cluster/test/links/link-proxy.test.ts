@@ -4,7 +4,8 @@ import { once } from 'node:events';
 
 import { seededRandom, systemClock } from '@azimuth/common';
 
-import { LinkProxy } from '../../src/links/link-proxy';
+import type { Door } from '../../src/door';
+import { openLinkProxy } from '../../src/links/link-proxy';
 import { HEALTHY_LINK, LinkRules } from '../../src/links/link-rule';
 import type { LinkRule } from '../../src/links/link-rule';
 
@@ -35,7 +36,7 @@ async function read(socket: Socket, count: number): Promise<Buffer> {
 
 describe('a link', () => {
   let echo: Server;
-  let proxy: LinkProxy;
+  let proxy: Door;
   let rules: LinkRules;
   let upstreams: Socket[];
   const clients: Socket[] = [];
@@ -44,7 +45,7 @@ describe('a link', () => {
     upstreams = [];
     echo = await startEcho(upstreams);
     rules = new LinkRules();
-    proxy = await LinkProxy.open({
+    proxy = await openLinkProxy({
       from: A,
       to: B,
       port: (echo.address() as AddressInfo).port,
@@ -61,8 +62,7 @@ describe('a link', () => {
   });
 
   function dial(): Socket {
-    const [host = '', port] = proxy.address.split(':');
-    const socket = connect({ host, port: Number(port) });
+    const socket = connect({ host: '127.0.0.1', port: proxy.port });
     socket.on('error', () => undefined);
     clients.push(socket);
     return socket;

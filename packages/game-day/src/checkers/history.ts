@@ -3,9 +3,7 @@ import type { SequentialModel } from './linearizability';
 import { OBJECT_MODEL } from './object-model';
 import type { ObjectInput, ObjectOutput } from './object-model';
 import { UPLOAD_MODEL } from './upload-model';
-import type { UploadInput, UploadOutput } from './upload-model';
 import { VERSION_MODEL } from './version-model';
-import type { VersionInput, VersionOutput } from './version-model';
 import { misplacedInTime, replayInLogOrder } from './witness';
 import type { WitnessedOperation } from './witness';
 
@@ -35,12 +33,16 @@ export interface HistoryVerdict {
 const CONFIGURATIONS_MAX = 400_000;
 
 /** The histories of independent objects of one kind, such as keys or uploads, by name. */
-class Registers<State, Input, Output> {
+export class Registers<State, Input, Output> {
   readonly byName = new Map<string, WitnessedOperation<Input, Output>[]>();
   readonly #model: SequentialModel<State, Input, Output>;
 
   constructor(model: SequentialModel<State, Input, Output>) {
     this.#model = model;
+  }
+
+  get names(): readonly string[] {
+    return [...this.byName.keys()];
   }
 
   record(name: string, operation: WitnessedOperation<Input, Output>): void {
@@ -75,37 +77,13 @@ class Registers<State, Input, Output> {
 
 /** All requests and answers of the clients, by key. */
 export class History {
-  readonly #objects = new Registers(OBJECT_MODEL);
-  readonly #versions = new Registers(VERSION_MODEL);
-  readonly #uploads = new Registers(UPLOAD_MODEL);
-  readonly #lists: ListObservation[] = [];
+  readonly objects = new Registers(OBJECT_MODEL);
+  /** The keys of a versioned bucket. */
+  readonly versions = new Registers(VERSION_MODEL);
+  readonly uploads = new Registers(UPLOAD_MODEL);
+  readonly lists: ListObservation[] = [];
   /** Violations that the workload found itself: bytes that do not match their ETag. */
   readonly violations: string[] = [];
-
-  record(key: string, operation: KeyOperation): void {
-    this.#objects.record(key, operation);
-  }
-
-  /** Records an operation on a key of a versioned bucket. */
-  recordVersion(key: string, operation: WitnessedOperation<VersionInput, VersionOutput>): void {
-    this.#versions.record(key, operation);
-  }
-
-  recordUpload(id: string, operation: WitnessedOperation<UploadInput, UploadOutput>): void {
-    this.#uploads.record(id, operation);
-  }
-
-  recordList(observation: ListObservation): void {
-    this.#lists.push(observation);
-  }
-
-  get keys(): readonly string[] {
-    return [...this.#objects.byName.keys()];
-  }
-
-  get versionedKeys(): readonly string[] {
-    return [...this.#versions.byName.keys()];
-  }
 
   /**
    * Checks each key separately. That is sufficient because linearizability is a local property
@@ -113,7 +91,7 @@ export class History {
    */
   check(): HistoryVerdict {
     const violations = [...this.violations];
-    const all = [this.#objects, this.#versions, this.#uploads];
+    const all = [this.objects, this.versions, this.uploads];
     const undecidedKeys = all.flatMap((registers) => registers.check(violations));
     const histories = all.flatMap(({ byName }): WitnessedOperation<unknown, unknown>[][] => [
       ...byName.values(),
@@ -127,7 +105,7 @@ export class History {
     }
     violations.push(...this.#checkLists());
     return {
-      operations: operations.length + this.#lists.length,
+      operations: operations.length + this.lists.length,
       witnessed: operations.filter(({ position }) => position != null).length,
       keys: histories.length,
       violations,
@@ -141,8 +119,8 @@ export class History {
    */
   #checkLists(): string[] {
     const violations: string[] = [];
-    for (const list of this.#lists) {
-      for (const [key, operations] of this.#objects.byName) {
+    for (const list of this.lists) {
+      for (const [key, operations] of this.objects.byName) {
         if (list.lastKey !== null && key > list.lastKey) continue;
         const presence = presenceDuring(operations, list);
         const isListed = list.keys.has(key);

@@ -1,4 +1,5 @@
-import type { S3Answer, S3Call, S3Session } from '@azimuth/s3-client';
+import { textOf } from '@azimuth/s3-client';
+import type { S3Call, S3Session } from '@azimuth/s3-client';
 
 import type { ObjectInput, ObjectOutput } from '../checkers/object-model';
 import type { UploadInput } from '../checkers/upload-model';
@@ -12,6 +13,7 @@ import {
   requireOk,
   sendRead,
   sendTimed,
+  sendWrite,
 } from './workload-request';
 import type { RequestContext, TimedAnswer } from './workload-request';
 
@@ -72,7 +74,7 @@ export class ObjectRequests {
     await this.#write(session, target, input, call, ({ answer, ...times }) => {
       // The source has changed or no longer exists, so the target was not written.
       if (!isDone(answer)) return answer.status === 412 || answer.status === 404;
-      this.#context.history.record(source.name, {
+      this.#context.history.objects.record(source.name, {
         input: { kind: 'get' },
         output: { kind: 'found', etag },
         ...times,
@@ -87,7 +89,7 @@ export class ObjectRequests {
     const path = this.#path(key.name);
     const body = newBody(this.#context.random);
     const created = requireOk(await session.send({ method: 'POST', path, query: 'uploads=' }));
-    const uploadId = /<UploadId>([^<]+)</.exec(created.body.toString())?.[1] ?? '';
+    const uploadId = textOf(created.body.toString(), 'UploadId');
     const upload = `uploadId=${encodeURIComponent(uploadId)}`;
     const part = { method: 'PUT', path, query: `partNumber=1&${upload}`, body } as const;
     requireOk(await session.send(part));
@@ -106,8 +108,8 @@ export class ObjectRequests {
       this.#recordUnknownEnd(name, 'complete');
       throw error;
     });
-    const aborting = rival === null ? null : this.#abort(rival, name, { path, query: upload });
-    await Promise.all([ending, aborting]);
+    const abort = { method: 'DELETE', path, query: upload } as const;
+    await Promise.all([ending, rival === null ? null : this.#abort(rival, name, abort)]);
   }
 
   async get(
@@ -120,12 +122,8 @@ export class ObjectRequests {
     const call = { method, path: this.#path(name) } as const;
     const { answer, etag, ...times } = await sendRead(session, name, call, this.#context);
     const output = { kind: 'found', etag } as const;
-    history.record(name, {
-      ...times,
-      input: { kind: 'get' },
-      output,
-      position: positionOf(answer),
-    });
+    const position = positionOf(answer);
+    history.objects.record(name, { ...times, input: { kind: 'get' }, output, position });
     if (key !== undefined && etag !== null) key.lastEtag = etag;
   }
 
@@ -138,7 +136,7 @@ export class ObjectRequests {
     const keys = [...text.matchAll(/<Key>([^<]+)<\/Key>/g)].map((match) => match[1] ?? '');
     const isTruncated = text.includes('<IsTruncated>true<');
     const lastKey = isTruncated ? (keys.at(-1) ?? '') : null;
-    history.recordList({ keys: new Set(keys), lastKey, calledAt, returnedAt });
+    history.lists.push({ keys: new Set(keys), lastKey, calledAt, returnedAt });
   }
 
   /**
@@ -152,70 +150,37 @@ export class ObjectRequests {
     call: S3Call,
     hear: (timed: TimedAnswer) => boolean = () => false,
   ): Promise<void> {
-    const { history, clock } = this.#context;
-    const calledAt = clock.monotonicMs();
-    const record = (output: ObjectOutput | null, answer: S3Answer | null): void => {
-      const position = output === null || answer === null ? null : positionOf(answer);
-      const returnedAt = clock.monotonicMs();
-      history.record(key.name, { input, output, calledAt, returnedAt, position });
-    };
-    let answer: S3Answer;
-    try {
-      answer = await session.send(call);
-    } catch (error) {
-      key.unansweredWrites += 1;
-      record(null, null);
-      throw error;
-    }
-    if (hear({ answer, calledAt, returnedAt: clock.monotonicMs() })) return;
-    if (isDone(answer)) {
-      record({ kind: 'done' }, answer);
-      if (input.kind === 'put') key.lastEtag = input.etag;
-    } else if (answer.status === 409) {
-      // C-7: the write lost a race against another write and changed nothing.
-      return;
-    } else if (answer.status === 412 || answer.status === 404) {
-      record({ kind: 'refused' }, answer);
-    } else {
-      // Even after a 503 the write may be committed: the gateway may have lost the answer.
-      key.unansweredWrites += 1;
-      record(null, null);
+    const outputOf = (timed: TimedAnswer): ObjectOutput | null => {
+      const { answer } = timed;
+      if (hear(timed)) return null;
+      if (isDone(answer)) return { kind: 'done' };
+      if (answer.status === 412 || answer.status === 404) return { kind: 'refused' };
       throw new Error(describe(answer));
-    }
+    };
+    const write = { key, input, registers: this.#context.history.objects, outputOf };
+    const output = await sendWrite(session, call, write, this.#context);
+    if (output?.kind === 'done' && input.kind === 'put') key.lastEtag = input.etag;
   }
 
-  async #abort(
-    session: S3Session,
-    name: string,
-    target: { readonly path: string; readonly query: string },
-  ): Promise<void> {
-    try {
-      const timed = await sendTimed(session, { method: 'DELETE', ...target }, this.#context);
-      this.#recordEnd(name, { kind: 'abort' }, timed);
-      if (!isDone(timed.answer) && timed.answer.status !== 404) {
-        this.#recordUnknownEnd(name, 'abort');
-      }
-    } catch {
-      this.#recordUnknownEnd(name, 'abort');
-    }
+  async #abort(session: S3Session, name: string, call: S3Call): Promise<void> {
+    const timed = await sendTimed(session, call, this.#context).catch(() => null);
+    const isKnown = timed !== null && this.#recordEnd(name, { kind: 'abort' }, timed);
+    if (!isKnown) this.#recordUnknownEnd(name, 'abort');
   }
 
-  #recordEnd(
-    name: string,
-    input: UploadInput,
-    { answer, calledAt, returnedAt }: TimedAnswer,
-  ): void {
+  /** Returns false, and records nothing, when the answer does not tell the outcome. */
+  #recordEnd(name: string, input: UploadInput, { answer, ...times }: TimedAnswer): boolean {
     const isGone = answer.status === 404;
-    if (!isDone(answer) && !isGone) return;
-    const output = isGone ? 'gone' : 'done';
+    if (!isDone(answer) && !isGone) return false;
+    const output = { kind: isGone ? 'gone' : 'done' } as const;
     const position = positionOf(answer, 'command');
-    const { history } = this.#context;
-    history.recordUpload(name, { input, output: { kind: output }, calledAt, returnedAt, position });
+    this.#context.history.uploads.record(name, { input, output, ...times, position });
+    return true;
   }
 
   #recordUnknownEnd(name: string, kind: UploadInput['kind']): void {
     const operation = { input: { kind }, output: null, calledAt: 0, returnedAt: 0 };
-    this.#context.history.recordUpload(name, operation);
+    this.#context.history.uploads.record(name, operation);
   }
 
   #path(key: string): string {

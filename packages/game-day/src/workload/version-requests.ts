@@ -1,9 +1,17 @@
-import type { S3Answer, S3Call, S3Session } from '@azimuth/s3-client';
+import type { S3Call, S3Session } from '@azimuth/s3-client';
 
 import type { VersionInput, VersionOutput } from '../checkers/version-model';
 import type { KeyInUse } from './keys-in-use';
-import { describe, isDone, md5, newBody, positionOf, sendRead } from './workload-request';
-import type { RequestContext } from './workload-request';
+import {
+  describe,
+  isDone,
+  md5,
+  newBody,
+  positionOf,
+  sendRead,
+  sendWrite,
+} from './workload-request';
+import type { RequestContext, TimedAnswer } from './workload-request';
 
 /** Maximum versions of a key that we remember for later requests. */
 const VERSIONS_REMEMBERED_MAX = 8;
@@ -48,7 +56,7 @@ export class VersionRequests {
     const { answer, etag, ...times } = await sendRead(session, name, call, this.#context);
     const shown = answer.headers['x-amz-version-id'];
     const versionId = typeof shown === 'string' ? shown : null;
-    this.#context.history.recordVersion(name, {
+    this.#context.history.versions.record(name, {
       ...times,
       input: { kind: 'get' },
       output: { kind: 'found', etag, versionId },
@@ -67,7 +75,7 @@ export class VersionRequests {
     const { versionId, ...target } = version;
     const call = { method: 'GET', ...target } as const;
     const { answer, etag, ...times } = await sendRead(session, key.name, call, this.#context);
-    this.#context.history.recordVersion(key.name, {
+    this.#context.history.versions.record(key.name, {
       ...times,
       input: { kind: 'get-version', versionId },
       output: { kind: 'found', etag, versionId },
@@ -93,32 +101,15 @@ export class VersionRequests {
     input: VersionInput,
     call: S3Call,
   ): Promise<string | null> {
-    const { history, clock } = this.#context;
-    const calledAt = clock.monotonicMs();
-    const recordUnknown = (): void => {
-      key.unansweredWrites += 1;
-      history.recordVersion(key.name, { input, output: null, calledAt, returnedAt: calledAt });
-    };
-    let answer: S3Answer;
-    try {
-      answer = await session.send(call);
-    } catch (error) {
-      recordUnknown();
-      throw error;
-    }
-    // C-7: the write lost a race against another write and changed nothing.
-    if (answer.status === 409) return null;
-    const shown = answer.headers['x-amz-version-id'];
-    const isMade = input.kind !== 'delete-version' && typeof shown === 'string';
-    if (!isDone(answer) || (input.kind !== 'delete-version' && !isMade)) {
-      recordUnknown();
+    const outputOf = ({ answer }: TimedAnswer): VersionOutput => {
+      const versionId = answer.headers['x-amz-version-id'];
+      if (isDone(answer) && input.kind === 'delete-version') return { kind: 'done' };
+      if (isDone(answer) && typeof versionId === 'string') return { kind: 'made', versionId };
       throw new Error(describe(answer));
-    }
-    const output: VersionOutput = isMade ? { kind: 'made', versionId: shown } : { kind: 'done' };
-    const returnedAt = clock.monotonicMs();
-    const position = positionOf(answer);
-    history.recordVersion(key.name, { input, output, calledAt, returnedAt, position });
-    return isMade ? shown : null;
+    };
+    const write = { key, input, registers: this.#context.history.versions, outputOf };
+    const output = await sendWrite(session, call, write, this.#context);
+    return output?.kind === 'made' ? output.versionId : null;
   }
 
   #path(key: string): string {

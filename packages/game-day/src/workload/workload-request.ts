@@ -1,10 +1,12 @@
 import { createHash } from 'node:crypto';
 
 import type { Clock, Random } from '@azimuth/common';
+import { textOf } from '@azimuth/s3-client';
 import type { S3Answer, S3Call, S3Session } from '@azimuth/s3-client';
 
-import type { History } from '../checkers/history';
+import type { History, Registers } from '../checkers/history';
 import type { LogPosition } from '../checkers/witness';
+import type { KeyInUse } from './keys-in-use';
 
 /** The context that every request of a workload needs. */
 export interface RequestContext {
@@ -95,6 +97,39 @@ export async function sendRead(
   return { ...timed, etag };
 }
 
+/** A write, and where its outcome is recorded. */
+interface Write<State, Input, Output> {
+  readonly key: KeyInUse;
+  readonly input: Input;
+  readonly registers: Registers<State, Input, Output>;
+  /** Returns null for a write that changed nothing. Throws when the outcome is unknown. */
+  readonly outputOf: (timed: TimedAnswer) => Output | null;
+}
+
+/** Sends a write and records its outcome. Throws after it has recorded an unknown outcome. */
+export async function sendWrite<State, Input, Output>(
+  session: S3Session,
+  call: S3Call,
+  { key, input, registers, outputOf }: Write<State, Input, Output>,
+  { clock }: RequestContext,
+): Promise<Output | null> {
+  const calledAt = clock.monotonicMs();
+  try {
+    const answer = await session.send(call);
+    const times = { calledAt, returnedAt: clock.monotonicMs() };
+    // C-7: after a 409, the write lost a race against another write and changed nothing.
+    const output = answer.status === 409 ? null : outputOf({ answer, ...times });
+    if (output === null) return null;
+    registers.record(key.name, { input, output, ...times, position: positionOf(answer) });
+    return output;
+  } catch (error) {
+    // Even after a 503 the write may be committed: the gateway may have lost the answer.
+    key.unansweredWrites += 1;
+    registers.record(key.name, { input, output: null, calledAt, returnedAt: calledAt });
+    throw error;
+  }
+}
+
 /** @throws Error with status and code when the answer is not a success. */
 export function requireOk(answer: S3Answer): S3Answer {
   if (answer.status !== 200) throw new Error(describe(answer));
@@ -107,8 +142,7 @@ export function isDone({ status, body }: S3Answer): boolean {
 }
 
 export function describe({ status, body }: S3Answer): string {
-  const code = /<Code>([^<]+)</.exec(body.toString('utf8', 0, 1_000))?.[1] ?? '';
-  return `${status} ${code}`.trim();
+  return `${status} ${textOf(body.toString('utf8', 0, 1_000), 'Code')}`.trim();
 }
 
 /** The commands that determine an answer. Other commands only follow from them. */
@@ -130,25 +164,10 @@ export function positionOf(
 ): LogPosition | null {
   const text = headers['x-azimuth-log-positions'];
   if (typeof text !== 'string') return null;
-  const steps = text.split(', ').map(parseStep);
-  const command = steps.findLast(({ name }) => COMMANDS.has(name));
-  const query = steps.findLast(({ name }) => name === 'GetVersion');
-  if (wanted !== 'query' && command !== undefined) return placed(command, 'command');
-  if (wanted !== 'command' && query !== undefined) return placed(query, 'query');
-  return null;
-}
-
-interface Step {
-  readonly name: string;
-  readonly group: string;
-  readonly index: number;
-}
-
-function parseStep(text: string): Step {
-  const [, name = '', group = '', index = ''] = /^(\w+)@([\w-]+)=(\d+|\?)$/.exec(text) ?? [];
-  return { name, group, index: Number(index) };
-}
-
-function placed({ group, index }: Step, kind: LogPosition['kind']): LogPosition | null {
+  const steps = text.split(', ').map((step) => /^(\w+)@([\w-]+)=(\d+|\?)$/.exec(step) ?? []);
+  const command = steps.findLast(([, name = '']) => wanted !== 'query' && COMMANDS.has(name));
+  const query = steps.findLast(([, name]) => wanted !== 'command' && name === 'GetVersion');
+  const [, , group = '', digits] = command ?? query ?? [];
+  const [index, kind] = [Number(digits), command === undefined ? 'query' : 'command'] as const;
   return Number.isSafeInteger(index) && index > 0 ? { group, index, kind } : null;
 }

@@ -68,8 +68,8 @@ export class Workload {
    */
   async readAll(session: S3Session): Promise<void> {
     const { history } = this.#options;
-    for (const key of history.keys) await this.#objects.get(session, key, 'GET');
-    for (const key of history.versionedKeys) await this.#versions.get(session, key);
+    for (const key of history.objects.names) await this.#objects.get(session, key, 'GET');
+    for (const key of history.versions.names) await this.#versions.get(session, key);
   }
 
   #makeShares(): Share[] {

@@ -16,7 +16,12 @@ import {
   STORAGE_PER_ZONE_MAX,
   ZONES_MAX,
 } from '@azimuth/dev-cluster';
-import type { DevClusterOptions, DevGatewayOptions, DevRole, LinkKind } from '@azimuth/dev-cluster';
+import type {
+  DevClusterOptions,
+  DevGatewaySettings,
+  DevRole,
+  DevShape,
+} from '@azimuth/dev-cluster';
 import { ROLES } from '@azimuth/server';
 import { InvalidArgumentError, Option } from 'commander';
 
@@ -32,26 +37,20 @@ const INDEX_GROUPS_MAX = 64;
 const BULK_MODES = ['crc', 'secure'];
 const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'silent'];
 
-interface DevFlags {
+interface DevFlags
+  extends
+    Pick<DevClusterOptions, 'port' | 'regions' | 'bulkMode' | 'logLevel' | 'links'>,
+    Required<Pick<DevGatewaySettings, 'allowSignatureV2' | 'refusePresignedV2'>>,
+    Partial<DevShape> {
   readonly data: string;
-  readonly port: number;
-  readonly regions: number;
-  readonly zones?: number;
-  readonly storagePerZone?: number;
-  readonly indexGroups?: number;
   readonly accessKey?: string;
   readonly secretKey?: string;
-  readonly bulkMode: 'crc' | 'secure';
-  readonly logLevel: string;
   readonly exitWithParent: boolean;
   readonly httpsPort?: number;
   readonly websitePort?: number;
   readonly httpsCertificate?: string;
   readonly httpsKey?: string;
   readonly identities?: string;
-  readonly allowSignatureV2: boolean;
-  readonly refusePresignedV2: boolean;
-  readonly links?: LinkKind;
   readonly faults: boolean;
   readonly separateRoles: boolean;
   readonly lifecycleDaySeconds?: string;
@@ -182,31 +181,17 @@ function addEndpointOptions(command: CliCommand): CliCommand {
 
 async function runDevCluster(flags: DevFlags, context: CliContext): Promise<void> {
   const cluster = new DevCluster({
+    ...context,
+    ...flags,
     directory: flags.data,
-    port: flags.port,
-    regions: flags.regions,
-    shape: {
-      ...(flags.zones === undefined ? {} : { zones: flags.zones }),
-      ...(flags.storagePerZone === undefined ? {} : { storagePerZone: flags.storagePerZone }),
-      ...(flags.indexGroups === undefined ? {} : { indexGroups: flags.indexGroups }),
-    },
-    credentials: {
-      ...(flags.accessKey === undefined ? {} : { accessKey: flags.accessKey }),
-      ...(flags.secretKey === undefined ? {} : { secretKey: flags.secretKey }),
-    },
-    bulkMode: flags.bulkMode,
-    logLevel: flags.logLevel,
-    gateway: gatewayOptions(flags),
+    shape: flags,
+    credentials: flags,
+    gateway: gatewaySettings(flags),
     overrides: overridesOf(flags),
-    links: flags.links ?? null,
     runTool,
     withFaults: flags.faults,
     separatesRoles: flags.separateRoles,
-    main: context.main,
     env: childEnvironment(context.env),
-    clock: context.clock,
-    random: context.random,
-    print: context.print,
   });
   const stopped = new Promise<void>((resolve) => {
     const stop = (): void => {
@@ -237,26 +222,17 @@ async function runDevCluster(flags: DevFlags, context: CliContext): Promise<void
  * @throws StoreError INVALID_ARGUMENT for a certificate without a key, or a key without a
  *   certificate.
  */
-function gatewayOptions(flags: DevFlags): DevGatewayOptions {
-  const { httpsPort = null, websitePort = null, httpsCertificate, httpsKey } = flags;
-  const { identities, allowSignatureV2, refusePresignedV2 } = flags;
+function gatewaySettings(flags: DevFlags): DevGatewaySettings {
+  // Use absolute paths, because the settings may be read from another directory.
+  const paths = [flags.httpsCertificate, flags.httpsKey, flags.identities];
+  const [httpsCertificate, httpsKey, identitiesFile] = paths.map((path) => path && resolve(path));
   if ((httpsCertificate === undefined) !== (httpsKey === undefined))
     throw invalidArgument(
       '--https-certificate and --https-key need each other',
       'pass both or neither',
     );
-  return {
-    httpsPort,
-    websitePort,
-    certificate:
-      httpsCertificate === undefined || httpsKey === undefined
-        ? null
-        : { certificateFile: resolve(httpsCertificate), keyFile: resolve(httpsKey) },
-    // Use absolute paths, because the settings may be read from another directory.
-    identitiesFile: identities === undefined ? null : resolve(identities),
-    allowSignatureV2,
-    refusePresignedV2,
-  };
+  const { allowSignatureV2, refusePresignedV2 } = flags;
+  return { httpsCertificate, httpsKey, identitiesFile, allowSignatureV2, refusePresignedV2 };
 }
 
 /** A cluster whose regions cannot be paired is still useful. */
@@ -304,9 +280,7 @@ function printWelcome(
     print(`  aws --endpoint-url ${endpoint} s3 mb s3://photos`);
     print(`  aws --endpoint-url ${endpoint} s3 cp FILE s3://photos/`);
   }
-  if (cluster.activeEndpoint !== null) {
-    printPair(cluster, cluster.activeEndpoint, directory, print);
-  }
+  printPair(cluster, directory, print);
   print('');
   print('Kill a zone, check the cluster, and start the zone again:');
   print(`  ./azimuth dev zone kill a --data ${directory}`);
@@ -317,14 +291,10 @@ function printWelcome(
 }
 
 /** How to try the bucket that both regions have, and a failover. */
-function printPair(
-  { regions }: DevCluster,
-  activeEndpoint: string,
-  directory: string,
-  print: CliContext['print'],
-): void {
+function printPair(cluster: DevCluster, directory: string, print: CliContext['print']): void {
+  const { regions, activeEndpoint } = cluster;
   const [one, two] = regions;
-  if (one === undefined || two === undefined) return;
+  if (one === undefined || two === undefined || activeEndpoint === null) return;
   print('');
   print(
     `The bucket ${PAIRED_BUCKET} is in both regions, and each copies its changes to the other:`,
