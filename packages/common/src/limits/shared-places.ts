@@ -30,17 +30,24 @@ export class SharedPlaces {
     if (total >= placesMax) throw limitReached(limit, total, placesMax);
   }
 
-  /** Takes a place, until `leave`. @throws StoreError OVERLOADED */
-  enter(sender: string): void {
+  /**
+   * Takes places, such as one request or the bytes of its buffers. A sender that holds none may
+   * take all that are free. Returns a function that gives them back.
+   *
+   * @throws StoreError OVERLOADED
+   */
+  enter(sender: string, count = 1): () => void {
     this.requireAny();
     const { limit, placesMax, share } = this.#options;
-    const count = this.#places.of(sender);
-    const countMax = Math.ceil(share(sender) * this.#places.leftFor(sender, placesMax));
-    if (count >= countMax) throw limitReached(`${limit}OfSender`, count, countMax);
-    this.#places.add(sender, 1);
-  }
-
-  leave(sender: string): void {
-    this.#places.add(sender, -1);
+    const held = this.#places.of(sender);
+    const part = held === 0 ? 1 : share(sender);
+    const heldMax = Math.ceil(part * this.#places.leftFor(sender, placesMax));
+    if (held + count > heldMax) throw limitReached(`${limit}OfSender`, held, heldMax);
+    this.#places.add(sender, count);
+    let left = count;
+    return () => {
+      this.#places.add(sender, -left);
+      left = 0;
+    };
   }
 }

@@ -1,6 +1,6 @@
 import { checksumTableBytes } from '@azimuth/clients';
 import type { LocalShards, ShardSumRequest } from '@azimuth/clients';
-import { StoreError } from '@azimuth/common';
+import { SharedPlaces, StoreError } from '@azimuth/common';
 import type { Logger, Pace } from '@azimuth/common';
 import type { Role } from '@azimuth/rpc';
 
@@ -11,7 +11,6 @@ import { SHARD_SIZE_BYTES_MAX } from '../segment/segment-format';
 import { READ_PIECE_BYTES } from '../store/segment-shard-reader';
 import type { SegmentStore } from '../store/segment-store';
 import type { BulkSessions } from './bulk-sessions';
-import { InFlightBytes } from './in-flight-bytes';
 import { localShards } from './local-shards';
 import { PACED_PIECE_BYTES, PacedBody } from './paced-body';
 import type { Exchange, ShardExchange } from './request-connection';
@@ -22,6 +21,9 @@ import type { ShardListenerOptions } from './shard-listener';
 import { parseShardRequest } from './shard-request';
 import type { ShardRequest } from './shard-request';
 
+/** The sender of the requests that name no account. */
+const SYSTEM = '';
+const SENDER_SHARE_MAX = 7 / 8;
 /** Metrics of one request. */
 export interface ShardTraffic {
   readonly operation: ShardRequest['kind'] | 'invalid';
@@ -94,11 +96,16 @@ const NO_BYTES: Outcome = { receivedBytes: 0, sentBytes: 0 };
 
 class ShardRequestHandler {
   readonly #options: ShardServerOptions;
-  readonly #inFlight: InFlightBytes;
+  /** Bytes of buffers. An upload holds them for as long as its client likes. */
+  readonly #inFlight: SharedPlaces;
 
   constructor(options: ShardServerOptions) {
     this.#options = options;
-    this.#inFlight = new InFlightBytes(options.inFlightBytesMax);
+    this.#inFlight = new SharedPlaces({
+      limit: 'inFlightBytesMax',
+      placesMax: options.inFlightBytesMax,
+      share: (sender) => (sender === SYSTEM ? 1 : SENDER_SHARE_MAX),
+    });
   }
 
   /** Never rejects. */
@@ -225,7 +232,7 @@ class ShardRequestHandler {
       throw new StoreError('SHARD_SIZE_MISMATCH', { expectedBytes: wireBytes });
     }
     const heldBytes = Math.min(wireBytes, UNWRITTEN_BYTES_MAX);
-    const release = this.#inFlight.reserve(heldBytes, sender);
+    const release = this.#inFlight.enter(sender ?? SYSTEM, heldBytes);
     try {
       const upload = await store.beginPut(id, attributes);
       const paced = isRepair ? new PacedBody(upload, this.#options.repairPace) : upload;
@@ -248,7 +255,7 @@ class ShardRequestHandler {
     { id, offsetBytes, lengthBytes, sender }: Extract<ShardRequest, { kind: 'get' }>,
     exchange: Exchange,
   ): Promise<Outcome> {
-    const release = this.#inFlight.reserve(READ_PIECE_BYTES, sender);
+    const release = this.#inFlight.enter(sender ?? SYSTEM, READ_PIECE_BYTES);
     try {
       const range = { offsetBytes, lengthBytes: lengthBytes ?? SHARD_SIZE_BYTES_MAX };
       const reader = await store.openRead(id, range);
@@ -263,7 +270,7 @@ class ShardRequestHandler {
   }
 
   async #sum(request: ShardSumRequest, exchange: Exchange): Promise<Outcome> {
-    const release = this.#inFlight.reserve(request.lengthBytes * (request.terms.length + 1));
+    const release = this.#inFlight.enter(SYSTEM, request.lengthBytes * (request.terms.length + 1));
     try {
       const sum = await this.#options.sum(request);
       try {

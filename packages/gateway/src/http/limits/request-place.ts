@@ -115,6 +115,7 @@ export class RequestPlace {
   #principal = ANONYMOUS;
   #sender: string | null = null;
   #isCopy = false;
+  #leave: (() => void) | null = null;
   #endWait: (() => void) | null = null;
   #endTurn: (() => void) | null = null;
 
@@ -255,12 +256,12 @@ export class RequestPlace {
 
   #enter(sender: string): void {
     this.#leaveShared();
-    this.#places.shared.enter(sender);
+    this.#leave = this.#places.shared.enter(sender);
     this.#sender = sender;
   }
 
   #leaveShared(): void {
-    if (this.#sender !== null) this.#places.shared.leave(this.#sender);
+    this.#leave?.();
     this.#sender = null;
   }
 }

@@ -86,11 +86,11 @@ export const postObject: Operation = {
       const upload = await authorizeUpload(fields, request, context);
       // The anonymous clients of each account are one sender.
       const sender = upload.request.principal.accountId || upload.location.bucket.owner;
-      places.enter(sender);
+      const leave = places.enter(sender);
       try {
         return await store(form, upload, requestBytes, context);
       } finally {
-        places.leave(sender);
+        leave();
       }
     } finally {
       await source.close();
