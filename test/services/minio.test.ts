@@ -245,6 +245,15 @@ it('R-26: keys that MinIO takes for other keys are FAILED, and change nothing', 
   );
 });
 
+it('R-26: a folder key with bytes is FAILED, because its next version would replace it', async () => {
+  await prepare();
+  await addRule();
+  await put('folder/', 'text');
+  await soon(WAIT_MS, async () =>
+    expect(await replication('status')).toContain('DstCannotTakeKey'),
+  );
+});
+
 it('R-28: refuses rules when the target calls MinIO an Azimuth region', async () => {
   await prepare(PLAIN, 'azimuth');
   await expect(addRule()).rejects.toThrow('--kind s3');

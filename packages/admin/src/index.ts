@@ -35,3 +35,4 @@ export { DEFAULT_POOL } from './topology/storage-class-operations';
 export type { TopologyProgress } from './topology/topology-change';
 export type { TopologyStep } from './topology/topology-operations';
 export type { LeaderMove } from './topology/zone-leaders';
+export type { HaltedGroup } from './metadata-answers';

@@ -10,9 +10,10 @@ import type {
 import { unaryCall } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
 
-import { IN_TIME } from './cluster-access';
 import type { ScrubAnswer } from './status/scrub-status';
 
+/** A node that takes longer counts as one that does not answer. */
+const IN_TIME = { timeoutMs: 5_000 };
 const LIST_PAGE_MAX = 1_000;
 
 const PRESENCE_OF = { INTACT: 'intact', ABSENT: 'absent', CORRUPT: 'corrupt' } as const;

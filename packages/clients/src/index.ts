@@ -62,3 +62,4 @@ export { connectCluster, connectMetadata, runNode } from './run-node';
 export type { NodeRuntime } from './run-node';
 export type { InPlaceReader } from './storage/shard-connection';
 export { findScan } from './buckets/find-scan';
+export { ChangePace } from './view/change-pace';

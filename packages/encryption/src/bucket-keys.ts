@@ -1,5 +1,6 @@
 import { bucketKeysOf } from '@azimuth/bucket-rules';
 import type { BucketKey } from '@azimuth/bucket-rules';
+import { ChangePace } from '@azimuth/clients';
 import {
   hasCode,
   isLimitExceeded,
@@ -27,6 +28,7 @@ type Change = (keys: readonly BucketKey[]) => Promise<readonly BucketKey[]>;
 export class BucketKeys {
   readonly #kms: Kms;
   readonly #options: KeyringOptions;
+  readonly #pace: ChangePace;
   readonly #opened = new WeakMap<
     BucketKey,
     { readonly key: Buffer; readonly untilMs: number; readonly documents: object }
@@ -36,9 +38,13 @@ export class BucketKeys {
   constructor(kms: Kms, options: KeyringOptions) {
     this.#kms = kms;
     this.#options = options;
+    this.#pace = new ChangePace(options);
   }
 
-  /** The key for new versions under a KMS key, or with null for SSE-S3. Null without room for it. */
+  /**
+   * The key for new versions under a KMS key, or with null for SSE-S3. Null without room or time
+   * for it.
+   */
   async current(
     bucket: BucketRecord,
     kmsKey: KeyRecord | null,
@@ -59,7 +65,7 @@ export class BucketKeys {
         this.#change(bucket, add).finally(() => this.#creating.delete(name));
       this.#creating.set(name, creating);
       keys = await creating.catch((error: unknown) => {
-        if (kmsKey !== null && isLimitExceeded(error)) return [];
+        if (kmsKey !== null && (isLimitExceeded(error) || hasCode(error, 'OVERLOADED'))) return [];
         throw error;
       });
     }
@@ -117,21 +123,22 @@ export class BucketKeys {
   /** A compare-and-set, because a lost key would be lost data. */
   async #change(bucket: BucketRecord, change: Change): Promise<readonly BucketKey[]> {
     const place = { name: bucket.name, bucketId: bucket.bucketId, configuration: 'bucket-keys' };
-    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+    const tryOnce = async (): Promise<readonly BucketKey[]> => {
       const record = await this.#read(bucket);
       const keys = await change(bucketKeysOf(record));
-      const [document, expected] = [
-        JSON.stringify(keys),
-        lookUp(record.configurations, place.configuration) ?? null,
-      ];
+      const document = JSON.stringify(keys);
+      const expected = lookUp(record.configurations, place.configuration) ?? null;
+      if (document !== expected)
+        await this.#options.metadata.root('SetBucketConfiguration', {
+          ...place,
+          document,
+          expected,
+        });
+      return keys;
+    };
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
       try {
-        if (document !== expected)
-          await this.#options.metadata.root('SetBucketConfiguration', {
-            ...place,
-            document,
-            expected,
-          });
-        return keys;
+        return await this.#pace.change(bucket, tryOnce);
       } catch (error) {
         if (!hasCode(error, 'PRECONDITION_FAILED')) throw error;
       }

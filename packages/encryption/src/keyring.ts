@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 
 import { DAY_MS } from '@azimuth/bucket-rules';
-import { Documents } from '@azimuth/clients';
-import type { DocumentAccess } from '@azimuth/clients';
+import { ChangePace, Documents } from '@azimuth/clients';
+import type { ClusterView, DocumentAccess } from '@azimuth/clients';
 import {
   formatUuid,
   hasCode,
@@ -72,6 +72,7 @@ type NewKey = Pick<
 >;
 
 export interface KeyringOptions extends DocumentAccess {
+  readonly view: DocumentAccess['view'] & Pick<ClusterView, 'knownBucket'>;
   readonly rootKey?: Buffer | null | undefined;
   /** The key in the key server that protects the managed keys. */
   readonly defaultExternalKey?: string | undefined;
@@ -84,11 +85,14 @@ export class Keyring {
   /** `ACCOUNT:alias/NAME` → key id. */
   readonly aliases: Documents<string>;
   readonly rootKey: RootKey;
+  /** For the changes that accounts ask for. */
+  readonly pace: ChangePace;
   readonly #options: KeyringOptions;
 
   constructor(options: KeyringOptions) {
     this.#options = options;
     this.rootKey = new RootKey(options, options.rootKey);
+    this.pace = new ChangePace(options);
     this.keys = new Documents(options, 'kms-key');
     this.aliases = new Documents(options, 'kms-alias');
   }
@@ -138,25 +142,32 @@ export class Keyring {
       grants: [],
       ...fields,
     };
-    return this.keys.update(
-      keyId,
-      (existing) => existing ?? (key.externalKey === undefined ? this.rotated(key) : key),
-      // An account has one managed key, and its first `aws:kms` upload must not fail.
-      () => (key.isManaged === true ? undefined : key.accountId),
-    );
+    const store = () =>
+      this.keys.update(
+        keyId,
+        (existing) => existing ?? (key.externalKey === undefined ? this.rotated(key) : key),
+        // An account has one managed key, and its first `aws:kms` upload must not fail.
+        () => (key.isManaged === true ? undefined : key.accountId),
+      );
+    return key.isManaged === true
+      ? store()
+      : this.pace.changeDocument(key.accountId, store, () => key);
   }
 
-  /** @throws StoreError KMS_KEY_NOT_FOUND; the errors of `change` */
-  change(keyId: string, change: (key: KeyRecord) => KeyRecord): Promise<KeyRecord> {
-    return this.keys.update(
-      keyId,
-      (key) => {
-        if (key === null) throw keyNotFound(keyId);
-        return change(key);
-      },
-      // An account without room can still disable a key, or schedule its deletion.
-      (next, before) => (next.state === before?.state ? next.accountId : undefined),
-    );
+  /** @throws StoreError KMS_KEY_NOT_FOUND, OVERLOADED; the errors of `change` */
+  async change(keyId: string, change: (key: KeyRecord) => KeyRecord): Promise<KeyRecord> {
+    const { accountId = NO_ACCOUNT } = (await this.keys.find(keyId)) ?? {};
+    const store = () =>
+      this.keys.update(
+        keyId,
+        (key) => {
+          if (key === null) throw keyNotFound(keyId);
+          return change(key);
+        },
+        // An account without room can still disable a key, or schedule its deletion.
+        (next, before) => (next.state === before?.state ? next.accountId : undefined),
+      );
+    return this.pace.changeDocument(accountId, store, () => this.keys.all().get(keyId));
   }
 
   /** Returns the key with new material. The old material still decrypts. */

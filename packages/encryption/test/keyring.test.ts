@@ -126,3 +126,34 @@ it('E-11: another root key opens and adds nothing, until the keyring is resealed
   expect(await node(NEW).kms.decrypt(ciphertext, {})).toEqual(SECRET);
   await expect(node(OLD).kms.decrypt(ciphertext, {})).rejects.toThrow('root key');
 });
+
+it('many changes to one key at once never conflict with each other', async () => {
+  const { metadata, node } = await openCluster();
+  const { keyring } = node(OLD).kms;
+  const { keyId } = await keyring.create(NEW_KEY);
+  const commands = jest.spyOn(metadata, 'root');
+  const describe = (description: string) =>
+    keyring.change(keyId, (key) => ({ ...key, description }));
+  await Promise.all(Array.from({ length: 50 }, (_, n) => describe(String(n))));
+  expect(commands).toHaveBeenCalledTimes(50);
+});
+
+it('the new bucket keys of a large bucket are paced, and a write can go without one', async () => {
+  const { metadata, node, object } = await openCluster();
+  const { name, bucketId } = object.bucket;
+  const document = JSON.stringify('x'.repeat(250_000));
+  for (let n = 0; n < 12; n += 1)
+    await metadata.root('SetBucketConfiguration', {
+      name,
+      bucketId,
+      configuration: `metrics/${n}`,
+      document,
+    });
+  const { kms, bucketKeys } = node(OLD);
+  const keys = [];
+  for (let n = 0; n < 20; n += 1) keys.push(await kms.keyring.create(NEW_KEY));
+  const reads = jest.spyOn(metadata, 'queryRoot');
+  const made = keys.map((key) => bucketKeys.current(object.bucket, key));
+  expect(await made.at(-1)).toBeNull();
+  expect(reads.mock.calls.length).toBeLessThan(5);
+});

@@ -1,14 +1,13 @@
 import type { Principal, RequestAccess, VersionDecision } from '@azimuth/access';
 import { ACCOUNT_QUOTAS } from '@azimuth/bucket-rules';
 import type { Quota } from '@azimuth/bucket-rules';
-import { Documents } from '@azimuth/clients';
+import { ChangePace, Documents } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import type { Clock, Random } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import type { ObjectKeys } from '@azimuth/encryption';
 
 import { AccountUsage } from './limits/account-usage';
-import { ChangePace } from './limits/change-pace';
 
 /** The dependencies of all functions of this package. */
 export interface ObjectContext {

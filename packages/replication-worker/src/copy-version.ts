@@ -56,10 +56,15 @@ export type CopyOutcome =
  * state of the version decides. A process that dies in between copies again, which changes nothing
  * (R-19).
  *
+ * @param isLastTry true when any refusal fails the version, also one that seems to be the bucket's
  * @throws DestinationError with the scope `temporary` or `bucket`; the errors of the metadata
  *   client and of the data path
  */
-export async function copyVersion(context: CopyContext, task: CopyTask): Promise<CopyOutcome> {
+export async function copyVersion(
+  context: CopyContext,
+  task: CopyTask,
+  isLastTry = false,
+): Promise<CopyOutcome> {
   const found = await findVersion(context, task);
   if (found === null) await restoreAfterDeletion(context, task);
   const version = asOpen(context, found);
@@ -70,11 +75,13 @@ export async function copyVersion(context: CopyContext, task: CopyTask): Promise
   try {
     if (context.destination.findOnTop !== undefined && head.replica === undefined) {
       copyId = await sendInOrder(context, task, version);
+      requireKept(head, copyId);
     } else if (!(await sendChange(context, version))) {
       await send(context, version);
     }
   } catch (error) {
-    if (!(error instanceof DestinationError) || error.scope !== 'version') throw error;
+    if (!(error instanceof DestinationError) || error.scope === 'temporary') throw error;
+    if (error.scope === 'bucket' && !isLastTry) throw error;
     const { reason } = error;
     await recordState(context, task, head, { rule, status: 'FAILED', reason });
     await restoreNewest(context, task);
@@ -86,6 +93,15 @@ export async function copyVersion(context: CopyContext, task: CopyTask): Promise
     ...(copyId !== null && { copyIds: [copyId] }),
   });
   return { kind: 'copied', sizeBytes: head.sizeBytes };
+}
+
+/**
+ * R-26: a copy with the id `null` is replaced by the next one, whatever its lock. That is good
+ * enough only for the empty objects that stand for folders.
+ */
+function requireKept(head: VersionHead, copyId: string | null): void {
+  if (copyId === 'null' && (head.sizeBytes > 0 || hasLock(head)))
+    throw new DestinationError('version', 'DstCannotTakeKey');
 }
 
 /** Shows that the version cannot be copied until somebody mends the destination. */

@@ -65,6 +65,8 @@ export interface StreamContext {
  *    takes (R-10).
  * S3 When the destination needs somebody to mend it, the versions in the queue become FAILED with
  *    the reason. They stay in the queue, and are copied when the destination takes copies again.
+ * S4 A version that is refused again after that leaves the queue as FAILED. The refusal was about
+ *    that version, which must not hold up the others.
  */
 export class ReplicationStream {
   readonly #source: StreamSource;
@@ -79,6 +81,8 @@ export class ReplicationStream {
   /** Notified when the queue has become shorter. */
   readonly #room = new Wakeup();
   readonly #running = new Set<Promise<void>>();
+  /** The tasks that have stopped the stream once (S4). */
+  readonly #refused = new WeakSet<CopyTask>();
   /** Pauses that run. Their timers end them: the clock can be behind a timer (S2). */
   #pauses = 0;
   /** Why the destination takes no copies; null while it does. */
@@ -255,6 +259,7 @@ export class ReplicationStream {
       if (error instanceof AssertionError) throw error;
       if (this.#signal.aborted) return;
       if (error instanceof DestinationError && error.scope === 'bucket') {
+        this.#refused.add(task);
         this.#stopAt(error.reason);
         // At its next turn, it is shown as FAILED.
         this.#queue.postpone(task);
@@ -268,10 +273,9 @@ export class ReplicationStream {
   async #copy(task: CopyTask): Promise<void> {
     const { metrics, copies } = this.#context;
     await this.#checkThreshold(task);
-    const copy = () => copyVersion(this.#copying, task);
+    const copy = () => copyVersion(this.#copying, task, this.#refused.has(task));
     const outcome = await copies.run(copy, this.#source.owner, 1, this.#signal);
     if (outcome.kind === 'copied') {
-      this.#probes = 0;
       metrics.operations.inc();
       metrics.bytes.inc(outcome.sizeBytes);
     }
@@ -280,6 +284,7 @@ export class ReplicationStream {
     if (outcome.kind !== 'none') {
       if (this.#window.isStalled) this.#context.logger.info(this.#names(), 'copying goes on');
       this.#window.succeed();
+      this.#probes = 0;
     }
     this.#queue.finish(task);
     this.#room.notify();

@@ -51,6 +51,7 @@ export class OtherRegion {
   failsOneOf = 0;
   /** Versions that it refuses. */
   refusedKey: string | null = null;
+  refusedScope: ErrorScope = 'version';
   readonly #clock: VirtualClock;
   readonly #random: Random;
 
@@ -68,7 +69,7 @@ export class OtherRegion {
     const put = async (head: VersionHead): Promise<null> => {
       await this.#request();
       if (head.key === this.refusedKey) {
-        throw new DestinationError('version', 'SrcObjectNotEligible');
+        throw new DestinationError(this.refusedScope, 'SrcObjectNotEligible');
       }
       this.#store(head);
       // The answer can be lost too.

@@ -131,6 +131,23 @@ describe('replication workers', () => {
     await region.expectEqual();
   });
 
+  it('S4: a version whose refusal looks like that of the bucket holds up no others', async () => {
+    const region = await Region.open(3);
+    const { other } = region;
+    region.start('a');
+    await region.pass(10);
+    [other.refusedKey, other.refusedScope] = ['b', 'bucket'];
+    for (const key of KEYS) await region.put(key);
+    await region.pass(30);
+    // It has left the queue, so only a retry sends it.
+    other.refusedKey = null;
+    await region.pass(120);
+    const failed = (await region.heads()).filter(
+      ({ replication }) => replication?.['photos']?.status !== 'COMPLETED',
+    );
+    expect(failed.map(({ key }) => key)).toEqual(['b']);
+  });
+
   it('spreads no work twice, and takes over the streams of a dead worker within seconds', async () => {
     const region = await Region.open(4);
     const processes = ['a', 'b', 'c'].map((node) => region.start(node));

@@ -75,9 +75,12 @@ export class S3RequestSigner {
   }
 }
 
-/** Headers travel as one byte for each character, with spaces that do not count. */
+/**
+ * Headers travel as one byte for each character, with spaces that do not count. `trim()` would also
+ * cut the byte 0xA0, with which `à` ends in UTF-8.
+ */
 function canonicalHeader([name, value]: readonly [string, string]): string {
-  return `${name}:${value.trim().replace(/ {2,}/g, ' ')}\n`;
+  return `${name}:${value.replace(/^[ \t]+|[ \t]+$/g, '').replace(/ {2,}/g, ' ')}\n`;
 }
 
 function isSigned(name: string): boolean {

@@ -7,6 +7,7 @@ import type { ScanJob } from '@azimuth/jobs';
 import { indexGroupOfKey, usesKms } from '@azimuth/records';
 import type {
   BucketRecord,
+  EncryptionProgress,
   IndexCommands,
   IndexQueries,
   VersionHead,
@@ -54,12 +55,13 @@ function jobOf(conversion: Conversion): ScanJob<'encrypt' | 'rewrap', CuratorCon
     async add(result, { versions }, context, scan) {
       if (result === null) await conversion.begin?.(context, await bucketOf(context, scan), scan);
       const bucket = await bucketOf(context, scan);
-      const progress = {
-        seen: 0,
-        changed: 0,
-        failed: 0,
-        ...result,
-      };
+      const progress: { -readonly [Field in keyof EncryptionProgress]: EncryptionProgress[Field] } =
+        {
+          seen: 0,
+          changed: 0,
+          failed: 0,
+          ...result,
+        };
       const heads = versions
         .map(({ head }) => required(head, 'head'))
         .filter((head) => conversion.concerns(head, bucket));

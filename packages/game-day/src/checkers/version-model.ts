@@ -20,7 +20,7 @@ export type VersionOutput =
       readonly versionId: string | null;
     };
 
-interface Version {
+export interface Version {
   /** Null while the id is unknown, because the write that created the version got no answer. */
   readonly versionId: string | null;
   /** Null for a delete marker. */

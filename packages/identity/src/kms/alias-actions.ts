@@ -71,17 +71,19 @@ async function setAlias(
   await requireAction(call, keyring.arnPrefix + name);
   const target = to === null ? null : await ownKey(call, to);
   if (target?.state === 'PendingDeletion') requireEnabled(target);
-  await keyring.aliases.update(
-    name,
-    (keyId) => {
-      if (keyId !== (from?.keyId ?? null))
-        throw new KmsError(
-          'AlreadyExists',
-          `An alias with the name ${keyring.arnPrefix}${name} already exists`,
-        );
-      return target?.keyId ?? null;
-    },
-    () => call.principal.accountId,
-  );
+  const store = () =>
+    keyring.aliases.update(
+      name,
+      (keyId) => {
+        if (keyId !== (from?.keyId ?? null))
+          throw new KmsError(
+            'AlreadyExists',
+            `An alias with the name ${keyring.arnPrefix}${name} already exists`,
+          );
+        return target?.keyId ?? null;
+      },
+      () => call.principal.accountId,
+    );
+  await keyring.pace.changeDocument(call.principal.accountId, store, () => name);
   return {};
 }

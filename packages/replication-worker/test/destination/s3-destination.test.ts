@@ -129,3 +129,10 @@ describe('copies to another S3 store', () => {
     await expect(copy(await one.putInParts(Key))).rejects.toMatchObject(failure);
   });
 });
+
+it('signs user metadata that ends with the byte 0xA0', async () => {
+  const { head, body } = await put('text');
+  const userMetadata = { name: Buffer.from('voilà').toString('latin1') };
+  await copy({ head: { ...head, userMetadata }, body });
+  expect((await two.version(Key)).head.userMetadata).toMatchObject(userMetadata);
+});

@@ -1,7 +1,8 @@
-import type { ClusterView } from '@azimuth/clients';
 import { FairSemaphore, limitReached, Pace } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
+
+import type { ClusterView } from './cluster-view';
 
 const LIMITS = { bytesPerSecond: 2 * 1024 * 1024, operationsPerSecond: 1 };
 /** Nearly all buckets are smaller, and their changes never wait. */
@@ -9,18 +10,22 @@ const FREE_BYTES = 16 * 1024;
 /** The entry that ends an upload takes about as long for a part as a change for so many bytes. */
 const BYTES_PER_PART = 512;
 const WAIT_MS_MAX = 5_000;
-/** Changes to buckets that are under way. One account has 8 of them at most. */
-const CHANGES = { permits: 128, share: 1 / 16 };
+/** Changes that are under way. */
+const CHANGES_MAX = 128;
+const CHANGES_OF_ACCOUNT_MAX = 8;
 
 /**
  * Paces the small requests of each account that cost the metadata much, because all accounts would
- * wait for them. A change to a bucket stores its whole record and sends it to all nodes. The end of
- * an upload removes all its parts in one entry.
+ * wait for them. A change to a bucket or a key stores its whole record and sends it to all nodes.
+ * The end of an upload removes all its parts in one entry.
  */
 export class ChangePace {
   readonly #clock: Clock;
   readonly #view: Pick<ClusterView, 'knownBucket'>;
-  readonly #slots = new FairSemaphore(CHANGES);
+  readonly #slots = new FairSemaphore({
+    permits: CHANGES_MAX,
+    share: CHANGES_OF_ACCOUNT_MAX / CHANGES_MAX,
+  });
   /** By owner. */
   readonly #paces = new Map<string, Pace>();
   /** A refused change must cost next to nothing. */
@@ -38,28 +43,50 @@ export class ChangePace {
    * @param addedBytes by how much the command can make the record grow
    * @throws StoreError OVERLOADED
    */
-  async change<Result>(
+  change<Result>(
     { name, owner }: Pick<BucketRecord, 'name' | 'owner'>,
     command: () => Promise<Result>,
     addedBytes = 0,
   ): Promise<Result> {
-    const startMs = this.#clock.monotonicMs();
-    const release = await this.#slots.acquire(owner);
-    try {
-      const waitedMs = Math.round(this.#clock.monotonicMs() - startMs);
-      if (waitedMs > WAIT_MS_MAX) throw limitReached('bucketChangeWaitMs', waitedMs, WAIT_MS_MAX);
-      const present = this.#view.knownBucket(name);
-      const sizeBytes = present === null ? 0 : this.#sizeBytesOf(present);
-      await this.#take(owner, sizeBytes + addedBytes, WAIT_MS_MAX - waitedMs);
-      return await command();
-    } finally {
-      release();
-    }
+    return this.#inTurn(owner, 1, command, () => this.#sizeBytesOf(name) + addedBytes);
+  }
+
+  /**
+   * Runs the compare-and-set of a document. Those of one account run one at a time, because each
+   * conflict would be paid for by all.
+   *
+   * @param documentOf returns the document as it is now
+   * @throws StoreError OVERLOADED
+   */
+  changeDocument<Result>(
+    owner: string,
+    command: () => Promise<Result>,
+    documentOf: () => unknown,
+  ): Promise<Result> {
+    // The command has the old text and the new one.
+    const costBytes = (): number => 2 * JSON.stringify(documentOf() ?? null).length;
+    return this.#inTurn(owner, CHANGES_OF_ACCOUNT_MAX, command, costBytes);
   }
 
   /** Resolves when an upload may be completed or aborted. @throws StoreError OVERLOADED */
   takeParts(bucket: BucketRecord, partsCount: number): Promise<void> {
     return this.#take(bucket.owner, partsCount * BYTES_PER_PART, WAIT_MS_MAX);
+  }
+
+  #inTurn<Result>(
+    owner: string,
+    slots: number,
+    command: () => Promise<Result>,
+    costBytes: () => number,
+  ): Promise<Result> {
+    const startMs = this.#clock.monotonicMs();
+    const run = async (): Promise<Result> => {
+      const waitedMs = Math.round(this.#clock.monotonicMs() - startMs);
+      if (waitedMs > WAIT_MS_MAX) throw limitReached('changeWaitMs', waitedMs, WAIT_MS_MAX);
+      await this.#take(owner, costBytes(), WAIT_MS_MAX - waitedMs);
+      return command();
+    };
+    return this.#slots.run(run, owner, slots);
   }
 
   async #take(owner: string, costBytes: number, waitMaxMs: number): Promise<void> {
@@ -70,7 +97,9 @@ export class ChangePace {
     await pace.take({ bytes, operations: 0 }, { waitMaxMs });
   }
 
-  #sizeBytesOf(bucket: BucketRecord): number {
+  #sizeBytesOf(bucketName: string): number {
+    const bucket = this.#view.knownBucket(bucketName);
+    if (bucket === null) return 0;
     const sizeBytes =
       this.#sizes.get(bucket) ??
       Object.entries(bucket.configurations).reduce(
