@@ -13,6 +13,17 @@ export function groupBy<Item, Key>(
   return groups;
 }
 
+/** The value under `key`. If there is none yet, stores the result of `create` there. */
+export function getOrAdd<Key, Value>(
+  map: { get(key: Key): Value | undefined; set(key: Key, value: Value): unknown },
+  key: Key,
+  create: () => NoInfer<Value>,
+): Value {
+  let value = map.get(key);
+  if (value === undefined) map.set(key, (value = create()));
+  return value;
+}
+
 /** Adds `amount` to the number under `key`, which starts at 0. */
 export function addTo<Key>(totals: Map<Key, number>, key: Key, amount = 1): void {
   totals.set(key, (totals.get(key) ?? 0) + amount);

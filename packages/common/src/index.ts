@@ -78,5 +78,5 @@ export { startService } from './process/start-service';
 export type { OnClose } from './process/start-service';
 export { listenOn, portOf } from './process/listen';
 export { Throttle } from './limits/throttle';
-export { addTo, countEach, groupBy, inBatches, lowerBound, sumOf } from './collections';
+export { addTo, countEach, getOrAdd, groupBy, inBatches, lowerBound, sumOf } from './collections';
 export { firstBytes } from './byte-source';

@@ -1,7 +1,8 @@
 import { indexGroupOfBlob } from '@azimuth/clients';
-import type { ClusterView, MetadataClient } from '@azimuth/clients';
-import type { Clock, Logger } from '@azimuth/common';
-import type { BlobRef, MissingShards } from '@azimuth/records';
+import { groupBy } from '@azimuth/common';
+import type { BlobRef } from '@azimuth/records';
+
+import type { GatewayParts } from './gateway-service';
 
 /** We collect reports for this time, so that a broken disk costs one command and not thousands. */
 const COLLECT_MS = 500;
@@ -10,12 +11,7 @@ const BLOBS_MAX = 512;
 const FORGET_MS = 60_000;
 const REPORTED_MAX = 8_192;
 
-export interface DamageReporterOptions {
-  readonly metadata: MetadataClient;
-  readonly view: ClusterView;
-  readonly clock: Clock;
-  readonly logger: Logger;
-}
+export type DamageReporterOptions = Pick<GatewayParts, 'metadata' | 'view' | 'clock' | 'logger'>;
 
 /**
  * Reports the shards that a read found missing or damaged, so that they are repaired. This is best
@@ -73,14 +69,12 @@ export class DamageReporter {
     const waiting = this.#waiting;
     this.#waiting = new Map();
     try {
-      const groups = new Map<string, MissingShards[]>();
       const { indexGroups } = view.map().settings;
-      for (const [blobId, shards] of waiting) {
-        const group = indexGroupOfBlob(blobId, indexGroups);
-        const missing = groups.get(group) ?? [];
-        missing.push({ blobId, shardIndexes: [...shards].sort((a, b) => a - b) });
-        groups.set(group, missing);
-      }
+      const damaged = Array.from(waiting, ([blobId, shards]) => ({
+        blobId,
+        shardIndexes: [...shards].sort((a, b) => a - b),
+      }));
+      const groups = groupBy(damaged, ({ blobId }) => indexGroupOfBlob(blobId, indexGroups));
       for (const [group, missing] of groups) {
         await metadata.index(group, 'ReportMissingShards', { missing });
         logger.warn({ group, blobs: missing.length }, 'reported damaged shards for repair');

@@ -5,7 +5,6 @@ import {
   identityCredentialStore,
   PolicyAuthorizer,
 } from '@azimuth/access';
-import type { AccountDirectory, Authorizer } from '@azimuth/access';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import { requireStrongCredentials } from '@azimuth/common';
 import type { Clock, Logger, Random } from '@azimuth/common';
@@ -33,26 +32,13 @@ export interface IdentityParts {
 }
 
 /** The parts of a gateway that identify callers and decide what they may do. */
-export interface GatewayIdentity {
-  readonly accounts: AccountDirectory;
-  readonly authenticator: Authenticator;
-  readonly authorizer: Authorizer;
-  readonly keys: ObjectKeys;
-  readonly committer: IdentityCommitter;
-  /** Serves IAM, STS and KMS. */
-  readonly queryApi: Pick<QueryApi, 'serve'>;
-  /** True while the keys of the identities file may still be unknown. */
-  readonly isStarting: () => boolean;
-  /** Reads the files of identities and of keys again. Faults in them are logged. */
-  reload(): void;
-  close(): Promise<void>;
-}
+export type GatewayIdentity = ReturnType<typeof openIdentity>;
 
 /**
  * @throws StoreError INVALID_ARGUMENT for weak credentials, a refused file of identities, or
  *   refused keys of an identity provider.
  */
-export function openIdentity(config: GatewayConfig, parts: IdentityParts): GatewayIdentity {
+export function openIdentity(config: GatewayConfig, parts: IdentityParts) {
   const { accessKey, secretKey, region, clusterId, identitiesFile } = config;
   requireStrongCredentials(accessKey, secretKey);
   const { view, logger } = parts;
@@ -98,11 +84,14 @@ export function openIdentity(config: GatewayConfig, parts: IdentityParts): Gatew
     authorizer,
     keys,
     committer,
+    /** Serves IAM, STS and KMS. */
     queryApi: {
-      serve: (request) =>
+      serve: (request: Parameters<QueryApi['serve']>[0]) =>
         isKmsRequest(request) ? serveKms(request, kmsApi) : queryApi.serve(request),
     },
+    /** True while the keys of the identities file may still be unknown. */
     isStarting: () => file?.isStarting === true,
+    /** Reads the files of identities and of keys again. Faults in them are logged. */
     reload() {
       file?.reload();
       try {

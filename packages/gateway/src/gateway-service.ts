@@ -3,15 +3,9 @@ import { createHash } from 'node:crypto';
 import { IpRanges } from '@azimuth/access';
 import { ACCOUNT_RATE_LIMITS } from '@azimuth/bucket-rules';
 import { Documents, ownProcess, WATCH_AGE_MAX_MS } from '@azimuth/clients';
-import type {
-  ClusterView,
-  LeaderWatch,
-  MetadataClient,
-  NodeEndpoints,
-  NodeHost,
-} from '@azimuth/clients';
-import { listenHostOf } from '@azimuth/common';
-import type { Clock, Logger, Random, Service } from '@azimuth/common';
+import type { ClusterView, LeaderWatch, NodeEndpoints } from '@azimuth/clients';
+import { listenHostOf, startService } from '@azimuth/common';
+import type { Logger, Service } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import { awaitedRootKey } from '@azimuth/encryption';
 import { Targets } from '@azimuth/notifications';
@@ -22,7 +16,7 @@ import type { Registry } from 'prom-client';
 
 import type { GatewayConfig } from './gateway-config';
 import { openIdentity } from './gateway-identity';
-import type { GatewayIdentity } from './gateway-identity';
+import type { GatewayIdentity, IdentityParts } from './gateway-identity';
 import type { SlowReaders } from './http/connections/slow-readers';
 import { keepEndingStuckRequests } from './http/connections/stuck-requests';
 import type { ErrorBoundary } from './http/error-boundary';
@@ -44,15 +38,10 @@ import type { OperationContext } from './s3/operation';
 import { OPERATIONS } from './s3/operations';
 import { loadServerCertificate, watchCertificate } from './server-certificate';
 
-export interface GatewayParts {
-  readonly metadata: MetadataClient;
-  readonly view: ClusterView;
+export interface GatewayParts extends IdentityParts {
   readonly leaders: LeaderWatch;
   readonly dataPath: DataPath;
   readonly slowReaders: SlowReaders;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
   readonly registry: Registry;
   readonly boundary: ErrorBoundary;
 }
@@ -67,8 +56,6 @@ export interface GatewayService extends Service {
   reload(): void;
 }
 
-type AdminServer = Awaited<ReturnType<NodeHost['serveAdmin']>>;
-
 /** Every bucket is also a subdomain of this domain, so clients on the same machine need no DNS. */
 const LOCAL_DOMAIN = 'localhost';
 
@@ -79,44 +66,41 @@ const LOCAL_DOMAIN = 'localhost';
  * @throws StoreError INVALID_ARGUMENT for weak credentials or a file that is refused; the socket
  *   error of a port in use.
  */
-export async function startGateway(
+export function startGateway(
   config: GatewayConfig,
   parts: GatewayParts,
   nodeHost = ownProcess(),
 ): Promise<GatewayService> {
   const { registry, logger } = parts;
-  const identity = openIdentity(config, parts);
-  const context = operationContextOf(config, parts, identity);
-  const reports = new Reports(
-    {
-      context,
-      nodeId: config.nodeId,
-      hostId: hostIdOf(config),
-      boundary: parts.boundary,
-      logger: limitedWarnings(logger, parts.clock),
-    },
-    config.logIntervalMs,
-    registry,
-  );
-  // Each joins when it has started, so that a later failure closes it.
-  const servers: GatewayServer[] = [];
-  let admin: AdminServer | null = null;
-  let stopEnding: () => void = () => undefined;
-  const closeAll = async (): Promise<void> => {
-    stopEnding();
-    await Promise.all(servers.map((each) => each.close()));
-    await reports.close();
-    await admin?.close();
-    await identity.close();
-  };
-  try {
+  return startService(async (onClose) => {
+    const identity = openIdentity(config, parts);
+    onClose(() => identity.close());
+    // The admin port opens last, but it must answer until the requests have drained.
+    let admin: (Service & { readonly port: number }) | null = null;
+    onClose(() => admin?.close());
+    const context = operationContextOf(config, parts, identity);
+    const reports = new Reports(
+      {
+        context,
+        nodeId: config.nodeId,
+        hostId: hostIdOf(config),
+        boundary: parts.boundary,
+        logger: limitedWarnings(logger, parts.clock),
+      },
+      config.logIntervalMs,
+      registry,
+    );
+    onClose(() => reports.close());
+    // Each joins when it has started, so that a later failure closes it.
+    const servers: GatewayServer[] = [];
+    onClose(() => Promise.all(servers.map((each) => each.close())));
     const shared = pipelineOptionsOf(config, parts, identity, context, reports);
     const { pipeline, server, tlsServer, websiteServer } = await startServers(
       config,
       shared,
       servers,
     );
-    stopEnding = keepEndingStuckRequests(pipeline, parts.clock);
+    onClose(keepEndingStuckRequests(pipeline, parts.clock));
     const isServing = (): boolean => !server.isDraining && !pipeline.isCutOff;
     admin = await nodeHost.serveAdmin(endpointsOf(parts, isServing, identity), config);
     const ports = {
@@ -129,24 +113,19 @@ export async function startGateway(
     const renew = (): void => {
       if (tlsServer !== null) renewCertificate(tlsServer, config, logger);
     };
-    const stopWatching = watchCertificate(config, renew);
+    onClose(async () => {
+      for (const each of servers) each.beginDrain();
+      if (config.lameDuckMs > 0) await parts.clock.sleep(config.lameDuckMs);
+    });
+    onClose(watchCertificate(config, renew));
     return {
       ...ports,
-      async close() {
-        stopWatching();
-        for (const each of servers) each.beginDrain();
-        if (config.lameDuckMs > 0) await parts.clock.sleep(config.lameDuckMs);
-        await closeAll();
-      },
       reload() {
         identity.reload();
         renew();
       },
     };
-  } catch (error) {
-    await closeAll();
-    throw error;
-  }
+  });
 }
 
 function endpointsOf(

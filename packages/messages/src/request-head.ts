@@ -27,6 +27,7 @@ export interface RequestHead {
    */
   readonly receivedHeaders: Headers;
   readonly bucket: string | null;
+  /** Exact key, percent-decoded once; null for bucket operations. */
   readonly key: string | null;
   /** The kind of an S3 Control request. Null for a request of S3. */
   readonly control: ControlAddress['control'] | null;

@@ -1,18 +1,16 @@
 import { ownershipOf, requestedCopies } from '@azimuth/bucket-rules';
 import { preconditionFailed, wholeSeconds } from '@azimuth/messages';
-import type { ReplicaAttributes, VersionHead, WritePrecondition } from '@azimuth/records';
+import type {
+  IndexCommands,
+  ReplicaAttributes,
+  VersionHead,
+  WritePrecondition,
+} from '@azimuth/records';
 
 import { findVersion, requireReading, writeDecided } from './find-version';
 import { actorOf } from './lock-actor';
 import type { Caller, ObjectContext } from './object-context';
 import type { ObjectLocation } from './object-location';
-
-export interface DeletedVersion {
-  /** The id of the removed version or of the new delete marker; null without versioning. */
-  readonly versionId: string | null;
-  /** True when a delete marker was created or removed. */
-  readonly isDeleteMarker: boolean;
-}
 
 /** Conditions of a DELETE (C-10). Null means absent. */
 export interface DeleteConditions {
@@ -44,7 +42,7 @@ export async function deleteVersion(
   { versionId, conditions, bypassesGovernance, replica = null }: DeleteTarget,
   caller: Caller,
   context: ObjectContext,
-): Promise<DeletedVersion> {
+): Promise<IndexCommands['DeleteVersion']['result']> {
   const { bucket, key, group, address } = location;
   const { principal, signal } = caller;
   if (isComparison(conditions)) await requireReading(location, versionId, caller);

@@ -2,17 +2,14 @@ import { VersionDecision } from '@azimuth/access';
 import type { DecisionCondition } from '@azimuth/access';
 import { hasCode } from '@azimuth/common';
 import { httpDate, S3Error } from '@azimuth/messages';
-import type { VersionBody, VersionHead } from '@azimuth/records';
+import type { IndexQueries } from '@azimuth/records';
 
 import type { Caller, ObjectContext } from './object-context';
 import { isVersioned, objectTarget } from './object-location';
 import type { ObjectLocation } from './object-location';
 
 /** A version or a delete marker, and the location of its bytes if that was asked for. */
-export interface FoundVersion {
-  readonly head: VersionHead;
-  readonly body: VersionBody | null;
-}
+export type FoundVersion = NonNullable<IndexQueries['GetVersion']['result']>;
 
 /** Selects a version of a key. */
 export interface VersionQuery {

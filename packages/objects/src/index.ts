@@ -39,5 +39,5 @@ export { contentOf } from './write/store-content';
 export type { ContentSource } from './write/store-content';
 export { DEFAULT_CONTENT_TYPE, prepareVersion, storeVersion } from './write/store-version';
 export type { NewVersion, StoredVersion } from './write/store-version';
-export { abortUpload, noSuchUpload, storePart } from './write/upload-parts';
+export { abortUpload, isCiphertext, noSuchUpload, storePart } from './write/upload-parts';
 export type { PartIntent, StoredPart } from './write/upload-parts';

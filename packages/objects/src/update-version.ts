@@ -2,8 +2,7 @@ import type { DecisionCondition } from '@azimuth/access';
 import { requestedChangeCopies } from '@azimuth/bucket-rules';
 import { hasCode } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
-import type { ObjectTags } from '@azimuth/messages';
-import type { Actor, ReplicaAttributes, Retention, VersionHead } from '@azimuth/records';
+import type { IndexCommands, ReplicaAttributes, VersionHead } from '@azimuth/records';
 
 import { requireVersion, writeDecided } from './find-version';
 import { actorOf } from './lock-actor';
@@ -11,20 +10,10 @@ import type { Caller, ObjectContext } from './object-context';
 import type { ObjectLocation } from './object-location';
 
 /** Changes to a version. An absent field stays unchanged. */
-export interface VersionChange {
-  readonly versionId: string | null;
-  /**
-   * Apply the change only to the version with this sequence, because another version may have the
-   * id `null` by now.
-   */
-  readonly sequence?: number;
-  readonly tags?: ObjectTags;
-  readonly acl?: string | null;
-  /** Null removes the retention. */
-  readonly retention?: Retention | null;
-  readonly isHeld?: boolean;
-  readonly actor?: Actor;
-}
+export type VersionChange = Pick<
+  IndexCommands['UpdateVersion']['args'],
+  'versionId' | 'sequence' | 'tags' | 'acl' | 'retention' | 'isHeld' | 'actor'
+>;
 
 export interface VersionUpdate {
   /** The version that the caller names; null for the current one. */

@@ -3,7 +3,6 @@ import { hash } from 'node:crypto';
 import { StoreError } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 
-import { refuseEarly } from '../src/write/commit-version';
 import { contentOf } from '../src/write/store-content';
 import { codeOf, ObjectFixture } from './object-fixture';
 
@@ -95,27 +94,4 @@ it.each([
   at.metadata.index = () => Promise.reject(new StoreError(code));
   await expect(at.put('k', CONTENT)).rejects.toMatchObject({ code });
   expect(at.dataPath.blobs.size).toBe(blobs);
-});
-
-describe('the early check of a condition', () => {
-  it.each([
-    ['C-5', { ifMatch: null, ifNoneMatch: ['*'] }, 'abc', 'PreconditionFailed'],
-    ['C-5', { ifMatch: null, ifNoneMatch: ['*'] }, null, null],
-    ['C-6', { ifMatch: ['abc'], ifNoneMatch: null }, null, 'NoSuchKey'],
-    ['C-6', { ifMatch: ['*'], ifNoneMatch: null }, 'abc', null],
-    ['C-6', { ifMatch: ['x'], ifNoneMatch: null }, 'abc', 'PreconditionFailed'],
-  ])('%s: %j on etag %s → %s', (_rule, precondition, etag, code) => {
-    const current = etag === null ? null : ({ etag, isDeleteMarker: false } as never);
-    const check = (): void => refuseEarly(precondition, current);
-    if (code === null) expect(check).not.toThrow();
-    else expect(check).toThrow(expect.objectContaining({ code }) as Error);
-  });
-
-  it('C-5: a delete marker counts as absent', () => {
-    const marker = { etag: '', isDeleteMarker: true } as never;
-    expect(() => refuseEarly({ ifMatch: null, ifNoneMatch: ['*'] }, marker)).not.toThrow();
-    expect(() => refuseEarly({ ifMatch: ['*'], ifNoneMatch: null }, marker)).toThrow(
-      expect.objectContaining({ code: 'NoSuchKey' }) as Error,
-    );
-  });
 });

@@ -56,6 +56,11 @@ export type {
   ReplicationUpdate,
 } from './commands/index-commands';
 export type { RootCommandName, RootCommands } from './commands/root-commands';
+export {
+  checkDecision,
+  checkDeletePrecondition,
+  checkWritePrecondition,
+} from './commands/write-precondition';
 export { isName, isTextUpTo } from './field-checks';
 export { fieldsExcept } from './fields-except';
 export { compareKeys } from './key-order';

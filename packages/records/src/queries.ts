@@ -123,10 +123,8 @@ export interface ListVersionEntry extends ListEntry {
  * Start of a page of versions: strictly after the version, after all versions of the key when
  * `versionId` is null, or after all keys that begin with `key`.
  */
-export interface VersionPosition {
-  readonly key: string;
+export interface VersionPosition extends ListPosition {
   readonly versionId: string | null;
-  readonly isPrefix: boolean;
 }
 
 /** The versions of a key come newest first (V-14). */

@@ -1,10 +1,11 @@
-import { StoreError } from '@azimuth/common';
+import { isDictionary, StoreError } from '@azimuth/common';
 import * as z from 'zod';
 
 import { greetingSchema } from './cluster/history-records';
 import { METADATA_NODES_MAX, metadataAddress } from './cluster/metadata-records';
 import { decodeRecord } from './codec';
 import type { Command } from './commands/command';
+import { isTextUpTo } from './field-checks';
 import { diskState, hexId } from './field-schemas';
 import type { Infer } from './field-schemas';
 
@@ -125,16 +126,10 @@ export function decodeRequest(body: Buffer): SessionRequest {
  * accept them too.
  */
 function isCommonRequest(request: unknown): boolean {
-  if (!isObject(request) || !isText(request['group'])) return false;
+  if (!isDictionary(request) || !isTextUpTo(request['group'], TEXT_LENGTH_MAX)) return false;
   const { kind, name, command, args } = request;
-  if (kind === 'query') return isText(name) && isObject(args);
-  return kind === 'propose' && isObject(command) && isText(command['name']);
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-function isText(value: unknown): boolean {
-  return typeof value === 'string' && value.length <= TEXT_LENGTH_MAX;
+  if (kind === 'query') return isTextUpTo(name, TEXT_LENGTH_MAX) && isDictionary(args);
+  return (
+    kind === 'propose' && isDictionary(command) && isTextUpTo(command['name'], TEXT_LENGTH_MAX)
+  );
 }

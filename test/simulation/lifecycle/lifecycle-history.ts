@@ -9,7 +9,7 @@ import { plainAttributes, RETENTION_MODES } from '@azimuth/records';
 import type { BucketRecord, Command, Retention, VersionHead } from '@azimuth/records';
 
 import { MajorityClock } from '../../../packages/metadata-raft/src/server/majority-clock';
-import { newCounters } from '../../../packages/metadata-raft/src/state-machine/counters';
+import { countersOf } from '../../../packages/metadata-raft/src/state-machine/counters';
 import { CheckedStore } from '../../../packages/metadata-raft/src/state-machine/engine/checked-store';
 import { addressOf } from '../../../packages/metadata-raft/src/state-machine/index/index-state';
 import { CLASSES, DAY, LifecycleModel } from './lifecycle-model';
@@ -42,7 +42,7 @@ class History {
   readonly #outcomes: Map<string, number>;
   readonly #commands = new IndexCommandSet(
     new CheckedStore(new MemoryKeyValueStore()),
-    newCounters(),
+    countersOf([]),
   );
   readonly #model: LifecycleModel;
   readonly #bucket: BucketRecord;

@@ -1,4 +1,5 @@
 import type { IdentitySnapshot } from '@azimuth/clients';
+import { getOrAdd } from '@azimuth/common';
 import { identityName } from '@azimuth/records';
 import type { RoleRecord, UserRecord } from '@azimuth/records';
 
@@ -31,9 +32,7 @@ const known = new WeakMap<IdentitySnapshot, PrincipalIds>();
 
 /** Finds the users and roles of all accounts. */
 export function principalIds(snapshot: IdentitySnapshot): PrincipalIds {
-  let ids = known.get(snapshot);
-  if (ids === undefined) known.set(snapshot, (ids = indexOf(snapshot)));
-  return ids;
+  return getOrAdd(known, snapshot, () => indexOf(snapshot));
 }
 
 function indexOf(snapshot: IdentitySnapshot): PrincipalIds {

@@ -1,4 +1,5 @@
 import type { IdentitySnapshot } from '@azimuth/clients';
+import { getOrAdd } from '@azimuth/common';
 import { identityName } from '@azimuth/records';
 import type { GroupRecord, RoleRecord, UserRecord } from '@azimuth/records';
 
@@ -37,14 +38,8 @@ export class IdentityPolicyIndex {
 
   /** Returns only a denial for a user or role that is gone, even if another one has its name. */
   of(principal: Principal, snapshot: IdentitySnapshot): IdentityPolicies {
-    const id = entityIdOf(principal);
-    const byId = this.#bySnapshot.get(snapshot) ?? new Map<string, IdentityPolicies>();
-    if (byId.size === 0) this.#bySnapshot.set(snapshot, byId);
-    const known = byId.get(id);
-    if (known !== undefined) return known;
-    const gathered = this.#gather(principal, snapshot);
-    byId.set(id, gathered);
-    return gathered;
+    const byId = getOrAdd(this.#bySnapshot, snapshot, () => new Map());
+    return getOrAdd(byId, entityIdOf(principal), () => this.#gather(principal, snapshot));
   }
 
   #gather(principal: Principal, snapshot: IdentitySnapshot): IdentityPolicies {

@@ -6,6 +6,7 @@ import {
   publicAccessBlockOf,
 } from '@azimuth/bucket-rules';
 import type { ClusterView } from '@azimuth/clients';
+import { getOrAdd } from '@azimuth/common';
 import type { BucketRecord, UploadRecord, VersionHead } from '@azimuth/records';
 
 import type { AccessRequest, AccessTarget, Authorizer, RequestFacts } from '../authorize';
@@ -177,12 +178,8 @@ export class PolicyAuthorizer implements Authorizer {
    */
   #openStatements({ principal, action, facts, conditions }: AccessRequest): OpenStatements {
     if (conditions !== undefined) return new Map();
-    const ofRequest = this.#open.get(facts) ?? new Map<string, OpenStatements>();
-    this.#open.set(facts, ofRequest);
-    const name = `${action} ${principal.arn}`;
-    const open = ofRequest.get(name) ?? (new Map() as OpenStatements);
-    ofRequest.set(name, open);
-    return open;
+    const ofRequest = getOrAdd(this.#open, facts, () => new Map());
+    return getOrAdd(ofRequest, `${action} ${principal.arn}`, () => new Map());
   }
 
   #accountIdOf(bucket: BucketRecord | null): string | null {
@@ -193,9 +190,7 @@ export class PolicyAuthorizer implements Authorizer {
   #isRestricted(bucket: BucketRecord, policy: PolicyDocument | null): boolean {
     if (policy === null) return false;
     if (!publicAccessBlockOf(bucket, this.#options.accounts).restrictPublicBuckets) return false;
-    let isPublic = this.#isPublic.get(policy);
-    if (isPublic === undefined) this.#isPublic.set(policy, (isPublic = isPublicPolicy(policy)));
-    return isPublic;
+    return getOrAdd(this.#isPublic, policy, () => isPublicPolicy(policy));
   }
 
   #matchAcl(

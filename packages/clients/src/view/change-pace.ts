@@ -1,4 +1,4 @@
-import { FairSemaphore, limitReached, Pace } from '@azimuth/common';
+import { FairSemaphore, getOrAdd, limitReached, Pace, sumOf } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 
@@ -92,21 +92,16 @@ export class ChangePace {
   async #take(owner: string, costBytes: number, waitMaxMs: number): Promise<void> {
     const bytes = costBytes - FREE_BYTES;
     if (bytes <= 0) return;
-    const pace = this.#paces.get(owner) ?? new Pace(this.#clock, LIMITS);
-    this.#paces.set(owner, pace);
+    const pace = getOrAdd(this.#paces, owner, () => new Pace(this.#clock, LIMITS));
     await pace.take({ bytes, operations: 0 }, { waitMaxMs });
   }
 
   #sizeBytesOf(bucketName: string): number {
     const bucket = this.#view.knownBucket(bucketName);
     if (bucket === null) return 0;
-    const sizeBytes =
-      this.#sizes.get(bucket) ??
-      Object.entries(bucket.configurations).reduce(
-        (sum, [name, document]) => sum + name.length + Buffer.byteLength(document),
-        0,
-      );
-    this.#sizes.set(bucket, sizeBytes);
-    return sizeBytes;
+    return getOrAdd(this.#sizes, bucket, () => {
+      const documents = Object.entries(bucket.configurations);
+      return sumOf(documents.map(([name, document]) => name.length + Buffer.byteLength(document)));
+    });
   }
 }

@@ -2,15 +2,11 @@ import type { IncomingMessage } from 'node:http';
 import type { TLSSocket } from 'node:tls';
 
 import { normalizedIp, parseIpRange } from '@azimuth/access';
-import type { IpRanges } from '@azimuth/access';
+import type { IpRanges, RequestFacts } from '@azimuth/access';
 import type { Headers } from '@azimuth/messages';
 
 /** Where a request comes from, and whether the connection is secure. */
-export interface ClientFacts {
-  readonly sourceIp: string;
-  readonly isSecure: boolean;
-  /** Such as `1.3`. Absent unless TLS ends at this gateway. */
-  readonly tlsVersion?: string;
+export interface ClientFacts extends Pick<RequestFacts, 'sourceIp' | 'isSecure' | 'tlsVersion'> {
   readonly cipher?: string | undefined;
 }
 

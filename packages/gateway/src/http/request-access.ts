@@ -7,7 +7,6 @@ import type {
   RequestAccess,
   RequestFacts,
   RequiredAccess,
-  VersionDecision,
 } from '@azimuth/access';
 import { ownershipOf } from '@azimuth/bucket-rules';
 import { required } from '@azimuth/common';
@@ -18,6 +17,7 @@ import type { ObjectLocation } from '@azimuth/objects';
 import type { BucketRecord, UploadRecord } from '@azimuth/records';
 
 import type { OperationContext } from '../s3/operation';
+import type { S3Request } from '../s3/request';
 import { findUpload } from '../s3/upload-id';
 
 /** Their NoSuchKey is about the source object. They conceal it themselves (P-3). */
@@ -34,12 +34,7 @@ export interface AccessAttempt {
 }
 
 /** The result of the authorization. The operation uses these values without another lookup. */
-export interface GrantedAccess {
-  /** Null when the request names no bucket, or creates it. */
-  readonly bucketRecord: BucketRecord | null;
-  /** The permission for the object that the request names. */
-  readonly decision: VersionDecision;
-}
+export type GrantedAccess = Pick<S3Request, 'bucketRecord' | 'decision'>;
 
 /**
  * Requires every permission that the operation needs. Awaits nothing when the answer is already

@@ -1,4 +1,5 @@
-import { Counter, Gauge, Histogram } from 'prom-client';
+import { getOrAdd, metricsIn } from '@azimuth/common';
+import { Histogram } from 'prom-client';
 import type { Registry } from 'prom-client';
 
 const SECONDS_BUCKETS = [
@@ -18,27 +19,26 @@ export type RequestMetrics = ReturnType<typeof createRequestMetrics>;
 
 /** Rate, errors and duration of every S3 operation. Label sets are looked up only once. */
 export function createRequestMetrics(registry: Registry) {
-  const registers = [registry];
-  const counter = (name: string, help: string, labelNames: string[] = []): Counter =>
-    new Counter({ name, help, labelNames, registers });
+  const { counter, gauge } = metricsIn(registry, 'azimuth_s3_');
   const requests = counter(
-    'azimuth_s3_requests_total',
+    'requests_total',
     'Requests answered, by operation and HTTP status (0: the client went away).',
-    ['operation', 'status'],
+    'operation',
+    'status',
   );
   const duration = new Histogram({
     name: 'azimuth_s3_request_duration_seconds',
     help: 'From the last header byte of the request to the last byte of the answer.',
     labelNames: ['operation'],
     buckets: SECONDS_BUCKETS,
-    registers,
+    registers: [registry],
   });
   const received = counter(
-    'azimuth_s3_received_bytes_total',
+    'received_bytes_total',
     'Body bytes received from clients, as on the wire.',
-    ['operation'],
+    'operation',
   );
-  const sent = counter('azimuth_s3_sent_bytes_total', 'Body bytes sent to clients.', ['operation']);
+  const sent = counter('sent_bytes_total', 'Body bytes sent to clients.', 'operation');
   const seriesOf = memoized((operation: string) => ({
     duration: duration.labels(operation),
     received: received.labels(operation),
@@ -46,13 +46,9 @@ export function createRequestMetrics(registry: Registry) {
     withStatus: memoized((status: number) => requests.labels(operation, String(status))),
   }));
   return {
-    inFlight: new Gauge({
-      name: 'azimuth_s3_requests_in_flight',
-      help: 'Requests being served.',
-      registers,
-    }),
+    inFlight: gauge('requests_in_flight', 'Requests being served.'),
     ignoredHeaders: counter(
-      'azimuth_s3_ignored_headers_total',
+      'ignored_headers_total',
       'Unknown x-amz-* headers that were ignored. The log has their names.',
     ),
     record(measure: RequestMeasure): void {
@@ -67,9 +63,5 @@ export function createRequestMetrics(registry: Registry) {
 
 function memoized<Key, Value>(create: (key: Key) => Value): (key: Key) => Value {
   const values = new Map<Key, Value>();
-  return (key) => {
-    let value = values.get(key);
-    if (value === undefined) values.set(key, (value = create(key)));
-    return value;
-  };
+  return (key) => getOrAdd(values, key, () => create(key));
 }

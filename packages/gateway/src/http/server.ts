@@ -2,11 +2,12 @@ import { once } from 'node:events';
 import { createServer, STATUS_CODES } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https';
-import type { AddressInfo, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import type { SecureContextOptions } from 'node:tls';
 
+import { lookUp, portOf } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { errorDocument, S3Error } from '@azimuth/messages';
 import type { S3ErrorCode } from '@azimuth/messages';
@@ -57,17 +58,7 @@ export interface RequestHandler {
   abortAll(): void;
 }
 
-export interface GatewayServer {
-  readonly port: number;
-  /** Applies to new connections. @throws when key and certificate do not fit. */
-  setCertificate(certificate: ServerCertificate): void;
-  /** Still accepts connections, but ends each of them after its next answer. */
-  beginDrain(): void;
-  /** True from the first call of `beginDrain` or `close`. */
-  readonly isDraining: boolean;
-  /** Accepts nothing new, gives requests in flight `drainMs` to end, then cuts them off. */
-  close(): Promise<void>;
-}
+export type GatewayServer = Awaited<ReturnType<typeof startGatewayServer>>;
 
 /**
  * Size of one read of the socket, and the most that we buffer. Further chunks that wait while a
@@ -92,10 +83,7 @@ const LINGERING_MS_MAX = 30_000;
 const ABORT_GRACE_MS = 500;
 
 /** Listens for S3 requests and hands them to the handler. */
-export async function startGatewayServer(
-  handler: RequestHandler,
-  options: ServerOptions,
-): Promise<GatewayServer> {
+export async function startGatewayServer(handler: RequestHandler, options: ServerOptions) {
   const { clock, certificate, boundary } = options;
   const server = createHttpServer(options);
   let isDraining = false;
@@ -142,16 +130,20 @@ export async function startGatewayServer(
   boundary.guardEvents(server, destroyStreams);
 
   return {
-    port: (server.address() as AddressInfo).port,
+    port: portOf(server),
+    /** True from the first call of `beginDrain` or `close`. */
     get isDraining() {
       return isDraining;
     },
+    /** Still accepts connections, but ends each of them after its next answer. */
     beginDrain() {
       isDraining = true;
     },
-    setCertificate(renewed) {
+    /** Applies to new connections. @throws when key and certificate do not fit. */
+    setCertificate(renewed: ServerCertificate) {
       if (server instanceof TlsServer) server.setSecureContext(tlsOptions(renewed));
     },
+    /** Accepts nothing new, gives requests in flight `drainMs` to end, then cuts them off. */
     close() {
       isDraining = true;
       lingering.clear();
@@ -340,19 +332,17 @@ const METHODS = 'GET, HEAD, PUT, POST, DELETE, OPTIONS';
 /** A request line whose method the parser does not know. */
 const REQUEST_LINE = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]{1,32} \/[^ \r\n]* HTTP\/1\.[01]\r?\n/;
 
+const CODES_OF_PARSER: Readonly<Record<string, S3ErrorCode>> = {
+  HPE_HEADER_OVERFLOW: 'RequestHeaderSectionTooLarge',
+  HPE_INVALID_EOF_STATE: 'IncompleteBody',
+  ERR_HTTP_REQUEST_TIMEOUT: 'RequestTimeout',
+};
+
 function codeOfParserError(error: ParserError): S3ErrorCode {
-  switch (error.code) {
-    case 'HPE_INVALID_METHOD':
-      return REQUEST_LINE.test(refusedLine(error)) ? 'MethodNotAllowed' : 'BadRequest';
-    case 'HPE_HEADER_OVERFLOW':
-      return 'RequestHeaderSectionTooLarge';
-    case 'HPE_INVALID_EOF_STATE':
-      return 'IncompleteBody';
-    case 'ERR_HTTP_REQUEST_TIMEOUT':
-      return 'RequestTimeout';
-    default:
-      return 'BadRequest';
-  }
+  const isOtherMethod =
+    error.code === 'HPE_INVALID_METHOD' && REQUEST_LINE.test(refusedLine(error));
+  if (isOtherMethod) return 'MethodNotAllowed';
+  return lookUp(CODES_OF_PARSER, error.code ?? '') ?? 'BadRequest';
 }
 
 /** Returns the refused line. The packet may begin with a valid request. */

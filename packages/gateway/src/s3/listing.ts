@@ -10,33 +10,24 @@ export const PAGE_LENGTH_MAX = 1000;
 const INT32_MAX = 2_147_483_647;
 
 /** The parameters that all listings of keys share. */
-export interface ListingParameters {
-  readonly prefix: string;
-  /** Empty when there is no delimiter. */
-  readonly delimiter: string;
-  /** Maximum number of keys and common prefixes together; at most PAGE_LENGTH_MAX. */
-  readonly limit: number;
-  /** `url` when the client asked for URL-encoded keys. */
-  readonly encodingType: 'url' | null;
-  /** Encodes a key as the client asked. */
-  readonly encode: (key: string) => string;
-}
+export type ListingParameters = Readonly<ReturnType<typeof parseListingParameters>>;
 
 /**
  * Reads the common parameters. `limitName` is the query parameter for the page length: `max-keys`
  * or `max-uploads`.
  */
-export function parseListingParameters(
-  query: Query,
-  limitName: 'max-keys' | 'max-uploads',
-): ListingParameters {
+export function parseListingParameters(query: Query, limitName: 'max-keys' | 'max-uploads') {
   const encodingType = parseEncodingType(query);
   return {
     prefix: query.get('prefix') ?? '',
+    /** Empty when there is no delimiter. */
     delimiter: query.get('delimiter') ?? '',
+    /** Maximum number of keys and common prefixes together; at most PAGE_LENGTH_MAX. */
     limit: parseLimit(query, limitName),
+    /** `url` when the client asked for URL-encoded keys. */
     encodingType,
-    encode: encodingType === 'url' ? encodeKey : (key) => key,
+    /** Encodes a key as the client asked. */
+    encode: encodingType === 'url' ? encodeKey : (key: string) => key,
   };
 }
 

@@ -1,21 +1,14 @@
-import type { Principal, RequestAccess, SignedPolicy, SignedPolicyV2 } from '@azimuth/access';
+import type { SignedPolicy, SignedPolicyV2 } from '@azimuth/access';
 import type { ByteSource } from '@azimuth/common';
-import type { Headers, Query, RawParameter, RequestNotes } from '@azimuth/messages';
+import type { Headers, RequestHead, RequestNotes } from '@azimuth/messages';
 import type { Caller } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
+type RequestParts = Omit<RequestHead, 'rawPath' | 'receivedHeaders' | 'control'>;
+
 /** A request after parsing, authentication and authorization. Only `http/` sees `req` and `res`. */
-export interface S3Request extends Caller {
+export interface S3Request extends Caller, RequestParts {
   readonly requestId: string;
-  readonly method: string;
-  /** Null only for ListBuckets. */
-  readonly bucket: string | null;
-  /** Exact key, percent-decoded once; null for bucket operations. */
-  readonly key: string | null;
-  readonly query: Query;
-  /** The query as received, for the parameters that may occur several times. */
-  readonly rawQuery: readonly RawParameter[];
-  readonly headers: Headers;
   /**
    * The bucket for which access was decided. Operations must use this record, because by now
    * another bucket may have the name, or the rules may have changed. Null when the request names no
@@ -40,10 +33,7 @@ export interface SignedForm {
   readonly headers: Headers;
 }
 
-export interface FormSender {
-  readonly principal: Principal;
-  readonly access: RequestAccess;
-}
+export type FormSender = Pick<Caller, 'principal' | 'access'>;
 
 export interface RequestBody {
   /** Decoded length (x-amz-decoded-content-length for aws-chunked); null when none was sent. */

@@ -48,8 +48,7 @@ export class IdentityCommitter {
     // A plan without changes does not have to wait.
     const early = plan(this.view.identities());
     if (early.changes.length === 0) return early;
-    const release = await this.#turns.acquire(accountId);
-    try {
+    return this.#turns.run(async () => {
       signal.throwIfAborted();
       for (let attempt = 1; ; attempt += 1) {
         const snapshot = this.view.identities();
@@ -67,9 +66,7 @@ export class IdentityCommitter {
           await this.#waitForRevision(Number(error.detail['revision']), signal);
         }
       }
-    } finally {
-      release();
-    }
+    }, accountId);
   }
 
   /** @throws StoreError UNAVAILABLE when the watch does not deliver the revision in time. */

@@ -1,10 +1,9 @@
 import { iamArn } from '@azimuth/access';
 import type { IdentityRecords } from '@azimuth/records';
 
-import { memberList } from '../query/query-document';
 import type { Children } from '../query/query-document';
 import { QueryError } from '../query/query-error';
-import { pageOf } from '../query/query-page';
+import { asMembers, pageOf } from '../query/query-page';
 import { requireModifiable } from './account-identities';
 import type { AccountIdentities } from './account-identities';
 import { answer, done } from './iam-action';
@@ -99,12 +98,8 @@ export class HolderKind<Kind extends HolderName> {
     render: (holder: IdentityRecords[Kind], account: AccountIdentities) => Children,
   ): Children {
     const nameOf = (holder: HolderRecord): string => describeHolder(holder).name.toLowerCase();
-    return pageOf(parameters, holders, nameOf, (items) => [
-      memberList(
-        `${this.entity}s`,
-        items.map((holder) => render(holder, account)),
-      ),
-    ]);
+    const elementsOf = (holder: IdentityRecords[Kind]): Children => render(holder, account);
+    return pageOf(parameters, holders, nameOf, asMembers(`${this.entity}s`, elementsOf));
   }
 
   #name({ parameters }: IamCall): string {

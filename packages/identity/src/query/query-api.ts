@@ -166,14 +166,8 @@ function scopeServiceOf(head: RequestHead): string | null {
   return signature.kind === 'v4' ? signature.signed.scope.service : null;
 }
 
-interface Form {
-  readonly text: string;
-  readonly bytes: Buffer;
-  readonly sha256Hex: string;
-}
-
 /** Reads the parameters, from the body of a POST or from the query of a GET. */
-export async function readForm({ head, body }: QueryRequest): Promise<Form> {
+export async function readForm({ head, body }: QueryRequest) {
   const chunks: Buffer[] = [];
   let sizeBytes = 0;
   await body.readInto((chunk) => {

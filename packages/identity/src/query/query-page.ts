@@ -1,5 +1,6 @@
 import { optionalElement, textElement } from '@azimuth/messages';
 
+import { memberList } from './query-document';
 import type { Children } from './query-document';
 import { validationError } from './query-error';
 import type { QueryParameters } from './query-parameters';
@@ -34,6 +35,11 @@ export function pageOf<Item>(
     textElement('IsTruncated', last !== undefined),
     optionalElement('Marker', last === undefined ? null : encodeMarker(nameOf(last))),
   ];
+}
+
+/** The `render` of {@link pageOf} for a page that is one list, with a member for each item. */
+export function asMembers<Item>(name: string, elementsOf: (item: Item) => Children) {
+  return (items: readonly Item[]): Children => [memberList(name, items.map(elementsOf))];
 }
 
 function encodeMarker(name: string): string {

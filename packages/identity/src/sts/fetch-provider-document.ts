@@ -53,15 +53,10 @@ export const fetchProviderDocument: FetchProviderDocument = async (text, rules) 
   }
 };
 
-interface Endpoint {
-  readonly host: string;
-  readonly port: number;
-  readonly servername: string;
-  readonly lookup: LookupFunction;
-}
+type Endpoint = Awaited<ReturnType<typeof endpointOf>>;
 
 /** Looks the name up only once, so that we connect only to addresses that were checked. */
-async function endpointOf(url: URL, rules: FetchRules): Promise<Endpoint> {
+async function endpointOf(url: URL, rules: FetchRules) {
   const { protocol, username, password } = url;
   const name = url.hostname.replace(/^\[(.*)\]$/, '$1');
   const isHttp = protocol === 'http:' && rules.allowsLoopbackHttp;
@@ -75,14 +70,15 @@ async function endpointOf(url: URL, rules: FetchRules): Promise<Endpoint> {
   );
   const [first] = allowed;
   if (first === undefined) throw forbidden('no address that a provider may have');
+  const lookUpAllowed: LookupFunction = (_name, { all }, callback) => {
+    if (all === true) callback(null, allowed);
+    else callback(null, first.address, first.family);
+  };
   return {
     host: name,
     port: url.port === '' ? (isHttp ? 80 : 443) : Number(url.port),
     servername: family === 0 ? name : '',
-    lookup(_name, { all }, callback) {
-      if (all === true) callback(null, allowed);
-      else callback(null, first.address, first.family);
-    },
+    lookup: lookUpAllowed,
   };
 }
 

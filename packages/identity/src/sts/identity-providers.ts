@@ -11,7 +11,6 @@ import type { FetchRules } from './fetch-provider-document';
 import { IssuerKeys } from './issuer-keys';
 import type { IssuerKeysOptions } from './issuer-keys';
 import { parseJsonWebKeys } from './json-web-keys';
-import type { TokenKey } from './json-web-keys';
 import { isLoopbackAddress, isPublicAddress } from './provider-address';
 import type { TokenIssuer, UnverifiedToken } from './web-identity-token';
 
@@ -50,17 +49,7 @@ export interface IdentityProviderSettings {
 }
 
 /** The content of the settings, and of the files that they name. */
-interface Loaded {
-  readonly issuers: readonly ConfiguredIssuer[];
-  readonly authorities: FetchRules['authorities'];
-}
-
-interface ConfiguredIssuer {
-  readonly issuer: string;
-  readonly clientIds: readonly string[];
-  /** Null when the keys are fetched. */
-  readonly keys: readonly TokenKey[] | null;
-}
+type Loaded = ReturnType<typeof load>;
 
 /**
  * The issuers whose tokens AssumeRoleWithWebIdentity accepts. Issuers from the settings are valid
@@ -138,7 +127,7 @@ function withoutScheme(issuer: string): string {
   return issuer.replace(/^https?:\/\//, '');
 }
 
-function load({ oidc, oidcAuthorities, oidcLoopbackHttp }: IdentityProviderSettings): Loaded {
+function load({ oidc, oidcAuthorities, oidcLoopbackHttp }: IdentityProviderSettings) {
   const issuers = oidc.map(({ issuer, clientIds, jwks, jwksFile }) =>
     naming({ issuer }, () => {
       const document = jwksFile === undefined ? jwks : (JSON.parse(readText(jwksFile)) as unknown);
@@ -146,6 +135,7 @@ function load({ oidc, oidcAuthorities, oidcLoopbackHttp }: IdentityProviderSetti
       if (document === undefined && !isReachable) {
         throw new StoreError('INVALID_ARGUMENT', { oidc: 'http: needs oidcLoopbackHttp' });
       }
+      // Null when the keys are fetched.
       const keys = document === undefined ? null : parseJsonWebKeys(document);
       return { issuer, clientIds, keys };
     }),

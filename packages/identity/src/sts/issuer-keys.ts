@@ -1,5 +1,5 @@
 import type { Clock, Logger } from '@azimuth/common';
-import { FairSemaphore, StoreError } from '@azimuth/common';
+import { FairSemaphore, getOrAdd, StoreError } from '@azimuth/common';
 import * as z from 'zod';
 
 import { QueryError } from '../query/query-error';
@@ -110,14 +110,11 @@ export class IssuerKeys {
   async #fetch(entry: Entry, { issuer, accountId, rules }: FetchedIssuer): Promise<void> {
     const { fetch, clock, logger } = this.#options;
     try {
-      const release = await this.#turnsOf(accountId).acquire();
-      try {
+      await this.#turnsOf(accountId).run(async () => {
         const discovery = await fetch(discoveryUrl(issuer), rules);
         entry.keys = parseJsonWebKeys(await fetch(keysUrl(discovery, issuer), rules));
         entry.fetchedMs = clock.monotonicMs();
-      } finally {
-        release();
-      }
+      });
     } catch (error) {
       const hasKeys = clock.monotonicMs() - entry.fetchedMs < KEPT_MS;
       logger.warn(
@@ -128,12 +125,8 @@ export class IssuerKeys {
   }
 
   #turnsOf(accountId: string): FairSemaphore {
-    let turns = this.#turns.get(accountId);
-    if (turns === undefined) {
-      turns = new FairSemaphore({ permits: FETCHES_MAX, waitingMax: FETCHES_WAITING_MAX });
-      this.#turns.set(accountId, turns);
-    }
-    return turns;
+    const limits = { permits: FETCHES_MAX, waitingMax: FETCHES_WAITING_MAX };
+    return getOrAdd(this.#turns, accountId, () => new FairSemaphore(limits));
   }
 }
 

@@ -3,7 +3,6 @@ import * as z from 'zod';
 
 import { QueryError } from '../query/query-error';
 import type { TokenKey } from './json-web-keys';
-import type { SessionTags } from './session-tags';
 import { tagsOfToken } from './session-tags';
 
 /** A well-formed token. Nothing in it is verified, but it is enough to find the issuer and key. */
@@ -21,17 +20,6 @@ export interface TokenIssuer {
   readonly url: string;
   readonly clientIds: readonly string[];
   readonly keys: readonly TokenKey[];
-}
-
-/** The content of a verified token. */
-export interface WebIdentity {
-  readonly issuer: string;
-  /** The `url` of the {@link TokenIssuer}. */
-  readonly url: string;
-  readonly subject: string;
-  /** The client for which the token was issued. It is one of the issuer's `clientIds`. */
-  readonly audience: string;
-  readonly tags: SessionTags;
 }
 
 const TOKEN_LENGTH_MAX = 20_000;
@@ -80,7 +68,7 @@ export async function verifyWebIdentityToken(
   token: UnverifiedToken,
   issuer: TokenIssuer | null,
   nowMs: number,
-): Promise<WebIdentity> {
+) {
   const { payload } = token;
   if (issuer?.issuer !== payload.iss) {
     throw refused('No OpenIDConnect provider found in your account for the issuer of the token.');

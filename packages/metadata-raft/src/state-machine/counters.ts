@@ -21,10 +21,6 @@ export const COUNTER_NAMES = [
 
 export type Counters = Record<(typeof COUNTER_NAMES)[number], number>;
 
-export function newCounters(): Counters {
-  return countersOf([]);
-}
-
 export function countersOf(values: readonly number[]): Counters {
   const pairs = COUNTER_NAMES.map((name, position) => [name, values[position] ?? 0]);
   return Object.fromEntries(pairs) as Counters;

@@ -6,7 +6,7 @@ import { ApplyError } from '../driver/apply-error';
 import type { CommittedEntry, StateMachine, StateMachineSnapshot } from '../driver/state-machine';
 import type { CommandContext } from './command-context';
 import { CommandLedger } from './command-ledger';
-import { countersOf, counterValues, newCounters } from './counters';
+import { countersOf, counterValues } from './counters';
 import type { Counters } from './counters';
 import { CheckedStore } from './engine/checked-store';
 import type { KeyValueStore, ValueReference } from './engine/key-value-store';
@@ -111,7 +111,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     this.#chainVersion = applyVersion;
     this.#store = store;
     this.#records = new CheckedStore(store);
-    this.#counters = newCounters();
+    this.#counters = countersOf([]);
     this.#ledger = new CommandLedger(this.#records, this.#counters);
     this.commands = create(this.#records, this.#counters);
     this.stateScan = new StateScan(this.#records, {

@@ -1,7 +1,8 @@
 import { defaultRetentionOf } from '@azimuth/bucket-rules';
 import { hasCode } from '@azimuth/common';
-import { preconditionFailed, S3Error } from '@azimuth/messages';
-import type { IndexCommands, VersionDraft, VersionHead, WritePrecondition } from '@azimuth/records';
+import { S3Error } from '@azimuth/messages';
+import { checkWritePrecondition } from '@azimuth/records';
+import type { IndexCommands, VersionDraft, WritePrecondition } from '@azimuth/records';
 
 import { findVersion, requireReading, writeDecided } from '../find-version';
 import { actorOf } from '../lock-actor';
@@ -78,25 +79,7 @@ export async function refuseEarlyAt(
     // P-3: only callers who may list the bucket may learn that the object does not exist.
     await caller.access.require('s3:ListBucket', bucketTarget(location));
   }
-  refuseEarly(precondition, found);
-}
-
-/**
- * Refuses a write early, before its body is read and before `100 Continue` (G-15), when its
- * condition does not hold now. This is only an optimisation: the state machine evaluates the
- * condition again when it applies the command (C-8).
- */
-export function refuseEarly(precondition: WritePrecondition, current: VersionHead | null): void {
-  const etag = current === null || current.isDeleteMarker ? null : current.etag;
-  if (precondition.ifMatch !== null) {
-    if (etag === null) throw new S3Error('NoSuchKey');
-    if (!contains(precondition.ifMatch, etag)) throw preconditionFailed('If-Match');
-  }
-  if (precondition.ifNoneMatch !== null && etag !== null) {
-    if (contains(precondition.ifNoneMatch, etag)) throw preconditionFailed('If-None-Match');
-  }
-}
-
-function contains(tags: readonly string[], etag: string): boolean {
-  return tags.includes('*') || tags.includes(etag);
+  // This only saves reading the body, before `100 Continue` (G-15): the state machine evaluates the
+  // condition again when it applies the command (C-8).
+  checkWritePrecondition(precondition, found);
 }

@@ -1,12 +1,9 @@
 import { bucketConfiguration, DEFAULT_STORAGE_CLASS, requestedCopies } from '@azimuth/bucket-rules';
-import type { FilteredVersion } from '@azimuth/bucket-rules';
 import type { DataKey } from '@azimuth/encryption';
 import type {
   ChecksumAlgorithm,
   CommitVersionResult,
-  StoredChecksum,
   VersionAttributes,
-  VersionEncryption,
   WritePrecondition,
 } from '@azimuth/records';
 
@@ -38,11 +35,7 @@ export interface VersionIntent extends NewVersion {
   readonly precondition: WritePrecondition | null;
 }
 
-export interface StoredVersion extends CommitVersionResult, FilteredVersion {
-  readonly etag: string;
-  readonly encryption: VersionEncryption | undefined;
-  readonly checksum: StoredChecksum | null;
-}
+export type StoredVersion = Readonly<Awaited<ReturnType<typeof storeVersion>>>;
 
 /**
  * Stores the bytes and the attributes of a new version and makes it the current one. Every write of
@@ -57,7 +50,7 @@ export async function storeVersion(
   intent: VersionIntent,
   caller: Caller,
   context: ObjectContext,
-): Promise<StoredVersion> {
+) {
   const { source, algorithm, precondition } = intent;
   const { signal, notes } = caller;
   await refuseEarlyAt(location, precondition, caller, context);

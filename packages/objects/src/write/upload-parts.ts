@@ -1,6 +1,6 @@
 import { hasCode } from '@azimuth/common';
 import { invalidRequest, S3Error, toS3Error } from '@azimuth/messages';
-import type { ChecksumAlgorithm, StoredChecksum, UploadRecord } from '@azimuth/records';
+import type { ChecksumAlgorithm, PartRecord, UploadRecord } from '@azimuth/records';
 
 import { refuseOverQuota, withinQuota } from '../limits/quota';
 import type { Caller, ObjectContext } from '../object-context';
@@ -20,11 +20,7 @@ export interface PartIntent {
   readonly customerKey: Buffer | null;
 }
 
-export interface StoredPart {
-  readonly etag: string;
-  readonly checksum: StoredChecksum | null;
-  readonly lastModifiedMs: number;
-}
+export type StoredPart = Pick<PartRecord, 'etag' | 'checksum' | 'lastModifiedMs'>;
 
 /**
  * Stores the bytes of a part and adds them to their upload. They replace an earlier part with the
@@ -40,8 +36,7 @@ export async function storePart(
   const { signal, notes } = caller;
   await refuseOverQuota(location, { bytes: source.sizeBytes ?? 0, versions: 0 }, context);
   if (hasCiphertextParts(upload) !== (source.told !== undefined)) throw otherEncryption();
-  const isCiphertext = upload.encryption?.sourceBucketId !== undefined;
-  const dataKey = isCiphertext
+  const dataKey = isCiphertext(upload)
     ? null
     : await openVersionKey(location, upload, customerKey, caller, context).catch(
         (error: unknown) => {
@@ -74,8 +69,13 @@ function otherEncryption(): Error {
 }
 
 /** True when each part of the upload comes with the digests of its plain bytes. */
-function hasCiphertextParts({ encryption, whole }: UploadRecord): boolean {
-  return encryption?.sourceBucketId !== undefined && whole?.streams === undefined;
+function hasCiphertextParts(upload: UploadRecord): boolean {
+  return isCiphertext(upload) && upload.whole?.streams === undefined;
+}
+
+/** True for the upload of a replica that arrives encrypted with SSE-C, without its key. */
+export function isCiphertext({ encryption }: UploadRecord): boolean {
+  return encryption?.sourceBucketId !== undefined;
 }
 
 /** Removes an upload with its parts. False when it does not exist. @throws StoreError OVERLOADED */

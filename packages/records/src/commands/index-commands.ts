@@ -205,6 +205,7 @@ export const INDEX_ARGS = {
     ...address,
     ...decided,
     versionId: text.nullable(),
+    /** Changes only the version with this sequence: another may have the id `null` by now. */
     sequence: count.optional(),
     /**
      * Who changes tags and ACL: the name of this region; or a change that another region made,

@@ -121,8 +121,12 @@ const COMPARISONS: Readonly<Record<string, Compare>> = {
 };
 
 /** The entries for an operator, and for its negation if it has one. */
-function named(compile: Compile, positive: string, negative?: string) {
-  const hasWildcards = compile === stringLike || compile === arnLike;
+function named(
+  compile: Compile,
+  positive: string,
+  negative?: string,
+  { hasWildcards = false } = {},
+) {
   return [positive, ...(negative === undefined ? [] : [negative])].map((name) => {
     const operator: ConditionOperator = {
       kind: 'comparison',
@@ -138,9 +142,9 @@ function named(compile: Compile, positive: string, negative?: string) {
 export const CONDITION_OPERATORS: ReadonlyMap<string, ConditionOperator> = new Map([
   ...named(stringEquals, 'StringEquals', 'StringNotEquals'),
   ...named(stringEqualsIgnoreCase, 'StringEqualsIgnoreCase', 'StringNotEqualsIgnoreCase'),
-  ...named(stringLike, 'StringLike', 'StringNotLike'),
-  ...named(arnLike, 'ArnEquals', 'ArnNotEquals'),
-  ...named(arnLike, 'ArnLike', 'ArnNotLike'),
+  ...named(stringLike, 'StringLike', 'StringNotLike', { hasWildcards: true }),
+  ...named(arnLike, 'ArnEquals', 'ArnNotEquals', { hasWildcards: true }),
+  ...named(arnLike, 'ArnLike', 'ArnNotLike', { hasWildcards: true }),
   ...named(bool, 'Bool'),
   ...named(binaryEquals, 'BinaryEquals'),
   ...named(ipAddress, 'IpAddress', 'NotIpAddress'),

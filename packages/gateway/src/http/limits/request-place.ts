@@ -1,7 +1,7 @@
 /** How senders share a gateway. See docs/operations/rate-limits.md. */
 import { ANONYMOUS, Turns } from '@azimuth/access';
 import type { Authorizer, Principal } from '@azimuth/access';
-import { FairSemaphore, SharedPlaces } from '@azimuth/common';
+import { FairSemaphore, getOrAdd, SharedPlaces } from '@azimuth/common';
 import type { ByteSink, ByteSource, Clock } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import { S3Error } from '@azimuth/messages';
@@ -85,10 +85,7 @@ export class RequestPlaces {
 
   /** Lets other senders run between the chunks, or the metadata calls, of all requests of one. */
   takeStep(kind: 'chunk' | 'call', sender: string): Promise<void> {
-    const name = `${kind} ${sender}`;
-    const turns = this.#steps.get(name) ?? new Turns();
-    this.#steps.set(name, turns);
-    return turns.take();
+    return getOrAdd(this.#steps, `${kind} ${sender}`, () => new Turns()).take();
   }
 
   /** Returns an authorizer that takes slices of the thread, because a policy may be slow. */

@@ -7,7 +7,7 @@ import {
 } from '@azimuth/bucket-rules';
 import type { AccessControlList } from '@azimuth/bucket-rules';
 import { S3Error } from '@azimuth/messages';
-import type { BucketRecord } from '@azimuth/records';
+import type { BucketRecord, VersionAttributes } from '@azimuth/records';
 
 import { publicAccessRefusal } from '../configuration/access/public-access-refusal';
 import type { PublicGrant } from '../configuration/access/public-access-refusal';
@@ -15,14 +15,6 @@ import type { OperationContext } from '../operation';
 import type { S3Request } from '../request';
 import { grantsOf, parseAclHeaders } from './acl-headers';
 import type { RequestedAcl } from './acl-headers';
-
-/** Owner and ACL of a new version or upload. */
-export interface NewObjectAcl {
-  /** Canonical id: the bucket's owner, or the writer when ACLs are enabled. */
-  readonly owner: string;
-  /** In the stored form; null grants full control to the owner. */
-  readonly acl: string | null;
-}
 
 /**
  * Owner and ACL of a new object, from the headers of the request and from the Object Ownership
@@ -35,7 +27,7 @@ export function aclOfNewObject(
   request: S3Request,
   bucket: BucketRecord,
   context: OperationContext,
-): NewObjectAcl {
+): Pick<VersionAttributes, 'owner' | 'acl'> {
   const requested = parseAclHeaders(request.headers, 'object', context.accounts);
   const writer = request.principal.canonicalId;
   const ownership = ownershipOf(bucket);

@@ -9,7 +9,7 @@ import {
   xmlResponse,
 } from '@azimuth/messages';
 import type { Query } from '@azimuth/messages';
-import type { BucketRecord } from '@azimuth/records';
+import type { BucketRecord, RootQueries } from '@azimuth/records';
 
 import { decodeToken, encodeToken } from '../listing';
 import type { Operation, OperationContext } from '../operation';
@@ -20,10 +20,7 @@ const BUCKETS_MAX = 10_000;
 /** Number of records in one query to the root group. */
 const PAGE_LENGTH = 1000;
 
-interface BucketPage {
-  readonly buckets: readonly BucketRecord[];
-  readonly isTruncated: boolean;
-}
+type BucketPage = RootQueries['ListBuckets']['result'];
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListBuckets.html */
 export const listBuckets: Operation = {

@@ -1,4 +1,4 @@
-import { assert } from '@azimuth/common';
+import { assert, getOrAdd } from '@azimuth/common';
 import type { ChecksumAlgorithm } from '@azimuth/records';
 
 /**
@@ -50,11 +50,7 @@ export function combineCrcs(algorithm: CrcAlgorithm, pieces: readonly CrcPiece[]
   let combined = 0n;
   for (const piece of pieces) {
     assert(piece.crc.byteLength === sizeBytes, 'CRC of another width');
-    let shift = shifts.get(piece.sizeBytes);
-    if (shift === undefined) {
-      shift = powerOfX(polynomial, piece.sizeBytes);
-      shifts.set(piece.sizeBytes, shift);
-    }
+    const shift = getOrAdd(shifts, piece.sizeBytes, () => powerOfX(polynomial, piece.sizeBytes));
     combined = multiply(polynomial, shift, combined) ^ readBigEndian(piece.crc);
   }
   return Buffer.from(combined.toString(16).padStart(sizeBytes * 2, '0'), 'hex');

@@ -4,12 +4,7 @@ import type { Headers } from '@azimuth/messages';
 import type { VersionHead, WritePrecondition } from '@azimuth/records';
 
 /** Entity tags without quotes. A single `*` matches any existing object. */
-export interface ReadConditions {
-  readonly ifMatch: readonly EntityTag[] | null;
-  readonly ifNoneMatch: readonly EntityTag[] | null;
-  readonly ifModifiedSinceMs: number | null;
-  readonly ifUnmodifiedSinceMs: number | null;
-}
+export type ReadConditions = Readonly<ReturnType<typeof parseReadConditions>>;
 
 export interface EntityTag {
   readonly value: string;
@@ -26,7 +21,7 @@ export type ConditionName =
   'If-Match' | 'If-None-Match' | 'If-Modified-Since' | 'If-Unmodified-Since';
 
 /** `prefix` is empty, or `x-amz-copy-source-` for the conditions on the source of a copy. */
-export function parseReadConditions(headers: Headers, prefix = ''): ReadConditions {
+export function parseReadConditions(headers: Headers, prefix = '') {
   return {
     // A copy is a write. A read with an empty If-Match, as tensorstore sends it, has no condition.
     ifMatch: (prefix === '' ? parseEntityTags : parseIfMatch)(headers.get(`${prefix}if-match`)),

@@ -145,13 +145,9 @@ async function storedParts(
 }
 
 /** What the client expects of the whole object. All fields are optional. */
-interface ExpectedWhole {
-  readonly type: StoredChecksum['type'] | null;
-  readonly checksum: Pick<StoredChecksum, 'algorithm' | 'value'> | null;
-  readonly sizeBytes: number | null;
-}
+type ExpectedWhole = ReturnType<typeof parseExpectedWhole>;
 
-function parseExpectedWhole(headers: Headers): ExpectedWhole {
+function parseExpectedWhole(headers: Headers) {
   const given = CHECKSUM_ALGORITHMS.flatMap((algorithm) => {
     const value = headers.get(checksumHeader(algorithm));
     return value === undefined ? [] : [{ algorithm, value }];

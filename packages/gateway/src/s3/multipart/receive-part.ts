@@ -1,4 +1,4 @@
-import { storePart } from '@azimuth/objects';
+import { isCiphertext, storePart } from '@azimuth/objects';
 import type { ObjectLocation, PartIntent, StoredPart } from '@azimuth/objects';
 
 import { parseCustomerKey, refuseEncryptionChoice } from '../headers/encryption-headers';
@@ -21,7 +21,7 @@ export async function receivePart(
   refuseEncryptionChoice(request.headers);
   await requireOnlyRepeats(upload, { location, request, context });
   // A ciphertext comes with the algorithm of SSE-C, but without its key.
-  const isCiphertext = upload.encryption?.sourceBucketId !== undefined || source.told !== undefined;
-  const customerKey = isCiphertext ? null : parseCustomerKey(request);
+  const customerKey =
+    isCiphertext(upload) || source.told !== undefined ? null : parseCustomerKey(request);
   return storePart(location, { customerKey, ...part }, request, context);
 }

@@ -3,10 +3,10 @@ import { element, optionalElement, textElement } from '@azimuth/messages';
 import { accessKeyPurpose } from '@azimuth/records';
 import type { AccessKeyRecord } from '@azimuth/records';
 
-import { dateElement, memberList } from '../../query/query-document';
+import { dateElement } from '../../query/query-document';
 import type { Children } from '../../query/query-document';
 import { QueryError } from '../../query/query-error';
-import { pageOf } from '../../query/query-page';
+import { asMembers, pageOf } from '../../query/query-page';
 import { isSameName, requireModifiable } from '../account-identities';
 import { answer, done, newCredentials } from '../iam-action';
 import type { IamActions, IamCall } from '../iam-action';
@@ -41,14 +41,11 @@ export const ACCESS_KEY_ACTIONS: IamActions = {
     resource: ownResource,
     run(call) {
       const keys = call.account.keysOf(userOrRoot(call)?.userName ?? null);
-      const render = (items: typeof keys): Children => [
-        optionalElement('UserName', userNameOrOwn(call)),
-        memberList(
-          'AccessKeyMetadata',
-          items.map((key) => keyElements(key, null)),
-        ),
-      ];
-      return answer(pageOf(call.parameters, keys, (key) => key.accessKeyId, render));
+      const render = asMembers('AccessKeyMetadata', (key: AccessKeyRecord) =>
+        keyElements(key, null),
+      );
+      const page = pageOf(call.parameters, keys, (key) => key.accessKeyId, render);
+      return answer([optionalElement('UserName', userNameOrOwn(call)), ...page]);
     },
   },
   UpdateAccessKey: {

@@ -1,7 +1,5 @@
-import { memberList } from '../../query/query-document';
-import type { Children } from '../../query/query-document';
 import { QueryError } from '../../query/query-error';
-import { pageOf } from '../../query/query-page';
+import { asMembers, pageOf } from '../../query/query-page';
 import { answer, done } from '../iam-action';
 import type { IamAction, IamActions } from '../iam-action';
 import { attachmentElements } from '../iam-elements';
@@ -49,12 +47,9 @@ function attachmentActions(holders: HolderKind<HolderName>): IamActions {
         const arns = holders
           .find(call)
           .attachedPolicyArns.filter((arn) => account.policy(arn)?.path.startsWith(prefix));
-        const render = (items: readonly string[]): Children => [
-          memberList(
-            'AttachedPolicies',
-            items.map((arn) => attachmentElements(arn, account)),
-          ),
-        ];
+        const render = asMembers('AttachedPolicies', (arn: string) =>
+          attachmentElements(arn, account),
+        );
         return answer(
           pageOf(parameters, arns, (arn) => account.requirePolicy(arn).policyName, render),
         );

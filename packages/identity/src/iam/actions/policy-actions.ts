@@ -6,7 +6,7 @@ import type { PolicyRecord } from '@azimuth/records';
 import { memberList } from '../../query/query-document';
 import type { Children } from '../../query/query-document';
 import { QueryError } from '../../query/query-error';
-import { pageOf } from '../../query/query-page';
+import { asMembers, pageOf } from '../../query/query-page';
 import { requireModifiable } from '../account-identities';
 import type { AccountIdentities } from '../account-identities';
 import { answer, done, newId } from '../iam-action';
@@ -86,12 +86,7 @@ export const POLICY_ACTIONS: IamActions = {
         .filter(
           (each) => (!onlyAttached && usage === null) || usersOf(each, account, usage).length > 0,
         );
-      const render = (items: readonly PolicyRecord[]): Children => [
-        memberList(
-          'Policies',
-          items.map((policy) => policyElements(policy, account)),
-        ),
-      ];
+      const render = asMembers('Policies', (each: PolicyRecord) => policyElements(each, account));
       return answer(pageOf(parameters, policies, policyArn, render));
     },
   },
@@ -149,12 +144,9 @@ export const POLICY_ACTIONS: IamActions = {
       const policy = findPolicy(call);
       // Newest first. Pages have their names in ascending order, so these numbers count down.
       const orderOf = (version: PolicyVersion): string => String(999_999_999 - numberOf(version));
-      const render = (items: readonly PolicyVersion[]): Children => [
-        memberList(
-          'Versions',
-          items.map((version) => policyVersionElements(policy, version, true)),
-        ),
-      ];
+      const render = asMembers('Versions', (each: PolicyVersion) =>
+        policyVersionElements(policy, each, true),
+      );
       return answer(pageOf(call.parameters, policy.versions, orderOf, render));
     },
   },

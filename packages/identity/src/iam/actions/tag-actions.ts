@@ -1,9 +1,7 @@
 import type { OidcProviderRecord, PolicyRecord, RoleRecord, UserRecord } from '@azimuth/records';
 
-import { memberList } from '../../query/query-document';
-import type { Children } from '../../query/query-document';
 import { QueryError } from '../../query/query-error';
-import { pageOf } from '../../query/query-page';
+import { asMembers, pageOf } from '../../query/query-page';
 import { requireModifiable } from '../account-identities';
 import { answer, done } from '../iam-action';
 import type { IamAction, IamActions, IamCall } from '../iam-action';
@@ -51,10 +49,10 @@ function actionsOf(
       resource,
       run(call) {
         const tags = Object.entries(find(call).tags);
-        const render = (items: Readonly<typeof tags>): Children => [
-          memberList('Tags', items.map(tagElements)),
-        ];
-        return answer(pageOf(call.parameters, tags, ([key]) => key, render));
+
+        return answer(
+          pageOf(call.parameters, tags, ([key]) => key, asMembers('Tags', tagElements)),
+        );
       },
     },
   };

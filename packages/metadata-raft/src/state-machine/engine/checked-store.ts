@@ -10,6 +10,9 @@ import type {
   RangeReader,
 } from './key-value-store';
 
+/** A range reader that verifies each value. Its `next` throws StoreError STATE_CORRUPT. */
+export type CheckedRange = RangeReader;
+
 const CHECKSUM_BYTES = 4;
 const READ_SIZE = 1_000;
 
@@ -113,7 +116,15 @@ export class CheckedStore {
 
   /** Reads the written records only, without the changes that are still in memory. */
   range(range: KeyRange): CheckedRange {
-    return new CheckedRange(this.#store.range(range));
+    const reader = this.#store.range(range);
+    return {
+      async next(limit) {
+        const pairs = await reader.next(limit);
+        return pairs.map(([key, value]) => [key, verifiedContent(key, value)] as const);
+      },
+      seek: (target) => reader.seek(target),
+      close: () => reader.close(),
+    };
   }
 
   /**
@@ -153,29 +164,6 @@ export class CheckedStore {
   #chain(word: number): void {
     this.#digestHigh = (Math.imul(this.#digestHigh ^ word, 0x9e3779b1) + this.#digestLow) | 0;
     this.#digestLow = Math.imul(this.#digestLow + word, 0x85ebca6b) ^ (this.#digestHigh >>> 15);
-  }
-}
-
-/** A range reader that verifies each value. */
-export class CheckedRange {
-  readonly #reader: RangeReader;
-
-  constructor(reader: RangeReader) {
-    this.#reader = reader;
-  }
-
-  /** @throws StoreError STATE_CORRUPT */
-  async next(limit: number): Promise<(readonly [key: Buffer, content: Buffer])[]> {
-    const pairs = await this.#reader.next(limit);
-    return pairs.map(([key, value]) => [key, verifiedContent(key, value)] as const);
-  }
-
-  seek(target: Buffer): void {
-    this.#reader.seek(target);
-  }
-
-  close(): Promise<void> {
-    return this.#reader.close();
   }
 }
 

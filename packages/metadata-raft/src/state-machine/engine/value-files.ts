@@ -1,4 +1,4 @@
-import { assert, required, StoreError } from '@azimuth/common';
+import { assert, required, StoreError, sumOf } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
 import type { LogDisk, LogFile } from '../../disk/log-disk';
@@ -103,10 +103,7 @@ export class ValueFiles {
    */
   async append(values: readonly LargeValue[]): Promise<readonly ValueReference[]> {
     const target = await this.#fileToWrite();
-    const sizeBytes = values.reduce(
-      (sum, { key, value }) => sum + recordBytes(key, value.length),
-      0,
-    );
+    const sizeBytes = sumOf(values.map(({ key, value }) => recordBytes(key, value.length)));
     const bytes = Buffer.allocUnsafe(sizeBytes);
     const references: ValueReference[] = [];
     let offset = 0;

@@ -1,4 +1,4 @@
-import { StoreError } from '@azimuth/common';
+import { StoreError, sumOf } from '@azimuth/common';
 import {
   BLOB_COMMIT_AGE_MAX_MS,
   createdMsOfBlob,
@@ -106,10 +106,8 @@ export function checkSize(
   sizeBytes: number,
   { inline, blobs, streams }: Pick<CommittedData, 'inline' | 'blobs' | 'streams'>,
 ): void {
-  const actualBytes = blobs.reduce(
-    (sum, blob) => sum + (blob.plainBytes ?? blob.sizeBytes),
-    inline?.length ?? 0,
-  );
+  const blobBytes = sumOf(blobs.map((blob) => blob.plainBytes ?? blob.sizeBytes));
+  const actualBytes = blobBytes + (inline?.length ?? 0);
   const isWhole =
     streams === undefined
       ? actualBytes === sizeBytes

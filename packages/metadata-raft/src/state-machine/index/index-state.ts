@@ -41,13 +41,6 @@ interface NewMarker extends Pick<IndexCommands['DeleteVersion']['args'], 'versio
   readonly marker?: Pick<VersionHead, 'replica' | 'replication' | 'isByLifecycle'> | undefined;
 }
 
-/** What a new version is given by the place that it gets among the versions of its key. */
-interface VersionPlace {
-  readonly identity: CommitVersionResult;
-  /** For a replica, the attribute with the time at which it came here. */
-  readonly origin: Pick<VersionHead, 'replica'>;
-}
-
 export type IndexHandlers = CommandHandlers<IndexState, IndexCommands>;
 
 /** The state of an index group: versions, uploads, blobs in use and outboxes. */
@@ -166,7 +159,7 @@ export class IndexState {
     versioning: VersioningState,
     replica: ReplicaOrigin | undefined,
     context: CommandContext,
-  ): VersionPlace {
+  ) {
     if (replica !== undefined) return this.#placeOfReplica(at, versioning, replica, context);
     const newest = this.versions.current(at)?.head;
     const { deletedMs } = this.usage.read(at.bucketId);
@@ -183,7 +176,7 @@ export class IndexState {
     versioning: VersioningState,
     replica: ReplicaOrigin,
     context: CommandContext,
-  ): VersionPlace {
+  ) {
     const { versionId, lastModifiedMs } = replica;
     const place = placeOfReplica(replica, context.nowMs);
     if (versioning !== 'enabled' || place === null) {

@@ -1,6 +1,6 @@
 /** The bytes of a bucket in one index group. All functions are pure. */
 import { DAY_MS } from '@azimuth/bucket-rules';
-import { StoreError } from '@azimuth/common';
+import { StoreError, sumOf } from '@azimuth/common';
 import { sumAmounts } from '@azimuth/records';
 import type { Amount, IndexCommands, MeteredUsage } from '@azimuth/records';
 
@@ -72,10 +72,7 @@ export function readMeter(
   return {
     bytes,
     isExact: revision > 0,
-    weekBytes: days.reduce(
-      (sum, [day, change]) => (day > today - WEEK_DAYS ? sum + change : sum),
-      0,
-    ),
+    weekBytes: sumOf(days.map(([day, change]) => (day > today - WEEK_DAYS ? change : 0))),
     reserved: sumAmounts(reservations.filter(({ untilMs }) => untilMs > nowMs)),
   };
 }

@@ -1,4 +1,4 @@
-import { StoreError } from '@azimuth/common';
+import { StoreError, sumOf } from '@azimuth/common';
 import type { Claim } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 
@@ -45,10 +45,7 @@ export function checkConfigurations(configurations: Configurations): void {
 }
 
 export function sizeBytesOf(configurations: readonly (readonly [string, string])[]): number {
-  return configurations.reduce(
-    (sum, [name, document]) => sum + Buffer.byteLength(name) + Buffer.byteLength(document),
-    0,
-  );
+  return sumOf(configurations.flat().map((text) => Buffer.byteLength(text)));
 }
 
 function exceeded(limit: string): StoreError {

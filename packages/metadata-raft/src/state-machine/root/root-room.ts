@@ -1,4 +1,4 @@
-import { SharedRoom, StoreError } from '@azimuth/common';
+import { getOrAdd, SharedRoom, StoreError } from '@azimuth/common';
 import type { Claim } from '@azimuth/common';
 import { encodeRecord } from '@azimuth/records';
 import type { BucketRecord, IdentityEntry } from '@azimuth/records';
@@ -89,9 +89,7 @@ export class RootRoom {
   }
 
   #room(limit: Limit): SharedRoom {
-    const room = this.#rooms.get(limit) ?? new SharedRoom(CAPACITIES[limit]);
-    this.#rooms.set(limit, room);
-    return room;
+    return getOrAdd(this.#rooms, limit, () => new SharedRoom(CAPACITIES[limit]));
   }
 }
 

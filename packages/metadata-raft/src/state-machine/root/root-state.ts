@@ -1,4 +1,4 @@
-import { StoreError } from '@azimuth/common';
+import { invalidArgument } from '@azimuth/common';
 import type {
   ClusterMap,
   ClusterSettings,
@@ -160,9 +160,7 @@ export class RootState {
    */
   map(): ClusterMap {
     const settings = this.settings();
-    if (settings === null) {
-      throw new StoreError('INVALID_ARGUMENT', { reason: 'the cluster is not initialized' });
-    }
+    if (settings === null) throw invalidArgument('the cluster is not initialized');
     const regionState = this.get('region', '');
     this.#map ??= {
       version: this.counters.mapVersion,

@@ -148,29 +148,19 @@ function refusalOf(
   bucket: string,
   accountId: string | null,
 ): S3Error {
-  switch (state) {
-    case 'missing':
-      return invalidRequest('Destination bucket must exist.');
-    case 'unversioned':
-      return invalidRequest('Destination bucket must have versioning enabled.');
-    case 'not-azimuth':
-      return invalidRequest(
-        `The target of the destination bucket ${bucket} is no Azimuth region. An operator must set ` +
-          'it again with "--kind s3".',
-      );
-    case 'without-lock':
-      return invalidRequest('Destination bucket must have Object Lock enabled.');
-    case 'other-owner':
-      return otherOwner(accountId ?? '');
-    case 'refused':
-      return invalidRequest(
-        `The destination bucket ${bucket} refuses the credentials of its replication target.`,
-      );
-    case 'unreachable': {
-      const message = `The region of the destination bucket ${bucket} cannot be reached now.`;
-      return new S3Error('ServiceUnavailable', {}, { message });
-    }
-  }
+  if (state === 'other-owner') return otherOwner(accountId ?? '');
+  const message = {
+    missing: 'Destination bucket must exist.',
+    unversioned: 'Destination bucket must have versioning enabled.',
+    'not-azimuth':
+      `The target of the destination bucket ${bucket} is no Azimuth region. An operator must set ` +
+      'it again with "--kind s3".',
+    'without-lock': 'Destination bucket must have Object Lock enabled.',
+    refused: `The destination bucket ${bucket} refuses the credentials of its replication target.`,
+    unreachable: `The region of the destination bucket ${bucket} cannot be reached now.`,
+  }[state];
+  const code = state === 'unreachable' ? 'ServiceUnavailable' : 'InvalidRequest';
+  return new S3Error(code, {}, { message });
 }
 
 function otherOwner(accountId: string): S3Error {

@@ -1,6 +1,6 @@
 import type { VersionDecision } from '@azimuth/access';
 import { objectLockOf } from '@azimuth/bucket-rules';
-import { FairSemaphore } from '@azimuth/common';
+import { FairSemaphore, inBatches } from '@azimuth/common';
 import {
   asksForBypass,
   checkKeyLength,
@@ -42,13 +42,7 @@ const DOCUMENT_BYTES_MAX = 2 * 1024 ** 2;
 const KEYS_MAX = 1000;
 const BATCH_KEYS = 64;
 
-interface Entry {
-  readonly key: string;
-  readonly versionId: string | null;
-  readonly etag: string | null;
-  readonly lastModifiedTime: string | null;
-  readonly size: string | null;
-}
+type Entry = ReturnType<typeof parseEntry>;
 
 /**
  * Limits the deletions that all DeleteObjects of a gateway have under way. A write of another
@@ -75,27 +69,18 @@ export const deleteObjects: Operation = {
 
     const { principal, signal } = request;
     const results: (XmlFragment | null)[] = [];
-    for (let at = 0; at < entries.length; at += BATCH_KEYS) {
-      const batch = entries.slice(at, at + BATCH_KEYS);
+    const deletion = { bucket, isQuiet, request };
+    for (const batch of inBatches(entries, BATCH_KEYS)) {
+      const run = () => Promise.all(batch.map((each) => deleteEntry(each, deletion, context)));
       // This also ends the request of a client that has left.
-      const release = await context.bulkDeletes.acquire(
-        principal.canonicalId,
-        batch.length,
-        signal,
-      );
-      const deletions = batch.map((each) =>
-        deleteEntry(each, { bucket, isQuiet, request }, context),
-      );
-      results.push(...(await Promise.all(deletions).finally(release)));
+      const done = await context.bulkDeletes.run(run, principal.canonicalId, batch.length, signal);
+      results.push(...done);
     }
     return xmlResponse(xmlDocument('DeleteResult', results));
   },
 };
 
-function parseDelete(document: Buffer): {
-  readonly entries: readonly Entry[];
-  readonly isQuiet: boolean;
-} {
+function parseDelete(document: Buffer) {
   const root = requireRoot(parseXml(document), 'Delete');
   const entries = childrenOf(root, ['Object', 'Quiet'])
     .filter((child) => child.name === 'Object')
@@ -106,7 +91,7 @@ function parseDelete(document: Buffer): {
   return { entries, isQuiet: quiet === 'true' };
 }
 
-function parseEntry(object: XmlElement): Entry {
+function parseEntry(object: XmlElement) {
   childrenOf(object, ['Key', 'VersionId', 'ETag', 'LastModifiedTime', 'Size']);
   const key = childText(object, 'Key');
   if (key === null || key === '') throw malformedXml();

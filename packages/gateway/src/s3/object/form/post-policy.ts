@@ -10,10 +10,7 @@ type PolicyCondition =
   | { readonly operator: 'content-length-range'; readonly min: number; readonly max: number };
 
 /** The uploads that the signer of a POST form allows (G-12). */
-export interface PostPolicy {
-  readonly expiresMs: number;
-  readonly conditions: readonly PolicyCondition[];
-}
+export type PostPolicy = Readonly<ReturnType<typeof parsePostPolicy>>;
 
 /**
  * The allowed size of the file, inclusive: the intersection of all `content-length-range`
@@ -44,7 +41,7 @@ const POLICY = z.object({
  *
  * @throws S3Error InvalidPolicyDocument.
  */
-export function parsePostPolicy(policy: string): PostPolicy {
+export function parsePostPolicy(policy: string) {
   if (policy.length > POLICY_BYTES_MAX) throw invalidPolicy('it is too large.');
   const text = Buffer.from(policy, 'base64').toString('utf8');
   let content: unknown;

@@ -64,12 +64,9 @@ export const listObjectVersions: Operation = {
 };
 
 /** Both are empty when the listing starts at the first key. */
-interface Markers {
-  readonly key: string;
-  readonly versionId: string;
-}
+type Markers = ReturnType<typeof parseMarkers>;
 
-function parseMarkers(query: Query): Markers {
+function parseMarkers(query: Query) {
   const key = query.get('key-marker') ?? '';
   const versionId = query.get(VERSION_MARKER) ?? '';
   if (!query.has(VERSION_MARKER) || (key === '' && versionId === '')) return { key, versionId };

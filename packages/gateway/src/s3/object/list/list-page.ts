@@ -1,5 +1,5 @@
 import { indexGroupsOf } from '@azimuth/clients';
-import { mapLimited } from '@azimuth/common';
+import { mapLimited, sumOf } from '@azimuth/common';
 import { INDEX_SLOT_COUNT } from '@azimuth/placement';
 import { compareKeys, decodeListRows, decodeVersionRows } from '@azimuth/records';
 import type {
@@ -32,11 +32,8 @@ export type ObjectPage = ListedPage<ListEntry, ListPosition>;
 export type VersionPage = ListedPage<ListVersionEntry, VersionPosition>;
 
 /** The answer of one index group. */
-interface GroupPage<Entry> {
-  readonly entries: readonly Entry[];
-  readonly commonPrefixes: readonly string[];
+interface GroupPage<Entry> extends ListedPage<Entry, ListPosition> {
   readonly isTruncated: boolean;
-  readonly next: ListPosition | null;
 }
 
 type ListArgs = IndexQueries['ListObjects']['args'];
@@ -196,10 +193,8 @@ function itemsOf<Entry extends { readonly key: string }>(page: GroupPage<Entry>)
 function countUpTo(horizon: string, pages: readonly GroupPage<{ readonly key: string }>[]): number {
   const isKnown = (key: string): boolean => compareKeys(key, horizon) <= 0;
   const prefixes = new Set(pages.flatMap((page) => page.commonPrefixes.filter(isKnown)));
-  return pages.reduce(
-    (count, { entries }) => count + entries.filter(({ key }) => isKnown(key)).length,
-    prefixes.size,
-  );
+  const counts = pages.map(({ entries }) => entries.filter(({ key }) => isKnown(key)).length);
+  return prefixes.size + sumOf(counts);
 }
 
 /** The smallest last key of the truncated pages; null when all pages are complete. */

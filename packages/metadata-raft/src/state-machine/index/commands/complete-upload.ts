@@ -1,5 +1,5 @@
 import { StoreError } from '@azimuth/common';
-import { joinedStreams } from '@azimuth/records';
+import { checkDecision, checkWritePrecondition, joinedStreams } from '@azimuth/records';
 import type {
   BlobRef,
   IndexCommands,
@@ -16,7 +16,6 @@ import { addressOf, versionOwner } from '../index-state';
 import type { IndexState } from '../index-state';
 import { sizeOfParts } from '../upload-store';
 import { acceptRepeatedCopy } from './repeated-copy';
-import { checkDecision, checkWritePrecondition } from './write-precondition';
 
 type Args = IndexCommands['CompleteUpload']['args'];
 type Result = IndexCommands['CompleteUpload']['result'];

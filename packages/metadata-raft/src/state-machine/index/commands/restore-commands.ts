@@ -9,13 +9,13 @@ import {
   requestedRestore,
 } from '@azimuth/bucket-rules';
 import { StoreError } from '@azimuth/common';
+import { checkDecision } from '@azimuth/records';
 import type { Restore, VersionHead } from '@azimuth/records';
 
 import type { CommandContext } from '../../command-context';
 import { withoutField } from '../../without-field';
 import { addressOf } from '../index-state';
 import type { IndexHandlers } from '../index-state';
-import { checkDecision } from './write-precondition';
 
 export const RESTORE_COMMANDS = {
   RestoreVersion({ versions, events }, args, context) {

@@ -8,7 +8,7 @@ import {
   mergeLocks,
 } from '@azimuth/bucket-rules';
 import { lookUp, StoreError } from '@azimuth/common';
-import { COPY_IDS_MAX, HOLD_REGIONS_MAX } from '@azimuth/records';
+import { checkDecision, COPY_IDS_MAX, HOLD_REGIONS_MAX } from '@azimuth/records';
 import type {
   AttributeChange,
   IndexCommands,
@@ -26,7 +26,6 @@ import { addressOf } from '../index-state';
 import type { IndexState } from '../index-state';
 import type { StoredVersion } from '../record-codec';
 import type { KeyAddress, VersionStore } from '../versions/version-store';
-import { checkDecision } from './write-precondition';
 
 type Args = IndexCommands['UpdateVersion']['args'];
 

@@ -1,4 +1,9 @@
-import { plainAttributes } from '@azimuth/records';
+import {
+  checkDecision,
+  checkDeletePrecondition,
+  checkWritePrecondition,
+  plainAttributes,
+} from '@azimuth/records';
 import type { VersionBody } from '@azimuth/records';
 
 import type { CommandContext } from '../../command-context';
@@ -8,11 +13,6 @@ import type { IndexHandlers, IndexState } from '../index-state';
 import { NULL_VERSION_ID } from '../versions/version-id';
 import type { KeyAddress } from '../versions/version-store';
 import { acceptRepeatedCopy } from './repeated-copy';
-import {
-  checkDecision,
-  checkDeletePrecondition,
-  checkWritePrecondition,
-} from './write-precondition';
 
 /** The commands that add and delete versions. */
 export const VERSION_COMMANDS = {

@@ -1,6 +1,8 @@
 import { StoreError } from '@azimuth/common';
-import { haveSameTraits } from '@azimuth/records';
-import type { IndexCommands, VersionHead, WritePrecondition } from '@azimuth/records';
+
+import type { VersionHead, WritePrecondition } from '../objects/object-records';
+import { haveSameTraits } from '../objects/version-traits';
+import type { IndexCommands } from './index-commands';
 
 /**
  * Checks the conditions of a write against the current version (C-5, C-6). A delete marker counts
