@@ -239,7 +239,7 @@ async function removeHeavyBucket({ hostile }: Scene): Promise<void> {
   const client = new BenchClient(hostile, 1);
   while ((await client.call({ method: 'DELETE', path: '/hostile-heavy' })).status === 503)
     await sleep(500);
-  client.close();
+  await client.close();
 }
 
 function createBucket(name: string): S3Call {

@@ -116,7 +116,7 @@ describe('an entry that a replica cannot apply', () => {
   function untilReplicasAgree(): Promise<unknown> {
     return eventually('equal replicas', WAIT_MS, async () => {
       const all = await replicas();
-      const digests = all.map(({ integrity }) => JSON.stringify(integrity?.digests.at(-1)));
+      const digests = all.map(({ integrity }) => JSON.stringify(integrity.digests.at(-1)));
       const isSound = all.every((each) => each.failedEntry === undefined);
       return all.length === 3 && isSound && new Set(digests).size === 1;
     });

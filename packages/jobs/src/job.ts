@@ -12,7 +12,7 @@ interface Schedule {
 }
 
 interface SimpleJob extends Schedule {
-  run(signal: AbortSignal): Promise<unknown> | void;
+  run(signal: AbortSignal): Promise<void> | void;
 }
 
 /** A piece of a job that runs by itself, such as the inventory of one bucket. */

@@ -118,16 +118,18 @@ export async function* compareContents(
     head.replica === undefined ? statusOf(head, places) : undefined;
   const idsOf = ({ replication }: VersionHead): readonly string[] =>
     lookUp(replication, places.destination)?.copyIds ?? [];
+  const isCopied = (head: VersionHead): boolean =>
+    !head.isDeleteMarker && statusHere(head) !== undefined && !isUnversioned(idsOf(head));
+  const lacksLock = async (head: VersionHead, { sizes }: KeyContents): Promise<boolean> => {
+    const copyId = idsOf(head).findLast((id) => sizes.has(id));
+    return copyId !== undefined && !(await hasLockOf(head, copyId));
+  };
   let contents: KeyContents | null = null;
   for (let our = await ours.peek(); our !== null; our = await ours.peek()) {
     const { key, versionId } = our;
     await ours.takeOf(key);
     const below = await ours.peek();
-    const isOverCopy =
-      below?.key === key &&
-      !below.isDeleteMarker &&
-      statusHere(below) !== undefined &&
-      !isUnversioned(idsOf(below));
+    const isOverCopy = below?.key === key && isCopied(below);
     const isNewest = contents?.key !== key;
     if (contents?.key !== key) contents = await contentsOf(key, theirs);
     const status = statusHere(our);
@@ -138,13 +140,11 @@ export async function* compareContents(
     } else if (isNewest && servesOther(contents.top, our)) {
       verdict = uncopiedVerdict(our);
     }
-    const { sizes } = contents;
-    const copyId = verdict === 'equal' ? idsOf(our).findLast((id) => sizes.has(id)) : undefined;
-    if (copyId !== undefined && !(await hasLockOf(our, copyId))) {
-      yield { verdict: 'different', key, versionId, differences: ['lock'] };
-    } else {
-      yield { verdict, key, versionId, differences: verdict === 'different' ? ['order'] : [] };
-    }
+    const isWeaker = verdict === 'equal' && (await lacksLock(our, contents));
+    const differences = verdict === 'different' ? ['order'] : [];
+    yield isWeaker
+      ? { verdict: 'different', key, versionId, differences: ['lock'] }
+      : { verdict, key, versionId, differences };
   }
 }
 

@@ -48,7 +48,7 @@ async function listNodes(call: Call) {
       reason: 'no metadata node answers',
       hint: 'check that the metadata nodes run',
     });
-  return (source.metadataNodes ?? []).map((node) => ({
+  return source.metadataNodes.map((node) => ({
     ...node,
     isReachable: statuses.some(({ nodeId }) => nodeId === node.nodeId),
     leads: groupsLedBy(node.nodeId, statuses),

@@ -46,9 +46,9 @@ export function parseShardRequest(method: string, target: string): ShardRequest 
 }
 
 function parseOfDisk(method: string, target: string): ShardRequest {
-  const queryAt = target.indexOf('?');
-  const path = queryAt < 0 ? target : target.slice(0, queryAt);
-  const query = new URLSearchParams(queryAt < 0 ? '' : target.slice(queryAt + 1));
+  const queryAt = target.includes('?') ? target.indexOf('?') : target.length;
+  const path = target.slice(0, queryAt);
+  const query = new URLSearchParams(target.slice(queryAt + 1));
   const diskMatch = DISK_PATH.exec(path);
   if (diskMatch !== null && method === 'GET') return parseList(diskMatch[1] ?? '', query);
   const match = SHARD_PATH.exec(path);

@@ -58,15 +58,12 @@ export function destinationInspector(rootKey: Buffer | null, clock: Clock): Dest
         const lock = needsLock ? await ask({}, 'object-lock=') : null;
         if (lock?.body.includes('ObjectLockConfigurationNotFoundError') === true)
           return 'without-lock';
-        const answer = await ask(
-          accountId === null ? {} : { 'x-amz-expected-bucket-owner': accountId },
-        );
-        const state = stateOf(answer);
-        const isUnderstood = target.kind === 's3' || TAKES_REPLICAS_HEADER in answer.headers;
-        if (state === 'ready' && !isUnderstood) return 'not-azimuth';
-        if (accountId === null) return state;
+        if (accountId === null) return stateOf(await ask({}), target);
+        const state = stateOf(await ask({ 'x-amz-expected-bucket-owner': accountId }), target);
         // The bucket gives the same answer to wrong credentials and to a wrong owner.
-        return state === 'refused' && stateOf(await ask({})) !== 'refused' ? 'other-owner' : state;
+        return state === 'refused' && stateOf(await ask({}), target) !== 'refused'
+          ? 'other-owner'
+          : state;
       } catch (error) {
         if (error instanceof StoreError) return 'unreachable';
         // What answers there is not S3.
@@ -79,8 +76,13 @@ export function destinationInspector(rootKey: Buffer | null, clock: Clock): Dest
   };
 }
 
-function stateOf({ status, body }: S3Answer): DestinationState {
-  if (status === 200) return versioningOf(body) === 'Enabled' ? 'ready' : 'unversioned';
+function stateOf(
+  { status, headers, body }: S3Answer,
+  { kind }: ReplicationTarget,
+): DestinationState {
+  if (status === 200 && versioningOf(body) !== 'Enabled') return 'unversioned';
+  if (status === 200)
+    return kind === 's3' || TAKES_REPLICAS_HEADER in headers ? 'ready' : 'not-azimuth';
   if (status === 404) return 'missing';
   return status >= 500 ? 'unreachable' : 'refused';
 }
