@@ -1,4 +1,5 @@
 import type { ReplicationConfiguration, ReplicationRule } from '@azimuth/bucket-rules';
+import { EventConsumer } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
 import type { CopyRequests, ReplicationState, VersionEvent } from '@azimuth/records';
 
@@ -190,4 +191,21 @@ it('R-13: each rule has metrics, also while no replication worker runs', async (
     failedOperations: ['old 1', 'idle 0'],
     secondsBehind: ['old 60', 'idle 0'],
   });
+});
+
+it('R-13: an idle bucket is not asked for its backlog again, until it changes', async () => {
+  const story = await begin([rule('old', 'a')]);
+  const indexGroups = ['index-0', 'index-1', 'index-2'];
+  const source = { indexGroups, bucketId: BUCKET.bucketId, name: 'replication:other' };
+  await new EventConsumer(story.metadata, source).register();
+  const context = story.context();
+  const measure = () => measureReplication(context, replicatedBuckets(context.view));
+  await measure();
+  const queries = jest.spyOn(story.metadata, 'queryIndex');
+  await measure();
+  expect(new Set(queries.mock.calls.map(([, name]) => name))).toEqual(new Set(['ListEventLogs']));
+  await story.put('a', 'enabled', state('PENDING'));
+  await measure();
+  const { values } = await context.metrics.replication.pendingOperations.get();
+  expect(values).toMatchObject([{ value: 1 }]);
 });

@@ -58,7 +58,7 @@ const stateSchema = z.object({
 export type KnownCluster = Readonly<z.infer<typeof clusterSchema>>;
 export type ServerState = Readonly<z.infer<typeof stateSchema>>;
 
-const FORMAT = 1;
+const FORMAT = 2;
 const SUFFIX_BYTES = 3;
 /** A file that says: this data directory is empty because it was lost, not because of a mount. */
 export const LOST_MARK = 'declared-lost';

@@ -1,5 +1,5 @@
 import { replicationOf } from '@azimuth/bucket-rules';
-import { readReplicationBacklog } from '@azimuth/clients';
+import { readEventLogs, readReplicationBacklog } from '@azimuth/clients';
 import type { ClusterView } from '@azimuth/clients';
 import { sumOf } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
@@ -7,8 +7,46 @@ import type { BucketRecord } from '@azimuth/records';
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 
+type Backlog = Awaited<ReturnType<typeof readReplicationBacklog>>;
+
+/** Backlogs in which nothing was pending. They stay true until the bucket has a new event. */
+const settled = new WeakMap<BucketRecord, { readonly ends: string; readonly backlog: Backlog }>();
+
 export function replicatedBuckets(view: ClusterView): readonly BucketRecord[] {
   return [...view.buckets()].filter((bucket) => replicationOf(bucket) !== null);
+}
+
+/** Asks only for the buckets with changes, so that idle ones cost almost nothing. */
+async function readBacklogs(context: CuratorContext, buckets: readonly BucketRecord[]) {
+  const { metadata, signal } = context;
+  const groups = buckets.length === 0 ? [] : indexGroups(context);
+  const logEnds: ReadonlyMap<string, number>[] = [];
+  for (const group of groups) {
+    const logs = await readEventLogs(metadata, group, signal, { consumerPrefix: 'replication:' });
+    logEnds.push(
+      new Map(
+        logs
+          .filter(({ consumers }) => consumers.length > 0)
+          .map(({ bucketId, next }) => [bucketId, next]),
+      ),
+    );
+  }
+  const found = [];
+  for (const bucket of buckets) {
+    const { name, bucketId } = bucket;
+    const ends = logEnds.map((each) => each.get(bucketId));
+    const known = settled.get(bucket);
+    const source = { indexGroups: groups, bucketId, rules: replicationOf(bucket)?.rules ?? [] };
+    const backlog =
+      known?.ends === ends.join()
+        ? known.backlog
+        : await readReplicationBacklog(metadata, source, { signal });
+    // Without a consumer, a change leaves no event.
+    if (!ends.includes(undefined) && backlog.rules.every((rule) => rule.pendingVersions === 0))
+      settled.set(bucket, { ends: ends.join(), backlog });
+    found.push({ bucket: name, backlog });
+  }
+  return found;
 }
 
 /**
@@ -19,14 +57,7 @@ export async function measureReplication(
   context: CuratorContext,
   buckets: readonly BucketRecord[],
 ): Promise<void> {
-  const { metadata, signal } = context;
-  const found = [];
-  for (const bucket of buckets) {
-    const rules = replicationOf(bucket)?.rules ?? [];
-    const source = { indexGroups: indexGroups(context), bucketId: bucket.bucketId, rules };
-    const backlog = await readReplicationBacklog(metadata, source, { signal });
-    found.push({ bucket: bucket.name, backlog });
-  }
+  const found = await readBacklogs(context, buckets);
   const gauges = context.metrics.replication;
   for (const gauge of Object.values(gauges)) gauge.reset();
   for (const { bucket, backlog } of found) {
