@@ -75,7 +75,7 @@ export async function copyVersion(
   try {
     if (context.destination.findOnTop !== undefined && head.replica === undefined) {
       copyId = await sendInOrder(context, task, version);
-      requireKept(head, copyId);
+      if (!isKept(head, copyId)) throw new DestinationError('version', 'DstCannotTakeKey');
     } else if (!(await sendChange(context, version))) {
       await send(context, version);
     }
@@ -84,7 +84,11 @@ export async function copyVersion(
     if (error.scope === 'bucket' && !isLastTry) throw error;
     const { reason } = error;
     await recordState(context, task, head, { rule, status: 'FAILED', reason });
-    await restoreNewest(context, task);
+    await restoreNewest(context, task).catch((next: unknown) => {
+      // The store may refuse each request about this key (S4).
+      if (!isLastTry || !(next instanceof DestinationError) || next.scope === 'temporary')
+        throw next;
+    });
     return { kind: 'failed', reason };
   }
   await recordState(context, task, head, {
@@ -99,9 +103,8 @@ export async function copyVersion(
  * R-26: a copy with the id `null` is replaced by the next one, whatever its lock. That is good
  * enough only for the empty objects that stand for folders.
  */
-function requireKept(head: VersionHead, copyId: string | null): void {
-  if (copyId === 'null' && (head.sizeBytes > 0 || hasLock(head)))
-    throw new DestinationError('version', 'DstCannotTakeKey');
+function isKept(head: VersionHead, copyId: string | null): boolean {
+  return copyId !== 'null' || (head.sizeBytes === 0 && !hasLock(head));
 }
 
 /** Shows that the version cannot be copied until somebody mends the destination. */
@@ -166,7 +169,7 @@ async function sendInOrder(
   const { head } = version;
   const newer = await findNewerCopy(context, task, head);
   const top = await context.destination.findOnTop?.([head], context.signal);
-  if (top !== undefined) {
+  if (top !== undefined && isKept(head, top.copyId)) {
     await requestAgain(context, task, newer);
     await sendChange(context, version);
     return top.copyId;

@@ -98,6 +98,18 @@ describe('azimuth replication verify --repair', () => {
     expect(await story.repair()).toEqual(['equal']);
   });
 
+  it('R-26: a copy that got the id null during a suspension is sent again', async () => {
+    story = await PlainTarget.start();
+    await story.setRule(true);
+    await story.there.setVersioning('Suspended');
+    await story.put('k', 'text');
+    await expect(story.step()).rejects.toThrow('DstBucketUnversioned');
+    await story.there.setVersioning('Enabled');
+    story.restartWorker();
+    await story.drain();
+    expect(await story.repair()).toEqual(['equal']);
+  });
+
   it('R-24: puts the newest version on top again', async () => {
     story = await PlainTarget.start();
     await story.setRule(true);

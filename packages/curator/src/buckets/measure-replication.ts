@@ -9,7 +9,7 @@ import type { CuratorContext } from '../curator-context';
 
 type Backlog = Awaited<ReturnType<typeof readReplicationBacklog>>;
 
-/** Backlogs in which nothing was pending. They stay true until the bucket has a new event. */
+/** Backlogs without pending or failed copies. They stay true until the bucket has a new event. */
 const settled = new WeakMap<BucketRecord, { readonly ends: string; readonly backlog: Backlog }>();
 
 export function replicatedBuckets(view: ClusterView): readonly BucketRecord[] {
@@ -41,9 +41,11 @@ async function readBacklogs(context: CuratorContext, buckets: readonly BucketRec
       known?.ends === ends.join()
         ? known.backlog
         : await readReplicationBacklog(metadata, source, { signal });
+    const isSettled = backlog.rules.every(
+      ({ pendingVersions, failed }) => pendingVersions + sumOf(Object.values(failed)) === 0,
+    );
     // Without a consumer, a change leaves no event.
-    if (!ends.includes(undefined) && backlog.rules.every((rule) => rule.pendingVersions === 0))
-      settled.set(bucket, { ends: ends.join(), backlog });
+    if (isSettled && !ends.includes(undefined)) settled.set(bucket, { ends: ends.join(), backlog });
     found.push({ bucket: name, backlog });
   }
   return found;

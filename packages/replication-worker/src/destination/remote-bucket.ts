@@ -61,17 +61,21 @@ export class RemoteBucket {
   async ask(call: RemoteCall, signal: AbortSignal): Promise<RemoteAnswer> {
     if (!this.#mustBeAzimuth) return this.#send(call, signal);
     // A read comes first, so that nothing is written to another store.
-    if (!this.#isAzimuth) {
-      const probe = await this.#send(VERSIONING, signal);
-      // A proxy may have answered for a region that is out.
-      if (probe.status >= 500 || probe.status === 429) requireDone('GetBucketVersioning', probe);
-      if (!(TAKES_REPLICAS_HEADER in probe.headers)) throw notAzimuth();
-    }
+    if (!this.#isAzimuth) await this.#requireAzimuth(signal);
     const answer = await this.#send(call, signal);
     this.#isAzimuth = TAKES_REPLICAS_HEADER in answer.headers;
-    // A refusal keeps its meaning, also when it is that of a proxy.
-    if (!this.#isAzimuth && answer.code === null) throw notAzimuth();
+    if (this.#isAzimuth) return answer;
+    if (answer.code === null) throw notAzimuth();
+    // The refusal of a proxy is about this request only if others reach the region.
+    await this.#requireAzimuth(signal);
     return answer;
+  }
+
+  async #requireAzimuth(signal: AbortSignal): Promise<void> {
+    const probe = await this.#send(VERSIONING, signal);
+    // A proxy may have answered for a region that is out.
+    if (probe.status >= 500 || probe.status === 429) requireDone('GetBucketVersioning', probe);
+    if (!(TAKES_REPLICAS_HEADER in probe.headers)) throw notAzimuth();
   }
 
   async #send({ key, ...call }: RemoteCall, signal: AbortSignal): Promise<RemoteAnswer> {

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 import { systemClock } from '@azimuth/common';
-import { plainAttributes } from '@azimuth/records';
+import { plainAttributes, TAKES_REPLICAS_HEADER } from '@azimuth/records';
 import type { VersionHead } from '@azimuth/records';
 
 import type { Destination, VersionContent } from '../../src/destination/destination';
@@ -15,6 +15,7 @@ const EMPTY: VersionContent = { parts: null, read: () => ({ readInto: () => Prom
 let writes: string[];
 let status: number;
 let refusesUploads: boolean;
+let own: Record<string, string>;
 let destination: Destination;
 
 /** Accepts everything, and drops the leading slashes of a key, as MinIO 2025-01-20 does. */
@@ -25,6 +26,7 @@ const store = createServer((request, response) => {
   if (query === undefined) writes.push(`${method} ${key}`);
   response.writeHead(refusesUploads && method === 'POST' ? 403 : status, {
     'x-amz-version-id': '1',
+    ...own,
   });
   request.resume().on('end', () => response.end(`<Status>Enabled</Status><Key>${key}</Key>`));
 });
@@ -34,7 +36,7 @@ afterAll(() => void store.close());
 afterEach(() => destination.close());
 
 function open(kind: 'azimuth' | 's3'): void {
-  [writes, status, refusesUploads] = [[], 200, false];
+  [writes, status, refusesUploads, own] = [[], 200, false, {}];
   const endpoint = `http://127.0.0.1:${(store.address() as AddressInfo).port}`;
   const target = { endpoint, region: 'there', kind, accessKey: 'a', sealedSecretKey: '' };
   const place = { bucket: 'photos', target, secretKey: 's', region: 'here' };
@@ -87,4 +89,12 @@ it('R-26: a store that refuses the question about one key still gets the others'
   await expect(destination.putVersion(headOf('a//b'), EMPTY, signal)).rejects.toMatchObject({
     scope: 'version',
   });
+});
+
+it('R-28: a proxy that has lost its way to the region fails no version for good', async () => {
+  open('azimuth');
+  own = { [TAKES_REPLICAS_HEADER]: '1' };
+  await destination.putMarker(headOf('k'), signal);
+  [own, status] = [{}, 404];
+  await expect(destination.putMarker(headOf('k'), signal)).rejects.toThrow('bucket DstNotAzimuth');
 });
