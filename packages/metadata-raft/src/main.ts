@@ -1,13 +1,6 @@
 import { ownProcess, runNode } from '@azimuth/clients';
 import type { NodeRuntime } from '@azimuth/clients';
-import {
-  hasCode,
-  listenHostOf,
-  parseConfig,
-  steppedClock,
-  systemClock,
-  systemRandom,
-} from '@azimuth/common';
+import { hasCode, listenHostOf, parseConfig, systemClock } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
 
 import { openFileVolume } from './disk/file-volume';
@@ -62,8 +55,6 @@ async function startMetadata(config: MetadataConfig, runtime: NodeRuntime): Prom
     peers: config.metadataPeers,
     settings: clusterSettingsOf(config),
     findings: new FindingsLog(systemClock),
-    clock: steppedClock(systemClock, faults),
-    random: systemRandom,
   };
   const restart = async (): Promise<void> => {
     try {

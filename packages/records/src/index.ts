@@ -85,7 +85,12 @@ export type {
   EncryptionMode,
   VersionEncryption,
 } from './objects/encryption-records';
-export { DETAILED_CONSUMER, PAUSED_JOB, REPORTS_LEASE } from './objects/event-records';
+export {
+  DETAILED_CONSUMER,
+  PAUSED_JOB,
+  REPLICATION_CONSUMER,
+  REPORTS_LEASE,
+} from './objects/event-records';
 export type {
   EventDetails,
   EventLogFilter,

@@ -2,11 +2,9 @@ import { readEventLogs } from '@azimuth/clients';
 import type { MetadataClient } from '@azimuth/clients';
 import { AssertionError, StoreError } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
+import { REPLICATION_CONSUMER } from '@azimuth/records';
 
 import { Wakeup } from './wakeup';
-
-/** The names of the event consumers of replication begin with this. */
-export const CONSUMER_PREFIX = 'replication:';
 
 /** Poll intervals when busy, and when idle. */
 const PAUSE_MS_MIN = 100;
@@ -82,7 +80,7 @@ export class EventLogWatch {
     // A waiter that comes during the look may already have read what the look finds.
     const waiters = [...this.#waiters];
     const found = await readEventLogs(this.#options.metadata, this.#group, signal, {
-      consumerPrefix: CONSUMER_PREFIX,
+      consumerPrefix: REPLICATION_CONSUMER,
     });
     const logs = new Map(found.map((log) => [log.bucketId, log]));
     const woken = waiters.filter((waiter) => {

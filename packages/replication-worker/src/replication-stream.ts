@@ -3,6 +3,7 @@ import { EventConsumer, findScan, readReplicationBacklog, recoveryPointOf } from
 import type { CallOptions, EventCursor, MetadataClient } from '@azimuth/clients';
 import { AssertionError, backoffMs, hasCode } from '@azimuth/common';
 import type { Clock, FairSemaphore, Logger, Random } from '@azimuth/common';
+import { REPLICATION_CONSUMER } from '@azimuth/records';
 
 import { CongestionWindow } from './congestion-window';
 import { CopyQueue } from './copy-queue';
@@ -11,7 +12,6 @@ import { copyVersion, markFailed, markOverdue } from './copy-version';
 import type { CopyContext } from './copy-version';
 import { DestinationError } from './destination/destination';
 import type { Destination, VersionContent } from './destination/destination';
-import { CONSUMER_PREFIX } from './event-log-watch';
 import type { EventLogWatch } from './event-log-watch';
 import type { ReplicationMetrics } from './replication-metrics';
 import type { ContentRequest } from './version-content';
@@ -112,7 +112,7 @@ export class ReplicationStream {
       recoveryPoint: () => ({ completeMs: this.#completeMs, revokedMs: this.#revokedMs }),
     };
     this.#window = new CongestionWindow(context.copiesMax, context.random);
-    const name = CONSUMER_PREFIX + source.name;
+    const name = REPLICATION_CONSUMER + source.name;
     this.#consumer = new EventConsumer(metadata, {
       ...source,
       name,
@@ -217,7 +217,7 @@ export class ReplicationStream {
         continue;
       }
       const { position } = cursor;
-      await log.changed({ bucketId, consumer: CONSUMER_PREFIX + name, position }, signal);
+      await log.changed({ bucketId, consumer: REPLICATION_CONSUMER + name, position }, signal);
     }
   }
 

@@ -3,9 +3,10 @@ import type { ClusterView } from '@azimuth/clients';
 import { hasCode, onAbort } from '@azimuth/common';
 import { JobRunner, RENEW_INTERVAL_MS, untilViewChanges } from '@azimuth/jobs';
 import type { Job, JobHost, Partition, WorkerGroup } from '@azimuth/jobs';
+import { REPLICATION_CONSUMER } from '@azimuth/records';
 
 import type { Destination } from './destination/destination';
-import { CONSUMER_PREFIX, EventLogWatch } from './event-log-watch';
+import { EventLogWatch } from './event-log-watch';
 import { ReplicationStream } from './replication-stream';
 import type { StreamContext } from './replication-stream';
 import { wantedStreams } from './wanted-streams';
@@ -55,11 +56,11 @@ export class ReplicationWorker {
   /** Resolves when the signal has aborted and all streams have ended. */
   async run(): Promise<void> {
     const { workers, logger } = this.#context;
-    const destinationOf = (consumer: string): string => consumer.slice(CONSUMER_PREFIX.length);
+    const destinationOf = (consumer: string): string => consumer.slice(REPLICATION_CONSUMER.length);
     const removeAbandoned = abandonedConsumersJob(
       this.#context,
       ({ bucketId, name }) =>
-        name.startsWith(CONSUMER_PREFIX) &&
+        name.startsWith(REPLICATION_CONSUMER) &&
         !this.#wanted().has(`${bucketId}/${destinationOf(name)}`),
       ({ bucketId, name }) =>
         logger.info(

@@ -1,6 +1,7 @@
 import { replicationTargetsOf, targetSecretPurpose } from '@azimuth/bucket-rules';
 import { requireRecentView, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import {
+  inBatches,
   openSealedText,
   required,
   ROOT_KEY_BYTES,
@@ -112,7 +113,7 @@ async function resealOfAccounts({ metadata }: ClusterAccess, keyring: Keyring): 
       secrets.push({ kind: 'document', name: keyring.keys.fullName(keyId), from, to });
     });
   }
-  for (let at = 0; at < secrets.length; at += SECRETS_PER_COMMAND)
-    await metadata.root('Reseal', { secrets: secrets.slice(at, at + SECRETS_PER_COMMAND) });
+  for (const batch of inBatches(secrets, SECRETS_PER_COMMAND))
+    await metadata.root('Reseal', { secrets: batch });
   return secrets.length;
 }

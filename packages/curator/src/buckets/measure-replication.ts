@@ -2,6 +2,7 @@ import { replicationOf } from '@azimuth/bucket-rules';
 import { readEventLogs, readReplicationBacklog } from '@azimuth/clients';
 import type { ClusterView } from '@azimuth/clients';
 import { sumOf } from '@azimuth/common';
+import { REPLICATION_CONSUMER } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
 
 import { indexGroups } from '../curator-context';
@@ -22,7 +23,9 @@ async function readBacklogs(context: CuratorContext, buckets: readonly BucketRec
   const groups = buckets.length === 0 ? [] : indexGroups(context);
   const logEnds: ReadonlyMap<string, number>[] = [];
   for (const group of groups) {
-    const logs = await readEventLogs(metadata, group, signal, { consumerPrefix: 'replication:' });
+    const logs = await readEventLogs(metadata, group, signal, {
+      consumerPrefix: REPLICATION_CONSUMER,
+    });
     logEnds.push(
       new Map(
         logs

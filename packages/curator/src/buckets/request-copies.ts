@@ -2,7 +2,7 @@ import { matchingRules, replicationOf } from '@azimuth/bucket-rules';
 import type { VersionPage } from '@azimuth/clients';
 import { groupBy, hasCode, lookUp, mapLimited, required } from '@azimuth/common';
 import type { ScanJob } from '@azimuth/jobs';
-import { indexGroupOfKey } from '@azimuth/records';
+import { indexGroupOfKey, REPLICATION_CONSUMER } from '@azimuth/records';
 import type {
   BucketRecord,
   CopyRequests,
@@ -186,7 +186,7 @@ async function areConsumersNear(
   return logs.every((log) =>
     (log?.consumers ?? []).every(
       ({ name, position }) =>
-        !name.startsWith('replication:') || (log?.next ?? 0) - position <= WAITING_EVENTS_MAX,
+        !name.startsWith(REPLICATION_CONSUMER) || (log?.next ?? 0) - position <= WAITING_EVENTS_MAX,
     ),
   );
 }

@@ -1,3 +1,5 @@
+import { getOrAdd } from '@azimuth/common';
+
 import { checkLinearizability } from './linearizability';
 import type { SequentialModel } from './linearizability';
 import { OBJECT_MODEL } from './object-model';
@@ -46,9 +48,7 @@ export class Registers<State, Input, Output> {
   }
 
   record(name: string, operation: WitnessedOperation<Input, Output>): void {
-    const operations = this.byName.get(name);
-    if (operations === undefined) this.byName.set(name, [operation]);
-    else operations.push(operation);
+    getOrAdd(this.byName, name, () => []).push(operation);
   }
 
   /**

@@ -6,7 +6,7 @@ import { DAY_MS } from '@azimuth/bucket-rules';
 import type { IdentitySnapshot } from '@azimuth/clients';
 import { ROOT_KEY_BYTES } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
-import { element, textElement } from '@azimuth/messages';
+import { element, textElement, wholeSeconds } from '@azimuth/messages';
 import type { XmlFragment } from '@azimuth/messages';
 import type { IdentityChange } from '@azimuth/records';
 
@@ -60,7 +60,7 @@ export async function issueSession(
   );
   const { accessKeyId, secretKey } = newCredentials('ASIA', random);
   // Clients see only whole seconds.
-  const expiresMs = Math.floor(nowMs / 1000) * 1000 + durationSeconds * 1000;
+  const expiresMs = wholeSeconds(nowMs) + durationSeconds * 1000;
   const session = { ...content, secretKey, issuedMs: nowMs, expiresMs };
   const sessionToken = sealSessionToken(key, accessKeyId, session);
   if (sessionToken === null) throw new QueryError('PackedPolicyTooLarge');

@@ -44,6 +44,9 @@ export interface VersionEvent {
 
 /** While a bucket has a consumer whose name begins like this, its events have details. */
 export const DETAILED_CONSUMER = 'notify:';
+
+/** The name of an event consumer of replication is this, followed by the destination. */
+export const REPLICATION_CONSUMER = 'replication:';
 /** The gateway with this lease runs those consumers, and writes inventories and audits. */
 export const REPORTS_LEASE = 'reports';
 /** The kind of the root documents that pause background jobs. */

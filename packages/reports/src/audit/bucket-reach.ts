@@ -5,6 +5,7 @@ import {
   matchesPattern,
   PolicyCache,
   roleArn,
+  rootArn,
   userArn,
 } from '@azimuth/access';
 import type { AccountDirectory, PolicyDocument, PolicyPrincipal, Statement } from '@azimuth/access';
@@ -191,7 +192,7 @@ export class BucketReach {
 
   #ofAccount(id: string): Grantee {
     const accountId = this.#accounts.byCanonicalId(id)?.accountId ?? id;
-    return { who: `arn:aws:iam::${accountId}:root`, accountId };
+    return { who: rootArn(accountId), accountId };
   }
 
   #granteeOf(principal: PolicyPrincipal): Grantee {

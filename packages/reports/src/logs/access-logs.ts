@@ -94,10 +94,9 @@ export class AccessLogs {
   /** Delivers what `due` lists, when no job does that any more. */
   async flush(signal: AbortSignal, isAll = false): Promise<void> {
     const slots = new FairSemaphore({ permits: DELIVERY_SLOTS });
-    const deliveries = this.due(isAll).map(async (delivery) => {
-      const release = await slots.acquire(delivery.account);
-      await delivery.run(signal).finally(release);
-    });
+    const deliveries = this.due(isAll).map((delivery) =>
+      slots.run(() => delivery.run(signal), delivery.account),
+    );
     await Promise.all(deliveries);
   }
 

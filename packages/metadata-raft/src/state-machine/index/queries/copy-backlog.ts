@@ -1,11 +1,10 @@
 import { lookUp } from '@azimuth/common';
+import { REPLICATION_CONSUMER } from '@azimuth/records';
 import type { CopyBacklog, PendingCopy } from '@azimuth/records';
 
 import { addressOf } from '../index-state';
 import type { IndexState } from '../index-state';
 
-/** Name of the event consumer for a destination, without the destination. */
-const CONSUMER_PREFIX = 'replication:';
 const READ_EVENTS = 500;
 /**
  * A worker stores its position after a short while, and some versions wait while others are copied.
@@ -34,7 +33,7 @@ async function oldestPending(
   destination: string,
 ): Promise<PendingCopy | null> {
   const log = events.find(bucketId);
-  const consumer = log?.consumers.find(({ name }) => name === CONSUMER_PREFIX + destination);
+  const consumer = log?.consumers.find(({ name }) => name === REPLICATION_CONSUMER + destination);
   // After a loss of events, the oldest copy may have none.
   if (log === null || consumer === undefined || consumer.position < log.first) return null;
   let { position } = consumer;
