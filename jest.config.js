@@ -14,7 +14,9 @@ module.exports = {
   projects: [
     project('unit', ['packages/*/test/**/*.test.ts', 'test/fuzz/**/*.test.ts']),
     project('repo', ['test/repo/**/*.test.ts']),
-    project('simulation', ['test/{simulation,exhaustive}/**/*.test.ts']),
+    project('simulation', ['test/{simulation,exhaustive}/**/*.test.ts'], {
+      setupFilesAfterEnv: [require.resolve('./test/jest/without-deadline.js')],
+    }),
     project('integration', ['test/{integration,conformance}/**/*.test.ts']),
     project('chaos', ['test/chaos/*.test.ts']),
     project('chaos-long', ['test/chaos/long/*.test.ts']),

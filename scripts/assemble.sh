@@ -17,7 +17,8 @@ npm sbom --sbom-format cyclonedx --omit=dev --package-lock-only --workspace @azi
   delete sbom.serialNumber;
   delete sbom.metadata.timestamp;
   fs.writeFileSync("sbom.cdx.json", JSON.stringify(sbom));'
-rm -r packages/testkit .npmrc package-lock.json
+# The bytecode fits only the Node that has built it, and differs from build to build.
+rm -r packages/testkit .npmrc package-lock.json packages/cli/dist/*.bytecode
 find . -type f \( -name '*.map' -o -name '*.ts' -o -name '*.[cm]ts' \) ! -name 'main.bundle.*' -delete
 chmod -R u=rwX,go=rX .
 find . -exec touch --no-dereference --date "@${SOURCE_DATE_EPOCH:-0}" {} +

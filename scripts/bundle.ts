@@ -2,6 +2,8 @@
  * Joins the program and its libraries into one file. Node needs a second to load them as 1,500
  * files, and in one scope a call between packages needs no getter.
  */
+import { execFileSync } from 'node:child_process';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { buildSync } from 'esbuild';
@@ -17,8 +19,12 @@ const RARELY_USED = [
   'hyparquet-writer',
 ];
 
+const PACKAGES = join(__dirname, '..', 'packages');
+
+// V8 would take the old bytecode for a new bundle of the same length.
+rmSync(join(PACKAGES, 'cli/dist/main.bundle.js.bytecode'), { force: true });
 buildSync({
-  absWorkingDir: join(__dirname, '..', 'packages'),
+  absWorkingDir: PACKAGES,
   // Each bundle lies in a `dist/`, so that paths from `__dirname` stay correct.
   entryPoints: {
     'cli/dist/main.bundle': './cli/src/main.ts',
@@ -28,6 +34,8 @@ buildSync({
   bundle: true,
   platform: 'node',
   target: 'node20',
+  // A script from bytecode cannot call `import()`. `require` loads ES modules too.
+  supported: { 'dynamic-import': false },
   conditions: ['source'],
   external: [...NATIVE, ...RARELY_USED],
   // Names stay, for stack traces and profiles. Without comments the text is ASCII, which V8 keeps in
@@ -38,3 +46,4 @@ buildSync({
   sourcemap: true,
   sourcesContent: false,
 });
+execFileSync(process.execPath, [join(PACKAGES, 'cli/bin/bundle.js'), '--help']);

@@ -5,6 +5,7 @@
 
 const { spawn, spawnSync } = require('node:child_process');
 const { createHash } = require('node:crypto');
+const { once } = require('node:events');
 const {
   existsSync,
   mkdtempSync,
@@ -13,7 +14,7 @@ const {
   statSync,
   writeFileSync,
 } = require('node:fs');
-const { availableParallelism, tmpdir } = require('node:os');
+const { availableParallelism, constants, setPriority, tmpdir } = require('node:os');
 const { join } = require('node:path');
 
 const ROOT = join(__dirname, '..');
@@ -21,11 +22,15 @@ const STAMP = join(ROOT, 'node_modules', '.azimuth-installed');
 const NODE_MIN = [20, 19];
 const JEST = join(ROOT, 'node_modules', 'jest', 'bin', 'jest.js');
 /** The projects of one run share its workers, so that none waits for the last file of another. */
-const RUNS = [
+const STAGES = [
   // The extra worker uses the core of a test that waits for a timer.
-  { projects: ['unit', 'repo', 'simulation'], workers: availableParallelism() + 1 },
-  // These start clusters of real processes, which need all cores to meet their deadlines.
-  { projects: ['integration', 'chaos'], workers: availableParallelism() },
+  [{ projects: ['unit', 'repo'], workers: availableParallelism() + 1 }],
+  [
+    // These start clusters of real processes, which need all cores to meet their deadlines.
+    { projects: ['integration', 'chaos'], workers: availableParallelism() },
+    // A simulation has its own clock, so it can do with the time in which the clusters wait.
+    { projects: ['simulation'], workers: availableParallelism(), isInBackground: true },
+  ],
 ];
 
 function main() {
@@ -35,7 +40,7 @@ function main() {
   // The tests use the sources and the bundled program. `npm run verify` checks the types.
   run('npm', ['run', '--silent', task === 'test' ? 'bundle' : 'build'], 'building');
   if (task === 'start') start(args);
-  else if (task === 'test') test(args);
+  else if (task === 'test') void test(args);
   else fail(`unknown task ${task}; expected start or test`);
 }
 
@@ -75,37 +80,46 @@ function start(args) {
 }
 
 /** Runs all suites, even after a failure, and prints one summary line at the end. */
-function test(args) {
+async function test(args) {
   const directory = mkdtempSync(join(tmpdir(), 'azimuth-test-'));
   let passed = 0;
   let failed = 0;
   const failedFiles = [];
-  // Jest refuses an option that is given twice, so the caller's choice replaces ours.
-  const hasWorkers = args.some((arg) => /^(--maxWorkers|--runInBand|-[wi]\b)/.test(arg));
-  for (const { projects, workers } of RUNS) {
-    const output = join(directory, `${projects[0]}.json`);
-    const jestArgs = [
-      ...['--selectProjects', ...projects],
-      ...(hasWorkers ? [] : [`--maxWorkers=${workers}`]),
-      ...['--json', `--outputFile=${output}`, '--passWithNoTests'],
-    ];
-    const { status } = spawnSync(process.execPath, [JEST, ...jestArgs, ...args], {
-      cwd: ROOT,
-      // `--json` would print all results to standard output. Hide them, because the readable report
-      // goes to standard error.
-      stdio: ['inherit', 'ignore', 'inherit'],
-    });
-    const result = existsSync(output) ? JSON.parse(readFileSync(output, 'utf8')) : null;
-    passed += result?.numPassedTests ?? 0;
-    failed += (result?.numFailedTests ?? 0) + (result?.numRuntimeErrorTestSuites ?? 0);
-    failedFiles.push(...(result?.testResults.filter((file) => file.status === 'failed') ?? []));
-    // The run failed without a failed test, for example because the test runner crashed.
-    if (status !== 0 && (result === null || result.success)) failed += 1;
+  for (const runs of STAGES) {
+    const outcomes = await Promise.all(runs.map((each) => runJest(each, args, directory)));
+    for (const { status, result } of outcomes) {
+      passed += result?.numPassedTests ?? 0;
+      failed += (result?.numFailedTests ?? 0) + (result?.numRuntimeErrorTestSuites ?? 0);
+      failedFiles.push(...(result?.testResults.filter((file) => file.status === 'failed') ?? []));
+      // The run failed without a failed test, for example because the test runner crashed.
+      if (status !== 0 && (result === null || result.success)) failed += 1;
+    }
   }
   rmSync(directory, { recursive: true, force: true });
   for (const { name } of failedFiles) console.log(`failed: ${name}`);
   console.log(`tests: ${passed} passed, ${failed} failed`);
   process.exit(failed === 0 && passed > 0 ? 0 : 1);
+}
+
+async function runJest({ projects, workers, isInBackground = false }, args, directory) {
+  const output = join(directory, `${projects[0]}.json`);
+  // Jest refuses an option that is given twice, so the caller's choice replaces ours.
+  const hasWorkers = args.some((arg) => /^(--maxWorkers|--runInBand|-[wi]\b)/.test(arg));
+  const jestArgs = [
+    ...['--selectProjects', ...projects],
+    ...(hasWorkers ? [] : [`--maxWorkers=${workers}`]),
+    ...['--json', `--outputFile=${output}`, '--passWithNoTests'],
+  ];
+  const jest = spawn(process.execPath, [JEST, ...jestArgs, ...args], {
+    cwd: ROOT,
+    // `--json` would print all results to standard output. Hide them, because the readable report
+    // goes to standard error.
+    stdio: ['inherit', 'ignore', 'inherit'],
+  });
+  // Its workers inherit the priority.
+  if (isInBackground) setPriority(jest.pid, constants.priority.PRIORITY_LOW);
+  const [status] = await once(jest, 'exit');
+  return { status, result: existsSync(output) ? JSON.parse(readFileSync(output, 'utf8')) : null };
 }
 
 function run(program, args, what) {

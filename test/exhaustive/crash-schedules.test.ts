@@ -47,23 +47,16 @@ function* someInterleavings(extent: Extent): Generator<Schedule> {
 }
 
 describe('every crash schedule keeps C1 to C4', () => {
-  it.each(STORIES)(
-    '$name: a fault at each call, a crash at each operation of each disk',
-    (story) => runAll(story, 'faults', (extent) => singleFaults(extent)),
-    120_000,
+  it.each(STORIES)('$name: a fault at each call, a crash at each operation of each disk', (story) =>
+    runAll(story, 'faults', (extent) => singleFaults(extent)),
   );
 
-  it.each(STORIES)(
-    '$name: pairs of the two, bounded',
-    (story) =>
-      runAll(story, 'pairs', (extent) => everyNth(pairsWithMachines(extent), PAIRS_STRIDE)),
-    120_000,
+  it.each(STORIES)('$name: pairs of the two, bounded', (story) =>
+    runAll(story, 'pairs', (extent) => everyNth(pairsWithMachines(extent), PAIRS_STRIDE)),
   );
 
-  it.each(RIVALRIES)(
-    '$name: the one between any two calls of the other',
-    (story) => runAll(story, 'interleavings', someInterleavings),
-    120_000,
+  it.each(RIVALRIES)('$name: the one between any two calls of the other', (story) =>
+    runAll(story, 'interleavings', someInterleavings),
   );
 
   it('has run as many schedules as there were when this was written', () => {

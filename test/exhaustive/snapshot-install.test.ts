@@ -9,7 +9,7 @@ describe('pitfall 23: installing a snapshot', () => {
     const install = new SnapshotInstall();
     expect(await install.run(null)).toBeGreaterThan(50);
     expect(install.snapshots).toBeGreaterThan(0);
-  }, 60_000);
+  });
 
   const cases: Pick<InstallCrash, 'victim' | 'kind'>[] = [
     { victim: 'late', kind: 'power' },
@@ -25,6 +25,5 @@ describe('pitfall 23: installing a snapshot', () => {
         await new SnapshotInstall().run({ event, victim, kind });
       }
     },
-    120_000,
   );
 });

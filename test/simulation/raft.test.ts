@@ -13,14 +13,14 @@ describe('raft under faults of network, disk and process', () => {
       changes += (await runRaftSimulation({ seed, swarm })).membershipChanges;
     }
     expect(changes).toBeGreaterThan(SEEDS / 8);
-  }, 300_000);
+  });
 
   it('replays a seed exactly', async () => {
     for (const seed of [1, 7, 21]) {
       const first = await runRaftSimulation({ seed });
       expect(await runRaftSimulation({ seed })).toEqual(first);
     }
-  }, 300_000);
+  });
 });
 
 describe('the checkers of the simulation', () => {
@@ -45,7 +45,7 @@ describe('the checkers of the simulation', () => {
     expect(await failureOf({ tamper })).toMatch(
       /^seed=\d+ steps=\d+ · replay: npm run simulate -- --seed \d+/,
     );
-  }, 300_000);
+  });
 
   it('notice an acknowledgement of what is not there (pitfall 6)', async () => {
     const tamper = (sent: Message): Message =>
@@ -53,12 +53,12 @@ describe('the checkers of the simulation', () => {
         ? { ...sent, success: true, matchIndex: sent.prevLogIndex, logDamaged: false }
         : sent;
     expect(await failureOf({ tamper })).toMatch(/^seed=/);
-  }, 300_000);
+  });
 
   it('notice a log that is not synced (pitfall 6)', async () => {
     const isSyncForgotten = (name: string): boolean => name.startsWith('wal-');
     expect(await failureOf({ isSyncForgotten })).toMatch(/^seed=/);
-  }, 300_000);
+  });
 
   it('notice a stale read, and accept the same operations in a possible order', () => {
     const write = { kind: 'write', group: 'g', startMs: 0, endMs: 1, index: 7 } as const;

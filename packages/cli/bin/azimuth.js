@@ -2,4 +2,4 @@
 'use strict';
 
 // This file is checked in, so that `npm ci` can link the command before the first build.
-require('../dist/main.bundle.js');
+require('./bundle.js').runBundle();

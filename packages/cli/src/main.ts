@@ -1,4 +1,6 @@
 #!/usr/bin/env node
+import { join } from 'node:path';
+
 import { StoreError, systemClock, systemRandom } from '@azimuth/common';
 
 import type { CliContext } from './cli-context';
@@ -13,7 +15,7 @@ const context: CliContext = {
   clock: systemClock,
   random: systemRandom,
   env: process.env,
-  main: __filename,
+  main: join(__dirname, '..', 'bin', 'azimuth.js'),
   print: (line) => process.stdout.write(`${line}\n`),
   write: (text) =>
     new Promise((resolve, reject) => {

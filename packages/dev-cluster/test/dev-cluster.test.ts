@@ -51,7 +51,7 @@ describe('azimuth dev: the launcher', () => {
       separatesRoles: true,
       overrides: {},
       main: FAKE_ROLE,
-      env: process.env,
+      env: {},
       clock: systemClock,
       random: systemRandom,
       print: (line) => printed.push(line),

@@ -21,6 +21,6 @@ export function declareSeeds(first: number, last: number): void {
       }
       // These seeds end with only a bare quorum, which committed within the time limit.
       expect(cores).toBe(Math.floor((to + 1) / 4) - Math.floor(from / 4));
-    }, 300_000);
+    });
   }
 }
