@@ -49,6 +49,7 @@ async function open(directory: string) {
     whenEmpty: 'bootstrap',
     isStateWhole: false,
     disk: await openFileLogDisk(join(directory, 'log')),
+    openSnapshotDisk: (name) => openFileLogDisk(join(directory, 'snapshots', name)),
     transport: new MemoryTransportHub().transport('n1'),
     clock: systemClock,
     random: systemRandom,
@@ -123,7 +124,7 @@ async function main(): Promise<void> {
     );
     const [after, cpu] = [written(), process.cpuUsage(cpuBefore)];
     const kibPerObject = (bytes: number): number => Number((bytes / objects / KIB).toFixed(3));
-    const kinds = { values: '/values/', level: '/state/', snapshots: '/snapshot-', log: '/wal-' };
+    const kinds = { values: '/values/', level: '/state/', log: '/wal-' };
     const perObject = Object.fromEntries(
       Object.entries(kinds).map(([kind, part]) => [kind, kibPerObject(bytesOf(directory, part))]),
     );
@@ -132,8 +133,6 @@ async function main(): Promise<void> {
       bodyBytes,
       kibPerObject: perObject,
       logMibMax: Number((logBytesMax / MIB).toFixed(1)),
-      snapshotFiles: readdirSync(join(directory, 'log')).filter((name) => name.startsWith('snap'))
-        .length,
       kibWrittenPerObject: kibPerObject(after.calls - before.calls),
       kibToBlocksPerObject: kibPerObject(after.blocks - before.blocks),
       cpuMicrosecondsPerObject: Math.round((cpu.user + cpu.system) / objects),

@@ -3,22 +3,45 @@
  * must be detected and repaired, and no wrong byte may be served meanwhile. The long run is `npm
  * run bit-rot`.
  */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-
-import { rotAll } from '../rot/rot-all';
+import { text } from 'node:stream/consumers';
 
 const SEED = Number(process.env['AZIMUTH_SEED'] ?? 9_001);
-const FLIPS = 24;
+const FLIPS = 27;
+const ATTEMPTS = 3;
 
 describe(`flipped bytes in every kind of file (AZIMUTH_SEED=${SEED})`, () => {
-  const directory = mkdtempSync(join(tmpdir(), 'azimuth-rot-'));
+  const parent = mkdtempSync(join(tmpdir(), 'azimuth-rot-'));
 
-  afterAll(() => rmSync(directory, { recursive: true, force: true }));
+  afterAll(() => rmSync(parent, { recursive: true, force: true }));
+
+  /** Returns the failures; null when LevelDB has aborted the process, as it may on a damaged table. */
+  async function rotInChild(seed: number): Promise<unknown> {
+    const directory = mkdtempSync(join(parent, 'run-'));
+    const options = JSON.stringify({ directory, flips: FLIPS, seed, timeLimitMs: 20_000 });
+    const script = `require('../rot/rot-all.ts').rotAll(${options})
+      .then(({ failures }) => console.log(JSON.stringify(failures)))`;
+    const args = ['--conditions=source', '--require', 'tsx/cjs', '--eval', script];
+    const child = spawn(process.execPath, args, { cwd: __dirname });
+    const [output, errors] = await Promise.all([
+      text(child.stdout),
+      text(child.stderr),
+      once(child, 'close'),
+    ]);
+    if (child.signalCode === 'SIGABRT' && errors.includes('leveldb')) return null;
+    return child.exitCode === 0 ? JSON.parse(output) : errors;
+  }
 
   it('are repaired, or of no consequence', async () => {
-    const { failures } = await rotAll({ directory, flips: FLIPS, seed: SEED, timeLimitMs: 20_000 });
+    let failures: unknown = null;
+    // A node leaves an abort to its crash-loop detection, which has tests of its own.
+    for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
+      failures ??= await rotInChild(SEED + 2 * attempt);
+    }
     expect(failures).toEqual([]);
-  }, 120_000);
+  }, 240_000);
 });

@@ -39,7 +39,8 @@ const noPace = (): Promise<void> => Promise.resolve();
 export const METADATA_FILE_KINDS = {
   log: /^log\/wal-/,
   'terms and votes': /^log\/raft-state$/,
-  snapshot: /^log\/snapshot-/,
+  'snapshot (manifest)': /^snapshots\/.*\/manifest-/,
+  'snapshot (files)': /^snapshots\/.*\/[0-9a-f]+$/,
   'state (LevelDB)': /^state\/.*\/store\/(?!LOCK|LOG)/,
   'state (values)': /^values\/.*\/values-/,
 } as const;
@@ -128,6 +129,7 @@ export class MetadataRot {
       nodeId: id,
       voters: VOTERS,
       disk: await openFileLogDisk(join(root, 'log')),
+      openSnapshotDisk: (name) => openFileLogDisk(join(root, 'snapshots', name)),
       whenEmpty: 'bootstrap',
       isStateWhole: id !== VICTIM || this.#isStateWhole,
       transport: this.#hub.transport(id),

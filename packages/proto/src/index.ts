@@ -12,7 +12,7 @@ export type { MetadataHandlers } from './gen/azimuth/metadata/v1/Metadata';
 export type { Message__Output as WireMessage } from './gen/azimuth/raft/v1/Message';
 export type { MessageBatch__Output as MessageBatch } from './gen/azimuth/raft/v1/MessageBatch';
 export type { RaftClient as RaftStubClient } from './gen/azimuth/raft/v1/Raft';
-export type { SnapshotChunk__Output as SnapshotChunk } from './gen/azimuth/raft/v1/SnapshotChunk';
+export type { SnapshotStep__Output as SnapshotStep } from './gen/azimuth/raft/v1/SnapshotStep';
 export type { SnapshotResult__Output as SnapshotResult } from './gen/azimuth/raft/v1/SnapshotResult';
 export type { RebuildShardRequest__Output as RebuildShardMessage } from './gen/azimuth/storage/v1/RebuildShardRequest';
 export type {

@@ -12,6 +12,10 @@ class Inode {
   unsynced: Change[] = [];
 }
 
+interface Address {
+  find(): Inode | undefined;
+}
+
 /**
  * A flat directory with a page cache. In a power loss, each unsynced write is lost, kept or torn,
  * independently of the others. A killed process loses none of its writes.
@@ -71,6 +75,16 @@ export class SimFileDisk {
           this.#durableNames = new Map(this.#names);
           this.#directoryChanges = [];
         }, this.#syncMs()),
+      addressOf: (name): Address => ({ find: () => this.#names.get(name) }),
+      link: (source, name) =>
+        turn(() => {
+          const inode = (source as Address).find();
+          if (inode === undefined) throw new StoreError('NOT_FOUND', { name });
+          if (this.#names.has(name)) throw new Error(`EEXIST ${name}`);
+          this.#changeName({ kind: 'link', path: name, inode });
+        }),
+      isLink: (source, name) =>
+        turn(() => this.#names.has(name) && this.#names.get(name) === (source as Address).find()),
     };
   }
 
@@ -138,6 +152,8 @@ export class SimFileDisk {
       inode.current = applyChange(inode.current, write);
       inode.unsynced.push(write);
     };
+    const read = (offset: number, lengthBytes: number): Buffer =>
+      Buffer.from(inode.current.subarray(offset, offset + lengthBytes));
     return {
       get sizeBytes() {
         return inode.current.length;
@@ -161,8 +177,8 @@ export class SimFileDisk {
           }
         }, this.#syncMs());
       },
-      read: (offset, lengthBytes) =>
-        Buffer.from(inode.current.subarray(offset, offset + lengthBytes)),
+      read,
+      readAsync: (offset, lengthBytes) => turn(() => read(offset, lengthBytes)),
       close: () => Promise.resolve(),
     };
   }

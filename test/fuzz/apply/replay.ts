@@ -1,14 +1,14 @@
 import { strictEqual } from 'node:assert';
 
 import type { Random } from '@azimuth/common';
-import {
-  GroupStateMachine,
-  IndexCommandSet,
-  MemoryKeyValueStore,
-  RootCommandSet,
-} from '@azimuth/metadata-raft';
+import { GroupStateMachine, IndexCommandSet, RootCommandSet } from '@azimuth/metadata-raft';
 import type { CommandSetFactory } from '@azimuth/metadata-raft';
 import type { AppliedEntry } from '@azimuth/testkit';
+
+import {
+  snapshotOf,
+  TableStore,
+} from '../../../packages/metadata-raft/test/state-machine/table-store';
 
 type Machine = GroupStateMachine<RootCommandSet | IndexCommandSet>;
 
@@ -28,12 +28,12 @@ export async function replay(
   log: readonly AppliedEntry[],
   random: Random,
 ): Promise<void> {
-  const open = (store: MemoryKeyValueStore): Promise<Machine> =>
+  const open = (store: TableStore): Promise<Machine> =>
     GroupStateMachine.open(store, COMMAND_SETS[kind]);
   const entries = log.map(({ data }, position) => ({ index: position + 1, term: 1, data }));
-  const warm = await open(new MemoryKeyValueStore());
+  const warm = await open(new TableStore());
   for (const entry of entries) await warm.apply([entry]);
-  let store = new MemoryKeyValueStore();
+  let store = new TableStore();
   let cold = await open(store);
   while (cold.lastApplied() < log.length) {
     const from = cold.lastApplied();
@@ -46,10 +46,10 @@ export async function replay(
         `another answer to ${JSON.stringify(first.command)}`,
       );
     }
-    const snapshot = random.below(8) === 0 ? await cold.createSnapshot() : null;
-    if (snapshot !== null) store = new MemoryKeyValueStore();
+    const snapshot = random.below(8) === 0 ? await snapshotOf(cold) : null;
+    if (snapshot !== null) store = new TableStore();
     cold = await open(store);
-    if (snapshot !== null) await cold.installSnapshot(snapshot.lastIncludedIndex, snapshot.chunks);
+    if (snapshot !== null) await cold.restore(snapshot);
   }
   strictEqual(await cold.stateHash(), await warm.stateHash(), `the replicas of ${kind} differ`);
 }

@@ -3,8 +3,8 @@ import { decodeRecord } from '@azimuth/records';
 import type {
   CommittedEntry,
   StateMachine,
-  StateMachineSnapshot,
 } from '../../../packages/metadata-raft/src/driver/state-machine';
+import type { KeptFile, StateFile } from '../../../packages/metadata-raft/src/snapshot/state-files';
 import type { GroupStateMachine } from '../../../packages/metadata-raft/src/state-machine/group-state-machine';
 import type { IndexCommandSet } from '../../../packages/metadata-raft/src/state-machine/index/index-commands';
 import type { RootCommandSet } from '../../../packages/metadata-raft/src/state-machine/root/root-commands';
@@ -55,29 +55,17 @@ export class CheckedMachine implements StateMachine {
     return answers;
   }
 
-  createSnapshot(baseIndex: number | null): Promise<StateMachineSnapshot> {
-    return this.machine.createSnapshot(baseIndex);
+  listFiles(): Promise<readonly StateFile[]> {
+    return this.machine.listFiles();
   }
 
-  mergedSnapshot(parts: readonly AsyncIterable<Buffer>[]): AsyncIterable<Buffer> {
-    return this.machine.mergedSnapshot(parts);
+  verify(): Promise<void> {
+    return this.machine.verify();
   }
 
-  mergedChanges(parts: readonly AsyncIterable<Buffer>[]): AsyncIterable<Buffer> {
-    return this.machine.mergedChanges(parts);
-  }
-
-  wholeSnapshot(chunks: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
-    return this.machine.wholeSnapshot(chunks);
-  }
-
-  releaseSnapshots(index: number): Promise<void> {
-    return this.machine.releaseSnapshots(index);
-  }
-
-  async installSnapshot(lastIncludedIndex: number, chunks: AsyncIterable<Buffer>): Promise<void> {
-    await this.machine.installSnapshot(lastIncludedIndex, chunks);
-    this.#visibleIndex = lastIncludedIndex;
+  async restore(files: readonly KeptFile[]): Promise<void> {
+    await this.machine.restore(files);
+    this.#visibleIndex = this.machine.lastApplied();
     await this.#checkState();
   }
 

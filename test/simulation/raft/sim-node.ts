@@ -1,5 +1,6 @@
 import { silentLogger, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
+import type { LogDisk } from '@azimuth/metadata-raft';
 import type { Command } from '@azimuth/records';
 import { SimFileDisk } from '@azimuth/testkit';
 import type { SimNetwork, VirtualClock } from '@azimuth/testkit';
@@ -15,6 +16,7 @@ import { GroupStateMachine } from '../../../packages/metadata-raft/src/state-mac
 import { IndexCommandSet } from '../../../packages/metadata-raft/src/state-machine/index/index-commands';
 import { RootCommandSet } from '../../../packages/metadata-raft/src/state-machine/root/root-commands';
 import type { TransportReceiver } from '../../../packages/metadata-raft/src/transport/transport';
+import { TableStore } from '../../../packages/metadata-raft/test/state-machine/table-store';
 import { CheckedMachine } from './checked-machine';
 import type { SimCommandSet } from './checked-machine';
 import { answerTo, isRangeQuestion } from './question';
@@ -74,8 +76,8 @@ export class SimNode {
   readonly #options: SimNodeOptions;
   /** The files of the state machines. They outlive the process. */
   readonly #stores = new Map<string, MemoryKeyValueStore>();
-  /** The files of the large values, by group. */
-  readonly #valueDisks = new Map<string, SimFileDisk>();
+  /** The directories of the tables, the values and the snapshots of each group. */
+  readonly #directories = new Map<string, SimFileDisk>();
   readonly #groups = new Map<string, GroupOfNode>();
   #driver: MetadataDriver | null = null;
   #life = 0;
@@ -149,7 +151,7 @@ export class SimNode {
     this.#pausedUntilMs = 0;
     this.#groups.clear();
     this.#options.disk.crash(kind);
-    for (const disk of this.#valueDisks.values()) disk.crash(kind);
+    for (const disk of this.#directories.values()) disk.crash(kind);
     this.#options.onTrace(`${this.id} ${kind}`);
     if (kind === 'process') return;
     this.#isStateWhole = false;
@@ -162,7 +164,7 @@ export class SimNode {
     this.#isDiskReplaced = true;
     this.#isStateTorn = false;
     for (const name of this.#options.groups) this.#stores.set(name, new MemoryKeyValueStore());
-    for (const disk of this.#valueDisks.values()) disk.replace();
+    for (const disk of this.#directories.values()) disk.replace();
     this.#options.onTrace(`${this.id} disk replaced`);
   }
 
@@ -235,8 +237,8 @@ export class SimNode {
     for (const name of groups) {
       const files = this.#stores.get(name) as MemoryKeyValueStore;
       const store = await SeparatedStore.open({
-        base: new SimKeyValueStore(files, nodeClock),
-        disk: this.#valueDiskOf(name).mount(),
+        base: new TableStore(new SimKeyValueStore(files, nodeClock), this.#mount(`state/${name}`)),
+        disk: this.#mount(`values/${name}`),
         valueBytesMin: VALUE_BYTES_MIN,
         fileBytesMax: VALUE_FILE_BYTES_MAX,
       });
@@ -252,6 +254,7 @@ export class SimNode {
       nodeId: this.id,
       voters,
       disk: disk.mount(),
+      openSnapshotDisk: (group) => Promise.resolve(this.#mount(`snapshots/${group}`)),
       whenEmpty: this.#whenEmpty(),
       isStateWhole: this.#isStateWhole,
       transport: new SimTransport({
@@ -271,6 +274,7 @@ export class SimNode {
       raft: DEFAULT_RAFT_CONFIG,
       tickMs: 95 + random.below(10),
       compactionBytesMin: this.#options.compactionBytesMin,
+      keptLogBytes: this.#options.compactionBytesMin,
       trailingEntries: this.#options.trailingEntries,
       wal: { segmentBytesMax: this.#options.segmentBytesMax, cacheBytesMax: 2048 },
       onFatal: (error) => this.#stopped(error),
@@ -311,13 +315,13 @@ export class SimNode {
     });
   }
 
-  #valueDiskOf(name: string): SimFileDisk {
-    let disk = this.#valueDisks.get(name);
+  #mount(name: string): LogDisk {
+    let disk = this.#directories.get(name);
     if (disk === undefined) {
       disk = new SimFileDisk(this.#options.clock, this.#options.random);
-      this.#valueDisks.set(name, disk);
+      this.#directories.set(name, disk);
     }
-    return disk;
+    return disk.mount();
   }
 
   #require(name: string): GroupOfNode {

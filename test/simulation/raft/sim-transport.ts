@@ -6,11 +6,12 @@ import type {
   GroupMessage,
   RaftTransport,
   SnapshotAnswer,
-  SnapshotTransfer,
+  SnapshotRequest,
   TransportReceiver,
 } from '../../../packages/metadata-raft/src/transport/transport';
 
-const SNAPSHOT_TIMEOUT_MS = 3_000;
+/** For one step of a transfer. */
+const SNAPSHOT_TIMEOUT_MS = 300;
 
 export interface SimTransportOptions {
   readonly id: string;
@@ -47,16 +48,21 @@ export class SimTransport implements RaftTransport {
     });
   }
 
-  async sendSnapshot(to: string, transfer: SnapshotTransfer): Promise<SnapshotAnswer> {
-    const { id, network, clock, receiverOf } = this.#options;
-    const chunks: Buffer[] = [];
-    for await (const chunk of transfer.chunks) chunks.push(chunk);
-    return new Promise((resolve, reject) => {
+  sendSnapshot(to: string, request: SnapshotRequest): Promise<SnapshotAnswer> {
+    const { id, network, clock, receiverOf, isAlive } = this.#options;
+    return new Promise((onAnswer, onError) => {
+      // A dead process hears nothing.
+      const resolve = (answer: SnapshotAnswer): void => {
+        if (isAlive()) onAnswer(answer);
+      };
+      const reject = (error: Error): void => {
+        if (isAlive()) onError(error);
+      };
       clock.schedule(SNAPSHOT_TIMEOUT_MS, () => reject(new StoreError('TIMEOUT')));
       network.send(id, to, () => {
         const receiver = receiverOf(to);
         if (receiver === null) return;
-        receiver.receiveSnapshot({ ...transfer, chunks: replay(chunks) }).then(
+        receiver.receiveSnapshot(request).then(
           (answer) => network.send(to, id, () => resolve(answer)),
           (error: unknown) => {
             const failure = error instanceof Error ? error : new StoreError('INTERNAL', {}, error);
@@ -85,13 +91,6 @@ export class SimTransport implements RaftTransport {
 
 function isVote(message: Message): boolean {
   return message.type === 'RequestVoteResponse' && message.voteGranted;
-}
-
-async function* replay(chunks: readonly Buffer[]): AsyncGenerator<Buffer> {
-  for (const chunk of chunks) {
-    await Promise.resolve();
-    yield chunk;
-  }
 }
 
 function describe(message: Message): string {

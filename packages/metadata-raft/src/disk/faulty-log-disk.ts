@@ -17,6 +17,7 @@ export function faultyLogDisk(disk: LogDisk, options: DiskFaultOptions): LogDisk
     write: (offset, bytes) => after('write', () => file.write(offset, bytes)),
     sync: () => after('sync', () => file.sync()),
     read: (offset, lengthBytes) => file.read(offset, lengthBytes),
+    readAsync: (offset, lengthBytes) => file.readAsync(offset, lengthBytes),
     truncate: (sizeBytes) => file.truncate(sizeBytes),
     close: () => file.close(),
   });
@@ -26,5 +27,8 @@ export function faultyLogDisk(disk: LogDisk, options: DiskFaultOptions): LogDisk
     remove: (name) => disk.remove(name),
     rename: (source, target) => disk.rename(source, target),
     syncDirectory: () => after('sync', () => disk.syncDirectory()),
+    addressOf: (name) => disk.addressOf(name),
+    link: (source, name) => disk.link(source, name),
+    isLink: (source, name) => disk.isLink(source, name),
   };
 }

@@ -1,6 +1,6 @@
 import { readSync, fstatSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
-import { mkdir, open, readdir, rename, rm, constants } from 'node:fs/promises';
+import { constants, link, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
 import { isOutOfSpace, StoreError } from '@azimuth/common';
@@ -22,7 +22,26 @@ export async function openFileLogDisk(directory: string): Promise<LogDisk> {
     remove: (name) => rm(join(directory, name), { force: true }),
     rename: (source, target) => fitting(rename(join(directory, source), join(directory, target))),
     syncDirectory: () => syncDirectoryAt(directory),
+    addressOf: (name) => join(directory, name),
+    link: (source, name) => fitting(existing(link(source as string, join(directory, name)))),
+    isLink: async (source, name) => {
+      const paths = [source as string, join(directory, name)];
+      const [a, b] = await Promise.all(
+        paths.map((path) => stat(path, { bigint: true }).catch(() => null)),
+      );
+      return a != null && a.ino === b?.ino && a.dev === b.dev;
+    },
   };
+}
+
+/** @throws StoreError NOT_FOUND when a file of `work` does not exist. */
+export async function existing<T>(work: Promise<T>): Promise<T> {
+  try {
+    return await work;
+  } catch (error) {
+    const { code, path = '' } = error as NodeJS.ErrnoException;
+    throw code === 'ENOENT' ? new StoreError('NOT_FOUND', { path }, error) : error;
+  }
 }
 
 function openForUpdate(path: string): Promise<FileHandle> {
@@ -97,6 +116,18 @@ class FileLogFile implements LogFile {
       );
       if (count === 0) break;
       filled += count;
+    }
+    return target.subarray(0, filled);
+  }
+
+  async readAsync(offset: number, lengthBytes: number): Promise<Buffer> {
+    const target = Buffer.allocUnsafe(lengthBytes);
+    let filled = 0;
+    while (filled < lengthBytes) {
+      const rest = target.subarray(filled);
+      const { bytesRead } = await this.#handle.read(rest, 0, rest.length, offset + filled);
+      if (bytesRead === 0) break;
+      filled += bytesRead;
     }
     return target.subarray(0, filled);
   }

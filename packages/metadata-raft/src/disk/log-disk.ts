@@ -1,5 +1,8 @@
+/** Names a file to another disk on the same file system. For real files it is the path. */
+export type FileAddress = string | object;
+
 /**
- * The files of the log. This is an interface so that a simulated disk can lose, tear and corrupt
+ * The files of the log, of the values or of snapshots. This is an interface so that a simulated disk can lose, tear and corrupt
  * written data. All names are in one flat directory.
  *
  * An operation without room fails with DISK_FULL. Its data was not written, or only in part, and
@@ -18,6 +21,15 @@ export interface LogDisk {
   /** Replaces `target`. Durable after syncDirectory. `source` must be synced before. */
   rename(source: string, target: string): Promise<void>;
   syncDirectory(): Promise<void>;
+  addressOf(name: string): FileAddress;
+  /**
+   * Makes `name`, which must be free, a hard link to `source`. Durable after syncDirectory.
+   *
+   * @throws StoreError NOT_FOUND when `source` is gone
+   */
+  link(source: FileAddress, name: string): Promise<void>;
+  /** True when both exist, and are links to one file. */
+  isLink(source: FileAddress, name: string): Promise<boolean>;
 }
 
 export interface LogFile {
@@ -33,6 +45,8 @@ export interface LogFile {
   sync(): Promise<void>;
   /** Reads up to `lengthBytes` from `offset`. Returns less at the end of the file. */
   read(offset: number, lengthBytes: number): Buffer;
+  /** As `read`, but the thread does not wait for the disk. */
+  readAsync(offset: number, lengthBytes: number): Promise<Buffer>;
   truncate(sizeBytes: number): Promise<void>;
   close(): Promise<void>;
 }

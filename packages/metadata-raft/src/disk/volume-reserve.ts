@@ -15,7 +15,7 @@ export interface VolumeReserveOptions {
   readonly volume: Volume;
   /** The size of the reserve. On a small volume it is at most a quarter of the volume. */
   readonly reserveBytes: number;
-  /** The space that the next snapshots need besides the reserve. */
+  /** The space that compactions need besides the reserve, while a snapshot keeps the old tables. */
   readonly snapshotBytes: () => number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -73,6 +73,11 @@ export class VolumeReserve {
   /** True when this many bytes can be written without using the room of essential work. */
   hasRoomFor(sizeBytes: number): boolean {
     return this.#space.freeBytes - sizeBytes >= this.#workBytes / 2;
+  }
+
+  /** The free space that can be used before the volume is short of room. */
+  get unneededBytes(): number {
+    return this.#room === 'ample' ? this.#space.freeBytes - this.#neededBytes : 0;
   }
 
   /** The current size of the reserve. Data that the node buffers in memory must fit into it. */

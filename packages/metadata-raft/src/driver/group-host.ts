@@ -2,27 +2,27 @@ import type { Clock, Logger } from '@azimuth/common';
 import type { VolumeRoom } from '@azimuth/records';
 
 import type { NodeId } from '../core/message';
-import type { SnapshotAnswer, SnapshotTransfer } from '../transport/transport';
-import type { SnapshotStore } from './snapshot-store';
+import type { SnapshotAnswer, SnapshotRequest } from '../transport/transport';
 import type { Finding } from './state-machine';
 
 /** The services of the driver that a group uses. */
 export interface GroupHost {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly snapshots: SnapshotStore;
   readonly readTimeoutMs: number;
   readonly transferTimeoutMs: number;
   /** A new snapshot is due when the log has grown by this many bytes since the last one. */
   readonly compactionBytesMin: number;
   /** How many entries before a snapshot stay in the log, for followers that are slightly behind. */
   readonly trailingEntries: number;
-  /**
-   * A log up to this size keeps the entries that a member still needs, however far behind it is.
-   */
-  readonly keptLogBytesMax: number;
-  /** A leader with a longer log refuses proposals until a snapshot has shortened the log. */
+  /** A leader refuses proposals while this much of its log is in no snapshot. */
   readonly logBytesMax: number;
+  /**
+   * Whether the log may go on growing for a member that is behind.
+   *
+   * @param isCatchingUp the member answers, and receives entries or a snapshot
+   */
+  mayKeepLog(isCatchingUp: boolean): boolean;
   /** The room on this node's volume. */
   room(): VolumeRoom;
   /** Whether this many bytes can be written to the volume without harming other work. */
@@ -32,5 +32,5 @@ export interface GroupHost {
   /** Reports an error after which this process cannot continue. */
   fail(error: unknown): void;
   found(finding: Finding): void;
-  sendSnapshot(to: NodeId, transfer: SnapshotTransfer): Promise<SnapshotAnswer>;
+  sendSnapshot(to: NodeId, request: SnapshotRequest): Promise<SnapshotAnswer>;
 }

@@ -1,5 +1,6 @@
 import { assert, hasCode, StoreError } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
+import type { SnapshotManifest } from '@azimuth/records';
 
 import { configurationOf, configurationRecord } from '../core/configuration-entry';
 import { LogView } from '../core/log-view';
@@ -9,18 +10,16 @@ import type { SnapshotMark } from '../core/ready';
 import type { LogDisk } from '../disk/log-disk';
 import type { GroupLog } from '../log/log-storage';
 import type { Wal, WalOptions } from '../log/wal';
+import type { SnapshotStore } from '../snapshot/snapshot-store';
 
-import { readSnapshot } from './group-snapshots';
-import type { SnapshotOwner } from './group-snapshots';
-import { groupsToRebuild, removeRebuildMark } from './rebuild-marks';
-import type { SnapshotStore } from './snapshot-store';
-import type { Finding } from './state-machine';
+import { removeRebuildMark } from './rebuild-marks';
+import type { Finding, StateMachine } from './state-machine';
 
 export interface GroupRecoveryOptions {
   readonly nodeId: NodeId;
   /** The voters of a new cluster. After its first start, a log knows its members by itself. */
   readonly voters: readonly NodeId[];
-  /** The directory with the log, the votes and the snapshots. */
+  /** The directory with the log and the votes. */
   readonly disk: LogDisk;
   /** See {@link WalOptions}. */
   readonly whenEmpty: WalOptions['whenEmpty'];
@@ -50,46 +49,49 @@ export interface GroupRecoveryOptions {
   readonly beforeForget?: () => void;
 }
 
-type Group = Pick<SnapshotOwner, 'name' | 'stateMachine'>;
+interface Group {
+  readonly name: string;
+  readonly stateMachine: StateMachine;
+  readonly store: SnapshotStore;
+}
 
 /** Brings log, snapshots and state of each group into agreement before the group runs. */
 export class GroupRecovery {
   readonly #options: GroupRecoveryOptions;
   readonly #log: Wal;
-  readonly #snapshots: SnapshotStore;
 
-  constructor(options: GroupRecoveryOptions, log: Wal, snapshots: SnapshotStore) {
+  constructor(options: GroupRecoveryOptions, log: Wal) {
     this.#options = options;
     this.#log = log;
-    this.#snapshots = snapshots;
-  }
-
-  /** Drops the replicas that were marked for a rebuild. */
-  async forgetMarked(groups: ReadonlyMap<string, Group>): Promise<void> {
-    for (const name of await groupsToRebuild(this.#options.disk)) {
-      const group = groups.get(name);
-      if (group !== undefined && (await this.#isHeldByOthers(name))) {
-        const reason = { group: name, reason: 'the replica is marked for a rebuild' };
-        await this.#forget(group, new StoreError('STATE_CORRUPT', reason));
-      }
-      await removeRebuildMark(this.#options.disk, name);
-    }
   }
 
   /**
    * Returns the configuration at the start of the log.
    *
-   * @throws StoreError STATE_CORRUPT, CHECKSUM_MISMATCH when this node alone has the group, and
+   * @throws StoreError STATE_CORRUPT when this node alone has the group, and
    *   cannot rebuild it.
    */
-  async recover(group: Group): Promise<ConfigurationRecord> {
+  async recover(group: Group, isMarkedForRebuild: boolean): Promise<ConfigurationRecord> {
     const log = this.#log.group(group.name);
+    if (isMarkedForRebuild) await this.#forgetMarked(group);
+    const { isStateWhole, isStateSuspected = false } = this.#options;
+    // After a clean stop, a state is empty when it was found damaged.
+    const isSuspected =
+      isStateSuspected || (isStateWhole && group.stateMachine.lastApplied() === 0);
     await this.#keepOrResetState(group, log);
-    await this.#restoreFromSnapshot(group, log).catch(async (error: unknown) => {
-      if (!hasCode(error, 'STATE_CORRUPT', 'CHECKSUM_MISMATCH')) throw error;
+    await this.#restoreFromSnapshot(group, log, isSuspected).catch(async (error: unknown) => {
+      if (!hasCode(error, 'STATE_CORRUPT')) throw error;
       await this.#forget(group, error);
     });
     return this.#recordStart(group.name, log);
+  }
+
+  async #forgetMarked(group: Group): Promise<void> {
+    if (await this.#isHeldByOthers(group.name)) {
+      const reason = { group: group.name, reason: 'the replica is marked for a rebuild' };
+      await this.#forget(group, new StoreError('STATE_CORRUPT', reason));
+    }
+    await removeRebuildMark(this.#options.disk, group.name);
   }
 
   /** Resets a state that may differ from the log. Snapshot and log then rebuild it. */
@@ -112,12 +114,12 @@ export class GroupRecovery {
   }
 
   /**
-   * @throws StoreError STATE_CORRUPT, CHECKSUM_MISMATCH when snapshot and log cannot rebuild the
+   * @throws StoreError STATE_CORRUPT when snapshot and log cannot rebuild the
    *   state.
    */
-  async #restoreFromSnapshot(group: Group, log: GroupLog): Promise<void> {
-    const { name, stateMachine } = group;
-    const snapshot = this.#snapshots.newest(name);
+  async #restoreFromSnapshot(group: Group, log: GroupLog, isSuspected: boolean): Promise<void> {
+    const { name, stateMachine, store } = group;
+    const snapshot = store.newest;
     const isOlder = snapshot !== null && snapshot.index < log.snapshotIndex();
     if (snapshot !== null && !isOlder && log.term(snapshot.index) !== snapshot.term) {
       // The snapshot ends after the rest of a damaged log, or the node stopped before the log
@@ -128,14 +130,34 @@ export class GroupRecovery {
       await this.#writeStart(name, { index, term, configuration });
     }
     if (stateMachine.lastApplied() < Math.max(log.snapshotIndex(), snapshot?.index ?? 0)) {
-      // The snapshot file for this log is missing, or its header cannot be read.
+      // The manifest for this log is missing, or cannot be read.
       if (snapshot === null || isOlder) {
         throw new StoreError('STATE_CORRUPT', { group: name, snapshot: 'none' });
       }
-      if ((await stateMachine.restoreCheckpoint?.(snapshot.index)) === true) return;
-      const chunks = readSnapshot(group, this.#snapshots, snapshot.index);
-      await stateMachine.installSnapshot(snapshot.index, chunks);
+      if (isSuspected) await this.#requireSoundFiles(group, snapshot);
+      await stateMachine.restore(store.filesOf(snapshot));
+      assert(stateMachine.lastApplied() === snapshot.index, 'the snapshot was not taken over');
+      // A compaction may have copied the damage into a file whose checksum is right.
+      if (isSuspected) await stateMachine.verify?.();
     }
+  }
+
+  /**
+   * The snapshot shares files with a state that was damaged. They are checked before LevelDB reads
+   * them. The only voter has no better copy, so it lets the checksums of the records decide.
+   */
+  async #requireSoundFiles({ name, store }: Group, snapshot: SnapshotManifest): Promise<void> {
+    if (isMajority(this.#options.nodeId, await this.#lastConfiguration(name))) return;
+    for (const file of snapshot.files) {
+      if (await store.isSound(file)) continue;
+      throw new StoreError('STATE_CORRUPT', { group: name, file: file.name });
+    }
+  }
+
+  async #lastConfiguration(name: string): Promise<ConfigurationRecord> {
+    const log = this.#log.group(name);
+    const start = configurationOf(await this.#recordStart(name, log));
+    return configurationRecord(new LogView(log, log.snapshotIndex(), start).configuration);
   }
 
   /** Makes sure that the start of the log has a configuration, and returns it. */
@@ -162,23 +184,24 @@ export class GroupRecovery {
    * Drops the log, the snapshots and the state of a group that has no readable snapshot. The group
    * then behaves as if its disk were lost: it abstains, and a leader sends everything again.
    *
-   * @throws StoreError the `reason`, when there is no other voter to fetch the group from
+   * @throws StoreError STATE_CORRUPT when there is no other voter to fetch the group from
    */
-  async #forget({ name, stateMachine }: Group, reason: unknown): Promise<void> {
-    const log = this.#log.group(name);
-    const start = configurationOf(await this.#recordStart(name, log));
-    // The configuration at the start of the log may be outdated. Use the last one in the log.
-    const { configuration } = new LogView(log, log.snapshotIndex(), start);
-    const record = configurationRecord(configuration);
-    if (isMajority(this.#options.nodeId, record)) throw reason;
+  async #forget({ name, stateMachine, store }: Group, reason: StoreError): Promise<void> {
+    const record = await this.#lastConfiguration(name);
+    if (isMajority(this.#options.nodeId, record)) {
+      const detail = {
+        ...reason.detail,
+        reason: `the metadata of ${name} is damaged, and no other node has it`,
+        hint: 'restore a backup: `azimuth backup restore`',
+      };
+      throw new StoreError('STATE_CORRUPT', detail, reason);
+    }
     this.#options.logger.error({ group: name, error: reason }, 'rebuilding a group from its peers');
     this.#options.beforeForget?.();
     // The order matters if the node crashes in between: remove the log first, then the files, then
     // the state.
     await this.#log.forget(name, record);
-    await stateMachine.releaseCheckpoints?.(Infinity);
-    await this.#snapshots.removeAll(name);
-    await stateMachine.releaseSnapshots?.(Number.MAX_SAFE_INTEGER);
+    await store.sweep(Infinity);
     await stateMachine.reset();
     this.#options.onFinding?.({ group: name, problem: 'state', remedy: 'peers' });
   }

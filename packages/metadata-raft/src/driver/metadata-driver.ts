@@ -1,4 +1,4 @@
-import { assert, hasCode, StoreError } from '@azimuth/common';
+import { assert, hasCode, StoreError, sumOf } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import type { Greeting } from '@azimuth/records';
 
@@ -7,15 +7,17 @@ import type { RaftConfig } from '../core/config';
 import { configurationOf } from '../core/configuration-entry';
 import type { ConfigurationRecord, LogPosition, Message, NodeId } from '../core/message';
 import { RaftNode } from '../core/raft-node';
+import type { LogDisk } from '../disk/log-disk';
 import type { VolumeReserve } from '../disk/volume-reserve';
 import type { GroupWrite } from '../log/log-storage';
 import { Wal } from '../log/wal';
 import type { WalOptions } from '../log/wal';
+import { SnapshotStore } from '../snapshot/snapshot-store';
 import type {
   GroupMessage,
   RaftTransport,
   SnapshotAnswer,
-  SnapshotTransfer,
+  SnapshotRequest,
   TransportReceiver,
 } from '../transport/transport';
 import type { GroupHost } from './group-host';
@@ -24,12 +26,13 @@ import type { GroupRecoveryOptions } from './group-recovery';
 import type { GroupParts } from './group-snapshots';
 import { PeerSilence } from './peer-silence';
 import { DriverGroup } from './raft-group';
-import { markForRebuild } from './rebuild-marks';
+import { groupsToRebuild, markForRebuild } from './rebuild-marks';
 import { SkippedEntries } from './skipped-entries';
-import { SnapshotStore } from './snapshot-store';
 import type { RaftGroup, StateMachine } from './state-machine';
 
 export interface MetadataDriverOptions extends GroupRecoveryOptions {
+  /** Opens the directory of a group's snapshots. It is on the file system of the state. */
+  readonly openSnapshotDisk: (group: string) => Promise<LogDisk>;
   readonly transport: RaftTransport;
   readonly clock: Clock;
   readonly random: Random;
@@ -39,7 +42,7 @@ export interface MetadataDriverOptions extends GroupRecoveryOptions {
    */
   readonly onFatal: (error: unknown) => void;
   /** The volume with the log, the state and the snapshots. Default: there is always enough room. */
-  readonly volume?: Pick<VolumeReserve, 'room' | 'hasRoomFor'>;
+  readonly volume?: Pick<VolumeReserve, 'room' | 'hasRoomFor' | 'unneededBytes'>;
   /** Runs `callback` after the work that is already queued in this turn of the event loop. */
   readonly defer?: (callback: () => void) => void;
   readonly raft?: RaftConfig;
@@ -51,8 +54,10 @@ export interface MetadataDriverOptions extends GroupRecoveryOptions {
   /** Returns false for a message that Raft must not see. */
   readonly admits?: (group: string, node: RaftNode, message: Message) => boolean;
   readonly compactionBytesMin?: number;
-  /** A leader with a longer log refuses proposals. Default: six times `compactionBytesMin`. */
+  /** See {@link GroupHost}. Default: six times `compactionBytesMin`. */
   readonly logBytesMax?: number;
+  /** The log of all groups may grow to this size for a member that is down. */
+  readonly keptLogBytes?: number;
   readonly trailingEntries?: number;
   readonly wal?: Pick<WalOptions, 'segmentBytesMax' | 'cacheBytesMax' | 'groupBytesTarget'>;
   /** Receives every batch before it is written. For checkers. */
@@ -70,15 +75,10 @@ const TICKS_PER_CHECKPOINT = 5;
 /** How long to wait before a write is repeated that found no room. */
 const FULL_RETRY_MS = 100;
 export const COMPACTION_BYTES_MIN = 16 * 1024 * 1024;
-/**
- * A log shorter than this many times `compactionBytesMin` keeps the entries that a member still
- * needs.
- */
-const KEPT_LOG_SNAPSHOTS = 3;
-/**
- * A leader whose log is longer than this many times `compactionBytesMin` refuses proposals.
- * Snapshots cannot keep up then, and a long log costs disk space and a slow next start.
- */
+export const KEPT_LOG_BYTES = 1024 * 1024 * 1024;
+/** A member that catches up gets a larger budget. Without the log its transfer would be in vain. */
+const CATCH_UP_FACTOR = 8;
+/** Snapshots that fall this far behind cannot keep up. A long log makes the next start slow. */
 const LOG_SNAPSHOTS_MAX = 6;
 const TRAILING_ENTRIES = 4096;
 
@@ -94,7 +94,6 @@ export class MetadataDriver implements TransportReceiver {
   readonly #groups = new Map<string, DriverGroup>();
   readonly #silence: PeerSilence;
   #storage: Wal | null = null;
-  #snapshots: SnapshotStore | null = null;
   #state: 'new' | 'running' | 'failed' | 'closed' = 'new';
   #isTurnScheduled = false;
   #syncing: Promise<void> | null = null;
@@ -134,9 +133,10 @@ export class MetadataDriver implements TransportReceiver {
     return this.#storage?.incarnation ?? '';
   }
 
-  /** The total size of all snapshot files. */
+  /** The space that compactions may need, because the snapshots keep the files that they replace. */
   get snapshotBytes(): number {
-    return this.#snapshots?.sizeBytes ?? 0;
+    if (!this.isRunning) return 0;
+    return sumOf(Array.from(this.#groups.values(), ({ snapshots }) => snapshots.rewrittenBytes));
   }
 
   /**
@@ -159,15 +159,16 @@ export class MetadataDriver implements TransportReceiver {
         'Raft log lost acknowledged entries; not voting until it is restored from peers',
       );
     }
-    const snapshots = await SnapshotStore.open(disk);
-    this.#snapshots = snapshots;
-    const host = this.#makeHost(snapshots);
-    const recovery = new GroupRecovery(this.#options, wal, snapshots);
-    await recovery.forgetMarked(this.#groups);
+    const host = this.#makeHost(wal);
+    const recovery = new GroupRecovery(this.#options, wal);
+    const { openSnapshotDisk, random } = this.#options;
+    const marked = await groupsToRebuild(disk);
     for (const group of this.#groups.values()) {
-      const configuration = await recovery.recover(group);
-      const skipped = await SkippedEntries.open(disk, group.name);
-      this.#startGroup(group, { host, log: wal.group(group.name) }, configuration, skipped);
+      const { name, stateMachine } = group;
+      const store = await SnapshotStore.open(await openSnapshotDisk(name), random);
+      const configuration = await recovery.recover({ name, stateMachine, store }, marked.has(name));
+      const skipped = await SkippedEntries.open(disk, name);
+      this.#startGroup(group, { host, log: wal.group(name), store }, configuration, skipped);
     }
     this.#state = 'running';
     transport.start(this);
@@ -216,9 +217,8 @@ export class MetadataDriver implements TransportReceiver {
     if (await this.#storage.verify(pace)) return;
     this.#options.logger.error({ nodeId: this.#options.nodeId }, 'Raft log is damaged');
     this.#options.onFinding?.({ group: null, problem: 'log', remedy: 'local' });
-    for (const group of this.#groups.values()) {
-      if (this.isRunning) group.requestCompaction();
-    }
+    for (const { snapshots } of this.#groups.values()) snapshots.request('keep-nothing');
+    this.#wake();
   }
 
   /** Verifies the snapshot files of all groups once. See {@link GroupSnapshots.verify}. */
@@ -296,11 +296,10 @@ export class MetadataDriver implements TransportReceiver {
     return isGrowing && this.#options.volume?.room === 'exhausted';
   }
 
-  async receiveSnapshot(transfer: SnapshotTransfer): Promise<SnapshotAnswer> {
-    const group = this.#groups.get(transfer.group);
+  async receiveSnapshot(request: SnapshotRequest): Promise<SnapshotAnswer> {
+    const group = this.#groups.get(request.group);
     if (group === undefined || this.#state !== 'running') throw new StoreError('UNAVAILABLE');
-    if (this.#options.volume?.hasRoomFor(0) === false) throw new StoreError('DISK_FULL');
-    return group.snapshots.receive(transfer);
+    return group.exchange.receive(request);
   }
 
   /**
@@ -310,47 +309,49 @@ export class MetadataDriver implements TransportReceiver {
   async close(): Promise<void> {
     if (this.#state === 'closed') return;
     const wasFailed = this.#state === 'failed';
-    const running = this.#state === 'running' ? [...this.#groups.values()] : [];
     this.#state = 'closed';
     this.#cancelTick?.();
     await this.#options.transport.close();
     for (const group of this.#groups.values()) await group.close();
     await this.#syncing;
-    for (const group of running) await group.snapshots.saveLastChanges();
     if (wasFailed) await this.#storage?.abandon();
     else await this.#storage?.close();
   }
 
-  #makeHost(snapshots: SnapshotStore): GroupHost {
+  #makeHost(wal: Wal): GroupHost {
     const { clock, logger, transport, raft = DEFAULT_RAFT_CONFIG } = this.#options;
     const { tickMs = TICK_MS, compactionBytesMin = COMPACTION_BYTES_MIN } = this.#options;
+    const { keptLogBytes = KEPT_LOG_BYTES, volume } = this.#options;
     const electionMs = raft.electionTimeoutTicksMax * tickMs;
     return {
       clock,
       logger,
-      snapshots,
       readTimeoutMs: 2 * electionMs,
       transferTimeoutMs: 2 * electionMs,
       compactionBytesMin,
       trailingEntries: this.#options.trailingEntries ?? TRAILING_ENTRIES,
-      keptLogBytesMax: KEPT_LOG_SNAPSHOTS * compactionBytesMin,
       logBytesMax: this.#options.logBytesMax ?? LOG_SNAPSHOTS_MAX * compactionBytesMin,
-      room: () => this.#options.volume?.room ?? 'ample',
-      hasRoomFor: (sizeBytes) => this.#options.volume?.hasRoomFor(sizeBytes) ?? true,
+      mayKeepLog: (isCatchingUp) => {
+        const budgetBytes = keptLogBytes * (isCatchingUp ? CATCH_UP_FACTOR : 1);
+        return wal.sizeBytes <= Math.min(budgetBytes, volume?.unneededBytes ?? Infinity);
+      },
+      room: () => volume?.room ?? 'ample',
+      hasRoomFor: (sizeBytes) => volume?.hasRoomFor(sizeBytes) ?? true,
       wake: () => this.#wake(),
       fail: (error) => this.#fail(error),
       found: (finding) => this.#options.onFinding?.(finding),
-      sendSnapshot: (to, transfer) => transport.sendSnapshot(to, transfer),
+      sendSnapshot: (to, request) => transport.sendSnapshot(to, request),
     };
   }
 
   #startGroup(
     group: DriverGroup,
-    { host, log }: Omit<GroupParts, 'node'>,
+    parts: Omit<GroupParts, 'node'>,
     configuration: ConfigurationRecord,
     skipped: SkippedEntries,
   ): void {
     const { nodeId, random, raft = DEFAULT_RAFT_CONFIG } = this.#options;
+    const { log } = parts;
     const node = new RaftNode({
       id: nodeId,
       config: raft,
@@ -360,7 +361,7 @@ export class MetadataDriver implements TransportReceiver {
       hardState: log.hardState(),
       lastApplied: group.stateMachine.lastApplied(),
     });
-    group.run({ host, node, log }, host.snapshots.newest(group.name), skipped);
+    group.run({ ...parts, node }, skipped);
     // No other node can vote. Waiting for the election timeout would only delay the start.
     if (isMajority(nodeId, node.membership().configuration)) node.campaign();
   }
@@ -382,7 +383,8 @@ export class MetadataDriver implements TransportReceiver {
     if (this.#ticks % TICKS_PER_CHECKPOINT === 0) {
       this.#isCheckpointDue = true;
       for (const name of this.#storage?.groupsToCompact() ?? []) {
-        this.#groups.get(name)?.requestCompaction();
+        const snapshots = this.#groups.get(name)?.snapshots;
+        if (snapshots?.isKeepingLog === false) snapshots.request('keep-needed');
       }
     }
     this.#wake();
@@ -450,7 +452,7 @@ export class MetadataDriver implements TransportReceiver {
     }
     for (const { group, ready, write } of jobs) {
       this.#send(group, ready.messagesAfterSync);
-      await group.written(write);
+      group.written(write);
       group.startTurn();
       this.#send(group, group.node.takeMessages());
     }
@@ -481,7 +483,7 @@ export class MetadataDriver implements TransportReceiver {
   #send(group: DriverGroup, messages: readonly Message[]): void {
     for (const message of messages) {
       if (message.type === 'InstallSnapshot') {
-        group.snapshots.send(message);
+        group.exchange.send(message);
         continue;
       }
       let queue = this.#outbox.get(message.to);

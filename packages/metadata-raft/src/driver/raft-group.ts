@@ -17,8 +17,14 @@ import { PendingProposals } from './pending-proposals';
 import { PendingReads } from './pending-reads';
 import { decodeSkip, encodeSkip } from './skipped-entries';
 import type { SkippedEntries } from './skipped-entries';
-import type { StoredSnapshot } from './snapshot-store';
-import type { RaftGroup, RaftGroupStatus, StateMachine } from './state-machine';
+import { SnapshotExchange } from './snapshot-exchange';
+import type {
+  RaftGroup,
+  RaftGroupStatus,
+  SnapshotCounts,
+  SnapshotLoan,
+  StateMachine,
+} from './state-machine';
 
 const APPLY_BYTES_MAX = 1024 * 1024;
 /** A follower applies entries once it has this many, or at the next tick. */
@@ -27,6 +33,7 @@ const NO_COMMAND = new Uint8Array(0);
 
 interface Running extends GroupParts {
   readonly snapshots: GroupSnapshots;
+  readonly exchange: SnapshotExchange;
   readonly skipped: SkippedEntries;
   /** The last entry and the term of this node when it started. */
   readonly start: { readonly index: LogIndex; readonly term: Term };
@@ -68,12 +75,13 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
   }
 
   /** Starts the group once its log is open and the state machine matches the log. */
-  run(parts: GroupParts, snapshot: StoredSnapshot | null, skipped: SkippedEntries): void {
+  run(parts: GroupParts, skipped: SkippedEntries): void {
     assert(this.#running === null, 'a group starts once');
     const { node, log } = parts;
     const start = { index: log.lastIndex(), term: node.term };
-    const snapshots = new GroupSnapshots(this, parts, snapshot);
-    this.#running = { ...parts, snapshots, skipped, start };
+    const snapshots = new GroupSnapshots(this, parts);
+    const exchange = new SnapshotExchange(this, parts, snapshots);
+    this.#running = { ...parts, snapshots, exchange, skipped, start };
     this.noteStatus();
   }
 
@@ -83,6 +91,10 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
 
   get snapshots(): GroupSnapshots {
     return this.#require().snapshots;
+  }
+
+  get exchange(): SnapshotExchange {
+    return this.#require().exchange;
   }
 
   get isClosed(): boolean {
@@ -122,6 +134,20 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     }
     host.wake();
     await this.#proposals.enqueue(encodeSkip(entry));
+  }
+
+  lendSnapshot(): Promise<SnapshotLoan> {
+    if (this.#running === null || this.#isClosed) return Promise.reject(notRunning());
+    this.#running.host.wake();
+    return this.snapshots.lend();
+  }
+
+  snapshotCounts(): Readonly<SnapshotCounts> | null {
+    return this.#running?.snapshots.counts ?? null;
+  }
+
+  hasRottenFile(): boolean {
+    return this.#running?.snapshots.hasRottenFile ?? false;
   }
 
   status(): RaftGroupStatus {
@@ -192,6 +218,8 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
   tick(): void {
     this.node.noteShortage(VOLUME_ROOMS.indexOf(this.#require().host.room()));
     this.node.tick();
+    this.snapshots.tick();
+    this.exchange.tick();
     this.noteStatus();
     this.#isApplyOverdue = this.node.committedEntriesCount > 0;
   }
@@ -215,9 +243,9 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
   }
 
   /** The driver calls this once `write` is durable. */
-  async written(write: GroupWrite | null): Promise<void> {
+  written(write: GroupWrite | null): void {
     this.node.advance();
-    if (write?.snapshot != null) await this.snapshots.logStarted(write.snapshot);
+    if (write?.snapshot != null) this.snapshots.logStarted(write.snapshot);
   }
 
   /**
@@ -240,12 +268,6 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     for (const listener of this.#listeners) listener(this.#knownStatus);
   }
 
-  /** Makes a snapshot as soon as there is something new to include. */
-  requestCompaction(): void {
-    this.snapshots.force();
-    this.#apply();
-  }
-
   /** Rejects all waiting calls and ends the work in progress. */
   async close(): Promise<void> {
     this.#isClosed = true;
@@ -253,7 +275,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     this.#reads.rejectAll(new StoreError('UNAVAILABLE', { reason: 'the group is closing' }));
     this.#change.reject(new StoreError('OUTCOME_UNKNOWN', { group: this.name }));
     await this.#applying;
-    await this.#running?.snapshots.saved();
+    await this.#running?.snapshots.close();
   }
 
   #apply(): void {
@@ -289,12 +311,12 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
       if (snapshots.isCompactionDue) await snapshots.compact();
     }
     if (snapshots.isRoomMakingDue) await snapshots.makeRoom();
-    if (snapshots.isCompactionUrgent) await snapshots.compact();
+    if (!this.#isClosed && snapshots.isCompactionDue) await snapshots.compact();
   }
 
   #isApplyDue(): boolean {
     const { node, snapshots } = this.#require();
-    if (snapshots.isCompactionUrgent || snapshots.isRoomMakingDue) return true;
+    if (snapshots.isCompactionDue || snapshots.isRoomMakingDue) return true;
     return node.snapshotToInstall !== null || this.#areEntriesDue();
   }
 
@@ -400,9 +422,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
   }
 
   #refusal(): StoreError | null {
-    if (this.#running === null || this.#isClosed) {
-      return new StoreError('UNAVAILABLE', { reason: 'the group is not running' });
-    }
+    if (this.#running === null || this.#isClosed) return notRunning();
     return this.#running.node.role === 'leader' ? null : this.#notLeader();
   }
 
@@ -426,4 +446,8 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
   #require(): Running {
     return required(this.#running, 'a running group');
   }
+}
+
+function notRunning(): StoreError {
+  return new StoreError('UNAVAILABLE', { reason: 'the group is not running' });
 }

@@ -1,9 +1,8 @@
 import type { StateMachine } from './state-machine';
 
+const STEP_MS = 50;
 const PAUSE_MS = 10_000;
-/**
- * The pause after a snapshot is this many times its duration. The node also has other work to do.
- */
+/** The pause after a round is this many times its duration. The node also has other work to do. */
 const PAUSE_FACTOR = 10;
 
 /**
@@ -15,27 +14,28 @@ export class RoomMaker {
   readonly #machine: StateMachine;
   #nextMs = 0;
   #doneIndex = 0;
+  /** When the round began, and at which entry. Null between rounds. */
+  #round: { readonly startedMs: number; readonly index: number } | null = null;
 
   constructor(machine: StateMachine) {
     this.#machine = machine;
   }
 
-  /** True when the pause is over and something was applied since the last time. */
+  /** True when the pause is over and something was applied since the last round began. */
   isDue(nowMs: number): boolean {
     return nowMs >= this.#nextMs && this.#machine.lastApplied() > this.#doneIndex;
   }
 
   /** Does a small step. Returns true when it is time for the snapshot. */
   async work(nowMs: number): Promise<boolean> {
-    const isDone = (await this.#machine.reclaim?.()) ?? true;
-    if (!isDone) return false;
-    this.#doneIndex = this.#machine.lastApplied();
-    this.pause(nowMs, nowMs);
+    // The volume may have had room for a while since the last step.
+    if (nowMs > this.#nextMs + PAUSE_MS) this.#round = null;
+    const round = (this.#round ??= { startedMs: nowMs, index: this.#machine.lastApplied() });
+    this.#nextMs = nowMs + STEP_MS;
+    if ((await this.#machine.reclaim?.()) === false) return false;
+    this.#round = null;
+    this.#doneIndex = round.index;
+    this.#nextMs = nowMs + Math.max(PAUSE_MS, PAUSE_FACTOR * (nowMs - round.startedMs));
     return true;
-  }
-
-  /** Starts a pause after a snapshot, also after one that found no room. */
-  pause(startedMs: number, endedMs: number): void {
-    this.#nextMs = endedMs + Math.max(PAUSE_MS, PAUSE_FACTOR * (endedMs - startedMs));
   }
 }

@@ -1,8 +1,9 @@
-import type { FailedEntry, MetadataFinding, VolumeRoom } from '@azimuth/records';
+import type { FailedEntry, MetadataFinding, SnapshotManifest, VolumeRoom } from '@azimuth/records';
 
 import type { MembershipTarget } from '../core/membership';
 import type { LogIndex, NodeId, Term } from '../core/message';
 import type { RaftMembership, RaftStatus } from '../core/raft-node';
+import type { KeptFile, StateFile } from '../snapshot/state-files';
 
 /** An entry that is durable on a quorum. Empty `data` is a leader's no-op. */
 export interface CommittedEntry {
@@ -11,21 +12,7 @@ export interface CommittedEntry {
   readonly data: Uint8Array;
 }
 
-export interface StateMachineSnapshot {
-  readonly lastIncludedIndex: LogIndex;
-  /**
-   * When set, the chunks contain only the changes since the snapshot up to this index. Null or
-   * absent: the chunks contain the whole state.
-   */
-  readonly baseIndex?: LogIndex | null;
-  readonly chunks: AsyncIterable<Buffer>;
-}
-
-/**
- * The state that a group replicates. The driver calls one method at a time, with one exception: the
- * `chunks` of a snapshot may still be read while later entries are applied. So a snapshot must be a
- * frozen view.
- */
+/** The state that a group replicates. The driver calls one method at a time, except `verify`. */
 export interface StateMachine {
   /** The index of the last applied entry. 0 for an empty state. */
   lastApplied(): LogIndex;
@@ -37,37 +24,25 @@ export interface StateMachine {
    */
   apply(entries: readonly CommittedEntry[]): Promise<readonly unknown[]>;
   /**
-   * Creates a snapshot. With a `baseIndex`, it may contain only the changes since the snapshot up
-   * to that index, if these changes are known and a smaller snapshot is worth it.
+   * The files that hold the state at `lastApplied`. They need not be durable.
+   *
+   * @throws StoreError STATE_CORRUPT; NOT_FOUND: a file went away meanwhile, so ask again
    */
-  createSnapshot(baseIndex: LogIndex | null): Promise<StateMachineSnapshot>;
-  /** Like `createSnapshot`, but returns null instead of a full snapshot. */
-  createChanges?(baseIndex: LogIndex): StateMachineSnapshot | null;
-  /** Says that a stored snapshot has the present state, so the next one may build on it. */
-  resumeChanges?(): void;
+  listFiles(): Promise<readonly StateFile[]>;
   /**
-   * Merges a full snapshot and the snapshots of changes that follow it, oldest first, into one.
-   * Required when the state machine makes snapshots of changes.
+   * Replaces the state by the files that `listFiles` has named on any replica.
+   *
+   * @throws StoreError STATE_CORRUPT
    */
-  mergedSnapshot?(parts: readonly AsyncIterable<Buffer>[]): AsyncIterable<Buffer>;
-  /** Merges consecutive snapshots of changes, oldest first, into one snapshot of changes. */
-  mergedChanges?(parts: readonly AsyncIterable<Buffer>[]): AsyncIterable<Buffer>;
+  restore(files: readonly KeptFile[]): Promise<void>;
   /**
-   * Returns to the state of this machine's own snapshot up to `index`, without reading it.
-   * After false, the state is undefined until `installSnapshot`.
+   * Checks each record while entries are applied. After it, the files can be trusted as they are.
+   *
+   * @throws StoreError STATE_CORRUPT
    */
-  restoreCheckpoint?(index: LogIndex): Promise<boolean>;
-  /** No index before this one will be passed to `restoreCheckpoint` any more. */
-  releaseCheckpoints?(index: LogIndex): Promise<void>;
-  /**
-   * A snapshot from `createSnapshot` may refer to files of this state machine. This converts it
-   * into one that other nodes can use. The snapshot must not be released during the conversion.
-   */
-  wholeSnapshot?(chunks: AsyncIterable<Buffer>): AsyncIterable<Buffer>;
-  /** Snapshots before `index` are gone. The state machine may delete files that only they used. */
-  releaseSnapshots?(index: LogIndex): Promise<void>;
-  /** Replaces the whole state. Afterwards `lastApplied` returns `lastIncludedIndex`. */
-  installSnapshot(lastIncludedIndex: LogIndex, chunks: AsyncIterable<Buffer>): Promise<void>;
+  verify?(): Promise<void>;
+  /** How many bytes of these files the state rewrites over time. */
+  rewrittenBytes?(files: SnapshotManifest['files']): number;
   /**
    * Empties the state. Called when its files cannot be trusted. Snapshot and log then rebuild it.
    */
@@ -85,6 +60,27 @@ export interface StateMachine {
 export type Finding = Omit<MetadataFinding, 'foundMs'>;
 
 export type RaftGroupStatus = Omit<RaftStatus, 'lastIndex'>;
+
+/** Totals since the start of the node. */
+export interface SnapshotCounts {
+  count: number;
+  durationMs: number;
+  /** The part of the duration in which no entry was applied. */
+  pauseMs: number;
+  receivedBytes: number;
+}
+
+/** A snapshot whose files stay until `release` is called. */
+export interface SnapshotLoan {
+  readonly manifest: SnapshotManifest;
+  /**
+   * Returns up to 1 MiB of a file; nothing at its end. The caller compares the checksum.
+   *
+   * @throws StoreError NOT_FOUND for a file of another snapshot; STATE_CORRUPT
+   */
+  read(fileId: string, offset: number): Promise<Buffer>;
+  release(): void;
+}
 
 /** One group, as the service of this node uses it. */
 export interface RaftGroup {
@@ -113,6 +109,15 @@ export interface RaftGroup {
    * @throws StoreError PRECONDITION_FAILED: this replica has not halted there; as `propose`
    */
   skipEntry(entry: Pick<FailedEntry, 'index' | 'term'>): Promise<void>;
+  /**
+   * Makes a snapshot of all that this replica has applied, unless it has one.
+   *
+   * @throws StoreError UNAVAILABLE, DISK_FULL
+   */
+  lendSnapshot(): Promise<SnapshotLoan>;
+  snapshotCounts(): Readonly<SnapshotCounts> | null;
+  /** True when a file of the snapshot has rotted, but all records that can be found are intact. */
+  hasRottenFile(): boolean;
   status(): RaftGroupStatus;
   leader(): NodeId | null;
   /** True when the entry at `index` was in the log when this node started, so it is applied again. */

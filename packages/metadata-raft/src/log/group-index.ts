@@ -27,7 +27,9 @@ export class GroupIndex implements GroupLog {
   #slots: LogSlot[] = [];
   #snapshot: StartMark;
   #hardState: HardState;
-  #sizeBytes = 0;
+  /** `#starts[i]` is the size of all entries that were ever before `#slots[i]`. */
+  #starts: number[] = [];
+  #endBytes = 0;
   #cachedBytes = 0;
   /** The first slot that may still have its entry in memory. */
   #cachedFrom = 0;
@@ -46,8 +48,9 @@ export class GroupIndex implements GroupLog {
     this.#hardState = hardState;
   }
 
-  sizeBytes(): number {
-    return this.#sizeBytes;
+  sizeBytes(after = 0): number {
+    const position = Math.max(0, after - this.#snapshot.index);
+    return this.#endBytes - (this.#starts[position] ?? this.#endBytes);
   }
 
   snapshotIndex(): LogIndex {
@@ -95,7 +98,8 @@ export class GroupIndex implements GroupLog {
     this.#truncateFrom(entry.index);
     this.#slots.push(slot);
     slot.segment.liveEntries += 1;
-    this.#sizeBytes += slot.sizeBytes;
+    this.#starts.push(this.#endBytes);
+    this.#endBytes += slot.sizeBytes;
     this.#cachedBytes += slot.sizeBytes;
     while (this.#cachedBytes > this.#cacheBytesMax && this.#cachedFrom < this.#slots.length - 1) {
       const evicted = this.#slots[this.#cachedFrom];
@@ -116,6 +120,7 @@ export class GroupIndex implements GroupLog {
     const dropCount = isKept ? mark.index - this.#snapshot.index : this.#slots.length;
     for (const slot of this.#slots.slice(0, dropCount)) this.#forget(slot);
     this.#slots = this.#slots.slice(dropCount);
+    this.#starts = this.#starts.slice(dropCount);
     this.#cachedFrom = Math.max(0, this.#cachedFrom - dropCount);
     this.#snapshot = mark;
   }
@@ -126,6 +131,7 @@ export class GroupIndex implements GroupLog {
     this.#hardState = { ...this.#hardState, repairIndex };
     for (const slot of this.#slots) this.#forget(slot);
     this.#slots = [];
+    this.#starts = [];
     this.#cachedFrom = 0;
     // Keep the last known configuration of the group. This node decides nothing by itself.
     this.#snapshot = { index: 0, term: 0, configuration };
@@ -151,12 +157,12 @@ export class GroupIndex implements GroupLog {
       this.#forget(slot, keep + position >= this.#cachedFrom);
     }
     this.#slots.length = keep;
+    this.#endBytes = this.#starts.splice(keep)[0] ?? this.#endBytes;
     this.#cachedFrom = Math.min(this.#cachedFrom, keep);
   }
 
   #forget(slot: LogSlot, isCached = slot.entry !== null): void {
     slot.segment.liveEntries -= 1;
-    this.#sizeBytes -= slot.sizeBytes;
     if (isCached) this.#cachedBytes -= slot.sizeBytes;
   }
 }

@@ -1,5 +1,5 @@
 import type { LogReader } from '../core/log-view';
-import type { ConfigurationRecord, Entry } from '../core/message';
+import type { ConfigurationRecord, Entry, LogIndex } from '../core/message';
 import type { HardState, SnapshotMark } from '../core/ready';
 
 /** The data of one group that must become durable: the persistent part of a `Ready`. */
@@ -35,6 +35,6 @@ export interface GroupLog extends LogReader {
   snapshotConfiguration(): ConfigurationRecord | null;
 
   hardState(): HardState;
-  /** The size of the entries after the snapshot. */
-  sizeBytes(): number;
+  /** The size of the entries after `index`. Default: of all entries. */
+  sizeBytes(index?: LogIndex): number;
 }

@@ -18,8 +18,11 @@ export class MemoryGroupLog implements GroupLog {
     return this.#hardState;
   }
 
-  sizeBytes(): number {
-    return this.#entries.reduce((sum, entry) => sum + entry.data.length, 0);
+  sizeBytes(after = 0): number {
+    return this.#entries.reduce(
+      (sum, { index, data }) => sum + (index > after ? data.length : 0),
+      0,
+    );
   }
 
   snapshotIndex(): LogIndex {

@@ -270,9 +270,14 @@ export class Wal {
     return false;
   }
 
+  /** The size of all segments. */
+  get sizeBytes(): number {
+    return this.#segments.reduce((sum, segment) => sum + segment.endOffset, 0);
+  }
+
   /** The groups whose old entries keep the most disk space in use. */
   groupsToCompact(): readonly string[] {
-    const totalBytes = this.#segments.reduce((sum, segment) => sum + segment.endOffset, 0);
+    const totalBytes = this.sizeBytes;
     const count = this.#groups.size;
     if (totalBytes <= count * this.#options.groupBytesTarget) return [];
     const oldest = this.#segments[0];

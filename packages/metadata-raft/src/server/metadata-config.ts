@@ -3,7 +3,7 @@ import { DEFAULT_GROUP_PLAN_OPTIONS } from '@azimuth/placement';
 import type { ClusterSettings } from '@azimuth/placement';
 import * as z from 'zod';
 
-import { COMPACTION_BYTES_MIN, SILENCE_MS } from '../driver/metadata-driver';
+import { COMPACTION_BYTES_MIN, KEPT_LOG_BYTES, SILENCE_MS } from '../driver/metadata-driver';
 import { APPLY_VERSION } from '../state-machine/group-state-machine';
 
 const profileSchema = z.object({ k: z.number().int().min(1), m: z.number().int().min(0) });
@@ -37,6 +37,11 @@ export const metadataConfigSchema = z.object({
   scrubPeriodMs: z.number().int().min(100).default(86_400_000),
   /** A group makes a snapshot each time its log has grown by this many bytes. */
   snapshotLogBytes: z.number().int().min(4_096).default(COMPACTION_BYTES_MIN),
+  /**
+   * A leader keeps up to this much log for a member that is down, and eight times as much for one
+   * that catches up. It never takes more than half of the space that is to spare.
+   */
+  keptLogBytes: z.coerce.number().int().min(0).default(KEPT_LOG_BYTES),
   /**
    * Space kept free on the volume of `dataDirectory`, for work that must continue when the volume
    * is full. At most a quarter of the volume.

@@ -58,6 +58,22 @@ const GAUGES: Readonly<Record<string, Reading>> = {
     '1 while the replica waits at a log entry that it cannot apply',
     ({ group }) => (group.failedEntry() === null ? 0 : 1),
   ),
+  azimuth_raft_snapshots: ofEachGroup(
+    'Snapshots that this node made since it started',
+    ({ group }) => group.snapshotCounts()?.count ?? 0,
+  ),
+  azimuth_raft_snapshot_seconds: ofEachGroup(
+    'Time until these snapshots were durable, summed up',
+    ({ group }) => (group.snapshotCounts()?.durationMs ?? 0) / 1_000,
+  ),
+  azimuth_raft_snapshot_pause_seconds: ofEachGroup(
+    'The part of that time in which the group applied no entries',
+    ({ group }) => (group.snapshotCounts()?.pauseMs ?? 0) / 1_000,
+  ),
+  azimuth_raft_snapshot_received_bytes: ofEachGroup(
+    'Bytes of snapshots that leaders sent to this node since it started',
+    ({ group }) => group.snapshotCounts()?.receivedBytes ?? 0,
+  ),
   azimuth_metadata_proposals: ofEachGroup(
     'Commands this node proposed as leader since it started',
     ({ proposals }) => proposals,

@@ -39,7 +39,13 @@ import { MembershipReconciler } from './membership/membership-reconciler';
 import { PeerBook } from './membership/peer-book';
 import { askHolders, askPeers, decodeWith, PeerGreeter } from './membership/peer-questions';
 import type { MetadataConfig } from './metadata-config';
-import { keepCopyOfReplica, markStatesDamaged, openMachine, openNodeDisk } from './node-storage';
+import {
+  keepCopyOfReplica,
+  markStatesDamaged,
+  openMachine,
+  openNodeDisk,
+  snapshotDirectory,
+} from './node-storage';
 import { SessionService } from './sessions/session-service';
 
 /** A node that was silent must send steady heartbeats for this long before it counts as up. */
@@ -207,6 +213,7 @@ export class MetadataNode {
       ...options,
       voters: options.peers.map(({ nodeId }) => nodeId),
       disk,
+      openSnapshotDisk: (group) => openNodeDisk(snapshotDirectory(dataDirectory, group), options),
       whenEmpty: await askPeers(options, disk),
       isStateWhole,
       isStateSuspected,

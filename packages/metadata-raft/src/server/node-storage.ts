@@ -2,7 +2,7 @@ import { copyFileSync, linkSync, mkdirSync, readdirSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 
 import type { NodeRuntime } from '@azimuth/clients';
-import { makeSetAside } from '@azimuth/common';
+import { makeSetAside, systemRandom } from '@azimuth/common';
 import type { ClusterSettings } from '@azimuth/placement';
 
 import { faultyLogDisk } from '../disk/faulty-log-disk';
@@ -10,6 +10,7 @@ import { openFileLogDisk } from '../disk/file-log-disk';
 import type { LogDisk } from '../disk/log-disk';
 import type { VolumeReserve } from '../disk/volume-reserve';
 import { STATE_FILE_NAME } from '../log/state-storage';
+import { SnapshotStore } from '../snapshot/snapshot-store';
 import {
   LevelKeyValueStore,
   markStoreDamaged,
@@ -53,7 +54,7 @@ export function markStatesDamaged({ dataDirectory, settings, logger }: NodeStora
 }
 
 /**
- * Sets aside the log, the snapshots and the values before a replica is rebuilt from its peers. The
+ * Sets aside the log and the snapshots before a replica is rebuilt from its peers. The
  * peers may be the ones that are wrong. Hard links make this fast at any size.
  */
 export function keepCopyOfReplica({
@@ -62,7 +63,7 @@ export function keepCopyOfReplica({
   logger,
 }: Pick<NodeStorageOptions, 'dataDirectory' | 'clock' | 'logger'>): void {
   const folder = makeSetAside(dataDirectory, clock.wallMs());
-  const files = ['log', 'values'].flatMap((name) =>
+  const files = ['log', 'snapshots'].flatMap((name) =>
     readdirSync(join(dataDirectory, name), { recursive: true, withFileTypes: true }),
   );
   for (const { parentPath, name } of files.filter((file) => file.isFile())) {
@@ -73,6 +74,16 @@ export function keepCopyOfReplica({
     (name === STATE_FILE_NAME ? copyFileSync : linkSync)(from, to);
   }
   logger.warn({ folder }, 'kept a copy of the replica; delete it when the cluster is healthy');
+}
+
+export function snapshotDirectory(dataDirectory: string, group: string): string {
+  return join(dataDirectory, 'snapshots', group);
+}
+
+/** Opens the snapshots of a group while its node does not run. */
+export async function openSnapshots(dataDirectory: string, group: string): Promise<SnapshotStore> {
+  const disk = await openFileLogDisk(snapshotDirectory(dataDirectory, group));
+  return SnapshotStore.open(disk, systemRandom);
 }
 
 function stateDirectory(dataDirectory: string, group: string): string {

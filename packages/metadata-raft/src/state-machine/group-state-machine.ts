@@ -1,23 +1,22 @@
-import { assert, hasCode, required, requireFormat, StoreError } from '@azimuth/common';
+import { assert, hasCode, required, requireFormat, StoreError, sumOf } from '@azimuth/common';
 import { decodeRecord, encodeRecord } from '@azimuth/records';
-import type { Command, SessionResponse, StateMark } from '@azimuth/records';
+import type { Command, SessionResponse, SnapshotFile, StateMark } from '@azimuth/records';
 
 import { ApplyError } from '../driver/apply-error';
-import type { CommittedEntry, StateMachine, StateMachineSnapshot } from '../driver/state-machine';
+import type { CommittedEntry, StateMachine } from '../driver/state-machine';
+import type { KeptFile, StateFile } from '../snapshot/state-files';
 import type { CommandContext } from './command-context';
 import { CommandLedger } from './command-ledger';
 import { countersOf, counterValues } from './counters';
 import type { Counters } from './counters';
 import { CheckedStore } from './engine/checked-store';
-import type { KeyValueStore, ValueReference } from './engine/key-value-store';
-import { changedChunks, decodeChunks, snapshotChunks, wholeChunks } from './engine/snapshot-codec';
-import { mergedChunks } from './engine/snapshot-merge';
-import { StateScan } from './engine/state-scan';
+import type { KeyValueStore, StoreFiles } from './engine/key-value-store';
+import { ALL_RECORDS, StateScan } from './engine/state-scan';
 import { decodeEntry, describeFailure } from './entry-codec';
 import type { DecodedEntry } from './entry-codec';
 
 const META_KEY = Buffer.from('m');
-const FORMAT_VERSION = 4;
+const FORMAT_VERSION = 5;
 const NO_PAGE = new Uint8Array(0);
 /**
  * Version of the code that applies entries. Raise it with every change to the effect of an entry or
@@ -134,7 +133,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   ): Promise<GroupStateMachine<T>> {
     const machine = new GroupStateMachine(store, create, scanPeriodMs, applyVersion);
     try {
-      // Without its index record, the store is new or the install of a snapshot was interrupted.
+      // Without its index record, the store is new or a restore was interrupted.
       if (store.get(META_KEY) === undefined) await store.clear();
       await machine.#load();
     } catch (error) {
@@ -201,9 +200,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
 
   async #rollBack(): Promise<void> {
     this.#isRollingBack = true;
-    await this.#load().catch((error: unknown) => {
-      throw this.#markIfCorrupt(error);
-    });
+    await this.#markingDamage(this.#load());
     this.#isRollingBack = false;
   }
 
@@ -258,102 +255,43 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     return answers;
   }
 
-  /** @throws StoreError STATE_CORRUPT when the state is known to be damaged */
-  createSnapshot(baseIndex: number | null = null): Promise<StateMachineSnapshot> {
+  listFiles(): Promise<readonly StateFile[]> {
     if (this.#isDamaged) return Promise.reject(new StoreError('STATE_CORRUPT'));
-    const changes = baseIndex === null ? null : this.createChanges(baseIndex);
-    return Promise.resolve(
-      changes ?? this.#snapshotOf(snapshotChunks(this.#store, this.#lastApplied), null),
-    );
+    return this.#markingDamage(this.#files.list());
   }
 
-  createChanges(baseIndex: number): StateMachineSnapshot | null {
-    if (this.#isDamaged) return null;
-    const chunks = changedChunks(this.#store, baseIndex, this.#lastApplied);
-    return chunks === null ? null : this.#snapshotOf(chunks, baseIndex);
-  }
-
-  resumeChanges(): void {
-    this.#store.separation?.resumeChanges(this.#lastApplied);
-  }
-
-  #snapshotOf(chunks: AsyncIterable<Buffer>, baseIndex: number | null): StateMachineSnapshot {
-    const lastIncludedIndex = this.#lastApplied;
-    const completeCheckpoint = this.#store.checkpoints?.begin(lastIncludedIndex);
-    return { lastIncludedIndex, baseIndex, chunks: this.#soundChunks(chunks, completeCheckpoint) };
-  }
-
-  mergedSnapshot(parts: readonly AsyncIterable<Buffer>[]): AsyncIterable<Buffer> {
-    return mergedChunks(parts);
-  }
-
-  mergedChanges(parts: readonly AsyncIterable<Buffer>[]): AsyncIterable<Buffer> {
-    return mergedChunks(parts, 'changes');
-  }
-
-  async restoreCheckpoint(index: number): Promise<boolean> {
+  async restore(files: readonly KeptFile[]): Promise<void> {
+    // The time is unknown until the new content is loaded.
+    this.#nowMs = 0;
     await this.stateScan.discard();
-    try {
-      if ((await this.#store.checkpoints?.restore(index)) !== true) return false;
-      await this.#load();
-      return this.#lastApplied === index;
-    } catch (error) {
-      if (hasCode(error, 'STATE_CORRUPT')) return false;
-      throw error;
-    }
+    await this.#markingDamage(this.#files.restore(files).then(() => this.#load()));
+    // A flipped byte in its key hides the record of the applied index.
+    if (this.#lastApplied === 0) throw new StoreError('STATE_CORRUPT', { record: 'm' });
   }
 
-  async releaseCheckpoints(index: number): Promise<void> {
-    await this.#store.checkpoints?.remove(index);
+  async verify(): Promise<void> {
+    await this.#markingDamage(this.#files.verify());
+    await this.#markingDamage(this.#records.readAll(ALL_RECORDS, () => undefined));
   }
 
-  wholeSnapshot(chunks: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
-    const { separation } = this.#store;
-    if (separation === undefined) return chunks;
-    // The state most likely still refers to the same value as the snapshot, so the state is
-    // damaged.
-    const resolve = (reference: ValueReference): Buffer => {
-      try {
-        return separation.read(reference);
-      } catch (error) {
-        throw this.#markIfCorrupt(error);
-      }
-    };
-    return wholeChunks(chunks, resolve);
+  rewrittenBytes(files: readonly SnapshotFile[]): number {
+    const store = this.#files;
+    return sumOf(files.map(({ name, sizeBytes }) => (store.isRewritten(name) ? sizeBytes : 0)));
   }
 
-  async releaseSnapshots(index: number): Promise<void> {
-    await this.#store.separation?.release(index);
+  get #files(): StoreFiles {
+    return required(this.#store.files, 'files of the store');
   }
 
   async reclaim(): Promise<boolean> {
     return (await this.#store.reclaim?.()) ?? true;
   }
 
-  async installSnapshot(lastIncludedIndex: number, chunks: AsyncIterable<Buffer>): Promise<void> {
-    // The time is unknown until the new content is loaded.
-    this.#nowMs = 0;
-    await this.stateScan.discard();
-    await this.#store.checkpoints?.remove();
-    await this.#store.clear();
-    let meta: Buffer | null = null;
-    const { separation } = this.#store;
-    const resolve =
-      separation === undefined ? null : (at: ValueReference): Buffer => separation.read(at);
-    for await (const batch of decodeChunks(chunks, resolve)) {
-      meta = batch.find(({ key }) => key.equals(META_KEY))?.value ?? meta;
-      const operations = batch.filter(({ key }) => !key.equals(META_KEY));
-      if (operations.length > 0) await this.#store.write(operations);
-    }
-    await this.#store.write([{ key: META_KEY, value: required(meta, 'index of the snapshot') }]);
-    await this.#load();
-    assert(this.#lastApplied === lastIncludedIndex, 'snapshot of another index');
-  }
-
   async reset(): Promise<void> {
     this.#nowMs = 0;
     await this.stateScan.discard();
     await this.#store.clear();
+    this.#isDamaged = false;
     await this.#load();
   }
 
@@ -395,20 +333,11 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     return bytes.toString('hex');
   }
 
-  /**
-   * Marks the store as damaged when a record is. Otherwise each start would find the same damage
-   * again.
-   */
-  async *#soundChunks(
-    chunks: AsyncIterable<Buffer>,
-    completeCheckpoint?: () => Promise<void>,
-  ): AsyncGenerator<Buffer> {
-    try {
-      yield* chunks;
-      await completeCheckpoint?.();
-    } catch (error) {
+  /** Without the mark, each start would find the same damage again. */
+  #markingDamage<Result>(work: Promise<Result>): Promise<Result> {
+    return work.catch((error: unknown) => {
       throw this.#markIfCorrupt(error);
-    }
+    });
   }
 
   #markIfCorrupt(error: unknown): unknown {

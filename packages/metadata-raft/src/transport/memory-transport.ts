@@ -25,10 +25,10 @@ export class MemoryTransportHub {
       send: (to, messages) => {
         setImmediate(() => receiverOf(to)?.receive(messages));
       },
-      sendSnapshot: (to, transfer) => {
+      sendSnapshot: (to, request) => {
         const receiver = receiverOf(to);
         if (receiver === undefined) return Promise.reject(new StoreError('UNAVAILABLE', { to }));
-        return receiver.receiveSnapshot(transfer);
+        return receiver.receiveSnapshot(request);
       },
       close: () => {
         this.#receivers.delete(node);

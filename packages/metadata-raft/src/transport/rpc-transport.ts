@@ -1,15 +1,15 @@
 import { StoreError } from '@azimuth/common';
 import type { Clock, Logger, Random } from '@azimuth/common';
 import { raftService } from '@azimuth/proto';
-import type { MessageBatch, SnapshotChunk, SnapshotResult } from '@azimuth/proto';
+import type { MessageBatch, SnapshotResult, SnapshotStep } from '@azimuth/proto';
 import { peerOf, toServiceError } from '@azimuth/rpc';
 import type { PeerAddress, Registration, TlsMaterial } from '@azimuth/rpc';
-import type { sendUnaryData, ServerReadableStream } from '@grpc/grpc-js';
+import type { sendUnaryData, ServerReadableStream, ServerUnaryCall } from '@grpc/grpc-js';
 
 import type { NodeId } from '../core/message';
 import { PeerStream } from './peer-stream';
-import { receiveSnapshotStream, sendSnapshotStream } from './snapshot-stream';
-import type { RaftTransport, SnapshotTransfer, TransportReceiver } from './transport';
+import { callInstallSnapshot, decodeSnapshotRequest, encodeSnapshotAnswer } from './snapshot-call';
+import type { RaftTransport, TransportReceiver } from './transport';
 import { decodeMessage } from './wire-message';
 
 type Empty = Record<string, never>;
@@ -94,10 +94,10 @@ export function createRpcTransport(options: RpcTransportOptions): RpcTransport {
       receiver = to;
     },
     send: (to, messages) => streams.get(to)?.send(messages),
-    sendSnapshot: (to, transfer) => {
+    sendSnapshot: (to, request) => {
       const stream = streams.get(to);
       if (stream === undefined) return Promise.reject(new StoreError('INVALID_ARGUMENT', { to }));
-      return sendSnapshotStream(stream.stub, transfer, clock);
+      return callInstallSnapshot(stream.stub, request);
     },
     close: () => {
       receiver = null;
@@ -147,17 +147,13 @@ function makeRegistration(
         call.on('error', () => undefined);
       },
       InstallSnapshot(
-        call: ServerReadableStream<SnapshotChunk, SnapshotResult>,
+        call: ServerUnaryCall<SnapshotStep, SnapshotResult>,
         done: sendUnaryData<SnapshotResult>,
       ): void {
         const receive = async (): Promise<SnapshotResult> => {
           const { sender, to } = requireSender(call);
-          const transfer: SnapshotTransfer = await receiveSnapshotStream(call);
-          if (transfer.from !== sender) {
-            throw new StoreError('PERMISSION_DENIED', { nodeId: sender });
-          }
-          const { isAccepted, term } = await to.receiveSnapshot(transfer);
-          return { accepted: isAccepted, term };
+          const request = decodeSnapshotRequest(sender, call.request);
+          return encodeSnapshotAnswer(await to.receiveSnapshot(request));
         };
         receive().then(
           (result) => done(null, result),

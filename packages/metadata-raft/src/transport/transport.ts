@@ -1,25 +1,38 @@
-import type { ConfigurationRecord, LogIndex, Message, NodeId, Term } from '../core/message';
+import type { SnapshotManifest } from '@azimuth/records';
+
+import type { Message, NodeId, Term } from '../core/message';
 
 export interface GroupMessage {
   readonly group: string;
   readonly message: Message;
 }
 
-/** A snapshot that is being transferred. `chunks` can be read only once. */
-export interface SnapshotTransfer {
+export interface FilePosition {
+  readonly fileId: string;
+  readonly offset: number;
+}
+
+export interface SnapshotPiece extends FilePosition {
+  readonly data: Buffer;
+}
+
+/** One step of a transfer. Each has its own deadline, so a transfer may take any time. */
+export interface SnapshotRequest {
   readonly group: string;
   readonly from: NodeId;
   readonly term: Term;
-  readonly lastIncludedIndex: LogIndex;
-  readonly lastIncludedTerm: Term;
-  /** The configuration at the last included index. */
-  readonly configuration: ConfigurationRecord;
-  readonly chunks: AsyncIterable<Buffer>;
+  /** The last index of the snapshot. */
+  readonly index: number;
+  /** Only in the first step. */
+  readonly manifest: SnapshotManifest | null;
+  /** What the last answer wanted. */
+  readonly piece: SnapshotPiece | null;
 }
 
 export interface SnapshotAnswer {
-  readonly isAccepted: boolean;
-  readonly term: Term;
+  /** `done`: the snapshot is durable, or not needed. `refused`: the transfer must begin again. */
+  readonly state: 'receiving' | 'done' | 'refused';
+  readonly wanted: FilePosition | null;
 }
 
 /** Receives the messages from other nodes. The transport has authenticated the senders. */
@@ -27,8 +40,7 @@ export interface TransportReceiver {
   receive(messages: readonly GroupMessage[]): void;
   /** The connection from this node has ended. Its process may have died. */
   disconnected?(from: NodeId): void;
-  /** Resolves when the snapshot is durable on this node, or refused. */
-  receiveSnapshot(transfer: SnapshotTransfer): Promise<SnapshotAnswer>;
+  receiveSnapshot(request: SnapshotRequest): Promise<SnapshotAnswer>;
 }
 
 /**
@@ -38,7 +50,7 @@ export interface RaftTransport {
   start(receiver: TransportReceiver): void;
   /** Never blocks and never throws. Drops messages that do not fit in the queue. */
   send(to: NodeId, messages: readonly GroupMessage[]): void;
-  /** @throws StoreError UNAVAILABLE when the stream breaks. */
-  sendSnapshot(to: NodeId, transfer: SnapshotTransfer): Promise<SnapshotAnswer>;
+  /** @throws StoreError UNAVAILABLE, TIMEOUT, and the errors of the receiver. */
+  sendSnapshot(to: NodeId, request: SnapshotRequest): Promise<SnapshotAnswer>;
   close(): Promise<void>;
 }

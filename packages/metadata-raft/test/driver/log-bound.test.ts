@@ -3,7 +3,6 @@ import type { StateMark } from '@azimuth/records';
 
 import { MetadataDriver } from '../../src/driver/metadata-driver';
 import type { Finding } from '../../src/driver/state-machine';
-import { MemoryKeyValueStore } from '../../src/state-machine/engine/memory-key-value-store';
 import { SeparatedStore } from '../../src/state-machine/engine/separated-store';
 import { encodeEntry } from '../../src/state-machine/entry-codec';
 import { MemoryTransportHub } from '../../src/transport/memory-transport';
@@ -17,6 +16,7 @@ import {
   START_MS,
 } from '../state-machine/index-fixture';
 import type { IndexMachine } from '../state-machine/index-fixture';
+import { TableStore } from '../state-machine/table-store';
 
 const KIB = 1024;
 const COMPACTION_BYTES = 16 * KIB;
@@ -28,7 +28,8 @@ const BODY = 'x'.repeat(2_000);
 class Lonely {
   readonly log = new RamDisk();
   readonly values = new RamDisk();
-  base = new MemoryKeyValueStore();
+  readonly snapshots = new RamDisk();
+  base = new TableStore();
   readonly fatal: unknown[] = [];
   readonly findings: Finding[] = [];
   driver!: MetadataDriver;
@@ -41,6 +42,7 @@ class Lonely {
       nodeId: 'n1',
       voters: ['n1'],
       disk: this.log,
+      openSnapshotDisk: (name) => Promise.resolve(name === GROUP ? this.snapshots : new RamDisk()),
       whenEmpty: 'bootstrap',
       isStateWhole: false,
       transport: new MemoryTransportHub().transport('n1'),
@@ -55,7 +57,7 @@ class Lonely {
       wal: { segmentBytesMax: SEGMENT_BYTES, groupBytesTarget: 2 * COMPACTION_BYTES },
     });
     this.#group = this.driver.addGroup(GROUP, this.machine);
-    for (const name of idleGroups) this.driver.addGroup(name, await openIndex());
+    for (const name of idleGroups) this.driver.addGroup(name, await openIndex(new TableStore()));
     await this.driver.start();
     while (this.#group.status().role !== 'leader') await systemClock.sleep(1);
   }
@@ -84,10 +86,8 @@ class Lonely {
 
   /** Nothing that was not synced is believed. */
   async cutPower(): Promise<void> {
-    // A power cut leaves no time for a last snapshot.
-    this.machine.createChanges = () => null;
     await this.driver.close();
-    this.base = new MemoryKeyValueStore();
+    this.base = new TableStore();
     await this.start();
   }
 }
@@ -98,7 +98,7 @@ function stopSnapshots(disk: RamDisk): () => void {
   let letGo = (): void => undefined;
   const isReleased = new Promise<void>((resolve) => (letGo = resolve));
   disk.open = async (name) => {
-    if (name.startsWith('snapshot-')) await isReleased;
+    await isReleased;
     return open(name);
   };
   return letGo;
@@ -113,18 +113,15 @@ describe('the log and the snapshots of a group', () => {
 
   afterEach(() => node.driver.close());
 
-  it('the log is bounded however many objects there are, by snapshots of changes', async () => {
+  it('the log is bounded however many objects there are', async () => {
     await node.start();
     let logBytesMax = 0;
-    let filesMax = 0;
     for (let key = 0; key < 400; key += 1) {
       await node.put(`key-${key}`);
       logBytesMax = Math.max(logBytesMax, await node.logBytes());
-      filesMax = Math.max(filesMax, (await node.names('snapshot-')).length);
     }
     // One snapshot's worth before the last snapshot, one since, and what comes while it is made.
     expect(logBytesMax).toBeLessThan(3 * COMPACTION_BYTES);
-    expect(filesMax).toBeGreaterThan(2);
     const index = node.machine.lastApplied();
     const before = await node.scanState();
     await node.cutPower();
@@ -133,63 +130,6 @@ describe('the log and the snapshots of a group', () => {
     // Every record and every body is read.
     expect((await node.scanState())?.index).toBe(node.machine.lastApplied());
     expect(before?.index).toBe(index);
-    expect(node.fatal).toEqual([]);
-  });
-
-  it('a growing state merges its snapshots of changes, and never writes all of itself again', async () => {
-    await node.start();
-    const seen = new Set<string>();
-    let keys = 0;
-    for (let names: string[] = []; names.length === seen.size; keys += 1) {
-      // Overwrites delete bodies that earlier snapshots have.
-      await node.put(`key-${keys % 10 === 9 ? Math.floor(keys / 10) : keys}`);
-      await systemClock.sleep(1);
-      names = (await node.names('snapshot-')).filter((name) => !name.endsWith('.part'));
-      for (const name of names) seen.add(name);
-    }
-    expect((await node.names('snapshot-'))[0]).toBe([...seen][0]);
-    const storedKeys = async (): Promise<unknown> =>
-      (await node.base.range({ from: Buffer.of(0), to: Buffer.of(0xff) }).next(1e6)).map(([key]) =>
-        key.toString('hex'),
-      );
-    const [index, before] = [node.machine.lastApplied(), await storedKeys()];
-    await node.cutPower();
-    while (node.machine.lastApplied() < index) await systemClock.sleep(1);
-    expect(await storedKeys()).toEqual(before);
-    expect([node.fatal, node.findings]).toEqual([[], []]);
-  });
-
-  it('a damaged whole snapshot is replaced though changes continue it meanwhile', async () => {
-    await node.start();
-    let keys = 0;
-    const putUntil = async (isDone: (names: string[]) => boolean): Promise<void> => {
-      while (!isDone(await node.names('snapshot-'))) {
-        await node.put(`key-${keys}`);
-        keys += 1;
-      }
-    };
-    await putUntil((names) => names.length === 2 && !names.some((name) => name.endsWith('.part')));
-    const [whole, before] = await node.names('snapshot-');
-    node.log.flipLive(whole!, 60);
-    const open = node.log.open.bind(node.log);
-    node.log.open = async (name) => {
-      if (name === whole) {
-        node.log.open = open;
-        await putUntil((names) => names.at(-1) !== before);
-        await node.put('so that the snapshot is marked in the log');
-      }
-      return open(name);
-    };
-    await node.driver.verifySnapshots(() => Promise.resolve());
-    expect(node.findings).toEqual([{ group: GROUP, problem: 'snapshot', remedy: 'local' }]);
-    for (let wait = 0; wait < 400 && (await node.names('snapshot-')).includes(whole!); wait += 1) {
-      await systemClock.sleep(5);
-    }
-    expect(await node.names('snapshot-')).not.toContain(whole);
-    const index = node.machine.lastApplied();
-    await node.cutPower();
-    await node.put('key-7');
-    expect(node.machine.lastApplied()).toBeGreaterThan(index);
     expect(node.fatal).toEqual([]);
   });
 
@@ -207,7 +147,7 @@ describe('the log and the snapshots of a group', () => {
   it('snapshots that do not keep up stop the writers, not the disk', async () => {
     // With another group beside it: nobody presses one that has more than its share of the log.
     await node.start(['index-1']);
-    const letGo = stopSnapshots(node.log);
+    const letGo = stopSnapshots(node.snapshots);
     // Few of them are most of the log: to cut off half of the entries is not enough.
     const smallOnes = 12;
     let keys = 0;

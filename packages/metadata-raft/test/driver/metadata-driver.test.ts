@@ -1,8 +1,9 @@
+import { readdirSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
+import { seededRandom, silentLogger, StoreError, systemClock } from '@azimuth/common';
 
 import { DEFAULT_RAFT_CONFIG } from '../../src/core/config';
 import { MetadataDriver } from '../../src/driver/metadata-driver';
@@ -10,6 +11,8 @@ import type { MetadataDriverOptions } from '../../src/driver/metadata-driver';
 import type { RaftGroup } from '../../src/driver/state-machine';
 import { openFileLogDisk } from '../../src/disk/file-log-disk';
 import { MemoryTransportHub } from '../../src/transport/memory-transport';
+import type { RaftTransport, SnapshotRequest } from '../../src/transport/transport';
+import { RamDisk } from '../log/ram-disk';
 import { encodeCommand, RegisterMachine } from './register-machine';
 
 const VOTERS = ['n1', 'n2', 'n3'];
@@ -24,6 +27,7 @@ interface Node {
 class Cluster {
   readonly hub = new MemoryTransportHub();
   readonly nodes = new Map<string, Node>();
+  readonly snapshots = Object.fromEntries(VOTERS.map((id) => [id, new RamDisk()]));
   readonly fatal: unknown[] = [];
   readonly #directory: string;
 
@@ -36,6 +40,7 @@ class Cluster {
       nodeId: id,
       voters: VOTERS,
       disk: await openFileLogDisk(join(this.#directory, id)),
+      openSnapshotDisk: () => Promise.resolve(this.snapshots[id]!),
       whenEmpty: 'bootstrap',
       isStateWhole: true,
       transport: this.hub.transport(id),
@@ -192,22 +197,138 @@ describe('metadata driver over real files', () => {
     expect(second.machine.registers.get('a')?.value).toBe('1');
   });
 
-  it('brings a node up to date with a snapshot when the log is gone (pitfall 25)', async () => {
-    const more = { compactionBytesMin: 4096, trailingEntries: 4, logBytesMax: 1e9 };
-    for (const id of VOTERS) await cluster.start(id, more);
-    const leader = await cluster.leader();
-    const late = VOTERS.find((id) => id !== leader.id)!;
-    await cluster.stop(late);
-    for (let round = 0; round < 20; round += 1) {
-      await Promise.all(
-        Array.from({ length: 20 }, (_, key) =>
-          leader.group.propose(write(String(key), String(round).repeat(20))),
-        ),
-      );
+  describe('a follower that is far behind', () => {
+    const COMPACTING = { compactionBytesMin: 4096, trailingEntries: 4, logBytesMax: 1e9 };
+    let pieces: string[];
+    /** Called before each step of a transfer. It may throw. */
+    let onStep: (request: SnapshotRequest) => Promise<void> | void;
+    let leader: Node;
+    let late: string;
+
+    function start(id: string, more: Partial<MetadataDriverOptions> = {}): Promise<Node> {
+      const transport = cluster.hub.transport(id);
+      const sendSnapshot: RaftTransport['sendSnapshot'] = async (to, request) => {
+        await onStep(request);
+        if (request.piece !== null) pieces.push(request.piece.fileId);
+        return transport.sendSnapshot(to, request);
+      };
+      return cluster.start(id, {
+        ...COMPACTING,
+        transport: { ...transport, sendSnapshot },
+        ...more,
+      });
     }
-    const { machine } = await cluster.start(late, more);
-    await eventually(() => machine.lastApplied() === leader.machine.lastApplied());
-    expect(await machine.stateHash()).toBe(await leader.machine.stateHash());
+
+    async function fill(): Promise<void> {
+      for (let round = 0; round < 20; round += 1) {
+        const keys = Array.from({ length: 20 }, (_, key) => String(key));
+        await Promise.all(
+          keys.map((key) => leader.group.propose(write(key, `${round}`.repeat(20)))),
+        );
+      }
+    }
+
+    async function leaveBehind(more: Partial<MetadataDriverOptions>): Promise<void> {
+      [pieces, onStep] = [[], () => undefined];
+      for (const id of VOTERS) await start(id, more);
+      leader = await cluster.leader();
+      late = VOTERS.find((id) => id !== leader.id)!;
+      await cluster.stop(late);
+      await eventually(() => leader.group.membership().members.some(({ isAlive }) => !isAlive));
+      await fill();
+    }
+
+    async function expectCaughtUp(): Promise<void> {
+      const { machine } = await eventually(() => {
+        const node = cluster.nodes.get(late);
+        return node?.machine.lastApplied() === leader.machine.lastApplied() && node;
+      });
+      expect(await machine.stateHash()).toBe(await leader.machine.stateHash());
+    }
+
+    it('needs no snapshot while the log is within its budget, and the log shrinks afterwards', async () => {
+      await leaveBehind({ wal: { segmentBytesMax: 1024 } });
+      const segments = (): number => readdirSync(join(directory, leader.id)).length;
+      const before = segments();
+      await start(late);
+      await expectCaughtUp();
+      expect(pieces).toEqual([]);
+      await eventually(() => segments() < before / 2);
+    });
+
+    it.each([
+      ['the log is over its budget', { keptLogBytes: 8192 }],
+      [
+        'the volume has no space to spare',
+        { volume: { room: 'ample', unneededBytes: 0, hasRoomFor: () => true } },
+      ],
+    ] as const)('gets a snapshot when %s (pitfall 25)', async (_, more) => {
+      await leaveBehind(more);
+      await start(late);
+      await expectCaughtUp();
+      expect(pieces.length).toBeGreaterThan(20);
+    });
+
+    it('gets each file once, though the connection breaks and it restarts, and the leader moves on', async () => {
+      await leaveBehind({ keptLogBytes: 16_384 });
+      const indexes = new Set<number>();
+      const mishaps = new Map<number, () => Promise<unknown>>([
+        [5, fill],
+        [12, () => cluster.stop(late).then(() => start(late))],
+      ]);
+      onStep = async ({ index }) => {
+        indexes.add(index);
+        const mishap = mishaps.get(pieces.length);
+        if (!mishaps.delete(pieces.length)) return;
+        await mishap?.();
+        throw new StoreError('UNAVAILABLE');
+      };
+      await start(late);
+      await eventually(() => mishaps.size === 0);
+      await expectCaughtUp();
+      expect(indexes.size).toBe(1);
+      expect(pieces).toEqual([...new Set(pieces)]);
+    });
+
+    it('asks again for a file that was damaged on its way', async () => {
+      await leaveBehind({ keptLogBytes: 0 });
+      onStep = ({ piece }) => {
+        if (piece !== null && pieces.length === 3) piece.data[0]! ^= 1;
+      };
+      await start(late);
+      await expectCaughtUp();
+      expect(pieces[4]).toBe(pieces[3]);
+    });
+
+    it('takes nothing of a snapshot for which it has no room', async () => {
+      await leaveBehind({ keptLogBytes: 0 });
+      let offers = 0;
+      onStep = () => void (offers += 1);
+      const hasRoomFor = (sizeBytes: number): boolean => sizeBytes < 1_000 || offers > 3;
+      await start(late, { volume: { room: 'ample', unneededBytes: 0, hasRoomFor } });
+      await eventually(() => offers > 1);
+      if (offers <= 3) expect(pieces).toEqual([]);
+      await expectCaughtUp();
+    });
+  });
+
+  it('lends a snapshot of all that is applied, whose files stay while the state moves on', async () => {
+    const { group } = await cluster.start('n1', { voters: ['n1'] });
+    await cluster.leader();
+    const index = await group.propose(write('a', 'first'));
+    const loan = await group.lendSnapshot();
+    expect(loan.manifest.index).toBe(index);
+    const { id } = loan.manifest.files[1]!;
+    const renew = async (): Promise<void> => {
+      await group.propose(write('a', 'later'));
+      (await group.lendSnapshot()).release();
+    };
+    for (let round = 0; round < 2; round += 1) await renew();
+    expect((await loan.read(id, 0)).toString()).toContain('first');
+    await expect(loan.read('../log', 0)).rejects.toMatchObject({ code: 'NOT_FOUND' });
+    loan.release();
+    for (let round = 0; round < 2; round += 1) await renew();
+    expect(await cluster.snapshots['n1']!.list()).not.toContain(id);
   });
 
   it('rebuilds a state machine that was not closed', async () => {

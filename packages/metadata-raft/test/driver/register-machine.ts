@@ -1,11 +1,10 @@
 import { createHash } from 'node:crypto';
+import { buffer } from 'node:stream/consumers';
 
 import type { LogIndex } from '../../src/core/message';
-import type {
-  CommittedEntry,
-  StateMachine,
-  StateMachineSnapshot,
-} from '../../src/driver/state-machine';
+import type { CommittedEntry, StateMachine } from '../../src/driver/state-machine';
+import type { KeptFile, StateFile } from '../../src/snapshot/state-files';
+import { RamDisk } from '../log/ram-disk';
 
 /** What a command does: register `key` takes `value`; `id` is unique. */
 export interface RegisterCommand {
@@ -37,6 +36,8 @@ export function decodeCommand(data: Uint8Array): RegisterCommand {
 export class RegisterMachine implements StateMachine {
   readonly registers = new Map<string, Register>();
   readonly #onApply: (entry: CommittedEntry) => void;
+  readonly #disk = new RamDisk();
+  #life = 0;
   #lastApplied: LogIndex = 0;
 
   constructor(onApply: (entry: CommittedEntry) => void = () => undefined) {
@@ -67,26 +68,37 @@ export class RegisterMachine implements StateMachine {
     return Promise.resolve(results);
   }
 
-  createSnapshot(): Promise<StateMachineSnapshot> {
-    const text = JSON.stringify(this.#document());
-    const chunks = async function* (): AsyncGenerator<Buffer> {
-      const bytes = Buffer.from(text);
-      for (let from = 0; from < bytes.length; from += 256) {
-        await Promise.resolve();
-        yield bytes.subarray(from, from + 256);
-      }
-    };
-    return Promise.resolve({ lastIncludedIndex: this.#lastApplied, chunks: chunks() });
+  /** Each register has a file, which is replaced when the register has changed. */
+  listFiles(): Promise<readonly StateFile[]> {
+    const { lastApplied, registers } = this.#document();
+    const parts = [
+      [lastApplied, null] as const,
+      ...registers.map((each) => [each[1].version, each] as const),
+    ];
+    return Promise.resolve(
+      parts.map(([version, register]) => {
+        const name = `${this.#life}-${register === null ? 'index' : 'register'}-${version}`;
+        const bytes = Buffer.from(JSON.stringify(register ?? version).padEnd(100));
+        if (this.#disk.contents(name).length === 0) this.#disk.put(name, bytes);
+        return { name, sizeBytes: bytes.length, address: this.#disk.addressOf(name) };
+      }),
+    );
   }
 
-  async installSnapshot(lastIncludedIndex: LogIndex, chunks: AsyncIterable<Buffer>): Promise<void> {
-    const parts: Buffer[] = [];
-    for await (const chunk of chunks) parts.push(chunk);
-    const document = JSON.parse(Buffer.concat(parts).toString('utf8')) as Document;
-    if (document.lastApplied !== lastIncludedIndex) throw new Error('snapshot of another index');
+  /** The registers are in memory and intact, so the files are written anew. */
+  verify(): Promise<void> {
+    this.#life += 1;
+    return Promise.resolve();
+  }
+
+  async restore(files: readonly KeptFile[]): Promise<void> {
+    const parts: unknown[] = [];
+    for (const file of files) parts.push(JSON.parse((await buffer(file.read())).toString()));
+    const [lastApplied, ...registers] = parts;
+    const document = { lastApplied, registers } as Document;
     this.registers.clear();
     for (const [key, register] of document.registers) this.registers.set(key, register);
-    this.#lastApplied = lastIncludedIndex;
+    this.#lastApplied = document.lastApplied;
   }
 
   reset(): Promise<void> {

@@ -1,4 +1,4 @@
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -10,11 +10,23 @@ import type { MetadataDriverOptions } from '../../src/driver/metadata-driver';
 import type { Finding, RaftGroup } from '../../src/driver/state-machine';
 import { openFileLogDisk } from '../../src/disk/file-log-disk';
 import { MemoryTransportHub } from '../../src/transport/memory-transport';
+import { RamDisk } from '../log/ram-disk';
 import { encodeCommand, RegisterMachine } from './register-machine';
 
 const VOTERS = ['n1', 'n2', 'n3'];
 /** A turn of proposals alone is more than six times as long, which is another story. */
-const COMPACTING = { compactionBytesMin: 2048, trailingEntries: 4, logBytesMax: 1e9 };
+const COMPACTING = {
+  compactionBytesMin: 2048,
+  trailingEntries: 4,
+  logBytesMax: 1e9,
+  keptLogBytes: 0,
+};
+
+const FILE = /^[0-9a-f]{24}$/;
+const DAMAGES = [
+  ['the manifest', /^manifest-/],
+  ['a file', FILE],
+] as const;
 
 interface Node {
   readonly id: string;
@@ -40,11 +52,13 @@ async function eventually<T>(probe: () => T | undefined | false): Promise<T> {
 /** What one metadata node finds damaged on its own disk it gets back without an operator. */
 describe('damage of what a metadata node stores', () => {
   let directory: string;
+  let snapshots: Record<string, RamDisk>;
   const hub = new MemoryTransportHub();
   const nodes = new Map<string, Node>();
 
   beforeEach(async () => {
     directory = await mkdtemp(join(tmpdir(), 'azimuth-healing-'));
+    snapshots = Object.fromEntries(VOTERS.map((id) => [id, new RamDisk()]));
   });
 
   afterEach(async () => {
@@ -59,6 +73,7 @@ describe('damage of what a metadata node stores', () => {
       nodeId: id,
       voters: VOTERS,
       disk: await openFileLogDisk(join(directory, id)),
+      openSnapshotDisk: () => Promise.resolve(snapshots[id]!),
       whenEmpty: 'bootstrap',
       isStateWhole: true,
       transport: hub.transport(id),
@@ -107,20 +122,18 @@ describe('damage of what a metadata node stores', () => {
   }
 
   /** Damages the snapshots, once none is being written. */
-  async function flip(id: string, offset: number): Promise<void> {
+  async function flip(id: string, pattern = FILE): Promise<void> {
     let names: readonly string[] = [];
     for (let calm = 0; calm < 10; calm += 1) {
       await systemClock.sleep(5);
-      const found = (await readdir(join(directory, id))).filter((name) => /^snapshot-/.test(name));
+      const found = await snapshots[id]!.list();
       if (found.join() !== names.join()) calm = 0;
       names = found;
     }
-    for (const name of names) {
-      const path = join(directory, id, name);
-      const bytes = await readFile(path);
-      bytes.writeUInt8(bytes.readUInt8(offset) ^ 0x20, offset);
-      await writeFile(path, bytes);
-    }
+    snapshots[id]!.flipLive(
+      names.findLast((name) => pattern.test(name))!,
+      60,
+    );
   }
 
   async function expectEqualReplicas(): Promise<void> {
@@ -133,23 +146,23 @@ describe('damage of what a metadata node stores', () => {
     }
   }
 
-  it.each([
-    ['its header', 9],
-    ['a chunk', 60],
-  ])('rebuilds a replica from its peers when %s of its snapshot is damaged', async (_, offset) => {
-    for (const id of VOTERS) await start(id);
-    const first = await leader();
-    await fill(first, 20);
-    const victim = VOTERS.find((id) => id !== first.id)!;
-    await eventually(() => nodes.get(victim)!.machine.lastApplied() > 300);
-    await stop(victim);
-    await flip(victim, offset);
-    const { findings, group } = await start(victim, { isStateWhole: false });
-    expect(findings).toEqual([{ group: 'root', problem: 'state', remedy: 'peers' }]);
-    expect(group.status().isDamaged).toBe(true);
-    await eventually(() => !group.status().isDamaged);
-    await expectEqualReplicas();
-  });
+  it.each(DAMAGES)(
+    'rebuilds a replica from its peers when %s of its snapshot is damaged',
+    async (_, pattern) => {
+      for (const id of VOTERS) await start(id);
+      const first = await leader();
+      await fill(first, 20);
+      const victim = VOTERS.find((id) => id !== first.id)!;
+      await eventually(() => nodes.get(victim)!.machine.lastApplied() > 300);
+      await stop(victim);
+      await flip(victim, pattern);
+      const { findings, group } = await start(victim, { isStateWhole: false });
+      expect(findings).toEqual([{ group: 'root', problem: 'state', remedy: 'peers' }]);
+      expect(group.status().isDamaged).toBe(true);
+      await eventually(() => !group.status().isDamaged);
+      await expectEqualReplicas();
+    },
+  );
 
   it('does not forget a group that no other node has', async () => {
     const voters = ['n1'];
@@ -157,7 +170,7 @@ describe('damage of what a metadata node stores', () => {
     await leader();
     await fill(single, 20);
     await stop('n1');
-    await flip('n1', 60);
+    await flip('n1');
     const reopened = start('n1', { voters, isStateWhole: false });
     await expect(reopened).rejects.toMatchObject({ code: 'STATE_CORRUPT' });
   });
@@ -167,7 +180,7 @@ describe('damage of what a metadata node stores', () => {
     const { id, group } = await fillAndSettle();
     await group.changeMembership({ voters: [id], learners: [] }, configurationIndexOf(group));
     for (const each of VOTERS) await stop(each);
-    await flip(id, 60);
+    await flip(id);
     const reopened = start(id, { isStateWhole: false });
     await expect(reopened).rejects.toMatchObject({ code: 'STATE_CORRUPT' });
   });
@@ -199,18 +212,23 @@ describe('damage of what a metadata node stores', () => {
     await expectEqualReplicas();
   });
 
-  it('replaces a damaged snapshot by one of the live state, and goes on serving', async () => {
-    for (const id of VOTERS) await start(id);
-    const first = await leader();
-    await fill(first, 20);
-    await flip(first.id, 60);
-    await first.driver.verifySnapshots(() => Promise.resolve());
-    expect(first.findings).toEqual([{ group: 'root', problem: 'snapshot', remedy: 'local' }]);
-    await fill(first, 1);
-    await first.driver.verifySnapshots(() => Promise.resolve());
-    expect(first.findings).toHaveLength(1);
-    expect(first.group.status().role).toBe('leader');
-  });
+  it.each(DAMAGES)(
+    'replaces a snapshot when %s is damaged, and goes on serving',
+    async (_, pattern) => {
+      for (const id of VOTERS) await start(id);
+      const first = await leader();
+      await fill(first, 20);
+      await flip(first.id, pattern);
+      await first.driver.verifySnapshots(() => Promise.resolve());
+      expect(first.findings).toEqual([{ group: 'root', problem: 'snapshot', remedy: 'local' }]);
+      expect(first.group.hasRottenFile()).toBe(pattern === FILE);
+      await fill(first, 1);
+      (await first.group.lendSnapshot()).release();
+      await first.driver.verifySnapshots(() => Promise.resolve());
+      expect(first.findings).toHaveLength(1);
+      expect(first.group.status().role).toBe('leader');
+    },
+  );
 
   it('brings a late node up to date although the leader’s snapshot was damaged', async () => {
     for (const id of VOTERS) await start(id);
@@ -218,7 +236,7 @@ describe('damage of what a metadata node stores', () => {
     const late = VOTERS.find((id) => id !== first.id)!;
     await stop(late);
     await fill(first, 20);
-    await flip(first.id, 60);
+    await flip(first.id);
     const { machine } = await start(late);
     await eventually(() => machine.lastApplied() === first.machine.lastApplied());
     expect(first.findings).toContainEqual({ group: 'root', problem: 'snapshot', remedy: 'local' });

@@ -2,7 +2,6 @@ import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
 import type { VolumeRoom } from '@azimuth/records';
 
 import { MetadataDriver } from '../../src/driver/metadata-driver';
-import { MemoryKeyValueStore } from '../../src/state-machine/engine/memory-key-value-store';
 import { SeparatedStore } from '../../src/state-machine/engine/separated-store';
 import { encodeEntry } from '../../src/state-machine/entry-codec';
 import { MemoryTransportHub } from '../../src/transport/memory-transport';
@@ -15,18 +14,21 @@ import {
   openIndex,
   START_MS,
 } from '../state-machine/index-fixture';
+import { TableStore } from '../state-machine/table-store';
 
 const BODY = 'x'.repeat(2_000);
 const KEYS = Array.from({ length: 100 }, (_, number) => `key-${number}`);
 
 describe('the only voter of a group, on volumes that are short of room', () => {
-  const volume: { room: VolumeRoom; hasRoomFor: () => boolean } = {
+  const volume: { room: VolumeRoom; hasRoomFor: () => boolean; unneededBytes: number } = {
+    unneededBytes: Infinity,
     room: 'ample',
     hasRoomFor: () => true,
   };
   const fatal: unknown[] = [];
   let log: RamDisk;
   let values: RamDisk;
+  let snapshots: RamDisk;
   let driver: MetadataDriver;
   let group: ReturnType<MetadataDriver['addGroup']>;
 
@@ -35,14 +37,16 @@ describe('the only voter of a group, on volumes that are short of room', () => {
     fatal.length = 0;
     log = new RamDisk();
     values = new RamDisk();
+    snapshots = new RamDisk();
     driver = new MetadataDriver({
       ...{ nodeId: 'n1', voters: ['n1'], disk: log, whenEmpty: 'bootstrap', isStateWhole: true },
+      openSnapshotDisk: () => Promise.resolve(snapshots),
       transport: new MemoryTransportHub().transport('n1'),
       ...{ clock: systemClock, random: seededRandom(1), logger: silentLogger, tickMs: 5 },
       onFatal: (error) => fatal.push(error),
       ...{ volume, wal: { segmentBytesMax: BODY.length } },
     });
-    const base = new MemoryKeyValueStore();
+    const base = new TableStore();
     group = driver.addGroup(
       'index-0',
       await openIndex(await SeparatedStore.open({ base, disk: values })),
@@ -77,30 +81,25 @@ describe('the only voter of a group, on volumes that are short of room', () => {
 
   it('a snapshot without room is given up, and the node goes on', async () => {
     await put('before');
-    // Less than a snapshot needs, and enough for the log.
-    log.capacityBytes = log.usedBytes + 3 * BODY.length;
-    const open = log.open.bind(log);
-    let refusals = 0;
-    log.open = async (name) => {
-      const file = await open(name);
-      if (!name.startsWith('snapshot-')) return file;
-      refusals += 1;
-      return { ...file, write: () => file.write(0, Buffer.alloc(10 * BODY.length)) };
-    };
-    volume.room = 'short';
-    await eventually(() => refusals > 0);
+    snapshots.capacityBytes = 0;
+    await expect(group.lendSnapshot()).rejects.toMatchObject({ code: 'DISK_FULL' });
     await put('after');
-    expect((await log.list()).filter((name) => name.startsWith('snapshot-'))).toEqual([]);
+    snapshots.capacityBytes = Infinity;
+    expect((await group.lendSnapshot()).manifest.index).toBe(group.status().lastApplied);
   });
 
   it('gives the room of deleted objects back', async () => {
     const usedBytes = (): number => log.usedBytes + values.usedBytes;
     const bytesBefore = usedBytes();
     for (const key of KEYS) await put(key);
+    const loan = await group.lendSnapshot();
+    loan.release();
+    const isKept = (): boolean => snapshots.contents(loan.manifest.files.at(-1)!.id).length > 0;
+    expect(isKept()).toBe(true);
     for (const key of KEYS) await run('DeleteVersion', key, { versionId: null, owner: 'o' });
     expect(usedBytes()).toBeGreaterThan(bytesBefore + KEYS.length * BODY.length);
     volume.room = 'short';
-    await eventually(() => usedBytes() < bytesBefore + 5 * BODY.length);
+    await eventually(() => usedBytes() < bytesBefore + 5 * BODY.length && !isKept());
   });
 });
 

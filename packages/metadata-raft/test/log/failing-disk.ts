@@ -1,6 +1,6 @@
 import { StoreError } from '@azimuth/common';
 
-import type { LogDisk, LogFile } from '../../src/disk/log-disk';
+import type { FileAddress, LogDisk, LogFile } from '../../src/disk/log-disk';
 
 /** How an operation goes wrong; it goes wrong once. */
 export type DiskFailure = 'EIO' | 'ENOSPC' | 'short read';
@@ -47,7 +47,26 @@ export class FailingDisk implements LogDisk {
     await this.#disk.syncDirectory();
   }
 
+  addressOf(name: string): FileAddress {
+    return this.#disk.addressOf(name);
+  }
+
+  async link(source: FileAddress, name: string): Promise<void> {
+    this.#count('EIO', 'ENOSPC');
+    await this.#disk.link(source, name);
+  }
+
+  isLink(source: FileAddress, name: string): Promise<boolean> {
+    return this.#disk.isLink(source, name);
+  }
+
   #file(file: LogFile): LogFile {
+    const read = (offset: number, lengthBytes: number): Buffer => {
+      const isShort = this.#isDue('short read');
+      this.#count('EIO');
+      const bytes = file.read(offset, lengthBytes);
+      return isShort ? bytes.subarray(0, bytes.length >> 1) : bytes;
+    };
     return {
       get sizeBytes() {
         return file.sizeBytes;
@@ -65,12 +84,8 @@ export class FailingDisk implements LogDisk {
         this.#sync();
         await file.sync();
       },
-      read: (offset, lengthBytes) => {
-        const isShort = this.#isDue('short read');
-        this.#count('EIO');
-        const bytes = file.read(offset, lengthBytes);
-        return isShort ? bytes.subarray(0, bytes.length >> 1) : bytes;
-      },
+      read,
+      readAsync: (offset, lengthBytes) => Promise.resolve().then(() => read(offset, lengthBytes)),
       truncate: async (sizeBytes) => {
         this.#count('EIO');
         await file.truncate(sizeBytes);

@@ -1,6 +1,10 @@
 import { StoreError } from '@azimuth/common';
 
-import type { LogDisk, LogFile } from '../../src/disk/log-disk';
+import type { FileAddress, LogDisk, LogFile } from '../../src/disk/log-disk';
+
+interface Address {
+  find(): { bytes: Buffer } | undefined;
+}
 
 /** Files in memory that can be copied, damaged and made to fail. */
 export class RamDisk implements LogDisk {
@@ -11,6 +15,7 @@ export class RamDisk implements LogDisk {
   capacityBytes = Infinity;
   /** That have not been closed. */
   openFiles = 0;
+  bytesRead = 0;
 
   list(): Promise<readonly string[]> {
     this.calls.push('list');
@@ -44,6 +49,23 @@ export class RamDisk implements LogDisk {
     return Promise.resolve();
   }
 
+  addressOf(name: string): Address {
+    return { find: () => this.#files.get(name) };
+  }
+
+  link(source: FileAddress, name: string): Promise<void> {
+    this.#note(`link ${name}`);
+    const file = (source as Address).find();
+    if (file === undefined) return Promise.reject(new StoreError('NOT_FOUND'));
+    this.#files.set(name, file);
+    return Promise.resolve();
+  }
+
+  isLink(source: FileAddress, name: string): Promise<boolean> {
+    const file = this.#files.get(name);
+    return Promise.resolve(file !== undefined && file === (source as Address).find());
+  }
+
   get usedBytes(): number {
     return [...this.#files.values()].reduce((sum, { bytes }) => sum + bytes.length, 0);
   }
@@ -69,6 +91,11 @@ export class RamDisk implements LogDisk {
   }
 
   #handle(name: string, file: { bytes: Buffer }): LogFile {
+    const read = (offset: number, lengthBytes: number): Buffer => {
+      const bytes = Buffer.from(file.bytes.subarray(offset, offset + lengthBytes));
+      this.bytesRead += bytes.length;
+      return bytes;
+    };
     return {
       get sizeBytes() {
         return file.bytes.length;
@@ -90,7 +117,8 @@ export class RamDisk implements LogDisk {
         if (this.isSyncFailing) return Promise.reject(new StoreError('DISK_FENCED'));
         return Promise.resolve();
       },
-      read: (offset, lengthBytes) => Buffer.from(file.bytes.subarray(offset, offset + lengthBytes)),
+      read,
+      readAsync: (offset, lengthBytes) => Promise.resolve(read(offset, lengthBytes)),
       truncate: (sizeBytes) => {
         const cut = Buffer.alloc(sizeBytes);
         file.bytes.copy(cut, 0, 0, sizeBytes);

@@ -18,6 +18,7 @@ import {
   START_MS,
 } from '../state-machine/index-fixture';
 import { serviceOver } from './session-fixture';
+import { snapshotOf, TableStore } from '../state-machine/table-store';
 
 const CURATOR: PeerIdentity = { clusterId: 'c', role: 'curator', nodeId: 'curator-a', zone: 'a' };
 const OTHER = 'f'.repeat(32);
@@ -52,21 +53,19 @@ describe('witnesses of blobs', () => {
   });
 
   it('pitfall 23: a replica that is being installed vouches for no time', async () => {
-    const driver = await IndexDriver.open();
+    const driver = await IndexDriver.open(new TableStore());
     await driver.run('CommitVersion', commit('a', 1));
-    const { lastIncludedIndex, chunks } = await driver.machine.createSnapshot();
-    const whole: Buffer[] = [];
-    for await (const chunk of chunks) whole.push(chunk);
-    const target = await openIndex();
+    const target = await openIndex(new TableStore());
     const seen: number[] = [];
-    const slowly = async function* (): AsyncGenerator<Buffer> {
-      for (const chunk of whole) {
+    const files = (await snapshotOf(driver.machine)).map((file) => ({
+      ...file,
+      read: () => {
         seen.push(target.nowMs);
-        yield await Promise.resolve(chunk);
-      }
-    };
-    await target.installSnapshot(lastIncludedIndex, slowly());
-    await target.installSnapshot(lastIncludedIndex, slowly());
+        return file.read();
+      },
+    }));
+    await target.restore(files);
+    await target.restore(files);
     expect(new Set(seen)).toEqual(new Set([0]));
     expect(target.nowMs).toBe(START_MS);
   });

@@ -59,7 +59,7 @@ describe('the disk of a metadata node that is told to fail', () => {
 
 it('keeps the log and the votes of a replica that is dropped', () => {
   const log = join(directory, 'log');
-  mkdirSync(log);
+  for (const each of [log, join(directory, 'snapshots')]) mkdirSync(each);
   for (const name of ['raft-state', 'segment']) writeFileSync(join(log, name), name);
   keepCopyOfReplica({ dataDirectory: directory, clock: systemClock, logger: silentLogger });
   writeFileSync(join(log, 'raft-state'), 'overwritten');

@@ -15,6 +15,7 @@ import {
 } from './index-fixture';
 import type { IndexModel } from './index-model';
 import { body, etag, key, KEYS, runBoth, step } from './index-workload';
+import { snapshotOf, TableStore } from './table-store';
 
 async function checkContent(driver: IndexDriver, model: IndexModel): Promise<void> {
   for (const each of KEYS) {
@@ -165,14 +166,14 @@ describe('index state machine against its model', () => {
         const middle = cut % (entries.length + 1);
 
         const otherStore = new MemoryKeyValueStore();
-        const other = await openIndex(otherStore);
+        const other = await openIndex(new TableStore(otherStore));
         await other.apply(entries.slice(0, middle));
 
         const copyStore = new MemoryKeyValueStore();
-        const copy = await openIndex(copyStore);
-        const { lastIncludedIndex, chunks } = await other.createSnapshot();
+        const copy = await openIndex(new TableStore(copyStore));
+        const files = await snapshotOf(other);
         await other.apply(entries.slice(middle));
-        await copy.installSnapshot(lastIncludedIndex, chunks);
+        if (middle > 0) await copy.restore(files);
         for (const entry of entries.slice(middle)) await copy.apply([entry]);
 
         expect(await other.stateHash()).toBe(await driver.machine.stateHash());

@@ -25,10 +25,6 @@ const put = (key: string, text: string) => ({
 });
 const get = { bucketId: BUCKET_ID, versionId: null, withBody: true };
 
-async function* chunksOf(bytes: Buffer): AsyncGenerator<Buffer> {
-  yield await Promise.resolve(bytes);
-}
-
 describe('key-value stores', () => {
   let directory: string;
   const discarded: string[] = [];
@@ -157,7 +153,7 @@ describe('key-value stores', () => {
     await rebuilt.close();
   });
 
-  it('P4: damage that a snapshot meets marks the store, so that the next start rebuilds it', async () => {
+  it('P4: damage that a check of all records meets marks the store, so that the next start rebuilds it', async () => {
     const store = await openLevel();
     const driver = await IndexDriver.open(store);
     await driver.run('CommitVersion', put('a', 'text'));
@@ -165,11 +161,7 @@ describe('key-value stores', () => {
     const flipped = Buffer.from(value!);
     flipped[0]! ^= 0x10;
     await store.write([{ key: key!, value: flipped }]);
-    const { chunks } = await driver.machine.createSnapshot();
-    const read = async () => {
-      for await (const chunk of chunks) expect(chunk).toBeDefined();
-    };
-    await expect(read()).rejects.toMatchObject({ code: 'STATE_CORRUPT' });
+    await expect(driver.machine.verify()).rejects.toMatchObject({ code: 'STATE_CORRUPT' });
     await store.close();
     await (await openIndex(await openLevel())).close();
     expect(discarded).toEqual(['marked as damaged']);
@@ -194,11 +186,7 @@ describe('key-value stores', () => {
     await damagedTable((bytes) => bytes.fill(0xff, bytes.length >> 2, (3 * bytes.length) >> 3));
     const driver = await IndexDriver.open(await openLevel());
     expect(driver.machine.lastApplied()).toBe(500);
-    const { chunks } = await driver.machine.createSnapshot();
-    const read = async () => {
-      for await (const chunk of chunks) expect(chunk).toBeDefined();
-    };
-    await expect(read()).rejects.toMatchObject({ code: 'STATE_CORRUPT' });
+    await expect(driver.machine.verify()).rejects.toMatchObject({ code: 'STATE_CORRUPT' });
     await driver.machine.close();
     await (await openIndex(await openLevel())).close();
     expect(discarded).toEqual(['marked as damaged']);
@@ -210,35 +198,5 @@ describe('key-value stores', () => {
     expect(machine.lastApplied()).toBe(0);
     expect(machine.nowMs).toBe(0);
     await machine.close();
-  });
-
-  it('pitfall 23: an install that was cut short leaves an empty store, not half a state', async () => {
-    const source = await IndexDriver.open();
-    for (let count = 0; count < 20; count += 1) {
-      await source.run('CommitVersion', put(`key-${count}`, 'text'));
-    }
-    const { lastIncludedIndex, chunks } = await source.machine.createSnapshot();
-    const whole: Buffer[] = [];
-    for await (const chunk of chunks) whole.push(chunk);
-    const bytes = Buffer.concat(whole);
-    for (const cut of [0, 3, 100, bytes.length >> 1, bytes.length - 13, bytes.length - 1]) {
-      const store = new MemoryKeyValueStore();
-      const target = await openIndex(store);
-      await expect(
-        target.installSnapshot(lastIncludedIndex, chunksOf(bytes.subarray(0, cut))),
-      ).rejects.toMatchObject({
-        code: 'CHECKSUM_MISMATCH',
-      });
-      expect((await openIndex(store)).lastApplied()).toBe(0);
-      expect(await store.range(EVERYTHING).next(1)).toEqual([]);
-    }
-    const flipped = Buffer.from(bytes);
-    flipped[bytes.length >> 1]! ^= 1;
-    const target = await openIndex();
-    await expect(
-      target.installSnapshot(lastIncludedIndex, chunksOf(flipped)),
-    ).rejects.toMatchObject({
-      name: 'StoreError',
-    });
   });
 });

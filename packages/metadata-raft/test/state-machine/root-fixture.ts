@@ -6,6 +6,7 @@ import { GroupStateMachine } from '../../src/state-machine/group-state-machine';
 import { RootCommandSet } from '../../src/state-machine/root/root-commands';
 import { watchResult } from '../../src/state-machine/root/root-queries';
 import { BUCKET_ID, commandOf, entryOf, START_MS } from './index-fixture';
+import { TableStore } from './table-store';
 
 export const SETTINGS = {
   clusterId: 'c'.repeat(32),
@@ -34,10 +35,10 @@ export class RootDriver {
     this.machine = machine;
   }
 
-  static async open(store = new MemoryKeyValueStore()): Promise<RootDriver> {
+  static async open(content = new MemoryKeyValueStore()): Promise<RootDriver> {
     return new RootDriver(
       await GroupStateMachine.open(
-        store,
+        new TableStore(content),
         (records, counters) => new RootCommandSet(records, counters),
       ),
     );

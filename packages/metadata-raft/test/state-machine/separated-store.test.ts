@@ -4,10 +4,9 @@ import fc from 'fast-check';
 import type { KeyValueOperation } from '../../src/state-machine/engine/key-value-store';
 import { MemoryKeyValueStore } from '../../src/state-machine/engine/memory-key-value-store';
 import { SeparatedStore } from '../../src/state-machine/engine/separated-store';
-import { ValueHolds } from '../../src/state-machine/engine/value-holds';
 import { RamDisk } from '../log/ram-disk';
 import { BUCKET_ID, draftOf, IndexDriver, inlineData, openIndex } from './index-fixture';
-import type { IndexMachine } from './index-fixture';
+import { snapshotOf, TableStore } from './table-store';
 
 const EVERYTHING = { from: Buffer.from([0]), to: Buffer.from([0xff]) };
 const LARGE = 'x'.repeat(600);
@@ -38,7 +37,7 @@ class Files {
 
   open(): Promise<SeparatedStore> {
     const { base, disk, fileBytesMax } = this;
-    return SeparatedStore.open({ base, disk, fileBytesMax });
+    return SeparatedStore.open({ base: new TableStore(base), disk, fileBytesMax });
   }
 
   async names(prefix = 'values-'): Promise<string[]> {
@@ -54,17 +53,6 @@ async function textOf(driver: IndexDriver, key: string): Promise<string | null> 
   const query = { bucketId: BUCKET_ID, key, versionId: null, withBody: true };
   const inline = (await driver.query('GetVersion', query))?.body?.inline ?? null;
   return inline === null ? null : Buffer.from(inline).toString();
-}
-
-async function snapshotOf(machine: IndexMachine): Promise<Buffer[]> {
-  const { chunks } = await machine.createSnapshot();
-  const all: Buffer[] = [];
-  for await (const chunk of chunks) all.push(Buffer.from(chunk));
-  return all;
-}
-
-async function* replay(chunks: readonly Buffer[]): AsyncGenerator<Buffer> {
-  for (const chunk of chunks) yield await Promise.resolve(chunk);
 }
 
 async function recordsOf(store: SeparatedStore): Promise<Map<string, string>> {
@@ -134,15 +122,14 @@ describe('values beside the store', () => {
     }
   });
 
-  it('F2: what a reader or a snapshot refers to stays until it is closed or released', async () => {
+  it('F2: a file stays until its readers are closed, and a snapshot outlives it', async () => {
     const files = new Files();
     const store = await files.open();
     const driver = await IndexDriver.open(store);
     for (let count = 0; count < 20; count += 1) {
       await driver.run('CommitVersion', put(`key-${count}`, `1${LARGE}`));
     }
-    const first = driver.machine.lastApplied();
-    const chunks = await snapshotOf(driver.machine);
+    const snapshot = await snapshotOf(driver.machine);
     const held = await files.names();
     const reader = store.range(EVERYTHING);
     for (const round of [2, 3, 4]) {
@@ -151,30 +138,23 @@ describe('values beside the store', () => {
       }
     }
     expect(await files.names()).toEqual(expect.arrayContaining(held));
-    const copy = new IndexDriver(await openIndex());
-    await copy.machine.installSnapshot(first, driver.machine.wholeSnapshot(replay(chunks)));
-    expect(await textOf(copy, 'key-7')).toBe(`1${LARGE}`);
-
-    await driver.machine.releaseSnapshots(first + 1);
-    expect(await files.names('hold-')).toEqual([]);
-    expect(await files.names()).toEqual(expect.arrayContaining(held));
     expect((await reader.next(1_000)).length).toBeGreaterThan(40);
     await reader.close();
-    await driver.machine.releaseSnapshots(first + 1);
+    await driver.run('CommitVersion', put('next', 'x'));
     expect(await files.names()).not.toContain(held[0]);
+    const copy = await IndexDriver.open(await new Files().open());
+    await copy.machine.restore(snapshot);
+    expect(await textOf(copy, 'key-7')).toBe(`1${LARGE}`);
     expect(await textOf(driver, 'key-7')).toBe(`4${LARGE}`);
   });
 
-  it('a snapshot does not copy bodies, and the state comes back from it and the files', async () => {
+  it('the state comes back from a snapshot, and never writes to the files of that', async () => {
     const files = new Files();
     const driver = await IndexDriver.open(await files.open());
     for (let count = 0; count < 50; count += 1) {
       await driver.run('CommitVersion', put(`key-${count}`, `${count}${LARGE}`));
     }
-    const index = driver.machine.lastApplied();
-    const chunks = await snapshotOf(driver.machine);
-    expect(Buffer.concat(chunks).includes(LARGE)).toBe(false);
-    expect(files.disk.calls.at(-1)).toBe('sync directory');
+    const snapshot = await snapshotOf(driver.machine);
     const digest = await driver.machine.stateHash();
 
     // As after a power cut: nothing that was not synced is believed.
@@ -182,17 +162,19 @@ describe('values beside the store', () => {
     const names = await files.names();
     const again = new IndexDriver(await openIndex(await files.open()));
     expect(again.machine.lastApplied()).toBe(0);
-    await again.machine.installSnapshot(index, replay(chunks));
+    await again.machine.restore(snapshot);
     expect(await again.machine.stateHash()).toBe(digest);
     for (const count of [0, 17, 49]) {
       expect(await textOf(again, `key-${count}`)).toBe(`${count}${LARGE}`);
     }
     expect(await files.names()).toEqual(names);
+    const last = snapshot.at(-1)!.address as ReturnType<RamDisk['addressOf']>;
+    const bytes = Buffer.from(last.find()!.bytes);
     // New bodies go to new files, and the store that was loaded goes on as any other.
     for (let count = 0; count < 50; count += 1) {
       await again.run('CommitVersion', put(`key-${count}`, `again${LARGE}`));
     }
-    await again.machine.releaseSnapshots(index + 1);
+    expect(last.find()?.bytes).toEqual(bytes);
     expect(await files.names()).not.toContain(names[0]);
     expect(await textOf(again, 'key-17')).toBe(`again${LARGE}`);
   });
@@ -202,8 +184,6 @@ describe('values beside the store', () => {
       const files = new Files();
       const driver = await IndexDriver.open(await files.open());
       await driver.run('CommitVersion', put('a', LARGE));
-      const index = driver.machine.lastApplied();
-      const chunks = await snapshotOf(driver.machine);
       const name = await files.newest();
       const bytes = files.disk.contents(name);
       await driver.machine.close();
@@ -217,16 +197,8 @@ describe('values beside the store', () => {
       const lists = { bucketId: BUCKET_ID, prefix: '', delimiter: '', after: null, limit: 5 };
       const page: ListVersionsResult = await found.query('ListVersions', lists);
       expect(page.entries.length).toBe(1);
-      // Nor does the snapshot that refers to it load, here or for another node.
-      const whole = (): AsyncIterable<Buffer> => found.machine.wholeSnapshot(replay(chunks));
-      const read = async (): Promise<void> => {
-        for await (const chunk of whole()) expect(chunk).toBeDefined();
-      };
-      await expect(read()).rejects.toMatchObject(FAILURE);
-      await expect(found.machine.createSnapshot()).rejects.toMatchObject(FAILURE);
-      await expect(found.machine.installSnapshot(index, replay(chunks))).rejects.toMatchObject(
-        FAILURE,
-      );
+      await expect(found.machine.verify()).rejects.toMatchObject(FAILURE);
+      await expect(found.machine.listFiles()).rejects.toMatchObject(FAILURE);
       await files.base.reopen();
       expect((await openIndex(await files.open())).lastApplied()).toBe(0);
     }
@@ -270,32 +242,6 @@ describe('values beside the store', () => {
     const write = put('b', `2${LARGE}`);
     await again.run('CommitVersion', write).catch(() => undefined);
     expect(await files.newest()).toBe('values-0000000002');
-  });
-
-  it('a second snapshot of an index holds what the first one refers to', async () => {
-    const disk = new RamDisk();
-    const holds = await ValueHolds.open(disk);
-    await holds.add(7, [1, 2]);
-    await holds.add(7, [3]);
-    const reopened = await ValueHolds.open(disk);
-    for (const each of [holds, reopened]) {
-      expect([1, 2, 3, 4].filter((number) => each.isHeld(number))).toEqual([1, 2, 3]);
-      await each.release(8);
-      expect(each.isHeld(1)).toBe(false);
-    }
-  });
-
-  it('a hold that cannot be read holds every file', async () => {
-    const files = new Files();
-    const driver = await IndexDriver.open(await files.open());
-    await driver.run('CommitVersion', put('a', LARGE));
-    await snapshotOf(driver.machine);
-    const [hold = ''] = await files.names('hold-');
-    files.disk.flipLive(hold, 9);
-    const again = new IndexDriver(await openIndex(await files.open()));
-    const held = await files.names();
-    for (let count = 0; count < 30; count += 1) await again.run('CommitVersion', put('a', LARGE));
-    expect(await files.names()).toEqual(expect.arrayContaining(held));
   });
 
   it('a store of before there were value files is not believed', async () => {

@@ -3,6 +3,7 @@ import { checkCommand } from '@azimuth/records';
 import { MemoryKeyValueStore } from '../../src/state-machine/engine/memory-key-value-store';
 import { commandOf, entryOf } from './index-fixture';
 import { openCluster, RootDriver, SETTINGS } from './root-fixture';
+import { snapshotOf } from './table-store';
 
 const GROUP = {
   profile: { k: 4, m: 2 },
@@ -44,8 +45,7 @@ describe('topology commands', () => {
     // Neither comes in the order of its name, in which a store is read.
     await grown.register('a0', ['z-2', 'd-0', 'z-1']);
     const read = await RootDriver.open();
-    const { lastIncludedIndex, chunks } = await grown.machine.createSnapshot();
-    await read.machine.installSnapshot(lastIncludedIndex, chunks);
+    await read.machine.restore(await snapshotOf(grown.machine));
     const nextOf = (name: string, args: unknown) =>
       entryOf(grown.machine.lastApplied() + 1, grown.nowMs, commandOf(name, args, grown.nowMs));
     const run = async (name: string, args: unknown) => {
@@ -72,8 +72,7 @@ describe('topology commands', () => {
       watchLog.onChange(listen);
     };
     watchLog.onChange(listen);
-    const { lastIncludedIndex, chunks } = await leader.machine.createSnapshot();
-    await follower.machine.installSnapshot(lastIncludedIndex, chunks);
+    await follower.machine.restore(await snapshotOf(leader.machine));
     expect(heard).toEqual([[leader.machine.commands.state.counters.mapVersion, 6]]);
   });
 

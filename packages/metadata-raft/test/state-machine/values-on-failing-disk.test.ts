@@ -2,14 +2,15 @@ import { seededRandom } from '@azimuth/common';
 import { SimFileDisk, VirtualClock } from '@azimuth/testkit';
 
 import type { LogDisk } from '../../src/disk/log-disk';
+import { SnapshotStore } from '../../src/snapshot/snapshot-store';
 import { MemoryKeyValueStore } from '../../src/state-machine/engine/memory-key-value-store';
 import { SeparatedStore } from '../../src/state-machine/engine/separated-store';
-import { mergedChunks } from '../../src/state-machine/engine/snapshot-merge';
 import { FailingDisk } from '../log/failing-disk';
 import type { DiskFailure } from '../log/failing-disk';
 import { RamDisk } from '../log/ram-disk';
 import { BUCKET_ID, draftOf, IndexDriver, inlineData, openIndex } from './index-fixture';
 import type { IndexMachine } from './index-fixture';
+import { saveSnapshot, TableStore } from './table-store';
 
 const FILE_BYTES_MAX = 2_048;
 const COMMANDS = 12;
@@ -17,23 +18,35 @@ const KEYS = 5;
 const CUTS = 30;
 const CUT_STEP_MS = 3;
 
-interface Snapshot {
-  readonly index: number;
-  readonly parts: readonly (readonly Buffer[])[];
-}
-
 const textAt = (command: number): string => `${command}`.padEnd(700, '.');
 
-async function* replay(chunks: readonly Buffer[]): AsyncGenerator<Buffer> {
-  for (const chunk of chunks) yield await Promise.resolve(chunk);
+/** A directory within `disk`, so that one crash or failure covers all files of a story. */
+function folderOf(disk: LogDisk, folder: string): LogDisk {
+  const at = (name: string): string => `${folder}/${name}`;
+  return {
+    list: async () => {
+      const names = (await disk.list()).filter((name) => name.startsWith(at('')));
+      return names.map((name) => name.slice(at('').length));
+    },
+    open: (name) => disk.open(at(name)),
+    remove: (name) => disk.remove(at(name)),
+    rename: (source, target) => disk.rename(at(source), at(target)),
+    syncDirectory: () => disk.syncDirectory(),
+    addressOf: (name) => disk.addressOf(at(name)),
+    link: (source, name) => disk.link(source, at(name)),
+    isLink: (source, name) => disk.isLink(source, at(name)),
+  };
 }
 
-/** One replica whose value files lie on `disk`; what it acknowledges is noted as it goes. */
+const snapshotsOn = (disk: LogDisk): Promise<SnapshotStore> =>
+  SnapshotStore.open(folderOf(disk, 'snapshots'), seededRandom(1));
+
+/** One replica whose files lie on `disk`; what it acknowledges is noted as it goes. */
 class Story {
   readonly base: MemoryKeyValueStore;
   /** State hashes by applied index. */
   readonly hashes = new Map<number, string>();
-  snapshot: Snapshot | null = null;
+  snapshotIndex = 0;
   machine: IndexMachine | null = null;
 
   constructor(base = new MemoryKeyValueStore()) {
@@ -41,14 +54,16 @@ class Story {
   }
 
   async open(disk: LogDisk): Promise<IndexMachine> {
-    const options = { base: this.base, disk, fileBytesMax: FILE_BYTES_MAX };
+    const base = new TableStore(this.base, folderOf(disk, 'state'));
+    const options = { base, disk: folderOf(disk, 'values'), fileBytesMax: FILE_BYTES_MAX };
     this.machine = await openIndex(await SeparatedStore.open(options));
     return this.machine;
   }
 
-  /** Overwrites a few keys, and makes snapshots: a whole one, of changes, a whole one again. */
+  /** Overwrites a few keys, and makes snapshots. */
   async run(disk: LogDisk): Promise<void> {
     const driver = new IndexDriver(await this.open(disk));
+    const snapshots = await snapshotsOn(disk);
     for (let command = 1; command <= COMMANDS; command += 1) {
       const text = textAt(command);
       const key = `key-${command % KEYS}`;
@@ -61,19 +76,9 @@ class Story {
         data: inlineData(text),
       });
       this.hashes.set(driver.machine.lastApplied(), await driver.machine.stateHash());
-      if (command % 3 === 0) await this.#makeSnapshot(driver.machine, command % 9 === 0);
+      if (command % 3 !== 0) continue;
+      this.snapshotIndex = (await saveSnapshot(snapshots, driver.machine)).index;
     }
-  }
-
-  async #makeSnapshot(machine: IndexMachine, isWhole: boolean): Promise<void> {
-    const before = isWhole ? null : this.snapshot;
-    const made = await machine.createSnapshot(before?.index ?? null);
-    const chunks: Buffer[] = [];
-    for await (const chunk of made.chunks) chunks.push(Buffer.from(chunk));
-    const isOfChanges = made.baseIndex !== null;
-    const parts = isOfChanges ? [...(before?.parts ?? []), chunks] : [chunks];
-    this.snapshot = { index: made.lastIncludedIndex, parts };
-    if (!isOfChanges) await machine.releaseSnapshots(made.lastIncludedIndex);
   }
 }
 
@@ -93,11 +98,15 @@ async function expectSound(machine: IndexMachine, hashes: Map<number, string>): 
 
 /** As after a power cut: nothing but the snapshot and what it refers to is believed. */
 async function expectRestorable(story: Story, disk: LogDisk): Promise<void> {
-  if (story.snapshot === null) return;
-  const { index, parts } = story.snapshot;
+  const snapshots = await snapshotsOn(disk);
+  const { newest } = snapshots;
+  expect(newest?.index ?? 0).toBeGreaterThanOrEqual(story.snapshotIndex);
+  if (newest === null) return;
+  for (const file of newest.files) expect(await snapshots.isSound(file)).toBe(true);
   await story.base.clear();
   const machine = await story.open(disk);
-  await machine.installSnapshot(index, mergedChunks(parts.map(replay)));
+  await machine.restore(snapshots.filesOf(newest));
+  expect(machine.lastApplied()).toBe(newest.index);
   await expectSound(machine, story.hashes);
 }
 
@@ -112,12 +121,12 @@ async function crashedStory(cut: number, how: 'power' | 'process') {
   return { clock, disk, story };
 }
 
-describe('value files on a disk that fails', () => {
+describe('value files and snapshots on a disk that fails', () => {
   it('a power cut at any time leaves what the newest snapshot refers to', async () => {
-    const seen = new Set<number | undefined>();
+    const seen = new Set<number>();
     for (let cut = 0; cut < CUTS; cut += 1) {
       const { clock, disk, story } = await crashedStory(cut, 'power');
-      seen.add(story.snapshot?.index);
+      seen.add(story.snapshotIndex);
       const checked = expectRestorable(story, disk.mount());
       await clock.runUntil(clock.monotonicMs() + 500);
       await checked;
@@ -163,11 +172,13 @@ describe('value files on a disk that fails', () => {
     let isOver = false;
     for (let nth = 1; !isOver; nth += 1) {
       const disk = new FailingDisk(ram.copy(), 'short read', nth);
-      const { index, parts } = story.snapshot!;
+      const snapshots = await snapshotsOn(disk);
+      // A manifest that cannot be read is no snapshot.
+      if (snapshots.newest === null) continue;
       const again = new Story();
       const machine = await again.open(disk);
       const error: unknown = await machine
-        .installSnapshot(index, mergedChunks(parts.map(replay)))
+        .restore(snapshots.filesOf(snapshots.newest))
         .then(() => expectSound(machine, story.hashes))
         .catch((reason: unknown) => reason);
       if (error !== undefined) expect(error).toMatchObject({ code: 'STATE_CORRUPT' });

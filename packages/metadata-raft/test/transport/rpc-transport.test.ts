@@ -14,6 +14,7 @@ import type { RaftGroup } from '../../src/driver/state-machine';
 import { openFileLogDisk } from '../../src/disk/file-log-disk';
 import { createRpcTransport } from '../../src/transport/rpc-transport';
 import { encodeCommand, RegisterMachine } from '../driver/register-machine';
+import { RamDisk } from '../log/ram-disk';
 
 const CLUSTER = 'c'.repeat(32);
 const VOTERS = ['n1', 'n2', 'n3'];
@@ -87,6 +88,8 @@ describe('raft over mutual TLS', () => {
         throw error;
       },
       tickMs: 20,
+      openSnapshotDisk: () => Promise.resolve(new RamDisk()),
+      keptLogBytes: 0,
       compactionBytesMin: 20_000,
       trailingEntries: 4,
     });

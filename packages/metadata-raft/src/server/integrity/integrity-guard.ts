@@ -56,6 +56,8 @@ export interface IntegrityGuardOptions {
  * G3 A node does nothing that would make it abstain while a replica of another node is damaged. One
  *    damaged replica at a time can always be rebuilt.
  * G4 A replica that has halted at an entry which a majority got past counts as outvoted.
+ * G5 So does a replica with a rotten file, if two other voters exist. Intact records do not prove
+ *    that a read finds them.
  */
 export class IntegrityGuard {
   readonly #options: IntegrityGuardOptions;
@@ -138,7 +140,8 @@ export class IntegrityGuard {
       const isOtherDamaged = [...replicas].some(
         ([id, { isDamaged }]) => id !== nodeId && isDamaged,
       );
-      if ((verdict.kind !== 'outvoted' && !isLeftBehind) || isOtherDamaged) continue;
+      const isRotten = voters.length > 2 && endpoint.group.hasRottenFile();
+      if (!(verdict.kind === 'outvoted' || isLeftBehind || isRotten) || isOtherDamaged) continue;
       const tail = required(tails.get(endpoint.name), 'tail');
       const leaders = [...leadersOf(endpoint.name, peers), ...this.#ownView(endpoint)];
       // The next start checks this again, because the log does not grow then.

@@ -1,21 +1,24 @@
-import { closeSync, existsSync, fsyncSync, mkdirSync, openSync, rmSync } from 'node:fs';
+import { closeSync, existsSync, fsyncSync, mkdirSync, openSync } from 'node:fs';
+import { rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
 import { hasCode, StoreError, syncDirectory, syncLevel } from '@azimuth/common';
 import { Level } from 'level';
 
 import type {
-  Checkpoints,
   KeyRange,
   KeyValueOperation,
   KeyValueStore,
   RangeReader,
+  StoreFiles,
 } from './key-value-store';
-import { LevelCheckpoints } from './level-checkpoints';
+import { createStore, isTable, LevelFiles } from './level-files';
 
 const DAMAGED_MARK_NAME = 'DAMAGED';
 const BUFFER_ENCODING = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
 const WRITE_BUFFER_BYTES = 16 * 1024 * 1024;
+/** With LevelDB's 2 MiB, a snapshot and a transfer would handle eight times as many files. */
+const TABLE_BYTES = 16 * 1024 * 1024;
 const CACHE_BYTES = 64 * 1024 * 1024;
 const RANGE_CACHE_BYTES = 1024 * 1024;
 const EVERYTHING = { from: Buffer.from([0x00]), to: Buffer.alloc(6, 0xff) };
@@ -33,10 +36,9 @@ export class LevelKeyValueStore implements KeyValueStore {
   readonly #directory: string;
   readonly #writeBufferBytes: number;
   #database: Level<Buffer, Buffer>;
-  #compacting: Promise<unknown> | null = null;
+  #levelFiles: LevelFiles;
+  #compaction: 'none' | 'running' | 'done' = 'none';
   #isDamaged = false;
-  /** True from `reclaim` until the next snapshot, whose checkpoint would keep replaced tables. */
-  #isShortOfRoom = false;
 
   private constructor(
     directory: string,
@@ -46,6 +48,7 @@ export class LevelKeyValueStore implements KeyValueStore {
     this.#directory = directory;
     this.#writeBufferBytes = writeBufferBytes;
     this.#database = database;
+    this.#levelFiles = new LevelFiles(join(directory, 'store'));
   }
 
   /**
@@ -61,9 +64,7 @@ export class LevelKeyValueStore implements KeyValueStore {
     mkdirSync(directory, { recursive: true });
     if (existsSync(join(directory, DAMAGED_MARK_NAME))) {
       onDiscard('marked as damaged');
-      // They share the damaged tables.
-      await checkpointsIn(directory).remove();
-      removeStore(directory);
+      await removeStore(directory);
     }
     let database: Level<Buffer, Buffer>;
     try {
@@ -72,31 +73,32 @@ export class LevelKeyValueStore implements KeyValueStore {
       // The store may be intact.
       if (hasCode(error, 'DISK_FULL', 'UNAVAILABLE')) throw error;
       onDiscard(String((error as Error & { cause?: unknown }).cause ?? error));
-      removeStore(directory);
+      await removeStore(directory);
       database = await openDatabase(directory, writeBufferBytes);
     }
     return new LevelKeyValueStore(directory, writeBufferBytes, database);
   }
 
-  readonly checkpoints: Checkpoints = {
-    begin: (index) => {
-      const isSkipped = this.#isShortOfRoom;
-      this.#isShortOfRoom = false;
-      return isSkipped ? () => Promise.resolve() : checkpointsIn(this.#directory).begin(index);
-    },
-    restore: async (index) => {
-      await this.#database.close();
-      removeStore(this.#directory);
+  readonly files: StoreFiles = {
+    list: () => this.#levelFiles.list(),
+    restore: async (files) => {
+      const draft = join(this.#directory, 'store.new');
+      await rm(draft, { recursive: true, force: true });
+      await createStore(draft, files);
       try {
-        await checkpointsIn(this.#directory).restore(index);
-        this.#database = await openDatabase(this.#directory, this.#writeBufferBytes);
-        return true;
-      } catch {
+        await this.#replace(draft);
+      } catch (error) {
         await this.clear();
-        return false;
+        if (hasCode(error, 'DISK_FULL')) throw error;
+        throw new StoreError('STATE_CORRUPT', { store: 'level' }, error);
       }
     },
-    remove: (index) => checkpointsIn(this.#directory).remove(index),
+    verify: async () => {
+      // This writes the content of the logs to a table, from memory.
+      await syncLevel(this.#database).catch(rethrow);
+      await this.#levelFiles.verifyManifest();
+    },
+    isRewritten: isTable,
   };
 
   get(key: Buffer): Buffer | undefined {
@@ -126,27 +128,36 @@ export class LevelKeyValueStore implements KeyValueStore {
     };
   }
 
-  async clear(): Promise<void> {
+  clear(): Promise<void> {
+    return this.#replace(null);
+  }
+
+  /** Replaces the store by the one in the directory `draft`, or by an empty one. */
+  async #replace(draft: string | null): Promise<void> {
+    const store = join(this.#directory, 'store');
     await this.#database.close();
-    removeStore(this.#directory);
+    await removeStore(this.#directory);
+    this.#isDamaged = false;
+    if (draft !== null) await rename(draft, store);
+    this.#levelFiles = new LevelFiles(store);
     this.#database = await openDatabase(this.#directory, this.#writeBufferBytes);
   }
 
   /**
-   * Starts a compaction, which frees the space of deleted records. Without it, LevelDB frees the
-   * space only when it writes new records there.
+   * Runs a compaction in the background, which frees the space of deleted records. Without it,
+   * LevelDB frees the space only when it writes new records there.
    */
-  async reclaim(): Promise<boolean> {
-    this.#isShortOfRoom = true;
-    await this.checkpoints.remove();
-    const database = this.#database as CompactingLevel;
-    // A failed compaction changes nothing. If there is a real problem, the next write reports
-    // it.
-    this.#compacting ??= database
-      .compactRange(EVERYTHING.from, EVERYTHING.to)
-      .catch(() => undefined)
-      .finally(() => (this.#compacting = null));
-    return true;
+  reclaim(): Promise<boolean> {
+    const state = this.#compaction;
+    this.#compaction = state === 'done' ? 'none' : 'running';
+    if (state === 'none') {
+      // A failed compaction changes nothing. The next write reports a real problem.
+      void (this.#database as CompactingLevel)
+        .compactRange(EVERYTHING.from, EVERYTHING.to)
+        .catch(() => undefined)
+        .then(() => (this.#compaction = 'done'));
+    }
+    return Promise.resolve(state === 'done');
   }
 
   markDamaged(): void {
@@ -209,6 +220,7 @@ async function openDatabase(
   // files.
   const options = {
     writeBufferSize: writeBufferBytes,
+    maxFileSize: TABLE_BYTES,
     cacheSize: CACHE_BYTES,
     compression: true,
   };
@@ -219,13 +231,9 @@ async function openDatabase(
   return database;
 }
 
-function checkpointsIn(directory: string): LevelCheckpoints {
-  return new LevelCheckpoints(directory, join(directory, 'store'));
-}
-
-function removeStore(directory: string): void {
-  rmSync(join(directory, 'store'), { recursive: true, force: true });
+async function removeStore(directory: string): Promise<void> {
+  await rm(join(directory, 'store'), { recursive: true, force: true });
   // Removed last, so that after a crash in between the store still has the mark.
-  rmSync(join(directory, DAMAGED_MARK_NAME), { force: true });
+  await rm(join(directory, DAMAGED_MARK_NAME), { force: true });
   syncDirectory(directory);
 }

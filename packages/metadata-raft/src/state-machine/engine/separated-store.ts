@@ -1,29 +1,25 @@
-import { hasCode, StoreError } from '@azimuth/common';
+import { hasCode, required, StoreError } from '@azimuth/common';
 
 import type { LogDisk } from '../../disk/log-disk';
+import type { KeptFile } from '../../snapshot/state-files';
 import type {
-  Checkpoints,
-  FrozenView,
   KeyRange,
   KeyValueOperation,
   KeyValuePair,
   KeyValueStore,
   RangeReader,
-  StoredPair,
-  ValueReference,
-  ValueSeparation,
+  StoreFiles,
 } from './key-value-store';
-import { RecentChanges } from './recent-changes';
 import {
   decodeReference,
   encodeReference,
   FILE_HEADER_BYTES,
+  isValueFile,
   recordBytes,
   usedBytes,
   ValueFiles,
 } from './value-files';
-import type { FoundValue, LargeValue, ValueFile } from './value-files';
-import { ValueHolds } from './value-holds';
+import type { FoundValue, LargeValue, ValueFile, ValueReference } from './value-files';
 
 /** The key kinds of bodies and parts, the records that may hold object data. */
 const BODY_KIND = 'd'.charCodeAt(0);
@@ -40,19 +36,11 @@ const INLINE = Buffer.from([INLINE_TAG]);
 const REFERENCE = Buffer.from([REFERENCE_TAG]);
 
 /** Sorts after all keys of a state machine: [FF][file u32] → [end offset u48, live u48]. */
-const FILE_RECORD_KIND = 0xff;
 const FILE_RECORDS: KeyRange = { from: Buffer.from([0xff]), to: Buffer.alloc(6, 0xff) };
 const FILE_RECORD_BYTES = 12;
-const EVERYTHING: KeyRange = { from: Buffer.from([0x00]), to: Buffer.from([0xff]) };
-const NOTHING: KeyRange = { from: Buffer.from([0x00]), to: Buffer.from([0x00]) };
 const FORMAT_KEY = Buffer.from([0xff, 0, 0, 0, 0]);
 const FORMAT = Buffer.from([1]);
-/** → [records u48, obsolete records u48] in the snapshots. */
-const CHAIN_KEY = Buffer.from([0xff, 0, 0, 0, 0, 1]);
-const CHAIN_BYTES = 12;
 const READ_SIZE = 1_000;
-/** With fewer dead records, a chain of snapshots is not worth replacing by a full one. */
-const DEAD_RECORDS_MIN = 1_000;
 
 export interface SeparatedStoreOptions {
   readonly base: KeyValueStore;
@@ -60,19 +48,17 @@ export interface SeparatedStoreOptions {
   readonly disk: LogDisk;
   readonly valueBytesMin?: number;
   readonly fileBytesMax?: number;
-  /** Limit for the changes remembered since the last snapshot. */
-  readonly changesBytesMax?: number;
 }
 
 /**
  * Keeps large values outside an ordered store: they are appended to files, and the store holds
  * their positions (WiscKey, FAST '16). The log, tables and compaction of the store then do not
- * carry bodies, and a snapshot can refer to the files.
+ * carry bodies.
  *
  * F1 A value is in its file before the store refers to it. Neither is synced before the store is
- *    closed, because the content of a store that was not closed is not used. Files that snapshots
- *    hold are synced earlier.
- * F2 A file is removed only when the store refers to nothing in it, no snapshot holds it and no
+ *    closed, because the content of a store that was not closed is not used. A snapshot has its
+ *    own links to the files, and syncs them.
+ * F2 A file is removed only when the store refers to nothing in it and no
  *    reader from before that moment is open. A scan of the records of the file, or clearing the
  *    store, proves that the store does not refer to it.
  * F3 The number of live bytes of a file is written with every change to the file. It only decides
@@ -81,59 +67,43 @@ export interface SeparatedStoreOptions {
 export class SeparatedStore implements KeyValueStore {
   readonly #base: KeyValueStore;
   readonly #files: ValueFiles;
-  readonly #holds: ValueHolds;
   readonly #valueBytesMin: number;
   /** The open readers, oldest first, each with the number of readers created before it. */
   readonly #readers = new Map<RangeReader, number>();
   #readersMade = 0;
+  /** The files that wait for older readers to end, oldest first. */
+  #emptied: ValueFile[] = [];
   readonly #touched = new Set<ValueFile>();
-  readonly #changes: RecentChanges;
-  /** Number of all records and of obsolete records in the last full snapshot and its successors. */
-  #chain = { count: 0, deadCount: 0 };
-  #storedChainCount = 0;
-  /** The files that these snapshots hold. Their holds are released together. */
-  #heldByChain = new Set<number>();
   #scan: { readonly file: ValueFile; offset: number } | null = null;
 
-  private constructor(options: SeparatedStoreOptions, files: ValueFiles, holds: ValueHolds) {
+  private constructor(options: SeparatedStoreOptions, files: ValueFiles) {
     this.#base = options.base;
     this.#files = files;
-    this.#holds = holds;
     this.#valueBytesMin = options.valueBytesMin ?? VALUE_BYTES_MIN;
-    this.#changes = new RecentChanges(
-      (key) => this.#base.get(key) !== undefined,
-      options.changesBytesMax,
-    );
   }
 
   static async open(options: SeparatedStoreOptions): Promise<SeparatedStore> {
     const files = await ValueFiles.open(options.disk, options.fileBytesMax);
-    const store = new SeparatedStore(options, files, await ValueHolds.open(options.disk));
+    const store = new SeparatedStore(options, files);
     if (!(await store.#load())) await store.clear();
     return store;
   }
 
-  get separation(): ValueSeparation {
+  get files(): StoreFiles {
+    const base = required(this.#base.files, 'files of the base');
     return {
-      freeze: (index) => this.#freeze(index),
-      freezeChanges: (since, index) => this.#freezeChanges(since, index),
-      resumeChanges: (index) => this.#changes.restart(index),
-      read: (reference) => this.#files.read(reference),
-      release: (index) => this.#release(index),
+      ...base,
+      list: async () => [...(await base.list()), ...this.#files.list()],
+      restore: (files) => this.#restore(base, files),
     };
   }
 
-  /** A checkpoint refers to the same value files as its snapshot, which holds them. */
-  get checkpoints(): Checkpoints | undefined {
-    const { checkpoints } = this.#base;
-    if (checkpoints === undefined) return undefined;
-    const restore = async (index: number): Promise<boolean> => {
-      await this.clear();
-      const isRestored = (await checkpoints.restore(index)) && (await this.#load());
-      if (!isRestored) await this.clear();
-      return isRestored;
-    };
-    return { ...checkpoints, restore };
+  async #restore(base: StoreFiles, files: readonly KeptFile[]): Promise<void> {
+    await this.clear();
+    // F1: the values come first.
+    await this.#files.link(files.filter(({ name }) => isValueFile(name)));
+    await base.restore(files.filter(({ name }) => !isValueFile(name)));
+    if (!(await this.#load())) throw new StoreError('STATE_CORRUPT', { store: 'values' });
   }
 
   get(key: Buffer): Buffer | undefined {
@@ -145,7 +115,7 @@ export class SeparatedStore implements KeyValueStore {
     const batch: KeyValueOperation[] = [];
     const large: LargeValue[] = [];
     for (const operation of operations) {
-      const { key, value, reference } = operation;
+      const { key, value } = operation;
       if (!isSeparable(key)) {
         batch.push(operation);
         continue;
@@ -153,13 +123,13 @@ export class SeparatedStore implements KeyValueStore {
       // A body with inline data has a new sequence in its key, so it never replaces an older value.
       if (value === null || key[0] === PART_KIND) this.#forget(key);
       if (value === null) batch.push({ key, value });
-      else if (reference !== undefined) batch.push(this.#refer(key, reference));
       else if (value.length >= this.#valueBytesMin) large.push({ key, value });
       else batch.push({ key, value: Buffer.concat([INLINE, value]) });
     }
     await this.#append(large, batch);
     await this.#writeBase(batch);
     await this.#collect();
+    await this.#removeUnused();
   }
 
   range(range: KeyRange): RangeReader {
@@ -177,28 +147,21 @@ export class SeparatedStore implements KeyValueStore {
   }
 
   async clear(): Promise<void> {
-    this.#changes.forget();
-    this.#heldByChain = new Set();
     await this.#base.clear();
     await this.#base.write([{ key: FORMAT_KEY, value: FORMAT }]);
     this.#scan = null;
+    this.#emptied = [];
     this.#touched.clear();
     this.#readers.clear();
     this.#files.seal();
-    for (const file of this.#files.all()) {
-      file.liveBytes = 0;
-      file.emptiedAt = 0;
-      // Leftovers of an interrupted write may follow the values that a snapshot refers to. `#count`
-      // moves the end forward again.
-      file.endOffset = FILE_HEADER_BYTES;
-    }
-    await this.#removeUnused();
+    for (const file of this.#files.all()) await this.#files.remove(file);
   }
 
   /** Runs the garbage collection step of a write up to `RECLAIM_STEPS` times. */
   async reclaim(): Promise<boolean> {
     this.#files.sealIf((file) => isMostlyGarbage(file));
     for (let step = 0; step < RECLAIM_STEPS; step += 1) {
+      await this.#removeUnused();
       if (this.#scan === null && this.#nextScan() === null) {
         return (await this.#base.reclaim?.()) ?? true;
       }
@@ -213,7 +176,7 @@ export class SeparatedStore implements KeyValueStore {
 
   async close(): Promise<void> {
     try {
-      await this.#files.sync(this.#files.all());
+      await this.#files.sync();
     } finally {
       await this.#base.close();
       await this.#files.close();
@@ -225,10 +188,6 @@ export class SeparatedStore implements KeyValueStore {
     try {
       if (this.#base.get(FORMAT_KEY)?.equals(FORMAT) !== true) return false;
       await this.#loadFileRecords();
-      const chain = this.#base.get(CHAIN_KEY);
-      if (chain?.length === CHAIN_BYTES) {
-        this.#chain = { count: chain.readUIntLE(0, 6), deadCount: chain.readUIntLE(6, 6) };
-      }
       return true;
     } catch (error) {
       if (hasCode(error, 'STATE_CORRUPT')) return false;
@@ -239,7 +198,6 @@ export class SeparatedStore implements KeyValueStore {
   async #loadFileRecords(): Promise<void> {
     const reader = this.#base.range(FILE_RECORDS);
     const unknown = new Set(this.#files.all());
-    let last: ValueFile | null = null;
     try {
       for (;;) {
         const pairs = await reader.next(READ_SIZE);
@@ -247,14 +205,11 @@ export class SeparatedStore implements KeyValueStore {
         for (const [key, value] of pairs) {
           const number = key.readUInt32BE(1);
           this.#files.reserveNumber(number);
-          last = this.#files.get(number);
-          if (last === null || value.length !== FILE_RECORD_BYTES) continue;
-          unknown.delete(last);
-          last.emptiedAt = null;
-          const isWhole = last.endOffset === value.readUIntLE(0, 6);
-          last.endOffset = value.readUIntLE(0, 6);
-          last.liveBytes = value.readUIntLE(6, 6);
-          if (!isWhole) last = null;
+          const file = this.#files.get(number);
+          if (file === null || value.length !== FILE_RECORD_BYTES) continue;
+          unknown.delete(file);
+          file.endOffset = value.readUIntLE(0, 6);
+          file.liveBytes = value.readUIntLE(6, 6);
         }
       }
     } finally {
@@ -263,8 +218,6 @@ export class SeparatedStore implements KeyValueStore {
     // The process was killed before the store referred to these files, so their records may be cut
     // off.
     for (const file of unknown) file.endOffset = FILE_HEADER_BYTES;
-    const newest = this.#files.all().at(-1);
-    if (newest !== undefined && newest === last) this.#files.resume(newest);
   }
 
   #resolve(stored: Buffer): Buffer {
@@ -294,10 +247,6 @@ export class SeparatedStore implements KeyValueStore {
     const file = this.#files.get(reference.file);
     if (file === null) return;
     file.liveBytes += sign * recordBytes(key, reference.sizeBytes);
-    if (sign > 0) {
-      file.emptiedAt = null;
-      file.endOffset = Math.max(file.endOffset, reference.offset + reference.sizeBytes);
-    }
     this.#touched.add(file);
   }
 
@@ -318,16 +267,6 @@ export class SeparatedStore implements KeyValueStore {
       batch.push({ key: fileRecordKey(file.number), value });
     }
     this.#touched.clear();
-    // Without these counts, a few deletions after a restart would look like most of the state.
-    if (this.#chain.count !== this.#storedChainCount) {
-      this.#storedChainCount = this.#chain.count;
-      const value = Buffer.alloc(CHAIN_BYTES);
-      value.writeUIntLE(this.#chain.count, 0, 6);
-      value.writeUIntLE(this.#chain.deadCount, 6, 6);
-      batch.push({ key: CHAIN_KEY, value });
-    }
-    // Noted before the write, because after a failed write this store is not used any more.
-    for (const operation of batch) if (isOfState(operation.key)) this.#changes.note(operation);
     await this.#base.write(batch);
   }
 
@@ -351,8 +290,8 @@ export class SeparatedStore implements KeyValueStore {
     if (batch.length > 0) await this.#writeBase(batch);
     if (!isAtEnd) return;
     scan.file.emptiedAt = this.#readersMade;
+    this.#emptied.push(scan.file);
     this.#scan = null;
-    await this.#removeUnused();
   }
 
   #isLive({ key, reference }: FoundValue): boolean {
@@ -371,73 +310,9 @@ export class SeparatedStore implements KeyValueStore {
   /** F2 */
   async #removeUnused(): Promise<void> {
     const [oldestReader = Infinity] = this.#readers.values();
-    for (const file of this.#files.all()) {
-      if (file.emptiedAt === null || file.emptiedAt > oldestReader) continue;
-      if (this.#holds.isHeld(file.number)) continue;
-      await this.#files.remove(file);
+    while ((this.#emptied[0]?.emptiedAt ?? NaN) <= oldestReader) {
+      await this.#files.remove(required(this.#emptied.shift(), 'file'));
     }
-  }
-
-  #freeze(index: number): FrozenView {
-    const reader = this.#openReader(EVERYTHING);
-    this.#changes.restart(index);
-    const chain = { count: 0, deadCount: 0 };
-    this.#chain = chain;
-    this.#heldByChain = new Set();
-    return {
-      next: async (limit) => {
-        const pairs = await reader.next(limit);
-        chain.count += pairs.length;
-        return pairs.map(([key, stored]) => this.#storedPair(key, stored));
-      },
-      hold: this.#holdFiles(),
-      close: () => this.#closeReader(reader),
-    };
-  }
-
-  #freezeChanges(since: number, index: number): FrozenView | null {
-    const changes = this.#changes.since(since);
-    if (changes === null || since === index) return null;
-    const count = this.#chain.count + changes.count;
-    const deadCount = this.#chain.deadCount + changes.deadCount;
-    if (deadCount > Math.max(DEAD_RECORDS_MIN, count / 2)) return null;
-    this.#chain = { count, deadCount };
-    // An open reader keeps the files of values that are overwritten before the snapshot holds them.
-    const reader = this.#openReader(NOTHING);
-    this.#changes.restart(index);
-    let position = 0;
-    return {
-      next: (limit) => {
-        const some = changes.slice(position, position + limit);
-        position += some.length;
-        const pairs = some.map(([name, value]): StoredPair => {
-          const key = Buffer.from(name, 'latin1');
-          return value === null ? [key, null] : this.#storedPair(key, Buffer.from(value, 'latin1'));
-        });
-        return Promise.resolve(pairs);
-      },
-      hold: this.#holdFiles(),
-      close: () => this.#closeReader(reader),
-    };
-  }
-
-  /** Returns a record with its value or the position of the value. */
-  #storedPair(key: Buffer, stored: Buffer): StoredPair {
-    if (!isSeparable(key)) return [key, stored];
-    const isReference = stored[0] === REFERENCE_TAG;
-    return [key, isReference ? decodeReference(stored.subarray(1)) : this.#resolve(stored)];
-  }
-
-  /** Holds the files that the store refers to now. */
-  #holdFiles(): FrozenView['hold'] {
-    const files = this.#files.all().filter(({ emptiedAt }) => emptiedAt === null);
-    const held = this.#heldByChain;
-    return async (index) => {
-      await this.#files.sync(files);
-      const numbers = files.map(({ number }) => number).filter((number) => !held.has(number));
-      if (numbers.length > 0) await this.#holds.add(index, numbers);
-      for (const number of numbers) held.add(number);
-    };
   }
 
   #openReader(range: KeyRange): RangeReader {
@@ -451,11 +326,6 @@ export class SeparatedStore implements KeyValueStore {
     this.#readers.delete(reader);
     await reader.close();
   }
-
-  async #release(index: number): Promise<void> {
-    await this.#holds.release(index);
-    await this.#removeUnused();
-  }
 }
 
 function isMostlyGarbage(file: ValueFile): boolean {
@@ -464,11 +334,6 @@ function isMostlyGarbage(file: ValueFile): boolean {
 
 function isSeparable(key: Buffer): boolean {
   return key[0] === BODY_KIND || key[0] === PART_KIND;
-}
-
-/** True for records of the state machine, false for records of this store about its files. */
-function isOfState(key: Buffer): boolean {
-  return key[0] !== FILE_RECORD_KIND;
 }
 
 function fileRecordKey(number: number): Buffer {

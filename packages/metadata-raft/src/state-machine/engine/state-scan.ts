@@ -4,7 +4,7 @@ import { crc32c } from '@node-rs/crc32';
 
 import type { CheckedRange, CheckedStore } from './checked-store';
 
-const EVERYTHING = { from: Buffer.from([0x00]), to: Buffer.from([0xff]) };
+export const ALL_RECORDS = { from: Buffer.from([0x00]), to: Buffer.from([0xff]) };
 const RECORDS_PER_READ = 500;
 /** Number of results that are kept for comparison with peers. */
 const RECENT_MAX = 4;
@@ -53,7 +53,7 @@ export class StateScan {
   /** Freezes the view. Does nothing while an earlier view is still being read. */
   begin(): void {
     if (this.#open !== null || this.#isReading) return;
-    this.#open = this.#records.range(EVERYTHING);
+    this.#open = this.#records.range(ALL_RECORDS);
   }
 
   /**

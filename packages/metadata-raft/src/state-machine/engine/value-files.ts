@@ -1,13 +1,22 @@
-import { assert, required, StoreError, sumOf } from '@azimuth/common';
+import { hasCode, required, StoreError, sumOf } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
 import type { LogDisk, LogFile } from '../../disk/log-disk';
-import type { ValueReference } from './key-value-store';
+import type { StateFile } from '../../snapshot/state-files';
 
 const MAGIC = Buffer.from('AZVALUE1');
 export const FILE_HEADER_BYTES = 16;
 const RECORD_HEADER_BYTES = 8;
 const FILE_BYTES_MAX = 32 * 1024 * 1024;
+
+/** The position of a value in a value file. */
+export interface ValueReference {
+  readonly file: number;
+  readonly offset: number;
+  readonly sizeBytes: number;
+  /** The last four bytes of the value. */
+  readonly checksum: number;
+}
 
 export interface LargeValue {
   readonly key: Buffer;
@@ -33,13 +42,12 @@ export interface ValueFile {
    * The number of readers created so far when the store was found to refer to nothing in the file.
    */
   emptiedAt: number | null;
-  syncedOffset: number;
 }
 
 /**
  * Append-only files of large values, `values-<number>`. Little-endian: magic(8) · number u32 ·
- * CRC32C of both u32, then records: key length u32 · value length u32 · key · value. Referenced
- * values are never changed in place, so a snapshot can refer to them as well.
+ * CRC32C of both u32, then records: key length u32 · value length u32 · key · value. Snapshots
+ * share the files, also those of other nodes. So only the process that created a file appends to it.
  */
 export class ValueFiles {
   readonly #disk: LogDisk;
@@ -81,10 +89,25 @@ export class ValueFiles {
     this.#lastNumber = Math.max(this.#lastNumber, number);
   }
 
-  /** Continues to write to the newest file. Its last write must be known to be complete. */
-  resume(file: ValueFile): void {
-    assert(file.number === this.#lastNumber, 'only the newest file may grow');
-    this.#active = file;
+  /** The files that the store may refer to. */
+  list(): readonly StateFile[] {
+    const used = this.all().filter((file) => file.emptiedAt === null && usedBytes(file) > 0);
+    return used.map(({ number, endOffset }) => {
+      const name = fileName(number);
+      return { name, sizeBytes: endOffset, address: this.#disk.addressOf(name) };
+    });
+  }
+
+  /** Adds the files of a snapshot. There must be no others. @throws StoreError STATE_CORRUPT */
+  async link(files: readonly StateFile[]): Promise<void> {
+    for (const { name, address } of files) {
+      const number = required(parseName(name), 'number');
+      await this.#disk.link(address, name).catch((error: unknown) => {
+        throw hasCode(error, 'NOT_FOUND') ? new StoreError('STATE_CORRUPT', { file: name }) : error;
+      });
+      this.#files.set(number, newFile(number, await this.#disk.open(name)));
+      this.reserveNumber(number);
+    }
   }
 
   /** Ends the active file: the next value begins a new file. */
@@ -160,14 +183,9 @@ export class ValueFiles {
     };
   }
 
-  /** Makes everything durable that was written to `files` before this call. */
-  async sync(files: readonly ValueFile[]): Promise<void> {
-    for (const file of files) {
-      const { endOffset } = file;
-      if (file.syncedOffset >= endOffset) continue;
-      await file.file.sync();
-      file.syncedOffset = endOffset;
-    }
+  /** Makes everything durable that was written before this call. */
+  async sync(): Promise<void> {
+    for (const { file } of this.all()) await file.sync();
     await this.#disk.syncDirectory();
   }
 
@@ -211,7 +229,7 @@ export function usedBytes(file: ValueFile): number {
   return Math.max(0, file.endOffset - FILE_HEADER_BYTES);
 }
 
-export const REFERENCE_BYTES = 18;
+const REFERENCE_BYTES = 18;
 
 /** Little-endian: file u32 · offset u48 · size u32 · checksum u32. */
 export function encodeReference(reference: ValueReference): Buffer {
@@ -242,11 +260,15 @@ function checksumOf(value: Buffer): number {
 
 function newFile(number: number, file: LogFile): ValueFile {
   const endOffset = Math.max(file.sizeBytes, FILE_HEADER_BYTES);
-  return { number, file, endOffset, liveBytes: 0, emptiedAt: null, syncedOffset: 0 };
+  return { number, file, endOffset, liveBytes: 0, emptiedAt: null };
 }
 
 function fileName(number: number): string {
   return `values-${String(number).padStart(10, '0')}`;
+}
+
+export function isValueFile(name: string): boolean {
+  return parseName(name) !== null;
 }
 
 function parseName(name: string): number | null {

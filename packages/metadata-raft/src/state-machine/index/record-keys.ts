@@ -26,7 +26,7 @@ import { assert } from '@azimuth/common';
  *   x r account/seq        `r` records, oldest first   x R account   the ends of that queue
  *   i bucket               has tiered data    j time bucket key ~seq next step of a restore
  *   z arn ~time bucket key ~seq   a version under this KMS key, and the end of its lock
- *   m                      applied index, time, counters (`#` while a snapshot is installed)
+ *   m                      applied index, time, counters
  *
  * `bucket` has 16 bytes. `key` is UTF-8. In it, 00 is escaped as 00 FF, and 00 01 ends it, so that
  * no key is a prefix of another. A prefix followed by FF sorts after all keys with this prefix.

@@ -3,11 +3,13 @@
 import type { Long } from '@grpc/proto-loader';
 
 export interface SnapshotResult {
-  'accepted'?: (boolean);
-  'term'?: (number | string | Long);
+  'state'?: (string);
+  'fileId'?: (string);
+  'offset'?: (number | string | Long);
 }
 
 export interface SnapshotResult__Output {
-  'accepted': (boolean);
-  'term': (number);
+  'state': (string);
+  'fileId': (string);
+  'offset': (number);
 }

@@ -1,0 +1,176 @@
+import { isDeepStrictEqual } from 'node:util';
+
+import { hasCode, StoreError } from '@azimuth/common';
+import type { SnapshotManifest } from '@azimuth/records';
+
+import type { InstallSnapshot, NodeId, Term } from '../core/message';
+import type { RaftNode } from '../core/raft-node';
+import { IncomingSnapshot } from '../snapshot/incoming-snapshot';
+import type { SnapshotStore } from '../snapshot/snapshot-store';
+import type { SnapshotAnswer, SnapshotPiece, SnapshotRequest } from '../transport/transport';
+import type { GroupHost } from './group-host';
+import type { GroupParts, GroupSnapshots, SnapshotOwner } from './group-snapshots';
+import type { SnapshotLoan } from './state-machine';
+
+const REFUSED: SnapshotAnswer = { state: 'refused', wanted: null };
+const DONE: SnapshotAnswer = { state: 'done', wanted: null };
+
+/** Sends the snapshots of a group to followers, and receives those of a leader (paper, section 7). */
+export class SnapshotExchange {
+  readonly #group: SnapshotOwner;
+  readonly #host: GroupHost;
+  readonly #node: RaftNode;
+  readonly #store: SnapshotStore;
+  readonly #snapshots: GroupSnapshots;
+  /** Transfers that broke. The next attempt sends the same snapshot, so that it loses nothing. */
+  readonly #broken = new Map<NodeId, SnapshotLoan>();
+  /** The term of each transfer that runs. */
+  readonly #sending = new Map<NodeId, Term>();
+  #incoming: IncomingSnapshot | null = null;
+  #isReceiving = false;
+
+  constructor(group: SnapshotOwner, { host, node, store }: GroupParts, snapshots: GroupSnapshots) {
+    this.#group = group;
+    this.#host = host;
+    this.#node = node;
+    this.#store = store;
+    this.#snapshots = snapshots;
+  }
+
+  /** Gives up the transfers that cannot be resumed any more. */
+  tick(): void {
+    const node = this.#node;
+    for (const [to, loan] of this.#broken) {
+      if (node.role === 'leader' && node.termOf(loan.manifest.index) !== null) continue;
+      this.#broken.delete(to);
+      loan.release();
+    }
+    const isOvertaken =
+      (this.#incoming?.manifest.index ?? Infinity) <= node.logEnds().committed.index;
+    if (isOvertaken && !this.#isReceiving) this.#setIncoming(null);
+  }
+
+  /** Brings a follower up to date that needs entries which are compacted away. */
+  send({ to, term, lastIncludedIndex }: InstallSnapshot): void {
+    // The transfer that runs will report to Raft.
+    if (this.#sending.get(to) === term) return;
+    const loan = this.#broken.get(to) ?? this.#snapshots.lendNewest();
+    this.#broken.delete(to);
+    if (loan === null || loan.manifest.index < lastIncludedIndex) {
+      loan?.release();
+      this.#node.reportSnapshot(to, false);
+      return;
+    }
+    this.#sending.set(to, term);
+    this.#sendAndReport(to, term, loan).catch((error: unknown) => this.#host.fail(error));
+  }
+
+  async #sendAndReport(to: NodeId, term: Term, loan: SnapshotLoan): Promise<void> {
+    const fields = { group: this.#group.name, to, index: loan.manifest.index };
+    let isDone = false;
+    let isResumable = true;
+    try {
+      isDone = await this.#transfer(to, term, loan);
+      if (isDone) this.#host.logger.info(fields, 'sent a snapshot to a follower');
+    } catch (error) {
+      this.#host.logger.warn({ ...fields, error }, 'cannot send a snapshot; will retry');
+      if (hasCode(error, 'CHECKSUM_MISMATCH', 'STATE_CORRUPT')) {
+        const file = loan.manifest.files.find(({ id }) => id === error.detail['id']);
+        isResumable = file !== undefined && (await this.#snapshots.verifyFile(file));
+      }
+    }
+    const isCurrent = this.#sending.get(to) === term;
+    if (isCurrent) this.#sending.delete(to);
+    if (isCurrent && !isDone && isResumable) this.#broken.set(to, loan);
+    else loan.release();
+    if (this.#group.isClosed || this.#node.term !== term) return;
+    this.#node.reportSnapshot(to, isDone);
+    this.#host.wake();
+  }
+
+  /** Returns false when the follower refuses, or this node no longer leads. */
+  async #transfer(to: NodeId, term: Term, loan: SnapshotLoan): Promise<boolean> {
+    const node = this.#node;
+    const head = { group: this.#group.name, from: node.id, term, index: loan.manifest.index };
+    let manifest: SnapshotManifest | null = loan.manifest;
+    let piece: SnapshotPiece | null = null;
+    while (!this.#group.isClosed && node.role === 'leader' && node.term === term) {
+      const { state, wanted } = await this.#host.sendSnapshot(to, { ...head, manifest, piece });
+      if (state !== 'receiving') return state === 'done';
+      manifest = null;
+      piece = wanted && { ...wanted, data: await loan.read(wanted.fileId, wanted.offset) };
+    }
+    return false;
+  }
+
+  /** @throws StoreError CHECKSUM_MISMATCH, DISK_FULL, DISK_FENCED, UNAVAILABLE */
+  async receive(request: SnapshotRequest): Promise<SnapshotAnswer> {
+    if (this.#isReceiving || request.term < this.#node.term) return REFUSED;
+    this.#isReceiving = true;
+    try {
+      return await this.#receive(request);
+    } catch (error) {
+      if (hasCode(error, 'DISK_FENCED')) this.#host.fail(error);
+      throw error;
+    } finally {
+      this.#isReceiving = false;
+    }
+  }
+
+  async #receive(request: SnapshotRequest): Promise<SnapshotAnswer> {
+    const { manifest, index, piece } = request;
+    if (manifest !== null && index <= this.#node.status().commitIndex) {
+      return this.#handOver(request, manifest);
+    }
+    if (manifest !== null && !isDeepStrictEqual(manifest, this.#incoming?.manifest)) {
+      await this.#begin(manifest);
+    }
+    const incoming = this.#incoming;
+    if (incoming?.manifest.index !== index) return REFUSED;
+    this.#requireRoom(0);
+    this.#snapshots.counts.receivedBytes += piece?.data.length ?? 0;
+    const wanted = await incoming.step(piece);
+    if (!incoming.isComplete) return { state: 'receiving', wanted };
+    // Entries may have arrived meanwhile. A snapshot of this node may then have the same name.
+    if (index > this.#node.status().commitIndex) await this.#store.publish(incoming.manifest);
+    this.#setIncoming(null);
+    return this.#handOver(request, incoming.manifest);
+  }
+
+  async #begin(manifest: SnapshotManifest): Promise<void> {
+    this.#setIncoming(new IncomingSnapshot(this.#store, manifest));
+    try {
+      // Frees the files of an earlier transfer that this one cannot use.
+      await this.#store.sweep(0);
+      this.#requireRoom(await this.#store.missingBytes(manifest));
+    } catch (error) {
+      this.#setIncoming(null);
+      throw error;
+    }
+  }
+
+  #requireRoom(sizeBytes: number): void {
+    if (!this.#host.hasRoomFor(sizeBytes)) throw new StoreError('DISK_FULL', { sizeBytes });
+  }
+
+  #setIncoming(incoming: IncomingSnapshot | null): void {
+    this.#incoming?.release();
+    this.#incoming = incoming;
+  }
+
+  #handOver({ from, term }: SnapshotRequest, manifest: SnapshotManifest): SnapshotAnswer {
+    if (this.#group.isClosed)
+      throw new StoreError('UNAVAILABLE', { reason: 'the group is closing' });
+    this.#node.step({
+      type: 'InstallSnapshot',
+      from,
+      to: this.#node.id,
+      term,
+      lastIncludedIndex: manifest.index,
+      lastIncludedTerm: manifest.term,
+      configuration: manifest.configuration,
+    });
+    this.#host.wake();
+    return DONE;
+  }
+}

@@ -1,0 +1,354 @@
+import { isDeepStrictEqual } from 'node:util';
+
+import { hasCode, mapLimited, StoreError, sumOf } from '@azimuth/common';
+import type { Random } from '@azimuth/common';
+import type { SnapshotFile, SnapshotManifest } from '@azimuth/records';
+import { crc32c } from '@node-rs/crc32';
+
+import type { LogIndex } from '../core/message';
+import type { SnapshotMark } from '../core/ready';
+import type { LogDisk, LogFile } from '../disk/log-disk';
+import { decodeManifest, encodeManifest } from './manifest-file';
+import type { KeptFile, StateFile } from './state-files';
+
+const ID_BYTES = 12;
+const CHUNK_BYTES = 1024 * 1024;
+/** Leaves I/O threads for the log. */
+const FILES_IN_PARALLEL = 2;
+/** A compaction seldom deletes a file between the list and the link. */
+const FREEZE_ATTEMPTS = 10;
+const MANIFEST = /^manifest-(\d{16})$/;
+const PART = '.part';
+
+/** A file of the state that is linked here. The size and the checksum are those of its durable part. */
+type Link = { -readonly [Field in keyof SnapshotFile]: SnapshotFile[Field] };
+
+/**
+ * The snapshots of one group, in one directory. A snapshot is a manifest, and hard links to the
+ * files of the state. See docs/decisions/0027-checkpoints-as-snapshots.md.
+ *
+ * D1 A manifest gets its name only when it and all its files are durable.
+ * D2 A file stays while a manifest, a hold or the state names it.
+ * D3 A snapshot reads only the bytes that are new since the last one. A checksum is never computed
+ *    twice, so a later snapshot cannot hide rot.
+ * D4 Nothing here writes to a file that has its id as its name, because a state may share it.
+ */
+export class SnapshotStore {
+  readonly #disk: LogDisk;
+  readonly #random: Random;
+  /** Oldest first. */
+  #manifests: readonly SnapshotManifest[];
+  readonly #holds = new Set<{ readonly manifest: SnapshotManifest }>();
+  /** By the name in the state. */
+  #links = new Map<string, Link>();
+  readonly #damagedIds = new Set<string>();
+  /** Never rejects. */
+  #sweeping: Promise<unknown> = Promise.resolve();
+
+  private constructor(disk: LogDisk, random: Random, manifests: readonly SnapshotManifest[]) {
+    this.#disk = disk;
+    this.#random = random;
+    this.#manifests = manifests;
+  }
+
+  /** Finds the manifests that can be read. Deletes nothing, so that a transfer can resume. */
+  static async open(disk: LogDisk, random: Random): Promise<SnapshotStore> {
+    const manifests: SnapshotManifest[] = [];
+    for (const name of (await disk.list()).filter((each) => MANIFEST.test(each)).sort()) {
+      const manifest = await readManifest(disk, name);
+      if (manifest !== null && manifestName(manifest) === name) manifests.push(manifest);
+    }
+    return new SnapshotStore(disk, random, manifests);
+  }
+
+  get newest(): SnapshotManifest | null {
+    return this.#manifests.at(-1) ?? null;
+  }
+
+  at(index: LogIndex): SnapshotManifest | null {
+    return this.#manifests.find((manifest) => manifest.index === index) ?? null;
+  }
+
+  /** Keeps the files of `manifest`, also parts of them, until the returned function is called. */
+  hold(manifest: SnapshotManifest): () => void {
+    const hold = { manifest };
+    this.#holds.add(hold);
+    return () => this.#holds.delete(hold);
+  }
+
+  // Snapshots of this node's state.
+
+  /**
+   * Links the new files of the state, which must not change meanwhile. The returned function
+   * completes the snapshot, while the state goes on. One snapshot at a time.
+   *
+   * @throws StoreError DISK_FULL; NOT_FOUND when the state lacks a file
+   */
+  async freeze(
+    mark: SnapshotMark,
+    listFiles: () => Promise<readonly StateFile[]>,
+  ): Promise<() => Promise<SnapshotManifest>> {
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        const frozen = await this.#linkAll(await listFiles());
+        return () => this.#complete(mark, frozen);
+      } catch (error) {
+        if (!hasCode(error, 'NOT_FOUND') || attempt === FREEZE_ATTEMPTS) throw error;
+      }
+    }
+  }
+
+  /** Call this when the state was replaced, because its names then stand for other files. */
+  forgetLinks(): void {
+    this.#links = new Map();
+  }
+
+  /** Makes the next snapshot take this file as it is now, under another id. */
+  distrust(id: string): void {
+    this.#damagedIds.add(id);
+  }
+
+  async #linkAll(files: readonly StateFile[]): Promise<readonly (readonly [Link, number])[]> {
+    const kept = new Map(this.newest?.files.map((file) => [file.name, file]));
+    const frozen: (readonly [Link, number])[] = [];
+    for (const file of files) {
+      let link = this.#links.get(file.name);
+      const before = link === undefined ? kept.get(file.name) : undefined;
+      // After a start, the state may or may not come from the newest snapshot.
+      if (before && (await this.#disk.isLink(file.address, before.id))) link = { ...before };
+      if (link === undefined || link.sizeBytes > file.sizeBytes || this.#damagedIds.has(link.id)) {
+        link = await this.#link(file);
+      }
+      frozen.push([link, file.sizeBytes]);
+    }
+    this.#links = new Map(frozen.map(([link]) => [link.name, link]));
+    return frozen;
+  }
+
+  async #link({ name, address }: StateFile): Promise<Link> {
+    const id = this.#random.bytes(ID_BYTES).toString('hex');
+    const link = { id, name, sizeBytes: 0, checksum: 0 };
+    // First, so that a sweep keeps the file (D2).
+    this.#links.set(name, link);
+    await this.#disk.link(address, id).catch((error: unknown) => {
+      this.#links.delete(name);
+      throw error;
+    });
+    return link;
+  }
+
+  async #complete(
+    mark: SnapshotMark,
+    frozen: readonly (readonly [Link, number])[],
+  ): Promise<SnapshotManifest> {
+    const grown = frozen.filter(([link, sizeBytes]) => link.sizeBytes < sizeBytes);
+    await mapLimited(grown, FILES_IN_PARALLEL, async ([link, sizeBytes]) => {
+      const checksum = await this.#checksumAndSync(link.id, link, sizeBytes);
+      if (checksum === null) throw new StoreError('STATE_CORRUPT', { file: link.name });
+      Object.assign(link, { sizeBytes, checksum });
+    });
+    const manifest = { ...mark, files: frozen.map(([link]) => ({ ...link })) };
+    await this.publish(manifest);
+    return manifest;
+  }
+
+  // Snapshots from elsewhere. The caller holds the manifest.
+
+  /**
+   * Stores a whole snapshot. Keeps the files that an interrupted call has completed.
+   *
+   * @throws StoreError CHECKSUM_MISMATCH, DISK_FULL, DISK_FENCED
+   */
+  async add(
+    manifest: SnapshotManifest,
+    read: (file: SnapshotFile) => AsyncIterable<Buffer>,
+  ): Promise<void> {
+    for (const file of manifest.files) {
+      if (await this.has(file)) continue;
+      await this.#disk.remove(file.id + PART);
+      let offset = 0;
+      for await (const chunk of read(file)) offset = await this.writePart(file, offset, chunk);
+      await this.completePart(file);
+    }
+    await this.publish(manifest);
+  }
+
+  /** The size of the files of which nothing has arrived yet. */
+  async missingBytes({ files }: SnapshotManifest): Promise<number> {
+    const ids = new Set((await this.#disk.list()).map(idOf));
+    return sumOf(files.filter(({ id }) => !ids.has(id)).map(({ sizeBytes }) => sizeBytes));
+  }
+
+  /** True when the file is here, intact and durable. */
+  async has(file: SnapshotFile): Promise<boolean> {
+    // A sweep that began before the hold may still delete the file.
+    await this.#sweeping;
+    return this.#isIntact(file.id, file);
+  }
+
+  /** How much of the file has arrived. */
+  partBytes({ id }: SnapshotFile): Promise<number> {
+    return withFile(this.#disk, id + PART, (file) => Promise.resolve(file.sizeBytes));
+  }
+
+  /** Returns the offset after `data`. */
+  async writePart({ id }: SnapshotFile, offset: number, data: Buffer): Promise<number> {
+    await withFile(this.#disk, id + PART, (file) => file.write(offset, data));
+    return offset + data.length;
+  }
+
+  /** @throws StoreError CHECKSUM_MISMATCH: the part is deleted */
+  async completePart(file: SnapshotFile): Promise<void> {
+    const part = file.id + PART;
+    if (await this.#isIntact(part, file)) return this.#disk.rename(part, file.id);
+    await this.#disk.remove(part);
+    throw new StoreError('CHECKSUM_MISMATCH', { file: file.name, id: file.id });
+  }
+
+  /** D1. Replaces a manifest of the same index. The content of the files must be durable. */
+  async publish(manifest: SnapshotManifest): Promise<void> {
+    const name = manifestName(manifest);
+    const release = this.hold(manifest);
+    try {
+      await this.#sweeping;
+      await withFile(this.#disk, name + PART, async (file) => {
+        await file.truncate(0);
+        await file.write(0, encodeManifest(manifest));
+        await file.sync();
+      });
+      await this.#disk.syncDirectory();
+      await this.#disk.rename(name + PART, name);
+      await this.#disk.syncDirectory();
+      const others = this.#manifests.filter(({ index }) => index !== manifest.index);
+      this.#manifests = [...others, manifest].sort((a, b) => a.index - b.index);
+    } finally {
+      release();
+    }
+  }
+
+  // Reading.
+
+  /** The files for `StateMachine.restore`. */
+  filesOf({ files }: SnapshotManifest): readonly KeptFile[] {
+    return files.map((file) => ({
+      ...file,
+      address: this.#disk.addressOf(file.id),
+      read: () => this.#readVerified(file),
+    }));
+  }
+
+  /**
+   * Returns the next chunk of a file, unverified; an empty one at the end.
+   *
+   * @throws StoreError STATE_CORRUPT when the file is too short
+   */
+  async read({ id, name, sizeBytes }: SnapshotFile, offset: number): Promise<Buffer> {
+    const length = Math.max(0, Math.min(CHUNK_BYTES, sizeBytes - offset));
+    const chunk = await withFile(this.#disk, id, (file) => file.readAsync(offset, length));
+    if (chunk.length < length) throw new StoreError('STATE_CORRUPT', { file: name, id });
+    return chunk;
+  }
+
+  /** Reads a file, and compares its checksum. Awaits `pace` after each chunk. */
+  async isSound(file: SnapshotFile, pace?: (bytes: number) => Promise<void>): Promise<boolean> {
+    try {
+      for await (const chunk of this.#readVerified(file)) await pace?.(chunk.length);
+      return true;
+    } catch (error) {
+      if (hasCode(error, 'STATE_CORRUPT')) return false;
+      throw error;
+    }
+  }
+
+  /** True when the next start would read this manifest as it is. */
+  async isManifestSound(manifest: SnapshotManifest): Promise<boolean> {
+    return isDeepStrictEqual(await readManifest(this.#disk, manifestName(manifest)), manifest);
+  }
+
+  async *#readVerified(file: SnapshotFile): AsyncGenerator<Buffer> {
+    let checksum = 0;
+    for (let offset = 0; offset < file.sizeBytes; offset += CHUNK_BYTES) {
+      const chunk = await this.read(file, offset);
+      checksum = crc32c(chunk, checksum);
+      yield chunk;
+    }
+    if (checksum !== file.checksum)
+      throw new StoreError('STATE_CORRUPT', { file: file.name, id: file.id });
+  }
+
+  async #isIntact(name: string, { sizeBytes, checksum }: SnapshotFile): Promise<boolean> {
+    const start = { sizeBytes: 0, checksum: 0 };
+    return (await this.#checksumAndSync(name, start, sizeBytes)) === checksum;
+  }
+
+  /** Continues the checksum of `start` up to `sizeBytes`. Null when the file is shorter. */
+  #checksumAndSync(
+    name: string,
+    start: Pick<SnapshotFile, 'sizeBytes' | 'checksum'>,
+    sizeBytes: number,
+  ): Promise<number | null> {
+    return withFile(this.#disk, name, async (file) => {
+      if (file.sizeBytes < sizeBytes) return null;
+      let { checksum } = start;
+      for (let offset = start.sizeBytes; offset < sizeBytes; offset += CHUNK_BYTES) {
+        const length = Math.min(CHUNK_BYTES, sizeBytes - offset);
+        const chunk = await file.readAsync(offset, length);
+        if (chunk.length < length) return null;
+        checksum = crc32c(chunk, checksum);
+      }
+      await file.sync();
+      return checksum;
+    });
+  }
+
+  // Deleting.
+
+  /** Deletes the manifests before `index`, and all files that nothing needs (D2). */
+  sweep(index: LogIndex): Promise<void> {
+    this.#manifests = this.#manifests.filter((manifest) => manifest.index >= index);
+    const swept = this.#sweeping.then(() => this.#removeUnneeded());
+    this.#sweeping = swept.catch(() => undefined);
+    return swept;
+  }
+
+  async #removeUnneeded(): Promise<void> {
+    const names = await this.#disk.list();
+    const held = Array.from(this.#holds, ({ manifest }) => manifest);
+    const files = [...this.#manifests, ...held].flatMap((manifest) => manifest.files);
+    const needed = new Set([
+      ...[...files, ...this.#links.values()].map(({ id }) => id),
+      ...this.#manifests.map(manifestName),
+      ...held.filter(({ index }) => index >= (this.newest?.index ?? 0)).map(manifestName),
+    ]);
+    const unneeded = names.filter((name) => !needed.has(idOf(name)));
+    // The manifests go first, so that none is left without its files.
+    for (const name of unneeded.sort().reverse()) await this.#disk.remove(name);
+  }
+}
+
+function manifestName({ index }: SnapshotManifest): string {
+  return `manifest-${String(index).padStart(16, '0')}`;
+}
+
+function idOf(name: string): string {
+  return name.endsWith(PART) ? name.slice(0, -PART.length) : name;
+}
+
+function readManifest(disk: LogDisk, name: string): Promise<SnapshotManifest | null> {
+  return withFile(disk, name, async (file) =>
+    decodeManifest(await file.readAsync(0, file.sizeBytes)),
+  );
+}
+
+async function withFile<T>(
+  disk: LogDisk,
+  name: string,
+  use: (file: LogFile) => Promise<T>,
+): Promise<T> {
+  const file = await disk.open(name);
+  try {
+    return await use(file);
+  } finally {
+    await file.close();
+  }
+}

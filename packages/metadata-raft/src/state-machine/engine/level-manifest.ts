@@ -1,0 +1,88 @@
+import { StoreError } from '@azimuth/common';
+import { crc32c } from '@node-rs/crc32';
+
+const BLOCK_BYTES = 32_768;
+const HEADER_BYTES = 7;
+const CHECKSUM_MASK = 0xa282ead8;
+const FRAGMENT = { full: 1, last: 4 };
+/** The fields of a `VersionEdit` by tag. `n` is a varint, and `s` a string with its length. */
+const FIELDS: Readonly<Record<number, string>> = {
+  1: 's',
+  2: 'n',
+  3: 'n',
+  4: 'n',
+  5: 'ns',
+  6: 'nn',
+  7: 'nnnss',
+  9: 'n',
+};
+const TAG = { logNumber: 2, deletedTable: 6, newTable: 7 };
+
+/**
+ * Follows the `MANIFEST` file of a LevelDB store, which only grows. Pure. The directory would also
+ * show tables that a compaction is writing, and LevelDB overwrites those after a restore.
+ *
+ * @see https://github.com/google/leveldb/blob/1.20/doc/log_format.md
+ * @see https://github.com/google/leveldb/blob/1.20/db/version_edit.cc
+ */
+export class LevelManifest {
+  /** The end of the last whole record. */
+  sizeBytes = 0;
+  /** The logs from this number on have writes that are in no table. */
+  logNumber = 0;
+  /** The size of each table of the store, by number. */
+  readonly tables = new Map<number, number>();
+
+  /**
+   * Takes the bytes of the file from `sizeBytes` on. Leaves an unfinished record for the next call.
+   *
+   * @throws StoreError STATE_CORRUPT
+   */
+  append(bytes: Buffer): void {
+    const start = this.sizeBytes;
+    let fragments: Buffer[] = [];
+    for (let at = 0; ;) {
+      const restBytes = BLOCK_BYTES - ((start + at) % BLOCK_BYTES);
+      if (restBytes < HEADER_BYTES) at += restBytes;
+      if (at + HEADER_BYTES > bytes.length) return;
+      const end = at + HEADER_BYTES + bytes.readUInt16LE(at + 4);
+      if (end > bytes.length) return;
+      const checksum = crc32c(bytes.subarray(at + 6, end));
+      const masked = (((checksum >>> 15) | (checksum << 17)) + CHECKSUM_MASK) >>> 0;
+      if (masked !== bytes.readUInt32LE(at)) throw corrupt();
+      fragments.push(bytes.subarray(at + HEADER_BYTES, end));
+      if (bytes[at + 6] === FRAGMENT.full || bytes[at + 6] === FRAGMENT.last) {
+        this.#apply(Buffer.concat(fragments));
+        fragments = [];
+        this.sizeBytes = start + end;
+      }
+      at = end;
+    }
+  }
+
+  #apply(edit: Buffer): void {
+    let at = 0;
+    const read = (kind: string): number => {
+      let value = 0;
+      for (let scale = 1, byte = 0x80; byte >= 0x80; scale *= 0x80) {
+        byte = edit[at++] ?? 0;
+        value += (byte & 0x7f) * scale;
+      }
+      if (kind === 's') at += value;
+      return value;
+    };
+    while (at < edit.length) {
+      const tag = read('n');
+      const fields = FIELDS[tag];
+      if (fields === undefined) throw corrupt();
+      const [first = 0, number = 0, sizeBytes = 0] = Array.from(fields, read);
+      if (tag === TAG.logNumber) this.logNumber = first;
+      if (tag === TAG.deletedTable) this.tables.delete(number);
+      if (tag === TAG.newTable) this.tables.set(number, sizeBytes);
+    }
+  }
+}
+
+function corrupt(): StoreError {
+  return new StoreError('STATE_CORRUPT', { store: 'level', file: 'MANIFEST' });
+}

@@ -1,0 +1,135 @@
+import { Readable } from 'node:stream';
+
+import { seededRandom } from '@azimuth/common';
+import type { SnapshotFile, SnapshotManifest } from '@azimuth/records';
+
+import { decodeManifest, encodeManifest } from '../../src/snapshot/manifest-file';
+import { SnapshotStore } from '../../src/snapshot/snapshot-store';
+import type { StateFile } from '../../src/snapshot/state-files';
+import { RamDisk } from '../log/ram-disk';
+
+const configuration = { voters: ['n1'], outgoing: null, learners: [] };
+const random = seededRandom(1);
+let state: RamDisk;
+let disk: RamDisk;
+let store: SnapshotStore;
+
+beforeEach(async () => {
+  [state, disk] = [new RamDisk(), new RamDisk()];
+  store = await SnapshotStore.open(disk, random);
+  await append('table', 1_000);
+  await append('log', 100);
+});
+
+async function append(name: string, sizeBytes: number): Promise<void> {
+  const file = await state.open(name);
+  await file.write(file.sizeBytes, random.bytes(sizeBytes));
+}
+
+async function listFiles(): Promise<StateFile[]> {
+  return (await state.list()).map((name) => {
+    return { name, sizeBytes: state.contents(name).length, address: state.addressOf(name) };
+  });
+}
+
+async function save(index: number, list = listFiles): Promise<SnapshotManifest> {
+  const manifest = await (await store.freeze({ index, term: 1, configuration }, list))();
+  await store.sweep(index);
+  return manifest;
+}
+
+const soundness = ({ files }: SnapshotManifest): Promise<boolean[]> =>
+  Promise.all(files.map((file) => store.isSound(file)));
+
+it.each([false, true])('D3: reads only what is new (after a restart: %s)', async (isRestarted) => {
+  await save(1);
+  if (isRestarted) store = await SnapshotStore.open(disk, random);
+  await append('log', 7);
+  await append('second table', 0).then(() => state.rename('second table', 'table-2'));
+  await append('table-2', 30);
+  disk.bytesRead = 0;
+  const manifest = await save(2);
+  expect(disk.bytesRead).toBe(37);
+  expect(await soundness(manifest)).toEqual([true, true, true]);
+});
+
+it('D3: a later snapshot does not hide rot, until the file is distrusted', async () => {
+  const { files } = await save(1);
+  state.flipLive('table', 500);
+  expect(await soundness(await save(2))).toEqual([false, true]);
+  store.distrust(files[0]!.id);
+  const renewed = await save(2);
+  expect(await soundness(renewed)).toEqual([true, true]);
+  expect(await disk.list()).not.toContain(files[0]!.id);
+});
+
+it('does not take another file for the one that had its name before a restart', async () => {
+  await save(1);
+  state.put('table', random.bytes(1_000));
+  store = await SnapshotStore.open(disk, random);
+  const { files } = await save(2);
+  expect(disk.contents(files[0]!.id)).toEqual(state.contents('table'));
+});
+
+it('has the state as it was frozen, whatever is written or deleted before it is complete', async () => {
+  const complete = await store.freeze({ index: 1, term: 1, configuration }, listFiles);
+  await append('log', 50);
+  await state.remove('table');
+  await store.sweep(0);
+  const manifest = await complete();
+  expect(manifest.files.map(({ sizeBytes }) => sizeBytes)).toEqual([1_000, 100]);
+  expect(await soundness(manifest)).toEqual([true, true]);
+});
+
+it('lists again when a compaction deletes a file before it is linked', async () => {
+  const { files } = await save(1, async () => {
+    const listed = await listFiles();
+    await state.remove('table');
+    return listed;
+  });
+  expect(files.map(({ name }) => name)).toEqual(['log']);
+});
+
+it('D2: keeps the files of a held snapshot, and no others', async () => {
+  const first = await save(1);
+  const release = store.hold(first);
+  await state.remove('table');
+  await save(2);
+  expect(await soundness(first)).toEqual([true, true]);
+  release();
+  await store.sweep(2);
+  expect(await disk.list()).toEqual([first.files[1]!.id, 'manifest-0000000000000002']);
+});
+
+it('adds a snapshot from elsewhere only when all its files are right, and resumes', async () => {
+  const manifest = await save(1);
+  const otherDisk = new RamDisk();
+  const asked: string[] = [];
+  const add = async (change: (bytes: Buffer) => Buffer): Promise<void> => {
+    const other = await SnapshotStore.open(otherDisk, random);
+    expect(other.newest).toBeNull();
+    await other.add(manifest, ({ name }: SnapshotFile) => {
+      asked.push(name);
+      return Readable.from([name === 'log' ? change(state.contents(name)) : state.contents(name)]);
+    });
+  };
+  for (const change of [(bytes: Buffer) => bytes.subarray(1), (bytes: Buffer) => bytes.reverse()]) {
+    await expect(add(change)).rejects.toMatchObject({ code: 'CHECKSUM_MISMATCH' });
+  }
+  await add((bytes) => bytes);
+  expect(asked).toEqual(['table', 'log', 'log', 'log']);
+  expect((await SnapshotStore.open(otherDisk, random)).newest).toEqual(manifest);
+});
+
+it('a manifest with any flipped byte, cut anywhere, or with a path for a name is none', async () => {
+  const manifest = await save(1);
+  const bytes = encodeManifest(manifest);
+  expect(decodeManifest(bytes)).toEqual(manifest);
+  for (let at = 0; at < bytes.length; at += 1) {
+    const flipped = Buffer.from(bytes);
+    flipped[at]! ^= 1 << (at % 8);
+    expect([decodeManifest(flipped), decodeManifest(bytes.subarray(0, at))]).toEqual([null, null]);
+  }
+  const files = [{ ...manifest.files[0]!, name: '../log' }];
+  expect(decodeManifest(encodeManifest({ ...manifest, files }))).toBeNull();
+});
