@@ -18,7 +18,7 @@ import {
 import type { Extent, Schedule } from '../test/exhaustive/crash/explore';
 import { exploreRaft } from '../test/exhaustive/raft/explore-raft';
 import { LONG_INSTANCES, QUICK_INSTANCES } from '../test/exhaustive/raft/raft-instances';
-import { RIVALRIES, STORIES } from '../test/exhaustive/crash/stories';
+import { LONG_STORIES, RIVALRIES, STORIES } from '../test/exhaustive/crash/stories';
 import type { Story } from '../test/exhaustive/crash/story';
 import { containsName, namedChoices } from './named-choices';
 import { wholeNumberOption } from './number-option';
@@ -67,7 +67,7 @@ async function main(): Promise<void> {
     return;
   }
   const endMs = performance.now() + limitS * 1000;
-  const chosen = namedChoices('story', values.story, [...STORIES, ...RIVALRIES]);
+  const chosen = namedChoices('story', values.story, [...STORIES, ...LONG_STORIES, ...RIVALRIES]);
   let total = 0;
   for (const story of chosen) {
     const startMs = performance.now();

@@ -32,14 +32,16 @@ export class Site {
     AZIMUTH_CLUSTER_SECRET: randomBytes(32).toString('hex'),
   };
   readonly #directory: string;
+  readonly #diskCount: number;
   readonly #servers = new Map<Zone, ServerProcess>();
   readonly #versions: { Key: string; VersionId: string | undefined; hash: string }[] = [];
   #copies = 0;
   /** True when old copies name addresses that are gone. */
   hasMoved = false;
 
-  constructor(directory: string, random: Random) {
+  constructor(directory: string, random: Random, diskCount = 1) {
     this.#directory = directory;
+    this.#diskCount = diskCount;
     this.random = random;
   }
 
@@ -71,7 +73,11 @@ export class Site {
   /** Resolves when the server is ready. Rejects with its output when it ends before that. */
   start(zone: Zone, joined: readonly Zone[] = [], env = {}): Promise<void> {
     const list = joined.map((each) => this.server(each).address).join();
-    const args = ['--zone', zone, '--name', zone, '--disks', this.path(zone, 'disk')];
+    const disk = this.path(zone, 'disk');
+    const disks = Array.from({ length: this.#diskCount }, (_, n) =>
+      n === 0 ? disk : `${disk}${n}`,
+    );
+    const args = ['--zone', zone, '--name', zone, '--disks', disks.join()];
     this.server(zone).output = '';
     return this.server(zone).start([...args, ...(list === '' ? [] : ['--join', list])], {
       ...this.env,

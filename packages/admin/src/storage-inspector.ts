@@ -94,6 +94,14 @@ export class StorageInspector {
     }));
   }
 
+  /** The number of shards that the node is receiving; 0 when it does not answer. */
+  async countUploads(node: StorageNodeEntry): Promise<number> {
+    const answer = await this.#ask<Statistics>(node, (stub, ...rest) =>
+      stub.GetStatistics({}, ...rest),
+    );
+    return answer?.openUploads ?? 0;
+  }
+
   close(): void {
     this.#stubs.close();
   }

@@ -27,6 +27,7 @@ export { PAGE_BYTES, PAGE_CHECKSUM_BYTES } from './storage/storage-client';
 export type {
   ShardAddress,
   ShardAttributes,
+  ShardCut,
   ShardListEntry,
   ShardPage,
   ShardSumReader,

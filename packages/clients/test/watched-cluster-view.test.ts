@@ -1,4 +1,5 @@
 import { seededRandom, silentLogger, StoreError } from '@azimuth/common';
+import type { DiskEntry, StorageNodeEntry } from '@azimuth/placement';
 import type { ClusterMapDelta, ClusterMapDocument, WatchResult } from '@azimuth/records';
 import { VirtualClock } from '@azimuth/testkit';
 
@@ -48,9 +49,9 @@ function begin(withIdentities?: boolean) {
     ...options,
     ...(withIdentities === undefined ? {} : { withIdentities }),
   });
-  const answer = async (result: WatchResult | Error): Promise<void> => {
+  const answer = async (result: WatchResult | Error, waitMs = 1_000): Promise<void> => {
     waiting.shift()?.(result);
-    await clock.runUntil(clock.monotonicMs() + 1_000);
+    await clock.runUntil(clock.monotonicMs() + waitMs);
   };
   return { view, asked, answer };
 }
@@ -68,6 +69,19 @@ describe('the watched view', () => {
     await answer(delta(8));
     await answer(new StoreError('UNAVAILABLE'));
     expect(asked.map(({ since }) => since)).toEqual([0, 5, 5, 8, 8]);
+  });
+
+  it('suspects a disk until its node has restarted', async () => {
+    const { view, answer } = begin();
+    const nodes = (incarnation: string) => [{ nodeId: 'n', incarnation } as StorageNodeEntry];
+    await answer(
+      full(1, { nodes: nodes('i1'), disks: [{ diskId: 'd', nodeId: 'n' } as DiskEntry] }),
+    );
+    view.reportDiskFailure('d');
+    await answer(delta(2, { nodes: nodes('i1') }), 10);
+    expect(view.isSuspect('d')).toBe(true);
+    await answer(delta(3, { nodes: nodes('i2') }), 10);
+    expect(view.isSuspect('d')).toBe(false);
   });
 
   it('holds identities as of the last answer', async () => {

@@ -328,6 +328,7 @@ export class FakeCluster {
             }
             this.shards.set(key, { bytes, attributes, isCorrupt: false });
           },
+          cut: () => Promise.reject(new Error('not used by the curator')),
           abort: () => {
             isAborted = true;
           },

@@ -2,7 +2,7 @@ import { PAGE_BYTES } from '@azimuth/clients';
 import { assert, StoreError } from '@azimuth/common';
 import type { ByteSink } from '@azimuth/common';
 import { stripeLayout } from '@azimuth/placement';
-import type { StripeLayout } from '@azimuth/placement';
+import type { PlacementGroup, StripeLayout } from '@azimuth/placement';
 import type { BlobRef, VersionBody } from '@azimuth/records';
 
 import { decompressingReader } from './compressed-blob';
@@ -18,6 +18,8 @@ const WINDOW_STRIPES_MAX = 4;
 const NO_BYTES = new Uint8Array(0);
 
 interface ReadRequest {
+  /** See `ShardWindow`. */
+  readonly group?: PlacementGroup;
   readonly range: ByteRange;
   readonly signal: AbortSignal;
   readonly sender: string | undefined;
@@ -62,13 +64,14 @@ interface OpenWindow {
   readonly endStripe: number;
 }
 
-async function readBlob(
+/** Pushes a range of the stored bytes of one blob. */
+export async function readBlob(
   context: DataPathContext,
   blob: BlobRef,
   request: ReadRequest,
   sink: ByteSink,
 ): Promise<void> {
-  const { range, signal } = request;
+  const { range, signal, group } = request;
   const layout = stripeLayout(blob.sizeBytes, blob.profile, blob.blockBytes);
   const stripeBytes = blob.profile.k * blob.blockBytes;
   const endStripe = Math.floor((range.to - 1) / stripeBytes) + 1;
@@ -78,7 +81,7 @@ async function readBlob(
     const isTailNext =
       firstStripe + count === layout.fullStripes && layout.tailBlockBytes < PAGE_BYTES;
     const end = Math.min(endStripe, firstStripe + count + Number(isTailNext));
-    const window = shardWindow(blob, layout, { range, firstStripe, endStripe: end });
+    const window = shardWindow(blob, layout, { range, firstStripe, endStripe: end, group });
     const reader = new StripeReader(context, window, signal, request.sender);
     const isRead = reader.read();
     isRead.catch(() => undefined);
@@ -141,7 +144,11 @@ function blockPart(
 function shardWindow(
   blob: BlobRef,
   layout: StripeLayout,
-  part: { readonly range: ByteRange; readonly firstStripe: number; readonly endStripe: number },
+  part: Pick<ShardWindow, 'group'> & {
+    readonly range: ByteRange;
+    readonly firstStripe: number;
+    readonly endStripe: number;
+  },
 ): ShardWindow {
   const wanted = new Set<number>();
   let from = Number.POSITIVE_INFINITY;
@@ -158,6 +165,7 @@ function shardWindow(
   assert(wanted.size > 0, 'window without bytes');
   return {
     blob,
+    group: part.group,
     fromBytes: Math.floor(from / PAGE_BYTES) * PAGE_BYTES,
     toBytes: Math.min(layout.shardSizeBytes, Math.ceil(to / PAGE_BYTES) * PAGE_BYTES),
     wanted,

@@ -10,6 +10,8 @@ import type { DataPathContext } from './data-path-context';
 /** A range of every shard of a blob, and the data shards that are wanted. */
 export interface ShardWindow {
   readonly blob: BlobRef;
+  /** Where the shards are. Default: in the group that the cluster map has now. */
+  readonly group?: PlacementGroup | undefined;
   /** The range starts at a page boundary. It ends at a page boundary or at the end of the shard. */
   readonly fromBytes: number;
   readonly toBytes: number;
@@ -93,7 +95,7 @@ export class StripeReader {
   async #read(): Promise<void> {
     this.#throwIfAborted();
     for (let round = 1; ; round += 1) {
-      const group = await this.#group();
+      const group = this.#window.group ?? (await this.#group());
       const readers = this.#choose(group);
       this.#probeSlow(readers);
       // R4: leave out shards that were read or are being read.

@@ -119,11 +119,19 @@ class MemoryShardWriter implements ShardWriter {
     }
   }
 
-  async finish(): Promise<void> {
+  finish(): Promise<void> {
+    return this.#store(this.#target.attributes.shardSizeBytes);
+  }
+
+  cut(blobSizeBytes: number): Promise<void> {
+    return this.#store(blobSizeBytes / this.#target.attributes.profile.k);
+  }
+
+  async #store(sizeBytes: number): Promise<void> {
     await this.#suffer();
     const { address, attributes } = this.#target;
     const bytes = Buffer.concat(this.#blocks);
-    if (bytes.length !== attributes.shardSizeBytes) throw new Error('shard of another size');
+    if (bytes.length !== sizeBytes) throw new Error('shard of another size');
     this.#storage.shards.set(keyOf(address), { bytes, pgId: attributes.pgId });
     if (this.#fault()?.kind === 'lose-ack') throw this.#fail(new StoreError('TIMEOUT'));
   }

@@ -298,8 +298,8 @@ describe('the acknowledgement rule', () => {
     expect([...groupsOfBlobs.keys()].at(-1)).toBe(blobs[0]!.blobId);
   });
 
-  it('a streamed body that loses a shard is refused and what it wrote is deleted', async () => {
-    const fixture = makeFixture();
+  it('a streamed body that loses a shard in every group is refused, and what it wrote is deleted', async () => {
+    const fixture = makeFixture({ map: makeMap(makeGroups().slice(0, 2)) });
     fixture.storage.faults.set('b1', { kind: 'die-after', bytes: 2 * BLOCK_BYTES });
     expect(await codeOf(fixture.write(makeBody(8 * STRIPE)))).toBe('QUORUM_NOT_REACHED');
     fixture.storage.faults.clear();

@@ -6,6 +6,7 @@ import type { ConfigSources, Service } from '@azimuth/common';
 import { openFileVolume } from './disk/file-volume';
 import { VolumeReserve } from './disk/volume-reserve';
 import { FindingsLog } from './server/integrity/findings-log';
+import { handOver } from './server/membership/hand-over';
 import { clusterSettingsOf, metadataConfigSchema } from './server/metadata-config';
 import type { MetadataConfig } from './server/metadata-config';
 import { createMetadataMetrics } from './server/metadata-metrics';
@@ -72,6 +73,9 @@ async function startMetadata(config: MetadataConfig, runtime: NodeRuntime): Prom
 
   node = await MetadataNode.start(options);
   onClose(async () => {
+    if (node?.isReady === true) {
+      await handOver(node.endpoints(), node.root.commands.state.metadataNodes(), options);
+    }
     await node?.close();
     node = null;
   });

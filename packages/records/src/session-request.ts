@@ -51,6 +51,8 @@ const heartbeat = z.object({
   nodeId: text,
   incarnation: text,
   disks: z.array(diskStatistics).max(1_000),
+  /** The last heartbeat of a process. The leader answers when it has acted on it. */
+  isStopping: z.boolean().optional(),
 });
 
 /**

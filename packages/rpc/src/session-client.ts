@@ -41,7 +41,12 @@ type SessionStream = ReturnType<MetadataStubClient['Session']>;
 
 type State =
   | { readonly kind: 'idle' }
-  | { readonly kind: 'connecting'; readonly stub: MetadataStubClient }
+  /** `error` has ended the last connection, or the last attempt. */
+  | {
+      readonly kind: 'connecting';
+      readonly stub: MetadataStubClient;
+      readonly error: StoreError | null;
+    }
   | { readonly kind: 'open'; readonly stub: MetadataStubClient; readonly stream: SessionStream }
   | { readonly kind: 'waiting'; readonly error: StoreError; readonly cancelTimer: () => void }
   | { readonly kind: 'closed' };
@@ -56,7 +61,7 @@ type State =
  *    cannot have acted on it.
  * C3 There are at most `inFlightCallsMax` calls and IN_FLIGHT_BYTES_MAX bytes of bodies at a time.
  * C4 While the peer is known to be unreachable, calls fail at once, so that the caller can try
- *    another.
+ *    another. This includes attempts to reconnect: the address of a deleted pod answers nothing.
  *
  * The client connects at the first call. After that it reconnects by itself, with backoff, until
  * `close`. A connection without calls for IDLE_MS is closed, and the next call opens a new one.
@@ -92,7 +97,7 @@ export class SessionClient {
   call(body: Buffer, timeoutMs: number): Promise<Buffer> {
     const refusal = this.#refusal(body.length);
     if (refusal !== null) return Promise.reject(refusal);
-    if (this.#state.kind === 'idle') this.#connect();
+    if (this.#state.kind === 'idle') this.#connect(null);
     const id = this.#nextId;
     this.#nextId += 1;
     return new Promise((resolve, reject) => {
@@ -127,9 +132,8 @@ export class SessionClient {
 
   #refusal(bodyBytes: number): StoreError | null {
     if (this.#state.kind === 'closed') return new StoreError('CANCELLED', { sent: false });
-    if (this.#state.kind === 'waiting') {
-      return new StoreError(this.#state.error.code, { ...this.#state.error.detail, sent: false });
-    }
+    const error = 'error' in this.#state ? this.#state.error : null;
+    if (error !== null) return new StoreError(error.code, { ...error.detail, sent: false });
     if (bodyBytes > FRAMES_BYTES_MAX) return new StoreError('INVALID_ARGUMENT', { bodyBytes });
     if (
       this.#pending.size >= this.#inFlightCallsMax ||
@@ -140,9 +144,9 @@ export class SessionClient {
     return null;
   }
 
-  #connect(): void {
+  #connect(error: StoreError | null): void {
     const stub = createClient(MetadataStub, this.#peer, this.#clock);
-    this.#state = { kind: 'connecting', stub };
+    this.#state = { kind: 'connecting', stub, error };
     this.#awaitReady(stub, grpcDeadline(CONNECT_TIMEOUT_MS));
   }
 
@@ -243,13 +247,9 @@ export class SessionClient {
     const isRefusal = cause.code === 'UNAUTHENTICATED' || cause.code === 'PERMISSION_DENIED';
     const code = isRefusal ? cause.code : 'UNAVAILABLE';
     const detail = { peer: this.#address(), cause: cause.code };
-    this.#state = {
-      kind: 'waiting',
-      error: new StoreError(code, detail, cause),
-      cancelTimer: this.#clock.schedule(delayMs, () => {
-        this.#connect();
-      }),
-    };
+    const error = new StoreError(code, detail, cause);
+    const cancelTimer = this.#clock.schedule(delayMs, () => this.#connect(error));
+    this.#state = { kind: 'waiting', error, cancelTimer };
     this.#failAll((sent) => new StoreError(code, { ...detail, sent }, cause));
   }
 

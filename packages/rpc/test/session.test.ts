@@ -193,7 +193,9 @@ describe('SessionClient and serveSession', () => {
       code: 'UNAVAILABLE',
       detail: { sent: false },
     });
-    await once(sockets[0]!, 'close');
+    await Promise.all([once(sockets[0]!, 'close'), once(frozen, 'connection')]);
+    // C4: no call waits for the next attempt. One that did would end with TIMEOUT.
+    await expect(client.call(Buffer.from('x'), 1)).rejects.toMatchObject({ code: 'UNAVAILABLE' });
     client.close();
     for (const socket of sockets) socket.destroy();
     frozen.close();

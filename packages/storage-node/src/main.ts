@@ -42,9 +42,10 @@ async function startStorage(config: StorageConfig, runtime: NodeRuntime): Promis
     }
   };
   node = await start();
-  runtime.onClose(() => {
+  runtime.onClose(async () => {
     isClosing = true;
-    return node?.close();
+    await node?.drain();
+    await node?.close();
   });
   return {};
 }

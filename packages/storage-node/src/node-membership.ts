@@ -1,6 +1,7 @@
 import type { MetadataClient } from '@azimuth/clients';
 import type { Clock, Logger } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
+import type { NodeHeartbeat } from '@azimuth/records';
 
 import type { SegmentStore } from './store/segment-store';
 
@@ -20,6 +21,8 @@ const REGISTER_INTERVAL_MS = 250;
 /** Shorter than the 3 s after which the root leader marks a silent node as down. */
 const HEARTBEAT_TIMEOUT_MS = 2000;
 const REGISTER_TIMEOUT_MS = 5000;
+/** A stop waits this long for a leader that may not exist. */
+const LEAVE_TIMEOUT_MS = 1000;
 
 /**
  * Reports to the root leader every second that this node is alive, with the state of its disks.
@@ -47,6 +50,16 @@ export class NodeMembership {
   async stop(): Promise<void> {
     this.#stop.abort(new Error('node stops'));
     await this.#running;
+  }
+
+  /** Stops, and asks the leader to send requests elsewhere. Never rejects. */
+  async leave(): Promise<void> {
+    await this.stop();
+    if (!this.#isRegistered || this.#hasFailed) return;
+    const { metadata, logger } = this.#options;
+    await metadata
+      .heartbeat({ ...this.#report(), isStopping: true }, { timeoutMs: LEAVE_TIMEOUT_MS })
+      .catch((error: unknown) => logger.info({ error }, 'the leader has not confirmed the stop'));
   }
 
   /**
@@ -82,13 +95,15 @@ export class NodeMembership {
   }
 
   async #heartbeat(): Promise<void> {
-    const { metadata, node, stores } = this.#options;
-    const disks = stores.map((store) => ({ diskId: store.diskId, ...store.statistics() }));
-    const { isRegistered } = await metadata.heartbeat(
-      { nodeId: node.nodeId, incarnation: node.incarnation, disks },
-      { timeoutMs: HEARTBEAT_TIMEOUT_MS, signal: this.#stop.signal },
-    );
+    const options = { timeoutMs: HEARTBEAT_TIMEOUT_MS, signal: this.#stop.signal };
+    const { isRegistered } = await this.#options.metadata.heartbeat(this.#report(), options);
     this.#isRegistered = isRegistered;
+  }
+
+  #report(): NodeHeartbeat {
+    const { node, stores } = this.#options;
+    const disks = stores.map((store) => ({ diskId: store.diskId, ...store.statistics() }));
+    return { nodeId: node.nodeId, incarnation: node.incarnation, disks };
   }
 
   async #run(): Promise<void> {

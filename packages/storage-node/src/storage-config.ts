@@ -35,6 +35,8 @@ export const storageConfigSchema = z.object({
     .default(MIB),
   /** Memory limit for all concurrent shard requests together. */
   inFlightBytesMax: bytes.min(16 * MIB).default(256 * MIB),
+  /** How long a node that stops waits for the shards that it is receiving. */
+  shardDrainMs: z.coerce.number().int().min(0).max(20_000).default(10_000),
   /** The scrubber reads and verifies every byte once in this period. */
   scrubPeriodMs: z.coerce
     .number()

@@ -41,6 +41,8 @@ export interface StorageNode extends Service {
   readonly adminPort: number;
   readonly incarnation: string;
   readonly stores: ReadonlyMap<string, SegmentStore>;
+  /** Prepares `close`: sends new requests elsewhere, and lets uploads end. Never rejects. */
+  drain(): Promise<void>;
 }
 
 interface RunningDisk extends ServedDisk {
@@ -92,7 +94,8 @@ export function startStorageNode(
     onClose(() => bulk.close());
     nodeHost.local.storage.set(nodeId, bulk.local);
     onClose(() => nodeHost.local.storage.delete(nodeId));
-    const control = storageRegistration({ disks, sessions, incarnation, repair, nodeId });
+    const { uploads } = bulk;
+    const control = storageRegistration({ disks, sessions, incarnation, repair, nodeId, uploads });
     const rpc = await startRpcServer({ ...parts, port: settings.rpcPort }, [control]);
     onClose(() => rpc.close());
     let membership: NodeMembership | null = null;
@@ -119,7 +122,12 @@ export function startStorageNode(
     jobs.start();
     onClose(() => jobs.close());
     logger.info({ ...ports, incarnation, disks: disks.size }, 'storage node started');
-    return { ...ports, incarnation, stores };
+    const drain = async (): Promise<void> => {
+      await started.leave();
+      await uploads.drained(settings.shardDrainMs);
+      logger.info({ uploadsLeft: uploads.count }, 'storage node stops');
+    };
+    return { ...ports, incarnation, stores, drain };
   });
 }
 

@@ -153,6 +153,14 @@ class LocalShardWriter implements ShardWriter {
     });
   }
 
+  async cut(blobSizeBytes: number): Promise<void> {
+    this.#requireOpen();
+    const { attributes } = this.#options;
+    const shardSizeBytes = blobSizeBytes / attributes.profile.k;
+    const shorter = { ...attributes, blobSizeBytes, shardSizeBytes };
+    await this.#perform('cut', (upload) => upload.cut(shorter, this.#checksums.tableChecksum()));
+  }
+
   /** Simulates a closed connection. The node discards its part of the shard. */
   abort(): void {
     this.#isAborted = true;

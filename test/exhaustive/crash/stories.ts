@@ -33,6 +33,8 @@ import type { Act, Story } from './story';
 const KEY = 'key';
 const GRACE_MS = 11 * 60_000;
 const DAY_MS = 25 * 3_600_000;
+/** The shards of such a body get their own segments, so a dead disk fails with its first block. */
+const OWN_SEGMENT_BYTES = 610_000;
 
 /**
  * An object that no story changes. It shares groups, segments and outboxes with the other objects.
@@ -245,6 +247,12 @@ function dueFor(step: LifecycleStep): Story['prepare'] {
 const dueTransition = dueFor({ dateMs: 0, storageClass: 'GLACIER_IR' });
 const dueExpiry = dueFor({ dateMs: 0 });
 
+/** A node dies during a streamed PUT, which cuts its shards and moves to another group. */
+const putWithMove: Act = (cluster, actor) => {
+  cluster.machine('c0').disk.inject({ atOperation: 1, kind: 'crash' });
+  return put(KEY, bodyOf(OWN_SEGMENT_BYTES, 1))(cluster, actor);
+};
+
 /** Stories with one process. */
 export const STORIES: readonly Story[] = [
   { name: 'put-inline', prepare: nothing, act: put(KEY, bodyOf(INLINE_BYTES, 1)) },
@@ -262,6 +270,11 @@ export const STORIES: readonly Story[] = [
   { name: 'garbage', prepare: overwritten, act: garbage },
   { name: 'orphans', prepare: orphaned, act: orphans },
   { name: 'compaction', prepare: deadSegments, act: compact },
+];
+
+/** Only `npm run explore` runs these, because each takes minutes. */
+export const LONG_STORIES: readonly Story[] = [
+  { name: 'put-moved', prepare: nothing, act: putWithMove },
 ];
 
 /** Stories with two processes. The rival runs between any two calls of the other process. */

@@ -21,6 +21,8 @@ import {
 import type { TopologyProgress } from './topology-change';
 import { moveLeaders, setZoneMayLead } from './zone-leaders';
 import type { LeaderMove } from './zone-leaders';
+import { waitForUploads } from './zone-uploads';
+import type { ZoneUploads } from './zone-uploads';
 
 const PROTECTION_POLL_MS = 1_000;
 
@@ -35,6 +37,7 @@ const REMOVAL = { ...PLACE, dryRun: flag };
 export type TopologyStep =
   | { readonly committed: TopologyChange; readonly moves: number; readonly opened: number }
   | LeaderMove
+  | ZoneUploads
   | TopologyProgress
   | { readonly waitsFor: string };
 
@@ -80,6 +83,7 @@ async function changeTopology(call: Call<TopologyStep>, input: Fields<typeof FOL
     await call.report(await moveLeaders(call, name, { mayLead: kind === null, wait }));
   if (!wait) return;
   const report = whenChanged(call.report);
+  if (scope === 'zone' && kind === 'maintenance') await waitForUploads(call, name, report);
   await followChange(call, change, report);
   if (before !== 'maintenance' || kind !== null) return;
   for (;;) {

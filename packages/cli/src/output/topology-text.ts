@@ -65,6 +65,12 @@ export function renderStep(step: TopologyStep, name: string): string {
   if ('committed' in step)
     return `${describeChange(step.committed)}; ${counted(step.moves, 'slot')} to move`;
   if ('waitsFor' in step) return `waiting for ${step.waitsFor}`;
+  if ('openUploads' in step) {
+    const shards = `${counted(step.openUploads, 'shard')} on the way into zone ${name}`;
+    return step.isGivenUp
+      ? `no longer waiting for ${shards}; such uploads move to other zones when it stops`
+      : `waiting for ${shards}`;
+  }
   return 'mayLead' in step ? renderLeaders(step, name) : renderProgress(step);
 }
 

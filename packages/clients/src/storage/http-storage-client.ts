@@ -61,6 +61,8 @@ interface ExchangeRequest extends SignedRequest {
   readonly node: StorageNodeEntry;
   /** The memory for the bytes of a shard. Without it, the answer is a document. */
   readonly shard?: Uint8Array;
+  /** The time that the node may take in addition to the time-out for progress. */
+  readonly workMs?: number;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -94,13 +96,23 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
         `&size=${attributes.blobSizeBytes}&block=${attributes.blockBytes}${senderOf(address)}`,
       contentLength: shardSizeBytes + checksumTableBytes(shardSizeBytes),
     };
+    const answerTimeoutMs = this.#options.answerTimeoutMs ?? 5_000;
     return new HttpShardWriter({
       pool: this.#poolOf(address.node),
       signHead: () => this.#headOf(address.node, request),
+      sendCut: ({ blobSizeBytes, tableChecksum }, cancelled) =>
+        this.#exchange({
+          node: address.node,
+          method: 'POST',
+          target: `${shardPath(address)}?size=${blobSizeBytes}&checksum=${tableChecksum}`,
+          contentLength: 0,
+          workMs: answerTimeoutMs,
+          signal: cancelled,
+        }),
       shardSizeBytes,
       nowMs: () => this.#options.clock.monotonicMs(),
       progressTimeoutMs: this.#progressTimeoutMs,
-      answerTimeoutMs: this.#options.answerTimeoutMs ?? 5_000,
+      answerTimeoutMs,
       onError: (error) => this.#onError(address.node, error),
       signal,
     });
@@ -206,7 +218,8 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
     const { clock } = this.#options;
     return new Promise((resolve, reject) => {
       const onProgress = (): void => {
-        connection.deadlineMs = clock.monotonicMs() + this.#progressTimeoutMs;
+        connection.deadlineMs =
+          clock.monotonicMs() + this.#progressTimeoutMs + (request.workMs ?? 0);
       };
       const cancel = (): void => connection.destroy(new StoreError('CANCELLED'));
       const settle = (): void => {

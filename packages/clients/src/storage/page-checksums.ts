@@ -23,7 +23,7 @@ export class PageChecksums {
   #pageCrc = 0;
   #pageFill = 0;
 
-  /** `lengthBytes` is the exact length of the sequence. */
+  /** `lengthBytes` is the greatest length of the sequence. */
   constructor(lengthBytes: number) {
     this.#table = Buffer.allocUnsafe(checksumTableBytes(lengthBytes));
   }
@@ -42,7 +42,12 @@ export class PageChecksums {
   /** The checksum table, after the last byte: big-endian CRCs. The last page may be short. */
   table(): Buffer {
     if (this.#pageFill > 0) this.#closePage();
-    return this.#table;
+    return this.#table.subarray(0, this.#tableEnd);
+  }
+
+  /** The checksum of `table()`, for a sender that cannot send the table itself. */
+  tableChecksum(): number {
+    return pageChecksum(this.table());
   }
 
   #closePage(): void {

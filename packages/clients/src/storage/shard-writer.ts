@@ -5,7 +5,7 @@ import { PageChecksums } from './page-checksums';
 import { BodyReceiver } from './body-receiver';
 import { unavailable } from './shard-connection';
 import type { ShardConnection } from './shard-connection';
-import type { ShardWriter } from './storage-client';
+import type { ShardCut, ShardWriter } from './storage-client';
 
 export interface ShardWriterOptions {
   readonly pool: ConnectionPool;
@@ -14,6 +14,8 @@ export interface ShardWriterOptions {
    * for memory longer than a signature is valid. Asynchronous only while a session key is fetched.
    */
   readonly signHead: () => string | Promise<string>;
+  /** Sends the request that ends this one early, on another connection. */
+  readonly sendCut: (cut: ShardCut, signal: AbortSignal) => Promise<unknown>;
   readonly shardSizeBytes: number;
   readonly nowMs: () => number;
   readonly progressTimeoutMs: number;
@@ -44,6 +46,7 @@ export class HttpShardWriter implements ShardWriter {
   #failure: StoreError | null = null;
   /** Rejects the current `write` when the shard fails for another reason. */
   #rejectWrite: ((error: StoreError) => void) | null = null;
+  #cutting: AbortController | null = null;
   readonly #cancel = (): void => this.abort();
 
   constructor(options: ShardWriterOptions) {
@@ -80,7 +83,19 @@ export class HttpShardWriter implements ShardWriter {
     await this.#answer;
   }
 
+  async cut(blobSizeBytes: number): Promise<void> {
+    this.#throwFailure();
+    this.#cutting = new AbortController();
+    const cut = { blobSizeBytes, tableChecksum: this.#checksums.tableChecksum() };
+    try {
+      await this.#options.sendCut(cut, this.#cutting.signal);
+    } finally {
+      this.abort();
+    }
+  }
+
   abort(): void {
+    this.#cutting?.abort();
     this.#fail(new StoreError('CANCELLED'));
   }
 

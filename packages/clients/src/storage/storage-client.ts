@@ -10,6 +10,7 @@ import type { ShardSumRequest } from './shard-sum';
  * The reader checks them again.
  *
  *   PUT    /shards/<diskId>/<blobId>/<shardIndex>?pg=&k=&m=&size=&block=  → 201, durable
+ *   POST   /shards/<diskId>/<blobId>/<shardIndex>?size=&checksum=         → 201, see `ShardCut`
  *   GET    /shards/<diskId>/<blobId>/<shardIndex>?offset=&length=         → 200, page-aligned
  *   HEAD   /shards/<diskId>/<blobId>/<shardIndex>                         → 200, with the size
  *   DELETE /shards/<diskId>/<blobId>/<shardIndex>                         → 204, also when absent
@@ -46,6 +47,17 @@ export interface ShardAttributes {
 }
 
 /**
+ * Ends a PUT that is under way. The node stores the bytes that were sent as the shard of a shorter
+ * blob, and closes the connection of the PUT.
+ */
+export interface ShardCut {
+  /** The size of the shorter blob: the stripes that were sent. */
+  readonly blobSizeBytes: number;
+  /** See `PageChecksums.tableChecksum`. */
+  readonly tableChecksum: number;
+}
+
+/**
  * Writes one shard. Blocks may be views of a pooled buffer, which is free again when `write`
  * resolves.
  */
@@ -60,6 +72,11 @@ export interface ShardWriter {
    * durable.
    */
   finish(): Promise<void>;
+  /**
+   * Ends the shard after the blocks that were written, which must be those of the first
+   * `blobSizeBytes` of the blob. Resolves when the node has stored the shard of this shorter blob.
+   */
+  cut(blobSizeBytes: number): Promise<void>;
   /** Gives up the shard. The node discards the bytes that it has. Never throws. */
   abort(): void;
 }

@@ -33,6 +33,10 @@ export class SuspectDisks {
     this.#suspicions.set(diskId, { untilMs: nowMs + lengthMs, lengthMs });
   }
 
+  forget(diskId: DiskId): void {
+    this.#suspicions.delete(diskId);
+  }
+
   has(diskId: DiskId): boolean {
     const known = this.#suspicions.get(diskId);
     return known !== undefined && this.#clock.monotonicMs() < known.untilMs;

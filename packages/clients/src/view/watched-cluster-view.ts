@@ -1,7 +1,7 @@
 import { backoffMs, hasCode, offAbort, onAbort, StoreError } from '@azimuth/common';
 import type { Clock, Logger, Random } from '@azimuth/common';
 import { intentKey } from '@azimuth/placement';
-import type { ClusterMap, Intent } from '@azimuth/placement';
+import type { ClusterMap, Intent, StorageNodeEntry } from '@azimuth/placement';
 import type {
   BucketRecord,
   ClusterMapDelta,
@@ -161,6 +161,7 @@ export class WatchedClusterView implements ClosableClusterView {
   #take(result: WatchResult, askedMs: number): void {
     this.#confirmedMs = askedMs;
     if (result.kind === 'unchanged') return;
+    const before = this.#map;
     if (result.kind === 'full') {
       this.#map = changedMap({ settings: result.map.settings }, result.map, result.version);
       this.#buckets = new Map(result.map.buckets.map((bucket) => [bucket.name, bucket]));
@@ -173,7 +174,21 @@ export class WatchedClusterView implements ClosableClusterView {
       this.#buckets = changeBuckets(this.#buckets, result.map);
       this.#identities = this.#identities.changed(result.map);
     }
+    this.#forgiveRestarted(result.map.nodes, before);
     for (const finish of [...this.#waiting]) finish();
+  }
+
+  /**
+   * The failures of a process say nothing about its successor. The leader seals the reduced groups
+   * when a node returns, so writes would wait until the suspicion ends.
+   */
+  #forgiveRestarted(nodes: readonly StorageNodeEntry[], before: ClusterMap | null): void {
+    for (const { nodeId, incarnation } of nodes) {
+      if (before?.nodes.get(nodeId)?.incarnation === incarnation) continue;
+      for (const disk of this.map().disks.values()) {
+        if (disk.nodeId === nodeId) this.#suspects.forget(disk.diskId);
+      }
+    }
   }
 }
 

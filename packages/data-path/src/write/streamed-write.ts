@@ -1,155 +1,167 @@
-import { StoreError } from '@azimuth/common';
+import { hasCode, offAbort, onAbort, StoreError } from '@azimuth/common';
 import type { ByteSource } from '@azimuth/common';
 import { newBlobId } from '@azimuth/records';
 
 import { wrongLength } from '../body-length';
-import type { BodyDigests } from '../checksums/checksum';
 import type { DataPathContext } from '../data-path-context';
+import { readBlob } from '../read-object';
 import { chooseGroup } from './choose-group';
 import type { BlobWrite } from './choose-group';
+import { StripePipeline } from './stripe-pipeline';
 import { StripeWriter } from './stripe-writer';
-import type { WrittenBlob } from './stripe-writer';
+import type { ChosenGroup, UnsafeBlob, WrittenBlob } from './stripe-writer';
 
-/** See W3 of `StripeWriter`. A failure here makes the client send the whole body again. */
-const PATIENCE_MS = 3_000;
+/** The groups that one body may try after its first. Each costs a copy of what it has so far. */
+const MOVES_MAX = 8;
+/** After a second failure in a row, the leader gets this time to mark the node down. */
+const RETRY_PAUSE_MS = 500;
 
-/** Stores a body stripe by stripe. One stripe is filled while the previous one is sent. */
+/** Stores a body stripe by stripe, and moves it to another group when its own fails. */
 export async function writeStreamed(
   context: DataPathContext,
   source: ByteSource,
   options: BlobWrite,
 ): Promise<WrittenBlob> {
-  const { signal, indexSlot, sizeBytes, sender } = options;
-  const chosen = await chooseGroup(context, options);
-  const blobId = newBlobId(indexSlot, context.clock.wallMs(), context.random);
-  const blob = { blobId, sizeBytes, sender };
-  const writer = new StripeWriter(context, chosen, blob, signal, PATIENCE_MS);
-  const pipeline = new StripePipeline(context, writer, options.bodyDigests, sender);
+  const write = new StreamedWrite(context, options, await chooseGroup(context, options));
+  onAbort(options.signal, write.cancel);
   try {
-    await source.readInto((chunk) => pipeline.push(chunk));
-    await pipeline.end();
-    return { blob: writer.blob, ...(await writer.finish()) };
+    await source.readInto((chunk) => write.push(chunk));
+    return await write.finish();
   } catch (error) {
-    writer.abort();
-    await pipeline.abort();
-    context.discarder.discardCutOff(writer.blob);
+    await write.abort();
     throw error;
+  } finally {
+    offAbort(options.signal, write.cancel);
   }
 }
 
-interface FillingStripe {
-  readonly offset: number;
-  readonly blockBytes: number;
-  readonly dataBytes: number;
-  filledBytes: number;
-}
-
-/** Cuts the pushed bytes into stripes in the codec's memory. It holds at most two stripes. */
-class StripePipeline {
+/**
+ * One body on its way into one blob (docs/decisions/0030). When the blob cannot be safe any more,
+ * the disks that are left store its stripes so far. A new blob in another group begins with a copy
+ * of these, and takes the rest of the body. The source waits meanwhile.
+ *
+ * M1: only the last blob is returned, so the whole body meets W1 of `StripeWriter` in one group.
+ * M2: the old stripes are kept until the new blob has them all, so a failed copy can be repeated.
+ * M3: a move begins between two stripes. Moves that each held a stripe while they wait for the next
+ *     could use up the pool.
+ */
+class StreamedWrite {
   readonly #context: DataPathContext;
-  readonly #writer: StripeWriter;
-  readonly #digests: BodyDigests;
-  readonly #sender: string | undefined;
-  readonly #abort = new AbortController();
-  #stripe: FillingStripe | null = null;
-  #stripeIndex = 0;
+  readonly #options: BlobWrite;
+  readonly #cancelled = new AbortController();
+  readonly cancel = (): void => this.#cancelled.abort(new StoreError('CANCELLED'));
+  #pipeline: StripePipeline;
   #missingBytes: number;
-  #sending: Promise<void> = Promise.resolve();
-  /** The push that waits for memory or for the network, if any. */
-  #waiting: Promise<void> | null = null;
+  #moves = 0;
+  /** The push that waits for a move, if any. */
+  #moving: Promise<void> | null = null;
 
-  constructor(
-    context: DataPathContext,
-    writer: StripeWriter,
-    digests: BodyDigests,
-    sender?: string,
-  ) {
-    this.#sender = sender;
+  constructor(context: DataPathContext, options: BlobWrite, chosen: ChosenGroup) {
     this.#context = context;
-    this.#writer = writer;
-    this.#digests = digests;
-    this.#missingBytes = writer.layout.sizeBytes;
+    this.#options = { ...options, signal: this.#cancelled.signal };
+    this.#missingBytes = options.sizeBytes;
+    this.#pipeline = this.#open(chosen);
   }
 
   push(chunk: Uint8Array): Promise<void> | undefined {
-    // A decoder may still hold bytes when its source fails. Nobody would free their stripe.
-    if (this.#abort.signal.aborted) throw new StoreError('CANCELLED');
-    if (chunk.length > this.#missingBytes) throw wrongLength(this.#writer.layout.sizeBytes);
-    const stripe = this.#stripe;
-    if (stripe !== null && chunk.length < stripe.dataBytes - stripe.filledBytes) {
-      this.#copy(stripe, chunk);
-      return undefined;
+    if (this.#cancelled.signal.aborted) throw new StoreError('CANCELLED');
+    if (chunk.length > this.#missingBytes) throw wrongLength(this.#options.sizeBytes);
+    this.#missingBytes -= chunk.length;
+    this.#options.bodyDigests.update(chunk);
+    const pipeline = this.#pipeline;
+    if (pipeline.writer.canBeSafe || chunk.length <= pipeline.stripeRoomBytes) {
+      return pipeline.push(chunk);
     }
-    this.#waiting = this.#pushAcross(chunk);
-    return this.#waiting;
+    this.#moving = this.#pushAcrossMove(chunk);
+    return this.#moving;
   }
 
-  async end(): Promise<void> {
-    if (this.#missingBytes > 0) throw wrongLength(this.#writer.layout.sizeBytes);
-    await this.#sending;
-  }
-
-  /** Frees the memory when no read or write uses it any more. */
-  async abort(): Promise<void> {
-    this.#abort.abort();
-    await Promise.allSettled([this.#waiting, this.#sending]);
-    if (this.#stripe !== null) this.#context.writePool.free(this.#stripe.offset);
-    this.#stripe = null;
-  }
-
-  /** Handles a chunk that fills the current stripe or needs a new one. */
-  async #pushAcross(chunk: Uint8Array): Promise<void> {
-    let from = 0;
-    while (from < chunk.length) {
-      const stripe = this.#stripe ?? (await this.#openStripe());
-      const to = Math.min(chunk.length, from + stripe.dataBytes - stripe.filledBytes);
-      this.#copy(stripe, chunk.subarray(from, to));
-      from = to;
-      if (stripe.filledBytes === stripe.dataBytes) {
-        await this.#sending;
-        if (this.#abort.signal.aborted) throw new StoreError('CANCELLED');
-        this.#stripe = null;
-        this.#sending = this.#send(stripe);
-        this.#sending.catch(() => undefined);
+  async finish(): Promise<WrittenBlob> {
+    if (this.#missingBytes > 0) throw wrongLength(this.#options.sizeBytes);
+    for (;;) {
+      const { writer } = this.#pipeline;
+      await this.#pipeline.sent();
+      try {
+        return { blob: writer.blob, ...(await writer.finish()) };
+      } catch (error) {
+        if (!hasCode(error, 'QUORUM_NOT_REACHED')) throw error;
       }
+      await this.#move();
     }
   }
 
-  #copy(stripe: FillingStripe, bytes: Uint8Array): void {
-    this.#context.codec.memory.set(bytes, stripe.offset + stripe.filledBytes);
-    this.#digests.update(bytes);
-    stripe.filledBytes += bytes.length;
-    this.#missingBytes -= bytes.length;
+  /** Frees all memory, and deletes what was written. */
+  async abort(): Promise<void> {
+    this.cancel();
+    await Promise.allSettled([this.#moving, this.#pipeline.abort()]);
+    await this.#discard(this.#pipeline);
   }
 
-  async #openStripe(): Promise<FillingStripe> {
-    const { profile, fullStripes, blockBytes, tailBlockBytes } = this.#writer.layout;
-    const { k, m } = profile;
-    const stripeBlockBytes = this.#stripeIndex < fullStripes ? blockBytes : tailBlockBytes;
-    const blockCount = k === 1 ? 1 : k + m;
-    const offset = await this.#context.writePool.allocate(
-      blockCount * stripeBlockBytes,
-      this.#abort.signal,
-      this.#sender,
-    );
-    this.#stripeIndex += 1;
-    this.#stripe = {
-      offset,
-      blockBytes: stripeBlockBytes,
-      dataBytes: Math.min(k * stripeBlockBytes, this.#missingBytes),
-      filledBytes: 0,
-    };
-    return this.#stripe;
+  /** M3. */
+  async #pushAcrossMove(chunk: Uint8Array): Promise<void> {
+    const { stripeRoomBytes } = this.#pipeline;
+    await this.#pipeline.push(chunk.subarray(0, stripeRoomBytes));
+    await this.#move();
+    await this.#pipeline.push(chunk.subarray(stripeRoomBytes));
   }
 
-  async #send({ offset, blockBytes, dataBytes }: FillingStripe): Promise<void> {
-    const { codec, writePool } = this.#context;
+  async #move(): Promise<void> {
+    const old = this.#pipeline;
+    const { pushedBytes, writer } = old;
+    await old.sent();
+    const written = pushedBytes === 0 ? null : await writer.salvage(pushedBytes);
+    const excluded = new Set([writer.blob.pgId]);
     try {
-      const parityOffset = offset + this.#writer.blob.profile.k * blockBytes;
-      codec.memory.fill(0, offset + dataBytes, parityOffset);
-      await this.#writer.writeStripe({ dataOffset: offset, parityOffset, blockBytes });
+      while (!(await this.#copyToNewGroup(written, excluded))) {
+        const failed = this.#pipeline.writer;
+        if (!failed.canBeSafe) excluded.add(failed.blob.pgId);
+        await this.#discard(this.#pipeline);
+        await this.#context.view.waitForChange(RETRY_PAUSE_MS);
+      }
     } finally {
-      writePool.free(offset);
+      if (this.#pipeline !== old) await this.#discard(old);
     }
+    const [from, to] = [writer.blob.pgId, this.#pipeline.writer.blob.pgId];
+    this.#context.logger.info({ from, to, pushedBytes }, 'write moved to another placement group');
+  }
+
+  /** Returns false when the new group has failed too, or the old stripes cannot be read now. */
+  async #copyToNewGroup(
+    written: UnsafeBlob | null,
+    excluded: ReadonlySet<number>,
+  ): Promise<boolean> {
+    if (this.#moves === MOVES_MAX) throw new StoreError('QUORUM_NOT_REACHED', { moves: MOVES_MAX });
+    this.#moves += 1;
+    const pipeline = this.#open(await chooseGroup(this.#context, this.#options, excluded));
+    this.#pipeline = pipeline;
+    if (written === null) return true;
+    const { blob, group } = written;
+    const range = { from: 0, to: blob.sizeBytes };
+    const request = { range, group, signal: this.#cancelled.signal, sender: this.#options.sender };
+    try {
+      await readBlob(this.#context, blob, request, (chunk) => {
+        if (!pipeline.writer.canBeSafe) throw new StoreError('QUORUM_NOT_REACHED');
+        return pipeline.push(chunk);
+      });
+      await pipeline.sent();
+    } catch (error) {
+      if (!hasCode(error, 'QUORUM_NOT_REACHED', 'TOO_FEW_SHARDS', 'ZONE_OUT')) throw error;
+      return false;
+    }
+    return pipeline.writer.canBeSafe;
+  }
+
+  #open(chosen: ChosenGroup): StripePipeline {
+    const context = this.#context;
+    const { indexSlot, sizeBytes, sender, signal } = this.#options;
+    const blobId = newBlobId(indexSlot, context.clock.wallMs(), context.random);
+    const blob = { blobId, sizeBytes, sender };
+    const writer = new StripeWriter(context, chosen, blob, signal, 'streamed');
+    return new StripePipeline(context, writer, sender);
+  }
+
+  async #discard(pipeline: StripePipeline): Promise<void> {
+    await pipeline.abort();
+    this.#context.discarder.discardCutOff(pipeline.writer.blob);
   }
 }

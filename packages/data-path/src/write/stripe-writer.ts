@@ -24,6 +24,8 @@ import type { DataPathContext } from '../data-path-context';
 const STRAGGLER_WAIT_MS = 500;
 /** How often a write in progress checks whether its nodes are still up. */
 const NODE_CHECK_INTERVAL_MS = 50;
+/** See W3. A streamed body that leaves its group must copy all that it has written. */
+const STREAM_PATIENCE_MS = 3_000;
 
 /** Errors that do not show a fault of the disk. */
 const NOT_THE_DISK: readonly StoreErrorCode[] = ['CANCELLED', 'OVERLOADED', 'INTERNAL'];
@@ -48,6 +50,13 @@ export interface WrittenBlob {
   readonly mapVersion: number;
 }
 
+/** A blob that can be read, but must not be committed. */
+export interface UnsafeBlob {
+  readonly blob: BlobRef;
+  /** The group as it was written. A slot without a durable shard has no disk. */
+  readonly group: PlacementGroup;
+}
+
 /** A stripe in the codec's memory: k consecutive data blocks, and room for m parity blocks. */
 export interface Stripe {
   readonly dataOffset: number;
@@ -60,11 +69,12 @@ export interface Stripe {
  *
  * W1: it succeeds only when the acknowledged shards can still be decoded after the loss of any one
  *     zone.
- * W2: it fails at once when the shards that have not failed cannot reach W1 any more.
+ * W2: it fails at once when the shards that have not failed cannot reach W1 any more. A streamed
+ *     body exists nowhere else, so its writer goes on while k shards are left: see `salvage`.
  * W3: it does not wait for a shard whose node the leader has marked down. A frozen node does not
  *     reset its connections, and the time-outs are longer than the leader needs to open groups
- *     without it. A write that cannot be repeated first gives the shard `patienceMs` to make
- *     progress, because a short stall is enough to be marked down.
+ *     without it. A streamed write first gives the shard some time to make progress, because a
+ *     short stall is enough to be marked down, and a node that stops waits for its uploads.
  * W4: a shard does not count when its slot has moved to another disk meanwhile, because readers
  *     look for it there. A shard whose slot is moving is reported as missing, because the move may
  *     have copied the slot before the shard was there. For the same reason no shard counts in a
@@ -83,7 +93,9 @@ export class StripeWriter {
   /** Indexes of the durable shards. */
   readonly #acked = new Set<number>();
   readonly #sender: string | undefined;
-  readonly #patienceMs: number;
+  readonly #isStreamed: boolean;
+  #canBeSafe = true;
+  #ending: Promise<void> | null = null;
   /** When each shard last took a block. */
   readonly #progressMs: number[] = [];
   readonly #cancel = (): void => this.#fail(new StoreError('CANCELLED'));
@@ -100,7 +112,7 @@ export class StripeWriter {
       readonly sender: string | undefined;
     },
     signal: AbortSignal | undefined,
-    patienceMs = 0,
+    mode: 'buffered' | 'streamed' = 'buffered',
   ) {
     const { map, group } = chosen;
     const { blockBytes } = map.settings;
@@ -108,7 +120,7 @@ export class StripeWriter {
     this.#chosen = chosen;
     this.#signal = signal;
     this.#sender = blob.sender;
-    this.#patienceMs = patienceMs;
+    this.#isStreamed = mode === 'streamed';
     this.blob = {
       blobId: blob.blobId,
       pgId: group.pgId,
@@ -124,6 +136,11 @@ export class StripeWriter {
     this.#checkReachable(null);
     onAbort(signal, this.#cancel);
     this.#scheduleNodeCheck();
+  }
+
+  /** False when too many shards have failed for W1. */
+  get canBeSafe(): boolean {
+    return this.#canBeSafe;
   }
 
   /**
@@ -160,19 +177,42 @@ export class StripeWriter {
    * @throws StoreError QUORUM_NOT_REACHED
    */
   async finish(): Promise<Omit<WrittenBlob, 'blob'>> {
-    await this.#collectAcks();
+    await (this.#ending ??= this.#collectAcks((writer) => writer.finish()));
     const { version: mapVersion } = this.#context.view.map();
-    this.#disownMoved();
+    const counted = this.#countedShards();
+    if (!isZoneSafe(this.#chosen.map, this.#chosen.group, counted)) {
+      const detail = { pgId: this.blob.pgId, durable: this.#acked.size, counted: counted.size };
+      this.#fail(new StoreError('QUORUM_NOT_REACHED', detail));
+    }
     this.#throwFailure();
     this.#stopListening();
     const missing: number[] = [];
     const movingSlot = this.#groupNow()?.backfill?.slot;
     this.#chosen.group.slots.forEach((_diskId, shardIndex) => {
-      const isAcked = this.#acked.has(shardIndex);
+      const isAcked = counted.has(shardIndex);
       if (!isAcked || shardIndex === movingSlot) missing.push(shardIndex);
       if (!isAcked) this.#writers.get(shardIndex)?.abort();
     });
     return { missing, mapVersion };
+  }
+
+  /**
+   * Ends a write that cannot be safe, and makes its stripes readable on the disks that are left.
+   * It may follow a `finish` that has failed.
+   *
+   * @param sizeBytes the bytes of the body in the stripes that were written
+   * @throws StoreError QUORUM_NOT_REACHED when fewer than k shards are durable; CANCELLED
+   */
+  async salvage(sizeBytes: number): Promise<UnsafeBlob> {
+    const isWhole = sizeBytes === this.blob.sizeBytes;
+    await (this.#ending ??= this.#collectAcks((writer) =>
+      isWhole ? writer.finish() : writer.cut(sizeBytes),
+    ));
+    const { group } = this.#chosen;
+    this.#fail(new StoreError('QUORUM_NOT_REACHED', { pgId: group.pgId }));
+    if (this.#acked.size < group.profile.k) this.#throwFailure();
+    const slots = group.slots.map((diskId, slot) => (this.#acked.has(slot) ? diskId : ''));
+    return { blob: { ...this.blob, sizeBytes }, group: { ...group, slots } };
   }
 
   /** Gives up every shard. Writes in progress settle soon. */
@@ -210,7 +250,7 @@ export class StripeWriter {
     }
   }
 
-  #collectAcks(): Promise<void> {
+  #collectAcks(endShard: (writer: ShardWriter) => Promise<void>): Promise<void> {
     const { map, group } = this.#chosen;
     const acked = this.#acked;
     return new Promise((resolve) => {
@@ -222,7 +262,10 @@ export class StripeWriter {
         resolve();
       };
       this.#onFailure = end;
-      if (this.#failure !== null || pending === 0) end();
+      if (this.#failure !== null || pending === 0) {
+        end();
+        return;
+      }
       for (const [shardIndex, writer] of this.#writers) {
         const settle = (): void => {
           pending -= 1;
@@ -231,7 +274,7 @@ export class StripeWriter {
             cancelWait = this.#context.clock.schedule(STRAGGLER_WAIT_MS, end);
           }
         };
-        writer.finish().then(
+        endShard(writer).then(
           () => {
             acked.add(shardIndex);
             settle();
@@ -271,22 +314,18 @@ export class StripeWriter {
       const diskId = required(this.#chosen.group.slots[shardIndex], 'disk of the slot');
       if (this.#acked.has(shardIndex) || isDiskReadable(map, diskId)) continue;
       const progressMs = required(this.#progressMs[shardIndex], 'progress of the shard');
-      if (this.#context.clock.monotonicMs() - progressMs < this.#patienceMs) continue;
+      const stalledMs = this.#context.clock.monotonicMs() - progressMs;
+      if (this.#isStreamed && stalledMs < STREAM_PATIENCE_MS) continue;
       this.#drop(shardIndex, new StoreError('UNAVAILABLE', { diskId, reason: 'its node is down' }));
     }
   }
 
-  /** Removes the shards that W4 does not count. */
-  #disownMoved(): void {
-    const { map, group } = this.#chosen;
+  /** The durable shards that W4 counts. */
+  #countedShards(): ReadonlySet<number> {
+    const { slots } = this.#chosen.group;
     const now = this.#groupNow();
-    if (now !== undefined && isToBeEmptied(now)) this.#acked.clear();
-    for (const [shardIndex, diskId] of group.slots.entries()) {
-      if (now?.slots[shardIndex] !== diskId) this.#acked.delete(shardIndex);
-    }
-    if (this.#failure !== null || isZoneSafe(map, group, this.#acked)) return;
-    const detail = { pgId: group.pgId, reason: 'slots have moved meanwhile' };
-    this.#fail(new StoreError('QUORUM_NOT_REACHED', detail));
+    if (now === undefined || isToBeEmptied(now)) return new Set();
+    return new Set([...this.#acked].filter((slot) => now.slots[slot] === slots[slot]));
   }
 
   #groupNow(): PlacementGroup | undefined {
@@ -295,8 +334,9 @@ export class StripeWriter {
 
   #checkReachable(cause: unknown): void {
     const { map, group } = this.#chosen;
-    if (isZoneSafe(map, group, this.#writers.keys())) return;
+    this.#canBeSafe = isZoneSafe(map, group, this.#writers.keys());
     const writable = this.#writers.size;
+    if (this.#canBeSafe || (this.#isStreamed && writable >= group.profile.k)) return;
     this.#fail(new StoreError('QUORUM_NOT_REACHED', { pgId: group.pgId, writable }, cause));
   }
 

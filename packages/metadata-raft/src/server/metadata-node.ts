@@ -138,6 +138,7 @@ export class MetadataNode {
       volume: () => options.reserve.status(),
       onIntent: (request) => this.#reconciler.onIntent(request),
       onSkip: (endpoint, entry) => this.guard.skipEntry(endpoint, entry),
+      onStopping: () => this.#controller.runRound(),
       onGreet: (request) => this.#history.answer(request),
       onCorrupt,
     });

@@ -152,6 +152,32 @@ describe('plan of the root leader for nodes', () => {
     );
   });
 
+  describe('C6: a node that announces its stop', () => {
+    const last = { nodeId: 'a-1', incarnation: 'i1', disks: [], isStopping: true };
+
+    it('is down at once, unless another zone is hurt or there is none', () => {
+      const monitor = heard(everyone(9_000));
+      monitor.hear(last, 9_900);
+      const plan = (map: ClusterMap) =>
+        planNodes(input({ map, sightings: monitor.sightings })).map(({ reason }) => reason);
+      expect(plan(mapOf())).toEqual(['it stops']);
+      expect(plan(mapOf({ 'b-1': 'down' }))).toEqual([]);
+      const nodes = new Map([...mapOf().nodes].filter(([, { zone }]) => zone === 'a'));
+      expect(plan({ ...mapOf(), nodes })).toEqual([]);
+    });
+
+    it('does not come back by that heartbeat, and is not held down after its restart', () => {
+      const monitor = heard({ ...everyone(9_000), 'a-1': [8_000, 9_000] });
+      monitor.hear(last, 9_900);
+      const map = mapOf({ 'a-1': 'down' });
+      expect(planNodes(input({ map, sightings: monitor.sightings }))).toEqual([]);
+      monitor.hear({ ...last, incarnation: 'i2' }, 10_000);
+      monitor.noteDown('a-1', 10_100);
+      monitor.hear({ ...last, incarnation: 'i3', isStopping: false }, 11_000);
+      expect(monitor.sightings.get('a-1')?.downs).toBe(0);
+    });
+  });
+
   describe('C5: a node that fails a probe', () => {
     function planAfterProbe({ states = {}, heardMs = 9_000, nowMs = 10_000, downs = 0 }) {
       const map = mapOf(states);

@@ -1,5 +1,6 @@
 import { crc32c } from '@node-rs/crc32';
 
+import type { ShardAttributes } from '@azimuth/clients';
 import { hasCode, StoreError } from '@azimuth/common';
 
 import { DIRECT_ALIGNMENT_BYTES } from '../disk/aligned-buffers';
@@ -44,8 +45,10 @@ export class OwnSegmentWriter {
   readonly #context: SegmentContext;
   readonly #segment: Segment;
   readonly #binding: SegmentBinding;
-  readonly #head: RecordHead;
-  readonly #header: Buffer;
+  #head: RecordHead;
+  #header: Buffer;
+  /** True when the file begins with the header of a longer shard. */
+  #isShortened = false;
   readonly #file: DiskFile;
   /**
    * The current buffer. Its first byte belongs at a file offset that is a multiple of
@@ -89,6 +92,10 @@ export class OwnSegmentWriter {
     }
   }
 
+  get head(): RecordHead {
+    return this.#head;
+  }
+
   /** The free part of the write buffer. The caller puts the next shard bytes there. */
   room(): Uint8Array {
     this.#buffer ??= this.#context.writeBuffers.take();
@@ -108,6 +115,13 @@ export class OwnSegmentWriter {
     return this.#isBehind() && this.#writing !== null ? this.#writing : undefined;
   }
 
+  /** Declares that the bytes so far are the whole shard. Only `commit` or `discard` may follow. */
+  shorten(attributes: ShardAttributes): void {
+    this.#head = { ...this.#head, attributes };
+    this.#header = encodeRecordHeader(this.#head, this.#binding, SEGMENT_HEADER_BYTES);
+    this.#isShortened = true;
+  }
+
   /** Writes the remaining bytes and makes the shard and its file name durable. */
   async commit(table: Buffer, sequence: number): Promise<Appended> {
     const { shardSizeBytes } = this.#head.attributes;
@@ -123,6 +137,9 @@ export class OwnSegmentWriter {
     this.#gather(table);
     this.#gather(encodeRecordEnd(this.#header, { sequence, tableChecksum }, shardSizeBytes));
     await this.#writeRest();
+    if (this.#isShortened) {
+      await writeOrFence(this.#context, this.#file, [this.#header], SEGMENT_HEADER_BYTES);
+    }
     await syncOrFence(this.#context, this.#file);
     await this.#context.directorySync.run();
     // Write the footer after the sync, so that a footer always describes a durable record. If a

@@ -1,5 +1,5 @@
 import { checksumTableBytes, PageChecksums } from '@azimuth/clients';
-import type { LocalShards, ShardAddress, ShardWriter } from '@azimuth/clients';
+import type { LocalShards, ShardAddress, ShardCut, ShardWriter } from '@azimuth/clients';
 import {
   assert,
   AssertionError,
@@ -28,9 +28,14 @@ type Serve = (request: ShardRequest, exchange: Exchange) => Promise<void>;
 export function localShards(serve: Serve, clock: Clock): LocalShards {
   return {
     openShard: (address, attributes, signal) =>
-      new LocalUpload(new Transfer(clock, signal), attributes.shardSizeBytes, (exchange) =>
-        serve({ kind: 'put', ...placeOf(address), attributes }, exchange),
-      ),
+      new LocalUpload(new Transfer(clock, signal), attributes.shardSizeBytes, {
+        put: (exchange) => serve({ kind: 'put', ...placeOf(address), attributes }, exchange),
+        cut(cut) {
+          const transfer = new Transfer(clock, undefined);
+          const request = { kind: 'cut', ...placeOf(address), cut } as const;
+          return transfer.wait(serve(request, new LocalExchange(transfer)));
+        },
+      }),
 
     async readShard(address, range, { target, signal } = {}) {
       const { lengthBytes } = range;
@@ -129,6 +134,10 @@ class LocalExchange implements Exchange {
   send(_pieces: readonly Uint8Array[]): Promise<void> {
     return Promise.resolve();
   }
+
+  destroy(): void {
+    this.transfer.cancel();
+  }
 }
 
 class LocalDownload extends LocalExchange {
@@ -150,8 +159,13 @@ class LocalDownload extends LocalExchange {
   }
 }
 
+interface UploadRequests {
+  put(exchange: Exchange): Promise<void>;
+  cut(cut: ShardCut): Promise<void>;
+}
+
 class LocalUpload extends LocalExchange implements ShardWriter {
-  readonly #serve: (exchange: Exchange) => Promise<void>;
+  readonly #serve: UploadRequests;
   readonly #checksums: PageChecksums;
   #missingBytes: number;
   #served: Promise<void> = Promise.resolve();
@@ -159,7 +173,7 @@ class LocalUpload extends LocalExchange implements ShardWriter {
   #onSink: (sink: BodySink) => void = () => undefined;
   #onReceived: () => void = () => undefined;
 
-  constructor(transfer: Transfer, sizeBytes: number, serve: (exchange: Exchange) => Promise<void>) {
+  constructor(transfer: Transfer, sizeBytes: number, serve: UploadRequests) {
     super(transfer);
     this.head.contentLength = sizeBytes + checksumTableBytes(sizeBytes);
     this.#serve = serve;
@@ -198,6 +212,15 @@ class LocalUpload extends LocalExchange implements ShardWriter {
     this.transfer.end();
   }
 
+  async cut(blobSizeBytes: number): Promise<void> {
+    if (this.transfer.failure !== null) throw this.transfer.failure;
+    try {
+      await this.#serve.cut({ blobSizeBytes, tableChecksum: this.#checksums.tableChecksum() });
+    } finally {
+      this.abort();
+    }
+  }
+
   abort(): void {
     this.transfer.cancel();
   }
@@ -205,7 +228,7 @@ class LocalUpload extends LocalExchange implements ShardWriter {
   #open(): Promise<BodySink> {
     return new Promise((resolve) => {
       this.#onSink = resolve;
-      this.#served = this.#serve(this);
+      this.#served = this.#serve.put(this);
       this.#served.catch(this.transfer.fail);
     });
   }

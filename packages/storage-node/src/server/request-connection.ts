@@ -69,7 +69,7 @@ export type AnswerFields = Readonly<Record<string, string | number>>;
 /** A request and its answer, on a connection or inside this process. */
 export interface Exchange extends Pick<
   ShardExchange,
-  'isCut' | 'receive' | 'answer' | 'begin' | 'send'
+  'isCut' | 'receive' | 'answer' | 'begin' | 'send' | 'destroy'
 > {
   readonly head: Pick<RequestHead, 'contentLength'>;
 }

@@ -1,5 +1,5 @@
 import { isShardSumTarget, parseShardSum } from '@azimuth/clients';
-import type { ShardAttributes, ShardSumRequest } from '@azimuth/clients';
+import type { ShardAttributes, ShardCut, ShardSumRequest } from '@azimuth/clients';
 import { invalidArgument } from '@azimuth/common';
 import { SHARDS_PER_BLOB_MAX, stripeLayout } from '@azimuth/placement';
 import { isBlobId } from '@azimuth/records';
@@ -24,6 +24,7 @@ export type ShardRequest =
       readonly lengthBytes: number | null;
       readonly sender?: string | undefined;
     }
+  | { readonly kind: 'cut'; readonly diskId: string; readonly id: ShardId; readonly cut: ShardCut }
   | { readonly kind: 'sum'; readonly sum: ShardSumRequest }
   | { readonly kind: 'head' | 'delete'; readonly diskId: string; readonly id: ShardId }
   | {
@@ -60,6 +61,8 @@ function parseOfDisk(method: string, target: string): ShardRequest {
   switch (method) {
     case 'PUT':
       return { kind: 'put', diskId, id, sender, attributes: parseAttributes(query) };
+    case 'POST':
+      return { kind: 'cut', diskId, id, cut: parseCut(query) };
     case 'GET':
       return { kind: 'get', diskId, id, sender, ...parseRange(query) };
     case 'HEAD':
@@ -69,6 +72,10 @@ function parseOfDisk(method: string, target: string): ShardRequest {
     default:
       throw invalidArgument('method');
   }
+}
+
+function parseCut(query: URLSearchParams): ShardCut {
+  return { blobSizeBytes: count(query, 'size'), tableChecksum: count(query, 'checksum') };
 }
 
 function parseRange(query: URLSearchParams): { offsetBytes: number; lengthBytes: number | null } {

@@ -12,6 +12,7 @@ import { READ_PIECE_BYTES } from '../store/segment-shard-reader';
 import type { SegmentStore } from '../store/segment-store';
 import type { BulkSessions } from './bulk-sessions';
 import { localShards } from './local-shards';
+import { OpenUploads } from './open-uploads';
 import { PACED_PIECE_BYTES, PacedBody } from './paced-body';
 import type { Exchange, ShardExchange } from './request-connection';
 import { sendShard } from './send-shard';
@@ -48,6 +49,7 @@ export interface ShardServerOptions extends Omit<ShardListenerOptions, 'onExchan
 
 export interface ShardServer {
   readonly port: number;
+  readonly uploads: Pick<OpenUploads, 'count' | 'drained'>;
   /** Serves a caller in this process. */
   readonly local: (caller: Role) => LocalShards;
   close(): Promise<void>;
@@ -81,6 +83,7 @@ export async function startShardServer(options: ShardServerOptions): Promise<Sha
   }
   return {
     port: listener.port,
+    uploads: handler.uploads,
     local: (caller) =>
       localShards((request, exchange) => handler.serve(caller, request, exchange), options.clock),
     close: () => listener.close(),
@@ -95,12 +98,14 @@ interface Outcome {
 const NO_BYTES: Outcome = { receivedBytes: 0, sentBytes: 0 };
 
 class ShardRequestHandler {
+  readonly uploads: OpenUploads;
   readonly #options: ShardServerOptions;
   /** Bytes of buffers. An upload holds them for as long as its client likes. */
   readonly #inFlight: SharedPlaces;
 
   constructor(options: ShardServerOptions) {
     this.#options = options;
+    this.uploads = new OpenUploads(options.clock);
     this.#inFlight = new SharedPlaces({
       limit: 'inFlightBytesMax',
       placesMax: options.inFlightBytesMax,
@@ -199,6 +204,10 @@ class ShardRequestHandler {
     switch (parsed.kind) {
       case 'put':
         return this.#put(store, parsed, exchange, isRepair);
+      case 'cut':
+        await this.uploads.cut(parsed, parsed.cut);
+        exchange.answer(201);
+        return NO_BYTES;
       case 'get':
         return this.#get(store, parsed, exchange);
       case 'head': {
@@ -222,7 +231,7 @@ class ShardRequestHandler {
 
   async #put(
     store: SegmentStore,
-    { id, attributes, sender }: Extract<ShardRequest, { kind: 'put' }>,
+    { diskId, id, attributes, sender }: Extract<ShardRequest, { kind: 'put' }>,
     exchange: Exchange,
     isRepair: boolean,
   ): Promise<Outcome> {
@@ -236,12 +245,15 @@ class ShardRequestHandler {
     try {
       const upload = await store.beginPut(id, attributes);
       const paced = isRepair ? new PacedBody(upload, this.#options.repairPace) : upload;
+      const remove = this.uploads.add({ diskId, id }, { attributes, upload, exchange });
       try {
         await exchange.receive(paced);
         await upload.finish();
       } catch (error) {
         await upload.abort();
         throw error;
+      } finally {
+        remove();
       }
       exchange.answer(201);
       return { receivedBytes: wireBytes, sentBytes: 0 };
@@ -289,7 +301,7 @@ class ShardRequestHandler {
 
 /** The requests of roles that may not send all of them. */
 const ALLOWED: Partial<Record<Role, readonly ShardRequest['kind'][]>> = {
-  gateway: ['put', 'get', 'head', 'delete', 'list'],
+  gateway: ['put', 'cut', 'get', 'head', 'delete', 'list'],
   replication: ['get'],
   [PULLING_ROLE]: ['get', 'sum'],
 };

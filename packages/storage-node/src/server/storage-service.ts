@@ -27,6 +27,7 @@ export interface StorageServiceOptions {
   readonly incarnation: string;
   readonly repair: Pick<RepairService, 'rebuild'>;
   readonly nodeId: string;
+  readonly uploads: { readonly count: number };
 }
 
 const VERDICTS = {
@@ -71,7 +72,10 @@ function storageHandlers(options: StorageServiceOptions): StorageHandlers {
       Promise.resolve({ isServing: true, incarnation: options.incarnation }),
     ),
     GetStatistics: unaryHandler(() =>
-      Promise.resolve({ disks: [...disks.values()].map(diskStatistics) }),
+      Promise.resolve({
+        disks: [...disks.values()].map(diskStatistics),
+        openUploads: options.uploads.count,
+      }),
     ),
     ListShards: unaryHandler(async ({ diskId, pgId, afterBlobId, limit }) => {
       if (afterBlobId !== '' && !isBlobId(afterBlobId)) throw invalidArgument('afterBlobId');

@@ -1,3 +1,5 @@
+import type { ShardAttributes } from '@azimuth/clients';
+
 import type { BufferPool } from './buffer-pool';
 import { READ_PIECE_BYTES } from './segment-shard-reader';
 import type { UploadTarget } from './wire-shard';
@@ -10,7 +12,7 @@ export function memoryTarget(
   sizeBytes: number,
   pool: BufferPool,
   release: () => void,
-  store: (bytes: Buffer, table: Buffer) => Promise<unknown>,
+  store: (bytes: Buffer, table: Buffer, shorter?: ShardAttributes) => Promise<unknown>,
 ): UploadTarget {
   const isPooled = sizeBytes >= POOLED_BYTES_MIN && sizeBytes <= READ_PIECE_BYTES;
   const buffer = isPooled ? pool.take() : Buffer.allocUnsafe(sizeBytes);
@@ -22,8 +24,8 @@ export function memoryTarget(
       filledBytes += count;
       return undefined;
     },
-    commit: async (table) => {
-      await store(bytes, table);
+    commit: async (table, shorter) => {
+      await store(bytes.subarray(0, filledBytes), table, shorter);
       // Only here: the socket of a discarded upload may still write into the buffer.
       if (isPooled) pool.give(buffer);
       release();

@@ -361,9 +361,11 @@ export class SegmentStore implements ScrubSource {
   }
 
   #sharedTarget(head: RecordHead, release: () => void): UploadTarget {
-    return memoryTarget(head.attributes.shardSizeBytes, this.#pool, release, (bytes, table) =>
-      this.#commit(head, table, () => this.#append(head, [bytes], table)),
-    );
+    const { shardSizeBytes } = head.attributes;
+    return memoryTarget(shardSizeBytes, this.#pool, release, (bytes, table, shorter) => {
+      const stored = shorter === undefined ? head : { ...head, attributes: shorter };
+      return this.#commit(stored, table, () => this.#append(stored, [bytes], table));
+    });
   }
 
   async #ownTarget(head: RecordHead, release: () => void): Promise<UploadTarget> {
@@ -371,8 +373,9 @@ export class SegmentStore implements ScrubSource {
     return {
       room: () => writer.room(),
       fill: (count) => writer.fill(count),
-      commit: async (table) => {
-        const isStored = await this.#commit(head, table, () =>
+      commit: async (table, shorter) => {
+        if (shorter !== undefined) writer.shorten(shorter);
+        const isStored = await this.#commit(writer.head, table, () =>
           writer.commit(table, this.#takeSequence()),
         );
         if (!isStored) await writer.discard();

@@ -26,6 +26,7 @@ export interface BodySink {
  * `fill` or `finish` fails, or after `abort`, nothing of the shard is stored.
  */
 export interface ShardUpload extends BodySink {
+  readonly receivedBytes: number;
   /**
    * Resolves when the shard is durable.
    *
@@ -33,6 +34,12 @@ export interface ShardUpload extends BodySink {
    *   stored under this id) · DISK_FULL · DISK_FENCED.
    */
   finish(): Promise<void>;
+  /**
+   * Like `finish`, but stores the bytes so far as a `shorter` shard, whose size they must have.
+   *
+   * @param tableChecksum see `PageChecksums.tableChecksum`
+   */
+  cut(shorter: ShardAttributes, tableChecksum: number): Promise<void>;
   /** Cancels the upload. Never throws. May be called at any time. */
   abort(): Promise<void>;
 }

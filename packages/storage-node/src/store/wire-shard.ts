@@ -1,4 +1,5 @@
 import { checksumTableBytes, PageChecksums } from '@azimuth/clients';
+import type { ShardAttributes } from '@azimuth/clients';
 import { assert, firstBytes, StoreError } from '@azimuth/common';
 
 import type { BodySink, ShardUpload } from './shard-store';
@@ -7,8 +8,8 @@ const NO_ROOM = new Uint8Array();
 
 /** The destination of an upload's bytes. Its room may be longer than the rest of the shard. */
 export interface UploadTarget extends BodySink {
-  /** Stores the shard. Called when all bytes have arrived and match `table`. */
-  commit(table: Buffer): Promise<void>;
+  /** Stores the shard, or a `shorter` one. Called when its bytes have arrived and match `table`. */
+  commit(table: Buffer, shorter?: ShardAttributes): Promise<void>;
   discard(): Promise<void>;
 }
 
@@ -35,6 +36,10 @@ export class WireShardUpload implements ShardUpload {
     this.#table = Buffer.alloc(checksumTableBytes(shardSizeBytes));
   }
 
+  get receivedBytes(): number {
+    return this.#receivedBytes;
+  }
+
   room(): Uint8Array {
     if (this.#state === 'ended') throw new StoreError('CANCELLED');
     const missingBytes = this.#shardSizeBytes - this.#receivedBytes;
@@ -56,17 +61,30 @@ export class WireShardUpload implements ShardUpload {
     return this.#target.fill(count);
   }
 
-  async finish(): Promise<void> {
+  finish(): Promise<void> {
+    return this.#end(this.#shardSizeBytes + this.#table.byteLength, () => {
+      if (!this.#checksums.table().equals(this.#table)) throw new StoreError('CHECKSUM_MISMATCH');
+      return this.#target.commit(this.#table);
+    });
+  }
+
+  cut(shorter: ShardAttributes, tableChecksum: number): Promise<void> {
+    return this.#end(shorter.shardSizeBytes, () => {
+      if (this.#checksums.tableChecksum() !== tableChecksum)
+        throw new StoreError('CHECKSUM_MISMATCH');
+      return this.#target.commit(this.#checksums.table(), shorter);
+    });
+  }
+
+  async #end(expectedBytes: number, commit: () => Promise<void>): Promise<void> {
     if (this.#state === 'ended') throw new StoreError('CANCELLED');
     this.#state = 'ended';
     try {
       const receivedBytes = this.#receivedBytes;
-      const expectedBytes = this.#shardSizeBytes + this.#table.byteLength;
       if (receivedBytes !== expectedBytes) {
         throw new StoreError('SHARD_SIZE_MISMATCH', { expectedBytes, receivedBytes });
       }
-      if (!this.#checksums.table().equals(this.#table)) throw new StoreError('CHECKSUM_MISMATCH');
-      await this.#target.commit(this.#table);
+      await commit();
       this.#onEnded();
     } catch (error) {
       this.#onEnded();

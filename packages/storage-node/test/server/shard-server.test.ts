@@ -6,7 +6,7 @@ import { createStorageClient } from '@azimuth/clients';
 import type { BulkSessionKey, ShardAddress, StorageClient } from '@azimuth/clients';
 import { Pace, seededRandom, silentLogger, StoreError, systemClock } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
-import { makeShard, wireOf } from '@azimuth/testkit';
+import { makeShard, MemoryIndexBackend, wireOf } from '@azimuth/testkit';
 import type { ShardFixture } from '@azimuth/testkit';
 
 import { BulkSessions } from '../../src/server/bulk-sessions';
@@ -255,6 +255,63 @@ describe('shard server and storage client', () => {
     machine.disk.inject({ atOperation: 1, kind: 'EIO', of: 'sync' });
     expect(await codeOf(put(shardOf(64)))).toBe('DISK_FENCED');
   });
+});
+
+describe('a shard that is cut', () => {
+  it.each([
+    ['in memory', MIB / 2, 2 * 65_536, 'remote'],
+    ['in a segment whose head is not written yet', 3 * MIB, 65_536, 'remote'],
+    ['in a segment whose head is written', 3 * MIB, 2 * MIB, 'remote'],
+    ['from this process', 3 * MIB, 2 * MIB, 'local'],
+  ])('is durable as the shard of a shorter blob: %s', async (_, sizeBytes, cutBytes, caller) => {
+    const shard = makeShard(random, { sizeBytes });
+    const shards = caller === 'local' ? server.local('gateway') : client;
+    const writer = shards.openShard(addressOf(shard), shard.attributes);
+    const sent = shard.bytes.subarray(0, cutBytes);
+    await writer.write(sent);
+    await writer.cut(cutBytes);
+    const range = { offsetBytes: 0, lengthBytes: cutBytes };
+    expect(sent.equals(await client.readShard(addressOf(shard), range))).toBe(true);
+    expect(server.uploads.count).toBe(0);
+    machine.disk.powerLoss();
+    // Without its index, the store must read the segments.
+    const reopened = await openStore({ ...machine, indexBackend: new MemoryIndexBackend() });
+    const sizes = { blobSizeBytes: cutBytes, shardSizeBytes: cutBytes };
+    expect(reopened.stat(shard.id)).toEqual({ ...shard.attributes, ...sizes });
+    expect(await reopened.verify(shard.id)).toBe('intact');
+    await reopened.close();
+  });
+
+  it.each([
+    ['inside a stripe', 70_000, 70_000, 'INVALID_ARGUMENT'],
+    ['before bytes that were sent', 131_072, 65_536, 'SHARD_SIZE_MISMATCH'],
+  ])('is refused %s', async (_, sentBytes, cutBytes, code) => {
+    const shard = makeShard(random, { sizeBytes: 3 * MIB });
+    const writer = server.local('gateway').openShard(addressOf(shard), shard.attributes);
+    await writer.write(shard.bytes.subarray(0, sentBytes));
+    await expect(writer.cut(cutBytes)).rejects.toMatchObject({ code });
+    expect(store.stat(shard.id)).toBeNull();
+  });
+
+  it('is refused when its bytes were changed on the way', async () => {
+    const shard = makeShard(random, { sizeBytes: MIB });
+    const upload = await store.beginPut(shard.id, shard.attributes);
+    upload.room();
+    await upload.fill(65_536);
+    const shorter = { ...shard.attributes, blobSizeBytes: 65_536, shardSizeBytes: 65_536 };
+    await expect(upload.cut(shorter, 1)).rejects.toMatchObject({ code: 'CHECKSUM_MISMATCH' });
+  });
+});
+
+it('a node that stops waits for an upload, but not for ever', async () => {
+  const shard = makeShard(random, { sizeBytes: MIB });
+  const writer = server.local('gateway').openShard(addressOf(shard), shard.attributes);
+  await writer.write(shard.bytes.subarray(0, 100));
+  await server.uploads.drained(20);
+  const drained = server.uploads.drained(60_000).then(() => store.stat(shard.id));
+  await writer.write(shard.bytes.subarray(100));
+  expect(await drained).toEqual(shard.attributes);
+  await writer.finish();
 });
 
 describe('bodies that are not what they say', () => {

@@ -3,6 +3,7 @@ import { DEFAULT_GROUP_PLAN_OPTIONS, planGroups } from '@azimuth/placement';
 import type { ClusterMap, GroupPlanOptions, StorageNodeEntry } from '@azimuth/placement';
 import type { RootCommandName, RootCommands } from '@azimuth/records';
 
+import { isStopping } from './node-monitor';
 import type { NodeSighting } from './node-monitor';
 
 /** A command for the root group, with the reason for the log. */
@@ -54,6 +55,8 @@ const QUICK_DOWNS_MAX = 2;
  * C4 A node whose process has ended is down at once. Only later heartbeats bring it back.
  * C5 A node that fails a probe while the metadata node of its zone is silent is down at once. It
  *    may only be overloaded. So this rule never takes out a second zone, nor a node that flaps.
+ * C6 A node that announces its stop is down at once, so that requests leave it while it still
+ *    serves them. Not so when they have nowhere to go: in the only zone, or while another is hurt.
  */
 export function planNodes(input: ControlInput): PlannedCommand[] {
   const { map, sightings, nowMs } = input;
@@ -70,7 +73,7 @@ export function planNodes(input: ControlInput): PlannedCommand[] {
       const reason = reasonToMarkDown(input, node, silentMs, isCurrent ? sighting : null);
       if (reason !== null) commands.push({ name: 'SetNodeState', args: down, reason });
     } else if (isCurrent && nowMs - lastSeenMs <= input.heartbeatTimeoutMs) {
-      if (lastSeenMs < sighting.lastDownMs) continue;
+      if (lastSeenMs < sighting.lastDownMs || isStopping(sighting)) continue;
       if (holdDownLeftMs(sighting, input.steadyMs) > 0) continue;
       const args = { nodeId, incarnation, state: 'up' } as const;
       commands.push({ name: 'SetNodeState', args, reason: 'steady heartbeats' });
@@ -86,6 +89,7 @@ function reasonToMarkDown(
   sighting: NodeSighting | null,
 ): string | null {
   if (input.ended?.has(node.incarnation) === true) return 'it refuses connections';
+  if (isStopping(sighting) && canBeSpared(input.map, node)) return 'it stops';
   if (isFrozen(input, node, sighting)) return 'it does not answer a probe';
   if (silentMs > input.heartbeatTimeoutMs) return 'no heartbeat';
   return sighting !== null && isRestarting(input, sighting) ? 'it restarts repeatedly' : null;
@@ -104,7 +108,17 @@ function isFrozen(
     (sighting.lastSeenMs >= probed.startedMs || sighting.downs >= QUICK_DOWNS_MAX)
   )
     return false;
-  return [...map.nodes.values()].every(({ zone, state }) => zone === node.zone || state !== 'down');
+  return nodesElsewhere(map, node).every(({ state }) => state === 'up');
+}
+
+/** C6. */
+function canBeSpared(map: ClusterMap, node: StorageNodeEntry): boolean {
+  const others = nodesElsewhere(map, node);
+  return others.length > 0 && others.every(({ state }) => state === 'up');
+}
+
+function nodesElsewhere({ nodes }: ClusterMap, { zone }: StorageNodeEntry): StorageNodeEntry[] {
+  return [...nodes.values()].filter((other) => other.zone !== zone);
 }
 
 /** C3. */

@@ -52,6 +52,8 @@ export class Controller {
   #ended = new Set<string>();
   /** The last probe of a suspected zone. */
   #probed: ControlInput['probed'];
+  /** Callers that wait for the end of a round that has not begun yet. */
+  #waiting: (() => void)[] = [];
   #knownNodes = 0;
   #lastJoinMs = 0;
   /** The last map for which there was nothing to plan. */
@@ -61,7 +63,7 @@ export class Controller {
     this.#options = options;
     this.#createdMs = options.clock.monotonicMs();
     this.#rounds = new JobRunner(
-      [{ name: 'control', intervalMs: ROUND_MS, run: () => this.#runRound() }],
+      [{ name: 'control', intervalMs: ROUND_MS, run: () => this.#runAwaitedRound() }],
       { clock: options.clock, logger: options.logger, onFailure: (error) => this.#report(error) },
     );
   }
@@ -74,6 +76,15 @@ export class Controller {
   /** Plans now, because something has changed. */
   wake(): void {
     this.#rounds.wake('control');
+  }
+
+  /** Plans now, and resolves when that round has ended, with whatever result. */
+  runRound(): Promise<void> {
+    if (this.#rounds.isClosed) return Promise.resolve();
+    return new Promise((resolve) => {
+      this.#waiting.push(resolve);
+      this.wake();
+    });
   }
 
   /** Checks whether the process of a storage node has ended, without waiting for its silence. */
@@ -108,7 +119,17 @@ export class Controller {
   }
 
   close(): Promise<void> {
+    for (const resolve of this.#waiting.splice(0)) resolve();
     return this.#rounds.close();
+  }
+
+  async #runAwaitedRound(): Promise<void> {
+    const waiting = this.#waiting.splice(0);
+    try {
+      await this.#runRound();
+    } finally {
+      for (const resolve of waiting) resolve();
+    }
   }
 
   async #runRound(): Promise<void> {

@@ -11,6 +11,11 @@ export interface NodeSighting {
   readonly lastDownMs: number;
 }
 
+/** True when the node has announced its stop. A planned stop does not count as a flap. */
+export function isStopping(sighting: NodeSighting | null): boolean {
+  return sighting?.heartbeat.isStopping === true;
+}
+
 /** Limit of remembered nodes. Only nodes with a certificate are heard at all. */
 const SIGHTINGS_MAX = 10_000;
 
@@ -37,7 +42,8 @@ export class NodeMonitor {
       previous !== undefined && previous.heartbeat.incarnation !== heartbeat.incarnation;
     // If the node was marked down after its last heartbeat, that has been counted already.
     const isCounted = previous !== undefined && previous.lastDownMs > previous.lastSeenMs;
-    const flaps = isRestart && !isCounted ? countDown(previous, nowMs) : previous;
+    const flaps =
+      isRestart && !isCounted && !isStopping(previous) ? countDown(previous, nowMs) : previous;
     const isSteady =
       previous !== undefined &&
       previous.heartbeat.incarnation === heartbeat.incarnation &&
@@ -60,7 +66,8 @@ export class NodeMonitor {
     if (sighting === undefined) return;
     // A restart has been counted already.
     const isCounted = sighting.lastDownMs >= sighting.steadySinceMs;
-    const count = isCounted ? { lastDownMs: nowMs } : countDown(sighting, nowMs);
+    const count =
+      isCounted || isStopping(sighting) ? { lastDownMs: nowMs } : countDown(sighting, nowMs);
     this.#sightings.set(nodeId, { ...sighting, ...count });
   }
 

@@ -98,6 +98,8 @@ export interface SessionServiceOptions {
   readonly onIntent: (request: RequestOf<'intent'>) => Promise<MetadataIntentResult>;
   /** Handles an operator's request to skip an entry, on the leader of its group. */
   readonly onSkip: IntegrityGuard['skipEntry'];
+  /** Resolves when the controller has acted on the heartbeats so far. */
+  readonly onStopping: () => Promise<void>;
   readonly onGreet: (request: RequestOf<'greet'>) => Greeting;
   /** Called when a read found a corrupt record. The replica cannot be used any more. */
   readonly onCorrupt: (group: string, error: StoreError) => void;
@@ -153,7 +155,9 @@ export class SessionService {
   #dispatch(request: Exclude<SessionRequest, { kind: 'watch' | 'propose' | 'query' }>): unknown {
     switch (request.kind) {
       case 'heartbeat':
-        return this.#heartbeat(request);
+        return request.heartbeat.isStopping === true
+          ? this.#lastHeartbeat(request)
+          : this.#heartbeat(request);
       case 'witness':
         return this.#witness(request);
       case 'status':
@@ -323,6 +327,16 @@ export class SessionService {
       metadataNodes: root.commands.state.metadataNodes(),
       history: this.#historyEnd(),
     };
+  }
+
+  /** Answers when the gateways send no new requests to the node, so that it can close. */
+  async #lastHeartbeat(request: RequestOf<'heartbeat'>): Promise<HeartbeatResult> {
+    const { counters } = this.#options.root.commands.state;
+    const before = counters.mapVersion;
+    const result = this.#heartbeat(request);
+    await this.#options.onStopping();
+    if (counters.mapVersion !== before) await this.#watchers.settled(counters.mapVersion);
+    return result;
   }
 
   #historyEnd(): History {

@@ -4,8 +4,10 @@ import type { DiskStatistics as _azimuth_storage_v1_DiskStatistics, DiskStatisti
 
 export interface Statistics {
   'disks'?: (_azimuth_storage_v1_DiskStatistics)[];
+  'openUploads'?: (number);
 }
 
 export interface Statistics__Output {
   'disks': (_azimuth_storage_v1_DiskStatistics__Output)[];
+  'openUploads': (number);
 }

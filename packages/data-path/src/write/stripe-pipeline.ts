@@ -1,0 +1,125 @@
+import { StoreError } from '@azimuth/common';
+
+import type { DataPathContext } from '../data-path-context';
+import type { StripeWriter } from './stripe-writer';
+
+interface FillingStripe {
+  readonly offset: number;
+  readonly blockBytes: number;
+  readonly dataBytes: number;
+  filledBytes: number;
+}
+
+/**
+ * Cuts the pushed bytes into stripes in the codec's memory. It holds at most two: one is filled
+ * while the previous one is sent.
+ */
+export class StripePipeline {
+  readonly writer: StripeWriter;
+  readonly #context: DataPathContext;
+  readonly #sender: string | undefined;
+  readonly #abort = new AbortController();
+  #stripe: FillingStripe | null = null;
+  #stripeIndex = 0;
+  #missingBytes: number;
+  #sending: Promise<void> = Promise.resolve();
+  /** The push that waits for memory or for the network, if any. */
+  #waiting: Promise<void> | null = null;
+
+  constructor(context: DataPathContext, writer: StripeWriter, sender?: string) {
+    this.#sender = sender;
+    this.#context = context;
+    this.writer = writer;
+    this.#missingBytes = writer.layout.sizeBytes;
+  }
+
+  get pushedBytes(): number {
+    return this.writer.layout.sizeBytes - this.#missingBytes;
+  }
+
+  /** The bytes that the current stripe lacks; 0 between two stripes. */
+  get stripeRoomBytes(): number {
+    return this.#stripe === null ? 0 : this.#stripe.dataBytes - this.#stripe.filledBytes;
+  }
+
+  push(chunk: Uint8Array): Promise<void> | undefined {
+    // A decoder may still hold bytes when its source fails. Nobody would free their stripe.
+    if (this.#abort.signal.aborted) throw new StoreError('CANCELLED');
+    const stripe = this.#stripe;
+    if (stripe !== null && chunk.length < stripe.dataBytes - stripe.filledBytes) {
+      this.#copy(stripe, chunk);
+      return undefined;
+    }
+    this.#waiting = this.#pushAcross(chunk);
+    return this.#waiting;
+  }
+
+  /** Resolves when all full stripes are sent. */
+  sent(): Promise<void> {
+    return this.#sending;
+  }
+
+  /** Gives up the shards, and frees the memory when no read or write uses it any more. */
+  async abort(): Promise<void> {
+    this.writer.abort();
+    this.#abort.abort();
+    await Promise.allSettled([this.#waiting, this.#sending]);
+    if (this.#stripe !== null) this.#context.writePool.free(this.#stripe.offset);
+    this.#stripe = null;
+  }
+
+  /** Handles a chunk that fills the current stripe or needs a new one. */
+  async #pushAcross(chunk: Uint8Array): Promise<void> {
+    let from = 0;
+    while (from < chunk.length) {
+      const stripe = this.#stripe ?? (await this.#openStripe());
+      const to = Math.min(chunk.length, from + stripe.dataBytes - stripe.filledBytes);
+      this.#copy(stripe, chunk.subarray(from, to));
+      from = to;
+      if (stripe.filledBytes === stripe.dataBytes) {
+        await this.#sending;
+        if (this.#abort.signal.aborted) throw new StoreError('CANCELLED');
+        this.#stripe = null;
+        this.#sending = this.#send(stripe);
+        this.#sending.catch(() => undefined);
+      }
+    }
+  }
+
+  #copy(stripe: FillingStripe, bytes: Uint8Array): void {
+    this.#context.codec.memory.set(bytes, stripe.offset + stripe.filledBytes);
+    stripe.filledBytes += bytes.length;
+    this.#missingBytes -= bytes.length;
+  }
+
+  async #openStripe(): Promise<FillingStripe> {
+    const { profile, fullStripes, blockBytes, tailBlockBytes } = this.writer.layout;
+    const { k, m } = profile;
+    const stripeBlockBytes = this.#stripeIndex < fullStripes ? blockBytes : tailBlockBytes;
+    const blockCount = k === 1 ? 1 : k + m;
+    const offset = await this.#context.writePool.allocate(
+      blockCount * stripeBlockBytes,
+      this.#abort.signal,
+      this.#sender,
+    );
+    this.#stripeIndex += 1;
+    this.#stripe = {
+      offset,
+      blockBytes: stripeBlockBytes,
+      dataBytes: Math.min(k * stripeBlockBytes, this.#missingBytes),
+      filledBytes: 0,
+    };
+    return this.#stripe;
+  }
+
+  async #send({ offset, blockBytes, dataBytes }: FillingStripe): Promise<void> {
+    const { codec, writePool } = this.#context;
+    try {
+      const parityOffset = offset + this.writer.blob.profile.k * blockBytes;
+      codec.memory.fill(0, offset + dataBytes, parityOffset);
+      await this.writer.writeStripe({ dataOffset: offset, parityOffset, blockBytes });
+    } finally {
+      writePool.free(offset);
+    }
+  }
+}

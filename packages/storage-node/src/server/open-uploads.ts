@@ -1,0 +1,88 @@
+import type { ShardAttributes, ShardCut } from '@azimuth/clients';
+import { invalidArgument, StoreError } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
+import { stripeLayout } from '@azimuth/placement';
+
+import { shardName } from '../segment/shard-id';
+import type { ShardId } from '../segment/shard-id';
+import type { ShardUpload } from '../store/shard-store';
+import type { Exchange } from './request-connection';
+
+const POLL_MS = 10;
+/** How long a cut waits for the bytes that were sent before it, on another connection. */
+const CUT_WAIT_MS = 5_000;
+
+interface ShardPlace {
+  readonly diskId: string;
+  readonly id: ShardId;
+}
+
+interface OpenUpload {
+  readonly attributes: ShardAttributes;
+  readonly upload: ShardUpload;
+  readonly exchange: Pick<Exchange, 'destroy'>;
+}
+
+/** The shards that a node is receiving. The limit on the memory of requests bounds their number. */
+export class OpenUploads {
+  readonly #clock: Clock;
+  readonly #open = new Map<string, OpenUpload>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get count(): number {
+    return this.#open.size;
+  }
+
+  /** Returns the function that removes the upload again. */
+  add(place: ShardPlace, open: OpenUpload): () => void {
+    const key = keyOf(place);
+    this.#open.set(key, open);
+    return () => {
+      if (this.#open.get(key) === open) this.#open.delete(key);
+    };
+  }
+
+  /**
+   * Stores what an upload has received, as the shard of a shorter blob.
+   *
+   * @throws StoreError SHARD_NOT_FOUND when no upload has these bytes in time; INVALID_ARGUMENT;
+   *   the errors of `ShardUpload.finish`
+   */
+  async cut(place: ShardPlace, { blobSizeBytes, tableChecksum }: ShardCut): Promise<void> {
+    for (let waitedMs = 0; waitedMs < CUT_WAIT_MS; waitedMs += POLL_MS) {
+      const open = this.#open.get(keyOf(place));
+      const shorter = open && shorterShard(open.attributes, blobSizeBytes);
+      if (open && shorter && open.upload.receivedBytes >= shorter.shardSizeBytes) {
+        const stored = open.upload.cut(shorter, tableChecksum);
+        // At once, so that no late byte lands in a buffer that has another owner by then.
+        open.exchange.destroy();
+        return stored;
+      }
+      await this.#clock.sleep(POLL_MS);
+    }
+    throw new StoreError('SHARD_NOT_FOUND', { reason: 'no upload has these bytes' });
+  }
+
+  /** Resolves when no upload is open, or after `waitMs`. */
+  async drained(waitMs: number): Promise<void> {
+    const deadlineMs = this.#clock.monotonicMs() + waitMs;
+    while (this.count > 0 && this.#clock.monotonicMs() < deadlineMs) {
+      await this.#clock.sleep(POLL_MS);
+    }
+  }
+}
+
+function keyOf({ diskId, id }: ShardPlace): string {
+  return `${diskId}/${shardName(id)}`;
+}
+
+/** Only whole stripes have the same layout in both blobs. */
+function shorterShard(whole: ShardAttributes, blobSizeBytes: number): ShardAttributes {
+  const layout = stripeLayout(blobSizeBytes, whole.profile, whole.blockBytes);
+  const isPrefix = layout.fullStripes > 0 && layout.tailBlockBytes === 0;
+  if (!isPrefix || blobSizeBytes >= whole.blobSizeBytes) throw invalidArgument('size');
+  return { ...whole, blobSizeBytes, shardSizeBytes: layout.shardSizeBytes };
+}
