@@ -10,24 +10,31 @@ import { parseArgs } from 'node:util';
 
 import { required, seededRandom, systemRandom } from '@azimuth/common';
 
+import { RECOVERIES } from './recoveries';
 import { grow, SCENARIOS } from './scenarios';
 import { Site, ZONES } from './site';
 
+const ALL = new Map([...SCENARIOS, ...RECOVERIES]);
 const { values } = parseArgs({
   options: {
     seed: { type: 'string', default: `${systemRandom.below(2 ** 31)}` },
     rounds: { type: 'string', default: '1' },
-    scenario: { type: 'string', multiple: true, default: [...SCENARIOS.keys()] },
+    scenario: { type: 'string', multiple: true, default: [...ALL.keys()] },
   },
 });
 
 async function play(site: Site): Promise<void> {
   const snapshots = await grow(site);
-  for (let round = 0; round < Number(values.rounds); round += 1) {
-    const left = [...values.scenario];
+  // The recoveries come last. After one, every snapshot of the slips is from an earlier epoch.
+  const rounds = [false, true].flatMap((isRecovery) =>
+    Array.from({ length: Number(values.rounds) }, () =>
+      values.scenario.filter((name) => RECOVERIES.has(name) === isRecovery),
+    ),
+  );
+  for (const left of rounds) {
     while (left.length > 0) {
       const [name = ''] = left.splice(site.random.below(left.length), 1);
-      const scenario = required(SCENARIOS.get(name), `a scenario ${name}`);
+      const scenario = required(ALL.get(name), `a scenario ${name}`);
       const startedMs = performance.now();
       process.stdout.write(name);
       await scenario({ site, snapshots, note: (choice) => process.stdout.write(`, ${choice}`) });

@@ -54,7 +54,7 @@ export async function grow(site: Site): Promise<Snapshots> {
   return { alone, two, three: site.snapshot(...ZONES) };
 }
 
-function othersOf(...zones: Zone[]): Zone[] {
+export function othersOf(...zones: Zone[]): Zone[] {
   return ZONES.filter((zone) => !zones.includes(zone));
 }
 

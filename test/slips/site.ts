@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { S3 } from '@aws-sdk/client-s3';
 import { systemClock } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
-import { freePort, ServerProcess } from '@azimuth/testkit';
+import { freePort, runProgram, ServerProcess } from '@azimuth/testkit';
 
 import { soon } from '../chaos/eventually';
 
@@ -20,8 +20,15 @@ const Bucket = 'ledger';
 /** Inline, three copies, and erasure code. */
 const SIZES = [100, 20_000, 300_000];
 const PATIENCE_MS = 120_000;
+/** See "An old copy of a server" in docs/operations/server.md. */
+const RECORDED_MS = 3_000;
 const DAY_MS = 86_400_000;
 const credentials = { accessKeyId: 'slipsdrill', secretAccessKey: 'a secret for this drill' };
+
+interface Version {
+  readonly Key: string;
+  readonly VersionId: string | undefined;
+}
 
 /** Three real servers, and a ledger of the locked versions that they have acknowledged. */
 export class Site {
@@ -34,7 +41,7 @@ export class Site {
   readonly #directory: string;
   readonly #diskCount: number;
   readonly #servers = new Map<Zone, ServerProcess>();
-  readonly #versions: { Key: string; VersionId: string | undefined; hash: string }[] = [];
+  readonly #versions: (Version & { hash: string })[] = [];
   #copies = 0;
   /** True when old copies name addresses that are gone. */
   hasMoved = false;
@@ -94,14 +101,19 @@ export class Site {
     await Promise.all(zones.map((zone) => this.server(zone).stop(signal)));
   }
 
-  /** Takes a snapshot of running machines, as a hypervisor does. Returns its folder. */
+  /** Runs a command of `azimuth` for the data directory of a server. Returns its output. */
+  run(zone: Zone, ...args: string[]): Promise<string> {
+    return runProgram([...args, '--data', this.path(zone, 'data')], this.env);
+  }
+
+  /** Takes a snapshot of machines, as a hypervisor does. Returns its folder. */
   snapshot(...zones: Zone[]): string {
     const folder = this.#newFolder();
-    for (const zone of zones) process.kill(this.server(zone).pid!, 'SIGSTOP');
+    for (const zone of zones) this.server(zone).signal('SIGSTOP');
     for (const zone of zones) {
       cpSync(this.path(zone, 'all'), join(folder, zone), { recursive: true });
     }
-    for (const zone of zones) process.kill(this.server(zone).pid!, 'SIGCONT');
+    for (const zone of zones) this.server(zone).signal('SIGCONT');
     return folder;
   }
 
@@ -143,6 +155,48 @@ export class Site {
         this.#versions.push({ Key, VersionId, hash: hashOf(Body) });
       });
     }
+    client.destroy();
+  }
+
+  /** Writes a version with shards under a new key. It enters the ledger unless it will be lost. */
+  async writeUnlocked(zone: Zone, fate: 'kept' | 'lost'): Promise<Version> {
+    const [Key, Body] = [`${fate}-${randomBytes(4).toString('hex')}`, randomBytes(300_000)];
+    let VersionId: string | undefined;
+    await this.#retry(zone, async (client) => {
+      ({ VersionId } = await client.putObject({ Bucket, Key, Body }));
+    });
+    if (fate === 'kept') this.#versions.push({ Key, VersionId, hash: hashOf(Body) });
+    return { Key, VersionId };
+  }
+
+  /** Leaves the version in the ledger, because a recovery will undo this. */
+  deleteVersion(zone: Zone, version: Version): Promise<void> {
+    return this.#retry(zone, (client) => client.deleteObject({ Bucket, ...version }));
+  }
+
+  /** Asks until the server gives an answer. The first one must be 404. */
+  async requireMissing(zone: Zone, Key: string): Promise<void> {
+    let answer: unknown;
+    await this.#retry(zone, async (client) => {
+      answer = await client.headObject({ Bucket, Key }).catch(unlessMissing);
+    });
+    assert.equal(answer, null, `server ${zone} has served the lost object ${Key}`);
+  }
+
+  waitForRefusal(zone: Zone, name: string, message: RegExp): Promise<void> {
+    return this.#retry(zone, (client) =>
+      assert.rejects(client.listObjectsV2({ Bucket }), { name, message }),
+    );
+  }
+
+  /** Waits until the followers have the last writes, and the directories have recorded that. */
+  async waitUntilRecorded(): Promise<void> {
+    await systemClock.sleep(RECORDED_MS);
+  }
+
+  async #retry(zone: Zone, request: (client: S3) => Promise<unknown>): Promise<void> {
+    const client = this.client(zone);
+    await soon(PATIENCE_MS, async () => void (await request(client)));
     client.destroy();
   }
 

@@ -13,6 +13,7 @@ import { EXPLAIN_OPERATIONS } from './explain/explain-operations';
 import { JOB_OPERATIONS } from './job-operations';
 import { KEY_OPERATIONS } from './keys/key-operations';
 import type { Operation } from './operation';
+import { RECOVERY_OPERATIONS } from './recovery/recovery-operations';
 import { REGION_OPERATIONS } from './regions/region-operations';
 import { REPLICATION_OPERATIONS } from './regions/replication-operations';
 import { TARGET_OPERATIONS } from './regions/target-operations';
@@ -28,6 +29,7 @@ const TABLE = {
   ...PLAN_OPERATIONS,
   ...TOPOLOGY_OPERATIONS,
   ...METADATA_OPERATIONS,
+  ...RECOVERY_OPERATIONS,
   ...STORAGE_CLASS_OPERATIONS,
   ...REGION_OPERATIONS,
   ...REPLICATION_OPERATIONS,

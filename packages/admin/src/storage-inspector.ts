@@ -48,12 +48,28 @@ export class StorageInspector {
     return lookUp(PRESENCE_OF, answer?.verdicts[0] ?? '') ?? 'unreachable';
   }
 
+  /** The placement groups of which a disk has shards; null when the node does not answer. */
+  async listGroups(node: StorageNodeEntry, diskId: string): Promise<readonly number[] | null> {
+    const answer = await this.#ask<{ pgIds: readonly number[] }>(node, (stub, ...rest) =>
+      stub.ListGroups({ diskId }, ...rest),
+    );
+    return answer?.pgIds ?? null;
+  }
+
+  /** One page of the shards of a group on a disk; null when the node does not answer. */
+  listShards(
+    node: StorageNodeEntry,
+    query: { readonly diskId: string; readonly pgId: number; readonly afterBlobId: string },
+  ): Promise<ListShardsResponse | null> {
+    return this.#ask<ListShardsResponse>(node, (stub, ...rest) =>
+      stub.ListShards({ ...query, limit: LIST_PAGE_MAX }, ...rest),
+    );
+  }
+
   /** Number of shards of a group on a disk; null when the node does not answer. */
   async countShards(node: StorageNodeEntry, diskId: string, pgId: number): Promise<number | null> {
     for (let count = 0, afterBlobId = ''; ;) {
-      const page = await this.#ask<ListShardsResponse>(node, (stub, ...rest) =>
-        stub.ListShards({ diskId, pgId, afterBlobId, limit: LIST_PAGE_MAX }, ...rest),
-      );
+      const page = await this.listShards(node, { diskId, pgId, afterBlobId });
       if (page === null) return null;
       count += page.shards.length;
       const last = page.shards.at(-1);

@@ -133,6 +133,7 @@ it('returns JSON values without secrets, and a read-only operation commits nothi
     ['ListQuotas', {}],
     ['ListJobs', {}],
     ['ListRateLimits', {}],
+    ['ReportRecovery', {}],
     ['ListRecoveryPoints', { from: 'west' }],
     ['ListRegions', {}],
     ['ListReplicationTargets', { bucket }],

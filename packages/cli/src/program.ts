@@ -25,6 +25,7 @@ import { encryptCommand, kmsCommand } from './commands/kms';
 import { cosiCommand, rolloutCommand } from './commands/kubernetes';
 import { addMetadataCommands } from './commands/metadata';
 import { planCommand } from './commands/plan';
+import { addRecoverCommand, recoveryCommand } from './commands/recovery';
 import { repairCommand } from './commands/repair';
 import { regionCommand } from './commands/replication/region';
 import { addReplicationCommands } from './commands/replication/replication';
@@ -65,6 +66,7 @@ export function createProgram(context: CliContext): Command {
     regionCommand(context),
     storageClassCommand(context),
     jobsCommand(context),
+    recoveryCommand(context),
   );
   add(BUCKETS, bucketCommand(context), lifecycleCommand(context));
   add(BUCKETS, quotaCommand(context), rateLimitCommand(context));
@@ -88,7 +90,10 @@ function roleCommand(role: NodeRole, context: CliContext): Command {
   if (role === 'gateway') addGatewayOptions(command);
   // Do not make `--config` a required option: the subcommands of the role would then require it
   // too.
-  if (role === 'metadata') addMetadataCommands(command);
+  if (role === 'metadata') {
+    addMetadataCommands(command);
+    addRecoverCommand(command);
+  }
   if (role === 'replication') addReplicationCommands(command);
   return command.action(({ config, exitWithParent, ...flags }: RoleFlags) => {
     if (config === undefined)

@@ -45,8 +45,10 @@ export {
   hasCode,
   invalidArgument,
   isLimitExceeded,
+  isNoQuorum,
   isStoreErrorCode,
   limitReached,
+  noQuorum,
   STORE_ERROR_CODES,
   StoreError,
 } from './store-error';

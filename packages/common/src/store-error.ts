@@ -76,6 +76,8 @@ export const STORE_ERROR_CODES = {
   INTERNAL: false,
 } as const satisfies Record<string, boolean>;
 
+const NO_QUORUM = 'no quorum of the metadata nodes answers';
+
 export type StoreErrorCode = keyof typeof STORE_ERROR_CODES;
 export type ErrorDetail = Readonly<Record<string, string | number | boolean>>;
 
@@ -99,6 +101,18 @@ export class StoreError extends Error {
 /** The INVALID_ARGUMENT error. `reason` says what happened, and `hint` what to do. */
 export function invalidArgument(reason: string, hint?: string): StoreError {
   return new StoreError('INVALID_ARGUMENT', hint === undefined ? { reason } : { reason, hint });
+}
+
+/** The error of a request that has found no leader of the metadata, or has lost it. */
+export function noQuorum(
+  code: 'UNAVAILABLE' | 'TIMEOUT' | 'OUTCOME_UNKNOWN' = 'UNAVAILABLE',
+  cause?: unknown,
+): StoreError {
+  return new StoreError(code, { reason: NO_QUORUM }, cause);
+}
+
+export function isNoQuorum(error: unknown): boolean {
+  return error instanceof StoreError && error.detail['reason'] === NO_QUORUM;
 }
 
 /** The OVERLOADED error for a request above a limit. It names the limit for the log. */

@@ -103,6 +103,7 @@ export function createStorageControl(tls: TlsMaterial, clusterId: string): Stora
         m: profile.m,
         blobSizeBytes,
         blockBytes,
+        recoveryEpoch: target.node.recoveryEpoch ?? 0,
         sources: sources.map(({ node, ...source }) => ({
           shardIndex: source.shardIndex,
           diskId: source.diskId,

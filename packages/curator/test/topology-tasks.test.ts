@@ -1,4 +1,5 @@
 import { seededRandom } from '@azimuth/common';
+import { DELETION_HOLD } from '@azimuth/records';
 
 import { collectStrays } from '../src/garbage/collect-strays';
 import { backfillGroup } from '../src/moves/backfill';
@@ -189,6 +190,18 @@ describe('strays', () => {
     await collectStrays(cluster.context(), group());
     expect(cluster.shard('n0d0', blob, 0)).toBeUndefined();
     expect(cluster.intactSlots(blob, BYTES)).toEqual(ALL);
+  });
+
+  it('stay after a recovery, but are copied to the disk of their slot', async () => {
+    const blob = cluster.putBlob(BYTES, 1);
+    cluster.setGroup(1, MOVE);
+    await backfillGroup(cluster.context(), group());
+    cluster.dropShard(blob, 0);
+    const context = cluster.context();
+    const view = { ...context.view, documents: () => new Map([[DELETION_HOLD, 'true']]) };
+    for (let round = 0; round < 2; round += 1) await collectStrays({ ...context, view }, group());
+    expect(cluster.intactSlots(blob, BYTES)).toEqual(ALL);
+    expect(cluster.shard('n0d0', blob, 0)).toBeDefined();
   });
 
   it('are copied to the disk of the slot when that has none, and stay until it is proven', async () => {

@@ -101,7 +101,8 @@ describe('the gateway process', () => {
     expect(metrics.text).toContain('azimuth_gateway_body_memory_bytes{direction="write"} 0');
     expect(metrics.text).toContain('process_cpu_seconds_total');
     expect([answer.status, answer.retryAfter]).toEqual([503, '1']);
-    expect(answer.text).toContain('<Code>SlowDown</Code>');
+    expect(answer.text).toContain('<Code>ServiceUnavailable</Code>');
+    expect(answer.text).toContain('quorum of the metadata nodes');
   }, 30_000);
 
   it.each([

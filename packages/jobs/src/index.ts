@@ -6,5 +6,5 @@ export { createJobMetrics } from './job-metrics';
 export { JobRunner } from './job-runner';
 export type { JobHost } from './job-runner';
 export { Lease, RENEW_INTERVAL_MS } from './lease';
-export { isPaused, PAUSABLE_JOBS, pausedJobs } from './paused-jobs';
+export { isDeletionHeld, isPaused, PAUSABLE_JOBS, pausedJobs } from './paused-jobs';
 export { WorkerGroup } from './worker-group';

@@ -1,6 +1,6 @@
 import { Documents } from '@azimuth/clients';
 import type { ClusterView, DocumentAccess } from '@azimuth/clients';
-import { PAUSED_JOB } from '@azimuth/records';
+import { DELETION_HOLD, PAUSED_JOB } from '@azimuth/records';
 
 /**
  * The jobs that an operator can pause, with what each does. Their work only waits meanwhile. Jobs
@@ -29,6 +29,18 @@ export function pausedJobs(access: DocumentAccess): Documents<number> {
   return new Documents(access, PAUSED_JOB);
 }
 
+/**
+ * The jobs that wait after a recovery or a restore. Older metadata takes newer shards for orphans.
+ * It may also have lost a longer retention, or the end of a lifecycle rule or of a key's deletion.
+ */
+const HELD_JOBS: readonly string[] = ['garbage', 'orphans', 'lifecycle', 'keys'];
+
+/** True from a recovery or a restore until an operator has finished it. */
+export function isDeletionHeld(view: Pick<ClusterView, 'documents'>): boolean {
+  return view.documents().has(DELETION_HOLD);
+}
+
 export function isPaused(view: ClusterView, name: string, wallMs: number): boolean {
+  if (isDeletionHeld(view) && HELD_JOBS.includes(name)) return true;
   return Number(view.documents().get(`${PAUSED_JOB}/${name}`)) > wallMs;
 }

@@ -1,4 +1,5 @@
 import { silentLogger, StoreError } from '@azimuth/common';
+import { DELETION_HOLD } from '@azimuth/records';
 
 import type { Job, Partition } from '../src/job';
 import { JobRunner } from '../src/job-runner';
@@ -91,6 +92,17 @@ it('J3: a pause aborts the work, and ends by itself', async () => {
     'repair at 1050',
     'a at 1100',
   ]);
+});
+
+it('after a recovery, the jobs that delete wait for an operator, and repair does not', async () => {
+  await at.metadata.root('SetDocument', { name: DELETION_HOLD, document: 'true', expected: null });
+  const names = ['garbage', 'orphans', 'lifecycle', 'keys', 'repair'];
+  start(...names.map((name) => ({ name, intervalMs: 100, run: () => note(`${name} `) })));
+  await at.clock.runUntil(50);
+  expect(events).toEqual(['repair 0']);
+  await at.metadata.root('SetDocument', { name: DELETION_HOLD, document: null, expected: 'true' });
+  await at.clock.runUntil(150);
+  expect(events.slice(1).sort()).toEqual(names.map((name) => `${name} 100`).sort());
 });
 
 it('a pause that cannot be read is none', async () => {

@@ -1,4 +1,4 @@
-import { StoreError } from '@azimuth/common';
+import { hasCode, isNoQuorum, StoreError } from '@azimuth/common';
 import type { StoreErrorCode } from '@azimuth/common';
 
 /**
@@ -286,6 +286,14 @@ export function preconditionFailed(condition: string): S3Error {
 /** Errors of which a client learns what it can do. Fewer requests would not help (S-4). */
 const SHOWN_AS_UNAVAILABLE: ReadonlyMap<string, S3ErrorOptions> = new Map([
   ['ZONE_OUT', {}],
+  ['UNAVAILABLE', {}],
+  ['NOT_LEADER', {}],
+  ['OUTCOME_UNKNOWN', {}],
+  [
+    'QUORUM_NOT_REACHED',
+    { message: 'Too few storage nodes can take this write to store it safely. Try again.' },
+  ],
+  ['TOO_FEW_SHARDS', { message: 'Too few storage nodes can serve this object. Try again.' }],
   ['KMS_UNAVAILABLE', { message: 'The key management service is not available. Try again.' }],
   [
     'DISK_FULL',
@@ -306,17 +314,21 @@ const SHOWN_AS_UNAVAILABLE: ReadonlyMap<string, S3ErrorOptions> = new Map([
   ],
 ]);
 
+const NO_QUORUM: S3ErrorOptions = {
+  message: 'This server cannot reach a quorum of the metadata nodes. Try again.',
+};
+
 /**
- * Translates an internal error for a client. A temporary failure becomes 503 SlowDown, which every
- * SDK retries with back-off, and never 500. When a zone is out, volumes are full or the region is
- * passive, it is 503 ServiceUnavailable, because fewer requests would not help (S-4). Handlers must
- * first translate the codes that have a special meaning for their operation.
+ * Translates an internal error for a client. A temporary failure becomes a 503, which every SDK
+ * retries with back-off, and never 500. It is SlowDown for load. When nodes are out, volumes are
+ * full or the region is passive, it is ServiceUnavailable, because fewer requests would not help
+ * (S-4). Handlers must first translate the codes that have a special meaning for their operation.
  */
 export function toS3Error(error: unknown): S3Error {
   if (error instanceof S3Error) return error;
   if (!(error instanceof StoreError)) return new S3Error('InternalError', {}, { cause: error });
-  const unavailable = SHOWN_AS_UNAVAILABLE.get(error.code);
-  if (unavailable !== undefined) {
+  const unavailable = isNoQuorum(error) ? NO_QUORUM : SHOWN_AS_UNAVAILABLE.get(error.code);
+  if (unavailable !== undefined && !(error.isRetryable && hasCode(error.cause, 'OVERLOADED'))) {
     return new S3Error('ServiceUnavailable', {}, { ...unavailable, cause: error });
   }
   const ofKms = KMS_REFUSALS.get(error.code);

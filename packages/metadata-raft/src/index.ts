@@ -1,6 +1,8 @@
 export type { LogDisk, LogFile } from './disk/log-disk';
 export { runMetadata } from './main';
 export { metadataConfigSchema } from './server/metadata-config';
+export { inspectReplica, recoverReplica } from './server/recover-replica';
+export type { GroupEnd } from './server/recover-replica';
 export { encodeEntry } from './state-machine/entry-codec';
 export { GroupStateMachine } from './state-machine/group-state-machine';
 export type { CommandSetFactory } from './state-machine/group-state-machine';

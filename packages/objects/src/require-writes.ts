@@ -1,7 +1,7 @@
 import { isReplicationUser } from '@azimuth/access';
 import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
-import { StoreError } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
+import { noQuorum, StoreError } from '@azimuth/common';
+import { toS3Error } from '@azimuth/messages';
 import { regionStateOf } from '@azimuth/placement';
 
 import type { Caller, ObjectContext } from './object-context';
@@ -20,7 +20,7 @@ const REFUSAL_POLL_MS = 100;
  * of date. A passive region takes only replicas. Its buckets can still be configured, because no
  * other region does that for it.
  *
- * @throws S3Error SlowDown; StoreError REGION_PASSIVE
+ * @throws S3Error ServiceUnavailable; StoreError REGION_PASSIVE
  */
 export async function requireWrites(
   { principal, signal }: Pick<Caller, 'principal' | 'signal'>,
@@ -37,7 +37,7 @@ export async function requireWrites(
  * until the view is fresh again or REFUSAL_WAIT_MS has passed. Otherwise a client that retries at
  * once would use up all its retries during one short election.
  *
- * @throws S3Error SlowDown when the cluster view is too old for writes.
+ * @throws S3Error ServiceUnavailable when the cluster view is too old for writes.
  */
 export async function requireFreshView(
   { view, clock }: ObjectContext,
@@ -49,6 +49,5 @@ export async function requireFreshView(
   while (isStale() && signal?.aborted !== true && clock.monotonicMs() < deadlineMs) {
     await view.waitForChange(REFUSAL_POLL_MS);
   }
-  const cause = new StoreError('UNAVAILABLE', { reason: 'old cluster view' });
-  throw new S3Error('SlowDown', {}, { cause });
+  throw toS3Error(noQuorum());
 }

@@ -36,6 +36,11 @@ export interface StorageNodeEntry {
   readonly state: NodeState;
   /** Start of the present outage on the leader's clock; absent while the node is up. */
   readonly downSinceMs?: number;
+  /**
+   * The recovery epoch of this map; absent before the first recovery. Requests to the node carry
+   * it, and the node refuses those that were made from the map of an earlier epoch.
+   */
+  readonly recoveryEpoch?: number;
 }
 
 /**

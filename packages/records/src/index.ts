@@ -1,6 +1,21 @@
 export type { BucketRecord, LeaseRecord } from './cluster/bucket-records';
 export { EPOCHS_MAX, greetingSchema, historySchema } from './cluster/history-records';
 export type { Epoch, Greeting, History } from './cluster/history-records';
+export {
+  DELETION_HOLD,
+  LAST_RECOVERY,
+  RECOVER,
+  RECOVERY,
+  RECOVERY_EPOCH_MAX,
+  recoveryEpochOf,
+  recoveryEpochOfTerm,
+  rootIndexOf,
+  serialOf,
+  SERIALS_PER_RECOVERY,
+  TERMS_PER_RECOVERY,
+  withLostHistory,
+} from './cluster/recovery-records';
+export type { KeptPoint, LostHistory, RecoverArgs, Recovery } from './cluster/recovery-records';
 export { accessKeyPurpose, IDENTITY_KINDS, identityName } from './cluster/identity-records';
 export type {
   AccessKeyRecord,
@@ -67,6 +82,7 @@ export { isName, isTextUpTo } from './field-checks';
 export { fieldsExcept } from './fields-except';
 export { compareKeys } from './key-order';
 export {
+  blobIdBefore,
   createdMsOfBlob,
   indexGroupOfKey,
   indexSlotOfBlob,
@@ -130,6 +146,7 @@ export type {
   LegalHold,
   LockDecision,
   LockTrailEntry,
+  LockTrailRecovery,
   Retention,
   VersionLock,
 } from './objects/lock-records';

@@ -1,22 +1,24 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-import { HISTORY_FILE_NAME } from '@azimuth/clients';
+import { HISTORY_FILE_NAME, HistoryFile } from '@azimuth/clients';
 import {
   invalidArgument,
-  isPortFree,
-  StoreError,
+  silentLogger,
   systemClock,
   systemRandom,
   writeDurably,
 } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
+import { recoveryEpochOf } from '@azimuth/records';
 
 import { metadataDirectory, setAside } from './joining/replica-directory';
-import { parseServerConfig, PORT_OFFSETS } from './server-config';
+import { askServers, requireStopped } from './recovery/ask-servers';
+import { parseServerConfig } from './server-config';
+import type { ServerConfig } from './server-config';
 import { findDisks } from './server-disks';
 import { LOST_MARK, readState, withoutReplica, writeState } from './server-state';
-import type { ServerState } from './server-state';
+import type { ClusterMember, ServerState } from './server-state';
 
 /**
  * Lets a stopped server start without something that it once had. Deletes no data. Returns what it
@@ -26,7 +28,8 @@ import type { ServerState } from './server-state';
  * @throws StoreError INVALID_ARGUMENT; UNAVAILABLE while the server runs
  */
 export async function declareLost(sources: ConfigSources, lost: string): Promise<string[]> {
-  const data = resolve(parseServerConfig(sources).data);
+  const config = parseServerConfig(sources);
+  const data = resolve(config.data);
   const state = readState(data);
   await requireStopped(state);
   const path = resolve(lost);
@@ -42,10 +45,11 @@ export async function declareLost(sources: ConfigSources, lost: string): Promise
     ];
   }
   if (path === metadataDirectory(data)) {
-    if (state.cluster.metadataPeers.length < 3) {
+    const { cluster } = state;
+    if (cluster.metadataPeers.length < 3 && !(await isGivenUp(config, { ...state, cluster }))) {
       throw invalidArgument(
         'the other servers have no quorum without this metadata',
-        'mount or restore it',
+        'mount it, or recover and start another server first; see docs/operations/recovery.md',
       );
     }
     writeState(data, withoutReplica(state, systemRandom));
@@ -84,10 +88,10 @@ function moved(directory: string): string[] {
   return folder === null ? [] : [`the files of ${directory} are now in ${folder}`];
 }
 
-async function requireStopped(state: ServerState | null): Promise<void> {
-  const { host, port } = state?.address ?? {};
-  if (host === undefined || port === undefined) return;
-  // The first check fails for an address of another machine, and the second one for a busy port.
-  if (!(await isPortFree(host, 0)) || (await isPortFree(host, port + PORT_OFFSETS.admin))) return;
-  throw new StoreError('UNAVAILABLE', { reason: 'the server is running', hint: 'stop it first' });
+/** True when another server is in a later recovery epoch, and so does not count on this one. */
+async function isGivenUp(config: ServerConfig, state: ClusterMember): Promise<boolean> {
+  const options = { clusterId: state.cluster.clusterId, clock: systemClock, logger: silentLogger };
+  const seen = new HistoryFile(config.data, options).read();
+  const answers = await askServers(config, state).catch(() => null);
+  return answers !== null && answers.recoveryEpoch > recoveryEpochOf(seen);
 }

@@ -6,6 +6,10 @@ export {
   serverFaultsOf,
 } from './admin-settings';
 export { declareLost } from './declare-lost';
+export { planRecovery } from './recovery/recover-metadata';
+export type { RecoveryPlan } from './recovery/recover-metadata';
+export { checkRestore, restoreMetadata } from './recovery/restore-metadata';
+export type { RestoreSource } from './recovery/restore-metadata';
 export { ROLES, startRole } from './roles';
 export { checkSettingNames } from './setting-names';
 export type { NodeRole } from './roles';

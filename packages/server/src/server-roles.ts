@@ -46,6 +46,8 @@ export class ServerRoles {
       // The other cluster may not be able to say it again after a restart.
       if (staleness.newer === null) state.change({ secondCluster: staleness.reason });
     };
+    // The roles must forget their maps, sessions and work from the history that was given up.
+    nodes.local.seen.onRecovery = () => this.#run.abort();
   }
 
   /**
@@ -143,6 +145,7 @@ export class ServerRoles {
     } finally {
       await client.close();
     }
+    context.nodes.local.seen.advance(strangers.seen.current);
     // First, so that the replica serves nobody if the server crashes before it is set aside.
     await this.#histories.replace(strangers.seen.current);
     giveUpReplica(context, 'none');

@@ -53,10 +53,14 @@ const stateSchema = z.object({
    * All disks of the only server were once old copies. `status` says so until an operator decides.
    */
   hasOldDisks: z.boolean().optional(),
+  /** True while a recovery or a restore changes the replica. The server must not start then. */
+  isRecovering: z.boolean().optional(),
 });
 
 export type KnownCluster = Readonly<z.infer<typeof clusterSchema>>;
 export type ServerState = Readonly<z.infer<typeof stateSchema>>;
+/** The state of a server that has a cluster. */
+export type ClusterMember = ServerState & { readonly cluster: KnownCluster };
 
 const FORMAT = 2;
 const SUFFIX_BYTES = 3;
@@ -86,7 +90,22 @@ export function hashOfRootKey(rootKey: Buffer): string {
 /** The state of a server that has given up its replica. Its next replica needs a new id. */
 export function withoutReplica(state: ServerState, random: Random): ServerState {
   const metadataId = newMetadataId(state.name, random);
-  return { ...state, metadataId, membership: 'none', hasReplica: false };
+  return { ...state, metadataId, membership: 'none', hasReplica: false, isRecovering: undefined };
+}
+
+/** The state of a server without a cluster. Its settings override the name and zone of `known`. */
+export function freshState(
+  config: ServerConfig,
+  known: Pick<ServerState, 'name' | 'zone'> | null,
+  rootKey: Buffer,
+  random: Random,
+): ServerState {
+  const zone = config.zone ?? known?.zone ?? 'a';
+  const name = config.name ?? known?.name ?? defaultName(zone, config);
+  const metadataId = newMetadataId(name, random);
+  const empty = { hasReplica: false, disks: [], address: null, cluster: null };
+  const rootKeyHash = hashOfRootKey(rootKey);
+  return { name, zone, metadataId, membership: 'none', ...empty, rootKeyHash };
 }
 
 /** Reads `server.json`; null before the first start. @throws StoreError INVALID_ARGUMENT */
@@ -123,25 +142,13 @@ export class StateFile {
   constructor(config: ServerConfig, rootKey: Buffer, random: Random) {
     const { data } = config;
     const kept = readState(data);
-    const rootKeyHash = hashOfRootKey(rootKey);
-    const zone = config.zone ?? kept?.zone ?? 'a';
-    const name = config.name ?? kept?.name ?? defaultName(zone, config);
-    const metadataId = newMetadataId(name, random);
-    const empty = { hasReplica: false, disks: [], address: null, cluster: null };
-    const fresh: ServerState = {
-      name,
-      zone,
-      metadataId,
-      membership: 'none',
-      ...empty,
-      rootKeyHash,
-    };
+    const fresh = freshState(config, kept, rootKey, random);
     this.#data = data;
     if (kept?.cluster == null) {
       if (hasLog(data))
         throw invalidArgument(`${data} has metadata, but no server.json`, 'restore that file');
       // Other founders may have seen the id already.
-      this.#state = kept?.name === name ? { ...fresh, metadataId: kept.metadataId } : fresh;
+      this.#state = kept?.name === fresh.name ? { ...fresh, metadataId: kept.metadataId } : fresh;
       // Only a server that founds a cluster alone knows that its root key is right.
       if (config.join.length > 0) this.#state = { ...this.#state, rootKeyHash: '' };
       writeState(data, this.#state);
@@ -150,6 +157,10 @@ export class StateFile {
     }
     if (kept.secondCluster !== undefined) {
       throw invalidArgument(`${SECOND_CLUSTER}: ${kept.secondCluster}`, secondClusterHint(data));
+    }
+    if (kept.isRecovering === true) {
+      const hint = 'run `azimuth metadata recover` or `azimuth backup restore` again';
+      throw invalidArgument('a recovery or a restore of this server was interrupted', hint);
     }
     requireSame(kept, fresh);
     this.#state = kept;
@@ -175,7 +186,7 @@ export class StateFile {
  * Returns the state that the metadata directory implies. It may be older or newer than
  * `server.json`. The cluster decides later whether it still wants that replica.
  */
-function replicaIn(data: string, kept: ServerState): Partial<ServerState> {
+export function replicaIn(data: string, kept: ServerState): Partial<ServerState> {
   const directory = metadataDirectory(data);
   const owner = readReplicaOwner(data);
   if (owner === null) {

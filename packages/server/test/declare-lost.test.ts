@@ -12,7 +12,7 @@ import type { ServerState } from '../src/server-state';
 import { touch, useDataDirectory } from './data-directory';
 
 const HOST = '127.0.0.1';
-const OWNER = { clusterId: 'c'.repeat(32), metadataId: 'a1-000000' };
+const OWNER = { clusterId: 'c'.repeat(32), metadataId: 'a1-000000', recoveryEpoch: 0 };
 const data = useDataDirectory();
 const lose = (what: string) => declareLost({ flags: { data: data() } }, what);
 const setAsideNames = (): string[] => {

@@ -35,7 +35,11 @@ function voterOf(voters: number): ServerState {
     hasReplica: true,
     cluster: { clusterId: 'f'.repeat(32), region: 'r', indexGroups: 1, metadataPeers },
   });
-  claimDirectory(data, { clusterId: 'f'.repeat(32), metadataId: state.current.metadataId }, 0);
+  claimDirectory(
+    data,
+    { clusterId: 'f'.repeat(32), metadataId: state.current.metadataId, recoveryEpoch: 0 },
+    0,
+  );
   mkdirSync(join(data, 'metadata', 'log', 'segment'), { recursive: true });
   return state.current;
 }
@@ -108,7 +112,7 @@ it.each([{ clusterId: 'e'.repeat(32) }, { metadataId: 'other-000000' }])(
   'refuses the metadata of %j',
   (other) => {
     const { metadataId } = voterOf(3);
-    claimDirectory(data, { clusterId: 'f'.repeat(32), metadataId, ...other }, 0);
+    claimDirectory(data, { clusterId: 'f'.repeat(32), metadataId, recoveryEpoch: 0, ...other }, 0);
     expect(() => open()).toThrow('belongs to the server');
   },
 );

@@ -79,7 +79,8 @@ export function startStorageNode(
     const { nodeId, zone, host } = settings;
     const stores = new Map([...disks].map(([diskId, { store }]) => [diskId, store]));
     const sessions = new BulkSessions(incarnation, clock, random);
-    const parts = { ...settings, ...wiring, host: listenHostOf(settings), stores, sessions };
+    const { seen } = nodeHost.local;
+    const parts = { ...settings, ...wiring, host: listenHostOf(settings), stores, sessions, seen };
     const repair = new RepairService({ ...parts, onTraffic: metrics.onRepairTraffic });
     onClose(() => repair.close());
     const bulk = await startShardServer({
@@ -95,7 +96,7 @@ export function startStorageNode(
     nodeHost.local.storage.set(nodeId, bulk.local);
     onClose(() => nodeHost.local.storage.delete(nodeId));
     const { uploads } = bulk;
-    const control = storageRegistration({ disks, sessions, incarnation, repair, nodeId, uploads });
+    const control = storageRegistration({ ...parts, disks, incarnation, repair, uploads });
     const rpc = await startRpcServer({ ...parts, port: settings.rpcPort }, [control]);
     onClose(() => rpc.close());
     let membership: NodeMembership | null = null;

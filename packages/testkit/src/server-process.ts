@@ -64,6 +64,11 @@ export class ServerProcess {
     throw new Error(`the server did not get ready:\n${this.output}`);
   }
 
+  /** Does nothing when the server has ended. */
+  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
+    this.#child?.kill(signal);
+  }
+
   async stop(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     this.#child?.kill(signal);
     await this.#ended;

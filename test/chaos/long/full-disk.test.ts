@@ -98,7 +98,10 @@ describe('full disks and garbage', () => {
         (error: unknown) => (refusal = error),
       );
     }
-    expect(refusal).toMatchObject({ name: 'SlowDown', $metadata: { httpStatusCode: 503 } });
+    expect(refusal).toMatchObject({
+      name: 'ServiceUnavailable',
+      $metadata: { httpStatusCode: 503 },
+    });
     // Each of the six disks has 32 MiB, and two thirds of that hold data.
     expect(filled.length).toBeGreaterThan(16);
     expect(await objects.mismatches(cluster)).toEqual([]);

@@ -96,7 +96,7 @@ describe('three index groups, bulk mode secure', () => {
         Key: `refused/${sizeBytes}`,
         Body: Buffer.alloc(sizeBytes, 1),
       });
-      const refused = { name: 'SlowDown', $metadata: { httpStatusCode: 503 } };
+      const refused = { name: 'ServiceUnavailable', $metadata: { httpStatusCode: 503 } };
       await soon(20_000, () => expect(impatient.send(put)).rejects.toMatchObject(refused));
     }
     // Bodies in the metadata, and copies in the remaining zone, are still available.

@@ -117,7 +117,7 @@ describe(`topology changes under load (AZIMUTH_SEED=${SEED})`, () => {
       await eventually('strict writes are refused', 20_000, () =>
         put(size).then(
           () => false,
-          (error: unknown) => (error as Error).name === 'SlowDown',
+          (error: unknown) => (error as Error).name === 'ServiceUnavailable',
         ),
       );
     }

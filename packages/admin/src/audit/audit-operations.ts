@@ -1,6 +1,6 @@
 /** The audit of the settings of buckets, and the trail of the decisions of Object Lock. */
 import { indexGroupsOf } from '@azimuth/clients';
-import type { LockDecision } from '@azimuth/records';
+import type { LockDecision, LockTrailRecovery } from '@azimuth/records';
 import {
   AUDIT_SCHEDULE_NAME,
   auditBuckets,
@@ -18,8 +18,11 @@ import type { Call } from '../operation';
 const baseline = baselineSchema.default({ rules: [] });
 const anchor = z.strictObject({ group: text, length: z.int(), hash: text });
 
-/** A check of the lock trail reports each problem, and the end of each index group. */
-type LockFinding = { readonly problem: string } | z.infer<typeof anchor>;
+/** A check of the lock trail reports each problem and recovery, and the end of each index group. */
+type LockFinding =
+  | { readonly problem: string }
+  | { readonly group: string; readonly recovery: LockTrailRecovery }
+  | z.infer<typeof anchor>;
 
 export const AUDIT_OPERATIONS = {
   /** Without names, it audits all buckets. */
@@ -53,7 +56,8 @@ export const AUDIT_OPERATIONS = {
       };
       for (const group of indexGroupsOf(view.map())) {
         const check = { group, anchor: anchors.get(group), clock, signal, report: reportProblem };
-        const end = { group, ...(await verifyLockTrail(metadata, check)) };
+        const onRecovery = (recovery: LockTrailRecovery) => report({ group, recovery });
+        const end = { group, ...(await verifyLockTrail(metadata, { ...check, onRecovery })) };
         await report(end);
         anchors.set(group, end);
       }
@@ -65,8 +69,10 @@ export const AUDIT_OPERATIONS = {
     const bucket = input.bucket === undefined ? null : await bucketNamed(call, input.bucket);
     for (const group of indexGroupsOf(call.view.map())) {
       for await (const { decision } of readLockTrail(call.metadata, group, call.signal)) {
-        const { bucketId } = JSON.parse(decision) as LockDecision;
-        if (bucket === null || bucketId === bucket.bucketId) await call.report(decision);
+        const entry = JSON.parse(decision) as LockDecision | LockTrailRecovery;
+        // A recovery concerns every bucket.
+        if (bucket === null || entry.action === 'recover' || entry.bucketId === bucket.bucketId)
+          await call.report(decision);
       }
     }
   }),

@@ -2,7 +2,7 @@ import { coversRetention, isLocked, mayChangeRetention } from '@azimuth/bucket-r
 import type { MetadataClient } from '@azimuth/clients';
 import type { Clock } from '@azimuth/common';
 import { lockTrailHash } from '@azimuth/records';
-import type { LockDecision, LockTrailEntry } from '@azimuth/records';
+import type { LockDecision, LockTrailEntry, LockTrailRecovery } from '@azimuth/records';
 
 const PAGE_ENTRIES = 250;
 
@@ -37,6 +37,8 @@ interface TrailCheck {
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly signal?: AbortSignal;
   readonly report: (problem: string) => Promise<void> | void;
+  /** Receives the marks of recoveries and restores. They are no problem of the trail. */
+  readonly onRecovery?: (recovery: LockTrailRecovery) => Promise<void> | void;
 }
 
 /**
@@ -46,15 +48,18 @@ interface TrailCheck {
  */
 export async function verifyLockTrail(
   metadata: Metadata,
-  { group, anchor, clock, signal, report }: TrailCheck,
+  { group, anchor, clock, signal, report, onRecovery }: TrailCheck,
 ): Promise<TrailAnchor> {
   let end: TrailAnchor = { length: 0, hash: '' };
   let isAnchored = anchor === undefined || anchor.length === 0;
   for await (const { decision, hash } of readLockTrail(metadata, group, signal)) {
-    const problem =
-      hash === lockTrailHash(end.hash, decision)
-        ? await problemOf(JSON.parse(decision) as LockDecision, metadata, { group, clock })
-        : 'the hash does not match';
+    let problem: string | null = 'the hash does not match';
+    if (hash === lockTrailHash(end.hash, decision)) {
+      const entry = JSON.parse(decision) as LockDecision | LockTrailRecovery;
+      if (entry.action === 'recover') await onRecovery?.(entry);
+      problem =
+        entry.action === 'recover' ? null : await problemOf(entry, metadata, { group, clock });
+    }
     if (problem !== null) await report(`${group}, entry ${end.length}: ${problem}: ${decision}`);
     end = { length: end.length + 1, hash };
     isAnchored ||= end.length === anchor?.length && hash === anchor.hash;

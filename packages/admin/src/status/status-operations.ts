@@ -1,4 +1,5 @@
 import { indexGroupsOf } from '@azimuth/clients';
+import { isDeletionHeld } from '@azimuth/jobs';
 import type { RepairRecord } from '@azimuth/records';
 
 import { collectLifecycle } from '../buckets/lifecycle-status';
@@ -39,7 +40,14 @@ export const STATUS_OPERATIONS = {
       const pausedJobs = jobsOf(call).flatMap((job) =>
         job.pausedUntilMs === null ? [] : job.name,
       );
-      return { ...status, lifecycle, pausedJobs, keyFaults, serverFaults: call.serverFaults() };
+      return {
+        ...status,
+        lifecycle,
+        pausedJobs,
+        isDeletionHeld: isDeletionHeld(call.view),
+        keyFaults,
+        serverFaults: call.serverFaults(),
+      };
     }),
   ),
   GetRepairStatus: withoutQuorum(

@@ -3,6 +3,7 @@ import type { ResultOf } from '@azimuth/admin';
 
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
+import { HOLD_LINE } from '../output/recovery-text';
 import { renderStatus } from '../output/status-text';
 
 export function statusCommand(context: CliContext): CliCommand {
@@ -19,6 +20,7 @@ export function statusCommand(context: CliContext): CliCommand {
     .calls('GetStatus', {
       text: (status) => [
         ...faultsOf(status),
+        ...(status.isDeletionHeld ? [HOLD_LINE] : []),
         ...status.pausedJobs.map((name) => `the job ${name} is paused; see \`azimuth jobs\``),
         ...renderStatus(status, context.clock.wallMs(), status.lifecycle ?? []),
       ],

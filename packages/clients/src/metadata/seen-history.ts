@@ -1,3 +1,4 @@
+import { recoveryEpochOf } from '@azimuth/records';
 import type { History } from '@azimuth/records';
 
 export const NO_HISTORY: History = { epochs: [], index: 0 };
@@ -11,9 +12,25 @@ export class SeenHistory {
   /** Objects have changed before this index of `root`, so the disks should record it soon. */
   markIndex = 0;
 
-  /** Keeps the end of `history` if it is newer. */
+  /** What the process had seen before it learned of a recovery. */
+  superseded: History | null = null;
+  /** Called after a recovery has superseded what the process had seen. */
+  onRecovery: () => void = () => undefined;
+
+  get recoveryEpoch(): number {
+    return recoveryEpochOf(this.current);
+  }
+
+  /** Keeps the end of `history` if it is newer. A later recovery epoch is newer at any index. */
   advance(history: History | undefined): void {
-    if (history === undefined || history.index <= this.current.index) return;
-    this.current = { epochs: history.epochs.slice(-1), index: history.index };
+    if (history === undefined) return;
+    const before = this.current;
+    const recoveries = recoveryEpochOf(history) - this.recoveryEpoch;
+    if (recoveries < 0 || (recoveries === 0 && history.index <= before.index)) return;
+    const { epochs, index, timeMs } = history;
+    this.current = { epochs: epochs.slice(-1), index, timeMs };
+    if (recoveries === 0 || before.index === 0) return;
+    this.superseded = before;
+    this.onRecovery();
   }
 }

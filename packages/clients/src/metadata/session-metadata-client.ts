@@ -2,6 +2,7 @@ import {
   backoffMs,
   hasCode,
   isStoreErrorCode,
+  noQuorum,
   offAbort,
   onAbort,
   required,
@@ -444,11 +445,14 @@ class Attempts {
 
   finalError(isCommand: boolean): StoreError {
     const cause = this.#lastError ?? undefined;
-    if (isCommand && this.isUncertain) return new StoreError('OUTCOME_UNKNOWN', {}, cause);
-    if (cause === undefined || cause.code === 'TIMEOUT') {
-      return new StoreError('TIMEOUT', {}, cause);
+    if (isCommand && this.isUncertain) {
+      const isRefused = hasCode(cause, 'OVERLOADED', 'DISK_FULL');
+      return isRefused
+        ? new StoreError('OUTCOME_UNKNOWN', {}, cause)
+        : noQuorum('OUTCOME_UNKNOWN', cause);
     }
-    if (cause.code === 'NOT_LEADER') return new StoreError('UNAVAILABLE', {}, cause);
-    return cause;
+    if (cause === undefined || cause.code === 'TIMEOUT') return noQuorum('TIMEOUT', cause);
+    const isSilence = cause.code === 'NOT_LEADER' || cause.code === 'UNAVAILABLE';
+    return isSilence ? noQuorum('UNAVAILABLE', cause) : cause;
   }
 }

@@ -247,7 +247,8 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
   #headOf(node: StorageNodeEntry, request: SignedRequest): string | Promise<string> {
     const start =
       `${request.method} ${request.target} HTTP/1.1\r\nhost: ${node.host}:${node.bulkPort}\r\n` +
-      `content-length: ${request.contentLength}\r\n`;
+      `content-length: ${request.contentLength}\r\n` +
+      (node.recoveryEpoch === undefined ? '' : `x-azimuth-recovery: ${node.recoveryEpoch}\r\n`);
     if (this.#options.bulkMode !== 'crc') return `${start}\r\n`;
     const { clock } = this.#options;
     const session = this.#sessions.sessionOf(node);

@@ -16,7 +16,10 @@ export class StorageStubs {
     this.#identity = { tls, clusterId };
   }
 
-  of({ nodeId, incarnation, host, rpcPort: port }: StorageNodeEntry): StorageStubClient {
+  of(
+    node: Pick<StorageNodeEntry, 'nodeId' | 'incarnation' | 'host' | 'rpcPort'>,
+  ): StorageStubClient {
+    const { nodeId, incarnation, host, rpcPort: port } = node;
     const key = `${nodeId} ${host}:${port} ${incarnation}`;
     if (!this.#stubs.has(key) && this.#stubs.size >= STUBS_MAX) this.close();
     const peer = { host, port, expectedRole: 'storage', expectedNodeId: nodeId } as const;

@@ -1,4 +1,4 @@
-import { StoreError } from '@azimuth/common';
+import { noQuorum } from '@azimuth/common';
 import type { ClusterMap } from '@azimuth/placement';
 import type { BucketRecord, IdentityKind, IdentityRecords } from '@azimuth/records';
 
@@ -51,7 +51,7 @@ export function requireRecentView(
   view: Pick<ClusterView, 'ageMs'>,
   ageMaxMs = WATCH_AGE_MAX_MS,
 ): void {
-  if (view.ageMs() > ageMaxMs) throw new StoreError('UNAVAILABLE', { reason: 'old cluster view' });
+  if (view.ageMs() > ageMaxMs) throw noQuorum();
 }
 
 /** What a node without a recent view waits for; null when it has one. */

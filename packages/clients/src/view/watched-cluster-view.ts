@@ -1,4 +1,4 @@
-import { backoffMs, hasCode, offAbort, onAbort, StoreError } from '@azimuth/common';
+import { backoffMs, hasCode, noQuorum, offAbort, onAbort, StoreError } from '@azimuth/common';
 import type { Clock, Logger, Random } from '@azimuth/common';
 import { intentKey } from '@azimuth/placement';
 import type { ClusterMap, Intent, StorageNodeEntry } from '@azimuth/placement';
@@ -67,8 +67,7 @@ export class WatchedClusterView implements ClosableClusterView {
   }
 
   map(): ClusterMap {
-    if (this.#map === null)
-      throw new StoreError('UNAVAILABLE', { reason: 'the cluster map has not arrived yet' });
+    if (this.#map === null) throw noQuorum();
     return this.#map;
   }
 

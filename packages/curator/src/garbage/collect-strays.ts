@@ -1,4 +1,5 @@
 import { isUnreferenced } from '@azimuth/clients';
+import { isDeletionHeld } from '@azimuth/jobs';
 import { leavingIntent } from '@azimuth/placement';
 import type { PlacementGroup } from '@azimuth/placement';
 import { createdMsOfBlob } from '@azimuth/records';
@@ -41,6 +42,8 @@ async function collectPage(
   { diskId, page }: DiskPage,
 ): Promise<void> {
   const { resolved, inPlace } = await restoreMisplacedShards(context, group, { diskId, page });
+  // The copying goes on: a restored map may have slots on the disks that they have left since.
+  if (isDeletionHeld(context.view)) return;
   const old = page.filter(
     ({ blob: { blobId } }) =>
       isUnreferenced(resolved, blobId) &&

@@ -1,5 +1,5 @@
 import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
-import { hasCode, StoreError } from '@azimuth/common';
+import { hasCode, noQuorum, StoreError } from '@azimuth/common';
 import { chooseWriteGroup, hasWholeGroup, kindOfProfile, mapOfClass } from '@azimuth/placement';
 import type { ClusterMap, GroupKind, Spread, WriteGroupChoice } from '@azimuth/placement';
 
@@ -59,7 +59,7 @@ function lastResort(
   map: ClusterMap | null,
   wanted: Omit<WriteGroupChoice, 'excluded'>,
 ): ChosenGroup {
-  if (map === null) throw new StoreError('UNAVAILABLE', { reason: 'stale cluster view' });
+  if (map === null) throw noQuorum();
   const { kind } = wanted;
   const isSuspect = (): boolean => false;
   const group = chooseWriteGroup(map, { ...wanted, isSuspect });

@@ -11,7 +11,7 @@ import type {
 import { notificationOf } from '@azimuth/bucket-rules';
 import { CUT_OFF_AGE_MS } from '@azimuth/clients';
 import type { LeaderWatch } from '@azimuth/clients';
-import { hasCode, isBug, StoreError } from '@azimuth/common';
+import { hasCode, isBug, noQuorum, StoreError } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 import { isQueryRequest } from '@azimuth/identity';
 import type { QueryApi } from '@azimuth/identity';
@@ -179,7 +179,7 @@ export class Pipeline {
       const isRead = request.method === 'GET' || request.method === 'HEAD';
       const patienceMs = isRead ? STUCK_READ_MS : STUCK_WRITE_MS;
       const isStuck = nowMs - exchange.progressMs > patienceMs && !response.headersSent;
-      if (isStuck) abort.abort(new StoreError('UNAVAILABLE', { reason: 'cut off' }));
+      if (isStuck) abort.abort(noQuorum());
     }
   }
 

@@ -138,7 +138,7 @@ describe('a request', () => {
   it('says 503 with Retry-After for what passes by itself, never 500', async () => {
     const answer = await call('PUT', '/bucket/k', { headers: { 'x-amz-copy-source': '/b/k' } });
 
-    expect([answer.status, answer.code]).toEqual([503, 'SlowDown']);
+    expect([answer.status, answer.code]).toEqual([503, 'ServiceUnavailable']);
     expect(answer.headers['retry-after']).toMatch(/^\d+$/);
   });
 

@@ -349,5 +349,5 @@ it('a change of a bucket is refused by a gateway that lost its watch', async () 
   const body = '<AccelerateConfiguration><Status>Enabled</Status></AccelerateConfiguration>';
   const sent = harness.send('PutBucketAccelerateConfiguration', { body });
   const { reply } = await whileTimePasses(harness, sent);
-  expect(reply).toMatchObject({ status: 503, code: 'SlowDown' });
+  expect(reply).toMatchObject({ status: 503, code: 'ServiceUnavailable' });
 });

@@ -207,7 +207,7 @@ describe('buckets', () => {
       const { reply, afterMs } = await whileTimePasses(harness, harness.send(name, call));
       expect(reply).toMatchObject({
         status: 503,
-        code: 'SlowDown',
+        code: 'ServiceUnavailable',
         headers: { 'retry-after': '1' },
       });
       // A client that retries at once must not use up all its retries during one short election.
@@ -222,7 +222,7 @@ describe('buckets', () => {
     harness.viewAgeMs = 5001;
     harness.clock.schedule(350, () => (harness.viewAgeMs = 0));
     const { reply, afterMs } = await whileTimePasses(harness, harness.put('a', 'x'));
-    expect(reply).toMatchObject({ status: 503, code: 'SlowDown' });
+    expect(reply).toMatchObject({ status: 503, code: 'ServiceUnavailable' });
     expect(afterMs).toBe(400);
     expect(await harness.put('a', 'x')).toMatchObject({ status: 200 });
   });

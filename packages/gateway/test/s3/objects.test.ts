@@ -226,7 +226,7 @@ describe('PutObject and GetObject', () => {
     const harness = await ready();
     await harness.put('k', BODY);
     harness.dataPath.blobs.clear();
-    expect(await harness.get('k')).toMatchObject({ status: 503, code: 'SlowDown' });
+    expect(await harness.get('k')).toMatchObject({ status: 503, code: 'ServiceUnavailable' });
   });
 });
 

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
 import * as sdk from '@aws-sdk/client-s3';
-import { AssertionError, STORE_ERROR_CODES, StoreError } from '@azimuth/common';
+import { AssertionError, noQuorum, STORE_ERROR_CODES, StoreError } from '@azimuth/common';
 import type { StoreErrorCode } from '@azimuth/common';
 import { S3_ERRORS, S3Error, toS3Error } from '@azimuth/messages';
 
@@ -61,10 +61,23 @@ describe('S3 errors', () => {
     const codes = Object.entries(STORE_ERROR_CODES);
     for (const [code, isRetryable] of codes) {
       const error = toS3Error(new StoreError(code as StoreErrorCode));
-      const isOut = ['ZONE_OUT', 'DISK_FULL', 'KMS_UNAVAILABLE'].includes(code);
-      const shown = isOut ? 'ServiceUnavailable' : 'SlowDown';
+      const isLoad = ['OVERLOADED', 'TIMEOUT', 'DISK_FENCED', 'CHECKSUM_MISMATCH'].includes(code);
+      const shown = isLoad ? 'SlowDown' : 'ServiceUnavailable';
       if (isRetryable) expect(error).toMatchObject({ code: shown, status: 503 });
     }
+  });
+
+  it.each(['UNAVAILABLE', 'TIMEOUT', 'OUTCOME_UNKNOWN'] as const)(
+    'without a quorum, %s says so, and does not ask for fewer requests',
+    (code) => {
+      const { code: shown, message } = toS3Error(noQuorum(code));
+      expect([shown, message]).toEqual(['ServiceUnavailable', expect.stringContaining('quorum')]);
+    },
+  );
+
+  it('asks for fewer requests when overloaded storage nodes are the cause', () => {
+    const error = new StoreError('QUORUM_NOT_REACHED', {}, new StoreError('OVERLOADED'));
+    expect(toS3Error(error).code).toBe('SlowDown');
   });
 
   it('S-4: what is all in a zone that is out is 503 ServiceUnavailable, and names nothing', () => {

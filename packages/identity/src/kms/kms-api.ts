@@ -33,6 +33,7 @@ const ERROR_TYPES: ReadonlyMap<string, string> = new Map([
   ['SignatureDoesNotMatch', 'InvalidSignature'],
   ['ValidationError', 'Validation'],
   ['ServiceFailure', 'KMSInternal'],
+  ['ServiceUnavailable', 'DependencyTimeout'],
   ['Throttling', 'DependencyTimeout'],
 ]);
 

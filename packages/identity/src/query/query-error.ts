@@ -1,5 +1,5 @@
-import { StoreError } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
+import { isNoQuorum, StoreError } from '@azimuth/common';
+import { S3Error, toS3Error } from '@azimuth/messages';
 
 /** Every error code that this gateway returns for IAM and STS, with status and default message. */
 export const QUERY_ERRORS = {
@@ -25,6 +25,7 @@ export const QUERY_ERRORS = {
   PackedPolicyTooLarge: [400, 'The session policies are too large.'],
   RequestEntityTooLarge: [413, 'The request is too large.'],
   ServiceFailure: [500, 'The request failed because of an unknown error.'],
+  ServiceUnavailable: [503, 'The service is not available. Please try again.'],
   SignatureDoesNotMatch: [
     403,
     'The request signature we calculated does not match the signature you provided. Check your ' +
@@ -82,6 +83,7 @@ export function toQueryError(error: unknown): QueryError {
   if (error.code === 'INVALID_ARGUMENT' && error.detail['limit'] !== undefined) {
     return new QueryError('LimitExceeded', `Limit: ${String(error.detail['limit'])}`, error);
   }
+  if (isNoQuorum(error)) return toQueryError(toS3Error(error));
   const isTemporary = error.isRetryable || error.code === 'PRECONDITION_FAILED';
   return new QueryError(isTemporary ? 'Throttling' : 'ServiceFailure', undefined, error);
 }
@@ -96,6 +98,7 @@ const CODE_OF_S3_ERROR: ReadonlyMap<string, QueryErrorCode> = new Map([
   ['MalformedPolicy', 'MalformedPolicyDocument'],
   ['MaxMessageLengthExceeded', 'RequestEntityTooLarge'],
   ['RequestTimeTooSkewed', 'SignatureDoesNotMatch'],
+  ['ServiceUnavailable', 'ServiceUnavailable'],
   ['SignatureDoesNotMatch', 'SignatureDoesNotMatch'],
   ['XAmzContentSHA256Mismatch', 'SignatureDoesNotMatch'],
 ]);
@@ -105,4 +108,5 @@ const KEEPS_MESSAGE: ReadonlySet<QueryErrorCode> = new Set([
   'AccessDenied',
   'IncompleteSignature',
   'MalformedPolicyDocument',
+  'ServiceUnavailable',
 ]);

@@ -6,7 +6,7 @@ import { CrashLoopDetector, required } from '@azimuth/common';
 import type { MetadataPeer, StoreError } from '@azimuth/common';
 import type { ClusterSettings } from '@azimuth/placement';
 import { metadataService } from '@azimuth/proto';
-import { encodeRecord, greetingSchema, historySchema } from '@azimuth/records';
+import { encodeRecord, greetingSchema, historySchema, rootIndexOf } from '@azimuth/records';
 import type { Greeting, MetadataNodeEntry } from '@azimuth/records';
 import {
   dialedAddress,
@@ -346,7 +346,7 @@ export class MetadataNode {
     const { state, watchLog } = this.root.commands;
     const nodes = state.metadataNodes();
     const { mapVersion } = state.counters;
-    if (book.follow(nodes, mapVersion, this.root.group.isReplayed(mapVersion))) {
+    if (book.follow(nodes, mapVersion, this.root.group.isReplayed(rootIndexOf(mapVersion)))) {
       transport.setPeers(book.peers);
       this.#options.logger.info({ peers: book.peers }, 'metadata nodes changed');
     }

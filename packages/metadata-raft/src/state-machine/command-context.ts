@@ -7,7 +7,7 @@ import type { Actor, EventRequest } from '@azimuth/records';
  * machine.
  */
 export interface CommandContext {
-  /** Log index of the entry. */
+  /** The log index of the entry, with a jump at each recovery. See `serialOf`. */
   readonly index: number;
   /** Never smaller than the time of the previous entry. */
   readonly nowMs: number;

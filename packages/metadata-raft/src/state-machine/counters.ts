@@ -17,6 +17,7 @@ export const COUNTER_NAMES = [
   'ledgerPageTail',
   'lockDecisions',
   'earlyDeletes',
+  'recoveryEpoch',
 ] as const;
 
 export type Counters = Record<(typeof COUNTER_NAMES)[number], number>;

@@ -1,6 +1,12 @@
 import { assert, hasCode, required, requireFormat, StoreError, sumOf } from '@azimuth/common';
-import { decodeRecord, encodeRecord } from '@azimuth/records';
-import type { Command, SessionResponse, SnapshotFile, StateMark } from '@azimuth/records';
+import { decodeRecord, encodeRecord, RECOVER, serialOf } from '@azimuth/records';
+import type {
+  Command,
+  RecoverArgs,
+  SessionResponse,
+  SnapshotFile,
+  StateMark,
+} from '@azimuth/records';
 
 import { ApplyError } from '../driver/apply-error';
 import type { CommittedEntry, StateMachine } from '../driver/state-machine';
@@ -23,7 +29,7 @@ const NO_PAGE = new Uint8Array(0);
  * to the hash of the changes. During a rolling upgrade, only replicas of the same version are
  * compared.
  */
-export const APPLY_VERSION = 21;
+export const APPLY_VERSION = 22;
 /** Marks a digest chain whose entries were applied by more than one version. */
 const MIXED_VERSIONS = 0;
 /**
@@ -48,6 +54,8 @@ export interface CommandSet {
   enter?(entry: CommittedEntry, command: Command | undefined, nowMs: number): void;
   /** Called after a refusal, because the data of the command is not needed any more. */
   abandon?(command: Command, context: CommandContext, refusal: StoreError): void;
+  /** Applies the first entry of a recovery epoch. The counters still have the epoch before. */
+  recover?(args: RecoverArgs, nowMs: number): void;
   /** Removes a bounded number of expired records. */
   evict?(nowMs: number): void;
   /** Loads the state that is kept in memory. Called after open, install and reset. */
@@ -238,7 +246,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
           this.#nowMs = nowMs;
           index = entry.index;
           this.#enter(entry, decoded);
-          answers.push(decoded && this.#applyCommand(index, decoded, refusals.get(index)));
+          answers.push(decoded && this.#applyCommand(entry, decoded, refusals.get(index)));
         } catch (error) {
           throw hasCode(error, 'STATE_CORRUPT') ? error : new EntryThrew(entry, error);
         }
@@ -345,8 +353,19 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     return error;
   }
 
-  #applyCommand(index: number, { command }: DecodedEntry, refusal: StoreError | undefined): Buffer {
-    const context = { index, nowMs: this.#nowMs };
+  #applyCommand(
+    entry: CommittedEntry,
+    { command }: DecodedEntry,
+    refusal: StoreError | undefined,
+  ): Buffer | null {
+    if (command.name === RECOVER) {
+      // Nobody retries it, and it must not expire when the clock of its author was behind.
+      const args = command.args as RecoverArgs;
+      this.commands.recover?.(args, this.#nowMs);
+      this.#counters.recoveryEpoch = args.recovery.epoch;
+      return null;
+    }
+    const context = { index: serialOf(entry), nowMs: this.#nowMs };
     this.#ledger.evict(context.nowMs);
     this.commands.evict?.(context.nowMs);
     const recalled = this.#ledger.find(command.commandId);

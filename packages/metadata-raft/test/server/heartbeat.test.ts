@@ -98,7 +98,11 @@ describe('heartbeats of storage nodes', () => {
 
   it('a leader that knows all that was committed tells them who the metadata nodes are', async () => {
     const metadataNodes = [entry('m-old')];
-    const history = { epochs: [expect.objectContaining({ index: 1 })], index: 8 };
+    const history = {
+      epochs: [expect.objectContaining({ index: 1 })],
+      index: 8,
+      timeMs: 1_800_000_000_000,
+    };
     expect(await beat(true)).toEqual({ isRegistered: true, metadataNodes, history });
     expect(await beat(true, 'nobody')).toEqual({ isRegistered: false, metadataNodes, history });
   });

@@ -1,4 +1,4 @@
-import { EPOCHS_MAX } from '@azimuth/records';
+import { EPOCHS_MAX, TERMS_PER_RECOVERY } from '@azimuth/records';
 import type { Epoch, Greeting, History } from '@azimuth/records';
 
 import { NO_FLOOR } from '../../src/core/vote-floor';
@@ -25,7 +25,14 @@ function nodeOf(text: string, log: Partial<Greeting['logs'][number]> = {}): Gree
   const history = historyOf(text.replace('alone ', ''));
   const last = { term: 1, index: history.index };
   const logs = [{ group: 'root', last, committed: last, canLead: true, ...log }];
-  const rest = { host: 'h', port: 1, hasLeader: false, members: [], mapVersion: 0 };
+  const rest = {
+    host: 'h',
+    port: 1,
+    hasLeader: false,
+    members: [],
+    mapVersion: 0,
+    recoveryEpoch: 0,
+  };
   return { nodeId: text, history, isAlone: text.startsWith('alone'), logs, ...rest };
 }
 
@@ -54,6 +61,29 @@ it.each([
 ])('stale is %s, and never the other one', (_, copy, original) => {
   expect(isStale(nodeOf(copy), nodeOf(original))).toBe(true);
   expect(isStale(nodeOf(original), nodeOf(copy))).toBe(false);
+});
+
+it.each(['a1 b5 900', 'a1 4', 'alone a1 c5 900'])(
+  'H7: the replica %s from before a recovery is stale, and the only survivor is not',
+  (text) => {
+    const survivor = { ...nodeOf('alone a1 d5 9'), recoveryEpoch: 1 };
+    expect([isStale(nodeOf(text), survivor), isStale(survivor, nodeOf(text))]).toEqual([
+      true,
+      false,
+    ]);
+  },
+);
+
+it('a node that joins after a recovery is not stale, before and while it catches up', () => {
+  const survivor = { ...nodeOf('alone a1 d5 9'), recoveryEpoch: 1 };
+  expect(isStale(nodeOf('0'), survivor)).toBe(false);
+  expect(isStale({ ...nodeOf('a1 3'), recoveryEpoch: 1 }, survivor)).toBe(false);
+});
+
+it('a recovered history serves those who have seen the lost one, but not the other way', () => {
+  const epoch = { term: TERMS_PER_RECOVERY, index: 5, id: 'r', startedMs: 0 };
+  const [recovered, lost] = [{ epochs: [epoch], index: 9 }, historyOf('b700 900')];
+  expect([includes(recovered, lost), includes(lost, recovered)]).toEqual([true, false]);
 });
 
 it('a voter that only lags is not stale, nor the only voter that still replays its log', () => {

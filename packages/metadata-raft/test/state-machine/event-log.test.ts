@@ -1,6 +1,7 @@
 import type { VersionEvent, VersionHead } from '@azimuth/records';
 import fc from 'fast-check';
 
+import { countersOf } from '../../src/state-machine/counters';
 import { CheckedStore } from '../../src/state-machine/engine/checked-store';
 import { MemoryKeyValueStore } from '../../src/state-machine/engine/memory-key-value-store';
 import { CONSUMERS_MAX, EventLog } from '../../src/state-machine/index/event-log';
@@ -160,7 +161,7 @@ describe('a log that nobody reads', () => {
   }
 
   it('drops its oldest events, and shows the consumer that it has missed some', async () => {
-    const log = new EventLog(records, { perBucket: 3, perGroup: 100 });
+    const log = new EventLog(records, countersOf([]), { perBucket: 3, perGroup: 100 });
     log.setConsumer({ bucketId: BUCKET_ID, consumer: 'slow', isActive: true });
     await append(log, BUCKET_ID, 5);
     expect(await positions(log, BUCKET_ID)).toEqual([2, 3, 4]);
@@ -171,7 +172,7 @@ describe('a log that nobody reads', () => {
   it('takes only the share of its account, and no events from other logs', async () => {
     const [still, other] = ['f'.repeat(32), 'e'.repeat(32)];
     const limits = { perBucket: 100, perGroup: 40 };
-    const log = new EventLog(records, limits);
+    const log = new EventLog(records, countersOf([]), limits);
     for (const bucketId of [still, BUCKET_ID])
       log.setConsumer({ bucketId, consumer: 'slow', isActive: true, owner: 'hostile' });
     log.setConsumer({ bucketId: other, consumer: 'slow', isActive: true, owner: 'honest' });
@@ -180,7 +181,7 @@ describe('a log that nobody reads', () => {
     expect(await positions(log, still)).toEqual([0, 1, 2, 3]);
     expect((await positions(log, BUCKET_ID)).length).toBeLessThanOrEqual(6);
     expect((await positions(log, BUCKET_ID)).at(-1)).toBe(49);
-    const again = new EventLog(records, limits);
+    const again = new EventLog(records, countersOf([]), limits);
     await again.load();
     await append(again, BUCKET_ID, 50);
     expect((await positions(again, BUCKET_ID)).length).toBeLessThanOrEqual(6);
@@ -189,7 +190,7 @@ describe('a log that nobody reads', () => {
   });
 
   it('counts an event by its size', async () => {
-    const log = new EventLog(records, { perBucket: 100, perGroup: 200 });
+    const log = new EventLog(records, countersOf([]), { perBucket: 100, perGroup: 200 });
     log.setConsumer({
       bucketId: BUCKET_ID,
       consumer: 'notify:slow',
@@ -204,7 +205,7 @@ describe('a log that nobody reads', () => {
   });
 
   it('is removed in steps after its last consumer has left', async () => {
-    const log = new EventLog(records);
+    const log = new EventLog(records, countersOf([]));
     log.setConsumer({ bucketId: BUCKET_ID, consumer: 'gone', isActive: true });
     await append(log, BUCKET_ID, 2_500);
     const steps = [1, 2, 3].map(() =>

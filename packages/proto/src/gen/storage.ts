@@ -11,6 +11,8 @@ import type { Health as _azimuth_storage_v1_Health, Health__Output as _azimuth_s
 import type { IssueSessionRequest as _azimuth_storage_v1_IssueSessionRequest, IssueSessionRequest__Output as _azimuth_storage_v1_IssueSessionRequest__Output } from './azimuth/storage/v1/IssueSessionRequest';
 import type { ListFindingsRequest as _azimuth_storage_v1_ListFindingsRequest, ListFindingsRequest__Output as _azimuth_storage_v1_ListFindingsRequest__Output } from './azimuth/storage/v1/ListFindingsRequest';
 import type { ListFindingsResponse as _azimuth_storage_v1_ListFindingsResponse, ListFindingsResponse__Output as _azimuth_storage_v1_ListFindingsResponse__Output } from './azimuth/storage/v1/ListFindingsResponse';
+import type { ListGroupsRequest as _azimuth_storage_v1_ListGroupsRequest, ListGroupsRequest__Output as _azimuth_storage_v1_ListGroupsRequest__Output } from './azimuth/storage/v1/ListGroupsRequest';
+import type { ListGroupsResponse as _azimuth_storage_v1_ListGroupsResponse, ListGroupsResponse__Output as _azimuth_storage_v1_ListGroupsResponse__Output } from './azimuth/storage/v1/ListGroupsResponse';
 import type { ListShardsRequest as _azimuth_storage_v1_ListShardsRequest, ListShardsRequest__Output as _azimuth_storage_v1_ListShardsRequest__Output } from './azimuth/storage/v1/ListShardsRequest';
 import type { ListShardsResponse as _azimuth_storage_v1_ListShardsResponse, ListShardsResponse__Output as _azimuth_storage_v1_ListShardsResponse__Output } from './azimuth/storage/v1/ListShardsResponse';
 import type { RebuildShardRequest as _azimuth_storage_v1_RebuildShardRequest, RebuildShardRequest__Output as _azimuth_storage_v1_RebuildShardRequest__Output } from './azimuth/storage/v1/RebuildShardRequest';
@@ -41,6 +43,8 @@ export interface ProtoGrpcType {
         IssueSessionRequest: MessageTypeDefinition<_azimuth_storage_v1_IssueSessionRequest, _azimuth_storage_v1_IssueSessionRequest__Output>
         ListFindingsRequest: MessageTypeDefinition<_azimuth_storage_v1_ListFindingsRequest, _azimuth_storage_v1_ListFindingsRequest__Output>
         ListFindingsResponse: MessageTypeDefinition<_azimuth_storage_v1_ListFindingsResponse, _azimuth_storage_v1_ListFindingsResponse__Output>
+        ListGroupsRequest: MessageTypeDefinition<_azimuth_storage_v1_ListGroupsRequest, _azimuth_storage_v1_ListGroupsRequest__Output>
+        ListGroupsResponse: MessageTypeDefinition<_azimuth_storage_v1_ListGroupsResponse, _azimuth_storage_v1_ListGroupsResponse__Output>
         ListShardsRequest: MessageTypeDefinition<_azimuth_storage_v1_ListShardsRequest, _azimuth_storage_v1_ListShardsRequest__Output>
         ListShardsResponse: MessageTypeDefinition<_azimuth_storage_v1_ListShardsResponse, _azimuth_storage_v1_ListShardsResponse__Output>
         RebuildShardRequest: MessageTypeDefinition<_azimuth_storage_v1_RebuildShardRequest, _azimuth_storage_v1_RebuildShardRequest__Output>

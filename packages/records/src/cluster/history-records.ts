@@ -29,6 +29,8 @@ const epoch = position.extend({
 export interface History {
   readonly epochs: readonly Epoch[];
   readonly index: number;
+  /** The time of the entry at `index`, where it is known. */
+  readonly timeMs?: number | undefined;
   /** From a metadata node: how far the others had come when it last heard them. */
   readonly peers?: readonly (readonly [nodeId: string, index: number])[] | undefined;
   /** Only in the file of a metadata node: the last committed entry of each index group. */
@@ -41,6 +43,7 @@ export interface History {
 export const historySchema: z.ZodType<History> = z.object({
   epochs: z.array(epoch).max(EPOCHS_MAX),
   index: count,
+  timeMs: z.number().optional(),
   peers: z.array(z.tuple([text, count])).optional(),
 });
 
@@ -51,6 +54,8 @@ export const greetingSchema = z.object({
   host: text,
   port: count,
   history: historySchema,
+  /** Of its term in `root`. The history of a node that catches up is still in an older one. */
+  recoveryEpoch: count,
   /** True when the node needs no other vote to lead. */
   isAlone: z.boolean(),
   hasLeader: z.boolean(),

@@ -19,6 +19,12 @@ export function newBlobId(indexSlot: number, nowMs: number, random: Random): Blo
   return bytes.toString('hex');
 }
 
+/** Returns a text that sorts before the ids of an index slot from `timeMs` on, and after older ones. */
+export function blobIdBefore(indexSlot: number, timeMs: number): BlobId {
+  const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, '0');
+  return `${hex(indexSlot, 2)}${hex(timeMs, 12)}`.padEnd(32, '0');
+}
+
 export function indexSlotOfBlob(blobId: BlobId): number {
   return Number.parseInt(blobId.slice(0, 2), 16);
 }

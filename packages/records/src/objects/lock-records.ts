@@ -64,9 +64,23 @@ export interface LockDecision {
   readonly refusals?: number;
 }
 
+/** The mark of a recovery or a restore. The decisions after `keptUntilMs` may have been undone. */
+export interface LockTrailRecovery {
+  readonly timeMs: number;
+  readonly action: 'recover';
+  readonly recoveryEpoch: number;
+  readonly server: string;
+  /** Null for a recovery from a replica. */
+  readonly backup: string | null;
+  readonly keptUntilMs: number;
+}
+
 /** An entry of the lock trail of an index group. */
 export interface LockTrailEntry {
-  /** A {@link LockDecision} as JSON. It stays text, so that every reader hashes the same bytes. */
+  /**
+   * A {@link LockDecision} or a {@link LockTrailRecovery} as JSON. It stays text, so that every
+   * reader hashes the same bytes.
+   */
   readonly decision: string;
   readonly hash: string;
 }

@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-import { HistoryFile } from '@azimuth/clients';
+import { HistoryFile, NO_HISTORY } from '@azimuth/clients';
+import { recoveryEpochOf } from '@azimuth/records';
 import type { History } from '@azimuth/records';
 
 import type { ServerContext } from '../server-context';
@@ -35,9 +36,13 @@ export class HistoryFiles {
   noticeOldDisks(): void {
     const { state, logger } = this.#context;
     const { disks, hasReplica } = state.current;
-    const recorded = new Map(this.#ofData.read().disks);
+    const ofData = this.#ofData.read();
+    const recorded = new Map(ofData.disks);
     const old = disks.filter(({ path, diskId }) => {
-      return (this.#ofDisks.get(path)?.read().index ?? 0) < (recorded.get(diskId) ?? 0);
+      const ofDisk = this.#ofDisks.get(path)?.read() ?? NO_HISTORY;
+      // The index may go back in a recovery.
+      const isRecovered = recoveryEpochOf(ofDisk) > recoveryEpochOf(ofData);
+      return !isRecovered && ofDisk.index < (recorded.get(diskId) ?? 0);
     });
     if (old.length === 0) return;
     const hint = 'see "Old disks under newer metadata" in docs/operations/server.md';

@@ -11,12 +11,21 @@ export type MembershipStep =
   | { readonly kind: 'ask'; readonly add: MetadataPeer[]; readonly remove: readonly string[] }
   | { readonly kind: 'stay' };
 
+interface OwnReplica {
+  readonly hasLog: boolean;
+  /** True for a replica from before the latest recovery. */
+  readonly isSuperseded?: boolean;
+  readonly mayJoin: boolean;
+}
+
 /** Decides what a server does about its metadata node, given the cluster's record. Pure. */
 export function membershipStep(
   nodes: readonly MetadataNodeEntry[],
   self: MetadataPeer,
-  { hasLog, mayJoin }: { readonly hasLog: boolean; readonly mayJoin: boolean },
+  { hasLog, isSuperseded = false, mayJoin }: OwnReplica,
 ): MembershipStep {
+  // Unlike a node that an operator has removed, it is wanted again.
+  if (isSuperseded) return { kind: 'give-up', membership: 'none' };
   const entry = nodes.find(({ nodeId }) => nodeId === self.nodeId);
   const former = formerOf(nodes, self);
   if (entry === undefined) {

@@ -1,7 +1,13 @@
 import { createMetadataClient } from '@azimuth/clients';
 import type { MetadataAdministration } from '@azimuth/clients';
 import { hasCode } from '@azimuth/common';
-import type { ClusterMapDelta, ClusterMapDocument, MetadataNodeEntry } from '@azimuth/records';
+import { LAST_RECOVERY, withLostHistory } from '@azimuth/records';
+import type {
+  ClusterMapDelta,
+  ClusterMapDocument,
+  MetadataNodeEntry,
+  Recovery,
+} from '@azimuth/records';
 import type { Address } from '@azimuth/rpc';
 
 import { ensureCertificates, identityOf, tlsOfRole } from '../server-certificates';
@@ -12,7 +18,13 @@ import { requiredDisks } from '../server-disks';
 import { withoutReplica } from '../server-state';
 import { startNode } from '../start-node';
 import { peerOf } from './first-step';
-import { claimDirectory, hasLog, metadataDirectory, setAside } from './replica-directory';
+import {
+  claimDirectory,
+  hasLog,
+  hasSupersededReplica,
+  metadataDirectory,
+  setAside,
+} from './replica-directory';
 import { membershipStep } from './membership-step';
 
 const WATCH_MS = 10_000;
@@ -51,6 +63,7 @@ export async function followMembership(
       const { metadataNodes } = answer.map;
       if (metadataNodes.length > 0) await follow(context, metadataNodes, client);
       if (nodes.waitsFor === WAITS_FOR_NODE) nodes.waitsFor = null;
+      await reportLostHistory(context, client);
       since = answer.version;
     } catch (error) {
       // The roles report a cluster that they cannot reach.
@@ -64,10 +77,20 @@ export async function followMembership(
   await client.close();
 }
 
-/** Starts the metadata node, on the replica in the directory or on a new one. */
+/**
+ * Starts the metadata node, on the replica in the directory or on a new one. A replica from before
+ * a recovery never starts again. It stays until a quorum confirms that it is not needed.
+ */
 export async function startReplica(context: ServerContext): Promise<void> {
-  const { config, state, clock } = context;
-  const owner = { clusterId: state.cluster.clusterId, metadataId: state.current.metadataId };
+  const { config, state, nodes, clock, logger } = context;
+  const { recoveryEpoch } = nodes.local.seen;
+  if (hasSupersededReplica(config.data, recoveryEpoch)) {
+    const hint = 'see "A lost server returns" in docs/operations/recovery.md';
+    logger.warn({ recoveryEpoch, hint }, 'metadata is from before a recovery; not starting it');
+    return;
+  }
+  const { clusterId } = state.cluster;
+  const owner = { clusterId, metadataId: state.current.metadataId, recoveryEpoch };
   if (!hasLog(config.data)) claimDirectory(config.data, owner, clock.wallMs());
   await startNode(context, 'metadata');
   state.change({ hasReplica: true });
@@ -92,6 +115,7 @@ async function follow(
   state.change({ cluster: { ...state.cluster, metadataPeers: members.map(peerOf) } });
   const step = membershipStep(members, ownPeer(context), {
     hasLog: hasLog(config.data),
+    isSuperseded: hasSupersededReplica(config.data, nodes.local.seen.recoveryEpoch),
     mayJoin: state.current.membership !== 'retired' && config.roles.includes('metadata'),
   });
   switch (step.kind) {
@@ -112,6 +136,23 @@ async function follow(
     case 'stay':
       return;
   }
+}
+
+/** Adds to the report of a recovery how far this server has followed the lost history. */
+async function reportLostHistory(
+  { state, nodes }: ServerContext,
+  client: MetadataAdministration,
+): Promise<void> {
+  const { seen } = nodes.local;
+  if (seen.superseded === null) return;
+  const { index, timeMs = 0 } = seen.superseded;
+  const expected = await client.queryRoot('GetDocument', { name: LAST_RECOVERY });
+  if (expected === null) return;
+  const lost = { server: state.current.name, index, timeMs };
+  const document = JSON.stringify(withLostHistory(JSON.parse(expected) as Recovery, lost));
+  if (document !== expected)
+    await client.root('SetDocument', { name: LAST_RECOVERY, document, expected });
+  seen.superseded = null;
 }
 
 /** Notes the servers that are down. */

@@ -8,7 +8,12 @@ import * as z from 'zod';
 const OWNER_FILE = 'owner.json';
 /** `reserve` only holds free space. */
 const NO_DATA = new Set([SET_ASIDE, 'lost+found', 'reserve']);
-const ownerSchema = z.object({ clusterId: z.string(), metadataId: z.string() });
+const ownerSchema = z.object({
+  clusterId: z.string(),
+  metadataId: z.string(),
+  /** The recovery epoch that the replica belongs to. */
+  recoveryEpoch: z.number().default(0),
+});
 
 /** A replica carries its id, so that the id returns with the directory after a missing mount. */
 type ReplicaOwner = Readonly<z.infer<typeof ownerSchema>>;
@@ -33,7 +38,16 @@ export function claimDirectory(data: string, owner: ReplicaOwner, nowMs: number)
   // A crash may have interrupted `setAside`.
   if (existsSync(join(directory, 'values'))) setAside(directory, nowMs);
   mkdirSync(directory, { recursive: true, mode: 0o700 });
-  writeDurably(join(directory, OWNER_FILE), JSON.stringify(owner));
+  writeReplicaOwner(data, owner);
+}
+
+export function writeReplicaOwner(data: string, owner: ReplicaOwner): void {
+  writeDurably(join(metadataDirectory(data), OWNER_FILE), JSON.stringify(owner));
+}
+
+/** True when the directory has a replica that the recovery with this epoch has given up. */
+export function hasSupersededReplica(data: string, recoveryEpoch: number): boolean {
+  return (readReplicaOwner(data)?.recoveryEpoch ?? Infinity) < recoveryEpoch;
 }
 
 /** Empties a directory without deleting anything. Returns the new place of its files, if any. */

@@ -110,7 +110,12 @@ export class ServerContacts {
       const addresses = [...new Map(suspects.map((each) => [keyOf(each), each])).values()];
       // On a busy machine this takes longer than a wiped server listens, so it cannot wait for one.
       if (isReady && addresses.length > 0) await this.#openIssuer();
+      const movedCount = this.#moved.size;
       await mapLimited(addresses, PROBES_IN_PARALLEL, (address) => this.#visit(address, signal));
+      if (this.#moved.size > movedCount) {
+        onMoved();
+        return;
+      }
       await clock.sleep(ROUND_MS, signal).catch(() => undefined);
     }
   }
@@ -162,6 +167,7 @@ export class ServerContacts {
   /**
    * Greets a metadata node that is no member: an old copy with a former id, or a wiped server that
    * has founded a cluster. Raft never reaches those, so they would not learn that they are wrong.
+   * Or it is this server that has missed a restore, after which all metadata nodes have new ids.
    */
   async #visit({ host, port }: Address, signal: AbortSignal): Promise<void> {
     const { state } = this.#context;
@@ -176,7 +182,9 @@ export class ServerContacts {
     if (isForeign) this.#warnOnce('another cluster runs at', { host, port });
     const guest = { ...identityOf(state, 'admin'), clusterId: other.clusterId };
     const tls = isForeign ? await (await this.#openIssuer())(guest) : this.#tls;
-    await this.#greet({ host, port }, other.clusterId, tls);
+    const answer = await this.#greet({ host, port }, other.clusterId, tls);
+    const isRecovered = (answer?.recoveryEpoch ?? 0) > this.#context.nodes.local.seen.recoveryEpoch;
+    if (isRecovered && !isForeign) this.#moved.set(other.nodeId, peerOf({ ...other, host, port }));
   }
 
   #openIssuer(): Promise<Issue> {

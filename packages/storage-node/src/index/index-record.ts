@@ -43,6 +43,10 @@ export function groupKey(pgId: number, id: ShardId): Buffer {
   return key;
 }
 
+export function pgIdOfKey(key: Buffer): number {
+  return key.readUIntBE(3, 6);
+}
+
 export function metaKey(name: string): Buffer {
   return Buffer.concat([Buffer.from([KEY_SPACES.meta]), Buffer.from(name)]);
 }

@@ -12,6 +12,7 @@ import {
   groupKey,
   KEY_SPACES,
   metaKey,
+  pgIdOfKey,
   shardIdOfKey,
   shardKey,
 } from './index-record';
@@ -156,6 +157,18 @@ export class ShardIndex {
     for await (const [key] of this.#range(range)) yield shardIdOfKey(key);
   }
 
+  /** Returns the placement groups that have shards here, ascending. It seeks once for each. */
+  async groups(): Promise<number[]> {
+    const pgIds: number[] = [];
+    const { lt } = spaceRange(KEY_SPACES.group);
+    for (;;) {
+      const gte = groupKey((pgIds.at(-1) ?? 0) + 1, { blobId: '0'.repeat(32), shardIndex: 0 });
+      const [key] = await this.#database.keys({ gte, lt, limit: 1 }).all().catch(throwNamed);
+      if (key === undefined) return pgIds;
+      pgIds.push(pgIdOfKey(key));
+    }
+  }
+
   async *findings(): AsyncGenerator<{ readonly id: ShardId; readonly value: Buffer }> {
     for await (const [key, value] of this.#range(spaceRange(KEY_SPACES.finding))) {
       yield { id: shardIdOfKey(key), value };
@@ -254,7 +267,7 @@ export class ShardIndex {
 
 type KeyRange = Partial<Record<'gt' | 'gte' | 'lt' | 'lte', Buffer>>;
 
-function spaceRange(space: number): KeyRange {
+function spaceRange(space: number): Record<'gte' | 'lt', Buffer> {
   return { gte: Buffer.from([space]), lt: Buffer.from([space + 1]) };
 }
 

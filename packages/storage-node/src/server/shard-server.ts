@@ -1,5 +1,5 @@
 import { checksumTableBytes } from '@azimuth/clients';
-import type { LocalShards, ShardSumRequest } from '@azimuth/clients';
+import type { LocalShards, SeenHistory, ShardSumRequest } from '@azimuth/clients';
 import { SharedPlaces, StoreError } from '@azimuth/common';
 import type { Logger, Pace } from '@azimuth/common';
 import type { Role } from '@azimuth/rpc';
@@ -38,6 +38,7 @@ export interface ShardServerOptions extends Omit<ShardListenerOptions, 'onExchan
   readonly stores: ReadonlyMap<string, SegmentStore>;
   readonly sessions: BulkSessions;
   readonly clusterId: string;
+  readonly seen: Pick<SeenHistory, 'recoveryEpoch'>;
   readonly inFlightBytesMax: number;
   readonly logger: Logger;
   /** Limits the work that repair causes on this node. */
@@ -120,7 +121,11 @@ class ShardRequestHandler {
       // Check the sender before the request. An unauthenticated sender must learn nothing, not even
       // whether its request is valid.
       const role = this.#authorize(exchange);
-      parsed = parseShardRequest(exchange.head.method, exchange.head.target);
+      const { method, target, headers } = exchange.head;
+      // A storage node has no map. It only reads, for a rebuild whose epoch it has checked.
+      if (role !== PULLING_ROLE)
+        requireRecoveryEpoch(Number(headers.get('x-azimuth-recovery') ?? 0), this.#options.seen);
+      parsed = parseShardRequest(method, target);
       await this.serve(role, parsed, exchange);
     } catch (error) {
       const { status, code } = statusOf(error);
@@ -297,6 +302,19 @@ class ShardRequestHandler {
       release();
     }
   }
+}
+
+/**
+ * Refuses a request that was made from the metadata of lost nodes. It would delete shards that the
+ * recovered metadata needs.
+ *
+ * @throws StoreError UNAVAILABLE
+ */
+export function requireRecoveryEpoch(epoch: number, seen: ShardServerOptions['seen']): void {
+  if (epoch >= seen.recoveryEpoch) return;
+  throw new StoreError('UNAVAILABLE', {
+    reason: 'the caller follows metadata from before a recovery',
+  });
 }
 
 /** The requests of roles that may not send all of them. */

@@ -1,4 +1,4 @@
-import type { ShardListEntry } from '@azimuth/clients';
+import type { SeenHistory, ShardListEntry } from '@azimuth/clients';
 import { invalidArgument, mapLimited, StoreError } from '@azimuth/common';
 import { storageService } from '@azimuth/proto';
 import type { StorageHandlers } from '@azimuth/proto';
@@ -13,7 +13,7 @@ import type { SegmentStore } from '../store/segment-store';
 import type { ShardVerdict } from '../store/shard-store';
 import type { BulkSessions } from './bulk-sessions';
 import { parseRebuildRequest } from './rebuild-message';
-import { BULK_ROLES, SESSION_ROLES } from './shard-server';
+import { BULK_ROLES, requireRecoveryEpoch, SESSION_ROLES } from './shard-server';
 
 /** One disk in the view of the control service. */
 export interface ServedDisk {
@@ -28,6 +28,7 @@ export interface StorageServiceOptions {
   readonly repair: Pick<RepairService, 'rebuild'>;
   readonly nodeId: string;
   readonly uploads: { readonly count: number };
+  readonly seen: Pick<SeenHistory, 'recoveryEpoch'>;
 }
 
 const VERDICTS = {
@@ -51,6 +52,7 @@ export function storageRegistration(options: StorageServiceOptions): Registratio
       IssueSession: SESSION_ROLES,
       GetHealth: OBSERVERS,
       GetStatistics: OBSERVERS,
+      ListGroups: MAINTENANCE_ROLES,
       ListShards: BULK_ROLES,
       VerifyShards: MAINTENANCE_ROLES,
       RebuildShard: MAINTENANCE_ROLES,
@@ -60,7 +62,7 @@ export function storageRegistration(options: StorageServiceOptions): Registratio
 }
 
 function storageHandlers(options: StorageServiceOptions): StorageHandlers {
-  const { disks, sessions } = options;
+  const { disks, sessions, incarnation, seen } = options;
   const diskOf = (diskId: string): ServedDisk => {
     const disk = disks.get(diskId);
     if (disk === undefined) throw new StoreError('DISK_UNKNOWN', { diskId });
@@ -69,7 +71,7 @@ function storageHandlers(options: StorageServiceOptions): StorageHandlers {
   return {
     IssueSession: unaryHandler((_request, peer) => Promise.resolve(sessions.issue(peer))),
     GetHealth: unaryHandler(() =>
-      Promise.resolve({ isServing: true, incarnation: options.incarnation }),
+      Promise.resolve({ isServing: true, incarnation, recoveryEpoch: seen.recoveryEpoch }),
     ),
     GetStatistics: unaryHandler(() =>
       Promise.resolve({
@@ -77,6 +79,9 @@ function storageHandlers(options: StorageServiceOptions): StorageHandlers {
         openUploads: options.uploads.count,
       }),
     ),
+    ListGroups: unaryHandler(async ({ diskId }) => ({
+      pgIds: await diskOf(diskId).store.groups(),
+    })),
     ListShards: unaryHandler(async ({ diskId, pgId, afterBlobId, limit }) => {
       if (afterBlobId !== '' && !isBlobId(afterBlobId)) throw invalidArgument('afterBlobId');
       const after = afterBlobId === '' ? null : afterBlobId;
@@ -91,6 +96,7 @@ function storageHandlers(options: StorageServiceOptions): StorageHandlers {
       return { verdicts: verdicts.map((verdict) => VERDICTS[verdict]) };
     }),
     RebuildShard: unaryHandler(async (message, _peer, signal) => {
+      requireRecoveryEpoch(message.recoveryEpoch, seen);
       const { store } = diskOf(message.diskId);
       const request = parseRebuildRequest(message, options.nodeId);
       const failedSources = await options.repair.rebuild(store, request, signal);

@@ -266,6 +266,11 @@ export class SegmentStore implements ScrubSource {
     return { shards, isTruncated: false };
   }
 
+  /** The placement groups of which the disk has shards, ascending. */
+  groups(): Promise<number[]> {
+    return this.#index.groups();
+  }
+
   /** Reads the whole shard from the disk and verifies all its checksums. */
   async verify(id: ShardId): Promise<ShardVerdict> {
     const location = this.#index.find(id);

@@ -139,6 +139,7 @@ export class RebuildCluster {
     const hooks = { beforeSum: () => undefined, distort: () => undefined };
     const full: Omit<RebuildNode, 'server'> = { ...node, ...hooks };
     const server = await startShardServer({
+      seen: { recoveryEpoch: 0 },
       ...shared,
       stores,
       sessions: new BulkSessions('i', systemClock, random),

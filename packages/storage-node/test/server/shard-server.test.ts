@@ -28,6 +28,7 @@ let machine: ReturnType<typeof simMachine>;
 let node: StorageNodeEntry;
 /** Emits the code of every request that ended. */
 let traffic: EventEmitter;
+let seen: { recoveryEpoch: number };
 
 beforeEach(async () => {
   machine = simMachine(1);
@@ -35,6 +36,7 @@ beforeEach(async () => {
   sessions = new BulkSessions('incarnation-1', systemClock, random);
   session = sessions.issue(PEER);
   traffic = new EventEmitter();
+  seen = { recoveryEpoch: 0 };
   server = await startServer(8 * MIB);
   node = {
     nodeId: OWNER.nodeId,
@@ -69,6 +71,7 @@ function startServer(
   return startShardServer({
     stores: new Map([[store.diskId, store]]),
     sessions,
+    seen,
     mode: 'crc',
     tls,
     clusterId: OWNER.clusterId,
@@ -196,6 +199,24 @@ function shardOf(sizeBytes: number): ShardFixture {
 }
 
 describe('shard server and storage client', () => {
+  it('after a recovery, serves no request that was made from an earlier map', async () => {
+    const [shard, another] = [shardOf(4_096), shardOf(16)];
+    await put(shard);
+    seen.recoveryEpoch = 2;
+    const refused = { code: 'UNAVAILABLE' };
+    for (const earlier of [node, { ...node, recoveryEpoch: 1 }]) {
+      node = earlier;
+      const range = { offsetBytes: 0, lengthBytes: 16 };
+      await expect(client.deleteShard(addressOf(shard))).rejects.toMatchObject(refused);
+      await expect(client.readShard(addressOf(shard), range)).rejects.toMatchObject(refused);
+      await expect(put(another)).rejects.toMatchObject(refused);
+    }
+    expect(await store.groups()).toEqual([shard.attributes.pgId]);
+    node = { ...node, recoveryEpoch: 2 };
+    await client.deleteShard(addressOf(shard));
+    expect(await store.groups()).toEqual([]);
+  });
+
   it.each([16, 65_536, 65_552, MIB, 5 * MIB + 4_096])('round-trips %i bytes', async (size) => {
     const shard = shardOf(size);
     await put(shard);

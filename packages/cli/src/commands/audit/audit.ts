@@ -10,6 +10,7 @@ import type { AdminSession } from '../../admin-session';
 import { CliCommand } from '../../cli-command';
 import type { CliContext } from '../../cli-context';
 import { renderBucketAudit } from '../../output/bucket-audit';
+import { renderTime } from '../../output/table';
 import { addAuditTrail } from './audit-trail';
 
 const anchorsSchema = dictionaryOf(z.string(), z.object({ length: z.int(), hash: z.string() }));
@@ -97,10 +98,13 @@ function auditBuckets(admin: AdminSession, { name: names, baseline, failOn }: Au
 async function verifyLocks(admin: AdminSession, { anchors: file }: { readonly anchors?: string }) {
   const input = { anchors: file !== undefined && existsSync(file) ? readAnchors(file) : [] };
   const result = await admin.call('VerifyLockTrail', input, {
-    progress: (step) =>
-      'problem' in step
-        ? step.problem
-        : `${step.group}: ${counted(step.length, 'decision')}, last hash ${step.hash || 'none'}`,
+    progress: (step) => {
+      if ('problem' in step) return step.problem;
+      if ('hash' in step)
+        return `${step.group}: ${counted(step.length, 'decision')}, last hash ${step.hash || 'none'}`;
+      const { timeMs, keptUntilMs } = step.recovery;
+      return `${step.group}: a recovery at ${renderTime(timeMs)} may have undone the decisions since ${renderTime(keptUntilMs)}`;
+    },
     text: ({ problems }) =>
       problems === 0 ? 'the lock trail is intact' : `found ${counted(problems, 'problem')}`,
     exitCode: ({ problems }) => (problems > 0 ? 1 : 0),

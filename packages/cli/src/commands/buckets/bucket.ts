@@ -20,7 +20,7 @@ export function bucketCommand(context: CliContext): CliCommand {
     .summary('choose how writes behave while a zone or node is out')
     .description(
       'With `reduced`, writes use a reduced profile, with full redundancy over the remaining ' +
-        'nodes. With `strict`, writes answer 503 SlowDown until a normal placement group is whole.',
+        'nodes. With `strict`, writes answer 503 until a normal placement group is whole.',
     )
     .addArgument(new Argument('<policy>').choices(['strict', 'reduced']))
     .calls('SetOutagePolicy', {

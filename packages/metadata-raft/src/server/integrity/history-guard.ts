@@ -3,6 +3,7 @@ import type { SeenHistory, Staleness } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 import { JobRunner } from '@azimuth/jobs';
+import { recoveryEpochOfTerm } from '@azimuth/records';
 import type { Greeting, History, SessionRequest } from '@azimuth/records';
 
 import type { LogPosition, Message } from '../../core/message';
@@ -12,7 +13,7 @@ import type { MetadataDriver } from '../../driver/metadata-driver';
 import type { RootCommandSet } from '../../state-machine/root/root-commands';
 import type { GroupEndpoint } from '../group-endpoint';
 import type { PeerGreeter } from '../membership/peer-questions';
-import { floorOf, hasForgotten, includes, isForked, isStale } from './history';
+import { floorOf, hasForgotten, includes, isForked, isStale, isSuperseded } from './history';
 
 const ROUND_MS = 1_000;
 /** A running node greets the others this seldom. It remembers their progress for their next start. */
@@ -54,6 +55,7 @@ export interface HistoryGuardOptions {
  *    which no history shows. The node then leaves Raft as in H4, and keeps its replica.
  * H6 Within a round after an index group has committed, `root` gets an entry. So the history of
  *    `root` also exposes a copy that lacks only objects.
+ * H7 A replica from before a recovery is stale, whatever it has and whoever agrees with it.
  */
 export class HistoryGuard {
   readonly #options: HistoryGuardOptions;
@@ -130,6 +132,7 @@ export class HistoryGuard {
       host,
       port,
       history: this.#history(),
+      recoveryEpoch: recoveryEpochOfTerm(root.group.status().term),
       isAlone: this.#isAlone(),
       hasLeader: root.group.leader() !== null,
       members: state.metadataNodes(),
@@ -144,9 +147,11 @@ export class HistoryGuard {
     const own = this.greeting();
     const { nodeId: peer } = other;
     if (isStale(own, other)) {
-      const reason = `this metadata is an old copy: ${peer} has changes that it lacks`;
+      const reason = isSuperseded(own, other)
+        ? `this metadata is from before a recovery: ${peer} is in epoch ${other.recoveryEpoch}`
+        : `this metadata is an old copy: ${peer} has changes that it lacks`;
       this.#fence({ reason, newer: other });
-    } else if (isForked(own.history, other.history)) {
+    } else if (isForked(own.history, other.history) || isSuperseded(other, own)) {
       if (!this.#forked.has(peer))
         logger.error({ peer }, 'ignoring an old copy of a metadata node');
       this.#forked.add(peer);
@@ -290,7 +295,7 @@ export class HistoryGuard {
 
   async #greetAll(): Promise<Greeting[]> {
     const answers = await this.#options.greeter.greet(this.greeting());
-    return answers.filter((answer) => this.hear(answer));
+    return answers.filter((answer) => answer.nodeId !== this.#options.nodeId && this.hear(answer));
   }
 
   /** H3. Ends when each log of this node has reached its floor, because the log then suffices. */

@@ -2,6 +2,7 @@
  * Compares histories of `root`. Pure. Raft assumes that a node never forgets, and a restored copy
  * of a directory breaks that assumption. See docs/decisions/0025-old-copies.md.
  */
+import { recoveryEpochOf } from '@azimuth/records';
 import type { Epoch, Greeting, History } from '@azimuth/records';
 
 import type { LogPosition } from '../../core/message';
@@ -14,9 +15,19 @@ export function isForked(a: History, b: History): boolean {
   return ofA !== undefined && ofB !== undefined && !isSame(ofA, ofB);
 }
 
-/** True when `history` has all entries of `part`. */
+/** True when `history` has all entries of `part`, or a recovery has given up the others. */
 export function includes(history: History, part: History): boolean {
+  const recoveries = recoveryEpochOf(history) - recoveryEpochOf(part);
+  if (recoveries !== 0) return recoveries > 0;
   return history.index >= part.index && !isForked(history, part);
+}
+
+/**
+ * True when a recovery that `other` knows has given up the replica of `own`. A node that joins has
+ * no entries until it has the term of its leader, and with it the epoch.
+ */
+export function isSuperseded(own: Greeting, other: Greeting): boolean {
+  return own.recoveryEpoch < other.recoveryEpoch && lastIndexOf(own) > 0;
 }
 
 /**
@@ -25,6 +36,7 @@ export function includes(history: History, part: History): boolean {
  * a copy gets those by running long enough.
  */
 export function isStale(own: Greeting, other: Greeting): boolean {
+  if (own.recoveryEpoch !== other.recoveryEpoch) return isSuperseded(own, other);
   if (!isForked(own.history, other.history)) {
     // The only voter has written every committed entry itself.
     return own.isAlone && other.history.index > lastIndexOf(own);

@@ -7,7 +7,7 @@ import type { MetadataNodeEntry } from '@azimuth/records';
 
 import type { RaftPeer } from '../../transport/rpc-transport';
 
-const FILE_NAME = 'peers.json';
+export const PEERS_FILE_NAME = 'peers.json';
 
 interface Kept {
   /** The log index of the change in `root` that named the peers; 0 means the settings. */
@@ -39,7 +39,7 @@ export class PeerBook {
   constructor(directory: string, settings: readonly RaftPeer[]) {
     this.#directory = directory;
     this.#settings = byNodeId(settings);
-    const kept = readKept(join(directory, FILE_NAME));
+    const kept = readKept(join(directory, PEERS_FILE_NAME));
     this.#index = kept.index;
     this.#peers = [...byNodeId([...kept.peers, ...settings]).values()];
   }
@@ -65,7 +65,10 @@ export class PeerBook {
     if (JSON.stringify(peers) === JSON.stringify(this.#peers)) return false;
     this.#peers = peers;
     this.#index = index;
-    writeDurably(join(this.#directory, FILE_NAME), JSON.stringify({ index, peers } satisfies Kept));
+    writeDurably(
+      join(this.#directory, PEERS_FILE_NAME),
+      JSON.stringify({ index, peers } satisfies Kept),
+    );
     return true;
   }
 

@@ -60,7 +60,10 @@ export async function askHolders(
   }
 }
 
-/** Greets the other nodes. It keeps its connections, because a handshake is slow under load. */
+/**
+ * Greets the other nodes. It keeps its connections, because a handshake is slow under load. Any
+ * metadata node may answer at an address, because all have new ids after a restore.
+ */
 export class PeerGreeter {
   readonly #options: PeerQuestionOptions;
   readonly #peers: () => readonly RaftPeer[];
@@ -92,7 +95,7 @@ export class PeerGreeter {
 
   #sessionsTo(peer: RaftPeer): readonly SessionClient[] {
     const key = `${peer.nodeId} ${peer.host}:${peer.port}`;
-    const sessions = this.#sessions.get(key) ?? openPeerSessions(this.#options, [peer]);
+    const sessions = this.#sessions.get(key) ?? openPeerSessions(this.#options, [peer], 'any');
     this.#sessions.set(key, sessions);
     return sessions;
   }
@@ -102,11 +105,16 @@ export class PeerGreeter {
 function openPeerSessions(
   options: PeerQuestionOptions,
   peers: readonly RaftPeer[],
+  accepted: 'named' | 'any' = 'named',
 ): SessionClient[] {
   const { clock, random, nodeId } = options;
   return peers
     .filter((peer) => peer.nodeId !== nodeId)
-    .map((peer) => new SessionClient(addressOfPeer(peer, options), { clock, random }));
+    .map((peer) => {
+      const expectedNodeId = accepted === 'named' ? peer.nodeId : undefined;
+      const address = { ...addressOfPeer(peer, options), expectedNodeId };
+      return new SessionClient(address, { clock, random });
+    });
 }
 
 /** Decodes a record of another process. @throws StoreError INVALID_ARGUMENT */

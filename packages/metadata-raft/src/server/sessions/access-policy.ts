@@ -1,5 +1,5 @@
 import { StoreError } from '@azimuth/common';
-import { DETAILED_CONSUMER, PAUSED_JOB, REPORTS_LEASE } from '@azimuth/records';
+import { DETAILED_CONSUMER, PAUSED_JOB, RECOVERY, REPORTS_LEASE } from '@azimuth/records';
 import type { Command, IndexCommandName, RootCommandName, SessionRequest } from '@azimuth/records';
 import type { PeerIdentity, Role } from '@azimuth/rpc';
 
@@ -102,11 +102,12 @@ function checkScope({ name: command, args }: Command, { role, nodeId }: PeerIden
   if (role === 'gateway') checkGatewayScope(command, args);
   if (command !== 'SetDocument') return;
   const name = String((args as { name?: unknown } | undefined)?.name);
-  // The only document of a worker is its report of its root keys. Only operators pause jobs.
+  // The only document of a worker is its report of its root keys. Only operators pause jobs, and
+  // finish a recovery.
   const isAllowed =
     role === 'replication'
       ? name === `root-key-report/${role}/${nodeId}`
-      : role === 'admin' || !name.startsWith(`${PAUSED_JOB}/`);
+      : role === 'admin' || ![PAUSED_JOB, RECOVERY].some((kind) => name.startsWith(`${kind}/`));
   if (!isAllowed) throw new StoreError('PERMISSION_DENIED', { command, role });
 }
 

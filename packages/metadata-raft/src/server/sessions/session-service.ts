@@ -340,8 +340,8 @@ export class SessionService {
   }
 
   #historyEnd(): History {
-    const { epochs, index } = this.#options.root.commands.history;
-    return { epochs: epochs.slice(-1), index };
+    const { history } = this.#options.root.commands;
+    return { ...history, epochs: history.epochs.slice(-1) };
   }
 
   #leaders(): GroupLeader[] {

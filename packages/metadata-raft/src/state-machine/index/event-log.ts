@@ -1,5 +1,10 @@
 import { required, SharedRoom, StoreError } from '@azimuth/common';
-import { decodeRecord, DETAILED_CONSUMER, encodeRecord } from '@azimuth/records';
+import {
+  decodeRecord,
+  DETAILED_CONSUMER,
+  encodeRecord,
+  SERIALS_PER_RECOVERY,
+} from '@azimuth/records';
 import type {
   EventDetails,
   EventLogFilter,
@@ -13,6 +18,7 @@ import type {
 
 import { LIFECYCLE } from '../command-context';
 import type { CommandContext } from '../command-context';
+import type { Counters } from '../counters';
 import type { CheckedStore } from '../engine/checked-store';
 import { BUCKET_ID_BYTES, bucketBytes, plainKey } from './record-keys';
 import type { KeyAddress } from './versions/version-store';
@@ -70,9 +76,12 @@ interface BucketLog {
  *    group, each of its logs that grows loses its oldest events.
  *    A consumer whose position is before `first` has missed events and must compare the whole
  *    bucket.
+ * E4 The positions that consumers see jump at each recovery. So a position from the lost history
+ *    passes over no event of the new one. The records keep their positions.
  */
 export class EventLog {
   readonly #records: CheckedStore;
+  readonly #counters: Pick<Counters, 'recoveryEpoch'>;
   readonly #limits: EventLogLimits;
   readonly #logs = new Map<string, BucketLog>();
   /** The ids of `#logs` in order; null after a change. Consumers list the logs all the time. */
@@ -80,10 +89,16 @@ export class EventLog {
   /** The units of all buckets. */
   readonly #room: SharedRoom;
 
-  constructor(records: CheckedStore, limits = DEFAULT_LIMITS) {
+  constructor(records: CheckedStore, counters: Counters, limits = DEFAULT_LIMITS) {
     this.#records = records;
+    this.#counters = counters;
     this.#limits = limits;
     this.#room = new SharedRoom(limits.perGroup);
+  }
+
+  /** What a consumer's position is ahead of the stored one (E4). */
+  get #jump(): number {
+    return this.#counters.recoveryEpoch * SERIALS_PER_RECOVERY;
   }
 
   /** Reads the logs into memory, so that a commit does not have to ask the store for a log. */
@@ -163,7 +178,8 @@ export class EventLog {
    *   end of the log.
    */
   advance(args: IndexCommands['AdvanceEventConsumer']['args']): { readonly next: number } {
-    const { bucketId, consumer, position } = args;
+    const { bucketId, consumer } = args;
+    const position = args.position - this.#jump;
     const log = this.#logs.get(bucketId);
     const before = log?.consumers.get(consumer);
     if (log === undefined || before === undefined) throw new StoreError('NOT_FOUND', { consumer });
@@ -171,12 +187,12 @@ export class EventLog {
     const consumers = new Map(log.consumers);
     consumers.set(consumer, Math.max(before, position));
     this.#write(bucketId, { ...log, consumers });
-    return { next: log.next };
+    return { next: log.next + this.#jump };
   }
 
   find(bucketId: string): EventLogSummary | null {
     const log = this.#logs.get(bucketId);
-    return log === undefined ? null : summaryOf(bucketId, log);
+    return log === undefined ? null : summaryOf(bucketId, log, this.#jump);
   }
 
   /** Logs in ascending order of bucket id, strictly after `after`. */
@@ -196,10 +212,13 @@ export class EventLog {
 
   /** Events from `position` on, ascending. Fewer than `limit` only at the end of the log. */
   async read(bucketId: string, position: number, limit: number): Promise<readonly VersionEvent[]> {
-    const from = eventKey(bucketId, position);
+    const jump = this.#jump;
+    const from = eventKey(bucketId, Math.max(0, position - jump));
     const to = eventKey(bucketId, Number.MAX_SAFE_INTEGER);
     const page = await this.#records.readPage({ from, to }, limit);
-    return page.map(([key, content]) => decodeEvent(key, decodeRecord(content) as StoredEvent));
+    return page.map(([key, content]) =>
+      decodeEvent(key, decodeRecord(content) as StoredEvent, jump),
+    );
   }
 
   /** Stores the log, and removes events that no consumer needs, or at least `excess` events. */
@@ -270,9 +289,9 @@ function detailsOf(
   };
 }
 
-function summaryOf(bucketId: string, { first, next, consumers }: BucketLog): EventLogSummary {
-  const positions = [...consumers].map(([name, position]) => ({ name, position }));
-  return { bucketId, first, next, consumers: positions };
+function summaryOf(bucketId: string, log: BucketLog, jump: number): EventLogSummary {
+  const consumers = [...log.consumers].map(([name, at]) => ({ name, position: at + jump }));
+  return { bucketId, first: log.first + jump, next: log.next + jump, consumers };
 }
 
 function eventKey(bucketId: string, position: number): Buffer {
@@ -281,9 +300,9 @@ function eventKey(bucketId: string, position: number): Buffer {
   return plainKey('e', Buffer.concat([bucketBytes(bucketId), suffix]));
 }
 
-function decodeEvent(key: Buffer, stored: StoredEvent): VersionEvent {
+function decodeEvent(key: Buffer, stored: StoredEvent, jump: number): VersionEvent {
   const [event, objectKey, versionId, sequence, timeMs, cause, details] = stored;
-  const position = Number(key.readBigUInt64BE(1 + BUCKET_ID_BYTES));
+  const position = Number(key.readBigUInt64BE(1 + BUCKET_ID_BYTES)) + jump;
   return {
     position,
     event,

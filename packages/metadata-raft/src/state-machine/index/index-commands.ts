@@ -1,5 +1,6 @@
 import type { StoreError } from '@azimuth/common';
-import type { Command, IndexCommandName, IndexCommands } from '@azimuth/records';
+import { SERIALS_PER_RECOVERY } from '@azimuth/records';
+import type { Command, IndexCommandName, IndexCommands, RecoverArgs } from '@azimuth/records';
 
 import { handlerOf } from '../command-context';
 import type { CommandContext } from '../command-context';
@@ -92,6 +93,21 @@ export class IndexCommandSet implements CommandSet {
     } else if (command.name === 'ReplaceBlob') {
       this.state.blobs.abandon([(command.args as Args<'ReplaceBlob'>).blob], nowMs);
     }
+  }
+
+  recover({ group, recovery }: RecoverArgs, nowMs: number): void {
+    const { counters, locks } = this.state;
+    const { epoch: recoveryEpoch, server, backup, points } = recovery;
+    counters.outboxSequence += (recoveryEpoch - counters.recoveryEpoch) * SERIALS_PER_RECOVERY;
+    const keptUntilMs = points.find((point) => point.group === group)?.timeMs ?? 0;
+    locks.noteRecovery({
+      timeMs: nowMs,
+      action: 'recover',
+      recoveryEpoch,
+      server,
+      backup,
+      keptUntilMs,
+    });
   }
 
   evict(nowMs: number): void {

@@ -68,7 +68,7 @@ export class IndexState {
     this.deletedReplicas = new DeletedReplicas(records);
     this.usage = new BucketUsageStore(records);
     this.outbox = new Outbox(records, counters);
-    this.events = new EventLog(records, eventLimits);
+    this.events = new EventLog(records, counters, eventLimits);
     this.fences = new GroupFences(records);
     this.region = new RegionFence(records);
     this.locks = new LockTrail(records, counters);

@@ -6,6 +6,7 @@ import type {
   IndexQueries,
   LockDecision,
   LockTrailEntry,
+  LockTrailRecovery,
   VersionLock,
 } from '@azimuth/records';
 
@@ -42,6 +43,8 @@ export class LockRefusal extends StoreError {
  *    must not cost the volume anything either. A flood hides no attempt on another version.
  * T5 Entries outlive their versions, so no count of versions bounds them. An account with a quota
  *    has an allowance for each day. Beyond it, the account can only release holds and delete.
+ * T6 A recovery or a restore may undo decisions, and their entries with them. It always leaves an
+ *    entry of its own.
  */
 export class LockTrail {
   readonly #records: CheckedStore;
@@ -98,7 +101,14 @@ export class LockTrail {
     else if ((refusals & (refusals - 1)) === 0) this.#append({ ...decision, refusals }, context);
   }
 
-  #append(decision: LockDecision, { actor, nowMs }: CommandContext): void {
+  noteRecovery(recovery: LockTrailRecovery): void {
+    this.#append(recovery, { nowMs: recovery.timeMs });
+  }
+
+  #append(
+    decision: LockDecision | LockTrailRecovery,
+    { actor, nowMs }: Pick<CommandContext, 'actor' | 'nowMs'>,
+  ): void {
     const position = this.#counters.lockDecisions;
     const text = JSON.stringify(decision);
     const hash = lockTrailHash(position === 0 ? '' : this.#entry(position - 1).hash, text);

@@ -9,6 +9,7 @@ import {
   SHARDS_PER_BLOB_MAX,
 } from '@azimuth/placement';
 import type { ClusterSettings } from '@azimuth/placement';
+import { rootIndexOf } from '@azimuth/records';
 import type { RepairRecord } from '@azimuth/records';
 
 import { refused } from '../command-context';
@@ -141,7 +142,7 @@ export const CLUSTER_COMMANDS = {
   },
 
   MarkHistory(state, _args, { index }) {
-    state.markIndex = index;
+    state.markIndex = rootIndexOf(index);
   },
 } satisfies Partial<RootHandlers>;
 

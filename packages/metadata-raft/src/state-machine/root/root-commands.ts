@@ -1,4 +1,5 @@
-import type { Command, Epoch, History, RootCommandName } from '@azimuth/records';
+import { serialOf } from '@azimuth/records';
+import type { Command, Epoch, History, RecoverArgs, RootCommandName } from '@azimuth/records';
 
 import { handlerOf } from '../command-context';
 import type { CommandContext } from '../command-context';
@@ -10,6 +11,7 @@ import { CLUSTER_COMMANDS } from './cluster-commands';
 import { commitIdentities, reseal } from './commit-identities';
 import { epochsAfter } from './epochs';
 import { GROUP_COMMANDS } from './group-commands';
+import { recoverRoot } from './recover-root';
 import { RootState } from './root-state';
 import type { RootHandlers } from './root-state';
 import { beginScan, saveScan } from './scan-commands';
@@ -33,13 +35,15 @@ export class RootCommandSet implements CommandSet {
   readonly watchLog = new WatchLog();
   /** Changes in one step. Old epochs beside the index of a new snapshot would look like a fork. */
   history: History = { epochs: [], index: 0 };
+  #nowMs: number | undefined;
 
   constructor(records: CheckedStore, counters: Counters) {
     this.state = new RootState(records, counters, this.watchLog);
   }
 
   enter(entry: Pick<Epoch, 'term' | 'index'>, command: Command | undefined, nowMs: number): void {
-    this.state.entryIndex = entry.index;
+    this.state.entryIndex = serialOf(entry);
+    this.#nowMs = nowMs;
     const before = this.state.epochs();
     const after = epochsAfter(before, entry, command, nowMs);
     if (after !== before) this.state.put('epochs', '', after);
@@ -50,13 +54,17 @@ export class RootCommandSet implements CommandSet {
     return handler(this.state, args as never, context);
   }
 
+  recover(args: RecoverArgs, nowMs: number): void {
+    recoverRoot(this.state, args, nowMs);
+  }
+
   async load(index: number): Promise<void> {
     await this.state.load();
     this.history = { epochs: this.state.epochs(), index };
   }
 
   afterApply(index: number): void {
-    this.history = { epochs: this.state.epochs(), index };
+    this.history = { epochs: this.state.epochs(), index, timeMs: this.#nowMs };
     this.watchLog.wake();
   }
 }

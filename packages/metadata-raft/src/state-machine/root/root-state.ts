@@ -93,7 +93,7 @@ const UNWATCHED: readonly RootKind[] = ['epochs', 'lease', 'repair', 'revision',
 export class RootState {
   readonly counters: Counters;
   readonly room = new RootRoom();
-  /** The log index of the entry that is being applied. Watchers get it with each change. */
+  /** The serial of the entry that is being applied. Watchers get it with each change. */
   entryIndex = 0;
   /** The index of the last `MarkHistory` that this process has applied. Not part of the state. */
   markIndex = 0;

@@ -30,8 +30,9 @@ export const TOPOLOGY_COMMANDS = {
       }
     }
 
-    const isChanged = !isDeepStrictEqual(known, { ...node, state: 'up' });
-    if (isChanged) state.put('node', nodeId, { ...node, state: 'up' });
+    const { recoveryEpoch } = state.counters;
+    const up = { ...node, state: 'up', ...(recoveryEpoch > 0 && { recoveryEpoch }) } as const;
+    if (!isDeepStrictEqual(known, up)) state.put('node', nodeId, up);
     const present = new Set(disks.map(({ diskId }) => diskId));
     for (const disk of [...state.all('disk')]) {
       if (disk.nodeId !== nodeId || present.has(disk.diskId) || disk.state === 'lost') continue;

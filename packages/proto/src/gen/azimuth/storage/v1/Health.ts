@@ -4,9 +4,11 @@
 export interface Health {
   'isServing'?: (boolean);
   'incarnation'?: (string);
+  'recoveryEpoch'?: (number);
 }
 
 export interface Health__Output {
   'isServing': (boolean);
   'incarnation': (string);
+  'recoveryEpoch': (number);
 }

@@ -13,6 +13,7 @@ export interface RebuildShardRequest {
   'blobSizeBytes'?: (number | string | Long);
   'blockBytes'?: (number);
   'sources'?: (_azimuth_storage_v1_RebuildSource)[];
+  'recoveryEpoch'?: (number);
 }
 
 export interface RebuildShardRequest__Output {
@@ -24,4 +25,5 @@ export interface RebuildShardRequest__Output {
   'blobSizeBytes': (number);
   'blockBytes': (number);
   'sources': (_azimuth_storage_v1_RebuildSource__Output)[];
+  'recoveryEpoch': (number);
 }

@@ -9,6 +9,8 @@ import type { Health as _azimuth_storage_v1_Health, Health__Output as _azimuth_s
 import type { IssueSessionRequest as _azimuth_storage_v1_IssueSessionRequest, IssueSessionRequest__Output as _azimuth_storage_v1_IssueSessionRequest__Output } from '../../../azimuth/storage/v1/IssueSessionRequest';
 import type { ListFindingsRequest as _azimuth_storage_v1_ListFindingsRequest, ListFindingsRequest__Output as _azimuth_storage_v1_ListFindingsRequest__Output } from '../../../azimuth/storage/v1/ListFindingsRequest';
 import type { ListFindingsResponse as _azimuth_storage_v1_ListFindingsResponse, ListFindingsResponse__Output as _azimuth_storage_v1_ListFindingsResponse__Output } from '../../../azimuth/storage/v1/ListFindingsResponse';
+import type { ListGroupsRequest as _azimuth_storage_v1_ListGroupsRequest, ListGroupsRequest__Output as _azimuth_storage_v1_ListGroupsRequest__Output } from '../../../azimuth/storage/v1/ListGroupsRequest';
+import type { ListGroupsResponse as _azimuth_storage_v1_ListGroupsResponse, ListGroupsResponse__Output as _azimuth_storage_v1_ListGroupsResponse__Output } from '../../../azimuth/storage/v1/ListGroupsResponse';
 import type { ListShardsRequest as _azimuth_storage_v1_ListShardsRequest, ListShardsRequest__Output as _azimuth_storage_v1_ListShardsRequest__Output } from '../../../azimuth/storage/v1/ListShardsRequest';
 import type { ListShardsResponse as _azimuth_storage_v1_ListShardsResponse, ListShardsResponse__Output as _azimuth_storage_v1_ListShardsResponse__Output } from '../../../azimuth/storage/v1/ListShardsResponse';
 import type { RebuildShardRequest as _azimuth_storage_v1_RebuildShardRequest, RebuildShardRequest__Output as _azimuth_storage_v1_RebuildShardRequest__Output } from '../../../azimuth/storage/v1/RebuildShardRequest';
@@ -54,6 +56,15 @@ export interface StorageClient extends grpc.Client {
   listFindings(argument: _azimuth_storage_v1_ListFindingsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_azimuth_storage_v1_ListFindingsResponse__Output>): grpc.ClientUnaryCall;
   listFindings(argument: _azimuth_storage_v1_ListFindingsRequest, callback: grpc.requestCallback<_azimuth_storage_v1_ListFindingsResponse__Output>): grpc.ClientUnaryCall;
   
+  ListGroups(argument: _azimuth_storage_v1_ListGroupsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_azimuth_storage_v1_ListGroupsResponse__Output>): grpc.ClientUnaryCall;
+  ListGroups(argument: _azimuth_storage_v1_ListGroupsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_azimuth_storage_v1_ListGroupsResponse__Output>): grpc.ClientUnaryCall;
+  ListGroups(argument: _azimuth_storage_v1_ListGroupsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_azimuth_storage_v1_ListGroupsResponse__Output>): grpc.ClientUnaryCall;
+  ListGroups(argument: _azimuth_storage_v1_ListGroupsRequest, callback: grpc.requestCallback<_azimuth_storage_v1_ListGroupsResponse__Output>): grpc.ClientUnaryCall;
+  listGroups(argument: _azimuth_storage_v1_ListGroupsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_azimuth_storage_v1_ListGroupsResponse__Output>): grpc.ClientUnaryCall;
+  listGroups(argument: _azimuth_storage_v1_ListGroupsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_azimuth_storage_v1_ListGroupsResponse__Output>): grpc.ClientUnaryCall;
+  listGroups(argument: _azimuth_storage_v1_ListGroupsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_azimuth_storage_v1_ListGroupsResponse__Output>): grpc.ClientUnaryCall;
+  listGroups(argument: _azimuth_storage_v1_ListGroupsRequest, callback: grpc.requestCallback<_azimuth_storage_v1_ListGroupsResponse__Output>): grpc.ClientUnaryCall;
+  
   ListShards(argument: _azimuth_storage_v1_ListShardsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_azimuth_storage_v1_ListShardsResponse__Output>): grpc.ClientUnaryCall;
   ListShards(argument: _azimuth_storage_v1_ListShardsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_azimuth_storage_v1_ListShardsResponse__Output>): grpc.ClientUnaryCall;
   ListShards(argument: _azimuth_storage_v1_ListShardsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_azimuth_storage_v1_ListShardsResponse__Output>): grpc.ClientUnaryCall;
@@ -92,6 +103,8 @@ export interface StorageHandlers extends grpc.UntypedServiceImplementation {
   
   ListFindings: grpc.handleUnaryCall<_azimuth_storage_v1_ListFindingsRequest__Output, _azimuth_storage_v1_ListFindingsResponse>;
   
+  ListGroups: grpc.handleUnaryCall<_azimuth_storage_v1_ListGroupsRequest__Output, _azimuth_storage_v1_ListGroupsResponse>;
+  
   ListShards: grpc.handleUnaryCall<_azimuth_storage_v1_ListShardsRequest__Output, _azimuth_storage_v1_ListShardsResponse>;
   
   RebuildShard: grpc.handleUnaryCall<_azimuth_storage_v1_RebuildShardRequest__Output, _azimuth_storage_v1_RebuildShardResponse>;
@@ -105,6 +118,7 @@ export interface StorageDefinition extends grpc.ServiceDefinition {
   GetStatistics: MethodDefinition<_azimuth_storage_v1_GetStatisticsRequest, _azimuth_storage_v1_Statistics, _azimuth_storage_v1_GetStatisticsRequest__Output, _azimuth_storage_v1_Statistics__Output>
   IssueSession: MethodDefinition<_azimuth_storage_v1_IssueSessionRequest, _azimuth_storage_v1_BulkSession, _azimuth_storage_v1_IssueSessionRequest__Output, _azimuth_storage_v1_BulkSession__Output>
   ListFindings: MethodDefinition<_azimuth_storage_v1_ListFindingsRequest, _azimuth_storage_v1_ListFindingsResponse, _azimuth_storage_v1_ListFindingsRequest__Output, _azimuth_storage_v1_ListFindingsResponse__Output>
+  ListGroups: MethodDefinition<_azimuth_storage_v1_ListGroupsRequest, _azimuth_storage_v1_ListGroupsResponse, _azimuth_storage_v1_ListGroupsRequest__Output, _azimuth_storage_v1_ListGroupsResponse__Output>
   ListShards: MethodDefinition<_azimuth_storage_v1_ListShardsRequest, _azimuth_storage_v1_ListShardsResponse, _azimuth_storage_v1_ListShardsRequest__Output, _azimuth_storage_v1_ListShardsResponse__Output>
   RebuildShard: MethodDefinition<_azimuth_storage_v1_RebuildShardRequest, _azimuth_storage_v1_RebuildShardResponse, _azimuth_storage_v1_RebuildShardRequest__Output, _azimuth_storage_v1_RebuildShardResponse__Output>
   VerifyShards: MethodDefinition<_azimuth_storage_v1_VerifyShardsRequest, _azimuth_storage_v1_VerifyShardsResponse, _azimuth_storage_v1_VerifyShardsRequest__Output, _azimuth_storage_v1_VerifyShardsResponse__Output>

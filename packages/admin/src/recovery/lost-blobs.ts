@@ -1,0 +1,105 @@
+import { indexGroupOfBlob, isUnreferenced, resolveBlobs } from '@azimuth/clients';
+import { groupBy, mapLimited } from '@azimuth/common';
+import { isDiskReadable } from '@azimuth/placement';
+import type { StorageNodeEntry } from '@azimuth/placement';
+import { blobIdBefore, createdMsOfBlob, indexSlotOfBlob } from '@azimuth/records';
+import type { Recovery } from '@azimuth/records';
+
+import { PARALLEL_MAX } from '../cluster-access';
+import type { Call } from '../operation';
+
+/** The blobs of one placement group that are kept in memory, to count each of them once. */
+const GROUP_BLOBS_MAX = 1_000_000;
+
+/** The blobs that were written after the kept metadata and before the recovery, and that no object uses. */
+export interface LostBlobs {
+  count: number;
+  sizeBytes: number;
+  /** When the last of them was begun; 0 without any. */
+  lastMs: number;
+  /** The placement groups that have such blobs, and that the cluster map does not know. */
+  readonly unknownGroups: number[];
+  /** False when a disk did not answer or a group has too many. There may be more then. */
+  isComplete: boolean;
+}
+
+type Source = Pick<Call, 'metadata' | 'view' | 'signal'> & {
+  readonly storage: Pick<Call['storage'], 'listGroups' | 'listShards'>;
+};
+
+interface Place {
+  readonly node: StorageNodeEntry;
+  readonly diskId: string;
+  readonly pgId: number;
+}
+
+/** Compares the disks with the metadata. It skips the older shards, so it costs little at any size. */
+export async function findLostBlobs(source: Source, recovery: Recovery): Promise<LostBlobs> {
+  const { metadata, storage, view, signal } = source;
+  const map = view.map();
+  const { indexGroups } = map.settings;
+  const lost: LostBlobs = {
+    count: 0,
+    sizeBytes: 0,
+    lastMs: 0,
+    unknownGroups: [],
+    isComplete: true,
+  };
+  const disks = [...map.disks.values()].filter(({ state }) => state !== 'lost');
+  const places = await mapLimited(disks, PARALLEL_MAX, async ({ diskId, nodeId }) => {
+    const node = isDiskReadable(map, diskId) ? map.nodes.get(nodeId) : undefined;
+    const pgIds = node === undefined ? null : await storage.listGroups(node, diskId);
+    if (node !== undefined && pgIds !== null) return pgIds.map((pgId) => ({ node, diskId, pgId }));
+    lost.isComplete = false;
+    return [];
+  });
+  const keptMs = (slot: number): number => {
+    const group = indexGroupOfBlob(blobIdBefore(slot, 0), indexGroups);
+    return recovery.points.find((point) => point.group === group)?.timeMs ?? 0;
+  };
+  for (const [pgId, ofGroup] of groupBy(places.flat(), (place) => place.pgId)) {
+    const sizes = new Map<string, number>();
+    for (const place of ofGroup) {
+      const isListed = await listBetween(source, place, [keptMs, recovery.recoveredMs], sizes);
+      lost.isComplete &&= isListed;
+    }
+    const resolved = await resolveBlobs(metadata, indexGroups, [...sizes.keys()], { signal });
+    const unused = [...sizes].filter(([blobId]) => isUnreferenced(resolved, blobId));
+    if (unused.length > 0 && !map.groups.has(pgId)) lost.unknownGroups.push(pgId);
+    for (const [blobId, sizeBytes] of unused) {
+      lost.count += 1;
+      lost.sizeBytes += sizeBytes;
+      lost.lastMs = Math.max(lost.lastMs, createdMsOfBlob(blobId));
+    }
+  }
+  return lost;
+}
+
+/**
+ * Adds the blobs of a span of time to `sizes`. Blob ids are in the order of index slot and time, so
+ * the list can jump from one span to the next. Returns false when it has not reached the end.
+ */
+async function listBetween(
+  { storage, signal }: Source,
+  { node, diskId, pgId }: Place,
+  [fromMsOf, untilMs]: readonly [(slot: number) => number, number],
+  sizes: Map<string, number>,
+): Promise<boolean> {
+  for (let afterBlobId = ''; sizes.size < GROUP_BLOBS_MAX;) {
+    signal.throwIfAborted();
+    const page = await storage.listShards(node, { diskId, pgId, afterBlobId });
+    if (page === null) return false;
+    for (const { blobId, blobSizeBytes } of page.shards) {
+      const createdMs = createdMsOfBlob(blobId);
+      const isInSpan = createdMs >= fromMsOf(indexSlotOfBlob(blobId)) && createdMs < untilMs;
+      if (isInSpan) sizes.set(blobId, blobSizeBytes);
+    }
+    const last = page.shards.at(-1)?.blobId;
+    if (!page.isTruncated || last === undefined) return true;
+    const slot = indexSlotOfBlob(last) + (createdMsOfBlob(last) < untilMs ? 0 : 1);
+    if (slot > 0xff) return true;
+    const spanStart = blobIdBefore(slot, fromMsOf(slot));
+    afterBlobId = spanStart > last ? spanStart : last;
+  }
+  return false;
+}

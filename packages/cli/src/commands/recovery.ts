@@ -1,0 +1,56 @@
+import { planRecovery } from '@azimuth/server';
+
+import { CliCommand } from '../cli-command';
+import type { CliContext } from '../cli-context';
+import { renderRecoveryPlan, renderRecoveryReport } from '../output/recovery-text';
+
+interface RecoverFlags {
+  readonly data?: string;
+  readonly join?: string;
+  readonly config?: string;
+  readonly yes: boolean;
+}
+
+/** Adds `azimuth metadata recover` to the command of the role. */
+export function addRecoverCommand(role: CliCommand): void {
+  const { context } = role;
+  const command = role
+    .command('recover')
+    .summary('go on from the replica of one stopped server, when most metadata nodes are lost')
+    .description(
+      'Makes the replica of this stopped server the only voter. Changes that only the lost nodes ' +
+        'had are lost. Without --yes, it shows the plan and exits with 2. It refuses while a ' +
+        'metadata node answers. See docs/operations/recovery.md.',
+    )
+    .option('--data <dir>', 'data directory of the server')
+    .option('--join <servers>', 'more servers to ask, as HOST[:PORT],…')
+    .option('--yes', 'carry the plan out', false);
+  command.action(async () => {
+    const { data, join, config: file, yes } = command.optsWithGlobals<RecoverFlags>();
+    const plan = await planRecovery({ file, flags: { data, join }, env: context.env });
+    const end = yes ? await plan.confirm() : ['nothing has changed; to recover, add --yes'];
+    await context.write(`${[...renderRecoveryPlan(plan), '', ...end].join('\n')}\n`);
+    // A connection attempt to a lost machine would keep the process alive.
+    process.exit(yes ? 0 : 2);
+  });
+}
+
+export function recoveryCommand(context: CliContext): CliCommand {
+  const command = new CliCommand('recovery', context);
+  command
+    .command('report')
+    .summary('show what the latest recovery or restore has lost')
+    .json()
+    .calls('ReportRecovery', { text: renderRecoveryReport });
+  command
+    .command('finish')
+    .summary('accept the loss, and let the cluster delete shards again')
+    .description(
+      'Ends the hold on deletions. The shards of the objects that were lost are then deleted, so ' +
+        'a newer replica or backup that turns up later cannot bring these objects back.',
+    )
+    .calls('FinishRecovery', {
+      text: ({ wasHeld }) => (wasHeld ? 'the cluster deletes shards again' : 'there was no hold'),
+    });
+  return command.summary('see what a recovery or a restore has lost, and finish it');
+}

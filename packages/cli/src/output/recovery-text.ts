@@ -1,0 +1,61 @@
+import type { ResultOf } from '@azimuth/admin';
+import { counted } from '@azimuth/common';
+import type { Recovery } from '@azimuth/records';
+import type { RecoveryPlan } from '@azimuth/server';
+
+import { renderBytes, renderColumns, renderTime } from './table';
+
+export const HOLD_LINE =
+  'DELETION IS ON HOLD after a recovery or a restore, so the disks only fill; ' +
+  'read `azimuth recovery report`, and then run `azimuth recovery finish`';
+
+export function renderRecoveryPlan(plan: RecoveryPlan): string[] {
+  const { recovery, survivor, lostNodes, asked, damagedGroups } = plan;
+  return [
+    `survives: the replica ${survivor} of the server ${recovery.server}`,
+    `given up: ${lostNodes.join(', ') || 'no other metadata node'}`,
+    `no metadata node answers at ${asked.join(', ')}`,
+    `new recovery epoch: ${recovery.epoch}`,
+    '',
+    ...renderLoss(recovery),
+    ...damagedGroups.map(
+      (group) => `WARNING: this replica of ${group} is damaged; a backup may be the better source`,
+    ),
+  ];
+}
+
+export function renderRecoveryReport(report: ResultOf<'ReportRecovery'>): string[] {
+  if (report === null) return ['this cluster was never recovered or restored'];
+  const { epoch, recoveredMs, server, backup, blobs } = report;
+  const source = backup === null ? 'its replica' : `the backup ${backup}`;
+  const last = blobs.count === 0 ? '' : `, the last from ${renderTime(blobs.lastMs)}`;
+  return [
+    `recovery epoch ${epoch} began at ${renderTime(recoveredMs)} on the server ${server}, from ${source}`,
+    '',
+    ...renderLoss(report),
+    `newer than the metadata and unreferenced: ${counted(blobs.count, 'blob')}, ${renderBytes(blobs.sizeBytes)}${last}`,
+    ...(blobs.unknownGroups.length === 0
+      ? []
+      : [`some lie in placement groups that the map lacks: ${blobs.unknownGroups.join(', ')}`]),
+    ...(blobs.isComplete ? [] : ['there may be more: not all disks could be listed']),
+    'objects that are stored inline leave no blob, and neither do deletes and changes of locks or settings',
+    '',
+    report.isDeletionHeld
+      ? 'no shard is deleted until you run `azimuth recovery finish`'
+      : 'the recovery is finished',
+  ];
+}
+
+function renderLoss({ points, lost }: Recovery): string[] {
+  return [
+    ...renderColumns(points, {
+      'RAFT GROUP': ({ group }) => group,
+      'KEPT UP TO ENTRY': ({ index }) => index,
+      'CHANGES MAY BE LOST AFTER': ({ timeMs }) => (timeMs === 0 ? 'unknown' : renderTime(timeMs)),
+    }),
+    '',
+    lost === null
+      ? 'no server is known to have seen later changes; that does not prove that there were none'
+      : `KNOWN TO BE LOST: the server ${lost.server} has seen root up to entry ${lost.index}, at ${renderTime(lost.timeMs)}`,
+  ];
+}

@@ -1,0 +1,50 @@
+import { regionStateOf } from '@azimuth/placement';
+import { DELETION_HOLD, LAST_RECOVERY, withLostHistory } from '@azimuth/records';
+import type { RecoverArgs, Recovery } from '@azimuth/records';
+
+import { SYSTEM } from './root-room';
+import type { RootState } from './root-state';
+
+/** More placement groups, holders of a lease or changes of the region than a lost history has. */
+const COUNTS_PER_RECOVERY = 1e6;
+
+/** Makes `root` go on with one metadata node, beyond all ids that the lost history may have used. */
+export function recoverRoot(
+  state: RootState,
+  { recovery, node }: RecoverArgs,
+  nowMs: number,
+): void {
+  const gap = (recovery.epoch - state.counters.recoveryEpoch) * COUNTS_PER_RECOVERY;
+  state.counters.lastPgId += gap;
+  for (const lease of [...state.all('lease')]) {
+    state.put('lease', lease.name, { ...lease, epoch: lease.epoch + gap, expiresMs: 0 });
+  }
+  const region = regionStateOf({ regionState: state.get('region', '') });
+  state.put('region', '', { ...region, epoch: region.epoch + gap });
+
+  for (const { nodeId } of state.metadataNodes()) state.delete('metadata', nodeId);
+  state.put('metadata', node.nodeId, node);
+  // A storage node is used again only when it has turned to this history.
+  for (const each of [...state.all('node')]) {
+    const down = { state: 'down', downSinceMs: nowMs, recoveryEpoch: recovery.epoch } as const;
+    state.put('node', each.nodeId, { ...each, ...down });
+  }
+  // Watchers then get the whole map. No delta leads here from the map of a lost history.
+  state.put('settings', '', state.map().settings);
+
+  const report = JSON.stringify(withUnfinished(state, recovery));
+  state.put('document', LAST_RECOVERY, [LAST_RECOVERY, report, SYSTEM]);
+  state.put('document', DELETION_HOLD, [DELETION_HOLD, 'true', SYSTEM]);
+}
+
+/** The report must still cover the loss of an earlier recovery that no operator has finished. */
+function withUnfinished(state: RootState, recovery: Recovery): Recovery {
+  const text = state.get('document', LAST_RECOVERY)?.[1];
+  if (text === undefined || state.get('document', DELETION_HOLD) === null) return recovery;
+  const earlier = JSON.parse(text) as Recovery;
+  const points = recovery.points.map((point, at) => {
+    const before = earlier.points[at];
+    return before !== undefined && before.timeMs < point.timeMs ? before : point;
+  });
+  return withLostHistory({ ...recovery, points }, earlier.lost);
+}

@@ -1,0 +1,188 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { seededRandom } from '@azimuth/common';
+import {
+  checkCommand,
+  decodeRecord,
+  DELETION_HOLD,
+  LAST_RECOVERY,
+  RECOVER,
+  recoveryEpochOf,
+  SERIALS_PER_RECOVERY,
+} from '@azimuth/records';
+import type { Recovery } from '@azimuth/records';
+
+import { decodeConfiguration, isConfigurationEntry } from '../../src/core/configuration-entry';
+import { INITIAL_HARD_STATE } from '../../src/core/ready';
+import { openFileLogDisk } from '../../src/disk/file-log-disk';
+import { Wal } from '../../src/log/wal';
+import { includes } from '../../src/server/integrity/history';
+import { inspectReplica, recoverReplica } from '../../src/server/recover-replica';
+import type { StoppedReplica } from '../../src/server/recover-replica';
+import type { CommandSet, GroupStateMachine } from '../../src/state-machine/group-state-machine';
+import { decodeVersionId } from '../../src/state-machine/index/versions/version-id';
+import {
+  BUCKET_ID,
+  commandOf,
+  draftOf,
+  entryOf,
+  IndexDriver,
+  inlineData,
+  START_MS,
+} from '../state-machine/index-fixture';
+import { RootDriver, SETTINGS } from '../state-machine/root-fixture';
+
+const NODE = { nodeId: 'a-000000', zone: 'a', host: 'h', port: 1 };
+const LOST = { ...NODE, nodeId: 'b-000000', incarnation: 'i', state: 'voter', mayLead: true };
+const STORAGE = {
+  ...NODE,
+  port: undefined,
+  bulkPort: 1,
+  rpcPort: 2,
+  adminPort: 3,
+  incarnation: 'i',
+};
+const COMMIT = {
+  bucketId: BUCKET_ID,
+  key: 'k',
+  versioning: 'enabled',
+  draft: draftOf('k', 1, 'e'),
+  data: inlineData('x'),
+  precondition: null,
+};
+const LOGS: Record<string, [string, object][]> = {
+  root: [
+    ['InitializeCluster', { settings: SETTINGS }],
+    ['ChangeMetadataNodes', { expected: [], put: [LOST], remove: [] }],
+    ['RegisterNode', { node: STORAGE, disks: [] }],
+    ['AcquireLease', { name: 'curator', holder: 'b', ttlMs: 60_000 }],
+  ],
+  'index-0': [
+    ['SetEventConsumer', { bucketId: BUCKET_ID, consumer: 'c', isActive: true }],
+    ['CommitVersion', COMMIT],
+  ],
+};
+let replica: StoppedReplica;
+
+beforeEach(async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'azimuth-recover-'));
+  replica = { directory, indexGroups: 1, random: seededRandom(1) };
+  const writes = Object.entries(LOGS).map(([group, commands]) => ({
+    group,
+    hardState: { ...INITIAL_HARD_STATE, currentTerm: 1, repairIndex: group === 'root' ? 0 : 9 },
+    snapshot: null,
+    entries: commands.map(([name, args], at) =>
+      entryOf(at + 1, START_MS + at, commandOf(name, args, START_MS)),
+    ),
+  }));
+  await withWal((wal) => wal.write(writes));
+});
+
+afterEach(() => rmSync(replica.directory, { recursive: true }));
+
+async function withWal<T>(work: (wal: Wal) => T | Promise<T>): Promise<T> {
+  const disk = await openFileLogDisk(join(replica.directory, 'log'));
+  const { wal } = await Wal.open({ disk, whenEmpty: 'bootstrap', incarnation: 'ours' });
+  return Promise.resolve(work(wal)).finally(() => wal.close());
+}
+
+/** By default, the clock of the operator is an hour behind the cluster's. */
+async function recover(epoch: number, recoveredMs = START_MS - 3_600_000) {
+  const ends = await inspectReplica(replica);
+  const points = ends.map(({ group, index, timeMs }) => ({ group, index, timeMs: timeMs ?? 0 }));
+  const recovery = { epoch, recoveredMs, server: 'a', backup: null, points, lost: null };
+  return recoverReplica(replica, NODE, recovery);
+}
+
+/** Applies the log as a start does. Returns the voters, and a way to apply more commands. */
+async function replay(group: string, machine: GroupStateMachine<CommandSet>) {
+  const { entries, hardState } = await withWal((wal) => {
+    const log = wal.group(group);
+    return { entries: log.entries(1, log.lastIndex() + 1, Infinity), hardState: log.hardState() };
+  });
+  const empty = new Uint8Array(0);
+  await machine.apply(
+    entries.map((e) => (isConfigurationEntry(e.data) ? { ...e, data: empty } : e)),
+  );
+  const run = async <Result>(name: string, args: object): Promise<Result> => {
+    const command = commandOf(name, args, machine.nowMs);
+    const entry = entryOf(machine.lastApplied() + 1, 0, command);
+    const [answer] = await machine.apply([{ ...entry, term: hardState.currentTerm }]);
+    return (decodeRecord(answer!) as { result: Result }).result;
+  };
+  return { voters: [...decodeConfiguration(entries.at(-1)!.data).voters], hardState, run };
+}
+
+it('tells how far each group has come, and refuses a replica that lacks one', async () => {
+  expect(await inspectReplica(replica)).toMatchObject([
+    { group: 'root', index: 4, timeMs: START_MS + 3, recoveryEpoch: 0, isDamaged: false },
+    { group: 'index-0', index: 2, timeMs: START_MS + 1, isDamaged: true },
+  ]);
+  await expect(inspectReplica({ ...replica, indexGroups: 2 })).rejects.toThrow('index-1');
+});
+
+it('root goes on with one voter, beyond the ids of the lost history, and holds deletions', async () => {
+  const history = await recover(2);
+  const root = await RootDriver.open();
+  const { voters, run } = await replay('root', root.machine);
+  const { state } = root.machine.commands;
+
+  expect(voters).toEqual([NODE.nodeId]);
+  expect(state.metadataNodes()).toMatchObject([{ ...NODE, incarnation: 'ours', state: 'voter' }]);
+  expect(recoveryEpochOf(history)).toBe(2);
+  expect(includes(root.machine.commands.history, history)).toBe(true);
+  expect(root.machine.nowMs).toBe(START_MS + 3);
+  expect(state.counters.lastPgId).toBe(2e6);
+  expect(state.get('document', DELETION_HOLD)).not.toBeNull();
+  // A watcher comes from the lost history, which had gone further.
+  expect(root.watch(1_000)).toMatchObject({ kind: 'full', version: 2 * SERIALS_PER_RECOVERY + 5 });
+  expect(await run('AcquireLease', { name: 'curator', holder: 'a', ttlMs: 1 })).toMatchObject({
+    holder: 'a',
+    epoch: 2e6 + 2,
+  });
+  expect(state.get('node', NODE.nodeId)).toMatchObject({ state: 'down', recoveryEpoch: 2 });
+  await run('RegisterNode', { node: STORAGE, disks: [] });
+  expect(state.get('node', NODE.nodeId)).toMatchObject({ state: 'up', recoveryEpoch: 2 });
+});
+
+it('T6, E4: an index group marks its lock trail, and its ids and event positions jump', async () => {
+  await recover(1, START_MS + 50);
+  const index = await IndexDriver.open();
+  const { hardState, run } = await replay('index-0', index.machine);
+  expect(hardState.repairIndex).toBe(0);
+
+  const { entries } = await index.query('ReadLockTrail', { position: 0, limit: 9 });
+  expect(entries.map(({ decision }) => JSON.parse(decision) as unknown)).toMatchObject([
+    { action: 'recover', recoveryEpoch: 1, timeMs: START_MS + 50, keptUntilMs: START_MS + 1 },
+  ]);
+  const { versionId } = await run<{ versionId: string }>('CommitVersion', COMMIT);
+  expect(decodeVersionId(versionId)?.sequence).toBeGreaterThan(256 * SERIALS_PER_RECOVERY);
+
+  await run('AdvanceEventConsumer', { bucketId: BUCKET_ID, consumer: 'c', position: 2 });
+  const events = await index.query('ReadEvents', { bucketId: BUCKET_ID, position: 2, limit: 9 });
+  expect(events.map(({ position }) => position - SERIALS_PER_RECOVERY)).toEqual([0, 1]);
+});
+
+it('can run again after it was killed, and still reports the first loss', async () => {
+  await recover(1, START_MS + 50);
+  expect((await inspectReplica(replica))[0]).toMatchObject({
+    recoveryEpoch: 1,
+    timeMs: START_MS + 3,
+  });
+  await withWal((wal) => {
+    const entry = entryOf(7, START_MS + 90, commandOf('MarkHistory', {}, START_MS));
+    const entries = [{ ...entry, term: wal.group('root').hardState().currentTerm }];
+    return wal.write([{ group: 'root', hardState: null, snapshot: null, entries }]);
+  });
+  await recover(2, START_MS + 100);
+  const { machine } = await RootDriver.open();
+  await replay('root', machine);
+  const report = JSON.parse(machine.commands.state.get('document', LAST_RECOVERY)![1]) as Recovery;
+  expect([report.epoch, report.points[0]?.timeMs]).toEqual([2, START_MS + 3]);
+});
+
+it.each(['root', 'index'] as const)('nobody can propose a recovery to a running %s', (kind) => {
+  expect(() => checkCommand(kind, commandOf(RECOVER, {}, START_MS))).toThrow('INVALID_ARGUMENT');
+});

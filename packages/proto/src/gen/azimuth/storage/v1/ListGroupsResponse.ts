@@ -1,0 +1,11 @@
+// Original file: proto/azimuth/storage/v1/storage.proto
+
+import type { Long } from '@grpc/proto-loader';
+
+export interface ListGroupsResponse {
+  'pgIds'?: (number | string | Long)[];
+}
+
+export interface ListGroupsResponse__Output {
+  'pgIds': (number)[];
+}

@@ -1,0 +1,99 @@
+/** What a command on the files of a stopped server asks the network first. */
+import { StorageStubs } from '@azimuth/clients';
+import { hasCode, isPortFree, mapLimited, StoreError, systemClock } from '@azimuth/common';
+import { askIdentity, unaryCall } from '@azimuth/rpc';
+import type { Address, PeerIdentity, TlsMaterial } from '@azimuth/rpc';
+
+import { requireKeys } from '../cluster-secret';
+import { openIssuer } from '../server-certificates';
+import { PORT_OFFSETS } from '../server-config';
+import type { ServerConfig } from '../server-config';
+import type { ClusterMember, ServerState } from '../server-state';
+
+const SERVERS_IN_PARALLEL = 16;
+const HEALTH_TIMEOUT_MS = 5_000;
+
+export interface ServerAnswers {
+  /** The S3 addresses that were asked, as HOST:PORT. */
+  readonly asked: readonly string[];
+  /** The metadata nodes of the cluster that answer, each with the address of its server. */
+  readonly metadataNodes: readonly string[];
+  /** The highest recovery epoch that a storage node has seen. */
+  readonly recoveryEpoch: number;
+}
+
+/** @throws StoreError UNAVAILABLE while the server runs on this machine */
+export async function requireStopped(state: ServerState | null): Promise<void> {
+  const { host, port } = state?.address ?? {};
+  if (host === undefined || port === undefined) return;
+  // The first check fails for an address of another machine, and the second one for a busy port.
+  if (!(await isPortFree(host, 0)) || (await isPortFree(host, port + PORT_OFFSETS.admin))) return;
+  throw new StoreError('UNAVAILABLE', { reason: 'the server is running', hint: 'stop it first' });
+}
+
+/**
+ * Asks the servers with a metadata node, and those of `join`.
+ *
+ * @throws StoreError UNAUTHENTICATED when one has another secret: it may be alive and well
+ */
+export async function askServers(
+  config: ServerConfig,
+  { name, zone, address, cluster }: ClusterMember,
+): Promise<ServerAnswers> {
+  const { clusterId, metadataPeers } = cluster;
+  const issue = await openIssuer(requireKeys(config), systemClock);
+  const tls = await issue({ clusterId, zone, role: 'admin', nodeId: name });
+  const known = [
+    ...metadataPeers.map(({ host, port }) => ({ host, port: port - PORT_OFFSETS.metadata })),
+    ...config.join,
+    ...(address === null ? [] : [address]),
+  ];
+  const servers = new Map(known.map((server) => [`${server.host}:${server.port}`, server]));
+  const answers = await mapLimited([...servers], SERVERS_IN_PARALLEL, async ([place, server]) => {
+    const [metadata, recoveryEpoch] = await Promise.all([
+      identityAt(server, PORT_OFFSETS.metadata, { tls, clusterId }),
+      recoveryEpochAt(server, { tls, clusterId }),
+    ]);
+    return { nodes: metadata === null ? [] : [`${metadata.nodeId} at ${place}`], recoveryEpoch };
+  });
+  return {
+    asked: [...servers.keys()],
+    metadataNodes: answers.flatMap(({ nodes }) => nodes),
+    recoveryEpoch: Math.max(0, ...answers.map(({ recoveryEpoch }) => recoveryEpoch)),
+  };
+}
+
+interface Caller {
+  readonly tls: TlsMaterial;
+  readonly clusterId: string;
+}
+
+/** Returns null when no node of the cluster answers. */
+async function identityAt(
+  { host, port }: Address,
+  offset: number,
+  { tls, clusterId }: Caller,
+): Promise<PeerIdentity | null> {
+  try {
+    const identity = await askIdentity({ host, port: port + offset }, tls);
+    return identity.clusterId === clusterId ? identity : null;
+  } catch (error) {
+    if (hasCode(error, 'UNAVAILABLE')) return null;
+    const reason = `the server at ${host}:${port} has another cluster secret`;
+    const hint = 'check AZIMUTH_CLUSTER_SECRET, or stop that server';
+    throw new StoreError('UNAUTHENTICATED', { reason, hint }, error);
+  }
+}
+
+async function recoveryEpochAt(server: Address, caller: Caller): Promise<number> {
+  const identity = await identityAt(server, PORT_OFFSETS.storage, caller);
+  if (identity === null) return 0;
+  const rpcPort = server.port + PORT_OFFSETS.storage;
+  const stubs = new StorageStubs(caller.tls, caller.clusterId);
+  const stub = stubs.of({ nodeId: identity.nodeId, incarnation: '', host: server.host, rpcPort });
+  const health = await unaryCall<{ readonly recoveryEpoch: number }>(
+    (options, done) => stub.GetHealth({}, options, done),
+    { timeoutMs: HEALTH_TIMEOUT_MS },
+  ).finally(() => stubs.close());
+  return health.recoveryEpoch;
+}

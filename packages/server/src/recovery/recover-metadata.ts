@@ -1,0 +1,60 @@
+import { invalidArgument } from '@azimuth/common';
+import type { ConfigSources } from '@azimuth/common';
+import type { Recovery } from '@azimuth/records';
+
+import { requireKeys } from '../cluster-secret';
+import { hasLog, metadataDirectory } from '../joining/replica-directory';
+import { requireCertificates } from '../server-certificates';
+import { parseServerConfig } from '../server-config';
+import { readState, replicaIn } from '../server-state';
+import { beginRecovery, inspect, nextRecovery, requireSurvivor } from './recovery-step';
+
+/** What a recovery on one stopped server would do. */
+export interface RecoveryPlan {
+  readonly recovery: Recovery;
+  /** The metadata node whose replica survives. */
+  readonly survivor: string;
+  /** The metadata nodes that are given up. */
+  readonly lostNodes: readonly string[];
+  /** The servers where no metadata node has answered, as HOST:PORT. */
+  readonly asked: readonly string[];
+  /** The groups of which the survivor has lost entries, or differs from its peers. */
+  readonly damagedGroups: readonly string[];
+  /** Carries the plan out. Returns the next steps, for the operator. */
+  readonly confirm: () => Promise<string[]>;
+}
+
+/**
+ * Plans how the cluster goes on from the replica of this stopped server alone. Only `confirm`
+ * changes the replica.
+ *
+ * @throws StoreError INVALID_ARGUMENT without a replica; UNAVAILABLE while the server runs;
+ *   PRECONDITION_FAILED while a metadata node answers; UNAUTHENTICATED for a wrong secret
+ */
+export async function planRecovery(sources: ConfigSources): Promise<RecoveryPlan> {
+  const config = parseServerConfig(sources);
+  const { data } = config;
+  const kept = readState(data);
+  if (kept?.cluster == null)
+    throw invalidArgument(`no server has a cluster in ${data}`, 'check --data');
+  if (!hasLog(data)) {
+    throw invalidArgument(
+      `${metadataDirectory(data)} has no replica`,
+      'mount it, recover on a server that has one, or restore a backup',
+    );
+  }
+  requireCertificates(data, requireKeys(config));
+  const state = { ...kept, ...replicaIn(data, kept), cluster: kept.cluster };
+  const survivor = await requireSurvivor(config, state);
+  const ends = await inspect(survivor);
+  const recovery = nextRecovery(survivor, ends, null);
+  const members = state.cluster.metadataPeers.map(({ nodeId }) => nodeId);
+  return {
+    recovery,
+    survivor: state.metadataId,
+    lostNodes: members.filter((nodeId) => nodeId !== state.metadataId),
+    asked: survivor.answers.asked,
+    damagedGroups: ends.filter(({ isDamaged }) => isDamaged).map(({ group }) => group),
+    confirm: () => beginRecovery(survivor, recovery),
+  };
+}

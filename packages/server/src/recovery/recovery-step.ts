@@ -1,0 +1,142 @@
+/** The step with which a recovery and a restore both end. See docs/decisions/0029-recovery.md. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { HistoryFile, SeenHistory } from '@azimuth/clients';
+import {
+  createLogger,
+  invalidArgument,
+  StoreError,
+  systemClock,
+  systemRandom,
+} from '@azimuth/common';
+import type { MetadataPeer } from '@azimuth/common';
+import type { GroupEnd } from '@azimuth/metadata-raft';
+import { RECOVERY_EPOCH_MAX, recoveryEpochOf, withLostHistory } from '@azimuth/records';
+import type { Recovery } from '@azimuth/records';
+
+import { metadataDirectory, writeReplicaOwner } from '../joining/replica-directory';
+import { PORT_OFFSETS } from '../server-config';
+import type { ServerConfig } from '../server-config';
+import { diskPaths } from '../server-disks';
+import { writeState } from '../server-state';
+import type { ClusterMember, ServerState } from '../server-state';
+import { askServers, requireStopped } from './ask-servers';
+import type { ServerAnswers } from './ask-servers';
+
+/** A stopped server that may become the only voter, because no metadata node answers. */
+export interface Survivor {
+  readonly config: ServerConfig;
+  readonly state: ClusterMember;
+  readonly answers: ServerAnswers;
+}
+
+/** @throws StoreError UNAVAILABLE while the server runs; PRECONDITION_FAILED; UNAUTHENTICATED */
+export async function requireSurvivor(
+  config: ServerConfig,
+  state: ClusterMember,
+): Promise<Survivor> {
+  await requireStopped(state);
+  const answers = await askServers(config, state);
+  if (answers.metadataNodes.length === 0) return { config, state, answers };
+  throw new StoreError('PRECONDITION_FAILED', {
+    reason: `metadata nodes still answer: ${answers.metadataNodes.join(', ')}`,
+    hint: 'a cluster with most of its metadata nodes needs no recovery; otherwise stop these servers',
+  });
+}
+
+/** Returns the end of each group in the metadata directory. @throws StoreError INVALID_ARGUMENT */
+export async function inspect(survivor: Survivor): Promise<readonly GroupEnd[]> {
+  return (await import('@azimuth/metadata-raft')).inspectReplica(replicaOf(survivor));
+}
+
+/**
+ * Describes the recovery that would begin now. Its epoch and its time are beyond all that the
+ * replica, the directories of the server and the other servers have seen.
+ *
+ * @param backup the source of the replica, if it was restored
+ * @throws StoreError INVALID_ARGUMENT when the cluster has used up its epochs
+ */
+export function nextRecovery(
+  survivor: Survivor,
+  ends: readonly GroupEnd[],
+  backup: { readonly name: string; readonly takenMs: number } | null,
+): Recovery {
+  const seen = new SeenHistory();
+  for (const file of historyFiles(survivor)) seen.advance(file.read());
+  const { index, timeMs = 0 } = seen.current;
+  const known = [survivor.answers, ...ends].map(({ recoveryEpoch }) => recoveryEpoch);
+  const epoch = 1 + Math.max(recoveryEpochOf(seen.current), ...known);
+  if (epoch > RECOVERY_EPOCH_MAX)
+    throw invalidArgument(`a cluster can be recovered ${RECOVERY_EPOCH_MAX} times`);
+  const unknownMs = backup?.takenMs ?? ends[0]?.timeMs ?? 0;
+  const server = survivor.state.name;
+  const recovery = {
+    epoch,
+    recoveredMs: Math.max(Math.floor(systemClock.wallMs()), timeMs, unknownMs),
+    server,
+    backup: backup?.name ?? null,
+    points: ends.map((end) => ({
+      group: end.group,
+      index: end.index,
+      timeMs: end.timeMs ?? unknownMs,
+    })),
+    lost: null,
+  };
+  const isBeyond = index > (ends[0]?.index ?? 0) || backup !== null;
+  return withLostHistory(recovery, isBeyond ? { server, index, timeMs } : null);
+}
+
+/**
+ * Makes the server the only voter. It does not start from the first write to the last one, so a
+ * command that was killed can only be run again. Returns the next steps, for the operator.
+ */
+export async function beginRecovery(survivor: Survivor, recovery: Recovery): Promise<string[]> {
+  const { config, state } = survivor;
+  const { metadataId, cluster } = state;
+  const node = ownNode(config, state);
+  const { recoverReplica } = await import('@azimuth/metadata-raft');
+  writeState(config.data, { ...state, isRecovering: true });
+  const history = await recoverReplica(replicaOf(survivor), node, recovery);
+  const { clusterId } = cluster;
+  writeReplicaOwner(config.data, { clusterId, metadataId, recoveryEpoch: recovery.epoch });
+  // From its first moment, no role of the server follows a lost node that has returned.
+  for (const file of historyFiles(survivor)) await file.flush(history);
+  writeState(config.data, {
+    ...state,
+    membership: 'voter',
+    hasReplica: true,
+    cluster: { ...cluster, metadataPeers: [node] },
+    isRecovering: undefined,
+  });
+  return [
+    `the server ${state.name} is now the only voter, in recovery epoch ${recovery.epoch}`,
+    '1. start this server',
+    '2. on each server that has lost its metadata, run `azimuth server declare-lost DIR/metadata --data DIR`',
+    '3. start the other servers with --join, and wait for three voters in `azimuth metadata list`',
+    '4. read `azimuth recovery report`; no shard is deleted until you run `azimuth recovery finish`',
+  ];
+}
+
+/** The command may run on another machine than the server, so its last address counts. */
+export function ownNode(config: ServerConfig, state: ServerState): MetadataPeer {
+  const { host, port } = state.address ?? config;
+  return { nodeId: state.metadataId, zone: state.zone, host, port: port + PORT_OFFSETS.metadata };
+}
+
+function replicaOf({ config, state }: Survivor) {
+  const { indexGroups } = state.cluster;
+  return { directory: metadataDirectory(config.data), indexGroups, random: systemRandom };
+}
+
+/** A disk may be missing here, such as in a pod that has only the data volume. */
+function historyFiles({ config, state }: Survivor): HistoryFile[] {
+  const disks = [...state.disks.map(({ path }) => path), ...diskPaths(config)].filter((path) =>
+    existsSync(join(path, 'disk.json')),
+  );
+  const logger = createLogger('warn', { role: 'server' });
+  const options = { clusterId: state.cluster.clusterId, clock: systemClock, logger };
+  return [metadataDirectory(config.data), config.data, ...new Set(disks)].map(
+    (directory) => new HistoryFile(directory, options),
+  );
+}

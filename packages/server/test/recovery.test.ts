@@ -1,0 +1,92 @@
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { HistoryFile, SeenHistory } from '@azimuth/clients';
+import { seededRandom, SET_ASIDE, silentLogger, systemClock } from '@azimuth/common';
+import { TERMS_PER_RECOVERY } from '@azimuth/records';
+import type { History } from '@azimuth/records';
+
+import { requireKeys } from '../src/cluster-secret';
+import { membershipStep } from '../src/joining/membership-step';
+import { planRecovery } from '../src/recovery/recover-metadata';
+import { nextRecovery } from '../src/recovery/recovery-step';
+import { checkRestore, restoreMetadata } from '../src/recovery/restore-metadata';
+import { parseServerConfig } from '../src/server-config';
+import { freshState, StateFile, writeState } from '../src/server-state';
+import { touch, useDataDirectory } from './data-directory';
+
+const CLUSTER = { clusterId: 'c'.repeat(32), region: 'r', indexGroups: 1 };
+const FUTURE_MS = 4e12;
+const data = useDataDirectory();
+const sources = () => ({ flags: { data: data(), clusterSecret: 's'.repeat(32) } });
+const historyOf = (epoch: number, index: number, timeMs = 0): History => {
+  const term = epoch * TERMS_PER_RECOVERY + 1;
+  return { epochs: [{ term, index: 1, id: 'e', startedMs: 0 }], index, timeMs };
+};
+
+function makeServer() {
+  const config = parseServerConfig(sources());
+  const { rootKey } = requireKeys(config);
+  const cluster = {
+    ...CLUSTER,
+    metadataPeers: [{ nodeId: 'b', zone: 'b', host: '127.0.0.1', port: 2 }],
+  };
+  const state = { ...freshState(config, null, rootKey, seededRandom(1)), cluster };
+  writeState(data(), state);
+  return { config, state, start: () => new StateFile(config, rootKey, seededRandom(1)) };
+}
+
+it('a recovery needs a replica, and a restore a backup of the same cluster', async () => {
+  await expect(planRecovery(sources())).rejects.toThrow('no server has a cluster');
+  makeServer();
+  await expect(planRecovery(sources())).rejects.toThrow('has no replica');
+  const other = { ...CLUSTER, clusterId: 'd'.repeat(32) };
+  await expect(checkRestore(sources(), other)).rejects.toThrow('belongs to');
+});
+
+it('a restore sets the replica aside, and the server does not start when it ends half way', async () => {
+  const { start } = makeServer();
+  touch(data(), 'metadata', 'log', 'wal-1');
+  const fill = () => Promise.reject(new Error('killed'));
+  const source = { cluster: CLUSTER, name: 'b', takenMs: 1, fill };
+  await expect(restoreMetadata(sources(), source)).rejects.toThrow('killed');
+
+  const parent = join(data(), 'metadata', SET_ASIDE);
+  expect(existsSync(join(parent, readdirSync(parent)[0]!, 'log', 'wal-1'))).toBe(true);
+  expect(start).toThrow('was interrupted');
+});
+
+it.each([
+  ['its replica', [4, 0, 0]],
+  ['its directories', [0, 4, 0]],
+  ['another server', [0, 0, 4]],
+])(
+  'epoch and time go beyond what %s has seen',
+  async (_, [ofReplica = 0, ofFiles = 0, ofOthers = 0]) => {
+    const options = { ...CLUSTER, clock: systemClock, logger: silentLogger };
+    await new HistoryFile(data(), options).flush(historyOf(ofFiles, 90, FUTURE_MS));
+    const answers = { asked: [], metadataNodes: [], recoveryEpoch: ofOthers };
+    const end = { group: 'root', index: 7, timeMs: 5, recoveryEpoch: ofReplica, isDamaged: false };
+    expect(nextRecovery({ ...makeServer(), answers }, [end], null)).toMatchObject({
+      epoch: 5,
+      recoveredMs: FUTURE_MS,
+      points: [{ index: 7, timeMs: 5 }],
+      lost: { index: 90, timeMs: FUTURE_MS },
+    });
+  },
+);
+
+it('a process turns to a recovered history at any index, and never back', () => {
+  const seen = new SeenHistory();
+  seen.onRecovery = jest.fn();
+  for (const history of [historyOf(1, 90), historyOf(2, 7), historyOf(1, 99)])
+    seen.advance(history);
+  expect([seen.current, seen.superseded]).toEqual([historyOf(2, 7), historyOf(1, 90)]);
+  expect(seen.onRecovery).toHaveBeenCalledTimes(1);
+});
+
+it('a server gives up a replica from before a recovery, and is not retired', () => {
+  const self = { nodeId: 'b-000000', zone: 'b', host: 'h', port: 1 };
+  const step = membershipStep([], self, { hasLog: true, isSuperseded: true, mayJoin: true });
+  expect(step).toEqual({ kind: 'give-up', membership: 'none' });
+});
