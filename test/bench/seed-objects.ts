@@ -1,0 +1,59 @@
+import { join } from 'node:path';
+
+import { required, silentLogger, systemClock, systemRandom } from '@azimuth/common';
+
+import { openMachine } from '../../packages/metadata-raft/src/server/node-storage';
+import type { CheckedStore } from '../../packages/metadata-raft/src/state-machine/engine/checked-store';
+import { IndexCommandSet } from '../../packages/metadata-raft/src/state-machine/index/index-commands';
+import { RootCommandSet } from '../../packages/metadata-raft/src/state-machine/root/root-commands';
+import {
+  commandOf,
+  draftOf,
+  inlineData,
+} from '../../packages/metadata-raft/test/state-machine/index-fixture';
+
+const BATCH = 500;
+
+/** Spreads the numbers over the key space. */
+export function seededKey(number: number): string {
+  return `${String(Math.imul(number, 0x9e3779b1) >>> 0).padStart(10, '0')}-${number}`;
+}
+
+/**
+ * Writes empty objects straight into the state of a single server that has stopped cleanly. That is
+ * ten times as fast as S3. The log does not have them, so they last only from the next snapshot on.
+ */
+export async function seedObjects(
+  data: string,
+  bucket: string,
+  { from, to }: { readonly from: number; readonly to: number },
+): Promise<void> {
+  const options = {
+    ...{ dataDirectory: join(data, 'metadata'), settings: { indexGroups: 1 } },
+    ...{ scrubPeriodMs: Infinity, reserve: { reserveBytes: Infinity } },
+    ...{ clock: systemClock, logger: silentLogger, faults: null },
+  };
+  const root = await openMachine(
+    options,
+    'root',
+    (store, counters) => new RootCommandSet(store, counters),
+  );
+  const { bucketId } = required(root.commands.state.get('bucket', bucket), 'bucket');
+  await root.close();
+  let records!: CheckedStore;
+  const machine = await openMachine(options, 'index-0', (store, counters) => {
+    records = store;
+    return new IndexCommandSet(store, counters);
+  });
+  const context = { index: machine.lastApplied(), nowMs: machine.nowMs };
+  for (let number = from; number < to; number += 1) {
+    const key = seededKey(number);
+    const draft = draftOf(key, 0, systemRandom.bytes(16).toString('hex'));
+    const at = { bucketId, key, versioning: 'unversioned', precondition: null };
+    const args = { ...at, draft, data: inlineData('') };
+    machine.commands.execute(commandOf('CommitVersion', args, context.nowMs), context);
+    if (number % BATCH === 0) await records.write();
+  }
+  await records.write();
+  await machine.close();
+}
