@@ -1,26 +1,29 @@
 /**
  * Compiles kernel/kernel.ts of each package to WASM and writes it as base64 to its
  * src/gen/kernel-wasm.ts. With `--check` it writes nothing, and fails when the
- * checked-in file does not match the source.
+ * checked-in file does not match the source. A checksum in that file, over the source, the
+ * compiler and the result, saves the compilation while none of them has changed.
  */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 const PACKAGES = ['packages/erasure', 'packages/data-path'];
 const LINE_CHARACTERS = 96;
+const OPTIONS = ['-O3', '--noAssert', '--enable', 'simd', '--runtime', 'stub', '--importMemory'];
+const COMPILER_MANIFEST = require.resolve('assemblyscript/package.json');
+const CHECKSUM_LINE = /^\/\/ sha256 \w+\n/m;
 
 function compile(directory: string): Buffer {
   const scratch = mkdtempSync(path.join(tmpdir(), 'azimuth-kernel-'));
   try {
     const wasmPath = path.join(scratch, 'kernel.wasm');
-    const packageJson = require.resolve('assemblyscript/package.json');
-    const compiler = path.join(path.dirname(packageJson), 'bin/asc.js');
-    const options = ['-O3', '--noAssert', '--enable', 'simd', '--runtime', 'stub'];
+    const compiler = path.join(path.dirname(COMPILER_MANIFEST), 'bin/asc.js');
     execFileSync(
       process.execPath,
-      [compiler, `${directory}/kernel/kernel.ts`, ...options, '--importMemory', '-o', wasmPath],
+      [compiler, `${directory}/kernel/kernel.ts`, ...OPTIONS, '-o', wasmPath],
       { stdio: ['ignore', 'inherit', 'inherit'] },
     );
     return readFileSync(wasmPath);
@@ -43,12 +46,24 @@ function render(wasm: Buffer): string {
   ].join('\n');
 }
 
+function withChecksum(directory: string, generated: string): string {
+  const { version } = JSON.parse(readFileSync(COMPILER_MANIFEST, 'utf8')) as { version: string };
+  const folder = path.join(directory, 'kernel');
+  const sources = readdirSync(folder)
+    .sort()
+    .map((name) => readFileSync(path.join(folder, name), 'utf8'));
+  const inputs = JSON.stringify([version, OPTIONS, sources, generated]);
+  return `${generated}// sha256 ${createHash('sha256').update(inputs).digest('hex')}\n`;
+}
+
 for (const directory of PACKAGES) {
   const target = `${directory}/src/gen/kernel-wasm.ts`;
-  const generated = render(compile(directory));
   if (!process.argv.includes('--check')) {
-    writeFileSync(target, generated);
-  } else if (readFileSync(target, 'utf8') !== generated) {
+    writeFileSync(target, withChecksum(directory, render(compile(directory))));
+    continue;
+  }
+  const found = readFileSync(target, 'utf8');
+  if (found !== withChecksum(directory, found.replace(CHECKSUM_LINE, ''))) {
     console.error(`${target} is stale: run \`npm run build:kernel\``);
     process.exitCode = 1;
   }

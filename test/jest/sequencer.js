@@ -9,6 +9,7 @@ const { default: Sequencer } = require('@jest/test-sequencer');
 const LONG = [
   'exhaustive/crash-schedules',
   'integration/server',
+  'conformance/clients',
   'test/chaos/',
   'test/simulation/raft',
   'dev-cluster.test',

@@ -30,8 +30,8 @@ describe('a run of nothing is not a success', () => {
     '%s %s',
     (script, option, known) => {
       const { status, stderr } = spawnSync(
-        join(ROOT, 'node_modules/.bin/tsx'),
-        ['--conditions=source', script, option, 'no-such-thing'],
+        process.execPath,
+        ['--conditions=source', '--require', 'tsx/cjs', script, option, 'no-such-thing'],
         { cwd: ROOT, encoding: 'utf8', timeout: TIMEOUT_MS },
       );
       expect(stderr).toContain(`${option} "no-such-thing" picks none of these`);

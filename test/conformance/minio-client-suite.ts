@@ -3,18 +3,17 @@ import { createHash, randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 
 import type { DevCluster } from '@azimuth/testkit';
-import { startDevCluster } from '@azimuth/testkit';
 import { Client, CopyConditions } from 'minio';
 
 const BUCKET = 'minio-js';
 const MIB = 1024 * 1024;
 
-describe('the MinIO client', () => {
+export function minioClientSuite(running: () => DevCluster): void {
   let cluster: DevCluster;
   let client: Client;
 
   beforeAll(async () => {
-    cluster = await startDevCluster();
+    cluster = running();
     const { hostname, port } = new URL(cluster.endpoint);
     client = new Client({
       endPoint: hostname,
@@ -26,11 +25,7 @@ describe('the MinIO client', () => {
       partSize: 5 * MIB,
     });
     await client.makeBucket(BUCKET, 'us-east-1');
-  }, 180_000);
-
-  afterAll(async () => {
-    await cluster.stop();
-  }, 120_000);
+  });
 
   it.each([0, 1, 100_000, 12 * MIB + 5])('puts, stats and gets %i bytes', async (sizeBytes) => {
     const body = randomBytes(sizeBytes);
@@ -57,7 +52,7 @@ describe('the MinIO client', () => {
     await client.removeObjects(BUCKET, [...all, 'presigned']);
     expect(await names(client.listObjectsV2(BUCKET, '', true))).toEqual([]);
   });
-});
+}
 
 function sha256(bytes: Buffer): string {
   return createHash('sha256').update(bytes).digest('hex');

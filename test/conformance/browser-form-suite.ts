@@ -7,27 +7,25 @@ import { createHmac, randomBytes } from 'node:crypto';
 import { CreateBucketCommand, GetObjectCommand } from '@aws-sdk/client-s3';
 import type { S3Client } from '@aws-sdk/client-s3';
 import type { DevCluster } from '@azimuth/testkit';
-import { startDevCluster } from '@azimuth/testkit';
 
 import { makeClient, sha256 } from '../chaos/workload';
 
 const Bucket = 'forms';
 const MIB = 1024 * 1024;
 
-describe('forms of browsers', () => {
+export function browserFormSuite(running: () => DevCluster): void {
   let cluster: DevCluster;
   let client: S3Client;
 
   beforeAll(async () => {
-    cluster = await startDevCluster();
+    cluster = running();
     client = makeClient(cluster, 2);
     await client.send(new CreateBucketCommand({ Bucket }));
-  }, 180_000);
+  });
 
-  afterAll(async () => {
+  afterAll(() => {
     client.destroy();
-    await cluster.stop();
-  }, 120_000);
+  });
 
   const SIZES = [
     0,
@@ -62,7 +60,7 @@ describe('forms of browsers', () => {
     },
     60_000,
   );
-});
+}
 
 function signedForm({ accessKey, secretKey, region }: DevCluster, key: string): FormData {
   const timestamp = `${new Date().toISOString().slice(0, 19).replaceAll(/[-:]/g, '')}Z`;

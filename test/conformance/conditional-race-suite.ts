@@ -5,7 +5,6 @@
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
 import type { S3Client } from '@aws-sdk/client-s3';
 import type { DevCluster } from '@azimuth/testkit';
-import { startDevCluster } from '@azimuth/testkit';
 
 import { makeClient } from '../chaos/workload';
 
@@ -17,22 +16,21 @@ const TRIES_MAX = 20;
 /** No answer, or 5xx: the write may have taken effect, so the client must not send it again. */
 const UNKNOWN = 0;
 
-describe('conditional writes raced by 16 clients', () => {
+export function conditionalRaceSuite(running: () => DevCluster): void {
   let cluster: DevCluster;
   let clients: readonly S3Client[];
   let patient: S3Client;
 
   beforeAll(async () => {
-    cluster = await startDevCluster();
+    cluster = running();
     clients = Array.from({ length: CLIENTS }, () => makeClient(cluster));
     patient = makeClient(cluster, 6);
     await patient.send(new CreateBucketCommand({ Bucket }));
-  }, 180_000);
+  });
 
-  afterAll(async () => {
+  afterAll(() => {
     for (const client of [...clients, patient]) client.destroy();
-    await cluster.stop();
-  }, 120_000);
+  });
 
   it('C-5: of 16 puts with If-None-Match: * one wins, and its bytes are served', async () => {
     for (let round = 0, tries = 0; round < ROUNDS; tries += 1) {
@@ -70,7 +68,7 @@ describe('conditional writes raced by 16 clients', () => {
     expect(counted).toBeGreaterThanOrEqual(CLIENTS * INCREMENTS_EACH);
     expect(counted).toBeLessThanOrEqual(CLIENTS * INCREMENTS_EACH + unknown);
   }, 120_000);
-});
+}
 
 async function putIf(
   client: S3Client,

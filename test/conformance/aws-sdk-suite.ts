@@ -31,27 +31,25 @@ import type { S3Client } from '@aws-sdk/client-s3';
 import { Upload } from '@aws-sdk/lib-storage';
 import { getSignedUrl } from '@aws-sdk/s3-request-presigner';
 import type { DevCluster } from '@azimuth/testkit';
-import { startDevCluster } from '@azimuth/testkit';
 
 import { makeClient, sha256 } from '../chaos/workload';
 
 const MIB = 1024 * 1024;
 const BUCKET = 'sdk-test';
 
-describe('AWS SDK v3', () => {
+export function awsSdkSuite(running: () => DevCluster): void {
   let cluster: DevCluster;
   let client: S3Client;
 
   beforeAll(async () => {
-    cluster = await startDevCluster();
+    cluster = running();
     client = makeClient(cluster, 4);
     await client.send(new CreateBucketCommand({ Bucket: BUCKET }));
-  }, 180_000);
+  });
 
-  afterAll(async () => {
+  afterAll(() => {
     client.destroy();
-    await cluster.stop();
-  }, 120_000);
+  });
 
   async function get(Key: string, Range?: string): Promise<Buffer> {
     const command = new GetObjectCommand({ Bucket: BUCKET, Key, ...(Range && { Range }) });
@@ -293,4 +291,4 @@ describe('AWS SDK v3', () => {
     const { Buckets } = await client.send(new ListBucketsCommand({}));
     expect(Buckets?.map((bucket) => bucket.Name)).toEqual([BUCKET]);
   });
-});
+}
