@@ -112,6 +112,8 @@ export interface StateMark {
 export interface ReplicaIntegrity {
   /** True while the replica abstains, until it has restored the data that it lost. */
   readonly isDamaged: boolean;
+  /** True from the finding of a rotten file until the replica is rebuilt. */
+  readonly hasRottenFile?: boolean;
   /** Version of the code that applies entries. Only replicas of one version are comparable. */
   readonly applyVersion: number;
   /** Hashes chained over the applied changes. The last one is at the applied index. */

@@ -51,13 +51,15 @@ const KEPT_ENTRIES_MAX = 5_000_000;
 /** The snapshots of one group: makes, checks and installs them, and cuts the log behind them. */
 export class GroupSnapshots {
   readonly counts: SnapshotCounts = { count: 0, durationMs: 0, pauseMs: 0, receivedBytes: 0 };
+  /** Of the newest snapshot. See {@link StateMachine.rewrittenBytes}. */
+  rewrittenBytes = 0;
   readonly #group: SnapshotOwner;
   readonly #host: GroupHost;
   readonly #node: RaftNode;
   readonly #log: GroupLog;
   readonly #store: SnapshotStore;
   readonly #roomMaker: RoomMaker;
-  #newest: SnapshotManifest | null;
+  #newest: SnapshotManifest | null = null;
   #compaction: Compaction = NO_COMPACTION;
   /** Asks for a compaction however little is new. */
   #requested: Cut | null = null;
@@ -78,14 +80,9 @@ export class GroupSnapshots {
     this.#log = log;
     this.#store = store;
     this.#roomMaker = new RoomMaker(group.stateMachine);
-    this.#newest = store.newest;
+    if (store.newest !== null) this.#setNewest(store.newest);
     // The manifest is lost. The next crash needs one, and so does a follower that is far behind.
-    if ((this.#newest?.index ?? 0) < log.snapshotIndex()) this.request('keep-trailing');
-  }
-
-  /** See {@link StateMachine.rewrittenBytes}. */
-  get rewrittenBytes(): number {
-    return this.#group.stateMachine.rewrittenBytes?.(this.#newest?.files ?? []) ?? 0;
+    if ((store.newest?.index ?? 0) < log.snapshotIndex()) this.request('keep-trailing');
   }
 
   // Compaction.
@@ -166,10 +163,15 @@ export class GroupSnapshots {
 
   /** Deletes the older snapshots. */
   async #adopt(manifest: SnapshotManifest): Promise<void> {
-    this.#newest = manifest;
+    this.#setNewest(manifest);
     if (!manifest.files.some(({ id }) => this.#damagedIds.has(id))) this.#damagedIds.clear();
     this.#serveBorrowers();
     await this.#store.sweep(manifest.index);
+  }
+
+  #setNewest(manifest: SnapshotManifest): void {
+    this.#newest = manifest;
+    this.rewrittenBytes = this.#group.stateMachine.rewrittenBytes?.(manifest.files) ?? 0;
   }
 
   #renew(cut: Cut): void {

@@ -57,7 +57,7 @@ export interface IntegrityGuardOptions {
  *    damaged replica at a time can always be rebuilt.
  * G4 A replica that has halted at an entry which a majority got past counts as outvoted.
  * G5 So does a replica with a rotten file, if two other voters exist. Intact records do not prove
- *    that a read finds them.
+ *    that a read finds them. It says so before it asks the others, so two never go at once.
  */
 export class IntegrityGuard {
   readonly #options: IntegrityGuardOptions;
@@ -120,6 +120,7 @@ export class IntegrityGuard {
         return [name, { index: commitIndex, term }] as const;
       }),
     );
+    const rotten = endpoints.filter(({ group }) => group.hasRottenFile());
     const peers = await this.#options.askPeers();
     const verdicts = new Map<string, ReplicaVerdict>();
     for (const endpoint of endpoints) {
@@ -138,9 +139,9 @@ export class IntegrityGuard {
         logger.error({ group: endpoint.name, ...verdict }, 'metadata replicas differ');
       }
       const isOtherDamaged = [...replicas].some(
-        ([id, { isDamaged }]) => id !== nodeId && isDamaged,
+        ([id, each]) => id !== nodeId && (each.isDamaged || each.hasRottenFile === true),
       );
-      const isRotten = voters.length > 2 && endpoint.group.hasRottenFile();
+      const isRotten = voters.length > 2 && rotten.includes(endpoint);
       if (!(verdict.kind === 'outvoted' || isLeftBehind || isRotten) || isOtherDamaged) continue;
       const tail = required(tails.get(endpoint.name), 'tail');
       const leaders = [...leadersOf(endpoint.name, peers), ...this.#ownView(endpoint)];
@@ -274,6 +275,7 @@ export function membershipOf(membership: RaftMembership): GroupMembership {
 export function integrityOf({ group, machine }: AnyEndpoint): ReplicaIntegrity {
   return {
     isDamaged: group.status().isDamaged,
+    hasRottenFile: group.hasRottenFile(),
     applyVersion: machine.applyVersion,
     digests: machine.digests,
     stateScans: machine.stateScan.recent,

@@ -1,7 +1,6 @@
 import { createReadStream } from 'node:fs';
 import { link, mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { buffer } from 'node:stream/consumers';
 
 import { hasCode, isOutOfSpace, StoreError } from '@azimuth/common';
 
@@ -64,8 +63,16 @@ export class LevelFiles {
     const name = (await readFile(join(this.#store, 'CURRENT'), 'latin1')).trim();
     if (!MANIFEST.test(name))
       throw new StoreError('STATE_CORRUPT', { store: 'level', file: 'CURRENT' });
-    const start = this.#manifest.sizeBytes;
-    this.#manifest.append(await buffer(createReadStream(join(this.#store, name), { start })));
+    const manifest = this.#manifest;
+    let rest = Buffer.alloc(0);
+    for await (const chunk of createReadStream(join(this.#store, name), {
+      start: manifest.sizeBytes,
+    })) {
+      const before = manifest.sizeBytes;
+      rest = Buffer.concat([rest, chunk as Buffer]);
+      manifest.append(rest);
+      rest = rest.subarray(manifest.sizeBytes - before);
+    }
     return name;
   }
 }
