@@ -23,6 +23,9 @@ function groupOver(machine: IndexMachine): RaftGroup {
     },
     readIndex: () => Promise.resolve(),
     failedEntry: () => null,
+    lendSnapshot: () => Promise.reject(new Error('no snapshots')),
+    snapshotCounts: () => null,
+    hasRottenFile: () => false,
     skipEntry: () => Promise.resolve(),
     status: () => {
       const indexes = { commitIndex: 0, lastApplied: 0 };

@@ -28,6 +28,9 @@ function leader(isTermApplied: boolean): RaftGroup {
     // Whoever waits for a quorum here makes every node look silent after a stall.
     readIndex: () => new Promise(() => undefined),
     failedEntry: () => null,
+    lendSnapshot: () => Promise.reject(new Error('no snapshots')),
+    snapshotCounts: () => null,
+    hasRottenFile: () => false,
     skipEntry: () => Promise.resolve(),
     status: () => ({
       role: 'leader',
