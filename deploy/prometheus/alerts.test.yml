@@ -38,7 +38,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, region: r, group: index-0 }
             exp_annotations:
-              runbook_url: docs/operations/metadata-nodes.md
+              runbook_url: docs/operations/recovery.md
               summary: metadata group index-0 of r has no leader
               action: A majority of its metadata nodes must be up and able to reach each other.
 

@@ -14,6 +14,7 @@ export const RECOVERIES = new Map<string, (drill: Drill) => Promise<void>>([
   ['two-metadata-lost', twoMetadataLost],
   ['lost-nodes-return', (drill) => lostNodesReturn(drill, 'survivor')],
   ['lost-nodes-return-first', (drill) => lostNodesReturn(drill, 'lost')],
+  ['newer-replica-turns-up', newerReplicaTurnsUp],
 ]);
 
 /** A curator with this setting deletes at once what its metadata takes for garbage. */
@@ -91,6 +92,28 @@ async function lostNodesReturn({ site, note }: Drill, first: 'survivor' | 'lost'
   // An eager curator would not leave the old copies of later scenarios their shards.
   await site.stop(...lost);
   await site.startAll(lost);
+}
+
+/** The hold has kept the shards of the versions that the first recovery has lost. */
+async function newerReplicaTurnsUp({ site, note }: Drill): Promise<void> {
+  const survivor = site.pick(ZONES);
+  const lost = othersOf(survivor);
+  const newer = site.pick(lost);
+  note(`${survivor} survives, ${newer} turns up`);
+  await site.stop(survivor);
+  await site.write(newer);
+  await site.stop(...lost);
+  const found = site.snapshot(newer);
+  await site.run(survivor, 'metadata', 'recover', '--yes');
+  await site.start(survivor);
+  await comeBack(site, lost);
+
+  await site.stop(...ZONES);
+  site.replace(newer, 'metadata', found);
+  await site.run(newer, 'metadata', 'recover', '--yes');
+  await site.start(newer);
+  await comeBack(site, othersOf(newer));
+  await finish(site, newer);
 }
 
 /**

@@ -39,7 +39,7 @@ export async function requireMap(cluster: Pick<ClusterAccess, 'map'>): Promise<C
   if (map !== null) return map;
   throw new StoreError('UNAVAILABLE', {
     reason: 'no metadata node leads the root group',
-    hint: 'run `azimuth metadata list` to see which metadata nodes answer',
+    hint: 'run `azimuth metadata list` to see which metadata nodes answer; see docs/operations/recovery.md',
   });
 }
 

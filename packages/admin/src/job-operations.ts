@@ -1,5 +1,5 @@
 /** Background jobs. See docs/operations/jobs.md. */
-import { PAUSABLE_JOBS, pausedJobs } from '@azimuth/jobs';
+import { isDeletionHeld, PAUSABLE_JOBS, pausedJobs } from '@azimuth/jobs';
 import * as z from 'zod';
 
 import { reads, writes } from './operation';
@@ -14,7 +14,8 @@ export const JOB_OPERATIONS = {
   /** The jobs that can be paused, and how far each running scan of a bucket is. */
   ListJobs: reads({}, async (call) => {
     const query = { limit: SCANS_OF_ACCOUNT_MAX };
-    return { jobs: jobsOf(call), scans: await call.metadata.queryRoot('ListBucketScans', query) };
+    const scans = await call.metadata.queryRoot('ListBucketScans', query);
+    return { jobs: jobsOf(call), scans, isDeletionHeld: isDeletionHeld(call.view) };
   }),
   PauseJob: writes(
     { name, minutes: z.int().positive().max(PAUSE_MINUTES_MAX).default(60) },

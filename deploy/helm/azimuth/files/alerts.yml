@@ -25,7 +25,7 @@ groups:
         for: 15s
         labels: { severity: critical }
         annotations:
-          runbook_url: docs/operations/metadata-nodes.md
+          runbook_url: docs/operations/recovery.md
           summary: 'metadata group {{ $labels.group }} of {{ $labels.region }} has no leader'
           action: A majority of its metadata nodes must be up and able to reach each other.
 

@@ -1,6 +1,7 @@
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
 import { positive } from '../option-parsers';
+import { HOLD_LINE } from '../output/recovery-text';
 import { renderTable, renderTime } from '../output/table';
 
 export function jobsCommand(context: CliContext): CliCommand {
@@ -10,7 +11,8 @@ export function jobsCommand(context: CliContext): CliCommand {
     .summary('show the jobs that can be paused, and the scans of buckets that run')
     .json()
     .calls('ListJobs', {
-      text: ({ jobs, scans }) => [
+      text: ({ jobs, scans, isDeletionHeld }) => [
+        ...(isDeletionHeld ? [HOLD_LINE] : []),
         ...renderTable(
           ['JOB', 'PAUSED UNTIL', 'WHAT IT DOES'],
           jobs.map(({ name, pausedUntilMs, purpose }) => [

@@ -21,7 +21,8 @@ import type { ShardSumRequest } from './shard-sum';
  *
  * Errors carry `x-azimuth-error: <StoreErrorCode>`. Requests carry `x-azimuth-session`,
  * `x-azimuth-expires` and `x-azimuth-mac` = HMAC-SHA-256 under the session key over `method \n
- * path?query \n content-length \n generation \n expires` (hex).
+ * path?query \n content-length \n generation \n expires` (hex). After a recovery they also carry
+ * `x-azimuth-recovery`: see {@link StorageNodeEntry.recoveryEpoch}.
  */
 export const PAGE_BYTES = 64 * 1024;
 export const PAGE_CHECKSUM_BYTES = 4;
