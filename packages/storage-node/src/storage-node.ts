@@ -115,12 +115,7 @@ export function startStorageNode(
       scrubber.start();
       onClose(() => scrubber.stop());
     }
-    const run = (): Promise<void> => maintain(stores.values(), logger);
-    const jobs = new JobRunner(
-      [{ name: 'maintenance', intervalMs: MAINTENANCE_INTERVAL_MS, run }],
-      { clock, logger },
-    );
-    jobs.start();
+    const jobs = startMaintenance(stores, wiring);
     onClose(() => jobs.close());
     logger.info({ ...ports, incarnation, disks: disks.size }, 'storage node started');
     const drain = async (): Promise<void> => {
@@ -163,6 +158,17 @@ async function openDisk(
   const scrubber = new Scrubber(store, { pace, disk, clock, logger });
   logger.info({ diskId, path, ...store.statistics() }, 'disk opened');
   return { store, scrubber, starts };
+}
+
+function startMaintenance(
+  stores: ReadonlyMap<string, SegmentStore>,
+  { clock, logger }: StorageNodeWiring,
+): JobRunner {
+  const run = (): Promise<void> => maintain(stores.values(), logger);
+  const job = { name: 'maintenance', intervalMs: MAINTENANCE_INTERVAL_MS, run };
+  const jobs = new JobRunner([job], { clock, logger });
+  jobs.start();
+  return jobs;
 }
 
 /** Maintains the stores one after the other. A disk that fails does not stop the others. */

@@ -57,6 +57,15 @@ function parseOfDisk(method: string, target: string): ShardRequest {
   const [, diskId = '', blobId = '', index = ''] = match;
   const id: ShardId = { blobId, shardIndex: Number(index) };
   if (id.shardIndex >= SHARDS_PER_BLOB_MAX) throw invalidArgument('shardIndex');
+  return parseOfShard(method, diskId, id, query);
+}
+
+function parseOfShard(
+  method: string,
+  diskId: string,
+  id: ShardId,
+  query: URLSearchParams,
+): ShardRequest {
   const sender = query.get('sender') ?? undefined;
   switch (method) {
     case 'PUT':

@@ -48,6 +48,8 @@ const WATCH_MS_MAX = 10_000;
 const WATCH_GRID_MS = 1_000;
 /** Timers fire a little early. The watch would then wait again, and need another confirmation. */
 const TIMER_SLACK_MS = 5;
+/** The gateway of a server that stops has closed already, and will never confirm a change. */
+const STOP_SETTLE_MS_MAX = 250;
 
 /**
  * The answer to these commands waits until the gateways have the change: see {@link
@@ -335,7 +337,9 @@ export class SessionService {
     const before = counters.mapVersion;
     const result = this.#heartbeat(request);
     await this.#options.onStopping();
-    if (counters.mapVersion !== before) await this.#watchers.settled(counters.mapVersion);
+    if (counters.mapVersion === before) return result;
+    const settled = this.#watchers.settled(counters.mapVersion);
+    await Promise.race([settled, this.#options.clock.sleep(STOP_SETTLE_MS_MAX)]);
     return result;
   }
 
