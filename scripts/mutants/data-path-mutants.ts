@@ -33,8 +33,8 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'a write goes on below what a zone loss needs (rustfs 1533)',
     file: `${DATA_PATH}/write/stripe-writer.ts`,
-    find: '    if (isZoneSafe(map, group, this.#writers.keys())) return;',
-    replace: '    if (this.#writers.size >= group.profile.k && map.nodes.size > 0) return;',
+    find: 'this.#canBeSafe = isZoneSafe(map, group, this.#writers.keys());',
+    replace: 'this.#canBeSafe = this.#writers.size >= group.profile.k && map.nodes.size > 0;',
     by: [unit('data-path/test')],
   },
   {
