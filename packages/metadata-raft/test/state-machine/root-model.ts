@@ -123,7 +123,9 @@ export class RootModel {
   }
 
   #commitIdentities(args: Args<'CommitIdentities'>, index: number): unknown {
-    const accounts = args.changes
+    // A change that a later one of the same command undoes concerns no account.
+    const last = new Map(args.changes.map((change) => [`${change.kind}/${change.name}`, change]));
+    const accounts = [...last.values()]
       .flatMap(({ kind, name, record }) => [record, this.identities.get(`${kind}/${name}`)?.record])
       .filter((record) => record != null)
       .map((record) => ('accountId' in record ? record.accountId : ''));
