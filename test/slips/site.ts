@@ -196,7 +196,9 @@ export class Site {
 
   async #retry(zone: Zone, request: (client: S3) => Promise<unknown>): Promise<void> {
     const client = this.client(zone);
-    await soon(PATIENCE_MS, async () => void (await request(client)));
+    await soon(PATIENCE_MS, async () => {
+      await request(client);
+    });
     client.destroy();
   }
 

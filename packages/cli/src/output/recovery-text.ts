@@ -18,6 +18,11 @@ export function renderRecoveryPlan(plan: RecoveryPlan): string[] {
     `new recovery epoch: ${recovery.epoch}`,
     '',
     ...renderLoss(recovery),
+    ...(plan.isRootBehind
+      ? [
+          'WARNING: root is older than the objects; those that need its later changes cannot be read',
+        ]
+      : []),
     ...damagedGroups.map(
       (group) => `WARNING: this replica of ${group} is damaged; a backup may be the better source`,
     ),

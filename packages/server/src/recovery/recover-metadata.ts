@@ -9,6 +9,9 @@ import { parseServerConfig } from '../server-config';
 import { readState, replicaIn } from '../server-state';
 import { beginRecovery, inspect, nextRecovery, requireSurvivor } from './recovery-step';
 
+/** `root` gets an entry within a second after objects have changed, if the replica keeps up. */
+const ROOT_BEHIND_MS_MAX = 5_000;
+
 /** What a recovery on one stopped server would do. */
 export interface RecoveryPlan {
   readonly recovery: Recovery;
@@ -20,6 +23,8 @@ export interface RecoveryPlan {
   readonly asked: readonly string[];
   /** The groups of which the survivor has lost entries, or differs from its peers. */
   readonly damagedGroups: readonly string[];
+  /** True when objects may need buckets, keys or placement groups that `root` does not have yet. */
+  readonly isRootBehind: boolean;
   /** Carries the plan out. Returns the next steps, for the operator. */
   readonly confirm: () => Promise<string[]>;
 }
@@ -49,12 +54,14 @@ export async function planRecovery(sources: ConfigSources): Promise<RecoveryPlan
   const ends = await inspect(survivor);
   const recovery = nextRecovery(survivor, ends, null);
   const members = state.cluster.metadataPeers.map(({ nodeId }) => nodeId);
+  const [rootMs = 0, ...indexTimes] = recovery.points.map(({ timeMs }) => timeMs);
   return {
     recovery,
     survivor: state.metadataId,
     lostNodes: members.filter((nodeId) => nodeId !== state.metadataId),
     asked: survivor.answers.asked,
     damagedGroups: ends.filter(({ isDamaged }) => isDamaged).map(({ group }) => group),
+    isRootBehind: Math.max(...indexTimes) > rootMs + ROOT_BEHIND_MS_MAX,
     confirm: () => beginRecovery(survivor, recovery),
   };
 }

@@ -30,8 +30,7 @@ export const TOPOLOGY_COMMANDS = {
       }
     }
 
-    const { recoveryEpoch } = state.counters;
-    const up = { ...node, state: 'up', ...(recoveryEpoch > 0 && { recoveryEpoch }) } as const;
+    const up = { ...node, state: 'up', ...epochField(state.counters) } as const;
     if (!isDeepStrictEqual(known, up)) state.put('node', nodeId, up);
     const present = new Set(disks.map(({ diskId }) => diskId));
     for (const disk of [...state.all('disk')]) {
@@ -146,6 +145,10 @@ export const TOPOLOGY_COMMANDS = {
     state.put('settings', '', { ...settings, zones });
   },
 } satisfies Partial<RootHandlers>;
+
+function epochField({ recoveryEpoch }: RootState['counters']): { recoveryEpoch?: number } {
+  return recoveryEpoch === 0 ? {} : { recoveryEpoch };
+}
 
 function isKnown(state: RootState, scope: IntentScope, name: string): boolean {
   if (scope === 'zone') return state.map().settings.zones.includes(name);
