@@ -110,3 +110,24 @@ tests:
               runbook_url: docs/operations/failures.md
               summary: 5% of S3 requests in r fail with 5xx
               action: By operation and gateway on the dashboard; the gateway logs have the causes.
+
+  - name: an old backup counts only with a schedule
+    interval: 1m
+    input_series:
+      - series: 'azimuth_backup_age_seconds{region="r"}'
+        values: '11000+60x20'
+      - series: 'azimuth_backup_interval_seconds{region="r"}'
+        values: '3600x20'
+      - series: 'azimuth_backup_age_seconds{region="off"}'
+        values: '11000+60x20'
+      - series: 'azimuth_backup_interval_seconds{region="off"}'
+        values: '0x20'
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AzimuthBackupOld
+        exp_alerts:
+          - exp_labels: { severity: warning, region: r }
+            exp_annotations:
+              runbook_url: docs/operations/backup.md
+              summary: The last verified backup of the metadata is older than three intervals
+              action: '`azimuth backup list` says why the last attempt has failed.'

@@ -89,8 +89,8 @@ it('leaves no byte and no key in clear, through the rotation of the keys below t
   expect(await server.azimuth('kms', 'rewrap')).toContain('16 re-wrapped, 0 failed');
   await server.restart({}, 'SIGKILL');
   await expectAllObjects();
-  await server.azimuth('kms', 'backup', 'keyring.json');
-  expect(await server.azimuth('kms', 'restore', 'keyring.json')).toContain('restored 0 keys');
+  await server.azimuth('backup', 'create');
+  expect(await server.azimuth('kms', 'restore')).toContain('restored 0 keys');
 
   await kms.disableKey({ KeyId });
   await soon(5_000, () =>

@@ -1,10 +1,14 @@
 /** The ways back from a lost majority. Each begins and ends with three running servers. */
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { existsSync, readdirSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 
 import type { ResultOf } from '@azimuth/admin';
+import { systemClock } from '@azimuth/common';
 
+import { soon } from '../chaos/eventually';
 import { othersOf } from './scenarios';
 import type { Drill } from './scenarios';
 import { ZONES } from './site';
@@ -12,6 +16,7 @@ import type { Site, Zone } from './site';
 
 export const RECOVERIES = new Map<string, (drill: Drill) => Promise<void>>([
   ['two-metadata-lost', twoMetadataLost],
+  ['all-metadata-lost', allMetadataLost],
   ['lost-nodes-return', (drill) => lostNodesReturn(drill, 'survivor')],
   ['lost-nodes-return-first', (drill) => lostNodesReturn(drill, 'lost')],
   ['newer-replica-turns-up', newerReplicaTurnsUp],
@@ -56,6 +61,71 @@ async function twoMetadataLost({ site, note }: Drill): Promise<void> {
   for (const each of undo) each();
   await site.startAll(lost);
   await finish(site, survivor);
+}
+
+/**
+ * All data directories are lost, and with them the cluster secret. So is the disk of one zone. The
+ * operator has the root key, and restores on a machine whose own copy of the backup has rotted.
+ */
+async function allMetadataLost({ site, note }: Drill): Promise<void> {
+  const first = site.pick(ZONES);
+  const [helper, burnt] = othersOf(first) as [Zone, Zone];
+  note(`${first} restores, ${helper} serves its copy, ${burnt} has lost its disk too`);
+  await site.stop(...ZONES);
+  await Promise.all(ZONES.map((zone) => site.start(zone, [], EAGER)));
+  await site.waitUntilProtected();
+  const rootKey = (await site.run(first, 'server', 'root-key')).trim();
+  await site.run(first, 'backup', 'create');
+  const deleted = await site.writeUnlocked(first, 'kept');
+  await site.write(helper);
+  assert.match(await site.run(first, 'backup', 'create'), /verified .* on 3 disks/);
+  await site.deleteVersion(helper, deleted);
+  const { Key: lostKey } = await site.writeUnlocked(helper, 'lost');
+  await soon(60_000, async () =>
+    assert.match(await site.run(first, 'status'), /kept for backups: [1-9]/),
+  );
+  await site.stop(...ZONES);
+
+  for (const zone of ZONES) site.replace(zone, 'data', null);
+  site.replace(burnt, 'disk', null);
+  const copy = join(site.path(first, 'disk'), 'backups');
+  for (const name of readdirSync(copy).filter((each) => each.startsWith('chunk')))
+    truncateSync(join(copy, name), 10);
+  const settings = (zone: Zone): string[] => {
+    const { port } = site.server(zone);
+    return ['--disks', site.path(zone, 'disk'), '--host', '127.0.0.1', '--port', `${port}`];
+  };
+  const restore = ['backup', 'restore', '--yes', ...settings(first)];
+  site.env.AZIMUTH_CLUSTER_SECRET = randomBytes(32).toString('hex');
+  await assert.rejects(site.run(first, ...restore), /needs another root key/);
+  Object.assign(site.env, { AZIMUTH_ROOT_KEY: rootKey });
+  await assert.rejects(site.run(first, ...restore), /is damaged/);
+  assert.deepEqual(readdirSync(site.path(first, 'data')), []);
+
+  const serving = site.spawn(helper, 'backup', 'serve', ...settings(helper));
+  try {
+    await once(serving.stdout, 'data');
+    restore.push('--from', site.path(first, 'disk'), `azimuth://${site.server(helper).address}`);
+    const killed = site.spawn(first, ...restore);
+    const ended = once(killed, 'exit');
+    while (killed.exitCode === null && !existsSync(join(site.path(first, 'metadata'), 'snapshots')))
+      await systemClock.sleep(1);
+    killed.kill('SIGKILL');
+    assert.deepEqual(await ended, [null, 'SIGKILL']);
+    await assert.rejects(site.start(first));
+    assert.match(await site.run(first, ...restore), /set-aside/);
+  } finally {
+    serving.kill();
+  }
+  await once(serving, 'exit');
+  await site.start(first);
+  for (const zone of [helper, burnt])
+    await site.run(zone, 'server', 'declare-lost', site.path(zone, 'data'));
+  await comeBack(site, [helper, burnt]);
+  await site.requireMissing(first, lostKey);
+  await finish(site, first);
+  assert.match(await site.run(first, 'backup', 'create'), /on 3 disks|nothing has changed/);
+  await site.run(first, 'backup', 'verify');
 }
 
 /**
@@ -139,13 +209,13 @@ async function requireLossReported(site: Site, zone: Zone): Promise<void> {
 }
 
 /** Starts the other servers after a recovery or a restore, and waits for three voters. */
-export async function comeBack(site: Site, zones: readonly Zone[]): Promise<void> {
+async function comeBack(site: Site, zones: readonly Zone[]): Promise<void> {
   await site.startAll(zones, ZONES);
   await site.waitUntilProtected();
 }
 
 /** Checks the hold and the mark in the lock trail, ends the hold, and writes again. */
-export async function finish(site: Site, zone: Zone): Promise<void> {
+async function finish(site: Site, zone: Zone): Promise<void> {
   await site.waitUntilProtected();
   assert.match(await site.run(zone, 'status'), /DELETION IS ON HOLD/);
   assert.match(await site.run(zone, 'audit', 'verify'), /a recovery at[^]*is intact/);

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import { cpSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +7,7 @@ import { join } from 'node:path';
 import { S3 } from '@aws-sdk/client-s3';
 import { systemClock } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
-import { freePort, runProgram, ServerProcess } from '@azimuth/testkit';
+import { freePort, PROGRAM, runProgram, ServerProcess } from '@azimuth/testkit';
 
 import { soon } from '../chaos/eventually';
 
@@ -104,6 +105,12 @@ export class Site {
   /** Runs a command of `azimuth` for the data directory of a server. Returns its output. */
   run(zone: Zone, ...args: string[]): Promise<string> {
     return runProgram([...args, '--data', this.path(zone, 'data')], this.env);
+  }
+
+  /** As `run`, for a command that the caller ends. */
+  spawn(zone: Zone, ...args: string[]) {
+    const all = [PROGRAM, ...args, '--data', this.path(zone, 'data')];
+    return spawn(process.execPath, all, { env: this.env });
   }
 
   /** Takes a snapshot of machines, as a hypervisor does. Returns its folder. */

@@ -1,3 +1,5 @@
+export { backUpElsewhere } from './backups/back-up-elsewhere';
+export type { BackupStatus } from './backups/backup-operations';
 export type { PreviewLine } from './buckets/lifecycle-preview';
 export type { LifecycleStatus } from './buckets/lifecycle-status';
 export { requireRootKey, VIEW_POLL_MS } from './cluster-access';

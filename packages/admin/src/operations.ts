@@ -3,6 +3,7 @@ import type { Clock } from '@azimuth/common';
 
 import { AUDIT_OPERATIONS } from './audit/audit-operations';
 import { TRAIL_OPERATIONS } from './audit/trail-operations';
+import { BACKUP_OPERATIONS } from './backups/backup-operations';
 import { BUCKET_OPERATIONS } from './buckets/bucket-operations';
 import { INVENTORY_OPERATIONS } from './buckets/inventory-operations';
 import { LIMIT_OPERATIONS } from './buckets/limit-operations';
@@ -42,6 +43,7 @@ const TABLE = {
   ...TRAIL_OPERATIONS,
   ...KEY_OPERATIONS,
   ...JOB_OPERATIONS,
+  ...BACKUP_OPERATIONS,
 };
 
 export type OperationName = keyof typeof TABLE;

@@ -1,5 +1,8 @@
+import { openDisks } from '@azimuth/backup';
+import type { DiskStore } from '@azimuth/backup';
 import { StorageStubs } from '@azimuth/clients';
 import { lookUp } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
 import type {
   ListFindingsResponse,
@@ -116,6 +119,15 @@ export class StorageInspector {
       stub.GetStatistics({}, ...rest),
     );
     return answer?.openUploads ?? 0;
+  }
+
+  /** The backups on the node's disks. @throws StoreError when the node does not answer */
+  backupsOf(
+    node: StorageNodeEntry,
+    clock: Clock,
+    signal: AbortSignal,
+  ): Promise<readonly DiskStore[]> {
+    return openDisks(this.#stubs.of(node), clock, signal);
   }
 
   close(): void {

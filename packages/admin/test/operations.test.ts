@@ -40,10 +40,6 @@ describe('the table of operations', () => {
     if (/^(Get|List|Explain|Preview)/.test(name)) expect(isReadOnly).toBe(true);
     expect(z.toJSONSchema(input, { io: 'input' })).toMatchObject({ additionalProperties: false });
   });
-
-  it('gives a read-only operator no key material', () => {
-    expect(OPERATIONS.get('BackUpKeyring')?.isReadOnly).toBe(false);
-  });
 });
 
 describe('a refused call changes nothing', () => {
@@ -58,6 +54,7 @@ describe('a refused call changes nothing', () => {
   it.each<[string, object]>([
     ['setQuota', { name: bucket, bytes: 1 }],
     ['constructor', {}],
+    ['ConfigureBackups', { everyMinutes: 1, keepMinutes: 1_000 }],
     ['SetQuota', { name: bucket }],
     ['SetQuota', { name: bucket, bytes: -1 }],
     ['SetQuota', { name: bucket, bytes: '1' }],
@@ -108,7 +105,8 @@ it('returns JSON values without secrets, and a read-only operation commits nothi
     ['FollowBucket', { bucket, consumer: 'mine', once: true }],
     ['RecountUsage', { bucket }],
     ['RotateKey', { key: story.keyId }],
-    ['BackUpKeyring', {}],
+    ['ConfigureBackups', { everyMinutes: 30 }],
+    ['ListBackups', {}],
     ['AddZone', { zone: 'c' }],
     ['FailOver', { to: 'east' }],
     ['GetStatus', {}],

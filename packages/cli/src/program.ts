@@ -11,6 +11,7 @@ import { Command } from 'commander';
 import { CliCommand } from './cli-command';
 import type { CliContext } from './cli-context';
 import { auditCommand } from './commands/audit/audit';
+import { backupCommand } from './commands/backup';
 import { bucketCommand, lifecycleCommand } from './commands/buckets/bucket';
 import { inventoryCommand } from './commands/buckets/inventory';
 import { quotaCommand, rateLimitCommand } from './commands/buckets/limits';
@@ -68,6 +69,7 @@ export function createProgram(context: CliContext): Command {
     jobsCommand(context),
     recoveryCommand(context),
   );
+  add('Change the cluster:', backupCommand(context));
   add(BUCKETS, bucketCommand(context), lifecycleCommand(context));
   add(BUCKETS, quotaCommand(context), rateLimitCommand(context));
   add(BUCKETS, notificationCommand(context), inventoryCommand(context), auditCommand(context));

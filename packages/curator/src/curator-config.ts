@@ -12,6 +12,8 @@ export const curatorConfigSchema = z.object({
   ...KEY_SERVER_SHAPE,
   /** Pause after each piece of work, as a multiple of the work's duration. */
   tranquility: z.coerce.number().min(0).max(100).default(0.25),
+  /** The same for backups. At 4, a backup works for a fifth of the time. */
+  backupTranquility: z.coerce.number().min(0).max(100).default(4),
   /** Memory for stripes that are rebuilt or copied at the same time. */
   arenaBytes: z.coerce
     .number()

@@ -1,3 +1,4 @@
+import type { BackupContext, DiskOpener } from '@azimuth/backup';
 import { indexGroupsOf, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import type { ClusterView, MetadataClient, StorageClient } from '@azimuth/clients';
 import type { Clock, FairSemaphore, Logger, Pace, Random, Throttle } from '@azimuth/common';
@@ -6,6 +7,7 @@ import type { ObjectKeys } from '@azimuth/encryption';
 import type { Codec } from '@azimuth/erasure';
 import type { PlacementGroup } from '@azimuth/placement';
 
+import type { BackupHolds } from './backups/backup-holds';
 import type { CuratorConfig } from './curator-config';
 import type { CuratorMetrics } from './curator-metrics';
 import type { RepairProgress } from './repair/repair-progress';
@@ -32,6 +34,13 @@ export interface CuratorContext {
   /** Limits the repair traffic of the whole cluster. */
   readonly repairPace: Pace;
   readonly progress: RepairProgress;
+  /** What only backups use. */
+  readonly backups: {
+    readonly metadata: BackupContext['metadata'];
+    readonly openDisks: DiskOpener;
+    readonly tranquility: number;
+  };
+  readonly holds: BackupHolds;
   /** The zone of this curator. */
   readonly zone: string;
   /** The name of this curator as the holder of the lease. */

@@ -7,6 +7,8 @@ import type { PlacementGroup } from '@azimuth/placement';
 import { OUTBOX_KIND_NAMES } from '@azimuth/records';
 import type { IndexQueries } from '@azimuth/records';
 
+import { runBackups } from './backups/run-backups';
+import { watchBackups } from './backups/watch-backups';
 import { USAGE_SCAN } from './buckets/bucket-usage';
 import { ENCRYPTION_JOBS } from './buckets/encryption-scans';
 import { finishBucketDeletions } from './buckets/finish-bucket-deletion';
@@ -79,6 +81,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
   const backfills = new Backfills();
   const reporter = new ProgressReporter();
   const { reconcileIntervalMs } = settings;
+  const sinceMs = shared.leaderNowMs();
   return [
     job('repair', 1_000, (c) => repairOutbox(c, repairs)),
     // What is missing must show also while nothing is repaired.
@@ -110,6 +113,8 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     scans('lifecycle', 1_000, (c) => passes.due(c)),
     job('restores', 1_000, settleRestores),
     job('retire', 5_000, (c) => retireGroups(c, sealed)),
+    job('backup', 2_000, (c) => runBackups(c, sinceMs)),
+    job('backup-watch', 10_000, (c) => watchBackups(c, sinceMs)),
     job('count', 2_000, countOutboxes),
     job('replication-lag', 5_000, (c) => measureReplication(c, replicated())),
   ];

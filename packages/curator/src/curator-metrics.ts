@@ -8,6 +8,7 @@ export function createCuratorMetrics(registry: Registry) {
   const { gauge } = metricsIn(registry, 'azimuth_');
   return {
     lifecycle: createLifecycleMetrics(registry),
+    backup: createBackupGauges(registry),
     replication: createReplicationGauges(registry),
     isLeader: gauge('curator_is_leader', '1 while this curator holds the lease.'),
     shardsRebuilt: counter('shards_rebuilt_total', 'Shards rebuilt and verified.'),
@@ -45,6 +46,21 @@ export function createCuratorMetrics(registry: Registry) {
     ),
     missingShards: gauge('missing_shards', 'Shards known to be missing.'),
   };
+}
+
+function createBackupGauges(registry: Registry) {
+  const { gauge } = metricsIn(registry, 'azimuth_backup_');
+  const gauges = {
+    ageSeconds: gauge('age_seconds', 'Age of the last verified backup on the storage disks.'),
+    intervalSeconds: gauge('interval_seconds', 'Time between two backups; 0 without a schedule.'),
+    zonesWithoutCopy: gauge('zones_without_copy', 'Zones that lack a copy of that backup.'),
+    keepsShards: gauge('keeps_shards', '0 when that backup has given up its deleted shards.'),
+    keptBytes: gauge('kept_bytes', 'Size of the deleted shards that are kept for backups.'),
+    keptBytesMax: gauge('kept_bytes_max', 'The bound for that size.'),
+  };
+  // A curator without the lease knows nothing, and 0 would mean a fresh backup.
+  for (const each of Object.values(gauges)) each.remove();
+  return gauges;
 }
 
 function createReplicationGauges(registry: Registry) {

@@ -7,6 +7,7 @@ import { createCodec } from '@azimuth/erasure';
 import { createJobMetrics, JobRunner, Lease } from '@azimuth/jobs';
 import type { Registry } from 'prom-client';
 
+import { BackupHolds } from './backups/backup-holds';
 import type { CuratorConfig } from './curator-config';
 import type { CuratorContext } from './curator-context';
 import { curatorJobs } from './curator-jobs';
@@ -14,7 +15,8 @@ import { createCuratorMetrics } from './curator-metrics';
 import { RepairProgress } from './repair/repair-progress';
 import { WINDOW_BYTES } from './shards/blob-shards';
 
-type Clients = 'metadata' | 'view' | 'storage' | 'control' | 'clock' | 'random' | 'logger';
+type Clients =
+  'metadata' | 'view' | 'storage' | 'control' | 'clock' | 'random' | 'logger' | 'backups';
 type CuratorParts = Pick<CuratorContext, Clients> & { readonly registry: Registry };
 
 /**
@@ -56,6 +58,7 @@ export async function startCurator(
       operationsPerSecond: config.repairOperationsPerSecond,
     }),
     progress: new RepairProgress(),
+    holds: new BackupHolds(parts),
     zone: config.zone,
     holder: config.nodeId,
     rebuilds: new FairSemaphore({
@@ -74,6 +77,7 @@ export async function startCurator(
     metrics.isLeader.set(0);
     // The next holder of the lease exports these. Our last values would keep an alert firing.
     for (const gauge of Object.values(metrics.replication)) gauge.reset();
+    for (const gauge of Object.values(metrics.backup)) gauge.remove();
     metrics.lifecycle.lagSeconds.reset();
   };
   const { rootKey } = shared.keys.kms.keyring;

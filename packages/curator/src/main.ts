@@ -1,8 +1,10 @@
-import { connectCluster, ownProcess, runNode } from '@azimuth/clients';
+import { openDisks } from '@azimuth/backup';
+import { connectCluster, ownProcess, runNode, StorageStubs } from '@azimuth/clients';
 import { parseConfig } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
 
 import { curatorConfigSchema } from './curator-config';
+import type { CuratorContext } from './curator-context';
 import { startCurator } from './curator-service';
 import { createStorageControl } from './storage-control';
 
@@ -21,7 +23,14 @@ export async function runCurator(
     const clients = connectCluster(config, runtime);
     const control = createStorageControl(runtime.tls, config.clusterId);
     runtime.onClose(() => control.close());
-    const curator = await startCurator(config, { ...clients, control }, nodeHost);
+    const stubs = new StorageStubs(runtime.tls, config.clusterId);
+    runtime.onClose(() => stubs.close());
+    const backups: CuratorContext['backups'] = {
+      metadata: clients.metadata,
+      openDisks: (node, signal) => openDisks(stubs.of(node), runtime.clock, signal),
+      tranquility: config.backupTranquility,
+    };
+    const curator = await startCurator(config, { ...clients, control, backups }, nodeHost);
     runtime.onClose(() => curator.close());
     return curator;
   });

@@ -16,8 +16,9 @@ export async function* outboxPages(
   { metadata, signal }: CuratorContext,
   indexGroup: string,
   kind: OutboxKind,
+  afterId: string | null = null,
 ): AsyncGenerator<readonly OutboxEntry[]> {
-  const query = { kind, afterId: null as string | null, limit: OUTBOX_PAGE_ENTRIES };
+  const query = { kind, afterId, limit: OUTBOX_PAGE_ENTRIES };
   do {
     const page = await metadata.queryIndex(indexGroup, 'ListOutbox', { ...query }, { signal });
     if (page.entries.length > 0) yield page.entries;

@@ -50,7 +50,7 @@ describe('startCurator', () => {
     cluster.map = metadata.view.map();
     const start = async (nodeId: string): Promise<Registry> => {
       const registry = new Registry();
-      const { storage, control, random } = cluster.context();
+      const { storage, control, random, backups } = cluster.context();
       const common = { clock, random, logger: silentLogger, registry };
       const config = curatorConfigSchema.parse({
         clusterId: settings.clusterId,
@@ -60,7 +60,7 @@ describe('startCurator', () => {
         metadataPeers: [{ nodeId: 'm', zone: 'a', host: 'unused', port: 1 }],
         arenaBytes: 16 * 1024 * 1024,
       });
-      const parts = { ...common, metadata, view: metadata.view, storage, control };
+      const parts = { ...common, metadata, view: metadata.view, storage, control, backups };
       services.push(await startCurator(config, parts));
       return registry;
     };

@@ -33,6 +33,7 @@ import type {
 import { TEST_ROOT_KEY } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 
+import { BackupHolds } from '../src/backups/backup-holds';
 import type { CuratorContext, CuratorSettings } from '../src/curator-context';
 import { createCuratorMetrics } from '../src/curator-metrics';
 import { RepairProgress } from '../src/repair/repair-progress';
@@ -237,6 +238,12 @@ export class FakeCluster {
       throttle: new Throttle(clock, 0),
       repairPace: new Pace(clock, { bytesPerSecond: 1e12, operationsPerSecond: 1e9 }),
       progress: this.progress,
+      backups: {
+        metadata: this.#metadata() as never,
+        openDisks: () => Promise.resolve([]),
+        tranquility: 0,
+      },
+      holds: new BackupHolds({ metadata: this.#metadata(), view: this.#view() }),
       zone: 'a',
       holder: 'curator-1',
       rebuilds: new FairSemaphore({ permits: 4, waitingMax: 1_000 }),

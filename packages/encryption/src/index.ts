@@ -7,5 +7,5 @@ export { Keyring, keyNotFound, requireEnabled } from './keyring';
 export type { KeyRecord } from './keyring';
 export { kmsContextOf, ObjectKeys } from './object-keys';
 export type { DecryptGuard, Envelope, Wrapping } from './object-keys';
-export { RootKey } from './root-key';
+export { fingerprintOf, RootKey } from './root-key';
 export { awaitedRootKey, ROOT_KEY_REPORT_MS, watchRootKey } from './watch-root-key';

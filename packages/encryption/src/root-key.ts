@@ -81,6 +81,6 @@ export class RootKey {
 }
 
 /** Names a key in messages and records. It reveals nothing of 32 random bytes. */
-function fingerprintOf(key: Buffer): string {
+export function fingerprintOf(key: Buffer): string {
   return createHash('sha256').update('azimuth root key').update(key).digest('hex').slice(0, 16);
 }

@@ -12,3 +12,4 @@ export { queryIndex } from './state-machine/index/index-queries';
 export { MemoryKeyValueStore } from './state-machine/engine/memory-key-value-store';
 export { RootCommandSet } from './state-machine/root/root-commands';
 export { queryRoot } from './state-machine/root/root-queries';
+export { openSnapshots } from './server/node-storage';

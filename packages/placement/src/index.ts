@@ -11,6 +11,7 @@ export {
   regionStateOf,
   shardCount,
   SHARDS_PER_BLOB_MAX,
+  zonesInService,
 } from './cluster-map';
 export type {
   BlobId,

@@ -224,5 +224,12 @@ export type {
   WatchResult,
 } from './session';
 export { decodeRequest } from './session-request';
-export type { MetadataIntent, NodeHeartbeat, SessionRequest } from './session-request';
+export type {
+  MetadataIntent,
+  NodeHeartbeat,
+  SessionRequest,
+  SnapshotRequest,
+} from './session-request';
 export type { DocumentKind } from './cluster/document-kind';
+export { BACKUP_DOCUMENT } from './cluster/backup-records';
+export type { LentSnapshot } from './cluster/backup-records';

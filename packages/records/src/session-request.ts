@@ -55,6 +55,19 @@ const heartbeat = z.object({
   isStopping: z.boolean().optional(),
 });
 
+/** A backup borrows the snapshots of one node under an id of its choice, and reads their files. */
+export type SnapshotRequest = Infer<typeof snapshotRequest>;
+const snapshotRequest = z.object({
+  kind: z.literal('snapshot'),
+  loanId: hexId,
+  step: z.discriminatedUnion('action', [
+    // The answer is a `LentSnapshot` that includes the entry `indexMin`.
+    z.object({ action: z.literal('lend'), group: text, indexMin: count }),
+    z.object({ action: z.literal('read'), group: text, fileId: text, offsetBytes: count.int() }),
+    z.object({ action: z.literal('release') }),
+  ]),
+});
+
 /**
  * A request in a frame of `azimuth.metadata.v1.Metadata/Session`, encoded by `codec.ts`. A client
  * may send it to any metadata node. A node that is not the leader of the group answers NOT_LEADER
@@ -102,6 +115,7 @@ const requestSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('skip'), group: text, index: count, term: count }),
   // From an operator to the root leader.
   z.object({ kind: z.literal('intent'), intent, isDryRun: z.boolean() }),
+  snapshotRequest,
 ]);
 
 /**

@@ -8,8 +8,8 @@ export {
 export { declareLost } from './declare-lost';
 export { planRecovery } from './recovery/recover-metadata';
 export type { RecoveryPlan } from './recovery/recover-metadata';
-export { checkRestore, restoreMetadata } from './recovery/restore-metadata';
-export type { RestoreSource } from './recovery/restore-metadata';
+export { openPlace, openPlaces, rootKeyOf, serveBackups } from './recovery/backup-places';
+export { planRestore } from './recovery/restore-backup';
 export { ROLES, startRole } from './roles';
 export { checkSettingNames } from './setting-names';
 export type { NodeRole } from './roles';

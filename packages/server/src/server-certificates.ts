@@ -29,7 +29,10 @@ interface Certificates {
 export type Issue = (identity: PeerIdentity) => Promise<TlsMaterial>;
 
 /** Returns a function that issues certificates which all servers with the secret trust. */
-export async function openIssuer({ authoritySeeds }: ClusterKeys, clock: Clock): Promise<Issue> {
+export async function openIssuer(
+  { authoritySeeds }: Pick<ClusterKeys, 'authoritySeeds'>,
+  clock: Clock,
+): Promise<Issue> {
   const authorities = await Promise.all(authoritySeeds.map((seed) => deriveAuthority(seed, clock)));
   const caPem = Buffer.from(authorities.map(({ certPem }) => certPem).join('\n'));
   const signer = required(authorities[0], 'authority');

@@ -12,7 +12,7 @@ import * as z from 'zod';
 
 import { ROLES } from './roles';
 
-const DEFAULT_PORT = 9000;
+export const DEFAULT_PORT = 9000;
 /** The ports of a server, as distances from its S3 port. */
 export const PORT_OFFSETS = { s3: 0, metadata: 1, storage: 2, shards: 3, admin: 4 } as const;
 

@@ -12,3 +12,5 @@ export type { ShardReader, ShardUpload, ShardVerdict } from './store/shard-store
 export { silentObserver } from './store/store-observer';
 export { runStorage } from './main';
 export { storageConfigSchema } from './storage-config';
+export { BackupDisk } from './backups/backup-disk';
+export { backupRegistration } from './backups/backup-service';

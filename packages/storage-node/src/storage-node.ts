@@ -2,12 +2,13 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import type { MetadataClient, NodeRuntime } from '@azimuth/clients';
-import { CrashLoopDetector, listenHostOf, startService } from '@azimuth/common';
+import { CrashLoopDetector, listenHostOf, startService, StoreError } from '@azimuth/common';
 import type { Logger, Service } from '@azimuth/common';
 import { JobRunner } from '@azimuth/jobs';
 import { startRpcServer } from '@azimuth/rpc';
 
-import { openDiskIdentity } from './disk/disk-identity';
+import { BackupDisk } from './backups/backup-disk';
+import { openDiskIdentity, readDiskIdentity } from './disk/disk-identity';
 import { requireDistinctDisks } from './disk/distinct-disks';
 import { faultyDisk } from './disk/faulty-disk';
 import { FileDisk } from './disk/file-disk';
@@ -139,6 +140,16 @@ async function openDisk(
   const disk = faults === null ? fileDisk : faultyDisk(fileDisk, { faults, clock });
   const identity = await openDiskIdentity(disk, settings, random);
   const { diskId } = identity;
+  const { lowSpaceBytes, diskCapacityBytes: capacityBytes } = settings;
+  const backups: BackupDisk = new BackupDisk(diskId, path, async () => {
+    const statistics = store.statistics();
+    // Without its mount, the directory is on another file system, which backups must not fill.
+    if ((await readDiskIdentity(disk))?.diskId !== diskId)
+      throw new StoreError('DISK_UNKNOWN', { diskId });
+    const leftBytes = (capacityBytes ?? Infinity) - statistics.usedBytes - backups.usedBytes;
+    const freeBytes = Math.min((await disk.freeSpace()).freeBytes, leftBytes) - lowSpaceBytes;
+    return { capacityBytes: statistics.capacityBytes, freeBytes };
+  });
   const options: SegmentStoreOptions = {
     ...settings,
     ...wiring,
@@ -146,7 +157,7 @@ async function openDisk(
     identity,
     indexBackend: new LevelIndexBackend(join(path, 'index')),
     observer: metrics.observerOf(diskId),
-    space: { lowSpaceBytes: settings.lowSpaceBytes, capacityBytes: settings.diskCapacityBytes },
+    space: { lowSpaceBytes, capacityBytes, otherBytes: () => backups.usedBytes },
   };
   const starts = new CrashLoopDetector(join(path, 'index.starts'), { clock, logger });
   const store = await openStoreOf(options, starts, () => metrics.onIndexDiscarded(diskId));
@@ -157,7 +168,7 @@ async function openDisk(
   };
   const scrubber = new Scrubber(store, { pace, disk, clock, logger });
   logger.info({ diskId, path, ...store.statistics() }, 'disk opened');
-  return { store, scrubber, starts };
+  return { store, backups, scrubber, starts };
 }
 
 function startMaintenance(

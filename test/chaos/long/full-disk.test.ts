@@ -37,6 +37,8 @@ describe('full disks and garbage', () => {
     cluster = await startDevCluster({
       args: OVERRIDES.flatMap((override) => ['--config-override', override]),
     });
+    // A backup would keep the shards that this test counts.
+    await cluster.azimuth('backup', 'configure', '--every', '0');
     client = makeClient(cluster, 3);
     await client.send(new CreateBucketCommand({ Bucket: BUCKET }));
   }, 180_000);

@@ -97,6 +97,8 @@ describe('objects of class ONEZONE_IA', () => {
     ];
     const args = overrides.flatMap((override) => ['--config-override', override]);
     cluster = await startDevCluster({ args });
+    // A backup would keep the old shards, for which a drain waits.
+    await cluster.azimuth('backup', 'configure', '--every', '0');
     client = clientOf('b');
     await client.send(new CreateBucketCommand({ Bucket }));
     await eventually('each zone has groups of its own', 60_000, async () =>

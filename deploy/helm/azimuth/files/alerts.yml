@@ -229,3 +229,23 @@ groups:
           runbook_url: docs/operations/audit.md
           summary: '{{ $labels.report }}: {{ $labels.outcome }}'
           action: Search the logs of the gateways for "cannot deliver" and "cannot write an inventory".
+
+  - name: azimuth-backups
+    rules:
+      - alert: AzimuthBackupOld
+        expr: azimuth_backup_age_seconds > 3 * (azimuth_backup_interval_seconds > 0)
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/operations/backup.md
+          summary: The last verified backup of the metadata is older than three intervals
+          action: '`azimuth backup list` says why the last attempt has failed.'
+
+      - alert: AzimuthBackupWeak
+        expr: (azimuth_backup_zones_without_copy > 0 or azimuth_backup_keeps_shards == 0) and azimuth_backup_interval_seconds > 0
+        for: 3h
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/operations/backup.md
+          summary: The last backup lacks a copy in a zone, or has given up its deleted shards
+          action: Run `azimuth backup list`. Add disks, or raise the bound for deleted shards.

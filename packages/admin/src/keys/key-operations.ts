@@ -1,4 +1,5 @@
 /** The operator's side of the keyring. Clients use `aws kms`. */
+import { restoreKeyring } from '@azimuth/backup';
 import { invalidArgument } from '@azimuth/common';
 import { keyNotFound, Keyring } from '@azimuth/encryption';
 import type { KeyRecord } from '@azimuth/encryption';
@@ -6,6 +7,7 @@ import { defaultKeyPolicy } from '@azimuth/identity';
 import type { EncryptionProgress } from '@azimuth/records';
 import * as z from 'zod';
 
+import { openOnDisks } from '../backups/backup-operations';
 import { bucketNamed, countStoredVersions } from '../buckets/bucket-records';
 import { scanBucket } from '../buckets/scan-bucket';
 import { requireRootKey } from '../cluster-access';
@@ -13,7 +15,6 @@ import { reads, text, writes } from '../operation';
 import type { Call } from '../operation';
 import { changeIdentities } from './change-identities';
 import { keyImpact } from './key-impact';
-import { backUpKeyring, restoreKeyring } from './keyring-backup';
 import { resealSecrets } from './reseal-secrets';
 
 /** The id of a key of any account, its ARN or an alias. */
@@ -75,18 +76,15 @@ export const KEY_OPERATIONS = {
     );
     return { removed };
   }),
-  /** It changes nothing, but a read-only operator must not get key material, even sealed. */
-  BackUpKeyring: writes({}, async (call) => {
-    const keyring = new Keyring(call);
-    const backup = backUpKeyring(keyring, await requireRootKey(call));
-    return { backup, keys: keyring.keys.all().size };
-  }),
-  RestoreKeyring: writes({ backup: z.string() }, async (call, { backup }) => {
-    await requireRootKey(call);
-    const keyring = new Keyring(call);
-    // The backup may have an earlier root key, which the cluster no longer needs.
-    return { arns: await restoreKeyring(keyring, keyring.rootKey.opening(), backup) };
-  }),
+  /** `keyring` comes from a backup elsewhere. Default: that of the backup `id` on the disks. */
+  RestoreKeyring: writes(
+    { id: text.optional(), keyring: z.string().optional() },
+    async (call, input) => {
+      await requireRootKey(call);
+      const keyring = input.keyring ?? (await openOnDisks(call, input.id)).manifest.keyring;
+      return { arns: await restoreKeyring(new Keyring(call), keyring) };
+    },
+  ),
 };
 
 function keyNamed(call: Call, name: string): KeyRecord {

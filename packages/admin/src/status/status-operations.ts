@@ -2,6 +2,7 @@ import { indexGroupsOf } from '@azimuth/clients';
 import { isDeletionHeld } from '@azimuth/jobs';
 import type { RepairRecord } from '@azimuth/records';
 
+import { backupStatusOf } from '../backups/backup-operations';
 import { collectLifecycle } from '../buckets/lifecycle-status';
 import { ANSWER_TIMEOUT_MS } from '../cluster-access';
 import { jobsOf } from '../job-operations';
@@ -42,6 +43,7 @@ export const STATUS_OPERATIONS = {
       );
       return {
         ...status,
+        backup: status.clusterId === null ? null : backupStatusOf(call),
         lifecycle,
         pausedJobs,
         isDeletionHeld: isDeletionHeld(call.view),

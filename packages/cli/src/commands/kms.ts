@@ -1,12 +1,12 @@
-import { existsSync, readFileSync } from 'node:fs';
-
 import type { ResultOf } from '@azimuth/admin';
-import { counted, StoreError, writeDurably } from '@azimuth/common';
+import { counted } from '@azimuth/common';
 
 import type { Output } from '../admin-session';
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
 import { renderBytes, renderColumns, renderTable } from '../output/table';
+import { FROM, ID, openBackup } from './backup';
+import type { Choice } from './backup';
 
 /** `azimuth kms`: the operator's side of the keyring. Clients use `aws kms`. */
 export function kmsCommand(context: CliContext): CliCommand {
@@ -64,23 +64,17 @@ function addRootKeyCommands(kms: CliCommand): void {
       text: ({ removed }) =>
         `removed ${counted(removed, 'token key')}; the next session gets a new one`,
     });
-  kms
-    .command('backup <file>')
-    .description('write the keyring, sealed by the root key, to a file')
-    .runs(async (admin, { file }: { file: string }) => {
-      const { backup, keys } = await admin.call('BackUpKeyring', {});
-      writeDurably(file, `${backup}\n`);
-      print(`wrote ${counted(keys, 'key')} to ${file}`);
-      print(
-        'The root key is NOT in this file. Without it, nobody can read the file or any object.',
-      );
-    });
-  kms
-    .command('restore <file>')
+  const restore = kms.command('restore');
+  restore
     .description('add the keys of a backup that the keyring lacks')
-    .runs(async (admin, { file }: { file: string }) => {
-      if (!existsSync(file)) throw new StoreError('NOT_FOUND', { file });
-      const { arns } = await admin.call('RestoreKeyring', { backup: readFileSync(file, 'utf8') });
+    .option(...FROM)
+    .option(...ID)
+    .runs(async (admin, { from, id }: Choice) => {
+      const backup = from === undefined ? null : await openBackup(restore, { from, id });
+      const { arns } = await admin.call('RestoreKeyring', {
+        id,
+        keyring: backup?.manifest.keyring,
+      });
       print(`restored ${counted(arns.length, 'key')}; \`aws kms enable-key\` enables them`);
       for (const arn of arns) print(arn);
     });

@@ -22,7 +22,7 @@ export function statusCommand(context: CliContext): CliCommand {
         ...faultsOf(status),
         ...(status.isDeletionHeld ? [HOLD_LINE] : []),
         ...status.pausedJobs.map((name) => `the job ${name} is paused; see \`azimuth jobs\``),
-        ...renderStatus(status, context.clock.wallMs(), status.lifecycle ?? []),
+        ...renderStatus(status, context.clock.wallMs(), status.lifecycle ?? [], status.backup),
       ],
       exitCode: (status) => (servesAllData(status) && faultsOf(status).length === 0 ? 0 : 2),
     });

@@ -1,7 +1,8 @@
-import type { ClusterStatus, LifecycleStatus } from '@azimuth/admin';
+import type { BackupStatus, ClusterStatus, LifecycleStatus } from '@azimuth/admin';
 import { counted } from '@azimuth/common';
 import { OUTBOX_KIND_NAMES, OUTBOX_KINDS } from '@azimuth/records';
 
+import { renderBackupStatus } from './backup-text';
 import { renderDurability } from './durability-text';
 import { renderLifecycle } from './lifecycle-text';
 import { renderRepair } from './repair-text';
@@ -15,6 +16,7 @@ export function renderStatus(
   status: ClusterStatus,
   nowMs: number,
   lifecycle: readonly LifecycleStatus[] = [],
+  backup: BackupStatus | null = null,
 ): string[] {
   const { whole, degraded, reduced } = status.placementGroups;
   const { backlog, outages, slots, shardsMissing } = status;
@@ -52,6 +54,7 @@ export function renderStatus(
     ...(status.durability === null ? [] : [...renderDurability(status.durability), '']),
     ...renderLifecycle(lifecycle),
     ...renderScrub(status.scrub),
+    ...(backup === null ? [] : [...renderBackupStatus(backup, nowMs), '']),
     ...renderFindings(status),
     ...renderVolumes(status),
     `placement groups: ${whole} whole, ${degraded} degraded, ${reduced} reduced`,

@@ -80,7 +80,10 @@ export type WatchingMetadataClient = MetadataClient &
 
 /** Also has the requests that metadata nodes and operators send to metadata nodes. */
 export type MetadataAdministration = WatchingMetadataClient &
-  Pick<SessionMetadataClient, 'follow' | 'lead' | 'changeMembers' | 'skipEntry' | 'intend'>;
+  Pick<
+    SessionMetadataClient,
+    'follow' | 'lead' | 'changeMembers' | 'skipEntry' | 'intend' | 'askNode'
+  >;
 
 export type MembersRequest = Omit<Extract<SessionRequest, { kind: 'members' }>, 'kind'>;
 
@@ -211,6 +214,17 @@ export class SessionMetadataClient implements MetadataClient {
     options?: CallOptions,
   ): Promise<MetadataIntentResult> {
     return this.#ask('root', { kind: 'intent', intent, isDryRun }, options);
+  }
+
+  /** Sends a request to one node, once. @throws StoreError the refusal or failure of that node */
+  async askNode(nodeId: string, request: SessionRequest, timeoutMs: number): Promise<unknown> {
+    const session = this.#sessions.get(nodeId);
+    if (session === undefined) throw new StoreError('UNAVAILABLE', { peer: nodeId });
+    const answer = await session.call(encodeRecord(request), timeoutMs);
+    const response = decodeRecord(answer) as SessionResponse;
+    if (response.ok) return response.result;
+    const { code, detail } = response;
+    throw new StoreError(isStoreErrorCode(code) ? code : 'INTERNAL', detail);
   }
 
   async witnessBlobs(

@@ -1,8 +1,8 @@
 import { isUnreferenced } from '@azimuth/clients';
-import { mapLimited } from '@azimuth/common';
+import { mapLimited, sumOf } from '@azimuth/common';
 import { isDiskReadable, isGivenUp } from '@azimuth/placement';
 import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
-import type { OutboxEntry } from '@azimuth/records';
+import type { BlobRef, OutboxEntry } from '@azimuth/records';
 
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
@@ -17,28 +17,44 @@ const DELETIONS_IN_PARALLEL = 8;
  * a committed entry says that the blob is unreferenced, a grace period has passed by the leader's
  * clock, and a linearizable read confirms it just before the deletion. An entry is acknowledged
  * only when every slot of its group has answered. After a crash in between, the deletion is
- * repeated, which is harmless.
+ * repeated, which is harmless. A blob that a retained backup may name waits for that backup.
  */
 export async function collectGarbage(context: CuratorContext): Promise<void> {
-  for (const indexGroup of indexGroups(context)) {
-    for await (const entries of outboxPages(context, indexGroup, 'garbage')) {
-      const dueMs = context.leaderNowMs() - context.settings.garbageGraceMs;
-      const due = entries.filter(({ createdMs }) => createdMs <= dueMs);
-      await collectPage(context, indexGroup, due);
-      // Entries are sorted by age. After the first entry that is too young, all others are too
-      // young as well.
-      if (due.length < entries.length) break;
-    }
+  for (const indexGroup of indexGroups(context)) await collectGroup(context, indexGroup);
+}
+
+async function collectGroup(context: CuratorContext, indexGroup: string): Promise<void> {
+  const kept = context.holds.garbageOf(indexGroup);
+  let keptBytes = kept.settledBytes;
+  let isSettled = true;
+  for await (const entries of outboxPages(context, indexGroup, 'garbage', kept.afterId)) {
+    const dueMs = context.leaderNowMs() - context.settings.garbageGraceMs;
+    const due = entries.filter(({ createdMs }) => createdMs <= dueMs);
+    const isInBackup = context.holds.blobTest();
+    const held = new Set(due.filter(({ blob, createdMs }) => isInBackup(blob.blobId, createdMs)));
+    const free = due.filter((entry) => !held.has(entry));
+    if ((await collectPage(context, indexGroup, free)) < free.length) isSettled = false;
+    keptBytes += sumOf([...held].map(({ blob }) => shardBytesOf(blob)));
+    kept.totalBytes = Math.max(kept.totalBytes, keptBytes);
+    if (isSettled) [kept.afterId, kept.settledBytes] = [due.at(-1)?.id ?? kept.afterId, keptBytes];
+    // Entries are sorted by age. After the first entry that is too young, all others are too
+    // young as well.
+    if (due.length < entries.length) break;
   }
 }
 
+function shardBytesOf({ sizeBytes, profile: { k, m } }: BlobRef): number {
+  return Math.ceil(sizeBytes / k) * (k + m);
+}
+
+/** Returns the number of entries that are done. */
 async function collectPage(
   context: CuratorContext,
   indexGroup: string,
   due: readonly OutboxEntry[],
-): Promise<void> {
+): Promise<number> {
   const possible = due.filter((entry) => canDelete(context.view.map(), entry));
-  if (possible.length === 0) return;
+  if (possible.length === 0) return 0;
   const resolved = await resolveBlobs(context, possible);
   const deleted = await mapLimited(possible, DELETIONS_IN_PARALLEL, async (entry) => {
     if (!isUnreferenced(resolved, entry.blob.blobId)) {
@@ -59,6 +75,7 @@ async function collectPage(
   const gone = deleted.filter((entry) => entry !== null);
   await acknowledge(context, indexGroup, gone);
   context.metrics.blobsDeleted.inc({ reason: 'garbage' }, gone.length);
+  return gone.length;
 }
 
 /**

@@ -12,24 +12,35 @@ import type { ListedBlob } from '../shards/group-listing';
 
 const DELETIONS_IN_PARALLEL = 4;
 const CANDIDATES_MAX = 100_000;
+const UNSEEN_MS_MAX = 24 * 3_600_000;
 
 /**
  * Old unreferenced blobs by id, with the time when a scan first saw them. Dropping an entry only
  * delays its deletion.
  */
 export class OrphanCandidates {
-  readonly #sinceMs = new Map<string, number>();
+  /** In the order of their last sighting. */
+  readonly #seen = new Map<string, { readonly sinceMs: number; readonly lastMs: number }>();
 
   /** Records that a blob was seen. Returns the time since the first sighting. */
   ageMs(blobId: string, nowMs: number): number {
-    const sinceMs = this.#sinceMs.get(blobId);
-    if (sinceMs !== undefined) return nowMs - sinceMs;
-    if (this.#sinceMs.size < CANDIDATES_MAX) this.#sinceMs.set(blobId, nowMs);
-    return 0;
+    const sinceMs = this.#seen.get(blobId)?.sinceMs ?? nowMs;
+    this.#seen.delete(blobId);
+    if (this.#seen.size >= CANDIDATES_MAX) this.#forgetVanished(nowMs);
+    if (this.#seen.size < CANDIDATES_MAX) this.#seen.set(blobId, { sinceMs, lastMs: nowMs });
+    return nowMs - sinceMs;
+  }
+
+  /** Garbage that was kept for a backup is a candidate too, until its own job deletes it. */
+  #forgetVanished(nowMs: number): void {
+    for (const [blobId, { lastMs }] of this.#seen) {
+      if (nowMs - lastMs < UNSEEN_MS_MAX) return;
+      this.#seen.delete(blobId);
+    }
   }
 
   forget(blobId: string): void {
-    this.#sinceMs.delete(blobId);
+    this.#seen.delete(blobId);
   }
 }
 
@@ -41,6 +52,7 @@ export class OrphanCandidates {
  * - (c) A scan saw this for the first time at least one grace period ago. So this task never
  *   deletes garbage that the outbox still keeps for readers.
  * - (d) A majority of the replicas finds no reference either, each on its own disk.
+ * - (e) No retained backup is older than that first sighting and may name it.
  *
  * Condition (d) is necessary because no committed record marks a blob as an orphan. We only know
  * that a record is absent, and one corrupt byte can hide a record on one replica without an error.
@@ -60,12 +72,14 @@ export async function collectOrphans(
     );
     if (old.length === 0) continue;
     const resolved = await resolveBlobs(context, old);
+    const isInBackup = context.holds.blobTest();
     const suspected = old.filter(({ blob: { blobId } }) => {
       if (!isUnreferenced(resolved, blobId)) {
         candidates.forget(blobId);
         return false;
       }
       const ageMs = candidates.ageMs(blobId, context.clock.monotonicMs());
+      if (isInBackup(blobId, context.leaderNowMs() - ageMs)) return false;
       return ageMs >= context.settings.garbageGraceMs;
     });
     const orphans = await withWitnesses(context, suspected);

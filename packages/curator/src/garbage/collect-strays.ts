@@ -21,17 +21,19 @@ import { withWitnesses } from './collect-orphans';
  *   be committed, and the disk of the slot does not have the shard either.
  *
  * If the disk of the slot should have the shard but does not, the shard is copied there. Disks that
- * are leaving are skipped, because they are removed as a whole.
+ * are leaving are skipped, because they are removed as a whole. Nothing is deleted while a retained
+ * backup may be older than the move.
  */
 export async function collectStrays(context: CuratorContext, group: PlacementGroup): Promise<void> {
   const map = context.view.map();
+  const placedSinceMs = context.holds.placedSinceMs(group, context.leaderNowMs());
   const own = new Set(disksOfGroup(group));
   const foreign = [...map.disks.keys()].filter(
     (diskId) => !own.has(diskId) && leavingIntent(map, diskId) === null,
   );
   for (const diskId of readableDisks(map, foreign)) {
     for await (const page of listGroup(context, group, [diskId])) {
-      await collectPage(context, group, { diskId, page });
+      await collectPage(context, group, { diskId, page }, placedSinceMs);
     }
   }
 }
@@ -40,10 +42,11 @@ async function collectPage(
   context: CuratorContext,
   group: PlacementGroup,
   { diskId, page }: DiskPage,
+  placedSinceMs: number,
 ): Promise<void> {
   const { resolved, inPlace } = await restoreMisplacedShards(context, group, { diskId, page });
   // The copying goes on: a restored map may have slots on the disks that they have left since.
-  if (isDeletionHeld(context.view)) return;
+  if (isDeletionHeld(context.view) || context.holds.keepsStrays(placedSinceMs)) return;
   const old = page.filter(
     ({ blob: { blobId } }) =>
       isUnreferenced(resolved, blobId) &&

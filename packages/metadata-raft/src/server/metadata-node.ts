@@ -304,6 +304,7 @@ export class MetadataNode {
     await this.guard.close();
     await this.#network.client.close();
     await this.#server?.close();
+    this.service.loans.close();
     await this.#driver.close();
     this.#options.local.nodes.silentPeers.clear();
     await this.#closeState();

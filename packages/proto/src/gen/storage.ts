@@ -1,10 +1,15 @@
 import type * as grpc from '@grpc/grpc-js';
 import type { EnumTypeDefinition, MessageTypeDefinition } from '@grpc/proto-loader';
 
+import type { BackupObject as _azimuth_storage_v1_BackupObject, BackupObject__Output as _azimuth_storage_v1_BackupObject__Output } from './azimuth/storage/v1/BackupObject';
+import type { BackupObjectNames as _azimuth_storage_v1_BackupObjectNames, BackupObjectNames__Output as _azimuth_storage_v1_BackupObjectNames__Output } from './azimuth/storage/v1/BackupObjectNames';
+import type { BackupSpace as _azimuth_storage_v1_BackupSpace, BackupSpace__Output as _azimuth_storage_v1_BackupSpace__Output } from './azimuth/storage/v1/BackupSpace';
+import type { BackupSpaces as _azimuth_storage_v1_BackupSpaces, BackupSpaces__Output as _azimuth_storage_v1_BackupSpaces__Output } from './azimuth/storage/v1/BackupSpaces';
 import type { BulkSession as _azimuth_storage_v1_BulkSession, BulkSession__Output as _azimuth_storage_v1_BulkSession__Output } from './azimuth/storage/v1/BulkSession';
 import type { DiskStatistics as _azimuth_storage_v1_DiskStatistics, DiskStatistics__Output as _azimuth_storage_v1_DiskStatistics__Output } from './azimuth/storage/v1/DiskStatistics';
 import type { FailedSource as _azimuth_storage_v1_FailedSource, FailedSource__Output as _azimuth_storage_v1_FailedSource__Output } from './azimuth/storage/v1/FailedSource';
 import type { Finding as _azimuth_storage_v1_Finding, Finding__Output as _azimuth_storage_v1_Finding__Output } from './azimuth/storage/v1/Finding';
+import type { GetBackupSpaceRequest as _azimuth_storage_v1_GetBackupSpaceRequest, GetBackupSpaceRequest__Output as _azimuth_storage_v1_GetBackupSpaceRequest__Output } from './azimuth/storage/v1/GetBackupSpaceRequest';
 import type { GetHealthRequest as _azimuth_storage_v1_GetHealthRequest, GetHealthRequest__Output as _azimuth_storage_v1_GetHealthRequest__Output } from './azimuth/storage/v1/GetHealthRequest';
 import type { GetStatisticsRequest as _azimuth_storage_v1_GetStatisticsRequest, GetStatisticsRequest__Output as _azimuth_storage_v1_GetStatisticsRequest__Output } from './azimuth/storage/v1/GetStatisticsRequest';
 import type { Health as _azimuth_storage_v1_Health, Health__Output as _azimuth_storage_v1_Health__Output } from './azimuth/storage/v1/Health';
@@ -33,10 +38,15 @@ export interface ProtoGrpcType {
   azimuth: {
     storage: {
       v1: {
+        BackupObject: MessageTypeDefinition<_azimuth_storage_v1_BackupObject, _azimuth_storage_v1_BackupObject__Output>
+        BackupObjectNames: MessageTypeDefinition<_azimuth_storage_v1_BackupObjectNames, _azimuth_storage_v1_BackupObjectNames__Output>
+        BackupSpace: MessageTypeDefinition<_azimuth_storage_v1_BackupSpace, _azimuth_storage_v1_BackupSpace__Output>
+        BackupSpaces: MessageTypeDefinition<_azimuth_storage_v1_BackupSpaces, _azimuth_storage_v1_BackupSpaces__Output>
         BulkSession: MessageTypeDefinition<_azimuth_storage_v1_BulkSession, _azimuth_storage_v1_BulkSession__Output>
         DiskStatistics: MessageTypeDefinition<_azimuth_storage_v1_DiskStatistics, _azimuth_storage_v1_DiskStatistics__Output>
         FailedSource: MessageTypeDefinition<_azimuth_storage_v1_FailedSource, _azimuth_storage_v1_FailedSource__Output>
         Finding: MessageTypeDefinition<_azimuth_storage_v1_Finding, _azimuth_storage_v1_Finding__Output>
+        GetBackupSpaceRequest: MessageTypeDefinition<_azimuth_storage_v1_GetBackupSpaceRequest, _azimuth_storage_v1_GetBackupSpaceRequest__Output>
         GetHealthRequest: MessageTypeDefinition<_azimuth_storage_v1_GetHealthRequest, _azimuth_storage_v1_GetHealthRequest__Output>
         GetStatisticsRequest: MessageTypeDefinition<_azimuth_storage_v1_GetStatisticsRequest, _azimuth_storage_v1_GetStatisticsRequest__Output>
         Health: MessageTypeDefinition<_azimuth_storage_v1_Health, _azimuth_storage_v1_Health__Output>

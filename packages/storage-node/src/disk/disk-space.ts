@@ -13,6 +13,8 @@ export interface DiskSpaceOptions {
    * Limits the capacity when several disks share one file system. Null: use the whole file system.
    */
   readonly capacityBytes: number | null;
+  /** What other files than segments take of `capacityBytes`. */
+  readonly otherBytes?: () => number;
 }
 
 /** Measure the free space again after this many reserved bytes. */
@@ -88,7 +90,8 @@ export class DiskSpace {
     const free =
       this.#measured.freeBytes - Math.max(this.#reservedBytes, this.#reservedSinceMeasure);
     if (this.#options.capacityBytes === null) return free;
-    return Math.min(free, this.#options.capacityBytes - this.#usedBytes() - this.#reservedBytes);
+    const usedBytes = this.#usedBytes() + (this.#options.otherBytes?.() ?? 0);
+    return Math.min(free, this.#options.capacityBytes - usedBytes - this.#reservedBytes);
   }
 
   /** The margin prevents a change of the disk's state with every shard that is added or deleted. */

@@ -6,6 +6,8 @@ import { isBlobId } from '@azimuth/records';
 import { unaryHandler } from '@azimuth/rpc';
 import type { Registration, Role } from '@azimuth/rpc';
 
+import type { BackupDisk } from '../backups/backup-disk';
+import { BACKUP_CALLERS, backupHandlers } from '../backups/backup-service';
 import type { RepairService } from '../repair/repair-service';
 import { FINDINGS_MAX } from '../scrubber/findings';
 import type { ScrubProgress } from '../scrubber/scrubber';
@@ -18,6 +20,7 @@ import { BULK_ROLES, requireRecoveryEpoch, SESSION_ROLES } from './shard-server'
 /** One disk in the view of the control service. */
 export interface ServedDisk {
   readonly store: SegmentStore;
+  readonly backups: BackupDisk;
   readonly scrubber: { readonly progress: ScrubProgress };
 }
 
@@ -57,6 +60,7 @@ export function storageRegistration(options: StorageServiceOptions): Registratio
       VerifyShards: MAINTENANCE_ROLES,
       RebuildShard: MAINTENANCE_ROLES,
       ListFindings: MAINTENANCE_ROLES,
+      ...BACKUP_CALLERS,
     },
   };
 }
@@ -69,6 +73,7 @@ function storageHandlers(options: StorageServiceOptions): StorageHandlers {
     return disk;
   };
   return {
+    ...backupHandlers(new Map([...disks].map(([diskId, { backups }]) => [diskId, backups]))),
     IssueSession: unaryHandler((_request, peer) => Promise.resolve(sessions.issue(peer))),
     GetHealth: unaryHandler(() =>
       Promise.resolve({ isServing: true, incarnation, recoveryEpoch: seen.recoveryEpoch }),

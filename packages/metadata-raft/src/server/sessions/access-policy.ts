@@ -1,5 +1,11 @@
 import { StoreError } from '@azimuth/common';
-import { DETAILED_CONSUMER, PAUSED_JOB, RECOVERY, REPORTS_LEASE } from '@azimuth/records';
+import {
+  BACKUP_DOCUMENT,
+  DETAILED_CONSUMER,
+  PAUSED_JOB,
+  RECOVERY,
+  REPORTS_LEASE,
+} from '@azimuth/records';
 import type { Command, IndexCommandName, RootCommandName, SessionRequest } from '@azimuth/records';
 import type { PeerIdentity, Role } from '@azimuth/rpc';
 
@@ -60,6 +66,8 @@ const CALLERS: Partial<Record<SessionRequest['kind'], readonly Role[]>> = {
   greet: ['metadata', 'admin'],
   intent: ['admin'],
   skip: ['admin'],
+  // A snapshot has all records in clear. Only these roles take backups.
+  snapshot: ['curator', 'admin'],
 };
 
 /**
@@ -102,6 +110,8 @@ function checkScope({ name: command, args }: Command, { role, nodeId }: PeerIden
   if (role === 'gateway') checkGatewayScope(command, args);
   if (command !== 'SetDocument') return;
   const name = String((args as { name?: unknown } | undefined)?.name);
+  if (role === 'gateway' && name.startsWith(`${BACKUP_DOCUMENT}/`))
+    throw new StoreError('PERMISSION_DENIED', { command, role });
   // The only document of a worker is its report of its root keys. Only operators pause jobs, and
   // finish a recovery.
   const isAllowed =

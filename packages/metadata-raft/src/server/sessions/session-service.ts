@@ -32,6 +32,7 @@ import { integrityOf, membershipOf } from '../integrity/integrity-guard';
 import type { IntegrityGuard } from '../integrity/integrity-guard';
 import { checkAccess } from './access-policy';
 import { HeldAnswers } from './held-answers';
+import { SnapshotLoans } from './snapshot-loans';
 import { WatcherProgress } from './watcher-progress';
 
 const REQUESTS_MAX = 8_192;
@@ -112,6 +113,7 @@ export class SessionService {
   readonly #options: SessionServiceOptions;
   readonly #watchers: WatcherProgress;
   readonly #held: HeldAnswers;
+  readonly loans: SnapshotLoans;
   /** The requests in flight bound the queues. */
   readonly #ranges = new FairSemaphore({ permits: RANGE_QUERIES_MAX, share: 1 });
   #requests = 0;
@@ -121,6 +123,11 @@ export class SessionService {
     this.#options = options;
     this.#watchers = new WatcherProgress(options.clock);
     this.#held = new HeldAnswers(options.clock);
+    this.loans = new SnapshotLoans({
+      ...options,
+      lenderOf: (group) => this.#endpoint(group),
+      mapVersion: () => options.root.commands.state.counters.mapVersion,
+    });
     options.root.group.onLeadershipChange(({ role, term }) => {
       // Before the first term, no gateway can have a view from another leader.
       if (role === 'leader' && term > 1) this.#watchers.lead();
@@ -176,6 +183,8 @@ export class SessionService {
       }
       case 'skip':
         return this.#options.onSkip(this.#endpoint(request.group), request);
+      case 'snapshot':
+        return this.loans.handle(request);
       case 'intent':
         return this.#options.onIntent(request);
     }

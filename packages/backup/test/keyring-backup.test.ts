@@ -1,8 +1,8 @@
 import { seededRandom } from '@azimuth/common';
-import { ObjectKeys } from '@azimuth/encryption';
+import { Keyring, ObjectKeys } from '@azimuth/encryption';
 import { MemoryMetadataClient, TEST_ROOT_KEY, VirtualClock } from '@azimuth/testkit';
 
-import { backUpKeyring, restoreKeyring } from '../src/keys/keyring-backup';
+import { encodeKeyring, restoreKeyring } from '../src/keyring-backup';
 
 it('E-11: a backup returns a destroyed key, but only with the root key', async () => {
   const [clock, profile] = [new VirtualClock(), { k: 1, m: 0 }];
@@ -24,11 +24,12 @@ it('E-11: a backup returns a destroyed key, but only with the root key', async (
   );
   const key = await kms.keyring.s3Key();
   const sealed = await kms.encrypt(key, Buffer.from('secret'), {});
-  const backup = backUpKeyring(kms.keyring, TEST_ROOT_KEY);
+  const backup = encodeKeyring(kms.keyring);
 
   await kms.keyring.keys.update(key.keyId, () => null);
   await expect(kms.decrypt(sealed, {})).rejects.toThrow('KMS_KEY_NOT_FOUND');
-  await expect(restoreKeyring(kms.keyring, Buffer.alloc(32, 99), backup)).rejects.toThrow();
-  expect(await restoreKeyring(kms.keyring, TEST_ROOT_KEY, backup)).toEqual([key.arn]);
+  const stranger = new Keyring({ metadata, view: metadata.view, clock, rootKey: Buffer.alloc(32) });
+  await expect(restoreKeyring(stranger, backup)).rejects.toThrow();
+  expect(await restoreKeyring(kms.keyring, backup)).toEqual([key.arn]);
   expect(String(await kms.decrypt(sealed, {}))).toBe('secret');
 });

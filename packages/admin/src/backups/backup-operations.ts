@@ -1,0 +1,110 @@
+/** Backups of the metadata. See docs/operations/backup.md. */
+import {
+  BackupCatalog,
+  BACKUPS_MAX,
+  findDisks,
+  keptBytesMax,
+  newestOnDisks,
+  StoredBackup,
+  zonesWithoutCopy,
+} from '@azimuth/backup';
+import type { DiskOpener } from '@azimuth/backup';
+import { invalidArgument, StoreError, Throttle } from '@azimuth/common';
+import { RootKey } from '@azimuth/encryption';
+import * as z from 'zod';
+
+import { requireRootKey, VIEW_POLL_MS } from '../cluster-access';
+import type { ClusterAccess } from '../cluster-access';
+import { flag, reads, text, timeLimitSeconds, writes } from '../operation';
+import type { Call } from '../operation';
+
+/** The pause after each piece of work, as a multiple of its duration. */
+export const BACKUP_TRANQUILITY = 4;
+const MINUTES_MAX = 31 * 24 * 60;
+const minutes = z.int().min(0).max(MINUTES_MAX);
+
+export type BackupStatus = ReturnType<typeof backupStatusOf>;
+
+export const BACKUP_OPERATIONS = {
+  ListBackups: reads({}, (call) => ({
+    ...backupStatusOf(call),
+    backups: new BackupCatalog(call).current.backups,
+  })),
+  /** Lets the curator take a backup onto the storage disks, unless the last one has all there is. */
+  CreateBackup: writes({ thorough: flag, timeLimitSeconds }, async (call, input) => {
+    const catalog = new BackupCatalog(call);
+    const before = await catalog.change(({ requested, isSuspect }) => ({
+      requested: requested + 1,
+      isSuspect: isSuspect || input.thorough,
+    }));
+    const deadlineMs = call.clock.monotonicMs() + input.timeLimitSeconds * 1_000;
+    while (catalog.current.served < before.requested) {
+      if (call.clock.monotonicMs() >= deadlineMs) {
+        const hint = 'it goes on; see `azimuth backup list`';
+        throw new StoreError('TIMEOUT', { reason: 'the backup is not complete yet', hint });
+      }
+      await call.clock.sleep(VIEW_POLL_MS);
+    }
+    const [backup, last] = [newestOnDisks(catalog.current), newestOnDisks(before)];
+    const failure = catalog.current.failure?.reason ?? null;
+    const isNew = backup?.id !== last?.id;
+    if (backup === undefined || (failure !== null && !isNew))
+      throw new StoreError('UNAVAILABLE', { reason: `the backup has failed: ${failure ?? ''}` });
+    return { backup, isNew, failure, zonesWithoutCopy: zonesWithoutCopy(call.view.map(), backup) };
+  }),
+  /** It changes nothing, but it needs the root key. Default: the newest backup. */
+  VerifyBackup: writes({ id: text.optional() }, async (call, { id }) => {
+    const backup = await openOnDisks(call, id);
+    const throttle = new Throttle(call.clock, BACKUP_TRANQUILITY);
+    const result = await backup.verify({ throttle, signal: call.signal });
+    const { backups } = new BackupCatalog(call).current;
+    const places = backups.find((each) => each.id === result.id)?.result?.places ?? [];
+    const found = result.copies.map(({ place }) => place);
+    return { ...result, missingCopies: places.filter((place) => !found.includes(place)) };
+  }),
+  ConfigureBackups: writes(
+    {
+      everyMinutes: minutes.optional(),
+      keepMinutes: minutes.optional(),
+      deletedPercentMax: z.number().min(0).max(50).optional(),
+    },
+    async (call, input) => {
+      const { settings } = await new BackupCatalog(call).change(({ settings: old }) => {
+        const { everyMinutes = old.everyMinutes, keepMinutes = old.keepMinutes } = input;
+        const { deletedPercentMax = old.deletedPercentMax } = input;
+        if (everyMinutes > 0 && keepMinutes / everyMinutes > BACKUPS_MAX / 2)
+          throw invalidArgument(`this would keep more than ${BACKUPS_MAX / 2} backups`);
+        return { settings: { everyMinutes, keepMinutes, deletedPercentMax } };
+      });
+      return settings;
+    },
+  ),
+};
+
+/** What `status` says about backups. The view must have the cluster map. */
+export function backupStatusOf(cluster: ClusterAccess) {
+  const map = cluster.view.map();
+  const catalog = new BackupCatalog(cluster).current;
+  const { settings, failure, keptBytes } = catalog;
+  const newest = newestOnDisks(catalog);
+  return {
+    settings,
+    /** The last verified backup on the storage disks. */
+    newest: newest ?? null,
+    zonesWithoutCopy: newest === undefined ? [] : zonesWithoutCopy(map, newest),
+    failure,
+    keptBytes,
+    keptBytesMax: keptBytesMax(map, settings),
+  };
+}
+
+/** Opens a backup of this cluster. Default: the newest on its storage disks. */
+export async function openOnDisks(call: Call, id: string | undefined): Promise<StoredBackup> {
+  await requireRootKey(call);
+  const map = call.view.map();
+  const open: DiskOpener = (node, signal) => call.storage.backupsOf(node, call.clock, signal);
+  const disks = (await findDisks(map, open, call.signal)).filter(({ usedBytes }) => usedBytes > 0);
+  // The backup may have an earlier root key, which the cluster no longer needs.
+  const rootKeys = new RootKey(call, call.rootKey).opening();
+  return StoredBackup.open(disks, rootKeys, { id, clusterId: map.settings.clusterId });
+}

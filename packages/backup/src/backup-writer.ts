@@ -1,0 +1,171 @@
+import { invalidArgument, StoreError } from '@azimuth/common';
+import type { SnapshotFile, SnapshotManifest } from '@azimuth/records';
+import { crc32c } from '@node-rs/crc32';
+
+import {
+  backupsAmong,
+  CHUNK_BYTES,
+  chunksOf,
+  decodeManifest,
+  encodeManifest,
+  OBJECT_BYTES_MAX,
+} from './backup-format';
+import type { BackupKey, BackupManifest } from './backup-format';
+import { tryRead } from './stored-backup';
+import type { Pacing } from './stored-backup';
+import type { BackupStore } from './stores/backup-store';
+
+/** One snapshot of each group. */
+export interface Snapshots {
+  readonly groups: readonly { readonly group: string; readonly snapshot: SnapshotManifest }[];
+  /** Returns some bytes from this offset on. */
+  read(group: string, fileId: SnapshotFile['id'], offsetBytes: number): Promise<Buffer>;
+}
+
+interface Copy {
+  readonly store: BackupStore;
+  readonly present: Set<string>;
+  /** The objects that were read back, now or by the last backup. */
+  readonly proven: Set<string>;
+}
+
+/**
+ * Writes one backup to several stores, with one chunk in memory at a time.
+ *
+ * W1 The manifest is written last. So each chunk that a manifest names was read back from its store.
+ * W2 A store that fails drops out, and the others go on.
+ * W3 It writes no chunk that a store has intact. So a backup that was interrupted resumes.
+ */
+export class BackupWriter {
+  /** The metadata node of the last backup. Another node has other files. */
+  previousNodeId: string | null = null;
+  /** The bytes that were written, in all copies. */
+  writtenBytes = 0;
+  /** Why stores have dropped out. */
+  readonly failures: StoreError[] = [];
+  readonly #key: BackupKey;
+  readonly #pacing: Pacing;
+  #copies: Copy[] = [];
+  /** The chunks of the files of the last backups, by `keyOfFile`. */
+  readonly #known = new Map<string, string[]>();
+
+  private constructor(key: BackupKey, pacing: Pacing) {
+    this.#key = key;
+    this.#pacing = pacing;
+  }
+
+  /** @param trustedIds the backups whose chunks it may reuse without reading them back */
+  static async open(
+    stores: readonly BackupStore[],
+    key: BackupKey,
+    { trustedIds, ...pacing }: Pacing & { readonly trustedIds: readonly string[] },
+  ): Promise<BackupWriter> {
+    const writer = new BackupWriter(key, pacing);
+    writer.#copies = stores.map((store) => ({ store, present: new Set(), proven: new Set() }));
+    await writer.#inEachCopy((copy) => writer.#learn(copy, trustedIds));
+    return writer;
+  }
+
+  /** The names of the stores that have not failed. */
+  get places(): readonly string[] {
+    return this.#copies.map(({ store }) => store.name);
+  }
+
+  /** @throws StoreError STATE_CORRUPT for a damaged snapshot; the error of the last store */
+  async write(head: Omit<BackupManifest, 'groups'>, snapshots: Snapshots): Promise<void> {
+    const groups: BackupManifest['groups'] = [];
+    for (const { group, snapshot } of snapshots.groups) {
+      const chunks: string[][] = [];
+      for (const file of snapshot.files) chunks.push(await this.#writeFile(snapshots, group, file));
+      groups.push({ group, snapshot, chunks });
+    }
+    const content = encodeManifest({ ...head, groups });
+    if (content.length >= OBJECT_BYTES_MAX) throw invalidArgument('the metadata is too large');
+    await this.#put(this.#key.manifestName(head.id), content);
+  }
+
+  async #learn({ store, present, proven }: Copy, trustedIds: readonly string[]): Promise<void> {
+    for (const name of await store.list()) present.add(name);
+    const last = backupsAmong(present).findLast(
+      ({ id, name }) => name === this.#key.manifestName(id),
+    );
+    const content = last === undefined ? null : await tryRead(store, this.#key, last.name);
+    if (content === null) return;
+    const manifest = decodeManifest(content);
+    this.previousNodeId = manifest.nodeId;
+    if (!trustedIds.includes(manifest.id)) return;
+    for (const name of chunksOf(manifest)) if (present.has(name)) proven.add(name);
+    for (const { group, snapshot, chunks } of manifest.groups) {
+      snapshot.files.forEach((file, at) => {
+        this.#known.set(keyOfFile(group, file), chunks[at] ?? []);
+      });
+    }
+  }
+
+  async #writeFile(snapshots: Snapshots, group: string, file: SnapshotFile): Promise<string[]> {
+    const { throttle, signal } = this.#pacing;
+    const known = this.#known.get(keyOfFile(group, file));
+    const isProven = (name: string): boolean =>
+      this.#copies.every(({ proven }) => proven.has(name));
+    if (known?.every(isProven) === true) return known;
+    const names: string[] = [];
+    let checksum = 0;
+    for (let from = 0; from < file.sizeBytes; from += CHUNK_BYTES) {
+      signal.throwIfAborted();
+      await throttle.run(async () => {
+        const content = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, file.sizeBytes - from));
+        for (let filled = 0; filled < content.length;) {
+          const piece = await snapshots.read(group, file.id, from + filled);
+          if (piece.length === 0) throw damaged(group, file);
+          filled += piece.copy(content, filled);
+        }
+        checksum = crc32c(content, checksum);
+        const name = this.#key.chunkName(content);
+        await this.#put(name, content);
+        names.push(name);
+      }, signal);
+    }
+    if (checksum !== file.checksum) throw damaged(group, file);
+    return names;
+  }
+
+  async #put(name: string, content: Buffer): Promise<void> {
+    let sealed: Buffer | undefined;
+    await this.#inEachCopy(async ({ store, present, proven }) => {
+      if (proven.has(name)) return;
+      if (!present.has(name) || (await tryRead(store, this.#key, name)) === null) {
+        sealed ??= this.#key.seal(name, content);
+        await store.write(name, sealed);
+        this.writtenBytes += sealed.length;
+        if ((await store.read(name))?.equals(sealed) !== true) {
+          const reason = `${store.name} does not return what was written`;
+          throw new StoreError('CHECKSUM_MISMATCH', { reason });
+        }
+      }
+      proven.add(name);
+    });
+  }
+
+  /** One after the other, so that the work comes in small pieces. */
+  async #inEachCopy(work: (copy: Copy) => Promise<void>): Promise<void> {
+    for (const copy of this.#copies) {
+      try {
+        await work(copy);
+      } catch (error) {
+        this.#pacing.signal.throwIfAborted();
+        this.#copies = this.#copies.filter((each) => each !== copy);
+        if (!(error instanceof StoreError) || this.#copies.length === 0) throw error;
+        this.failures.push(error);
+      }
+    }
+  }
+}
+
+function keyOfFile(group: string, { id, sizeBytes, checksum }: SnapshotFile): string {
+  return `${group}/${id}/${sizeBytes}/${checksum}`;
+}
+
+function damaged(group: string, { name }: SnapshotFile): StoreError {
+  const reason = `the file ${name} in the snapshot of ${group} does not match its checksum`;
+  return new StoreError('STATE_CORRUPT', { reason });
+}

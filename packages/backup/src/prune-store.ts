@@ -1,0 +1,44 @@
+import {
+  BackupKey,
+  backupsAmong,
+  chunkPrefix,
+  chunksOf,
+  decodeManifest,
+  isOfCluster,
+} from './backup-format';
+import type { BackupName } from './backup-format';
+import { tryRead } from './stored-backup';
+import type { Pacing } from './stored-backup';
+import type { BackupStore } from './stores/backup-store';
+
+export interface PruneOptions extends Pacing {
+  readonly clusterId: string;
+  readonly rootKeys: Buffer;
+  /** Gets the backups of the cluster in the store, oldest first. Returns those that stay. */
+  readonly keep: (backups: readonly BackupName[]) => readonly BackupName[];
+}
+
+/**
+ * Removes the other backups of a cluster, and all chunks that no backup names. No backup of that
+ * cluster may be written to the store meanwhile. A manifest that cannot be opened keeps all chunks
+ * under its key, because "unknown" must never count as "absent".
+ */
+export async function pruneStore(store: BackupStore, options: PruneOptions): Promise<void> {
+  const { clusterId, rootKeys, keep, throttle, signal } = options;
+  const names = (await store.list()).filter((name) => isOfCluster(name, clusterId));
+  const needed = new Set<string>();
+  const unknown: string[] = [];
+  for (const backup of keep(backupsAmong(names))) {
+    const key = BackupKey.of(backup, rootKeys);
+    const content = key && (await tryRead(store, key, backup.name));
+    needed.add(backup.name);
+    if (content === null) unknown.push(chunkPrefix(backup));
+    else for (const name of chunksOf(decodeManifest(content))) needed.add(name);
+  }
+  // `backup-…` sorts first, so that no manifest outlives its chunks.
+  for (const name of names.sort()) {
+    signal.throwIfAborted();
+    if (needed.has(name) || unknown.some((prefix) => name.startsWith(prefix))) continue;
+    await throttle.run(() => store.remove(name), signal);
+  }
+}

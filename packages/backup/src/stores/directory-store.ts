@@ -1,0 +1,84 @@
+import { mkdir, open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+
+import { invalidArgument, isOutOfSpace, StoreError, systemRandom } from '@azimuth/common';
+
+import { isObjectName, OBJECT_BYTES_MAX } from '../backup-format';
+import type { BackupStore } from './backup-store';
+
+/** The folder of a storage disk that holds backups. The shard store never looks into it. */
+export const BACKUP_FOLDER = 'backups';
+
+/**
+ * Keeps each object in a file. It creates the directory, but not its parent, which may be a missing
+ * mount. It ignores files with other names.
+ */
+export class DirectoryStore implements BackupStore {
+  readonly name: string;
+
+  constructor(directory: string) {
+    this.name = directory;
+  }
+
+  async list(): Promise<readonly string[]> {
+    const names = await this.#run(() => readdir(this.name).catch(nullIfMissing));
+    return names?.filter(isObjectName) ?? [];
+  }
+
+  /** Returns 0 when the object is absent. */
+  async sizeOf(name: string): Promise<number> {
+    return (await this.#run(() => stat(this.#path(name)).catch(nullIfMissing)))?.size ?? 0;
+  }
+
+  async read(name: string): Promise<Buffer | null> {
+    if ((await this.sizeOf(name)) > OBJECT_BYTES_MAX) return null;
+    return this.#run(() => readFile(this.#path(name)).catch(nullIfMissing));
+  }
+
+  write(name: string, bytes: Buffer): Promise<void> {
+    // A draft that a crash leaves behind is listed, and removed like any object that nothing names.
+    const draft = this.#path(`${name}.${systemRandom.bytes(4).toString('hex')}`);
+    return this.#run(async () => {
+      if ((await stat(this.name).catch(nullIfMissing)) === null) {
+        await mkdir(this.name, { mode: 0o700 });
+        await sync(dirname(this.name));
+      }
+      try {
+        await writeFile(draft, bytes, { mode: 0o600, flush: true });
+        await rename(draft, this.#path(name));
+      } finally {
+        await rm(draft, { force: true });
+      }
+      await sync(this.name);
+    });
+  }
+
+  remove(name: string): Promise<void> {
+    return this.#run(() => rm(this.#path(name), { force: true }));
+  }
+
+  #path(name: string): string {
+    if (!isObjectName(name)) throw invalidArgument('this is not the name of a part of a backup');
+    return join(this.name, name);
+  }
+
+  async #run<T>(work: () => Promise<T>): Promise<T> {
+    try {
+      return await work();
+    } catch (error) {
+      if (error instanceof StoreError) throw error;
+      const reason = `cannot use ${this.name}: ${(error as Error).message}`;
+      throw new StoreError(isOutOfSpace(error) ? 'DISK_FULL' : 'UNAVAILABLE', { reason }, error);
+    }
+  }
+}
+
+function nullIfMissing(error: unknown): null {
+  if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+  throw error;
+}
+
+async function sync(directory: string): Promise<void> {
+  const handle = await open(directory, 'r');
+  await handle.sync().finally(() => handle.close());
+}

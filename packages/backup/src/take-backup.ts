@@ -1,0 +1,73 @@
+import { invalidArgument, limitReached, required, splitRootKey, sumOf } from '@azimuth/common';
+import type { StoreError } from '@azimuth/common';
+import { fingerprintOf, Keyring } from '@azimuth/encryption';
+
+import { BackupCatalog, BACKUPS_MAX } from './backup-catalog';
+import type { BackupEntry, CompleteBackup } from './backup-catalog';
+import { BackupKey, newBackupId } from './backup-format';
+import { BackupWriter } from './backup-writer';
+import { stateHashOf, withSnapshots } from './borrow-snapshots';
+import type { BackupContext } from './borrow-snapshots';
+import { encodeKeyring } from './keyring-backup';
+import type { BackupStore } from './stores/backup-store';
+
+export interface BackupOrder {
+  readonly stores: readonly BackupStore[];
+  readonly elsewhere: BackupEntry['elsewhere'];
+  /** True to read back also the chunks that it shares with the last backup. */
+  readonly isThorough: boolean;
+}
+
+/**
+ * Takes a backup of a running cluster, verifies it, and records it in the catalog. Only one backup
+ * at a time may be written to a store.
+ *
+ * T1 The catalog has the backup before its first snapshot, so no shard that it names is deleted.
+ *
+ * @returns the backup, and the errors of the stores that have no copy of it
+ * @throws StoreError when no store has a copy
+ */
+export async function takeBackup(
+  context: BackupContext,
+  { stores, elsewhere, isThorough }: BackupOrder,
+): Promise<{ readonly backup: CompleteBackup; readonly failures: readonly StoreError[] }> {
+  if (stores.length === 0) throw invalidArgument('no storage disk can take a backup now');
+  const { clusterId, region, indexGroups } = context.view.map().settings;
+  const keys = splitRootKey(context.rootKeys);
+  const rootKeys = keys.map(fingerprintOf);
+  const key = new BackupKey(required(keys[0], 'root key'), clusterId);
+  const catalog = new BackupCatalog(context);
+  // A backup that the catalog lacks is old, or the cluster was restored since. It may have rotted.
+  const recent = isThorough ? [] : catalog.current.backups.filter(({ result }) => result !== null);
+  const trustedIds = recent.map((each) => each.id);
+  const writer = await BackupWriter.open(stores, key, { ...context, trustedIds });
+  const asOfMs = context.leaderNowMs();
+  const id = newBackupId(asOfMs, context.random);
+  const entry = { id, asOfMs, elsewhere, keepsShards: true, result: null };
+  const isAbandoned = (each: BackupEntry): boolean =>
+    each.result === null && each.elsewhere?.place === elsewhere?.place;
+  await catalog.change((before) => {
+    const backups = before.backups.filter((each) => !isAbandoned(each));
+    if (backups.length >= BACKUPS_MAX) throw limitReached('backups', backups.length, BACKUPS_MAX);
+    return { backups: [...backups, entry] };
+  });
+  try {
+    const stateHash = await stateHashOf(context);
+    const cluster = { clusterId, region, indexGroups };
+    const files = await withSnapshots(context, writer.previousNodeId, async (snapshots, nodeId) => {
+      const keyring = encodeKeyring(new Keyring(context));
+      await writer.write({ id, asOfMs, cluster, nodeId, rootKeys, keyring }, snapshots);
+      return snapshots.groups.flatMap(({ snapshot }) => snapshot.files);
+    });
+    const { places, writtenBytes, failures } = writer;
+    const sizeBytes = sumOf(files.map((file) => file.sizeBytes));
+    const result = { places, sizeBytes, writtenBytes, stateHash, rootKeys };
+    await catalog.changeEntry(id, { result });
+    return { backup: { ...entry, result }, failures };
+  } catch (error) {
+    await catalog
+      .change(({ backups }) => ({ backups: backups.filter((each) => each.id !== id) }))
+      .catch(() => null);
+    throw error;
+  }
+}

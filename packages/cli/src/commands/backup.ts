@@ -1,0 +1,222 @@
+import { backUpElsewhere } from '@azimuth/admin';
+import { findBackups, StoredBackup } from '@azimuth/backup';
+import { invalidArgument, Throttle } from '@azimuth/common';
+import type { ConfigSources } from '@azimuth/common';
+import { openPlace, openPlaces, planRestore, rootKeyOf, serveBackups } from '@azimuth/server';
+
+import type { AdminSession } from '../admin-session';
+import { CliCommand } from '../cli-command';
+import type { CliContext } from '../cli-context';
+import { numberWhere, positive, TIME_LIMIT } from '../option-parsers';
+import {
+  isIntact,
+  renderBackups,
+  renderBackupStatus,
+  renderCreated,
+  renderFaults,
+  renderSettings,
+  renderVerified,
+} from '../output/backup-text';
+import type { Verified } from '../output/backup-text';
+import { renderColumns, renderTime } from '../output/table';
+import { runRoleProcess } from '../role-process';
+
+export const FROM = [
+  '--from <places...>',
+  'storage disks, directories, s3://BUCKET/PREFIX, or azimuth://HOST[:PORT] of `backup serve`',
+] as const;
+export const ID = ['--id <backup>', 'the backup (default: the newest)'] as const;
+const KEEP_ELSEWHERE_MINUTES = 25 * 60;
+const whole = numberWhere((value) => Number.isSafeInteger(value) && value >= 0, 'write 0 or more');
+
+export interface Choice {
+  readonly from?: readonly string[];
+  readonly id?: string;
+}
+
+interface CreateFlags {
+  readonly to?: string;
+  readonly keep?: number;
+  readonly retain?: number;
+  readonly thorough: boolean;
+  readonly timeLimit: number;
+}
+
+export function backupCommand(context: CliContext): CliCommand {
+  const command = new CliCommand('backup', context)
+    .summary('back up the metadata, and restore it')
+    .description(
+      'A backup has all metadata and the keyring, encrypted under the root key. It has no shards. ' +
+        'By default, the cluster takes one every hour onto its storage disks, in each zone. A ' +
+        'bucket needs AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and perhaps AWS_ENDPOINT_URL.',
+    );
+  addCreate(command.command('create'));
+  addList(command.command('list'));
+  addVerify(command.command('verify'));
+  addRestore(command.command('restore'));
+  withServerOptions(command.command('serve'))
+    .summary('let a restore on another machine read the backups on these disks')
+    .option('--listen-host <address>', 'address to listen on (default: --host, or all addresses)')
+    .action((_, self: CliCommand) => runRoleProcess(context, () => serveBackups(serverOf(self))));
+  command
+    .command('configure')
+    .summary('show or change the schedule, and the bound for deleted shards')
+    .option('--every <minutes>', 'time between two backups; 0 for none', whole)
+    .option('--keep <minutes>', 'age at which a backup is removed', whole)
+    .option(
+      '--deleted-max <percent>',
+      'share of the capacity for deleted shards',
+      numberWhere(Number.isFinite, 'write a number'),
+    )
+    .calls('ConfigureBackups', {
+      fields: { every: 'everyMinutes', keep: 'keepMinutes', deletedMax: 'deletedPercentMax' },
+      text: renderSettings,
+    });
+  return command;
+}
+
+function addCreate(command: CliCommand): void {
+  const { random, env } = command.context;
+  command
+    .summary('take a backup now, and verify it')
+    .option('--to <place>', 'a directory or s3://BUCKET/PREFIX (default: the storage disks)')
+    .option(
+      '--keep <minutes>',
+      'with --to: keep its deleted shards this long (default: 1500)',
+      whole,
+    )
+    .option('--retain <count>', 'with --to: then remove all but this many backups there', positive)
+    .option('--thorough', 'also read back what it shares with the last backup', false)
+    .option(...TIME_LIMIT)
+    .json()
+    .runs(async (admin, { to, keep, retain, thorough, timeLimit }: CreateFlags) => {
+      if (to !== undefined) {
+        const options = { keepMinutes: keep ?? KEEP_ELSEWHERE_MINUTES, retain, thorough, random };
+        const backup = await backUpElsewhere(admin.cluster, openPlace(to, { env }), options);
+        return admin.show([{ backup }], () => renderCreated(backup));
+      }
+      if ((keep ?? retain) !== undefined)
+        throw invalidArgument('--keep and --retain need --to', 'see `azimuth backup configure`');
+      return admin.call(
+        'CreateBackup',
+        { thorough, timeLimitSeconds: timeLimit },
+        {
+          text: ({ backup, isNew, ...faults }) => [
+            isNew ? renderCreated(backup) : `nothing has changed since the backup ${backup.id}`,
+            ...renderFaults(faults),
+          ],
+          exitCode: (result) => (renderFaults(result).length === 0 ? 0 : 2),
+        },
+      );
+    });
+}
+
+function addList(command: CliCommand): void {
+  command
+    .summary('show the backups that the cluster knows, or those in some places')
+    .option(...FROM)
+    .json()
+    .runs(async (admin, { from }: Choice) => {
+      if (from === undefined) {
+        const nowMs = command.context.clock.wallMs();
+        return admin.call(
+          'ListBackups',
+          {},
+          {
+            text: (list) => [
+              ...renderBackups(list.backups),
+              '',
+              ...renderBackupStatus(list, nowMs),
+            ],
+          },
+        );
+      }
+      const found = await findBackups(await openPlaces(from, keysOf(command)));
+      const backups = found.map(({ id, clusterId, fingerprint, stores }) => {
+        return { id, clusterId, fingerprint, places: stores.map(({ name }) => name) };
+      });
+      return admin.show([{ backups }], () =>
+        renderColumns(backups, {
+          BACKUP: ({ id }) => id,
+          CLUSTER: ({ clusterId }) => clusterId,
+          'ROOT KEY': ({ fingerprint }) => fingerprint,
+          PLACE: ({ places }) => places.join(' '),
+        }),
+      );
+    });
+}
+
+function addVerify(command: CliCommand): void {
+  const verify = async (admin: AdminSession, { from, id }: Choice): Promise<Verified> => {
+    if (from === undefined) return admin.call('VerifyBackup', { id });
+    const backup = await openBackup(command, { from, id });
+    const throttle = new Throttle(command.context.clock, 0);
+    const result = await backup.verify({ throttle, signal: new AbortController().signal });
+    return { ...result, missingCopies: [] };
+  };
+  command
+    .summary('read every copy of a backup; exit with 2 when one is damaged')
+    .option(...FROM)
+    .option(...ID)
+    .json()
+    .runs(async (admin, choice: Choice) => {
+      const result = await verify(admin, choice);
+      await admin.show([result], () => renderVerified(result));
+      process.exitCode = isIntact(result) ? 0 : 2;
+    });
+}
+
+function addRestore(command: CliCommand): void {
+  const { print } = command.context;
+  withServerOptions(command)
+    .summary('give a stopped server the metadata of a backup')
+    .description(
+      'Reads and verifies a backup, and makes this server the only metadata node, with the ' +
+        'content of the backup. Use it when no replica is left. Give it the settings of the ' +
+        'server. It reads the disks of this server, unless --from names other places. It deletes ' +
+        'nothing, and changes nothing without --yes.',
+    )
+    .option('--zone <zone>', 'zone of this server (default: from its data directory or disks)')
+    .option('--name <name>', 'name of this server (default: from its data directory or disks)')
+    .option('--join <servers>', 'other servers, to check that none of them has metadata running')
+    .option(...FROM)
+    .option(...ID)
+    .option('--yes', 'do it', false)
+    .action(async ({ from, id, yes }: Choice & { readonly yes: boolean }) => {
+      const plan = await planRestore(serverOf(command), { from, id });
+      print(`the backup ${plan.id} of the cluster ${plan.clusterId} is intact`);
+      print(`changes after ${renderTime(plan.asOfMs)} may be lost`);
+      const lines = yes ? await plan.run() : ['nothing was changed; to restore it, add --yes'];
+      for (const line of lines) print(line);
+      // A connection to another machine would keep the process alive.
+      process.exit();
+    });
+}
+
+/** Opens a backup without a cluster, with the root key of the environment or of `--data`. */
+export async function openBackup(
+  command: CliCommand,
+  { from, id }: { readonly from: readonly string[]; readonly id: string | undefined },
+): Promise<StoredBackup> {
+  const sources = keysOf(command);
+  return StoredBackup.open(await openPlaces(from, sources), rootKeyOf(sources), { id });
+}
+
+function keysOf(command: CliCommand): ConfigSources {
+  const { data, config } = command.opts<{ data: string; config?: string }>();
+  return { flags: { data }, file: config, env: command.context.env };
+}
+
+function withServerOptions(command: CliCommand): CliCommand {
+  return command
+    .option('--data <dir>', 'data directory of this server; it may be empty')
+    .option('--disks <dirs>', 'one directory for each disk: /a,/b (default: DIR/disk)')
+    .option('--host <host>', 'address under which the others reach this server (default: detected)')
+    .option('--port <port>', 'S3 port of this server (default: 9000)')
+    .option('--config <file>', 'JSON file with the settings of the server');
+}
+
+function serverOf(command: CliCommand): ConfigSources {
+  const { config, ...flags } = command.opts<{ config?: string }>();
+  return { file: config, flags, env: command.context.env };
+}

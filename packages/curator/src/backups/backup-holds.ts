@@ -1,0 +1,118 @@
+import { BackupCatalog, MINUTE_MS } from '@azimuth/backup';
+import type { BackupEntry } from '@azimuth/backup';
+import type { DocumentAccess } from '@azimuth/clients';
+import { sumOf } from '@azimuth/common';
+import type { PlacementGroup } from '@azimuth/placement';
+import { createdMsOfBlob } from '@azimuth/records';
+
+/** The clocks of the leaders of two groups differ by less than this. */
+const LEADER_SKEW_MS = MINUTE_MS;
+/**
+ * The id of a blob in a backup can look this much younger than the backup. The snapshots follow
+ * within minutes, and a gateway whose clock is 15 minutes off accepts no signature.
+ */
+const BLOB_SKEW_MS = 20 * MINUTE_MS;
+
+/** How far the garbage of an index group is known to be kept, so that it is not read again. */
+export interface KeptGarbage {
+  /** Each entry up to this one is kept for a backup, or gone. */
+  afterId: string | null;
+  /** The size of the shards of these entries. */
+  settledBytes: number;
+  /** The same, with the kept entries behind one that waits for a disk. */
+  totalBytes: number;
+}
+
+/**
+ * Tells the jobs that delete shards which ones a retained backup may need. Times are the leader's.
+ *
+ * H1 A backup names a blob only if the blob was created before it, and lost its reference after it.
+ *    So an object that lives between two backups gives its space back as if there were none.
+ * H2 A backup looks for a shard on the disk that had the slot at its time.
+ */
+export class BackupHolds {
+  readonly #catalog: BackupCatalog;
+  /** Backups that gave way to a lack of space. The catalog may be unable to record it. */
+  #released: ReadonlySet<string> = new Set();
+  #times = '';
+  #garbage = new Map<string, KeptGarbage>();
+  #hasKept = false;
+  readonly #placements = new Map<number, { readonly slots: string; readonly sinceMs: number }>();
+
+  constructor(access: DocumentAccess) {
+    this.#catalog = new BackupCatalog(access);
+  }
+
+  /** The backups that keep shards, oldest first. */
+  get backups(): readonly BackupEntry[] {
+    const backups = this.#catalog.current.backups
+      .filter(({ id, keepsShards }) => keepsShards && !this.#released.has(id))
+      .sort((a, b) => a.asOfMs - b.asOfMs);
+    const times = backups.map(({ asOfMs }) => asOfMs).join();
+    if (times !== this.#times) [this.#times, this.#garbage] = [times, new Map()];
+    if (backups.length === 0) this.#hasKept = false;
+    return backups;
+  }
+
+  /** The size of the garbage that is kept. It is counted anew after each change of the backups. */
+  get keptBytes(): number {
+    if (this.backups.length === 0) return 0;
+    return sumOf([...this.#garbage.values()].map(({ totalBytes }) => totalBytes));
+  }
+
+  /** True when a job has spared a shard since there are backups. */
+  get hasKept(): boolean {
+    return this.backups.length > 0 && this.#hasKept;
+  }
+
+  /** Returns the test of H1. It takes a time at which the blob had no reference any more. */
+  blobTest(): (blobId: string, unreferencedMs: number) => boolean {
+    const { backups } = this;
+    return (blobId, unreferencedMs) =>
+      this.#note(
+        backups.some(
+          ({ asOfMs }) =>
+            createdMsOfBlob(blobId) <= asOfMs + BLOB_SKEW_MS &&
+            unreferencedMs >= asOfMs - LEADER_SKEW_MS,
+        ),
+      );
+  }
+
+  /** The caller updates the result. It counts only until the backups change. */
+  garbageOf(indexGroup: string): KeptGarbage {
+    const known = this.backups.length === 0 ? undefined : this.#garbage.get(indexGroup);
+    const kept = known ?? { afterId: null, settledBytes: 0, totalBytes: 0 };
+    this.#garbage.set(indexGroup, kept);
+    return kept;
+  }
+
+  /** Returns since when this curator has seen the group on its present disks. */
+  placedSinceMs({ pgId, slots }: PlacementGroup, nowMs: number): number {
+    const known = this.#placements.get(pgId);
+    if (known?.slots === slots.join()) return known.sinceMs;
+    this.#placements.set(pgId, { slots: slots.join(), sinceMs: nowMs });
+    return nowMs;
+  }
+
+  /** The test of H2, for the shards that a group has left on other disks. */
+  keepsStrays(placedSinceMs: number): boolean {
+    return this.#note(this.backups.some(({ asOfMs }) => asOfMs <= placedSinceMs + LEADER_SKEW_MS));
+  }
+
+  /** Lets the jobs delete the shards that only these backups name. */
+  async release(backups: readonly BackupEntry[]): Promise<void> {
+    const listed = this.#catalog.current.backups.filter(({ id }) => this.#released.has(id));
+    const released = new Set([...listed, ...backups].map(({ id }) => id));
+    this.#released = released;
+    await this.#catalog.change((catalog) => ({
+      backups: catalog.backups.map((each) =>
+        released.has(each.id) ? { ...each, keepsShards: false } : each,
+      ),
+    }));
+  }
+
+  #note(isKept: boolean): boolean {
+    this.#hasKept ||= isKept;
+    return isKept;
+  }
+}

@@ -1,0 +1,54 @@
+/** When backups are taken and removed. Pure. */
+import { MINUTE_MS, newestOnDisks, zonesWithoutCopy } from '@azimuth/backup';
+import type { BackupEntry, Catalog } from '@azimuth/backup';
+import { isDiskWritable } from '@azimuth/placement';
+import type { ClusterMap } from '@azimuth/placement';
+
+/** The wait before the first backup, after a failure, and when the newest backup is not enough. */
+const SOON_MS = 5 * MINUTE_MS;
+
+interface Circumstances {
+  readonly map: ClusterMap;
+  readonly nowMs: number;
+  /** When this curator began to work. */
+  readonly sinceMs: number;
+  /** The fingerprints of the root keys that the cluster needs. */
+  readonly rootKeys: readonly string[];
+}
+
+export function isBackupDue(
+  catalog: Catalog,
+  { map, nowMs, sinceMs, rootKeys }: Circumstances,
+): boolean {
+  const everyMs = catalog.settings.everyMinutes * MINUTE_MS;
+  if (catalog.requested > catalog.served) return true;
+  if (everyMs === 0) return false;
+  const soonMs = Math.min(everyMs, SOON_MS);
+  if (nowMs < (catalog.failure?.timeMs ?? -Infinity) + soonMs) return false;
+  const newest = newestOnDisks(catalog);
+  if (newest === undefined) return nowMs >= sinceMs + soonMs;
+  // After a rotation, the operator is about to discard the key of the newest backup.
+  const hasOldKey = newest.result.rootKeys.join() !== rootKeys.join();
+  const lacking = catalog.failure === null ? zonesWithoutCopy(map, newest) : [];
+  const hasZoneReturned = lacking.some((zone) =>
+    [...map.disks.values()].some((disk) => disk.zone === zone && isDiskWritable(map, disk.diskId)),
+  );
+  const isEnough = newest.keepsShards && !hasOldKey && !hasZoneReturned;
+  return nowMs >= newest.asOfMs + (isEnough ? everyMs : soonMs);
+}
+
+/**
+ * Returns the backups that stay in the catalog. The newest on the disks always does, but without a
+ * schedule its shards are not kept for ever.
+ */
+export function retainedBackups(catalog: Catalog, nowMs: number): readonly BackupEntry[] {
+  const { everyMinutes, keepMinutes } = catalog.settings;
+  const newest = newestOnDisks(catalog);
+  return catalog.backups.flatMap((each) => {
+    const untilMs = each.elsewhere?.keepUntilMs ?? each.asOfMs + keepMinutes * MINUTE_MS;
+    if (nowMs < untilMs) return each;
+    const isLast = each === newest || (each.elsewhere === null && each.result === null);
+    if (!isLast) return [];
+    return everyMinutes > 0 || !each.keepsShards ? each : { ...each, keepsShards: false };
+  });
+}

@@ -1,0 +1,131 @@
+import { isDeepStrictEqual } from 'node:util';
+
+import {
+  BackupCatalog,
+  chooseDisks,
+  findDisks,
+  newestOnDisks,
+  pruneStore,
+  stateHashOf,
+  StoredBackup,
+  takeBackup,
+} from '@azimuth/backup';
+import type { BackupContext, Catalog, CompleteBackup, DiskStore } from '@azimuth/backup';
+import { hasCode, StoreError, Throttle } from '@azimuth/common';
+import { isDeletionHeld } from '@azimuth/jobs';
+
+import type { CuratorContext } from '../curator-context';
+import { isBackupDue, retainedBackups } from './backup-plan';
+
+/** Each round reads back one of this many parts of the newest backup, to find rot. */
+const SCRUB_PARTS = 24;
+
+/**
+ * Takes a backup onto the storage disks when one is due, and removes old ones. One job does both,
+ * because a removal would take the chunks of an unfinished backup for unused.
+ *
+ * @param sinceMs when this curator began to work
+ */
+export async function runBackups(context: CuratorContext, sinceMs: number): Promise<void> {
+  const catalog = new BackupCatalog(context);
+  const nowMs = context.leaderNowMs();
+  const retained = (each: Catalog) =>
+    isDeletionHeld(context.view) ? each.backups : retainedBackups(each, nowMs);
+  if (!isDeepStrictEqual(retained(catalog.current), catalog.current.backups)) {
+    await catalog.change((each) => ({ backups: retained(each) }));
+    await pruneDisks(context);
+  }
+  const rootKeys = context.keys.kms.keyring.rootKey.record?.needed ?? [];
+  const isDue = (each: Catalog): boolean =>
+    isBackupDue(each, { map: context.view.map(), nowMs, sinceMs, rootKeys });
+  if (!isDue(catalog.current)) return;
+  const before = await catalog.read();
+  if (!isDue(before)) return;
+  const errors = await backUp(context, before).catch((error: unknown) => {
+    if (!(error instanceof StoreError) || context.signal.aborted) throw error;
+    return [error];
+  });
+  const [error] = errors;
+  if (error !== undefined) context.logger.error({ error }, 'a backup has failed, or lacks a copy');
+  const reason = String(error?.detail['reason'] ?? error?.message);
+  await catalog.change(({ requested, isSuspect, rounds }) => ({
+    served: before.requested,
+    rounds: rounds + 1,
+    isSuspect: isSuspect && (error !== undefined || requested > before.requested),
+    failure: error === undefined ? null : { timeMs: context.leaderNowMs(), reason },
+  }));
+  // What another failure has left behind lets the next attempt resume.
+  if (errors.every((each) => each.code === 'DISK_FULL')) await pruneDisks(context);
+}
+
+/** Returns the errors of the disks that got no copy. */
+async function backUp(context: CuratorContext, before: Catalog): Promise<readonly StoreError[]> {
+  const { view, logger, signal } = context;
+  const backups = backupContext(context);
+  const newest = newestOnDisks(before);
+  const disks = await findDisks(view.map(), context.backups.openDisks, signal);
+  const stores = chooseDisks(view.map(), disks, newest?.result.sizeBytes ?? 0);
+  const isInPart = (name: string): boolean =>
+    Number.parseInt(name.slice(-4), 16) % SCRUB_PARTS === before.rounds % SCRUB_PARTS;
+  const isWhole = newest !== undefined && (await isWholeOn(backups, stores, newest, isInPart));
+  const asOfMs = context.leaderNowMs();
+  const isReusable = isWhole && newest.keepsShards && !before.isSuspect;
+  if (isReusable && (await stateHashOf(backups)) === newest.result.stateHash) {
+    await new BackupCatalog(context).changeEntry(newest.id, { asOfMs });
+    return [];
+  }
+  // Damage is rarely alone.
+  const isThorough = before.isSuspect || !isWhole;
+  const { backup, failures } = await takeBackup(backups, { stores, elsewhere: null, isThorough });
+  const { sizeBytes, writtenBytes, places } = backup.result;
+  logger.info({ id: backup.id, sizeBytes, writtenBytes, places }, 'took a backup');
+  return failures;
+}
+
+/** True when each of the disks has the backup, and the chosen chunks are intact there. */
+async function isWholeOn(
+  context: BackupContext,
+  disks: readonly DiskStore[],
+  { id }: CompleteBackup,
+  isChosen: (name: string) => boolean,
+): Promise<boolean> {
+  try {
+    const backup = await StoredBackup.open(disks, context.rootKeys, { id });
+    const { copies } = await backup.verify(context, isChosen);
+    return copies.filter(({ damagedObjects }) => damagedObjects === 0).length === disks.length;
+  } catch (error) {
+    if (!(error instanceof StoreError) || hasCode(error, 'CANCELLED')) throw error;
+    return false;
+  }
+}
+
+/** Removes from all disks what the catalog does not list. */
+async function pruneDisks(context: CuratorContext): Promise<void> {
+  const { view, logger, signal } = context;
+  const catalog = await new BackupCatalog(context).read();
+  const listed = new Set(catalog.backups.map(({ id }) => id));
+  // A restored catalog does not know the backups that came after it.
+  const keepsAll = isDeletionHeld(view) || newestOnDisks(catalog) === undefined;
+  const { clusterId } = view.map().settings;
+  for (const disk of await findDisks(view.map(), context.backups.openDisks, signal)) {
+    if (disk.usedBytes === 0) continue;
+    await pruneStore(disk, {
+      ...backupContext(context),
+      clusterId,
+      keep: (backups) => backups.filter(({ id }) => keepsAll || listed.has(id)),
+    }).catch((error: unknown) => {
+      if (!(error instanceof StoreError) || signal.aborted) throw error;
+      logger.warn({ diskId: disk.diskId, error }, 'cannot remove old backups; will retry');
+    });
+  }
+}
+
+function backupContext(context: CuratorContext): BackupContext {
+  const { metadata, tranquility } = context.backups;
+  return {
+    ...context,
+    metadata,
+    throttle: new Throttle(context.clock, tranquility),
+    rootKeys: context.keys.kms.keyring.rootKey.sealing(),
+  };
+}

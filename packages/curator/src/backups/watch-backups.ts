@@ -1,0 +1,51 @@
+import {
+  BackupCatalog,
+  findDisks,
+  keptBytesMax,
+  newestOnDisks,
+  zonesWithoutCopy,
+} from '@azimuth/backup';
+
+import type { CuratorContext } from '../curator-context';
+
+/** Each change of the catalog goes to all gateways, so a small one is not recorded. */
+const NOTABLE_SHARE = 0.05;
+
+/**
+ * Keeps the deleted shards within their bound, and exports the state of the backups. Above the
+ * bound, the oldest backup gives up its shards. When a disk is nearly full, all do.
+ *
+ * @param sinceMs when this curator began to work. Without any backup, the age counts from there.
+ */
+export async function watchBackups(context: CuratorContext, sinceMs: number): Promise<void> {
+  const { holds, view, logger } = context;
+  const catalog = new BackupCatalog(context);
+  const { current } = catalog;
+  const { keptBytes } = holds;
+  const bytesMax = keptBytesMax(view.map(), current.settings);
+  const newest = newestOnDisks(current);
+  const gauges = context.metrics.backup;
+  gauges.ageSeconds.set((context.leaderNowMs() - (newest?.asOfMs ?? sinceMs)) / 1_000);
+  gauges.intervalSeconds.set(current.settings.everyMinutes * 60);
+  gauges.zonesWithoutCopy.set(
+    newest === undefined ? 0 : zonesWithoutCopy(view.map(), newest).length,
+  );
+  gauges.keepsShards.set(newest?.keepsShards === false ? 0 : 1);
+  gauges.keptBytes.set(keptBytes);
+  gauges.keptBytesMax.set(bytesMax);
+
+  const isTight = holds.hasKept && (await isAnyDiskNearlyFull(context));
+  if (isTight || keptBytes > bytesMax) {
+    const backups = holds.backups.slice(0, isTight ? undefined : 1);
+    const fields = { backups: backups.map(({ id }) => id), keptBytes, bytesMax, isTight };
+    logger.warn(fields, 'backups give up their deleted shards, to make room');
+    await holds.release(backups);
+  }
+  if (Math.abs(keptBytes - current.keptBytes) > NOTABLE_SHARE * current.keptBytes)
+    await catalog.change(() => ({ keptBytes }));
+}
+
+async function isAnyDiskNearlyFull({ view, backups, signal }: CuratorContext): Promise<boolean> {
+  const disks = await findDisks(view.map(), backups.openDisks, signal);
+  return disks.some(({ isNearlyFull }) => isNearlyFull);
+}

@@ -1,0 +1,109 @@
+/** How an operator reaches backups while no cluster runs. */
+import { hkdfSync } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+
+import { BACKUP_FOLDER, BucketStore, DirectoryStore, openDisks } from '@azimuth/backup';
+import type { BackupStore } from '@azimuth/backup';
+import {
+  createLogger,
+  invalidArgument,
+  splitRootKey,
+  StoreError,
+  systemClock,
+} from '@azimuth/common';
+import type { ConfigSources, Service } from '@azimuth/common';
+import { StorageStub } from '@azimuth/proto';
+import { createClient, startRpcServer } from '@azimuth/rpc';
+import type { Role, TlsMaterial } from '@azimuth/rpc';
+
+import { requireKeys } from '../cluster-secret';
+import { NO_CLUSTER } from '../joining/first-step';
+import { openIssuer } from '../server-certificates';
+import { DEFAULT_PORT, parseServerConfig, PORT_OFFSETS } from '../server-config';
+import { diskPaths, findDisks } from '../server-disks';
+
+/** Returns the root key of the settings, or the one that the cluster secret gives. Not proven. */
+export function rootKeyOf(sources: ConfigSources): Buffer {
+  const config = parseServerConfig(sources);
+  return config.rootKey ?? requireKeys(config).rootKey;
+}
+
+/** Opens a place to write to: a directory or `s3://BUCKET/PREFIX`. */
+export function openPlace(place: string, { env = {} }: ConfigSources): BackupStore {
+  if (place.startsWith('s3://')) return new BucketStore(place, env, systemClock);
+  if (place === '' || place.includes('://'))
+    throw invalidArgument(`"${place}" is neither a directory nor s3://BUCKET/PREFIX`);
+  return new DirectoryStore(resolve(place));
+}
+
+/**
+ * Opens places to read from: those of `openPlace`, storage disks, and `azimuth://HOST[:PORT]` for
+ * the disks behind `serveBackups`. Their connections end with the process.
+ *
+ * @param places default: the disks of this server
+ */
+export async function openPlaces(
+  places: readonly string[] | undefined,
+  sources: ConfigSources,
+): Promise<BackupStore[]> {
+  const stores: BackupStore[] = [];
+  for (const place of places ?? diskPaths(parseServerConfig(sources))) {
+    const isDisk = existsSync(join(place, BACKUP_FOLDER));
+    if (place.startsWith('azimuth://')) stores.push(...(await openServed(place, sources)));
+    else stores.push(openPlace(isDisk ? join(place, BACKUP_FOLDER) : place, sources));
+  }
+  return stores;
+}
+
+/**
+ * Lets other machines read the backups on the disks of this one, at the port of its storage node.
+ * Both sides prove by mutual TLS that they have the root key. It writes nothing.
+ *
+ * @throws StoreError INVALID_ARGUMENT without a disk; UNAVAILABLE when the port is in use
+ */
+export async function serveBackups(sources: ConfigSources): Promise<Service> {
+  const config = parseServerConfig(sources);
+  const { BackupDisk, backupRegistration } = await import('@azimuth/storage-node');
+  const found = await findDisks(diskPaths(config));
+  if (found.length === 0) throw invalidArgument('found no storage disk', 'name them with --disks');
+  const noRoom = () => Promise.resolve({ capacityBytes: 0, freeBytes: 0 });
+  const disks = found.map(
+    ({ diskId, path }) => [diskId, new BackupDisk(diskId, path, noRoom)] as const,
+  );
+  const logger = createLogger(config.logLevel, { role: 'backup' });
+  const listen = { host: config.listenHost, port: config.port + PORT_OFFSETS.storage };
+  const tls = await tlsOfRootKey(rootKeyOf(sources), 'storage');
+  const server = await startRpcServer({ ...listen, tls, clusterId: NO_CLUSTER, logger }, [
+    backupRegistration(new Map(disks)),
+  ]);
+  logger.info({ from: `azimuth://${config.host}:${config.port}` }, 'serving backups');
+  return server;
+}
+
+async function openServed(place: string, sources: ConfigSources): Promise<BackupStore[]> {
+  const [, host, port = DEFAULT_PORT] = /^azimuth:\/\/([\w.-]+)(?::(\d{1,5}))?$/.exec(place) ?? [];
+  if (host === undefined) throw invalidArgument(`${place} is not azimuth://HOST[:PORT]`);
+  const stub = createClient(StorageStub, {
+    host,
+    port: Number(port) + PORT_OFFSETS.storage,
+    tls: await tlsOfRootKey(rootKeyOf(sources), 'admin'),
+    clusterId: NO_CLUSTER,
+    expectedRole: 'storage',
+  });
+  const disks = await openDisks(stub, systemClock).catch((error: unknown) => {
+    stub.close();
+    const hint = 'run `azimuth backup serve` there, with the same root key';
+    throw new StoreError('UNAVAILABLE', { reason: `cannot reach ${place}`, hint }, error);
+  });
+  return disks.map((disk) => ({ ...disk, name: `${place}/${disk.diskId.slice(0, 8)}` }));
+}
+
+/** The cluster secret may be lost with the data directories, so the root key is the authority. */
+async function tlsOfRootKey(rootKey: Buffer, role: Role): Promise<TlsMaterial> {
+  const authoritySeeds = splitRootKey(rootKey).map((key) =>
+    Buffer.from(hkdfSync('sha256', key, 'azimuth', 'backup authority', 32)),
+  );
+  const issue = await openIssuer({ authoritySeeds }, systemClock);
+  return issue({ clusterId: NO_CLUSTER, zone: 'none', role, nodeId: 'backup' });
+}

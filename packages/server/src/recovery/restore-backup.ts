@@ -1,0 +1,46 @@
+import { StoredBackup } from '@azimuth/backup';
+import type { ConfigSources } from '@azimuth/common';
+
+import { parseServerConfig } from '../server-config';
+import { findConfiguredDisks } from '../server-disks';
+import { readState } from '../server-state';
+import { openPlaces, rootKeyOf } from './backup-places';
+import { checkRestore, restoreMetadata } from './restore-metadata';
+
+/** A backup that was read in full and fits this server. */
+export interface RestorePlan {
+  readonly id: string;
+  readonly clusterId: string;
+  /** Later changes are lost. */
+  readonly asOfMs: number;
+  /** Returns lines for the operator. After an error or a crash, plan and run it again. */
+  run(): Promise<string[]>;
+}
+
+/**
+ * Chooses and verifies the backup from which a stopped server gets its metadata. Changes nothing.
+ *
+ * @throws StoreError as `StoredBackup.open` and `checkRestore`
+ */
+export async function planRestore(
+  sources: ConfigSources,
+  choice: { readonly from?: readonly string[] | undefined; readonly id?: string | undefined },
+): Promise<RestorePlan> {
+  const config = parseServerConfig(sources);
+  const [disk] = await findConfiguredDisks(config);
+  const clusterId = disk?.clusterId ?? readState(config.data)?.cluster?.clusterId;
+  const stores = await openPlaces(choice.from, sources);
+  const backup = await StoredBackup.open(stores, rootKeyOf(sources), { id: choice.id, clusterId });
+  const { id, asOfMs, cluster, groups } = backup.manifest;
+  await checkRestore(sources, cluster);
+  await backup.requireWhole();
+  const fill = async (directory: string): Promise<void> => {
+    const { openSnapshots } = await import('@azimuth/metadata-raft');
+    for (const { group, snapshot } of groups) {
+      const store = await openSnapshots(directory, group);
+      await store.add(snapshot, (file) => backup.read(group, file));
+    }
+  };
+  const run = () => restoreMetadata(sources, { cluster, name: id, takenMs: asOfMs, fill });
+  return { id, clusterId: cluster.clusterId, asOfMs, run };
+}

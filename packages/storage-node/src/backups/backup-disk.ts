@@ -1,0 +1,91 @@
+import { join } from 'node:path';
+
+import { BACKUP_FOLDER, DirectoryStore, OBJECT_BYTES_MAX } from '@azimuth/backup';
+import type { BackupSpace } from '@azimuth/backup';
+import { invalidArgument, StoreError } from '@azimuth/common';
+
+import type { FreeSpace } from '../disk/disk';
+import { KeyedMutex } from '../store/keyed-mutex';
+
+/** Backups take at most this share of a disk. */
+const BACKUP_SHARE_MAX = 0.2;
+/** They leave this share free, in addition to the space below which a disk takes no shards. */
+const FREE_SHARE_MIN = 0.05;
+
+/** The space of a disk. `freeBytes` is what shards can still take. */
+type MeasureSpace = () => Promise<FreeSpace>;
+
+/**
+ * The backups on one disk. They are plain files beside the segments, so no job takes them for
+ * orphans, and they can be read without an index or a running node.
+ */
+export class BackupDisk {
+  readonly files: DirectoryStore;
+  readonly #diskId: string;
+  readonly #measure: MeasureSpace;
+  /** One change at a time, so that two writes cannot count on the same room. */
+  readonly #changes = new KeyedMutex();
+  #usedBytes: number | null = null;
+
+  constructor(diskId: string, path: string, measure: MeasureSpace) {
+    this.files = new DirectoryStore(join(path, BACKUP_FOLDER));
+    this.#diskId = diskId;
+    this.#measure = measure;
+  }
+
+  /** 0 until the first call of another method, so that the files do not delay the start. */
+  get usedBytes(): number {
+    return this.#usedBytes ?? 0;
+  }
+
+  async space(): Promise<BackupSpace> {
+    if (this.#usedBytes === null) await this.#change(() => Promise.resolve(0));
+    const { capacityBytes, freeBytes } = await this.#measure();
+    const { usedBytes } = this;
+    const spareBytes = freeBytes - FREE_SHARE_MIN * capacityBytes;
+    const roomBytes = Math.min(spareBytes, BACKUP_SHARE_MAX * capacityBytes - usedBytes);
+    return {
+      diskId: this.#diskId,
+      usedBytes,
+      roomBytes: Math.max(0, Math.floor(roomBytes)),
+      isNearlyFull: spareBytes < 0,
+    };
+  }
+
+  /** @throws StoreError DISK_FULL, INVALID_ARGUMENT, UNAVAILABLE */
+  write(name: string, bytes: Buffer): Promise<void> {
+    return this.#change(async () => {
+      if (bytes.length > OBJECT_BYTES_MAX) throw invalidArgument('the object is too large');
+      if ((await this.space()).roomBytes < bytes.length) {
+        const reason = `the disk ${this.#diskId} has no more room for backups`;
+        throw new StoreError('DISK_FULL', { reason });
+      }
+      const oldBytes = await this.files.sizeOf(name);
+      await this.files.write(name, bytes);
+      return bytes.length - oldBytes;
+    });
+  }
+
+  remove(name: string): Promise<void> {
+    return this.#change(async () => {
+      const oldBytes = await this.files.sizeOf(name);
+      await this.files.remove(name);
+      return -oldBytes;
+    });
+  }
+
+  /** `work` returns by how many bytes the files have grown. */
+  #change(work: () => Promise<number>): Promise<void> {
+    return this.#changes.run('', async () => {
+      this.#usedBytes ??= await this.#count();
+      const grownBytes = await work();
+      this.#usedBytes = Math.max(0, this.#usedBytes + grownBytes);
+    });
+  }
+
+  async #count(): Promise<number> {
+    let sizeBytes = 0;
+    for (const name of await this.files.list()) sizeBytes += await this.files.sizeOf(name);
+    return sizeBytes;
+  }
+}

@@ -1,0 +1,61 @@
+import { StoreError } from '@azimuth/common';
+import { storageService } from '@azimuth/proto';
+import type { StorageHandlers } from '@azimuth/proto';
+import { unaryHandler } from '@azimuth/rpc';
+import type { Registration, Role } from '@azimuth/rpc';
+
+import type { BackupDisk } from './backup-disk';
+
+const READERS: readonly Role[] = ['curator', 'admin'];
+const WRITERS: readonly Role[] = ['curator'];
+
+/** The roles that may call each method for backups. */
+export const BACKUP_CALLERS = {
+  GetBackupSpace: READERS,
+  ListBackupObjects: READERS,
+  ReadBackupObject: READERS,
+  WriteBackupObject: WRITERS,
+  RemoveBackupObject: WRITERS,
+};
+
+type BackupHandlers = Pick<StorageHandlers, keyof typeof BACKUP_CALLERS>;
+
+/** @param disks by their ids */
+export function backupHandlers(disks: ReadonlyMap<string, BackupDisk>): BackupHandlers {
+  const diskOf = (diskId: string): BackupDisk => {
+    const disk = disks.get(diskId);
+    if (disk === undefined) throw new StoreError('DISK_UNKNOWN', { diskId });
+    return disk;
+  };
+  return {
+    GetBackupSpace: unaryHandler(async () => {
+      // A disk that fails must not hide the others.
+      const spaces = await Promise.allSettled([...disks.values()].map((disk) => disk.space()));
+      return { disks: spaces.flatMap((each) => (each.status === 'fulfilled' ? each.value : [])) };
+    }),
+    ListBackupObjects: unaryHandler(async ({ diskId }) => ({
+      names: [...(await diskOf(diskId).files.list())],
+    })),
+    ReadBackupObject: unaryHandler(async ({ diskId, name }) => ({
+      data: (await diskOf(diskId).files.read(name)) ?? Buffer.alloc(0),
+    })),
+    WriteBackupObject: unaryHandler(async ({ diskId, name, data }) => {
+      await diskOf(diskId).write(name, data);
+      return {};
+    }),
+    RemoveBackupObject: unaryHandler(async ({ diskId, name }) => {
+      await diskOf(diskId).remove(name);
+      return {};
+    }),
+  };
+}
+
+/** Serves the backups on the disks of a stopped node to an operator, and nothing else. */
+export function backupRegistration(disks: ReadonlyMap<string, BackupDisk>): Registration {
+  const methods = Object.entries(storageService).filter(([name]) => name in BACKUP_CALLERS);
+  return {
+    service: Object.fromEntries(methods),
+    implementation: backupHandlers(disks),
+    allow: { ...BACKUP_CALLERS, WriteBackupObject: [], RemoveBackupObject: [] },
+  };
+}

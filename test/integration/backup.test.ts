@@ -1,0 +1,45 @@
+/** Backups of one real server. The game day `all-metadata-lost` restores three. */
+import { randomBytes } from 'node:crypto';
+import { readdirSync, truncateSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { SingleServer, ROOT_KEYS } from './single-server';
+
+const Bucket = 'things';
+const BODIES = new Map([100, 300_000].map((size) => [`${size}`, randomBytes(size)]));
+
+let server: SingleServer;
+beforeAll(async () => {
+  server = await SingleServer.start({ AZIMUTH_BACKUP_TRANQUILITY: '0' });
+}, 120_000);
+afterAll(() => server.remove());
+
+it('restores from its own disk, and refuses a damaged backup before it changes anything', async () => {
+  await server.s3.createBucket({ Bucket });
+  for (const [Key, Body] of BODIES) await server.s3.putObject({ Bucket, Key, Body });
+  const aws = {
+    AWS_ENDPOINT_URL: `http://${server.process.address}`,
+    AWS_ACCESS_KEY_ID: ROOT_KEYS.accessKey,
+    AWS_SECRET_ACCESS_KEY: ROOT_KEYS.secretKey,
+  };
+  const place = `s3://${Bucket}/a b&c`;
+  await server.azimuthWith(aws, 'backup', 'create', '--to', place, '--retain', '1');
+  expect(await server.azimuthWith(aws, 'backup', 'verify', '--from', place)).toContain(
+    'can be restored',
+  );
+  expect(await server.azimuth('backup', 'create')).toContain('took and verified');
+  await server.s3.deleteObject({ Bucket, Key: '300000' });
+  await server.process.stop('SIGKILL');
+
+  const { data } = server.process;
+  await server.azimuth('backup', 'restore', '--yes');
+  await server.restart();
+  for (const [Key, Body] of BODIES) expect(Body.equals(await server.read(Bucket, Key))).toBe(true);
+  await server.process.stop('SIGKILL');
+
+  const folder = join(data, 'disk/backups');
+  truncateSync(join(folder, readdirSync(folder).sort().at(-1)!), 30);
+  const before = readdirSync(data, { recursive: true });
+  await expect(server.azimuth('backup', 'restore', '--yes')).rejects.toThrow('is damaged');
+  expect(readdirSync(data, { recursive: true })).toEqual(before);
+}, 120_000);
