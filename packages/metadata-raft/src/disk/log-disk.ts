@@ -2,8 +2,8 @@
 export type FileAddress = string | object;
 
 /**
- * The files of the log, of the values or of snapshots. This is an interface so that a simulated disk can lose, tear and corrupt
- * written data. All names are in one flat directory.
+ * The files of the log, of the values or of snapshots. This is an interface so that a simulated
+ * disk can lose, tear and corrupt written data. All names are in one flat directory.
  *
  * An operation without room fails with DISK_FULL. Its data was not written, or only in part, and
  * the caller may write it again later. A sync never fails with DISK_FULL.

@@ -47,7 +47,8 @@ export interface ValueFile {
 /**
  * Append-only files of large values, `values-<number>`. Little-endian: magic(8) · number u32 ·
  * CRC32C of both u32, then records: key length u32 · value length u32 · key · value. Snapshots
- * share the files, also those of other nodes. So only the process that created a file appends to it.
+ * share the files, also those of other nodes. So only the process that created a file appends to
+ * it.
  */
 export class ValueFiles {
   readonly #disk: LogDisk;
