@@ -133,7 +133,11 @@ export class GroupSnapshots {
     assert(mark !== null, 'the state is not of this log');
     [this.#requested, this.#isRenewalDue] = [null, false];
     if (isCurrent) return this.#cutLog(index, cut);
-    const frozen = this.#store.freeze(mark, () => stateMachine.listFiles());
+    const frozen = this.#store.freeze(
+      mark,
+      () => stateMachine.listFiles(),
+      (file) => this.#checkRecords(file),
+    );
     const done = this.#save(frozen, cut).catch((error: unknown) => this.#host.fail(error));
     this.#compaction = { kind: 'saving', done };
     await frozen.catch(() => undefined);
@@ -318,7 +322,6 @@ export class GroupSnapshots {
     if (await this.#store.isSound(file, pace)) return true;
     if (!this.#isInUse(file) || this.#damagedIds.has(file.id)) return false;
     this.#damagedIds.add(file.id);
-    this.#report(file.name);
     await this.#replaceDamaged(file).catch((error: unknown) => {
       // Other errors come from a state that was closed or replaced meanwhile.
       if (this.#isInUse(file) && this.#node.snapshotToInstall === null) this.#host.fail(error);
@@ -326,10 +329,15 @@ export class GroupSnapshots {
     return false;
   }
 
-  /** The state shares the file, or was compacted from it. So its records are checked first. */
-  async #replaceDamaged(file: SnapshotFile): Promise<void> {
+  /** The state shares a rotten file, or was compacted from it. @throws StoreError STATE_CORRUPT */
+  async #checkRecords(rotten: SnapshotFile): Promise<void> {
+    this.#report(rotten.name);
     await this.#group.stateMachine.verify?.();
     this.#hasRottenFile = true;
+  }
+
+  async #replaceDamaged(file: SnapshotFile): Promise<void> {
+    await this.#checkRecords(file);
     this.#store.distrust(file.id);
     this.#renew('keep-trailing');
   }

@@ -29,9 +29,11 @@ type Link = { -readonly [Field in keyof SnapshotFile]: SnapshotFile[Field] };
  *
  * D1 A manifest gets its name only when it and all its files are durable.
  * D2 A file stays while a manifest, a hold or the state names it.
- * D3 A snapshot reads only the bytes that are new since the last one. A checksum is never computed
- *    twice, so a later snapshot cannot hide rot.
- * D4 Nothing here writes to a file that has its id as its name, because a state may share it.
+ * D3 A snapshot computes checksums only for the bytes that are new since the last one. So it costs
+ *    what has changed, and cannot hide rot.
+ * D4 A compaction copies rot into new files. So a snapshot checks the files that the state has
+ *    dropped since the last one.
+ * D5 Nothing here writes to a file that has its id as its name, because a state may share it.
  */
 export class SnapshotStore {
   readonly #disk: LogDisk;
@@ -82,16 +84,22 @@ export class SnapshotStore {
    * Links the new files of the state, which must not change meanwhile. The returned function
    * completes the snapshot, while the state goes on. One snapshot at a time.
    *
+   * @param onRot is awaited for a rotten file that the state has dropped (D4), and may reject
    * @throws StoreError DISK_FULL; NOT_FOUND when the state lacks a file
    */
   async freeze(
     mark: SnapshotMark,
     listFiles: () => Promise<readonly StateFile[]>,
+    onRot?: (file: SnapshotFile) => Promise<void>,
   ): Promise<() => Promise<SnapshotManifest>> {
     for (let attempt = 1; ; attempt += 1) {
       try {
         const frozen = await this.#linkAll(await listFiles());
-        return () => this.#complete(mark, frozen);
+        return async () => {
+          const rotten = await this.#findDroppedRot();
+          if (rotten !== undefined) await onRot?.(rotten);
+          return this.#complete(mark, frozen);
+        };
       } catch (error) {
         if (!hasCode(error, 'NOT_FOUND') || attempt === FREEZE_ATTEMPTS) throw error;
       }
@@ -135,6 +143,15 @@ export class SnapshotStore {
       throw error;
     });
     return link;
+  }
+
+  async #findDroppedRot(): Promise<SnapshotFile | undefined> {
+    for (const file of this.newest?.files ?? []) {
+      const isDropped =
+        this.#links.get(file.name)?.id !== file.id && !this.#damagedIds.has(file.id);
+      if (isDropped && !(await this.isSound(file))) return file;
+    }
+    return undefined;
   }
 
   async #complete(

@@ -63,6 +63,17 @@ it('D3: a later snapshot does not hide rot, until the file is distrusted', async
   expect(await disk.list()).not.toContain(files[0]!.id);
 });
 
+it('D4: rot that a compaction may have copied stops the snapshot, and the older one stays', async () => {
+  const older = await save(1);
+  state.flipLive('table', 500);
+  state.put('compacted', state.contents('table'));
+  await state.remove('table');
+  const onRot = ({ name }: SnapshotFile): Promise<void> => Promise.reject(new Error(name));
+  const complete = await store.freeze({ index: 2, term: 1, configuration }, listFiles, onRot);
+  await expect(complete()).rejects.toThrow('table');
+  expect((await SnapshotStore.open(disk, random)).newest).toEqual(older);
+});
+
 it('does not take another file for the one that had its name before a restart', async () => {
   await save(1);
   state.put('table', random.bytes(1_000));
