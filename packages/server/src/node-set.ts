@@ -20,6 +20,8 @@ export class NodeSet {
   readonly local = new LocalNodes();
   /** What the owner waits for before it has started all nodes; null after that. */
   waitsFor: string | null = 'its start';
+  /** See `NodeHost.isBusy`. */
+  isBusy = false;
   readonly #nodes = new Map<string, HostedNode>();
   readonly #processMetrics = new Registry();
 
@@ -43,6 +45,7 @@ export class NodeSet {
     node.service = await startRole(role, sources, {
       local: this.local,
       tls,
+      isBusy: () => this.isBusy,
       serveAdmin: async (endpoints, config) => {
         const listen = { host: listenHostOf(config), port: config.adminPort };
         const registry = this.#metricsOf(() => [endpoints]);

@@ -1,4 +1,4 @@
-import type { MetadataClient } from '@azimuth/clients';
+import type { MetadataClient, NodeHost } from '@azimuth/clients';
 import type { Clock, Logger } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
 import type { NodeHeartbeat } from '@azimuth/records';
@@ -11,6 +11,7 @@ export interface NodeMembershipOptions {
   readonly stores: readonly SegmentStore[];
   /** The pool of each store; undefined for the default pool. */
   readonly pools?: readonly (string | undefined)[];
+  readonly nodeHost: Pick<NodeHost, 'isBusy'>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -20,6 +21,7 @@ const HEARTBEAT_INTERVAL_MS = 1000;
 const REGISTER_INTERVAL_MS = 250;
 /** Shorter than the 3 s after which the root leader marks a silent node as down. */
 const HEARTBEAT_TIMEOUT_MS = 2000;
+const BUSY_POLL_MS = 20;
 const REGISTER_TIMEOUT_MS = 5000;
 /** A stop waits this long for a leader that may not exist. */
 const LEAVE_TIMEOUT_MS = 1000;
@@ -107,8 +109,10 @@ export class NodeMembership {
   }
 
   async #run(): Promise<void> {
-    const { clock } = this.#options;
+    const { clock, nodeHost } = this.#options;
     const { signal } = this.#stop;
+    // Requests come as soon as the node is registered.
+    while (nodeHost.isBusy?.() === true && !signal.aborted) await clock.sleep(BUSY_POLL_MS);
     while (!signal.aborted) {
       const startedMs = clock.monotonicMs();
       await this.beat();
