@@ -20,6 +20,7 @@ function externalDependencies(name: string): string[] {
 }
 
 const EXPECTED: Readonly<Record<string, readonly string[]>> = {
+  backup: ['@node-rs/crc32', 'zod'],
   'bucket-rules': [],
   cli: ['commander', 'zod'],
   clients: ['@node-rs/crc32', 'prom-client'],

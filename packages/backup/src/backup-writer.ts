@@ -32,7 +32,7 @@ interface Copy {
 /**
  * Writes one backup to several stores, with one chunk in memory at a time.
  *
- * W1 The manifest is written last. So each chunk that a manifest names was read back from its store.
+ * W1 The manifest is written last. So each chunk that it names was read back from its store.
  * W2 A store that fails drops out, and the others go on.
  * W3 It writes no chunk that a store has intact. So a backup that was interrupted resumes.
  */

@@ -1,5 +1,5 @@
 import { BackupCatalog, MINUTE_MS, newestOnDisks } from '@azimuth/backup';
-import type { BackupContext, DiskStore } from '@azimuth/backup';
+import type { DiskStore } from '@azimuth/backup';
 import { seededRandom, StoreError } from '@azimuth/common';
 import { ObjectKeys } from '@azimuth/encryption';
 import { fieldsExcept } from '@azimuth/records';
@@ -82,7 +82,7 @@ async function begin() {
       { ...access, clock },
     ),
     backups: {
-      metadata: metadata as BackupContext['metadata'],
+      metadata,
       openDisks: ({ nodeId }) => Promise.resolve([storeOf(`${nodeId}d0`)]),
       tranquility: 0,
     },

@@ -1,4 +1,4 @@
-import { pruneStore, takeBackup } from '@azimuth/backup';
+import { BackupCatalog, findBackups, pruneStore, takeBackup } from '@azimuth/backup';
 import type { BackupContext, BackupStore, CompleteBackup } from '@azimuth/backup';
 import { silentLogger, Throttle } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
@@ -64,5 +64,10 @@ async function backUp(
     rootKeys: new RootKey(context, context.rootKey).opening(),
     keep: (all) => all.filter(({ id }, at) => id === backup.id || at >= all.length - retain),
   });
+  // A backup that is gone needs no shards.
+  const left = new Set((await findBackups([store])).map(({ id }) => id));
+  await new BackupCatalog(context).change(({ backups }) => ({
+    backups: backups.filter(({ id, elsewhere }) => elsewhere?.place !== store.name || left.has(id)),
+  }));
   return backup;
 }

@@ -73,7 +73,10 @@ export const BACKUP_OPERATIONS = {
         const { everyMinutes = old.everyMinutes, keepMinutes = old.keepMinutes } = input;
         const { deletedPercentMax = old.deletedPercentMax } = input;
         if (everyMinutes > 0 && keepMinutes / everyMinutes > BACKUPS_MAX / 2)
-          throw invalidArgument(`this would keep more than ${BACKUPS_MAX / 2} backups`);
+          throw invalidArgument(
+            `this would keep more than ${BACKUPS_MAX / 2} backups`,
+            'lower --keep',
+          );
         return { settings: { everyMinutes, keepMinutes, deletedPercentMax } };
       });
       return settings;

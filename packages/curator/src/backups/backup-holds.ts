@@ -49,7 +49,8 @@ export class BackupHolds {
       .filter(({ id, keepsShards }) => keepsShards && !this.#released.has(id))
       .sort((a, b) => a.asOfMs - b.asOfMs);
     const times = backups.map(({ asOfMs }) => asOfMs).join();
-    if (times !== this.#times) [this.#times, this.#garbage] = [times, new Map()];
+    if (times !== this.#times)
+      [this.#times, this.#garbage] = [times, new Map<string, KeptGarbage>()];
     if (backups.length === 0) this.#hasKept = false;
     return backups;
   }
