@@ -180,6 +180,7 @@ async function measureSteadiness(
     const before = load.count;
     await pause(WINDOW_MS);
     rates.push(Math.round((1_000 * (load.count - before)) / WINDOW_MS));
+    process.stderr.write(`${rates.at(-1)} `);
   }
   const median = rates.toSorted((a, b) => a - b)[rates.length >> 1] ?? 0;
   console.log(`PUTs a second in each 10 s: ${rates.join(' ')}`);
@@ -197,6 +198,7 @@ async function run(
 ): Promise<void> {
   const [first, second, third] = servers;
   await first.start(['--zone', 'a'], ROOT);
+  await runProgram(['backup', 'configure', '--every', '0', '--data', first.data], ROOT);
   const client = clientOf([first]);
   await client.succeed({ method: 'PUT', path: `/${BUCKET}` });
   await client.succeed({ method: 'PUT', path: `/${BUCKET}/first`, body: randomBytes(1) });
