@@ -1,6 +1,6 @@
 /** `npm run bench:snapshots` shows whether snapshots, a transfer and a backup are felt at size. */
 import { randomBytes, randomInt } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -9,6 +9,7 @@ import { required, sendHttp, sumOf } from '@azimuth/common';
 import { freePort, runProgram, ServerProcess } from '@azimuth/testkit';
 
 import { openSnapshots } from '../../packages/metadata-raft/src/server/node-storage';
+import { readState } from '../../packages/server/src/server-state';
 import { wholeNumberOption } from '../../scripts/number-option';
 import { eventually, pause } from '../chaos/eventually';
 import { BenchClient } from './s3-client';
@@ -19,11 +20,12 @@ const HELP = `npm run bench:snapshots -- [options]
 Overwrites random objects with 4 KiB, from 64 clients without retries, and measures:
 
   1. the snapshots of one server with a tenth of the objects, and with all;
-  2. how an empty follower catches up, while it is killed twice in its transfer;
-  3. the PUTs of each 10 s on three servers, with a backup in the middle.
+  2. the PUTs of each 10 s on three servers, before and during a backup;
+  3. how a wiped follower catches up, while it is killed twice in its transfer.
 
   --objects N    default 2000000
-  --seconds N    of step 3; step 1 takes a third of it for each size. Default 120
+  --seconds N    of step 2; step 1 takes a third of it for each size. Default 120
+  --data DIR     keeps the servers there. The next run with it begins at step 2.
 `;
 const BUCKET = 'bench';
 const KEYS = {
@@ -35,6 +37,8 @@ const ROOT = { AZIMUTH_ACCESS_KEY: KEYS.accessKey, AZIMUTH_SECRET_KEY: KEYS.secr
 const CLIENTS = 64;
 const WINDOW_MS = 10_000;
 const CATCH_UP_TIMEOUT_MS = 1_800_000;
+
+type Servers = readonly [ServerProcess, ServerProcess, ServerProcess];
 
 /** Overwrites objects until it is stopped. */
 class Load {
@@ -119,22 +123,21 @@ async function measureSnapshots(
   return times;
 }
 
-async function measureCatchUp(
-  [leader, follower]: readonly [ServerProcess, ServerProcess, ServerProcess],
-  objects: number,
-  start: () => Promise<void>,
-): Promise<void> {
-  const snapshots = await openSnapshots(join(leader.data, 'metadata'), 'index-0');
+async function measureCatchUp([other, second, follower]: Servers, objects: number): Promise<void> {
+  await follower.stop('SIGTERM');
+  const metadata = join(follower.data, 'metadata');
+  await runProgram(['server', 'declare-lost', metadata, '--data', follower.data], ROOT);
+  const start = (): Promise<void> => follower.start([], memberOf(other));
+  const snapshots = await openSnapshots(join(other.data, 'metadata'), 'index-0');
   const stateBytes = sumOf(
     required(snapshots.newest, 'snapshot').files.map((file) => file.sizeBytes),
   );
-  const load = new Load([leader], objects);
+  const load = new Load([other, second], objects);
   const startedMs = performance.now();
   const received = async (): Promise<number> =>
     (await metricsOf(follower).catch(() => () => 0))('snapshot_received_bytes');
   const parts: number[] = [];
   for (let cut = 0; cut < 2; cut += 1) {
-    // It is not ready before it has caught up.
     void start().catch(() => undefined);
     await eventually(
       'a transfer',
@@ -147,7 +150,7 @@ async function measureCatchUp(
   }
   await start();
   await eventually('the follower', CATCH_UP_TIMEOUT_MS, async () => {
-    const wanted = (await metricsOf(leader))('applied_index');
+    const wanted = (await metricsOf(other))('applied_index');
     return (await metricsOf(follower))('applied_index') >= wanted;
   });
   parts.push(await received());
@@ -159,44 +162,40 @@ async function measureCatchUp(
   );
 }
 
-async function measureSteadiness(
-  servers: readonly [ServerProcess, ...ServerProcess[]],
-  objects: number,
-  forMs: number,
-): Promise<void> {
+async function measureSteadiness(servers: Servers, objects: number, forMs: number): Promise<void> {
   const load = new Load(servers, objects);
   await pause(2 * WINDOW_MS);
   const rates: number[] = [];
-  let backup = null as Promise<void> | null;
-  let backupEnd = null as number | null;
-  const backupStart = Math.floor(forMs / WINDOW_MS / 4);
-  while (rates.length * WINDOW_MS < forMs || backupEnd === null) {
-    if (rates.length === backupStart) {
-      backup = runProgram(['backup', 'create', '--data', servers[0].data], ROOT)
-        .then(() => undefined)
-        .finally(() => (backupEnd = rates.length));
-      backup.catch(() => undefined);
-    }
+  const backupStart = Math.floor(forMs / WINDOW_MS / 3);
+  const backup = (...args: string[]): Promise<string> =>
+    runProgram(['backup', ...args, '--data', servers[0].data], ROOT);
+  let created: Promise<string> = Promise.resolve('');
+  while (rates.length * WINDOW_MS < forMs) {
+    if (rates.length === backupStart) created = backup('create').catch(String);
     const before = load.count;
     await pause(WINDOW_MS);
     rates.push(Math.round((1_000 * (load.count - before)) / WINDOW_MS));
-    process.stderr.write(`${rates.at(-1)} `);
   }
   const median = rates.toSorted((a, b) => a - b)[rates.length >> 1] ?? 0;
   console.log(`PUTs a second in each 10 s: ${rates.join(' ')}`);
   console.log(
     `the lowest is ${(Math.min(...rates) / median).toFixed(2)} of the median; ` +
-      `the backup ran in the windows ${backupStart + 1} to ${backupEnd + 1}; ${await load.stop()}`,
+      `the backup began with window ${backupStart + 1}; ${await load.stop()}`,
   );
-  await backup;
+  console.log(await Promise.race([created, Promise.resolve('the backup goes on')]));
 }
 
-async function run(
-  servers: readonly [ServerProcess, ServerProcess, ServerProcess],
+function memberOf({ data }: ServerProcess): Record<string, string> {
+  const secret = readFileSync(join(data, 'cluster-secret'), 'utf8').trim();
+  return { ...ROOT, AZIMUTH_CLUSTER_SECRET: secret };
+}
+
+/** Step 1, after which the other two servers join. */
+async function grow(
+  [first, second, third]: Servers,
   objects: number,
   forMs: number,
 ): Promise<void> {
-  const [first, second, third] = servers;
   await first.start(['--zone', 'a'], ROOT);
   await runProgram(['backup', 'configure', '--every', '0', '--data', first.data], ROOT);
   const client = clientOf([first]);
@@ -209,24 +208,25 @@ async function run(
     await first.stop('SIGTERM');
     await seedObjects(first.data, BUCKET, { from, to });
     await first.start([], ROOT);
-    times.push(await measureSnapshots(first, to, forMs / 3));
+    times.push(await measureSnapshots(first, to, forMs));
     from = to;
   }
   const [small = [], large = []] = times;
   console.log(`ratios: ${large.map((ms, at) => (ms / (small[at] ?? 0)).toFixed(2)).join(', ')}`);
-  const secret = readFileSync(join(first.data, 'cluster-secret'), 'utf8').trim();
-  const joinAs = (server: ServerProcess, zone: string): Promise<void> =>
-    server.start(['--zone', zone, '--join', first.address], {
-      ...ROOT,
-      AZIMUTH_CLUSTER_SECRET: secret,
-    });
-  await measureCatchUp(servers, objects, () => joinAs(second, 'b'));
-  await joinAs(third, 'c');
+  await second.start(['--zone', 'b', '--join', first.address], memberOf(first));
+  await third.start(['--zone', 'c', '--join', first.address], memberOf(first));
+}
+
+async function run(servers: Servers, objects: number, forMs: number): Promise<void> {
+  const [first] = servers;
+  if (!existsSync(first.data)) await grow(servers, objects, forMs / 3);
+  else await Promise.all(servers.map((server) => server.start([], memberOf(first))));
   await eventually('three voters', CATCH_UP_TIMEOUT_MS, async () => {
     const { metadata } = await first.status();
     return metadata.filter(({ state }) => state === 'voter').length === 3;
   });
   await measureSteadiness(servers, objects, forMs);
+  await measureCatchUp(servers, objects);
 }
 
 async function main(): Promise<void> {
@@ -235,20 +235,21 @@ async function main(): Promise<void> {
       help: { type: 'boolean', default: false },
       objects: { type: 'string', default: '2000000' },
       seconds: { type: 'string', default: '120' },
+      data: { type: 'string' },
     },
   });
   if (values.help) return console.log(HELP);
   const objects = wholeNumberOption('objects', values.objects, 10);
   const forMs = 1_000 * wholeNumberOption('seconds', values.seconds, 30);
-  const directory = mkdtempSync(join(tmpdir(), 'azimuth-snapshots-'));
-  const port = await freePort(15);
+  const directory = values.data ?? mkdtempSync(join(tmpdir(), 'azimuth-snapshots-'));
+  const port = readState(join(directory, '0'))?.address?.port ?? (await freePort(15));
   const make = (n: number) => new ServerProcess(join(directory, `${n}`), port + 5 * n);
   const servers = [make(0), make(1), make(2)] as const;
   try {
     await run(servers, objects, forMs);
   } finally {
     await Promise.all(servers.map((server) => server.stop('SIGKILL')));
-    rmSync(directory, { recursive: true, force: true });
+    if (values.data === undefined) rmSync(directory, { recursive: true, force: true });
   }
 }
 

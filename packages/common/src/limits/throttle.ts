@@ -19,23 +19,8 @@ export class Throttle {
   async run<T>(work: () => Promise<T>, signal: AbortSignal): Promise<T> {
     const startMs = this.#clock.monotonicMs();
     const result = await work();
-    await this.#rest(startMs, signal);
-    return result;
-  }
-
-  /** Passes the items on, and pauses for the time that each took to make. */
-  async *each<T>(items: AsyncIterable<T>, signal: AbortSignal): AsyncGenerator<T> {
-    let startMs = this.#clock.monotonicMs();
-    for await (const item of items) {
-      signal.throwIfAborted();
-      await this.#rest(startMs, signal);
-      yield item;
-      startMs = this.#clock.monotonicMs();
-    }
-  }
-
-  async #rest(startMs: number, signal: AbortSignal): Promise<void> {
     const restMs = this.#tranquility * (this.#clock.monotonicMs() - startMs);
     if (restMs > 0) await this.#clock.sleep(Math.min(restMs, PAUSE_MAX_MS), signal);
+    return result;
   }
 }

@@ -319,3 +319,16 @@ describe('the intent of an operator', () => {
     expect(reasonOf(() => planIntent(last, lead, all, zones))).toContain('could lead');
   });
 });
+
+it.each([
+  ['waits while a large group is still transferred', { b1: 10_000 }, []],
+  ['votes in all groups once it has all of them', {}, ['root', 'index-0']],
+])('P1: a new node %s', (_, behind, promoted) => {
+  const nodes = [node('a1'), node('b1', { state: 'joining' })];
+  const groups = [
+    view('root', 'a1', ['a1'], ['b1']),
+    view('index-0', 'a1', ['a1'], ['b1'], behind),
+  ];
+  const expected = promoted.map((group) => ({ group, voters: ['a1', 'b1'] }));
+  expect(planMetadata(input(nodes, groups))).toMatchObject(expected);
+});

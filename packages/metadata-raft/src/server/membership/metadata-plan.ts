@@ -48,7 +48,8 @@ const BEHIND_MAX = 1_024;
  * P1 Each group takes one step at a time, starting from the configuration that its leader reports.
  *    New nodes become learners first. Then one joint change adds all new voters and removes all
  *    leaving ones. If the operator changes the plan halfway, each group can continue from its
- *    present configuration.
+ *    present configuration. A new node votes nowhere before it has caught up everywhere. Otherwise
+ *    a small group would depend on it for the hours in which a large one is transferred.
  * P2 The record of a change is closed when every group has reported the final configuration.
  * P3 A leader moves at once when its node may not lead. Leaders are evened out only when no other
  *    change is needed, one at a time. A move must make the nodes more even, or the zones more even
@@ -56,7 +57,7 @@ const BEHIND_MAX = 1_024;
  */
 export function planMetadata(input: MetadataPlanInput): MetadataStep[] {
   const changes = input.groups
-    .map((group) => nextMembers(input.nodes, group))
+    .map((group) => nextMembers(input, group))
     .filter((step) => step !== null);
   if (changes.length > 0) return changes;
   const end = endOfChange(input);
@@ -72,7 +73,8 @@ function votersToBe(nodes: readonly MetadataNodeEntry[]): string[] {
   return nodes.filter(({ state }) => state !== 'leaving').map(({ nodeId }) => nodeId);
 }
 
-function nextMembers(nodes: readonly MetadataNodeEntry[], view: GroupView): MetadataStep | null {
+function nextMembers(input: MetadataPlanInput, view: GroupView): MetadataStep | null {
+  const { nodes, groups, groupCount } = input;
   const { group, membership } = view;
   const { voters, learners, configurationIndex: expectedIndex, isSettled } = membership;
   const target = votersToBe(nodes);
@@ -90,7 +92,9 @@ function nextMembers(nodes: readonly MetadataNodeEntry[], view: GroupView): Meta
   if (!isSameSet(learners, newcomers)) {
     return { ...step, voters, learners: newcomers, reason: 'the new nodes need the log' };
   }
-  if (!newcomers.every((nodeId) => isCaughtUp(view, nodeId))) return null;
+  const isReady = (nodeId: string): boolean =>
+    groups.length === groupCount && groups.every((each) => isCaughtUp(each, nodeId));
+  if (!newcomers.every(isReady)) return null;
   return { ...step, voters: target, learners: [], reason: 'all new voters have the log' };
 }
 
