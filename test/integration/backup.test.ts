@@ -29,9 +29,15 @@ it('restores from its own disk, and refuses a damaged backup before it changes a
   );
   expect(await server.azimuth('backup', 'create')).toContain('took and verified');
   await server.s3.deleteObject({ Bucket, Key: '300000' });
+  const { data } = server.process;
+  // A drill on an empty machine would take over the cluster.
+  const drill = ['--data', join(server.directory, 'drill'), '--from', join(data, 'disk'), '--yes'];
+  const secret = { AZIMUTH_CLUSTER_SECRET: `file:${join(data, 'cluster-secret')}` };
+  await expect(server.azimuthWith(secret, 'backup', 'restore', ...drill)).rejects.toThrow(
+    'still answer',
+  );
   await server.process.stop('SIGKILL');
 
-  const { data } = server.process;
   await server.azimuth('backup', 'restore', '--yes');
   await server.restart();
   for (const [Key, Body] of BODIES) expect(Body.equals(await server.read(Bucket, Key))).toBe(true);

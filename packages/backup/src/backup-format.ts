@@ -20,6 +20,8 @@ export const OBJECT_BYTES_MAX = 60 * 1024 * 1024;
 
 const MANIFEST_NAME = /^backup-([0-9a-f]{32})-([0-9a-f]{16})-(\d{8}T\d{9}Z-[0-9a-f]{4})$/;
 
+const addresses = z.array(z.object({ host: z.string(), port: z.number() }));
+
 const manifestSchema = z.object({
   id: z.string(),
   /** The backup has every change that was acknowledged before this time. */
@@ -29,6 +31,8 @@ const manifestSchema = z.object({
     region: z.string(),
     indexGroups: z.number(),
   }),
+  /** The gRPC ports of the cluster. A restore makes sure that it no longer runs there. */
+  nodes: z.object({ metadata: addresses, storage: addresses }),
   /** The metadata node that lent the snapshots. */
   nodeId: z.string(),
   /** The fingerprints of the root keys that have sealed the secrets in the snapshots. */

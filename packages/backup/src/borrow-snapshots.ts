@@ -73,7 +73,9 @@ export async function withSnapshots<Result>(
   const cost = ({ nodeId, groups }: MetadataStatus): number =>
     nodeId === preferredId ? -1 : groups.filter(({ role }) => role === 'leader').length;
   const nodes = (await context.metadata.status())
-    .filter(({ groups }) => groups.every(({ integrity }) => !integrity.isDamaged))
+    .filter(({ groups }) =>
+      groups.every(({ integrity }) => !integrity.isDamaged && integrity.hasRottenFile !== true),
+    )
     .sort((a, b) => cost(a) - cost(b));
   let failure = new StoreError('UNAVAILABLE', { reason: 'no metadata node answers' });
   for (const { nodeId } of nodes) {

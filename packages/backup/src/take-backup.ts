@@ -5,6 +5,7 @@ import { fingerprintOf, Keyring } from '@azimuth/encryption';
 import { BackupCatalog, BACKUPS_MAX } from './backup-catalog';
 import type { BackupEntry, CompleteBackup } from './backup-catalog';
 import { BackupKey, newBackupId } from './backup-format';
+import type { BackupManifest } from './backup-format';
 import { BackupWriter } from './backup-writer';
 import { stateHashOf, withSnapshots } from './borrow-snapshots';
 import type { BackupContext } from './borrow-snapshots';
@@ -54,9 +55,10 @@ export async function takeBackup(
   try {
     const stateHash = await stateHashOf(context);
     const cluster = { clusterId, region, indexGroups };
+    const nodes = await addressesOf(context);
     const files = await withSnapshots(context, writer.previousNodeId, async (snapshots, nodeId) => {
       const keyring = encodeKeyring(new Keyring(context));
-      await writer.write({ id, asOfMs, cluster, nodeId, rootKeys, keyring }, snapshots);
+      await writer.write({ id, asOfMs, cluster, nodes, nodeId, rootKeys, keyring }, snapshots);
       return snapshots.groups.flatMap(({ snapshot }) => snapshot.files);
     });
     const { places, writtenBytes, failures } = writer;
@@ -70,4 +72,16 @@ export async function takeBackup(
       .catch(() => null);
     throw error;
   }
+}
+
+async function addressesOf({ metadata, view }: BackupContext): Promise<BackupManifest['nodes']> {
+  const members = (await metadata.status()).flatMap(({ metadataNodes }) => metadataNodes);
+  const byId = new Map(members.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
+  return {
+    metadata: [...byId.values()],
+    storage: Array.from(view.map().nodes.values(), ({ host, rpcPort }) => ({
+      host,
+      port: rpcPort,
+    })),
+  };
 }

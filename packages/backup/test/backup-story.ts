@@ -56,7 +56,15 @@ export class BackupStory {
     const cluster = { clusterId, region: 'r', indexGroups: 0 };
     this.readFiles.clear();
     await writer.write(
-      { id, asOfMs, cluster, nodeId: 'm', rootKeys: keys.map(fingerprintOf), keyring: '' },
+      {
+        id,
+        asOfMs,
+        cluster,
+        nodes: { metadata: [], storage: [] },
+        nodeId: 'm',
+        rootKeys: keys.map(fingerprintOf),
+        keyring: '',
+      },
       {
         groups: [{ group: 'root', snapshot: { index: 1, term: 1, configuration, files } }],
         read: (_, fileId, from) => {

@@ -41,14 +41,25 @@ it('a recovery needs a replica, and a restore a backup of the same cluster', asy
   makeServer();
   await expect(planRecovery(sources())).rejects.toThrow('has no replica');
   const other = { ...CLUSTER, clusterId: 'd'.repeat(32) };
-  await expect(checkRestore(sources(), other)).rejects.toThrow('belongs to');
+  await expect(checkRestore(sources(), { cluster: other, servers: [] })).rejects.toThrow(
+    'belongs to',
+  );
+});
+
+it('a restore refuses a disk that is not mounted, and says when it would set a replica aside', async () => {
+  makeServer();
+  const source = { cluster: CLUSTER, servers: [] };
+  const withDisk = { flags: { ...sources().flags, disks: [join(data(), 'mount')] } };
+  await expect(checkRestore(withDisk, source)).rejects.toThrow('has no storage disk');
+  touch(data(), 'metadata', 'log', 'wal-1');
+  expect(await checkRestore(sources(), source)).toMatchObject({ hasReplica: true, disks: [] });
 });
 
 it('a restore sets the replica aside, and the server does not start when it ends half way', async () => {
   const { start } = makeServer();
   touch(data(), 'metadata', 'log', 'wal-1');
   const fill = () => Promise.reject(new Error('killed'));
-  const source = { cluster: CLUSTER, name: 'b', takenMs: 1, fill };
+  const source = { cluster: CLUSTER, servers: [], name: 'b', takenMs: 1, fill };
   await expect(restoreMetadata(sources(), source)).rejects.toThrow('killed');
 
   const parent = join(data(), 'metadata', SET_ASIDE);

@@ -29,6 +29,11 @@ export const ID = ['--id <backup>', 'the backup (default: the newest)'] as const
 const KEEP_ELSEWHERE_MINUTES = 25 * 60;
 const whole = numberWhere((value) => Number.isSafeInteger(value) && value >= 0, 'write 0 or more');
 
+const KEEP_MINUTES_MAX = 31 * 24 * 60;
+const REPLICA_WARNING =
+  'WARNING: this server still has a replica, which is probably newer than the backup; ' +
+  'unless it is damaged, a start or `azimuth metadata recover` loses less';
+
 export interface Choice {
   readonly from?: readonly string[];
   readonly id?: string;
@@ -83,7 +88,10 @@ function addCreate(command: CliCommand): void {
     .option(
       '--keep <minutes>',
       'with --to: keep its deleted shards this long (default: 1500)',
-      whole,
+      numberWhere(
+        (value) => value >= 0 && value <= KEEP_MINUTES_MAX,
+        `write 0 to ${KEEP_MINUTES_MAX}`,
+      ),
     )
     .option('--retain <count>', 'with --to: then remove all but this many backups there', positive)
     .option('--thorough', 'also read back what it shares with the last backup', false)
@@ -174,7 +182,7 @@ function addRestore(command: CliCommand): void {
       'Reads and verifies a backup, and makes this server the only metadata node, with the ' +
         'content of the backup. Use it when no replica is left. Give it the settings of the ' +
         'server. It reads the disks of this server, unless --from names other places. It deletes ' +
-        'nothing, and changes nothing without --yes.',
+        'nothing, and without --yes it changes nothing and exits with 2.',
     )
     .option('--zone <zone>', 'zone of this server (default: from its data directory or disks)')
     .option('--name <name>', 'name of this server (default: from its data directory or disks)')
@@ -186,10 +194,17 @@ function addRestore(command: CliCommand): void {
       const plan = await planRestore(serverOf(command), { from, id });
       print(`the backup ${plan.id} of the cluster ${plan.clusterId} is intact`);
       print(`changes after ${renderTime(plan.asOfMs)} may be lost`);
+      const { name, zone, disks, asked, hasReplica } = plan.server;
+      print(
+        `this is the server ${name} in zone ${zone}, with ${disks.join(', ') || 'NO STORAGE DISK'}`,
+      );
+      print(`no metadata node answers at ${asked.join(', ')}`);
+      print('a server of this cluster that this one reaches later gives up its newer metadata');
+      if (hasReplica) print(REPLICA_WARNING);
       const lines = yes ? await plan.run() : ['nothing was changed; to restore it, add --yes'];
       for (const line of lines) print(line);
       // A connection to another machine would keep the process alive.
-      process.exit();
+      process.exit(yes ? 0 : 2);
     });
 }
 

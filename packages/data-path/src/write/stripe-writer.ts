@@ -26,6 +26,8 @@ const STRAGGLER_WAIT_MS = 500;
 const NODE_CHECK_INTERVAL_MS = 50;
 /** See W3. A streamed body that leaves its group must copy all that it has written. */
 const STREAM_PATIENCE_MS = 3_000;
+/** A connection that a slow client has left idle for this long says nothing about its disk. */
+const IDLE_MS_MAX = 20_000;
 
 /** Errors that do not show a fault of the disk. */
 const NOT_THE_DISK: readonly StoreErrorCode[] = ['CANCELLED', 'OVERLOADED', 'INTERNAL'];
@@ -294,7 +296,9 @@ export class StripeWriter {
     this.#writers.delete(shardIndex);
     writer.abort();
     const diskId = required(this.#chosen.group.slots[shardIndex], 'disk of the slot');
-    if (!hasCode(error, ...NOT_THE_DISK)) this.#context.view.reportDiskFailure(diskId);
+    const idleMs = this.#context.clock.monotonicMs() - (this.#progressMs[shardIndex] ?? Infinity);
+    if (!hasCode(error, ...NOT_THE_DISK) && idleMs < IDLE_MS_MAX)
+      this.#context.view.reportDiskFailure(diskId);
     this.#context.logger.debug({ diskId, pgId: this.blob.pgId, error }, 'shard write failed');
     this.#checkReachable(error);
   }

@@ -75,6 +75,10 @@ export class GroupRecovery {
     const log = this.#log.group(group.name);
     if (isMarkedForRebuild) await this.#forgetMarked(group);
     const { isStateWhole, isStateSuspected = false } = this.#options;
+    // Before the state is reset, so that the only voter keeps what it has.
+    if (!isStateWhole && (group.store.newest?.index ?? 0) < log.snapshotIndex()) {
+      await this.#forget(group, new StoreError('STATE_CORRUPT', { snapshot: 'none' }));
+    }
     // After a clean stop, a state is empty when it was found damaged.
     const isSuspected =
       isStateSuspected || (isStateWhole && group.stateMachine.lastApplied() === 0);
@@ -202,6 +206,7 @@ export class GroupRecovery {
     // the state.
     await this.#log.forget(name, record);
     await store.sweep(Infinity);
+    await store.setRotten(false);
     await stateMachine.reset();
     this.#options.onFinding?.({ group: name, problem: 'state', remedy: 'peers' });
   }

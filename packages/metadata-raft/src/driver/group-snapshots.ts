@@ -45,6 +45,8 @@ interface Borrower {
 
 const NO_COMPACTION: Compaction = { kind: 'none' };
 const FULL_RETRY_MS = 1_000;
+/** Two rotten replicas pass the leadership back and forth no faster than this. */
+const HAND_OVER_PAUSE_MS = 10_000;
 /** Each entry of the log takes about 100 bytes of memory. */
 const KEPT_ENTRIES_MAX = 5_000_000;
 
@@ -71,7 +73,8 @@ export class GroupSnapshots {
   #borrowers: Borrower[] = [];
   /** The damaged files that no new snapshot has replaced yet. */
   readonly #damagedIds = new Set<string>();
-  #hasRottenFile = false;
+  /** When the next step against a rotten file is due. */
+  #rotStepMs = 0;
 
   constructor(group: SnapshotOwner, { host, node, log, store }: GroupParts) {
     this.#group = group;
@@ -136,7 +139,7 @@ export class GroupSnapshots {
     const frozen = this.#store.freeze(
       mark,
       () => stateMachine.listFiles(),
-      (file) => this.#checkRecords(file),
+      (file) => this.#noteRot(file),
     );
     const done = this.#save(frozen, cut).catch((error: unknown) => this.#host.fail(error));
     this.#compaction = { kind: 'saving', done };
@@ -203,14 +206,15 @@ export class GroupSnapshots {
     assert(stateMachine.lastApplied() === index, 'the snapshot was not taken over');
     this.#store.forgetLinks();
     this.#node.applied(index);
-    this.#hasRottenFile = false;
     await this.#adopt(manifest);
+    await this.#store.setRotten(false);
   }
 
   // The start of the log.
 
   /** Cuts the log once the members have caught up, or the log may not grow any further. */
   tick(): void {
+    if (this.hasRottenFile && this.#nowMs >= this.#rotStepMs) this.#containRot();
     const start = this.#deferredStart;
     if (start === null || this.#compaction.kind !== 'none') return;
     if (this.#neededIndex() >= start) this.#cutLog(start, 'keep-needed');
@@ -260,7 +264,7 @@ export class GroupSnapshots {
   /** Null while there is no snapshot, or it is known to be damaged. */
   lendNewest(): SnapshotLoan | null {
     const manifest = this.#newest;
-    if (manifest === null || this.#damagedIds.size > 0) return null;
+    if (manifest === null || this.#damagedIds.size > 0 || this.hasRottenFile) return null;
     const files = new Map(manifest.files.map((file) => [file.id, file]));
     return {
       manifest,
@@ -278,6 +282,7 @@ export class GroupSnapshots {
     return new Promise((resolve, reject) => {
       const index = this.#group.stateMachine.lastApplied();
       if (index === 0) throw new StoreError('UNAVAILABLE', { reason: 'the replica is empty' });
+      if (this.hasRottenFile) throw rotten();
       this.#borrowers.push({ index, resolve, reject });
       this.#serveBorrowers();
       if (this.#borrowers.length > 0) this.request('keep-trailing');
@@ -300,7 +305,7 @@ export class GroupSnapshots {
 
   /** See `RaftGroup.hasRottenFile`. */
   get hasRottenFile(): boolean {
-    return this.#hasRottenFile;
+    return this.#store.isRotten;
   }
 
   /** Checks the newest snapshot, and replaces a damaged one. Awaits `pace` after each piece. */
@@ -322,22 +327,58 @@ export class GroupSnapshots {
     if (await this.#store.isSound(file, pace)) return true;
     if (!this.#isInUse(file) || this.#damagedIds.has(file.id)) return false;
     this.#damagedIds.add(file.id);
-    await this.#replaceDamaged(file).catch((error: unknown) => {
-      // Other errors come from a state that was closed or replaced meanwhile.
-      if (this.#isInUse(file) && this.#node.snapshotToInstall === null) this.#host.fail(error);
-    });
+    await this.#replaceDamaged(file).catch((error: unknown) => this.#failUnlessReplaced(error));
     return false;
   }
 
-  /** The state shares a rotten file, or was compacted from it. @throws StoreError STATE_CORRUPT */
-  async #checkRecords(rotten: SnapshotFile): Promise<void> {
-    this.#report(rotten.name);
-    await this.#group.stateMachine.verify?.();
-    this.#hasRottenFile = true;
+  /** The state shares the file, or was compacted from it. From now on, no other node gets a copy. */
+  async #noteRot(file: SnapshotFile): Promise<void> {
+    this.#report(file.name);
+    this.#rejectBorrowers(rotten());
+    await this.#store.setRotten(true);
+  }
+
+  /**
+   * With two other voters, the replica only gives up the leadership, and `IntegrityGuard` rebuilds
+   * it later. Its log and its vote stay, because one of the others may be empty right now. With
+   * fewer, it is the best copy there is, and goes on if it finds all its records intact.
+   */
+  #containRot(): void {
+    const node = this.#node;
+    const { configuration, members } = node.membership();
+    if (configuration.voters.length <= 2) {
+      if (this.#damagedIds.size > 0) return;
+      this.#rotStepMs = Infinity;
+      this.#verifyRecords().catch((error: unknown) => this.#failUnlessReplaced(error));
+      return;
+    }
+    const [successor] = members
+      .filter(({ nodeId, isAlive }) => isAlive && nodeId !== node.id)
+      .filter(({ nodeId }) => configuration.voters.includes(nodeId))
+      .sort((a, b) => b.matchIndex - a.matchIndex);
+    if (successor === undefined || successor.matchIndex < node.status().commitIndex) return;
+    this.#rotStepMs = this.#nowMs + HAND_OVER_PAUSE_MS;
+    node.transferLeadership(successor.nodeId);
+  }
+
+  async #verifyRecords(): Promise<void> {
+    try {
+      await this.#group.stateMachine.verify?.();
+      await this.#store.setRotten(false);
+    } finally {
+      this.#rotStepMs = 0;
+    }
+  }
+
+  /** A state that was closed or replaced meanwhile fails in any way. */
+  #failUnlessReplaced(error: unknown): void {
+    if (this.#node.snapshotToInstall === null && !this.#group.isClosed) this.#host.fail(error);
   }
 
   async #replaceDamaged(file: SnapshotFile): Promise<void> {
-    await this.#checkRecords(file);
+    await this.#noteRot(file);
+    // A log of LevelDB must never get a new checksum, because no read would show its damage.
+    await this.#group.stateMachine.flush?.();
     this.#store.distrust(file.id);
     this.#renew('keep-trailing');
   }
@@ -359,4 +400,8 @@ export class GroupSnapshots {
   get #nowMs(): number {
     return this.#host.clock.monotonicMs();
   }
+}
+
+function rotten(): StoreError {
+  return new StoreError('UNAVAILABLE', { reason: 'the replica has a rotten file' });
 }

@@ -12,7 +12,7 @@ export interface CommittedEntry {
   readonly data: Uint8Array;
 }
 
-/** The state that a group replicates. The driver calls one method at a time, except `verify`. */
+/** The state that a group replicates. The driver calls one method at a time. */
 export interface StateMachine {
   /** The index of the last applied entry. 0 for an empty state. */
   lastApplied(): LogIndex;
@@ -36,11 +36,13 @@ export interface StateMachine {
    */
   restore(files: readonly KeptFile[]): Promise<void>;
   /**
-   * Checks each record while entries are applied. After it, the files can be trusted as they are.
+   * Checks that each record is intact and can be found. Entries may be applied meanwhile.
    *
    * @throws StoreError STATE_CORRUPT
    */
   verify?(): Promise<void>;
+  /** Writes what only a log of the store has to a table. Entries may be applied meanwhile. */
+  flush?(): Promise<void>;
   /** How many bytes of these files the state rewrites over time. */
   rewrittenBytes?(files: SnapshotManifest['files']): number;
   /**
@@ -116,7 +118,7 @@ export interface RaftGroup {
    */
   lendSnapshot(): Promise<SnapshotLoan>;
   snapshotCounts(): Readonly<SnapshotCounts> | null;
-  /** True when a file of the snapshot has rotted, but all records that can be found are intact. */
+  /** True when a file of the snapshot has rotted, and the state may share the damage. */
   hasRottenFile(): boolean;
   status(): RaftGroupStatus;
   leader(): NodeId | null;

@@ -44,7 +44,7 @@ import {
   markStatesDamaged,
   openMachine,
   openNodeDisk,
-  snapshotDirectory,
+  openSnapshotDisk,
 } from './node-storage';
 import { SessionService } from './sessions/session-service';
 
@@ -214,7 +214,7 @@ export class MetadataNode {
       ...options,
       voters: options.peers.map(({ nodeId }) => nodeId),
       disk,
-      openSnapshotDisk: (group) => openNodeDisk(snapshotDirectory(dataDirectory, group), options),
+      openSnapshotDisk: (group) => openSnapshotDisk(options, group),
       whenEmpty: await askPeers(options, disk),
       isStateWhole,
       isStateSuspected,

@@ -2,7 +2,7 @@ import { copyFileSync, linkSync, mkdirSync, readdirSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 
 import type { NodeRuntime } from '@azimuth/clients';
-import { makeSetAside, systemRandom } from '@azimuth/common';
+import { invalidArgument, makeSetAside, StoreError, systemRandom } from '@azimuth/common';
 import type { ClusterSettings } from '@azimuth/placement';
 
 import { faultyLogDisk } from '../disk/faulty-log-disk';
@@ -24,6 +24,7 @@ const INDEX_WRITE_BUFFER_BYTES = 16 * 1024 * 1024;
 /** Share of the volume's reserve. A start writes the collected data and needs room for it. */
 const WRITE_BUFFER_SHARE = 1 / 4;
 const WRITE_BUFFER_BYTES_MIN = 4 * 1024 * 1024;
+const LINK_TEST = 'link-test';
 
 export interface NodeStorageOptions extends Pick<NodeRuntime, 'clock' | 'logger' | 'faults'> {
   readonly dataDirectory: string;
@@ -74,6 +75,31 @@ export function keepCopyOfReplica({
     (name === STATE_FILE_NAME ? copyFileSync : linkSync)(from, to);
   }
   logger.warn({ folder }, 'kept a copy of the replica; delete it when the cluster is healthy');
+}
+
+/**
+ * Opens the directory for the snapshots of a group whose state is open.
+ *
+ * @throws StoreError INVALID_ARGUMENT without hard links. The first snapshot would end the node.
+ */
+export async function openSnapshotDisk(
+  options: NodeStorageOptions,
+  group: string,
+): Promise<LogDisk> {
+  const { dataDirectory } = options;
+  const disk = await openNodeDisk(snapshotDirectory(dataDirectory, group), options);
+  await disk.remove(LINK_TEST);
+  try {
+    await disk.link(join(stateDirectory(dataDirectory, group), 'store', 'CURRENT'), LINK_TEST);
+  } catch (error) {
+    if (error instanceof StoreError) throw error;
+    throw invalidArgument(
+      `cannot make hard links in ${dataDirectory}: ${String((error as NodeJS.ErrnoException).code)}`,
+      'put all of this directory on one file system that has them, such as ext4 or XFS',
+    );
+  }
+  await disk.remove(LINK_TEST);
+  return disk;
 }
 
 export function snapshotDirectory(dataDirectory: string, group: string): string {

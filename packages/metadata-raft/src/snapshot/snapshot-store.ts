@@ -17,8 +17,12 @@ const CHUNK_BYTES = 1024 * 1024;
 const FILES_IN_PARALLEL = 2;
 /** A compaction seldom deletes a file between the list and the link. */
 const FREEZE_ATTEMPTS = 10;
-const MANIFEST = /^manifest-(\d{16})$/;
+const MANIFEST = /^manifest-\d{16}$/;
+const FILE_ID = /^[0-9a-f]{24}$/;
+/** Only the manifest says which file is which, so it is stored twice. */
+const COPY = '.copy';
 const PART = '.part';
+const ROTTEN_MARK = 'rotten';
 
 /** A file of the state that is linked here. The size and the checksum are those of its durable part. */
 type Link = { -readonly [Field in keyof SnapshotFile]: SnapshotFile[Field] };
@@ -44,6 +48,7 @@ export class SnapshotStore {
   /** By the name in the state. */
   #links = new Map<string, Link>();
   readonly #damagedIds = new Set<string>();
+  #isRotten = false;
   /** Never rejects. */
   #sweeping: Promise<unknown> = Promise.resolve();
 
@@ -56,11 +61,35 @@ export class SnapshotStore {
   /** Finds the manifests that can be read. Deletes nothing, so that a transfer can resume. */
   static async open(disk: LogDisk, random: Random): Promise<SnapshotStore> {
     const manifests: SnapshotManifest[] = [];
-    for (const name of (await disk.list()).filter((each) => MANIFEST.test(each)).sort()) {
-      const manifest = await readManifest(disk, name);
+    const names = await disk.list();
+    for (const name of new Set(
+      names
+        .map(idOf)
+        .filter((each) => MANIFEST.test(each))
+        .sort(),
+    )) {
+      let manifest: SnapshotManifest | null = null;
+      for (const each of [name, name + COPY].filter((copy) => names.includes(copy))) {
+        manifest ??= await readManifest(disk, each);
+      }
       if (manifest !== null && manifestName(manifest) === name) manifests.push(manifest);
     }
-    return new SnapshotStore(disk, random, manifests);
+    const store = new SnapshotStore(disk, random, manifests);
+    store.#isRotten = names.includes(ROTTEN_MARK);
+    return store;
+  }
+
+  /** True when the files may have rot that their checksums do not show. It outlives a restart. */
+  get isRotten(): boolean {
+    return this.#isRotten;
+  }
+
+  async setRotten(isRotten: boolean): Promise<void> {
+    if (!isRotten && !this.#isRotten) return;
+    this.#isRotten = isRotten;
+    if (isRotten) await withFile(this.#disk, ROTTEN_MARK, (file) => file.sync());
+    else await this.#disk.remove(ROTTEN_MARK);
+    await this.#disk.syncDirectory();
   }
 
   get newest(): SnapshotManifest | null {
@@ -228,12 +257,16 @@ export class SnapshotStore {
     const release = this.hold(manifest);
     try {
       await this.#sweeping;
-      await withFile(this.#disk, name + PART, async (file) => {
-        await file.truncate(0);
-        await file.write(0, encodeManifest(manifest));
-        await file.sync();
-      });
+      const bytes = encodeManifest(manifest);
+      const write = (target: string): Promise<void> =>
+        withFile(this.#disk, target, async (file) => {
+          await file.truncate(0);
+          await file.write(0, bytes);
+          await file.sync();
+        });
+      await write(name + PART);
       await this.#disk.syncDirectory();
+      await write(name + COPY);
       await this.#disk.rename(name + PART, name);
       await this.#disk.syncDirectory();
       const others = this.#manifests.filter(({ index }) => index !== manifest.index);
@@ -277,9 +310,14 @@ export class SnapshotStore {
     }
   }
 
-  /** True when the next start would read this manifest as it is. */
+  /** True when both copies of the manifest are intact. */
   async isManifestSound(manifest: SnapshotManifest): Promise<boolean> {
-    return isDeepStrictEqual(await readManifest(this.#disk, manifestName(manifest)), manifest);
+    const name = manifestName(manifest);
+    const copies = [
+      await readManifest(this.#disk, name),
+      await readManifest(this.#disk, name + COPY),
+    ];
+    return copies.every((copy) => isDeepStrictEqual(copy, manifest));
   }
 
   async *#readVerified(file: SnapshotFile): AsyncGenerator<Buffer> {
@@ -337,7 +375,10 @@ export class SnapshotStore {
       ...this.#manifests.map(manifestName),
       ...held.filter(({ index }) => index >= (this.newest?.index ?? 0)).map(manifestName),
     ]);
-    const unneeded = names.filter((name) => !needed.has(idOf(name)));
+    const unneeded = names.filter((name) => {
+      const id = idOf(name);
+      return !needed.has(id) && (FILE_ID.test(id) || MANIFEST.test(id));
+    });
     // The manifests go first, so that none is left without its files.
     for (const name of unneeded.sort().reverse()) await this.#disk.remove(name);
   }
@@ -348,7 +389,7 @@ function manifestName({ index }: SnapshotManifest): string {
 }
 
 function idOf(name: string): string {
-  return name.endsWith(PART) ? name.slice(0, -PART.length) : name;
+  return name.replace(/\.(part|copy)$/, '');
 }
 
 function readManifest(disk: LogDisk, name: string): Promise<SnapshotManifest | null> {

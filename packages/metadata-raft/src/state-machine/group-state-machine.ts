@@ -282,6 +282,10 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     await this.#markingDamage(this.#records.readAll(ALL_RECORDS, () => undefined));
   }
 
+  flush(): Promise<void> {
+    return this.#markingDamage(this.#files.flush());
+  }
+
   rewrittenBytes(files: readonly SnapshotFile[]): number {
     const store = this.#files;
     return sumOf(files.map(({ name, sizeBytes }) => (store.isRewritten(name) ? sizeBytes : 0)));

@@ -86,7 +86,7 @@ export class RegisterMachine implements StateMachine {
   }
 
   /** The registers are in memory and intact, so the files are written anew. */
-  verify(): Promise<void> {
+  flush(): Promise<void> {
     this.#life += 1;
     return Promise.resolve();
   }

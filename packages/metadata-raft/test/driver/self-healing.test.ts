@@ -130,10 +130,9 @@ describe('damage of what a metadata node stores', () => {
       if (found.join() !== names.join()) calm = 0;
       names = found;
     }
-    snapshots[id]!.flipLive(
-      names.findLast((name) => pattern.test(name))!,
-      60,
-    );
+    // Both copies of a manifest, or two files.
+    for (const name of names.filter((each) => pattern.test(each)).slice(-2))
+      snapshots[id]!.flipLive(name, 60);
   }
 
   async function expectEqualReplicas(): Promise<void> {
@@ -213,24 +212,38 @@ describe('damage of what a metadata node stores', () => {
   });
 
   it.each(DAMAGES)(
-    'replaces a snapshot when %s is damaged, and goes on serving',
+    'replaces a snapshot when %s is damaged, and remembers a rotten file',
     async (_, pattern) => {
       for (const id of VOTERS) await start(id);
       const first = await leader();
       await fill(first, 20);
       await flip(first.id, pattern);
       await first.driver.verifySnapshots(() => Promise.resolve());
-      expect(first.findings).toEqual([{ group: 'root', problem: 'snapshot', remedy: 'local' }]);
-      expect(first.group.hasRottenFile()).toBe(pattern === FILE);
-      await fill(first, 1);
-      (await first.group.lendSnapshot()).release();
-      await first.driver.verifySnapshots(() => Promise.resolve());
-      expect(first.findings).toHaveLength(1);
-      expect(first.group.status().role).toBe('leader');
+      expect(first.findings[0]).toEqual({ group: 'root', problem: 'snapshot', remedy: 'local' });
+      await eventually(() => (first.group.status().role === 'leader') === (pattern !== FILE));
+      await expectEqualReplicas();
+      await stop(first.id);
+      const again = await start(first.id, { isStateWhole: false });
+      await again.driver.verifySnapshots(() => Promise.resolve());
+      expect(again.findings).toEqual([]);
+      expect(again.group.hasRottenFile()).toBe(pattern === FILE);
     },
   );
 
-  it('brings a late node up to date although the leader’s snapshot was damaged', async () => {
+  it('lets the only voter go on with a rotten file when its records are intact', async () => {
+    const single = await start('n1', { voters: ['n1'] });
+    await fill(await leader(), 20);
+    await flip('n1');
+    await single.driver.verifySnapshots(() => Promise.resolve());
+    const count = single.findings.length;
+    await expect(single.group.lendSnapshot()).rejects.toMatchObject({ code: 'UNAVAILABLE' });
+    await eventually(() => !single.group.hasRottenFile());
+    (await single.group.lendSnapshot()).release();
+    await single.driver.verifySnapshots(() => Promise.resolve());
+    expect(single.findings).toHaveLength(count);
+  });
+
+  it('a leader with a rotten file lets another voter bring a late node up to date', async () => {
     for (const id of VOTERS) await start(id);
     const first = await leader();
     const late = VOTERS.find((id) => id !== first.id)!;
@@ -240,6 +253,7 @@ describe('damage of what a metadata node stores', () => {
     const { machine } = await start(late);
     await eventually(() => machine.lastApplied() === first.machine.lastApplied());
     expect(first.findings).toContainEqual({ group: 'root', problem: 'snapshot', remedy: 'local' });
+    expect((await leader()).id).not.toBe(first.id);
     await expectEqualReplicas();
   });
 

@@ -134,6 +134,8 @@ describe('the plan of metadata nodes', () => {
     const fresh = input(nodes, [view('root', 'b1', old), view('index-0', 'b1', old, ['a2'])]);
     expect(planMetadata(fresh)).toMatchObject([
       { kind: 'members', group: 'root', voters: old, learners: ['a2'], expectedIndex: 7 },
+    ]);
+    expect(planMetadata(input(nodes, [view('index-0', 'b1', old, ['a2'])]))).toMatchObject([
       { kind: 'members', group: 'index-0', voters: ['b1', 'c1', 'a2'], learners: [] },
     ]);
     const late = view('root', 'b1', old, ['a2'], { a2: 5_000 });

@@ -120,7 +120,7 @@ describe('a snapshot of LevelDB and the value files', () => {
 
   it('never gives a rotten log a new checksum: LevelDB would skip its records in silence', async () => {
     flipByte(pathOf(/\.log$/));
-    await machine.verify();
+    await machine.flush();
     for (const { id } of snapshot.files) store.distrust(id);
     snapshot = await saveSnapshot(store, machine);
     await restart();
@@ -130,6 +130,25 @@ describe('a snapshot of LevelDB and the value files', () => {
   it('finds a rotten manifest of LevelDB that the open store no longer reads', async () => {
     flipByte(pathOf(/^MANIFEST/));
     await expect(machine.verify()).rejects.toMatchObject(CORRUPT);
+  });
+
+  it('finds a rotten filter, which hides intact records from lookups', async () => {
+    await machine.verify();
+    await machine.close();
+    const path = pathOf(/\.ldb$/);
+    const bytes = readFileSync(path);
+    // The filter block has one filter here, and ends 5 bytes before the block that names it.
+    const end = bytes.indexOf('filter.leveldb') - 3 - 5;
+    const filterBytes = bytes.readUInt32LE(end - 5);
+    const start = bytes.subarray(0, end - 5).lastIndexOf(Buffer.alloc(4)) - filterBytes;
+    writeFileSync(path, bytes.fill(0, start, start + filterBytes - 1));
+    const level = await LevelKeyValueStore.open(
+      join(directory, 'state', 'index-0'),
+      () => undefined,
+    );
+    await expect(level.files.verify()).rejects.toMatchObject(CORRUPT);
+    await level.close();
+    machine = await open();
   });
 
   it('refuses a store that is open elsewhere, and leaves it alone', async () => {

@@ -101,16 +101,33 @@ it('lists again when a compaction deletes a file before it is linked', async () 
   expect(files.map(({ name }) => name)).toEqual(['log']);
 });
 
-it('D2: keeps the files of a held snapshot, and no others', async () => {
+it('D2: keeps the files of a held snapshot, and what is not its own', async () => {
   const first = await save(1);
   const release = store.hold(first);
   await state.remove('table');
   await save(2);
   expect(await soundness(first)).toEqual([true, true]);
   release();
+  disk.put('lost+found', Buffer.alloc(0));
   await store.sweep(2);
-  expect(await disk.list()).toEqual([first.files[1]!.id, 'manifest-0000000000000002']);
+  const manifest = 'manifest-0000000000000002';
+  expect(await disk.list()).toEqual([
+    first.files[1]!.id,
+    `${manifest}.copy`,
+    manifest,
+    'lost+found',
+  ]);
 });
+
+it.each(['', '.copy'])(
+  'survives rot in one copy of the manifest (%s), and notices it',
+  async (end) => {
+    const manifest = await save(1);
+    disk.flipLive(`manifest-0000000000000001${end}`, 20);
+    expect(await store.isManifestSound(manifest)).toBe(false);
+    expect((await SnapshotStore.open(disk, random)).newest).toEqual(manifest);
+  },
+);
 
 it('adds a snapshot from elsewhere only when all its files are right, and resumes', async () => {
   const manifest = await save(1);

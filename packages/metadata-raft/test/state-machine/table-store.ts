@@ -41,7 +41,8 @@ export class TableStore implements KeyValueStore {
   readonly files: StoreFiles = {
     list: () => this.#list(),
     restore: (files) => this.#restore(files),
-    verify: () => {
+    verify: () => Promise.resolve(),
+    flush: () => {
       this.#listCount = 0;
       return Promise.resolve();
     },

@@ -86,7 +86,8 @@ async function identityAt(
 }
 
 async function recoveryEpochAt(server: Address, caller: Caller): Promise<number> {
-  const identity = await identityAt(server, PORT_OFFSETS.storage, caller);
+  // `azimuth backup serve` answers there with another authority.
+  const identity = await identityAt(server, PORT_OFFSETS.storage, caller).catch(() => null);
   if (identity === null) return 0;
   const rpcPort = server.port + PORT_OFFSETS.storage;
   const stubs = new StorageStubs(caller.tls, caller.clusterId);

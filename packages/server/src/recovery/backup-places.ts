@@ -49,6 +49,8 @@ export async function openPlaces(
 ): Promise<BackupStore[]> {
   const stores: BackupStore[] = [];
   for (const place of places ?? diskPaths(parseServerConfig(sources))) {
+    if (places !== undefined && !place.includes('://') && !existsSync(place))
+      throw invalidArgument(`${place} does not exist`, 'check the path and its mount');
     const isDisk = existsSync(join(place, BACKUP_FOLDER));
     if (place.startsWith('azimuth://')) stores.push(...(await openServed(place, sources)));
     else stores.push(openPlace(isDisk ? join(place, BACKUP_FOLDER) : place, sources));

@@ -112,7 +112,7 @@ export async function beginRecovery(survivor: Survivor, recovery: Recovery): Pro
   return [
     `the server ${state.name} is now the only voter, in recovery epoch ${recovery.epoch}`,
     '1. start this server',
-    '2. on each server that has lost its metadata, run `azimuth server declare-lost DIR/metadata --data DIR`',
+    '2. on each server that has lost its metadata, run `azimuth server declare-lost DIR/metadata --data DIR`; name DIR itself if all of it is lost',
     '3. start the other servers with --join, and wait for three voters in `azimuth metadata list`',
     '4. read `azimuth recovery report`; no shard is deleted until you run `azimuth recovery finish`',
   ];

@@ -1,11 +1,12 @@
 import { StoredBackup } from '@azimuth/backup';
 import type { ConfigSources } from '@azimuth/common';
 
-import { parseServerConfig } from '../server-config';
+import { parseServerConfig, PORT_OFFSETS } from '../server-config';
 import { findConfiguredDisks } from '../server-disks';
 import { readState } from '../server-state';
 import { openPlaces, rootKeyOf } from './backup-places';
 import { checkRestore, restoreMetadata } from './restore-metadata';
+import type { RestoringServer } from './restore-metadata';
 
 /** A backup that was read in full and fits this server. */
 export interface RestorePlan {
@@ -13,6 +14,7 @@ export interface RestorePlan {
   readonly clusterId: string;
   /** Later changes are lost. */
   readonly asOfMs: number;
+  readonly server: RestoringServer;
   /** Returns lines for the operator. After an error or a crash, plan and run it again. */
   run(): Promise<string[]>;
 }
@@ -31,8 +33,11 @@ export async function planRestore(
   const clusterId = disk?.clusterId ?? readState(config.data)?.cluster?.clusterId;
   const stores = await openPlaces(choice.from, sources);
   const backup = await StoredBackup.open(stores, rootKeyOf(sources), { id: choice.id, clusterId });
-  const { id, asOfMs, cluster, groups } = backup.manifest;
-  await checkRestore(sources, cluster);
+  const { id, asOfMs, cluster, nodes, groups } = backup.manifest;
+  const servers = (['metadata', 'storage'] as const).flatMap((role) =>
+    nodes[role].map(({ host, port }) => ({ host, port: port - PORT_OFFSETS[role] })),
+  );
+  const server = await checkRestore(sources, { cluster, servers });
   await backup.requireWhole();
   const fill = async (directory: string): Promise<void> => {
     const { openSnapshots } = await import('@azimuth/metadata-raft');
@@ -41,6 +46,6 @@ export async function planRestore(
       await store.add(snapshot, (file) => backup.read(group, file));
     }
   };
-  const run = () => restoreMetadata(sources, { cluster, name: id, takenMs: asOfMs, fill });
-  return { id, clusterId: cluster.clusterId, asOfMs, run };
+  const run = () => restoreMetadata(sources, { cluster, servers, name: id, takenMs: asOfMs, fill });
+  return { id, clusterId: cluster.clusterId, asOfMs, server, run };
 }

@@ -1,10 +1,12 @@
 import { mkdirSync } from 'node:fs';
+import { resolve } from 'node:path';
 
 import { invalidArgument, systemClock, systemRandom } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
+import type { Address } from '@azimuth/rpc';
 
 import { requireKeys } from '../cluster-secret';
-import { claimDirectory, metadataDirectory, setAside } from '../joining/replica-directory';
+import { claimDirectory, hasLog, metadataDirectory, setAside } from '../joining/replica-directory';
 import { parseServerConfig } from '../server-config';
 import { findConfiguredDisks, requireOwnDisks } from '../server-disks';
 import { freshState, readState, writeState } from '../server-state';
@@ -16,23 +18,38 @@ import type { Survivor } from './recovery-step';
 export interface RestoreSource {
   readonly cluster: Omit<KnownCluster, 'metadataPeers'>;
   readonly name: string;
+  /** The S3 addresses of the servers that the backup knows. An empty directory knows none. */
+  readonly servers: readonly Address[];
   /** When its first snapshot began. Later changes may be lost. */
   readonly takenMs: number;
   /** Writes one snapshot of each group into the empty directory. */
   readonly fill: (metadataDirectory: string) => Promise<void>;
 }
 
+export interface RestoringServer {
+  readonly name: string;
+  readonly zone: string;
+  readonly disks: readonly string[];
+  /** True when the restore would set a replica aside, which is most likely newer. */
+  readonly hasReplica: boolean;
+  /** The servers where no metadata node has answered, as HOST:PORT. */
+  readonly asked: readonly string[];
+}
+
 /**
- * Checks that this server may restore a backup of `cluster`. Changes nothing.
+ * Checks that this server may restore the backup, and describes the server. Changes nothing.
  *
  * @throws StoreError INVALID_ARGUMENT for a directory of another cluster; UNAVAILABLE while the
  *   server runs; PRECONDITION_FAILED while a metadata node answers; UNAUTHENTICATED
  */
 export async function checkRestore(
   sources: ConfigSources,
-  cluster: RestoreSource['cluster'],
-): Promise<void> {
-  await restoringServer(sources, cluster);
+  source: Pick<RestoreSource, 'cluster' | 'servers'>,
+): Promise<RestoringServer> {
+  const { config, state, answers } = await restoringServer(sources, source);
+  const { name, zone, disks } = state;
+  const hasReplica = hasLog(config.data);
+  return { name, zone, disks: disks.map(({ path }) => path), hasReplica, asked: answers.asked };
 }
 
 /**
@@ -45,7 +62,7 @@ export async function restoreMetadata(
   sources: ConfigSources,
   source: RestoreSource,
 ): Promise<string[]> {
-  const survivor = await restoringServer(sources, source.cluster);
+  const survivor = await restoringServer(sources, source);
   const { config, state } = survivor;
   const directory = metadataDirectory(config.data);
   mkdirSync(config.data, { recursive: true, mode: 0o700 });
@@ -61,8 +78,9 @@ export async function restoreMetadata(
 
 async function restoringServer(
   sources: ConfigSources,
-  { clusterId, region, indexGroups }: RestoreSource['cluster'],
+  source: Pick<RestoreSource, 'cluster' | 'servers'>,
 ): Promise<Survivor> {
+  const { clusterId, region, indexGroups } = source.cluster;
   const config = parseServerConfig(sources);
   const { data } = config;
   const kept = readState(data);
@@ -73,6 +91,10 @@ async function restoringServer(
     );
   }
   const disks = await findConfiguredDisks(config);
+  // The first start would format a missing mount.
+  const empty = config.disks.find((path) => !disks.some((each) => each.path === resolve(path)));
+  if (empty !== undefined)
+    throw invalidArgument(`${empty} has no storage disk`, 'mount it, or leave it out of --disks');
   const [disk] = disks;
   const known = kept ?? (disk === undefined ? null : { name: disk.nodeId, zone: disk.zone });
   // The restored log is another log, so it gets a new id.
@@ -80,6 +102,8 @@ async function restoringServer(
   const metadataPeers = kept?.cluster?.metadataPeers ?? [ownNode(config, fresh)];
   const cluster = { clusterId, region, indexGroups, metadataPeers };
   requireOwnDisks(config, { ...fresh, cluster }, disks);
-  const { address, disks: keptDisks } = kept ?? fresh;
-  return requireSurvivor(config, { ...fresh, address, disks: keptDisks, cluster });
+  const { address } = kept ?? fresh;
+  const keptDisks = kept?.disks ?? disks.map(({ path, diskId }) => ({ path, diskId }));
+  const join = [...config.join, ...source.servers];
+  return requireSurvivor({ ...config, join }, { ...fresh, address, disks: keptDisks, cluster });
 }

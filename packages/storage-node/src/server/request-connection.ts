@@ -46,6 +46,12 @@ export interface RequestConnectionOptions {
 const KEEP_ALIVE_MS = 65_000;
 /** Ends a connection if its peer neither sends nor accepts bytes for this time. */
 const STALLED_MS = 30_000;
+/**
+ * The same for a body. A gateway sends nothing until its client has filled a stripe, which takes 17
+ * minutes at the lowest rate that it allows. TCP's probes find a dead machine sooner.
+ */
+const BODY_STALLED_MS = 20 * 60_000;
+const PROBE_AFTER_MS = 20_000;
 const HEAD_BYTES_MAX = 16 * 1024;
 /**
  * If at most this much of a refused body remains, the connection reads and ignores it, and then
@@ -106,6 +112,7 @@ export class RequestConnection {
     });
     this.#socket = socket;
     socket.setNoDelay(true);
+    socket.setKeepAlive(true, PROBE_AFTER_MS);
     if (!isInPlace) socket.on('data', (bytes: Buffer) => this.#receive(bytes));
     const destroy = (): void => this.destroy();
     socket.on('error', destroy);
@@ -153,7 +160,7 @@ export class RequestConnection {
       const { isLast, missingBytes } = state;
       this.#enter(
         { kind: 'body', isLast, missingBytes, sink, isWaiting: false, resolve, reject },
-        this.#options.nowMs() + STALLED_MS,
+        this.#options.nowMs() + BODY_STALLED_MS,
       );
       this.#consume();
     });
@@ -219,7 +226,8 @@ export class RequestConnection {
   }
 
   #skip(isLast: boolean, missingBytes: number): void {
-    this.#enter({ kind: 'skip', isLast, missingBytes, isAnswered: false }, this.deadlineMs);
+    const deadlineMs = this.deadlineMs === NEVER_MS ? NEVER_MS : this.#options.nowMs() + STALLED_MS;
+    this.#enter({ kind: 'skip', isLast, missingBytes, isAnswered: false }, deadlineMs);
   }
 
   #endBody({ isLast }: BodyState | SkipState): void {
@@ -254,7 +262,8 @@ export class RequestConnection {
   }
 
   #expectProgress(): void {
-    this.deadlineMs = this.#options.nowMs() + STALLED_MS;
+    const stalledMs = this.#state.kind === 'body' ? BODY_STALLED_MS : STALLED_MS;
+    this.deadlineMs = this.#options.nowMs() + stalledMs;
   }
 
   // Received bytes.

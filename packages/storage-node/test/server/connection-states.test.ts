@@ -15,6 +15,8 @@ class PlayedSocket extends EventEmitter {
   readonly sent: (() => void)[] = [];
 
   setNoDelay(): void {}
+
+  setKeepAlive(): void {}
   cork(): void {}
   uncork(): void {}
 
@@ -160,15 +162,15 @@ const STATES: readonly Row[] = [
   {
     state: 'receives a body',
     reach: (scene) => scene.receive(10),
-    deadlineMs: 30_000,
-    onByte: [[], 30_010],
+    deadlineMs: 1_200_000,
+    onByte: [[], 1_200_010],
     onExpiry: CUT,
   },
   {
     state: 'receives the last body',
     reach: (scene) => scene.receive(10, CLOSE),
-    deadlineMs: 30_000,
-    onByte: [[], 30_010],
+    deadlineMs: 1_200_000,
+    onByte: [[], 1_200_010],
     onExpiry: CUT,
   },
   {

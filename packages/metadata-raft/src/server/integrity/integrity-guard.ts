@@ -56,8 +56,8 @@ export interface IntegrityGuardOptions {
  * G3 A node does nothing that would make it abstain while a replica of another node is damaged. One
  *    damaged replica at a time can always be rebuilt.
  * G4 A replica that has halted at an entry which a majority got past counts as outvoted.
- * G5 So does a replica with a rotten file, if two other voters exist. Intact records do not prove
- *    that a read finds them. It says so before it asks the others, so two never go at once.
+ * G5 So does a replica with a rotten file, if two other voters exist. It says so before it asks the
+ *    others, so two never go at once.
  */
 export class IntegrityGuard {
   readonly #options: IntegrityGuardOptions;

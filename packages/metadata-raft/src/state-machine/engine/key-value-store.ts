@@ -28,8 +28,9 @@ export interface StoreFiles {
   /** No write may run. */
   list(): Promise<readonly StateFile[]>;
   restore(files: readonly KeptFile[]): Promise<void>;
-  /** Checks or replaces the files whose damage no read of a record would show. */
+  /** Finds the damage that the checksums of the records cannot show. */
   verify(): Promise<void>;
+  flush(): Promise<void>;
   isRewritten(name: string): boolean;
 }
 

@@ -21,6 +21,7 @@ const WRITE_BUFFER_BYTES = 16 * 1024 * 1024;
 const TABLE_BYTES = 16 * 1024 * 1024;
 const CACHE_BYTES = 64 * 1024 * 1024;
 const RANGE_CACHE_BYTES = 1024 * 1024;
+const RECORDS_PER_CHECK = 1_000;
 const EVERYTHING = { from: Buffer.from([0x00]), to: Buffer.alloc(6, 0xff) };
 
 /** The API of classic-level that the type of `level` does not declare. */
@@ -94,12 +95,38 @@ export class LevelKeyValueStore implements KeyValueStore {
       }
     },
     verify: async () => {
-      // This writes the content of the logs to a table, from memory.
-      await syncLevel(this.#database).catch(rethrow);
       await this.#levelFiles.verifyManifest();
+      await this.#verifyLookups().catch(rethrow);
     },
+    flush: () => syncLevel(this.#database).catch(rethrow),
     isRewritten: isTable,
   };
+
+  /** A rotten filter or index of a table hides records from a lookup, but not from a scan. */
+  async #verifyLookups(): Promise<void> {
+    const database = this.#database;
+    const snapshot = database.snapshot();
+    const options = { snapshot, fillCache: false, highWaterMarkBytes: RANGE_CACHE_BYTES };
+    const iterator = database.iterator(options);
+    try {
+      for (;;) {
+        const pairs = await iterator.nextv(RECORDS_PER_CHECK);
+        if (pairs.length === 0) return;
+        const found = await database.getMany(
+          pairs.map(([key]) => key),
+          options,
+        );
+        if (pairs.some(([, value], at) => found[at]?.equals(value) !== true))
+          throw new StoreError('STATE_CORRUPT', {
+            store: 'level',
+            reason: 'a lookup misses a record',
+          });
+      }
+    } finally {
+      await iterator.close();
+      await snapshot.close();
+    }
+  }
 
   get(key: Buffer): Buffer | undefined {
     try {
