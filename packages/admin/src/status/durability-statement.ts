@@ -191,7 +191,8 @@ export function metadataDurability({ metadataNodes: known, statuses }: MetadataA
         (status) =>
           status.nodeId === nodeId &&
           status.groups.some(
-            ({ group, failedEntry }) => group === name && failedEntry === undefined,
+            ({ group, failedEntry, integrity }) =>
+              group === name && failedEntry === undefined && !integrity.isDamaged,
           ),
       );
     const live = metadataNodes.filter(({ nodeId }) => isLive(nodeId));

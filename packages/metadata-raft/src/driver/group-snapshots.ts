@@ -1,7 +1,8 @@
 import { assert, hasCode, StoreError } from '@azimuth/common';
 import type { SnapshotFile, SnapshotManifest } from '@azimuth/records';
+import { crc32c } from '@node-rs/crc32';
 
-import type { LogIndex } from '../core/message';
+import type { LogIndex, NodeId } from '../core/message';
 import type { RaftNode } from '../core/raft-node';
 import type { SnapshotMark } from '../core/ready';
 import type { GroupLog } from '../log/log-storage';
@@ -69,6 +70,8 @@ export class GroupSnapshots {
   #isRenewalDue = false;
   /** Where the log would start if no member needed its entries. */
   #deferredStart: LogIndex | null = null;
+  /** Members that will need a snapshot anyway, so no log is kept until they answer. */
+  readonly #givenUp = new Set<NodeId>();
   #retryMs = 0;
   #borrowers: Borrower[] = [];
   /** The damaged files that no new snapshot has replaced yet. */
@@ -239,7 +242,11 @@ export class GroupSnapshots {
   #neededIndex(): LogIndex {
     if (this.#log.lastIndex() - this.#log.snapshotIndex() > KEPT_ENTRIES_MAX) return Infinity;
     const { members } = this.#node.membership();
-    const kept = members.filter(({ isAlive }) => this.#host.mayKeepLog(isAlive));
+    for (const { nodeId, isAlive } of members) {
+      if (!this.#host.mayKeepLog(isAlive)) this.#givenUp.add(nodeId);
+      else if (isAlive) this.#givenUp.delete(nodeId);
+    }
+    const kept = members.filter(({ nodeId }) => !this.#givenUp.has(nodeId));
     return Math.min(...kept.map(({ matchIndex }) => matchIndex));
   }
 
@@ -266,12 +273,20 @@ export class GroupSnapshots {
     const manifest = this.#newest;
     if (manifest === null || this.#damagedIds.size > 0 || this.hasRottenFile) return null;
     const files = new Map(manifest.files.map((file) => [file.id, file]));
+    let sum = { fileId: '', offset: 0, checksum: 0 };
     return {
       manifest,
       read: async (fileId, offset) => {
         const file = files.get(fileId);
         if (file === undefined) throw new StoreError('NOT_FOUND', { fileId });
-        return this.#store.read(file, offset);
+        const chunk = await this.#store.read(file, offset);
+        // The borrower will refuse a rotten file, but only this node can replace it.
+        if (offset > 0 && (sum.fileId !== fileId || sum.offset !== offset)) return chunk;
+        const checksum = crc32c(chunk, offset === 0 ? 0 : sum.checksum);
+        sum = { fileId, offset: offset + chunk.length, checksum };
+        if (sum.offset === file.sizeBytes && checksum !== file.checksum)
+          await this.verifyFile(file);
+        return chunk;
       },
       release: this.#store.hold(manifest),
     };

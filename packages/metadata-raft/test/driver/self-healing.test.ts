@@ -226,17 +226,20 @@ describe('damage of what a metadata node stores', () => {
       const again = await start(first.id, { isStateWhole: false });
       await again.driver.verifySnapshots(() => Promise.resolve());
       expect(again.findings).toEqual([]);
-      expect(again.group.hasRottenFile()).toBe(pattern === FILE);
+      const isLent = await again.group.lendSnapshot().then(Boolean, () => false);
+      expect([again.group.hasRottenFile(), isLent]).toEqual([pattern === FILE, pattern !== FILE]);
     },
   );
 
   it('lets the only voter go on with a rotten file when its records are intact', async () => {
     const single = await start('n1', { voters: ['n1'] });
     await fill(await leader(), 20);
+    const loan = await single.group.lendSnapshot();
     await flip('n1');
-    await single.driver.verifySnapshots(() => Promise.resolve());
+    // A backup comes before the scrub.
+    for (const { id } of loan.manifest.files) await loan.read(id, 0);
     const count = single.findings.length;
-    await expect(single.group.lendSnapshot()).rejects.toMatchObject({ code: 'UNAVAILABLE' });
+    expect(count).toBeGreaterThan(0);
     await eventually(() => !single.group.hasRottenFile());
     (await single.group.lendSnapshot()).release();
     await single.driver.verifySnapshots(() => Promise.resolve());
