@@ -106,7 +106,8 @@ async function measureSnapshots(
   await eventually('a snapshot', 300_000, async () => (await metricsOf(server))('snapshots') > 1);
   const before = await metricsOf(server);
   let stallMs = 0;
-  for (const endMs = performance.now() + forMs; performance.now() < endMs; await pause(10)) {
+  for (const endMs = performance.now() + forMs; performance.now() < endMs;) {
+    await pause(10);
     const askedMs = performance.now();
     await ask(server, '/livez');
     stallMs = Math.max(stallMs, performance.now() - askedMs);
@@ -238,7 +239,10 @@ async function main(): Promise<void> {
       data: { type: 'string' },
     },
   });
-  if (values.help) return console.log(HELP);
+  if (values.help) {
+    console.log(HELP);
+    return;
+  }
   const objects = wholeNumberOption('objects', values.objects, 10);
   const forMs = 1_000 * wholeNumberOption('seconds', values.seconds, 30);
   const directory = values.data ?? mkdtempSync(join(tmpdir(), 'azimuth-snapshots-'));

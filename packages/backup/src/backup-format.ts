@@ -66,6 +66,11 @@ export function newBackupId(nowMs: number, random: Random): string {
   return `${time}-${random.bytes(2).toString('hex')}`;
 }
 
+/** When the backup with this id began. */
+export function backupTimeOf(id: string): number {
+  return Date.parse(id.replace(/^(\d{4})(..)(..)T(..)(..)(..)(...)Z.*/, '$1-$2-$3T$4:$5:$6.$7Z'));
+}
+
 export function isObjectName(name: string): boolean {
   return /^(backup|chunk)-[0-9a-f]{8}[0-9a-zTZ.-]{1,120}$/.test(name);
 }

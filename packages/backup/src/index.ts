@@ -7,7 +7,7 @@ export {
   zonesWithoutCopy,
 } from './backup-catalog';
 export type { BackupEntry, BackupSettings, Catalog, CompleteBackup } from './backup-catalog';
-export { OBJECT_BYTES_MAX } from './backup-format';
+export { backupTimeOf, OBJECT_BYTES_MAX } from './backup-format';
 export { stateHashOf } from './borrow-snapshots';
 export type { BackupContext } from './borrow-snapshots';
 export { restoreKeyring } from './keyring-backup';

@@ -23,6 +23,11 @@ export function renderRecoveryPlan(plan: RecoveryPlan): string[] {
           'WARNING: root is older than the objects; those that need its later changes cannot be read',
         ]
       : []),
+    ...(plan.newerBackup === null
+      ? []
+      : [
+          `WARNING: the backup ${plan.newerBackup} is newer than this replica; a restore loses less`,
+        ]),
     ...damagedGroups.map(
       (group) => `WARNING: this replica of ${group} is damaged; a backup may be the better source`,
     ),

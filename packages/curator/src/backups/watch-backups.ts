@@ -36,7 +36,7 @@ export async function watchBackups(context: CuratorContext, sinceMs: number): Pr
 
   const isTight = holds.hasKept && (await isAnyDiskNearlyFull(context));
   if (isTight || keptBytes > bytesMax) {
-    const backups = holds.backups.slice(0, isTight ? undefined : 1);
+    const backups = holds.backups.slice(0, isTight || bytesMax === 0 ? undefined : 1);
     const fields = { backups: backups.map(({ id }) => id), keptBytes, bytesMax, isTight };
     logger.warn(fields, 'backups give up their deleted shards, to make room');
     await holds.release(backups);

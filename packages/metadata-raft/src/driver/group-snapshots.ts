@@ -138,7 +138,10 @@ export class GroupSnapshots {
     const mark = this.#markAt(index);
     assert(mark !== null, 'the state is not of this log');
     [this.#requested, this.#isRenewalDue] = [null, false];
-    if (isCurrent) return this.#cutLog(index, cut);
+    if (isCurrent) {
+      this.#cutLog(index, cut);
+      return;
+    }
     const frozen = this.#store.freeze(
       mark,
       () => stateMachine.listFiles(),

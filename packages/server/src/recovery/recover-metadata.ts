@@ -1,3 +1,6 @@
+import { join } from 'node:path';
+
+import { BACKUP_FOLDER, backupTimeOf, DirectoryStore, findBackups } from '@azimuth/backup';
 import { invalidArgument } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import type { Recovery } from '@azimuth/records';
@@ -25,6 +28,8 @@ export interface RecoveryPlan {
   readonly damagedGroups: readonly string[];
   /** True when objects may need buckets, keys or placement groups that `root` does not have yet. */
   readonly isRootBehind: boolean;
+  /** A backup on the disks of this server that is newer than the replica. */
+  readonly newerBackup: string | null;
   /** Carries the plan out. Returns the next steps, for the operator. */
   readonly confirm: () => Promise<string[]>;
 }
@@ -55,8 +60,14 @@ export async function planRecovery(sources: ConfigSources): Promise<RecoveryPlan
   const recovery = nextRecovery(survivor, ends, null);
   const members = state.cluster.metadataPeers.map(({ nodeId }) => nodeId);
   const [rootMs = 0, ...indexTimes] = recovery.points.map(({ timeMs }) => timeMs);
+  const folders = state.disks.map(({ path }) => new DirectoryStore(join(path, BACKUP_FOLDER)));
+  const keptMs = Math.max(...recovery.points.map(({ timeMs }) => timeMs));
+  const newer = (await findBackups(folders).catch(() => [])).findLast(
+    ({ id, clusterId }) => clusterId === state.cluster.clusterId && backupTimeOf(id) > keptMs,
+  );
   return {
     recovery,
+    newerBackup: newer?.id ?? null,
     survivor: state.metadataId,
     lostNodes: members.filter((nodeId) => nodeId !== state.metadataId),
     asked: survivor.answers.asked,
