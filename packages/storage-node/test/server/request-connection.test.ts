@@ -256,13 +256,13 @@ describe.each([
     expect(deadline()).toBe(Number.POSITIVE_INFINITY);
     peer.nowMs = 30;
     const received = exchanges[0]?.receive(sink);
-    expect(deadline()).toBe(30_030);
+    expect(deadline()).toBe(1_200_030);
     peer.client.write(Buffer.alloc(KIB));
     while (sink.received.length === 0) await turn();
     expect(deadline()).toBe(Number.POSITIVE_INFINITY);
     peer.nowMs = 40;
     isRoomAgain();
-    while (deadline() !== 30_040) await turn();
+    while (deadline() !== 1_200_040) await turn();
     peer.client.write(Buffer.alloc(KIB));
     await received;
     expect(deadline()).toBe(Number.POSITIVE_INFINITY);

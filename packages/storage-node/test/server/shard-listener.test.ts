@@ -69,12 +69,14 @@ describe('shard listener', () => {
     expect(answer.toString()).toMatch(/^HTTP\/1\.1 200 OK\r\n/);
   });
 
-  it('cuts a body that stands still for 30 s', async () => {
+  it('cuts a body that stands still for 20 minutes', async () => {
     await ask('PUT /x HTTP/1.1\r\nhost: n\r\ncontent-length: 9\r\n\r\n1234');
     const room = Buffer.alloc(9);
     const cut = exchanges[0]?.receive({ room: () => room, fill: () => undefined });
     const isCut = expect(cut).rejects.toMatchObject({ code: 'CANCELLED' });
-    await clock.runUntil(32_000);
+    await clock.runUntil(19 * 60_000);
+    expect(exchanges[0]?.isCut).toBe(false);
+    await clock.runUntil(21 * 60_000);
     await isCut;
   });
 
