@@ -381,6 +381,7 @@ export class SessionMetadataClient implements MetadataClient {
     if (isOver) throw error;
     this.#leaders.forget(request.group, nodeId);
     attempts.note(nodeId, error, code === 'OUTCOME_UNKNOWN');
+    if (code === 'UNAVAILABLE' && 'reason' in error.detail) attempts.explained = error;
     return 'retry';
   }
 
@@ -441,6 +442,8 @@ class Attempts {
   isReissued = false;
   /** True while a node may be processing the request. */
   isAsking = false;
+  /** A node's own reason not to serve, such as stale metadata. It says more than "no quorum". */
+  explained: StoreError | null = null;
   #lastError: StoreError | null = null;
 
   /** Records an attempt that ended without a result. */
@@ -465,8 +468,10 @@ class Attempts {
         ? new StoreError('OUTCOME_UNKNOWN', {}, cause)
         : noQuorum('OUTCOME_UNKNOWN', cause);
     }
-    if (cause === undefined || cause.code === 'TIMEOUT') return noQuorum('TIMEOUT', cause);
+    if (cause === undefined || cause.code === 'TIMEOUT') {
+      return this.explained ?? noQuorum('TIMEOUT', cause);
+    }
     const isSilence = cause.code === 'NOT_LEADER' || cause.code === 'UNAVAILABLE';
-    return isSilence ? noQuorum('UNAVAILABLE', cause) : cause;
+    return isSilence ? (this.explained ?? noQuorum('UNAVAILABLE', cause)) : cause;
   }
 }

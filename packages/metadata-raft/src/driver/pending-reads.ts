@@ -1,4 +1,4 @@
-import { StoreError } from '@azimuth/common';
+import { noQuorum, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 import type { LogIndex } from '../core/message';
@@ -49,7 +49,7 @@ export class PendingReads {
     const cancelTimeout = host.clock.schedule(host.readTimeoutMs, () => {
       if (this.#round?.context !== context) return;
       this.#round = null;
-      const error = new StoreError('UNAVAILABLE', { reason: 'no majority confirmed the leader' });
+      const error = noQuorum();
       for (const { reject } of waiting) reject(error);
     });
     this.#round = { context, waiting, cancelTimeout };
