@@ -223,8 +223,7 @@ export class SessionMetadataClient implements MetadataClient {
     const answer = await session.call(encodeRecord(request), timeoutMs);
     const response = decodeRecord(answer) as SessionResponse;
     if (response.ok) return response.result;
-    const { code, detail } = response;
-    throw new StoreError(isStoreErrorCode(code) ? code : 'INTERNAL', detail);
+    throw errorOf(response);
   }
 
   async witnessBlobs(
@@ -362,8 +361,8 @@ export class SessionMetadataClient implements MetadataClient {
     response: Extract<SessionResponse, { ok: false }>,
     attempts: Attempts,
   ): Verdict {
-    const code = isStoreErrorCode(response.code) ? response.code : 'INTERNAL';
-    const error = new StoreError(code, response.detail);
+    const error = errorOf(response);
+    const { code } = error;
     if (code === 'NOT_LEADER') {
       attempts.note(nodeId, error, false);
       const { leader } = response.detail;
@@ -425,6 +424,10 @@ function tellLogIndex(
   // The result may be that of an earlier attempt, which holds at an earlier index.
   const isKept = request.reissue !== null && attempts.isUncertain;
   options.onLogIndex(isKept ? null : logIndex);
+}
+
+function errorOf({ code, detail }: Extract<SessionResponse, { ok: false }>): StoreError {
+  return new StoreError(isStoreErrorCode(code) ? code : 'INTERNAL', detail);
 }
 
 function wantingIndex(request: SessionRequest): SessionRequest {
