@@ -56,6 +56,8 @@ export class GroupSnapshots {
   readonly counts: SnapshotCounts = { count: 0, durationMs: 0, pauseMs: 0, receivedBytes: 0 };
   /** Of the newest snapshot. See {@link StateMachine.rewrittenBytes}. */
   rewrittenBytes = 0;
+  /** The members whose transfer runs or can be resumed. */
+  readonly receivers = new Set<NodeId>();
   readonly #group: SnapshotOwner;
   readonly #host: GroupHost;
   readonly #node: RaftNode;
@@ -246,7 +248,8 @@ export class GroupSnapshots {
     if (this.#log.lastIndex() - this.#log.snapshotIndex() > KEPT_ENTRIES_MAX) return Infinity;
     const { members } = this.#node.membership();
     for (const { nodeId, isAlive } of members) {
-      if (!this.#host.mayKeepLog(isAlive)) this.#givenUp.add(nodeId);
+      const isCatchingUp = isAlive || this.receivers.has(nodeId);
+      if (!this.#host.mayKeepLog(isCatchingUp)) this.#givenUp.add(nodeId);
       else if (isAlive) this.#givenUp.delete(nodeId);
     }
     const kept = members.filter(({ nodeId }) => !this.#givenUp.has(nodeId));

@@ -45,6 +45,10 @@ export class SnapshotExchange {
       this.#broken.delete(to);
       loan.release();
     }
+    const { receivers } = this.#snapshots;
+    for (const to of receivers) {
+      if (!this.#sending.has(to) && !this.#broken.has(to)) receivers.delete(to);
+    }
     const isOvertaken =
       (this.#incoming?.manifest.index ?? Infinity) <= node.logEnds().committed.index;
     if (isOvertaken && !this.#isReceiving) this.#setIncoming(null);
@@ -62,6 +66,7 @@ export class SnapshotExchange {
       return;
     }
     this.#sending.set(to, term);
+    this.#snapshots.receivers.add(to);
     this.#sendAndReport(to, term, loan).catch((error: unknown) => this.#host.fail(error));
   }
 

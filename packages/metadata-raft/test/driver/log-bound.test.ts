@@ -1,4 +1,4 @@
-import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
+import { seededRandom, silentLogger } from '@azimuth/common';
 import type { StateMark } from '@azimuth/records';
 
 import { MetadataDriver } from '../../src/driver/metadata-driver';
@@ -17,6 +17,7 @@ import {
 } from '../state-machine/index-fixture';
 import type { IndexMachine } from '../state-machine/index-fixture';
 import { TableStore } from '../state-machine/table-store';
+import { clock, passTime } from './passing-time';
 
 const KIB = 1024;
 const COMPACTION_BYTES = 16 * KIB;
@@ -46,7 +47,7 @@ class Lonely {
       whenEmpty: 'bootstrap',
       isStateWhole: false,
       transport: new MemoryTransportHub().transport('n1'),
-      clock: systemClock,
+      clock,
       random: seededRandom(1),
       logger: silentLogger,
       tickMs: 5,
@@ -59,7 +60,7 @@ class Lonely {
     this.#group = this.driver.addGroup(GROUP, this.machine);
     for (const name of idleGroups) this.driver.addGroup(name, await openIndex(new TableStore()));
     await this.driver.start();
-    while (this.#group.status().role !== 'leader') await systemClock.sleep(1);
+    while (this.#group.status().role !== 'leader') await clock.sleep(1);
   }
 
   #group!: ReturnType<MetadataDriver['addGroup']>;
@@ -103,6 +104,8 @@ function stopSnapshots(disk: RamDisk): () => void {
   };
   return letGo;
 }
+
+passTime();
 
 describe('the log and the snapshots of a group', () => {
   let node: Lonely;
@@ -162,7 +165,7 @@ describe('the log and the snapshots of a group', () => {
     letGo();
     let isTaken = false;
     for (let wait = 0; wait < 400 && !isTaken; wait += 1) {
-      await systemClock.sleep(5);
+      await clock.sleep(5);
       isTaken = await node.put('after').then(
         () => true,
         () => false,
@@ -177,7 +180,7 @@ describe('the log and the snapshots of a group', () => {
     const [first] = await node.names('wal-');
     for (let key = 0; key < 200; key += 1) await node.put(`key-${key}`);
     for (let wait = 0; wait < 400 && (await node.names('wal-')).includes(first!); wait += 1) {
-      await systemClock.sleep(5);
+      await clock.sleep(5);
     }
     expect(await node.names('wal-')).not.toContain(first);
   });

@@ -1,18 +1,14 @@
-import { readdirSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
-import { seededRandom, silentLogger, StoreError, systemClock } from '@azimuth/common';
+import { seededRandom, silentLogger, StoreError } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
 
 import { DEFAULT_RAFT_CONFIG } from '../../src/core/config';
 import { MetadataDriver } from '../../src/driver/metadata-driver';
 import type { MetadataDriverOptions } from '../../src/driver/metadata-driver';
 import type { RaftGroup } from '../../src/driver/state-machine';
-import { openFileLogDisk } from '../../src/disk/file-log-disk';
 import { MemoryTransportHub } from '../../src/transport/memory-transport';
 import type { RaftTransport, SnapshotRequest } from '../../src/transport/transport';
 import { RamDisk } from '../log/ram-disk';
+import { clock, eventually, passTime } from './passing-time';
 import { encodeCommand, RegisterMachine } from './register-machine';
 
 const VOTERS = ['n1', 'n2', 'n3'];
@@ -27,24 +23,20 @@ interface Node {
 class Cluster {
   readonly hub = new MemoryTransportHub();
   readonly nodes = new Map<string, Node>();
+  readonly logs = Object.fromEntries(VOTERS.map((id) => [id, new RamDisk()]));
   readonly snapshots = Object.fromEntries(VOTERS.map((id) => [id, new RamDisk()]));
   readonly fatal: unknown[] = [];
-  readonly #directory: string;
-
-  constructor(directory: string) {
-    this.#directory = directory;
-  }
 
   async start(id: string, more: Partial<MetadataDriverOptions> = {}): Promise<Node> {
     const driver = new MetadataDriver({
       nodeId: id,
       voters: VOTERS,
-      disk: await openFileLogDisk(join(this.#directory, id)),
+      disk: this.logs[id]!,
       openSnapshotDisk: () => Promise.resolve(this.snapshots[id]!),
       whenEmpty: 'bootstrap',
       isStateWhole: true,
       transport: this.hub.transport(id),
-      clock: systemClock,
+      clock,
       random: seededRandom(id.charCodeAt(1)),
       logger: silentLogger,
       onFatal: (error) => this.fatal.push(error),
@@ -72,30 +64,20 @@ class Cluster {
   }
 }
 
-async function eventually<T>(probe: () => T | undefined | false): Promise<T> {
-  for (let attempt = 0; attempt < 2000; attempt += 1) {
-    const found = probe();
-    if (found !== undefined && found !== false) return found;
-    await systemClock.sleep(5);
-  }
-  throw new Error('it did not happen');
-}
-
 const write = (key: string, value: string): Buffer =>
   encodeCommand({ id: `${key}=${value}`, key, value });
 
-describe('metadata driver over real files', () => {
-  let directory: string;
+passTime();
+
+describe('metadata driver', () => {
   let cluster: Cluster;
 
-  beforeEach(async () => {
-    directory = await mkdtemp(join(tmpdir(), 'azimuth-driver-'));
-    cluster = new Cluster(directory);
+  beforeEach(() => {
+    cluster = new Cluster();
   });
 
   afterEach(async () => {
     for (const id of [...cluster.nodes.keys()]) await cluster.stop(id);
-    await rm(directory, { recursive: true, force: true });
     expect(cluster.fatal).toEqual([]);
   });
 
@@ -160,14 +142,16 @@ describe('metadata driver over real files', () => {
 
   it('pitfall 30: a wall clock that jumps by an hour fires no timer', async () => {
     let jumps = 0;
-    const clock = {
-      ...systemClock,
+    const jumping: Clock = {
+      monotonicMs: () => clock.monotonicMs(),
+      schedule: (delayMs, callback) => clock.schedule(delayMs, callback),
+      sleep: (delayMs, signal) => clock.sleep(delayMs, signal),
       wallMs: () => {
         jumps += 1;
-        return systemClock.wallMs() + (jumps % 2 === 0 ? -3_600_000 : 3_600_000);
+        return clock.wallMs() + (jumps % 2 === 0 ? -3_600_000 : 3_600_000);
       },
     };
-    for (const id of VOTERS) await cluster.start(id, { clock });
+    for (const id of VOTERS) await cluster.start(id, { clock: jumping });
     const leader = await cluster.leader();
     const { term } = leader.group.status();
     for (let round = 0; round < 20; round += 1) {
@@ -248,12 +232,13 @@ describe('metadata driver over real files', () => {
 
     it('needs no snapshot while the log is within its budget, and the log shrinks afterwards', async () => {
       await leaveBehind({ wal: { segmentBytesMax: 1024 } });
-      const segments = (): number => readdirSync(join(directory, leader.id)).length;
-      const before = segments();
+      const files = (): Promise<number> => cluster.logs[leader.id]!.list().then((n) => n.length);
+      const before = await files();
       await start(late);
       await expectCaughtUp();
       expect(pieces).toEqual([]);
-      await eventually(() => segments() < before / 2);
+      await clock.sleep(1_000);
+      expect(await files()).toBeLessThan(before / 2);
     });
 
     it.each([
@@ -272,9 +257,15 @@ describe('metadata driver over real files', () => {
     it('gets each file once, though the connection breaks and it restarts, and the leader moves on', async () => {
       await leaveBehind({ keptLogBytes: 16_384 });
       const indexes = new Set<number>();
+      const reboot = async (): Promise<void> => {
+        await cluster.stop(late);
+        await eventually(() => leader.group.membership().members.some(({ isAlive }) => !isAlive));
+        await clock.sleep(1_000);
+        await start(late);
+      };
       const mishaps = new Map<number, () => Promise<unknown>>([
         [5, fill],
-        [12, () => cluster.stop(late).then(() => start(late))],
+        [12, reboot],
       ]);
       onStep = async ({ index }) => {
         indexes.add(index);

@@ -1,16 +1,12 @@
-import { mkdtemp, readdir, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
-import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
+import { seededRandom, silentLogger } from '@azimuth/common';
 
 import { DEFAULT_RAFT_CONFIG } from '../../src/core/config';
 import { MetadataDriver } from '../../src/driver/metadata-driver';
 import type { MetadataDriverOptions } from '../../src/driver/metadata-driver';
 import type { Finding, RaftGroup } from '../../src/driver/state-machine';
-import { openFileLogDisk } from '../../src/disk/file-log-disk';
 import { MemoryTransportHub } from '../../src/transport/memory-transport';
 import { RamDisk } from '../log/ram-disk';
+import { clock, eventually, passTime } from './passing-time';
 import { encodeCommand, RegisterMachine } from './register-machine';
 
 const VOTERS = ['n1', 'n2', 'n3'];
@@ -40,30 +36,22 @@ interface Node {
 const write = (key: string, value: string): Buffer =>
   encodeCommand({ id: `${key}=${value}`, key, value });
 
-async function eventually<T>(probe: () => T | undefined | false): Promise<T> {
-  for (let attempt = 0; attempt < 2000; attempt += 1) {
-    const found = probe();
-    if (found !== undefined && found !== false) return found;
-    await systemClock.sleep(5);
-  }
-  throw new Error('it did not happen');
-}
+passTime();
 
 /** What one metadata node finds damaged on its own disk it gets back without an operator. */
 describe('damage of what a metadata node stores', () => {
-  let directory: string;
+  let logs: Record<string, RamDisk>;
   let snapshots: Record<string, RamDisk>;
   const hub = new MemoryTransportHub();
   const nodes = new Map<string, Node>();
 
-  beforeEach(async () => {
-    directory = await mkdtemp(join(tmpdir(), 'azimuth-healing-'));
+  beforeEach(() => {
+    logs = Object.fromEntries(VOTERS.map((id) => [id, new RamDisk()]));
     snapshots = Object.fromEntries(VOTERS.map((id) => [id, new RamDisk()]));
   });
 
   afterEach(async () => {
     for (const id of [...nodes.keys()]) await stop(id);
-    await rm(directory, { recursive: true, force: true });
   });
 
   async function start(id: string, more: Partial<MetadataDriverOptions> = {}): Promise<Node> {
@@ -72,12 +60,12 @@ describe('damage of what a metadata node stores', () => {
     const driver = new MetadataDriver({
       nodeId: id,
       voters: VOTERS,
-      disk: await openFileLogDisk(join(directory, id)),
+      disk: logs[id]!,
       openSnapshotDisk: () => Promise.resolve(snapshots[id]!),
       whenEmpty: 'bootstrap',
       isStateWhole: true,
       transport: hub.transport(id),
-      clock: systemClock,
+      clock,
       random: seededRandom(id.charCodeAt(1)),
       logger: silentLogger,
       onFatal: (error) => fatal.push(error),
@@ -125,7 +113,7 @@ describe('damage of what a metadata node stores', () => {
   async function flip(id: string, pattern = FILE): Promise<void> {
     let names: readonly string[] = [];
     for (let calm = 0; calm < 10; calm += 1) {
-      await systemClock.sleep(5);
+      await clock.sleep(5);
       const found = await snapshots[id]!.list();
       if (found.join() !== names.join()) calm = 0;
       names = found;
@@ -275,7 +263,7 @@ describe('damage of what a metadata node stores', () => {
     expect(findings).toEqual([{ group: 'root', problem: 'state', remedy: 'peers' }]);
     await eventually(() => !group.status().isDamaged);
     await expectEqualReplicas();
-    expect((await readdir(join(directory, victim.id))).join()).not.toContain('rebuild-');
+    expect((await logs[victim.id]!.list()).join()).not.toContain('rebuild-');
   });
 
   it('keeps the log of a group that nobody else is known to have', async () => {
@@ -294,7 +282,7 @@ describe('damage of what a metadata node stores', () => {
     expect(tails).toEqual([first.group.status().lastApplied]);
     expect(group.status().isDamaged).toBe(false);
     expect(findings.filter(({ remedy }) => remedy === 'peers')).toEqual([]);
-    expect((await readdir(join(directory, victim.id))).join()).not.toContain('rebuild-');
+    expect((await logs[victim.id]!.list()).join()).not.toContain('rebuild-');
     await expectEqualReplicas();
   });
 });

@@ -1,4 +1,4 @@
-import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
+import { seededRandom, silentLogger } from '@azimuth/common';
 import type { VolumeRoom } from '@azimuth/records';
 
 import { MetadataDriver } from '../../src/driver/metadata-driver';
@@ -15,9 +15,12 @@ import {
   START_MS,
 } from '../state-machine/index-fixture';
 import { TableStore } from '../state-machine/table-store';
+import { clock, eventually, passTime } from './passing-time';
 
 const BODY = 'x'.repeat(2_000);
 const KEYS = Array.from({ length: 100 }, (_, number) => `key-${number}`);
+
+passTime();
 
 describe('the only voter of a group, on volumes that are short of room', () => {
   const volume: { room: VolumeRoom; hasRoomFor: () => boolean; unneededBytes: number } = {
@@ -42,7 +45,7 @@ describe('the only voter of a group, on volumes that are short of room', () => {
       ...{ nodeId: 'n1', voters: ['n1'], disk: log, whenEmpty: 'bootstrap', isStateWhole: true },
       openSnapshotDisk: () => Promise.resolve(snapshots),
       transport: new MemoryTransportHub().transport('n1'),
-      ...{ clock: systemClock, random: seededRandom(1), logger: silentLogger, tickMs: 5 },
+      ...{ clock, random: seededRandom(1), logger: silentLogger, tickMs: 5 },
       onFatal: (error) => fatal.push(error),
       ...{ volume, wal: { segmentBytesMax: BODY.length } },
     });
@@ -72,7 +75,7 @@ describe('the only voter of a group, on volumes that are short of room', () => {
     log.capacityBytes = log.usedBytes;
     let isTaken = false;
     const waiting = put('meanwhile').then(() => (isTaken = true));
-    await systemClock.sleep(50);
+    await clock.sleep(50);
     expect(isTaken).toBe(false);
     log.capacityBytes = Infinity;
     await waiting;
@@ -102,8 +105,3 @@ describe('the only voter of a group, on volumes that are short of room', () => {
     await eventually(() => usedBytes() < bytesBefore + 5 * BODY.length && !isKept());
   });
 });
-
-async function eventually(isDone: () => boolean): Promise<void> {
-  for (let attempt = 0; attempt < 2_000 && !isDone(); attempt += 1) await systemClock.sleep(5);
-  expect(isDone()).toBe(true);
-}
