@@ -21,6 +21,8 @@ const ROOT = join(__dirname, '..');
 const STAMP = join(ROOT, 'node_modules', '.azimuth-installed');
 const NODE_MIN = [20, 19];
 const JEST = join(ROOT, 'node_modules', 'jest', 'bin', 'jest.js');
+/** All cores are busy, so helper threads of the garbage collector would only wait for each other. */
+const V8_FLAGS = ['--single-threaded-gc', '--min-semi-space-size=32', '--max-semi-space-size=32'];
 /** The projects of one run share its workers, so that none waits for the last file of another. */
 const STAGES = [
   // The extra worker uses the core of a test that waits for a timer.
@@ -110,7 +112,7 @@ async function runJest({ projects, workers, isInBackground = false }, args, dire
     ...(hasWorkers ? [] : [`--maxWorkers=${workers}`]),
     ...['--json', `--outputFile=${output}`, '--passWithNoTests'],
   ];
-  const jest = spawn(process.execPath, [JEST, ...jestArgs, ...args], {
+  const jest = spawn(process.execPath, [...V8_FLAGS, JEST, ...jestArgs, ...args], {
     cwd: ROOT,
     // `--json` would print all results to standard output. Hide them, because the readable report
     // goes to standard error.

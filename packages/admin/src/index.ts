@@ -1,3 +1,4 @@
+export { verifyTrailCopy } from './audit/verify-trail-copy';
 export { backUpElsewhere } from './backups/back-up-elsewhere';
 export type { BackupStatus } from './backups/backup-operations';
 export type { PreviewLine } from './buckets/lifecycle-preview';

@@ -121,6 +121,14 @@ describe('azimuth status', () => {
     expect(renderStatus(status, 0).at(-1)).toContain('unknown');
   });
 
+  it('says first that there is no quorum, and only then', () => {
+    const firstLine = (more: Partial<ClusterAnswers>) =>
+      renderStatus(summarizeCluster(answers(more)), 0)[0];
+    const statuses = [makeStatus('a', 'follower', 3)];
+    expect(firstLine({ map: null, statuses })).toMatch(/^no quorum: 1 of 3 metadata nodes answer/);
+    expect(firstLine({})).toMatch(/^cluster /);
+  });
+
   it('shows no zone as up when nobody answers', () => {
     const { zones } = summarizeCluster(answers({ map: null, statuses: [] }));
     expect(zones.map(({ state }) => state)).toEqual(['down', 'down', 'down']);

@@ -126,6 +126,19 @@ describe('SessionMetadataClient', () => {
     });
   });
 
+  it.each([
+    ['as long as the node gives it', Infinity, 'the metadata is stale'],
+    ['until that node is gone too', 1, 'no quorum of the metadata nodes answers'],
+  ])('names the reason of a node that does not serve, %s', async (_, count, reason) => {
+    let asked = 0;
+    const stale = failure('UNAVAILABLE', { reason: 'the metadata is stale' });
+    const { client } = connect({
+      a: () => ((asked += 1) <= count ? stale : gone(false)),
+      b: () => gone(false),
+    });
+    await expect(fence(client)).rejects.toMatchObject({ detail: { reason } });
+  });
+
   it('reports refusals at once', async () => {
     const { client, proposed } = connect({ a: () => failure('BUCKET_FENCED') });
     await expect(fence(client)).rejects.toMatchObject({ code: 'BUCKET_FENCED' });

@@ -49,6 +49,7 @@ export {
   isStoreErrorCode,
   limitReached,
   noQuorum,
+  refusalError,
   STORE_ERROR_CODES,
   StoreError,
 } from './store-error';

@@ -129,6 +129,14 @@ export function isStoreErrorCode(code: string): code is StoreErrorCode {
   return Object.hasOwn(STORE_ERROR_CODES, code);
 }
 
+/** The error that another process has answered with. A code that we do not know is INTERNAL. */
+export function refusalError(answer: {
+  readonly code: string;
+  readonly detail: ErrorDetail;
+}): StoreError {
+  return new StoreError(isStoreErrorCode(answer.code) ? answer.code : 'INTERNAL', answer.detail);
+}
+
 /** True when `error` is a StoreError with one of `codes`. */
 export function hasCode(error: unknown, ...codes: StoreErrorCode[]): error is StoreError {
   return error instanceof StoreError && codes.includes(error.code);

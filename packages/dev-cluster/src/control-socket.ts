@@ -4,7 +4,7 @@ import { connect, createServer } from 'node:net';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 
-import { isStoreErrorCode, listenOn, StoreError } from '@azimuth/common';
+import { listenOn, refusalError, StoreError } from '@azimuth/common';
 import type { ErrorDetail, Faults } from '@azimuth/common';
 
 import { startHint } from './cluster-document';
@@ -122,8 +122,7 @@ export function sendControl(
     }
     const response = JSON.parse(line) as ControlResponse;
     if (response.ok) return response.nodes;
-    const code = isStoreErrorCode(response.code) ? response.code : 'INTERNAL';
-    throw new StoreError(code, response.detail);
+    throw refusalError(response);
   });
 }
 

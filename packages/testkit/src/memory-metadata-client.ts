@@ -1,6 +1,6 @@
 import { IdentityTable, SuspectDisks } from '@azimuth/clients';
 import type { CallOptions, ClusterView, IdentitySnapshot, MetadataClient } from '@azimuth/clients';
-import { isStoreErrorCode, offAbort, onAbort, required, StoreError } from '@azimuth/common';
+import { offAbort, onAbort, refusalError, required, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import {
   encodeEntry,
@@ -262,8 +262,5 @@ function throwIfAborted(options: CallOptions | undefined): void {
 function unwrap(answer: Buffer): unknown {
   const response = decodeRecord(answer) as SessionResponse;
   if (response.ok) return response.result;
-  throw new StoreError(
-    isStoreErrorCode(response.code) ? response.code : 'INTERNAL',
-    response.detail,
-  );
+  throw refusalError(response);
 }

@@ -2,6 +2,9 @@ import { addTo } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import type { Disk, DiskFile, FreeSpace, OpenMode } from '@azimuth/storage-node';
 
+import { SimContent } from './sim-content';
+import type { Change } from './sim-content';
+
 export interface SimDiskOptions {
   readonly random: Random;
   /** Default 1 GiB. */
@@ -24,17 +27,11 @@ export interface SimFault {
 export type SimOperation = 'create' | 'write' | 'sync' | 'truncate' | 'name' | 'syncDirectory';
 
 interface Inode {
-  content: Buffer;
-  sizeBytes: number;
-  durable: Buffer;
+  content: SimContent;
+  readonly durable: SimContent;
   /** Writes and truncations since the last sync, in order. */
   unsynced: Change[];
 }
-
-/** A change of the content of a file. */
-export type Change =
-  | { readonly kind: 'write'; readonly offsetBytes: number; readonly bytes: Buffer }
-  | { readonly kind: 'truncate'; readonly sizeBytes: number };
 
 /** A change of a directory. */
 export type NameChange<File = Inode> =
@@ -101,17 +98,12 @@ export class SimDisk implements Disk {
   /** Flips bits of one stored byte. */
   flip(path: string, offsetBytes: number, mask = 0x01): void {
     const inode = this.#inode(path);
-    for (const bytes of [inode.content, inode.durable]) {
-      if (offsetBytes < bytes.byteLength) {
-        bytes.writeUInt8(bytes.readUInt8(offsetBytes) ^ mask, offsetBytes);
-      }
-    }
+    for (const each of [inode.content, inode.durable]) each.flip(offsetBytes, mask);
   }
 
   /** Returns a copy of the file's current content. */
   contentOf(path: string): Buffer {
-    const inode = this.#inode(path);
-    return Buffer.from(inode.content.subarray(0, inode.sizeBytes));
+    return Buffer.from(this.#inode(path).content.bytes);
   }
 
   /** Replaces a file's content durably. */
@@ -206,9 +198,9 @@ export class SimDisk implements Disk {
         requireOpen();
         this.#requirePower();
         await Promise.resolve();
-        const end = Math.min(inode.sizeBytes, offsetBytes + target.byteLength);
+        const end = Math.min(inode.content.sizeBytes, offsetBytes + target.byteLength);
         if (end <= offsetBytes) return 0;
-        target.set(inode.content.subarray(offsetBytes, end));
+        target.set(inode.content.bytes.subarray(offsetBytes, end));
         return end - offsetBytes;
       },
       datasync: async () => {
@@ -221,7 +213,7 @@ export class SimDisk implements Disk {
           if (!this.#isCrashed) inode.unsynced = [];
           throw error;
         }
-        for (const change of inode.unsynced) inode.durable = applyChange(inode.durable, change);
+        for (const change of inode.unsynced) inode.durable.apply(change);
         inode.unsynced = [];
         await Promise.resolve();
       },
@@ -235,14 +227,14 @@ export class SimDisk implements Disk {
         requireOpen();
         this.#requirePower();
         await Promise.resolve();
-        return inode.sizeBytes;
+        return inode.content.sizeBytes;
       },
       close: () => Promise.resolve(),
     };
   }
 
   #write(inode: Inode, offsetBytes: number, bytes: Buffer): void {
-    const grownBytes = Math.max(0, offsetBytes + bytes.byteLength - inode.sizeBytes);
+    const grownBytes = Math.max(0, offsetBytes + bytes.byteLength - inode.content.sizeBytes);
     try {
       this.#count('write');
     } catch (error) {
@@ -258,19 +250,7 @@ export class SimDisk implements Disk {
 
   #change(inode: Inode, change: Change): void {
     inode.unsynced.push(change);
-    if (change.kind === 'truncate') {
-      inode.content = applyChange(inode.content.subarray(0, inode.sizeBytes), change);
-      inode.sizeBytes = change.sizeBytes;
-      return;
-    }
-    const endBytes = change.offsetBytes + change.bytes.byteLength;
-    if (endBytes > inode.content.byteLength) {
-      const grown = Buffer.alloc(Math.max(endBytes, inode.content.byteLength * 2));
-      inode.content.copy(grown, 0, 0, inode.sizeBytes);
-      inode.content = grown;
-    }
-    change.bytes.copy(inode.content, change.offsetBytes);
-    inode.sizeBytes = Math.max(inode.sizeBytes, endBytes);
+    inode.content.apply(change);
   }
 
   #changeName(change: NameChange): void {
@@ -281,11 +261,10 @@ export class SimDisk implements Disk {
   #losePower(inode: Inode): void {
     for (const change of inode.unsynced) {
       const survived = this.#surviving(change);
-      if (survived !== null) inode.durable = applyChange(inode.durable, survived);
+      if (survived !== null) inode.durable.apply(survived);
     }
     inode.unsynced = [];
-    inode.content = Buffer.from(inode.durable);
-    inode.sizeBytes = inode.durable.byteLength;
+    inode.content = new SimContent(inode.durable.bytes);
   }
 
   /**
@@ -327,7 +306,7 @@ export class SimDisk implements Disk {
 
   #usedBytes(): number {
     let bytes = 0;
-    for (const inode of new Set(this.#names.values())) bytes += inode.sizeBytes;
+    for (const inode of new Set(this.#names.values())) bytes += inode.content.sizeBytes;
     return bytes;
   }
 
@@ -339,27 +318,12 @@ export class SimDisk implements Disk {
 }
 
 function newInode(bytes: Uint8Array): Inode {
-  const [content, durable] = [Buffer.from(bytes), Buffer.from(bytes)];
-  return { content, sizeBytes: bytes.byteLength, durable, unsynced: [] };
+  return { content: new SimContent(bytes), durable: new SimContent(bytes), unsynced: [] };
 }
 
 export function applyName<File>(names: Map<string, File>, change: NameChange<File>): void {
   if (change.kind === 'link') names.set(change.path, change.inode);
   else names.delete(change.path);
-}
-
-/** Returns new content, and leaves the old one as it is. */
-export function applyChange(content: Buffer, change: Change): Buffer {
-  if (change.kind === 'truncate') {
-    const cut = Buffer.alloc(change.sizeBytes);
-    content.copy(cut);
-    return cut;
-  }
-  const endBytes = change.offsetBytes + change.bytes.byteLength;
-  const result = Buffer.alloc(Math.max(content.byteLength, endBytes));
-  content.copy(result);
-  change.bytes.copy(result, change.offsetBytes);
-  return result;
 }
 
 function directoryOf(path: string): string {

@@ -2,13 +2,15 @@ import { StoreError } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import type { LogDisk, LogFile } from '@azimuth/metadata-raft';
 
-import { applyChange, applyName, SECTOR_BYTES } from './sim-disk';
-import type { Change, NameChange } from './sim-disk';
+import { SimContent } from './sim-content';
+import type { Change } from './sim-content';
+import { applyName, SECTOR_BYTES } from './sim-disk';
+import type { NameChange } from './sim-disk';
 import type { VirtualClock } from './virtual-clock';
 
 class Inode {
-  durable: Buffer = Buffer.alloc(0);
-  current: Buffer = Buffer.alloc(0);
+  durable = new SimContent();
+  current = new SimContent();
   unsynced: Change[] = [];
 }
 
@@ -111,31 +113,26 @@ export class SimFileDisk {
   /** Flips bits of one byte to simulate bit rot. Returns false if the file is shorter. */
   flip(name: string, offset: number, mask = 1): boolean {
     const inode = this.#names.get(name);
-    if (inode === undefined || offset >= inode.current.length) return false;
-    inode.current = Buffer.from(inode.current);
-    inode.current.writeUInt8(inode.current.readUInt8(offset) ^ mask, offset);
-    if (offset < inode.durable.length) {
-      inode.durable = Buffer.from(inode.durable);
-      inode.durable.writeUInt8(inode.durable.readUInt8(offset) ^ mask, offset);
-    }
+    if (inode?.current.flip(offset, mask) !== true) return false;
+    inode.durable.flip(offset, mask);
     return true;
   }
 
   /** File sizes by name. */
   sizes(): ReadonlyMap<string, number> {
-    return new Map([...this.#names].map(([name, inode]) => [name, inode.current.length]));
+    return new Map([...this.#names].map(([name, inode]) => [name, inode.current.sizeBytes]));
   }
 
   /** The current content of a file. */
   contents(name: string): Buffer {
-    return Buffer.from(this.#names.get(name)?.current ?? Buffer.alloc(0));
+    return Buffer.from(this.#names.get(name)?.current.bytes ?? Buffer.alloc(0));
   }
 
   /** Replaces a file durably. For tests that try many kinds of damage. */
   put(name: string, bytes: Buffer): void {
     const inode = new Inode();
-    inode.durable = Buffer.from(bytes);
-    inode.current = inode.durable;
+    inode.durable = new SimContent(bytes);
+    inode.current = new SimContent(bytes);
     this.#names.set(name, inode);
     this.#durableNames.set(name, inode);
   }
@@ -149,14 +146,14 @@ export class SimFileDisk {
     const inode = this.#names.get(name) ?? new Inode();
     if (!this.#names.has(name)) this.#changeName({ kind: 'link', path: name, inode });
     const apply = (write: Change): void => {
-      inode.current = applyChange(inode.current, write);
+      inode.current.apply(write);
       inode.unsynced.push(write);
     };
     const read = (offset: number, lengthBytes: number): Buffer =>
-      Buffer.from(inode.current.subarray(offset, offset + lengthBytes));
+      Buffer.from(inode.current.bytes.subarray(offset, offset + lengthBytes));
     return {
       get sizeBytes() {
-        return inode.current.length;
+        return inode.current.sizeBytes;
       },
       write: (offset, bytes) => {
         const copy = Buffer.from(bytes);
@@ -173,7 +170,7 @@ export class SimFileDisk {
             throw new StoreError('DISK_FENCED', { errno: 'EIO' });
           }
           for (const write of inode.unsynced.splice(0, covered)) {
-            inode.durable = applyChange(inode.durable, write);
+            inode.durable.apply(write);
           }
         }, this.#syncMs());
       },
@@ -194,11 +191,11 @@ export class SimFileDisk {
             ? this.#random.below(sectors + 1) * SECTOR_BYTES
             : this.#random.below(write.bytes.length + 1);
         const bytes = write.bytes.subarray(0, keepBytes);
-        inode.durable = applyChange(inode.durable, { ...write, bytes });
-      } else inode.durable = applyChange(inode.durable, write);
+        inode.durable.apply({ ...write, bytes });
+      } else inode.durable.apply(write);
     }
     inode.unsynced = [];
-    inode.current = inode.durable;
+    inode.current = new SimContent(inode.durable.bytes);
   }
 
   #syncMs(): number {

@@ -21,6 +21,7 @@ export function renderStatus(
   const { whole, degraded, reduced } = status.placementGroups;
   const { backlog, outages, slots, shardsMissing } = status;
   return [
+    ...renderQuorum(status),
     `cluster ${status.clusterId ?? 'unknown'}, region ${status.region ?? 'unknown'}`,
     '',
     ...renderColumns(status.zones, {
@@ -67,6 +68,16 @@ export function renderStatus(
     status.shardsMissing === null
       ? 'shards missing: unknown, because a part of the cluster does not answer'
       : `${status.shardsMissing} shards missing`,
+  ];
+}
+
+function renderQuorum({ metadata }: ClusterStatus): string[] {
+  const voters = metadata.filter(({ state }) => state !== 'joining');
+  const answering = voters.filter(({ isReachable }) => isReachable).length;
+  if (voters.length === 0 || 2 * answering > voters.length) return [];
+  return [
+    `no quorum: ${answering} of ${counted(voters.length, 'metadata node')} answer; ` +
+      'start the others, or see docs/operations/recovery.md',
   ];
 }
 

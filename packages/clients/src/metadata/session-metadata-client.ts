@@ -1,10 +1,10 @@
 import {
   backoffMs,
   hasCode,
-  isStoreErrorCode,
   noQuorum,
   offAbort,
   onAbort,
+  refusalError,
   required,
   StoreError,
 } from '@azimuth/common';
@@ -223,7 +223,7 @@ export class SessionMetadataClient implements MetadataClient {
     const answer = await session.call(encodeRecord(request), timeoutMs);
     const response = decodeRecord(answer) as SessionResponse;
     if (response.ok) return response.result;
-    throw errorOf(response);
+    throw refusalError(response);
   }
 
   async witnessBlobs(
@@ -361,7 +361,7 @@ export class SessionMetadataClient implements MetadataClient {
     response: Extract<SessionResponse, { ok: false }>,
     attempts: Attempts,
   ): Verdict {
-    const error = errorOf(response);
+    const error = refusalError(response);
     const { code } = error;
     if (code === 'NOT_LEADER') {
       attempts.note(nodeId, error, false);
@@ -380,7 +380,7 @@ export class SessionMetadataClient implements MetadataClient {
     if (isOver) throw error;
     this.#leaders.forget(request.group, nodeId);
     attempts.note(nodeId, error, code === 'OUTCOME_UNKNOWN');
-    if (code === 'UNAVAILABLE' && 'reason' in error.detail) attempts.explained = error;
+    if (code === 'UNAVAILABLE' && 'reason' in error.detail) attempts.reasons.set(nodeId, error);
     return 'retry';
   }
 
@@ -426,10 +426,6 @@ function tellLogIndex(
   options.onLogIndex(isKept ? null : logIndex);
 }
 
-function errorOf({ code, detail }: Extract<SessionResponse, { ok: false }>): StoreError {
-  return new StoreError(isStoreErrorCode(code) ? code : 'INTERNAL', detail);
-}
-
 function wantingIndex(request: SessionRequest): SessionRequest {
   const { kind } = request;
   return kind === 'propose' || kind === 'query' ? { ...request, wantsIndex: true } : request;
@@ -445,14 +441,15 @@ class Attempts {
   isReissued = false;
   /** True while a node may be processing the request. */
   isAsking = false;
-  /** A node's own reason not to serve, such as stale metadata. It says more than "no quorum". */
-  explained: StoreError | null = null;
+  /** Why nodes refused at their last attempt, such as stale metadata. It beats "no quorum". */
+  readonly reasons = new Map<string, StoreError>();
   #lastError: StoreError | null = null;
 
   /** Records an attempt that ended without a result. */
   note(nodeId: string, error: StoreError, isUncertain: boolean): void {
     this.isAsking = false;
     this.failed.add(nodeId);
+    this.reasons.delete(nodeId);
     this.isUncertain ||= isUncertain;
     this.#lastError = error;
   }
@@ -471,10 +468,10 @@ class Attempts {
         ? new StoreError('OUTCOME_UNKNOWN', {}, cause)
         : noQuorum('OUTCOME_UNKNOWN', cause);
     }
-    if (cause === undefined || cause.code === 'TIMEOUT') {
-      return this.explained ?? noQuorum('TIMEOUT', cause);
-    }
-    const isSilence = cause.code === 'NOT_LEADER' || cause.code === 'UNAVAILABLE';
-    return isSilence ? (this.explained ?? noQuorum('UNAVAILABLE', cause)) : cause;
+    if (cause !== undefined && !['TIMEOUT', 'NOT_LEADER', 'UNAVAILABLE'].includes(cause.code))
+      return cause;
+    const [reason] = this.reasons.values();
+    const isTimeout = cause === undefined || cause.code === 'TIMEOUT';
+    return reason ?? noQuorum(isTimeout ? 'TIMEOUT' : 'UNAVAILABLE', cause);
   }
 }

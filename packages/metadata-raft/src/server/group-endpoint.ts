@@ -1,4 +1,4 @@
-import { isStoreErrorCode, StoreError } from '@azimuth/common';
+import { refusalError, StoreError } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { checkCommand, COMMAND_VERSION, decodeRecord, isTakenWith } from '@azimuth/records';
 import type { Command, SessionResponse } from '@azimuth/records';
@@ -113,8 +113,7 @@ export class GroupEndpoint<T extends CommandSet> {
     });
     const response = decodeRecord(answer) as SessionResponse;
     if (response.ok) return response.result;
-    const code = isStoreErrorCode(response.code) ? response.code : 'INTERNAL';
-    throw new StoreError(code, response.detail);
+    throw refusalError(response);
   }
 
   /**

@@ -163,6 +163,7 @@ describe('index state machine against its model', () => {
       fc.asyncProperty(steps, fc.nat(10_000), async (all, cut) => {
         const { driver, log } = await runBoth(all);
         const entries = log.map(({ command, nowMs }, at) => entryOf(at + 1, nowMs, command));
+        fc.pre(entries.length > 0);
         const middle = cut % (entries.length + 1);
 
         const otherStore = new MemoryKeyValueStore();

@@ -22,7 +22,7 @@ const VALUE_BYTES = 64;
 const TOMBSTONE_BYTES = 10;
 
 export function shardKey(space: number, id: ShardId): Buffer {
-  const key = Buffer.alloc(18);
+  const key = zeroed(18);
   key.writeUInt8(space, 0);
   key.write(id.blobId, 1, 16, 'hex');
   key.writeUInt8(id.shardIndex, 17);
@@ -35,7 +35,7 @@ export function shardIdOfKey(key: Buffer): ShardId {
 }
 
 export function groupKey(pgId: number, id: ShardId): Buffer {
-  const key = Buffer.alloc(26);
+  const key = zeroed(26);
   key.writeUInt8(KEY_SPACES.group, 0);
   key.writeUIntBE(pgId, 3, 6);
   key.write(id.blobId, 9, 16, 'hex');
@@ -56,7 +56,7 @@ export function metaKey(name: string): Buffer {
  */
 export function encodeLocation(location: ShardLocation): Buffer {
   const { attributes } = location;
-  const bytes = Buffer.alloc(VALUE_BYTES);
+  const bytes = zeroed(VALUE_BYTES);
   bytes.writeUIntBE(location.segment, 0, 6);
   bytes.writeUIntBE(location.offsetBytes, 6, 6);
   bytes.writeUIntBE(location.sequence, 12, 6);
@@ -98,7 +98,7 @@ export function decodeLocation(id: ShardId, bytes: Buffer): ShardLocation | null
  * record look dead.
  */
 export function encodeTombstone(id: ShardId, sequence: number): Buffer {
-  const bytes = Buffer.alloc(TOMBSTONE_BYTES);
+  const bytes = zeroed(TOMBSTONE_BYTES);
   bytes.writeUIntBE(sequence, 0, 6);
   const key = shardKey(KEY_SPACES.tombstone, id);
   bytes.writeUInt32BE(crc32c(bytes.subarray(0, 6), crc32c(key)), 6);
@@ -115,4 +115,9 @@ export function decodeTombstone(id: ShardId, bytes: Buffer): number | null {
 function valueChecksum(bytes: Buffer, id: ShardId): number {
   const key = shardKey(KEY_SPACES.shard, id);
   return crc32c(bytes.subarray(0, VALUE_BYTES - 4), crc32c(key));
+}
+
+/** V8 keeps a small `Buffer.alloc` on its heap, and must move it for the first native call. */
+function zeroed(sizeBytes: number): Buffer {
+  return Buffer.allocUnsafe(sizeBytes).fill(0);
 }

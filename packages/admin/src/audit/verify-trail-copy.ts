@@ -1,0 +1,50 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+
+import { StoreError } from '@azimuth/common';
+import { verifyTrail } from '@azimuth/reports';
+
+import type { ClusterAccess } from '../cluster-access';
+import { callOperation } from '../operations';
+
+const FILE_BYTES_MAX = 64 * 1024 * 1024;
+const TRAIL_IS_OFF = 'the trail is off; pass --until to check the time when it was on';
+
+/**
+ * Checks that the trail runs, and that no file of the period is missing or changed in a copy of it.
+ * It is no operation, because the copy is on the machine of the caller.
+ *
+ * @throws StoreError NOT_FOUND without the directory
+ */
+export async function verifyTrailCopy(
+  cluster: ClusterAccess,
+  directory: string,
+  period: { readonly sinceMs?: number | undefined; readonly untilMs?: number | undefined },
+) {
+  const { sinceMs = 0, untilMs = Infinity } = period;
+  if (!existsSync(directory)) throw new StoreError('NOT_FOUND', { directory });
+  const isExpected = (timeMs: number): boolean => timeMs >= sinceMs && timeMs <= untilMs;
+  // Before the probe, because the copy cannot have the files that are written meanwhile.
+  const chains = await callOperation(cluster, 'ListAuditTrailChains', {});
+  const { events, problems } = verifyTrail(readFiles(directory), new Map(chains), isExpected);
+  const stops = await callOperation(cluster, 'ProbeAuditTrail', period);
+  return {
+    events,
+    chains: chains.filter(([, { timeMs }]) => timeMs >= sinceMs),
+    problems: [...problems, ...(stops ?? (untilMs === Infinity ? [TRAIL_IS_OFF] : []))],
+  };
+}
+
+function* readFiles(directory: string): Generator<readonly [string, string]> {
+  for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
+    if (!/\.json(?:\.gz)?$/.test(name)) continue;
+    let content: Buffer = readFileSync(join(directory, name));
+    try {
+      if (name.endsWith('.gz')) content = gunzipSync(content, { maxOutputLength: FILE_BYTES_MAX });
+    } catch {
+      // The check reports it as no file of the trail.
+    }
+    yield [name, content.toString()];
+  }
+}
