@@ -183,7 +183,7 @@ async function measureSteadiness(servers: Servers, objects: number, forMs: numbe
     `the lowest is ${(Math.min(...rates) / median).toFixed(2)} of the median; ` +
       `the backup began with window ${backupStart + 1}; ${await load.stop()}`,
   );
-  console.log(await Promise.race([created, Promise.resolve('the backup goes on')]));
+  console.log(await created);
 }
 
 function memberOf({ data }: ServerProcess): Record<string, string> {

@@ -102,6 +102,8 @@ export interface HeartbeatResponse extends Envelope {
   readonly rejoinNonce: number;
   /** How little room the follower has for its log. 0: enough room. */
   readonly shortage: number;
+  /** Committed entries that it has not applied yet. As a leader, it would serve only after them. */
+  readonly applyLag: number;
 }
 
 export interface TimeoutNow extends Envelope {

@@ -30,6 +30,8 @@ export class Progress {
   wasRecentlyActive = false;
   /** How little room the follower has for its log, by its last report. 0: enough room. */
   shortage = 0;
+  /** By its last report. See `HeartbeatResponse`. */
+  applyLag = 0;
   /** In state `snapshot`: the last index of the snapshot that is being sent. */
   snapshotIndex: LogIndex = 0;
   /**

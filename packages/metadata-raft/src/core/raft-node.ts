@@ -77,6 +77,7 @@ export interface RaftMembership {
   readonly members: readonly {
     readonly nodeId: NodeId;
     readonly matchIndex: LogIndex;
+    readonly applyLag: number;
     readonly isAlive: boolean;
   }[];
 }
@@ -284,9 +285,10 @@ export class RaftNode {
       members:
         role !== 'leader'
           ? []
-          : Array.from(progress, ([nodeId, { matchIndex }]) => ({
+          : Array.from(progress, ([nodeId, { matchIndex, applyLag }]) => ({
               nodeId,
               matchIndex,
+              applyLag,
               isAlive: isAlive(this.#state, nodeId),
             })),
     };

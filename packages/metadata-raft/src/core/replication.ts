@@ -288,6 +288,7 @@ export function handleHeartbeat(state: RaftState, heartbeat: Heartbeat): void {
     readContext: heartbeat.readContext,
     rejoinNonce: state.rejoinNonce,
     shortage: state.shortage,
+    applyLag: log.commitIndex - state.lastApplied,
   });
 }
 

@@ -141,6 +141,7 @@ function stepHeartbeatResponse(
   if (progress === undefined) return;
   progress.heard();
   progress.shortage = message.shortage;
+  progress.applyLag = message.applyLag;
   confirmLeadership(state, message);
   // An append may have been lost. A probe finds out which entries the follower has.
   if (progress.matchIndex < state.log.lastIndex) sendAppend(state, message.from, progress);

@@ -71,6 +71,8 @@ export const SILENCE_MS = 600;
 const EARLY_ELECTION_MS = 10;
 /** The voters campaign one after the other, so that they do not split the votes. */
 const EARLY_ELECTION_STEP_MS = 50;
+/** A node applies this many entries in about a quarter of a second. */
+const APPLY_LAG_MAX = 2_000;
 const TICKS_PER_CHECKPOINT = 5;
 /** How long to wait before a write is repeated that found no room. */
 const FULL_RETRY_MS = 100;
@@ -275,7 +277,9 @@ export class MetadataDriver implements TransportReceiver {
   #campaignEarly(node: RaftNode, lost: NodeId | null): void {
     const { clock, nodeId } = this.#options;
     const voters = node.membership().configuration.voters.filter((id) => id !== lost);
-    const rank = voters.filter((id) => id < nodeId).length;
+    // A node that has much to apply would serve late, so it comes after all others.
+    const isLagging = node.committedEntriesCount > APPLY_LAG_MAX;
+    const rank = isLagging ? voters.length : voters.filter((id) => id < nodeId).length;
     // Later and slower rounds follow a split vote, or a pre-vote that came too early.
     for (const slowness of [1, 2, 4]) {
       const turn = 2 * voters.length * (slowness - 1) + rank * slowness;

@@ -19,8 +19,11 @@ import { SeparatedStore } from '../state-machine/engine/separated-store';
 import { GroupStateMachine } from '../state-machine/group-state-machine';
 import type { CommandSet, CommandSetFactory } from '../state-machine/group-state-machine';
 
-/** Limit for all index groups together: the data that LevelDB collects before it writes a table. */
-const INDEX_WRITE_BUFFER_BYTES = 16 * 1024 * 1024;
+/**
+ * Limit for all index groups together: the data that LevelDB collects before it writes a table.
+ * Under random reads, each new table makes it rewrite all others (decision 27), so this is large.
+ */
+const INDEX_WRITE_BUFFER_BYTES = 64 * 1024 * 1024;
 /** Share of the volume's reserve. A start writes the collected data and needs room for it. */
 const WRITE_BUFFER_SHARE = 1 / 4;
 const WRITE_BUFFER_BYTES_MIN = 4 * 1024 * 1024;

@@ -12,7 +12,7 @@ import { decodeManifest, encodeManifest } from './manifest-file';
 import type { KeptFile, StateFile } from './state-files';
 
 const ID_BYTES = 12;
-const CHUNK_BYTES = 1024 * 1024;
+const CHUNK_BYTES = 4 * 1024 * 1024;
 /** Leaves I/O threads for the log. */
 const FILES_IN_PARALLEL = 2;
 /** A compaction seldom deletes a file between the list and the link. */
@@ -125,9 +125,11 @@ export class SnapshotStore {
       try {
         const frozen = await this.#linkAll(await listFiles());
         return async () => {
-          const rotten = await this.#findDroppedRot();
+          const [rotten] = await Promise.all([this.#findDroppedRot(), this.#secure(frozen)]);
           if (rotten !== undefined) await onRot?.(rotten);
-          return this.#complete(mark, frozen);
+          const manifest = { ...mark, files: frozen.map(([link]) => ({ ...link })) };
+          await this.publish(manifest);
+          return manifest;
         };
       } catch (error) {
         if (!hasCode(error, 'NOT_FOUND') || attempt === FREEZE_ATTEMPTS) throw error;
@@ -175,27 +177,21 @@ export class SnapshotStore {
   }
 
   async #findDroppedRot(): Promise<SnapshotFile | undefined> {
-    for (const file of this.newest?.files ?? []) {
-      const isDropped =
-        this.#links.get(file.name)?.id !== file.id && !this.#damagedIds.has(file.id);
-      if (isDropped && !(await this.isSound(file))) return file;
-    }
-    return undefined;
+    const dropped = (this.newest?.files ?? []).filter(
+      ({ id, name }) => this.#links.get(name)?.id !== id && !this.#damagedIds.has(id),
+    );
+    const areSound = await mapLimited(dropped, FILES_IN_PARALLEL, (file) => this.isSound(file));
+    return dropped[areSound.indexOf(false)];
   }
 
-  async #complete(
-    mark: SnapshotMark,
-    frozen: readonly (readonly [Link, number])[],
-  ): Promise<SnapshotManifest> {
+  /** Checksums and syncs what is new in the files (D3). */
+  async #secure(frozen: readonly (readonly [Link, number])[]): Promise<void> {
     const grown = frozen.filter(([link, sizeBytes]) => link.sizeBytes < sizeBytes);
     await mapLimited(grown, FILES_IN_PARALLEL, async ([link, sizeBytes]) => {
       const checksum = await this.#checksumAndSync(link.id, link, sizeBytes);
       if (checksum === null) throw new StoreError('STATE_CORRUPT', { file: link.name });
       Object.assign(link, { sizeBytes, checksum });
     });
-    const manifest = { ...mark, files: frozen.map(([link]) => ({ ...link })) };
-    await this.publish(manifest);
-    return manifest;
   }
 
   // Snapshots from elsewhere. The caller holds the manifest.

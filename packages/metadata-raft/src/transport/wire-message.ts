@@ -44,7 +44,7 @@ export function encodeMessage({ group, message }: GroupMessage): OutgoingMessage
 export function decodeMessage(wire: WireMessage): GroupMessage {
   const numbers = [wire.term, wire.prevLogIndex, wire.prevLogTerm, wire.leaderCommit];
   numbers.push(wire.matchIndex, wire.conflictIndex, wire.conflictTerm, wire.readContext);
-  numbers.push(wire.lastLogIndex, wire.lastLogTerm, wire.rejoinNonce, wire.shortage);
+  numbers.push(wire.lastLogIndex, wire.lastLogTerm, wire.rejoinNonce, wire.shortage, wire.applyLag);
   for (const value of numbers) requireCount(value);
   return { group: wire.group, message: decodeFields(wire) };
 }
@@ -52,7 +52,7 @@ export function decodeMessage(wire: WireMessage): GroupMessage {
 function decodeFields(wire: WireMessage): Message {
   const type = CORE_TYPES.get(wire.type);
   const { from, to, term, prevLogIndex, lastLogIndex, leaderCommit } = wire;
-  const { readContext, rejoinNonce } = wire;
+  const { readContext, rejoinNonce, shortage, applyLag } = wire;
   switch (type) {
     case 'AppendEntries': {
       const entries = decodeEntries(wire);
@@ -75,7 +75,7 @@ function decodeFields(wire: WireMessage): Message {
     case 'Heartbeat':
       return { type, from, to, term, leaderCommit, lastLogIndex, readContext, rejoinNonce };
     case 'HeartbeatResponse':
-      return { type, from, to, term, readContext, rejoinNonce, shortage: wire.shortage };
+      return { type, from, to, term, readContext, rejoinNonce, shortage, applyLag };
     case 'TimeoutNow':
       return { type, from, to, term };
     case undefined:

@@ -337,7 +337,7 @@ describe('ReadIndex', () => {
     const cluster = new CoreCluster();
     cluster.elect('n1');
     const node = cluster.node('n1');
-    const from = { from: 'n2', to: 'n1', term: 1, rejoinNonce: 0, shortage: 0 };
+    const from = { from: 'n2', to: 'n1', term: 1, rejoinNonce: 0, shortage: 0, applyLag: 0 };
     const old = { type: 'HeartbeatResponse', ...from } as const;
     const first = node.readIndex();
     node.takeMessages();
@@ -364,6 +364,7 @@ describe('ReadIndex', () => {
         readContext,
         rejoinNonce: 0,
         shortage: 0,
+        applyLag: 0,
       });
     };
     const first = node.readIndex() as number;

@@ -114,6 +114,21 @@ describe('metadata driver', () => {
       expect((await cluster.leader()).id).not.toBe('n1');
     });
 
+    it('knows which follower has much to apply, and elects the other one', async () => {
+      const [slow, other] = (await startBehindLeader(3_600_000)) as [Node, Node];
+      const { group } = cluster.nodes.get('n1')!;
+      const apply = slow.machine.apply.bind(slow.machine);
+      slow.machine.apply = (entries) => clock.sleep(2_000).then(() => apply(entries));
+      await Promise.all(Array.from({ length: 3_000 }, (_, n) => group.propose(write('a', `${n}`))));
+      const lagging = () => group.membership().members.filter(({ applyLag }) => applyLag >= 3_000);
+      await clock.sleep(200);
+      expect(lagging()).toMatchObject([{ nodeId: slow.id }]);
+      await cluster.stop('n1');
+      await clock.sleep(5);
+      for (const { driver } of [slow, other]) driver.disconnected('n1');
+      expect((await cluster.leader()).id).toBe(other.id);
+    });
+
     it('replaces a leader whose connections end', async () => {
       const followers = await startBehindLeader(3_600_000);
       await cluster.stop('n1');

@@ -15,6 +15,7 @@ const membership = (
   isSettled,
   members: Object.entries(matches).map(([nodeId, matchIndex]) => ({
     nodeId,
+    applyLag: 0,
     isAlive: matchIndex !== null,
     matchIndex: matchIndex ?? 100,
   })),

@@ -38,6 +38,7 @@ const view = (
     isSettled: true,
     members: [...voters, ...learners].map((nodeId) => ({
       nodeId,
+      applyLag: 0,
       isAlive: true,
       matchIndex: 10_000 - (behind[nodeId] ?? 0),
     })),

@@ -9,7 +9,7 @@ const THREE = ['n1', 'n2', 'n3'];
 
 /** The leader `n1`. All voters have its whole log. */
 function rottenLeader(voters: readonly string[]): AnyEndpoint {
-  const members = voters.map((nodeId) => ({ nodeId, matchIndex: 9, isAlive: true }));
+  const members = voters.map((nodeId) => ({ nodeId, matchIndex: 9, applyLag: 0, isAlive: true }));
   const configuration = { voters, outgoing: null, learners: [] };
   const group = {
     status: () => ({ role: 'leader', term: 1, commitIndex: 9, isDamaged: false }),

@@ -47,6 +47,8 @@ export interface GroupMembership {
   readonly members: readonly {
     readonly nodeId: string;
     readonly matchIndex: number;
+    /** The committed entries that it has not applied yet. */
+    readonly applyLag: number;
     readonly isAlive: boolean;
   }[];
 }

@@ -29,7 +29,7 @@ export async function handOver(
   while (moving.some(isMoving) && clock.monotonicMs() < deadlineMs) await clock.sleep(POLL_MS);
 }
 
-/** The living voter with the longest log. One that may lead comes first. Pure. */
+/** The living voter that has applied the most. One that may lead comes first. Pure. */
 export function chooseSuccessor(
   { voters, members }: Pick<GroupMembership, 'voters' | 'members'>,
   nodes: readonly Pick<MetadataNodeEntry, 'nodeId' | 'mayLead'>[],
@@ -40,7 +40,8 @@ export function chooseSuccessor(
     .filter(({ nodeId, isAlive }) => isAlive && nodeId !== leader && voters.includes(nodeId))
     .sort(
       (a, b) =>
-        Number(barred.has(a.nodeId)) - Number(barred.has(b.nodeId)) || b.matchIndex - a.matchIndex,
+        Number(barred.has(a.nodeId)) - Number(barred.has(b.nodeId)) ||
+        b.matchIndex - b.applyLag - (a.matchIndex - a.applyLag),
     );
   return best?.nodeId ?? null;
 }

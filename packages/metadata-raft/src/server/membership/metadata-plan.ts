@@ -178,7 +178,9 @@ function leadersIn(input: MetadataPlanInput, zone: string): number {
 function isCaughtUp({ membership, commitIndex }: GroupView, nodeId: string): boolean {
   return membership.members.some(
     (member) =>
-      member.nodeId === nodeId && member.isAlive && member.matchIndex + BEHIND_MAX >= commitIndex,
+      member.nodeId === nodeId &&
+      member.isAlive &&
+      member.matchIndex - member.applyLag + BEHIND_MAX >= commitIndex,
   );
 }
 

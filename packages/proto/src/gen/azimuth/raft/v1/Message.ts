@@ -27,6 +27,7 @@ export interface Message {
   'logDamaged'?: (boolean);
   'rejoinNonce'?: (number | string | Long);
   'shortage'?: (number | string | Long);
+  'applyLag'?: (number | string | Long);
 }
 
 export interface Message__Output {
@@ -52,4 +53,5 @@ export interface Message__Output {
   'logDamaged': (boolean);
   'rejoinNonce': (number);
   'shortage': (number);
+  'applyLag': (number);
 }
