@@ -249,3 +249,12 @@ groups:
           runbook_url: docs/operations/backup.md
           summary: The last backup lacks a copy in a zone, or has given up its deleted shards
           action: Run `azimuth backup list`. Add disks, or raise the bound for deleted shards.
+
+      - alert: AzimuthRecoveryUnfinished
+        expr: azimuth_backup_deletion_held == 1
+        for: 1d
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/operations/recovery.md
+          summary: No shard has been deleted since a restore or a recovery, so the disks only fill
+          action: Read `azimuth recovery report`, and then run `azimuth recovery finish`.

@@ -31,8 +31,13 @@ export class DirectoryStore implements BackupStore {
   }
 
   async read(name: string): Promise<Buffer | null> {
-    if ((await this.sizeOf(name)) > OBJECT_BYTES_MAX) return null;
-    return this.#run(() => readFile(this.#path(name)).catch(nullIfMissing));
+    return this.#run(async () => {
+      const path = this.#path(name);
+      const found = await stat(path).catch(nullIfMissing);
+      // Only a regular file is sure to end.
+      if (found?.isFile() !== true || found.size > OBJECT_BYTES_MAX) return null;
+      return readFile(path).catch(nullIfMissing);
+    });
   }
 
   write(name: string, bytes: Buffer): Promise<void> {

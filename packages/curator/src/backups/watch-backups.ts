@@ -5,6 +5,7 @@ import {
   newestOnDisks,
   zonesWithoutCopy,
 } from '@azimuth/backup';
+import { isDeletionHeld } from '@azimuth/jobs';
 
 import type { CuratorContext } from '../curator-context';
 
@@ -33,6 +34,7 @@ export async function watchBackups(context: CuratorContext, sinceMs: number): Pr
   gauges.keepsShards.set(newest?.keepsShards === false ? 0 : 1);
   gauges.keptBytes.set(keptBytes);
   gauges.keptBytesMax.set(bytesMax);
+  gauges.deletionHeld.set(isDeletionHeld(view) ? 1 : 0);
 
   const isTight = holds.hasKept && (await isAnyDiskNearlyFull(context));
   if (isTight || keptBytes > bytesMax) {
