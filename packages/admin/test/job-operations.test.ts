@@ -22,3 +22,9 @@ it.each([{ name: 'audit-trail' }, { name: 'repair', minutes: 1e6 }])(
     expect(commands).toEqual([]);
   },
 );
+
+it('asks for no backup while backups are paused', async () => {
+  const { cluster } = await makeCluster();
+  await callOperation(cluster, 'PauseJob', { name: 'backup' });
+  await expect(callOperation(cluster, 'CreateBackup', {})).rejects.toThrow('backups are paused');
+});

@@ -26,7 +26,7 @@ interface Copy {
   readonly store: BackupStore;
   readonly present: Set<string>;
   /** The objects that were read back, now or by the last backup. */
-  readonly proven: Set<string>;
+  readonly verified: Set<string>;
 }
 
 /**
@@ -61,7 +61,7 @@ export class BackupWriter {
     { trustedIds, ...pacing }: Pacing & { readonly trustedIds: readonly string[] },
   ): Promise<BackupWriter> {
     const writer = new BackupWriter(key, pacing);
-    writer.#copies = stores.map((store) => ({ store, present: new Set(), proven: new Set() }));
+    writer.#copies = stores.map((store) => ({ store, present: new Set(), verified: new Set() }));
     await writer.#inEachCopy((copy) => writer.#learn(copy, trustedIds));
     return writer;
   }
@@ -84,7 +84,7 @@ export class BackupWriter {
     await this.#put(this.#key.manifestName(head.id), content);
   }
 
-  async #learn({ store, present, proven }: Copy, trustedIds: readonly string[]): Promise<void> {
+  async #learn({ store, present, verified }: Copy, trustedIds: readonly string[]): Promise<void> {
     for (const name of await store.list()) present.add(name);
     const last = backupsAmong(present).findLast(
       ({ id, name }) => name === this.#key.manifestName(id),
@@ -94,7 +94,7 @@ export class BackupWriter {
     const manifest = decodeManifest(content);
     this.previousNodeId = manifest.nodeId;
     if (!trustedIds.includes(manifest.id)) return;
-    for (const name of chunksOf(manifest)) if (present.has(name)) proven.add(name);
+    for (const name of chunksOf(manifest)) if (present.has(name)) verified.add(name);
     for (const { group, snapshot, chunks } of manifest.groups) {
       snapshot.files.forEach((file, at) => {
         this.#known.set(keyOfFile(group, file), chunks[at] ?? []);
@@ -105,9 +105,9 @@ export class BackupWriter {
   async #writeFile(snapshots: Snapshots, group: string, file: SnapshotFile): Promise<string[]> {
     const { throttle, signal } = this.#pacing;
     const known = this.#known.get(keyOfFile(group, file));
-    const isProven = (name: string): boolean =>
-      this.#copies.every(({ proven }) => proven.has(name));
-    if (known?.every(isProven) === true) return known;
+    const isVerified = (name: string): boolean =>
+      this.#copies.every(({ verified }) => verified.has(name));
+    if (known?.every(isVerified) === true) return known;
     const names: string[] = [];
     let checksum = 0;
     for (let from = 0; from < file.sizeBytes; from += CHUNK_BYTES) {
@@ -131,8 +131,8 @@ export class BackupWriter {
 
   async #put(name: string, content: Buffer): Promise<void> {
     let sealed: Buffer | undefined;
-    await this.#inEachCopy(async ({ store, present, proven }) => {
-      if (proven.has(name)) return;
+    await this.#inEachCopy(async ({ store, present, verified }) => {
+      if (verified.has(name)) return;
       if (!present.has(name) || (await tryRead(store, this.#key, name)) === null) {
         sealed ??= this.#key.seal(name, content);
         await store.write(name, sealed);
@@ -142,7 +142,7 @@ export class BackupWriter {
           throw new StoreError('CHECKSUM_MISMATCH', { reason });
         }
       }
-      proven.add(name);
+      verified.add(name);
     });
   }
 

@@ -45,7 +45,7 @@ export async function findBackups(stores: readonly BackupStore[]): Promise<Found
   }));
 }
 
-/** A backup with a proven manifest. It takes each chunk from the first store that has it intact. */
+/** A backup with a verified manifest. It takes each chunk from the first store that has it intact. */
 export class StoredBackup {
   readonly manifest: BackupManifest;
   readonly #found: FoundBackup;

@@ -39,10 +39,10 @@ import { runRoleProcess } from './role-process';
 const BUCKETS = 'Buckets and accounts:';
 const ROLE_SUMMARY: Readonly<Record<NodeRole, string>> = {
   gateway: 'run a gateway, which serves S3 over HTTP',
-  metadata: 'run a metadata node, which keeps the cluster map and object metadata with Raft',
+  metadata: 'list, change and recover the metadata nodes; or run one',
   storage: 'run a storage node, which keeps shards on disks',
   curator: 'run a curator, which repairs, re-stripes and deletes blobs in the background',
-  replication: 'run a replication worker, which copies versions to buckets in other regions',
+  replication: 'set up, watch and verify the copies in other regions; or run a replication worker',
 };
 
 /** Creates the command line program. */
@@ -75,7 +75,10 @@ export function createProgram(context: CliContext): Command {
   add(BUCKETS, notificationCommand(context), inventoryCommand(context), auditCommand(context));
   add('Encryption:', kmsCommand(context), encryptCommand(context));
   add('Kubernetes:', rolloutCommand(context), cosiCommand(context));
-  add('Single roles:', ...ROLES.map((role) => roleCommand(role, context)));
+  for (const role of ROLES) {
+    const command = roleCommand(role, context);
+    add(command.commands.length > 0 ? 'Change the cluster:' : 'Single roles:', command);
+  }
   return program;
 }
 

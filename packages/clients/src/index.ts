@@ -53,7 +53,7 @@ export { HISTORY_FILE_NAME, HistoryFile } from './metadata/history-file';
 export { NO_HISTORY, SeenHistory } from './metadata/seen-history';
 export { ownProcess } from './node-host';
 export type { NodeEndpoints, NodeHost } from './node-host';
-export { Documents } from './view/documents';
+export { Documents, RootDocuments } from './view/documents';
 export type { DocumentAccess } from './view/documents';
 export { readUsage, recountUsage, startMeters } from './buckets/bucket-usage';
 export { indexGroupsOf } from './view/index-groups';

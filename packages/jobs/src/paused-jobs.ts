@@ -19,6 +19,7 @@ export const PAUSABLE_JOBS = {
   encryption: 'encrypts versions, and wraps their keys again',
   replication: 'copies versions to other regions',
   inventories: 'writes inventories',
+  backup: 'backs up the metadata onto the storage disks',
 } as const;
 
 /**

@@ -8,7 +8,13 @@ export {
 export { declareLost } from './declare-lost';
 export { planRecovery } from './recovery/recover-metadata';
 export type { RecoveryPlan } from './recovery/recover-metadata';
-export { openPlace, openPlaces, rootKeyOf, serveBackups } from './recovery/backup-places';
+export {
+  listBackupsIn,
+  openPlace,
+  readKeyringIn,
+  serveBackups,
+  verifyBackupIn,
+} from './recovery/backup-places';
 export { planRestore } from './recovery/restore-backup';
 export { ROLES, startRole } from './roles';
 export { checkSettingNames } from './setting-names';

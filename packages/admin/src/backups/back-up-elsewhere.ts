@@ -1,17 +1,20 @@
 import { BackupCatalog, findBackups, pruneStore, takeBackup } from '@azimuth/backup';
 import type { BackupContext, BackupStore, CompleteBackup } from '@azimuth/backup';
-import { silentLogger, Throttle } from '@azimuth/common';
+import { invalidArgument, silentLogger, Throttle } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { RootKey } from '@azimuth/encryption';
 import { Lease } from '@azimuth/jobs';
 
 import { requireRootKey } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
-import { BACKUP_TRANQUILITY } from './backup-operations';
+import { BACKUP_TRANQUILITY, MINUTES_MAX } from './backup-operations';
+
+/** A daily backup may be an hour late. */
+const KEEP_MINUTES = 25 * 60;
 
 export interface ElsewhereOptions {
-  /** How long the cluster keeps the shards that the backup names. */
-  readonly keepMinutes: number;
+  /** How long the cluster keeps the shards that the backup names. Default: 25 hours. */
+  readonly keepMinutes?: number | undefined;
   /** Afterwards, only this many backups of the cluster stay in the store. Default: all. */
   readonly retain?: number | undefined;
   readonly thorough: boolean;
@@ -30,7 +33,9 @@ export async function backUpElsewhere(
   options: ElsewhereOptions,
 ): Promise<CompleteBackup> {
   const { clock, metadata } = cluster;
-  const { random } = options;
+  const { random, keepMinutes = 0 } = options;
+  if (!(keepMinutes >= 0 && keepMinutes <= MINUTES_MAX))
+    throw invalidArgument(`deleted shards can be kept for 0 to ${MINUTES_MAX} minutes`);
   const rootKeys = await requireRootKey(cluster);
   const host = { clock, logger: silentLogger };
   const holder = random.bytes(8).toString('hex');
@@ -50,7 +55,7 @@ export async function backUpElsewhere(
 async function backUp(
   context: BackupContext & ClusterAccess,
   store: BackupStore,
-  { keepMinutes, retain, thorough }: ElsewhereOptions,
+  { keepMinutes = KEEP_MINUTES, retain, thorough }: ElsewhereOptions,
 ): Promise<CompleteBackup> {
   const { backup } = await takeBackup(context, {
     stores: [store],

@@ -11,6 +11,7 @@ import {
 import type { DiskOpener } from '@azimuth/backup';
 import { invalidArgument, StoreError, Throttle } from '@azimuth/common';
 import { RootKey } from '@azimuth/encryption';
+import { isPaused } from '@azimuth/jobs';
 import * as z from 'zod';
 
 import { requireRootKey, VIEW_POLL_MS } from '../cluster-access';
@@ -20,7 +21,7 @@ import type { Call } from '../operation';
 
 /** The pause after each piece of work, as a multiple of its duration. */
 export const BACKUP_TRANQUILITY = 4;
-const MINUTES_MAX = 31 * 24 * 60;
+export const MINUTES_MAX = 31 * 24 * 60;
 const minutes = z.int().min(0).max(MINUTES_MAX);
 
 export type BackupStatus = ReturnType<typeof backupStatusOf>;
@@ -32,6 +33,8 @@ export const BACKUP_OPERATIONS = {
   })),
   /** Lets the curator take a backup onto the storage disks, unless the last one has all there is. */
   CreateBackup: writes({ thorough: flag, timeLimitSeconds }, async (call, input) => {
+    if (isPaused(call.view, 'backup', call.clock.wallMs()))
+      throw invalidArgument('backups are paused', 'run `azimuth jobs resume backup`');
     const catalog = new BackupCatalog(call);
     const before = await catalog.change(({ requested, isSuspect }) => ({
       requested: requested + 1,

@@ -1,8 +1,13 @@
 import { backUpElsewhere } from '@azimuth/admin';
-import { findBackups, StoredBackup } from '@azimuth/backup';
-import { invalidArgument, Throttle } from '@azimuth/common';
+import { invalidArgument } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
-import { openPlace, openPlaces, planRestore, rootKeyOf, serveBackups } from '@azimuth/server';
+import {
+  listBackupsIn,
+  openPlace,
+  planRestore,
+  serveBackups,
+  verifyBackupIn,
+} from '@azimuth/server';
 
 import type { AdminSession } from '../admin-session';
 import { CliCommand } from '../cli-command';
@@ -26,10 +31,8 @@ export const FROM = [
   'storage disks, directories, s3://BUCKET/PREFIX, or azimuth://HOST[:PORT] of `backup serve`',
 ] as const;
 export const ID = ['--id <backup>', 'the backup (default: the newest)'] as const;
-const KEEP_ELSEWHERE_MINUTES = 25 * 60;
 const whole = numberWhere((value) => Number.isSafeInteger(value) && value >= 0, 'write 0 or more');
 
-const KEEP_MINUTES_MAX = 31 * 24 * 60;
 const REPLICA_WARNING =
   'WARNING: this server still has a replica, which is probably newer than the backup; ' +
   'unless it is damaged, a start or `azimuth metadata recover` loses less';
@@ -88,10 +91,7 @@ function addCreate(command: CliCommand): void {
     .option(
       '--keep <minutes>',
       'with --to: keep its deleted shards this long (default: 1500)',
-      numberWhere(
-        (value) => value >= 0 && value <= KEEP_MINUTES_MAX,
-        `write 0 to ${KEEP_MINUTES_MAX}`,
-      ),
+      whole,
     )
     .option('--retain <count>', 'with --to: then remove all but this many backups there', positive)
     .option('--thorough', 'also read back what it shares with the last backup', false)
@@ -99,7 +99,7 @@ function addCreate(command: CliCommand): void {
     .json()
     .runs(async (admin, { to, keep, retain, thorough, timeLimit }: CreateFlags) => {
       if (to !== undefined) {
-        const options = { keepMinutes: keep ?? KEEP_ELSEWHERE_MINUTES, retain, thorough, random };
+        const options = { keepMinutes: keep, retain, thorough, random };
         const backup = await backUpElsewhere(admin.cluster, openPlace(to, { env }), options);
         return admin.show([{ backup }], () => renderCreated(backup));
       }
@@ -139,10 +139,7 @@ function addList(command: CliCommand): void {
           },
         );
       }
-      const found = await findBackups(await openPlaces(from, keysOf(command)));
-      const backups = found.map(({ id, clusterId, fingerprint, stores }) => {
-        return { id, clusterId, fingerprint, places: stores.map(({ name }) => name) };
-      });
+      const backups = await listBackupsIn(from, keysOf(command));
       return admin.show([{ backups }], () =>
         renderColumns(backups, {
           BACKUP: ({ id }) => id,
@@ -157,10 +154,7 @@ function addList(command: CliCommand): void {
 function addVerify(command: CliCommand): void {
   const verify = async (admin: AdminSession, { from, id }: Choice): Promise<Verified> => {
     if (from === undefined) return admin.call('VerifyBackup', { id });
-    const backup = await openBackup(command, { from, id });
-    const throttle = new Throttle(command.context.clock, 0);
-    const result = await backup.verify({ throttle, signal: new AbortController().signal });
-    return { ...result, missingCopies: [] };
+    return { ...(await verifyBackupIn({ from, id }, keysOf(command))), missingCopies: [] };
   };
   command
     .summary('read every copy of a backup; exit with 2 when one is damaged')
@@ -208,16 +202,8 @@ function addRestore(command: CliCommand): void {
     });
 }
 
-/** Opens a backup without a cluster, with the root key of the environment or of `--data`. */
-export async function openBackup(
-  command: CliCommand,
-  { from, id }: { readonly from: readonly string[]; readonly id: string | undefined },
-): Promise<StoredBackup> {
-  const sources = keysOf(command);
-  return StoredBackup.open(await openPlaces(from, sources), rootKeyOf(sources), { id });
-}
-
-function keysOf(command: CliCommand): ConfigSources {
+/** Where the root key is without a cluster: in the environment, or in `--data`. */
+export function keysOf(command: CliCommand): ConfigSources {
   const { data, config } = command.opts<{ data: string; config?: string }>();
   return { flags: { data }, file: config, env: command.context.env };
 }

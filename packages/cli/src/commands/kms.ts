@@ -1,11 +1,12 @@
 import type { ResultOf } from '@azimuth/admin';
 import { counted } from '@azimuth/common';
+import { readKeyringIn } from '@azimuth/server';
 
 import type { Output } from '../admin-session';
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
 import { renderBytes, renderColumns, renderTable } from '../output/table';
-import { FROM, ID, openBackup } from './backup';
+import { FROM, ID, keysOf } from './backup';
 import type { Choice } from './backup';
 
 /** `azimuth kms`: the operator's side of the keyring. Clients use `aws kms`. */
@@ -41,7 +42,7 @@ export function kmsCommand(context: CliContext): CliCommand {
     .description('enable a key, and cancel its deletion')
     .calls('EnableKey', { text: ({ keyId }) => `${keyId} is enabled` });
   addRootKeyCommands(kms);
-  return kms.summary('list, rotate and back up the keys that encrypt objects');
+  return kms.summary('list, rotate and restore the keys that encrypt objects');
 }
 
 function addRootKeyCommands(kms: CliCommand): void {
@@ -70,11 +71,8 @@ function addRootKeyCommands(kms: CliCommand): void {
     .option(...FROM)
     .option(...ID)
     .runs(async (admin, { from, id }: Choice) => {
-      const backup = from === undefined ? null : await openBackup(restore, { from, id });
-      const { arns } = await admin.call('RestoreKeyring', {
-        id,
-        keyring: backup?.manifest.keyring,
-      });
+      const keyring = from && (await readKeyringIn({ from, id }, keysOf(restore)));
+      const { arns } = await admin.call('RestoreKeyring', { id, keyring });
       print(`restored ${counted(arns.length, 'key')}; \`aws kms enable-key\` enables them`);
       for (const arn of arns) print(arn);
     });

@@ -19,7 +19,6 @@ export function repairCommand(context: CliContext): CliCommand {
     });
   command
     .command('verify')
-    .alias('census')
     .summary('read every shard of the cluster and count the missing ones')
     .option(
       '--wait',

@@ -13,41 +13,14 @@ export interface DocumentAccess {
   readonly view: Pick<ClusterView, 'map' | 'documents'>;
 }
 
-/** The documents of one kind in the root group, such as the keys of the keyring. */
-export class Documents<Value> {
-  readonly #access: DocumentAccess;
+/** The documents of one kind in the root group, for a process without a view of the cluster. */
+export class RootDocuments<Value> {
+  readonly #metadata: DocumentAccess['metadata'];
   readonly #prefix: string;
-  /** The documents of the last look, and the texts of all kinds that they came from. */
-  #texts: ReadonlyMap<string, string> = new Map();
-  #values: ReadonlyMap<string, Value> = new Map();
 
-  constructor(access: DocumentAccess, kind: DocumentKind<Value>) {
-    this.#access = access;
+  constructor(metadata: DocumentAccess['metadata'], kind: DocumentKind<Value>) {
+    this.#metadata = metadata;
     this.#prefix = `${kind}/`;
-  }
-
-  /** The documents in the view of this process, in the order of their names. */
-  all(): ReadonlyMap<string, Value> {
-    const texts = this.#access.view.documents();
-    if (texts === this.#texts) return this.#values;
-    const own = [...texts]
-      .filter(([name]) => name.startsWith(this.#prefix))
-      .sort(([a], [b]) => (a < b ? -1 : 1));
-    // Requests wait for this, so a change of one key must not parse the keys of all accounts.
-    this.#values = new Map(
-      own.map(([fullName, text]) => {
-        const name = fullName.slice(this.#prefix.length);
-        const known = this.#texts.get(fullName) === text ? this.#values.get(name) : undefined;
-        return [name, known ?? (JSON.parse(text) as Value)];
-      }),
-    );
-    this.#texts = texts;
-    return this.#values;
-  }
-
-  /** Asks the leader when the view lacks the document, so that a new one is found at once. */
-  async find(name: string): Promise<Value | null> {
-    return this.all().get(name) ?? this.read(name);
   }
 
   /** The name under which the root group keeps a document. */
@@ -81,7 +54,7 @@ export class Documents<Value> {
       const account = next === null ? undefined : payerOf?.(next, before);
       if (account !== undefined) checkSize(document ?? '', expected ?? '');
       try {
-        await this.#access.metadata.root('SetDocument', {
+        await this.#metadata.root('SetDocument', {
           name: this.#prefix + name,
           document,
           expected,
@@ -96,7 +69,45 @@ export class Documents<Value> {
   }
 
   #text(name: string): Promise<string | null> {
-    return this.#access.metadata.queryRoot('GetDocument', { name: this.#prefix + name });
+    return this.#metadata.queryRoot('GetDocument', { name: this.#prefix + name });
+  }
+}
+
+/** The documents of one kind in the root group, such as the keys of the keyring. */
+export class Documents<Value> extends RootDocuments<Value> {
+  readonly #view: DocumentAccess['view'];
+  /** The documents of the last look, and the texts of all kinds that they came from. */
+  #texts: ReadonlyMap<string, string> = new Map();
+  #values: ReadonlyMap<string, Value> = new Map();
+
+  constructor({ metadata, view }: DocumentAccess, kind: DocumentKind<Value>) {
+    super(metadata, kind);
+    this.#view = view;
+  }
+
+  /** The documents in the view of this process, in the order of their names. */
+  all(): ReadonlyMap<string, Value> {
+    const texts = this.#view.documents();
+    if (texts === this.#texts) return this.#values;
+    const prefix = this.fullName('');
+    const own = [...texts]
+      .filter(([name]) => name.startsWith(prefix))
+      .sort(([a], [b]) => (a < b ? -1 : 1));
+    // Requests wait for this, so a change of one key must not parse the keys of all accounts.
+    this.#values = new Map(
+      own.map(([fullName, text]) => {
+        const name = fullName.slice(prefix.length);
+        const known = this.#texts.get(fullName) === text ? this.#values.get(name) : undefined;
+        return [name, known ?? (JSON.parse(text) as Value)];
+      }),
+    );
+    this.#texts = texts;
+    return this.#values;
+  }
+
+  /** Asks the leader when the view lacks the document, so that a new one is found at once. */
+  async find(name: string): Promise<Value | null> {
+    return this.all().get(name) ?? this.read(name);
   }
 }
 

@@ -1,13 +1,8 @@
-import { createMetadataClient } from '@azimuth/clients';
+import { createMetadataClient, RootDocuments } from '@azimuth/clients';
 import type { MetadataAdministration } from '@azimuth/clients';
 import { hasCode } from '@azimuth/common';
-import { LAST_RECOVERY, withLostHistory } from '@azimuth/records';
-import type {
-  ClusterMapDelta,
-  ClusterMapDocument,
-  MetadataNodeEntry,
-  Recovery,
-} from '@azimuth/records';
+import { RECOVERY, withLostHistory } from '@azimuth/records';
+import type { ClusterMapDelta, ClusterMapDocument, MetadataNodeEntry } from '@azimuth/records';
 import type { Address } from '@azimuth/rpc';
 
 import { ensureCertificates, identityOf, tlsOfRole } from '../server-certificates';
@@ -146,12 +141,10 @@ async function reportLostHistory(
   const { seen } = nodes.local;
   if (seen.superseded === null) return;
   const { index, timeMs = 0 } = seen.superseded;
-  const expected = await client.queryRoot('GetDocument', { name: LAST_RECOVERY });
-  if (expected === null) return;
   const lost = { server: state.current.name, index, timeMs };
-  const document = JSON.stringify(withLostHistory(JSON.parse(expected) as Recovery, lost));
-  if (document !== expected)
-    await client.root('SetDocument', { name: LAST_RECOVERY, document, expected });
+  const recoveries = new RootDocuments(client, RECOVERY);
+  const recovery = await recoveries.update('last', (last) => last && withLostHistory(last, lost));
+  if (recovery === null) return;
   seen.superseded = null;
 }
 

@@ -3,14 +3,22 @@ import { hkdfSync } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-import { BACKUP_FOLDER, BucketStore, DirectoryStore, openDisks } from '@azimuth/backup';
-import type { BackupStore } from '@azimuth/backup';
+import {
+  BACKUP_FOLDER,
+  BucketStore,
+  DirectoryStore,
+  findBackups,
+  openDisks,
+  StoredBackup,
+} from '@azimuth/backup';
+import type { BackupStore, Verification } from '@azimuth/backup';
 import {
   createLogger,
   invalidArgument,
   splitRootKey,
   StoreError,
   systemClock,
+  Throttle,
 } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
 import { StorageStub } from '@azimuth/proto';
@@ -22,6 +30,12 @@ import { NO_CLUSTER } from '../joining/first-step';
 import { openIssuer } from '../server-certificates';
 import { DEFAULT_PORT, parseServerConfig, PORT_OFFSETS } from '../server-config';
 import { diskPaths, findDisks } from '../server-disks';
+
+/** A backup in some places. Default: the newest. */
+interface BackupAt {
+  readonly from: readonly string[];
+  readonly id: string | undefined;
+}
 
 /** Returns the root key of the settings, or the one that the cluster secret gives. Not proven. */
 export function rootKeyOf(sources: ConfigSources): Buffer {
@@ -56,6 +70,29 @@ export async function openPlaces(
     else stores.push(openPlace(isDisk ? join(place, BACKUP_FOLDER) : place, sources));
   }
   return stores;
+}
+
+/** Lists the backups of all clusters in these places, oldest first. It needs no key. */
+export async function listBackupsIn(places: readonly string[], sources: ConfigSources) {
+  const found = await findBackups(await openPlaces(places, sources));
+  return found.map(({ id, clusterId, fingerprint, stores }) => {
+    return { id, clusterId, fingerprint, places: stores.map(({ name }) => name) };
+  });
+}
+
+/** Reads every copy of a backup in some places. @throws StoreError as `StoredBackup.open` */
+export async function verifyBackupIn(at: BackupAt, sources: ConfigSources): Promise<Verification> {
+  const pacing = { throttle: new Throttle(systemClock, 0), signal: new AbortController().signal };
+  return (await openBackup(at, sources)).verify(pacing);
+}
+
+/** The sealed keyring of a backup in some places. @throws StoreError as `StoredBackup.open` */
+export async function readKeyringIn(at: BackupAt, sources: ConfigSources): Promise<string> {
+  return (await openBackup(at, sources)).manifest.keyring;
+}
+
+async function openBackup({ from, id }: BackupAt, sources: ConfigSources): Promise<StoredBackup> {
+  return StoredBackup.open(await openPlaces(from, sources), rootKeyOf(sources), { id });
 }
 
 /**

@@ -96,7 +96,11 @@ function auditBuckets(admin: AdminSession, { name: names, baseline, failOn }: Au
 }
 
 async function verifyLocks(admin: AdminSession, { anchors: file }: { readonly anchors?: string }) {
-  const input = { anchors: file !== undefined && existsSync(file) ? readAnchors(file) : [] };
+  const isNew = file !== undefined && !existsSync(file);
+  const input = { anchors: file === undefined || isNew ? [] : readAnchors(file) };
+  // A typing error or a missing mount looks the same as the first run.
+  if (isNew)
+    await admin.show([], () => `${file} does not exist, so no earlier anchors are compared`);
   const result = await admin.call('VerifyLockTrail', input, {
     progress: (step) => {
       if ('problem' in step) return step.problem;

@@ -1,0 +1,106 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import type { Socket } from 'node:net';
+
+import { RequestPlace, RequestPlaces } from '../../../src/http/limits/request-place';
+import { ManualClock } from '../../support/manual-clock';
+import { codeOf, operation, send, sendSigned, startTestGateway } from '../../support/test-gateway';
+import type { TestGateway } from '../../support/test-gateway';
+
+/** Behaves like `PostObject` until the sender is known. */
+const takeForm = operation('PostObject', 'stream', async ({ body, authenticateForm }) => {
+  await body.source.readInto(() => undefined);
+  authenticateForm({ signed: null, headers: new Map() });
+  return { status: 204 };
+});
+
+describe('places of requests in flight', () => {
+  let gateway: TestGateway;
+  let sockets: Socket[];
+
+  beforeEach(async () => {
+    sockets = [];
+    gateway = await startTestGateway({ requestsInFlightMax: 4, operations: [takeForm] });
+  });
+
+  afterEach(async () => {
+    for (const socket of sockets) socket.destroy();
+    await gateway.close();
+  });
+
+  /** Begins a request whose body never ends. */
+  async function begin(method: string, target: string): Promise<Socket> {
+    const socket = connect(gateway.port, '127.0.0.1').on('error', () => undefined);
+    sockets.push(socket);
+    const head = 'host: h\r\ncontent-type: multipart/form-data; boundary=b\r\n';
+    socket.write(`${method} ${target} HTTP/1.1\r\n${head}content-length: 200000\r\n\r\n--b\r\n`);
+    await once(socket, 'connect');
+    return socket;
+  }
+
+  it('are free again when a refusal is out, however slowly its body comes', async () => {
+    for (let count = 0; count < 12; count += 1) {
+      const socket = await begin('PUT', '/bucket/key');
+      const [answer] = (await once(socket, 'data')) as [Buffer];
+      expect(answer.toString()).toMatch(/^HTTP\/1.1 403 /);
+    }
+    expect(gateway.pipeline.requestsInFlight).toBe(0);
+    expect((await sendSigned(gateway, 'GET')).status).toBe(404);
+  });
+
+  it('are not taken by forms whose sender nobody knows yet', async () => {
+    const first = await begin('POST', '/bucket');
+    const ended = once(first, 'data') as Promise<[Buffer]>;
+    for (let count = 0; count < 140; count += 1) await begin('POST', '/bucket');
+    const headers = { 'content-type': 'multipart/form-data; boundary=b' };
+    const form = { method: 'POST', target: '/bucket', headers, body: Buffer.from('--b--\r\n') };
+    expect((await send(gateway, form)).status).toBe(204);
+    expect((await sendSigned(gateway, 'GET')).status).toBe(404);
+    // The request that had waited longest lost its place.
+    const [answer] = await ended;
+    expect(codeOf(answer.toString())).toBe('RequestTimeout');
+  });
+});
+
+it.each([
+  ['an idle', 'GetObject', 8],
+  ['an idle', 'ListObjectsV2', 4],
+  ['a congested', 'GetObject', 4],
+  ['a congested', 'ListParts', 1],
+])('%s gateway works on %s of one sender %d at a time', async (state, operation, expected) => {
+  const clock = new ManualClock();
+  const places = new RequestPlaces({
+    requestsInFlightMax: 100,
+    rateLimits: {} as never,
+    congestion: { meets: () => state === 'a congested' } as never,
+    clock,
+  });
+  let working = 0;
+  for (let count = 0; count < 8; count += 1) {
+    const place = new RequestPlace(places, new AbortController().signal);
+    void Promise.resolve(place.takeTurn(operation)).then(() => (working += 1));
+  }
+  await new Promise(setImmediate);
+  expect(working).toBe(expected);
+});
+
+it.each([
+  ['a contended', 8],
+  ['an idle', 20],
+])('%s gateway begins %d metadata calls of one sender in a round', async (state, expected) => {
+  const places = new RequestPlaces({
+    requestsInFlightMax: 100,
+    rateLimits: {} as never,
+    congestion: { isContended: () => state === 'a contended' } as never,
+    clock: new ManualClock(),
+  });
+  let calls = 0;
+  const index = () => Promise.resolve((calls += 1));
+  const place = new RequestPlace(places, new AbortController().signal);
+  const { metadata } = place.meter({ metadata: { index } } as never);
+  const firstRound = new Promise((resolve) => setImmediate(() => resolve(calls)));
+  const sent = Array.from({ length: 20 }, () => metadata.index('g', 'DeleteVersion', {} as never));
+  expect(await firstRound).toBe(expected);
+  await Promise.all(sent);
+  expect(calls).toBe(20);
+});

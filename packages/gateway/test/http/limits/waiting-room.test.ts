@@ -1,0 +1,39 @@
+import { WaitingRoom } from '../../../src/http/limits/waiting-room';
+import { ManualClock } from '../../support/manual-clock';
+
+describe('a waiting room', () => {
+  function open(): { clock: ManualClock; room: WaitingRoom; left: string[]; enter: Enter } {
+    const clock = new ManualClock();
+    const left: string[] = [];
+    const room = new WaitingRoom({ placesMax: 2, stayMsMax: 1_000, clock });
+    return { clock, room, left, enter: (name) => room.enter(() => left.push(name)) };
+  }
+  type Enter = (name: string) => () => void;
+
+  it('sends the longest waiting away for a newcomer', () => {
+    const { left, enter, clock } = open();
+    const leave = ['a', 'b', 'c'].map(enter);
+    expect(left).toEqual(['a']);
+    leave.forEach((each) => each());
+    enter('d')();
+    expect(left).toEqual(['a']);
+    expect(clock.timerCount).toBe(0);
+  });
+
+  it('lets a flood from one address displace only itself', () => {
+    const { left, room } = open();
+    for (const name of ['a1', 'b1', 'b2', 'b3']) room.enter(() => left.push(name), name[0]);
+    expect(left).toEqual(['b1', 'b2']);
+  });
+
+  it('sends away whoever stays too long', () => {
+    const { left, enter, clock, room } = open();
+    enter('a');
+    clock.advance(600);
+    enter('b');
+    clock.advance(600);
+    expect([left, room.size]).toEqual([['a'], 1]);
+    room.clear();
+    expect([left, room.size, clock.timerCount]).toEqual([['a', 'b'], 0, 0]);
+  });
+});
