@@ -41,6 +41,11 @@ it('restores from its own disk, and refuses a damaged backup before it changes a
   await server.azimuth('backup', 'restore', '--yes');
   await server.restart();
   for (const [Key, Body] of BODIES) expect(Body.equals(await server.read(Bucket, Key))).toBe(true);
+  // Until the restore is finished, the older backups may be the only ones of the lost history.
+  const elsewhere = join(server.directory, 'elsewhere');
+  for (let round = 0; round < 2; round += 1)
+    await server.azimuth('backup', 'create', '--to', elsewhere, '--retain', '1');
+  expect(readdirSync(elsewhere).filter((name) => name.startsWith('backup-'))).toHaveLength(2);
   await server.process.stop('SIGKILL');
 
   const folder = join(data, 'disk/backups');

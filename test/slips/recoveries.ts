@@ -6,6 +6,7 @@ import { existsSync, readdirSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 
 import type { ResultOf } from '@azimuth/admin';
+import type { Recovery } from '@azimuth/records';
 import { systemClock } from '@azimuth/common';
 
 import { soon } from '../chaos/eventually';
@@ -20,6 +21,7 @@ export const RECOVERIES = new Map<string, (drill: Drill) => Promise<void>>([
   ['lost-nodes-return', (drill) => lostNodesReturn(drill, 'survivor')],
   ['lost-nodes-return-first', (drill) => lostNodesReturn(drill, 'lost')],
   ['newer-replica-turns-up', newerReplicaTurnsUp],
+  ['newer-server-turns-up', newerServerTurnsUp],
 ]);
 
 /** A curator with this setting deletes at once what its metadata takes for garbage. */
@@ -181,6 +183,29 @@ async function newerReplicaTurnsUp({ site, note }: Drill): Promise<void> {
   await site.stop(...ZONES);
   site.replace(newer, 'metadata', found);
   await site.run(newer, 'metadata', 'recover', '--yes');
+  await site.start(newer);
+  await comeBack(site, othersOf(newer));
+  await finish(site, newer);
+}
+
+/** The same, but the server has missed the first recovery, and the other two have a quorum. */
+async function newerServerTurnsUp({ site, note }: Drill): Promise<void> {
+  const survivor = site.pick(ZONES);
+  const newer = site.pick(othersOf(survivor));
+  const third = othersOf(survivor).filter((zone) => zone !== newer);
+  note(`${survivor} survives, ${newer} turns up`);
+  await site.stop(survivor);
+  await site.write(newer);
+  await site.stop(newer, ...third);
+  await site.run(survivor, 'metadata', 'recover', '--yes');
+  await site.start(survivor);
+  await site.startAll(third, ZONES);
+  const { epoch } = JSON.parse(
+    await site.run(survivor, 'recovery', 'report', '--json'),
+  ) as Recovery;
+
+  await site.stop(...ZONES);
+  await site.run(newer, 'metadata', 'recover', '--above-epoch', `${epoch}`, '--yes');
   await site.start(newer);
   await comeBack(site, othersOf(newer));
   await finish(site, newer);

@@ -1,4 +1,11 @@
-import { invalidArgument, limitReached, required, splitRootKey, sumOf } from '@azimuth/common';
+import {
+  hasCode,
+  invalidArgument,
+  limitReached,
+  required,
+  splitRootKey,
+  sumOf,
+} from '@azimuth/common';
 import type { StoreError } from '@azimuth/common';
 import { fingerprintOf, Keyring } from '@azimuth/encryption';
 
@@ -11,6 +18,9 @@ import { stateHashOf, withSnapshots } from './borrow-snapshots';
 import type { BackupContext } from './borrow-snapshots';
 import { encodeKeyring } from './keyring-backup';
 import type { BackupStore } from './stores/backup-store';
+
+/** The rest of the catalog is for the backups on the storage disks. */
+const ELSEWHERE_MAX = 90;
 
 export interface BackupOrder {
   readonly stores: readonly BackupStore[];
@@ -50,6 +60,10 @@ export async function takeBackup(
   await catalog.change((before) => {
     const backups = before.backups.filter((each) => !isAbandoned(each));
     if (backups.length >= BACKUPS_MAX) throw limitReached('backups', backups.length, BACKUPS_MAX);
+    if (elsewhere !== null && backups.filter((each) => each.elsewhere).length >= ELSEWHERE_MAX) {
+      const reason = `the cluster keeps the shards of ${ELSEWHERE_MAX} backups elsewhere already`;
+      throw invalidArgument(reason, 'use --retain, or lower --keep');
+    }
     return { backups: [...backups, entry] };
   });
   try {
@@ -58,7 +72,14 @@ export async function takeBackup(
     const nodes = await addressesOf(context);
     const files = await withSnapshots(context, writer.previousNodeId, async (snapshots, nodeId) => {
       const keyring = encodeKeyring(new Keyring(context));
-      await writer.write({ id, asOfMs, cluster, nodes, nodeId, rootKeys, keyring }, snapshots);
+      const head = { id, asOfMs: entry.asOfMs, cluster, nodes, nodeId, rootKeys, keyring };
+      await writer.write(head, snapshots).catch(async (error: unknown) => {
+        if (!hasCode(error, 'STATE_CORRUPT')) throw error;
+        // T1: the snapshots of the next node may be hours younger.
+        entry.asOfMs = context.leaderNowMs();
+        await catalog.changeEntry(id, { asOfMs: entry.asOfMs });
+        throw error;
+      });
       return snapshots.groups.flatMap(({ snapshot }) => snapshot.files);
     });
     const { places, writtenBytes, failures } = writer;

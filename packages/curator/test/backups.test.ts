@@ -169,6 +169,20 @@ describe('the schedule', () => {
     expect(newestOnDisks(catalog.current)?.result.places).toEqual(['n0d0', 'n2d0', 'n5d0']);
   });
 
+  it('leaves a zone its last copy until it has a newer one', async () => {
+    const { catalog, change, after, manifests } = await begin();
+    await after(5);
+    await change();
+    await after(60);
+    // As after a restore: the catalog knows only a backup that has reached one zone.
+    const newest = newestOnDisks(catalog.current)!;
+    const result = { ...newest.result, places: ['n0d0'] };
+    const expired = { ...newest, id: 'expired', asOfMs: 0 };
+    await catalog.change(() => ({ backups: [expired, { ...newest, id: 'other', result }] }));
+    await after(0);
+    expect(manifests()).toEqual(['n2d0', 'n4d0']);
+  });
+
   it('soon follows a new root key, and the old key is not needed to remove its backups', async () => {
     const { rootKey, catalog, disks, after } = await begin();
     await after(5);

@@ -9,7 +9,7 @@ import type { History } from '@azimuth/records';
 import { requireKeys } from '../src/cluster-secret';
 import { membershipStep } from '../src/joining/membership-step';
 import { planRecovery } from '../src/recovery/recover-metadata';
-import { nextRecovery } from '../src/recovery/recovery-step';
+import { nextRecovery, requireSurvivor } from '../src/recovery/recovery-step';
 import { checkRestore, restoreMetadata } from '../src/recovery/restore-metadata';
 import { parseServerConfig } from '../src/server-config';
 import { freshState, StateFile, writeState } from '../src/server-state';
@@ -86,6 +86,12 @@ it.each([
     });
   },
 );
+
+it('the epoch goes beyond one that only the operator knows of', async () => {
+  const { config, state } = makeServer();
+  const end = { group: 'root', index: 7, timeMs: 5, recoveryEpoch: 0, isDamaged: false };
+  expect(nextRecovery(await requireSurvivor(config, state, 4), [end], null).epoch).toBe(5);
+});
 
 it('a process turns to a recovered history at any index, and never back', () => {
   const seen = new SeenHistory();

@@ -3,7 +3,7 @@ import type { BackupContext, BackupStore, CompleteBackup } from '@azimuth/backup
 import { invalidArgument, silentLogger, Throttle } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { RootKey } from '@azimuth/encryption';
-import { Lease } from '@azimuth/jobs';
+import { isDeletionHeld, Lease } from '@azimuth/jobs';
 
 import { requireRootKey } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
@@ -62,7 +62,8 @@ async function backUp(
     elsewhere: { place: store.name, keepUntilMs: context.leaderNowMs() + keepMinutes * 60_000 },
     isThorough: thorough,
   });
-  if (retain === undefined) return backup;
+  // After a restore, the store may have the only backups of the lost history.
+  if (retain === undefined || isDeletionHeld(context.view)) return backup;
   await pruneStore(store, {
     ...context,
     clusterId: context.view.map().settings.clusterId,

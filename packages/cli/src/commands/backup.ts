@@ -32,6 +32,11 @@ export const FROM = [
 ] as const;
 export const ID = ['--id <backup>', 'the backup (default: the newest)'] as const;
 const whole = numberWhere((value) => Number.isSafeInteger(value) && value >= 0, 'write 0 or more');
+export const ABOVE_EPOCH = [
+  '--above-epoch <epoch>',
+  'the epoch of an earlier recovery or restore that this server has missed',
+  whole,
+] as const;
 
 const REPLICA_WARNING =
   'WARNING: this server still has a replica, which is probably newer than the backup; ' +
@@ -40,6 +45,11 @@ const REPLICA_WARNING =
 export interface Choice {
   readonly from?: readonly string[];
   readonly id?: string;
+}
+
+interface RestoreFlags extends Choice {
+  readonly aboveEpoch?: number;
+  readonly yes: boolean;
 }
 
 interface CreateFlags {
@@ -183,9 +193,10 @@ function addRestore(command: CliCommand): void {
     .option('--join <servers>', 'other servers, to check that none of them has metadata running')
     .option(...FROM)
     .option(...ID)
+    .option(...ABOVE_EPOCH)
     .option('--yes', 'do it', false)
-    .action(async ({ from, id, yes }: Choice & { readonly yes: boolean }) => {
-      const plan = await planRestore(serverOf(command), { from, id });
+    .action(async ({ from, id, aboveEpoch, yes }: RestoreFlags) => {
+      const plan = await planRestore(serverOf(command), { from, id, aboveEpoch });
       print(`the backup ${plan.id} of the cluster ${plan.clusterId} is intact`);
       print(`changes after ${renderTime(plan.asOfMs)} may be lost`);
       const { name, zone, disks, asked, hasReplica } = plan.server;
@@ -194,6 +205,7 @@ function addRestore(command: CliCommand): void {
       );
       print(`no metadata node answers at ${asked.join(', ')}`);
       print('a server of this cluster that this one reaches later gives up its newer metadata');
+      if (plan.newerBackup !== null) print(`WARNING: the backup ${plan.newerBackup} is newer`);
       if (hasReplica) print(REPLICA_WARNING);
       const lines = yes ? await plan.run() : ['nothing was changed; to restore it, add --yes'];
       for (const line of lines) print(line);

@@ -3,11 +3,13 @@ import { planRecovery } from '@azimuth/server';
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
 import { renderRecoveryPlan, renderRecoveryReport } from '../output/recovery-text';
+import { ABOVE_EPOCH } from './backup';
 
 interface RecoverFlags {
   readonly data?: string;
   readonly join?: string;
   readonly config?: string;
+  readonly aboveEpoch?: number;
   readonly yes: boolean;
 }
 
@@ -24,10 +26,11 @@ export function addRecoverCommand(role: CliCommand): void {
     )
     .option('--data <dir>', 'data directory of the server')
     .option('--join <servers>', 'more servers to ask, as HOST[:PORT],…')
+    .option(...ABOVE_EPOCH)
     .option('--yes', 'carry the plan out', false);
   command.action(async () => {
-    const { data, join, config: file, yes } = command.optsWithGlobals<RecoverFlags>();
-    const plan = await planRecovery({ file, flags: { data, join }, env: context.env });
+    const { data, join, config: file, aboveEpoch, yes } = command.optsWithGlobals<RecoverFlags>();
+    const plan = await planRecovery({ file, flags: { data, join }, env: context.env }, aboveEpoch);
     const end = yes ? await plan.confirm() : ['nothing has changed; to recover, add --yes'];
     await context.write(`${[...renderRecoveryPlan(plan), '', ...end].join('\n')}\n`);
     // A connection attempt to a lost machine would keep the process alive.

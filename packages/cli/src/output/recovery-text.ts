@@ -16,6 +16,7 @@ export function renderRecoveryPlan(plan: RecoveryPlan): string[] {
     `given up: ${lostNodes.join(', ') || 'no other metadata node'}`,
     `no metadata node answers at ${asked.join(', ')}`,
     `new recovery epoch: ${recovery.epoch}`,
+    'if the other servers have had that epoch already, they would win; then add --above-epoch',
     '',
     ...renderLoss(recovery),
     ...(plan.isRootBehind

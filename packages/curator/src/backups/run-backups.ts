@@ -13,6 +13,7 @@ import {
 import type { BackupContext, Catalog, CompleteBackup, DiskStore } from '@azimuth/backup';
 import { hasCode, StoreError, Throttle } from '@azimuth/common';
 import { isDeletionHeld } from '@azimuth/jobs';
+import { isDiskReadable } from '@azimuth/placement';
 
 import type { CuratorContext } from '../curator-context';
 import { isBackupDue, retainedBackups } from './backup-plan';
@@ -99,7 +100,7 @@ async function isWholeOn(
   }
 }
 
-/** Removes from all disks what the catalog does not list. */
+/** Removes what the catalog does not list. A zone keeps its last copy until it has a listed one. */
 async function pruneDisks(context: CuratorContext): Promise<void> {
   const { view, logger, signal } = context;
   const catalog = await new BackupCatalog(context).read();
@@ -107,12 +108,20 @@ async function pruneDisks(context: CuratorContext): Promise<void> {
   // A restored catalog does not know the backups that came after it.
   const keepsAll = isDeletionHeld(view) || newestOnDisks(catalog) === undefined;
   const { clusterId } = view.map().settings;
+  const zoneOf = (diskId: string): string | undefined =>
+    isDiskReadable(view.map(), diskId) ? view.map().disks.get(diskId)?.zone : undefined;
+  const covered = new Set(
+    catalog.backups.flatMap(({ result }) => result?.places.map(zoneOf) ?? []),
+  );
   for (const disk of await findDisks(view.map(), context.backups.openDisks, signal)) {
     if (disk.usedBytes === 0) continue;
     await pruneStore(disk, {
       ...backupContext(context),
       clusterId,
-      keep: (backups) => backups.filter(({ id }) => keepsAll || listed.has(id)),
+      keep: (backups) => {
+        const last = covered.has(zoneOf(disk.diskId)) ? undefined : backups.at(-1);
+        return backups.filter((each) => keepsAll || listed.has(each.id) || each === last);
+      },
     }).catch((error: unknown) => {
       if (!(error instanceof StoreError) || signal.aborted) throw error;
       logger.warn({ diskId: disk.diskId, error }, 'cannot remove old backups; will retry');

@@ -38,10 +38,14 @@ export interface RecoveryPlan {
  * Plans how the cluster goes on from the replica of this stopped server alone. Only `confirm`
  * changes the replica.
  *
+ * @param aboveEpoch see `requireSurvivor`
  * @throws StoreError INVALID_ARGUMENT without a replica; UNAVAILABLE while the server runs;
  *   PRECONDITION_FAILED while a metadata node answers; UNAUTHENTICATED for a wrong secret
  */
-export async function planRecovery(sources: ConfigSources): Promise<RecoveryPlan> {
+export async function planRecovery(
+  sources: ConfigSources,
+  aboveEpoch?: number,
+): Promise<RecoveryPlan> {
   const config = parseServerConfig(sources);
   const { data } = config;
   const kept = readState(data);
@@ -55,7 +59,7 @@ export async function planRecovery(sources: ConfigSources): Promise<RecoveryPlan
   }
   requireCertificates(data, requireKeys(config));
   const state = { ...kept, ...replicaIn(data, kept), cluster: kept.cluster };
-  const survivor = await requireSurvivor(config, state);
+  const survivor = await requireSurvivor(config, state, aboveEpoch);
   const ends = await inspect(survivor);
   const recovery = nextRecovery(survivor, ends, null);
   const members = state.cluster.metadataPeers.map(({ nodeId }) => nodeId);

@@ -31,17 +31,24 @@ export interface Survivor {
   readonly answers: ServerAnswers;
 }
 
-/** @throws StoreError UNAVAILABLE while the server runs; PRECONDITION_FAILED; UNAUTHENTICATED */
+/**
+ * @param aboveEpoch the epoch of a recovery that the operator knows of. Stopped servers cannot tell.
+ * @throws StoreError UNAVAILABLE while the server runs; PRECONDITION_FAILED; UNAUTHENTICATED
+ */
 export async function requireSurvivor(
   config: ServerConfig,
   state: ClusterMember,
+  aboveEpoch = 0,
 ): Promise<Survivor> {
   await requireStopped(state);
   const answers = await askServers(config, state);
-  if (answers.metadataNodes.length === 0) return { config, state, answers };
+  const recoveryEpoch = Math.max(answers.recoveryEpoch, aboveEpoch);
+  if (answers.metadataNodes.length === 0)
+    return { config, state, answers: { ...answers, recoveryEpoch } };
+  const flag = recoveryEpoch === 0 ? '' : `, and add --above-epoch ${recoveryEpoch}`;
   throw new StoreError('PRECONDITION_FAILED', {
     reason: `metadata nodes still answer: ${answers.metadataNodes.join(', ')}`,
-    hint: 'a cluster with most of its metadata nodes needs no recovery; otherwise stop these servers',
+    hint: `a cluster with most of its metadata nodes needs no recovery; otherwise stop these servers${flag}`,
   });
 }
 

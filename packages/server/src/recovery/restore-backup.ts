@@ -1,4 +1,4 @@
-import { StoredBackup } from '@azimuth/backup';
+import { findBackups, StoredBackup } from '@azimuth/backup';
 import type { ConfigSources } from '@azimuth/common';
 
 import { parseServerConfig, PORT_OFFSETS } from '../server-config';
@@ -14,6 +14,8 @@ export interface RestorePlan {
   readonly clusterId: string;
   /** Later changes are lost. */
   readonly asOfMs: number;
+  /** A later backup in the same places. */
+  readonly newerBackup: string | null;
   readonly server: RestoringServer;
   /** Returns lines for the operator. After an error or a crash, plan and run it again. */
   run(): Promise<string[]>;
@@ -26,7 +28,12 @@ export interface RestorePlan {
  */
 export async function planRestore(
   sources: ConfigSources,
-  choice: { readonly from?: readonly string[] | undefined; readonly id?: string | undefined },
+  choice: {
+    readonly from?: readonly string[] | undefined;
+    readonly id?: string | undefined;
+    /** See `requireSurvivor`. */
+    readonly aboveEpoch?: number | undefined;
+  },
 ): Promise<RestorePlan> {
   const config = parseServerConfig(sources);
   const [disk] = await findConfiguredDisks(config);
@@ -46,6 +53,10 @@ export async function planRestore(
       await store.add(snapshot, (file) => backup.read(group, file));
     }
   };
-  const run = () => restoreMetadata(sources, { cluster, servers, name: id, takenMs: asOfMs, fill });
-  return { id, clusterId: cluster.clusterId, asOfMs, server, run };
+  const source = { cluster, servers, name: id, takenMs: asOfMs, aboveEpoch: choice.aboveEpoch };
+  const run = () => restoreMetadata(sources, { ...source, fill });
+  const newer = (await findBackups(stores)).findLast(
+    (each) => each.clusterId === cluster.clusterId && each.id > id,
+  );
+  return { id, clusterId: cluster.clusterId, asOfMs, newerBackup: newer?.id ?? null, server, run };
 }

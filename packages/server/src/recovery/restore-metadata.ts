@@ -22,6 +22,8 @@ export interface RestoreSource {
   readonly servers: readonly Address[];
   /** When its first snapshot began. Later changes may be lost. */
   readonly takenMs: number;
+  /** See `requireSurvivor`. */
+  readonly aboveEpoch?: number | undefined;
   /** Writes one snapshot of each group into the empty directory. */
   readonly fill: (metadataDirectory: string) => Promise<void>;
 }
@@ -78,7 +80,7 @@ export async function restoreMetadata(
 
 async function restoringServer(
   sources: ConfigSources,
-  source: Pick<RestoreSource, 'cluster' | 'servers'>,
+  source: Pick<RestoreSource, 'cluster' | 'servers' | 'aboveEpoch'>,
 ): Promise<Survivor> {
   const { clusterId, region, indexGroups } = source.cluster;
   const config = parseServerConfig(sources);
@@ -105,5 +107,6 @@ async function restoringServer(
   const { address } = kept ?? fresh;
   const keptDisks = kept?.disks ?? disks.map(({ path, diskId }) => ({ path, diskId }));
   const join = [...config.join, ...source.servers];
-  return requireSurvivor({ ...config, join }, { ...fresh, address, disks: keptDisks, cluster });
+  const state = { ...fresh, address, disks: keptDisks, cluster };
+  return requireSurvivor({ ...config, join }, state, source.aboveEpoch);
 }
