@@ -32,7 +32,7 @@ export interface Survivor {
 }
 
 /**
- * @param aboveEpoch the epoch of a recovery that the operator knows of. Stopped servers cannot tell.
+ * @param aboveEpoch of a recovery that the operator knows of. Stopped servers cannot tell.
  * @throws StoreError UNAVAILABLE while the server runs; PRECONDITION_FAILED; UNAUTHENTICATED
  */
 export async function requireSurvivor(
