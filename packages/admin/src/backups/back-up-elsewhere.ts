@@ -33,7 +33,7 @@ export async function backUpElsewhere(
   options: ElsewhereOptions,
 ): Promise<CompleteBackup> {
   const { clock, metadata } = cluster;
-  const { random, keepMinutes = 0 } = options;
+  const { random, keepMinutes = KEEP_MINUTES } = options;
   if (!(keepMinutes >= 0 && keepMinutes <= MINUTES_MAX))
     throw invalidArgument(`deleted shards can be kept for 0 to ${MINUTES_MAX} minutes`);
   const rootKeys = await requireRootKey(cluster);
@@ -45,7 +45,7 @@ export async function backUpElsewhere(
   const ended = new AbortController();
   return new Promise((resolve, reject) => {
     const work = (signal: AbortSignal): Promise<void> =>
-      backUp({ ...parts, signal }, store, options)
+      backUp({ ...parts, signal }, store, { ...options, keepMinutes })
         .then(resolve, reject)
         .finally(() => ended.abort());
     lease.keep(work, host, ended.signal).catch(reject);
@@ -55,7 +55,7 @@ export async function backUpElsewhere(
 async function backUp(
   context: BackupContext & ClusterAccess,
   store: BackupStore,
-  { keepMinutes = KEEP_MINUTES, retain, thorough }: ElsewhereOptions,
+  { keepMinutes, retain, thorough }: ElsewhereOptions & { readonly keepMinutes: number },
 ): Promise<CompleteBackup> {
   const { backup } = await takeBackup(context, {
     stores: [store],
