@@ -87,6 +87,8 @@ export class AdminSession {
    */
   async useAndExit(work: (admin: this) => Promise<unknown>): Promise<never> {
     await this.use(work);
+    // An exit drops what a pipe has not taken yet. A reader that has left is no failure.
+    await this.#context.write('').catch(() => undefined);
     process.exit();
   }
 }
