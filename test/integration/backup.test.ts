@@ -49,7 +49,9 @@ it('restores from its own disk, and refuses a damaged backup before it changes a
   await server.process.stop('SIGKILL');
 
   const folder = join(data, 'disk/backups');
-  truncateSync(join(folder, readdirSync(folder).sort().at(-1)!), 30);
+  // All of them, because some belong only to an older backup.
+  for (const name of readdirSync(folder).filter((each) => !each.startsWith('backup-')))
+    truncateSync(join(folder, name), 30);
   const before = readdirSync(data, { recursive: true });
   await expect(server.azimuth('backup', 'restore', '--yes')).rejects.toThrow('is damaged');
   expect(readdirSync(data, { recursive: true })).toEqual(before);

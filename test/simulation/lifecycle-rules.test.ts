@@ -1,4 +1,5 @@
 import { DAY_MS, dayMsOf, isMassExpiry, matchingRules, midnightAfter } from '@azimuth/bucket-rules';
+import { findScan } from '@azimuth/clients';
 import { seededRandom } from '@azimuth/common';
 import { decodeReplicaHeader, encodeReplicaHeader } from '@azimuth/records';
 
@@ -136,6 +137,26 @@ describe('lifecycle passes', () => {
     expect(await story.after(0)).toEqual(['a STANDARD']);
   });
 
+  it('young rules get more passes than the daily one, but only the newest of an account', async () => {
+    await story.setRules([{ current: [NOW] }]);
+    const { owner, configurations } = await story.bucket();
+    await story.after(0);
+    await s3.put('a', '');
+    expect(await story.after(5 * SECOND)).toEqual([]);
+
+    const lifecycle = { lifecycle: configurations['lifecycle']! };
+    for (let at = 0; at < 100; at += 1) {
+      const ids = { name: `many-${at}`, bucketId: `${at}`.padStart(32, 'a') };
+      const bucket = { ...ids, owner, configurations: lifecycle };
+      await s3.metadata.root('CreateBucket', { ...bucket, versioning: 'unversioned' });
+    }
+    for (const seconds of [1, 0]) await story.after(seconds * SECOND);
+    const root = jest.spyOn(s3.metadata, 'root');
+    for (let second = 0; second < 15; second += 1) await story.after(SECOND);
+    const passes = root.mock.calls.filter(([name]) => name === 'BeginBucketScan');
+    expect(new Set(passes.map(([, args]) => JSON.stringify(args))).size).toBe(32);
+  });
+
   it('a version that cannot be read stops no other, and is tried again soon', async () => {
     for (const key of ['a', 'b']) await s3.put(key, key === 'a' ? BODY : '');
     await story.setRules([moveNow('GLACIER'), { filter: { prefix: 'b' }, current: [NOW] }]);
@@ -159,7 +180,7 @@ describe('lifecycle passes', () => {
       await s3.metadata.index('index-0', 'UpdateVersion', args);
       await story.setRules([{ current: [NOW] }]);
       expect(await story.after(0)).toEqual(['a STANDARD']);
-      const pass = await s3.metadata.queryRoot('GetBucketScan', { bucketId, purpose: 'lifecycle' });
+      const pass = await findScan(s3.metadata, { bucketId, purpose: 'lifecycle' });
       expect(pass!.result).toMatchObject({ actions: { 'awaits-copy': 1 } });
       await story.configure('replication', { rules: [{ ...rule, id: 'new', isEnabled: false }] });
       expect(await story.after(1)).toEqual(['a STANDARD']);

@@ -3,6 +3,7 @@ import type { ClusterAccess, InputOf, OperationName, ResultOf, StepOf } from '@a
 import { required } from '@azimuth/common';
 
 import type { CliContext } from './cli-context';
+import { exitAfterOutput } from './exit';
 import { openCluster } from './open-cluster';
 import type { ClusterLocation } from './open-cluster';
 
@@ -81,14 +82,9 @@ export class AdminSession {
     }
   }
 
-  /**
-   * As `use`, and then ends the process. We exit explicitly because a connection attempt to a node
-   * that drops packets cannot be cancelled, and would keep the process alive for minutes.
-   */
+  /** As `use`, and then ends the process. */
   async useAndExit(work: (admin: this) => Promise<unknown>): Promise<never> {
     await this.use(work);
-    // An exit drops what a pipe has not taken yet. A reader that has left is no failure.
-    await this.#context.write('').catch(() => undefined);
-    process.exit();
+    return exitAfterOutput();
   }
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { StoreError, systemClock, systemRandom } from '@azimuth/common';
 
 import type { CliContext } from './cli-context';
+import { exitAfterOutput } from './exit';
 import { renderError } from './output/error-text';
 import { createProgram } from './program';
 
@@ -34,5 +35,5 @@ createProgram(context)
         ? renderError(error)
         : [`azimuth: ${String((error as Error).stack ?? error)}`];
     process.stderr.write(`${lines.join('\n')}\n`);
-    process.exit(1);
+    return exitAfterOutput(1);
   });

@@ -62,5 +62,5 @@ export { scanSnapshot } from './buckets/scan-snapshot';
 export { connectCluster, connectMetadata, runNode } from './run-node';
 export type { NodeRuntime } from './run-node';
 export type { InPlaceReader } from './storage/shard-connection';
-export { findScan } from './buckets/find-scan';
+export { findScan, findScans } from './buckets/find-scan';
 export { ChangePace } from './view/change-pace';

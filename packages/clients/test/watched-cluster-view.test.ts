@@ -1,6 +1,11 @@
 import { seededRandom, silentLogger, StoreError } from '@azimuth/common';
 import type { DiskEntry, StorageNodeEntry } from '@azimuth/placement';
-import type { ClusterMapDelta, ClusterMapDocument, WatchResult } from '@azimuth/records';
+import type {
+  BucketRecord,
+  ClusterMapDelta,
+  ClusterMapDocument,
+  WatchResult,
+} from '@azimuth/records';
 import { VirtualClock } from '@azimuth/testkit';
 
 import type { WatchingMetadataClient, WatchRequest } from '../src/metadata/session-metadata-client';
@@ -69,6 +74,21 @@ describe('the watched view', () => {
     await answer(delta(8));
     await answer(new StoreError('UNAVAILABLE'));
     expect(asked.map(({ since }) => since)).toEqual([0, 5, 5, 8, 8]);
+  });
+
+  it('names the buckets that have changed since a version, unless it got a whole map', async () => {
+    const { view, answer } = begin();
+    const buckets = [{ name: 'photos' } as BucketRecord];
+    await answer(full(5));
+    await answer(delta(8, { buckets }));
+    await answer(delta(9, { removedBuckets: ['videos'] }));
+    const since = (version: number) => {
+      const names = view.changedBuckets(version);
+      return names && [...names].sort();
+    };
+    expect([4, 5, 8, 9].map(since)).toEqual([null, ['photos', 'videos'], ['videos'], []]);
+    await answer(full(9));
+    expect(since(9)).toBeNull();
   });
 
   it('suspects a disk until its node has restarted', async () => {

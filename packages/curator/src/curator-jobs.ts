@@ -1,7 +1,8 @@
+import { replicationOf } from '@azimuth/bucket-rules';
 import { requireRecentView } from '@azimuth/clients';
 import { sumOf } from '@azimuth/common';
 import { lockEndOfKey } from '@azimuth/encryption';
-import { BucketSchedule, isPaused, runningScans, untilViewChanges } from '@azimuth/jobs';
+import { BucketSchedule, isPaused, runningScans, selectBuckets } from '@azimuth/jobs';
 import type { Job, Partition } from '@azimuth/jobs';
 import type { PlacementGroup } from '@azimuth/placement';
 import { OUTBOX_KIND_NAMES } from '@azimuth/records';
@@ -12,7 +13,7 @@ import { watchBackups } from './backups/watch-backups';
 import { USAGE_SCAN } from './buckets/bucket-usage';
 import { ENCRYPTION_JOBS } from './buckets/encryption-scans';
 import { finishBucketDeletions } from './buckets/finish-bucket-deletion';
-import { measureReplication, replicatedBuckets } from './buckets/measure-replication';
+import { measureReplication } from './buckets/measure-replication';
 import { meterBuckets } from './buckets/meter-buckets';
 import { removeEventLogs } from './buckets/remove-event-logs';
 import { COPY_SCAN } from './buckets/request-copies';
@@ -77,7 +78,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
   const sealed = new SealedGroups();
   const passes = new LifecyclePasses(shared.metrics);
   const unmetered = new BucketSchedule(({ bucketId }) => bucketId);
-  const replicated = untilViewChanges(view, () => replicatedBuckets(view));
+  const replicated = selectBuckets(view, (bucket) => replicationOf(bucket) !== null);
   const backfills = new Backfills();
   const reporter = new ProgressReporter();
   const { reconcileIntervalMs } = settings;

@@ -283,6 +283,7 @@ export class FakeCluster {
       map: () => this.map,
       bucket: (name) => Promise.resolve(this.buckets.find((b) => b.name === name) ?? null),
       buckets: () => this.buckets,
+      changedBuckets: () => null,
       knownBucket: () => null,
       documents: () => new Map(),
       identities: () => IdentityTable.of(0, []),

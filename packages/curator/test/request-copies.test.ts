@@ -3,7 +3,7 @@ import { EventConsumer } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
 import type { CopyRequests, ReplicationState, VersionEvent } from '@azimuth/records';
 
-import { measureReplication, replicatedBuckets } from '../src/buckets/measure-replication';
+import { measureReplication } from '../src/buckets/measure-replication';
 import { BUCKET, giveTurns, ScanStory } from './scan-story';
 
 const { bucketId } = BUCKET;
@@ -180,7 +180,7 @@ it('R-13: each rule has metrics, also while no replication worker runs', async (
   }
   await story.endTurn();
   const context = story.context();
-  await measureReplication(context, replicatedBuckets(context.view));
+  await measureReplication(context, [...context.view.buckets()]);
   const gauges = Object.entries(context.metrics.replication).map(async ([name, gauge]) => [
     name,
     (await gauge.get()).values.map(({ labels, value }) => `${labels.rule} ${value}`),
@@ -199,7 +199,7 @@ it('R-13: an idle bucket is not asked for its backlog again, until it changes', 
   const source = { indexGroups, bucketId: BUCKET.bucketId, name: 'replication:other' };
   await new EventConsumer(story.metadata, source).register();
   const context = story.context();
-  const measure = () => measureReplication(context, replicatedBuckets(context.view));
+  const measure = () => measureReplication(context, [...context.view.buckets()]);
   await measure();
   const queries = jest.spyOn(story.metadata, 'queryIndex');
   await measure();

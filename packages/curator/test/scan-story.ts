@@ -1,3 +1,4 @@
+import { findScan } from '@azimuth/clients';
 import { runningScans } from '@azimuth/jobs';
 import { indexSlotOfKey } from '@azimuth/records';
 import type {
@@ -131,7 +132,7 @@ export class ScanStory {
   }
 
   scan(purpose: ScanPurpose): Promise<BucketScan | null> {
-    return this.metadata.queryRoot('GetBucketScan', { bucketId: BUCKET.bucketId, purpose });
+    return findScan(this.metadata, { bucketId: BUCKET.bucketId, purpose });
   }
 
   /** Begins a scan, and gives it turns until it ends. Returns its result. */

@@ -48,6 +48,10 @@ export class TestView implements ClusterView {
     return null;
   }
 
+  changedBuckets(): null {
+    return null;
+  }
+
   buckets(): readonly [] {
     return [];
   }

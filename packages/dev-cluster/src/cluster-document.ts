@@ -95,14 +95,14 @@ export function readLastDocument(directory: string): ClusterDocument {
   try {
     return JSON.parse(readFileSync(path, 'utf8')) as ClusterDocument;
   } catch (error) {
-    const reason = `no development cluster runs in ${directory}`;
+    const reason = `${directory} has no server, and no development cluster runs in it`;
     throw new StoreError('NOT_FOUND', { reason, hint: startHint(directory) }, error);
   }
 }
 
 /** What to do when no cluster runs in `directory`. */
 export function startHint(directory: string): string {
-  return `start one with \`azimuth dev --data ${directory}\`, or pass another path with --data`;
+  return `name the directory of a server with --data, or run \`azimuth dev --data ${directory}\``;
 }
 
 /** Writes JSON with {@link writeAtomically}. */

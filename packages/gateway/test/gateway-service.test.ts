@@ -74,6 +74,7 @@ async function start(config = configOf()): Promise<Fixture> {
       bucket: () => Promise.resolve(null),
       knownBucket: () => null,
       buckets: () => [],
+      changedBuckets: () => null,
       waitForChange: (timeoutMs: number, signal?: AbortSignal) =>
         systemClock.sleep(timeoutMs, signal).catch(() => undefined),
       documents: () => new Map([['root-key/cluster', '{"needed":[]}']]),

@@ -1,32 +1,26 @@
-import type { ClusterView } from '@azimuth/clients';
+import { getOrAdd } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 
-type BucketView = Pick<ClusterView, 'map' | 'buckets'>;
+import { BucketChanges } from './bucket-changes';
+import type { BucketView } from './bucket-changes';
 
-/** Returns a function that calls `compute` only when the view has changed since its last call. */
-export function untilViewChanges<T>(view: Pick<ClusterView, 'map'>, compute: () => T): () => T {
-  let known: { readonly version: number; readonly value: T } | null = null;
-  return () => {
-    const { version } = view.map();
-    if (known?.version !== version) known = { version, value: compute() };
-    return known.value;
-  };
+interface Entry {
+  bucket: BucketRecord;
+  /** Null while the bucket is due. */
+  untilMs: number | null;
 }
 
 /**
  * Tells a job which buckets are due. A bucket is due until it is postponed, and again when that
- * time has come or its stamp changes. While nothing changes, a call does not go through the
- * buckets.
+ * time has come or its stamp changes. A call looks only at those buckets.
  */
 export class BucketSchedule {
   readonly #stampOf: (bucket: BucketRecord) => unknown;
   readonly #onDeleted: (name: string) => void;
-  readonly #postponed = new Map<string, { readonly stamp: unknown; readonly untilMs: number }>();
-  readonly #due = new Map<string, BucketRecord>();
-  /** `#due` is valid for this version of the view, until `#nextMs`. */
-  #version: number | null = null;
-  #nextMs = Infinity;
-  #nowMs = 0;
+  readonly #changes = new BucketChanges();
+  readonly #entries = new Map<string, Entry>();
+  /** The entries by `untilMs`. Most buckets share their time: midnight, or never. */
+  readonly #queues = new Map<Entry['untilMs'], Set<Entry>>();
 
   /** @param stampOf returns what the job depends on. Stamps are compared with `===`. */
   constructor(
@@ -38,40 +32,46 @@ export class BucketSchedule {
   }
 
   due(view: BucketView, nowMs: number): readonly BucketRecord[] {
-    this.#nowMs = nowMs;
-    if (view.map().version !== this.#version || nowMs >= this.#nextMs) this.#refresh(view);
-    return [...this.#due.values()];
+    for (const [name, bucket] of this.#changes.take(view, this.#entries.keys())) {
+      if (bucket === null) this.#forget(name);
+      else this.#update(bucket);
+    }
+    for (const [untilMs, entries] of this.#queues) {
+      if (untilMs !== null && untilMs <= nowMs) for (const each of entries) this.#move(each, null);
+    }
+    return [...(this.#queues.get(null) ?? [])].map(({ bucket }) => bucket);
   }
 
   /** @param bucket the record that the job has worked with, which may be out of date by now */
   postpone(bucket: BucketRecord, untilMs: number): void {
-    const [listed, stamp] = [this.#due.get(bucket.name), this.#stampOf(bucket)];
-    this.#postponed.set(bucket.name, { stamp, untilMs });
-    if (listed === undefined || this.#stampOf(listed) !== stamp) this.#version = null;
-    else this.#place(listed);
+    const entry = this.#entries.get(bucket.name);
+    if (entry !== undefined && this.#stampOf(entry.bucket) === this.#stampOf(bucket))
+      this.#move(entry, untilMs);
   }
 
-  #refresh(view: BucketView): void {
-    const deleted = new Set([...this.#postponed.keys(), ...this.#due.keys()]);
-    [this.#version, this.#nextMs] = [view.map().version, Infinity];
-    for (const bucket of view.buckets()) {
-      deleted.delete(bucket.name);
-      this.#place(bucket);
-    }
-    for (const name of deleted) {
-      this.#postponed.delete(name);
-      this.#due.delete(name);
-      this.#onDeleted(name);
-    }
+  #update(bucket: BucketRecord): void {
+    const entry = getOrAdd(this.#entries, bucket.name, () => ({ bucket, untilMs: null }));
+    const isSame = this.#stampOf(entry.bucket) === this.#stampOf(bucket);
+    entry.bucket = bucket;
+    this.#move(entry, isSame ? entry.untilMs : null);
   }
 
-  #place(bucket: BucketRecord): void {
-    const { stamp, untilMs = -Infinity } = this.#postponed.get(bucket.name) ?? {};
-    if (untilMs <= this.#nowMs || stamp !== this.#stampOf(bucket)) {
-      this.#due.set(bucket.name, bucket);
-      return;
-    }
-    this.#due.delete(bucket.name);
-    this.#nextMs = Math.min(this.#nextMs, untilMs);
+  #forget(name: string): void {
+    const entry = this.#entries.get(name);
+    if (entry === undefined) return;
+    this.#unqueue(entry);
+    this.#entries.delete(name);
+    this.#onDeleted(name);
+  }
+
+  #move(entry: Entry, untilMs: Entry['untilMs']): void {
+    this.#unqueue(entry);
+    entry.untilMs = untilMs;
+    getOrAdd(this.#queues, untilMs, () => new Set()).add(entry);
+  }
+
+  #unqueue(entry: Entry): void {
+    const queue = this.#queues.get(entry.untilMs);
+    if (queue?.delete(entry) === true && queue.size === 0) this.#queues.delete(entry.untilMs);
   }
 }

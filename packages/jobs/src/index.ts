@@ -1,6 +1,7 @@
+export { memoized, selectBuckets } from './bucket-changes';
 export { runningScans, takeTurn } from './bucket-scans';
 export type { ScanJob } from './bucket-scans';
-export { BucketSchedule, untilViewChanges } from './bucket-schedule';
+export { BucketSchedule } from './bucket-schedule';
 export type { Job, Partition } from './job';
 export { createJobMetrics } from './job-metrics';
 export { JobRunner } from './job-runner';

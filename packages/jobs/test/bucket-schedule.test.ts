@@ -1,3 +1,6 @@
+import type { BucketRecord } from '@azimuth/records';
+
+import { selectBuckets } from '../src/bucket-changes';
 import { BucketSchedule } from '../src/bucket-schedule';
 import { openCluster } from './cluster';
 
@@ -26,6 +29,7 @@ it('a bucket is due until it is postponed, and again when that time has come', a
 
 it('new buckets, and those whose stamp has changed, are due at once', async () => {
   const { schedule, due, photos, enable, createBucket } = await begin();
+  due(0);
   schedule.postpone(photos, Infinity);
   await createBucket('videos');
   expect(due(0)).toEqual(['videos']);
@@ -41,18 +45,40 @@ it('work on an old record does not postpone the new one', async () => {
   expect(due(0)).toEqual(['photos']);
 });
 
-it('does not go through the buckets while nothing changes', async () => {
-  const { schedule, due, photos, view } = await begin();
-  due(0);
-  schedule.postpone(photos, 100);
-  const buckets = jest.spyOn(view, 'buckets');
-  for (let nowMs = 0; nowMs < 100; nowMs += 1) due(nowMs);
-  expect(buckets).not.toHaveBeenCalled();
+it('looks only at the buckets that have changed, or whose time has come', async () => {
+  const { view, createBucket, enable } = await begin();
+  for (const name of ['aaa', 'bbb', 'ccc']) await createBucket(name);
+  const seen = new Set<string>();
+  const schedule = new BucketSchedule(({ name, versioning }) => seen.add(name) && versioning);
+  for (const bucket of schedule.due(view, 0))
+    schedule.postpone(bucket, bucket.name === 'aaa' ? 100 : Infinity);
+  seen.clear();
+  await enable();
+  expect(schedule.due(view, 100).map(({ name }) => name)).toEqual(['photos', 'aaa']);
+  expect([...seen]).toEqual(['photos']);
 });
 
-it('forgets a bucket that is gone', async () => {
+it('a selection stays the same array until a wanted bucket changes', async () => {
+  const { view, createBucket, enable } = await begin();
+  const isWanted = jest.fn(({ versioning }: BucketRecord) => versioning === 'enabled');
+  const selected = selectBuckets(view, isWanted);
+  expect(selected()).toEqual([]);
+  await enable();
+  const before = selected();
+  await createBucket('videos');
+  expect(selected()).toBe(before);
+  expect(before.map(({ name }) => name)).toEqual(['photos']);
+  expect(isWanted).toHaveBeenCalledTimes(3);
+});
+
+it('forgets a bucket that is gone, also when the view has lost track of the changes', async () => {
   const { schedule, due, deleted, view } = await begin();
   due(0);
-  const later = { map: () => ({ ...view.map(), version: 1_000 }), buckets: () => [] };
+  const later = {
+    map: () => view.map(),
+    buckets: () => [],
+    knownBucket: () => null,
+    changedBuckets: () => null,
+  };
   expect([schedule.due(later, 0), deleted]).toEqual([[], ['photos']]);
 });

@@ -45,7 +45,7 @@ export { SCAN_HOLD_MS, sumAmounts, sumUsages } from './cluster/usage-records';
 export type { Amount, MeteredUsage } from './cluster/usage-records';
 export { isTakenWith, VOLUME_ROOMS } from './cluster/volume-room';
 export type { VolumeRoom, VolumeStatus } from './cluster/volume-room';
-export { REPLICATION_SCANS } from './cluster/scan-records';
+export { REPLICATION_SCANS, SCAN_PURPOSES, SCANS_PER_QUERY_MAX } from './cluster/scan-records';
 export type {
   BucketScan,
   BucketUsage,

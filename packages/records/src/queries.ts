@@ -144,7 +144,11 @@ export interface RootQueries {
   /** The leases whose name begins with `prefix`, also those that have expired. */
   readonly ListLeases: Of<{ readonly prefix: string }, readonly LeaseRecord[]>;
   readonly GetRepair: Of<Record<string, never>, RepairRecord | null>;
-  readonly GetBucketScan: Of<Pick<BucketScan, 'bucketId' | 'purpose'>, BucketScan | null>;
+  /** The running or the last scan of each bucket, for at most `SCANS_PER_QUERY_MAX` buckets. */
+  readonly GetBucketScans: Of<
+    { readonly bucketIds: readonly string[]; readonly purpose: BucketScan['purpose'] },
+    readonly (BucketScan | null)[]
+  >;
   /** The running scans, at most `limit` of each account. The oldest progress comes first. */
   readonly ListBucketScans: Of<
     { readonly limit: number; readonly purposes?: readonly string[] },

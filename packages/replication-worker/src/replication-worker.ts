@@ -1,7 +1,7 @@
 import { abandonedConsumersJob, indexGroupsOf } from '@azimuth/clients';
 import type { ClusterView } from '@azimuth/clients';
 import { hasCode, onAbort } from '@azimuth/common';
-import { JobRunner, RENEW_INTERVAL_MS, untilViewChanges } from '@azimuth/jobs';
+import { JobRunner, memoized, RENEW_INTERVAL_MS, selectBuckets } from '@azimuth/jobs';
 import type { Job, JobHost, Partition, WorkerGroup } from '@azimuth/jobs';
 import { REPLICATION_CONSUMER } from '@azimuth/records';
 
@@ -42,10 +42,16 @@ export class ReplicationWorker {
   constructor(context: WorkerContext, signal: AbortSignal) {
     this.#context = context;
     this.#signal = signal;
-    this.#wanted = untilViewChanges(context.view, () => {
-      const streams = [...context.view.buckets()].flatMap(wantedStreams);
-      return new Map(streams.map((stream) => [stream.id, stream]));
-    });
+    const sources = selectBuckets(context.view, (bucket) => wantedStreams(bucket).length > 0);
+    this.#wanted = memoized(
+      () => [sources()],
+      () =>
+        new Map(
+          sources()
+            .flatMap(wantedStreams)
+            .map((stream) => [stream.id, stream]),
+        ),
+    );
   }
 
   /** How many copies each stream sends now. */

@@ -1,11 +1,12 @@
 import { abandonedConsumersJob } from '@azimuth/clients';
 import type { Documents } from '@azimuth/clients';
 import { StoreError, withTimeout } from '@azimuth/common';
-import { createJobMetrics, JobRunner, Lease, untilViewChanges } from '@azimuth/jobs';
+import { createJobMetrics, JobRunner, Lease, memoized, selectBuckets } from '@azimuth/jobs';
 import type { Job, JobHost } from '@azimuth/jobs';
 import { Dispatcher, Notifier } from '@azimuth/notifications';
 import type { Subscription } from '@azimuth/notifications';
 import { DETAILED_CONSUMER, REPORTS_LEASE } from '@azimuth/records';
+import type { BucketRecord } from '@azimuth/records';
 import { Counter, Gauge } from 'prom-client';
 import type { Registry } from 'prom-client';
 
@@ -67,7 +68,7 @@ export class Reports {
           'job failed; will retry',
         ),
     };
-    this.#subscriptions = untilViewChanges(context.view, () => this.#subscribe());
+    this.#subscriptions = this.#followSubscriptions();
     this.#logs = new AccessLogs(this.#reports, logIntervalMs);
     this.#trail = new AuditTrail(this.#reports, logIntervalMs);
     this.#schedules = auditSchedules(context);
@@ -121,28 +122,21 @@ export class Reports {
     context.targets.close();
   }
 
-  #subscribe(): readonly Subscription[] {
+  #followSubscriptions(): () => readonly Subscription[] {
     const { view, accounts, region } = this.#reports.context;
-    return [...view.buckets()]
-      .filter(
-        ({ configurations }) => 'notification' in configurations || 'logging' in configurations,
-      )
-      .flatMap((bucket) => [
-        ...this.#notifier.subscriptionsOf({
-          bucket,
-          region,
-          accountId: accounts.byCanonicalId(bucket.owner)?.accountId ?? '',
-        }),
-        ...this.#logs.subscriptionsOf(bucket),
-      ]);
-  }
-
-  #hasWork(): boolean {
-    const { view } = this.#reports.context;
-    return (
-      this.#schedules.all().size > 0 ||
-      this.#subscriptions().length > 0 ||
-      [...view.buckets()].some((bucket) => inventoriesOf(bucket).length > 0)
+    const sources = selectBuckets(
+      view,
+      ({ configurations }) => 'notification' in configurations || 'logging' in configurations,
+    );
+    const subscriptionsOf = (bucket: BucketRecord): Subscription[] => {
+      const accountId = accounts.byCanonicalId(bucket.owner)?.accountId ?? '';
+      const notifications = this.#notifier.subscriptionsOf({ bucket, region, accountId });
+      return [...notifications, ...this.#logs.subscriptionsOf(bucket)];
+    };
+    // The targets are documents.
+    return memoized(
+      () => [sources(), view.documents(), view.identities()],
+      () => sources().flatMap(subscriptionsOf),
     );
   }
 
@@ -151,7 +145,9 @@ export class Reports {
     const { context, logger, nodeId } = this.#reports;
     const { clock, random, view } = context;
     const holder = `${nodeId}/${random.bytes(4).toString('hex')}`;
-    const hasWork = untilViewChanges(view, () => this.#hasWork());
+    const inventoried = selectBuckets(view, (bucket) => inventoriesOf(bucket).length > 0);
+    const hasWork = (): boolean =>
+      this.#schedules.all().size + this.#subscriptions().length + inventoried().length > 0;
     let neededUntilMs = -Infinity;
     const isNeeded = (): boolean => {
       if (hasWork()) neededUntilMs = clock.monotonicMs() + AFTER_WORK_MS;

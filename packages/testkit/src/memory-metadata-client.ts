@@ -208,6 +208,11 @@ class MemoryClusterView implements ClusterView {
     return this.#commands.state.all('bucket');
   }
 
+  changedBuckets(sinceVersion: number): Iterable<string> | null {
+    const changes = this.#commands.watchLog.since(sinceVersion);
+    return changes && (changes.get('bucket') ?? []);
+  }
+
   documents(): ReadonlyMap<string, string> {
     return new Map([...this.#commands.state.all('document')].map(([name, text]) => [name, text]));
   }

@@ -6,11 +6,9 @@ import {
   lifecycleOf,
   NO_PROGRESS,
 } from '@azimuth/bucket-rules';
-import { findScan } from '@azimuth/clients';
-import { mapLimited } from '@azimuth/common';
+import { findScans } from '@azimuth/clients';
 import type { BucketScan } from '@azimuth/records';
 
-import { PARALLEL_MAX } from '../cluster-access';
 import type { ViewedCluster } from './bucket-records';
 
 /** The lifecycle passes of a bucket that has rules. */
@@ -22,12 +20,13 @@ const MASS_EXPIRY_SHOWN_MS = 7 * DAY_MS;
 export async function collectLifecycle({ metadata, view }: ViewedCluster, nowMs: number) {
   const dayMs = dayMsOf(view.map().settings);
   const buckets = [...view.buckets()].filter((bucket) => lifecycleOf(bucket) !== null);
-  return mapLimited(buckets, PARALLEL_MAX, async ({ name, bucketId }) => {
-    const preview = await findScan(metadata, { bucketId, purpose: 'lifecycle-preview' });
+  const bucketIds = buckets.map(({ bucketId }) => bucketId);
+  const previews = await findScans(metadata, { bucketIds, purpose: 'lifecycle-preview' });
+  const passes = await findScans(metadata, { bucketIds, purpose: 'lifecycle' });
+  return buckets.map(({ name }, at) => {
+    const preview = previews[at];
     const isPreviewing = preview?.finishedMs === null;
-    const scan = isPreviewing
-      ? preview
-      : await findScan(metadata, { bucketId, purpose: 'lifecycle' });
+    const scan = (isPreviewing ? preview : passes[at]) ?? null;
     const previewed = preview?.result ?? NO_PROGRESS;
     const isRecent = nowMs - (preview?.finishedMs ?? 0) < MASS_EXPIRY_SHOWN_MS;
     return {

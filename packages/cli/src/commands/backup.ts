@@ -12,6 +12,7 @@ import {
 import type { AdminSession } from '../admin-session';
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
+import { exitAfterOutput } from '../exit';
 import { numberWhere, positive, TIME_LIMIT } from '../option-parsers';
 import {
   isIntact,
@@ -209,8 +210,7 @@ function addRestore(command: CliCommand): void {
       if (hasReplica) print(REPLICA_WARNING);
       const lines = yes ? await plan.run() : ['nothing was changed; to restore it, add --yes'];
       for (const line of lines) print(line);
-      // A connection to another machine would keep the process alive.
-      process.exit(yes ? 0 : 2);
+      await exitAfterOutput(yes ? 0 : 2);
     });
 }
 

@@ -37,6 +37,6 @@ export function jobsCommand(context: CliContext): CliCommand {
   command
     .command('resume <name>')
     .summary('end a pause')
-    .calls('ResumeJob', { text: (_, { name }) => `${name} is not paused` });
+    .calls('ResumeJob', { text: (_, { name }) => `${name} runs again` });
   return command.summary('list, pause and resume background work');
 }

@@ -8,6 +8,7 @@ import * as z from 'zod';
 
 import { AdminSession } from '../admin-session';
 import type { CliContext } from '../cli-context';
+import { exitAfterOutput } from '../exit';
 import { positive } from '../option-parsers';
 import { runRoleProcess } from '../role-process';
 
@@ -63,7 +64,7 @@ async function followRollout(context: CliContext, seconds: number): Promise<neve
     });
     if (text !== last) print(text);
     last = text;
-    if (isDone || clock.monotonicMs() >= deadlineMs) process.exit(isDone ? 0 : 2);
+    if (isDone || clock.monotonicMs() >= deadlineMs) return exitAfterOutput(isDone ? 0 : 2);
     await clock.sleep(POLL_MS);
   }
 }

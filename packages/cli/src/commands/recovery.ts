@@ -2,6 +2,7 @@ import { planRecovery } from '@azimuth/server';
 
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
+import { exitAfterOutput } from '../exit';
 import { renderRecoveryPlan, renderRecoveryReport } from '../output/recovery-text';
 import { ABOVE_EPOCH } from './backup';
 
@@ -33,8 +34,7 @@ export function addRecoverCommand(role: CliCommand): void {
     const plan = await planRecovery({ file, flags: { data, join }, env: context.env }, aboveEpoch);
     const end = yes ? await plan.confirm() : ['nothing has changed; to recover, add --yes'];
     await context.write(`${[...renderRecoveryPlan(plan), '', ...end].join('\n')}\n`);
-    // A connection attempt to a lost machine would keep the process alive.
-    process.exit(yes ? 0 : 2);
+    await exitAfterOutput(yes ? 0 : 2);
   });
 }
 

@@ -1,10 +1,11 @@
 import type { LifecycleStatus, PreviewLine } from '@azimuth/admin';
-import { lookUp } from '@azimuth/common';
+import { counted, lookUp } from '@azimuth/common';
 import type { LifecycleProgress } from '@azimuth/records';
 
 import { renderBytes, renderColumns } from './table';
 import type { Columns } from './table';
 
+const SHOWN_MAX = 10;
 const COLUMNS: Columns<LifecycleStatus> = {
   'LIFECYCLE OF': ({ bucket }) => bucket,
   PASS: ({ state }) => state,
@@ -21,10 +22,26 @@ const COLUMNS: Columns<LifecycleStatus> = {
 /** The lifecycle section of `azimuth status`; empty when no bucket has rules. */
 export function renderLifecycle(statuses: readonly LifecycleStatus[]): string[] {
   if (statuses.length === 0) return [];
+  const failedOf = ({ progress }: LifecycleStatus): number =>
+    lookUp(progress.actions, 'failed') ?? 0;
+  const worstFirst = statuses.toSorted(
+    (a, b) => failedOf(b) - failedOf(a) || b.lagSeconds - a.lagSeconds,
+  );
   const warnings = statuses.flatMap(({ bucket, massExpiry }) =>
     massExpiry === null ? [] : describeMassExpiry(bucket, massExpiry),
   );
-  return [...renderColumns(statuses, COLUMNS), ...warnings, ''];
+  return [
+    ...renderColumns(worstFirst.slice(0, SHOWN_MAX), COLUMNS),
+    ...renderRest(statuses, 'bucket'),
+    ...warnings.slice(0, SHOWN_MAX),
+    ...renderRest(warnings, 'warning'),
+    '',
+  ];
+}
+
+function renderRest({ length }: readonly unknown[], noun: string): string[] {
+  const hidden = counted(length - SHOWN_MAX, `more ${noun}`);
+  return length > SHOWN_MAX ? [`and ${hidden}; --json has all`] : [];
 }
 
 export function describeMassExpiry(

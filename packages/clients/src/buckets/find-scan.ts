@@ -1,13 +1,29 @@
+import { SCANS_PER_QUERY_MAX } from '@azimuth/records';
 import type { BucketScan, ScanPurpose } from '@azimuth/records';
 
 import type { CallOptions, MetadataClient } from '../metadata/metadata-client';
 
-/** The running or the last scan of a bucket for this purpose; null when there was none. */
-export function findScan<Purpose extends ScanPurpose>(
+/** The running or the last scan of each bucket for this purpose; null when there was none. */
+export async function findScans<Purpose extends ScanPurpose>(
   metadata: Pick<MetadataClient, 'queryRoot'>,
-  key: { readonly bucketId: string; readonly purpose: Purpose },
+  { bucketIds, purpose }: { readonly bucketIds: readonly string[]; readonly purpose: Purpose },
+  options?: CallOptions,
+): Promise<readonly (BucketScan<Purpose> | null)[]> {
+  const scans: (BucketScan | null)[] = [];
+  for (let from = 0; from < bucketIds.length; from += SCANS_PER_QUERY_MAX) {
+    const query = { bucketIds: bucketIds.slice(from, from + SCANS_PER_QUERY_MAX), purpose };
+    scans.push(...(await metadata.queryRoot('GetBucketScans', query, options)));
+  }
+  // The root group stores only results that fit their purpose.
+  return scans as (BucketScan<Purpose> | null)[];
+}
+
+/** As `findScans`, for one bucket. */
+export async function findScan<Purpose extends ScanPurpose>(
+  metadata: Pick<MetadataClient, 'queryRoot'>,
+  { bucketId, purpose }: { readonly bucketId: string; readonly purpose: Purpose },
   options?: CallOptions,
 ): Promise<BucketScan<Purpose> | null> {
-  // The root group stores only results that fit their purpose.
-  return metadata.queryRoot('GetBucketScan', key, options) as Promise<BucketScan<Purpose> | null>;
+  const [scan = null] = await findScans(metadata, { bucketIds: [bucketId], purpose }, options);
+  return scan;
 }

@@ -16,8 +16,13 @@ export interface ClusterView {
   bucket(name: string, signal?: AbortSignal): Promise<BucketRecord | null>;
   /** The bucket in the last answer. It asks nobody. */
   knownBucket(name: string): BucketRecord | null;
-  /** All buckets of the last answer. */
+  /** All buckets of the last answer. Copy them before an `await`. */
   buckets(): Iterable<BucketRecord>;
+  /**
+   * The names of the buckets that were made, changed or deleted after a version of the map. Null
+   * when that is not known: any bucket may have changed then.
+   */
+  changedBuckets(sinceVersion: number): Iterable<string> | null;
   /** The documents of the last answer, by name. A change replaces the map. See `Documents`. */
   documents(): ReadonlyMap<string, string>;
   /** The identities of the last answer. Empty unless the view was made `withIdentities`. */

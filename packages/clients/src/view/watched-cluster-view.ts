@@ -1,4 +1,12 @@
-import { backoffMs, hasCode, noQuorum, offAbort, onAbort, StoreError } from '@azimuth/common';
+import {
+  backoffMs,
+  hasCode,
+  noQuorum,
+  offAbort,
+  onAbort,
+  StoreError,
+  WatchLog,
+} from '@azimuth/common';
 import type { Clock, Logger, Random } from '@azimuth/common';
 import { intentKey } from '@azimuth/placement';
 import type { ClusterMap, Intent, StorageNodeEntry } from '@azimuth/placement';
@@ -49,7 +57,8 @@ export function createClusterView(options: ClusterViewOptions): ClosableClusterV
 export class WatchedClusterView implements ClosableClusterView {
   readonly #options: ClusterViewOptions;
   #map: ClusterMap | null = null;
-  #buckets: ReadonlyMap<string, BucketRecord> = new Map();
+  #buckets = new Map<string, BucketRecord>();
+  readonly #changes = new WatchLog();
   #identities = IdentityTable.of(0, []);
   #documents: ReadonlyMap<string, string> = new Map();
   /**
@@ -91,6 +100,11 @@ export class WatchedClusterView implements ClosableClusterView {
 
   buckets(): Iterable<BucketRecord> {
     return this.#buckets.values();
+  }
+
+  changedBuckets(sinceVersion: number): Iterable<string> | null {
+    const changes = this.#changes.since(sinceVersion);
+    return changes && (changes.get('bucket') ?? []);
   }
 
   documents(): ReadonlyMap<string, string> {
@@ -164,17 +178,26 @@ export class WatchedClusterView implements ClosableClusterView {
     if (result.kind === 'full') {
       this.#map = changedMap({ settings: result.map.settings }, result.map, result.version);
       this.#buckets = new Map(result.map.buckets.map((bucket) => [bucket.name, bucket]));
+      // The map of another history may have a version that a reader has seen already.
+      this.#changes.restart(Math.max(result.version, (before?.version ?? 0) + 1));
       this.#documents = new Map(result.map.documents);
       const { identityRevision, identities } = result.map;
       this.#identities = IdentityTable.of(identityRevision, identities);
     } else {
       this.#map = changedMap(this.map(), result.map, result.version);
       this.#documents = changeDocuments(this.#documents, result.map);
-      this.#buckets = changeBuckets(this.#buckets, result.map);
+      this.#changeBuckets(result.map, result.version);
       this.#identities = this.#identities.changed(result.map);
     }
     this.#forgiveRestarted(result.map.nodes, before);
     for (const finish of [...this.#waiting]) finish();
+  }
+
+  #changeBuckets({ buckets, removedBuckets }: ClusterMapDelta, version: number): void {
+    for (const name of removedBuckets) this.#buckets.delete(name);
+    for (const bucket of buckets) this.#buckets.set(bucket.name, bucket);
+    for (const name of [...removedBuckets, ...buckets.map((bucket) => bucket.name)])
+      this.#changes.add(version, 'bucket', name);
   }
 
   /**
@@ -230,12 +253,4 @@ function changeDocuments(
 ): ReadonlyMap<string, string> {
   if (documents.length + removedDocuments.length === 0) return before;
   return new Map([...before, ...documents].filter(([name]) => !removedDocuments.includes(name)));
-}
-
-function changeBuckets(
-  buckets: ReadonlyMap<string, BucketRecord>,
-  delta: ClusterMapDelta,
-): ReadonlyMap<string, BucketRecord> {
-  if (delta.buckets.length === 0 && delta.removedBuckets.length === 0) return buckets;
-  return changed(buckets, delta.buckets, ({ name }) => name, delta.removedBuckets);
 }

@@ -1,6 +1,5 @@
 import { replicationOf } from '@azimuth/bucket-rules';
 import { readEventLogs, readReplicationBacklog } from '@azimuth/clients';
-import type { ClusterView } from '@azimuth/clients';
 import { sumOf } from '@azimuth/common';
 import { REPLICATION_CONSUMER } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
@@ -12,10 +11,6 @@ type Backlog = Awaited<ReturnType<typeof readReplicationBacklog>>;
 
 /** Backlogs without pending or failed copies. They stay true until the bucket has a new event. */
 const settled = new WeakMap<BucketRecord, { readonly ends: string; readonly backlog: Backlog }>();
-
-export function replicatedBuckets(view: ClusterView): readonly BucketRecord[] {
-  return [...view.buckets()].filter((bucket) => replicationOf(bucket) !== null);
-}
 
 /** Asks only for the buckets with changes, so that idle ones cost almost nothing. */
 async function readBacklogs(context: CuratorContext, buckets: readonly BucketRecord[]) {

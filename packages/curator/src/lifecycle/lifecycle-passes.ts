@@ -6,6 +6,7 @@ import {
   midnightAfter,
 } from '@azimuth/bucket-rules';
 import { findScan } from '@azimuth/clients';
+import { getOrAdd } from '@azimuth/common';
 import { BucketSchedule, takeTurn } from '@azimuth/jobs';
 import type { Partition } from '@azimuth/jobs';
 import type { BucketRecord, LifecycleProgress, BucketScan } from '@azimuth/records';
@@ -21,6 +22,10 @@ const PAUSE_MS_MIN = 5_000;
 /** Passes beside the daily one take at most this share of the time. */
 const EXTRA_SHARE = 0.01;
 const RETRY_MS = 60_000;
+/** A retry waits for this share of the time since the first pass of the day was due. */
+const RETRY_SHARE = 0.25;
+/** The buckets of an account that get passes beside the daily one. */
+const TRIALS_MAX = 32;
 
 /**
  * Decides when the lifecycle scans of each bucket run. All their progress is in the root group.
@@ -28,11 +33,14 @@ const RETRY_MS = 60_000;
  * L1 New rules get a preview before their first action, so that a mass expiry is announced.
  * L2 A pass begins after the preview and after each midnight.
  * L3 While the rules are young, more passes follow at doubling intervals, for owners who try them
- *    out. A pass that left actions undone is repeated soon.
+ *    out. Only the newest rules of each account get them, so their cost has a bound.
+ * L4 A pass that left actions undone is repeated, at growing intervals.
  */
 export class LifecyclePasses {
   /** Only saves queries. */
   readonly #schedule: BucketSchedule;
+  /** By account. */
+  readonly #trials = new Map<string, Trials>();
 
   constructor({ lifecycle }: CuratorMetrics) {
     this.#schedule = new BucketSchedule(rulesDigest, (bucket) =>
@@ -49,14 +57,37 @@ export class LifecyclePasses {
       run: async (signal) => {
         const bucket = view.knownBucket(name);
         if (bucket === null) return;
-        this.#schedule.postpone(bucket, await advance({ ...context, signal }, bucket));
+        const trials = getOrAdd(this.#trials, bucket.owner, () => new Trials());
+        this.#schedule.postpone(bucket, await advance({ ...context, signal }, bucket, trials));
       },
     }));
   }
 }
 
+/** L3: the buckets of one account with the newest rules. */
+class Trials {
+  #newest: { readonly bucketId: string; readonly rulesMs: number; readonly fromMs: number }[] = [];
+
+  /**
+   * The time from which a bucket may get further passes; Infinity when newer rules have its place.
+   * A newcomer waits a moment, because a new curator has not seen all the newer rules yet.
+   */
+  fromMs(bucketId: string, rulesMs: number, nowMs: number): number {
+    const isOwn = (trial: { readonly bucketId: string }): boolean => trial.bucketId === bucketId;
+    const fromMs = this.#newest.find(isOwn)?.fromMs ?? nowMs + PAUSE_MS_MIN;
+    this.#newest = [...this.#newest.filter((each) => !isOwn(each)), { bucketId, rulesMs, fromMs }]
+      .sort((a, b) => a.rulesMs - b.rulesMs || a.bucketId.localeCompare(b.bucketId))
+      .slice(-TRIALS_MAX);
+    return this.#newest.some(isOwn) ? fromMs : Infinity;
+  }
+}
+
 /** Takes the next step for a bucket. Returns the time before which no other step is due. */
-async function advance(context: CuratorContext, bucket: BucketRecord): Promise<number> {
+async function advance(
+  context: CuratorContext,
+  bucket: BucketRecord,
+  trials: Trials,
+): Promise<number> {
   const { lagSeconds } = context.metrics.lifecycle;
   const dayMs = dayMsOf(context.view.map().settings);
   const nowMs = context.leaderNowMs();
@@ -69,7 +100,9 @@ async function advance(context: CuratorContext, bucket: BucketRecord): Promise<n
   const pass = await lastScan(context, bucket, 'lifecycle');
   if (pass !== null)
     lagSeconds.set({ bucket: bucket.name }, lifecycleLagSeconds(pass, nowMs, dayMs));
-  const dueMs = isFinishedFor(bucket, pass) ? nextPassMs(pass, preview, dayMs) : 0;
+  const rulesMs = preview.startedMs;
+  const trialFromMs = trials.fromMs(bucket.bucketId, rulesMs, nowMs);
+  const dueMs = isFinishedFor(bucket, pass) ? nextPassMs(pass, { rulesMs, trialFromMs, dayMs }) : 0;
   if (dueMs <= nowMs) await continueScan(context, bucket, 'lifecycle');
   return dueMs;
 }
@@ -116,17 +149,19 @@ function isFinishedFor(bucket: BucketRecord, scan: LifecycleScan | null): scan i
   return scan?.finishedMs != null && scan.result?.rules === rulesDigest(bucket);
 }
 
-/** L2, L3. */
+/** L2, L3, L4. */
 function nextPassMs(
   { startedMs, finishedMs, result }: FinishedScan,
-  preview: BucketScan,
-  dayMs: number,
+  { rulesMs, trialFromMs, dayMs }: Readonly<Record<'rulesMs' | 'trialFromMs' | 'dayMs', number>>,
 ): number {
   const { failed = 0, overtaken = 0 } = result.actions;
+  const midnightMs = midnightAfter(startedMs + 1, 0, dayMs);
   const tookMs = finishedMs - startedMs;
-  const pauseMs = Math.max(PAUSE_MS_MIN, finishedMs - preview.startedMs, tookMs / EXTRA_SHARE);
-  const retryMs = failed + overtaken > 0 ? Math.max(RETRY_MS, tookMs) : Infinity;
-  return Math.min(midnightAfter(startedMs + 1, 0, dayMs), finishedMs + Math.min(pauseMs, retryMs));
+  const pauseMs = Math.max(PAUSE_MS_MIN, finishedMs - rulesMs, tookMs / EXTRA_SHARE);
+  const lateMs = finishedMs - Math.max(rulesMs, midnightMs - dayMs);
+  const retryMs =
+    failed + overtaken > 0 ? Math.max(RETRY_MS, tookMs, RETRY_SHARE * lateMs) : Infinity;
+  return Math.min(midnightMs, Math.max(trialFromMs, finishedMs + pauseMs), finishedMs + retryMs);
 }
 
 function lastScan(
@@ -144,6 +179,7 @@ async function continueScan(
   purpose: LifecyclePurpose,
 ): Promise<void> {
   const args = { bucket: bucket.name, bucketId: bucket.bucketId, purpose };
-  const scan = await context.metadata.root('BeginBucketScan', args, { signal: context.signal });
+  const { metadata, throttle, signal } = context;
+  const scan = await throttle.run(() => metadata.root('BeginBucketScan', args, { signal }), signal);
   await takeTurn(context, scan as LifecycleScan, new LifecycleTurn(context, bucket));
 }

@@ -58,6 +58,8 @@ export const SCAN_RESULTS = {
   encrypt: encryption,
   rewrap: encryption,
 };
+export const SCAN_PURPOSES = Object.keys(SCAN_RESULTS) as ScanPurpose[];
+export const SCANS_PER_QUERY_MAX = 500;
 export const REPLICATION_SCANS = [
   'replication-pending',
   'replication-retry',

@@ -1,3 +1,4 @@
+import { WatchLog } from '@azimuth/common';
 import { serialOf } from '@azimuth/records';
 import type { Command, Epoch, History, RecoverArgs, RootCommandName } from '@azimuth/records';
 
@@ -16,7 +17,6 @@ import { RootState } from './root-state';
 import type { RootHandlers } from './root-state';
 import { beginScan, saveScan } from './scan-commands';
 import { TOPOLOGY_COMMANDS } from './topology-commands';
-import { WatchLog } from './watch-log';
 
 const HANDLERS: RootHandlers = {
   ...CLUSTER_COMMANDS,

@@ -1,4 +1,5 @@
 import { StoreError } from '@azimuth/common';
+import { SCANS_PER_QUERY_MAX } from '@azimuth/records';
 import type {
   BucketRecord,
   ClusterMapDelta,
@@ -34,7 +35,11 @@ const HANDLERS: Handlers = {
   ListLeases: (state, { prefix }) =>
     [...state.all('lease')].filter(({ name }) => name.startsWith(prefix)),
   GetRepair: (state) => state.get('repair', ''),
-  GetBucketScan: (state, args) => state.get('scan', scanName(args)),
+  GetBucketScans(state, { bucketIds, purpose }) {
+    if (bucketIds.length > SCANS_PER_QUERY_MAX)
+      throw new StoreError('INVALID_ARGUMENT', { limit: SCANS_PER_QUERY_MAX });
+    return bucketIds.map((bucketId) => state.get('scan', scanName({ bucketId, purpose })));
+  },
   ListBucketScans: listRunningScans,
 };
 
@@ -65,11 +70,9 @@ function listRunningScans(
   { limit, purposes }: Args<'ListBucketScans'>,
 ): Result<'ListBucketScans'> {
   const counts = new Map<string | undefined, number>();
-  return [...state.all('scan')]
-    .filter(
-      ({ finishedMs, purpose }) => finishedMs === null && purposes?.includes(purpose) !== false,
-    )
-    .sort((a, b) => a.revision - b.revision)
+  return state
+    .runningScans()
+    .filter(({ purpose }) => purposes?.includes(purpose) !== false)
     .filter(({ bucket }) => {
       const owner = state.get('bucket', bucket)?.owner;
       const count = (counts.get(owner) ?? 0) + 1;

@@ -1,4 +1,5 @@
 import { invalidArgument } from '@azimuth/common';
+import type { WatchLog } from '@azimuth/common';
 import type {
   ClusterMap,
   ClusterSettings,
@@ -25,7 +26,6 @@ import type { Counters } from '../counters';
 import type { CheckedStore } from '../engine/checked-store';
 import { bucketCharge, documentCharge, identityCharge, RootRoom } from './root-room';
 import type { Charge, DocumentRecord } from './root-room';
-import type { WatchLog } from './watch-log';
 
 /**
  * The kinds of root records and their types. A key is a letter and a name. Values are MessagePack.
@@ -102,6 +102,7 @@ export class RootState {
   readonly #mirror = Object.fromEntries(KINDS.map((kind) => [kind, new Map()])) as Mirror;
   /** Kinds whose records in memory are not sorted by name yet. */
   readonly #unordered = new Set<RootKind>(KINDS);
+  readonly #runningScans = new Set<BucketScan>();
   #map: ClusterMap | null = null;
 
   constructor(records: CheckedStore, counters: Counters, watchLog: WatchLog) {
@@ -137,6 +138,11 @@ export class RootState {
     if (!this.#mirror[kind].delete(name)) return;
     this.#records.delete(rootKey(kind, name));
     this.#changed(kind, name);
+  }
+
+  /** The scans that have not finished, oldest progress first. */
+  runningScans(): BucketScan[] {
+    return [...this.#runningScans].sort((a, b) => a.revision - b.revision);
   }
 
   /** Sorted by name. */
@@ -180,6 +186,7 @@ export class RootState {
     // In one step, so that nobody sees a part of the records.
     Object.assign(this.#mirror, Object.fromEntries(loaded));
     this.room.clear();
+    this.#runningScans.clear();
     for (const kind of KINDS) {
       this.#unordered.add(kind);
       for (const record of this.#mirror[kind].values()) this.#count(kind, record, 1);
@@ -211,6 +218,8 @@ export class RootState {
   #count<Kind extends RootKind>(kind: Kind, record: RootRecords[Kind] | null, sign: 1 | -1): void {
     const charge = record === null ? undefined : CHARGES[kind]?.(record);
     if (charge !== undefined) this.room.count(charge, sign);
+    const scan = kind === 'scan' ? (record as BucketScan | null) : null;
+    if (scan?.finishedMs === null) this.#runningScans[sign > 0 ? 'add' : 'delete'](scan);
   }
 
   #changed(kind: RootKind, name: string): void {

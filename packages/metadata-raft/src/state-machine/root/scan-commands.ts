@@ -1,5 +1,5 @@
 import { StoreError } from '@azimuth/common';
-import { REPLICATION_SCANS } from '@azimuth/records';
+import { REPLICATION_SCANS, SCAN_PURPOSES } from '@azimuth/records';
 import type { RootCommands, BucketScan } from '@azimuth/records';
 
 import type { CommandContext } from '../command-context';
@@ -64,6 +64,5 @@ export function saveScan(
 }
 
 export function removeScans(state: RootState, bucketId: string): void {
-  const scans = [...state.all('scan')].filter((scan) => scan.bucketId === bucketId);
-  for (const scan of scans) state.delete('scan', scanName(scan));
+  for (const purpose of SCAN_PURPOSES) state.delete('scan', scanName({ bucketId, purpose }));
 }

@@ -226,7 +226,8 @@ describe('root state machine', () => {
     const { version } = driver.watch(0);
     const scan = { bucketId: BUCKET_ID, purpose: 'usage' } as const;
     const { state } = driver.machine.commands;
-    const stored = () => queryRoot(state, 'GetBucketScan', scan);
+    const stored = () =>
+      queryRoot(state, 'GetBucketScans', { ...scan, bucketIds: [scan.bucketId] })[0];
     const running = () => queryRoot(state, 'ListBucketScans', { limit: 10 });
     const begin = (bucket = 'photos') => driver.run('BeginBucketScan', { ...scan, bucket });
     expect(await begin('other')).toMatchObject({ code: 'BUCKET_NOT_FOUND' });

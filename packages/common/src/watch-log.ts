@@ -10,7 +10,7 @@ interface Change {
 }
 
 /**
- * Remembers which root records changed recently, and at which index. It stores only the names of
+ * Remembers which records changed recently, and at which index. It stores only the names of
  * the records. Their content is read when a delta is made, so one delta brings a watcher up to
  * date.
  */
