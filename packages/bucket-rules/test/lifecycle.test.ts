@@ -16,8 +16,8 @@ function dueFor(rule: Partial<LifecycleRule>, heads: readonly object[], isKeyCom
     isLatest: at === 0,
     head: makeHead(more),
   }));
-  return new LifecyclePlanner(makeBucket({ lifecycle: { rules } }), DAY)
-    .plan({ versions, isKeyComplete }, 10 * DAY)
+  const planner = new LifecyclePlanner(makeBucket({ lifecycle: { rules } }), DAY);
+  return [...planner.plan({ versions, isKeyComplete }, 10 * DAY)]
     .map(({ actions }) => dueAction(actions, 10 * DAY)?.effect.kind ?? '-')
     .join(' ');
 }
@@ -76,4 +76,18 @@ it.each([
   ['DEEP_ARCHIVE', 'DEEP_ARCHIVE', false],
 ])('L-13: %s may become %s: %s', (storageClass, to, isAllowed) => {
   expect(mayTransition({ storageClass }, to)).toBe(isAllowed);
+});
+
+it('of a thousand rules, a version keeps only the earliest action of each kind', () => {
+  const rules = Array.from({ length: 1_000 }, (_, at) => {
+    const current = [{ days: 2_000 - at }, { days: 1 + at, storageClass: 'GLACIER' }];
+    return { id: `${at}`, isEnabled: true, filter: {}, current, noncurrent: [] };
+  });
+  const versions = [{ key: 'k', isLatest: true, head: makeHead({}) }];
+  const planner = new LifecyclePlanner(makeBucket({ lifecycle: { rules } }), DAY);
+  const [planned] = planner.plan({ versions, isKeyComplete: true }, 0);
+  expect(planned!.actions.map(({ rule, effect }) => `${effect.kind} by ${rule}`)).toEqual([
+    'add-marker by 999',
+    'transition by 0',
+  ]);
 });

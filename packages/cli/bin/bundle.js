@@ -13,6 +13,10 @@ const BYTECODE = `${BUNDLE}.bytecode`;
 
 /** With `keepsBytecode`, stores the bytecode of all that has run when the process ends. */
 exports.runBundle = function runBundle({ keepsBytecode = false } = {}) {
+  if (!existsSync(BUNDLE)) {
+    process.stderr.write('azimuth: the program is not built; run `npm ci && npm run build`\n');
+    process.exit(1);
+  }
   const cachedData = existsSync(BYTECODE) ? readFileSync(BYTECODE) : undefined;
   // The program begins in line 2, so the wrapper moves nothing that the source map knows.
   const source = readFileSync(BUNDLE, 'utf8').replace(/^#!.*/, '');

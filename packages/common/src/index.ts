@@ -81,6 +81,7 @@ export { makeSetAside, SET_ASIDE } from './files/set-aside';
 export { startService } from './process/start-service';
 export type { OnClose } from './process/start-service';
 export { listenOn, portOf } from './process/listen';
+export { TimeSlicer } from './limits/time-slicer';
 export { Throttle } from './limits/throttle';
 export { addTo, countEach, getOrAdd, groupBy, inBatches, lowerBound, sumOf } from './collections';
 export { firstBytes } from './byte-source';

@@ -41,6 +41,7 @@ const RETRY_DELAY_MS = 5_000;
 const FINDING_AGAIN_MS = 10 * 60_000;
 /** Scans of one job at a time. */
 const SCAN_SLOTS = 4;
+const SCAN_TRANQUILITY = 5;
 /** Lifecycle and encryption have slots of their own, because they move bytes. */
 export const REQUESTED_SCANS = {
   usage: USAGE_SCAN,
@@ -68,6 +69,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     name,
     intervalMs,
     slots: SCAN_SLOTS,
+    tranquility: SCAN_TRANQUILITY,
     partitions: (signal) => list(contextOf(signal)),
   });
   const repairs = new RetrySchedule(clock, RETRY_DELAY_MS);

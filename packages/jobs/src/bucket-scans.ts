@@ -96,5 +96,5 @@ export async function takeTurn<Purpose extends ScanPurpose, Context extends Scan
     throw new StoreError('UNAVAILABLE', { reason: 'the index groups have changed' });
   }
   const progress = { bucketId, purpose, revision, afterKey, result, isFinished };
-  await throttle.run(() => metadata.root('SaveBucketScan', progress, { signal }), signal);
+  await metadata.root('SaveBucketScan', progress, { signal });
 }

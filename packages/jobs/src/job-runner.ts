@@ -16,6 +16,7 @@ import { isPaused } from './paused-jobs';
 const RETRY_MS = 5_000;
 /** A timer that fires a little early must not run a job twice on one beat. */
 const TIMER_SLACK_MS = 5;
+const REST_MS_MAX = 500;
 const CHANGE_WAIT_MS = 60_000;
 
 /** What a process gives its jobs. */
@@ -184,16 +185,21 @@ class JobLoop {
     const busy = new Set(this.#partitions.keys());
     const due = await job.partitions(signal);
     signal.throwIfAborted();
-    for (const each of due) if (!busy.has(each.id) && isOurs(each.id)) this.#begin(each);
+    for (const each of due) if (!busy.has(each.id) && isOurs(each.id)) this.#begin(job, each);
   }
 
-  #begin(partition: Partition): void {
+  #begin({ slots, tranquility = 0 }: PartitionedJob, partition: Partition): void {
+    const { clock } = this.#host;
     const { id, account } = partition;
     const abort = new AbortController();
     const { signal } = abort;
     const gauge = this.#host.jobMetrics?.partitions.labels(this.job.name);
     const ended = this.#slots.acquire(account).then(async (release) => {
+      const startMs = clock.monotonicMs();
       await this.#attempt({ partition: id }, signal, () => partition.run(signal));
+      const restMs = Math.min(tranquility * (clock.monotonicMs() - startMs), REST_MS_MAX);
+      if (restMs > 0 && this.#partitions.size > slots)
+        await clock.sleep(restMs, signal).catch(() => null);
       cancel(abort);
       this.#partitions.delete(id);
       gauge?.dec();

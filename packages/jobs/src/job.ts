@@ -32,6 +32,11 @@ export interface Partition {
 export interface PartitionedJob extends Schedule {
   /** The budget: how many partitions run at a time. One account gets half of them. */
   readonly slots: number;
+  /**
+   * While partitions wait, a slot rests after each one, for this multiple of its duration, but for
+   * half a second at most. So thousands of small ones take only a part of a core. Default: 0.
+   */
+  readonly tranquility?: number;
   /** For a job that several processes share. Without it, this process runs all partitions. */
   readonly owner?: { owns(partitionId: string): boolean };
   partitions(signal: AbortSignal): Promise<readonly Partition[]> | readonly Partition[];

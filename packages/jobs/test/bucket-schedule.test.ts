@@ -49,7 +49,10 @@ it('looks only at the buckets that have changed, or whose time has come', async 
   const { view, createBucket, enable } = await begin();
   for (const name of ['aaa', 'bbb', 'ccc']) await createBucket(name);
   const seen = new Set<string>();
-  const schedule = new BucketSchedule(({ name, versioning }) => seen.add(name) && versioning);
+  const schedule = new BucketSchedule(({ name, versioning }) => {
+    seen.add(name);
+    return versioning;
+  });
   for (const bucket of schedule.due(view, 0))
     schedule.postpone(bucket, bucket.name === 'aaa' ? 100 : Infinity);
   seen.clear();

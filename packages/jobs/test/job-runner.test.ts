@@ -118,6 +118,13 @@ it('J1: a partition that is listed again and again runs once at a time', async (
   expect(events).toEqual(['a at 0', 'a at 300']);
 });
 
+it('a slot rests between its partitions only while others wait', async () => {
+  const due = ['a', 'b', 'c'].map((id) => partition(id, 10));
+  start({ name: 'j', intervalMs: 1_000, slots: 1, tranquility: 4, partitions: () => due });
+  await at.clock.runUntil(500);
+  expect(events).toEqual(['a at 0', 'b at 50', 'c at 100']);
+});
+
 it('partitions of one account that never end leave slots for the others', async () => {
   const due = ['a1', 'a2', 'a3', 'a4', 'a5'].map((id) => partition(id));
   start({ name: 'j', intervalMs: 100, slots: 4, partitions: () => due });

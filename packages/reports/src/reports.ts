@@ -25,6 +25,7 @@ const DISPATCH_MS = 200;
 const SWEEP_MS = 30_000;
 /** Inventories at a time. Each holds a file in memory, and a scan in each index group. */
 const INVENTORY_SLOTS = 4;
+const INVENTORY_TRANQUILITY = 10;
 const FAILURE_PAUSE_MS = 10_000;
 /** The lease outlasts the last configuration, so that the sweeps clean up after it. */
 const AFTER_WORK_MS = 3 * SWEEP_MS;
@@ -182,6 +183,7 @@ export class Reports {
         name: 'inventories',
         intervalMs: BEAT_MS,
         slots: INVENTORY_SLOTS,
+        tranquility: INVENTORY_TRANQUILITY,
         partitions: () => inventories.due(),
       },
     ];

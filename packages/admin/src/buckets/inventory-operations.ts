@@ -1,5 +1,6 @@
 /** Bucket owners configure inventories through S3. */
 import { invalidArgument } from '@azimuth/common';
+import { isPaused } from '@azimuth/jobs';
 import { inventoriesOf, lastRunOf, requestInventory } from '@azimuth/reports';
 
 import { reads, text, writes } from '../operation';
@@ -18,6 +19,8 @@ export const INVENTORY_OPERATIONS = {
   RunInventory: writes({ bucket: text, id: text }, async (call, { bucket: name, id }) => {
     const { metadata, view, signal } = call;
     for (let isRequested = false; ; isRequested = true) {
+      if (isPaused(view, 'inventories', call.clock.wallMs()))
+        throw invalidArgument('inventories are paused', 'run `azimuth jobs resume inventories`');
       const bucket = await metadata.queryRoot('GetBucket', { name }, { signal });
       const inventory =
         bucket && inventoriesOf(bucket).find((each) => each.id === id && each.isEnabled);

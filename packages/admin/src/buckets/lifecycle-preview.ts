@@ -10,6 +10,7 @@ import {
 } from '@azimuth/bucket-rules';
 import type { PlannedVersion } from '@azimuth/bucket-rules';
 import { indexGroupsOf, scanUploads } from '@azimuth/clients';
+import { TimeSlicer } from '@azimuth/common';
 import type { BucketRecord, LifecycleProgress } from '@azimuth/records';
 
 import type { Call } from '../operation';
@@ -42,15 +43,16 @@ export async function previewLifecycle(
   const bucket = input.withDisabled ? withAllRules(stored) : stored;
   const dayMs = dayMsOf(map.settings);
   const planner = new LifecyclePlanner(bucket, dayMs);
+  const slicer = new TimeSlicer(call.clock);
   let progress = NO_PROGRESS;
   for await (const page of versionPages(call, bucket)) {
-    const planned = planner.plan(page, nowMs);
+    const planned = await slicer.collect(planner.plan(page, nowMs));
     progress = addToProgress(progress, planned, nowMs);
     await report(planned.flatMap((version) => [...linesOf(version, nowMs)]));
   }
   const scan = { indexGroups: indexGroupsOf(map), bucketId: bucket.bucketId };
   for await (const { upload } of scanUploads(metadata, scan)) {
-    const abort = abortDateOf(bucket, upload, dayMs);
+    const abort = await slicer.run(() => abortDateOf(bucket, upload, dayMs));
     if (abort === null) continue;
     const { key, uploadId: id } = upload;
     await report([

@@ -59,8 +59,11 @@ export class LifecyclePlanner {
     this.#tierRules = tierRulesOf(bucket);
   }
 
-  /** Takes the next page of a scan: keys ascending, the versions of a key newest first. */
-  plan(
+  /**
+   * Takes the next page of a scan: keys ascending, the versions of a key newest first. It plans a
+   * version only when it is asked for it, because that may take milliseconds; see `TimeSlicer`.
+   */
+  *plan(
     {
       versions,
       isKeyComplete,
@@ -69,8 +72,8 @@ export class LifecyclePlanner {
       readonly isKeyComplete: boolean;
     },
     nowMs: number,
-  ): readonly PlannedVersion[] {
-    return versions.map((entry, index) => {
+  ): Generator<PlannedVersion> {
+    for (const [index, entry] of versions.entries()) {
       const head = required(entry.head, 'head of a listed version');
       const next = versions[index + 1];
       const isOldest = next === undefined ? isKeyComplete : next.key !== head.key;
@@ -82,17 +85,18 @@ export class LifecyclePlanner {
       }
       this.#newer = entry.isLatest ? 0 : this.#newer + 1;
       this.#successorMs = head.lastModifiedMs;
-      const possible = actions
-        .filter((action) => isPossible(action, head, actions))
-        .map((action) => delayed(action, head));
-      if (!awaitsCopy(head, abandonedCopies(this.#bucket, head)))
-        return { head, actions: possible };
-      return {
-        head,
-        actions: possible.map((action) => ({ ...action, dueMs: Infinity })),
-        waitsFromMs: Math.min(...possible.map(({ dueMs }) => dueMs)),
-      };
-    });
+      yield this.#finish(head, actions);
+    }
+  }
+
+  #finish(head: VersionHead, all: readonly LifecycleAction[]): PlannedVersion {
+    const actions = earliestOfEach(possibleOf(all, head)).map((action) => delayed(action, head));
+    if (!awaitsCopy(head, abandonedCopies(this.#bucket, head))) return { head, actions };
+    return {
+      head,
+      actions: actions.map((action) => ({ ...action, dueMs: Infinity })),
+      waitsFromMs: Math.min(...actions.map(({ dueMs }) => dueMs)),
+    };
   }
 
   /** L-15. */
@@ -234,21 +238,34 @@ function transitionOf({ storageClass }: LifecycleStep): LifecycleEffect | null {
 }
 
 /** L-13. Also, a transition that has lost against the present class does not come back (L-14). */
-function isPossible(
-  action: LifecycleAction,
-  head: VersionHead,
-  all: readonly LifecycleAction[],
-): boolean {
-  const { rule, effect, dueMs } = action;
-  if (effect.kind !== 'transition' || rule === NO_RULE) return true;
-  if (head.isDeleteMarker || !mayTransition(head, effect.storageClass)) return false;
-  return !all.some(
-    (other) =>
-      other.effect.kind === 'transition' &&
-      other.effect.storageClass === head.storageClass &&
-      other.dueMs >= dueMs &&
-      rankOf(other) > rankOf(action),
+function possibleOf(all: readonly LifecycleAction[], head: VersionHead): LifecycleAction[] {
+  const isByRule = ({ rule }: LifecycleAction): boolean => rule !== NO_RULE;
+  const winners = all.filter(
+    (each) =>
+      isByRule(each) &&
+      each.effect.kind === 'transition' &&
+      each.effect.storageClass === head.storageClass,
   );
+  const [winner] = winners;
+  const wonMs = winners.reduce((latest, { dueMs }) => Math.max(latest, dueMs), -Infinity);
+  return all.filter((action) => {
+    const { effect, dueMs } = action;
+    if (effect.kind !== 'transition' || !isByRule(action)) return true;
+    if (head.isDeleteMarker || !mayTransition(head, effect.storageClass)) return false;
+    return winner === undefined || dueMs > wonMs || rankOf(winner) <= rankOf(action);
+  });
+}
+
+/** A rank stands for an effect, and of a thousand rules with one effect only the first acts. */
+function earliestOfEach(actions: readonly LifecycleAction[]): readonly LifecycleAction[] {
+  if (actions.length < 2) return actions;
+  const byRank = new Map<number, LifecycleAction>();
+  for (const action of actions) {
+    const rank = rankOf(action);
+    if (action.dueMs < (byRank.get(rank)?.dueMs ?? Infinity) || !byRank.has(rank))
+      byRank.set(rank, action);
+  }
+  return [...byRank.values()];
 }
 
 /** O-24. */

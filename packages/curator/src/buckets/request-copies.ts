@@ -1,6 +1,6 @@
 import { matchingRules, replicationOf } from '@azimuth/bucket-rules';
 import type { VersionPage } from '@azimuth/clients';
-import { groupBy, hasCode, lookUp, mapLimited, required } from '@azimuth/common';
+import { groupBy, hasCode, lookUp, mapLimited, required, TimeSlicer } from '@azimuth/common';
 import type { ScanJob } from '@azimuth/jobs';
 import { indexGroupOfKey, REPLICATION_CONSUMER } from '@azimuth/records';
 import type {
@@ -72,7 +72,9 @@ async function requestCopies(
   scan: BucketScan<ReplicationPurpose>,
 ): Promise<CopyRequests> {
   const bucket = await bucketOf(context, scan);
-  const job = { context, bucket, choose: CHOICES[scan.purpose] };
+  const slicer = new TimeSlicer(context.clock, context.signal);
+  const choose = (head: VersionHead) => slicer.run(() => CHOICES[scan.purpose](bucket, head));
+  const job = { context, bucket, choose };
   // A key with several pages gets its turn at its last page, when its oldest version is known.
   const byKey = groupBy(page.versions, ({ key }) => key);
   if (!page.isKeyComplete) byKey.delete(page.versions.at(-1)?.key ?? '');
@@ -89,7 +91,7 @@ function add(a: CopyRequests, b: CopyRequests): CopyRequests {
 interface Job {
   readonly context: CuratorContext;
   readonly bucket: BucketRecord;
-  readonly choose: (typeof CHOICES)[ReplicationPurpose];
+  readonly choose: (head: VersionHead) => Promise<CopyStates>;
 }
 
 /** @param versions those of the key in one page, newest first */
@@ -117,7 +119,7 @@ async function requestForVersions(
   const sum = { versions: 0, bytes: 0 };
   for (const version of [...newestFirst].reverse()) {
     const head = required(version.head, 'head');
-    const states = choose(bucket, head);
+    const states = await choose(head);
     if (states.length === 0 || !(await requestCopy(context, bucket, head, states))) continue;
     sum.versions += 1;
     sum.bytes += head.sizeBytes;

@@ -179,7 +179,6 @@ async function continueScan(
   purpose: LifecyclePurpose,
 ): Promise<void> {
   const args = { bucket: bucket.name, bucketId: bucket.bucketId, purpose };
-  const { metadata, throttle, signal } = context;
-  const scan = await throttle.run(() => metadata.root('BeginBucketScan', args, { signal }), signal);
+  const scan = await context.metadata.root('BeginBucketScan', args, { signal: context.signal });
   await takeTurn(context, scan as LifecycleScan, new LifecycleTurn(context, bucket));
 }

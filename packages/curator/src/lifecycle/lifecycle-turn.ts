@@ -15,7 +15,7 @@ import {
 } from '@azimuth/bucket-rules';
 import type { LifecycleAction, PlannedVersion } from '@azimuth/bucket-rules';
 import { scanUploads, WATCH_AGE_MAX_MS } from '@azimuth/clients';
-import { hasCode, lookUp, mapLimited, StoreError } from '@azimuth/common';
+import { hasCode, lookUp, mapLimited, StoreError, TimeSlicer } from '@azimuth/common';
 import type { ScanJob } from '@azimuth/jobs';
 import { indexGroupOfKey } from '@azimuth/records';
 import type { BucketRecord, VersionHead } from '@azimuth/records';
@@ -52,12 +52,14 @@ export class LifecycleTurn implements LifecycleJob {
   readonly #bucket: BucketRecord;
   readonly #dayMs: number;
   readonly #planner: LifecyclePlanner;
+  readonly #slicer: TimeSlicer;
 
   constructor(context: CuratorContext, bucket: BucketRecord) {
     this.#context = context;
     this.#bucket = bucket;
     this.#dayMs = dayMsOf(context.view.map().settings);
     this.#planner = new LifecyclePlanner(bucket, this.#dayMs);
+    this.#slicer = new TimeSlicer(context.clock, context.signal);
   }
 
   /** L-18: false as soon as somebody has changed the rules, or we cannot know. */
@@ -74,7 +76,7 @@ export class LifecycleTurn implements LifecycleJob {
   readonly add: LifecycleJob['add'] = async (result, page, context, { purpose, startedMs }) => {
     // The pass of a day must see that day, also when our last news of the leader's time is older.
     const nowMs = Math.max(context.leaderNowMs(), startedMs);
-    const planned = this.#planner.plan(page, nowMs);
+    const planned = await this.#slicer.collect(this.#planner.plan(page, nowMs));
     const progress = addToProgress(result ?? NO_PROGRESS, planned, nowMs);
     const actions = { ...progress.actions };
     const count = (outcome: string): void => {
@@ -139,7 +141,8 @@ export class LifecycleTurn implements LifecycleJob {
     const { bucketId } = this.#bucket;
     const scan = { indexGroups: indexGroups(this.#context), bucketId };
     for await (const { group, upload } of scanUploads(metadata, scan, { signal })) {
-      if ((abortDateOf(this.#bucket, upload, this.#dayMs)?.dueMs ?? Infinity) > nowMs) continue;
+      const date = await this.#slicer.run(() => abortDateOf(this.#bucket, upload, this.#dayMs));
+      if ((date?.dueMs ?? Infinity) > nowMs) continue;
       const { key, uploadId } = upload;
       const abort = () =>
         metadata.index(group, 'AbortUpload', { bucketId, key, uploadId }, { signal });

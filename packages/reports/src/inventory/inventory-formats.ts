@@ -1,15 +1,16 @@
 import { buffer } from 'node:stream/consumers';
 import { createGzip } from 'node:zlib';
 
-import { required } from '@azimuth/common';
-import type { ListVersionEntry } from '@azimuth/records';
-
 import { encodeKey } from '@azimuth/messages';
+
 import type { Cell, Column } from './inventory-columns';
+
+/** One cell for each column. */
+export type Row = readonly Cell[];
 
 /** One data file while it is written. */
 export interface DataFile {
-  add(versions: readonly ListVersionEntry[]): Promise<void> | void;
+  add(rows: readonly Row[]): Promise<void> | void;
   /** At least the memory that the file takes. */
   sizeBytes(): number;
   finish(): Promise<Uint8Array>;
@@ -24,10 +25,8 @@ export interface InventoryFormat {
 
 /** I-4. No cell can have a quote or a line break, because keys are URL-encoded. */
 export function csvFormat(columns: readonly Column[]): InventoryFormat {
-  const lineOf = ({ head, isLatest }: ListVersionEntry): string => {
-    const version = required(head, 'head');
-    return `"${columns.map((column) => csvCell(column, column.read(version, isLatest))).join('","')}"\n`;
-  };
+  const lineOf = (row: Row): string =>
+    `"${columns.map((column, at) => csvCell(column, row[at])).join('","')}"\n`;
   return {
     extension: 'csv.gz',
     schema: columns.map(({ name }) => name).join(', '),
@@ -35,8 +34,8 @@ export function csvFormat(columns: readonly Column[]): InventoryFormat {
       const gzip = createGzip({ level: 1, chunkSize: 256 * 1024 });
       const content = buffer(gzip);
       return {
-        add: (versions) =>
-          new Promise((resolve) => gzip.write(versions.map(lineOf).join(''), () => resolve())),
+        add: (rows) =>
+          new Promise((resolve) => gzip.write(rows.map(lineOf).join(''), () => resolve())),
         sizeBytes: () => gzip.bytesWritten,
         finish() {
           gzip.end();
@@ -97,15 +96,15 @@ export async function parquetFormat(columns: readonly Column[]): Promise<Invento
       const writer = new ByteWriter();
       const file = new ParquetWriter({ writer, schema, statistics: false });
       return {
-        add(versions) {
-          const columnData = named.map(({ name, read }) => ({
+        add(rows) {
+          const columnData = named.map(({ name }, at) => ({
             name,
-            data: versions.map(({ head, isLatest }) => {
-              const cell = read(required(head, 'head'), isLatest) ?? null;
+            data: rows.map((row) => {
+              const cell = row[at] ?? null;
               return typeof cell === 'number' ? BigInt(cell) : cell;
             }),
           }));
-          return file.write({ columnData, rowGroupSize: versions.length });
+          return file.write({ columnData, rowGroupSize: rows.length });
         },
         sizeBytes: () => writer.offset,
         async finish() {

@@ -42,7 +42,7 @@ function inventoryDueMs(inventory: Inventory, dayMs: number): number {
   if (run?.stamp !== stampOf(inventory)) return 0;
   const { written, failure } = run;
   if (failure !== undefined)
-    return failure.atMs + Math.min(RETRY_MS.first * 2 ** (failure.count - 1), RETRY_MS.max);
+    return failure.atMs + Math.min(RETRY_MS.first * 4 ** (failure.count - 1), RETRY_MS.max);
   const days = inventory.isWeekly ? 7 : 1;
   const period = Math.floor(((written?.startedMs ?? 0) / dayMs + DAYS_SINCE_SUNDAY) / days);
   return ((period + 1) * days - DAYS_SINCE_SUNDAY) * dayMs;

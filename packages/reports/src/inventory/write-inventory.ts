@@ -2,15 +2,15 @@ import { createHash } from 'node:crypto';
 
 import { dayMsOf } from '@azimuth/bucket-rules';
 import { scanSnapshot } from '@azimuth/clients';
-import { formatUuid } from '@azimuth/common';
-import type { ListVersionEntry } from '@azimuth/records';
+import { formatUuid, required, TimeSlicer } from '@azimuth/common';
 
 import { authorizeDelivery, deliver } from '../delivery';
 import type { DeliveryContext } from '../delivery';
 import type { Inventory } from './inventory';
 import { columnsOf } from './inventory-columns';
+import type { Column } from './inventory-columns';
 import { csvFormat, parquetFormat } from './inventory-formats';
-import type { DataFile, InventoryFormat } from './inventory-formats';
+import type { DataFile, InventoryFormat, Row } from './inventory-formats';
 
 const FILE_BYTES = 32 * 1024 * 1024;
 /** Requests of clients wait while a batch is encoded. */
@@ -53,7 +53,8 @@ export async function writeInventory(
   const startedMs = clock.wallMs();
   const files = [];
   let rows = 0;
-  for await (const file of dataFiles(batchesOf(inventory, context, signal), format, fileBytes)) {
+  const batches = batchesOf(inventory, columns, context, signal);
+  for await (const file of dataFiles(batches, format, fileBytes)) {
     files.push(await put(`data/${formatUuid(random.bytes(16))}.${format.extension}`, file.content));
     rows += file.rows;
   }
@@ -82,22 +83,27 @@ export async function writeInventory(
 
 async function* batchesOf(
   { delivery, prefix, hasAllVersions }: Inventory,
+  columns: readonly Column[],
   context: DeliveryContext,
   signal: AbortSignal,
-): AsyncGenerator<readonly ListVersionEntry[]> {
+): AsyncGenerator<readonly Row[]> {
   const { bucketId } = delivery.source;
-  const batch: ListVersionEntry[] = [];
+  const batch: Row[] = [];
+  // The date of an expiration may take a thousand rules.
+  const slicer = new TimeSlicer(context.clock, signal);
   for await (const { versions } of scanSnapshot(context, { bucketId, prefix }, signal)) {
-    batch.push(
-      ...versions.filter((each) => hasAllVersions || (each.isLatest && !each.isDeleteMarker)),
-    );
+    for (const { head, isLatest, isDeleteMarker } of versions) {
+      if (!hasAllVersions && (!isLatest || isDeleteMarker)) continue;
+      const version = required(head, 'head');
+      batch.push(await slicer.run(() => columns.map(({ read }) => read(version, isLatest))));
+    }
     while (batch.length >= BATCH_ROWS) yield batch.splice(0, BATCH_ROWS);
   }
   if (batch.length > 0) yield batch;
 }
 
 async function* dataFiles(
-  batches: AsyncIterable<readonly ListVersionEntry[]>,
+  batches: AsyncIterable<readonly Row[]>,
   format: InventoryFormat,
   fileBytes: number,
 ): AsyncGenerator<{ readonly content: Uint8Array; readonly rows: number }> {

@@ -1,0 +1,24 @@
+import { TimeSlicer } from '../src/limits/time-slicer';
+
+it('never holds the thread for more than a slice and a step, also with callers side by side', async () => {
+  let [nowMs, heldMs, longestMs, restedMs] = [0, 0, 0, 0];
+  const slicer = new TimeSlicer({
+    wallMs: () => nowMs,
+    monotonicMs: () => nowMs,
+    schedule: () => () => undefined,
+    async sleep(delayMs) {
+      await new Promise(setImmediate);
+      [nowMs, heldMs, restedMs] = [nowMs + delayMs, 0, restedMs + delayMs];
+    },
+  });
+  function* costly(): Generator<number> {
+    for (let item = 0; item < 50; item += 1) {
+      [nowMs, heldMs] = [nowMs + 3, heldMs + 3];
+      longestMs = Math.max(longestMs, heldMs);
+      yield item;
+    }
+  }
+  const results = await Promise.all([slicer.collect(costly()), slicer.collect(costly())]);
+  expect(results.map(({ length }) => length)).toEqual([50, 50]);
+  expect([longestMs, restedMs]).toEqual([6, 600]);
+});
