@@ -138,6 +138,10 @@ module.exports = defineConfig(
     },
   },
   {
+    files: ['packages/console/app/**'],
+    languageOptions: { parserOptions: { project: ['./packages/console/app/tsconfig.json'] } },
+  },
+  {
     files: ['packages/*/test/**', 'test/**', 'scripts/**'],
     rules: {
       '@typescript-eslint/no-non-null-assertion': 'off',

@@ -20,6 +20,7 @@ module.exports = {
     project('integration', ['test/{integration,conformance}/**/*.test.ts']),
     project('chaos', ['test/chaos/*.test.ts']),
     project('chaos-long', ['test/chaos/long/*.test.ts']),
+    project('console', ['test/console/*.test.ts']),
     project('services', ['test/services/*.test.ts']),
   ],
   testSequencer: require.resolve('./test/jest/sequencer.js'),

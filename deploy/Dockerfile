@@ -17,7 +17,7 @@ RUN ln -s /opt/azimuth/packages/cli/bin/azimuth.js /usr/local/bin/azimuth \
 ENV AZIMUTH_DATA=/data/azimuth
 USER 10001:10001
 WORKDIR /opt/azimuth
-EXPOSE 9000 9004
+EXPOSE 9000 9004 9005
 # A core dump would contain keys and plaintext, and Kubernetes has no setting for this limit.
 ENTRYPOINT ["prlimit", "--core=0", "azimuth"]
 CMD ["server"]

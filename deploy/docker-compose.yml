@@ -1,4 +1,5 @@
-# Three zones on one machine, with S3 at the ports 9000, 9010 and 9020. In this directory:
+# Three zones on one machine, with S3 at the ports 9000, 9010 and 9020, and the console at 9005,
+# 9015 and 9025. In this directory:
 #
 #   echo "AZIMUTH_CLUSTER_SECRET=$(openssl rand -hex 32)" > .env      (once; keep this file)
 #   docker compose up --detach --wait
@@ -26,17 +27,17 @@ services:
   zone-a:
     <<: *server
     command: server --zone a --host zone-a
-    ports: ['127.0.0.1:9000:9000']
+    ports: ['127.0.0.1:9000:9000', '127.0.0.1:9005:9005']
     volumes: ['zone-a:/data']
   zone-b:
     <<: *server
     command: server --zone b --host zone-b
-    ports: ['127.0.0.1:9010:9000']
+    ports: ['127.0.0.1:9010:9000', '127.0.0.1:9015:9005']
     volumes: ['zone-b:/data']
   zone-c:
     <<: *server
     command: server --zone c --host zone-c
-    ports: ['127.0.0.1:9020:9000']
+    ports: ['127.0.0.1:9020:9000', '127.0.0.1:9025:9005']
     volumes: ['zone-c:/data']
 
 volumes: { zone-a: {}, zone-b: {}, zone-c: {} }

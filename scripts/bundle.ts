@@ -3,8 +3,9 @@
  * files, and in one scope a call between packages needs no getter.
  */
 import { execFileSync } from 'node:child_process';
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 
 import { buildSync } from 'esbuild';
 
@@ -12,6 +13,8 @@ import { buildSync } from 'esbuild';
 const NATIVE = ['@node-rs/crc32', 'level', 'koffi', 'msgpackr-extract'];
 /** Most servers never load these, so they should not parse them either. */
 const RARELY_USED = [
+  '@aws-sdk/*',
+  '@smithy/*',
   '@nats-io/*',
   '@platformatic/kafka',
   '@redis/client',
@@ -46,4 +49,20 @@ buildSync({
   sourcemap: true,
   sourcesContent: false,
 });
+
+// The page of the console, with all that it needs. A gateway sends these files as they are.
+const { outputFiles } = buildSync({
+  absWorkingDir: join(PACKAGES, 'console'),
+  entryPoints: { app: './app/main.tsx', icon: './app/icon.svg' },
+  loader: { '.svg': 'copy' },
+  outdir: 'dist/app',
+  bundle: true,
+  minify: true,
+  target: 'es2022',
+  write: false,
+});
+for (const { path, contents } of outputFiles) {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(`${path}.gz`, gzipSync(contents));
+}
 execFileSync(process.execPath, [join(PACKAGES, 'cli/bin/bundle.js'), '--help']);

@@ -246,8 +246,8 @@ async function main(): Promise<void> {
   const objects = wholeNumberOption('objects', values.objects, 10);
   const forMs = 1_000 * wholeNumberOption('seconds', values.seconds, 30);
   const directory = values.data ?? mkdtempSync(join(tmpdir(), 'azimuth-snapshots-'));
-  const port = readState(join(directory, '0'))?.address?.port ?? (await freePort(15));
-  const make = (n: number) => new ServerProcess(join(directory, `${n}`), port + 5 * n);
+  const port = readState(join(directory, '0'))?.address?.port ?? (await freePort(18));
+  const make = (n: number) => new ServerProcess(join(directory, `${n}`), port + 6 * n);
   const servers = [make(0), make(1), make(2)] as const;
   try {
     await run(servers, objects, forMs);

@@ -145,7 +145,7 @@ it('changes the root key only when the servers have it, and shows a step that wa
 
 it('gives the directory of a storage server no rights', async () => {
   const secret = await server.azimuth('server', 'cluster-secret');
-  const storage = new ServerProcess(join(server.directory, 'storage'), await freePort(5));
+  const storage = new ServerProcess(join(server.directory, 'storage'), await freePort(6));
   const args = ['--roles', 'storage', '--join', server.process.address];
   const file = join(storage.data, 'cluster-secret');
   mkdirSync(storage.data);

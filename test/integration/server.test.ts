@@ -25,8 +25,8 @@ let written: Map<string, Buffer>;
 
 beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'azimuth-servers-'));
-  const port = await freePort(15);
-  const make = (n: number) => new ServerProcess(join(directory, `${n}`), port + 5 * n);
+  const port = await freePort(18);
+  const make = (n: number) => new ServerProcess(join(directory, `${n}`), port + 6 * n);
   servers = [make(0), make(1), make(2)];
   written = new Map();
 });

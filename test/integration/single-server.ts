@@ -39,7 +39,7 @@ export class SingleServer {
   }
 
   static async start(env: Readonly<Record<string, string>> = {}): Promise<SingleServer> {
-    const server = new SingleServer(await freePort(5));
+    const server = new SingleServer(await freePort(6));
     await server.restart(env);
     return server;
   }

@@ -22,7 +22,9 @@ function externalDependencies(name: string): string[] {
 const EXPECTED: Readonly<Record<string, readonly string[]>> = {
   backup: ['@node-rs/crc32', 'zod'],
   'bucket-rules': [],
-  cli: ['commander', 'zod'],
+  bench: [],
+  cli: ['@aws-sdk/credential-provider-node', '@smithy/core', 'commander', 'zod'],
+  console: ['zod'],
   clients: ['@node-rs/crc32', 'prom-client'],
   common: ['pino', 'prom-client', 'zod'],
   curator: ['prom-client', 'zod'],

@@ -17,8 +17,8 @@ const files = execFileSync('git', ['ls-files', '-co', '--exclude-standard'], {
   .split('\n')
   .filter((path) => path !== '' && statSync(join(ROOT, path), { throwIfNoEntry: false })?.isFile());
 
-const typescript = files.filter((path) => path.endsWith('.ts') && !path.includes('/gen/'));
-const sources = typescript.filter((path) => /^packages\/(?!testkit)[^/]+\/src\//.test(path));
+const typescript = files.filter((path) => /\.tsx?$/.test(path) && !path.includes('/gen/'));
+const sources = typescript.filter((path) => /^packages\/(?!testkit)[^/]+\/(src|app)\//.test(path));
 const markdown = files.filter((path) => path.endsWith('.md'));
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
 
@@ -48,6 +48,7 @@ describe('tidy', () => {
     [/^export default\b/, 'a named export'],
     [/^export \* from/, 'name what is exported'],
     [/\bconsole\.(log|error|warn)\b/, 'the injected logger (the CLI writes to process.stdout)'],
+    [/\b(dangerouslySetInnerHTML|innerHTML)\b/, 'text, because a name may be hostile'],
     [/\bjest\.mock\(/, 'inject a fake'],
   ])('%s is not written: %s', (pattern) => {
     const paths = typescript.filter((path) => !path.startsWith('test/repo/'));
@@ -58,7 +59,7 @@ describe('tidy', () => {
   it('names files in kebab-case and by a noun', () => {
     const banned = new Set(['utils.ts', 'helpers.ts', 'types.ts', 'misc.ts', 'manager.ts']);
     const isBad = (path: string): boolean =>
-      banned.has(basename(path)) || !/^[a-z0-9]+([-.][a-z0-9]+)*\.ts$/.test(basename(path));
+      banned.has(basename(path)) || !/^[a-z0-9]+([-.][a-z0-9]+)*\.tsx?$/.test(basename(path));
     expect(typescript.filter(isBad)).toEqual([]);
   });
 

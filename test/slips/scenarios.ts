@@ -162,7 +162,7 @@ async function twoOldCopiesRunAlone({ site }: Drill): Promise<void> {
 async function copyBesideOriginal({ site }: Drill): Promise<void> {
   const zone = site.pick(ZONES);
   const copy = join(site.snapshot(zone), zone);
-  const twin = new ServerProcess(join(copy, 'data'), await freePort(5));
+  const twin = new ServerProcess(join(copy, 'data'), await freePort(6));
   await assert.rejects(twin.start(['--disks', join(copy, 'disk')], site.env), /is a copy of it/);
 }
 

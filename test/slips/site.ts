@@ -72,9 +72,9 @@ export class Site {
   /** Gives the stopped servers new ports. */
   async readdress(): Promise<void> {
     this.hasMoved = this.#servers.size > 0;
-    const port = await freePort(5 * ZONES.length);
+    const port = await freePort(6 * ZONES.length);
     for (const [n, zone] of ZONES.entries()) {
-      this.#servers.set(zone, new ServerProcess(this.path(zone, 'data'), port + 5 * n));
+      this.#servers.set(zone, new ServerProcess(this.path(zone, 'data'), port + 6 * n));
     }
   }
 

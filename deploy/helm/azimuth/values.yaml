@@ -69,7 +69,7 @@ startupSeconds: 1800
 clusterDomain: cluster.local
 
 service:
-  # Type of the S3 Service. Its port is 9000 or, with TLS, 9443.
+  # Type of the S3 Service. Its port is 9000 or, with TLS, 9443. The console has 9005.
   type: ClusterIP
   # For a load balancer.
   annotations: {}
@@ -109,7 +109,7 @@ cosi:
 networkPolicy:
   # Opens the internal ports only to the pods of this release.
   enabled: true
-  # Peers that may use S3, as `from` of an ingress rule. Default: all.
+  # Peers that may use S3 and the console, as `from` of an ingress rule. Default: all.
   clients: []
   # Peers that may read the metrics.
   monitors:

@@ -53,7 +53,7 @@ export {
   userArn,
 } from './principals/arn';
 export { clusterRootPrincipal, singleCredentialStore } from './principals/credentials';
-export type { Credential } from './principals/credentials';
+export type { Credential, CredentialStore } from './principals/credentials';
 export { identityCredentialStore } from './principals/identity-credentials';
 export {
   ANONYMOUS,
@@ -75,7 +75,7 @@ export type { SessionContent, SessionKey } from './principals/session-token';
 export { chooseReplicator, replicationKeyGuard } from './replication-access';
 export { requestTagConditions, requestTags, tagKeys } from './request-tags';
 export { Authenticator } from './signatures/authenticate';
-export type { AuthenticatedRequest } from './signatures/authenticate';
+export type { AuthenticatedRequest, CredentialName } from './signatures/authenticate';
 export { parsePayloadMode } from './signatures/payload-mode';
 export type { SignedPolicy, SignedPolicyV2 } from './signatures/signed-policy';
 export { parseSignature } from './signatures/signed-request';

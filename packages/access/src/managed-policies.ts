@@ -10,7 +10,7 @@ const BUILT_IN_ACCOUNT = 'aws';
 
 /**
  * The managed policies of AWS that are useful here, with their names on AWS, because many scripts
- * attach them.
+ * attach them. Two more are for operators, and grant nothing outside the account of the cluster.
  */
 const BUILT_IN: ReadonlyMap<string, PolicyRecord> = new Map(
   [
@@ -18,6 +18,22 @@ const BUILT_IN: ReadonlyMap<string, PolicyRecord> = new Map(
     builtIn('AmazonS3FullAccess', 'Full access to all buckets.', [['s3:*'], '*']),
     builtIn('AmazonS3ReadOnlyAccess', 'Read access to all buckets.', [
       ['s3:Get*', 's3:List*', 's3:Describe*'],
+      '*',
+    ]),
+    builtIn('AzimuthOperator', 'All admin operations.', [['admin:*'], '*']),
+    builtIn('AzimuthReadOnlyOperator', 'The admin operations that change nothing.', [
+      [
+        'Get*',
+        'List*',
+        'Explain*',
+        'Preview*',
+        'AuditBuckets',
+        'PlanLayouts',
+        'ReportRecovery',
+        'TraceRequests',
+        'VerifyCopies',
+        'VerifyLockTrail',
+      ].map((name) => `admin:${name}`),
       '*',
     ]),
     builtIn('IAMFullAccess', 'Full access to identities.', [['iam:*'], '*']),

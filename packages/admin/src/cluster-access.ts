@@ -28,6 +28,8 @@ export interface ClusterAccess {
   readonly serverFaults: () => readonly string[];
   /** Where the curators serve their metrics. Empty when that is unknown. */
   readonly curatorUrls: () => readonly string[];
+  /** Where the launcher of a development cluster takes orders. Absent in any other cluster. */
+  readonly gameDayUrl?: string | undefined;
   /** Returns null when no root leader answers in time. */
   map(timeoutMs: number): Promise<ClusterMap | null>;
   close(): Promise<void>;

@@ -1,3 +1,5 @@
+export { AdminApi } from './api/admin-api';
+export { AdminClient } from './api/admin-client';
 export { verifyTrailCopy } from './audit/verify-trail-copy';
 export { backUpElsewhere } from './backups/back-up-elsewhere';
 export type { BackupStatus } from './backups/backup-operations';
@@ -7,6 +9,9 @@ export { requireRootKey, VIEW_POLL_MS } from './cluster-access';
 export type { ClusterAccess } from './cluster-access';
 export type { BucketExplanation } from './explain/bucket-explanation';
 export type { BlobExplanation, Explanation } from './explain/object-explanation';
+export type { TraceStep } from './gateways/gateway-operations';
+export { listGatewayJob } from './gateways/gateway-peers';
+export { RequestLog } from './gateways/request-log';
 export { callOperation, OPERATIONS } from './operations';
 export type { InputOf, OperationName, ResultOf, StepOf } from './operations';
 export { ClusterRegion } from './regions/cluster-region';

@@ -33,6 +33,8 @@ export interface Operation<Input = unknown, Result = unknown, Step = unknown> {
   readonly isReadOnly: boolean;
   /** True when it begins only after the cluster map has arrived, so that it can use `view`. */
   readonly needsQuorum: boolean;
+  /** True when a step that the network loses would be lost for good. The API refuses it. */
+  readonly needsLocalCaller?: boolean;
   readonly run: (call: Call<Step>, input: never) => Result | Promise<Result>;
 }
 

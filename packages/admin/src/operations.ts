@@ -11,6 +11,7 @@ import { NOTIFICATION_OPERATIONS } from './buckets/notification-operations';
 import { requireMap } from './cluster-access';
 import type { ClusterAccess } from './cluster-access';
 import { EXPLAIN_OPERATIONS } from './explain/explain-operations';
+import { GATEWAY_OPERATIONS } from './gateways/gateway-operations';
 import { JOB_OPERATIONS } from './job-operations';
 import { KEY_OPERATIONS } from './keys/key-operations';
 import type { Operation } from './operation';
@@ -26,6 +27,7 @@ import { TOPOLOGY_OPERATIONS } from './topology/topology-operations';
 
 const TABLE = {
   ...STATUS_OPERATIONS,
+  ...GATEWAY_OPERATIONS,
   ...EXPLAIN_OPERATIONS,
   ...PLAN_OPERATIONS,
   ...TOPOLOGY_OPERATIONS,

@@ -6,6 +6,7 @@ import type { Clock } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
 import type {
   ListFindingsResponse,
+  ListGroupsResponse,
   ListShardsResponse,
   Statistics,
   StorageStubClient,
@@ -53,10 +54,19 @@ export class StorageInspector {
 
   /** The placement groups of which a disk has shards; null when the node does not answer. */
   async listGroups(node: StorageNodeEntry, diskId: string): Promise<readonly number[] | null> {
-    const answer = await this.#ask<{ pgIds: readonly number[] }>(node, (stub, ...rest) =>
+    const counts = await this.countShards(node, diskId);
+    return counts && [...counts.keys()];
+  }
+
+  /** The number of shards of each placement group on a disk; null when the node does not answer. */
+  async countShards(
+    node: StorageNodeEntry,
+    diskId: string,
+  ): Promise<ReadonlyMap<number, number> | null> {
+    const answer = await this.#ask<ListGroupsResponse>(node, (stub, ...rest) =>
       stub.ListGroups({ diskId }, ...rest),
     );
-    return answer?.pgIds ?? null;
+    return answer && new Map(answer.pgIds.map((pgId, at) => [pgId, answer.shardCounts[at] ?? 0]));
   }
 
   /** One page of the shards of a group on a disk; null when the node does not answer. */
@@ -67,18 +77,6 @@ export class StorageInspector {
     return this.#ask<ListShardsResponse>(node, (stub, ...rest) =>
       stub.ListShards({ ...query, limit: LIST_PAGE_MAX }, ...rest),
     );
-  }
-
-  /** Number of shards of a group on a disk; null when the node does not answer. */
-  async countShards(node: StorageNodeEntry, diskId: string, pgId: number): Promise<number | null> {
-    for (let count = 0, afterBlobId = ''; ;) {
-      const page = await this.listShards(node, { diskId, pgId, afterBlobId });
-      if (page === null) return null;
-      count += page.shards.length;
-      const last = page.shards.at(-1);
-      if (!page.isTruncated || last === undefined) return count;
-      afterBlobId = last.blobId;
-    }
   }
 
   /**

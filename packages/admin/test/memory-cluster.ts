@@ -1,10 +1,29 @@
 import { seededRandom } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
 import { ObjectKeys, RootKey } from '@azimuth/encryption';
 import { MemoryMetadataClient, TEST_ROOT_KEY, VirtualClock } from '@azimuth/testkit';
 
 import type { ClusterAccess } from '../src/cluster-access';
 
 export const BUCKET_ID = 'b'.repeat(32);
+
+/** A cluster without disks, as an operator sees it. */
+export function accessTo(metadata: MemoryMetadataClient, clock: Clock): ClusterAccess {
+  const { view } = metadata;
+  return {
+    metadata: Object.assign(metadata, { follow: () => undefined }) as never,
+    storage: {} as never,
+    view,
+    clock,
+    metadataPeers: [{ nodeId: 'memory', zone: 'a', host: 'memory', port: 1 }],
+    rootKey: TEST_ROOT_KEY,
+    region: 'east',
+    serverFaults: () => [],
+    curatorUrls: () => [],
+    map: () => Promise.resolve(view.map()),
+    close: () => Promise.resolve(),
+  };
+}
 
 /** The metadata of a cluster with the bucket `photos`, its object `cat`, and one key. */
 export async function makeCluster() {
@@ -28,19 +47,7 @@ export async function makeCluster() {
     },
   });
   const { view } = metadata;
-  const cluster: ClusterAccess = {
-    metadata: Object.assign(metadata, { follow: () => undefined }) as never,
-    storage: {} as never,
-    view,
-    clock,
-    metadataPeers: [{ nodeId: 'memory', zone: 'a', host: 'memory', port: 1 }],
-    rootKey: TEST_ROOT_KEY,
-    region: 'east',
-    serverFaults: () => [],
-    curatorUrls: () => [],
-    map: () => Promise.resolve(view.map()),
-    close: () => Promise.resolve(),
-  };
+  const cluster = accessTo(metadata, clock);
   const bucket = { bucketId: BUCKET_ID, versioning: 'enabled' } as const;
   await metadata.root('CreateBucket', {
     ...bucket,

@@ -110,6 +110,9 @@ it('returns JSON values without secrets, and a read-only operation commits nothi
     ['AddZone', { zone: 'c' }],
     ['FailOver', { to: 'east' }],
     ['GetStatus', {}],
+    ['GetOverview', {}],
+    ['GetActivity', {}],
+    ['PreviewLoss', { scope: 'zone', name: 'b' }],
     ['GetRepairStatus', {}],
     ['GetRolloutState', {}],
     ['GetReplicationStatus', { bucket }],
@@ -146,9 +149,10 @@ it('returns JSON values without secrets, and a read-only operation commits nothi
     expect(JSON.stringify(answer)).not.toMatch(/secret/i);
     if (OPERATIONS.get(name)!.isReadOnly) expect([name, ...story.commands]).toEqual([name]);
   }
-  // These two need disks and another region.
+  // These need gateways, disks and another region.
   const unsampled = NAMES.filter((name) => !samples.some(([sampled]) => sampled === name));
   expect(unsampled.filter((name) => OPERATIONS.get(name)!.isReadOnly)).toEqual([
+    'TraceRequests',
     'PlanLayouts',
     'VerifyCopies',
   ]);

@@ -1,14 +1,23 @@
+import { existsSync } from 'node:fs';
+
 import type { InputOf, OperationName } from '@azimuth/admin';
-import { lookUp } from '@azimuth/common';
+import { invalidArgument, lookUp } from '@azimuth/common';
 import { Command, Option } from 'commander';
 
 import { AdminSession } from './admin-session';
 import type { Output } from './admin-session';
+import { awsEndpointOf } from './aws-settings';
+import type { RemoteLocation } from './aws-settings';
 import type { CliContext } from './cli-context';
 import { DEFAULT_DATA, regionLocations } from './open-cluster';
 
 /** These options choose the cluster and the format. They are no input of an operation. */
 const SESSION_OPTIONS = ['data', 'region', 'config', 'json'];
+
+export const REMOTE_OPTIONS = {
+  endpoint: ['--endpoint <url>', 'S3 endpoint of the cluster, instead of --data'],
+  profile: ['--profile <name>', 'AWS profile with the credentials for the endpoint'],
+} as const;
 
 interface Binding<Name extends OperationName> extends Output<Name> {
   /** The input field for each argument or option that has another name. */
@@ -19,10 +28,16 @@ interface Binding<Name extends OperationName> extends Output<Name> {
 export class CliCommand extends Command {
   readonly context: CliContext;
   #isForAllRegions = false;
+  /** Those of `REMOTE_OPTIONS` whose names this command does not use for something else. */
+  #remoteOptions: readonly string[] = [];
 
   constructor(name: string, context: CliContext) {
     super(name);
     this.context = context;
+  }
+
+  get takesEndpoint(): boolean {
+    return this.#remoteOptions.length > 0;
   }
 
   override createCommand(name: string): CliCommand {
@@ -62,22 +77,62 @@ export class CliCommand extends Command {
 
   /** As `calls`, for a command that chooses among operations or uses local files. */
   runs(work: (admin: AdminSession, values: never) => Promise<unknown>): this {
-    if (!this.options.some(({ long }) => long === '--data')) this.#addLocation();
+    if (!this.#has('data')) this.#addLocation();
+    if (!this.#has('json')) this.json();
+    if (!this.#isForAllRegions) this.remoteOptions();
     return this.action(() => {
       const flags = this.optsWithGlobals<{ data: string; json?: boolean }>();
-      const locations = this.#isForAllRegions ? regionLocations(flags) : [flags];
+      const locations = this.#isForAllRegions
+        ? regionLocations(flags)
+        : [{ ...flags, remote: this.remote() }];
       const admin = new AdminSession(this.context, locations, flags.json);
       return admin.useAndExit(() => work(admin, this.values() as never));
     });
   }
 
+  /** Adds `--endpoint` and `--profile`. They also work before the name of any command. */
+  remoteOptions(): this {
+    const free = Object.entries(REMOTE_OPTIONS).filter(([name]) => !this.#has(name));
+    for (const [, [flags, description]] of free) this.option(flags, description);
+    this.#remoteOptions = free.map(([name]) => name);
+    return this;
+  }
+
+  /** Undefined when the command is for a data directory. Flags win over variables. */
+  remote(): RemoteLocation | undefined {
+    const { env } = this.context;
+    const valueOf = (name: string): string | undefined => {
+      const own = this.#remoteOptions.includes(name)
+        ? (this.getOptionValue(name) as string | undefined)
+        : undefined;
+      return own ?? (rootOf(this).getOptionValue(name) as string | undefined);
+    };
+    const [endpoint, profile] = [valueOf('endpoint'), valueOf('profile')];
+    const isLocal = ['data', 'config', 'region'].some(
+      (name) => this.getOptionValueSourceWithGlobals(name) === 'cli',
+    );
+    if ((endpoint ?? profile) !== undefined) {
+      if (isLocal) throw invalidArgument('name either an endpoint or a data directory');
+      return { endpoint: endpoint ?? env['AZIMUTH_ENDPOINT'], profile };
+    }
+    if (isLocal || env['AZIMUTH_DATA'] !== undefined) return undefined;
+    const implied =
+      env['AZIMUTH_ENDPOINT'] ?? (existsSync(DEFAULT_DATA) ? undefined : awsEndpointOf(env));
+    return implied === undefined ? undefined : { endpoint: implied };
+  }
+
   /** The arguments and the own options, by their names. */
   values(): object {
     const args: readonly unknown[] = this.processedArgs;
+    const others = [...SESSION_OPTIONS, ...this.#remoteOptions];
     return Object.fromEntries([
-      ...Object.entries<unknown>(this.opts()).filter(([name]) => !SESSION_OPTIONS.includes(name)),
+      ...Object.entries<unknown>(this.opts()).filter(([name]) => !others.includes(name)),
       ...this.registeredArguments.map((argument, at) => [argument.name(), args[at]] as const),
     ]);
+  }
+
+  #has(name: string): boolean {
+    return this.options.some(({ long }) => long === `--${name}`);
   }
 
   #addLocation(): void {
@@ -91,4 +146,8 @@ export class CliCommand extends Command {
       if (above.options.some(({ long }) => long === '--config')) return;
     this.option('--config <file>', 'settings of an admin identity, instead of --data');
   }
+}
+
+function rootOf(command: Command): Command {
+  return command.parent === null ? command : rootOf(command.parent);
 }

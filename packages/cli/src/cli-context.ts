@@ -12,4 +12,6 @@ export interface CliContext {
    * Writes text whose loss matters. Resolves when the output has taken it, rejects when it cannot.
    */
   readonly write: (text: string) => Promise<void>;
+  /** Writes to standard error. Absent when that is no terminal. */
+  readonly terminal?: ((text: string) => void) | undefined;
 }

@@ -6,7 +6,10 @@ import { StoreError, systemClock, systemRandom } from '@azimuth/common';
 import type { CliContext } from './cli-context';
 import { exitAfterOutput } from './exit';
 import { renderError } from './output/error-text';
+import { visibleText } from './output/visible-text';
 import { createProgram } from './program';
+
+const EXIT_BY_SIGPIPE = 141;
 
 // Ignore write errors: if the output is a file on a full disk, we lose lines but the process
 // continues.
@@ -25,15 +28,18 @@ const context: CliContext = {
         else reject(error);
       });
     }),
+  terminal: process.stderr.isTTY ? (text) => void process.stderr.write(text) : undefined,
 };
 
 createProgram(context)
   .parseAsync()
   .catch((error: unknown) => {
+    // The reader has left, as `head` does. Other programs die of SIGPIPE then, without a word.
+    if ((error as NodeJS.ErrnoException).code === 'EPIPE') process.exit(EXIT_BY_SIGPIPE);
     const lines =
       error instanceof StoreError
         ? renderError(error)
         : [`azimuth: ${String((error as Error).stack ?? error)}`];
-    process.stderr.write(`${lines.join('\n')}\n`);
+    process.stderr.write(`${visibleText(lines.join('\n'))}\n`);
     return exitAfterOutput(1);
   });

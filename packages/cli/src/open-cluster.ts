@@ -9,6 +9,7 @@ import type { TlsMaterial } from '@azimuth/rpc';
 import { adminSettingsOf, serverFaultsOf } from '@azimuth/server';
 import * as z from 'zod';
 
+import type { RemoteLocation } from './aws-settings';
 import type { CliContext } from './cli-context';
 
 export const DEFAULT_DATA = '.azimuth';
@@ -28,6 +29,8 @@ export interface ClusterLocation {
   readonly config?: string | undefined;
   /** The settings of a server, instead of `data`. */
   readonly server?: ConfigSources;
+  /** The admin API of a gateway, instead of all the others. */
+  readonly remote?: RemoteLocation | undefined;
 }
 
 type AdminSettings = Omit<z.infer<typeof adminConfigSchema>, 'tlsDirectory' | 'rootKey'> & {

@@ -8,14 +8,16 @@ import { checkSettingNames, ROLES, startRole } from '@azimuth/server';
 import type { NodeRole } from '@azimuth/server';
 import { Command } from 'commander';
 
-import { CliCommand } from './cli-command';
+import { CliCommand, REMOTE_OPTIONS } from './cli-command';
 import type { CliContext } from './cli-context';
 import { auditCommand } from './commands/audit/audit';
 import { backupCommand } from './commands/backup';
+import { benchCommand } from './commands/bench';
 import { bucketCommand, lifecycleCommand } from './commands/buckets/bucket';
 import { inventoryCommand } from './commands/buckets/inventory';
 import { quotaCommand, rateLimitCommand } from './commands/buckets/limits';
 import { notificationCommand } from './commands/buckets/notification';
+import { completionCommand } from './commands/completion';
 import { devCommand } from './commands/dev/dev';
 import { explainCommand } from './commands/explain';
 import { gameDayCommand } from './commands/game-day';
@@ -34,6 +36,7 @@ import { serverCommand } from './commands/server';
 import { statusCommand } from './commands/status';
 import { storageClassCommand } from './commands/storage-class';
 import { topologyCommand } from './commands/topology';
+import { traceCommand } from './commands/trace';
 import { runRoleProcess } from './role-process';
 
 const BUCKETS = 'Buckets and accounts:';
@@ -52,6 +55,11 @@ export function createProgram(context: CliContext): Command {
       'Azimuth is an S3-compatible object store that loses no data when a whole zone fails.',
     )
     .version(ownVersion(), '--version', 'print the version')
+    .option(...REMOTE_OPTIONS.endpoint)
+    .option(...REMOTE_OPTIONS.profile)
+    // Some commands have options of these names for something else.
+    .enablePositionalOptions()
+    .hook('preAction', refuseIgnoredEndpoint)
     .showHelpAfterError('(see --help)')
     .configureHelp({ showGlobalOptions: true });
   const add = (heading: string, ...commands: readonly Command[]): void => {
@@ -60,6 +68,7 @@ export function createProgram(context: CliContext): Command {
   const scopes = ['zone', 'node', 'disk'] as const;
   add('Run a cluster:', serverCommand(context), devCommand(context));
   add('Look and test:', statusCommand(context), explainCommand(context), repairCommand(context));
+  add('Look and test:', traceCommand(context), benchCommand(context));
   add('Look and test:', planCommand(context), gameDayCommand(context));
   add('Change the cluster:', ...scopes.map((scope) => topologyCommand(scope, context)));
   add(
@@ -79,7 +88,15 @@ export function createProgram(context: CliContext): Command {
     const command = roleCommand(role, context);
     add(command.commands.length > 0 ? 'Change the cluster:' : 'Single roles:', command);
   }
+  add('Shell:', completionCommand(program, context));
   return program;
+}
+
+/** A command that would act on this machine must not look as if it acted on another. */
+function refuseIgnoredEndpoint(program: Command, command: Command): void {
+  if (Object.keys(program.opts()).length === 0) return;
+  if (command instanceof CliCommand && command.takesEndpoint) return;
+  throw invalidArgument(`${command.name()} does not work through an endpoint`, 'see its --help');
 }
 
 function ownVersion(): string {

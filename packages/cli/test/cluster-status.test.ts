@@ -7,8 +7,11 @@ import { makeMetadataStatus, makeReplicaStatus } from '@azimuth/testkit';
 import type { KnownMetadataNode } from '../../admin/src/metadata-answers';
 import { summarizeCluster, unreadableSlots } from '../../admin/src/status/cluster-status';
 import type { ClusterAnswers } from '../../admin/src/status/cluster-status';
+import { healthOf } from '../../admin/src/status/health';
+import type { CheckedStatus } from '../../admin/src/status/health';
+import { afterLoss } from '../../admin/src/status/loss-preview';
 import { parseS3Url } from '../src/commands/explain';
-import { renderStatus } from '../src/output/status-text';
+import { renderStatus, renderSummary } from '../src/output/status-text';
 import { renderBytes, renderTable } from '../src/output/table';
 
 const ZONES = ['a', 'b', 'c'];
@@ -89,6 +92,77 @@ function answers(more: Partial<ClusterAnswers> = {}): ClusterAnswers {
   };
 }
 
+const ALL_ANSWER = ZONES.map((zone) => makeStatus(zone, zone === 'a' ? 'leader' : 'follower', 3));
+const IN_ZONE_B: PlacementGroup = {
+  ...makeMap().groups.get(1)!,
+  pgId: 2,
+  profile: { k: 1, m: 0 },
+  slots: ['disk-b'],
+  zone: 'b',
+};
+
+describe('the first line of azimuth status', () => {
+  const linesOf = (more: Partial<ClusterAnswers>, faults: Partial<CheckedStatus> = {}) => {
+    const counts = { ...OUTBOX, missingShards: 0, restripeEntries: 0 };
+    const calm = { statuses: ALL_ANSWER, outboxes: [{ group: 'index-0', counts }] };
+    const status = {
+      ...summarizeCluster(answers({ ...calm, ...more })),
+      isDeletionHeld: false,
+      pausedJobs: [],
+      keyFaults: [],
+      serverFaults: [],
+      ...faults,
+      backup: null,
+    };
+    return renderSummary({ ...status, health: healthOf(status), lifecycle: [] } as never, 0, false);
+  };
+
+  it.each<[string, Partial<ClusterAnswers>, Partial<CheckedStatus>?]>([
+    ['healthy: the cluster can survive the loss of any one zone; nothing to do', {}],
+    [
+      'degraded: the cluster cannot survive another failure (zone b is down); start it again',
+      { map: makeMap('b') },
+    ],
+    [
+      '(the metadata node c-metadata-1 does not answer); start it',
+      { statuses: ALL_ANSWER.slice(0, 2) },
+    ],
+    ['any one zone (3 shards missing); wait for the repair', { unreadableShards: 3 }],
+    ['(repair is paused); run `azimuth jobs resume repair`', {}, { pausedJobs: ['repair'] }],
+    [
+      'unavailable: reads and writes fail (no quorum: 1 of 3 metadata nodes answer); start',
+      { map: null, statuses: ALL_ANSWER.slice(2) },
+    ],
+    ['unavailable: reads and writes fail (root has no leader)', { map: null }],
+  ])('%s', (expected, more, faults = {}) => {
+    expect(linesOf(more, faults)[0]).toContain(expected);
+  });
+
+  it('raises no alarm for ONEZONE_IA groups that may have no object', () => {
+    const map = makeMap('b', [IN_ZONE_B]);
+    expect(linesOf({ map }).join('\n')).not.toMatch(/ONEZONE|cannot be rebuilt|also:/);
+    expect(unreadableSlots(map)).toMatchObject([{ group: { pgId: 1 } }]);
+  });
+});
+
+describe('the preview of a loss', () => {
+  it.each([
+    ['zone', 'b', null, { hasQuorum: true, losses: [0], metadataNodes: 1, groupsUnreadable: 1 }],
+    ['disk', 'disk-a', null, { losses: [0], metadataNodes: 0, groupsHit: 1, groupsUnreadable: 0 }],
+    ['disk', 'disk-a', 'c', { hasQuorum: true, losses: [], groupsUnreadable: 1 }],
+    ['zone', 'a', 'c', { hasQuorum: false, losses: [] }],
+  ] as const)('%s %s, while zone %s is down', (scope, name, down, expected) => {
+    const statuses = ALL_ANSWER.filter(({ zone }) => zone !== down);
+    const now = { ...answers({ statuses }), map: makeMap(down, [IN_ZONE_B]) };
+    expect(afterLoss(now, { scope, name }, new Set())).toMatchObject(expected);
+  });
+
+  it('does not count a group without shards', () => {
+    const now = { ...answers({ statuses: ALL_ANSWER }), map: makeMap(null, [IN_ZONE_B]) };
+    expect(afterLoss(now, { scope: 'zone', name: 'b' }, new Set([2])).groupsUnreadable).toBe(0);
+  });
+});
+
 describe('azimuth status', () => {
   it('adds up what waits for repair and what lies on disks that cannot be read', () => {
     const status = summarizeCluster(answers({ unreadableShards: 40 }));
@@ -119,14 +193,6 @@ describe('azimuth status', () => {
     const status = summarizeCluster(answers(more));
     expect(status.shardsMissing).toBeNull();
     expect(renderStatus(status, 0).at(-1)).toContain('unknown');
-  });
-
-  it('says first that there is no quorum, and only then', () => {
-    const firstLine = (more: Partial<ClusterAnswers>) =>
-      renderStatus(summarizeCluster(answers(more)), 0)[0];
-    const statuses = [makeStatus('a', 'follower', 3)];
-    expect(firstLine({ map: null, statuses })).toMatch(/^no quorum: 1 of 3 metadata nodes answer/);
-    expect(firstLine({})).toMatch(/^cluster /);
   });
 
   it('shows no zone as up when nobody answers', () => {

@@ -228,7 +228,7 @@ describe('the durability statement of a cluster', () => {
     expect(text).toContain('1+1 in one zone       1  a 2             any one node');
     const out = durabilityStatement(answers({ map: makeMap(['a1', 'a2'], [pair]) }));
     expect(renderDurability(out)[1]).toBe(
-      'some objects in one zone (ONEZONE_IA) cannot be read now, because a zone is out',
+      'a zone is out; if it has objects of the class ONEZONE_IA, they cannot be read now',
     );
   });
 

@@ -21,6 +21,8 @@ export interface NodeHost {
   readonly local: LocalNodes;
   /** The identity that the host gives to the node, instead of files. */
   readonly tls?: TlsMaterial | undefined;
+  /** What a gateway needs of its server to serve the admin API. */
+  readonly admin?: { readonly tls: TlsMaterial; serverFaults(): readonly string[] } | undefined;
   /** True while the host starts other nodes, and so would keep requests waiting. */
   readonly isBusy?: () => boolean;
   /** Publishes the metrics and the health of the node until `close`. */

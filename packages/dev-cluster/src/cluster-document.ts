@@ -19,6 +19,8 @@ export interface ClusterDocument {
   readonly launcherPid: number;
   /** See `processStart`. Absent when it is unknown. */
   readonly launcherStart?: number;
+  /** That of the first region. */
+  readonly console?: string | undefined;
   readonly regions: readonly RegionDocument[];
   /** S3 endpoint of the region that takes writes. Absent with one region. */
   readonly activeEndpoint?: string;
@@ -28,6 +30,8 @@ export interface RegionDocument {
   readonly name: string;
   /** The front door: a TCP proxy that skips dead gateways. */
   readonly endpoint: string;
+  /** The address for a browser, behind a front door too. */
+  readonly console: string;
   /** The front door with TLS; absent without HTTPS. */
   readonly httpsEndpoint?: string;
   /** The endpoint that serves buckets as websites; absent when it is off. */

@@ -9,13 +9,21 @@ import type { ClusterDocument } from './cluster-document';
 import { openControlSocket } from './control-socket';
 import type { ControlRequest } from './control-socket';
 import { ensureServerCertificate } from './dev-certificate';
-import { LOOPBACK, REGION_PORT_STEP, regionName, replicationNodes } from './dev-layout';
+import {
+  CONSOLE_PORT_DISTANCE,
+  LOOPBACK,
+  REGION_PORT_STEP,
+  regionName,
+  replicationNodes,
+} from './dev-layout';
 import type { DevRegionPlan, DevShape, DoorPorts } from './dev-layout';
 import type { DevProcess } from './dev-process';
 import { DevRegion } from './dev-region';
 import type { DevRegionOptions } from './dev-region';
 import { nodesOf, openRegionState } from './dev-state';
 import type { Door } from './door';
+import { openGameDayPort } from './game-day-port';
+import type { ZoneOrder } from './game-day-port';
 import { removeAbandonedNetns } from './links/netns-links';
 import { chooseLinks } from './links/open-links';
 import type { LinkChoice, LinkKind } from './links/open-links';
@@ -24,9 +32,15 @@ import type { RootCredentials } from './root-credentials';
 
 const LEFTOVER_TIMEOUT_MS = 5_000;
 const LEFTOVER_POLL_MS = 50;
+const ORDER_DELAY_MS = 200;
 /** Larger than all the small files that a start writes. */
 const RESERVE_BYTES = 1024 * 1024;
-const PORT_FLAGS = { httpPort: '--port', httpsPort: '--https-port', websitePort: '--website-port' };
+const PORT_FLAGS = {
+  httpPort: '--port',
+  consolePort: '--console-port',
+  httpsPort: '--https-port',
+  websitePort: '--website-port',
+};
 const NETNS_NOTE = 'the links connect network namespaces, one for each node';
 
 export interface DevClusterOptions
@@ -38,6 +52,7 @@ export interface DevClusterOptions
     > {
   /** Ports of the first region. Each further region adds `REGION_PORT_STEP`. */
   readonly port: number;
+  readonly consolePort?: number;
   readonly httpsPort?: number;
   readonly websitePort?: number;
   readonly regions: number;
@@ -60,6 +75,7 @@ export class DevCluster {
   readonly #directory: string;
   readonly #abort = new AbortController();
   #control: { close(): void } | null = null;
+  #gameDay: { readonly url: string; close(): void } | null = null;
   readonly #reserve: ReserveFile;
   #activeDoor: Door | null = null;
   #isReady = false;
@@ -98,6 +114,9 @@ export class DevCluster {
       this.#reserve.release();
       await this.#removeLeftovers();
       const links = await this.#chooseLinks();
+      // A network namespace has a loopback of its own.
+      if (links.kind !== 'netns')
+        this.#gameDay = await openGameDayPort(this.#options.random, (order) => this.#accept(order));
       for (let i = 0; i < this.#options.regions; i += 1) await this.#prepareRegion(i, links);
       this.#writeTargets();
       this.#writeDocument();
@@ -134,6 +153,7 @@ export class DevCluster {
   async #stopAll(): Promise<void> {
     this.#abort.abort();
     this.#activeDoor?.close();
+    this.#gameDay?.close();
     this.#isReady = false;
     if (this.regions.length > 0) this.#writeDocument();
     await Promise.all(this.regions.map((region) => region.stop()));
@@ -177,7 +197,11 @@ export class DevCluster {
         nodes: [...nodesOf(state), ...(regions > 1 ? replicationNodes(state.shape) : [])],
         name,
         otherRegions: names.filter((other) => other !== name),
-        gateway: { ...gateway, ...(isIssued && (await ensureServerCertificate(directory, clock))) },
+        gateway: {
+          ...gateway,
+          ...this.#urlsOf(name, doorPorts),
+          ...(isIssued && (await ensureServerCertificate(directory, clock))),
+        },
       },
       links,
       // Each node has a network namespace of its own, and a process can be in only one.
@@ -190,11 +214,43 @@ export class DevCluster {
     this.regions.push(region);
   }
 
+  #urlsOf(region: string, { httpPort, httpsPort, consolePort }: DoorPorts) {
+    const host = `${httpsPort === undefined ? 'http' : 'https'}://${LOOPBACK}`;
+    return {
+      consoleUrl: `${host}:${consolePort}`,
+      publicUrl: `${host}:${httpsPort ?? httpPort}`,
+      ...(this.#gameDay && { gameDayUrl: `${this.#gameDay.url}/${region}` }),
+    };
+  }
+
+  /** The gateway that asks may be in the zone, so it gets its answer first. */
+  #accept({ region, action, zone }: ZoneOrder): string | null {
+    const document = this.regions.find(({ name }) => name === region)?.describe();
+    if (document?.gateways.some((gateway) => gateway.zone === zone) !== true)
+      return `there is no zone ${zone}`;
+    if (action === 'kill' && document.processes.every((each) => each.zone === zone))
+      return 'this is the last zone that runs, and the console needs one';
+    const { clock, print } = this.#options;
+    clock.schedule(ORDER_DELAY_MS, () => {
+      if (this.#abort.signal.aborted) return;
+      this.#act({ region, action, scope: 'zone', names: [zone] }).catch((error: unknown) =>
+        print(`cannot ${action} zone ${zone}: ${String(error)}`),
+      );
+    });
+    return null;
+  }
+
   #doorPorts(index: number): DoorPorts {
-    const { port, httpsPort, websitePort } = this.#options;
+    const {
+      port,
+      httpsPort,
+      websitePort,
+      consolePort = port + CONSOLE_PORT_DISTANCE,
+    } = this.#options;
     const step = index * REGION_PORT_STEP;
     return {
       httpPort: port + step,
+      consolePort: consolePort + step,
       ...(httpsPort !== undefined && { httpsPort: httpsPort + step }),
       ...(websitePort !== undefined && { websitePort: websitePort + step }),
     };
@@ -242,6 +298,7 @@ export class DevCluster {
       ready: this.#isReady && this.regions.every(({ isReady }) => isReady),
       launcherPid: process.pid,
       ...(launcherStart === null ? {} : { launcherStart }),
+      console: this.regions[0]?.describe().console,
       regions: this.regions.map((region) => region.describe()),
       ...(this.activeEndpoint === null ? {} : { activeEndpoint: this.activeEndpoint }),
     };

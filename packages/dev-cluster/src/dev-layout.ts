@@ -7,6 +7,9 @@ import type { Role } from '@azimuth/rpc';
 export type DevRole = Exclude<Role, 'admin'>;
 
 export const LOOPBACK = '127.0.0.1';
+export const ADMIN_NODE_ID = 'admin';
+/** As on a server. */
+export const CONSOLE_PORT_DISTANCE = 5;
 export const ZONES_MAX = 7;
 export const STORAGE_PER_ZONE_MAX = 16;
 /** Distance between the front door ports of the first and the second region. */
@@ -106,7 +109,12 @@ export function replicationNodes(shape: DevShape): DevNode[] {
 }
 
 /** The ports of a region's front doors, by the name of the gateways' port to which each leads. */
-export type DoorPorts = Readonly<{ httpPort: number; httpsPort?: number; websitePort?: number }>;
+export type DoorPorts = Readonly<{
+  httpPort: number;
+  consolePort: number;
+  httpsPort?: number;
+  websitePort?: number;
+}>;
 
 /** @param doors the names of the ports on which gateways serve clients. */
 export function portNames(role: DevRole | 'server', doors = ['httpPort']): readonly string[] {
@@ -118,6 +126,9 @@ export interface DevGatewaySettings {
   /** PEM files for HTTPS. Without them, the region's own authority issues a certificate. */
   readonly httpsCertificate?: string | undefined;
   readonly httpsKey?: string | undefined;
+  readonly consoleUrl?: string;
+  readonly publicUrl?: string;
+  readonly gameDayUrl?: string;
   readonly identitiesFile?: string | undefined;
   readonly allowSignatureV2?: boolean;
   readonly refusePresignedV2?: boolean;
@@ -234,6 +245,7 @@ function roleConfig(plan: DevRegionPlan, node: DevNode): Record<string, unknown>
         accessKey: plan.accessKey,
         secretKey: plan.secretKey,
         rootKey: plan.rootKey,
+        adminTlsDirectory: `${plan.nodeDirectory(ADMIN_NODE_ID)}/tls`,
         ...(plan.otherRegions.length === 0 ? {} : { otherRegions: plan.otherRegions }),
         ...(plan.withFaults ? { tellsLogPositions: true } : {}),
         ...plan.gateway,

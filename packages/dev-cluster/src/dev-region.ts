@@ -10,6 +10,7 @@ import { rewriteJson } from './cluster-document';
 import type { ProcessDocument, PrometheusTarget, RegionDocument } from './cluster-document';
 import type { ControlAction } from './control-socket';
 import {
+  ADMIN_NODE_ID,
   faultsPath,
   LOOPBACK,
   nodeConfig,
@@ -22,7 +23,7 @@ import type { AddableRole, DevPorts, DevRegionPlan, DevRole, DoorPorts } from '.
 import { DevProcess } from './dev-process';
 import type { DevProcessOptions, DevUnit } from './dev-process';
 import { DevServer } from './dev-server';
-import { addRegionNode, ADMIN_NODE_ID, markRegionFormed, removeRegionNode } from './dev-state';
+import { addRegionNode, markRegionFormed, removeRegionNode } from './dev-state';
 import type { Door } from './door';
 import { openFrontDoor } from './front-door';
 import { openLinks } from './links/open-links';
@@ -345,6 +346,7 @@ export class DevRegion {
     return {
       name: this.name,
       endpoint: this.endpoint,
+      console: this.#plan.gateway.consoleUrl ?? '',
       ...(httpsPort !== undefined && { httpsEndpoint: `https://${LOOPBACK}:${httpsPort}` }),
       ...(websitePort !== undefined && { websiteEndpoint: `http://${LOOPBACK}:${websitePort}` }),
       gateways: this.#gateways().map(({ node: { nodeId, zone } }) => ({

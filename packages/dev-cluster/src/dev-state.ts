@@ -12,7 +12,7 @@ import { createAuthority, issueCertificate } from '@azimuth/rpc';
 import type { AuthorityMaterial, Role } from '@azimuth/rpc';
 
 import { readClusterDocument, writeAtomically, writeJsonAtomically } from './cluster-document';
-import { devNode, devNodes, LOOPBACK, replicationNodes } from './dev-layout';
+import { ADMIN_NODE_ID, devNode, devNodes, LOOPBACK, replicationNodes } from './dev-layout';
 import type { AddableRole, DevNode, DevShape } from './dev-layout';
 import { generateCredentials } from './root-credentials';
 import type { RootCredentials } from './root-credentials';
@@ -25,7 +25,6 @@ const SHAPE_DEFAULT = { zones: 3, storagePerZone: 2 };
  * one.
  */
 const STORAGE_NODES_OF_MANY_GROUPS = 9;
-export const ADMIN_NODE_ID = 'admin';
 
 /** The state of a region that persists between starts, in `DIR/<region>/region.json`. */
 export interface RegionState extends RootCredentials {

@@ -1,5 +1,6 @@
 import { parseIpRange } from '@azimuth/access';
 import { jsonOf, listOf, NODE_CONFIG_SHAPE, portSchema } from '@azimuth/common';
+import { CONSOLE_SHAPE } from '@azimuth/console';
 import { KEY_SERVER_SHAPE } from '@azimuth/encryption';
 import { tokenIssuersSchema } from '@azimuth/identity';
 import * as z from 'zod';
@@ -14,6 +15,11 @@ const addressRangesSchema = listOf(
 export const gatewayConfigSchema = z.object({
   ...NODE_CONFIG_SHAPE,
   ...KEY_SERVER_SHAPE,
+  ...CONSOLE_SHAPE,
+  /** The admin identity, for the admin API; as `tlsDirectory`. Only `azimuth server` needs none. */
+  adminTlsDirectory: z.string().min(1).optional(),
+  /** Only `azimuth dev` sets it. Operators can then kill zones. */
+  gameDayUrl: z.url().optional(),
   /** False stores an object in clear unless its request or its bucket asks for encryption. */
   encryptByDefault: z.boolean().default(true),
   /** How long access logs and audit events wait for their delivery. A crash loses them. */

@@ -82,6 +82,8 @@ export function openIdentity(config: GatewayConfig, parts: IdentityParts) {
     accounts,
     authenticator,
     authorizer,
+    credentials,
+    operatorAccountId: root.accountId,
     keys,
     committer,
     /** Serves IAM, STS and KMS. */

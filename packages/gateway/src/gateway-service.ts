@@ -1,13 +1,18 @@
 import { createHash } from 'node:crypto';
 
 import { IpRanges } from '@azimuth/access';
+import { AdminApi, listGatewayJob, RequestLog } from '@azimuth/admin';
+import type { ClusterAccess } from '@azimuth/admin';
 import { ACCOUNT_RATE_LIMITS } from '@azimuth/bucket-rules';
 import { Documents, ownProcess, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import type { ClusterView, LeaderWatch, NodeEndpoints } from '@azimuth/clients';
 import { listenHostOf, startService } from '@azimuth/common';
 import type { Logger, Service } from '@azimuth/common';
+import { ConsoleServer, PublicUrls } from '@azimuth/console';
 import type { DataPath } from '@azimuth/data-path';
 import { awaitedRootKey } from '@azimuth/encryption';
+import { JobRunner } from '@azimuth/jobs';
+import { isOwnRequest } from '@azimuth/messages';
 import { Targets } from '@azimuth/notifications';
 import { objectContextOf } from '@azimuth/objects';
 import { regionStateOf } from '@azimuth/placement';
@@ -17,6 +22,7 @@ import type { Registry } from 'prom-client';
 import type { GatewayConfig } from './gateway-config';
 import { openIdentity } from './gateway-identity';
 import type { GatewayIdentity, IdentityParts } from './gateway-identity';
+import { consoleHostOf } from './http/console-host';
 import type { SlowReaders } from './http/connections/slow-readers';
 import { keepEndingStuckRequests } from './http/connections/stuck-requests';
 import type { ErrorBoundary } from './http/error-boundary';
@@ -44,6 +50,8 @@ export interface GatewayParts extends IdentityParts {
   readonly slowReaders: SlowReaders;
   readonly registry: Registry;
   readonly boundary: ErrorBoundary;
+  /** Without it, the admin API refuses all calls. */
+  readonly admin?: ClusterAccess | null;
 }
 
 export interface GatewayService extends Service {
@@ -51,6 +59,7 @@ export interface GatewayService extends Service {
   /** Null when HTTPS is off. */
   readonly httpsPort: number | null;
   readonly websitePort: number | null;
+  readonly consolePort: number | null;
   readonly adminPort: number;
   /** Reads the identities, the keys of identity providers and the certificate again. */
   reload(): void;
@@ -60,8 +69,8 @@ export interface GatewayService extends Service {
 const LOCAL_DOMAIN = 'localhost';
 
 /**
- * Serves S3, IAM and STS, and the admin port. The caller owns `parts` and must close them after
- * `close`.
+ * Serves S3, IAM, STS and the admin API, the console, and the admin port. The caller owns `parts`
+ * and must close them after `close`.
  *
  * @throws StoreError INVALID_ARGUMENT for weak credentials or a file that is refused; the socket
  *   error of a port in use.
@@ -94,24 +103,29 @@ export function startGateway(
     // Each joins when it has started, so that a later failure closes it.
     const servers: GatewayServer[] = [];
     onClose(() => Promise.all(servers.map((each) => each.close())));
-    const shared = pipelineOptionsOf(config, parts, identity, context, reports);
-    const { pipeline, server, tlsServer, websiteServer } = await startServers(
+    const urls = new PublicUrls(config);
+    const shared = pipelineOptionsOf(config, parts, identity, { context, reports, urls });
+    const { pipeline, server, ports, secured } = await startServers(
       config,
       shared,
       servers,
+      (host) =>
+        new ConsoleServer(config, { ...parts, ...host, credentials: identity.credentials, urls }),
     );
+    urls.learnPorts(ports);
+    if (parts.admin != null) {
+      const address = { host: config.host, port: server.port };
+      const listing = new JobRunner([listGatewayJob(parts, config.nodeId, address)], parts);
+      listing.start();
+      onClose(() => listing.close());
+    }
     onClose(keepEndingStuckRequests(pipeline, parts.clock));
     const isServing = (): boolean => !server.isDraining && !pipeline.isCutOff;
     admin = await nodeHost.serveAdmin(endpointsOf(parts, isServing, identity), config);
-    const ports = {
-      httpPort: server.port,
-      httpsPort: tlsServer?.port ?? null,
-      websitePort: websiteServer?.port ?? null,
-      adminPort: admin.port,
-    };
-    logger.info({ ...ports, region: config.region }, 'gateway started');
+    const allPorts = { ...ports, adminPort: admin.port };
+    logger.info({ ...allPorts, region: config.region }, 'gateway started');
     const renew = (): void => {
-      if (tlsServer !== null) renewCertificate(tlsServer, config, logger);
+      for (const each of secured) renewCertificate(each, config, logger);
     };
     onClose(async () => {
       for (const each of servers) each.beginDrain();
@@ -119,7 +133,7 @@ export function startGateway(
     });
     onClose(watchCertificate(config, renew));
     return {
-      ...ports,
+      ...allPorts,
       reload() {
         identity.reload();
         renew();
@@ -163,13 +177,14 @@ function serverOptionsOf(config: GatewayConfig, shared: PipelineOptions): Server
   };
 }
 
-/** Starts one pipeline for HTTP and HTTPS, and the website endpoint, as far as configured. */
+/** Starts one pipeline for HTTP and HTTPS, the websites and the console, as far as configured. */
 async function startServers(
   config: GatewayConfig,
   shared: PipelineOptions,
   started: GatewayServer[],
+  openConsole: (host: ReturnType<typeof consoleHostOf>) => RequestHandler,
 ) {
-  const { httpsPort, websitePort } = config;
+  const { httpsPort, websitePort, consolePort } = config;
   const tls =
     httpsPort === undefined
       ? null
@@ -187,7 +202,18 @@ async function startServers(
     websitePort === undefined
       ? null
       : await start(new WebsiteEndpoint(shared), { port: websitePort });
-  return { pipeline, server, tlsServer, websiteServer };
+  const consoleServer =
+    consolePort === undefined
+      ? null
+      : await start(openConsole(consoleHostOf(pipeline, shared)), { ...tls, port: consolePort });
+  const ports = {
+    httpPort: server.port,
+    httpsPort: tlsServer?.port ?? null,
+    websitePort: websiteServer?.port ?? null,
+    consolePort: consoleServer?.port ?? null,
+  };
+  const secured = tls === null ? [] : [tlsServer, consoleServer].filter((each) => each !== null);
+  return { pipeline, server, ports, secured };
 }
 
 function operationContextOf(
@@ -211,11 +237,13 @@ function operationContextOf(
 function pipelineOptionsOf(
   config: GatewayConfig,
   parts: GatewayParts,
-  { authenticator, authorizer, queryApi }: GatewayIdentity,
-  context: OperationContext,
-  reports: Reports,
+  identity: GatewayIdentity,
+  { context, reports, urls }: { context: OperationContext; reports: Reports; urls: PublicUrls },
 ): PipelineOptions {
-  const { leaders, clock, random, registry } = parts;
+  const { leaders, clock, random, registry, admin: cluster = null } = parts;
+  const { authenticator, authorizer, queryApi } = identity;
+  const requestLog = new RequestLog(clock);
+  const adminApi = new AdminApi({ ...parts, ...identity, cluster, requests: requestLog });
   const places = new RequestPlaces({
     requestsInFlightMax: config.requestsInFlightMax,
     rateLimits: new RateLimits({
@@ -234,7 +262,11 @@ function pipelineOptionsOf(
     leaders,
     authenticator,
     authorizer: places.slicing(authorizer),
-    queryApi,
+    queryApi: {
+      serve: (request) => (isOwnRequest(request.head) ? adminApi : queryApi).serve(request),
+    },
+    consoleUrlOf: (host) => urls.console(host),
+    requestLog,
     trustedProxies: new IpRanges(config.trustedProxies),
     domains: [...config.domains, LOCAL_DOMAIN],
     hostId: hostIdOf(config),

@@ -8,6 +8,7 @@ import { createCodec } from '@azimuth/erasure';
 import { Counter, Gauge } from 'prom-client';
 import type { Registry } from 'prom-client';
 
+import { openAdminAccess } from './admin-access';
 import { DamageReporter } from './damage-reporter';
 import { gatewayConfigSchema } from './gateway-config';
 import type { GatewayConfig } from './gateway-config';
@@ -65,7 +66,9 @@ function openParts(config: GatewayConfig, runtime: NodeRuntime): GatewayParts {
   // Discards in flight still need the storage nodes.
   onClose(() => dataPath.idle());
   registerGauges(registry, dataPath, { view: clients.view, leaders });
-  return { ...clients, leaders, dataPath, slowReaders, boundary };
+  const admin = openAdminAccess(config, { ...runtime, clock }, clients.view);
+  onClose(() => admin?.close());
+  return { ...clients, leaders, dataPath, slowReaders, boundary, admin };
 }
 
 function registerGauges(

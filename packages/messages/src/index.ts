@@ -33,7 +33,7 @@ export { httpDate, isoDate, parseHttpDate, parseIsoDate, wholeSeconds } from './
 export { checkKeyLength, KEY_BYTES_MAX } from './object-key';
 export { canonicalPercent, decodePercent, encodeKey, hexDigit } from './percent-encoding';
 export type { Query, RawParameter } from './query';
-export { bucketOfHost, bucketUrlOf, parseRequestHead } from './request-head';
+export { bucketOfHost, bucketUrlOf, isOwnRequest, parseRequestHead } from './request-head';
 export type { RequestHead } from './request-head';
 export type { RequestNotes, TouchedObject } from './request-notes';
 export { resolveTarget } from './request-target';

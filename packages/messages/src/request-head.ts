@@ -94,6 +94,13 @@ export function bucketUrlOf(
   return bucket === null || bucketOfHost(host, domains) !== null ? origin : `${origin}/${bucket}`;
 }
 
+/** True for a request of Azimuth's own API. No bucket can have the name with which it begins. */
+export function isOwnRequest({ bucket, rawPath }: RequestHead): boolean {
+  return bucket === null && rawPath.startsWith(OWN_PATH);
+}
+
+const OWN_PATH = '/_azimuth/';
+
 type Address = Pick<RequestHead, 'bucket' | 'key' | 'control'>;
 
 const NO_ADDRESS: Address = { bucket: null, key: null, control: null };
@@ -110,7 +117,8 @@ function parseAddress(rawPath: string, hostBucket: string | null): Address {
   if (hostBucket !== null) {
     return { bucket: requireBucket(hostBucket), key: parseKey(rawPath.slice(1)), control: null };
   }
-  if (rawPath === '/' || rawPath === '/WriteGetObjectResponse') return NO_ADDRESS;
+  if (rawPath === '/' || rawPath === '/WriteGetObjectResponse' || rawPath.startsWith(OWN_PATH))
+    return NO_ADDRESS;
   const slash = rawPath.indexOf('/', 1);
   const bucket = decodePercent(slash < 0 ? rawPath.slice(1) : rawPath.slice(1, slash));
   return {

@@ -1,7 +1,9 @@
 /** What the handler of a request tells the access log and the audit trail. Never a secret. */
 export interface RequestNotes {
-  /** `iam`, `sts` or `kms`; absent for S3. */
+  /** `iam`, `sts`, `kms`, `admin` or `signin`; absent for S3. */
   service?: string;
+  /** Set where the name of the operation does not tell it. */
+  isReadOnly?: boolean;
   errorCode?: string;
   /** An unexpected error that the client saw as an internal error. */
   internalError?: unknown;

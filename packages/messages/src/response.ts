@@ -15,6 +15,8 @@ export type ResponseBody =
   | { readonly kind: 'xml'; readonly document: string }
   /** A short text that is not XML, such as a policy in JSON or a page in HTML. */
   | { readonly kind: 'text'; readonly contentType: string; readonly text: string }
+  /** A body of unknown length. Each chunk is sent at once. */
+  | { readonly kind: 'stream'; readonly write: (sink: ByteSink) => Promise<void> }
   /** `write` pushes `sizeBytes` bytes. A HEAD response states the length and pushes nothing. */
   | {
       readonly kind: 'bytes';

@@ -20,6 +20,7 @@ export type {
   StorageHandlers,
 } from './gen/azimuth/storage/v1/Storage';
 export type { ListFindingsResponse__Output as ListFindingsResponse } from './gen/azimuth/storage/v1/ListFindingsResponse';
+export type { ListGroupsResponse__Output as ListGroupsResponse } from './gen/azimuth/storage/v1/ListGroupsResponse';
 export type { ListShardsResponse__Output as ListShardsResponse } from './gen/azimuth/storage/v1/ListShardsResponse';
 export type { Statistics__Output as Statistics } from './gen/azimuth/storage/v1/Statistics';
 export { loadDefinition } from './load';

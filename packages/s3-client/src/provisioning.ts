@@ -5,7 +5,8 @@ import { StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 import { textOf } from './element-text';
-import { encodeValue, S3Session } from './s3-session';
+import { S3Session } from './s3-session';
+import { encodeValue } from './url-encoding';
 import type { S3Answer, S3Call, S3Endpoint } from './s3-session';
 
 const POLICY_NAME = 'bucket-access';

@@ -1,9 +1,13 @@
 import { createHash, createHmac } from 'node:crypto';
 
+import { encodeValue } from './url-encoding';
+
 export interface S3Credentials {
   readonly region: string;
   readonly accessKey: string;
   readonly secretKey: string;
+  /** Of temporary credentials. */
+  readonly sessionToken?: string | undefined;
   /** `s3` when absent; `iam` and `sts` are served at the same endpoint. */
   readonly service?: string;
 }
@@ -22,6 +26,7 @@ export interface SignableRequest {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
+const ALGORITHM = 'AWS4-HMAC-SHA256';
 const SERVICE = 's3';
 const PAYLOAD_HEADER = 'x-amz-content-sha256';
 const UNSIGNED_PAYLOAD = 'UNSIGNED-PAYLOAD';
@@ -41,11 +46,11 @@ export class S3RequestSigner {
 
   /** Returns the headers that sign the request. `wallMs` is the time of the request. */
   headers(request: SignableRequest, host: string, wallMs: number): Record<string, string> {
-    const { region, accessKey, service = SERVICE } = this.#credentials;
-    const time = new Date(wallMs).toISOString().replace(/[-:]|\.\d{3}/g, '');
-    const day = time.slice(0, 8);
+    const { accessKey, sessionToken } = this.#credentials;
+    const time = timeOf(wallMs);
     const payload = request.headers?.[PAYLOAD_HEADER] ?? UNSIGNED_PAYLOAD;
-    const own = { host, [PAYLOAD_HEADER]: payload, 'x-amz-date': time };
+    const own: Record<string, string> = { host, [PAYLOAD_HEADER]: payload, 'x-amz-date': time };
+    if (sessionToken !== undefined) own['x-amz-security-token'] = sessionToken;
     const signed = Object.entries({ ...request.headers, ...own })
       .filter(([name]) => isSigned(name))
       .sort(([a], [b]) => (a < b ? -1 : 1));
@@ -53,15 +58,55 @@ export class S3RequestSigner {
     const canonical =
       `${request.method}\n${request.path}\n${request.query ?? ''}\n` +
       `${signed.map(canonicalHeader).join('')}\n${signedNames}\n${payload}`;
-    const scope = `${day}/${region}/${service}/aws4_request`;
-    const digest = createHash('sha256').update(canonical, 'latin1').digest('hex');
-    const signature = createHmac('sha256', this.#keyOf(day))
-      .update(`AWS4-HMAC-SHA256\n${time}\n${scope}\n${digest}`)
-      .digest('hex');
     const authorization =
-      `AWS4-HMAC-SHA256 Credential=${accessKey}/${scope}, SignedHeaders=${signedNames}, ` +
-      `Signature=${signature}`;
+      `${ALGORITHM} Credential=${accessKey}/${this.#scopeOf(time)}, SignedHeaders=${signedNames}, ` +
+      `Signature=${this.#sign(canonical, time)}`;
     return { ...own, authorization };
+  }
+
+  /**
+   * Returns a URL with which anybody can GET `path` for `seconds` ("Authenticating requests: using
+   * query parameters").
+   *
+   * @param parameters more of the query, not encoded
+   */
+  presign(
+    origin: URL,
+    {
+      path,
+      parameters,
+    }: { path: string; parameters: Readonly<Record<string, string | undefined>> },
+    seconds: number,
+    wallMs: number,
+  ): string {
+    const { accessKey, sessionToken } = this.#credentials;
+    const time = timeOf(wallMs);
+    const query = Object.entries({
+      ...parameters,
+      'X-Amz-Algorithm': ALGORITHM,
+      'X-Amz-Credential': `${accessKey}/${this.#scopeOf(time)}`,
+      'X-Amz-Date': time,
+      'X-Amz-Expires': `${seconds}`,
+      'X-Amz-Security-Token': sessionToken,
+      'X-Amz-SignedHeaders': 'host',
+    })
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .flatMap(([name, value]) => (value === undefined ? [] : `${name}=${encodeValue(value)}`))
+      .join('&');
+    const canonical = `GET\n${path}\n${query}\nhost:${origin.host}\n\nhost\n${UNSIGNED_PAYLOAD}`;
+    return `${origin.origin}${path}?${query}&X-Amz-Signature=${this.#sign(canonical, time)}`;
+  }
+
+  #scopeOf(time: string): string {
+    const { region, service = SERVICE } = this.#credentials;
+    return `${time.slice(0, 8)}/${region}/${service}/aws4_request`;
+  }
+
+  #sign(canonical: string, time: string): string {
+    const digest = createHash('sha256').update(canonical, 'latin1').digest('hex');
+    return createHmac('sha256', this.#keyOf(time.slice(0, 8)))
+      .update(`${ALGORITHM}\n${time}\n${this.#scopeOf(time)}\n${digest}`)
+      .digest('hex');
   }
 
   #keyOf(day: string): Buffer {
@@ -81,6 +126,10 @@ export class S3RequestSigner {
  */
 function canonicalHeader([name, value]: readonly [string, string]): string {
   return `${name}:${value.replace(/^[ \t]+|[ \t]+$/g, '').replace(/ {2,}/g, ' ')}\n`;
+}
+
+function timeOf(wallMs: number): string {
+  return new Date(wallMs).toISOString().replace(/[-:]|\.\d{3}/g, '');
 }
 
 function isSigned(name: string): boolean {

@@ -3,7 +3,7 @@ import { Agent as HttpAgent } from 'node:http';
 import { Agent as HttpsAgent } from 'node:https';
 
 import { sendHttp } from '@azimuth/common';
-import type { Clock, HttpAnswer, StreamedBody } from '@azimuth/common';
+import type { ByteSink, Clock, HttpAnswer, StreamedBody } from '@azimuth/common';
 
 import { S3RequestSigner } from './s3-request-signer';
 import type { S3Credentials } from './s3-request-signer';
@@ -25,6 +25,8 @@ export interface S3Call {
   /** With lowercase names. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Buffer | StreamedBody;
+  /** See `sendHttp`. */
+  readonly answerSink?: ByteSink;
 }
 
 export interface S3SessionLimits {
@@ -33,7 +35,7 @@ export interface S3SessionLimits {
   /** Connections at a time. More requests wait for one of them. */
   readonly socketsMax?: number;
   /** PEM certificates to trust instead of those of the system. */
-  readonly ca?: string;
+  readonly ca?: string | undefined;
 }
 
 /**
@@ -66,6 +68,7 @@ export class S3Session {
       path: call.query === undefined ? call.path : `${call.path}?${call.query}`,
       headers: { ...call.headers, ...signature },
       body: call.body ?? Buffer.alloc(0),
+      answerSink: call.answerSink,
       connection: { agent: this.#agent },
       timeoutMs: this.#silentMsMax,
       isIdleTimeout: true,
@@ -83,17 +86,4 @@ export class S3Session {
   close(): void {
     this.#agent.destroy();
   }
-}
-
-/** Encodes a value for a query as the signature needs it: everything but `A-Za-z0-9-._~`. */
-export function encodeValue(text: string): string {
-  return encodeURIComponent(text).replace(
-    /[!'()*]/g,
-    (letter) => `%${letter.charCodeAt(0).toString(16).toUpperCase()}`,
-  );
-}
-
-/** Encodes a key for a path. The slashes stay. */
-export function encodeKey(key: string): string {
-  return encodeValue(key).replaceAll('%2F', '/');
 }

@@ -1,5 +1,5 @@
 import { textOf, unquoted } from './element-text';
-import { encodeValue } from './s3-session';
+import { encodeValue } from './url-encoding';
 
 /** A version or a delete marker in an answer of ListObjectVersions. */
 export interface ListedVersion {

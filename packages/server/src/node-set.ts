@@ -1,8 +1,7 @@
 import { LocalNodes } from '@azimuth/clients';
-import type { NodeEndpoints } from '@azimuth/clients';
+import type { NodeEndpoints, NodeHost } from '@azimuth/clients';
 import { collectProcessMetrics, listenHostOf, startAdminServer } from '@azimuth/common';
 import type { AdminEndpoints, ConfigSources, Service } from '@azimuth/common';
-import type { TlsMaterial } from '@azimuth/rpc';
 import { AggregatorRegistry, Registry } from 'prom-client';
 
 import { ROLES, startRole } from './roles';
@@ -38,13 +37,13 @@ export class NodeSet {
     name: string,
     role: NodeRole,
     sources: ConfigSources,
-    tls?: TlsMaterial,
+    identities: Pick<NodeHost, 'tls' | 'admin'> = {},
   ): Promise<void> {
     const node: HostedNode = { role, service: null, endpoints: null };
     this.#nodes.set(name, node);
     node.service = await startRole(role, sources, {
       local: this.local,
-      tls,
+      ...identities,
       isBusy: () => this.isBusy,
       serveAdmin: async (endpoints, config) => {
         const listen = { host: listenHostOf(config), port: config.adminPort };

@@ -105,7 +105,7 @@ async function requireFreePorts({ listenHost, port }: ServerConfig): Promise<voi
     if (await isPortFree(listenHost, port + offset)) continue;
     throw new StoreError('UNAVAILABLE', {
       reason: `cannot listen on ${listenHost}:${port + offset}`,
-      hint: `a server needs the ports ${port} to ${port + PORT_OFFSETS.admin}; see --port and --host`,
+      hint: `a server needs the ports ${port} to ${port + PORT_OFFSETS.console}; see --port and --host`,
     });
   }
 }

@@ -14,13 +14,20 @@ import { ROLES } from './roles';
 
 export const DEFAULT_PORT = 9000;
 /** The ports of a server, as distances from its S3 port. */
-export const PORT_OFFSETS = { s3: 0, metadata: 1, storage: 2, shards: 3, admin: 4 } as const;
+export const PORT_OFFSETS = {
+  s3: 0,
+  metadata: 1,
+  storage: 2,
+  shards: 3,
+  admin: 4,
+  console: 5,
+} as const;
 
 const firstPort = z.coerce
   .number()
   .int()
   .min(1)
-  .max(65_535 - PORT_OFFSETS.admin);
+  .max(65_535 - PORT_OFFSETS.console);
 const address = z
   .string()
   .regex(/^[\w.-]+(:\d+)?$/, 'HOST or HOST:PORT')

@@ -1,5 +1,6 @@
 import { formatRootKey } from '@azimuth/common';
 
+import { serverFaultsOf } from './admin-settings';
 import { metadataDirectory } from './joining/replica-directory';
 import type { NodeRole } from './roles';
 import { identityOf, tlsOfRole } from './server-certificates';
@@ -26,7 +27,14 @@ export function startNode(context: ServerContext, role: NodeRole): Promise<void>
     rootKey: formatRootKey(keys.rootKey),
     ...roleSettings(context, role),
   };
-  return nodes.start(role, role, { ...sources, flags }, tlsOfRole(config.data, keys, role));
+  const { data } = config;
+  const admin = { tls: tlsOfRole(data, keys, 'admin'), serverFaults: () => serverFaultsOf(data) };
+  return nodes.start(
+    role,
+    role,
+    { ...sources, flags },
+    { tls: tlsOfRole(data, keys, role), admin },
+  );
 }
 
 function roleSettings({ config, keys, state }: ServerContext, role: NodeRole): object {
@@ -49,7 +57,12 @@ function roleSettings({ config, keys, state }: ServerContext, role: NodeRole): o
         diskPaths: diskPaths(config),
       };
     case 'gateway':
-      return { httpPort: port, accessKey: keys.accessKey, secretKey: keys.secretKey };
+      return {
+        httpPort: port,
+        consolePort: port + PORT_OFFSETS.console,
+        accessKey: keys.accessKey,
+        secretKey: keys.secretKey,
+      };
     case 'curator':
     case 'replication':
       return {};

@@ -16,7 +16,7 @@ export interface TestServerOptions {
    * Linux; other systems get a temporary folder.
    */
   readonly storage?: 'temporary' | 'memory';
-  /** The S3 port. The server also uses the next four. Default: free ports. */
+  /** The S3 port. The server also uses the next five. Default: free ports. */
   readonly port?: number;
   readonly region?: string;
   /** At least 8 and 16 characters. Default: random ones. */

@@ -91,7 +91,7 @@ const PARALLEL = 16;
     expect(await objects.mismatches(cluster)).toEqual([]);
     await remove('before/1');
     expect(await list()).toEqual([...objects.keys].sort());
-    expect(await cluster.azimuth('status')).toContain(
+    expect(await cluster.azimuth('status', '--verbose')).toContain(
       'metadata volumes with too little free space',
     );
 

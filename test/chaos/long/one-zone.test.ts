@@ -102,7 +102,7 @@ describe('objects of class ONEZONE_IA', () => {
     client = clientOf('b');
     await client.send(new CreateBucketCommand({ Bucket }));
     await eventually('each zone has groups of its own', 60_000, async () =>
-      /1\+1 in one zone +12 /.test(await cluster.azimuth('status')),
+      /1\+1 in one zone +12 /.test(await cluster.azimuth('status', '--verbose')),
     );
   }, 180_000);
 

@@ -84,7 +84,7 @@ export class LocalGateway {
     try {
       const { status, body } = await operation.handle(await this.#requestOf(call), this.#context);
       if (body === undefined) return { status, bytes: Buffer.alloc(0) };
-      if (body.kind !== 'bytes') {
+      if (body.kind === 'xml' || body.kind === 'text') {
         return { status, bytes: Buffer.from(body.kind === 'xml' ? body.document : body.text) };
       }
       const chunks: Buffer[] = [];

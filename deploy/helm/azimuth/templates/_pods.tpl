@@ -154,6 +154,7 @@ spec:
       ports:
         - { name: s3, containerPort: 9000 }
         - { name: admin, containerPort: 9004 }
+        - { name: console, containerPort: 9005 }
         {{- if $tls }}
         - { name: https, containerPort: 9443 }
         {{- end }}

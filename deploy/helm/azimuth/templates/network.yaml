@@ -21,6 +21,7 @@ spec:
     {{- if include "azimuth.tlsSecret" . }}
     - { name: https, port: 9443, targetPort: https }
     {{- end }}
+    - { name: console, port: 9005, targetPort: console }
 ---
 apiVersion: v1
 kind: Service
@@ -57,7 +58,7 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "azimuth.selector" . | nindent 14 }}
-    - ports: [{{ if include "azimuth.hasPlainPort" . }}{ port: 9000 }, {{ end }}{ port: 9443 }]
+    - ports: [{{ if include "azimuth.hasPlainPort" . }}{ port: 9000 }, {{ end }}{ port: 9443 }, { port: 9005 }]
       from: {{ toJson .Values.networkPolicy.clients }}
     {{- with .Values.networkPolicy.monitors }}
     - ports: [{ port: 9004 }]

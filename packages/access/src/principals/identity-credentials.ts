@@ -4,6 +4,7 @@ import { StoreError, tryOpenText } from '@azimuth/common';
 import type { RootKey } from '@azimuth/encryption';
 import { S3Error } from '@azimuth/messages';
 import { accessKeyPurpose, identityName } from '@azimuth/records';
+import type { AccessKeyRecord } from '@azimuth/records';
 
 import { managedPolicyDocument } from '../managed-policies';
 import { DENY_ALL } from '../policy/policy-cache';
@@ -86,9 +87,25 @@ function longTermCredential(
   if (secretKey === null)
     throw new StoreError('KMS_UNAVAILABLE', { reason: 'the root key does not open an access key' });
   if (userName === null) return { accessKeyId, secretKey, principal: rootOfAccount(account) };
-  const user = snapshot.get('user', identityName(record.accountId, userName));
-  if (user === null) return null;
-  return { accessKeyId, secretKey, principal: principalOfUser(account, user) };
+  const principal = holderOf(record, account, snapshot);
+  return principal && { accessKeyId, secretKey, principal };
+}
+
+/** Null when the user or the role of the key is gone. */
+function holderOf(
+  key: AccessKeyRecord,
+  account: Account,
+  snapshot: IdentitySnapshot,
+): Principal | null {
+  const { accountId, userName, webIdentity, createdMs: issuedMs } = key;
+  if (webIdentity === undefined) {
+    const user = snapshot.get('user', identityName(accountId, userName ?? ''));
+    return user && principalOfUser(account, user);
+  }
+  const { roleName, roleId, sessionName, ...rest } = webIdentity;
+  const role = snapshot.get('role', identityName(accountId, roleName));
+  const session = { ...rest, issuedMs, policies: [], transitiveTagKeys: [], isStored: true };
+  return role?.roleId === roleId ? principalOfRole(account, role, sessionName, session) : null;
 }
 
 /** @throws S3Error InvalidToken */

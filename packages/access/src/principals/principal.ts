@@ -42,6 +42,8 @@ export interface PrincipalSession {
   readonly tags: Readonly<Record<string, string>>;
   /** Keys of the session tags that the next role of a chain inherits. */
   readonly transitiveTagKeys: readonly string[];
+  /** True for the access key of a web identity, which lasts for months. */
+  readonly isStored?: boolean;
 }
 
 export const ANONYMOUS: Principal = {

@@ -57,6 +57,19 @@ export interface AuthenticatorOptions {
   readonly refusesPresignedV2?: boolean;
 }
 
+/** Names a credential. It has no secret. */
+export interface CredentialName {
+  readonly accessKeyId: string;
+  readonly sessionToken: string | null;
+}
+
+const LIKE_SIGNED: SignatureFacts = {
+  version: ALGORITHM,
+  type: 'REST-HEADER',
+  ageMs: 0,
+  contentSha256: UNSIGNED,
+};
+
 /** Verifies every kind of signature that is accepted. No other code does this. */
 export class Authenticator {
   readonly #credentials: CredentialStore;
@@ -66,6 +79,7 @@ export class Authenticator {
   readonly #defaultRegions: readonly string[];
   readonly #options: AuthenticatorOptions;
   readonly #signingKeys = new SigningKeyCache();
+  readonly #vouched = new WeakMap<RequestHead, CredentialName>();
 
   constructor(credentials: CredentialStore, region: string, options: AuthenticatorOptions = {}) {
     this.#credentials = credentials;
@@ -73,6 +87,14 @@ export class Authenticator {
     this.#otherRegions = options.otherRegions ?? [];
     this.#defaultRegions = [DEFAULT_REGION, ...this.#otherRegions];
     this.#options = options;
+  }
+
+  /**
+   * Makes a request count as signed with a credential. It is for the console, which has verified
+   * a session of that credential instead.
+   */
+  vouchFor(head: RequestHead, credential: CredentialName): void {
+    this.#vouched.set(head, credential);
   }
 
   /**
@@ -84,6 +106,8 @@ export class Authenticator {
   // `async` turns thrown errors into rejections, so that callers need to handle only one form.
   // eslint-disable-next-line @typescript-eslint/require-await
   async authenticate(head: RequestHead, nowMs: number): Promise<AuthenticatedRequest> {
+    const principal = this.#vouchedFor(head, nowMs);
+    if (principal !== null) return { ...anonymousRequest(head), principal, signature: LIKE_SIGNED };
     const found = parseSignature(head);
     switch (found.kind) {
       case 'none':
@@ -107,6 +131,8 @@ export class Authenticator {
     service: string,
     nowMs: number,
   ): Principal | null {
+    const vouched = this.#vouchedFor(head, nowMs);
+    if (vouched !== null) return vouched;
     const found = parseSignature(head);
     if (found.kind === 'none') return null;
     if (found.kind === 'v2') throw unsupportedMechanism();
@@ -159,6 +185,13 @@ export class Authenticator {
     const isGood = isSignedByV2(policy, signature, credential?.secretKey ?? NO_SECRET);
     if (!isGood && credential !== null) throw mismatch(accessKeyId, policy, signature);
     return requireCurrent(credential?.principal ?? null, accessKeyId, nowMs);
+  }
+
+  #vouchedFor(head: RequestHead, nowMs: number): Principal | null {
+    const name = this.#vouched.get(head);
+    if (name === undefined) return null;
+    const credential = this.#credentials.lookup(name.accessKeyId, name.sessionToken);
+    return requireCurrent(credential?.principal ?? null, name.accessKeyId, nowMs);
   }
 
   #authenticateV4(head: RequestHead, signed: SignedRequest, nowMs: number): AuthenticatedRequest {
@@ -334,9 +367,11 @@ function requireSignature(
     if (isSignature(sign(key.signingKey, other), signed.signatureHex)) return;
   }
   if (!key.isKeyKnown) throw unknownKey(signed.scope.accessKeyId);
+  // A script in an HTML object could otherwise read the HttpOnly cookies of this host.
+  const shown = canonical.replace(/^cookie:[^\n]*/gm, 'cookie:(hidden)');
   throw mismatch(signed.scope.accessKeyId, text, signed.signatureHex, {
     StringToSignBytes: hexBytes(text),
-    CanonicalRequest: canonical,
-    CanonicalRequestBytes: hexBytes(canonical),
+    CanonicalRequest: shown,
+    CanonicalRequestBytes: hexBytes(shown),
   });
 }

@@ -23,9 +23,12 @@ export const BUCKET_OPERATIONS = {
     },
   ),
   /** Registers a consumer, and reports the changes to the bucket from its position on. */
-  FollowBucket: writes({ ...CONSUMER, once: flag }, async (call: Call<BucketChange>, input) => {
-    await followBucket(await consumerOf(call, input), { ...call, ...input });
-  }),
+  FollowBucket: {
+    ...writes({ ...CONSUMER, once: flag }, async (call: Call<BucketChange>, input) => {
+      await followBucket(await consumerOf(call, input), { ...call, ...input });
+    }),
+    needsLocalCaller: true,
+  },
   ListBucketConsumers: reads({ bucket: text }, async (call, { bucket }) =>
     listEventConsumers(call.metadata, await eventSource(call, bucket)),
   ),

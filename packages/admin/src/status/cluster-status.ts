@@ -6,7 +6,7 @@ import type { IndexQueries, MetadataStatus, RepairRecord } from '@azimuth/record
 
 import { groupsLedBy, haltedGroups, rootLeaderOf } from '../metadata-answers';
 import type { MetadataAnswers } from '../metadata-answers';
-import { byRaftGroup, durabilityStatement } from './durability-statement';
+import { byRaftGroup, durabilityStatement, isOfOneZoneClass } from './durability-statement';
 import type { RepairAnswers } from './durability-statement';
 import { outagesOf, waitingShare } from './outages';
 import { summarizeScrub } from './scrub-status';
@@ -107,6 +107,8 @@ export function summarizeCluster(answers: ClusterAnswers) {
 
 /**
  * Slots that cannot be read now, by group. Their shards count as missing until the disk is back.
+ * Groups of the class ONEZONE_IA that are out as a whole do not count: the class allows that, and
+ * no disk can say whether they have any object.
  */
 export function unreadableSlots(map: ClusterMap) {
   // An emptied interim group has no blobs, and may have no other disk that could say so.
@@ -116,7 +118,8 @@ export function unreadableSlots(map: ClusterMap) {
       group,
       slots: group.slots.flatMap((diskId, slot) => (isDiskReadable(map, diskId) ? [] : [slot])),
     }))
-    .filter(({ slots }) => slots.length > 0);
+    .filter(({ slots }) => slots.length > 0)
+    .filter(({ group, slots }) => !isOfOneZoneClass(group) || slots.length < group.slots.length);
 }
 
 function metadataNodes({ metadataNodes: known, statuses }: MetadataAnswers) {

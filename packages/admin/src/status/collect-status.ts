@@ -1,6 +1,7 @@
 import { indexGroupsOf } from '@azimuth/clients';
-import { mapLimited } from '@azimuth/common';
-import type { ClusterMap, DiskId } from '@azimuth/placement';
+import { mapLimited, required, sumOf } from '@azimuth/common';
+import { isDiskReadable } from '@azimuth/placement';
+import type { ClusterMap, DiskId, PlacementGroup } from '@azimuth/placement';
 import type { RepairRecord } from '@azimuth/records';
 
 import { ANSWER_TIMEOUT_MS, IN_TIME, PARALLEL_MAX } from '../cluster-access';
@@ -64,16 +65,28 @@ async function countUnreadableShards(
   { storage }: ClusterAccess,
   map: ClusterMap,
 ): Promise<number | null> {
-  const counts = await mapLimited(unreadableSlots(map), PARALLEL_MAX, async ({ group, slots }) => {
-    const readable = group.slots.filter((_disk, slot) => !slots.includes(slot));
-    const held = await Promise.all(
-      readable.map(async (diskId) => {
-        const node = map.nodes.get(map.disks.get(diskId)?.nodeId ?? '');
-        return node === undefined ? null : storage.countShards(node, diskId, group.pgId);
-      }),
-    );
-    const known = held.filter((count) => count !== null);
-    return known.length === 0 ? null : Math.max(...known) * slots.length;
+  const damaged = unreadableSlots(map);
+  const held = await countShardsOn(storage, map, damaged.map(({ group }) => group));
+  const counts = damaged.map(({ group, slots }) => {
+    const known = group.slots.flatMap((diskId) => held.get(diskId) ?? []);
+    const fullest = Math.max(...known.map((ofDisk) => ofDisk.get(group.pgId) ?? 0));
+    return known.length === 0 ? null : fullest * slots.length;
   });
-  return counts.every((count) => count !== null) ? counts.reduce((a, b) => a + b, 0) : null;
+  return counts.every((count) => count !== null) ? sumOf(counts) : null;
+}
+
+/** Asks the readable disks of some groups for their counters; null for one that does not answer. */
+export async function countShardsOn(
+  storage: ClusterAccess['storage'],
+  map: ClusterMap,
+  groups: readonly PlacementGroup[],
+) {
+  const disks = new Set(groups.flatMap(({ slots }) => slots));
+  const readable = [...disks].filter((diskId) => isDiskReadable(map, diskId));
+  return new Map(
+    await mapLimited(readable, PARALLEL_MAX, async (diskId) => {
+      const node = required(map.nodes.get(map.disks.get(diskId)?.nodeId ?? ''), 'node');
+      return [diskId, await storage.countShards(node, diskId)] as const;
+    }),
+  );
 }

@@ -121,7 +121,7 @@ export function profileDurability(
 }
 
 /** An interim group is inside one zone too, but its objects expect to survive that zone. */
-function isOfOneZoneClass(group: PlacementGroup | undefined): boolean {
+export function isOfOneZoneClass(group: PlacementGroup | undefined): boolean {
   return group?.zone !== undefined && group.interim === undefined;
 }
 

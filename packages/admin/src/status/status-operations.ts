@@ -1,20 +1,20 @@
 import { indexGroupsOf } from '@azimuth/clients';
-import { isDeletionHeld } from '@azimuth/jobs';
 import type { RepairRecord } from '@azimuth/records';
 
-import { backupStatusOf } from '../backups/backup-operations';
 import { collectLifecycle } from '../buckets/lifecycle-status';
 import { ANSWER_TIMEOUT_MS } from '../cluster-access';
-import { jobsOf } from '../job-operations';
-import { rootKeyFaults } from '../keys/root-key-faults';
 import { askMetadataNodes, rootLeaderOf } from '../metadata-answers';
 import { flag, reads, timeLimitSeconds, withoutQuorum, writes } from '../operation';
 import type { Call } from '../operation';
+import { PLACE } from '../topology/topology-operations';
+import { checkHealth } from './check-health';
 import { slotWorkOf } from './cluster-status';
 import type { SlotWork } from './cluster-status';
-import { collectStatus, readRepair } from './collect-status';
+import { readRepair } from './collect-status';
+import { previewLoss } from './loss-preview';
 import { outagesOf, waitingShare } from './outages';
 import type { OutageStatus } from './outages';
+import { overviewOf } from './overview';
 import { collectRepairs } from './repair-answers';
 
 const POLL_MS = 1_000;
@@ -34,24 +34,19 @@ export const UNKNOWN_OUTLOOK: RepairOutlook = { outages: [], waitingShare: null 
 export const STATUS_OPERATIONS = {
   GetStatus: withoutQuorum(
     reads({}, async (call) => {
-      const status = await collectStatus(call);
-      const nowMs = call.clock.wallMs();
-      const lifecycle = await collectLifecycle(call, nowMs).catch(() => null);
-      const keyFaults = rootKeyFaults(call, nowMs);
-      const pausedJobs = jobsOf(call).flatMap((job) =>
-        job.pausedUntilMs === null ? [] : job.name,
-      );
-      return {
-        ...status,
-        backup: status.clusterId === null ? null : backupStatusOf(call),
-        lifecycle,
-        pausedJobs,
-        isDeletionHeld: isDeletionHeld(call.view),
-        keyFaults,
-        serverFaults: call.serverFaults(),
-      };
+      const status = await checkHealth(call);
+      const { clock } = call;
+      const lifecycle =
+        status.clusterId === null
+          ? null
+          : await collectLifecycle(call, clock.wallMs()).catch(() => null);
+      return { ...status, lifecycle };
     }),
   ),
+  /** What the console shows first. Callers share it, so it may be some seconds old. */
+  GetOverview: withoutQuorum(reads({}, overviewOf)),
+  /** What would be left if a zone, a server or a disk were lost now. */
+  PreviewLoss: reads(PLACE, previewLoss),
   GetRepairStatus: withoutQuorum(
     reads({}, async (call) => {
       const [repair, outlook] = await Promise.all([readRepair(call), readOutlook(call)]);

@@ -46,7 +46,7 @@ export function resolveName(map: ClusterMap, { scope, name }: Place): string {
   }
   throw new StoreError('NOT_FOUND', {
     [scope]: name,
-    hint: `run \`azimuth status\` to see every ${scope}`,
+    hint: `run \`azimuth status --verbose\` to see every ${scope}`,
   });
 }
 

@@ -27,7 +27,7 @@ import type { ZoneUploads } from './zone-uploads';
 const PROTECTION_POLL_MS = 1_000;
 
 /** `name` may be the first characters of the id of a disk. */
-const PLACE = { scope: z.enum(['disk', 'node', 'zone']), name: text };
+export const PLACE = { scope: z.enum(['disk', 'node', 'zone']), name: text };
 /** The `kind` null returns the place to service. */
 const CHANGE = { ...PLACE, kind: z.enum(['drain', 'replace', 'retire', 'maintenance']).nullable() };
 const FOLLOWED_CHANGE = { ...CHANGE, wait: flag };

@@ -46,7 +46,6 @@ export function kmsCommand(context: CliContext): CliCommand {
 }
 
 function addRootKeyCommands(kms: CliCommand): void {
-  const { print } = kms.context;
   kms
     .command('reseal')
     .description(
@@ -72,9 +71,16 @@ function addRootKeyCommands(kms: CliCommand): void {
     .option(...ID)
     .runs(async (admin, { from, id }: Choice) => {
       const keyring = from && (await readKeyringIn({ from, id }, keysOf(restore)));
-      const { arns } = await admin.call('RestoreKeyring', { id, keyring });
-      print(`restored ${counted(arns.length, 'key')}; \`aws kms enable-key\` enables them`);
-      for (const arn of arns) print(arn);
+      await admin.call(
+        'RestoreKeyring',
+        { id, keyring },
+        {
+          text: ({ arns }) => [
+            `restored ${counted(arns.length, 'key')}; \`aws kms enable-key\` enables them`,
+            ...arns,
+          ],
+        },
+      );
     });
 }
 
@@ -94,6 +100,8 @@ function conversion(verb: string): Output<'EncryptBucket' | 'RewrapDataKeys'> {
     progress: ({ bucket, total, seen, changed, failed, reason }) =>
       `${bucket}: ${seen} of ${counted(Math.max(seen, total), 'version')} seen, ` +
       `${changed} ${verb}, ${failed} failed${reason === undefined ? '' : ` (${reason})`}`,
+    share: ({ seen, total }) => seen / total,
+    text: () => [],
     exitCode: ({ failed }) => (failed > 0 ? 1 : 0),
   };
 }

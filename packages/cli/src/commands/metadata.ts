@@ -73,7 +73,7 @@ export function addMetadataCommands(role: CliCommand): void {
     .description(
       'make all replicas of a halted Raft group skip the log entry that they cannot apply',
     )
-    .argument('<group>', 'Raft group, as `azimuth status` names it')
+    .argument('<group>', 'Raft group, as `azimuth status --verbose` names it')
     .argument('<index>', 'index of the entry', positive)
     .option('--all', 'also skip the entries after it that fail with the same error', false)
     .calls('SkipLogEntry', {

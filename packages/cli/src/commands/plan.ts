@@ -65,8 +65,10 @@ export function planCommand(context: CliContext): CliCommand {
       const sizes = { diskBytes: diskSize, repairBytesPerSecond: repairSpeed };
       const input = { ...rest, ...sizes, profiles: profile, conditions: set };
       const { data, config } = command.opts<ClusterLocation>();
+      // A variable must not replace the machines that somebody describes.
+      const isAsked = command.getOptionValueSourceWithGlobals('endpoint') === 'cli';
       const plan =
-        (data ?? config) === undefined
+        (data ?? config) === undefined && !isAsked
           ? planLayouts(planRequest(input))
           : await admin.call('PlanLayouts', input);
       await admin.show([plan], () => renderPlan(plan));

@@ -7,7 +7,7 @@ import { TIME_LIMIT } from '../option-parsers';
 import { renderRepair } from '../output/repair-text';
 
 export function repairCommand(context: CliContext): CliCommand {
-  const { clock, print } = context;
+  const { clock } = context;
   const command = new CliCommand('repair', context);
   command
     .command('status')
@@ -35,10 +35,19 @@ export function repairCommand(context: CliContext): CliCommand {
           last = renderRepair(repair, UNKNOWN_OUTLOOK, clock.wallMs()).at(-1) ?? '';
           return last === before ? [] : last;
         },
+        share: ({ repair }) => {
+          const {
+            groupsDone = 0,
+            groupsTotal = 1,
+            finishedMs = 0,
+          } = repair?.report?.verification ?? {};
+          return finishedMs === null ? groupsDone / groupsTotal : 0;
+        },
+        text: () =>
+          wait ? [] : 'the verification is requested; `azimuth repair status` shows its progress',
         exitCode: (result) => ((result.shardsMissing ?? 0) > 0 ? 2 : 0),
       });
-      if (!wait) print('the verification is requested; `azimuth repair status` shows its progress');
-      else if (shardsMissing === null)
+      if (wait && shardsMissing === null)
         throw new StoreError('TIMEOUT', {
           reason: `the verification has not ended: ${last}`,
           hint: 'it continues; `azimuth repair status` shows its progress',

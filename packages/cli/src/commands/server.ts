@@ -30,7 +30,7 @@ export function serverCommand(context: CliContext): Command {
     .option('--data <dir>', 'directory for the data of this server')
     .option('--zone <zone>', 'availability zone of this machine (default: a)')
     .option('--join <servers>', 'servers of the cluster, as HOST[:PORT],…')
-    .option('--port <port>', 'S3 port; the server also uses the next four (default: 9000)')
+    .option('--port <port>', 'S3 port; the server also uses the next five (default: 9000)')
     .option('--host <host>', 'address under which the others reach this server (default: detected)')
     .option('--listen-host <address>', 'address to listen on (default: --host, or all addresses)')
     .option('--disks <dirs>', 'one directory for each disk: /a,/b (default: DIR/disk)')
@@ -90,7 +90,9 @@ async function start(sources: ConfigSources): Promise<Service> {
   const credentials = process.stderr.isTTY
     ? exportLine(server)
     : '`azimuth server credentials --data DIR` prints the root credentials';
-  process.stderr.write(`S3 endpoint ${server.endpoint}\n${credentials}\n`);
+  process.stderr.write(
+    `S3 endpoint ${server.endpoint}; a browser gets the console\n${credentials}\n`,
+  );
   return server;
 }
 

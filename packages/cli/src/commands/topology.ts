@@ -1,4 +1,4 @@
-import type { TopologyStep } from '@azimuth/admin';
+import type { ResultOf, TopologyStep } from '@azimuth/admin';
 import type { IntentKind, IntentScope } from '@azimuth/placement';
 
 import type { AdminSession } from '../admin-session';
@@ -27,7 +27,7 @@ interface Request {
   readonly wait: boolean;
 }
 
-type Work = (admin: AdminSession, request: Request, context: CliContext) => Promise<unknown>;
+type Work = (admin: AdminSession, request: Request) => Promise<unknown>;
 
 /** `azimuth disk`, `azimuth node` and `azimuth zone`. */
 export function topologyCommand(scope: IntentScope, context: CliContext): CliCommand {
@@ -50,7 +50,7 @@ export function topologyCommand(scope: IntentScope, context: CliContext): CliCom
       )
       .json('print one JSON document per line')
       .runs((admin, values: Request & Record<IntentScope, string>) =>
-        work(admin, { ...values, scope, name: values[scope] }, context),
+        work(admin, { ...values, scope, name: values[scope] }),
       );
   subcommand('add', add).summary(
     scope === 'zone'
@@ -75,7 +75,8 @@ function changeTo(kind: IntentKind | null): Work {
   return (admin, { scope, name, dryRun, wait }) => {
     const input = { scope, name, kind };
     const progress = (step: TopologyStep): string => renderStep(step, name);
-    if (!dryRun) return admin.call('ChangeTopology', { ...input, wait }, { progress });
+    if (!dryRun)
+      return admin.call('ChangeTopology', { ...input, wait }, { progress, share: shareOfMove() });
     return admin.call('PreviewTopologyChange', input, {
       text: renderForecast,
       json: ({ moves, stuck, opened, meanwhile, problems }) => [
@@ -86,18 +87,30 @@ function changeTo(kind: IntentKind | null): Work {
   };
 }
 
-/** Returns a disk, node or zone to service. Registers a zone that does not exist yet. */
-async function add(admin: AdminSession, request: Request, context: CliContext): Promise<void> {
-  const { scope, name: zone, dryRun } = request;
-  if (scope === 'zone' && (await admin.call('AddZone', { zone, dryRun })).isNew)
-    context.print(`zone ${zone}: added; start storage nodes with this zone in their settings`);
-  else await changeTo(null)(admin, request, context);
+/** The first step that counts the slots to move sets the end of the bar. */
+function shareOfMove(): (step: TopologyStep) => number | undefined {
+  let slots = 0;
+  return (step) => {
+    if (!('slotsLeft' in step)) return undefined;
+    slots = Math.max(slots, step.slotsLeft);
+    return slots === 0 ? undefined : 1 - step.slotsLeft / slots;
+  };
 }
 
-async function remove(admin: AdminSession, request: Request, { print }: CliContext): Promise<void> {
-  const { scope, name, dryRun } = request;
-  const removed = await admin.call('RemoveFromTopology', { scope, name, dryRun });
-  const ids = removed.diskIds.map((diskId) => diskId.slice(0, 8)).join(', ');
-  const disks = ids === '' ? '' : ` (disks: ${ids})`;
-  print(`${scope} ${removed.name}${dryRun ? ` would be removed${disks}` : ': removed'}`);
+/** Returns a disk, node or zone to service. Registers a zone that does not exist yet. */
+async function add(admin: AdminSession, request: Request): Promise<void> {
+  const { scope, name: zone, dryRun } = request;
+  const added = scope === 'zone' && (await admin.call('AddZone', { zone, dryRun })).isNew;
+  const text = `zone ${zone}: added; start storage nodes with this zone in their settings`;
+  if (added) await admin.show([{ zone, isNew: true }], () => text);
+  else await changeTo(null)(admin, request);
+}
+
+function remove(admin: AdminSession, { scope, name, dryRun }: Request): Promise<unknown> {
+  const text = (removed: ResultOf<'RemoveFromTopology'>): string => {
+    const ids = removed.diskIds.map((diskId) => diskId.slice(0, 8)).join(', ');
+    const disks = ids === '' ? '' : ` (disks: ${ids})`;
+    return `${scope} ${removed.name}${dryRun ? ` would be removed${disks}` : ': removed'}`;
+  };
+  return admin.call('RemoveFromTopology', { scope, name, dryRun }, { text });
 }

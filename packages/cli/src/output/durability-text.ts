@@ -30,7 +30,7 @@ export function renderDurability(statement: DurabilityStatement): string[] {
 
 function describeOneZone({ losses }: LossStatement): string {
   if (losses.length === 0) {
-    return 'some objects in one zone (ONEZONE_IA) cannot be read now, because a zone is out';
+    return 'a zone is out; if it has objects of the class ONEZONE_IA, they cannot be read now';
   }
   const survival = describeSurvival(losses);
   return `objects in one zone (ONEZONE_IA) ${survival}; they are lost with their zone`;

@@ -27,16 +27,19 @@ export function renderLifecycle(statuses: readonly LifecycleStatus[]): string[] 
   const worstFirst = statuses.toSorted(
     (a, b) => failedOf(b) - failedOf(a) || b.lagSeconds - a.lagSeconds,
   );
-  const warnings = statuses.flatMap(({ bucket, massExpiry }) =>
-    massExpiry === null ? [] : describeMassExpiry(bucket, massExpiry),
-  );
   return [
     ...renderColumns(worstFirst.slice(0, SHOWN_MAX), COLUMNS),
     ...renderRest(statuses, 'bucket'),
-    ...warnings.slice(0, SHOWN_MAX),
-    ...renderRest(warnings, 'warning'),
+    ...renderMassExpiries(statuses),
     '',
   ];
+}
+
+export function renderMassExpiries(statuses: readonly LifecycleStatus[]): string[] {
+  const warnings = statuses.flatMap(({ bucket, massExpiry }) =>
+    massExpiry === null ? [] : describeMassExpiry(bucket, massExpiry),
+  );
+  return [...warnings.slice(0, SHOWN_MAX), ...renderRest(warnings, 'warning')];
 }
 
 function renderRest({ length }: readonly unknown[], noun: string): string[] {

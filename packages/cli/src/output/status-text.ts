@@ -1,17 +1,45 @@
-import type { BackupStatus, ClusterStatus, LifecycleStatus } from '@azimuth/admin';
+import type { BackupStatus, ClusterStatus, LifecycleStatus, ResultOf } from '@azimuth/admin';
 import { counted } from '@azimuth/common';
 import { OUTBOX_KIND_NAMES, OUTBOX_KINDS } from '@azimuth/records';
 
 import { renderBackupStatus } from './backup-text';
 import { renderDurability } from './durability-text';
-import { renderLifecycle } from './lifecycle-text';
+import { renderLifecycle, renderMassExpiries } from './lifecycle-text';
+import { HOLD_LINE } from './recovery-text';
 import { renderRepair } from './repair-text';
 import { renderScrub } from './scrub-text';
 import { renderBytes, renderColumns, renderTime } from './table';
 
 /**
- * Renders the output of `azimuth status`. Scripts may rely on the last line: `<N> shards missing`.
+ * Renders the output of `azimuth status`. Scripts may rely on the first word, and on the last line:
+ * `<N> shards missing`.
  */
+export function renderSummary(
+  status: ResultOf<'GetStatus'>,
+  nowMs: number,
+  isVerbose: boolean,
+): string[] {
+  const { health, backup } = status;
+  const { level, summary, reason, advice, problems } = health;
+  const lifecycle = status.lifecycle ?? [];
+  const why = level === 'healthy' && advice === 'nothing to do' ? '' : ` (${reason})`;
+  const head = [
+    `${level}: ${summary}${why}; ${advice}`,
+    ...problems.slice(1).map((problem) => `also: ${problem.reason}; ${problem.advice}`),
+    ...(status.isDeletionHeld ? [HOLD_LINE] : []),
+    ...status.pausedJobs.map((name) => `the job ${name} is paused; see \`azimuth jobs\``),
+  ];
+  if (isVerbose) return [...head, '', ...renderStatus(status, nowMs, lifecycle, backup)];
+  return [
+    ...head,
+    ...renderMassExpiries(lifecycle),
+    ...renderFindings(status),
+    ...(backup === null ? [] : renderBackupStatus(backup, nowMs)),
+    ...renderEnd(status, nowMs),
+  ];
+}
+
+/** The tables of `azimuth status --verbose`. */
 export function renderStatus(
   status: ClusterStatus,
   nowMs: number,
@@ -19,9 +47,7 @@ export function renderStatus(
   backup: BackupStatus | null = null,
 ): string[] {
   const { whole, degraded, reduced } = status.placementGroups;
-  const { backlog, outages, slots, shardsMissing } = status;
   return [
-    ...renderQuorum(status),
     `cluster ${status.clusterId ?? 'unknown'}, region ${status.region ?? 'unknown'}`,
     '',
     ...renderColumns(status.zones, {
@@ -59,25 +85,19 @@ export function renderStatus(
     ...renderFindings(status),
     ...renderVolumes(status),
     `placement groups: ${whole} whole, ${degraded} degraded, ${reduced} reduced`,
-    renderBacklog(backlog),
-    ...renderRepair(
-      status.repair,
-      { outages, slots, shardsMissing, waitingShare: backlog.waitingShare },
-      nowMs,
-    ),
-    status.shardsMissing === null
-      ? 'shards missing: unknown, because a part of the cluster does not answer'
-      : `${status.shardsMissing} shards missing`,
+    renderBacklog(status.backlog),
+    ...renderEnd(status, nowMs),
   ];
 }
 
-function renderQuorum({ metadata }: ClusterStatus): string[] {
-  const voters = metadata.filter(({ state }) => state !== 'joining');
-  const answering = voters.filter(({ isReachable }) => isReachable).length;
-  if (voters.length === 0 || 2 * answering > voters.length) return [];
+function renderEnd(status: ClusterStatus, nowMs: number): string[] {
+  const { backlog, outages, slots, shardsMissing } = status;
+  const outlook = { outages, slots, shardsMissing, waitingShare: backlog.waitingShare };
   return [
-    `no quorum: ${answering} of ${counted(voters.length, 'metadata node')} answer; ` +
-      'start the others, or see docs/operations/recovery.md',
+    ...(status.clusterId === null ? [] : renderRepair(status.repair, outlook, nowMs)),
+    shardsMissing === null
+      ? 'shards missing: unknown, because a part of the cluster does not answer'
+      : `${shardsMissing} shards missing`,
   ];
 }
 

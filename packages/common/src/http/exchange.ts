@@ -1,6 +1,6 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 
-import type { ByteSource } from '../byte-source';
+import type { ByteSink, ByteSource } from '../byte-source';
 import { systemClock } from '../clock';
 import type { Clock } from '../clock';
 import { offAbort, onAbort } from '../on-abort';
@@ -30,6 +30,8 @@ export interface HttpLimits {
   readonly answerBytesMax?: number;
   /** Resolves at the status line, with an empty body. The rest gets a moment to arrive. */
   readonly ignoresAnswerBody?: boolean;
+  /** Takes the body of an answer below 300 as it arrives, whatever its size. Its errors end it. */
+  readonly answerSink?: ByteSink | undefined;
   readonly clock?: Clock;
   readonly signal?: AbortSignal | undefined;
 }
@@ -122,10 +124,16 @@ export class Exchange {
       this.#cancelTimer();
       this.#cancelTimer = this.#clock.schedule(IGNORED_BODY_MS_MAX, this.#cancel);
     }
+    const sink = status < 300 ? this.#limits.answerSink : undefined;
     const chunks: Buffer[] = [];
     let bytes = 0;
+    let taking: Promise<void> | undefined;
     response.on('data', (chunk: Buffer) => {
       this.#waitFor('peer');
+      if (sink !== undefined) {
+        taking = this.#hand(chunk, sink, response);
+        return;
+      }
       bytes += chunk.length;
       if (bytes > answerBytesMax) {
         this.#fail(new StoreError('OVERLOADED', { reason: 'the answer is too long' }));
@@ -135,12 +143,28 @@ export class Exchange {
     });
     response.on('error', (error) => this.#fail(connectionError(error)));
     response.on('aborted', () => this.#fail(unavailable('the answer was cut short')));
-    response.on('end', () => {
+    const finish = (): void => {
       this.#settle?.resolve({ status, headers, body: Buffer.concat(chunks) });
       this.#end();
       // The connection cannot be used again, because the rest of the body would follow.
       if (!this.#isBodySent) this.#request.destroy();
-    });
+    };
+    response.on('end', () => (taking === undefined ? finish() : void taking.then(finish)));
+  }
+
+  /** Stops the peer until the sink has taken the chunk. Never rejects. */
+  async #hand(chunk: Buffer, sink: ByteSink, response: IncomingMessage): Promise<void> {
+    try {
+      const taken = sink(chunk);
+      if (taken === undefined) return;
+      response.pause();
+      this.#waitFor('source');
+      await taken;
+      this.#waitFor('peer');
+      response.resume();
+    } catch (error) {
+      this.#fail(error);
+    }
   }
 
   #waitFor(side: 'peer' | 'source'): void {

@@ -4,10 +4,12 @@ import { accessOf, ANONYMOUS } from '@azimuth/access';
 import type {
   Authenticator,
   Authorizer,
+  CredentialName,
   IpRanges,
   Principal,
   SignatureFacts,
 } from '@azimuth/access';
+import type { RequestLog } from '@azimuth/admin';
 import { notificationOf } from '@azimuth/bucket-rules';
 import { CUT_OFF_AGE_MS } from '@azimuth/clients';
 import type { LeaderWatch } from '@azimuth/clients';
@@ -20,6 +22,7 @@ import {
   checkHeaders,
   errorDocument,
   invalidRequest,
+  isOwnRequest,
   parseRequestHead,
   S3Error,
   toS3Error,
@@ -47,10 +50,12 @@ import { IncomingBody } from './incoming-body';
 import type { MinimumProgress } from './incoming-body';
 import { RequestPlace } from './limits/request-place';
 import type { RequestPlaces } from './limits/request-place';
+import { logRequest } from './log-request';
 import { concealMissing, requireOperationAccess } from './request-access';
 import { limitedSource, openRequestBody } from './request-body';
 import type { RequestIds } from './request-id';
 import type { RequestMetrics } from './request-metrics';
+import { RequestSpans } from './request-spans';
 import { clientGone, endAnswer, writeResponse } from './response-writer';
 import { routeRequest } from './router';
 import { attributedMetadata, formatPositions, witnessedMetadata } from './witnessed-metadata';
@@ -70,8 +75,11 @@ export interface PipelineOptions {
   readonly leaders: Pick<LeaderWatch, 'silentMs'>;
   readonly authenticator: Authenticator;
   readonly authorizer: Authorizer;
-  /** Serves IAM, STS and KMS. */
+  /** Serves IAM, STS, KMS and the admin API. */
   readonly queryApi: Pick<QueryApi, 'serve'>;
+  /** Where a browser that has reached this host finds the console; null when there is none. */
+  readonly consoleUrlOf: (host: string) => string | null;
+  readonly requestLog: RequestLog;
   /** Domains under which buckets are subdomains. */
   readonly domains: readonly string[];
   /** Proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` are believed. */
@@ -98,6 +106,10 @@ interface Exchange {
   readonly requestId: string;
   readonly body: IncomingBody;
   readonly expectsContinue: boolean;
+  /** Set for a request of the console, which has no signature. */
+  readonly session: CredentialName | undefined;
+  /** Null unless somebody traces the requests. */
+  readonly spans: RequestSpans | null;
   readonly abort: AbortController;
   /** When `endStuckRequests` last saw new bytes of the body. At first, the start of the request. */
   progressMs: number;
@@ -171,7 +183,9 @@ export class Pipeline {
     if (!this.isCutOff) return;
     const nowMs = this.#options.clock.monotonicMs();
     for (const exchange of this.#inFlight) {
-      const { request, response, abort, body } = exchange;
+      const { request, response, abort, body, notes } = exchange;
+      // Operators need an answer most of all now, and their calls have deadlines of their own.
+      if (notes.service === 'admin') continue;
       if (body.receivedBytes !== exchange.progressBytes) {
         exchange.progressBytes = body.receivedBytes;
         exchange.progressMs = nowMs;
@@ -188,8 +202,9 @@ export class Pipeline {
     request: IncomingMessage,
     response: ServerResponse,
     expectsContinue: boolean,
+    session?: CredentialName,
   ): Promise<void> {
-    const { clock, metrics, requestIds, minimumProgress } = this.#options;
+    const { clock, metrics, requestIds, minimumProgress, requestLog } = this.#options;
     const startedMs = clock.monotonicMs();
     const abort = this.#abortOf(request.socket);
     const body = new IncomingBody(bodyStreamOf(request, response), clock, minimumProgress, () => {
@@ -202,6 +217,8 @@ export class Pipeline {
       requestId,
       body,
       expectsContinue,
+      session,
+      spans: requestLog.isTraced ? new RequestSpans(clock) : null,
       abort,
       progressMs: startedMs,
       progressBytes: 0,
@@ -259,7 +276,7 @@ export class Pipeline {
     );
     if (head === null || client === null) return;
     const turnAroundMs = exchange.answeredMs - startedMs;
-    onServed({
+    const served = {
       request,
       requestId,
       head,
@@ -273,7 +290,10 @@ export class Pipeline {
       turnAroundMs,
       receivedBytes,
       sentBytes,
-    });
+    };
+    onServed(served);
+    const outcome = { status, spans: exchange.spans, timeMs: clock.wallMs() };
+    logRequest(this.#options.requestLog, served, outcome);
   }
 
   /**
@@ -321,8 +341,14 @@ export class Pipeline {
       exchange.place.takeFor(ANONYMOUS);
       return answerPreflight(head, context.view);
     }
+    if (exchange.session !== undefined)
+      this.#options.authenticator.vouchFor(head, exchange.session);
+    const location =
+      isBrowserVisit(head) && this.#options.consoleUrlOf(head.headers.get('host') ?? '');
+    if (typeof location === 'string')
+      return Promise.resolve({ status: 302, headers: { location } });
     const nowMs = clock.wallMs();
-    return isQueryRequest(head)
+    return isQueryRequest(head) || isOwnRequest(head)
       ? this.#handleQuery(exchange, head, client, nowMs)
       : this.#handleS3(exchange, head, client, nowMs);
   }
@@ -358,9 +384,8 @@ export class Pipeline {
     if (!isForm && principal.kind === 'anonymous') await place.takeTurn(operationName);
     if (operation === undefined) throw notImplemented(operationName, null);
     if (isRefused(operation)) throw notImplemented(operationName, operation.reason);
-    if (operation.takesReplicas !== true && headers.has(REPLICA_HEADER)) {
+    if (operation.takesReplicas !== true && headers.has(REPLICA_HEADER))
       throw invalidRequest(`${operationName} does not accept ${REPLICA_HEADER}`);
-    }
     for (const name of checkHeaders(operationName, headers)) this.#noteIgnored(name, principal);
 
     const authenticateForm = (form: SignedForm): FormSender => {
@@ -392,6 +417,7 @@ export class Pipeline {
       notes,
       signal,
     };
+    exchange.spans?.admit();
     try {
       const answer = await operation.handle(s3Request, attributed(context, exchange, s3Request));
       const charged = chargedHeaders(bucketRecord, s3Request);
@@ -406,14 +432,15 @@ export class Pipeline {
     this.#ignoredHeaders.note(name, accountId);
   }
 
-  #contextOf({ positions, place }: Exchange): OperationContext {
-    const context = place.meter(this.#options.context);
+  #contextOf({ positions, place, spans }: Exchange): OperationContext {
+    const metered = place.meter(this.#options.context);
+    const context = spans?.watch(metered) ?? metered;
     if (positions === null) return context;
     const metadata = witnessedMetadata(context.metadata, (position) => positions.push(position));
     return { ...context, metadata };
   }
 
-  /** Serves IAM and STS: requests for the root of the endpoint that are not S3 requests. */
+  /** Serves the requests that are not for S3. Their signature covers a small body. */
   #handleQuery(
     exchange: Exchange,
     head: RequestHead,
@@ -562,6 +589,12 @@ async function prepareBody(
   const source = limitedSource(sliced, bytesMax);
   if (operation.documentBytesMax === undefined) await source.readInto(() => undefined);
   return { ...body, source };
+}
+
+/** True when a person has typed the address of the endpoint. No S3 client asks for HTML. */
+function isBrowserVisit({ method, rawPath, bucket, rawQuery, headers }: RequestHead): boolean {
+  if (bucket !== null || rawPath !== '/' || method !== 'GET' || rawQuery.length > 0) return false;
+  return !headers.has('authorization') && headers.get('accept')?.includes('text/html') === true;
 }
 
 function isWaitingForContinue({ expectsContinue, body }: Exchange): boolean {

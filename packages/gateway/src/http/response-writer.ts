@@ -60,6 +60,15 @@ export async function writeResponse(
     writeHead(target, status, headers);
     return 0;
   }
+  if (body.kind === 'stream') {
+    const sink = socketSink(target, () => writeHead(target, status, headers), options);
+    let pushedBytes = 0;
+    await body.write((chunk) => {
+      pushedBytes += chunk.length;
+      return sink(chunk);
+    });
+    return pushedBytes;
+  }
   if (body.kind !== 'bytes') {
     const [text, contentType] =
       body.kind === 'xml' ? [body.document, 'application/xml'] : [body.text, body.contentType];

@@ -258,7 +258,7 @@ function makeRequest(call: Call): Omit<S3Request, 'bucketRecord' | 'decision'> {
 async function readReply({ status, headers = {}, body }: S3Response): Promise<Reply> {
   const none = { code: null, message: null, detail: {} };
   if (body === undefined) return { status, headers, bytes: Buffer.alloc(0), ...none };
-  if (body.kind !== 'bytes') {
+  if (body.kind === 'xml' || body.kind === 'text') {
     const text = body.kind === 'xml' ? body.document : body.text;
     return { status, headers, bytes: Buffer.from(text), ...none };
   }

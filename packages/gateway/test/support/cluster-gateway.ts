@@ -1,6 +1,7 @@
 import { IAMClient } from '@aws-sdk/client-iam';
 import { S3Client } from '@aws-sdk/client-s3';
 import { STSClient } from '@aws-sdk/client-sts';
+import type { ClusterAccess } from '@azimuth/admin';
 import { formatRootKey, parseConfig, seededRandom, systemClock } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import { ObjectKeys } from '@azimuth/encryption';
@@ -73,6 +74,7 @@ export class ClusterGateway {
   static async start(
     change: Readonly<Record<string, unknown>> = {},
     onApplied: (applied: AppliedEntry) => void = () => undefined,
+    adminOf: (metadata: MemoryMetadataClient) => ClusterAccess | null = () => null,
   ): Promise<ClusterGateway> {
     const clock = systemClock;
     const random = seededRandom(20_261_122);
@@ -118,6 +120,7 @@ export class ClusterGateway {
       logger: log,
       registry,
       boundary: new ErrorBoundary(log, registry),
+      admin: adminOf(metadata),
     });
     return new ClusterGateway(service, { metadata, dataPath }, log);
   }

@@ -11,6 +11,7 @@ import {
   PolicyAuthorizer,
   singleCredentialStore,
 } from '@azimuth/access';
+import { RequestLog } from '@azimuth/admin';
 import { IdentityTable } from '@azimuth/clients';
 import type { ClusterView } from '@azimuth/clients';
 import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
@@ -170,6 +171,8 @@ export async function startTestGateway(options: TestGatewayOptions = {}): Promis
       accounts: accountDirectory(view, credential.principal),
       region: REGION,
     }),
+    consoleUrlOf: () => null,
+    requestLog: new RequestLog(clock),
     trustedProxies: new IpRanges([]),
     domains: ['localhost', 's3.example.test'],
     hostId: 'test-host',

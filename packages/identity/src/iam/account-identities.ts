@@ -84,6 +84,13 @@ export class AccountIdentities {
       .filter((key) => key.accountId === this.accountId && isSameName(key.userName, userName));
   }
 
+  /** The access keys of the web identities that act as a role. */
+  keysOfRole(roleId: string): readonly AccessKeyRecord[] {
+    return this.#snapshot
+      .list('access-key', '')
+      .filter((key) => key.webIdentity?.roleId === roleId);
+  }
+
   accessKey(accessKeyId: string): AccessKeyRecord | null {
     const key = this.#snapshot.get('access-key', accessKeyId);
     return key?.accountId === this.accountId ? key : null;

@@ -116,8 +116,19 @@ const accessKey = z.strictObject({
   /** Sealed by the root key for {@link accessKeyPurpose}. A hash could not verify signatures. */
   sealedSecretKey: sealed,
   accountId: name,
-  /** Null for a key of the account's root. */
+  /** Null for a key of the account's root. With `webIdentity`, a name that no user can have. */
   userName: name.nullable(),
+  /** Set for the key of somebody who has signed in through OpenID Connect. It acts as that role. */
+  webIdentity: z
+    .strictObject({
+      roleName: name,
+      roleId: name,
+      sessionName: name,
+      claims: dictionaryOf(z.string().max(1_024), z.string().max(1_024)),
+      tags: dictionaryOf(z.string().max(1_024), z.string().max(1_024)),
+      expiresMs: count,
+    })
+    .optional(),
   isActive: z.boolean(),
   createdMs: count,
   isDeclared: z.boolean(),

@@ -255,7 +255,7 @@ export function findingsOf(facts: BucketFacts, { rules }: Baseline): readonly Bu
     const [severity, reason] =
       setting in wanted
         ? ['high' as const, 'the baseline says']
-        : ['low' as const, 'good practice is'];
+        : ['low' as const, 'good practice says'];
     return [
       severity,
       `${setting} is ${String(actual)}, but ${reason} ${String(value)}`,

@@ -58,7 +58,7 @@ export class AuditTrail {
   readonly #room = new SharedRoom(WAITING_LENGTH_MAX);
   #droppedEvents = 0;
   #dueMs = Infinity;
-  /** As of the last event, so that turning the trail off loses none. */
+  /** The last ones that were seen, so that turning the trail off loses none. */
   #settings: TrailSettings | null = null;
   #chain: Chain | null = null;
 
@@ -69,8 +69,10 @@ export class AuditTrail {
   }
 
   record(served: ServedRequest): void {
-    const settings = this.#documents.settings.all().get(TRAIL_NAME);
-    if (settings === undefined || !isWanted(served, settings)) return;
+    // The call that turns the trail off is its last event.
+    const last = served.operation === 'RemoveAuditTrail' ? this.#settings : null;
+    const settings = this.#documents.settings.all().get(TRAIL_NAME) ?? last;
+    if (settings === null || !isWanted(served, settings)) return;
     const { clock, random, region, view, accounts } = this.#reports.context;
     const isChange =
       !isDataEvent(served) && !isReadOnly(served) && served.notes.errorCode === undefined;
@@ -102,6 +104,7 @@ export class AuditTrail {
     const { context, count, logger } = this.#reports;
     const settings = this.#documents.settings.all().get(TRAIL_NAME) ?? this.#settings;
     if (settings === null) return;
+    this.#settings = settings;
     const isDue = this.#waiting.length > 0 && (isLast || context.clock.wallMs() >= this.#dueMs);
     const isProbed = this.#probe() > (this.#chain?.probe ?? 0);
     if (!isDue && !isProbed && !(isLast && this.#chain !== null)) return;
@@ -210,6 +213,9 @@ export class AuditTrail {
 /** As in CloudTrail, a request with a wrong signature is no event. The access log has it. */
 function isWanted(served: ServedRequest, { dataEvents }: TrailSettings): boolean {
   if (served.operation === 'Unknown' || served.operation === 'Preflight') return false;
+  // An open console asks for the status all day.
+  const { service, errorCode } = served.notes;
+  if (service === 'admin' && isReadOnly(served) && errorCode === undefined) return false;
   return (
     !isDataEvent(served) || dataEvents === 'all' || (dataEvents === 'writes' && !isReadOnly(served))
   );

@@ -25,8 +25,8 @@ export function isDataEvent({ head, operation }: ServedRequest): boolean {
   return head.key !== null || DATA_OF_BUCKETS.test(operation);
 }
 
-export function isReadOnly({ operation }: ServedRequest): boolean {
-  return READS.test(operation);
+export function isReadOnly({ operation, notes }: ServedRequest): boolean {
+  return notes.isReadOnly ?? READS.test(operation);
 }
 
 interface EventPlace {

@@ -84,9 +84,11 @@ function storageHandlers(options: StorageServiceOptions): StorageHandlers {
         openUploads: options.uploads.count,
       }),
     ),
-    ListGroups: unaryHandler(async ({ diskId }) => ({
-      pgIds: await diskOf(diskId).store.groups(),
-    })),
+    ListGroups: unaryHandler(async ({ diskId }) => {
+      const { store } = diskOf(diskId);
+      const pgIds = await store.groups();
+      return { pgIds, shardCounts: pgIds.map((pgId) => store.shardCounts().get(pgId) ?? 0) };
+    }),
     ListShards: unaryHandler(async ({ diskId, pgId, afterBlobId, limit }) => {
       if (afterBlobId !== '' && !isBlobId(afterBlobId)) throw invalidArgument('afterBlobId');
       const after = afterBlobId === '' ? null : afterBlobId;

@@ -1,4 +1,4 @@
-import { addTo, hasCode } from '@azimuth/common';
+import { addTo, hasCode, Tally } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 
 import { isSystemError } from '../disk/disk';
@@ -31,7 +31,8 @@ export interface RecoveryOptions {
 }
 
 export interface RecoveryResult {
-  readonly shardCount: number;
+  /** By placement group. */
+  readonly shardCounts: Tally<number>;
   readonly maxSequence: number;
   /** Shards that were acknowledged, or may have been, but are damaged or missing. */
   readonly findings: readonly Finding[];
@@ -42,7 +43,8 @@ type SegmentFileName = Pick<Segment, 'kind' | 'number'>;
 /** The result of a scan of the whole index. */
 interface IndexTotals {
   readonly bytesBySegment: ReadonlyMap<number, number>;
-  readonly shardCount: number;
+  /** By placement group. */
+  readonly shardCounts: Tally<number>;
   /** Entries and tombstones with a wrong checksum. */
   readonly badEntries: number;
   readonly maxSequence: number;
@@ -107,7 +109,7 @@ class Recovery {
     this.#accountLive(after);
     if (!isReadOnly) await this.#tidy();
     return {
-      shardCount: after.shardCount,
+      shardCounts: after.shardCounts,
       maxSequence: this.#maxSequence,
       findings: [...this.#findings.values()],
     };
@@ -378,7 +380,7 @@ async function asFarAsReadable<T>(items: AsyncIterable<T>, use: (item: T) => voi
 
 async function totalsOf(index: ShardIndex): Promise<IndexTotals> {
   const bytesBySegment = new Map<number, number>();
-  let shardCount = 0;
+  const shardCounts = new Tally<number>();
   let badEntries = 0;
   let maxSequence = 0;
   for await (const location of index.entries()) {
@@ -387,14 +389,14 @@ async function totalsOf(index: ShardIndex): Promise<IndexTotals> {
       continue;
     }
     addTo(bytesBySegment, location.segment, entryBytes(location));
-    shardCount += 1;
+    shardCounts.add(location.attributes.pgId, 1);
     maxSequence = Math.max(maxSequence, location.sequence);
   }
   for await (const sequence of index.tombstones()) {
     if (sequence === null) badEntries += 1;
     else maxSequence = Math.max(maxSequence, sequence);
   }
-  return { bytesBySegment, shardCount, badEntries, maxSequence };
+  return { bytesBySegment, shardCounts, badEntries, maxSequence };
 }
 
 function shardBytes(entries: readonly RecordEntry[]): number {

@@ -1,5 +1,5 @@
 import type { ShardAttributes, ShardListEntry, ShardPage } from '@azimuth/clients';
-import { hasCode, StoreError } from '@azimuth/common';
+import { hasCode, StoreError, Tally } from '@azimuth/common';
 import type { Clock, Logger, Random } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
@@ -105,7 +105,8 @@ export class SegmentStore implements ScrubSource {
   readonly #uploads = new Set<ShardUpload>();
   readonly #operations = new Set<Promise<void>>();
   #sequence = 0;
-  #shardCount = 0;
+  /** By placement group. */
+  #shardCounts = new Tally<number>();
   #hasLeftovers = false;
   #compaction: Promise<unknown> = Promise.resolve();
   #isClosed = false;
@@ -243,7 +244,7 @@ export class SegmentStore implements ScrubSource {
         ...this.#findings.clear(id),
       ]);
       if (location === null) return;
-      this.#shardCount -= 1;
+      this.#count(location, -1);
       await this.#discardRecord(location);
     });
   }
@@ -284,12 +285,17 @@ export class SegmentStore implements ScrubSource {
     return this.#findings.list(limit);
   }
 
+  /** The number of shards of each placement group. It reads only counters. */
+  shardCounts(): ReadonlyMap<number, number> {
+    return this.#shardCounts.held;
+  }
+
   statistics(): ShardStoreStatistics {
     return {
       state: this.#health.state,
       capacityBytes: this.#space.capacityBytes,
       usedBytes: this.#table.usedBytes,
-      shardCount: this.#shardCount,
+      shardCount: this.#shardCounts.total,
       corruptShards: this.#findings.count,
     };
   }
@@ -351,7 +357,7 @@ export class SegmentStore implements ScrubSource {
       isReadOnly: wasFenced,
     });
     this.#sequence = result.maxSequence;
-    this.#shardCount = result.shardCount;
+    this.#shardCounts = result.shardCounts;
     await this.#findings.load();
     for (const finding of result.findings) await this.#findings.add(finding);
     await this.#space.measure();
@@ -417,8 +423,10 @@ export class SegmentStore implements ScrubSource {
         { kind: 'put', location },
         ...this.#findings.clear(id),
       ]);
-      if (present === null) this.#shardCount += 1;
-      else await this.#discardRecord(present);
+      this.#count(location, 1);
+      if (present === null) return true;
+      this.#count(present, -1);
+      await this.#discardRecord(present);
       return true;
     });
   }
@@ -575,8 +583,14 @@ export class SegmentStore implements ScrubSource {
     const replaced: IndexChange[] = older === null ? [] : [{ kind: 'delete', location: older }];
     await this.#applyOrFence([...replaced, { kind: 'put', location }]);
     this.#table.require(location.segment).liveBytes += entryBytes(location);
-    if (older === null) this.#shardCount += 1;
-    else await this.#discardRecord(older);
+    this.#count(location, 1);
+    if (older === null) return;
+    this.#count(older, -1);
+    await this.#discardRecord(older);
+  }
+
+  #count({ attributes }: ShardLocation, change: 1 | -1): void {
+    this.#shardCounts.add(attributes.pgId, change);
   }
 
   #compactionAccess(): CompactionAccess {

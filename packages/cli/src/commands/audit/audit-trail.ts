@@ -6,7 +6,6 @@ import { Option } from 'commander';
 
 import type { AdminSession } from '../../admin-session';
 import type { CliCommand } from '../../cli-command';
-import type { CliContext } from '../../cli-context';
 import { numberWhere } from '../../option-parsers';
 import { renderTime } from '../../output/table';
 
@@ -18,7 +17,7 @@ interface VerifyValues {
   readonly until?: number;
 }
 
-export function addAuditTrail(audit: CliCommand, context: CliContext): void {
+export function addAuditTrail(audit: CliCommand): void {
   const trail = audit
     .command('trail')
     .summary('record the requests to S3, IAM, STS and KMS, as CloudTrail does');
@@ -47,20 +46,24 @@ export function addAuditTrail(audit: CliCommand, context: CliContext): void {
     .summary('check that the trail runs, and that no file is missing or changed in a copy of it')
     .option('--since <time>', 'earlier files may have expired', time)
     .option('--until <time>', 'later files are not in the copy', time)
-    .runs((admin, values: VerifyValues) => verify(admin, values, context));
+    .runs(verify);
 }
 
-async function verify(admin: AdminSession, values: VerifyValues, { print }: CliContext) {
+async function verify(admin: AdminSession, values: VerifyValues): Promise<void> {
   const { directory, since: sinceMs, until: untilMs } = values;
   const result = await verifyTrailCopy(admin.cluster, directory, { sinceMs, untilMs });
   const { events, chains, problems } = result;
-  for (const [id, { length, timeMs, isClosed }] of chains) {
+  const ends = [...chains].map(([id, { length, timeMs, isClosed }]) => {
     const state = isClosed ? 'closed' : 'open (its gateway runs, or has crashed)';
     const isLater = timeMs > (untilMs ?? Infinity);
     const note = isLater ? '; its end is after --until and was not checked' : '';
-    print(`${id}: ${counted(length, 'file')} until ${renderTime(timeMs)}, ${state}${note}`);
-  }
-  for (const problem of problems) print(problem);
-  print(`${counted(events, 'event')}, ${counted(problems.length, 'problem')}`);
+    return `${id}: ${counted(length, 'file')} until ${renderTime(timeMs)}, ${state}${note}`;
+  });
+  const total = `${counted(events, 'event')}, ${counted(problems.length, 'problem')}`;
+  await admin.show([{ events, chains: [...chains], problems }], () => [
+    ...ends,
+    ...problems,
+    total,
+  ]);
   if (problems.length > 0) process.exitCode = 1;
 }

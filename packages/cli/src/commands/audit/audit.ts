@@ -52,7 +52,7 @@ export function auditCommand(context: CliContext): CliCommand {
     .command('remove')
     .summary('end the reports')
     .calls('RemoveAuditReport', { text: () => 'no more reports are written' });
-  addAuditTrail(audit, context);
+  addAuditTrail(audit);
   audit
     .command('verify')
     .summary('check that no lock was broken and no decision was changed')

@@ -169,11 +169,13 @@ function controls(
   return command
     .option('--data <dir>', 'directory of the running cluster')
     .option('--region <name>', 'region (default: the first)')
+    .json()
     .action(async () => {
       // `azimuth dev` takes `--data`, also after the subcommand.
       const { data, region = null } = command.optsWithGlobals<{ data: string; region?: string }>();
       const lines = await control({ data, region }, command.values() as never);
-      for (const line of lines) command.context.print(line);
+      const isJson = command.opts<{ json: boolean }>().json;
+      for (const line of isJson ? [JSON.stringify({ lines })] : lines) command.context.print(line);
     });
 }
 

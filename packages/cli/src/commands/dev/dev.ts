@@ -46,6 +46,7 @@ interface DevFlags
   readonly accessKey?: string;
   readonly secretKey?: string;
   readonly exitWithParent: boolean;
+  readonly consolePort?: number;
   readonly httpsPort?: number;
   readonly websitePort?: number;
   readonly httpsCertificate?: string;
@@ -160,6 +161,11 @@ function addTestOptions(command: CliCommand): CliCommand {
 function addEndpointOptions(command: CliCommand): CliCommand {
   return command
     .option(
+      '--console-port <port>',
+      'port of the console (default: --port + 5)',
+      integer(1, 65_000),
+    )
+    .option(
       '--https-port <port>',
       'also serve HTTPS on this port (default: none)',
       integer(1, 65_000),
@@ -261,9 +267,11 @@ function printWelcome(
   { print }: CliContext,
 ): void {
   for (const region of cluster.regions) {
-    const { accessKey, secretKey, endpoint, httpsEndpoint, websiteEndpoint } = region.describe();
+    const document = region.describe();
+    const { accessKey, secretKey, endpoint, httpsEndpoint, websiteEndpoint } = document;
     print('');
     print(`${region.processCount} processes ready after ${(tookMs / 1000).toFixed(1)} s`);
+    print(`  console      ${document.console}`);
     print(`  S3 endpoint  ${endpoint}`);
     if (httpsEndpoint !== undefined) {
       print(`  HTTPS        ${httpsEndpoint}`);

@@ -48,8 +48,13 @@ export function regionCommand(context: CliContext): CliCommand {
     .addArgument(new Argument('<mode>').choices(['active', 'passive']))
     .option('--from <region>', 'also print the recovery points of the copies from this region')
     .runs(async (admin, { mode, from }: InputOf<'SetRegionMode'> & { from?: string }) => {
-      const changed = await admin.call('SetRegionMode', { mode });
-      context.print(`${changed.region} is ${mode}; no other region has changed`);
+      await admin.call(
+        'SetRegionMode',
+        { mode },
+        {
+          text: (changed) => `${changed.region} is ${mode}; no other region has changed`,
+        },
+      );
       if (from === undefined) return;
       await admin.call('ListRecoveryPoints', { from }, { text: (all) => all.map(describePoint) });
     });

@@ -16,7 +16,7 @@ interface SetValues extends Omit<InputOf<'SetReplicationTarget'>, 'region' | 'se
 
 /** Adds `azimuth replication target set|list|remove`. */
 export function addTargetCommands(role: CliCommand): void {
-  const { env, print } = role.context;
+  const { env } = role.context;
   const kinds = 'azimuth, the default of a new target, keeps ids and times; s3 is any other store';
   const target = role
     .command('target')
@@ -37,8 +37,12 @@ export function addTargetCommands(role: CliCommand): void {
     .choice('--kind <kind>', kinds, ['azimuth', 's3'])
     .runs(async (admin, { targetRegion: region, secretKeyFile, ...rest }: SetValues) => {
       const secretKey = readSecretKey(secretKeyFile, env);
-      await admin.call('SetReplicationTarget', { ...rest, region, secretKey });
-      print(`bucket ${rest.bucket}: rules may copy to ${rest.destination} at ${rest.endpoint}`);
+      const done = `bucket ${rest.bucket}: rules may copy to ${rest.destination} at ${rest.endpoint}`;
+      await admin.call(
+        'SetReplicationTarget',
+        { ...rest, region, secretKey },
+        { text: () => done },
+      );
     });
   target
     .command('list <bucket>')

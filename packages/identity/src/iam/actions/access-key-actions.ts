@@ -13,15 +13,15 @@ import type { IamActions, IamCall } from '../iam-action';
 import { requireRoom } from '../iam-input';
 import { ACCESS_KEY_ID, ACCESS_KEYS_PER_USER_MAX } from '../iam-limits';
 import { USERS } from '../policy-holder';
+import { keptIdentity, webIdentityOf } from '../web-identity-keys';
 import { ownResource, userNameOrOwn, userOrRoot } from './user-actions';
 
 export const ACCESS_KEY_ACTIONS: IamActions = {
   CreateAccessKey: {
-    resource: ownResource,
+    resource: keyResource,
     run(call) {
       const { account, random, rootKey, nowMs } = call;
-      // Use the name of the stored user, so that the key has the same spelling.
-      const userName = userOrRoot(call)?.userName ?? null;
+      const userName = holderOf(call);
       requireRoom(account.keysOf(userName).length, ACCESS_KEYS_PER_USER_MAX, 'AccessKeysPerUser');
       const { accessKeyId, secretKey } = newCredentials('AKIA', random);
       const holder = { accessKeyId, accountId: account.accountId, userName };
@@ -31,6 +31,7 @@ export const ACCESS_KEY_ACTIONS: IamActions = {
         isActive: true,
         createdMs: nowMs,
         isDeclared: false,
+        ...(webIdentityOf(call) !== null && { webIdentity: keptIdentity(call) }),
       };
       if (account.hasAccessKey(accessKeyId)) throw new QueryError('ServiceFailure');
       // The secret is shown only here, and never again.
@@ -38,18 +39,21 @@ export const ACCESS_KEY_ACTIONS: IamActions = {
     },
   },
   ListAccessKeys: {
-    resource: ownResource,
+    resource: keyResource,
     run(call) {
-      const keys = call.account.keysOf(userOrRoot(call)?.userName ?? null);
+      const keys = call.account.keysOf(holderOf(call));
       const render = asMembers('AccessKeyMetadata', (key: AccessKeyRecord) =>
         keyElements(key, null),
       );
       const page = pageOf(call.parameters, keys, (key) => key.accessKeyId, render);
-      return answer([optionalElement('UserName', userNameOrOwn(call)), ...page]);
+      return answer([
+        optionalElement('UserName', webIdentityOf(call) ?? userNameOrOwn(call)),
+        ...page,
+      ]);
     },
   },
   UpdateAccessKey: {
-    resource: ownResource,
+    resource: keyResource,
     run(call) {
       const accessKeyId = keyIdOf(call);
       call.parameters.required('Status');
@@ -59,7 +63,7 @@ export const ACCESS_KEY_ACTIONS: IamActions = {
     },
   },
   DeleteAccessKey: {
-    resource: ownResource,
+    resource: keyResource,
     run: (call) => done(call.account.remove(modifiableKey(call, keyIdOf(call)))),
   },
   /** The last use of a key is not recorded, because this would need a write for every read. */
@@ -80,13 +84,25 @@ export const ACCESS_KEY_ACTIONS: IamActions = {
   },
 };
 
+function keyResource(call: IamCall): string {
+  return webIdentityOf(call) === null ? ownResource(call) : call.caller.arn;
+}
+
+/** The name of the stored user, so that a key has the same spelling. Null for the root. */
+function holderOf(call: IamCall): string | null {
+  return webIdentityOf(call) ?? userOrRoot(call)?.userName ?? null;
+}
+
 function keyIdOf({ parameters }: IamCall): string {
   return parameters.requiredText('AccessKeyId', ACCESS_KEY_ID);
 }
 
 /** Finds a key of the user that the call is about. @throws QueryError */
 function modifiableKey(call: IamCall, accessKeyId: string): AccessKeyRecord {
-  const [key, userName] = [call.account.accessKey(accessKeyId), userNameOrOwn(call)];
+  const [key, userName] = [
+    call.account.accessKey(accessKeyId),
+    webIdentityOf(call) ?? userNameOrOwn(call),
+  ];
   if (key === null || !isSameName(key.userName, userName)) {
     throw new QueryError('NoSuchEntity', `The Access Key with id ${accessKeyId} cannot be found.`);
   }

@@ -76,7 +76,11 @@ export const ROLE_ACTIONS: IamActions = {
   },
   DeleteRole: {
     resource: ROLES.resource,
-    run: (call) => deleteHolder(call, ROLES.findModifiable(call)),
+    run(call) {
+      const role = ROLES.findModifiable(call);
+      const keys = call.account.keysOfRole(role.roleId).map((key) => call.account.remove(key));
+      return done(...deleteHolder(call, role).changes, ...keys);
+    },
   },
 };
 

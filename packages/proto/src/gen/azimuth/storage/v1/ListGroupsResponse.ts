@@ -4,8 +4,10 @@ import type { Long } from '@grpc/proto-loader';
 
 export interface ListGroupsResponse {
   'pgIds'?: (number | string | Long)[];
+  'shardCounts'?: (number | string | Long)[];
 }
 
 export interface ListGroupsResponse__Output {
   'pgIds': (number)[];
+  'shardCounts': (number)[];
 }

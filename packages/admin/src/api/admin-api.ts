@@ -1,0 +1,230 @@
+import { NO_BUCKET } from '@azimuth/access';
+import type { Authenticator, Authorizer, Principal } from '@azimuth/access';
+import { requireRecentView } from '@azimuth/clients';
+import type { ClusterView } from '@azimuth/clients';
+import {
+  invalidArgument,
+  isBug,
+  onAbort,
+  offAbort,
+  SharedPlaces,
+  StoreError,
+} from '@azimuth/common';
+import type { ByteSink, Clock, StoreErrorCode } from '@azimuth/common';
+import { readForm, toQueryError } from '@azimuth/identity';
+import type { QueryRequest } from '@azimuth/identity';
+import { parseStrictJson } from '@azimuth/messages';
+import type { S3Response } from '@azimuth/messages';
+
+import type { ClusterAccess } from '../cluster-access';
+import { answerPeer, PEER_PATH } from '../gateways/gateway-peers';
+import type { RequestLog } from '../gateways/request-log';
+import { callOperation, OPERATIONS } from '../operations';
+import type { CallOptions, OperationName } from '../operations';
+import { openApiDocument } from './openapi';
+import { ADMIN_PATH, HEARTBEAT_MS, STREAM_TYPE } from './protocol';
+import type { AnswerLine, Refusal } from './protocol';
+
+const CALLS_MAX = 128;
+/** The fields of inputs that may hold a secret. The audit trail leaves them out. */
+const SECRET_FIELDS: ReadonlySet<string> = new Set(['secretKey', 'url', 'keyring']);
+const TRAIL_FIELDS_MAX = 16;
+const TRAIL_TEXT_MAX = 1_024;
+
+const STATUSES: Readonly<Partial<Record<StoreErrorCode, number>>> = {
+  UNAUTHENTICATED: 403,
+  PERMISSION_DENIED: 403,
+  NOT_FOUND: 404,
+  BUCKET_NOT_FOUND: 404,
+  KEY_NOT_FOUND: 404,
+  ALREADY_EXISTS: 409,
+  PRECONDITION_FAILED: 409,
+  INTERNAL: 500,
+};
+
+export interface AdminApiOptions {
+  readonly authenticator: Authenticator;
+  readonly authorizer: Authorizer;
+  /** The account of the cluster's root credentials. No other account has any admin permission. */
+  readonly operatorAccountId: string;
+  /** Null for a gateway without the admin identity. */
+  readonly cluster: ClusterAccess | null;
+  readonly view: ClusterView;
+  readonly clock: Clock;
+  readonly requests: RequestLog;
+}
+
+/** A call whose sender is allowed to make it. */
+interface Permitted {
+  readonly run: (options: CallOptions<unknown>) => Promise<unknown>;
+  /** @throws when the key or the permission has gone since */
+  readonly checkAgain: () => Promise<void>;
+}
+
+/** Serves the operations over HTTP, on the S3 port of a gateway. It answers errors too. */
+export class AdminApi {
+  readonly #options: AdminApiOptions;
+  readonly #calls = new SharedPlaces({
+    limit: 'adminCalls',
+    placesMax: CALLS_MAX,
+    share: () => 1 / 2,
+  });
+  #openApi: string | undefined;
+
+  constructor(options: AdminApiOptions) {
+    this.#options = options;
+  }
+
+  async serve(request: QueryRequest): Promise<S3Response> {
+    const { head, notes, signal } = request;
+    notes.service = 'admin';
+    try {
+      if (head.method === 'POST' && head.rawPath === PEER_PATH)
+        return await this.#servePeer(request);
+      if (head.method === 'GET' && head.rawPath === `${ADMIN_PATH}openapi.json`) {
+        await request.onCaller(null);
+        return textAnswer(200, (this.#openApi ??= JSON.stringify(openApiDocument())));
+      }
+      const call = await this.#admit(request);
+      if (head.headers.get('accept')?.includes(STREAM_TYPE) !== true)
+        return textAnswer(200, JSON.stringify({ result: await call.run({ signal }) }));
+      const write = (sink: ByteSink): Promise<void> => this.#stream(call, request, sink);
+      // Some proxies would hold the progress back.
+      const headers = { 'content-type': STREAM_TYPE, 'x-accel-buffering': 'no' };
+      return { status: 200, headers, body: { kind: 'stream', write } };
+    } catch (error) {
+      const refusal = refusalOf(error, request);
+      const status = STATUSES[refusal.code] ?? (refusal.isRetryable ? 503 : 400);
+      return textAnswer(status, JSON.stringify({ error: wireForm(refusal) }));
+    }
+  }
+
+  async #servePeer(request: QueryRequest): Promise<S3Response> {
+    const { cluster, requests } = this.#options;
+    const { text } = await readForm(request);
+    const answer =
+      cluster?.rootKey && answerPeer(requests, cluster.rootKey, text, request.facts.nowMs);
+    if (answer == null) throw new StoreError('PERMISSION_DENIED');
+    return textAnswer(200, answer, 'text/plain');
+  }
+
+  async #admit(request: QueryRequest): Promise<Permitted> {
+    const { authenticator, cluster, view, clock } = this.#options;
+    const { head, facts, notes } = request;
+    const { bytes, sha256Hex } = await readForm(request);
+    const authenticate = (): Principal => {
+      const found = authenticator.authenticateQuery(head, sha256Hex, 's3', facts.nowMs);
+      if (found !== null && (found.session?.expiresMs ?? Infinity) > clock.wallMs()) return found;
+      const reason = found === null ? 'the request is not signed' : 'the session has expired';
+      throw new StoreError('UNAUTHENTICATED', { reason });
+    };
+    const principal = authenticate();
+    const name = head.rawPath.startsWith(ADMIN_PATH) ? head.rawPath.slice(ADMIN_PATH.length) : '';
+    const operation = head.method === 'POST' ? OPERATIONS.get(name) : undefined;
+    await request.onCaller(principal);
+    if (operation === undefined) {
+      const hint = `POST to one of the paths in ${ADMIN_PATH}openapi.json`;
+      throw new StoreError('NOT_FOUND', { reason: 'there is no such operation', hint });
+    }
+    request.onAction(name);
+    notes.isReadOnly = operation.isReadOnly;
+    // An old view may know a key that is gone. The operations for an outage must accept that.
+    if (operation.needsQuorum) requireRecentView(view);
+    await this.#authorize(principal, operation.action, facts);
+    // A parameter in the URL, such as `dryRun`, must not be ignored.
+    if (head.rawQuery.length > 0) throw invalidArgument('the input belongs in the body, as JSON');
+    const input = bytes.length === 0 ? {} : parseStrictJson(bytes);
+    notes.parameters = trailParameters(input);
+    if (operation.needsLocalCaller === true)
+      throw invalidArgument(`${name} is not offered over HTTP`, 'run it on a server, with --data');
+    if (cluster === null)
+      throw invalidArgument('this gateway has no admin identity', 'set its adminTlsDirectory');
+    return {
+      run: async (options) => {
+        const leave = this.#calls.enter(principal.arn);
+        return callOperation(cluster, name as OperationName, input as never, options).finally(
+          leave,
+        );
+      },
+      checkAgain: async () =>
+        this.#authorize(authenticate(), operation.action, { ...facts, nowMs: clock.wallMs() }),
+    };
+  }
+
+  async #authorize(principal: Principal, action: string, facts: QueryRequest['facts']) {
+    const { authorizer, operatorAccountId } = this.#options;
+    const isOperator = principal.accountId === operatorAccountId;
+    const target = { ...NO_BUCKET, arn: '*' };
+    if (isOperator && (await authorizer.isAllowed({ principal, action, target, facts }))) return;
+    throw new StoreError('PERMISSION_DENIED', {
+      reason: `${principal.arn} is not authorized to perform ${action}`,
+      hint: isOperator
+        ? 'attach the policy AzimuthOperator or AzimuthReadOnlyOperator'
+        : "only identities in the account of the cluster's root key can be operators",
+    });
+  }
+
+  /** A call may last for days, so each heartbeat checks its permission again. */
+  async #stream(call: Permitted, request: QueryRequest, sink: ByteSink): Promise<void> {
+    const ended = new AbortController();
+    const end = (reason: unknown): void => ended.abort(reason);
+    const leave = (): void => end(request.signal.reason);
+    onAbort(request.signal, leave);
+    const send = async (line: AnswerLine): Promise<void> =>
+      sink(Buffer.from(`${JSON.stringify(line)}\n`));
+    const beat = async (): Promise<void> => {
+      for (;;) {
+        await send({});
+        await this.#options.clock.sleep(HEARTBEAT_MS, ended.signal);
+        await call.checkAgain();
+      }
+    };
+    const beating = beat().catch(end);
+    const onProgress = (progress: readonly unknown[]) =>
+      progress.length === 0 ? undefined : send({ progress });
+    const last = await call.run({ signal: ended.signal, onProgress }).then(
+      (result) => ({ result }),
+      (error: unknown) => ({ error: wireForm(refusalOf(error, request)) }),
+    );
+    offAbort(request.signal, leave);
+    end(new StoreError('CANCELLED'));
+    await beating;
+    await send(last);
+  }
+}
+
+function textAnswer(status: number, text: string, contentType = 'application/json'): S3Response {
+  return { status, headers: {}, body: { kind: 'text', contentType, text } };
+}
+
+function wireForm({ code, detail }: StoreError): Refusal {
+  return { code, detail };
+}
+
+/** Also notes the error for the log and the audit trail. */
+function refusalOf(error: unknown, { notes }: QueryRequest): StoreError {
+  const refusal = asStoreError(error);
+  if (refusal.code === 'INTERNAL' && isBug(error)) notes.internalError = error;
+  notes.errorCode = refusal.code;
+  return refusal;
+}
+
+function asStoreError(error: unknown): StoreError {
+  if (error instanceof StoreError) return error;
+  const { status, code, message: reason } = toQueryError(error);
+  if (status === 403 || code === 'IncompleteSignature')
+    return new StoreError('UNAUTHENTICATED', { reason });
+  return status < 500
+    ? invalidArgument(reason)
+    : new StoreError(status === 503 ? 'OVERLOADED' : 'INTERNAL');
+}
+
+function trailParameters(input: unknown): Readonly<Record<string, string>> {
+  const fields = Object.entries(input ?? {}).filter(([name]) => !SECRET_FIELDS.has(name));
+  return Object.fromEntries(
+    fields.slice(0, TRAIL_FIELDS_MAX).map(([name, value]) => {
+      const text = typeof value === 'string' ? value : JSON.stringify(value);
+      return [name.slice(0, TRAIL_TEXT_MAX), text.slice(0, TRAIL_TEXT_MAX)];
+    }),
+  );
+}

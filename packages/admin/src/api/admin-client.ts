@@ -1,0 +1,76 @@
+import { hash } from 'node:crypto';
+import { StringDecoder } from 'node:string_decoder';
+
+import { invalidArgument, refusalError, StoreError } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
+import { S3Session } from '@azimuth/s3-client';
+import type { S3Endpoint } from '@azimuth/s3-client';
+
+import type { CallOptions, InputOf, OperationName, ResultOf, StepOf } from '../operations';
+import { ADMIN_PATH, HEARTBEAT_MS, STREAM_TYPE } from './protocol';
+import type { AnswerLine } from './protocol';
+
+const LINE_LENGTH_MAX = 256 * 1024 * 1024;
+
+/** Calls the operations of a cluster through one of its gateways. It never repeats a call. */
+export class AdminClient {
+  readonly #session: S3Session;
+  readonly #url: string;
+
+  /** @param ca PEM certificates to trust instead of those of the system */
+  constructor(endpoint: S3Endpoint, clock: Clock, ca?: string) {
+    this.#url = endpoint.url;
+    this.#session = new S3Session(endpoint, clock, { silentMsMax: 3 * HEARTBEAT_MS, ca });
+  }
+
+  /** @throws StoreError of the operation; UNAVAILABLE or TIMEOUT when its outcome is unknown */
+  async call<Name extends OperationName>(
+    name: Name,
+    input: InputOf<Name>,
+    { signal, onProgress }: CallOptions<StepOf<Name>> = {},
+  ): Promise<ResultOf<Name>> {
+    const body = Buffer.from(JSON.stringify(input));
+    const headers = { accept: STREAM_TYPE, 'x-amz-content-sha256': hash('sha256', body) };
+    const decoder = new StringDecoder();
+    let [rest, last]: [string, AnswerLine] = ['', {}];
+    const answerSink = async (chunk: Uint8Array): Promise<void> => {
+      const [first, ...others] = decoder.write(chunk).split('\n');
+      const lines = [`${rest}${first ?? ''}`, ...others];
+      rest = lines.pop() ?? '';
+      if (rest.length > LINE_LENGTH_MAX) throw this.#foreign();
+      for (const line of lines) {
+        last = this.#parse(line);
+        if (last.progress !== undefined) await onProgress?.(last.progress);
+      }
+    };
+    const call = { method: 'POST', path: ADMIN_PATH + name, headers, body, answerSink } as const;
+    const answer = await this.#session.send(call, signal).catch((error: unknown) => {
+      if (!(error instanceof StoreError) || !error.isRetryable) throw error;
+      const hint = 'check the endpoint; a change that had begun goes on without this command';
+      throw new StoreError(error.code, { ...error.detail, endpoint: this.#url, hint }, error);
+    });
+    if (answer.status !== 200) last = this.#parse(answer.body.toString(), answer.status);
+    if (last.error !== undefined) throw refusalError(last.error);
+    if ('result' in last) return last.result;
+    throw this.#foreign();
+  }
+
+  close(): void {
+    this.#session.close();
+  }
+
+  #parse(text: string, status = 200): AnswerLine {
+    try {
+      return { ...(JSON.parse(text) as AnswerLine) };
+    } catch {
+      if (status !== 503) throw this.#foreign();
+      throw new StoreError('UNAVAILABLE', {
+        reason: `no gateway behind ${this.#url} takes requests`,
+      });
+    }
+  }
+
+  #foreign(): StoreError {
+    return invalidArgument(`${this.#url} does not answer like Azimuth`, 'name its S3 endpoint');
+  }
+}

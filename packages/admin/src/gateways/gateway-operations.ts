@@ -1,0 +1,119 @@
+/** The requests that the gateways serve, and the game day of a development cluster. */
+import { getOrAdd, groupBy, invalidArgument, sendHttp, sumOf } from '@azimuth/common';
+import * as z from 'zod';
+
+import { ANSWER_TIMEOUT_MS, requireRootKey } from '../cluster-access';
+import type { ClusterAccess } from '../cluster-access';
+import { reads, timeLimitSeconds, withoutQuorum, writes } from '../operation';
+import type { Call } from '../operation';
+import { askGateways } from './gateway-peers';
+import { latencyOfClass, SLOT_MS, SLOTS_KEPT, TRACE_FILTER } from './request-log';
+import type { ActivitySlot, TracedRequest } from './request-log';
+
+const TRACE_POLL_MS = 250;
+
+/** A request, or news about a gateway: it is traced now, is silent, or has had too many to show. */
+export type TraceStep = { readonly gateway: string } & (
+  TracedRequest | { readonly isAnswering: boolean } | { readonly skipped: number }
+);
+
+export const GATEWAY_OPERATIONS = {
+  GetActivity: reads({}, readActivity),
+  /** Reports the requests of all gateways as they end. It shows names, and never secrets. */
+  TraceRequests: reads(
+    { ...TRACE_FILTER, timeLimitSeconds },
+    async (call: Call<TraceStep>, input) => {
+      const { timeLimitSeconds: seconds, ...filter } = input;
+      await requireRootKey(call);
+      const cursors = new Map<string, number | null>();
+      const endMs = call.clock.monotonicMs() + 1_000 * seconds;
+      do {
+        const answers = await askGateways(call, (gateway) => {
+          return { kind: 'trace', from: cursors.get(gateway) ?? null, filter } as const;
+        });
+        const steps: TraceStep[] = [];
+        for (const [gateway, answer] of answers) {
+          const [before, isAnswering] = [cursors.get(gateway), answer !== null];
+          if (before === undefined || (before !== null) !== isAnswering)
+            steps.push({ gateway, isAnswering });
+          cursors.set(gateway, answer?.next ?? null);
+          if (answer !== null && answer.skipped > 0)
+            steps.push({ gateway, skipped: answer.skipped });
+        }
+        const requests = answers.flatMap(([gateway, answer]) =>
+          (answer?.requests ?? []).map((request) => ({ gateway, ...request })),
+        );
+        await call.report([...steps, ...requests.sort((a, b) => a.timeMs - b.timeMs)]);
+        await call.clock.sleep(TRACE_POLL_MS);
+      } while (call.clock.monotonicMs() < endMs);
+    },
+  ),
+  /** Asks the launcher of a development cluster to kill or start a zone. It does not wait. */
+  ControlZone: withoutQuorum(
+    writes(
+      { action: z.enum(['kill', 'start']), zone: z.string().regex(/^[a-z0-9-]{1,31}$/) },
+      async ({ gameDayUrl, clock }, { action, zone }) => {
+        if (gameDayUrl === undefined)
+          throw invalidArgument('only the gateways of a development cluster can kill a zone');
+        const request = { method: 'POST', timeoutMs: ANSWER_TIMEOUT_MS, clock };
+        const { status, body } = await sendHttp(`${gameDayUrl}/${action}/${zone}`, request);
+        if (status !== 202) throw invalidArgument(body.toString());
+      },
+    ),
+  ),
+};
+
+/** By gateway. The past of one that has died stays in the charts. */
+const histories = new WeakMap<object, Map<string, readonly ActivitySlot[]>>();
+
+/**
+ * The S3 requests of all gateways in the last hour, as series with one value for each ten seconds.
+ * A gateway forgets its past when it restarts.
+ */
+export async function readActivity(cluster: ClusterAccess) {
+  const history = getOrAdd(histories, cluster.view, () => new Map());
+  const current = Math.floor(cluster.clock.wallMs() / SLOT_MS);
+  const first = current - SLOTS_KEPT;
+  const answers = await askGateways(cluster, (gateway) => {
+    return { kind: 'activity', fromSlot: history.get(gateway)?.at(-1)?.slot ?? first } as const;
+  });
+  for (const [gateway, slots] of answers) {
+    const older = history.get(gateway)?.filter(({ slot }) => slot < (slots?.[0]?.slot ?? Infinity));
+    history.set(gateway, [...(older ?? []), ...(slots ?? [])]);
+  }
+  for (const [gateway, slots] of history) {
+    const recent = slots.filter(({ slot }) => slot >= first);
+    if (recent.length === 0) history.delete(gateway);
+    else history.set(gateway, recent);
+  }
+  const silentGateways = answers.flatMap(([gateway, slots]) => (slots === null ? gateway : []));
+  return { ...seriesOf([...history.values()].flat(), first), silentGateways };
+}
+
+/** Adds up the slots of all gateways, for the hour from the slot `first` on. Pure. */
+export function seriesOf(slots: readonly ActivitySlot[], first: number) {
+  const bySlot = groupBy(slots, ({ slot }) => slot);
+  const steps = Array.from({ length: SLOTS_KEPT }, (_, at) => bySlot.get(first + at) ?? []);
+  const perSecond = (name: Exclude<keyof ActivitySlot, 'latencies'>): number[] =>
+    steps.map((ofStep) => sumOf(ofStep.map((each) => each[name])) / (SLOT_MS / 1_000));
+  return {
+    startMs: first * SLOT_MS,
+    stepMs: SLOT_MS,
+    requestsPerSecond: perSecond('requests'),
+    errorsPerSecond: perSecond('errors'),
+    receivedBytesPerSecond: perSecond('receivedBytes'),
+    sentBytesPerSecond: perSecond('sentBytes'),
+    /** Of the time to the first byte, up to 41 % too high. Null without requests. */
+    p50Ms: steps.map((ofStep) => percentileOf(ofStep, 0.5)),
+    p99Ms: steps.map((ofStep) => percentileOf(ofStep, 0.99)),
+  };
+}
+
+function percentileOf(slots: readonly ActivitySlot[], share: number): number | null {
+  let left = share * sumOf(slots.map(({ requests }) => requests));
+  const found = (slots[0]?.latencies ?? []).findIndex((_, latencyClass) => {
+    left -= sumOf(slots.map(({ latencies }) => latencies[latencyClass] ?? 0));
+    return left <= 0;
+  });
+  return found < 0 ? null : Math.round(100 * latencyOfClass(found)) / 100;
+}

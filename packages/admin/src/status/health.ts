@@ -1,0 +1,180 @@
+/** The verdict on a cluster in a few words: its state, what it survives, and what to do. Pure. */
+import { counted } from '@azimuth/common';
+import { describeSurvival } from '@azimuth/placement';
+
+import type { BackupStatus } from '../backups/backup-operations';
+import type { ClusterStatus } from './cluster-status';
+import type { DurabilityStatement } from './durability-statement';
+import type { OutageStatus } from './outages';
+
+export interface Health {
+  /** `unavailable`: some requests fail. `degraded`: all work, but something is wrong. */
+  readonly level: 'healthy' | 'degraded' | 'unavailable';
+  /** What the cluster survives now, or what fails. */
+  readonly summary: string;
+  /** Why it does not survive more. */
+  readonly reason: string;
+  readonly advice: string;
+  /** The worst first. The first one is `reason` and `advice`. */
+  readonly problems: readonly Problem[];
+}
+
+interface Problem {
+  readonly reason: string;
+  readonly advice: string;
+}
+
+export interface CheckedStatus extends ClusterStatus {
+  readonly backup: Pick<BackupStatus, 'failure'> | null;
+  readonly isDeletionHeld: boolean;
+  readonly pausedJobs: readonly string[];
+  readonly keyFaults: readonly string[];
+  readonly serverFaults: readonly string[];
+}
+
+const PROBLEMS_MAX = 10;
+const RECOVERY = 'see docs/operations/recovery.md';
+
+export function healthOf(status: CheckedStatus): Health {
+  const { durability } = status;
+  const stops = stopsOf(status);
+  const outages = outagesOf(status);
+  // Missing shards are no news while their disks are out.
+  const work = stops.length + outages.length === 0 ? workOf(status) : [];
+  const problems = [...stops, ...outages, ...faultsOf(status), ...work];
+  const shown = problems.slice(0, PROBLEMS_MAX);
+  if (stops.length > 0 || durability === null || durability.losses.length === 0) {
+    const summary = stops.length > 0 ? 'reads and writes fail' : 'some data cannot be read now';
+    const [first = { reason: 'too many shards are missing', advice: RECOVERY }] = problems;
+    return { level: 'unavailable', summary, ...first, problems: shown };
+  }
+  return {
+    level: problems.length > 0 ? 'degraded' : 'healthy',
+    summary: `the cluster ${describeSurvival(durability.losses)}`,
+    ...(problems[0] ?? limitOf(status, durability)),
+    problems: shown,
+  };
+}
+
+/** The problems that stop a Raft group. */
+function stopsOf({ metadata, haltedGroups, clusterId, raftGroups }: CheckedStatus): Problem[] {
+  const voters = metadata.filter(({ state }) => state !== 'joining');
+  const answering = voters.filter(({ isReachable }) => isReachable).length;
+  if (2 * answering <= voters.length) {
+    const reason = `no quorum: ${answering} of ${counted(voters.length, 'metadata node')} answer`;
+    return [{ reason, advice: `start the others, or ${RECOVERY}` }];
+  }
+  const halts = haltedGroups
+    .filter(({ isLeaderHalted }) => isLeaderHalted)
+    .map(({ group, index }) => ({
+      reason: `${group} has halted at entry ${index}`,
+      advice: 'see "A halted group" in docs/operations/metadata-nodes.md',
+    }));
+  const leaderless = clusterId === null ? 'root' : raftGroups.find(({ leader }) => !leader)?.group;
+  if (halts.length > 0 || leaderless === undefined) return halts;
+  return [
+    { reason: `${leaderless} has no leader`, advice: `wait for the election, or ${RECOVERY}` },
+  ];
+}
+
+function outagesOf({ outages, metadata, storage, damagedReplicas }: CheckedStatus): Problem[] {
+  const isZoneOut = (zone: string): boolean =>
+    outages.some(({ scope, name }) => scope === 'zone' && name === zone);
+  const disks = storage.flatMap(({ nodeId, disks: own }) =>
+    own.map((disk) => ({ ...disk, nodeId })),
+  );
+  return [
+    ...outages.map(outageProblem),
+    ...metadata
+      .filter(({ isReachable, zone }) => !isReachable && !isZoneOut(zone))
+      .map(({ nodeId }) => ({
+        reason: `the metadata node ${nodeId} does not answer`,
+        advice: `start it, or ${RECOVERY}`,
+      })),
+    ...damagedReplicas.map(({ nodeId, group }) => ({
+      reason: `${nodeId} rebuilds its replica of ${group}`,
+      advice: 'wait',
+    })),
+    ...disks
+      .filter(({ state }) => state !== 'online')
+      .map(({ diskId, nodeId, state }) => ({
+        reason: `disk ${diskId.slice(0, 8)} of ${nodeId} is ${state}`,
+        advice:
+          state === 'full'
+            ? 'add disks, or delete objects'
+            : `replace it, and then run \`azimuth disk remove ${diskId.slice(0, 8)}\``,
+      })),
+  ];
+}
+
+function outageProblem({ scope, name, reason }: OutageStatus): Problem {
+  const what = `${scope} ${name}`;
+  if (reason === 'hold-down') return { reason: `${what} has just returned`, advice: 'wait' };
+  if (reason === 'maintenance')
+    return { reason: `${what} is off for maintenance`, advice: 'start it when the work is done' };
+  const giveUp = `, or give it up with \`azimuth zone retire ${name}\``;
+  return { reason: `${what} is down`, advice: `start it again${scope === 'zone' ? giveUp : ''}` };
+}
+
+function faultsOf(status: CheckedStatus): Problem[] {
+  const { keyFaults, serverFaults, metadata, backup, isDeletionHeld, pausedJobs } = status;
+  const failure = backup?.failure?.reason;
+  return [
+    ...[...keyFaults, ...serverFaults].map((fault) => {
+      const [reason = '', advice = ''] = fault.split(/; (.*)/);
+      return { reason, advice };
+    }),
+    ...metadata
+      .filter(({ volume }) => volume !== null && volume.room !== 'ample')
+      .map(({ nodeId }) => ({
+        reason: `the metadata volume of ${nodeId} is nearly full`,
+        advice: 'enlarge it, or delete objects',
+      })),
+    ...when(
+      isDeletionHeld,
+      'deletion is on hold after a recovery',
+      'read `azimuth recovery report`',
+    ),
+    ...when(pausedJobs.includes('repair'), 'repair is paused', 'run `azimuth jobs resume repair`'),
+    ...when(failure !== undefined, 'the last backup had an error', 'see `azimuth backup list`'),
+  ];
+}
+
+/** What the cluster mends by itself. */
+function workOf({ shardsMissing, backlog, placementGroups }: CheckedStatus): Problem[] {
+  const [wait, missing] = ['wait for the repair', shardsMissing ?? 0];
+  const blobs = counted(backlog.restripeEntries, 'blob');
+  return [
+    ...when(
+      shardsMissing === null,
+      'a part of the cluster does not answer',
+      'see `azimuth status --verbose`',
+    ),
+    ...when(missing > 0, `${counted(missing, 'shard')} missing`, wait),
+    ...when(backlog.restripeEntries > 0, `${blobs} to re-stripe after an outage`, wait),
+    ...when(placementGroups.degraded > 0, 'some placement groups are not whole', wait),
+  ];
+}
+
+function when(isSo: boolean, reason: string, advice: string): Problem[] {
+  return isSo ? [{ reason, advice }] : [];
+}
+
+/** The part of the design that keeps a healthy cluster from surviving more. */
+function limitOf({ zones, metadata }: CheckedStatus, durability: DurabilityStatement): Problem {
+  if (zones.length < 3) {
+    const reason = `it has only ${counted(zones.length, 'zone')}`;
+    return { reason, advice: 'to survive the loss of a zone, run servers in three zones' };
+  }
+  const advice = 'nothing to do';
+  const weakest = durability.profiles.find(
+    ({ survives, isOneZone }) => !isOneZone && survives === durability.survives,
+  );
+  if (
+    weakest !== undefined &&
+    durability.metadata.every((each) => each.survives !== weakest.survives)
+  )
+    return { reason: `the profile ${weakest.profile} has no more parity`, advice };
+  const majority = Math.floor(metadata.length / 2) + 1;
+  return { reason: `the metadata needs ${majority} of its ${metadata.length} nodes`, advice };
+}

@@ -1,0 +1,137 @@
+import { replicationOf } from '@azimuth/bucket-rules';
+import { indexGroupsOf, WATCH_AGE_MAX_MS } from '@azimuth/clients';
+import type { ClusterView } from '@azimuth/clients';
+import { getOrAdd, sumOf, withTimeout } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
+
+import { readActivity } from '../gateways/gateway-operations';
+import type { Call } from '../operation';
+import { replicationReports } from '../regions/replication-status';
+import { checkHealth } from './check-health';
+import { isOnServer } from './loss-preview';
+
+/** How long an answer serves all callers. The failure of a node ends that time at once. */
+const KEPT_MS = { healthy: 20_000, degraded: 2_000, unavailable: 2_000 };
+const ACTIVITY_KEPT_MS = 10_000;
+/** Tenants decide how many buckets have replication rules, and each costs some queries. */
+const LAG_KEPT_MS = { least: 20_000, ofBucket: 500 };
+/** A slow answer about the lag must not hold up the state of the cluster. */
+const LAG_WAIT_MS = 2_000;
+
+/** A result that all callers share until it is too old, or its stamp changes. */
+class Shared<Result> {
+  #known: { readonly result: Promise<Result>; readonly stamp: string; untilMs: number } | undefined;
+
+  get(
+    clock: Clock,
+    stamp: string,
+    read: () => Promise<Result>,
+    keptMs: (result: Result) => number,
+  ) {
+    const { untilMs = 0 } = this.#known ?? {};
+    const isCurrent = this.#known?.stamp === stamp && clock.monotonicMs() < untilMs;
+    // One read at a time, however often the stamp changes.
+    if (this.#known !== undefined && (isCurrent || untilMs === Infinity)) return this.#known.result;
+    const known = { result: read(), stamp, untilMs: Infinity };
+    known.result.then(
+      (result) => (known.untilMs = clock.monotonicMs() + keptMs(result)),
+      () => (known.untilMs = 0),
+    );
+    this.#known = known;
+    return known.result;
+  }
+}
+
+const partsOfView = new WeakMap<ClusterView, ReturnType<typeof sharedParts>>();
+
+function sharedParts() {
+  return {
+    state: new Shared<Awaited<ReturnType<typeof readState>>>(),
+    activity: new Shared<Awaited<ReturnType<typeof readActivity>>>(),
+    lag: new Shared<Awaited<ReturnType<typeof readLag>>>(),
+  };
+}
+
+/** Any number of open consoles cost the cluster as much as one. */
+export async function overviewOf(call: Call) {
+  const { view, clock } = call;
+  const parts = getOrAdd(partsOfView, view, sharedParts);
+  const hasQuorum = view.ageMs() <= WATCH_AGE_MAX_MS;
+  const lagMs = ({ buckets }: { readonly buckets: number }): number =>
+    LAG_KEPT_MS.least + buckets * LAG_KEPT_MS.ofBucket;
+  const stamp = hasQuorum ? stampOf(view) : '';
+  const [state, activity, replication] = await Promise.all([
+    parts.state.get(
+      clock,
+      stamp,
+      () => readState(call),
+      ({ health }) => KEPT_MS[health.level],
+    ),
+    parts.activity.get(
+      clock,
+      '',
+      () => readActivity(call),
+      () => ACTIVITY_KEPT_MS,
+    ),
+    hasQuorum
+      ? withTimeout(
+          parts.lag.get(clock, '', () => readLag(call), lagMs),
+          LAG_WAIT_MS,
+          clock,
+        ).catch(() => null)
+      : null,
+  ]);
+  const hasGameDay = call.gameDayUrl !== undefined;
+  return { ...state, activity, replication, hasGameDay, nowMs: clock.wallMs() };
+}
+
+function stampOf(view: ClusterView): string {
+  const { nodes, disks, intents } = view.map();
+  const states = [...nodes.values(), ...disks.values()].map(({ state }) => state);
+  return JSON.stringify([states, [...(intents?.values() ?? [])]]);
+}
+
+async function readState(call: Call) {
+  const status = await checkHealth(call);
+  const { health, region, zones, storage, shardsMissing, backlog, backup } = status;
+  const { shardsToDo = 0, bytesToDo = 0, bytesPerSecond = 0 } = status.repair?.report ?? {};
+  const doableBytes = (1 - (backlog.waitingShare ?? 0)) * bytesToDo;
+  return {
+    health,
+    region,
+    zones,
+    storage,
+    metadata: status.metadata.map(({ nodeId, zone, isReachable, leads }) => {
+      const server = storage.find((node) => isOnServer(nodeId, node.nodeId))?.nodeId ?? null;
+      return { nodeId, zone, isReachable, leads, server };
+    }),
+    repair: {
+      shardsMissing,
+      shardsToDo,
+      bytesToDo,
+      blobsToRestripe: backlog.restripeEntries,
+      slotsMoving: status.slots.moving,
+      /** For the work that need not wait for disks. Null when nothing is being rebuilt. */
+      secondsLeft: doableBytes > 0 && bytesPerSecond >= 1 ? doableBytes / bytesPerSecond : null,
+    },
+    backup: backup && {
+      asOfMs: backup.newest?.asOfMs ?? null,
+      everyMinutes: backup.settings.everyMinutes,
+    },
+  };
+}
+
+/** How far the copies in other regions are behind. */
+async function readLag({ metadata, view, clock }: Call) {
+  const cluster = { metadata, indexGroups: indexGroupsOf(view.map()) };
+  const hasRules = [...view.buckets()].some((bucket) => replicationOf(bucket) !== null);
+  const reports = hasRules ? await replicationReports(cluster, undefined, clock.wallMs()) : [];
+  const lags = reports.flatMap(({ oldest }) => oldest.map(({ secondsBehind }) => secondsBehind));
+  return {
+    buckets: reports.length,
+    secondsBehind: lags.reduce((most, each) => Math.max(most, each), 0),
+    pendingVersions: sumOf(
+      reports.flatMap(({ rules }) => rules.map((rule) => rule.pendingVersions)),
+    ),
+  };
+}

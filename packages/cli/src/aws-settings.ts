@@ -1,0 +1,78 @@
+import { readFileSync } from 'node:fs';
+
+import { invalidArgument, lookUp } from '@azimuth/common';
+import type { S3Endpoint } from '@azimuth/s3-client';
+
+import type { CliContext } from './cli-context';
+
+export interface RemoteLocation {
+  /** Default: that of the AWS variables, or of the profile. */
+  readonly endpoint?: string | undefined;
+  readonly profile?: string | undefined;
+}
+
+/**
+ * Finds endpoint, region, credentials and trusted certificates as the AWS tools do.
+ *
+ * @throws StoreError INVALID_ARGUMENT
+ * @see https://docs.aws.amazon.com/sdkref/latest/guide/settings-reference.html
+ */
+export async function readAwsSettings(
+  { endpoint, profile }: RemoteLocation,
+  env: CliContext['env'],
+): Promise<S3Endpoint & { readonly ca: string | undefined }> {
+  const { parseKnownFiles } = await import('@smithy/core/config');
+  const name = profile ?? env['AWS_PROFILE'] ?? 'default';
+  const settings = lookUp(await parseKnownFiles({}), name);
+  if (settings === undefined && profile !== undefined)
+    throw invalidArgument(`there is no AWS profile ${name}`);
+  const url = endpoint ?? awsEndpointOf(env) ?? settings?.['endpoint_url'];
+  const caFile = env['AWS_CA_BUNDLE'] ?? settings?.['ca_bundle'];
+  return {
+    url: requireUrl(url),
+    region: env['AWS_REGION'] ?? env['AWS_DEFAULT_REGION'] ?? settings?.['region'] ?? 'us-east-1',
+    ca: caFile === undefined ? undefined : readCertificates(caFile),
+    ...(await readCredentials(profile, env)),
+  };
+}
+
+export function awsEndpointOf(env: CliContext['env']): string | undefined {
+  return env['AWS_ENDPOINT_URL_S3'] ?? env['AWS_ENDPOINT_URL'];
+}
+
+/** As in the AWS CLI, keys in variables win over `AWS_PROFILE`, and `--profile` wins over both. */
+async function readCredentials(profile: string | undefined, env: CliContext['env']) {
+  const { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey } = env;
+  if (profile === undefined && accessKey && secretKey)
+    return { accessKey, secretKey, sessionToken: env['AWS_SESSION_TOKEN'] || undefined };
+  const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
+  const found = await defaultProvider(profile === undefined ? {} : { profile })().catch(() => {
+    const hint =
+      'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or name a profile with --profile';
+    throw invalidArgument('found no AWS credentials', hint);
+  });
+  return {
+    accessKey: found.accessKeyId,
+    secretKey: found.secretAccessKey,
+    sessionToken: found.sessionToken,
+  };
+}
+
+function requireUrl(text: string | undefined): string {
+  const url = text !== undefined && URL.canParse(text) ? new URL(text) : null;
+  if (url !== null && /^https?:$/.test(url.protocol) && url.href === `${url.origin}/`)
+    return url.origin;
+  const reason =
+    text === undefined
+      ? 'no endpoint is given'
+      : 'the endpoint is not an http or https URL without a path';
+  throw invalidArgument(reason, 'for example --endpoint http://127.0.0.1:9000');
+}
+
+function readCertificates(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    throw invalidArgument(`cannot read the certificates in ${path}`);
+  }
+}

@@ -1,0 +1,26 @@
+const WIDTH = 30;
+const CLEAR_LINE = '\r\u001b[K';
+
+/** A bar below the output. It draws only in a terminal. */
+export class ProgressBar {
+  readonly #terminal: ((text: string) => void) | undefined;
+  #isDrawn = false;
+
+  constructor(terminal: ((text: string) => void) | undefined) {
+    this.#terminal = terminal;
+  }
+
+  /** @param share from 0 to 1 */
+  draw(share: number, label = ''): void {
+    const done = Math.max(0, Math.min(1, share || 0));
+    const bar = '█'.repeat(Math.round(done * WIDTH)).padEnd(WIDTH, '░');
+    this.#terminal?.(`${CLEAR_LINE}${bar} ${Math.floor(100 * done)} % ${label}`);
+    this.#isDrawn = true;
+  }
+
+  /** Call it before other output. */
+  clear(): void {
+    if (this.#isDrawn) this.#terminal?.(CLEAR_LINE);
+    this.#isDrawn = false;
+  }
+}

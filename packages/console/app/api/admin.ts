@@ -1,0 +1,71 @@
+import type { InputOf, OperationName, ResultOf, StepOf } from '@azimuth/admin';
+import { useQuery } from '@tanstack/react-query';
+
+import { callGateway, hasCode, refusalOfWire } from './call';
+import type { WireError } from './call';
+import { useUser } from './session';
+
+export type Overview = ResultOf<'GetOverview'>;
+
+const POLL_MS = { calm: 5_000, troubled: 2_000 };
+
+function post(name: OperationName, input: unknown, headers = {}): Promise<Response> {
+  return callGateway(`/_azimuth/admin/${name}`, {
+    method: 'POST',
+    headers,
+    body: JSON.stringify(input),
+  });
+}
+
+export async function admin<Name extends OperationName>(name: Name, input: InputOf<Name>) {
+  return ((await (await post(name, input)).json()) as { result: ResultOf<Name> }).result;
+}
+
+/** The first steps of an operation. It is cancelled when there are more. */
+export async function firstSteps<Name extends OperationName>(
+  name: Name,
+  input: InputOf<Name>,
+  count: number,
+) {
+  const { body } = await post(name, input, { accept: 'application/x-ndjson' });
+  const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
+  const steps: StepOf<Name>[] = [];
+  for (let rest = ''; steps.length <= count;) {
+    const chunk = await reader?.read();
+    if (chunk?.value === undefined) break;
+    const lines = (rest + chunk.value).split('\n');
+    rest = lines.pop() ?? '';
+    for (const line of lines) {
+      const { progress = [], error } = JSON.parse(line) as {
+        progress?: StepOf<Name>[];
+        error?: WireError;
+      };
+      if (error !== undefined) throw refusalOfWire(error);
+      steps.push(...progress);
+    }
+  }
+  await reader?.cancel();
+  return { steps: steps.slice(0, count), hasMore: steps.length > count };
+}
+
+export function useAdmin<Name extends OperationName>(name: Name, input: InputOf<Name>) {
+  return useQuery({ queryKey: ['admin', name, input], queryFn: () => admin(name, input) });
+}
+
+/** The state of the cluster, kept up to date. Null for somebody who may not see it. */
+export function useOverview(pollMs?: number) {
+  const { mayBeOperator } = useUser();
+  const read = (): Promise<Overview | null> =>
+    admin('GetOverview', {}).catch((error: unknown) => {
+      if (hasCode(error, /^PERMISSION_DENIED$/)) return null;
+      throw error;
+    });
+  return useQuery({
+    queryKey: ['overview'],
+    queryFn: () => (mayBeOperator ? read() : null),
+    staleTime: 1_000,
+    refetchInterval: ({ state: { data } }) =>
+      data !== null &&
+      (pollMs ?? (data?.health.level === 'healthy' ? POLL_MS.calm : POLL_MS.troubled)),
+  });
+}

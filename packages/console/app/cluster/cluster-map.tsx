@@ -1,0 +1,122 @@
+import { Group, SimpleGrid, Stack, Text, UnstyledButton } from '@mantine/core';
+import { Server, Vote } from 'lucide-react';
+import type { CSSProperties, ReactNode } from 'react';
+import { useLocation } from 'wouter';
+
+import type { Overview } from '../api/admin';
+import { addressOf } from '../parts/address';
+import { bytes } from '../parts/format';
+import { State } from '../parts/text';
+import type { Tone } from '../parts/text';
+
+type Node = Overview['storage'][number];
+
+interface ClusterMapProps {
+  readonly overview: Overview;
+  /** What a page adds below a zone. */
+  readonly zoneActions?: (zone: Overview['zones'][number]) => ReactNode;
+}
+
+/** Zones with their servers and disks. Each of them opens the preview of its loss. */
+export function ClusterMap({ overview, zoneActions }: ClusterMapProps) {
+  const { zones, storage, metadata } = overview;
+  const open = useOpen();
+  return (
+    <SimpleGrid cols={{ base: 1, md: Math.min(3, zones.length) }}>
+      {zones.map((each) => {
+        const { zone, state, intent, storageNodes, storageNodesUp } = each;
+        const isWhole = storageNodesUp === storageNodes && intent === null;
+        const tone: Tone = state === 'down' ? 'bad' : isWhole ? 'good' : 'warn';
+        return (
+          <Stack
+            key={zone}
+            className="place"
+            data-tone={tone}
+            gap="xs"
+            role="group"
+            aria-label={`Zone ${zone}`}
+          >
+            <Group justify="space-between">
+              <UnstyledButton fw={700} fz="lg" onClick={() => open('zone', zone)}>
+                Zone {zone}
+              </UnstyledButton>
+              <State tone={tone}>{[state, intent].filter(Boolean).join(', ')}</State>
+            </Group>
+            {storage
+              .filter((node) => node.zone === zone)
+              .sort((a, b) => a.nodeId.localeCompare(b.nodeId, 'en', { numeric: true }))
+              .map((node) => (
+                <ServerBox key={node.nodeId} node={node} />
+              ))}
+            {metadata
+              .filter((node) => node.zone === zone)
+              .map(({ nodeId, isReachable, leads }) => (
+                <Group key={nodeId} gap={6} wrap="nowrap" px={4}>
+                  <Vote size={16} aria-hidden />
+                  <Text size="sm" truncate title={nodeId}>
+                    metadata
+                  </Text>
+                  <Text size="xs" c="dimmed" truncate mr="auto">
+                    {leads.length > 0 && `leads ${leads.join(', ')}`}
+                  </Text>
+                  <State tone={isReachable ? 'good' : 'bad'}>
+                    {isReachable ? 'up' : 'no answer'}
+                  </State>
+                </Group>
+              ))}
+            {zoneActions?.(each)}
+          </Stack>
+        );
+      })}
+    </SimpleGrid>
+  );
+}
+
+function useOpen() {
+  const [path, navigate] = useLocation();
+  return (scope: string, name: string): void => navigate(addressOf(path, { scope, name }));
+}
+
+function ServerBox({ node: { nodeId, state, disks } }: { readonly node: Node }) {
+  const open = useOpen();
+  const isUp = state === 'up';
+  return (
+    <Stack className="place" data-tone={isUp ? 'good' : 'bad'} gap={6} p="xs">
+      <Group gap={6} wrap="nowrap">
+        <Server size={16} aria-hidden />
+        <UnstyledButton
+          fz="sm"
+          fw={600}
+          mr="auto"
+          mih={24}
+          className="name"
+          onClick={() => open('node', nodeId)}
+        >
+          {nodeId}
+        </UnstyledButton>
+        <State tone={isUp ? 'good' : 'bad'}>{state}</State>
+      </Group>
+      <Group gap={6}>
+        {disks.map(({ diskId, state: own, intent, usedBytes, capacityBytes }) => {
+          const note = own === 'online' ? intent : own;
+          const tone: Tone = !isUp || own === 'lost' ? 'bad' : note === null ? 'good' : 'warn';
+          const style = {
+            '--share': `${(100 * (usedBytes ?? 0)) / (capacityBytes || 1)}%`,
+          } as CSSProperties;
+          return (
+            <UnstyledButton
+              key={diskId}
+              className="disk"
+              data-tone={tone}
+              style={style}
+              onClick={() => open('disk', diskId)}
+            >
+              disk {diskId.slice(0, 8)} · {note ?? (usedBytes === null ? '?' : bytes(usedBytes))}
+              <span className="fill" />
+            </UnstyledButton>
+          );
+        })}
+      </Group>
+    </Stack>
+  );
+}

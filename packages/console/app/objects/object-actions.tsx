@@ -1,0 +1,225 @@
+import { Group, TextInput } from '@mantine/core';
+
+import { callConsole, Refusal } from '../api/call';
+import { copyObject, objectsOf, s3 } from '../api/s3';
+import type { Address, Entry } from '../api/s3';
+import { AskButton } from '../parts/dialog';
+import type { Question } from '../parts/dialog';
+import { counted, time } from '../parts/format';
+import { Name } from '../parts/text';
+
+const AT_A_TIME = 4;
+const NAMES_SHOWN_MAX = 5;
+
+export async function download(address: Address): Promise<void> {
+  // An error then fails the download, and does not replace the page.
+  const link = Object.assign(document.createElement('a'), { download: '' });
+  link.href = await callConsole<string>('POST', 'download', address);
+  link.click();
+}
+
+export function shareQuestion(address: Address): Question<'seconds'> {
+  const periods = Object.entries({ '1 hour': 3_600, '1 day': 86_400, '7 days': 604_800 });
+  return {
+    title: 'Share',
+    text: 'Anybody with the link can read the object, for as long as you may. Only disabling your key ends a link early.',
+    fields: {
+      seconds: {
+        label: 'The link works for',
+        choices: periods.map(([label, seconds]) => ({ label, value: `${seconds}` })),
+      },
+    },
+    action: 'Create the link',
+    run: async ({ seconds }) => {
+      const { url, expiresMs } = await callConsole<{ url: string; expiresMs: number }>(
+        'POST',
+        'share',
+        { ...address, seconds: Number(seconds) },
+      );
+      return (
+        <TextInput
+          label="Link"
+          description={`It works until ${time(expiresMs)}.`}
+          value={url}
+          readOnly
+          autoFocus
+          onFocus={(event) => event.target.select()}
+        />
+      );
+    },
+  };
+}
+
+/** Runs `work` for each object of the entries, a few at a time. It stops at the first error. */
+async function forEachObject(
+  bucket: string,
+  entries: readonly Entry[],
+  work: (object: Entry) => Promise<unknown>,
+) {
+  let count = 0;
+  for (const entry of entries) {
+    const objects = objectsOf(bucket, entry);
+    const worker = async (): Promise<void> => {
+      for await (const object of objects) {
+        await work(object).catch((error: unknown) => {
+          if (!(error instanceof Refusal)) throw error;
+          throw new Refusal(
+            error.code,
+            `Stopped at ${object.key}, after ${counted(count, 'object')}: ${error.message}`,
+          );
+        });
+        count += 1;
+      }
+    };
+    await Promise.all(Array.from({ length: AT_A_TIME }, worker));
+  }
+}
+
+interface ActionsProps {
+  readonly bucket: string;
+  /** The folder that shows the entries. Their names below it stay in a copy. */
+  readonly folder: string;
+  readonly entries: readonly Entry[];
+  readonly onDone: () => void;
+}
+
+/** Copy, move and delete, for current objects and whole folders. */
+export function ObjectActions(props: ActionsProps) {
+  const { bucket, entries, onDone } = props;
+  const names = entries.slice(0, NAMES_SHOWN_MAX).map(({ key, kind }) => (
+    <li key={key}>
+      <Name>{key}</Name>
+      {kind === 'folder' && ' with all that is in it'}
+    </li>
+  ));
+  return (
+    <Group gap="xs">
+      <AskButton question={copyQuestion('Copy', props)} />
+      <AskButton question={copyQuestion('Move', props)} />
+      <AskButton
+        question={{
+          title: 'Delete',
+          text: (
+            <>
+              Unless the bucket keeps older versions, this cannot be undone.
+              <ul>
+                {names}
+                {entries.length > NAMES_SHOWN_MAX && (
+                  <li>and {entries.length - NAMES_SHOWN_MAX} more</li>
+                )}
+              </ul>
+            </>
+          ),
+          action: 'Delete',
+          isDangerous: true,
+          run: () =>
+            forEachObject(bucket, entries, ({ key }) => s3('DELETE', { bucket, key })).then(onDone),
+        }}
+      />
+    </Group>
+  );
+}
+
+function copyQuestion(
+  verb: 'Copy' | 'Move',
+  { bucket, folder, entries, onDone }: ActionsProps,
+): Question<'to' | 'path' | 'replace'> {
+  const only = entries.length === 1 ? entries[0] : undefined;
+  const from = only?.key ?? folder;
+  const isFolder = only?.kind !== 'object';
+  return {
+    title: verb,
+    text: 'Metadata, tags and the storage class come along. The destination decides about encryption and locks. Objects above 5 GiB need an S3 client.',
+    fields: {
+      to: { label: 'To the bucket', initial: bucket },
+      path: {
+        label: isFolder ? 'To the folder' : 'To the key',
+        initial: from,
+        isOptional: isFolder,
+      },
+      replace: { label: 'Replace objects that exist there', type: 'checkbox' },
+    },
+    action: verb,
+    run: async ({ to, path, replace }) => {
+      const start = isFolder && path !== '' && !path.endsWith('/') ? `${path}/` : path;
+      const keyOf = ({ key }: Entry): string => start + key.slice(from.length);
+      // A copy could otherwise replace an object that has not been copied yet, or be copied again.
+      const overlaps = (a: Entry, b: Entry): boolean =>
+        keyOf(a) === b.key ||
+        (b.kind === 'folder' && keyOf(a).startsWith(b.key)) ||
+        (a.kind === 'folder' && b.key.startsWith(keyOf(a)));
+      if (to === bucket && entries.some((a) => entries.some((b) => overlaps(a, b))))
+        throw new Refusal(
+          'Overlap',
+          'The destination overlaps with the source.',
+          'Choose another key, folder or bucket.',
+        );
+      await forEachObject(bucket, entries, async (object) => {
+        await copyObject(bucket, object, { bucket: to, key: keyOf(object) }, replace !== '');
+        if (verb === 'Move')
+          await s3(
+            'DELETE',
+            { bucket, key: object.key },
+            {},
+            { headers: { 'if-match': object.etag } },
+          );
+      });
+      onDone();
+    },
+  };
+}
+
+/** What somebody can do with one version, or with a delete marker. */
+export function VersionActions({
+  bucket,
+  entry,
+}: {
+  readonly bucket: string;
+  readonly entry: Entry;
+}) {
+  const { kind, key, versionId, isLatest } = entry;
+  const remove = () => s3('DELETE', { bucket, key, versionId });
+  const name = <Name>{key}</Name>;
+  if (kind === 'folder') return null;
+  if (kind === 'marker' && isLatest)
+    return (
+      <AskButton
+        question={{
+          title: 'Undelete',
+          text: <>The last version of {name} becomes current again.</>,
+          action: 'Undelete',
+          run: remove,
+        }}
+      />
+    );
+  return (
+    <Group gap="xs" wrap="nowrap" justify="end">
+      {kind === 'object' && !isLatest && (
+        <AskButton
+          question={{
+            title: 'Make current',
+            text: (
+              <>
+                A copy of this version becomes the current version of {name}. While versioning is
+                enabled, nothing is lost.
+              </>
+            ),
+            action: 'Make current',
+            run: () => copyObject(bucket, entry, { bucket, key }, true),
+          }}
+        />
+      )}
+      <AskButton
+        question={{
+          title: 'Delete this version for good',
+          text: <>Nothing can bring this version of {name} back.</>,
+          action: 'Delete for good',
+          isDangerous: true,
+          run: remove,
+        }}
+      >
+        Delete
+      </AskButton>
+    </Group>
+  );
+}

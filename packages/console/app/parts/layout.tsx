@@ -1,0 +1,156 @@
+import {
+  Center,
+  Group,
+  Loader,
+  Paper,
+  Stack,
+  Table,
+  Text,
+  Title,
+  VisuallyHidden,
+} from '@mantine/core';
+import { useDocumentTitle } from '@mantine/hooks';
+import type { ReactNode } from 'react';
+
+import { Problem } from './text';
+
+interface Titled {
+  readonly title: string;
+  readonly actions?: ReactNode;
+  readonly children: ReactNode;
+}
+
+export function Page({ title, actions, children }: Titled) {
+  useDocumentTitle(`${title} · Azimuth`);
+  return (
+    <Stack maw={1200} mx="auto">
+      <Group justify="space-between">
+        <Title order={1} size="h2" className="name">
+          {title}
+        </Title>
+        <Group gap="xs">{actions}</Group>
+      </Group>
+      {children}
+    </Stack>
+  );
+}
+
+export function Section({ title, about, actions, children }: Titled & { readonly about?: string }) {
+  return (
+    <Paper component="section" aria-label={title} withBorder p="md" miw={0}>
+      <Group justify="space-between" align="start" mb="sm" gap="xs">
+        <div>
+          <Title order={2} size="h5">
+            {title}
+          </Title>
+          {about !== undefined && (
+            <Text size="sm" c="dimmed">
+              {about}
+            </Text>
+          )}
+        </div>
+        <Group gap="xs">{actions}</Group>
+      </Group>
+      <Stack gap="sm">{children}</Stack>
+    </Paper>
+  );
+}
+
+interface LoadedProps<Data> {
+  readonly query: { readonly data: Data | undefined; readonly error: Error | null };
+  readonly children: (data: Data) => ReactNode;
+}
+
+/** Shows data, the wait for it, or its error. Older data stays below an error. */
+export function Loaded<Data>({ query: { data, error }, children }: LoadedProps<Data>) {
+  return (
+    <>
+      {error !== null && <Problem error={error} />}
+      {data !== undefined && children(data)}
+      {data === undefined && error === null && (
+        <Center p="md">
+          <Loader size="sm" role="status" aria-label="Loading" />
+        </Center>
+      )}
+    </>
+  );
+}
+
+/** Says what to do next where there is nothing to show. */
+export function Empty({ children }: { readonly children: ReactNode }) {
+  return (
+    <Text c="dimmed" size="sm">
+      {children}
+    </Text>
+  );
+}
+
+export interface Column<Row> {
+  readonly title: string;
+  readonly cell: (row: Row) => ReactNode;
+  /** `detail` goes on a narrow screen. The others have no visible title, and `buttons` wrap. */
+  readonly kind?: 'detail' | 'controls' | 'buttons';
+}
+
+interface RowsProps<Row> {
+  readonly rows: readonly Row[];
+  readonly columns: readonly Column<Row>[];
+  readonly empty: ReactNode;
+}
+
+export function Rows<Row>({ rows, columns, empty }: RowsProps<Row>) {
+  if (rows.length === 0) return <Empty>{empty}</Empty>;
+  const propsOf = ({ kind }: Column<Row>) => ({
+    className: kind === 'detail' ? 'wide-only' : undefined,
+    style:
+      kind === undefined || kind === 'buttons'
+        ? {}
+        : { whiteSpace: 'nowrap', width: kind === 'controls' ? '1%' : undefined },
+  });
+  return (
+    <Table highlightOnHover>
+      <Table.Thead>
+        <Table.Tr>
+          {columns.map((column) => (
+            <Table.Th key={column.title} {...propsOf(column)}>
+              {column.kind === 'controls' || column.kind === 'buttons' ? (
+                <VisuallyHidden>{column.title}</VisuallyHidden>
+              ) : (
+                column.title
+              )}
+            </Table.Th>
+          ))}
+        </Table.Tr>
+      </Table.Thead>
+      <Table.Tbody>
+        {rows.map((row, at) => (
+          <Table.Tr key={at}>
+            {columns.map((column) => (
+              <Table.Td key={column.title} {...propsOf(column)}>
+                {column.cell(row)}
+              </Table.Td>
+            ))}
+          </Table.Tr>
+        ))}
+      </Table.Tbody>
+    </Table>
+  );
+}
+
+/** Names with their values. */
+export function Facts({ facts }: { readonly facts: readonly (readonly [ReactNode, ReactNode])[] }) {
+  return (
+    <Table variant="vertical" layout="fixed" withTableBorder>
+      <Table.Tbody>
+        {facts.map(([name, value], at) => (
+          <Table.Tr key={at}>
+            <Table.Th w="35%" scope="row">
+              {name}
+            </Table.Th>
+            <Table.Td className="name">{value}</Table.Td>
+          </Table.Tr>
+        ))}
+      </Table.Tbody>
+    </Table>
+  );
+}

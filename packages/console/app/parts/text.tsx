@@ -1,0 +1,84 @@
+import { Anchor, Code, Group, Stack, Text } from '@mantine/core';
+import { CircleAlert, CircleCheck, Info, TriangleAlert } from 'lucide-react';
+import type { ReactNode } from 'react';
+import { Link } from 'wouter';
+
+import { Refusal } from '../api/call';
+
+export type Tone = 'good' | 'warn' | 'bad' | 'muted';
+
+/** Controls, and characters that are invisible or turn the text around. */
+const HIDDEN = /([\p{Cc}\p{Cf}\p{Zl}\p{Zp}])/u;
+
+/** A text that somebody else has chosen. It cannot pass for another, or affect what is around it. */
+export function Name({ children }: { readonly children: string }) {
+  const parts = children.split(HIDDEN).map((part, at) => {
+    const code = (part.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0');
+    return at % 2 === 0 ? part : <mark key={at}>U+{code}</mark>;
+  });
+  return <bdi className="name">{parts}</bdi>;
+}
+
+/** A text of the server, with its `commands`. */
+export function Sentence({ children }: { readonly children: string }) {
+  return children.split('`').map((part, at) => {
+    const text = <Name key={at}>{part}</Name>;
+    return at % 2 === 0 ? text : <Code key={at}>{text}</Code>;
+  });
+}
+
+export function PageLink({ to, children }: { readonly to: string; readonly children: ReactNode }) {
+  return (
+    <Anchor component={Link} href={to} inherit>
+      {children}
+    </Anchor>
+  );
+}
+
+/** A word with a coloured dot. */
+export function State({ tone, children }: { readonly tone: Tone; readonly children: ReactNode }) {
+  return (
+    <span className="state" data-tone={tone}>
+      {children}
+    </span>
+  );
+}
+
+const ICONS = { good: CircleCheck, warn: TriangleAlert, bad: CircleAlert, muted: Info };
+
+interface NoticeProps {
+  readonly tone: Tone;
+  readonly title: ReactNode;
+  readonly isLarge?: boolean;
+  readonly role?: 'alert' | 'status';
+  readonly children?: ReactNode;
+}
+
+export function Notice({ tone, title, isLarge = false, role, children }: NoticeProps) {
+  const Icon = ICONS[tone];
+  return (
+    <Group className="notice" data-tone={tone} role={role} wrap="nowrap" align="start">
+      <Icon size={isLarge ? 32 : 22} aria-hidden />
+      <Stack gap={4} miw={0}>
+        <Text fw={600} size={isLarge ? 'xl' : 'md'}>
+          {title}
+        </Text>
+        {children}
+      </Stack>
+    </Group>
+  );
+}
+
+/** What happened, and how to mend it. */
+export function Problem({ error }: { readonly error: Error }) {
+  const hint = error instanceof Refusal ? error.hint : undefined;
+  return (
+    <Notice tone="bad" role="alert" title={<Sentence>{error.message}</Sentence>}>
+      {hint !== undefined && (
+        <Text size="sm">
+          <Sentence>{hint}</Sentence>
+        </Text>
+      )}
+    </Notice>
+  );
+}

@@ -1,0 +1,75 @@
+import { readFile } from 'node:fs/promises';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+
+import { getOrAdd, systemRandom } from '@azimuth/common';
+
+/** `scripts/bundle.ts` writes them. The path is correct from `src/` and from each `dist/`. */
+const DIRECTORY = join(__dirname, '..', '..', 'console', 'dist', 'app');
+const TYPES = new Map([
+  ['/app.js', 'text/javascript'],
+  ['/app.css', 'text/css'],
+  ['/icon.svg', 'image/svg+xml'],
+]);
+
+/** Serves the page and its three files. A gateway reads them only when a browser asks. */
+export class AppFiles {
+  readonly #files = new Map<string, Promise<{ zipped: Buffer; etag: string }>>();
+  readonly #plain = new Map<string, Buffer>();
+
+  async serve(path: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const type = TYPES.get(path);
+    if (type === undefined) {
+      servePage(response);
+      return;
+    }
+    const { zipped, etag } = await getOrAdd(this.#files, path, async () => {
+      const bytes = await readFile(join(DIRECTORY, `${path}.gz`));
+      // The trailer of gzip has the checksum and the length.
+      return { zipped: bytes, etag: `W/"${bytes.subarray(-8).toString('hex')}"` };
+    });
+    const headers = {
+      etag,
+      'cache-control': 'no-cache',
+      vary: 'accept-encoding',
+      'content-type': type,
+    };
+    if (request.headers['if-none-match'] === etag) response.writeHead(304, headers).end();
+    else if (request.headers['accept-encoding']?.includes('gzip') === true)
+      response.writeHead(200, { ...headers, 'content-encoding': 'gzip' }).end(zipped);
+    else
+      response.writeHead(200, headers).end(getOrAdd(this.#plain, path, () => gunzipSync(zipped)));
+  }
+}
+
+/** Each view has an address, and all of them get this page. */
+function servePage(response: ServerResponse): void {
+  const nonce = systemRandom.bytes(16).toString('base64');
+  const policy = [
+    "default-src 'none'",
+    "script-src 'self'",
+    // The components add style elements of their own.
+    `style-src 'self' 'nonce-${nonce}'`,
+    "img-src 'self' blob:",
+    'media-src blob:',
+    "connect-src 'self'",
+    "base-uri 'none'",
+    "form-action 'none'",
+    "frame-ancestors 'none'",
+  ];
+  response.setHeader('content-security-policy', policy.join('; '));
+  response.setHeader('cache-control', 'no-store');
+  response.writeHead(200, { 'content-type': 'text/html; charset=utf-8' }).end(`<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<title>Azimuth</title>
+<link rel="icon" href="/icon.svg">
+<link rel="stylesheet" href="/app.css">
+<script defer src="/app.js" nonce="${nonce}"></script>
+<div id="app"></div>
+<noscript>The console needs JavaScript.</noscript>
+</html>
+`);
+}

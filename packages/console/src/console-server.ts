@@ -1,0 +1,393 @@
+import { hash, timingSafeEqual } from 'node:crypto';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+
+import { clusterRootPrincipal, parseBucketPolicy, parsePolicyDocument } from '@azimuth/access';
+import type { CredentialName, Principal } from '@azimuth/access';
+import { invalidArgument, StoreError } from '@azimuth/common';
+import type { Logger } from '@azimuth/common';
+import { parseStrictJson, S3Error } from '@azimuth/messages';
+import { encodeKey, encodeValue, S3RequestSigner, textOf } from '@azimuth/s3-client';
+import * as z from 'zod';
+
+import { AppFiles } from './app-files';
+import type { ConsoleConfig } from './console-config';
+import type { PublicUrls } from './public-urls';
+import { API_PATH, browserOf, Sessions } from './sessions';
+import type { SessionParts, SignedIn } from './sessions';
+import { SignInLimit } from './sign-in-limit';
+import { SignOn } from './sign-on';
+import type { Flow } from './sign-on';
+
+const BODY_BYTES_MAX = 64 * 1024;
+const BODY_MS_MAX = 10_000;
+const DOWNLOAD_TICKET_MS = 60_000;
+/** Whatever is not the page gets these, above all the bytes of objects: nothing in it can run. */
+const SAFE_HEADERS = {
+  'content-security-policy': "sandbox; default-src 'none'; frame-ancestors 'none'",
+  'x-content-type-options': 'nosniff',
+  'referrer-policy': 'no-referrer',
+  'cross-origin-opener-policy': 'same-origin',
+  'cross-origin-resource-policy': 'same-origin',
+  'cache-control': 'no-store',
+};
+/** The headers that reach S3. The cookie is not among them. */
+const FORWARDED =
+  /^(?:accept|content-(?:length|type)|transfer-encoding|range|if-(?:none-)?match|user-agent|x-forwarded-(?:for|proto)|x-amz-.*)$/;
+/** A download is a file to save, whatever the object says about itself. */
+const AS_FILE =
+  'response-cache-control=no-store&response-content-encoding=identity&response-content-type=application%2Foctet-stream';
+
+const text = z.string().max(2_048);
+const OBJECT = { bucket: text.regex(/^[\w.-]+$/), key: text.min(1), versionId: text.optional() };
+
+/** What the gateway does for its console. */
+export interface ConsoleHost {
+  readonly clientOf: (request: IncomingMessage) => {
+    readonly sourceIp: string;
+    readonly isSecure: boolean;
+  };
+  /** Serves a request as if the credential had signed it. Call it before any `await`. */
+  readonly forward: (
+    request: IncomingMessage,
+    response: ServerResponse,
+    session: CredentialName,
+  ) => Promise<void>;
+  /** Calls STS without a signature, for the client of `request`. */
+  readonly callSts: (
+    request: IncomingMessage,
+    form: URLSearchParams,
+    signal: AbortSignal,
+  ) => Promise<{ readonly status: number; readonly document: string }>;
+  /** Adds an event to the audit trail. */
+  readonly audit: (
+    request: IncomingMessage,
+    event: {
+      readonly operation: string;
+      readonly principal?: Principal;
+      readonly errorCode?: string;
+    },
+  ) => void;
+}
+
+type ConsoleParts = ConsoleHost &
+  SessionParts & { readonly urls: PublicUrls; readonly logger: Logger };
+
+interface Visit {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  readonly query: URLSearchParams;
+}
+
+interface DownloadTicket {
+  readonly target: string;
+  readonly browser: string;
+  readonly issuedMs: number;
+  readonly expiresMs: number;
+}
+
+/**
+ * Serves the page of the console and its sessions. It has no rights of its own: each call of the
+ * page takes the gateway's usual way, with the policies, limits and logs of the user.
+ */
+export class ConsoleServer {
+  readonly #config: ConsoleConfig;
+  readonly #parts: ConsoleParts;
+  readonly #sessions: Sessions;
+  readonly #limit: SignInLimit;
+  readonly #signOn: SignOn | undefined;
+  readonly #files = new AppFiles();
+  readonly #stop = new AbortController();
+  /** A route returns the JSON of its answer, or undefined when it has answered itself. */
+  readonly #routes = new Map<string, (visit: Visit) => unknown>([
+    ['GET session', ({ request }) => this.#describe(this.#sessions.of(request))],
+    ['POST session', (visit) => this.#signIn(visit)],
+    ['DELETE session', (visit) => this.#signOut(visit)],
+    ['POST sign-on', (visit) => this.#beginSignOn(visit)],
+    ['GET sign-on', (visit) => this.#finishSignOn(visit)],
+    ['POST share', (visit) => this.#share(visit)],
+    ['POST download', (visit) => this.#prepareDownload(visit)],
+    ['GET download', (visit) => this.#download(visit)],
+    ['POST check-policy', (visit) => this.#checkPolicy(visit)],
+    ...['GET', 'HEAD', 'PUT', 'POST', 'DELETE'].map(
+      (method) => [`${method} call`, (visit: Visit) => this.#call(visit)] as const,
+    ),
+  ]);
+
+  /** @throws StoreError INVALID_ARGUMENT for wrong settings */
+  constructor(config: ConsoleConfig, parts: ConsoleParts) {
+    this.#config = config;
+    this.#parts = parts;
+    this.#sessions = new Sessions(config, parts);
+    this.#limit = new SignInLimit(parts.clock, parts.random);
+    this.#signOn = config.consoleOidc && new SignOn(config.consoleOidc, config, parts);
+  }
+
+  /** The gateway aborts the forwarded requests itself. */
+  abortAll(): void {
+    this.#stop.abort(new StoreError('CANCELLED'));
+  }
+
+  /** Serves one request. Rejects only for a bug, and when the page was not built. */
+  async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const [path = '', search] = (request.url ?? '').split(/\?(.*)/s);
+    const { method = '' } = request;
+    for (const [name, value] of Object.entries(SAFE_HEADERS)) response.setHeader(name, value);
+    for (const stream of [request, response]) stream.on('error', () => undefined);
+    const isApi = path.startsWith(API_PATH);
+    if (!isApi && ['GET', 'HEAD'].includes(method))
+      return this.#files.serve(path, request, response);
+    const route = isApi ? this.#routes.get(`${method} ${path.slice(API_PATH.length)}`) : undefined;
+    try {
+      if (route === undefined)
+        throw new StoreError('NOT_FOUND', { reason: 'this is the port of the console' });
+      const result = await route({ request, response, query: new URLSearchParams(search) });
+      if (result !== undefined) answer(response, 200, { result });
+    } catch (error) {
+      const refusal = error instanceof S3Error ? invalidArgument(error.message) : error;
+      if (!(refusal instanceof StoreError)) throw error;
+      // Nobody reads the rest of the body.
+      if (!request.complete) response.setHeader('connection', 'close');
+      answer(response, statusOf(refusal), {
+        error: { code: refusal.code, detail: refusal.detail },
+      });
+    }
+  }
+
+  #describe(signedIn: SignedIn | null) {
+    const signOn = this.#config.consoleOidc?.label ?? null;
+    if (signedIn === null) return { user: null, signOn };
+    const { kind, arn, accountId, displayName, userName } = signedIn.credential.principal;
+    const name = kind === 'root' ? displayName : (userName ?? arn.slice(arn.lastIndexOf('/') + 1));
+    const { expiresMs } = signedIn.session;
+    const { region, clusterId } = this.#config;
+    const mayBeOperator = accountId === clusterRootPrincipal(clusterId).accountId;
+    return { user: { kind, name, arn, accountId, region, expiresMs, mayBeOperator }, signOn };
+  }
+
+  #require(request: IncomingMessage, browser?: string): SignedIn {
+    const signedIn = this.#sessions.of(request, browser);
+    if (signedIn !== null) return signedIn;
+    throw new StoreError('UNAUTHENTICATED', {
+      reason: 'the session has ended',
+      hint: 'sign in again',
+    });
+  }
+
+  async #signIn({ request, response }: Visit) {
+    const browser = requireBrowser(request);
+    const shape = { accessKeyId: text, secretKey: text };
+    const { accessKeyId, secretKey } = await this.#read(request, shape);
+    const { sourceIp } = this.#parts.clientOf(request);
+    this.#requireAttempt(sourceIp, accessKeyId);
+    const name = { accessKeyId, sessionToken: null };
+    const credential = this.#sessions.lookUp(name);
+    const digestOf = (secret: string): Buffer => hash('sha256', secret, 'buffer');
+    if (
+      timingSafeEqual(digestOf(secretKey), digestOf(credential?.secretKey ?? '')) &&
+      credential !== null
+    )
+      return this.#describe(
+        this.#admit(request, response, this.#sessions.begin(name, credential, browser)),
+      );
+    this.#noteFailure(request, accessKeyId);
+    throw new StoreError('UNAUTHENTICATED', {
+      reason: 'the access key or the secret key is wrong',
+    });
+  }
+
+  #requireAttempt(address: string, name: string): void {
+    if (!this.#limit.isBlocked(address, name)) return;
+    throw new StoreError('OVERLOADED', {
+      reason: 'too many sign-ins have failed',
+      hint: 'wait a minute',
+    });
+  }
+
+  #noteFailure(request: IncomingMessage, name: string): void {
+    this.#limit.noteFailure(this.#parts.clientOf(request).sourceIp, name);
+    this.#parts.audit(request, { operation: 'ConsoleLogin', errorCode: 'FailedAuthentication' });
+  }
+
+  #admit(request: IncomingMessage, response: ServerResponse, signedIn: SignedIn): SignedIn {
+    const { clientOf, audit } = this.#parts;
+    const { isSecure } = clientOf(request);
+    response.appendHeader(
+      'set-cookie',
+      this.#sessions.cookie('session', signedIn.session, isSecure),
+    );
+    audit(request, { operation: 'ConsoleLogin', principal: signedIn.credential.principal });
+    return signedIn;
+  }
+
+  async #signOut({ request, response }: Visit): Promise<null> {
+    const { session, credential } = this.#require(request);
+    const { isSecure } = this.#parts.clientOf(request);
+    // This browser forgets the session even when the cluster cannot record its end.
+    response.setHeader('set-cookie', this.#sessions.cookie('session', null, isSecure));
+    await this.#sessions.end(session, credential.principal);
+    return null;
+  }
+
+  #requireSignOn(): SignOn {
+    if (this.#signOn !== undefined) return this.#signOn;
+    throw new StoreError('NOT_FOUND', { reason: 'this console has no single sign-on' });
+  }
+
+  async #beginSignOn({ request, response }: Visit): Promise<string> {
+    const { isSecure } = this.#parts.clientOf(request);
+    const own =
+      this.#config.consoleUrl ?? `${isSecure ? 'https' : 'http'}://${request.headers.host ?? ''}`;
+    const { url, flow } = await this.#requireSignOn().begin(
+      requireBrowser(request),
+      `${own}${API_PATH}sign-on`,
+    );
+    response.setHeader('set-cookie', this.#sessions.cookie('sign-on', flow, isSecure));
+    return url;
+  }
+
+  /** The page shows a fixed text for a failure, so that no link can make it say something else. */
+  async #finishSignOn({ request, response, query }: Visit): Promise<void> {
+    const { clientOf, callSts, logger } = this.#parts;
+    const { sourceIp, isSecure } = clientOf(request);
+    const signOn = this.#requireSignOn();
+    const state = query.get('state') ?? '';
+    this.#requireAttempt(sourceIp, state);
+    response.setHeader('set-cookie', this.#sessions.cookie('sign-on', null, isSecure));
+    let location = '/';
+    try {
+      const { browser, form } = await signOn.finish(
+        this.#sessions.open<Flow>('sign-on', request),
+        query,
+      );
+      const { status, document } = await callSts(request, form, this.#stop.signal);
+      const name = {
+        accessKeyId: textOf(document, 'AccessKeyId'),
+        sessionToken: textOf(document, 'SessionToken'),
+      };
+      const credential = status === 200 ? this.#sessions.lookUp(name) : null;
+      if (credential === null)
+        throw new StoreError('UNAUTHENTICATED', { reason: textOf(document, 'Message') });
+      this.#admit(request, response, this.#sessions.begin(name, credential, browser));
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+      this.#noteFailure(request, state);
+      logger.warn({ sourceIp, ...error.detail }, 'single sign-on failed');
+      location = '/?sign-on=failed';
+    }
+    response.writeHead(302, { location }).end();
+  }
+
+  /** The target is a parameter, because a browser would remove `..` from a key in a path. */
+  #call({ request, response, query }: Visit): Promise<void> {
+    const target = query.get('target') ?? '';
+    if (!/^\/[!-~]*$/.test(target)) throw invalidArgument('the target is not an encoded path');
+    return this.#forward(request, response, target, this.#require(request));
+  }
+
+  #forward(
+    request: IncomingMessage,
+    response: ServerResponse,
+    target: string,
+    { session }: SignedIn,
+  ) {
+    const headers = Object.entries(request.headers).filter(([name]) => FORWARDED.test(name));
+    request.url = target;
+    // Without a dot, it is never the host of a bucket.
+    request.rawHeaders = [
+      'host',
+      'console',
+      ...headers.flatMap(([name, value]) => [name, String(value)]),
+    ];
+    return this.#parts.forward(request, response, session);
+  }
+
+  /** A download is a navigation, which cannot have our header. So it gets a ticket instead. */
+  async #prepareDownload({ request }: Visit): Promise<string> {
+    const { browser, issuedMs } = this.#require(request).session;
+    const { bucket, key, versionId } = await this.#read(request, OBJECT);
+    const disposition = `attachment; filename*=UTF-8''${encodeValue(key.slice(key.lastIndexOf('/') + 1))}`;
+    const version = versionId === undefined ? '' : `&versionId=${encodeValue(versionId)}`;
+    const target = `/${bucket}/${encodeKey(key)}?${AS_FILE}&response-content-disposition=${encodeValue(disposition)}${version}`;
+    const expiresMs = this.#parts.clock.wallMs() + DOWNLOAD_TICKET_MS;
+    const ticket: DownloadTicket = { target, browser, issuedMs, expiresMs };
+    return `${API_PATH}download?ticket=${this.#sessions.seal('download', ticket)}`;
+  }
+
+  #download({ request, response, query }: Visit): Promise<void> {
+    const ticket = this.#sessions.unseal(
+      'download',
+      query.get('ticket') ?? '',
+    ) as DownloadTicket | null;
+    const signedIn = this.#require(request, ticket?.browser ?? '');
+    if (ticket?.issuedMs !== signedIn.session.issuedMs)
+      throw invalidArgument('the ticket is of another session');
+    return this.#forward(request, response, ticket.target, signedIn);
+  }
+
+  /** Returns a presigned URL of the S3 endpoint, which is another origin. */
+  async #share({ request }: Visit) {
+    const { session, credential } = this.#require(request);
+    const shape = { ...OBJECT, seconds: z.int().min(1).max(604_800) };
+    const { bucket, key, versionId, seconds } = await this.#read(request, shape);
+    const origin = this.#parts.urls.s3(request.headers.host ?? '');
+    if (origin === null)
+      throw invalidArgument('the address of S3 is unknown', 'set publicUrl on the gateways');
+    const signer = new S3RequestSigner({
+      region: this.#config.region,
+      accessKey: session.accessKeyId,
+      secretKey: credential.secretKey,
+      sessionToken: session.sessionToken ?? undefined,
+    });
+    const nowMs = this.#parts.clock.wallMs();
+    const object = { path: `/${bucket}/${encodeKey(key)}`, parameters: { versionId } };
+    return {
+      url: signer.presign(new URL(origin), object, seconds, nowMs),
+      expiresMs: Math.min(
+        nowMs + 1_000 * seconds,
+        credential.principal.session?.expiresMs ?? Infinity,
+      ),
+    };
+  }
+
+  /** Refuses what IAM or S3 would refuse, apart from principals that do not exist. */
+  async #checkPolicy({ request }: Visit): Promise<null> {
+    this.#require(request);
+    const { policy, bucket } = await this.#read(request, {
+      policy: z.string(),
+      bucket: text.optional(),
+    });
+    if (bucket === undefined) parsePolicyDocument(policy, 'identity');
+    else parseBucketPolicy(policy, bucket, () => true);
+    return null;
+  }
+
+  async #read<Shape extends z.ZodRawShape>(request: IncomingMessage, shape: Shape) {
+    if (!(Number(request.headers['content-length']) <= BODY_BYTES_MAX))
+      throw invalidArgument(`the body must have a length of at most ${BODY_BYTES_MAX} bytes`);
+    const cancelTimer = this.#parts.clock.schedule(BODY_MS_MAX, () => request.destroy());
+    const chunks = await request.toArray().catch(() => []);
+    cancelTimer();
+    const { data } = z
+      .strictObject(shape)
+      .safeParse(parseStrictJson(Buffer.concat(chunks as Buffer[])));
+    if (data === undefined) throw invalidArgument('the body does not have the expected fields');
+    return data;
+  }
+}
+
+function requireBrowser(request: IncomingMessage): string {
+  const browser = browserOf(request);
+  if (browser !== null) return browser;
+  throw new StoreError('UNAUTHENTICATED', { reason: 'only the page of the console can sign in' });
+}
+
+function statusOf(error: StoreError): number {
+  if (error.code === 'UNAUTHENTICATED') return 401;
+  if (error.code === 'NOT_FOUND') return 404;
+  if (error.code === 'OVERLOADED') return 429;
+  return error.isRetryable ? 503 : 400;
+}
+
+function answer(response: ServerResponse, status: number, document: object): void {
+  response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(document));
+}

@@ -1,0 +1,25 @@
+import { seededRandom } from '@azimuth/common';
+import { VirtualClock } from '@azimuth/testkit';
+
+import { SignInLimit } from '../src/sign-in-limit';
+
+it('blocks a key for a minute after five failures, but only for their address', async () => {
+  const clock = new VirtualClock();
+  const limit = new SignInLimit(clock, seededRandom(1));
+  for (let failures = 0; failures < 5; failures += 1) {
+    expect(limit.isBlocked('eve', 'root')).toBe(false);
+    limit.noteFailure('eve', 'root');
+  }
+  expect(limit.isBlocked('eve', 'root')).toBe(true);
+  expect([limit.isBlocked('alice', 'root'), limit.isBlocked('eve', 'eve')]).toEqual([false, false]);
+  await clock.runUntil(60_000);
+  expect(limit.isBlocked('eve', 'root')).toBe(false);
+});
+
+it('blocks an address that tries many keys, and its counter does not wrap around', () => {
+  const limit = new SignInLimit(new VirtualClock(), seededRandom(1));
+  for (let key = 1; key <= 300; key += 1) {
+    limit.noteFailure('eve', String(key));
+    expect(limit.isBlocked('eve', 'fresh')).toBe(key >= 100);
+  }
+});

@@ -1,0 +1,52 @@
+import { StorageInspector } from '@azimuth/admin';
+import type { ClusterAccess } from '@azimuth/admin';
+import { createMetadataClient } from '@azimuth/clients';
+import type { ClusterView, NodeRuntime } from '@azimuth/clients';
+import { loadTlsMaterial } from '@azimuth/rpc';
+
+import type { GatewayConfig } from './gateway-config';
+
+/**
+ * Opens the cluster with the admin identity, for the admin API alone. It connects at the first
+ * call, and shares the view of the gateway. Null when the gateway has no such identity.
+ *
+ * @throws StoreError UNAUTHENTICATED when the files of the identity cannot be read
+ */
+export function openAdminAccess(
+  config: GatewayConfig,
+  runtime: NodeRuntime,
+  view: ClusterView,
+): ClusterAccess | null {
+  const { clusterId, metadataPeers, addressMap, adminTlsDirectory: directory } = config;
+  const { nodeHost, clock } = runtime;
+  const identity = directory === undefined ? nodeHost.admin?.tls : loadTlsMaterial(directory);
+  if (identity === undefined) return null;
+  const tls = { ...identity, addressMap };
+  const local = nodeHost.local.accessFor('admin', config);
+  const metadata = createMetadataClient({
+    ...runtime,
+    clusterId,
+    peers: metadataPeers,
+    tls,
+    local,
+  });
+  const storage = new StorageInspector(tls, clusterId);
+  return {
+    metadata,
+    view,
+    clock,
+    storage,
+    metadataPeers,
+    rootKey: config.rootKey ?? null,
+    region: config.region,
+    gameDayUrl: config.gameDayUrl,
+    serverFaults: () => nodeHost.admin?.serverFaults() ?? [],
+    curatorUrls: () => [],
+    // This view has been watching all along, so a wait would not bring a leader.
+    map: (ageMsMax) => Promise.resolve(view.ageMs() > ageMsMax ? null : view.map()),
+    close: async () => {
+      storage.close();
+      await metadata.close();
+    },
+  };
+}

@@ -1,0 +1,62 @@
+import { ANONYMOUS } from '@azimuth/access';
+import type { ConsoleHost } from '@azimuth/console';
+import { parseRequestHead } from '@azimuth/messages';
+import type { RequestHead } from '@azimuth/messages';
+import type { IncomingMessage } from 'node:http';
+
+import { clientFacts } from './client-facts';
+import type { Pipeline, PipelineOptions } from './pipeline';
+
+/** What the gateway does for its console. */
+export function consoleHostOf(pipeline: Pipeline, options: PipelineOptions): ConsoleHost {
+  const { requestIds, queryApi, trustedProxies, clock } = options;
+  const clientOf = (request: IncomingMessage) =>
+    clientFacts(request, headOf(request).headers, trustedProxies);
+  return {
+    clientOf,
+    forward: (request, response, session) => pipeline.serve(request, response, false, session),
+    async callSts(request, form, signal) {
+      const head = headOf(request);
+      const { headers, query } = head;
+      const { status, body } = await queryApi.serve({
+        requestId: requestIds.next(),
+        head,
+        body: { readInto: async (sink) => sink(Buffer.from(form.toString())) },
+        facts: { nowMs: clock.wallMs(), headers, query, signature: null, ...clientOf(request) },
+        notes: {},
+        signal,
+        onAction: () => undefined,
+        onCaller: () => undefined,
+      });
+      return { status, document: body?.kind === 'xml' ? body.document : '' };
+    },
+    audit(request, { operation, principal, errorCode }) {
+      options.onServed({
+        request,
+        requestId: requestIds.next(),
+        head: headOf(request),
+        operation,
+        principal: principal ?? ANONYMOUS,
+        signature: null,
+        client: clientOf(request),
+        notes: { service: 'signin', parameters: {}, ...(errorCode !== undefined && { errorCode }) },
+        answer: null,
+        durationMs: 0,
+        turnAroundMs: 0,
+        receivedBytes: 0,
+        sentBytes: 0,
+      });
+    },
+  };
+}
+
+/** What conditions and the audit trail read of a request to the console. */
+function headOf({ headers }: IncomingMessage): RequestHead {
+  const known = Object.entries(headers)
+    .filter(([name]) => /^(?:user-agent|x-forwarded-(?:for|proto))$/.test(name))
+    .flatMap(([name, value]) => [name, String(value)]);
+  return parseRequestHead(
+    { method: 'POST', url: '/', rawHeaders: ['host', 'console', ...known] },
+    [],
+  );
+}

@@ -1,0 +1,47 @@
+import { addTo } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
+
+import type { OperationContext } from '../s3/operation';
+
+/** Measures where one request spends its time, for `azimuth trace`. */
+export class RequestSpans {
+  /** In ms by name. The names are ours, so there are only a few. */
+  readonly durations = new Map<string, number>();
+  readonly #clock: Clock;
+  readonly #startedMs: number;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#startedMs = clock.monotonicMs();
+  }
+
+  /** Ends the time of the signature, the permissions and the wait for a turn. */
+  admit(): void {
+    addTo(this.durations, 'admission', this.#clock.monotonicMs() - this.#startedMs);
+  }
+
+  /** Returns a context whose calls count. A transfer includes the waits for the client. */
+  watch(context: OperationContext): OperationContext {
+    const { metadata: inner, dataPath: path } = context;
+    const metadata: OperationContext['metadata'] = {
+      ...inner,
+      root: (name, args, options) => this.#time(name, inner.root(name, args, options)),
+      queryRoot: (name, args, options) => this.#time(name, inner.queryRoot(name, args, options)),
+      index: (group, name, args, options) =>
+        this.#time(name, inner.index(group, name, args, options)),
+      queryIndex: (group, name, args, options) =>
+        this.#time(name, inner.queryIndex(group, name, args, options)),
+    };
+    const dataPath: OperationContext['dataPath'] = {
+      ...path,
+      write: (...args) => this.#time('write-body', path.write(...args)),
+      read: (...args) => this.#time('read-body', path.read(...args)),
+    };
+    return { ...context, metadata, dataPath };
+  }
+
+  #time<Result>(name: string, work: Promise<Result>): Promise<Result> {
+    const startMs = this.#clock.monotonicMs();
+    return work.finally(() => addTo(this.durations, name, this.#clock.monotonicMs() - startMs));
+  }
+}
