@@ -126,12 +126,12 @@ export class Visitor {
   async inspect(name: string): Promise<void> {
     const { page } = this;
     await page.getByLabel('Loading').first().waitFor({ state: 'detached' });
-    const folder = process.env['SCREENSHOTS'];
-    if (folder !== undefined) await page.screenshot({ path: join(folder, `${name}.png`) });
     const violations =
       await page.evaluate(`${AXE}; axe.run({ preload: false }).then(({ violations }) => violations.flatMap(
       ({ id, nodes }) => nodes.slice(0, 3).map(
         (node) => id + ': ' + node.html.slice(0, 200) + node.failureSummary)))`);
+    const folder = process.env['SCREENSHOTS'];
+    if (folder !== undefined) await page.screenshot({ path: join(folder, `${name}.png`) });
     const isTooWide = await page.evaluate('document.documentElement.scrollWidth > innerWidth');
     expect({ name, violations, isTooWide, faults: this.faults }).toEqual({
       name,

@@ -9,8 +9,9 @@ import { S3 } from '@aws-sdk/client-s3';
 import { readClusterDocument } from '@azimuth/dev-cluster';
 import { startDevCluster } from '@azimuth/testkit';
 import type { DevCluster } from '@azimuth/testkit';
-import type { Browser } from 'playwright-core';
+import type { Browser, Route } from 'playwright-core';
 
+import { soon } from '../chaos/eventually';
 import { openBrowser, Visitor } from './browser';
 import type { Keys } from './browser';
 import { CLIENT, startProvider } from './identity-provider';
@@ -159,7 +160,11 @@ step('creates a bucket, and changes each of its settings', async () => {
   await root.sees('logs/1', root.dialog);
   await root.inspect('lifecycle-preview');
   await root.submit();
-  await root.change('Add a target', { Name: 'hook', URL: `${provider.issuer}/hook` }, notifications);
+  await root.change(
+    'Add a target',
+    { Name: 'hook', URL: `${provider.issuer}/hook` },
+    notifications,
+  );
   await root.change(
     'Add a rule',
     { Target: 'hook', 'Only keys that begin with': 'never/' },
@@ -286,6 +291,54 @@ step('searches, copies, moves, deletes and undeletes', async () => {
   expect(await read('journey/cat.png')).toEqual(PNG);
 });
 
+step('destroys no more than it has asked for', async () => {
+  const { page } = root;
+  const at = { Bucket: 'risky', Key: 'k' };
+  const setVersioning = (Status: 'Enabled' | 'Suspended') =>
+    s3.putBucketVersioning({ Bucket: at.Bucket, VersioningConfiguration: { Status } });
+  const left = async (): Promise<number> =>
+    (await s3.listObjectsV2({ Bucket: at.Bucket, Prefix: 'many/' })).KeyCount!;
+  await s3.createBucket({ Bucket: at.Bucket });
+  for (let n = 0; n < 20; n += 1) await s3.putObject({ ...at, Key: `many/${n}`, Body: 'x' });
+  await s3.putObject({ ...at, Key: 'sealed', Body: 'x', ServerSideEncryption: 'aws:kms' });
+  await page.goto('/buckets/risky?key=sealed');
+  await root.change('Move', { 'To the key': 'moved' });
+  expect(await s3.headObject({ ...at, Key: 'moved' })).toMatchObject({
+    ServerSideEncryption: 'aws:kms',
+  });
+
+  // The deletions that are under way wait, until the user has stopped the others.
+  const held: Route[] = [];
+  await page.route(/call\?target=%2Frisky%2Fmany/, (route) =>
+    held.push(route) === 1 ? route.continue() : undefined,
+  );
+  await page.goto('/buckets/risky');
+  await page.getByLabel('Select many/').check();
+  await root.press('Delete');
+  await root.submit();
+  await root.sees('1 object done');
+  await root.press('Stop');
+  await root.dialog.waitFor({ state: 'detached' });
+  await soon(30_000, async () => {
+    for (const route of held.splice(1)) await route.continue();
+    expect(await left()).toBe(15);
+  });
+  await page.unrouteAll();
+
+  await setVersioning('Enabled');
+  await s3.putObject({ ...at, Body: 'old' });
+  await setVersioning('Suspended');
+  await s3.deleteObject(at);
+  await page.goto('/buckets/risky?versions=on');
+  await root.press('Undelete');
+  await s3.putObject({ ...at, Body: 'the only copy' });
+  await root.submit();
+  await root.sees('The object has changed meanwhile.');
+  await root.press('Cancel');
+  await expect(root.change('Make current')).rejects.toThrow('Enable versioning first.');
+  expect([(await s3.headObject(at)).ContentLength, await left()]).toEqual([13, 15]);
+});
+
 step(
   'runs no script of a name, a tag, metadata or an object, and shows hidden characters',
   async () => {
@@ -336,7 +389,11 @@ step('gives a page on the S3 port no way to act as the user', async () => {
   await other.goto(`${url}/_console/call?target=%2F${Bucket}%2Fpage.html`);
   await other.getByText('the session has ended').waitFor();
   await other.close();
-  expect((await s3.listBuckets()).Buckets?.map(({ Name }) => Name)).toEqual(['copy', Bucket]);
+  expect((await s3.listBuckets()).Buckets?.map(({ Name }) => Name)).toEqual([
+    'copy',
+    Bucket,
+    'risky',
+  ]);
   expect(await cluster.azimuth('status')).not.toContain('paused');
 });
 
@@ -408,7 +465,10 @@ step('signs in through OpenID Connect, and lets that person make a key', async (
   await iam.putRolePolicy({
     RoleName: 'staff',
     PolicyName: 'own',
-    PolicyDocument: policyOf({ Action: ['s3:*', 'iam:*AccessKey*'], Resource: '*' }),
+    PolicyDocument: policyOf({
+      Action: ['s3:*', 'iam:*AccessKey*'],
+      Resource: ['arn:aws:s3:::*', `arn:aws:sts::${TENANT.accountId}:assumed-role/staff/*`],
+    }),
   });
   await alice.press('Continue with single sign-on');
   await alice.sees('There is no bucket yet.');
@@ -429,6 +489,15 @@ step('signs in through OpenID Connect, and lets that person make a key', async (
   expect((await iam.listAccessKeys({})).AccessKeyMetadata).toMatchObject([
     { AccessKeyId: TENANT.accessKey },
   ]);
+  const owner = await (await Visitor.arrive(browser, url)).signIn(TENANT);
+  await owner.page.goto('/access-keys');
+  await owner.change('Keys of a role', { Role: 'staff' });
+  await owner.sees(`${accessKey} of alice@example.com`);
+  await owner.change('Disable', {}, owner.section('Keys of the role'));
+  await soon(30_000, () =>
+    expect(new S3(settingsOf({ accessKey, secretKey })).listBuckets()).rejects.toThrow(),
+  );
+  await owner.page.context().close();
   await alice.page.goto('/overview');
   await alice.sees('Only operators see the cluster.');
 });

@@ -28,7 +28,6 @@ const BUILT_IN: ReadonlyMap<string, PolicyRecord> = new Map(
         'Explain*',
         'Preview*',
         'AuditBuckets',
-        'PlanLayouts',
         'ReportRecovery',
         'TraceRequests',
         'VerifyCopies',

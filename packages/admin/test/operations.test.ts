@@ -146,14 +146,14 @@ it('returns JSON values without secrets, and a read-only operation commits nothi
     const answer = { name, result: await call(name, input, steps), steps };
     expect(answer.result).toBeDefined();
     expect(JSON.parse(JSON.stringify(answer))).toEqual(answer);
-    expect(JSON.stringify(answer)).not.toMatch(/secret/i);
+    expect(JSON.stringify(answer)).not.toMatch(/secret|etag|userMetadata|wrappedKey/i);
     if (OPERATIONS.get(name)!.isReadOnly) expect([name, ...story.commands]).toEqual([name]);
   }
   // These need gateways, disks and another region.
   const unsampled = NAMES.filter((name) => !samples.some(([sampled]) => sampled === name));
   expect(unsampled.filter((name) => OPERATIONS.get(name)!.isReadOnly)).toEqual([
     'TraceRequests',
-    'PlanLayouts',
+    'GetPlanRequest',
     'VerifyCopies',
   ]);
 });

@@ -116,9 +116,9 @@ export class CliCommand extends Command {
       return { endpoint: endpoint ?? env['AZIMUTH_ENDPOINT'], profile };
     }
     if (isLocal || env['AZIMUTH_DATA'] !== undefined) return undefined;
-    const implied =
-      env['AZIMUTH_ENDPOINT'] ?? (existsSync(DEFAULT_DATA) ? undefined : awsEndpointOf(env));
-    return implied === undefined ? undefined : { endpoint: implied };
+    if (env['AZIMUTH_ENDPOINT'] !== undefined) return { endpoint: env['AZIMUTH_ENDPOINT'] };
+    const isAwsSet = (awsEndpointOf(env) ?? env['AWS_PROFILE']) !== undefined;
+    return isAwsSet && !existsSync(DEFAULT_DATA) ? {} : undefined;
   }
 
   /** The arguments and the own options, by their names. */

@@ -431,7 +431,7 @@ describe('the explanation of an object', () => {
     expect(renderExplanation(inline)).toEqual([
       's3://photos/k',
       '  version null',
-      '  5 bytes, ETag "e", STANDARD, 1970-01-01T00:00:00.000Z',
+      '  5 bytes, STANDARD, 1970-01-01T00:00:00.000Z',
       '  metadata in index-0: can survive the loss of any one zone (voters: a 1, b 1, c 1)',
       '  the body (5 bytes) is stored with the metadata',
       '  the version can survive the loss of any one zone',

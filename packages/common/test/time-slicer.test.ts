@@ -1,8 +1,9 @@
+import type { Clock } from '../src/clock';
 import { TimeSlicer } from '../src/limits/time-slicer';
 
-it('never holds the thread for more than a slice and a step, also with callers side by side', async () => {
+it('never holds the thread for more than a slice and a step, also with two jobs of an account', async () => {
   let [nowMs, heldMs, longestMs, restedMs] = [0, 0, 0, 0];
-  const slicer = new TimeSlicer({
+  const clock: Clock = {
     wallMs: () => nowMs,
     monotonicMs: () => nowMs,
     schedule: () => () => undefined,
@@ -10,7 +11,8 @@ it('never holds the thread for more than a slice and a step, also with callers s
       await new Promise(setImmediate);
       [nowMs, heldMs, restedMs] = [nowMs + delayMs, 0, restedMs + delayMs];
     },
-  });
+  };
+  const job = () => new TimeSlicer(clock, 'account').collect(costly());
   function* costly(): Generator<number> {
     for (let item = 0; item < 50; item += 1) {
       [nowMs, heldMs] = [nowMs + 3, heldMs + 3];
@@ -18,7 +20,7 @@ it('never holds the thread for more than a slice and a step, also with callers s
       yield item;
     }
   }
-  const results = await Promise.all([slicer.collect(costly()), slicer.collect(costly())]);
+  const results = await Promise.all([job(), job()]);
   expect(results.map(({ length }) => length)).toEqual([50, 50]);
   expect([longestMs, restedMs]).toEqual([6, 600]);
 });

@@ -225,6 +225,7 @@ export class ConsoleServer {
     // This browser forgets the session even when the cluster cannot record its end.
     response.setHeader('set-cookie', this.#sessions.cookie('session', null, isSecure));
     await this.#sessions.end(session, credential.principal);
+    this.#parts.audit(request, { operation: 'ConsoleLogout', principal: credential.principal });
     return null;
   }
 
@@ -329,6 +330,11 @@ export class ConsoleServer {
     const { session, credential } = this.#require(request);
     const shape = { ...OBJECT, seconds: z.int().min(1).max(604_800) };
     const { bucket, key, versionId, seconds } = await this.#read(request, shape);
+    if (key.split('/').some((part) => part === '.' || part === '..'))
+      throw invalidArgument(
+        'a browser would remove the dots from this link',
+        'copy the object to another key',
+      );
     const origin = this.#parts.urls.s3(request.headers.host ?? '');
     if (origin === null)
       throw invalidArgument('the address of S3 is unknown', 'set publicUrl on the gateways');

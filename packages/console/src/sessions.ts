@@ -2,7 +2,7 @@
  * A session is a sealed cookie that names a credential. It has no secret key, and any gateway can
  * check it. See docs/decisions/0031-console.md.
  *
- * C1 A session ends at its time, at the sign-out, and when its key is disabled or replaced.
+ * C1 A session ends at its time and at the sign-out. It works only while its key and secret do.
  * C2 A session works only beside the id of its browser, which the page keeps in the storage of its
  *    origin. Cookies do not tell ports apart, but origins do. So a page on the S3 port can neither
  *    use the cookie nor plant one.

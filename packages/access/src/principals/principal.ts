@@ -42,7 +42,7 @@ export interface PrincipalSession {
   readonly tags: Readonly<Record<string, string>>;
   /** Keys of the session tags that the next role of a chain inherits. */
   readonly transitiveTagKeys: readonly string[];
-  /** True for the access key of a web identity, which lasts for months. */
+  /** True for the access key of a web identity, which lasts for weeks. */
   readonly isStored?: boolean;
 }
 

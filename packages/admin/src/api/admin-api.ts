@@ -87,7 +87,7 @@ export class AdminApi {
       }
       const call = await this.#admit(request);
       if (head.headers.get('accept')?.includes(STREAM_TYPE) !== true)
-        return textAnswer(200, JSON.stringify({ result: await call.run({ signal }) }));
+        return textAnswer(200, JSON.stringify({ result: await this.#watch(call, signal) }));
       const write = (sink: ByteSink): Promise<void> => this.#stream(call, request, sink);
       // Some proxies would hold the progress back.
       const headers = { 'content-type': STREAM_TYPE, 'x-accel-buffering': 'no' };
@@ -164,32 +164,39 @@ export class AdminApi {
     });
   }
 
-  /** A call may last for days, so each heartbeat checks its permission again. */
   async #stream(call: Permitted, request: QueryRequest, sink: ByteSink): Promise<void> {
-    const ended = new AbortController();
-    const end = (reason: unknown): void => ended.abort(reason);
-    const leave = (): void => end(request.signal.reason);
-    onAbort(request.signal, leave);
     const send = async (line: AnswerLine): Promise<void> =>
       sink(Buffer.from(`${JSON.stringify(line)}\n`));
+    const last = await this.#watch(call, request.signal, send).then(
+      (result) => ({ result }),
+      (error: unknown) => ({ error: wireForm(refusalOf(error, request)) }),
+    );
+    await send(last);
+  }
+
+  /** Runs a call. It may last for days, so each heartbeat checks its permission again. */
+  async #watch(call: Permitted, signal: AbortSignal, send?: (line: AnswerLine) => Promise<void>) {
+    const ended = new AbortController();
+    const end = (reason: unknown): void => ended.abort(reason);
+    const leave = (): void => end(signal.reason);
+    onAbort(signal, leave);
     const beat = async (): Promise<void> => {
       for (;;) {
-        await send({});
+        await send?.({});
         await this.#options.clock.sleep(HEARTBEAT_MS, ended.signal);
         await call.checkAgain();
       }
     };
     const beating = beat().catch(end);
     const onProgress = (progress: readonly unknown[]) =>
-      progress.length === 0 ? undefined : send({ progress });
-    const last = await call.run({ signal: ended.signal, onProgress }).then(
-      (result) => ({ result }),
-      (error: unknown) => ({ error: wireForm(refusalOf(error, request)) }),
-    );
-    offAbort(request.signal, leave);
-    end(new StoreError('CANCELLED'));
-    await beating;
-    await send(last);
+      progress.length === 0 ? undefined : send?.({ progress });
+    try {
+      return await call.run({ signal: ended.signal, onProgress });
+    } finally {
+      offAbort(signal, leave);
+      end(new StoreError('CANCELLED'));
+      await beating;
+    }
   }
 }
 
@@ -224,7 +231,9 @@ function trailParameters(input: unknown): Readonly<Record<string, string>> {
   return Object.fromEntries(
     fields.slice(0, TRAIL_FIELDS_MAX).map(([name, value]) => {
       const text = typeof value === 'string' ? value : JSON.stringify(value);
-      return [name.slice(0, TRAIL_TEXT_MAX), text.slice(0, TRAIL_TEXT_MAX)];
+      // A URL may have a password.
+      const shown = text.includes('://') ? text.slice(text.lastIndexOf('@') + 1) : text;
+      return [name.slice(0, TRAIL_TEXT_MAX), shown.slice(0, TRAIL_TEXT_MAX)];
     }),
   );
 }

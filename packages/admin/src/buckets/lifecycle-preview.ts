@@ -43,7 +43,7 @@ export async function previewLifecycle(
   const bucket = input.withDisabled ? withAllRules(stored) : stored;
   const dayMs = dayMsOf(map.settings);
   const planner = new LifecyclePlanner(bucket, dayMs);
-  const slicer = new TimeSlicer(call.clock);
+  const slicer = new TimeSlicer(call.clock, bucket.owner);
   let progress = NO_PROGRESS;
   for await (const page of versionPages(call, bucket)) {
     const planned = await slicer.collect(planner.plan(page, nowMs));

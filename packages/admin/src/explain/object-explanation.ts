@@ -80,9 +80,11 @@ async function explainVersion(explained: ExplainedCluster, key: string, versionI
   const blobs: BlobExplanation[] = [];
   // One blob at a time: a large object has thousands of blobs, and we read all of their shards.
   for (const blob of found.body?.blobs ?? []) blobs.push(await explainBlob(explained, blob));
+  const { versionId: id, isDeleteMarker, sizeBytes, storageClass, lastModifiedMs } = found.head;
   return {
     bucket: name,
-    head: found.head,
+    /** Not the ETag, the tags or the metadata: an operator need not be allowed to read these. */
+    head: { key, versionId: id, isDeleteMarker, sizeBytes, storageClass, lastModifiedMs },
     indexGroup,
     /** Durability of the index group; null when no voter answers. */
     metadata,

@@ -73,7 +73,10 @@ function stopsOf({ metadata, haltedGroups, clusterId, raftGroups }: CheckedStatu
   const leaderless = clusterId === null ? 'root' : raftGroups.find(({ leader }) => !leader)?.group;
   if (halts.length > 0 || leaderless === undefined) return halts;
   return [
-    { reason: `${leaderless} has no leader`, advice: `wait for the election, or ${RECOVERY}` },
+    {
+      reason: `${leaderless} has no leader`,
+      advice: `if that lasts, read the servers' logs and ${RECOVERY}`,
+    },
   ];
 }
 

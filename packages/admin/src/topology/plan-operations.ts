@@ -8,7 +8,6 @@ import {
   DEFAULT_HARDWARE,
   hardwareOf,
   parseProfile,
-  planLayouts,
   withSettings,
 } from './layout-plan';
 import type { PlanRequest } from './layout-plan';
@@ -36,8 +35,11 @@ const PLAN = {
 export type PlanInput = Fields<typeof PLAN>;
 
 export const PLAN_OPERATIONS = {
-  /** Compares profiles for the machines, the profiles and the repair speed of the cluster. */
-  PlanLayouts: reads(PLAN, async (call, input) => {
+  /**
+   * Completes a request with the machines, the profiles and the repair speed of the cluster. The
+   * caller runs `planLayouts` itself, because a large model would hold up a server.
+   */
+  GetPlanRequest: reads(PLAN, async (call, input): Promise<PlanRequest> => {
     const map = call.view.map();
     const statuses = await call.metadata.status(IN_TIME).catch(() => []);
     const request = planRequest(input, hardwareOf(map, statuses, call.metadataPeers.length));
@@ -48,7 +50,7 @@ export const PLAN_OPERATIONS = {
     );
     const isGiven = request.repairSpeedFrom === 'given';
     const speed = isGiven ? null : await measure(call, input.measureSeconds);
-    return planLayouts({
+    return {
       hardware: request.hardware,
       conditions: {
         ...request.conditions,
@@ -57,7 +59,7 @@ export const PLAN_OPERATIONS = {
       },
       profiles: request.profiles.length === 0 ? [erasureProfile, replicaProfile] : request.profiles,
       repairSpeedFrom: speed === null ? request.repairSpeedFrom : 'measured',
-    });
+    };
   }),
 };
 

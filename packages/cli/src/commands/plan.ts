@@ -70,7 +70,7 @@ export function planCommand(context: CliContext): CliCommand {
       const plan =
         (data ?? config) === undefined && !isAsked
           ? planLayouts(planRequest(input))
-          : await admin.call('PlanLayouts', input);
+          : planLayouts(await admin.call('GetPlanRequest', input));
       await admin.show([plan], () => renderPlan(plan));
     });
 }

@@ -22,8 +22,7 @@ export function renderExplanation(version: Explanation): string[] {
   const lines = [
     `s3://${bucket}/${head.key}`,
     `  version ${head.versionId}${head.isDeleteMarker ? ', a delete marker' : ''}`,
-    `  ${head.sizeBytes} bytes, ETag "${head.etag}", ${head.storageClass}, ` +
-      renderTime(head.lastModifiedMs),
+    `  ${head.sizeBytes} bytes, ${head.storageClass}, ` + renderTime(head.lastModifiedMs),
     `  metadata in ${indexGroup}: ${describeMetadata(metadata)}`,
   ];
   if (inlineBytes !== null) {

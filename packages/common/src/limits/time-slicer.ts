@@ -1,8 +1,17 @@
 import type { Clock } from '../clock';
+import { getOrAdd } from '../collections';
 
 const SLICE_MS = 4;
 /** The pause after a slice, as a multiple of its length. */
 const TRANQUILITY = 2;
+
+interface Slice {
+  spentMs: number;
+  pause: Promise<void> | null;
+}
+
+/** By account. Only an operator makes accounts. */
+const slices = new WeakMap<Clock, Map<string, Slice>>();
 
 /**
  * Cuts a computation whose cost a tenant decides, such as 1,000 rules for 1,000 versions, into
@@ -10,21 +19,27 @@ const TRANQUILITY = 2;
  */
 export class TimeSlicer {
   readonly #clock: Clock;
+  readonly #slice: Slice;
   readonly #signal: AbortSignal | undefined;
-  #spentMs = 0;
-  #pause: Promise<void> | null = null;
 
-  constructor(clock: Clock, signal?: AbortSignal) {
+  /** @param account all its slicers share the slices, so more jobs get it no more time */
+  constructor(clock: Clock, account: string, signal?: AbortSignal) {
+    const ofProcess = getOrAdd(slices, clock, () => new Map());
     this.#clock = clock;
+    this.#slice = getOrAdd(ofProcess, account, () => ({ spentMs: 0, pause: null }));
     this.#signal = signal;
   }
 
-  /** Runs one short step. Callers that run side by side share the slices. */
+  /** Runs one short step. @throws the reason of the signal */
   async run<T>(step: () => T): Promise<T> {
-    while (this.#spentMs >= SLICE_MS) await (this.#pause ??= this.#rest());
+    const slice = this.#slice;
+    while (slice.spentMs >= SLICE_MS) {
+      await (slice.pause ??= this.#rest());
+      this.#signal?.throwIfAborted();
+    }
     const startMs = this.#clock.monotonicMs();
     const result = step();
-    this.#spentMs += this.#clock.monotonicMs() - startMs;
+    slice.spentMs += this.#clock.monotonicMs() - startMs;
     return result;
   }
 
@@ -39,7 +54,8 @@ export class TimeSlicer {
   }
 
   async #rest(): Promise<void> {
-    await this.#clock.sleep(TRANQUILITY * Math.min(this.#spentMs, 100 * SLICE_MS), this.#signal);
-    [this.#spentMs, this.#pause] = [0, null];
+    const slice = this.#slice;
+    await this.#clock.sleep(TRANQUILITY * Math.min(slice.spentMs, 100 * SLICE_MS));
+    [slice.spentMs, slice.pause] = [0, null];
   }
 }

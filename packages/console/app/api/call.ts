@@ -13,6 +13,7 @@ const HINTS = new Map([
   ['InvalidObjectState', 'The object is in an archive. Restore it first.'],
   ['NoSuchBucket', 'It may have been deleted. Go back to the buckets.'],
   ['PreconditionFailed', 'The destination exists, or the object has changed meanwhile.'],
+  ['RequestHeaderSectionTooLarge', 'Delete the cookies of this host in your browser.'],
   ['ServiceUnavailable', 'A part of the cluster is down. Try again in a moment.'],
   ['SlowDown', 'The cluster is busy. Try again in a moment.'],
 ]);
@@ -106,7 +107,8 @@ export function refusalOf(status: number, body: string): Refusal {
   );
   if (code !== undefined && why !== undefined) return new Refusal(code, message ?? '', why);
   const byStatus = status === 403 ? 'AccessDenied' : `Status${status}`;
-  return new Refusal(code ?? byStatus, message ?? `The gateway answers with ${status}.`);
+  const plain = status === 404 ? 'It does not exist.' : `The gateway answers with ${status}.`;
+  return new Refusal(code ?? byStatus, message ?? plain);
 }
 
 /** Begins a text of the server with a capital, unless it begins with a name. */

@@ -58,9 +58,11 @@ export function readSetting(address: Address, name: string): Promise<string | nu
 }
 
 /** Null removes the setting. */
-export function writeSetting(address: Address, name: string, text: string | null) {
+export function writeSetting(address: Address, name: string, text: string | null, headers = {}) {
   const query = { [name]: '' };
-  return text === null ? s3('DELETE', address, query) : s3('PUT', address, query, documentOf(text));
+  return text === null
+    ? s3('DELETE', address, query)
+    : s3('PUT', address, query, documentOf(text, headers));
 }
 
 /** A folder, an object, or a version. */
@@ -165,10 +167,19 @@ export async function listBuckets() {
   }));
 }
 
-/** Copies a version as the listing has shown it, with its class. */
-export function copyObject(bucket: string, source: Entry, to: Address, mayReplace: boolean) {
+/** What a copy loses unless it names it. Above all, the policy of a KMS key must go on counting. */
+const KEPT_IN_COPY =
+  /^x-amz-(?:server-side-encryption(?:-aws-kms-key-id)?|website-redirect-location)$/;
+
+/** Copies a version as the listing has shown it, with its class and its KMS key. */
+export async function copyObject(bucket: string, source: Entry, to: Address, mayReplace: boolean) {
+  const from = { bucket, key: source.key, versionId: source.versionId };
+  const own = [...(await s3('HEAD', from)).headers];
   const headers = {
-    'x-amz-copy-source': targetOf({ bucket, key: source.key, versionId: source.versionId }),
+    ...Object.fromEntries(
+      own.filter(([name, value]) => KEPT_IN_COPY.test(name) && value !== 'AES256'),
+    ),
+    'x-amz-copy-source': targetOf(from),
     'x-amz-copy-source-if-match': source.etag,
     'x-amz-storage-class': source.storageClass,
     ...(!mayReplace && { 'if-none-match': '*' }),

@@ -178,6 +178,7 @@ export function Quota({ bucket }: OfBucket) {
         fields: {
           size: {
             label: 'Size in GiB',
+            type: 'number',
             initial: sizeMax === undefined ? '' : `${sizeMax / GIB}`,
             isOptional: true,
           },

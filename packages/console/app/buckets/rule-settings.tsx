@@ -5,7 +5,7 @@ import type { ReactNode } from 'react';
 
 import { admin, firstSteps } from '../api/admin';
 import { parseXml, randomHex } from '../api/call';
-import { readSetting, writeSetting } from '../api/s3';
+import { readSetting, s3, writeSetting } from '../api/s3';
 import { useIsOperator, useUser } from '../api/session';
 import { elementsAt, serialize, textAt, xml } from '../api/xml';
 import { AskButton } from '../parts/dialog';
@@ -27,6 +27,8 @@ const CLASSES = [
   'GLACIER',
   'DEEP_ARCHIVE',
 ];
+/** This part of a lifecycle configuration is a header. */
+const MINIMUM_SIZE = 'x-amz-transition-default-minimum-object-size';
 const PREVIEW_LINES = 100;
 const PREFIX = { label: 'Only keys that begin with', isOptional: true };
 
@@ -47,10 +49,14 @@ async function changeRules(
   const root = text === null ? null : parseXml(text);
   const rules = change(rulesOf(root).map(serialize));
   const document = xml(ROOTS[setting], [xml('Role', textAt(root, 'Role') || role), ...rules]);
+  const hasHeader = setting === 'lifecycle' && text !== null;
+  const size =
+    hasHeader && (await s3('GET', { bucket }, { lifecycle: '' })).headers.get(MINIMUM_SIZE);
   await writeSetting(
     { bucket },
     setting,
     rules.length === 0 && setting !== 'notification' ? null : document,
+    size ? { [MINIMUM_SIZE]: size } : {},
   );
 }
 

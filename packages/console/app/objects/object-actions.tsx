@@ -3,8 +3,9 @@ import { Group, TextInput } from '@mantine/core';
 import { callConsole, Refusal } from '../api/call';
 import { copyObject, objectsOf, s3 } from '../api/s3';
 import type { Address, Entry } from '../api/s3';
+import { deleteVersion, makeCurrent, undelete } from '../api/versions';
 import { AskButton } from '../parts/dialog';
-import type { Question } from '../parts/dialog';
+import type { Question, Work } from '../parts/dialog';
 import { counted, time } from '../parts/format';
 import { Name } from '../parts/text';
 
@@ -54,6 +55,7 @@ export function shareQuestion(address: Address): Question<'seconds'> {
 async function forEachObject(
   bucket: string,
   entries: readonly Entry[],
+  { signal, report }: Work,
   work: (object: Entry) => Promise<unknown>,
 ) {
   let count = 0;
@@ -61,6 +63,7 @@ async function forEachObject(
     const objects = objectsOf(bucket, entry);
     const worker = async (): Promise<void> => {
       for await (const object of objects) {
+        signal.throwIfAborted();
         await work(object).catch((error: unknown) => {
           if (!(error instanceof Refusal)) throw error;
           throw new Refusal(
@@ -69,6 +72,7 @@ async function forEachObject(
           );
         });
         count += 1;
+        report(`${counted(count, 'object')} done`);
       }
     };
     await Promise.all(Array.from({ length: AT_A_TIME }, worker));
@@ -112,8 +116,10 @@ export function ObjectActions(props: ActionsProps) {
           ),
           action: 'Delete',
           isDangerous: true,
-          run: () =>
-            forEachObject(bucket, entries, ({ key }) => s3('DELETE', { bucket, key })).then(onDone),
+          run: (_values, work) =>
+            forEachObject(bucket, entries, work, ({ key }) => s3('DELETE', { bucket, key })).then(
+              onDone,
+            ),
         }}
       />
     </Group>
@@ -129,7 +135,7 @@ function copyQuestion(
   const isFolder = only?.kind !== 'object';
   return {
     title: verb,
-    text: 'Metadata, tags and the storage class come along. The destination decides about encryption and locks. Objects above 5 GiB need an S3 client.',
+    text: 'Metadata, tags, the storage class and a KMS key come along. ACLs and locks do not. Objects above 5 GiB need an S3 client.',
     fields: {
       to: { label: 'To the bucket', initial: bucket },
       path: {
@@ -140,7 +146,7 @@ function copyQuestion(
       replace: { label: 'Replace objects that exist there', type: 'checkbox' },
     },
     action: verb,
-    run: async ({ to, path, replace }) => {
+    run: async ({ to, path, replace }, work) => {
       const start = isFolder && path !== '' && !path.endsWith('/') ? `${path}/` : path;
       const keyOf = ({ key }: Entry): string => start + key.slice(from.length);
       // A copy could otherwise replace an object that has not been copied yet, or be copied again.
@@ -154,8 +160,10 @@ function copyQuestion(
           'The destination overlaps with the source.',
           'Choose another key, folder or bucket.',
         );
-      await forEachObject(bucket, entries, async (object) => {
-        await copyObject(bucket, object, { bucket: to, key: keyOf(object) }, replace !== '');
+      await forEachObject(bucket, entries, work, async (object) => {
+        // The top of a bucket needs no marker for a folder.
+        if (keyOf(object) !== '' || object.sizeBytes > 0)
+          await copyObject(bucket, object, { bucket: to, key: keyOf(object) }, replace !== '');
         if (verb === 'Move')
           await s3(
             'DELETE',
@@ -177,8 +185,7 @@ export function VersionActions({
   readonly bucket: string;
   readonly entry: Entry;
 }) {
-  const { kind, key, versionId, isLatest } = entry;
-  const remove = () => s3('DELETE', { bucket, key, versionId });
+  const { kind, key, isLatest } = entry;
   const name = <Name>{key}</Name>;
   if (kind === 'folder') return null;
   if (kind === 'marker' && isLatest)
@@ -188,7 +195,7 @@ export function VersionActions({
           title: 'Undelete',
           text: <>The last version of {name} becomes current again.</>,
           action: 'Undelete',
-          run: remove,
+          run: () => undelete(bucket, key),
         }}
       />
     );
@@ -199,13 +206,10 @@ export function VersionActions({
           question={{
             title: 'Make current',
             text: (
-              <>
-                A copy of this version becomes the current version of {name}. While versioning is
-                enabled, nothing is lost.
-              </>
+              <>A copy of this version becomes the current version of {name}. Nothing is lost.</>
             ),
             action: 'Make current',
-            run: () => copyObject(bucket, entry, { bucket, key }, true),
+            run: () => makeCurrent(bucket, entry),
           }}
         />
       )}
@@ -215,7 +219,7 @@ export function VersionActions({
           text: <>Nothing can bring this version of {name} back.</>,
           action: 'Delete for good',
           isDangerous: true,
-          run: remove,
+          run: () => deleteVersion(bucket, entry),
         }}
       >
         Delete

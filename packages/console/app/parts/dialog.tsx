@@ -11,7 +11,7 @@ import {
   TextInput,
 } from '@mantine/core';
 import { useMutation, useQueryClient } from '@tanstack/react-query';
-import { createContext, isValidElement, use, useState } from 'react';
+import { createContext, isValidElement, use, useEffect, useState } from 'react';
 import type { ReactNode } from 'react';
 
 import { PolicyEditor } from './policy-editor';
@@ -38,7 +38,14 @@ export interface Question<Name extends string = string> {
   readonly action?: string;
   readonly isDangerous?: boolean;
   /** When it returns an element, the dialog shows that instead of closing. */
-  readonly run?: (values: Readonly<Record<Name, string>>) => Promise<unknown>;
+  readonly run?: (values: Readonly<Record<Name, string>>, work: Work) => Promise<unknown>;
+}
+
+/** For a change of many steps. */
+export interface Work {
+  /** Aborts when the dialog closes. */
+  readonly signal: AbortSignal;
+  readonly report: (progress: string) => void;
 }
 
 const AskContext = createContext<(question: Question) => void>(() => undefined);
@@ -70,12 +77,17 @@ export function Dialogs({ children }: { readonly children: ReactNode }) {
 function Form({ question, close }: { readonly question: Question; readonly close: () => void }) {
   const { text, fields = {}, action, isDangerous = false, run } = question;
   const client = useQueryClient();
+  const [[stop], [progress, report]] = [useState(() => new AbortController()), useState('')];
+  useEffect(() => () => stop.abort(), [stop]);
   const change = useMutation({
     mutationFn: async (form: FormData) => {
       const values = Object.keys(fields).map((name) => [name, form.get(name) ?? '']);
-      return run?.(Object.fromEntries(values) as Record<string, string>);
+      return run?.(Object.fromEntries(values) as Record<string, string>, {
+        signal: stop.signal,
+        report,
+      });
     },
-    onSuccess: (result) => isValidElement(result) || close(),
+    onSuccess: (result) => isValidElement(result) || stop.signal.aborted || close(),
     onSettled: () => void client.invalidateQueries(),
   });
   if (isValidElement(change.data) || run === undefined)
@@ -105,8 +117,13 @@ function Form({ question, close }: { readonly question: Question; readonly close
         ))}
         {change.error !== null && <Problem error={change.error} />}
         <Group justify="end">
+          {change.isPending && (
+            <Text size="sm" c="dimmed" mr="auto">
+              {progress}
+            </Text>
+          )}
           <Button variant="default" onClick={close}>
-            Cancel
+            {change.isPending && progress !== '' ? 'Stop' : 'Cancel'}
           </Button>
           <Button type="submit" color={isDangerous ? 'red' : undefined} loading={change.isPending}>
             {action}
@@ -140,7 +157,11 @@ function Input({
     withAsterisk: false,
     autoComplete: 'off',
   };
-  return type === 'password' ? <PasswordInput {...typed} /> : <TextInput {...typed} type={type} />;
+  return type === 'password' ? (
+    <PasswordInput {...typed} />
+  ) : (
+    <TextInput {...typed} type={type} step={type === 'number' ? 'any' : undefined} />
+  );
 }
 
 interface AskButtonProps<Name extends string> {

@@ -1,24 +1,43 @@
 import { Group, Stack, TextInput } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
+import { useLocation } from 'wouter';
 
 import { iam, listIam } from '../api/identity';
 import { useUser } from '../api/session';
 import { textAt } from '../api/xml';
+import { addressOf, useParameters } from '../parts/address';
 import { AskButton } from '../parts/dialog';
+import type { Question } from '../parts/dialog';
 import { time } from '../parts/format';
 import { Loaded, Page, Rows, Section } from '../parts/layout';
-import { Notice, State } from '../parts/text';
+import { Name, Notice, State } from '../parts/text';
 
 export function AccessKeysPage() {
-  const { kind } = useUser();
+  const [{ kind }, [, navigate], role] = [useUser(), useLocation(), useParameters().get('role')];
+  const chooseRole: Question<'name'> = {
+    title: 'Keys of a role',
+    fields: { name: { label: 'Role' } },
+    action: 'Show',
+    run: ({ name }) => {
+      navigate(addressOf('/access-keys', { role: name }));
+      return Promise.resolve();
+    },
+  };
   const about = {
     root: 'They may do everything in this account. A user with a policy is safer for a program.',
     user: 'They may do what you may do.',
     'assumed-role': 'They may do what you may do, and end after 30 days.',
   };
   return (
-    <Page title="Access keys">
+    <Page title="Access keys" actions={<AskButton question={chooseRole} />}>
       <AccessKeys UserName="" title="Your keys" about={about[kind]} />
+      {role !== null && (
+        <AccessKeys
+          UserName={`role:${role}`}
+          title="Keys of the role"
+          about="People with single sign-on have made them."
+        />
+      )}
     </Page>
   );
 }
@@ -35,6 +54,7 @@ export function AccessKeys({ UserName, title, about }: AccessKeysProps) {
     queryKey: ['access-keys', UserName],
     queryFn: () => listIam('ListAccessKeys', 'AccessKeyMetadata', { UserName }),
   });
+  const isOfRole = UserName.startsWith('role:');
   const button = (
     <AskButton
       question={{
@@ -98,7 +118,7 @@ export function AccessKeys({ UserName, title, about }: AccessKeysProps) {
     );
   };
   return (
-    <Section title={title} about={about} actions={button}>
+    <Section title={title} about={about} actions={!isOfRole && button}>
       <Loaded query={query}>
         {(keys) => (
           <Rows
@@ -107,7 +127,12 @@ export function AccessKeys({ UserName, title, about }: AccessKeysProps) {
             columns={[
               {
                 title: 'Access key',
-                cell: (key) => <span className="name">{textAt(key, 'AccessKeyId')}</span>,
+                cell: (key) => (
+                  <Name>
+                    {textAt(key, 'AccessKeyId') +
+                      (isOfRole ? ` of ${textAt(key, 'UserName')}` : '')}
+                  </Name>
+                ),
               },
               {
                 title: 'State',

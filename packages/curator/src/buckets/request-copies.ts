@@ -72,7 +72,7 @@ async function requestCopies(
   scan: BucketScan<ReplicationPurpose>,
 ): Promise<CopyRequests> {
   const bucket = await bucketOf(context, scan);
-  const slicer = new TimeSlicer(context.clock, context.signal);
+  const slicer = new TimeSlicer(context.clock, bucket.owner, context.signal);
   const choose = (head: VersionHead) => slicer.run(() => CHOICES[scan.purpose](bucket, head));
   const job = { context, bucket, choose };
   // A key with several pages gets its turn at its last page, when its oldest version is known.

@@ -59,7 +59,7 @@ export class LifecycleTurn implements LifecycleJob {
     this.#bucket = bucket;
     this.#dayMs = dayMsOf(context.view.map().settings);
     this.#planner = new LifecyclePlanner(bucket, this.#dayMs);
-    this.#slicer = new TimeSlicer(context.clock, context.signal);
+    this.#slicer = new TimeSlicer(context.clock, bucket.owner, context.signal);
   }
 
   /** L-18: false as soon as somebody has changed the rules, or we cannot know. */

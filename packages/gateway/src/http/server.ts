@@ -71,6 +71,11 @@ const SOCKET_BUFFER_BYTES = 64 * 1024;
  * of the request head.
  */
 const HEADER_BYTES_MAX = 16 * 1024;
+/**
+ * Requests of one connection that wait for their answers. Node begins each one that it reads, and
+ * one read may have thousands. A client must expect a close (RFC 9112, section 9.3.2).
+ */
+const PIPELINED_MAX = 128;
 const CONNECTIONS_CHECK_MS_MAX = 5_000;
 /** How many ended connections may wait while their clients are still sending. */
 const LINGERING_MAX = 256;
@@ -93,6 +98,11 @@ export async function startGatewayServer(handler: RequestHandler, options: Serve
     return (request: IncomingMessage, response: ServerResponse): void => {
       const connection = open.of(request.socket);
       if (connection === undefined || connection.isRefused) return;
+      if (connection.answers.size >= PIPELINED_MAX) {
+        connection.isRefused = true;
+        request.socket.destroy();
+        return;
+      }
       const own = request.socket instanceof HttpConnection ? request.socket : null;
       if (isDraining) response.shouldKeepAlive = false;
       open.beginAnswer(connection, response);

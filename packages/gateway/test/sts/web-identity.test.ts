@@ -5,6 +5,7 @@ import {
   CreateRoleCommand,
   DeleteOpenIDConnectProviderCommand,
   GetOpenIDConnectProviderCommand,
+  IAM,
   ListOpenIDConnectProvidersCommand,
   PutRolePolicyCommand,
 } from '@aws-sdk/client-iam';
@@ -12,7 +13,8 @@ import { CreateBucketCommand, ListBucketsCommand } from '@aws-sdk/client-s3';
 import { AssumeRoleWithWebIdentityCommand, GetCallerIdentityCommand } from '@aws-sdk/client-sts';
 import type { AssumeRoleWithWebIdentityResponse } from '@aws-sdk/client-sts';
 
-import { allow, ClusterGateway, refusalOf, trust } from '../support/cluster-gateway';
+import { allow, ClusterGateway, refusalOf, ROOT, trust } from '../support/cluster-gateway';
+import type { Keys } from '../support/cluster-gateway';
 
 const ISSUER = 'https://idp.example.com/realm';
 const HOST = 'idp.example.com/realm';
@@ -133,5 +135,62 @@ describe('AssumeRoleWithWebIdentity', () => {
       });
       expect([action, answer.status]).toEqual([action, 403]);
     }
+  });
+});
+
+describe('the access key of a web identity', () => {
+  const OF_ROLE = { UserName: 'role:web' };
+  const iamOf = (keys: Keys): IAM => new IAM(gateway.settings(keys));
+  const outcomeWith = (keys: Keys) => refusalOf(gateway.s3(keys).send(new ListBucketsCommand({})));
+
+  async function makeKey() {
+    const own = allow('iam:*AccessKey*', `arn:aws:sts::${account}:assumed-role/web/*`);
+    await iamOf(ROOT).putRolePolicy({ RoleName: 'web', PolicyName: 'keys', PolicyDocument: own });
+    const {
+      AccessKeyId = '',
+      SecretAccessKey = '',
+      SessionToken,
+    } = (await assume(token())).Credentials!;
+    const alice = iamOf({
+      accessKeyId: AccessKeyId,
+      secretAccessKey: SecretAccessKey,
+      sessionToken: SessionToken,
+    });
+    const made = (await alice.createAccessKey({})).AccessKey!;
+    const key = { accessKeyId: made.AccessKeyId!, secretAccessKey: made.SecretAccessKey! };
+    expect(await outcomeWith(key)).toBe('it was allowed');
+    return { alice, key, AccessKeyId: key.accessKeyId };
+  }
+
+  it('gives no way to the keys of others, and no key that lasts longer', async () => {
+    const { alice, key } = await makeKey();
+    await iamOf(ROOT).createUser({ UserName: 'boss' });
+    expect([
+      await refusalOf(alice.createAccessKey({ UserName: 'boss' })),
+      await refusalOf(alice.listAccessKeys(OF_ROLE)),
+      await refusalOf(iamOf(key).createAccessKey({})),
+    ]).toEqual(['AccessDenied', 'AccessDenied', 'AccessDenied']);
+  });
+
+  it('stays disabled when an administrator has disabled it', async () => {
+    const { alice, key, AccessKeyId } = await makeKey();
+    const { AccessKeyMetadata } = await iamOf(ROOT).listAccessKeys(OF_ROLE);
+    expect(AccessKeyMetadata).toMatchObject([{ UserName: 'alice', AccessKeyId }]);
+    await iamOf(ROOT).updateAccessKey({ ...OF_ROLE, AccessKeyId, Status: 'Inactive' });
+    expect(await refusalOf(alice.updateAccessKey({ AccessKeyId, Status: 'Active' }))).toBe(
+      'AccessDenied',
+    );
+    expect(await outcomeWith(key)).toBe('InvalidAccessKeyId');
+    await iamOf(ROOT).deleteAccessKey({ ...OF_ROLE, AccessKeyId });
+    expect((await alice.listAccessKeys({})).AccessKeyMetadata).toEqual([]);
+  });
+
+  it('ends with its role, as the session does', async () => {
+    const { alice, key } = await makeKey();
+    for (const PolicyName of ['own', 'keys'])
+      await iamOf(ROOT).deleteRolePolicy({ RoleName: 'web', PolicyName });
+    await iamOf(ROOT).deleteRole({ RoleName: 'web' });
+    expect(await outcomeWith(key)).toBe('InvalidAccessKeyId');
+    expect(await refusalOf(alice.listAccessKeys({}))).toBe('InvalidClientTokenId');
   });
 });

@@ -16,12 +16,19 @@ const KEY_MS = 30 * DAY_MS;
 
 /** The holder of the caller's own keys; null unless a web identity asks for those. */
 export function webIdentityOf({ caller, parameters }: IamCall): string | null {
-  const subject = Object.entries(caller.session?.claims ?? {}).find(([key]) =>
-    key.endsWith(':sub'),
-  );
+  const subject = subjectOf(caller.session?.claims);
   if (subject === undefined || parameters.optional('UserName') !== null) return null;
   // The name of the session is not a part of it, because the caller chooses that.
   return `${entityIdOf(caller)}:${hash('sha256', JSON.stringify(subject)).slice(0, 32)}`;
+}
+
+/** For administrators, the user name `role:NAME` stands for all web identities of that role. */
+export function namedRole({ parameters }: IamCall): string | null {
+  return /^role:([\w+=,.@-]{1,64})$/.exec(parameters.optional('UserName') ?? '')?.[1] ?? null;
+}
+
+export function subjectOf(claims: Readonly<Record<string, string>> = {}) {
+  return Object.entries(claims).find(([key]) => key.endsWith(':sub'));
 }
 
 /** @throws QueryError AccessDenied when the key would outlast a limit of the caller */

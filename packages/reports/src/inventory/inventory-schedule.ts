@@ -19,6 +19,8 @@ import type { WrittenInventory } from './write-inventory';
 const RUN_PREFIX = 'inventory-run/';
 /** The pause of an inventory whose outcome cannot be stored. */
 const UNSTORED_PAUSE_MS = 10_000;
+/** After an outcome, because it makes every node read all inventories of its bucket anew. */
+const PAUSE = { fromInventories: 16, msForEach: 5 };
 const RETRY_MS = { first: 2_000, max: 3_600_000 };
 /** The first of January 1970 was a Thursday, and a week begins on Sunday (I-1). */
 const DAYS_SINCE_SUNDAY = 4;
@@ -115,6 +117,8 @@ export class InventorySchedule {
     try {
       const run = inventory === undefined ? null : await this.#write(inventory, signal);
       await changeDocument(bucket, RUN_PREFIX + id, run && JSON.stringify(run), context);
+      const { length } = inventoriesOf(bucket);
+      if (length > PAUSE.fromInventories) await clock.sleep(PAUSE.msForEach * length, signal);
     } catch (error) {
       if (hasCode(error, 'CANCELLED')) return;
       // An account that has used up its room must not get the same inventory again and again.

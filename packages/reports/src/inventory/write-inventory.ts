@@ -14,7 +14,7 @@ import type { DataFile, InventoryFormat, Row } from './inventory-formats';
 
 const FILE_BYTES = 32 * 1024 * 1024;
 /** Requests of clients wait while a batch is encoded. */
-const BATCH_ROWS = 4_000;
+const BATCH_MAX = { rows: 4_000, characters: 2 * 1024 * 1024 };
 
 export interface WrittenInventory {
   readonly startedMs: number;
@@ -87,17 +87,21 @@ async function* batchesOf(
   context: DeliveryContext,
   signal: AbortSignal,
 ): AsyncGenerator<readonly Row[]> {
-  const { bucketId } = delivery.source;
+  const { bucketId, owner } = delivery.source;
   const batch: Row[] = [];
+  let characters = 0;
   // The date of an expiration may take a thousand rules.
-  const slicer = new TimeSlicer(context.clock, signal);
+  const slicer = new TimeSlicer(context.clock, owner, signal);
   for await (const { versions } of scanSnapshot(context, { bucketId, prefix }, signal)) {
     for (const { head, isLatest, isDeleteMarker } of versions) {
       if (!hasAllVersions && (!isLatest || isDeleteMarker)) continue;
       const version = required(head, 'head');
-      batch.push(await slicer.run(() => columns.map(({ read }) => read(version, isLatest))));
+      const row = await slicer.run(() => columns.map(({ read }) => read(version, isLatest)));
+      for (const cell of row) if (typeof cell === 'string') characters += cell.length;
+      if (batch.push(row) < BATCH_MAX.rows && characters < BATCH_MAX.characters) continue;
+      characters = 0;
+      yield batch.splice(0);
     }
-    while (batch.length >= BATCH_ROWS) yield batch.splice(0, BATCH_ROWS);
   }
   if (batch.length > 0) yield batch;
 }

@@ -70,7 +70,8 @@ export class AuditTrail {
 
   record(served: ServedRequest): void {
     // The call that turns the trail off is its last event.
-    const last = served.operation === 'RemoveAuditTrail' ? this.#settings : null;
+    const isLast = served.operation === 'RemoveAuditTrail' && served.notes.errorCode === undefined;
+    const last = isLast ? this.#settings : null;
     const settings = this.#documents.settings.all().get(TRAIL_NAME) ?? last;
     if (settings === null || !isWanted(served, settings)) return;
     const { clock, random, region, view, accounts } = this.#reports.context;

@@ -97,6 +97,20 @@ describe.each(SCHEMES)('%s', (scheme) => {
     expect(codeOf(text)).toBe('BadRequest');
   });
 
+  it.each([
+    [128, 128],
+    [129, 0],
+  ])('of %i requests that wait together, answers %i', async (count, expected) => {
+    const socket = await dial(scheme, gateway.port);
+    const get = 'GET /bucket HTTP/1.1\r\nhost: x\r\n';
+    let text = '';
+    socket.on('data', (chunk: Buffer) => (text += chunk.toString())).on('error', () => undefined);
+    socket.resume().write(`${`${get}\r\n`.repeat(count - 1)}${get}connection: close\r\n\r\n`);
+    await new Promise((resolve) => socket.once('end', resolve).once('close', resolve));
+    socket.destroy();
+    expect(text.split('HTTP/1.1 ')).toHaveLength(expected + 1);
+  });
+
   it('answers a PUT before the time-out of the head behind it', async () => {
     const socket = await dial(scheme, gateway.port);
     socket.write(`${signedPut('/bucket?policy', 5)}helloGET / HT`);

@@ -7,13 +7,13 @@ import { dateElement } from '../../query/query-document';
 import type { Children } from '../../query/query-document';
 import { QueryError } from '../../query/query-error';
 import { asMembers, pageOf } from '../../query/query-page';
-import { isSameName, requireModifiable } from '../account-identities';
+import { requireModifiable } from '../account-identities';
 import { answer, done, newCredentials } from '../iam-action';
 import type { IamActions, IamCall } from '../iam-action';
 import { requireRoom } from '../iam-input';
 import { ACCESS_KEY_ID, ACCESS_KEYS_PER_USER_MAX } from '../iam-limits';
-import { USERS } from '../policy-holder';
-import { keptIdentity, webIdentityOf } from '../web-identity-keys';
+import { ROLES, USERS } from '../policy-holder';
+import { keptIdentity, namedRole, subjectOf, webIdentityOf } from '../web-identity-keys';
 import { ownResource, userNameOrOwn, userOrRoot } from './user-actions';
 
 export const ACCESS_KEY_ACTIONS: IamActions = {
@@ -41,15 +41,13 @@ export const ACCESS_KEY_ACTIONS: IamActions = {
   ListAccessKeys: {
     resource: keyResource,
     run(call) {
-      const keys = call.account.keysOf(holderOf(call));
+      const keys = keysOfNamedRole(call) ?? call.account.keysOf(holderOf(call));
       const render = asMembers('AccessKeyMetadata', (key: AccessKeyRecord) =>
         keyElements(key, null),
       );
       const page = pageOf(call.parameters, keys, (key) => key.accessKeyId, render);
-      return answer([
-        optionalElement('UserName', webIdentityOf(call) ?? userNameOrOwn(call)),
-        ...page,
-      ]);
+      const isOfUser = (webIdentityOf(call) ?? namedRole(call)) === null;
+      return answer([optionalElement('UserName', isOfUser ? userNameOrOwn(call) : null), ...page]);
     },
   },
   UpdateAccessKey: {
@@ -59,7 +57,11 @@ export const ACCESS_KEY_ACTIONS: IamActions = {
       call.parameters.required('Status');
       const isActive =
         call.parameters.optionalChoice('Status', ['Active', 'Inactive']) === 'Active';
-      return done(call.account.put({ ...modifiableKey(call, accessKeyId), isActive }));
+      const key = modifiableKey(call, accessKeyId);
+      // An administrator may have disabled it.
+      if (isActive && !key.isActive && webIdentityOf(call) !== null)
+        throw new QueryError('AccessDenied', 'Delete this key, and create a new one.');
+      return done(call.account.put({ ...key, isActive }));
     },
   },
   DeleteAccessKey: {
@@ -85,7 +87,15 @@ export const ACCESS_KEY_ACTIONS: IamActions = {
 };
 
 function keyResource(call: IamCall): string {
+  const role = namedRole(call);
+  if (role !== null) return ROLES.arnOf(call.account, role);
   return webIdentityOf(call) === null ? ownResource(call) : call.caller.arn;
+}
+
+/** Null unless the call names a role. @throws QueryError NoSuchEntity */
+function keysOfNamedRole(call: IamCall): readonly AccessKeyRecord[] | null {
+  const role = namedRole(call);
+  return role === null ? null : call.account.keysOfRole(call.account.require('role', role).roleId);
 }
 
 /** The name of the stored user, so that a key has the same spelling. Null for the root. */
@@ -99,11 +109,10 @@ function keyIdOf({ parameters }: IamCall): string {
 
 /** Finds a key of the user that the call is about. @throws QueryError */
 function modifiableKey(call: IamCall, accessKeyId: string): AccessKeyRecord {
-  const [key, userName] = [
-    call.account.accessKey(accessKeyId),
-    webIdentityOf(call) ?? userNameOrOwn(call),
-  ];
-  if (key === null || !isSameName(key.userName, userName)) {
+  const keys =
+    keysOfNamedRole(call) ?? call.account.keysOf(webIdentityOf(call) ?? userNameOrOwn(call));
+  const key = keys.find((each) => each.accessKeyId === accessKeyId);
+  if (key === undefined) {
     throw new QueryError('NoSuchEntity', `The Access Key with id ${accessKeyId} cannot be found.`);
   }
   requireModifiable(key, `Access key ${accessKeyId}`);
@@ -112,7 +121,7 @@ function modifiableKey(call: IamCall, accessKeyId: string): AccessKeyRecord {
 
 function keyElements(key: AccessKeyRecord, secretKey: string | null): Children {
   return [
-    optionalElement('UserName', key.userName),
+    optionalElement('UserName', subjectOf(key.webIdentity?.claims)?.[1] ?? key.userName),
     textElement('AccessKeyId', key.accessKeyId),
     textElement('Status', key.isActive ? 'Active' : 'Inactive'),
     optionalElement('SecretAccessKey', secretKey),
