@@ -66,7 +66,11 @@ async function countUnreadableShards(
   map: ClusterMap,
 ): Promise<number | null> {
   const damaged = unreadableSlots(map);
-  const held = await countShardsOn(storage, map, damaged.map(({ group }) => group));
+  const held = await countShardsOn(
+    storage,
+    map,
+    damaged.map(({ group }) => group),
+  );
   const counts = damaged.map(({ group, slots }) => {
     const known = group.slots.flatMap((diskId) => held.get(diskId) ?? []);
     const fullest = Math.max(...known.map((ofDisk) => ofDisk.get(group.pgId) ?? 0));
