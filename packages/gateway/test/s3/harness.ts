@@ -262,6 +262,7 @@ async function readReply({ status, headers = {}, body }: S3Response): Promise<Re
     const text = body.kind === 'xml' ? body.document : body.text;
     return { status, headers, bytes: Buffer.from(text), ...none };
   }
+  if (body.kind === 'stream') throw new Error('no S3 operation answers with a stream');
   const chunks: Buffer[] = [];
   await body.write((chunk) => {
     chunks.push(Buffer.from(chunk));

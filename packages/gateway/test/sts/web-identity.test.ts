@@ -154,7 +154,7 @@ describe('the access key of a web identity', () => {
     const alice = iamOf({
       accessKeyId: AccessKeyId,
       secretAccessKey: SecretAccessKey,
-      sessionToken: SessionToken,
+      sessionToken: SessionToken!,
     });
     const made = (await alice.createAccessKey({})).AccessKey!;
     const key = { accessKeyId: made.AccessKeyId!, secretAccessKey: made.SecretAccessKey! };

@@ -68,11 +68,14 @@ export class AuditTrail {
     this.#intervalMs = intervalMs;
   }
 
+  /** The call that turns the trail off is its last event. */
+  #settingsFor({ operation, notes }: ServedRequest): TrailSettings | null {
+    const isLast = operation === 'RemoveAuditTrail' && notes.errorCode === undefined;
+    return this.#documents.settings.all().get(TRAIL_NAME) ?? (isLast ? this.#settings : null);
+  }
+
   record(served: ServedRequest): void {
-    // The call that turns the trail off is its last event.
-    const isLast = served.operation === 'RemoveAuditTrail' && served.notes.errorCode === undefined;
-    const last = isLast ? this.#settings : null;
-    const settings = this.#documents.settings.all().get(TRAIL_NAME) ?? last;
+    const settings = this.#settingsFor(served);
     if (settings === null || !isWanted(served, settings)) return;
     const { clock, random, region, view, accounts } = this.#reports.context;
     const isChange =
