@@ -20,9 +20,16 @@ const CLOSE_TIMEOUT_MS = 60_000;
 const HEAP_GROWING_PERCENT = 300;
 
 /**
- * Runs a service until SIGTERM or SIGINT, then closes it and ends the process. An unhandled error
- * ends the process at once with code 1, because a process with possibly wrong state must not
- * acknowledge any request.
+ * From now on, an unhandled error ends the process at once with code 1, because a process with
+ * possibly wrong state must not acknowledge any request.
+ */
+export function prepareRoleProcess(): void {
+  setFlagsFromString(`--heap-growing-percent=${HEAP_GROWING_PERCENT}`);
+  logProcessEvents(process, log, () => process.exit(1));
+}
+
+/**
+ * Runs a service until SIGTERM or SIGINT, then closes it and ends the process.
  *
  * @param exitWithParent close when standard input ends, because the parent process has then ended.
  *   The parent also handles Ctrl-C.
@@ -32,8 +39,7 @@ export async function runRoleProcess(
   start: () => Promise<Service>,
   exitWithParent = false,
 ): Promise<void> {
-  setFlagsFromString(`--heap-growing-percent=${HEAP_GROWING_PERCENT}`);
-  logProcessEvents(process, log, () => process.exit(1));
+  prepareRoleProcess();
   let service: Service | null = null;
   let isClosing = false;
   const close = (why: string): void => {

@@ -4,7 +4,7 @@ import {
   listenHostOf,
   startAdminServer,
 } from '@azimuth/common';
-import type { AdminEndpoints, NodeConfig } from '@azimuth/common';
+import type { AdminEndpoints, Listen, NodeConfig, Siblings } from '@azimuth/common';
 import { loadTlsMaterial } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
 import type { Registry } from 'prom-client';
@@ -25,6 +25,8 @@ export interface NodeHost {
   readonly admin?: { readonly tls: TlsMaterial; serverFaults(): readonly string[] } | undefined;
   /** True while the host starts other nodes, and so would keep requests waiting. */
   readonly isBusy?: () => boolean;
+  /** Present when the node is one of the workers of a server. */
+  readonly worker?: { readonly siblings: Siblings; readonly listen: Listen } | undefined;
   /** Publishes the metrics and the health of the node until `close`. */
   serveAdmin(
     endpoints: NodeEndpoints,

@@ -1,6 +1,9 @@
 import {
   createLogger,
+  listenAlone,
+  NO_SIBLINGS,
   openFaults,
+  reserveIoThreads,
   startService,
   steppedClock,
   systemClock,
@@ -9,11 +12,13 @@ import {
 import type {
   Clock,
   FaultSource,
+  Listen,
   Logger,
   NodeConfig,
   OnClose,
   Random,
   Service,
+  Siblings,
 } from '@azimuth/common';
 import type { Role, TlsMaterial } from '@azimuth/rpc';
 import { Registry } from 'prom-client';
@@ -31,6 +36,9 @@ export interface NodeRuntime {
   readonly nodeHost: NodeHost;
   readonly tls: TlsMaterial;
   readonly local: LocalAccess;
+  readonly siblings: Siblings;
+  /** Opens a port that all workers of the node share. */
+  readonly listen: Listen;
   /** Fault injection; null outside development clusters. */
   readonly faults: FaultSource | null;
   readonly clock: Clock;
@@ -52,15 +60,32 @@ export function runNode<Config extends NodeConfig, Started extends object>(
   start: (config: Config, runtime: NodeRuntime) => Promise<Started>,
 ): Promise<Started & Service> {
   return startService((onClose) => {
+    reserveIoThreads(0);
     const { nodeId, zone } = config;
+    const { siblings = NO_SIBLINGS, listen = listenAlone } = nodeHost.worker ?? {};
     const tls = tlsOfNode(config, nodeHost);
     const local = nodeHost.local.accessFor(role, config);
-    const logger = createLogger(config.logLevel, { role, nodeId, zone });
+    const logger = createLogger(config.logLevel, {
+      role,
+      nodeId,
+      zone,
+      worker: nodeHost.worker?.siblings.index,
+    });
     const faults = openFaults(config, { clock: systemClock, logger });
     onClose(() => faults?.close());
     const common = { clock: steppedClock(systemClock, faults), random: systemRandom, logger };
     const registry = new Registry();
-    return start(config, { ...common, nodeHost, tls, local, faults, registry, onClose });
+    return start(config, {
+      ...common,
+      siblings,
+      listen,
+      nodeHost,
+      tls,
+      local,
+      faults,
+      registry,
+      onClose,
+    });
   });
 }
 

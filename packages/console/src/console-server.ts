@@ -118,7 +118,7 @@ export class ConsoleServer {
     this.#config = config;
     this.#parts = parts;
     this.#sessions = new Sessions(config, parts);
-    this.#limit = new SignInLimit(parts.clock, parts.random);
+    this.#limit = new SignInLimit(parts.clock, parts.random, parts.siblings);
     this.#signOn = config.consoleOidc && new SignOn(config.consoleOidc, config, parts);
   }
 

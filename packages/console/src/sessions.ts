@@ -14,7 +14,7 @@ import type { Credential, CredentialName, CredentialStore, Principal } from '@az
 import { ChangePace, Documents } from '@azimuth/clients';
 import type { ClusterView, DocumentAccess } from '@azimuth/clients';
 import { required, sealText, tryOpenText } from '@azimuth/common';
-import type { Clock, Random } from '@azimuth/common';
+import type { Clock, Random, Siblings } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 
 import type { ConsoleConfig } from './console-config';
@@ -52,6 +52,7 @@ export interface SessionParts extends DocumentAccess {
   readonly credentials: CredentialStore;
   readonly clock: Clock;
   readonly random: Random;
+  readonly siblings?: Siblings | undefined;
 }
 
 export class Sessions {

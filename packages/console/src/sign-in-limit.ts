@@ -1,6 +1,7 @@
 import { createHmac } from 'node:crypto';
 
-import type { Clock, Random } from '@azimuth/common';
+import { NO_SIBLINGS } from '@azimuth/common';
+import type { Clock, Random, Topic } from '@azimuth/common';
 
 const WINDOW_MS = 60_000;
 const FAILURES_OF_KEY_MAX = 5;
@@ -16,11 +17,13 @@ export class SignInLimit {
   readonly #clock: Clock;
   readonly #salt: Buffer;
   readonly #failures = new Uint8Array(COUNTERS);
+  readonly #topic: Topic<readonly [address: string, accessKeyId: string], void>;
   #sinceMs = -Infinity;
 
-  constructor(clock: Clock, random: Random) {
+  constructor(clock: Clock, random: Random, siblings = NO_SIBLINGS) {
     this.#clock = clock;
     this.#salt = random.bytes(16);
+    this.#topic = siblings.topic('failed-sign-in', (failure) => this.#count(...failure));
   }
 
   isBlocked(address: string, accessKeyId: string): boolean {
@@ -32,6 +35,11 @@ export class SignInLimit {
   }
 
   noteFailure(address: string, accessKeyId: string): void {
+    this.#count(address, accessKeyId);
+    this.#topic.tell([address, accessKeyId]);
+  }
+
+  #count(address: string, accessKeyId: string): void {
     for (const place of this.#placesOf(address, accessKeyId))
       this.#failures[place] = Math.min(255, (this.#failures[place] ?? 0) + 1);
   }

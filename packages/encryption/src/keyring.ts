@@ -11,7 +11,7 @@ import {
   StoreError,
   systemRandom,
 } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import type { Clock, Siblings } from '@azimuth/common';
 
 import { RootKey } from './root-key';
 
@@ -77,6 +77,7 @@ export interface KeyringOptions extends DocumentAccess {
   /** The key in the key server that protects the managed keys. */
   readonly defaultExternalKey?: string | undefined;
   readonly clock: Clock;
+  readonly siblings?: Siblings | undefined;
 }
 
 /** The KMS keys of a region and their aliases, in the root group (E-11). */

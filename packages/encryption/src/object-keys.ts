@@ -50,10 +50,10 @@ export class ObjectKeys {
       rootKey,
       keyServer,
     }: Pick<KeyringOptions, 'rootKey'> & { readonly keyServer?: KeyServerConfig | undefined },
-    { metadata, view, clock }: Pick<KeyringOptions, 'metadata' | 'view' | 'clock'>,
+    parts: Pick<KeyringOptions, 'metadata' | 'view' | 'clock' | 'siblings'>,
   ) {
-    const options = { metadata, view, clock, rootKey, defaultExternalKey: keyServer?.defaultKey };
-    this.kms = new Kms(new Keyring(options), openDriver(keyServer, clock));
+    const options = { ...parts, rootKey, defaultExternalKey: keyServer?.defaultKey };
+    this.kms = new Kms(new Keyring(options), openDriver(keyServer, parts.clock));
     this.bucketKeys = new BucketKeys(this.kms, options);
   }
 

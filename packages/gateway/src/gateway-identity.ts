@@ -7,7 +7,7 @@ import {
 } from '@azimuth/access';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import { requireStrongCredentials } from '@azimuth/common';
-import type { Clock, Logger, Random } from '@azimuth/common';
+import type { Clock, Logger, Random, Siblings } from '@azimuth/common';
 import { ObjectKeys, watchRootKey } from '@azimuth/encryption';
 import {
   fetchProviderDocument,
@@ -29,6 +29,7 @@ export interface IdentityParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  readonly siblings: Siblings;
 }
 
 /** The parts of a gateway that identify callers and decide what they may do. */

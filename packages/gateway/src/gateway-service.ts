@@ -7,7 +7,7 @@ import { ACCOUNT_RATE_LIMITS } from '@azimuth/bucket-rules';
 import { Documents, ownProcess, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import type { ClusterView, LeaderWatch, NodeEndpoints } from '@azimuth/clients';
 import { listenHostOf, startService } from '@azimuth/common';
-import type { Logger, Service } from '@azimuth/common';
+import type { Listen, Logger, Service } from '@azimuth/common';
 import { ConsoleServer, PublicUrls } from '@azimuth/console';
 import type { DataPath } from '@azimuth/data-path';
 import { awaitedRootKey } from '@azimuth/encryption';
@@ -50,6 +50,7 @@ export interface GatewayParts extends IdentityParts {
   readonly slowReaders: SlowReaders;
   readonly registry: Registry;
   readonly boundary: ErrorBoundary;
+  readonly listen: Listen;
   /** Without it, the admin API refuses all calls. */
   readonly admin?: ClusterAccess | null;
 }
@@ -64,6 +65,8 @@ export interface GatewayService extends Service {
   /** Reads the identities, the keys of identity providers and the certificate again. */
   reload(): void;
 }
+
+type SharedOptions = PipelineOptions & Pick<GatewayParts, 'listen'>;
 
 /** Every bucket is also a subdomain of this domain, so clients on the same machine need no DNS. */
 const LOCAL_DOMAIN = 'localhost';
@@ -107,7 +110,7 @@ export function startGateway(
     const shared = pipelineOptionsOf(config, parts, identity, { context, reports, urls });
     const { pipeline, server, ports, secured } = await startServers(
       config,
-      shared,
+      { ...shared, listen: parts.listen },
       servers,
       (host) =>
         new ConsoleServer(config, { ...parts, ...host, credentials: identity.credentials, urls }),
@@ -164,7 +167,7 @@ function takesWrites(view: ClusterView): boolean {
 }
 
 /** The options that the servers of HTTP, HTTPS and websites share. */
-function serverOptionsOf(config: GatewayConfig, shared: PipelineOptions): ServerOptions {
+function serverOptionsOf(config: GatewayConfig, shared: SharedOptions): ServerOptions {
   return {
     ...shared,
     host: listenHostOf(config),
@@ -180,7 +183,7 @@ function serverOptionsOf(config: GatewayConfig, shared: PipelineOptions): Server
 /** Starts one pipeline for HTTP and HTTPS, the websites and the console, as far as configured. */
 async function startServers(
   config: GatewayConfig,
-  shared: PipelineOptions,
+  shared: SharedOptions,
   started: GatewayServer[],
   openConsole: (host: ReturnType<typeof consoleHostOf>) => RequestHandler,
 ) {
@@ -218,11 +221,14 @@ async function startServers(
 
 function operationContextOf(
   { region, encryptByDefault, rootKey }: GatewayConfig,
-  { metadata, view, dataPath, clock, random }: GatewayParts,
+  { metadata, view, dataPath, clock, random, siblings }: GatewayParts,
   { accounts, authorizer, keys, committer }: GatewayIdentity,
 ): OperationContext {
   return {
-    ...objectContextOf({ metadata, view, dataPath, clock, random, region, keys, encryptByDefault }),
+    ...objectContextOf(
+      { metadata, view, dataPath, clock, random, region, keys, encryptByDefault },
+      siblings,
+    ),
     accounts,
     authorizer,
     committer,
@@ -251,6 +257,7 @@ function pipelineOptionsOf(
       accounts: context.accounts,
       clock,
       registry,
+      siblings: parts.siblings,
     }),
     congestion: new Congestion(clock),
     clock,

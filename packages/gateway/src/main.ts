@@ -46,7 +46,7 @@ export async function runGateway(
 
 /** Opens the parts of a gateway that are not its servers. They close with the node. */
 function openParts(config: GatewayConfig, runtime: NodeRuntime): GatewayParts {
-  const { logger, registry, onClose } = runtime;
+  const { logger, registry, siblings, listen, onClose } = runtime;
   const boundary = new ErrorBoundary(logger, registry);
   onClose(claimUncaught(OWN_PACKAGES, (error) => boundary.report('uncaught', error)));
   const clock = boundary.guardTimers(runtime.clock);
@@ -68,7 +68,7 @@ function openParts(config: GatewayConfig, runtime: NodeRuntime): GatewayParts {
   registerGauges(registry, dataPath, { view: clients.view, leaders });
   const admin = openAdminAccess(config, { ...runtime, clock }, clients.view);
   onClose(() => admin?.close());
-  return { ...clients, leaders, dataPath, slowReaders, boundary, admin };
+  return { ...clients, siblings, listen, leaders, dataPath, slowReaders, boundary, admin };
 }
 
 function registerGauges(
@@ -101,6 +101,7 @@ function registerGauges(
   new Gauge({
     name: 'azimuth_gateway_cluster_view_age_seconds',
     help: 'Seconds since the root leader last confirmed the cluster map of this gateway.',
+    aggregator: 'max',
     registers: [registry],
     collect() {
       this.set(Math.min(view.ageMs(), Number.MAX_SAFE_INTEGER) / 1000);
@@ -109,6 +110,7 @@ function registerGauges(
   new Gauge({
     name: 'azimuth_gateway_leader_silence_seconds',
     help: 'Longest time since a Raft leader answered this gateway, while others reach that leader.',
+    aggregator: 'max',
     registers: [registry],
     collect() {
       this.set(leaders.silentMs() / 1000);

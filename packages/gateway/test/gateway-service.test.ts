@@ -2,7 +2,7 @@ import { request } from 'node:http';
 
 import { IdentityTable } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
-import { parseConfig, seededRandom, systemClock } from '@azimuth/common';
+import { listenAlone, NO_SIBLINGS, parseConfig, seededRandom, systemClock } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import type { RegionState } from '@azimuth/placement';
@@ -85,6 +85,8 @@ async function start(config = configOf()): Promise<Fixture> {
     logger,
     registry,
     boundary: new ErrorBoundary(logger, registry),
+    siblings: NO_SIBLINGS,
+    listen: listenAlone,
   };
   return { gateway: await startGateway(config, parts), logger, view, leaders };
 }

@@ -3,7 +3,7 @@ import { ACCOUNT_QUOTAS } from '@azimuth/bucket-rules';
 import type { Quota } from '@azimuth/bucket-rules';
 import { ChangePace, Documents } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
-import type { Clock, Random } from '@azimuth/common';
+import type { Clock, Random, Siblings } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import type { ObjectKeys } from '@azimuth/encryption';
 
@@ -40,11 +40,12 @@ export interface Caller {
 /** Adds the limits that all callers of a process share. */
 export function objectContextOf(
   parts: Omit<ObjectContext, 'accountQuotas' | 'accountUsage' | 'changePace'>,
+  siblings?: Siblings,
 ): ObjectContext {
   return {
     ...parts,
     accountQuotas: new Documents(parts, ACCOUNT_QUOTAS),
     accountUsage: new AccountUsage(parts),
-    changePace: new ChangePace(parts),
+    changePace: new ChangePace({ ...parts, siblings }),
   };
 }

@@ -24,3 +24,4 @@ export { runServer } from './run-server';
 export type { RunningServer } from './run-server';
 export { startServer } from './start-server';
 export type { TestServer, TestServerOptions } from './start-server';
+export { runWorker } from './workers/run-worker';

@@ -1,11 +1,21 @@
 import { LocalNodes } from '@azimuth/clients';
 import type { NodeEndpoints, NodeHost } from '@azimuth/clients';
 import { collectProcessMetrics, listenHostOf, startAdminServer } from '@azimuth/common';
-import type { AdminEndpoints, ConfigSources, Service } from '@azimuth/common';
+import type { AdminEndpoints, Service } from '@azimuth/common';
+import type { TlsMaterial } from '@azimuth/rpc';
 import { AggregatorRegistry, Registry } from 'prom-client';
 
-import { ROLES, startRole } from './roles';
+import { serverFaultsOf } from './admin-settings';
+import { ROLES } from './roles';
 import type { NodeRole } from './roles';
+
+/** What a server gives to its nodes, instead of files. */
+export interface NodeIdentity {
+  readonly tls: TlsMaterial;
+  readonly adminTls: TlsMaterial;
+  /** The data directory of the server. */
+  readonly data: string;
+}
 
 interface HostedNode {
   readonly role: NodeRole;
@@ -14,7 +24,7 @@ interface HostedNode {
   endpoints: NodeEndpoints | null;
 }
 
-/** The nodes that share this process, with their combined health and metrics. */
+/** The nodes that this process runs or supervises, with their combined health and metrics. */
 export class NodeSet {
   readonly local = new LocalNodes();
   /** What the owner waits for before it has started all nodes; null after that. */
@@ -36,18 +46,21 @@ export class NodeSet {
   async start(
     name: string,
     role: NodeRole,
-    sources: ConfigSources,
-    identities: Pick<NodeHost, 'tls' | 'admin'> = {},
+    identity: NodeIdentity | null,
+    run: (host: NodeHost) => Promise<Service>,
   ): Promise<void> {
     const node: HostedNode = { role, service: null, endpoints: null };
     this.#nodes.set(name, node);
-    node.service = await startRole(role, sources, {
+    node.service = await run({
       local: this.local,
-      ...identities,
+      ...(identity && {
+        tls: identity.tls,
+        admin: { tls: identity.adminTls, serverFaults: () => serverFaultsOf(identity.data) },
+      }),
       isBusy: () => this.isBusy,
       serveAdmin: async (endpoints, config) => {
         const listen = { host: listenHostOf(config), port: config.adminPort };
-        const registry = this.#metricsOf(() => [endpoints]);
+        const registry = this.#registryOf(() => [endpoints]);
         const own =
           listen.port === 0 ? null : await startAdminServer({ ...endpoints, registry }, listen);
         node.endpoints = endpoints;
@@ -94,7 +107,7 @@ export class NodeSet {
   /** The answers of the admin port of the process. */
   endpoints(): AdminEndpoints {
     return {
-      registry: this.#metricsOf(() => this.#published()),
+      registry: this.#registryOf(() => this.#published()),
       isLive: () => this.#published().every((each) => each.isLive?.() !== false),
       whyNotReady: () => this.whyNotReady(),
       conditions: {
@@ -107,17 +120,19 @@ export class NodeSet {
     };
   }
 
+  /** The metrics of the process and of these nodes. Series that two nodes share are added up. */
+  async metrics(nodes = this.#published()): Promise<Registry> {
+    const registries = [this.#processMetrics, ...nodes.map(({ registry }) => registry)];
+    const values = await Promise.all(registries.map((registry) => registry.getMetricsAsJSON()));
+    return AggregatorRegistry.aggregate(values);
+  }
+
   #published(): readonly NodeEndpoints[] {
     return [...this.#nodes.values()].flatMap(({ endpoints }) => endpoints ?? []);
   }
 
-  /** The metrics of the process and of these nodes. Series that two nodes share are added up. */
-  #metricsOf(nodes: () => readonly NodeEndpoints[]): AdminEndpoints['registry'] {
-    const metrics = async (): Promise<string> => {
-      const registries = [this.#processMetrics, ...nodes().map(({ registry }) => registry)];
-      const values = await Promise.all(registries.map((registry) => registry.getMetricsAsJSON()));
-      return AggregatorRegistry.aggregate(values).metrics();
-    };
+  #registryOf(nodes: () => readonly NodeEndpoints[]): AdminEndpoints['registry'] {
+    const metrics = async (): Promise<string> => (await this.metrics(nodes())).metrics();
     return { contentType: this.#processMetrics.contentType, metrics };
   }
 }

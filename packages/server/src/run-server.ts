@@ -3,6 +3,7 @@ import { mkdirSync } from 'node:fs';
 import {
   createLogger,
   isPortFree,
+  reserveIoThreads,
   startAdminServer,
   startService,
   StoreError,
@@ -20,10 +21,17 @@ import { ensureCertificates } from './server-certificates';
 import { parseServerConfig, PORT_OFFSETS } from './server-config';
 import type { ServerConfig } from './server-config';
 import type { ServerContext } from './server-context';
-import { findConfiguredDisks, requireDataDirectory, requireOwnDisks } from './server-disks';
+import {
+  diskPaths,
+  findConfiguredDisks,
+  requireDataDirectory,
+  requireOwnDisks,
+} from './server-disks';
 import { ServerRoles } from './server-roles';
 import { readState, StateFile } from './server-state';
 import { checkSettingNames } from './setting-names';
+import { launcherOf } from './workers/worker-process';
+import type { WorkerCommand } from './workers/worker-process';
 
 export interface RunningServer extends Service {
   readonly endpoint: string;
@@ -35,21 +43,27 @@ export interface RunningServer extends Service {
 }
 
 /**
- * Runs all that one machine needs in this process. Resolves when its ports are open. An empty data
+ * Runs all that one machine needs. Resolves when its ports are open. An empty data
  * directory founds a cluster, or joins the one that the setting `join` names.
  *
+ * @param workerCommand without it, everything runs in this process, whatever `workers` says
  * @throws StoreError INVALID_ARGUMENT for wrong settings, and for a missing or foreign directory;
  *   UNAUTHENTICATED for a wrong cluster secret; UNAVAILABLE for a port that is in use;
  *   ALREADY_EXISTS when this server is running at another address.
  */
-export async function runServer(sources: ConfigSources): Promise<RunningServer> {
+export async function runServer(
+  sources: ConfigSources,
+  workerCommand?: WorkerCommand,
+): Promise<RunningServer> {
   const config = parseServerConfig(sources);
+  const launch = workerCommand && config.workers > 1 ? launcherOf(workerCommand) : null;
+  reserveIoThreads(diskPaths(config).length);
   const variables = await checkSettingNames(sources);
   await requireFreePorts(config);
   const disks = await findConfiguredDisks(config);
   requireDataDirectory(config.data, disks);
   const isNewSecret = config.clusterSecret.length === 0 && !hasStoredSecret(config.data);
-  const context = openContext(sources, config);
+  const context = { ...openContext(sources, config), launch };
   const { keys, state, nodes, logger } = context;
   if (variables.length > 0) logger.warn({ variables }, 'ignoring unknown environment variables');
   requireOwnDisks(config, state.current, disks);
@@ -86,7 +100,7 @@ export async function runServer(sources: ConfigSources): Promise<RunningServer> 
   });
 }
 
-function openContext(sources: ConfigSources, config: ServerConfig): ServerContext {
+function openContext(sources: ConfigSources, config: ServerConfig): Omit<ServerContext, 'launch'> {
   const random = systemRandom;
   refuseExposedSecret(config);
   mkdirSync(config.data, { recursive: true, mode: 0o700 });

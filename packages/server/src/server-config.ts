@@ -11,6 +11,7 @@ import type { ConfigSources } from '@azimuth/common';
 import * as z from 'zod';
 
 import { ROLES } from './roles';
+import { defaultWorkerCount, usableMachine } from './workers/worker-count';
 
 export const DEFAULT_PORT = 9000;
 /** The ports of a server, as distances from its S3 port. */
@@ -70,6 +71,8 @@ export const serverConfigSchema = z.object({
   port: firstPort.default(DEFAULT_PORT),
   disks: listOf(z.string().min(1)).default([]),
   roles: listOf(z.enum(ROLES)).default([...ROLES]),
+  /** Processes for requests and disks. 1 runs everything in one. Default: by cores and memory. */
+  workers: z.coerce.number().int().min(1).max(256).optional(),
   logLevel: NODE_CONFIG_SHAPE.logLevel,
   /** Region, profile and index groups are fixed when the cluster is founded. */
   region: z
@@ -83,6 +86,7 @@ export const serverConfigSchema = z.object({
 export type ServerConfig = Readonly<z.infer<typeof serverConfigSchema>> & {
   readonly host: string;
   readonly listenHost: string;
+  readonly workers: number;
 };
 
 /** @throws StoreError INVALID_ARGUMENT with the name of each wrong setting */
@@ -98,6 +102,7 @@ export function parseServerConfig(sources: ConfigSources): ServerConfig {
     ...config,
     host: config.host ?? addressOfMachine(),
     listenHost: config.listenHost ?? config.host ?? '0.0.0.0',
+    workers: config.workers ?? defaultWorkerCount(usableMachine()),
   };
 }
 

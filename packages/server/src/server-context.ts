@@ -5,6 +5,7 @@ import type { NodeSet } from './node-set';
 import { PORT_OFFSETS } from './server-config';
 import type { ServerConfig } from './server-config';
 import type { StateFile } from './server-state';
+import type { Launch } from './workers/worker-process';
 
 /** What the parts of a running server share. */
 export interface ServerContext {
@@ -13,6 +14,8 @@ export interface ServerContext {
   readonly keys: ClusterKeys;
   readonly state: StateFile;
   readonly nodes: NodeSet;
+  /** Null for a server in one process. */
+  readonly launch: Launch | null;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

@@ -1,17 +1,41 @@
-import { formatRootKey } from '@azimuth/common';
+import { formatRootKey, StoreError } from '@azimuth/common';
+import type { ConfigSources } from '@azimuth/common';
 
-import { serverFaultsOf } from './admin-settings';
-import { metadataDirectory } from './joining/replica-directory';
+import { hasLog, metadataDirectory } from './joining/replica-directory';
+import { startRole } from './roles';
 import type { NodeRole } from './roles';
 import { identityOf, tlsOfRole } from './server-certificates';
 import { PORT_OFFSETS } from './server-config';
 import { ownPeer } from './server-context';
 import type { ServerContext } from './server-context';
 import { diskPaths } from './server-disks';
+import { startInWorkers } from './workers/start-workers';
 
-/** Starts the node of one role. Settings that the server does not decide come from its sources. */
+/** Starts the node of one role, in this process or in workers. */
 export function startNode(context: ServerContext, role: NodeRole): Promise<void> {
-  const { sources, config, keys, state, nodes } = context;
+  const { config, keys, nodes, launch } = context;
+  const { data } = config;
+  const identity = {
+    tls: tlsOfRole(data, keys, role),
+    adminTls: tlsOfRole(data, keys, 'admin'),
+    data,
+  };
+  const sourcesOf = (isReplacement: boolean): ConfigSources => {
+    // On an empty directory it could found a cluster, or vote a second time.
+    if (isReplacement && role === 'metadata' && !hasLog(data))
+      throw new StoreError('UNAVAILABLE', { reason: `the Raft log in ${data} is gone` });
+    return settingsOf(context, role);
+  };
+  return nodes.start(role, role, identity, (host) =>
+    launch === null
+      ? startRole(role, sourcesOf(false), host)
+      : startInWorkers(context, { role, identity, sourcesOf, launch }, host),
+  );
+}
+
+/** Settings that the server does not decide come from its sources. */
+function settingsOf(context: ServerContext, role: NodeRole): ConfigSources {
+  const { sources, config, keys, state } = context;
   const self = ownPeer(context);
   const flags = {
     ...sources.flags,
@@ -27,14 +51,7 @@ export function startNode(context: ServerContext, role: NodeRole): Promise<void>
     rootKey: formatRootKey(keys.rootKey),
     ...roleSettings(context, role),
   };
-  const { data } = config;
-  const admin = { tls: tlsOfRole(data, keys, 'admin'), serverFaults: () => serverFaultsOf(data) };
-  return nodes.start(
-    role,
-    role,
-    { ...sources, flags },
-    { tls: tlsOfRole(data, keys, role), admin },
-  );
+  return { ...sources, flags };
 }
 
 function roleSettings({ config, keys, state }: ServerContext, role: NodeRole): object {

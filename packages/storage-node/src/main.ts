@@ -1,31 +1,69 @@
 import { connectMetadata, ownProcess, runNode } from '@azimuth/clients';
-import type { NodeRuntime } from '@azimuth/clients';
-import { parseConfig, StoreError } from '@azimuth/common';
+import type { NodeHost, NodeRuntime } from '@azimuth/clients';
+import { parseConfig, reserveIoThreads, StoreError } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
 
+import { openDiskGroup } from './disk-group';
+import type { DiskGroup } from './disk-group';
 import { readDiskIdentity } from './disk/disk-identity';
 import { FileDisk } from './disk/file-disk';
+import type { SessionSecret } from './server/bulk-sessions';
 import { storageConfigSchema } from './storage-config';
 import type { StorageConfig } from './storage-config';
 import { startStorageNode } from './storage-node';
-import type { StorageNode } from './storage-node';
+import type { OpenDisks } from './storage-node';
 
-/** Runs a storage node until `close`. */
+/** Runs a storage node until `close`. By default its disks are open in this process. */
 export async function runStorage(
   sources: ConfigSources,
   nodeHost = ownProcess(),
+  openDisks: OpenDisks = openDiskGroup,
 ): Promise<Service> {
-  return runNode('storage', parseConfig(storageConfigSchema, sources), nodeHost, startStorage);
+  const config = parseConfig(storageConfigSchema, sources);
+  reserveIoThreads(config.diskPaths.length);
+  return runNode('storage', config, nodeHost, (_, runtime) =>
+    startStorage(config, runtime, openDisks),
+  );
 }
 
-async function startStorage(config: StorageConfig, runtime: NodeRuntime): Promise<object> {
+/**
+ * Serves some disks of a storage node in a worker, until `close`. A damaged index ends the process,
+ * and the next worker rebuilds it.
+ *
+ * @param isReopened true when the node has had these disks open before
+ */
+export async function runDisks(
+  sources: ConfigSources,
+  nodeHost: NodeHost,
+  { secret, isReopened }: { readonly secret: SessionSecret; readonly isReopened: boolean },
+): Promise<DiskGroup> {
+  const config = parseConfig(storageConfigSchema, sources);
+  if (isReopened) await requireMounted(config.diskPaths);
+  const started: Promise<DiskGroup> = runNode('storage', config, nodeHost, async (_, runtime) => {
+    const onIndexDamaged = (): void => {
+      runtime.logger.error({}, 'shard index is damaged; the worker ends');
+      void started.then((group) => group.close()).finally(() => process.exit(1));
+    };
+    const group = await openDiskGroup(config, { ...runtime, secret, onIndexDamaged });
+    runtime.onClose(() => group.close());
+    await nodeHost.serveAdmin(group, config);
+    return group;
+  });
+  return started;
+}
+
+async function startStorage(
+  config: StorageConfig,
+  runtime: NodeRuntime,
+  openDisks: OpenDisks,
+): Promise<object> {
   const { logger } = runtime;
   const metadata = connectMetadata(config, runtime);
-  let node: StorageNode | null = null;
+  let node: Awaited<ReturnType<typeof start>> | null = null;
   let isClosing = false;
   let isRestarting = false;
-  const start = (): Promise<StorageNode> =>
-    startStorageNode(config, { ...runtime, metadata, onIndexDamaged: () => void restart() });
+  const onIndexDamaged = (): void => void restart();
+  const start = () => startStorageNode(config, { ...runtime, metadata, onIndexDamaged }, openDisks);
   const restart = async (): Promise<void> => {
     if (isClosing || isRestarting) return;
     isRestarting = true;

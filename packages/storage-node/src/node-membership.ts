@@ -8,7 +8,7 @@ import type { SegmentStore } from './store/segment-store';
 export interface NodeMembershipOptions {
   readonly metadata: Pick<MetadataClient, 'root' | 'heartbeat'>;
   readonly node: Omit<StorageNodeEntry, 'state'>;
-  readonly stores: readonly SegmentStore[];
+  readonly stores: readonly Pick<SegmentStore, 'diskId' | 'statistics'>[];
   /** The pool of each store; undefined for the default pool. */
   readonly pools?: readonly (string | undefined)[];
   readonly nodeHost: Pick<NodeHost, 'isBusy'>;
@@ -33,12 +33,14 @@ const LEAVE_TIMEOUT_MS = 1000;
 export class NodeMembership {
   readonly #options: NodeMembershipOptions;
   readonly #stop = new AbortController();
+  #node: NodeMembershipOptions['node'];
   #running: Promise<void> | null = null;
   #isRegistered = false;
   #hasFailed = false;
 
   constructor(options: NodeMembershipOptions) {
     this.#options = options;
+    this.#node = options.node;
   }
 
   get isRegistered(): boolean {
@@ -47,6 +49,11 @@ export class NodeMembership {
 
   start(): void {
     this.#running ??= this.#run();
+  }
+
+  /** The leader does not know the next heartbeat, so the node then registers. */
+  registerAgain(incarnation: string): void {
+    this.#node = { ...this.#node, incarnation };
   }
 
   async stop(): Promise<void> {
@@ -83,7 +90,8 @@ export class NodeMembership {
   }
 
   async #register(): Promise<void> {
-    const { metadata, node, stores, pools, logger } = this.#options;
+    const { metadata, stores, pools, logger } = this.#options;
+    const node = this.#node;
     const disks = stores.map((store, index) => {
       const { capacityBytes, state } = store.statistics();
       const disk = { diskId: store.diskId, capacityBytes, state };
@@ -103,9 +111,11 @@ export class NodeMembership {
   }
 
   #report(): NodeHeartbeat {
-    const { node, stores } = this.#options;
-    const disks = stores.map((store) => ({ diskId: store.diskId, ...store.statistics() }));
-    return { nodeId: node.nodeId, incarnation: node.incarnation, disks };
+    const disks = this.#options.stores.map((store) => ({
+      diskId: store.diskId,
+      ...store.statistics(),
+    }));
+    return { nodeId: this.#node.nodeId, incarnation: this.#node.incarnation, disks };
   }
 
   async #run(): Promise<void> {

@@ -4,23 +4,31 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { createStorageClient, ownProcess } from '@azimuth/clients';
-import { seededRandom, silentLogger, systemClock, systemRandom } from '@azimuth/common';
+import {
+  listenAlone,
+  NO_SIBLINGS,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  systemRandom,
+} from '@azimuth/common';
 import { StorageStub } from '@azimuth/proto';
 import type { NodeHeartbeat } from '@azimuth/records';
 import { createAuthority, createClient, issueCertificate, unaryCall } from '@azimuth/rpc';
 import type { Role, TlsMaterial } from '@azimuth/rpc';
 import { makeShard } from '@azimuth/testkit';
 
+import { openDiskGroup } from '../src/disk-group';
 import { storageConfigSchema } from '../src/storage-config';
 import type { StorageConfig } from '../src/storage-config';
 import { startStorageNode } from '../src/storage-node';
-import type { StorageNode } from '../src/storage-node';
 import { MIB, OWNER } from './store-fixture';
 
 const random = seededRandom(5);
 const { clusterId, zone, nodeId } = OWNER;
 let root: string;
-let node: StorageNode;
+let node: Awaited<ReturnType<typeof start>>;
+const diskIds = (): string[] => node.group.disks.map(({ store }) => store.diskId);
 let certificates: Map<Role, TlsMaterial>;
 let registrations: unknown[];
 let heartbeats: NodeHeartbeat[];
@@ -36,7 +44,7 @@ const metadata = {
   },
 };
 
-async function start(changes: Partial<StorageConfig> = {}): Promise<StorageNode> {
+async function start(changes: Partial<StorageConfig> = {}) {
   const settings = storageConfigSchema.parse({
     clusterId,
     nodeId,
@@ -62,13 +70,19 @@ async function start(changes: Partial<StorageConfig> = {}): Promise<StorageNode>
   });
   const tls = certificates.get('storage') as TlsMaterial;
   const shared = { clock: systemClock, random: systemRandom, logger: silentLogger };
-  return startStorageNode(settings, {
-    ...shared,
-    metadata,
-    tls,
-    nodeHost: ownProcess(),
-    faults: null,
-  });
+  return startStorageNode(
+    settings,
+    {
+      ...shared,
+      metadata,
+      tls,
+      nodeHost: ownProcess(),
+      faults: null,
+      siblings: NO_SIBLINGS,
+      listen: listenAlone,
+    },
+    openDiskGroup,
+  );
 }
 
 beforeAll(async () => {
@@ -130,7 +144,7 @@ describe('storage node', () => {
     async (bulkMode) => {
       node = await start({ bulkMode });
       expect(registrations).toHaveLength(1);
-      const [diskId] = [...node.stores.keys()] as [string];
+      const [diskId] = diskIds() as [string];
       const entry = { nodeId, zone, host: '127.0.0.1', state: 'up' as const, ...node };
       const shard = makeShard(random, { sizeBytes: 2 * MIB });
       const address = { node: entry, diskId, ...shard.id };
@@ -183,11 +197,11 @@ describe('storage node', () => {
 
   it('keeps its disks and their shards over a restart, under another incarnation', async () => {
     node = await start();
-    const disks = [...node.stores.keys()].sort();
+    const disks = diskIds().sort();
     const { incarnation } = node;
     await node.close();
     node = await start();
-    expect([...node.stores.keys()].sort()).toEqual(disks);
+    expect(diskIds().sort()).toEqual(disks);
     expect(node.incarnation).not.toBe(incarnation);
   });
 

@@ -10,7 +10,7 @@ import {
   SharedPlaces,
   StoreError,
 } from '@azimuth/common';
-import type { ByteSink, Clock, StoreErrorCode } from '@azimuth/common';
+import type { ByteSink, Clock, Siblings, StoreErrorCode } from '@azimuth/common';
 import { readForm, toQueryError } from '@azimuth/identity';
 import type { QueryRequest } from '@azimuth/identity';
 import { parseStrictJson } from '@azimuth/messages';
@@ -19,6 +19,8 @@ import type { S3Response } from '@azimuth/messages';
 import type { ClusterAccess } from '../cluster-access';
 import { answerPeer, PEER_PATH } from '../gateways/gateway-peers';
 import type { RequestLog } from '../gateways/request-log';
+import { shareRequestLog } from '../gateways/request-questions';
+import type { AskWorkers } from '../gateways/request-questions';
 import { callOperation, OPERATIONS } from '../operations';
 import type { CallOptions, OperationName } from '../operations';
 import { openApiDocument } from './openapi';
@@ -52,6 +54,7 @@ export interface AdminApiOptions {
   readonly view: ClusterView;
   readonly clock: Clock;
   readonly requests: RequestLog;
+  readonly siblings: Siblings;
 }
 
 /** A call whose sender is allowed to make it. */
@@ -69,10 +72,12 @@ export class AdminApi {
     placesMax: CALLS_MAX,
     share: () => 1 / 2,
   });
+  readonly #askWorkers: AskWorkers;
   #openApi: string | undefined;
 
   constructor(options: AdminApiOptions) {
     this.#options = options;
+    this.#askWorkers = shareRequestLog(options.requests, options.siblings);
   }
 
   async serve(request: QueryRequest): Promise<S3Response> {
@@ -100,10 +105,11 @@ export class AdminApi {
   }
 
   async #servePeer(request: QueryRequest): Promise<S3Response> {
-    const { cluster, requests } = this.#options;
+    const { cluster } = this.#options;
     const { text } = await readForm(request);
     const answer =
-      cluster?.rootKey && answerPeer(requests, cluster.rootKey, text, request.facts.nowMs);
+      cluster?.rootKey &&
+      (await answerPeer(this.#askWorkers, cluster.rootKey, text, request.facts.nowMs));
     if (answer == null) throw new StoreError('PERMISSION_DENIED');
     return textAnswer(200, answer, 'text/plain');
   }

@@ -9,6 +9,7 @@ import type { Call } from '../operation';
 import { askGateways } from './gateway-peers';
 import { latencyOfClass, SLOT_MS, SLOTS_KEPT, TRACE_FILTER } from './request-log';
 import type { ActivitySlot, TracedRequest } from './request-log';
+import type { TraceCursor } from './request-questions';
 
 const TRACE_POLL_MS = 250;
 
@@ -25,11 +26,11 @@ export const GATEWAY_OPERATIONS = {
     async (call: Call<TraceStep>, input) => {
       const { timeLimitSeconds: seconds, ...filter } = input;
       await requireRootKey(call);
-      const cursors = new Map<string, number | null>();
+      const cursors = new Map<string, TraceCursor | null>();
       const endMs = call.clock.monotonicMs() + 1_000 * seconds;
       do {
         const answers = await askGateways(call, (gateway) => {
-          return { kind: 'trace', from: cursors.get(gateway) ?? null, filter } as const;
+          return { kind: 'trace', from: cursors.get(gateway) ?? [], filter } as const;
         });
         const steps: TraceStep[] = [];
         for (const [gateway, answer] of answers) {

@@ -16,7 +16,7 @@ import {
 import type { Job } from '@azimuth/jobs';
 
 import type { ClusterAccess } from '../cluster-access';
-import type { RequestLog, TraceFilter } from './request-log';
+import type { Answers, AskWorkers, Question } from './request-questions';
 
 export const PEER_PATH = '/_azimuth/peer';
 const QUESTION = 'gateway-question';
@@ -32,15 +32,6 @@ const SILENT_PAUSE_MS = 3_000;
 interface GatewayAddress {
   readonly host: string;
   readonly port: number;
-}
-
-type Question =
-  | { readonly kind: 'activity'; readonly fromSlot: number }
-  | { readonly kind: 'trace'; readonly from: number | null; readonly filter: TraceFilter };
-
-interface Answers {
-  readonly activity: ReturnType<RequestLog['slotsFrom']>;
-  readonly trace: ReturnType<RequestLog['readTrace']>;
 }
 
 interface Envelope {
@@ -74,15 +65,17 @@ export function listGatewayJob(access: DocumentAccess, nodeId: string, own: Gate
 }
 
 /** Returns the sealed answer to a sealed question; null unless a holder of the key asks it now. */
-export function answerPeer(log: RequestLog, rootKey: Buffer, sealed: string, nowMs: number) {
+export async function answerPeer(
+  askWorkers: AskWorkers,
+  rootKey: Buffer,
+  sealed: string,
+  nowMs: number,
+) {
   const text = tryOpenText(rootKey, QUESTION, sealed);
   if (text === null) return null;
   const { question, nonce, timeMs } = JSON.parse(text) as Envelope;
   if (Math.abs(nowMs - timeMs) > QUESTION_AGE_MS_MAX) return null;
-  const answer =
-    question.kind === 'activity'
-      ? log.slotsFrom(question.fromSlot)
-      : log.readTrace(question.from, question.filter);
+  const answer = await askWorkers(question);
   return sealText(rootKey, `gateway-answer:${nonce}`, JSON.stringify(answer));
 }
 

@@ -8,13 +8,14 @@ import {
   ROLES,
   runListedNodes,
   runServer,
+  runWorker,
 } from '@azimuth/server';
 import type { RunningServer } from '@azimuth/server';
 import { Command } from 'commander';
 
 import { AdminSession } from '../admin-session';
 import type { CliContext } from '../cli-context';
-import { runRoleProcess } from '../role-process';
+import { prepareRoleProcess, runRoleProcess } from '../role-process';
 import { addGatewayOptions, settingsOf } from './gateway-options';
 import type { RoleFlags } from './gateway-options';
 
@@ -22,7 +23,7 @@ export function serverCommand(context: CliContext): Command {
   const command = new Command('server')
     .summary('run all that one machine needs')
     .description(
-      'Runs storage, gateway, metadata and background work in one process. One server is a ' +
+      'Runs storage, gateway, metadata and background work. One server is a ' +
         'complete store. Three servers in three zones survive the loss of a zone. All servers of ' +
         'a cluster need the same cluster secret, in AZIMUTH_CLUSTER_SECRET or in the file ' +
         'DIR/cluster-secret. The first server creates that file.',
@@ -36,6 +37,10 @@ export function serverCommand(context: CliContext): Command {
     .option('--disks <dirs>', 'one directory for each disk: /a,/b (default: DIR/disk)')
     .option('--name <name>', 'name of this server in the cluster (default: from zone and address)')
     .option('--roles <roles>', `roles of this server (default: ${ROLES.join(',')})`)
+    .option(
+      '--workers <count>',
+      'processes for requests and disks (default: one for each core; 1 up to two cores)',
+    )
     .option('--profile <k+m>', 'erasure code of a new cluster (default: 2+1; 4+2 with more disks)')
     .option('--region <name>', 'region of a new cluster (default: us-east-1)')
     .option('--access-key <key>', 'root access key (default: derived from the cluster secret)')
@@ -77,15 +82,22 @@ export function serverCommand(context: CliContext): Command {
     .action(async (lost: string) => {
       for (const line of await declareLost(sources(), lost)) context.print(line);
     });
+  command
+    .command('worker', { hidden: true })
+    .argument('<name>', 'only for the list of processes')
+    .action(() => {
+      prepareRoleProcess();
+      runWorker();
+    });
   return addGatewayOptions(command).action(({ exitWithParent }: RoleFlags) =>
-    runRoleProcess(context, () => start(sources()), exitWithParent),
+    runRoleProcess(context, () => start(context, sources()), exitWithParent),
   );
 }
 
-async function start(sources: ConfigSources): Promise<Service> {
+async function start({ main }: CliContext, sources: ConfigSources): Promise<Service> {
   const { file } = sources;
   if (file !== undefined && 'nodes' in readSettings(file)) return runListedNodes(file, sources.env);
-  const server = await runServer(sources);
+  const server = await runServer(sources, [main, 'server', 'worker']);
   // Standard output is the log. Secrets go only to a terminal.
   const credentials = process.stderr.isTTY
     ? exportLine(server)

@@ -1,4 +1,4 @@
-import { StoreError } from '@azimuth/common';
+import { hasCode, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { Greeting } from '@azimuth/records';
 import type { Address, PeerIdentity, Role, SessionClient, SessionHandler } from '@azimuth/rpc';
@@ -55,8 +55,8 @@ export function localFirstSession(
 ): MetadataSession {
   const pending = new Set<(error: Error) => void>();
   let isClosed = false;
-  const stopListening = nodes.silentPeers.listen((silent) => {
-    if (silent === nodeId) remote.abandonCalls();
+  const stopListening = nodes.silentPeers.listen((peer, isSilent) => {
+    if (isSilent && peer === nodeId) remote.abandonCalls();
   });
   return {
     call(body, timeoutMs) {
@@ -81,7 +81,8 @@ export function localFirstSession(
             pending.delete(fail);
             resolve(answer);
           },
-          (error: unknown) => fail(new StoreError('INTERNAL', {}, error)),
+          (error: unknown) =>
+            fail(hasCode(error, 'UNAVAILABLE') ? error : new StoreError('INTERNAL', {}, error)),
         );
       });
     },

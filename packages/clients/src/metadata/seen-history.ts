@@ -16,6 +16,13 @@ export class SeenHistory {
   superseded: History | null = null;
   /** Called after a recovery has superseded what the process had seen. */
   onRecovery: () => void = () => undefined;
+  readonly #listeners = new Set<() => void>();
+
+  /** Calls `listener` after each advance, until the returned function is called. */
+  listen(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
 
   get recoveryEpoch(): number {
     return recoveryEpochOf(this.current);
@@ -29,6 +36,7 @@ export class SeenHistory {
     if (recoveries < 0 || (recoveries === 0 && history.index <= before.index)) return;
     const { epochs, index, timeMs } = history;
     this.current = { epochs: epochs.slice(-1), index, timeMs };
+    for (const listener of this.#listeners) listener();
     if (recoveries === 0 || before.index === 0) return;
     this.superseded = before;
     this.onRecovery();

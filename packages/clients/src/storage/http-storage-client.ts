@@ -42,23 +42,28 @@ export interface StorageClientOptions {
   readonly progressTimeoutMs?: number | undefined;
   /** Time-out for the answer to a written shard, which needs an fsync; default 5 s. */
   readonly answerTimeoutMs?: number | undefined;
-  /** Maximum number of connections to one node; default 512. */
+  /** Maximum number of connections for one disk; default 512. */
   readonly connectionsMax?: number | undefined;
   /** Default: `IssueSession` over mutual TLS. */
   readonly issueSession?: SessionIssuer | undefined;
 }
 
 const SWEEP_INTERVAL_MS = 200;
-/** There is one pool for each incarnation of a node. Unused pools are closed after this time. */
+/** Unused pools are closed after this time. */
 const POOL_UNUSED_MAX_MS = 60_000;
+
+/** Stands for the disk in requests for sums, which any worker of a node can serve. */
+const ANY_DISK = '0'.repeat(32);
 
 /** A storage client over HTTP/1.1; see `storage-client.ts` for the wire format. */
 export function createStorageClient(options: StorageClientOptions): StorageClient & ShardSumReader {
   return new HttpStorageClient(options);
 }
 
-interface ExchangeRequest extends SignedRequest {
-  readonly node: StorageNodeEntry;
+/** A connection serves one disk, because the disks of a node may be in different processes. */
+type Destination = Pick<ShardAddress, 'node' | 'diskId'>;
+
+interface ExchangeRequest extends SignedRequest, Destination {
   /** The memory for the bytes of a shard. Without it, the answer is a document. */
   readonly shard?: Uint8Array;
   /** The time that the node may take in addition to the time-out for progress. */
@@ -98,11 +103,12 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
     };
     const answerTimeoutMs = this.#options.answerTimeoutMs ?? 5_000;
     return new HttpShardWriter({
-      pool: this.#poolOf(address.node),
+      pool: this.#poolOf(address),
       signHead: () => this.#headOf(address.node, request),
       sendCut: ({ blobSizeBytes, tableChecksum }, cancelled) =>
         this.#exchange({
           node: address.node,
+          diskId: address.diskId,
           method: 'POST',
           target: `${shardPath(address)}?size=${blobSizeBytes}&checksum=${tableChecksum}`,
           contentLength: 0,
@@ -127,7 +133,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
     if (local !== undefined) return local.readShard(address, range, options);
     const { offsetBytes, lengthBytes } = range;
     const target = `${shardPath(address)}?offset=${offsetBytes}&length=${lengthBytes}${senderOf(address)}`;
-    return this.#readRange(address.node, { target, ...range }, options);
+    return this.#readRange(address, { target, ...range }, options);
   }
 
   readSum(
@@ -135,7 +141,11 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
     sum: ShardSumRequest,
     options: ReadShardOptions = {},
   ): Promise<Uint8Array> {
-    return this.#readRange(node, { ...sum, target: formatShardSum(sum) }, options);
+    return this.#readRange(
+      { node, diskId: ANY_DISK },
+      { ...sum, target: formatShardSum(sum) },
+      options,
+    );
   }
 
   #localShards({ nodeId }: StorageNodeEntry): LocalShards | undefined {
@@ -144,7 +154,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
   }
 
   async #readRange(
-    node: StorageNodeEntry,
+    { node, diskId }: Destination,
     range: { readonly target: string; readonly offsetBytes: number; readonly lengthBytes: number },
     options: ReadShardOptions,
   ): Promise<Uint8Array> {
@@ -155,13 +165,13 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
     const memory = options.target ?? Buffer.allocUnsafe(lengthBytes);
     assert(memory.length >= lengthBytes, 'target shorter than the shard range');
     const shard = memory.subarray(0, lengthBytes);
-    await this.#exchange({ node, method: 'GET', target, contentLength: 0, shard, signal });
+    await this.#exchange({ node, diskId, method: 'GET', target, contentLength: 0, shard, signal });
     return shard;
   }
 
   async deleteShard(address: ShardAddress, signal?: AbortSignal): Promise<void> {
     const request = { method: 'DELETE', target: shardPath(address), contentLength: 0 };
-    await this.#exchange({ ...request, node: address.node, signal });
+    await this.#exchange({ ...request, ...address, signal });
   }
 
   async listShards(
@@ -171,7 +181,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
   ): Promise<ShardPage> {
     const after = query.afterBlobId === null ? '' : `&after=${query.afterBlobId}`;
     const target = `/shards/${query.diskId}?pg=${query.pgId}${after}&limit=${query.limit}`;
-    const request = { node, method: 'GET', target, contentLength: 0, signal };
+    const request = { node, diskId: query.diskId, method: 'GET', target, contentLength: 0, signal };
     return parseShardList(await this.#exchange(request));
   }
 
@@ -189,7 +199,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
       for (let attempt = 0; ; attempt += 1) {
         if (request.signal?.aborted === true) throw new StoreError('CANCELLED');
         const head = await this.#headOf(request.node, request);
-        const pool = this.#poolOf(request.node);
+        const pool = this.#poolOf(request);
         const connection = await pool.acquire(attempt > 0);
         const isReused = connection.exchangeCount > 0;
         try {
@@ -266,13 +276,13 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
     this.#options.logger.debug({ nodeId: node.nodeId, error }, 'shard request failed');
   }
 
-  #poolOf(node: StorageNodeEntry): ConnectionPool {
-    const key = `${node.nodeId} ${node.host}:${node.bulkPort} ${node.incarnation}`;
+  #poolOf({ node, diskId }: Destination): ConnectionPool {
+    const key = `${diskId} ${node.nodeId} ${node.host}:${node.bulkPort} ${node.incarnation}`;
     let pool = this.#pools.get(key);
     if (pool === undefined) {
       assert(!this.#isClosed, 'storage client used after close');
       pool = new ConnectionPool({
-        open: this.#socketFactory(node),
+        open: this.#socketFactory({ node, diskId }),
         clock: this.#options.clock,
         connectionsMax: this.#options.connectionsMax ?? 512,
       });
@@ -282,7 +292,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
     return pool;
   }
 
-  #socketFactory(node: StorageNodeEntry): SocketFactory {
+  #socketFactory({ node, diskId }: Destination): SocketFactory {
     const address = { host: node.host, port: node.bulkPort };
     const { host, port } = dialedAddress(this.#options.tls.addressMap, address);
     if (this.#options.bulkMode !== 'secure') {
@@ -301,6 +311,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
       socket: connectTls({
         host,
         port,
+        servername: diskId,
         secureContext: secureContextOf(this.#options.tls),
         checkServerIdentity: (_host, certificate) => checkPeerIdentity(certificate, expected),
       }),

@@ -17,6 +17,9 @@ import type { ShardSumRequest } from './shard-sum';
  *   GET    /shards/<diskId>?pg=&after=&limit=                             → JSON list by group
  *   GET    /sums/<blobId>?…                                               → see `shard-sum.ts`
  *
+ * All requests of a connection are for one disk, or all are for sums. With TLS, the id of the disk
+ * is the server name.
+ *
  * PUT and GET of a shard may add `&sender=`: see {@link ShardAddress.sender}.
  *
  * Errors carry `x-azimuth-error: <StoreErrorCode>`. Requests carry `x-azimuth-session`,

@@ -1,5 +1,5 @@
-import { FairSemaphore, getOrAdd, limitReached, Pace, sumOf } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import { Demand, FairSemaphore, getOrAdd, limitReached, Pace, sumOf } from '@azimuth/common';
+import type { Clock, Siblings } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 
 import type { ClusterView } from './cluster-view';
@@ -26,14 +26,20 @@ export class ChangePace {
     permits: CHANGES_MAX,
     share: CHANGES_OF_ACCOUNT_MAX / CHANGES_MAX,
   });
+  readonly #demand: Demand;
   /** By owner. */
   readonly #paces = new Map<string, Pace>();
   /** A refused change must cost next to nothing. */
   readonly #sizes = new WeakMap<BucketRecord, number>();
 
-  constructor({ clock, view }: { clock: Clock; view: Pick<ClusterView, 'knownBucket'> }) {
-    this.#clock = clock;
-    this.#view = view;
+  constructor(parts: {
+    readonly clock: Clock;
+    readonly view: Pick<ClusterView, 'knownBucket'>;
+    readonly siblings?: Siblings | undefined;
+  }) {
+    this.#clock = parts.clock;
+    this.#view = parts.view;
+    this.#demand = new Demand('change-pace', parts);
   }
 
   /**
@@ -92,7 +98,8 @@ export class ChangePace {
   async #take(owner: string, costBytes: number, waitMaxMs: number): Promise<void> {
     const bytes = costBytes - FREE_BYTES;
     if (bytes <= 0) return;
-    const pace = getOrAdd(this.#paces, owner, () => new Pace(this.#clock, LIMITS));
+    const share = (): number => this.#demand.claim(owner);
+    const pace = getOrAdd(this.#paces, owner, () => new Pace(this.#clock, LIMITS, share));
     await pace.take({ bytes, operations: 0 }, { waitMaxMs });
   }
 

@@ -12,3 +12,14 @@ export function listenOn(server: Server, { host, port, path }: ListenOptions): P
 export function portOf(server: Server): number {
   return (server.address() as AddressInfo).port;
 }
+
+/**
+ * Gives a server its connections, and resolves with their port. In a worker the server never
+ * listens itself: it gets them as `connection` events, so its `close` does not wait for them.
+ */
+export type Listen = (server: Server, address: { host: string; port: number }) => Promise<number>;
+
+export const listenAlone: Listen = async (server, address) => {
+  await listenOn(server, address);
+  return portOf(server);
+};

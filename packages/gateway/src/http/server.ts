@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { createServer, STATUS_CODES } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https';
@@ -7,8 +6,8 @@ import { Readable } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import type { SecureContextOptions } from 'node:tls';
 
-import { lookUp, portOf } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import { listenAlone, lookUp } from '@azimuth/common';
+import type { Clock, Listen } from '@azimuth/common';
 import { errorDocument, S3Error } from '@azimuth/messages';
 import type { S3ErrorCode } from '@azimuth/messages';
 
@@ -27,6 +26,7 @@ export interface ServerOptions extends ConnectionLimits {
   readonly host: string;
   /** 0 picks a free port. */
   readonly port: number;
+  readonly listen?: Listen;
   /** Time limit for the whole header section of a request, from its first byte. */
   readonly headersTimeoutMs: number;
   readonly keepAliveTimeoutMs: number;
@@ -136,11 +136,11 @@ export async function startGatewayServer(handler: RequestHandler, options: Serve
   // TLS decrypts into its own buffers.
   const connections = certificate === undefined ? readIntoOwnBuffers(server, wire) : [];
   limitConnections(server, open);
-  await once(server.listen(options.port, options.host), 'listening');
+  const port = await (options.listen ?? listenAlone)(server, options);
   boundary.guardEvents(server, destroyStreams);
 
   return {
-    port: portOf(server),
+    port,
     /** True from the first call of `beginDrain` or `close`. */
     get isDraining() {
       return isDraining;
@@ -158,7 +158,7 @@ export async function startGatewayServer(handler: RequestHandler, options: Serve
       isDraining = true;
       lingering.clear();
       for (const connection of connections) connection.closeIfIdle();
-      closing ??= drain(server, handler, { drainMs: options.drainMs, clock });
+      closing ??= drain(server, open, handler, options);
       return closing;
     },
   };
@@ -264,23 +264,22 @@ function tlsOptions({ certPem, keyPem }: ServerCertificate): SecureContextOption
   return { cert: certPem, key: keyPem, minVersion: 'TLSv1.2' };
 }
 
-function drain(
+async function drain(
   server: Server,
+  open: OpenConnections,
   handler: RequestHandler,
-  { drainMs, clock }: { readonly drainMs: number; readonly clock: Clock },
+  { drainMs, clock }: ServerOptions,
 ): Promise<void> {
-  return new Promise((resolve) => {
-    let cancelGrace = (): void => undefined;
-    const cancelDrain = clock.schedule(drainMs, () => {
-      handler.abortAll();
-      cancelGrace = clock.schedule(ABORT_GRACE_MS, () => server.closeAllConnections());
-    });
-    server.close(() => {
-      cancelDrain();
-      cancelGrace();
-      resolve();
-    });
+  let cancelGrace = (): void => undefined;
+  const cancelDrain = clock.schedule(drainMs, () => {
+    handler.abortAll();
+    cancelGrace = clock.schedule(ABORT_GRACE_MS, () => server.closeAllConnections());
   });
+  await new Promise((resolve) => server.close(resolve));
+  // A server does not wait for connections that it has not accepted itself.
+  await open.closed();
+  cancelDrain();
+  cancelGrace();
 }
 
 /**

@@ -2,7 +2,14 @@ import { IAMClient } from '@aws-sdk/client-iam';
 import { S3Client } from '@aws-sdk/client-s3';
 import { STSClient } from '@aws-sdk/client-sts';
 import type { ClusterAccess } from '@azimuth/admin';
-import { formatRootKey, parseConfig, seededRandom, systemClock } from '@azimuth/common';
+import {
+  listenAlone,
+  NO_SIBLINGS,
+  formatRootKey,
+  parseConfig,
+  seededRandom,
+  systemClock,
+} from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import { ObjectKeys } from '@azimuth/encryption';
 import { MemoryMetadataClient, TEST_ROOT_KEY } from '@azimuth/testkit';
@@ -121,6 +128,8 @@ export class ClusterGateway {
       registry,
       boundary: new ErrorBoundary(log, registry),
       admin: adminOf(metadata),
+      siblings: NO_SIBLINGS,
+      listen: listenAlone,
     });
     return new ClusterGateway(service, { metadata, dataPath }, log);
   }

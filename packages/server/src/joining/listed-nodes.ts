@@ -1,9 +1,15 @@
-import { createLogger, NODE_CONFIG_SHAPE, parseConfig, startAdminServer } from '@azimuth/common';
+import {
+  createLogger,
+  NODE_CONFIG_SHAPE,
+  parseConfig,
+  reserveIoThreads,
+  startAdminServer,
+} from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
 import * as z from 'zod';
 
 import { NodeSet } from '../node-set';
-import { ROLES } from '../roles';
+import { ROLES, startRole } from '../roles';
 
 const listSchema = z.object({
   host: NODE_CONFIG_SHAPE.host,
@@ -23,11 +29,12 @@ export async function runListedNodes(
   env: ConfigSources['env'] = {},
 ): Promise<Service> {
   const { host, adminPort, nodes: listed } = parseConfig(listSchema, { file });
+  reserveIoThreads(listed.filter(({ role }) => role === 'storage').length);
   const nodes = new NodeSet();
   const admin = await startAdminServer(nodes.endpoints(), { host, port: adminPort });
   for (const role of ROLES) {
     for (const { config } of listed.filter((node) => node.role === role)) {
-      await nodes.start(config, role, { file: config, env });
+      await nodes.start(config, role, null, (node) => startRole(role, { file: config, env }, node));
     }
   }
   nodes.waitsFor = null;

@@ -208,7 +208,9 @@ export class ServerContacts {
   async #greetOwnNode(other: Greeting | null): Promise<Greeting | null> {
     const { state, nodes } = this.#context;
     const handle = nodes.local.metadata.get(state.current.metadataId);
-    return greetingIn(await handle?.(this.#requestWith(other), identityOf(state, 'admin')));
+    // It rejects while its worker is being replaced.
+    const answer = handle?.(this.#requestWith(other), identityOf(state, 'admin'));
+    return greetingIn(await answer?.catch(() => undefined));
   }
 
   #requestWith(greeting: Greeting | null): Buffer {

@@ -1,9 +1,9 @@
 import { StoreError } from '@azimuth/common';
 import { storageService } from '@azimuth/proto';
-import type { StorageHandlers } from '@azimuth/proto';
-import { unaryHandler } from '@azimuth/rpc';
 import type { Registration, Role } from '@azimuth/rpc';
 
+import { handlersOf } from '../server/disk-calls';
+import type { DiskCalls } from '../server/disk-calls';
 import type { BackupDisk } from './backup-disk';
 
 const READERS: readonly Role[] = ['curator', 'admin'];
@@ -18,35 +18,35 @@ export const BACKUP_CALLERS = {
   RemoveBackupObject: WRITERS,
 };
 
-type BackupHandlers = Pick<StorageHandlers, keyof typeof BACKUP_CALLERS>;
+type BackupCalls = Pick<DiskCalls, keyof typeof BACKUP_CALLERS>;
 
 /** @param disks by their ids */
-export function backupHandlers(disks: ReadonlyMap<string, BackupDisk>): BackupHandlers {
+export function backupCalls(disks: ReadonlyMap<string, BackupDisk>): BackupCalls {
   const diskOf = (diskId: string): BackupDisk => {
     const disk = disks.get(diskId);
     if (disk === undefined) throw new StoreError('DISK_UNKNOWN', { diskId });
     return disk;
   };
   return {
-    GetBackupSpace: unaryHandler(async () => {
+    GetBackupSpace: async () => {
       // A disk that fails must not hide the others.
       const spaces = await Promise.allSettled([...disks.values()].map((disk) => disk.space()));
       return { disks: spaces.flatMap((each) => (each.status === 'fulfilled' ? each.value : [])) };
-    }),
-    ListBackupObjects: unaryHandler(async ({ diskId }) => ({
+    },
+    ListBackupObjects: async ({ diskId }) => ({
       names: [...(await diskOf(diskId).files.list())],
-    })),
-    ReadBackupObject: unaryHandler(async ({ diskId, name }) => ({
+    }),
+    ReadBackupObject: async ({ diskId, name }) => ({
       data: (await diskOf(diskId).files.read(name)) ?? Buffer.alloc(0),
-    })),
-    WriteBackupObject: unaryHandler(async ({ diskId, name, data }) => {
+    }),
+    WriteBackupObject: async ({ diskId, name, data }) => {
       await diskOf(diskId).write(name, data);
       return {};
-    }),
-    RemoveBackupObject: unaryHandler(async ({ diskId, name }) => {
+    },
+    RemoveBackupObject: async ({ diskId, name }) => {
       await diskOf(diskId).remove(name);
       return {};
-    }),
+    },
   };
 }
 
@@ -55,7 +55,7 @@ export function backupRegistration(disks: ReadonlyMap<string, BackupDisk>): Regi
   const methods = Object.entries(storageService).filter(([name]) => name in BACKUP_CALLERS);
   return {
     service: Object.fromEntries(methods),
-    implementation: backupHandlers(disks),
+    implementation: handlersOf(backupCalls(disks)),
     allow: { ...BACKUP_CALLERS, WriteBackupObject: [], RemoveBackupObject: [] },
   };
 }

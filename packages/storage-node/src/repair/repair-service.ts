@@ -1,7 +1,7 @@
 import { createStorageClient } from '@azimuth/clients';
 import type { ShardSumRequest, StorageClientOptions } from '@azimuth/clients';
-import { Pace, StoreError } from '@azimuth/common';
-import type { Random } from '@azimuth/common';
+import { Demand, Pace, StoreError } from '@azimuth/common';
+import type { Random, Siblings } from '@azimuth/common';
 import { createCodec } from '@azimuth/erasure';
 import type { Codec } from '@azimuth/erasure';
 
@@ -18,6 +18,7 @@ type RepairSettings = Pick<StorageConfig, Extract<keyof StorageConfig, `repair${
 export interface RepairServiceOptions
   extends RepairSettings, Omit<StorageClientOptions, 'local'>, Omit<TermReaderOptions, 'storage'> {
   readonly random: Random;
+  readonly siblings?: Siblings;
 }
 
 /**
@@ -41,10 +42,11 @@ export class RepairService {
     this.#reader = new TermReader({ ...options, storage: this.#storage });
     this.#codec = createCodec({ arenaBytes: options.repairArenaBytes });
     this.clientLoad = new ClientLoad(clock);
+    const demand = new Demand('repair', options);
     this.pace = new Pace(
       clock,
       { bytesPerSecond: repairBytesPerSecond, operationsPerSecond: repairOperationsPerSecond },
-      () => repairShare(this.clientLoad.reading),
+      () => demand.claim('') * repairShare(this.clientLoad.reading),
     );
     this.#rebuilder = new ShardRebuilder({
       ...options,

@@ -17,6 +17,8 @@ export interface TermReaderOptions {
   readonly stores: ReadonlyMap<string, SegmentStore>;
   readonly storage: StorageClient & ShardSumReader;
   readonly zone: string;
+  /** The address of this node, when other workers have some of its disks. */
+  readonly self?: SumNode | undefined;
   onTraffic(traffic: RepairTraffic): void;
 }
 
@@ -53,14 +55,16 @@ export class TermReader {
     into: Uint8Array,
     { signal, purpose }: ReadContext,
   ): Promise<void> {
-    const { node, diskId, shardIndex, zone } = term;
+    const { diskId, shardIndex, zone } = term;
+    const { stores, self = null } = this.#options;
+    const node = term.node ?? (stores.has(diskId) ? null : self);
     if (node === null) {
       await this.#readOwn(term, range, into);
       return;
     }
     const address = { node: entryOf(node, zone), diskId, blobId: range.blobId, shardIndex };
     await this.#options.storage.readShard(address, range, { target: into, signal });
-    this.#count(zone, purpose, range.lengthBytes);
+    if (term.node !== null) this.#count(zone, purpose, range.lengthBytes);
   }
 
   /** Fills `into` with the sum of `terms`, which a node of `zone` computes. */

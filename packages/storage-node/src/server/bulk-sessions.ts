@@ -1,4 +1,4 @@
-import { timingSafeEqual } from 'node:crypto';
+import { createHmac, timingSafeEqual } from 'node:crypto';
 
 import { requestMac } from '@azimuth/clients';
 import type { BulkSessionKey, SignedRequest } from '@azimuth/clients';
@@ -14,7 +14,7 @@ export interface SignedShardRequest extends SignedRequest {
 }
 
 const SESSION_VALID_MS = 10 * 60_000;
-const SESSIONS_MAX = 1024;
+const PROVEN_MAX = 4_096;
 const KEY_BYTES = 32;
 const MAC_HEX_LENGTH = 64;
 /** Tolerance for a request's expiry time, because the sender only estimates our clock. */
@@ -26,32 +26,41 @@ interface Session {
   readonly role: Role;
 }
 
+/** The secret of one start of a node. It exists only in the memory of the node's processes. */
+export interface SessionSecret {
+  /** Each request names it, so a recorded request is useless after a restart. */
+  readonly generation: string;
+  readonly key: Uint8Array;
+}
+
+export function newSessionSecret(generation: string, random: Random): SessionSecret {
+  return { generation, key: random.bytes(KEY_BYTES) };
+}
+
 /**
- * The session keys that this process issued (bulk mode `crc`). They exist only in memory. Each
- * request names the incarnation of the process, so a recorded request is useless after a restart.
+ * The session keys of a node (bulk mode `crc`). The id of a session states its role and its end,
+ * and its key is the HMAC of the id. So each worker of the node can check what another has issued.
  */
 export class BulkSessions {
-  readonly #generation: string;
+  readonly #secret: SessionSecret;
   readonly #clock: Clock;
   readonly #random: Random;
-  /** Oldest first. */
-  readonly #sessions = new Map<string, Session>();
+  /** Saves one HMAC for each request. It has only sessions that have signed one. */
+  readonly #proven = new Map<string, Session>();
 
-  constructor(generation: string, clock: Clock, random: Random) {
-    this.#generation = generation;
+  constructor(secret: SessionSecret, clock: Clock, random: Random) {
+    this.#secret = secret;
     this.#clock = clock;
     this.#random = random;
   }
 
   /** Issues a key, which travels only over mutual TLS. The RPC server has checked the role. */
   issue({ role }: PeerIdentity): BulkSessionKey {
-    this.#forgetOld();
-    const sessionId = this.#random.bytes(16).toString('hex');
-    const key = this.#random.bytes(KEY_BYTES);
     const issuedMs = Math.floor(this.#clock.wallMs());
     const expiresMs = issuedMs + SESSION_VALID_MS;
-    this.#sessions.set(sessionId, { key, expiresMs, role });
-    return { sessionId, key, expiresMs, generation: this.#generation, issuedMs };
+    const sessionId = `${role}.${expiresMs}.${this.#random.bytes(8).toString('hex')}`;
+    const { key } = this.#sessionOf(sessionId);
+    return { sessionId, key, expiresMs, generation: this.#secret.generation, issuedMs };
   }
 
   /**
@@ -60,26 +69,29 @@ export class BulkSessions {
    * @throws StoreError UNAUTHENTICATED, without details about the reason.
    */
   verify(request: SignedShardRequest): Role {
-    const session = this.#sessions.get(request.sessionId);
+    const proven = this.#proven.get(request.sessionId);
+    const session = proven ?? this.#sessionOf(request.sessionId);
     const nowMs = this.#clock.wallMs();
     const expiresMs = /^[0-9]{1,16}$/.test(request.expires) ? Number(request.expires) : 0;
     const isInTime =
-      session !== undefined &&
       nowMs < session.expiresMs &&
       expiresMs <= session.expiresMs &&
       nowMs < expiresMs + CLOCK_SKEW_MAX_MS;
-    if (!isInTime || !isMacOf(request, session.key, this.#generation)) {
+    if (!isInTime || !isMacOf(request, session.key, this.#secret.generation)) {
       throw new StoreError('UNAUTHENTICATED');
+    }
+    if (proven === undefined) {
+      if (this.#proven.size >= PROVEN_MAX) this.#proven.clear();
+      this.#proven.set(request.sessionId, session);
     }
     return session.role;
   }
 
-  #forgetOld(): void {
-    const nowMs = this.#clock.wallMs();
-    for (const [sessionId, session] of this.#sessions) {
-      if (session.expiresMs > nowMs && this.#sessions.size < SESSIONS_MAX) return;
-      this.#sessions.delete(sessionId);
-    }
+  /** Nobody has the key of an id that this node did not issue, so a valid MAC proves the id. */
+  #sessionOf(sessionId: string): Session {
+    const [role, expiresMs] = sessionId.split('.');
+    const key = createHmac('sha256', this.#secret.key).update(sessionId).digest();
+    return { key, expiresMs: Number(expiresMs), role: role as Role };
   }
 }
 

@@ -33,6 +33,8 @@ import type { RequestHead } from './request-head';
 export interface RequestConnectionOptions {
   /** Identity from the peer's certificate, or null without a certificate. */
   readonly identity: PeerIdentity | null;
+  /** Bytes of the connection that have been read before; far fewer than a head may have. */
+  readonly firstBytes?: Uint8Array | undefined;
   readonly nowMs: () => number;
   /** Never throws. Must answer or destroy every exchange. */
   readonly onExchange: (exchange: ShardExchange) => void;
@@ -103,9 +105,14 @@ export class RequestConnection {
   constructor(open: (reader: InPlaceReader) => OpenedSocket, options: RequestConnectionOptions) {
     this.#options = options;
     this.deadlineMs = options.nowMs() + KEEP_ALIVE_MS;
+    const { firstBytes: first = NO_BYTES } = options;
+    this.#scratch.set(first);
+    // The socket takes its first buffer before these bytes are consumed.
+    let firstBuffer: Uint8Array | null = this.#scratch.subarray(first.length);
     const { socket, isInPlace } = open({
-      buffer: () => this.#nextBuffer(),
+      buffer: () => firstBuffer ?? this.#nextBuffer(),
       callback: (count, bytes) => {
+        firstBuffer = null;
         this.#receiveInPlace(count, bytes);
         return true;
       },
@@ -119,6 +126,9 @@ export class RequestConnection {
     socket.on('end', destroy);
     socket.on('close', destroy);
     socket.resume();
+    // Later, because they may close the connection, which its owner does not know yet.
+    if (first.length > 0)
+      queueMicrotask(() => this.#receive(this.#scratch.subarray(0, first.length)));
   }
 
   get identity(): PeerIdentity | null {

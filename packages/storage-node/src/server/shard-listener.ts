@@ -3,15 +3,15 @@ import type { Server, Socket } from 'node:net';
 import { createServer as createSecureServer } from 'node:tls';
 
 import type { InPlaceReader } from '@azimuth/clients';
-import { listenOn, portOf } from '@azimuth/common';
-import type { BulkMode, Clock } from '@azimuth/common';
+import { listenAlone } from '@azimuth/common';
+import type { BulkMode, Clock, Listen } from '@azimuth/common';
 import { identityOfCertificate } from '@azimuth/rpc';
-import type { PeerIdentity, TlsMaterial } from '@azimuth/rpc';
+import type { TlsMaterial } from '@azimuth/rpc';
 
 import { readInPlace } from './in-place-socket';
 import type { OpenedSocket } from './in-place-socket';
 import { RequestConnection } from './request-connection';
-import type { ShardExchange } from './request-connection';
+import type { RequestConnectionOptions, ShardExchange } from './request-connection';
 
 export interface ShardListenerOptions {
   readonly mode: BulkMode;
@@ -20,6 +20,7 @@ export interface ShardListenerOptions {
   readonly host: string;
   /** 0 selects a free port. */
   readonly port: number;
+  readonly listen?: Listen;
   readonly clock: Clock;
   readonly onExchange: (exchange: ShardExchange) => void;
 }
@@ -28,12 +29,13 @@ const SWEEP_INTERVAL_MS = 1000;
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 /**
  * Limit for open connections; more are refused. Each has a buffer of 16 KiB. A client opens at most
- * 512 connections to a node.
+ * 512 connections for each disk.
  */
 const CONNECTIONS_MAX = 4096;
 
 /** Accepts connections of the shard protocol and closes those that make no progress. */
 export class ShardListener {
+  port = 0;
   readonly #options: ShardListenerOptions;
   readonly #server: Server;
   readonly #connections = new Set<RequestConnection>();
@@ -55,13 +57,9 @@ export class ShardListener {
 
   static async start(options: ShardListenerOptions): Promise<ShardListener> {
     const listener = new ShardListener(options);
-    await listenOn(listener.#server, options);
+    listener.port = await (options.listen ?? listenAlone)(listener.#server, options);
     listener.#scheduleSweep();
     return listener;
-  }
-
-  get port(): number {
-    return portOf(this.#server);
   }
 
   /** Closes every connection. After that, nothing is written into the memory of a body. */
@@ -76,7 +74,14 @@ export class ShardListener {
 
   #plainServer(): Server {
     return createServer({ pauseOnConnect: true }, (accepted) => {
-      this.#open(accepted, null, (reader) => readInPlace(accepted, reader));
+      // The process that has passed the connection to this worker has read some of it.
+      const firstBytes =
+        accepted.readableLength > 0
+          ? (accepted.read(accepted.readableLength) as Buffer)
+          : undefined;
+      this.#open(accepted, { identity: null, firstBytes }, (reader) =>
+        readInPlace(accepted, reader),
+      );
     });
   }
 
@@ -95,7 +100,7 @@ export class ShardListener {
       (socket) => {
         // Read the certificate once: it cannot change during a connection.
         const identity = identityOfCertificate(socket.getPeerCertificate());
-        this.#open(socket, identity, () => ({ socket, isInPlace: false }));
+        this.#open(socket, { identity }, () => ({ socket, isInPlace: false }));
       },
     );
     server.on('tlsClientError', (_error, socket) => socket.destroy());
@@ -104,7 +109,7 @@ export class ShardListener {
 
   #open(
     accepted: Socket,
-    identity: PeerIdentity | null,
+    peer: Pick<RequestConnectionOptions, 'identity' | 'firstBytes'>,
     open: (reader: InPlaceReader) => OpenedSocket,
   ): void {
     if (this.#connections.size >= CONNECTIONS_MAX) {
@@ -112,7 +117,7 @@ export class ShardListener {
       return;
     }
     const connection: RequestConnection = new RequestConnection(open, {
-      identity,
+      ...peer,
       nowMs: () => this.#options.clock.monotonicMs(),
       onExchange: this.#options.onExchange,
       onClosed: () => this.#connections.delete(connection),

@@ -25,6 +25,8 @@ import type { ShardRequest } from './shard-request';
 /** The sender of the requests that name no account. */
 const SYSTEM = '';
 const SENDER_SHARE_MAX = 7 / 8;
+/** Requests for a disk that hangs never give their memory back. */
+const DISK_SHARE_MAX = 3 / 4;
 /** Metrics of one request. */
 export interface ShardTraffic {
   readonly operation: ShardRequest['kind'] | 'invalid';
@@ -103,6 +105,8 @@ class ShardRequestHandler {
   readonly #options: ShardServerOptions;
   /** Bytes of buffers. An upload holds them for as long as its client likes. */
   readonly #inFlight: SharedPlaces;
+  /** The same bytes, by disk. */
+  readonly #ofDisks: SharedPlaces;
 
   constructor(options: ShardServerOptions) {
     this.#options = options;
@@ -111,6 +115,11 @@ class ShardRequestHandler {
       limit: 'inFlightBytesMax',
       placesMax: options.inFlightBytesMax,
       share: (sender) => (sender === SYSTEM ? 1 : SENDER_SHARE_MAX),
+    });
+    this.#ofDisks = new SharedPlaces({
+      limit: 'inFlightBytesOfDisk',
+      placesMax: options.inFlightBytesMax,
+      share: () => (options.stores.size > 1 ? DISK_SHARE_MAX : 1),
     });
   }
 
@@ -246,7 +255,7 @@ class ShardRequestHandler {
       throw new StoreError('SHARD_SIZE_MISMATCH', { expectedBytes: wireBytes });
     }
     const heldBytes = Math.min(wireBytes, UNWRITTEN_BYTES_MAX);
-    const release = this.#inFlight.enter(sender ?? SYSTEM, heldBytes);
+    const release = this.#hold(store, sender, heldBytes);
     try {
       const upload = await store.beginPut(id, attributes);
       const paced = isRepair ? new PacedBody(upload, this.#options.repairPace) : upload;
@@ -272,7 +281,7 @@ class ShardRequestHandler {
     { id, offsetBytes, lengthBytes, sender }: Extract<ShardRequest, { kind: 'get' }>,
     exchange: Exchange,
   ): Promise<Outcome> {
-    const release = this.#inFlight.enter(sender ?? SYSTEM, READ_PIECE_BYTES);
+    const release = this.#hold(store, sender, READ_PIECE_BYTES);
     try {
       const range = { offsetBytes, lengthBytes: lengthBytes ?? SHARD_SIZE_BYTES_MAX };
       const reader = await store.openRead(id, range);
@@ -283,6 +292,21 @@ class ShardRequestHandler {
       }
     } finally {
       release();
+    }
+  }
+
+  /** Returns the function that gives the memory back. @throws StoreError OVERLOADED */
+  #hold({ diskId }: SegmentStore, sender: string | undefined, bytes: number): () => void {
+    const ofSender = this.#inFlight.enter(sender ?? SYSTEM, bytes);
+    try {
+      const ofDisk = this.#ofDisks.enter(diskId, bytes);
+      return () => {
+        ofSender();
+        ofDisk();
+      };
+    } catch (error) {
+      ofSender();
+      throw error;
     }
   }
 

@@ -1,19 +1,20 @@
 import type { SeenHistory, ShardListEntry } from '@azimuth/clients';
 import { invalidArgument, mapLimited, StoreError } from '@azimuth/common';
 import { storageService } from '@azimuth/proto';
-import type { StorageHandlers } from '@azimuth/proto';
 import { isBlobId } from '@azimuth/records';
 import { unaryHandler } from '@azimuth/rpc';
 import type { Registration, Role } from '@azimuth/rpc';
 
 import type { BackupDisk } from '../backups/backup-disk';
-import { BACKUP_CALLERS, backupHandlers } from '../backups/backup-service';
+import { BACKUP_CALLERS, backupCalls } from '../backups/backup-service';
 import type { RepairService } from '../repair/repair-service';
 import { FINDINGS_MAX } from '../scrubber/findings';
 import type { ScrubProgress } from '../scrubber/scrubber';
 import type { SegmentStore } from '../store/segment-store';
 import type { ShardVerdict } from '../store/shard-store';
 import type { BulkSessions } from './bulk-sessions';
+import { handlersOf } from './disk-calls';
+import type { DiskCalls } from './disk-calls';
 import { parseRebuildRequest } from './rebuild-message';
 import { BULK_ROLES, requireRecoveryEpoch, SESSION_ROLES } from './shard-server';
 
@@ -25,9 +26,14 @@ export interface ServedDisk {
 }
 
 export interface StorageServiceOptions {
-  readonly disks: ReadonlyMap<string, ServedDisk>;
+  readonly calls: DiskCalls;
   readonly sessions: BulkSessions;
-  readonly incarnation: string;
+  readonly incarnation: () => string;
+  readonly seen: Pick<SeenHistory, 'recoveryEpoch'>;
+}
+
+export interface DiskCallsOptions {
+  readonly disks: ReadonlyMap<string, ServedDisk>;
   readonly repair: Pick<RepairService, 'rebuild'>;
   readonly nodeId: string;
   readonly uploads: { readonly count: number };
@@ -48,9 +54,20 @@ const MAINTENANCE_ROLES: readonly Role[] = ['curator', 'admin'];
 
 /** The gRPC service of proto/azimuth/storage/v1, with the allowed roles for each method. */
 export function storageRegistration(options: StorageServiceOptions): Registration {
+  const { calls, sessions, incarnation, seen } = options;
   return {
     service: storageService,
-    implementation: storageHandlers(options),
+    implementation: {
+      ...handlersOf(calls),
+      IssueSession: unaryHandler((_request, peer) => Promise.resolve(sessions.issue(peer))),
+      GetHealth: unaryHandler(() =>
+        Promise.resolve({
+          isServing: true,
+          incarnation: incarnation(),
+          recoveryEpoch: seen.recoveryEpoch,
+        }),
+      ),
+    },
     allow: {
       IssueSession: SESSION_ROLES,
       GetHealth: OBSERVERS,
@@ -65,57 +82,53 @@ export function storageRegistration(options: StorageServiceOptions): Registratio
   };
 }
 
-function storageHandlers(options: StorageServiceOptions): StorageHandlers {
-  const { disks, sessions, incarnation, seen } = options;
+/** The calls for disks that are open in this process. */
+export function diskCalls(options: DiskCallsOptions): DiskCalls {
+  const { disks, seen } = options;
   const diskOf = (diskId: string): ServedDisk => {
     const disk = disks.get(diskId);
     if (disk === undefined) throw new StoreError('DISK_UNKNOWN', { diskId });
     return disk;
   };
   return {
-    ...backupHandlers(new Map([...disks].map(([diskId, { backups }]) => [diskId, backups]))),
-    IssueSession: unaryHandler((_request, peer) => Promise.resolve(sessions.issue(peer))),
-    GetHealth: unaryHandler(() =>
-      Promise.resolve({ isServing: true, incarnation, recoveryEpoch: seen.recoveryEpoch }),
-    ),
-    GetStatistics: unaryHandler(() =>
+    ...backupCalls(new Map([...disks].map(([diskId, { backups }]) => [diskId, backups]))),
+    GetStatistics: () =>
       Promise.resolve({
         disks: [...disks.values()].map(diskStatistics),
         openUploads: options.uploads.count,
       }),
-    ),
-    ListGroups: unaryHandler(async ({ diskId }) => {
+    async ListGroups({ diskId }) {
       const { store } = diskOf(diskId);
       const pgIds = await store.groups();
       return { pgIds, shardCounts: pgIds.map((pgId) => store.shardCounts().get(pgId) ?? 0) };
-    }),
-    ListShards: unaryHandler(async ({ diskId, pgId, afterBlobId, limit }) => {
+    },
+    async ListShards({ diskId, pgId, afterBlobId, limit }) {
       if (afterBlobId !== '' && !isBlobId(afterBlobId)) throw invalidArgument('afterBlobId');
       const after = afterBlobId === '' ? null : afterBlobId;
       const page = await diskOf(diskId).store.list(pgId, after, limit);
       return { shards: page.shards.map(describeShard), isTruncated: page.isTruncated };
-    }),
-    VerifyShards: unaryHandler(async ({ diskId, shards }) => {
+    },
+    async VerifyShards({ diskId, shards }) {
       const { store } = diskOf(diskId);
       if (shards.length > VERIFY_SHARDS_MAX) throw invalidArgument('too many shards');
       if (!shards.every(({ blobId }) => isBlobId(blobId))) throw invalidArgument('blobId');
       const verdicts = await mapLimited(shards, VERIFICATIONS_AT_A_TIME, (id) => store.verify(id));
       return { verdicts: verdicts.map((verdict) => VERDICTS[verdict]) };
-    }),
-    RebuildShard: unaryHandler(async (message, _peer, signal) => {
+    },
+    async RebuildShard(message, signal) {
       requireRecoveryEpoch(message.recoveryEpoch, seen);
       const { store } = diskOf(message.diskId);
       const request = parseRebuildRequest(message, options.nodeId);
       const failedSources = await options.repair.rebuild(store, request, signal);
       return { isWritten: failedSources.length === 0, failedSources: [...failedSources] };
-    }),
-    ListFindings: unaryHandler((request) => {
+    },
+    ListFindings(request) {
       const limit = Math.min(request.limit === 0 ? FINDINGS_MAX : request.limit, FINDINGS_MAX);
       const findings = diskOf(request.diskId).store.findings(limit);
       return Promise.resolve({
         findings: findings.map(({ id, pgId, problem }) => ({ pgId, shard: id, problem })),
       });
-    }),
+    },
   };
 }
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { NO_FAULTS, systemClock } from '@azimuth/common';
 import type { Clock, Faults } from '@azimuth/common';
 
-import { faultyDisk } from '../../src/disk/faulty-disk';
+import { faultyDisk } from '../../src/disk/wrapped-disk';
 import { FileDisk } from '../../src/disk/file-disk';
 
 describe('a disk that fails when it is told to', () => {

@@ -10,7 +10,7 @@ import type { ShardFixture, SimDisk } from '@azimuth/testkit';
 import { RepairService } from '../../src/repair/repair-service';
 import type { RebuildRequest } from '../../src/repair/shard-rebuilder';
 import type { RepairTraffic } from '../../src/repair/term-reader';
-import { BulkSessions } from '../../src/server/bulk-sessions';
+import { BulkSessions, newSessionSecret } from '../../src/server/bulk-sessions';
 import { startShardServer } from '../../src/server/shard-server';
 import type { ShardServer } from '../../src/server/shard-server';
 import type { SegmentStore } from '../../src/store/segment-store';
@@ -142,7 +142,7 @@ export class RebuildCluster {
       seen: { recoveryEpoch: 0 },
       ...shared,
       stores,
-      sessions: new BulkSessions('i', systemClock, random),
+      sessions: new BulkSessions(newSessionSecret('i', random), systemClock, random),
       mode: 'insecure-plain',
       clusterId: OWNER.clusterId,
       host: '127.0.0.1',

@@ -3,7 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { createStorageClient, ownProcess } from '@azimuth/clients';
-import { seededRandom, silentLogger, systemClock, systemRandom } from '@azimuth/common';
+import {
+  listenAlone,
+  NO_SIBLINGS,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  systemRandom,
+} from '@azimuth/common';
 import type { BulkMode } from '@azimuth/common';
 import { createCodec, encodeShards } from '@azimuth/erasure';
 import { StorageStub } from '@azimuth/proto';
@@ -11,9 +18,9 @@ import { createAuthority, createClient, issueCertificate, unaryCall } from '@azi
 import type { Role, TlsMaterial } from '@azimuth/rpc';
 import { putShard, readShard } from '@azimuth/testkit';
 
+import { openDiskGroup } from '../../src/disk-group';
 import { storageConfigSchema } from '../../src/storage-config';
 import { startStorageNode } from '../../src/storage-node';
-import type { StorageNode } from '../../src/storage-node';
 import { MIB, OWNER } from '../store-fixture';
 
 const { clusterId } = OWNER;
@@ -23,7 +30,9 @@ const PROFILE = { k: 3, m: 1 };
 const ZONES = ['a', 'b', 'b', 'c'];
 
 let root: string;
-let nodes: StorageNode[];
+let nodes: Awaited<
+  ReturnType<typeof startStorageNode<Awaited<ReturnType<typeof openDiskGroup>>>>
+>[];
 let certificateOf: (role: Role, nodeId: string, zone?: string) => Promise<TlsMaterial>;
 let blobShards: { id: { blobId: string; shardIndex: number }; bytes: Buffer }[];
 
@@ -77,7 +86,13 @@ async function start(bulkMode: BulkMode): Promise<void> {
       repairArenaBytes: 16 * MIB,
     });
     const wiring = { ...shared, metadata, tls, nodeHost: ownProcess(), faults: null };
-    nodes.push(await startStorageNode(settings, wiring));
+    nodes.push(
+      await startStorageNode(
+        settings,
+        { ...wiring, siblings: NO_SIBLINGS, listen: listenAlone },
+        openDiskGroup,
+      ),
+    );
     if (index === 0) continue;
     const shard = { ...blobShards[index]!, attributes: ATTRIBUTES };
     await putShard(storeOf(index), shard);
@@ -98,7 +113,7 @@ afterEach(async () => {
 });
 
 function storeOf(index: number) {
-  return [...nodes[index]!.stores.values()][0]!;
+  return nodes[index]!.group.disks[0]!.store;
 }
 
 async function rebuild(role: Role) {

@@ -9,7 +9,7 @@ import type { StorageNodeEntry } from '@azimuth/placement';
 import { makeShard, MemoryIndexBackend, wireOf } from '@azimuth/testkit';
 import type { ShardFixture } from '@azimuth/testkit';
 
-import { BulkSessions } from '../../src/server/bulk-sessions';
+import { BulkSessions, newSessionSecret } from '../../src/server/bulk-sessions';
 import { startShardServer } from '../../src/server/shard-server';
 import type { ShardServer } from '../../src/server/shard-server';
 import type { SegmentStore } from '../../src/store/segment-store';
@@ -33,7 +33,7 @@ let seen: { recoveryEpoch: number };
 beforeEach(async () => {
   machine = simMachine(1);
   store = await openStore(machine);
-  sessions = new BulkSessions('incarnation-1', systemClock, random);
+  sessions = new BulkSessions(newSessionSecret('incarnation-1', random), systemClock, random);
   session = sessions.issue(PEER);
   traffic = new EventEmitter();
   seen = { recoveryEpoch: 0 };
@@ -506,7 +506,7 @@ describe('sessions (bulk mode crc)', () => {
   it('forgets sessions that expired', () => {
     let nowMs = 1_000_000;
     const clock = { ...systemClock, wallMs: () => nowMs };
-    const own = new BulkSessions('g', clock, random);
+    const own = new BulkSessions(newSessionSecret('g', random), clock, random);
     const issued = own.issue(PEER);
     nowMs = issued.expiresMs + 1;
     const expires = String(issued.expiresMs);

@@ -318,7 +318,7 @@ function printPair(cluster: DevCluster, directory: string, print: CliContext['pr
 /** Removes our own environment settings: the cluster must use only its configuration files. */
 function childEnvironment(env: CliContext['env']): Record<string, string | undefined> {
   const kept = Object.entries(env).filter(([name]) => !/^(AZIMUTH_|AWS_)/.test(name));
-  return { ...Object.fromEntries(kept), UV_THREADPOOL_SIZE: '16' };
+  return Object.fromEntries(kept);
 }
 
 function integer(min: number, max: number): (text: string) => number {

@@ -73,6 +73,13 @@ export class OpenConnections {
     return found;
   }
 
+  /** Resolves when the connections that are open now have closed. */
+  async closed(): Promise<void> {
+    const closeOf = ({ socket }: OpenConnection) =>
+      new Promise((resolve) => socket.once('close', resolve));
+    await Promise.all(Array.from(this.#byPeer.values(), closeOf));
+  }
+
   beginAnswer(connection: OpenConnection, answer: ServerResponse): void {
     connection.answers.add(answer);
     this.#idle.delete(connection);

@@ -6,13 +6,14 @@
  * L2 Others take only tokens that the owner leaves: other accounts stop at a third of the burst,
  *    and anonymous senders at two thirds. So nobody can use up the budget of another account.
  * L3 Bytes count while they flow, never by a length that a client announces.
+ * L4 The workers that use a budget divide it. Others never make the share of the owner smaller.
  */
 import type { AccountDirectory, Principal } from '@azimuth/access';
 import { bucketConfiguration } from '@azimuth/bucket-rules';
 import type { RateLimit } from '@azimuth/bucket-rules';
 import type { Documents } from '@azimuth/clients';
-import { PaceCore, StoreError } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import { Demand, PaceCore, StoreError } from '@azimuth/common';
+import type { Clock, Siblings } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 import { Counter } from 'prom-client';
 import type { Registry } from 'prom-client';
@@ -26,6 +27,7 @@ const STEP_MS = 250;
 const PAUSE_MS_MIN = 20;
 
 interface Budget {
+  readonly id: string;
   readonly scope: 'account' | 'bucket';
   readonly name: string;
   readonly limit: Required<{ [Name in keyof RateLimit]: number }>;
@@ -41,16 +43,19 @@ export interface RateLimitsOptions {
   readonly accounts: Pick<AccountDirectory, 'byCanonicalId'>;
   readonly clock: Clock;
   readonly registry: Registry;
+  readonly siblings?: Siblings | undefined;
 }
 
 export class RateLimits {
   readonly #options: RateLimitsOptions;
   /** By canonical id or bucket id. Only an operator adds entries. */
   readonly #budgets = new Map<string, Budget>();
+  readonly #demand: Demand;
   readonly #refused: Counter<'scope' | 'name' | 'limit'>;
 
   constructor(options: RateLimitsOptions) {
     this.#options = options;
+    this.#demand = new Demand('rate-limit', options);
     this.#refused = new Counter({
       name: 'azimuth_gateway_rate_limited_requests_total',
       help: 'Requests refused by the rate limit of an account or a bucket.',
@@ -73,12 +78,14 @@ export class RateLimits {
     const rank = sender.canonicalId === owner ? 'owner' : 'foreign';
     const reserveMs = RESERVE_MS[sender.kind === 'anonymous' ? 'anonymous' : rank];
     const nowMs = this.#options.clock.monotonicMs();
+    // Refused requests are demand too.
+    const shares = budgets.map((budget) => this.#claim(budget, reserveMs));
     for (const budget of budgets) {
       if (waitMs(budget.requests, nowMs - reserveMs) > 0) this.#refuse(budget, 'requestsPerSecond');
       if (waitMs(budget.bytes, nowMs - reserveMs) > 0) this.#refuse(budget, 'bytesPerSecond');
     }
-    for (const budget of budgets) {
-      budget.requests.reserve({ operations: 1, bytes: 0 }, 1, nowMs);
+    for (const [at, budget] of budgets.entries()) {
+      budget.requests.reserve({ operations: 1, bytes: 0 }, shares[at] ?? 1, nowMs);
       charges.set(budget, reserveMs);
     }
   }
@@ -87,9 +94,9 @@ export class RateLimits {
   async transfer(sizeBytes: number, charges: Charges, signal: AbortSignal): Promise<void> {
     const { clock } = this.#options;
     for (const [budget, reserveMs] of charges) {
-      const stepBytes = Math.ceil((budget.limit.bytesPerSecond * STEP_MS) / 1_000);
       for (let leftBytes = sizeBytes; leftBytes > 0;) {
-        const nowMs = clock.monotonicMs();
+        const [nowMs, share] = [clock.monotonicMs(), this.#claim(budget, reserveMs)];
+        const stepBytes = Math.ceil((share * budget.limit.bytesPerSecond * STEP_MS) / 1_000);
         const pauseMs = waitMs(
           budget.bytes,
           reserveMs > 0 ? nowMs - reserveMs : nowMs + DEBT_MS_MAX,
@@ -99,10 +106,16 @@ export class RateLimits {
           continue;
         }
         const bytes = Math.min(leftBytes, stepBytes);
-        budget.bytes.reserve({ operations: 0, bytes }, 1, nowMs);
+        budget.bytes.reserve({ operations: 0, bytes }, share, nowMs);
         leftBytes -= bytes;
       }
     }
+  }
+
+  /** L4. */
+  #claim({ id }: Budget, reserveMs: number): number {
+    const amongAll = this.#demand.claim(id);
+    return reserveMs === RESERVE_MS.owner ? this.#demand.claim(`${id}/owner`) : amongAll;
   }
 
   #ofAccount(canonicalId: string): Budget | null {
@@ -132,6 +145,7 @@ export class RateLimits {
     const nowMs = this.#options.clock.monotonicMs();
     const budget = {
       ...labels,
+      id,
       limit: { requestsPerSecond, bytesPerSecond },
       requests: new PaceCore(rates, nowMs),
       bytes: new PaceCore(rates, nowMs),

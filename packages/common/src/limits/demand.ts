@@ -1,0 +1,45 @@
+import type { Clock } from '../clock';
+import { getOrAdd } from '../collections';
+import { NO_SIBLINGS } from '../process/siblings';
+import type { Siblings, Topic } from '../process/siblings';
+
+const ANNOUNCE_MS = 500;
+const ACTIVE_MS = 3 * ANNOUNCE_MS;
+
+/**
+ * Divides rates among the workers that use them at the moment. So a limit holds for the server as a
+ * whole, and a client with one connection can still use all of it. The caller bounds the keys.
+ */
+export class Demand {
+  readonly #clock: Clock;
+  readonly #index: number;
+  readonly #topic: Topic<readonly [key: string, index: number], void>;
+  /** By key and worker: its last announcement. */
+  readonly #announcedMs = new Map<string, Map<number, number>>();
+
+  constructor(
+    name: string,
+    { clock, siblings = NO_SIBLINGS }: { clock: Clock; siblings?: Siblings | undefined },
+  ) {
+    this.#clock = clock;
+    this.#index = siblings.index;
+    this.#topic = siblings.topic(name, ([key, index]) => {
+      this.#workersOf(key).set(index, clock.monotonicMs());
+    });
+  }
+
+  /** Notes that this worker uses the rate of `key`. Returns its share: above 0, and at most 1. */
+  claim(key: string): number {
+    const [workers, nowMs] = [this.#workersOf(key), this.#clock.monotonicMs()];
+    if (nowMs - (workers.get(this.#index) ?? -Infinity) >= ANNOUNCE_MS) {
+      workers.set(this.#index, nowMs);
+      this.#topic.tell([key, this.#index]);
+    }
+    for (const [index, atMs] of workers) if (nowMs - atMs > ACTIVE_MS) workers.delete(index);
+    return 1 / workers.size;
+  }
+
+  #workersOf(key: string): Map<number, number> {
+    return getOrAdd(this.#announcedMs, key, () => new Map());
+  }
+}

@@ -1,0 +1,81 @@
+import type { Socket } from 'node:net';
+
+import { offAbort, onAbort, required, StoreError } from '@azimuth/common';
+import type { DiskGroup, DiskMethod } from '@azimuth/storage-node';
+
+import type { Worker } from './worker';
+import { WorkerPool } from './worker-pool';
+import type { WorkerPoolOptions } from './worker-pool';
+
+/** Connections that have not named their disk yet. More are refused. */
+const UNNAMED_MAX = 4_096;
+
+let lastCallId = 0;
+
+/** Starts the workers that hold the disks, and presents them to the storage node as one group. */
+export async function openDisksInWorkers(
+  options: Omit<WorkerPoolOptions, 'route'>,
+  bulkPort: number,
+): Promise<DiskGroup> {
+  const { joinDiskCalls, readDiskId } = await import('@azimuth/storage-node');
+  let unnamed = 0;
+  const route = async (accepted: Socket): Promise<void> => {
+    if (unnamed >= UNNAMED_MAX || pool.workers.some(({ health }) => health === null)) {
+      accepted.destroy();
+      return;
+    }
+    unnamed += 1;
+    const named = await readDiskId(accepted);
+    unnamed -= 1;
+    if (named === null) return;
+    const connection = { ...named, nth: 0, address: '' };
+    const owner = pool.workers.find((worker) => hasDisk(worker, named.diskId));
+    if (owner === undefined) pool.dispatch(connection);
+    else owner.connections.add(connection);
+  };
+  const pool = new WorkerPool({ ...options, route: (accepted) => void route(accepted) });
+  await pool.start();
+  return {
+    bulkPort,
+    disks: pool.workers.flatMap(disksOf),
+    calls: joinDiskCalls(
+      pool.workers.map((worker) => ({
+        has: (diskId) => hasDisk(worker, diskId),
+        call: (...call) => callDisks(worker, ...call),
+      })),
+    ),
+    registry: pool.registry,
+    whyNotReady: () => pool.whyNotReady(),
+    drain: async () =>
+      void (await Promise.allSettled(pool.workers.map(({ call }) => call('drain')))),
+    close: () => pool.close(),
+  };
+}
+
+function hasDisk({ health }: Worker, diskId: string | undefined): boolean {
+  return health?.disks.some((disk) => disk.diskId === diskId) === true;
+}
+
+/** While a worker is away, its disks keep their last statistics. They are not lost. */
+function disksOf(worker: Worker): DiskGroup['disks'] {
+  return required(worker.health, 'health').disks.map(({ path, diskId, statistics: first }) => {
+    const statistics = () =>
+      worker.health?.disks.find((disk) => disk.diskId === diskId)?.statistics ?? first;
+    return { path, store: { diskId, statistics } };
+  });
+}
+
+function callDisks(worker: Worker, method: DiskMethod, request: object, signal: AbortSignal) {
+  const callId = (lastCallId += 1);
+  return new Promise<object>((resolve, reject) => {
+    const cancel = (): void => {
+      worker.tell('cancel', callId);
+      reject(new StoreError('CANCELLED'));
+    };
+    void worker
+      .call('callDisks', callId, method, request)
+      .then(resolve, reject)
+      .finally(() => offAbort(signal, cancel));
+    onAbort(signal, cancel);
+  });
+}

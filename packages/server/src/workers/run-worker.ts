@@ -1,0 +1,147 @@
+import { Socket } from 'node:net';
+import type { Server } from 'node:net';
+
+import { getOrAdd, invalidArgument, required, StoreError } from '@azimuth/common';
+import type { Listen, Siblings } from '@azimuth/common';
+import type { DiskGroup } from '@azimuth/storage-node';
+
+import { NodeSet } from '../node-set';
+import { startRole } from '../roles';
+import { followHistory, openChannel } from './protocol';
+import type { Channel, Handover, Health, MainCalls, WorkerCalls, WorkerSpec } from './protocol';
+
+/**
+ * Makes this process a worker of the server that has forked it. It ends with that process.
+ *
+ * @throws StoreError INVALID_ARGUMENT when no server has
+ */
+export function runWorker(): void {
+  const send = process.send?.bind(process);
+  if (send === undefined) throw invalidArgument('only `azimuth server` starts a worker');
+  // A terminal signals all processes at once, but the roles must stop in their order.
+  for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => undefined);
+  process.on('disconnect', () => process.exit(0));
+  const worker = new HostedWorker((calls) =>
+    openChannel<MainCalls>(calls, {
+      send: (message) => send(message, undefined, {}, () => undefined),
+      onMessage: (listener) =>
+        process.on('message', (message, handle?: object) => {
+          if (handle === undefined) listener(message);
+          else void worker.take(message as Handover, handle);
+        }),
+    }),
+  );
+}
+
+/** One node, or some disks of a storage node. */
+class HostedWorker {
+  readonly #main: Channel<MainCalls>;
+  readonly #nodes = new NodeSet();
+  /** In the order of their ports; null when closed. */
+  readonly #servers: (Server | null)[] = [];
+  readonly #listeners = new Map<string, ((message: never) => unknown)[]>();
+  readonly #diskCalls = new Map<number, AbortController>();
+  #group: DiskGroup | null = null;
+
+  constructor(connect: (calls: WorkerCalls) => Channel<MainCalls>) {
+    const nodes = this.#nodes;
+    const { seen, silentPeers, metadata } = nodes.local;
+    this.#main = connect({
+      start: (spec) => this.#start(spec),
+      health: () => this.#health(),
+      metrics: () => nodes.metrics().then((registry) => registry.getMetricsAsJSON()),
+      reload: () => nodes.reload(),
+      drain: async () => this.#group?.drain(),
+      stop: () => nodes.close(),
+      noteHistory: (history) => seen.advance(history),
+      noteSilence: (nodeId, isSilent) => silentPeers.set(nodeId, isSilent),
+      hear: (topic, message) =>
+        this.#listeners.get(topic)?.map((hear) => hear(message as never))[0],
+      callMetadata: (nodeId, body, caller) =>
+        metadata.get(nodeId)?.(body, caller) ??
+        Promise.reject(new StoreError('UNAVAILABLE', { sent: false })),
+      callDisks: async (callId, method, request) => {
+        const { signal } = getOrAdd(this.#diskCalls, callId, () => new AbortController());
+        try {
+          return await required(this.#group, 'disks').calls[method](request as never, signal);
+        } finally {
+          this.#diskCalls.delete(callId);
+        }
+      },
+      cancel: (callId) => this.#diskCalls.get(callId)?.abort(new StoreError('CANCELLED')),
+    });
+  }
+
+  /** Gives a connection to its server, in the state in which that server would have accepted it. */
+  async take({ connectionId, nth, firstBytes }: Handover, handle: object): Promise<void> {
+    await this.#main.call('accept', connectionId);
+    const server = this.#servers[nth] as
+      (Server & { readonly pauseOnConnect: boolean; readonly allowHalfOpen: boolean }) | null;
+    const { pauseOnConnect: pauseOnCreate = true, allowHalfOpen = false } = server ?? {};
+    const options = { handle, pauseOnCreate, allowHalfOpen, readable: true, writable: true };
+    const socket = new Socket(options);
+    socket.once('close', () => this.#main.tell('noteClosed', connectionId));
+    if (firstBytes.length > 0) socket.unshift(Buffer.from(firstBytes));
+    if (server === null) socket.destroy();
+    else server.emit('connection', socket);
+  }
+
+  async #start({ role, index, sources, identity, disks, ...shared }: WorkerSpec): Promise<Health> {
+    const [nodes, main] = [this.#nodes, this.#main];
+    const { local } = nodes;
+    const { seen, silentPeers } = local;
+    seen.advance(shared.history);
+    for (const nodeId of shared.silentPeers) silentPeers.set(nodeId, true);
+    followHistory(seen, role === 'metadata', () =>
+      main.tell('noteHistory', seen.current, seen.markIndex),
+    );
+    if (role === 'metadata') silentPeers.listen((...change) => main.tell('noteSilence', ...change));
+    local.onStale = (staleness) => main.tell('onStale', staleness);
+    local.onUnreachable = ({ host, port }) => main.tell('onUnreachable', { host, port });
+    const worker = { siblings: this.#siblingsAt(index), listen: this.#listen };
+    await nodes.start(role, role, identity, async (host) => {
+      if (disks === undefined) return startRole(role, sources, { ...host, worker });
+      const { runDisks } = await import('@azimuth/storage-node');
+      return (this.#group = await runDisks(sources, { ...host, worker }, disks));
+    });
+    nodes.waitsFor = null;
+    return this.#health();
+  }
+
+  #health(): Health {
+    const { isLive, whyNotReady, conditions } = this.#nodes.endpoints();
+    return {
+      isLive: isLive?.() !== false,
+      whyNotReady: whyNotReady(),
+      whyNotActive: conditions?.['/active']?.() ?? null,
+      disks: (this.#group?.disks ?? []).map(({ path, store }) => {
+        return { path, diskId: store.diskId, statistics: store.statistics() };
+      }),
+    };
+  }
+
+  readonly #listen: Listen = async (server, { host, port }) => {
+    const nth = this.#servers.push(server) - 1;
+    const shared = await this.#main.call('listen', nth, { host, port });
+    server.once('close', () => {
+      this.#servers[nth] = null;
+      this.#main.tell('unlisten', nth);
+    });
+    // An HTTP server begins to watch its time limits at this event.
+    server.emit('listening');
+    return shared;
+  };
+
+  #siblingsAt(index: number): Siblings {
+    return {
+      index,
+      topic: (name, hear) => {
+        getOrAdd(this.#listeners, name, () => []).push(hear);
+        return {
+          tell: (message) => this.#main.tell('tell', name, message),
+          askAll: (message) => this.#main.call('askAll', name, message) as Promise<never>,
+        };
+      },
+    };
+  }
+}

@@ -1,0 +1,125 @@
+import type { NodeHost } from '@azimuth/clients';
+import {
+  environmentName,
+  parseConfig,
+  readSettings,
+  startService,
+  throwUncaught,
+} from '@azimuth/common';
+import type { ConfigSources, Service } from '@azimuth/common';
+
+import type { NodeIdentity } from '../node-set';
+import type { NodeRole } from '../roles';
+import type { ServerContext } from '../server-context';
+import { diskPaths } from '../server-disks';
+import { openDisksInWorkers } from './disk-workers';
+import {
+  DISK_LIMITS,
+  disksOfWorker,
+  divideLimits,
+  GATEWAY_LIMITS,
+  splitWorkers,
+} from './worker-plan';
+import { WorkerPool } from './worker-pool';
+import type { WorkerPoolOptions } from './worker-pool';
+import type { Launch } from './worker-process';
+
+export interface NodeInWorkers {
+  readonly role: NodeRole;
+  readonly identity: NodeIdentity;
+  /** Called for each start of a worker. It may refuse one by throwing. */
+  readonly sourcesOf: (isReplacement: boolean) => ConfigSources;
+  readonly launch: Launch;
+}
+
+/** Runs a node in workers. To its host it looks like a node in this process. */
+export function startInWorkers(
+  context: ServerContext,
+  node: NodeInWorkers,
+  host: NodeHost,
+): Promise<Service> {
+  if (node.role === 'storage') return startStorage(context, node, host);
+  return startService(async (onClose) => {
+    const { count, shares } =
+      node.role === 'gateway' ? await planGateways(context, node) : { count: 1, shares: {} };
+    const pool = new WorkerPool({
+      ...poolOptionsOf(context, node),
+      diskCounts: Array<number>(count).fill(0),
+      specOf: (_index, isReplacement) => specOf(node, isReplacement, shares),
+    });
+    await pool.start();
+    const admin = await host.serveAdmin(pool, { ...context.config, adminPort: 0 });
+    onClose(() => admin.close());
+    onClose(() => pool.close());
+    for (const { call } of node.role === 'metadata' ? pool.workers : []) {
+      const { metadataId } = context.state.current;
+      host.local.metadata.set(metadataId, (body, caller) =>
+        call('callMetadata', metadataId, body, caller),
+      );
+      onClose(() => host.local.metadata.delete(metadataId));
+    }
+    return { reload: () => pool.reload() };
+  });
+}
+
+async function planGateways(context: ServerContext, node: NodeInWorkers) {
+  const { gatewayConfigSchema } = await import('@azimuth/gateway');
+  const sources = node.sourcesOf(false);
+  const settings = parseConfig(gatewayConfigSchema, sources);
+  return divideLimits(
+    splitOf(context).gateway,
+    GATEWAY_LIMITS,
+    settings,
+    givenOf(GATEWAY_LIMITS, sources),
+  );
+}
+
+/** The storage node stays in this process, and only its disks are in workers. */
+async function startStorage(
+  context: ServerContext,
+  node: NodeInWorkers,
+  host: NodeHost,
+): Promise<Service> {
+  const { runStorage } = await import('@azimuth/storage-node');
+  const sources = node.sourcesOf(false);
+  return runStorage(sources, host, (settings, { secret }, onReplaced) => {
+    const given = givenOf(DISK_LIMITS, sources);
+    const { count, shares } = divideLimits(splitOf(context).storage, DISK_LIMITS, settings, given);
+    const paths = Array.from({ length: count }, (_, index) =>
+      disksOfWorker(settings.diskPaths, index, count),
+    );
+    const options: WorkerPoolOptions = {
+      ...poolOptionsOf(context, node),
+      diskCounts: paths.map(({ length }) => length),
+      specOf: (index, isReopened) => ({
+        ...specOf(node, isReopened, { ...shares, diskPaths: paths[index] }),
+        disks: { secret, isReopened },
+      }),
+      onReplaced,
+    };
+    return openDisksInWorkers(options, settings.bulkPort);
+  });
+}
+
+function splitOf({ config }: ServerContext): ReturnType<typeof splitWorkers> {
+  return splitWorkers(config.workers, diskPaths(config).length, config.roles.includes('gateway'));
+}
+
+function poolOptionsOf({ nodes, clock, logger }: ServerContext, { role, launch }: NodeInWorkers) {
+  const onFatal = (error: unknown): void =>
+    throwUncaught(new Error(`the ${role} node cannot start again: ${String(error)}`));
+  return { role, launch, local: nodes.local, onFatal, clock, logger };
+}
+
+function specOf({ identity, sourcesOf }: NodeInWorkers, isReplacement: boolean, settings: object) {
+  const { file, env, flags } = sourcesOf(isReplacement);
+  return { identity, sources: { file, env: { ...env }, flags: { ...flags, ...settings } } };
+}
+
+/** The names of the limits that the operator has set. */
+function givenOf(limits: object, { file, env, flags }: ConfigSources): string[] {
+  const ofFile = file === undefined ? {} : readSettings(file);
+  return Object.keys(limits).filter(
+    (name) => (flags?.[name] ?? env?.[environmentName(name)] ?? ofFile[name]) !== undefined,
+  );
+}

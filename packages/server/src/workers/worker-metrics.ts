@@ -1,0 +1,52 @@
+import { withTimeout } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
+import { AggregatorRegistry, Registry } from 'prom-client';
+
+import type { Metric } from './protocol';
+
+const ANSWER_TIMEOUT_MS = 2_000;
+
+interface Source {
+  call(name: 'metrics'): Promise<Metric[]>;
+}
+
+/**
+ * The metrics of several workers, added up. Counters never fall: Prometheus would take that for a
+ * restart, and count the work of all other workers again.
+ */
+export class WorkerMetrics extends Registry {
+  readonly #workers: readonly Source[];
+  readonly #clock: Clock;
+  readonly #last = new Map<Source, Metric[]>();
+  /** The counters of the processes that have ended, as of their last scrape. */
+  #ofEnded: Metric[][] = [];
+
+  constructor(workers: readonly Source[], clock: Clock) {
+    super();
+    this.#workers = workers;
+    this.#clock = clock;
+  }
+
+  /** Call this when the process of a worker has ended. */
+  retire(worker: Source): void {
+    const last = this.#last.get(worker) ?? [];
+    this.#last.delete(worker);
+    const counters = last.filter(({ type }) => ['counter', 'histogram'].includes(String(type)));
+    const sum = AggregatorRegistry.aggregate([...this.#ofEnded, counters]).getMetricsAsArray();
+    this.#ofEnded = [sum as Metric[]];
+  }
+
+  override async getMetricsAsJSON(): Promise<Metric[]> {
+    const ask = async (worker: Source): Promise<void> =>
+      void this.#last.set(
+        worker,
+        await withTimeout(worker.call('metrics'), ANSWER_TIMEOUT_MS, this.#clock),
+      );
+    // A worker that does not answer keeps its last values.
+    await Promise.allSettled(this.#workers.map(ask));
+    return AggregatorRegistry.aggregate([
+      ...this.#last.values(),
+      ...this.#ofEnded,
+    ]).getMetricsAsJSON();
+  }
+}

@@ -1,0 +1,64 @@
+/** How a server divides its disks and its limits among workers. Pure. */
+const MIB = 1024 * 1024;
+/** Storage does about a third of the work for large objects. */
+const DISK_WORKERS_SHARE = 1 / 3;
+
+export interface SharedLimit {
+  /** A share is never smaller. A low limit therefore leads to fewer workers. */
+  readonly shareMin: number;
+  /** Without a setting, the limit grows until each worker has this much. */
+  readonly defaultShareMin?: number;
+}
+
+/** The settings that hold for all gateways of a server together. */
+export const GATEWAY_LIMITS = {
+  bodyMemoryBytes: { shareMin: 16 * MIB, defaultShareMin: 32 * MIB },
+  requestsInFlightMax: { shareMin: 16 },
+  connectionsMax: { shareMin: 16 },
+  connectionsPerAddressMax: { shareMin: 4 },
+} satisfies Record<string, SharedLimit>;
+
+/** The settings that hold for all disks of a server together. */
+export const DISK_LIMITS = {
+  inFlightBytesMax: { shareMin: 16 * MIB, defaultShareMin: 64 * MIB },
+  repairArenaBytes: { shareMin: 16 * MIB, defaultShareMin: 16 * MIB },
+} satisfies Record<string, SharedLimit>;
+
+/** How many of `workers` hold disks, and how many are gateways. */
+export function splitWorkers(workers: number, diskCount: number, hasGateway: boolean) {
+  const ofDisks = Math.min(
+    diskCount,
+    hasGateway ? Math.ceil(workers * DISK_WORKERS_SHARE) : workers,
+  );
+  return { storage: ofDisks, gateway: Math.max(1, workers - ofDisks) };
+}
+
+/**
+ * Returns the number of workers that the limits allow, and the settings of each.
+ *
+ * @param settings with their defaults; absent or 0 for no limit
+ * @param given the names of those that the operator has set
+ */
+export function divideLimits<Name extends string>(
+  wanted: number,
+  limits: Readonly<Record<Name, SharedLimit>>,
+  settings: Readonly<Partial<Record<NoInfer<Name>, number | undefined>>>,
+  given: readonly string[],
+): { readonly count: number; readonly shares: Readonly<Record<string, number>> } {
+  const totals = (Object.keys(limits) as Name[]).flatMap((name) => {
+    const { shareMin, defaultShareMin = 0 } = limits[name];
+    const total = Math.max(
+      settings[name] ?? 0,
+      given.includes(name) ? 0 : wanted * defaultShareMin,
+    );
+    return total === 0 ? [] : { name, total, countMax: Math.floor(total / shareMin) };
+  });
+  const count = Math.max(1, Math.min(wanted, ...totals.map(({ countMax }) => countMax)));
+  const shares = totals.map(({ name, total }) => [name, Math.floor(total / count)] as const);
+  return { count, shares: Object.fromEntries(shares) };
+}
+
+/** Deals the disks out in turn. */
+export function disksOfWorker(paths: readonly string[], index: number, count: number): string[] {
+  return paths.filter((_, at) => at % count === index);
+}

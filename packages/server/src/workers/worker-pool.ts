@@ -1,0 +1,213 @@
+import { createServer } from 'node:net';
+import type { Server, Socket } from 'node:net';
+
+import type { LocalNodes, NodeEndpoints } from '@azimuth/clients';
+import { getOrAdd, listenAlone, withTimeout } from '@azimuth/common';
+import type { Clock, Logger } from '@azimuth/common';
+import type { Address } from '@azimuth/rpc';
+
+import type { NodeRole } from '../roles';
+import type { Connection } from './connection-queue';
+import { followHistory } from './protocol';
+import type { WorkerSpec } from './protocol';
+import { Worker } from './worker';
+import type { WorkerOptions } from './worker';
+import { WorkerMetrics } from './worker-metrics';
+import type { Launch } from './worker-process';
+
+/** Less than the time in which one gateway expects the answer of another. */
+const SIBLING_TIMEOUT_MS = 500;
+/** After so many failed starts in a row, the data of a worker needs an operator. */
+const FAILED_STARTS_MAX = 3;
+const NO_BYTES = Buffer.alloc(0);
+
+export interface WorkerPoolOptions {
+  readonly role: NodeRole;
+  /** For each worker: the number of its disks. */
+  readonly diskCounts: readonly number[];
+  readonly specOf: (
+    index: number,
+    isReplacement: boolean,
+  ) => Pick<WorkerSpec, 'sources' | 'identity' | 'disks'>;
+  /** Takes the connections of the ports. Default: `dispatch`. */
+  readonly route?: (accepted: Socket) => void;
+  readonly onReplaced?: () => void;
+  /** A worker with data cannot start again. The server must end, as a single process would. */
+  readonly onFatal: (error: unknown) => void;
+  readonly launch: Launch;
+  readonly local: LocalNodes;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/**
+ * The workers of one role. It owns their ports, passes their messages on, and shares with them what
+ * the nodes of a single process share through `LocalNodes`.
+ */
+export class WorkerPool implements NodeEndpoints {
+  readonly workers: readonly Worker[];
+  readonly registry: WorkerMetrics;
+  readonly conditions: NonNullable<NodeEndpoints['conditions']>;
+  readonly #options: WorkerPoolOptions;
+  readonly #ports = new Map<number, { server: Server; port: Promise<number> }>();
+  #stopSharing = (): void => undefined;
+  #isClosing = false;
+
+  constructor(options: WorkerPoolOptions) {
+    this.#options = options;
+    this.workers = options.diskCounts.map((diskCount, index) => this.#workerAt(index, diskCount));
+    this.registry = new WorkerMetrics(this.workers, options.clock);
+    const whyNotActive = (): string | null => this.#waitsFor('whyNotActive');
+    this.conditions = options.role === 'gateway' ? { '/active': whyNotActive } : {};
+  }
+
+  /** @throws the first error of a worker, when it has stopped the others */
+  async start(): Promise<void> {
+    this.#stopSharing = this.#share();
+    const starts = this.workers.map((worker) => worker.start());
+    if ((await Promise.allSettled(starts)).some(({ status }) => status === 'rejected'))
+      await this.close();
+    await Promise.all(starts);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosing = true;
+    await Promise.all(this.workers.map((worker) => worker.stop()));
+    for (const { server } of this.#ports.values()) server.close();
+    this.#stopSharing();
+    if (this.#options.role === 'metadata') this.#options.local.silentPeers.clear();
+  }
+
+  reload(): void {
+    for (const worker of this.workers) worker.tell('reload');
+  }
+
+  isLive(): boolean {
+    return this.workers.every(({ isRunning, health }) => !isRunning || health?.isLive === true);
+  }
+
+  whyNotReady(): string | null {
+    return this.#waitsFor('whyNotReady');
+  }
+
+  /**
+   * Gives a connection to the worker with the fewest of its address, and then the fewest of all. So
+   * each has an equal part of every limit on connections.
+   */
+  dispatch(connection: Connection): void {
+    const rank = ({ isAvailable, isRunning, connections: { load } }: Worker): number[] => [
+      Number(!isAvailable) + Number(!isRunning),
+      load.of(connection.address),
+      load.total,
+    ];
+    const best = this.workers.reduce((a, b) => (isLower(rank(b), rank(a)) ? b : a));
+    if (this.#isClosing && !best.isRunning) connection.socket.destroy();
+    else best.connections.add(connection);
+  }
+
+  /** One gateway serves for all. Every other worker has data or jobs of its own. */
+  #waitsFor(what: 'whyNotReady' | 'whyNotActive'): string | null {
+    const running = this.workers.filter(({ isRunning }) => isRunning);
+    const needed = this.#options.role === 'gateway' && running.length > 0 ? running : this.workers;
+    const reasons = needed.map(({ name, isRunning, health }) =>
+      isRunning ? (health?.[what] ?? null) : `the start of its worker ${name}`,
+    );
+    return reasons.find((reason) => reason !== null) ?? null;
+  }
+
+  #workerAt(index: number, diskCount: number): Worker {
+    const { role, local, specOf, onReplaced, onFatal } = this.#options;
+    const worker: Worker = new Worker({
+      ...this.#options,
+      name: `${role}-${index}`,
+      diskCount,
+      specOf: (isReplacement) => ({
+        ...specOf(index, isReplacement),
+        role,
+        index,
+        history: local.seen.current,
+        silentPeers: local.silentPeers.nodeIds,
+      }),
+      calls: this.#callsOf(index),
+      onAway: () => {
+        if (role === 'metadata') local.silentPeers.clear();
+        if (!worker.isRunning) this.registry.retire(worker);
+        // Connections for disks wait for the replacement.
+        if (role === 'gateway')
+          for (const each of worker.connections.takeBack()) this.dispatch(each);
+      },
+      onReplaced: () => onReplaced?.(),
+      onFailedStart: (error, failures) => {
+        for (const { socket } of worker.connections.takeBack()) socket.destroy();
+        if (['metadata', 'storage'].includes(role) && failures === FAILED_STARTS_MAX)
+          onFatal(error);
+      },
+    });
+    return worker;
+  }
+
+  #callsOf(index: number): WorkerOptions['calls'] {
+    const { local, clock } = this.#options;
+    return {
+      listen: (nth, address) => getOrAdd(this.#ports, nth, () => this.#listen(nth, address)).port,
+      unlisten: (nth) => {
+        // A replacement that has failed closes its servers too.
+        if (this.#isClosing) this.#ports.get(nth)?.server.close();
+      },
+      noteHistory(history, markIndex) {
+        if (markIndex > 0) local.seen.markIndex = markIndex;
+        local.seen.advance(history);
+      },
+      noteSilence: (nodeId, isSilent) => local.silentPeers.set(nodeId, isSilent),
+      onStale: (staleness) => local.onStale(staleness),
+      onUnreachable: (address) => local.onUnreachable(address),
+      tell: (topic, message) => {
+        for (const [at, other] of this.workers.entries())
+          if (at !== index) other.tell('hear', topic, message);
+      },
+      askAll: (topic, message) =>
+        Promise.all(
+          this.workers.map((each) =>
+            withTimeout(each.call('hear', topic, message), SIBLING_TIMEOUT_MS, clock).catch(
+              () => null,
+            ),
+          ),
+        ),
+    };
+  }
+
+  #listen(nth: number, address: Address): { server: Server; port: Promise<number> } {
+    const { route, logger } = this.#options;
+    const server = createServer({ pauseOnConnect: true, noDelay: true }, (socket) => {
+      socket.on('error', () => socket.destroy());
+      if (route !== undefined) route(socket);
+      else
+        this.dispatch({ socket, nth, address: socket.remoteAddress ?? '', firstBytes: NO_BYTES });
+    });
+    // Such as EMFILE. The next connection may find a descriptor.
+    server.on('error', (error) => logger.warn({ ...address, error }, 'cannot accept connections'));
+    return { server, port: listenAlone(server, address) };
+  }
+
+  /** The metadata node judges each step of the history. The others need only its recoveries. */
+  #share(): () => void {
+    const { role, local } = this.#options;
+    const isMetadata = role === 'metadata';
+    const stops = [
+      followHistory(local.seen, isMetadata, () => {
+        for (const worker of this.workers) worker.tell('noteHistory', local.seen.current);
+      }),
+      local.silentPeers.listen((nodeId, isSilent) => {
+        if (!isMetadata)
+          for (const worker of this.workers) worker.tell('noteSilence', nodeId, isSilent);
+      }),
+    ];
+    return () => stops.forEach((stop) => stop());
+  }
+}
+
+function isLower(a: readonly number[], b: readonly number[]): boolean {
+  return (
+    (a.map((value, at) => value - (b[at] ?? 0)).find((difference) => difference !== 0) ?? 0) < 0
+  );
+}

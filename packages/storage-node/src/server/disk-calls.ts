@@ -1,0 +1,77 @@
+import { StoreError, sumOf } from '@azimuth/common';
+import type { StorageHandlers } from '@azimuth/proto';
+import { unaryHandler } from '@azimuth/rpc';
+import type { Registration } from '@azimuth/rpc';
+
+/** The methods of the storage service whose request names one disk. */
+const OF_ONE_DISK = [
+  'ListGroups',
+  'ListShards',
+  'VerifyShards',
+  'RebuildShard',
+  'ListFindings',
+  'ListBackupObjects',
+  'ReadBackupObject',
+  'WriteBackupObject',
+  'RemoveBackupObject',
+] as const;
+
+type Call<Handler extends StorageHandlers[DiskMethod]> = (
+  request: Parameters<Handler>[0]['request'],
+  signal: AbortSignal,
+) => Promise<NonNullable<Parameters<Parameters<Handler>[1]>[1]>>;
+
+export type DiskMethod = (typeof OF_ONE_DISK)[number] | 'GetStatistics' | 'GetBackupSpace';
+
+/** The methods of the storage service that need the disks. The caller has checked the role. */
+export type DiskCalls = { readonly [Method in DiskMethod]: Call<StorageHandlers[Method]> };
+
+/** Some disks of a node, in another process. */
+export interface RemoteDisks {
+  has(diskId: string): boolean;
+  call(method: DiskMethod, request: object, signal: AbortSignal): Promise<object>;
+}
+
+/** A worker that hangs on one of its disks must not hide the disks of the others. */
+const PART_TIMEOUT_MS = 1_000;
+
+/** Passes each call to the part that has its disk, and adds up the answers about all disks. */
+export function joinDiskCalls(parts: readonly RemoteDisks[]): DiskCalls {
+  const askOwner = (method: DiskMethod, request: { diskId: string }, signal: AbortSignal) => {
+    const { diskId } = request;
+    const owner = parts.find((part) => part.has(diskId));
+    return (
+      owner?.call(method, request, signal) ??
+      Promise.reject(new StoreError('DISK_UNKNOWN', { diskId }))
+    );
+  };
+  const askAll = async (method: DiskMethod) => {
+    const signal = AbortSignal.timeout(PART_TIMEOUT_MS);
+    const answers = await Promise.all(
+      parts.map((part) => part.call(method, {}, signal).catch(() => ({}))),
+    );
+    const found = answers as readonly { disks?: object[]; openUploads?: number }[];
+    return {
+      disks: found.flatMap(({ disks = [] }) => disks),
+      openUploads: sumOf(found.map(({ openUploads = 0 }) => openUploads)),
+    };
+  };
+  return {
+    ...(Object.fromEntries(
+      OF_ONE_DISK.map((method) => [method, askOwner.bind(null, method)]),
+    ) as unknown as DiskCalls),
+    GetStatistics: () => askAll('GetStatistics'),
+    GetBackupSpace: () => askAll('GetBackupSpace'),
+  };
+}
+
+export function handlersOf(calls: Partial<DiskCalls>): Registration['implementation'] {
+  return Object.fromEntries(
+    Object.entries(calls).map(([method, call]) => [
+      method,
+      unaryHandler<unknown, object>(async (request, _peer, signal) =>
+        call(request as never, signal),
+      ),
+    ]),
+  );
+}
