@@ -55,4 +55,6 @@ async function measure({ target, machines }: RunningStore): Promise<string> {
   return markdownTable(['CPU ms of an operation', 'plain', 'SSE-S3', 'median ratio'], rows);
 }
 
+// The servers inherit it. Otherwise they would encrypt the plain bucket too.
+process.env['AZIMUTH_ENCRYPT_BY_DEFAULT'] = 'false';
 void withStore(azimuth, measure).then(console.log);

@@ -1,134 +1,186 @@
-/** `npm run bench:peers` puts the same load on Azimuth, MinIO and SeaweedFS. Linux only. */
+/** `npm run bench:peers` puts the same load on Azimuth and other stores as they come. Linux only. */
 import { parseArgs } from 'node:util';
 
-import { namedChoices } from '../../scripts/named-choices';
+import { sumOf } from '@azimuth/common';
+
+import { containsName, namedChoices } from '../../scripts/named-choices';
 import { wholeNumberOption } from '../../scripts/number-option';
 import { pause } from '../chaos/eventually';
+import { buildLoadClient, startLoadClient } from './load/load-client';
 import { FAULTS, measureOutage } from './outage';
-import { cpuSecondsOf, markdownTable, renderFailures } from './report';
-import { BenchClient } from './s3-client';
-import { memoryBytesOf } from './server-usage';
-import { BUCKET, checkoutStore, STORES, withStore } from './stores';
+import { markdownTable } from './report';
+import { memoryBytesOf, readUsage, withChildren } from './server-usage';
+import type { MeasuredProcess } from './server-usage';
+import { azimuthOf, STORES, withStore } from './stores';
 import type { RunningStore, Store } from './stores';
-import { measureIdle, nameOf, runCell } from './workload';
-import type { BenchRun, Cell, Operation } from './workload';
+import { measureIdle, nameOf } from './workload';
+import type { Cell } from './workload';
 
 const HELP = `npm run bench:peers -- [options]
-  --stores LIST    default Azimuth,MinIO,SeaweedFS; the first use installs them with go and pip
+The servers run under the Node that runs this. It needs go, and micromamba to install MinIO.
+  --servers LIST   default 1,3
+  --rows LIST      parts of the names of rows, such as "GET 10 MiB,HEAD,idle"; default all
+  --seconds N      for each row and store, after a quarter as much to warm up; default 8
+  --stores LIST    default Azimuth,MinIO, and SeaweedFS with --outage; pip installs that
   --before DIR     also measure another built checkout of Azimuth
-  --outage         kill or freeze one of the three machines under load
-  --seconds N      for each row; default 10, or 30 with --outage
-  --warm-up N      seconds of the same load before each row, not counted; default 6
+  --outage         kill or freeze one of three servers under load, for 30 s by default
 `;
 const [KIB, MIB] = [2 ** 10, 2 ** 20];
-const IDLE_SECONDS = 15;
-const TURNS = 3;
-const cellsOf = (sizeBytes: number, concurrency: number, ...operations: Operation[]): Cell[] =>
-  operations.map((operation) => ({ operation, sizeBytes, concurrency }));
-const CELLS = [
-  ...cellsOf(4 * KIB, 64, 'PUT', 'GET', 'HEAD', 'LIST'),
-  ...cellsOf(MIB, 16, 'PUT', 'GET'),
-  ...cellsOf(16 * MIB, 8, 'PUT', 'GET'),
+const IDLE_SECONDS = 10;
+const TURNS = 4;
+const CELLS: readonly Cell[] = [
+  { operation: 'PUT', sizeBytes: 10 * MIB, concurrency: 8 },
+  { operation: 'GET', sizeBytes: 10 * MIB, concurrency: 8 },
+  { operation: 'PUT', sizeBytes: MIB, concurrency: 16 },
+  { operation: 'GET', sizeBytes: MIB, concurrency: 16 },
+  { operation: 'GET', sizeBytes: 100 * KIB, concurrency: 20 },
+  { operation: 'GET', sizeBytes: 4 * KIB, concurrency: 20 },
+  { operation: 'HEAD', sizeBytes: 4 * KIB, concurrency: 20 },
+  { operation: 'PUT', sizeBytes: 4 * KIB, concurrency: 1 },
 ];
-const COSTS = ['CPU when idle, % of a core', 'memory when idle, MiB', 'memory after the run, MiB'];
 
-type Timing = Pick<BenchRun, 'secondsPerCell' | 'warmUpSeconds'>;
-
+/** One figure for each store, and for a load also the operations for each CPU second. */
 interface Figures {
-  /** Operations for each CPU second, in the order of `CELLS`. */
-  readonly rates: readonly number[];
-  readonly costs: readonly string[];
+  readonly values: readonly number[];
+  readonly perCpuSecond?: readonly number[];
 }
+
+interface Row {
+  readonly name: string;
+  measure(stores: readonly RunningStore[], seconds: number): Promise<Figures>;
+}
+
+const ROWS: readonly Row[] = [
+  { name: 'CPU when idle, % of a core', measure: measureIdleStores },
+  ...CELLS.map((cell): Row => ({
+    name: `${nameOf(cell)}, op/s`,
+    measure: (stores, seconds) => measureInTurns(stores, cell, seconds),
+  })),
+];
+const MEMORY: Row = {
+  name: 'memory after the run, MiB',
+  measure: (stores) =>
+    Promise.resolve({ values: stores.map((store) => memoryBytesOf(processesOf(store)) / MIB) }),
+};
 
 async function main(): Promise<string> {
   const { values } = parseArgs({
     options: {
       help: { type: 'boolean', default: false },
-      stores: { type: 'string', default: STORES.map(({ name }) => name).join() },
+      servers: { type: 'string', default: '1,3' },
+      rows: { type: 'string', default: '' },
+      seconds: { type: 'string' },
+      stores: { type: 'string' },
       before: { type: 'string' },
       outage: { type: 'boolean', default: false },
-      seconds: { type: 'string' },
-      'warm-up': { type: 'string', default: '6' },
     },
   });
   if (values.help) return HELP;
-  const stores = values.stores.split(',').flatMap((name) => namedChoices('stores', name, STORES));
-  if (values.before !== undefined) stores.splice(1, 0, checkoutStore(values.before));
-  const secondsPerCell = wholeNumberOption(
-    'seconds',
-    values.seconds ?? (values.outage ? '30' : '10'),
-    1,
-  );
-  const warmUpSeconds = wholeNumberOption('warm-up', values['warm-up'], 0);
-  return values.outage
-    ? compareOutages(stores, secondsPerCell)
-    : compareWork(stores, { secondsPerCell, warmUpSeconds });
+  const names = values.stores ?? `Azimuth,MinIO${values.outage ? ',SeaweedFS' : ''}`;
+  const stores = names.split(',').flatMap((name) => namedChoices('stores', name, STORES));
+  if (values.before !== undefined) stores.splice(1, 0, azimuthOf('before', values.before));
+  const seconds = wholeNumberOption('seconds', values.seconds ?? (values.outage ? '30' : '8'), 1);
+  if (values.outage) return compareOutages(stores, seconds);
+  const rows = values.rows
+    .split(',')
+    .flatMap((row) => namedChoices('rows', row, ROWS, containsName));
+  const counts = values.servers.split(',').map((text) => wholeNumberOption('servers', text, 1));
+  buildLoadClient();
+  const tables = [`Node ${process.versions.node}`];
+  for (const count of counts) tables.push(await compareWork(stores, count, rows, seconds));
+  return tables.join('\n\n');
 }
 
-async function compareWork(stores: readonly Store[], timing: Timing): Promise<string> {
-  const all = await withStores(stores, (running) => measureInTurns(running, timing));
-  const [first, ...others] = all;
+async function compareWork(
+  stores: readonly Store[],
+  serverCount: number,
+  rows: readonly Row[],
+  seconds: number,
+): Promise<string> {
   const names = stores.map(({ name }) => name);
-  return markdownTable(
-    ['operations a CPU second', ...names, ...names.slice(1).map((name) => `to ${name}`)],
-    [
-      ...CELLS.map((cell, row) => [
-        nameOf(cell),
-        ...all.map(({ rates }) => rates[row]!.toFixed(rates[row]! < 100 ? 1 : 0)),
-        ...others.map(({ rates }) => (first!.rates[row]! / rates[row]!).toFixed(2)),
-      ]),
-      ...COSTS.map((name, row) => [
-        name,
-        ...all.map(({ costs }) => costs[row]!),
-        ...others.map(() => ''),
-      ]),
-    ],
-  );
+  const others = names.slice(1);
+  const ratios = ([first, ...rest]: readonly number[]): string[] =>
+    rest.map((other) => (other > 0 ? (first! / other).toFixed(2) : ''));
+  const lines: string[][] = [];
+  await withStores(stores, serverCount, async (running) => {
+    for (const row of [...rows, MEMORY]) {
+      const { values, perCpuSecond = values.map(() => 0) } = await row.measure(running, seconds);
+      const figures = values.map((value) => value.toFixed(value < 100 ? 1 : 0));
+      lines.push([row.name, ...figures, ...ratios(values), ...ratios(perCpuSecond)]);
+      process.stderr.write(`${lines.at(-1)!.join('  ')}\n`);
+    }
+  });
+  const headings = [
+    serverCount === 1 ? 'one server' : `${serverCount} servers`,
+    ...names,
+    ...others.map((name) => `to ${name}`),
+    ...others.map((name) => `op/CPU-s to ${name}`),
+  ];
+  return markdownTable(headings, lines);
 }
 
 function withStores<T>(
   [first, ...others]: readonly Store[],
+  serverCount: number,
   use: (running: readonly RunningStore[]) => Promise<T>,
 ): Promise<T> {
   if (first === undefined) return use([]);
-  return withStore(first, (running) => withStores(others, (rest) => use([running, ...rest])));
+  const withOthers = (running: RunningStore): Promise<T> =>
+    withStores(others, serverCount, (rest) => use([running, ...rest]));
+  return withStore(first, withOthers, serverCount);
 }
 
-/** A shared machine changes its speed within minutes, so the stores take short turns in each row. */
-async function measureInTurns(stores: readonly RunningStore[], timing: Timing): Promise<Figures[]> {
-  const runs = stores.map(({ target, machines }) => ({
-    client: new BenchClient(target, Math.max(...CELLS.map(({ concurrency }) => concurrency))),
-    bucket: BUCKET,
-    processes: () => machines.flat().map((pid) => ({ role: 'server', pid })),
-    written: new Map<number, number>(),
-    secondsPerCell: timing.secondsPerCell / TURNS,
-    totals: CELLS.map(() => ({ operations: 0, cpuSeconds: 0 })),
-  }));
-  const memories = (): string[] =>
-    runs.map((run) => (memoryBytesOf(run.processes()) / MIB).toFixed(0));
+function processesOf({ machines }: RunningStore): MeasuredProcess[] {
+  return machines
+    .flat()
+    .flatMap(withChildren)
+    .map((pid) => ({ role: 'server', pid }));
+}
+
+async function cpuSecondsOf(store: RunningStore): Promise<number> {
+  return sumOf([...(await readUsage(processesOf(store))).cpuSecondsByRole.values()]);
+}
+
+async function measureIdleStores(stores: readonly RunningStore[]): Promise<Figures> {
   await pause(1000 * IDLE_SECONDS);
-  const idle = await Promise.all(runs.map((run) => measureIdle(run.processes(), IDLE_SECONDS)));
-  const costs = [idle.map((each) => (100 * each.get('server')!).toFixed(1)), memories()];
-  for (const [row, cell] of CELLS.entries()) {
-    process.stderr.write(`${nameOf(cell)}\n`);
-    for (let turn = 0; turn < TURNS; turn += 1) {
-      const warmUpSeconds = turn === 0 ? timing.warmUpSeconds : 0;
-      for (const [column, run] of runs.entries()) {
-        const result = await runCell({ ...run, warmUpSeconds }, cell, () => undefined);
-        run.totals[row]!.operations += result.operations;
-        run.totals[row]!.cpuSeconds += cpuSecondsOf(result);
-        if (result.errors === 0) continue;
-        process.stderr.write(`store ${column + 1}: ${renderFailures([result])}`);
+  const idle = await Promise.all(
+    stores.map((each) => measureIdle(processesOf(each), IDLE_SECONDS)),
+  );
+  return { values: idle.map((each) => 100 * each.get('server')!) };
+}
+
+/** A shared machine changes its speed within minutes, so the stores take short turns: A B B A. */
+async function measureInTurns(
+  stores: readonly RunningStore[],
+  cell: Cell,
+  seconds: number,
+): Promise<Figures> {
+  const runs = await Promise.all(
+    stores.map(async (store) => {
+      const client = await startLoadClient(store.target, cell);
+      return { store, client, done: 0, seconds: 0, cpuSeconds: 0 };
+    }),
+  );
+  for (let turn = 0; turn <= TURNS; turn += 1) {
+    for (const run of turn % 2 === 0 ? runs.toReversed() : runs) {
+      const cpuSeconds = await cpuSecondsOf(run.store);
+      const result = await run.client.turn(seconds / TURNS);
+      if (result.failed > 0) {
+        process.stderr.write(`store ${runs.indexOf(run) + 1}: ${result.failed} requests failed\n`);
         process.exitCode = 1;
       }
+      const isWarmUp = turn === 0;
+      if (isWarmUp) continue;
+      run.done += result.done;
+      run.seconds += result.seconds;
+      run.cpuSeconds += (await cpuSecondsOf(run.store)) - cpuSeconds;
     }
   }
-  costs.push(memories());
-  await Promise.all(runs.map(({ client }) => client.close()));
-  return runs.map(({ totals }, column) => ({
-    rates: totals.map(({ operations, cpuSeconds }) => operations / cpuSeconds),
-    costs: costs.map((row) => row[column]!),
-  }));
+  for (const { client } of runs) client.close();
+  return {
+    values: runs.map((run) => run.done / run.seconds),
+    perCpuSecond: runs.map((run) => run.done / run.cpuSeconds),
+  };
 }
 
 async function compareOutages(stores: readonly Store[], seconds: number): Promise<string> {

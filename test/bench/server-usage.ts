@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 
 export interface MeasuredProcess {
   readonly role: string;
@@ -36,6 +36,14 @@ export async function readUsage(processes: readonly MeasuredProcess[]): Promise<
       shardBytes += await readShardBytes(admin);
   }
   return { cpuSecondsByRole, residentBytesByRole, shardBytes };
+}
+
+/** A process and all that it has started. */
+export function withChildren(pid: number): number[] {
+  const children = readdirSync(`/proc/${pid}/task`).flatMap(
+    (thread) => readFileSync(`/proc/${pid}/task/${thread}/children`, 'utf8').match(/\d+/g) ?? [],
+  );
+  return [pid, ...children.map(Number).flatMap(withChildren)];
 }
 
 /** The memory of all processes. Pages that several of them share count once (`Pss`). */

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 
 import { soon } from '../chaos/eventually';
 
-const CACHE = join(__dirname, '../../node_modules/.cache/services');
+export const CACHE = join(__dirname, '../../node_modules/.cache/services');
 
 /** Returns the path of a file. If it is missing, a shell command in the cache installs it. */
 export function installed(file: string, command: string): string {
