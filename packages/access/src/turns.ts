@@ -15,6 +15,13 @@ export class Turns {
     this.#left -= 1;
   }
 
+  /** Like `take`, but returns undefined when there is no need to wait. */
+  pass(): Promise<void> | undefined {
+    if (this.#left === 0) return this.take();
+    this.#left -= 1;
+    return undefined;
+  }
+
   async #begin(): Promise<void> {
     await new Promise((resolve) => {
       setImmediate(resolve);

@@ -25,11 +25,13 @@ export { createClusterView } from './view/watched-cluster-view';
 export type { ClosableClusterView } from './view/watched-cluster-view';
 export { PAGE_BYTES, PAGE_CHECKSUM_BYTES } from './storage/storage-client';
 export type {
+  ReadShardOptions,
   ShardAddress,
   ShardAttributes,
   ShardCut,
   ShardListEntry,
   ShardPage,
+  ShardRange,
   ShardSumReader,
   ShardWriter,
   StorageClient,

@@ -2,8 +2,11 @@
  * Receives bytes from a source, with back-pressure: the sink returns a promise when the source must
  * wait. This is cheaper than async iteration, which needs a promise for each chunk. A sink must not
  * keep a reference to a chunk after it has returned or its promise has resolved.
+ *
+ * With `hasMore`, the source has the next chunk ready, and leaves this one unchanged until that is
+ * taken too. So a socket can send both in one call. A sink may ignore it.
  */
-export type ByteSink = (chunk: Uint8Array) => Promise<void> | undefined;
+export type ByteSink = (chunk: Uint8Array, hasMore?: boolean) => Promise<void> | undefined;
 
 /** A request body, or a decoder around one. It can be read once. */
 export interface ByteSource {

@@ -38,6 +38,7 @@ export {
   splitRootKey,
   tryOpenText,
 } from './sealed-text';
+export { Roster } from './limits/roster';
 export { SharedPlaces } from './limits/shared-places';
 export { SharedRoom } from './limits/shared-room';
 export type { Claim } from './limits/shared-room';

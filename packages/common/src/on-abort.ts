@@ -6,35 +6,37 @@ class Waiting {
   };
 }
 
-const waitingFor = new WeakMap<AbortSignal, Waiting>();
+/** A property, because a `WeakMap` that changes with each request keeps V8 rehashing it. */
+const WAITING = Symbol('waiting');
+type Signal = AbortSignal & { [WAITING]?: Waiting | undefined };
 
 /**
  * Runs `listener` once when `signal` aborts, or at once when it has aborted already. Thousands of
  * callbacks may wait for one signal, but Node warns of a leak at more than ten listeners. So they
  * share one listener.
  */
-export function onAbort(signal: AbortSignal | undefined, listener: () => void): void {
+export function onAbort(signal: Signal | undefined, listener: () => void): void {
   if (signal === undefined) return;
   if (signal.aborted) {
     listener();
     return;
   }
-  let waiting = waitingFor.get(signal);
+  let waiting = signal[WAITING];
   if (waiting === undefined) {
     waiting = new Waiting();
-    waitingFor.set(signal, waiting);
+    signal[WAITING] = waiting;
     signal.addEventListener('abort', waiting.notify, { once: true });
   }
   waiting.listeners.add(listener);
 }
 
 /** Undoes {@link onAbort}. */
-export function offAbort(signal: AbortSignal | undefined, listener: () => void): void {
-  const waiting = signal === undefined ? undefined : waitingFor.get(signal);
+export function offAbort(signal: Signal | undefined, listener: () => void): void {
+  const waiting = signal?.[WAITING];
   if (signal === undefined || waiting === undefined) return;
   waiting.listeners.delete(listener);
   if (waiting.listeners.size > 0) return;
   // A signal of `AbortSignal.any` that still has a listener keeps its source signals in memory.
   signal.removeEventListener('abort', waiting.notify);
-  waitingFor.delete(signal);
+  signal[WAITING] = undefined;
 }

@@ -8,6 +8,14 @@ export interface ByteRange {
   readonly to: number;
 }
 
+export interface StoredRange extends ByteRange {
+  /**
+   * Skips the page checksums. Only for a sink that verifies each byte itself, and throws
+   * DECRYPTION_FAILED for a wrong one.
+   */
+  readonly isUnchecked?: boolean | undefined;
+}
+
 export interface WriteOptions {
   /** Exact length of the body. The source must deliver exactly this many bytes. */
   readonly sizeBytes: number;
@@ -61,7 +69,7 @@ export interface DataPath {
    */
   read(
     body: VersionBody,
-    range: ByteRange,
+    range: StoredRange,
     sink: ByteSink,
     signal?: AbortSignal,
     sender?: string,

@@ -1,5 +1,5 @@
 /**
- * The format of an encrypted stream (E-10): chunks of 64 KiB in AES-256-GCM, each followed by its
+ * The format of an encrypted stream (E-10): chunks of 256 KiB in AES-256-GCM, each including its
  * tag. The nonce is the stream's 8 bytes and the index of the chunk (u32, big-endian). The
  * associated data is a final flag (u8), the stream's number (u32) and the name of the object.
  *
@@ -8,18 +8,22 @@
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 import type { Cipher, CipherGCM, DecipherGCM } from 'node:crypto';
 
-import { StoreError } from '@azimuth/common';
+import { firstBytes, StoreError } from '@azimuth/common';
 import type { ByteSink } from '@azimuth/common';
 import { encryptedSize, CHUNK_PLAIN_BYTES, CHUNK_TAG_BYTES } from '@azimuth/records';
 import type { EncryptedStream } from '@azimuth/records';
 
 import { wrongLength } from './body-length';
 import type { RangeReader } from './compressed-blob';
+import type { ByteRange, StoredRange } from './data-path';
 import { freeBuffer } from './free-buffer';
 
 const STORED_CHUNK_BYTES = CHUNK_PLAIN_BYTES + CHUNK_TAG_BYTES;
 /** Verified chunks are passed on together, because each write to a socket has a fixed cost. */
-const BATCH_BYTES = 8 * CHUNK_PLAIN_BYTES;
+const BATCH_BYTES = 2 * CHUNK_PLAIN_BYTES;
+/** A body of a round size ends with a tiny chunk. It joins the batch before it. */
+const TAIL_BYTES_MAX = 16 * 1024;
+const NO_BYTES = new Uint8Array(0);
 
 /** The keys of one version. */
 export interface BodyKey {
@@ -75,85 +79,153 @@ export function encryptingSink(keys: BodyKey, stream: EncryptedStream, sink: Byt
   const framing = new Framing(keys, stream);
   let index = 0;
   let current: OpenChunk<CipherGCM> | null = null;
-  return async (bytes) => {
-    for (let from = 0; from < bytes.length;) {
-      const open = (current ??= framing.open(index, (key, nonce) =>
-        createCipheriv('aes-256-gcm', key, nonce),
-      ));
-      const piece = bytes.subarray(from, from + open.missingBytes);
-      from += piece.length;
-      open.missingBytes -= piece.length;
-      const sealed = open.outer.update(open.inner?.update(piece) ?? piece);
-      await sink(sealed);
-      freeBuffer(sealed);
-      if (open.missingBytes > 0) return;
-      open.outer.final();
-      await sink(open.outer.getAuthTag());
-      current = null;
-      index += 1;
-    }
+  const seal = (bytes: Uint8Array): Buffer => {
+    const open = (current ??= framing.open(index, (key, nonce) =>
+      createCipheriv('aes-256-gcm', key, nonce),
+    ));
+    const piece = firstBytes(bytes, open.missingBytes);
+    open.missingBytes -= piece.length;
+    return open.outer.update(open.inner?.update(piece) ?? piece);
   };
+  // Not `async`: each promise makes the source pause and resume its socket.
+  const push = (bytes: Uint8Array, sent?: Buffer): Promise<void> | undefined => {
+    if (sent !== undefined) freeBuffer(sent);
+    if (current?.missingBytes === 0) {
+      current.outer.final();
+      const tag = current.outer.getAuthTag();
+      [current, index] = [null, index + 1];
+      return sink(tag)?.then(() => push(bytes)) ?? push(bytes);
+    }
+    if (bytes.length === 0) return undefined;
+    const sealed = seal(bytes);
+    const rest = sealed.length === bytes.length ? NO_BYTES : bytes.subarray(sealed.length);
+    return sink(sealed)?.then(() => push(rest, sealed)) ?? push(rest, sealed);
+  };
+  return (bytes) => push(bytes);
 }
 
 /**
  * Returns a reader of the plain bytes, given a reader of the chunks. It reads only the chunks
  * in the range, and pushes no byte before its tag is verified. It rejects with DECRYPTION_FAILED.
+ *
+ * The tags prove more than the page checksums, so it reads without those. After a wrong tag it
+ * reads the rest with them, which finds the damaged shard and uses others.
  */
 export function decryptingReader(
   keys: BodyKey,
   stream: EncryptedStream,
-  read: RangeReader,
+  read: (range: StoredRange, sink: ByteSink) => Promise<void>,
 ): RangeReader {
-  return async ({ from, to }, sink) => {
-    const [first, end] = [Math.floor(from / CHUNK_PLAIN_BYTES), Math.ceil(to / CHUNK_PLAIN_BYTES)];
-    const framing = new Framing(keys, stream);
-    let batchFrom = first * CHUNK_PLAIN_BYTES;
-    const batch = Buffer.allocUnsafe(
-      Math.min(BATCH_BYTES, stream.sizeBytes - batchFrom, (end - first) * CHUNK_PLAIN_BYTES),
-    );
-    const tag = Buffer.alloc(CHUNK_TAG_BYTES);
-    let [index, batchBytes, tagBytes] = [first, 0, 0];
-    let current: OpenChunk<DecipherGCM> | null = null;
-    const stored = {
-      from: first * STORED_CHUNK_BYTES,
-      to: Math.min(end * STORED_CHUNK_BYTES, encryptedSize([stream])),
-    };
-    await read(stored, async (bytes) => {
-      for (let at = 0; at < bytes.length;) {
-        const open = (current ??= framing.open(index, (key, nonce) =>
-          createDecipheriv('aes-256-gcm', key, nonce),
-        ));
-        const piece = bytes.subarray(at, at + (open.missingBytes || CHUNK_TAG_BYTES - tagBytes));
-        at += piece.length;
-        if (open.missingBytes > 0) {
-          const plain = open.outer.update(piece);
-          batchBytes += (open.inner?.update(plain) ?? plain).copy(batch, batchBytes);
-          freeBuffer(plain);
-          open.missingBytes -= piece.length;
-          continue;
-        }
-        tag.set(piece, tagBytes);
-        tagBytes += piece.length;
-        if (tagBytes < CHUNK_TAG_BYTES) return;
-        verify(open.outer, tag, { chunk: index, isForeign: keys.isForeign === true });
-        [current, tagBytes, index] = [null, 0, index + 1];
-        if (batchBytes < batch.length && index < end) continue;
-        await sink(
-          batch.subarray(Math.max(0, from - batchFrom), Math.min(batchBytes, to - batchFrom)),
-        );
-        batchFrom += batchBytes;
-        batchBytes = 0;
-      }
-    });
-    freeBuffer(batch);
-    if (index < end) throw new StoreError('DECRYPTION_FAILED', { missingChunk: index });
+  return async (range, sink) => {
+    const first = new Decryption(keys, stream, range, sink);
+    try {
+      await first.run(read, true);
+    } catch (error) {
+      if (!first.hasWrongTag) throw error;
+      await new Decryption(keys, stream, first.unpushed, sink).run(read, false);
+    }
   };
 }
 
-function verify(decipher: DecipherGCM, tag: Buffer, detail: StoreError['detail']): void {
-  try {
-    decipher.setAuthTag(tag).final();
-  } catch (error) {
-    throw new StoreError('DECRYPTION_FAILED', detail, error);
+/** One pass over the chunks of a range. It passes the buffers of the cipher on without a copy. */
+class Decryption {
+  hasWrongTag = false;
+  readonly #keys: BodyKey;
+  readonly #stream: EncryptedStream;
+  readonly #range: ByteRange;
+  readonly #sink: ByteSink;
+  readonly #framing: Framing;
+  readonly #end: number;
+  readonly #tag = Buffer.allocUnsafe(CHUNK_TAG_BYTES);
+  #tagBytes = 0;
+  #index: number;
+  #current: OpenChunk<DecipherGCM> | null = null;
+  /** The plain bytes that are not pushed yet, and their place in the stream. */
+  #batch: Buffer[] = [];
+  #batchFrom: number;
+
+  constructor(keys: BodyKey, stream: EncryptedStream, range: ByteRange, sink: ByteSink) {
+    this.#keys = keys;
+    this.#stream = stream;
+    this.#range = range;
+    this.#sink = sink;
+    this.#framing = new Framing(keys, stream);
+    this.#index = Math.floor(range.from / CHUNK_PLAIN_BYTES);
+    this.#end = Math.ceil(range.to / CHUNK_PLAIN_BYTES);
+    this.#batchFrom = this.#index * CHUNK_PLAIN_BYTES;
+  }
+
+  get unpushed(): ByteRange {
+    return { from: Math.max(this.#range.from, this.#batchFrom), to: this.#range.to };
+  }
+
+  async run(read: Parameters<typeof decryptingReader>[2], isUnchecked: boolean): Promise<void> {
+    const from = this.#index * STORED_CHUNK_BYTES;
+    const to = Math.min(this.#end * STORED_CHUNK_BYTES, encryptedSize([this.#stream]));
+    await read({ from, to, isUnchecked }, (bytes) => this.#take(bytes, 0));
+    if (this.#index < this.#end)
+      throw new StoreError('DECRYPTION_FAILED', { missingChunk: this.#index });
+  }
+
+  #take(bytes: Uint8Array, start: number): Promise<void> | undefined {
+    for (let at = start; at < bytes.length;) {
+      const open = (this.#current ??= this.#framing.open(this.#index, (key, nonce) =>
+        createDecipheriv('aes-256-gcm', key, nonce),
+      ));
+      const piece = bytes.subarray(
+        at,
+        at + (open.missingBytes || CHUNK_TAG_BYTES - this.#tagBytes),
+      );
+      at += piece.length;
+      if (open.missingBytes > 0) {
+        const plain = open.outer.update(piece);
+        this.#batch.push(open.inner?.update(plain) ?? plain);
+        open.missingBytes -= piece.length;
+        continue;
+      }
+      this.#tag.set(piece, this.#tagBytes);
+      this.#tagBytes += piece.length;
+      if (this.#tagBytes < CHUNK_TAG_BYTES) break;
+      this.#verify(open.outer);
+      if (this.#isBatchFull()) return this.#push().then(() => this.#take(bytes, at));
+    }
+    return undefined;
+  }
+
+  #verify(decipher: DecipherGCM): void {
+    try {
+      decipher.setAuthTag(this.#tag).final();
+    } catch (error) {
+      this.hasWrongTag = true;
+      const detail = { chunk: this.#index, isForeign: this.#keys.isForeign === true };
+      throw new StoreError('DECRYPTION_FAILED', detail, error);
+    }
+    this.#current = null;
+    this.#tagBytes = 0;
+    this.#index += 1;
+  }
+
+  #isBatchFull(): boolean {
+    if (this.#index === this.#end) return true;
+    const verifiedTo = this.#index * CHUNK_PLAIN_BYTES;
+    const isTailNext = this.#range.to - verifiedTo < TAIL_BYTES_MAX;
+    return verifiedTo - this.#batchFrom >= BATCH_BYTES && !isTailNext;
+  }
+
+  async #push(): Promise<void> {
+    const { from, to } = this.#range;
+    const batch = this.#batch;
+    this.#batch = [];
+    const batchTo = Math.min(to, this.#index * CHUNK_PLAIN_BYTES);
+    for (const plain of batch) {
+      const start = this.#batchFrom;
+      this.#batchFrom += plain.length;
+      if (this.#batchFrom <= from || start >= to) continue;
+      const piece = plain.subarray(Math.max(0, from - start), to - start);
+      const wait = this.#sink(piece, this.#batchFrom < batchTo);
+      if (wait !== undefined) await wait;
+    }
+    // Not after an error: a socket may still read from them.
+    for (const plain of batch) freeBuffer(plain);
   }
 }

@@ -1,13 +1,12 @@
 import { PAGE_BYTES } from '@azimuth/clients';
-import { assert, StoreError } from '@azimuth/common';
+import { assert, hasCode, StoreError } from '@azimuth/common';
 import type { ByteSink } from '@azimuth/common';
 import { stripeLayout } from '@azimuth/placement';
 import type { PlacementGroup, StripeLayout } from '@azimuth/placement';
 import type { BlobRef, VersionBody } from '@azimuth/records';
 
 import { decompressingReader } from './compressed-blob';
-import type { RangeReader } from './compressed-blob';
-import type { ByteRange } from './data-path';
+import type { ByteRange, StoredRange } from './data-path';
 import type { DataPathContext } from './data-path-context';
 import { StripeReader } from './stripe-reader';
 import type { ShardWindow } from './stripe-reader';
@@ -20,7 +19,7 @@ const NO_BYTES = new Uint8Array(0);
 interface ReadRequest {
   /** See `ShardWindow`. */
   readonly group?: PlacementGroup;
-  readonly range: ByteRange;
+  readonly range: StoredRange;
   readonly signal: AbortSignal;
   readonly sender: string | undefined;
 }
@@ -36,6 +35,7 @@ export async function readObject(
   sink: ByteSink,
 ): Promise<void> {
   const { range } = request;
+  const { isUnchecked } = range;
   assert(range.from >= 0 && range.from <= range.to, 'invalid range');
   if (body.streams !== undefined) throw new StoreError('DECRYPTION_FAILED', { reason: 'no key' });
   let blobStart = 0;
@@ -43,7 +43,8 @@ export async function readObject(
     const from = Math.max(range.from, blobStart) - blobStart;
     const sizeBytes = blob.plainBytes ?? blob.sizeBytes;
     const to = Math.min(range.to, blobStart + sizeBytes) - blobStart;
-    if (from < to) await readerOf(context, blob, request)({ from, to }, sink);
+    if (from < to)
+      await readPart(context, blob, { ...request, range: { from, to, isUnchecked } }, sink);
     blobStart += sizeBytes;
   }
   const inline = body.inline ?? NO_BYTES;
@@ -52,9 +53,18 @@ export async function readObject(
   if (from < to) await sink(inline.subarray(from, to));
 }
 
-function readerOf(context: DataPathContext, blob: BlobRef, request: ReadRequest): RangeReader {
-  const stored: RangeReader = (range, sink) => readBlob(context, blob, { ...request, range }, sink);
-  return blob.plainBytes === undefined ? stored : decompressingReader(stored, blob.plainBytes);
+function readPart(
+  context: DataPathContext,
+  blob: BlobRef,
+  request: ReadRequest,
+  sink: ByteSink,
+): Promise<void> {
+  if (blob.plainBytes === undefined) return readBlob(context, blob, request, sink);
+  const read = decompressingReader(
+    (range, into) => readBlob(context, blob, { ...request, range }, into),
+    blob.plainBytes,
+  );
+  return read(request.range, sink);
 }
 
 interface OpenWindow {
@@ -99,6 +109,11 @@ export async function readBlob(
       current = next;
       next = null;
     }
+  } catch (error) {
+    // The next read may choose other shards, and then nobody would report the damaged one.
+    if (range.isUnchecked === true && hasCode(error, 'DECRYPTION_FAILED'))
+      await current?.reader.findDamage();
+    throw error;
   } finally {
     current?.reader.release();
     next?.reader.release();
@@ -145,7 +160,7 @@ function shardWindow(
   blob: BlobRef,
   layout: StripeLayout,
   part: Pick<ShardWindow, 'group'> & {
-    readonly range: ByteRange;
+    readonly range: StoredRange;
     readonly firstStripe: number;
     readonly endStripe: number;
   },
@@ -169,5 +184,6 @@ function shardWindow(
     fromBytes: Math.floor(from / PAGE_BYTES) * PAGE_BYTES,
     toBytes: Math.min(layout.shardSizeBytes, Math.ceil(to / PAGE_BYTES) * PAGE_BYTES),
     wanted,
+    isUnchecked: part.range.isUnchecked,
   };
 }

@@ -16,6 +16,8 @@ export interface ShardWindow {
   readonly fromBytes: number;
   readonly toBytes: number;
   readonly wanted: ReadonlySet<number>;
+  /** See `StoredRange`. */
+  readonly isUnchecked?: boolean | undefined;
 }
 
 const ROUNDS_MAX = 3;
@@ -43,7 +45,7 @@ interface ShardRead {
  * Reads one window of a blob into the codec's memory.
  *
  * R1: it succeeds only with every wanted data shard, either read and verified, or computed from k
- *     verified shards.
+ *     verified shards. In an unchecked window the caller verifies them.
  * R2: a failed shard, or one whose node is marked down meanwhile, is replaced at once. A slow shard
  *     is hedged within the budget.
  * R3: memory is freed only when no read can write into it any more.
@@ -58,18 +60,24 @@ export class StripeReader {
   readonly #signal = this.#abort.signal;
   readonly #parent: AbortSignal;
   readonly #sender: string | undefined;
-  readonly #cancel = (): void => this.#abort.abort();
+  readonly #cancel = (): void => {
+    this.#abort.abort(RELEASED);
+    this.#wake?.();
+  };
   /** Arena offset of each shard's bytes. */
   readonly #offsets = new Map<number, number>();
-  readonly #allocations: number[] = [];
-  readonly #done = new Set<number>();
+  /** Each frees a range of the arena, or memory that a node has lent. */
+  readonly #frees: (() => void)[] = [];
+  /** The bytes are at their offset, or in lent memory. */
+  readonly #done = new Map<number, { readonly reader: ShardReader; readonly bytes: Uint8Array }>();
   readonly #reading = new Map<number, ShardRead>();
-  readonly #settling = new Set<Promise<void>>();
+  readonly #settling: Promise<void>[] = [];
   /** Shards whose disk answered that they are missing or corrupt. It is useless to ask again. */
   readonly #damaged = new Set<number>();
   /** Disks whose node refused or cut the last connection. Other failures may be caused by load. */
   readonly #unreached = new Set<DiskId>();
   #candidates: ShardReader[] = [];
+  #isRead = false;
   #isHedged = false;
   #isHedgeDue = false;
   #running: Promise<void> = Promise.resolve();
@@ -108,9 +116,10 @@ export class StripeReader {
       if (round === ROUNDS_MAX) throw this.#tooFew(group);
       await this.#context.clock.sleep(ROUND_PAUSE_MS * round, this.#signal);
     }
-    await this.#giveUpReads();
+    if (this.#reading.size > 0) await this.#giveUpReads();
     this.#throwIfAborted();
     this.#decode();
+    this.#isRead = true;
   }
 
   /**
@@ -139,21 +148,39 @@ export class StripeReader {
   /** Bytes `[from, to)` of a wanted shard. */
   bytes(shardIndex: number, from: number, to: number): Uint8Array {
     const { blob, fromBytes } = this.#window;
-    const [anyCopy] = this.#done;
+    const [anyCopy] = this.#done.keys();
     const source = blob.profile.k === 1 ? required(anyCopy, 'a copy') : shardIndex;
-    const start = required(this.#offsets.get(source), 'shard offset') - fromBytes;
-    return this.#context.codec.memory.subarray(start + from, start + to);
+    const bytes = this.#done.get(source)?.bytes ?? this.#targetOf(source);
+    return bytes.subarray(from - fromBytes, to - fromBytes);
+  }
+
+  #targetOf(shardIndex: number): Uint8Array {
+    const offset = required(this.#offsets.get(shardIndex), 'shard offset');
+    return this.#context.codec.memory.subarray(offset, offset + this.#lengthBytes);
+  }
+
+  /** Reads the same shards again with their checksums, and reports the damaged. Never rejects. */
+  async findDamage(): Promise<void> {
+    const reads = [...this.#done.values()].map(({ reader }) =>
+      this.#readShard(reader, false, this.#signal).catch((error: unknown) => {
+        if (isDamage(error)) this.#noteDamage(reader, error);
+      }),
+    );
+    await Promise.all(reads);
   }
 
   /** Frees the memory when no read writes into it any more. Never throws. */
   release(): void {
     offAbort(this.#parent, this.#cancel);
-    this.#abort.abort(RELEASED);
-    void this.#running
-      .then(() => this.#giveUpReads())
-      .then(() => {
-        for (const offset of this.#allocations.splice(0)) this.#context.readPool.free(offset);
-      });
+    const free = (): void => {
+      for (const each of this.#frees.splice(0)) each();
+    };
+    if (this.#isRead) {
+      free();
+    } else {
+      this.#cancel();
+      void this.#running.then(() => this.#giveUpReads()).then(free);
+    }
   }
 
   async #group(): Promise<PlacementGroup> {
@@ -337,39 +364,45 @@ export class StripeReader {
 
   async #allocate(sizeBytes: number): Promise<number> {
     const offset = await this.#context.readPool.allocate(sizeBytes, this.#signal, this.#sender);
-    this.#allocations.push(offset);
+    this.#frees.push(() => this.#context.readPool.free(offset));
     return offset;
   }
 
   #start(reader: ShardReader): void {
-    const { shardIndex, node, diskId } = reader;
-    const { blob, fromBytes } = this.#window;
-    const { storage, codec, clock } = this.#context;
+    const { shardIndex } = reader;
+    const { clock } = this.#context;
     this.#candidates = this.#candidates.filter((other) => other.shardIndex !== shardIndex);
-    const offset = required(this.#offsets.get(shardIndex), 'shard offset');
-    const target = codec.memory.subarray(offset, offset + this.#lengthBytes);
     const abort = new AbortController();
     if (this.#signal.aborted) abort.abort();
-    const reading = storage.readShard(
-      { node, diskId, blobId: blob.blobId, shardIndex, sender: this.#sender },
-      { offsetBytes: fromBytes, lengthBytes: this.#lengthBytes },
-      { target, signal: abort.signal },
-    );
+    const reading = this.#readShard(reader, this.#window.isUnchecked, abort.signal);
     const settled = reading.then(
-      () => this.#onRead(shardIndex, null),
-      (error: unknown) => this.#onRead(shardIndex, error),
+      (bytes) => this.#onRead(shardIndex, bytes),
+      (error: unknown) => this.#onRead(shardIndex, null, error),
     );
-    this.#settling.add(settled);
-    void settled.then(() => this.#settling.delete(settled));
     this.#reading.set(shardIndex, { reader, abort, startedMs: clock.monotonicMs() });
+    this.#settling.push(settled);
   }
 
-  #onRead(shardIndex: number, error: unknown): void {
+  #readShard(
+    { shardIndex, node, diskId }: ShardReader,
+    isUnchecked: boolean | undefined,
+    signal: AbortSignal,
+  ): Promise<Uint8Array> {
+    const { blob, fromBytes } = this.#window;
+    const onLent = (giveBack: () => void): void => void this.#frees.push(giveBack);
+    return this.#context.storage.readShard(
+      { node, diskId, blobId: blob.blobId, shardIndex, sender: this.#sender },
+      { offsetBytes: fromBytes, lengthBytes: this.#lengthBytes, isUnchecked },
+      { target: this.#targetOf(shardIndex), signal, onLent },
+    );
+  }
+
+  #onRead(shardIndex: number, bytes: Uint8Array | null, error?: unknown): void {
     const read = this.#reading.get(shardIndex);
     if (read === undefined) return;
     this.#reading.delete(shardIndex);
-    if (error === null) this.#recordPace(read);
-    if (error === null) this.#done.add(shardIndex);
+    if (bytes !== null) this.#recordPace(read);
+    if (bytes !== null) this.#done.set(shardIndex, { reader: read.reader, bytes });
     else this.#onFailure(read.reader, error);
     this.#wake?.();
   }
@@ -418,6 +451,10 @@ export class StripeReader {
     const { k, m } = blob.profile;
     const missing = [...wanted].filter((shard) => !this.#done.has(shard));
     if (k === 1 || missing.length === 0) return;
+    for (const [shard, { bytes }] of this.#done) {
+      const target = this.#targetOf(shard);
+      if (bytes.buffer !== target.buffer) target.set(bytes);
+    }
     const blocks = Array.from({ length: k + m }, (_, shard) =>
       this.#done.has(shard) ? required(this.#offsets.get(shard), 'shard offset') : null,
     );
@@ -430,13 +467,7 @@ export class StripeReader {
 
   #nextEvent(): Promise<void> {
     return new Promise((resolve) => {
-      const end = (): void => {
-        this.#wake = null;
-        offAbort(this.#signal, end);
-        resolve();
-      };
-      this.#wake = end;
-      onAbort(this.#signal, end);
+      this.#wake = resolve;
     });
   }
 

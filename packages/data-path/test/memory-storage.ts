@@ -1,4 +1,11 @@
-import type { ShardAddress, ShardAttributes, ShardWriter, StorageClient } from '@azimuth/clients';
+import type {
+  ReadShardOptions,
+  ShardAddress,
+  ShardAttributes,
+  ShardRange,
+  ShardWriter,
+  StorageClient,
+} from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
 import type { Clock, StoreErrorCode } from '@azimuth/common';
 
@@ -12,7 +19,7 @@ export type DiskFault =
   | { readonly kind: 'die-after'; readonly bytes: number }
   /** The shard is durable, but the writer gets no acknowledgement. */
   | { readonly kind: 'lose-ack' }
-  /** A read writes wrong bytes into the target and then fails, as with a wrong checksum. */
+  /** A read writes wrong bytes into the target and then fails, unless it is unchecked. */
   | { readonly kind: 'corrupt' };
 
 const CLIENT_TIMEOUT_MS = 3_000;
@@ -24,6 +31,9 @@ export class MemoryStorage implements StorageClient {
   readonly reads: { readonly key: string; readonly lengthBytes: number }[] = [];
   /** Blocks given to `write` whose promise has not settled. The caller must not change them. */
   readonly lentBlocks = new Set<Uint8Array>();
+  /** Disks that lend their memory to readers, and what they have not got back. */
+  readonly lenders = new Set<string>();
+  readonly loans = new Set<Buffer>();
   readonly #clock: Clock;
 
   constructor(clock: Clock) {
@@ -36,8 +46,8 @@ export class MemoryStorage implements StorageClient {
 
   async readShard(
     address: ShardAddress,
-    range: { readonly offsetBytes: number; readonly lengthBytes: number },
-    options: { readonly target?: Uint8Array; readonly signal?: AbortSignal } = {},
+    range: ShardRange,
+    options: ReadShardOptions = {},
   ): Promise<Uint8Array> {
     const key = keyOf(address);
     const { offsetBytes, lengthBytes } = range;
@@ -50,7 +60,14 @@ export class MemoryStorage implements StorageClient {
     const bytes = shard.bytes.subarray(offsetBytes, offsetBytes + lengthBytes);
     if (this.faults.get(address.diskId)?.kind === 'corrupt') {
       target.fill(0xbd, 0, lengthBytes);
+      if (range.isUnchecked === true) return target;
       throw new StoreError('SHARD_CORRUPT');
+    }
+    if (options.onLent !== undefined && this.lenders.has(address.diskId)) {
+      const loan = Buffer.from(bytes);
+      this.loans.add(loan);
+      options.onLent(() => this.loans.delete(loan.fill(0xbd)));
+      return loan;
     }
     target.set(bytes);
     return target.subarray(0, lengthBytes);

@@ -28,11 +28,11 @@ export const storageConfigSchema = z.object({
   diskCapacityBytes: bytes.nullable().default(null),
   /** Shared segments are sealed at this size. */
   segmentBytesMax: bytes.min(MIB).default(128 * MIB),
-  /** Larger shards get their own segment. */
+  /** Larger shards get their own segment. The default leaves room for the tags of 1 MiB. */
   ownSegmentAboveBytes: bytes
     .min(4096)
     .max(64 * MIB)
-    .default(MIB),
+    .default(MIB + 4096),
   /** Memory limit for all concurrent shard requests together. */
   inFlightBytesMax: bytes.min(16 * MIB).default(256 * MIB),
   /** How long a node that stops waits for the shards that it is receiving. */

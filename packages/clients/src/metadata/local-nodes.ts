@@ -1,4 +1,4 @@
-import { hasCode, StoreError } from '@azimuth/common';
+import { hasCode, Roster, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { Greeting } from '@azimuth/records';
 import type { Address, PeerIdentity, Role, SessionClient, SessionHandler } from '@azimuth/rpc';
@@ -53,7 +53,7 @@ export function localFirstSession(
   { nodes, caller }: LocalAccess,
   clock: Clock,
 ): MetadataSession {
-  const pending = new Set<(error: Error) => void>();
+  const pending = new Roster<(error: Error) => void>();
   let isClosed = false;
   const stopListening = nodes.silentPeers.listen((peer, isSilent) => {
     if (isSilent && peer === nodeId) remote.abandonCalls();
@@ -68,17 +68,17 @@ export function localFirstSession(
       return new Promise((resolve, reject) => {
         const fail = (error: Error): void => {
           cancelTimer();
-          pending.delete(fail);
+          leave();
           reject(error);
         };
         const cancelTimer = clock.schedule(timeoutMs, () =>
           fail(new StoreError('TIMEOUT', { timeoutMs, sent: true })),
         );
-        pending.add(fail);
+        const leave = pending.add(fail);
         handle(body, caller).then(
           (answer) => {
             cancelTimer();
-            pending.delete(fail);
+            leave();
             resolve(answer);
           },
           (error: unknown) =>
@@ -90,7 +90,7 @@ export function localFirstSession(
       isClosed = true;
       stopListening();
       remote.close();
-      for (const fail of pending) fail(new StoreError('CANCELLED', { sent: true }));
+      for (const fail of pending.items()) fail(new StoreError('CANCELLED', { sent: true }));
     },
   };
 }

@@ -27,6 +27,7 @@ export interface ExchangeEnd {
  */
 export class BodyReceiver implements ResponseReceiver {
   readonly #end: ExchangeEnd;
+  readonly #isUnchecked: boolean;
   #shard: Uint8Array;
   #checksums: PageChecksums | null = null;
   /** The bytes after those of the shard: the checksum table, or the whole document. */
@@ -34,7 +35,8 @@ export class BodyReceiver implements ResponseReceiver {
   #received = 0;
   #error: StoreError | null = null;
 
-  constructor(end: ExchangeEnd, shard: Uint8Array = NO_BYTES) {
+  constructor(end: ExchangeEnd, shard: Uint8Array = NO_BYTES, isUnchecked = false) {
+    this.#isUnchecked = isUnchecked;
     this.#end = end;
     this.#shard = shard;
   }
@@ -44,9 +46,10 @@ export class BodyReceiver implements ResponseReceiver {
     const { contentLength } = head;
     const shardBytes = this.#shard.length;
     if (shardBytes > 0) {
-      if (contentLength !== shardBytes + checksumTableBytes(shardBytes))
+      const tableBytes = this.#isUnchecked ? 0 : checksumTableBytes(shardBytes);
+      if (contentLength !== shardBytes + tableBytes)
         throw new StoreError('SHARD_SIZE_MISMATCH', { contentLength });
-      this.#checksums = new PageChecksums(shardBytes);
+      if (!this.#isUnchecked) this.#checksums = new PageChecksums(shardBytes);
     } else if (contentLength > DOCUMENT_BYTES_MAX) {
       throw unavailable('the response is too long');
     }

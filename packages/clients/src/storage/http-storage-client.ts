@@ -26,6 +26,7 @@ import type {
   ShardAddress,
   ShardAttributes,
   ShardPage,
+  ShardRange,
   ShardSumReader,
   ShardWriter,
   StorageClient,
@@ -66,6 +67,7 @@ type Destination = Pick<ShardAddress, 'node' | 'diskId'>;
 interface ExchangeRequest extends SignedRequest, Destination {
   /** The memory for the bytes of a shard. Without it, the answer is a document. */
   readonly shard?: Uint8Array;
+  readonly isUnchecked?: boolean | undefined;
   /** The time that the node may take in addition to the time-out for progress. */
   readonly workMs?: number;
   readonly signal?: AbortSignal | undefined;
@@ -126,13 +128,15 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
 
   async readShard(
     address: ShardAddress,
-    range: { readonly offsetBytes: number; readonly lengthBytes: number },
+    range: ShardRange,
     options: ReadShardOptions = {},
   ): Promise<Uint8Array> {
     const local = this.#localShards(address.node);
     if (local !== undefined) return local.readShard(address, range, options);
     const { offsetBytes, lengthBytes } = range;
-    const target = `${shardPath(address)}?offset=${offsetBytes}&length=${lengthBytes}${senderOf(address)}`;
+    const target =
+      `${shardPath(address)}?offset=${offsetBytes}&length=${lengthBytes}${senderOf(address)}` +
+      (range.isUnchecked === true ? '&unchecked' : '');
     return this.#readRange(address, { target, ...range }, options);
   }
 
@@ -155,17 +159,26 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
 
   async #readRange(
     { node, diskId }: Destination,
-    range: { readonly target: string; readonly offsetBytes: number; readonly lengthBytes: number },
+    range: ShardRange & { readonly target: string },
     options: ReadShardOptions,
   ): Promise<Uint8Array> {
-    const { target, offsetBytes, lengthBytes } = range;
+    const { target, offsetBytes, lengthBytes, isUnchecked } = range;
     const { signal } = options;
     assert(offsetBytes % PAGE_BYTES === 0, 'shard range does not start at a page');
     assert(lengthBytes > 0, 'empty shard range');
     const memory = options.target ?? Buffer.allocUnsafe(lengthBytes);
     assert(memory.length >= lengthBytes, 'target shorter than the shard range');
     const shard = memory.subarray(0, lengthBytes);
-    await this.#exchange({ node, diskId, method: 'GET', target, contentLength: 0, shard, signal });
+    await this.#exchange({
+      node,
+      diskId,
+      method: 'GET',
+      target,
+      contentLength: 0,
+      shard,
+      isUnchecked,
+      signal,
+    });
     return shard;
   }
 
@@ -248,7 +261,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
         onProgress,
       };
       onProgress();
-      connection.begin(new BodyReceiver(end, request.shard));
+      connection.begin(new BodyReceiver(end, request.shard, request.isUnchecked));
       connection.send([head], () => undefined);
       onAbort(request.signal, cancel);
     });

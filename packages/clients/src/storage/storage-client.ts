@@ -17,7 +17,8 @@ import type { ShardSumRequest } from './shard-sum';
  *   GET    /shards/<diskId>?pg=&after=&limit=                             → JSON list by group
  *   GET    /sums/<blobId>?…                                               → see `shard-sum.ts`
  *
- * All requests of a connection are for one disk, or all are for sums. With TLS, the id of the disk
+ * PUT and GET of a shard may add `&sender=`: see {@link ShardAddress.sender}. GET may add
+ * `&unchecked`: see {@link ShardRange.isUnchecked}. The answer then has no checksums.
  * is the server name.
  *
  * PUT and GET of a shard may add `&sender=`: see {@link ShardAddress.sender}.
@@ -95,7 +96,20 @@ export interface ShardPage {
   readonly isTruncated: boolean;
 }
 
+export interface ShardRange {
+  /** Must be a multiple of the page size. */
+  readonly offsetBytes: number;
+  readonly lengthBytes: number;
+  /** Nobody verifies the bytes. Only for a caller that does so itself, from end to end. */
+  readonly isUnchecked?: boolean | undefined;
+}
+
 export interface ReadShardOptions {
+  /**
+   * Lets a node in this process return its own memory, and leave `target` as it is. It then calls
+   * this, and the caller must call `giveBack` once, also when the read fails afterwards.
+   */
+  readonly onLent?: ((giveBack: () => void) => void) | undefined;
   readonly target?: Uint8Array | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -129,7 +143,7 @@ export interface StorageClient {
    */
   readShard(
     address: ShardAddress,
-    range: { readonly offsetBytes: number; readonly lengthBytes: number },
+    range: ShardRange,
     options?: ReadShardOptions,
   ): Promise<Uint8Array>;
 

@@ -13,7 +13,7 @@ import type { RequestLog } from '@azimuth/admin';
 import { notificationOf } from '@azimuth/bucket-rules';
 import { CUT_OFF_AGE_MS } from '@azimuth/clients';
 import type { LeaderWatch } from '@azimuth/clients';
-import { hasCode, isBug, noQuorum, StoreError } from '@azimuth/common';
+import { hasCode, isBug, noQuorum, Roster, StoreError } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 import { isQueryRequest } from '@azimuth/identity';
 import type { QueryApi } from '@azimuth/identity';
@@ -134,7 +134,7 @@ interface Exchange {
 export class Pipeline {
   readonly #options: PipelineOptions;
   readonly #baseHeaders: Readonly<Record<string, string>>;
-  readonly #inFlight = new Set<Exchange>();
+  readonly #inFlight = new Roster<Exchange>();
   readonly #aborts = new WeakMap<object, AbortController>();
   readonly #places: RequestPlaces;
   readonly #ignoredHeaders: IgnoredHeaders;
@@ -168,7 +168,7 @@ export class Pipeline {
 
   /** Aborts every request in flight and tells the clients to try another gateway. */
   abortAll(): void {
-    for (const exchange of this.#inFlight) {
+    for (const exchange of this.#inFlight.items()) {
       exchange.abort.abort(new StoreError('UNAVAILABLE', { reason: 'this gateway is stopping' }));
     }
   }
@@ -182,7 +182,7 @@ export class Pipeline {
   endStuckRequests(): void {
     if (!this.isCutOff) return;
     const nowMs = this.#options.clock.monotonicMs();
-    for (const exchange of this.#inFlight) {
+    for (const exchange of this.#inFlight.items()) {
       const { request, response, abort, body, notes } = exchange;
       // Operators need an answer most of all now, and their calls have deadlines of their own.
       if (notes.service === 'admin') continue;
@@ -239,7 +239,7 @@ export class Pipeline {
     response.on('close', () => {
       if (!response.writableFinished) abort.abort(clientGone());
     });
-    this.#inFlight.add(exchange);
+    const leave = this.#inFlight.add(exchange);
     metrics.inFlight.set(this.#inFlight.size);
     let sentBytes = 0;
     try {
@@ -251,7 +251,7 @@ export class Pipeline {
       this.#logFailure(exchange, toS3Error(error));
     } finally {
       // Reading the rest of a refused body may take long, so the request no longer counts.
-      this.#inFlight.delete(exchange);
+      leave();
       exchange.place.leave();
       metrics.inFlight.set(this.#inFlight.size);
       this.#record(exchange, startedMs, sentBytes);

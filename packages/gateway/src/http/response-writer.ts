@@ -93,9 +93,9 @@ export async function writeResponse(
   } else {
     const sink = socketSink(target, () => writeHead(target, status, headers), options);
     let pushedBytes = 0;
-    await body.write((chunk) => {
+    await body.write((chunk, hasMore) => {
       pushedBytes += chunk.length;
-      return sink(chunk);
+      return sink(chunk, hasMore);
     });
     assert(pushedBytes === body.sizeBytes, 'the operation pushed another length than it announced');
   }
@@ -137,10 +137,15 @@ function socketSink(
   { clock, slowReaders, sender }: ResponseOptions,
 ): ByteSink {
   let isStarted = false;
-  return (chunk) => {
+  return (chunk, hasMore) => {
     if (!isStarted) {
       isStarted = true;
       start();
+    }
+    if (hasMore === true && !target.destroyed && !target.writableEnded) {
+      // Node joins the writes of one tick, and the wait for the last chunk covers this one.
+      target.write(chunk);
+      return undefined;
     }
     return new Promise<void>((resolve, reject) => {
       if (target.destroyed || target.writableEnded) {

@@ -36,9 +36,12 @@ export interface EncryptedStream {
 /** A form writes two streams, and every other request one. */
 export const REQUEST_STREAMS_MAX = 2;
 
-/** A stream consists of chunks of this many bytes, each followed by its tag. */
-export const CHUNK_PLAIN_BYTES = 64 * 1024;
 export const CHUNK_TAG_BYTES = 16;
+/**
+ * A stream consists of chunks of this many bytes, each followed by its tag. With its tag, a chunk
+ * fills one block of the erasure code, so a small range needs one disk (docs/decisions/0034).
+ */
+export const CHUNK_PLAIN_BYTES = 256 * 1024 - CHUNK_TAG_BYTES;
 
 /** The number of bytes that these streams take on the disks, before the erasure code. */
 export function encryptedSize(streams: readonly Pick<EncryptedStream, 'sizeBytes'>[]): number {

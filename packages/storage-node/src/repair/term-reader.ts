@@ -1,9 +1,14 @@
-import type { ShardSumReader, ShardSumTerm, StorageClient, SumNode } from '@azimuth/clients';
+import type {
+  ShardRange,
+  ShardSumReader,
+  ShardSumTerm,
+  StorageClient,
+  SumNode,
+} from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
 
 import type { SegmentStore } from '../store/segment-store';
-import type { ShardRange } from '../store/shard-store';
 
 /** Bytes that this node received for a rebuild. */
 export interface RepairTraffic {

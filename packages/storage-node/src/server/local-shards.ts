@@ -1,5 +1,11 @@
 import { checksumTableBytes, PageChecksums } from '@azimuth/clients';
-import type { LocalShards, ShardAddress, ShardCut, ShardWriter } from '@azimuth/clients';
+import type {
+  LocalShards,
+  ReadShardOptions,
+  ShardAddress,
+  ShardCut,
+  ShardWriter,
+} from '@azimuth/clients';
 import {
   assert,
   AssertionError,
@@ -11,12 +17,15 @@ import {
 import type { Clock } from '@azimuth/common';
 
 import type { ShardId } from '../segment/shard-id';
-import type { BodySink } from '../store/shard-store';
+import type { BodySink, ShardReader } from '../store/shard-store';
 import type { AnswerFields, Exchange } from './request-connection';
 import type { ShardRequest } from './shard-request';
 
 /** As on the network, a disk has failed when a transfer makes no progress for this long. */
 const PROGRESS_TIMEOUT_MS = 5_000;
+
+/** Slow clients hold what is lent to them. Beyond this many buffers of a node, reads are copied. */
+export const LOANS_MAX = 32;
 
 /** Serves one request through `exchange`. @throws StoreError */
 type Serve = (request: ShardRequest, exchange: Exchange) => Promise<void>;
@@ -24,8 +33,11 @@ type Serve = (request: ShardRequest, exchange: Exchange) => Promise<void>;
 /**
  * Transfers shards for callers in this process. The bytes are copied once between the memory of the
  * caller and the buffers of the disk. So a disk that hangs never holds the memory of a request.
+ * A finished read may lend its buffer instead.
+ *
+ * @param loans shared by all callers of the node
  */
-export function localShards(serve: Serve, clock: Clock): LocalShards {
+export function localShards(serve: Serve, clock: Clock, loans = { count: 0 }): LocalShards {
   return {
     openShard: (address, attributes, signal) =>
       new LocalUpload(new Transfer(clock, signal), attributes.shardSizeBytes, {
@@ -37,15 +49,15 @@ export function localShards(serve: Serve, clock: Clock): LocalShards {
         },
       }),
 
-    async readShard(address, range, { target, signal } = {}) {
+    async readShard(address, range, { target, signal, onLent } = {}) {
       const { lengthBytes } = range;
       const transfer = new Transfer(clock, signal);
       const bytes = (target ?? Buffer.allocUnsafe(lengthBytes)).subarray(0, lengthBytes);
-      const download = new LocalDownload(transfer, bytes);
+      const download = new LocalDownload(transfer, bytes, loans, onLent);
       await transfer.wait(serve({ kind: 'get', ...placeOf(address), ...range }, download));
       transfer.end();
       if (download.sentBytes !== lengthBytes) throw new StoreError('SHARD_SIZE_MISMATCH');
-      return bytes;
+      return download.bytes;
     },
   };
 }
@@ -142,17 +154,40 @@ class LocalExchange implements Exchange {
 
 class LocalDownload extends LocalExchange {
   sentBytes = 0;
-  readonly #target: Uint8Array;
+  bytes: Uint8Array;
+  readonly #loans: { count: number };
+  readonly #onLent: ReadShardOptions['onLent'];
 
-  constructor(transfer: Transfer, target: Uint8Array) {
+  constructor(
+    transfer: Transfer,
+    target: Uint8Array,
+    loans: { count: number },
+    onLent: ReadShardOptions['onLent'],
+  ) {
     super(transfer);
-    this.#target = target;
+    this.bytes = target;
+    this.#loans = loans;
+    this.#onLent = onLent;
   }
 
-  /** Ignores the checksum table behind the last piece: the store has just verified the pages. */
+  borrow(bytes: Uint8Array, reader: Pick<ShardReader, 'lend'>): boolean {
+    const loans = this.#loans;
+    if (this.#onLent === undefined || this.isCut || loans.count === LOANS_MAX) return false;
+    const giveBack = reader.lend();
+    loans.count += 1;
+    this.#onLent(() => {
+      loans.count -= 1;
+      giveBack();
+    });
+    this.bytes = bytes;
+    this.sentBytes = bytes.length;
+    return true;
+  }
+
+  /** Ignores the checksum table behind the last piece: the pages never left this process. */
   override send([piece]: readonly Uint8Array[]): Promise<void> {
     if (piece !== undefined && !this.isCut) {
-      this.#target.set(piece, this.sentBytes);
+      this.bytes.set(piece, this.sentBytes);
       this.sentBytes += piece.length;
     }
     return Promise.resolve();

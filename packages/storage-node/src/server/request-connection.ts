@@ -5,7 +5,7 @@ import type { InPlaceReader } from '@azimuth/clients';
 import { assert, firstBytes, invalidArgument, StoreError } from '@azimuth/common';
 import type { PeerIdentity } from '@azimuth/rpc';
 
-import type { BodySink } from '../store/shard-store';
+import type { BodySink, ShardReader } from '../store/shard-store';
 import type {
   AnswerState,
   BodyState,
@@ -79,6 +79,8 @@ export interface Exchange extends Pick<
   ShardExchange,
   'isCut' | 'receive' | 'answer' | 'begin' | 'send' | 'destroy'
 > {
+  /** Offers a whole answer without a copy. Returns false when it must be sent. */
+  borrow?(bytes: Uint8Array, reader: Pick<ShardReader, 'lend'>): boolean;
   readonly head: Pick<RequestHead, 'contentLength'>;
 }
 

@@ -13,6 +13,7 @@ export async function sendShard(exchange: Exchange, reader: ShardReader): Promis
     const isFirst = sentBytes === 0;
     sentBytes += piece.byteLength;
     const isLast = sentBytes >= reader.lengthBytes;
+    if (isFirst && isLast && exchange.borrow?.(piece, reader) === true) return sentBytes;
     const pieces = isLast ? [piece, reader.table] : [piece];
     // Wait for the write: the socket reads from this buffer, and `reader.next` overwrites it.
     if (isFirst) await exchange.begin(200, headOf(reader), pieces, isLast);

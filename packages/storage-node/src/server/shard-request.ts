@@ -22,6 +22,7 @@ export type ShardRequest =
       readonly offsetBytes: number;
       /** Null means up to the end of the shard. */
       readonly lengthBytes: number | null;
+      readonly isUnchecked?: boolean | undefined;
       readonly sender?: string | undefined;
     }
   | { readonly kind: 'cut'; readonly diskId: string; readonly id: ShardId; readonly cut: ShardCut }
@@ -73,7 +74,14 @@ function parseOfShard(
     case 'POST':
       return { kind: 'cut', diskId, id, cut: parseCut(query) };
     case 'GET':
-      return { kind: 'get', diskId, id, sender, ...parseRange(query) };
+      return {
+        kind: 'get',
+        diskId,
+        id,
+        sender,
+        isUnchecked: query.has('unchecked'),
+        ...parseRange(query),
+      };
     case 'HEAD':
       return { kind: 'head', diskId, id };
     case 'DELETE':

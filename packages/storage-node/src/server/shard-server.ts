@@ -84,11 +84,16 @@ export async function startShardServer(options: ShardServerOptions): Promise<Sha
   if (options.mode === 'insecure-plain') {
     options.logger.warn({}, 'shard requests are not authenticated: for loopback benchmarks only');
   }
+  const loans = { count: 0 };
   return {
     port: listener.port,
     uploads: handler.uploads,
     local: (caller) =>
-      localShards((request, exchange) => handler.serve(caller, request, exchange), options.clock),
+      localShards(
+        (request, exchange) => handler.serve(caller, request, exchange),
+        options.clock,
+        loans,
+      ),
     close: () => listener.close(),
   };
 }
@@ -278,12 +283,12 @@ class ShardRequestHandler {
 
   async #get(
     store: SegmentStore,
-    { id, offsetBytes, lengthBytes, sender }: Extract<ShardRequest, { kind: 'get' }>,
+    { id, offsetBytes, lengthBytes, isUnchecked, sender }: Extract<ShardRequest, { kind: 'get' }>,
     exchange: Exchange,
   ): Promise<Outcome> {
     const release = this.#hold(store, sender, READ_PIECE_BYTES);
     try {
-      const range = { offsetBytes, lengthBytes: lengthBytes ?? SHARD_SIZE_BYTES_MAX };
+      const range = { offsetBytes, lengthBytes: lengthBytes ?? SHARD_SIZE_BYTES_MAX, isUnchecked };
       const reader = await store.openRead(id, range);
       try {
         return { receivedBytes: 0, sentBytes: await sendShard(exchange, reader) };

@@ -1,4 +1,4 @@
-import type { ShardAttributes } from '@azimuth/clients';
+import type { ShardAttributes, ShardRange } from '@azimuth/clients';
 import { PAGE_BYTES, PAGE_CHECKSUM_BYTES, pageChecksum } from '@azimuth/clients';
 import { required, StoreError } from '@azimuth/common';
 
@@ -9,10 +9,11 @@ import { findBadPage, pageCount } from '../segment/page-checksums';
 import { decodeRecordHeader, RECORD_HEADER_BYTES } from '../segment/segment-format';
 import type { RecordHead } from '../segment/segment-format';
 import type { BufferPool } from './buffer-pool';
-import type { ShardRange, ShardReader } from './shard-store';
+import type { ShardReader } from './shard-store';
 
-/** Size of one read, and of one returned piece. */
-export const READ_PIECE_BYTES = 1024 * 1024;
+/** Size of one read, and of one returned piece. An object of 1 MiB fits with its tags. */
+export const READ_PIECE_BYTES = 1024 * 1024 + PAGE_BYTES;
+const NO_TABLE = Buffer.alloc(0);
 
 export interface ReaderSource {
   readonly file: DiskFile;
@@ -26,7 +27,7 @@ export interface ReaderSource {
 
 /**
  * Reads a range of a shard in pieces, into a pooled buffer. Verifies every page against the stored
- * checksum table.
+ * checksum table, unless the range is unchecked.
  */
 export class SegmentShardReader implements ShardReader {
   readonly lengthBytes: number;
@@ -63,10 +64,12 @@ export class SegmentShardReader implements ShardReader {
     const { location } = source;
     const { shardSizeBytes } = location.attributes;
     const end = Math.min(range.offsetBytes + range.lengthBytes, shardSizeBytes);
+    const exact = { offsetBytes: range.offsetBytes, lengthBytes: end - range.offsetBytes };
+    if (range.isUnchecked === true)
+      return new SegmentShardReader(source, exact, { endBytes: end, table: NO_TABLE });
     const firstPage = range.offsetBytes / PAGE_BYTES;
     const endPage = pageCount(end);
     const table = Buffer.alloc((endPage - firstPage) * PAGE_CHECKSUM_BYTES);
-    const exact = { offsetBytes: range.offsetBytes, lengthBytes: end - range.offsetBytes };
     const endBytes = Math.min(endPage * PAGE_BYTES, shardSizeBytes);
     const reader = new SegmentShardReader(source, exact, { endBytes, table });
     try {
@@ -114,11 +117,18 @@ export class SegmentShardReader implements ShardReader {
     const fileOffset = this.#source.location.offsetBytes + RECORD_HEADER_BYTES + from;
     if (this.#readAhead === null) await readOrCorrupt(this.#source, piece, fileOffset);
     const tableFrom = ((from - this.#offsetBytes) / PAGE_BYTES) * PAGE_CHECKSUM_BYTES;
-    if (findBadPage(piece, this.table.subarray(tableFrom)) >= 0) {
+    if (this.table !== NO_TABLE && findBadPage(piece, this.table.subarray(tableFrom)) >= 0) {
       throw corrupt(this.#source, 'shard bytes');
     }
     this.#positionBytes = from + lengthBytes;
     return this.#cutToRange(piece, from);
+  }
+
+  lend(): () => void {
+    const buffer = required(this.#buffer, 'buffer');
+    const { pool } = this.#source;
+    this.#buffer = null;
+    return () => pool.give(buffer);
   }
 
   close(): void {

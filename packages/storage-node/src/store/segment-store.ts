@@ -1,4 +1,4 @@
-import type { ShardAttributes, ShardListEntry, ShardPage } from '@azimuth/clients';
+import type { ShardAttributes, ShardListEntry, ShardPage, ShardRange } from '@azimuth/clients';
 import { hasCode, StoreError, Tally } from '@azimuth/common';
 import type { Clock, Logger, Random } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
@@ -42,13 +42,7 @@ import { KeyedMutex } from './keyed-mutex';
 import { memoryTarget } from './memory-target';
 import { recoverStore } from './recover-store';
 import { isSameAttributes, READ_PIECE_BYTES, SegmentShardReader } from './segment-shard-reader';
-import type {
-  ShardRange,
-  ShardReader,
-  ShardStoreStatistics,
-  ShardUpload,
-  ShardVerdict,
-} from './shard-store';
+import type { ShardReader, ShardStoreStatistics, ShardUpload, ShardVerdict } from './shard-store';
 import { NO_ATTRIBUTES, requireValid, requireValidRange } from './shard-validity';
 import type { StoreObserver } from './store-observer';
 import { WireShardUpload } from './wire-shard';
@@ -194,7 +188,11 @@ export class SegmentStore implements ScrubSource {
     }
   }
 
-  /** @throws StoreError SHARD_NOT_FOUND · SHARD_CORRUPT · INVALID_ARGUMENT (offset in a page). */
+  /**
+   * A range past the end of the shard is shortened.
+   *
+   * @throws StoreError SHARD_NOT_FOUND · SHARD_CORRUPT · INVALID_ARGUMENT (offset in a page).
+   */
   async openRead(id: ShardId, range: ShardRange): Promise<ShardReader> {
     // Compaction may move the shard between the lookup and the open. Then look it up again.
     for (let attempt = 0; attempt < 3; attempt += 1) {

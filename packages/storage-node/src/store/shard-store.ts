@@ -1,13 +1,6 @@
 import type { ShardAttributes } from '@azimuth/clients';
 import type { DiskState } from '@azimuth/placement';
 
-export interface ShardRange {
-  /** Must be a multiple of the page size. */
-  readonly offsetBytes: number;
-  /** A range past the end of the shard is shortened. */
-  readonly lengthBytes: number;
-}
-
 /** The receiver of a request body. */
 export interface BodySink {
   /** The memory for the next bytes, valid until the next call. Empty only after the last byte. */
@@ -49,7 +42,7 @@ export interface ShardReader {
   readonly attributes: ShardAttributes;
   /** Total number of bytes that `next` returns. */
   readonly lengthBytes: number;
-  /** Checksums of the returned pages. The last page may be short. */
+  /** Checksums of the returned pages. The last page may be short. Empty if unchecked. */
   readonly table: Buffer;
   /**
    * Returns the next verified bytes, or null at the end. They are valid until the next call or
@@ -58,6 +51,8 @@ export interface ShardReader {
    * @throws StoreError SHARD_CORRUPT.
    */
   next(): Promise<Uint8Array | null>;
+  /** Ends the read, but keeps the last bytes valid until the returned function is called. */
+  lend(): () => void;
   close(): void;
 }
 

@@ -1,11 +1,10 @@
 import { PAGE_BYTES } from '@azimuth/clients';
-import type { ShardAttributes } from '@azimuth/clients';
+import type { ShardAttributes, ShardRange } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
 import { isBlobId } from '@azimuth/records';
 
 import { SHARD_SIZE_BYTES_MAX } from '../segment/segment-format';
 import type { ShardId } from '../segment/shard-id';
-import type { ShardRange } from './shard-store';
 
 /** Attributes in a tombstone of a shard whose attributes are unknown. */
 export const NO_ATTRIBUTES: ShardAttributes = {
@@ -38,8 +37,13 @@ export function requireValidRange(range: ShardRange, shardSizeBytes: number): vo
     range.offsetBytes % PAGE_BYTES === 0 &&
     isCount(range.offsetBytes, 0, shardSizeBytes - 1) &&
     isCount(range.lengthBytes, 1, SHARD_SIZE_BYTES_MAX);
-  if (!isValid)
-    throw new StoreError('INVALID_ARGUMENT', { ...range, reason: 'the range is not valid' });
+  if (isValid) return;
+  const { offsetBytes, lengthBytes } = range;
+  throw new StoreError('INVALID_ARGUMENT', {
+    offsetBytes,
+    lengthBytes,
+    reason: 'the range is not valid',
+  });
 }
 
 function isCount(value: number, min: number, max: number): boolean {

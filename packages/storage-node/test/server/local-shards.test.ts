@@ -1,7 +1,7 @@
 import type { ShardAddress, ShardAttributes } from '@azimuth/clients';
 import { StoreError, systemClock } from '@azimuth/common';
 
-import { localShards } from '../../src/server/local-shards';
+import { LOANS_MAX, localShards } from '../../src/server/local-shards';
 import type { Exchange } from '../../src/server/request-connection';
 
 const ADDRESS = { diskId: 'd', blobId: 'b', shardIndex: 0 } as ShardAddress;
@@ -20,6 +20,26 @@ it('ends a read at once when its disk hangs, and never touches its memory afterw
   await expect(reading).rejects.toMatchObject({ code: 'CANCELLED' });
   await hanging.send([Buffer.from('late')], true);
   expect(target).toEqual(Buffer.alloc(4));
+});
+
+it('lends a limited number of buffers to readers that keep them, and copies for the others', async () => {
+  const own = Buffer.from('data');
+  const shards = localShards(async (_, exchange) => {
+    if (!exchange.borrow!(own, { lend: () => () => undefined })) await exchange.send([own], true);
+  }, systemClock);
+  const loans: (() => void)[] = [];
+  const read = (): Promise<Uint8Array> =>
+    shards.readShard(
+      ADDRESS,
+      { offsetBytes: 0, lengthBytes: 4 },
+      { onLent: (end) => loans.push(end) },
+    );
+  for (let count = 0; count < LOANS_MAX; count += 1) expect(await read()).toBe(own);
+  const copy = await read();
+  expect(copy).not.toBe(own);
+  expect(copy).toEqual(own);
+  loans[0]!();
+  expect(await read()).toBe(own);
 });
 
 it('does not acknowledge a shard whose sync fails', async () => {

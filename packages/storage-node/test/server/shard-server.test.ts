@@ -223,6 +223,8 @@ describe('shard server and storage client', () => {
     const lengthBytes = shard.bytes.byteLength;
     const read = await client.readShard(addressOf(shard), { offsetBytes: 0, lengthBytes });
     expect(Buffer.from(read).equals(shard.bytes)).toBe(true);
+    const unchecked = { offsetBytes: 0, lengthBytes, isUnchecked: true };
+    expect(shard.bytes.equals(await client.readShard(addressOf(shard), unchecked))).toBe(true);
     if (lengthBytes > 65_536 + 100) {
       const range = { offsetBytes: 65_536, lengthBytes: 100 };
       const part = await client.readShard(addressOf(shard), range);
@@ -253,6 +255,8 @@ describe('shard server and storage client', () => {
     await put(shard);
     machine.disk.flip('segments/shared-000000000001.segment', 64 + 128 + 9);
     const range = { offsetBytes: 0, lengthBytes: 5_008 };
+    const unchecked = await client.readShard(addressOf(shard), { ...range, isUnchecked: true });
+    expect(unchecked.filter((byte, at) => byte !== shard.bytes[at])).toHaveLength(1);
     expect(await codeOf(client.readShard(addressOf(shard), range))).toBe('SHARD_CORRUPT');
     expect(store.statistics().corruptShards).toBe(1);
     await put(shard);

@@ -20,8 +20,12 @@ const HEAD_BUFFER_BYTES = 64 * 1024;
  * answer is sent.
  */
 const BODY_BUFFER_BYTES = 64 * 1024;
-/** How many body buffers we keep for later uploads. */
-const IDLE_BUFFERS_MAX = 64;
+/**
+ * Each read has a fixed cost, and cuts a signed chunk in two. So the first uploads get larger
+ * buffers, which we keep for later ones.
+ */
+const LARGE_BUFFER_BYTES = 256 * 1024;
+const LARGE_BUFFERS_MAX = 32;
 /** Smaller bodies stay in the parser, because most of them arrive with their heads. */
 const WIRE_BODY_BYTES_MIN = 128 * 1024;
 const STREAM_BUFFER_BYTES = 64 * 1024;
@@ -31,6 +35,15 @@ const PROBE_INTERVAL_MS = 500;
 /** One buffer serves every connection, because heads are copied out before the next read. */
 const headBuffer = Buffer.allocUnsafeSlow(HEAD_BUFFER_BYTES);
 const idleBuffers: Buffer[] = [];
+let largeBufferCount = 0;
+
+function takeBodyBuffer(): Buffer {
+  const idle = idleBuffers.pop();
+  if (idle !== undefined) return idle;
+  if (largeBufferCount === LARGE_BUFFERS_MAX) return Buffer.allocUnsafeSlow(BODY_BUFFER_BYTES);
+  largeBufferCount += 1;
+  return Buffer.allocUnsafeSlow(LARGE_BUFFER_BYTES);
+}
 
 /**
  * Where the bytes of a connection go.
@@ -100,6 +113,7 @@ export class WireConnection {
   /** A body that may leave the parser. Its head has been parsed. */
   #candidate: WireBody | null = null;
   #isStopped = false;
+  #hasLargeBuffer = false;
   #cancelProbe = (): void => undefined;
 
   /**
@@ -130,6 +144,9 @@ export class WireConnection {
     this.#socket.on('timeout', () => this.#end((http) => http.emit('timeout')));
     this.#socket.on('close', () => {
       this.#cancelProbe();
+      // The request may still read its buffer, so that is not used again.
+      if (this.#hasLargeBuffer) largeBufferCount -= 1;
+      this.#hasLargeBuffer = false;
       this.#end((http) => http.destroy());
       accepted.destroy();
     });
@@ -205,7 +222,8 @@ export class WireConnection {
     const phase = this.#phase;
     if (!('body' in phase) || phase.body !== body) return true;
     if (phase.kind === 'body') return false;
-    if (idleBuffers.length < IDLE_BUFFERS_MAX) idleBuffers.push(phase.buffer);
+    if (this.#hasLargeBuffer) idleBuffers.push(phase.buffer);
+    this.#hasLargeBuffer = false;
     if (phase.isHalfClosed) return false;
     phase.http.retire();
     this.#phase = { kind: 'idle' };
@@ -273,7 +291,8 @@ export class WireConnection {
     if (http.readableLength > 0) return null;
     this.#candidate = null;
     if (!body.leaveParser()) return null;
-    const buffer = idleBuffers.pop() ?? Buffer.allocUnsafeSlow(BODY_BUFFER_BYTES);
+    const buffer = takeBodyBuffer();
+    this.#hasLargeBuffer = buffer.length === LARGE_BUFFER_BYTES;
     this.#phase = { kind: 'body', http, body, buffer };
     body.passOn();
     return body.isFlowing;

@@ -1,3 +1,4 @@
+import { Roster } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 /** How long a client may take for one piece of its answer while others wait for memory. */
@@ -7,6 +8,7 @@ interface Wait {
   readonly sinceMs: number;
   readonly sender: string | undefined;
   cut(): void;
+  leave(): void;
 }
 
 /**
@@ -17,7 +19,7 @@ interface Wait {
 export class SlowReaders {
   readonly #clock: Clock;
   /** The one that has waited longest is first. */
-  readonly #waits = new Set<Wait>();
+  readonly #waits = new Roster<Wait>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -28,9 +30,13 @@ export class SlowReaders {
    * ends the connection.
    */
   begin(cut: () => void, sender?: string): () => void {
-    const wait = { sinceMs: this.#clock.monotonicMs(), sender, cut };
-    this.#waits.add(wait);
-    return () => this.#waits.delete(wait);
+    const leave = this.#waits.add({
+      sinceMs: this.#clock.monotonicMs(),
+      sender,
+      cut,
+      leave: () => leave(),
+    });
+    return leave;
   }
 
   /**
@@ -38,9 +44,11 @@ export class SlowReaders {
    * others wait for memory.
    */
   cutSlowest(sender?: string): void {
-    const slowest = [...this.#waits].find((wait) => sender === undefined || wait.sender === sender);
+    const slowest = this.#waits
+      .items()
+      .find((wait) => sender === undefined || wait.sender === sender);
     if (slowest === undefined || this.#clock.monotonicMs() - slowest.sinceMs < PATIENCE_MS) return;
-    this.#waits.delete(slowest);
+    slowest.leave();
     slowest.cut();
   }
 }

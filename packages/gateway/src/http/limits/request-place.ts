@@ -84,8 +84,8 @@ export class RequestPlaces {
   }
 
   /** Lets other senders run between the chunks, or the metadata calls, of all requests of one. */
-  takeStep(kind: 'chunk' | 'call', sender: string): Promise<void> {
-    return getOrAdd(this.#steps, `${kind} ${sender}`, () => new Turns()).take();
+  takeStep(kind: 'chunk' | 'call', sender: string): Promise<void> | undefined {
+    return getOrAdd(this.#steps, `${kind} ${sender}`, () => new Turns()).pass();
   }
 
   /** Returns an authorizer that takes slices of the thread, because a policy may be slow. */
@@ -228,17 +228,18 @@ export class RequestPlace {
 
   #paced(sink: ByteSink): ByteSink {
     const { rateLimits, congestion } = this.#places.options;
-    const wait = async (chunk: Uint8Array, isCongested: boolean): Promise<void> => {
-      await rateLimits.transfer(chunk.length, this.#charges, this.#signal);
-      if (isCongested) await this.#places.takeStep('chunk', this.sender);
-      await sink(chunk);
-    };
-    return (chunk) => {
+    const pass: ByteSink = (chunk, hasMore) => {
       // Also for one sender alone: Node accepts only one connection in each round of its event
       // loop, so long rounds would keep a second sender out.
       const isCongested = chunk.length >= CHUNK_IN_TURN_BYTES_MIN && congestion.isBusy();
-      return isCongested || this.#charges.size > 0 ? wait(chunk, isCongested) : sink(chunk);
+      const step = isCongested ? this.#places.takeStep('chunk', this.sender) : undefined;
+      return step?.then(() => sink(chunk, hasMore)) ?? sink(chunk, hasMore);
     };
+    const charge = async (chunk: Uint8Array, hasMore?: boolean): Promise<void> => {
+      await rateLimits.transfer(chunk.length, this.#charges, this.#signal);
+      await pass(chunk, hasMore);
+    };
+    return (chunk, hasMore) => (this.#charges.size > 0 ? charge : pass)(chunk, hasMore);
   }
 
   async #awaitTurn(count: number): Promise<void> {

@@ -27,10 +27,10 @@ export async function primeRead(read: Read, signal: AbortSignal): Promise<Read> 
 
   let finished: Promise<void> = Promise.resolve();
   const firstChunk = new Promise<void>((resolve) => {
-    finished = read((chunk) => {
-      if (sink !== null) return sink(chunk);
+    finished = read((chunk, hasMore) => {
+      if (sink !== null) return sink(chunk, hasMore);
       resolve();
-      return sinkIsKnown.then((known) => known(chunk));
+      return sinkIsKnown.then((known) => known(chunk, hasMore));
     });
   });
   try {

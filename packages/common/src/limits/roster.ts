@@ -1,0 +1,46 @@
+interface Link<Item> {
+  item: Item | null;
+  before: Link<Item>;
+  after: Link<Item>;
+}
+
+/**
+ * The things that are under way, oldest first. Use it where each request would enter and leave a
+ * long-lived `Set`. V8 chains the outgrown tables of a `Set`, with their entries, until a full
+ * collection. So most requests would survive into the old generation (docs/decisions/0034).
+ */
+export class Roster<Item extends object> {
+  readonly #head = { item: null } as Link<Item>;
+  #size = 0;
+
+  constructor() {
+    this.#head.before = this.#head.after = this.#head;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Returns the function that removes the item. A second call of it does nothing. */
+  add(item: Item): () => void {
+    const link: Link<Item> = { item, before: this.#head.before, after: this.#head };
+    link.before.after = link.after.before = link;
+    this.#size += 1;
+    return () => {
+      if (link.item === null) return;
+      link.before.after = link.after;
+      link.after.before = link.before;
+      // A dead link in the old generation would keep its neighbours alive.
+      link.before = link.after = link;
+      link.item = null;
+      this.#size -= 1;
+    };
+  }
+
+  /** A copy, so items may leave while the caller goes through it. */
+  items(): Item[] {
+    const items: Item[] = [];
+    for (let link = this.#head.after; link.item !== null; link = link.after) items.push(link.item);
+    return items;
+  }
+}
