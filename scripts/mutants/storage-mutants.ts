@@ -72,8 +72,8 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a read trusts the bytes of the disk (seaweedfs 7832)',
     file: `${STORE}/segment-shard-reader.ts`,
-    find: '    if (findBadPage(piece, this.table.subarray(tableFrom)) >= 0) {',
-    replace: '    if (findBadPage(piece, this.table.subarray(tableFrom)) >= 1_000_000) {',
+    find: 'findBadPage(piece, this.table.subarray(tableFrom)) >= 0',
+    replace: 'findBadPage(piece, this.table.subarray(tableFrom)) >= 1_000_000',
     by: [unit('storage-node/test/store/damage')],
   },
   {

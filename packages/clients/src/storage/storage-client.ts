@@ -17,11 +17,11 @@ import type { ShardSumRequest } from './shard-sum';
  *   GET    /shards/<diskId>?pg=&after=&limit=                             → JSON list by group
  *   GET    /sums/<blobId>?…                                               → see `shard-sum.ts`
  *
- * PUT and GET of a shard may add `&sender=`: see {@link ShardAddress.sender}. GET may add
- * `&unchecked`: see {@link ShardRange.isUnchecked}. The answer then has no checksums.
+ * All requests of a connection are for one disk, or all are for sums. With TLS, the id of the disk
  * is the server name.
  *
- * PUT and GET of a shard may add `&sender=`: see {@link ShardAddress.sender}.
+ * PUT and GET of a shard may add `&sender=`: see {@link ShardAddress.sender}. GET may add
+ * `&unchecked`: see {@link ShardRange.isUnchecked}. The answer then has no checksums.
  *
  * Errors carry `x-azimuth-error: <StoreErrorCode>`. Requests carry `x-azimuth-session`,
  * `x-azimuth-expires` and `x-azimuth-mac` = HMAC-SHA-256 under the session key over `method \n
