@@ -104,9 +104,14 @@ async function compareWork(
   const lines: string[][] = [];
   await withStores(stores, serverCount, async (running) => {
     for (const row of [...rows, MEMORY]) {
-      const { values, perCpuSecond = values.map(() => 0) } = await row.measure(running, seconds);
+      const { values, perCpuSecond } = await row.measure(running, seconds);
       const figures = values.map((value) => value.toFixed(value < 100 ? 1 : 0));
-      lines.push([row.name, ...figures, ...ratios(values), ...ratios(perCpuSecond)]);
+      lines.push([
+        row.name,
+        ...figures,
+        ...ratios(values),
+        ...ratios(perCpuSecond ?? values.map(() => 0)),
+      ]);
       process.stderr.write(`${lines.at(-1)!.join('  ')}\n`);
     }
   });

@@ -83,7 +83,8 @@ it('promises more only when more follows, and holds two chunks for a slow client
   const batches = [0];
   await read(0, (chunk, hasMore) => {
     batches[batches.length - 1]! += chunk.length;
-    return void (hasMore === true || batches.push(0));
+    if (hasMore !== true) batches.push(0);
+    return undefined;
   });
   expect(batches).toEqual([
     ...Array<number>(4).fill(2 * CHUNK_PLAIN_BYTES),
