@@ -7,21 +7,26 @@ import type { LeadersListener } from '../src/metadata/session-metadata-client';
 import { CUT_OFF_AGE_MS } from '../src/view/cluster-view';
 
 /** A watch over nodes a, b and c; those in `reached` answer, after a moment. */
-function begin() {
+function begin(requests = 1) {
   const clock = new VirtualClock();
   const reached = new Set(['a', 'b', 'c']);
   const leaders: GroupLeader[] = [
     { group: 'root', term: 1, leader: 'a', wallMs: 0 },
     { group: 'index-0', term: 1, leader: 'b', wallMs: 0 },
   ];
-  const rounds = { count: 0 };
-  const askLeaders = (listener: LeadersListener): readonly string[] => {
+  const rounds = { count: 0, busy: 0 };
+  const askLeaders = (
+    listener: LeadersListener,
+    options?: { isBusy?: boolean },
+  ): readonly string[] => {
     rounds.count += 1;
+    if (options?.isBusy === true) rounds.busy += 1;
     for (const nodeId of reached) clock.schedule(10, () => listener(nodeId, [...leaders]));
     // The nodes that are not reached never answer.
     return ['a', 'b', 'c'];
   };
   const watch = watchLeaders({ metadata: { askLeaders }, clock, logger: silentLogger });
+  if (requests > 0) watch.noteRequests(requests);
   const run = async (ms: number): Promise<number> => {
     await clock.runUntil(clock.monotonicMs() + ms);
     return watch.silentMs();
@@ -35,7 +40,7 @@ describe('the watch over leaders', () => {
     expect(watch.silentMs()).toBe(0);
     let longestMs = 0;
     for (let step = 0; step < 100; step += 1) longestMs = Math.max(longestMs, await run(99));
-    expect(longestMs).toBeLessThanOrEqual(1_010);
+    expect(longestMs).toBeLessThanOrEqual(510);
   });
 
   it('tells within the limit of a leader that others reach, and when it answers again', async () => {
@@ -44,7 +49,7 @@ describe('the watch over leaders', () => {
     reached.delete('b');
     expect(await run(1_500)).toBeLessThan(CUT_OFF_AGE_MS);
     // No later than the limit after the cut; another second is left for the balancer (P3).
-    expect(await run(1_500)).toBeGreaterThan(CUT_OFF_AGE_MS);
+    expect(await run(1_510)).toBeGreaterThan(CUT_OFF_AGE_MS);
     expect(await run(60_000)).toBeGreaterThan(60_000);
     reached.add('b');
     expect(await run(1_000)).toBeLessThan(CUT_OFF_AGE_MS);
@@ -70,12 +75,32 @@ describe('the watch over leaders', () => {
     }
   });
 
-  it('asks on without any request, and no more after close', async () => {
-    const { watch, rounds, run } = begin();
-    await run(10_500);
-    expect(rounds.count).toBe(11);
+  it('asks six times a minute without requests, and no more after close', async () => {
+    const { watch, rounds, run } = begin(0);
+    expect(await run(59_000)).toBe(0);
+    expect(rounds).toEqual({ count: 6, busy: 0 });
     watch.close();
-    await run(10_000);
-    expect(rounds.count).toBe(11);
+    watch.noteRequests(0);
+    await run(60_000);
+    expect(rounds.count).toBe(6);
+  });
+
+  it('tells the nodes at once of the first request, and takes no rest for silence', async () => {
+    const { watch, rounds, run } = begin(0);
+    await run(9_000);
+    watch.noteRequests(1);
+    expect([rounds.busy, watch.silentMs()]).toEqual([1, 0]);
+    watch.noteRequests(0);
+    await run(60_000);
+    expect(rounds.busy).toBe(2);
+  });
+
+  it('finds a silent leader without any request, and asks on until it answers', async () => {
+    const { reached, run } = begin(0);
+    await run(1_000);
+    reached.delete('b');
+    expect(await run(12_500)).toBeGreaterThan(CUT_OFF_AGE_MS);
+    reached.add('b');
+    expect(await run(600)).toBeLessThan(CUT_OFF_AGE_MS);
   });
 });

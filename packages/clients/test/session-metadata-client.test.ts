@@ -203,6 +203,16 @@ describe('SessionMetadataClient', () => {
   });
 });
 
+describe('a watch', () => {
+  it('waits only in its first attempt, so that a failover does not make the view older', async () => {
+    const unchanged: Answer = { ok: true, result: { kind: 'unchanged', version: 1 } };
+    const { client, nodes } = connect({ a: () => gone(true), b: () => unchanged });
+    await client.watch({ since: 1, waitMs: 2_000, withIdentities: false });
+    const requests = [...nodes.values()].flatMap((node) => node.requests);
+    expect(requests).toMatchObject([{ waitMs: 2_000 }, { waitMs: 0 }]);
+  });
+});
+
 describe('asking who leads', () => {
   it('tells each answer by itself, and of a refusal that the node is there', async () => {
     const groups = [{ group: 'root', term: 3, leader: 'a', wallMs: 0 }];
@@ -220,6 +230,6 @@ describe('asking who leads', () => {
       ['a', groups],
       ['b', null],
     ]);
-    expect(nodes.get('d')?.requests).toEqual([{ kind: 'leaders' }]);
+    expect(nodes.get('d')?.requests).toEqual([{ kind: 'leaders', isBusy: false }]);
   });
 });

@@ -67,6 +67,16 @@ describe('the watched view', () => {
     expect(begin(true).asked).toEqual([{ since: 0, waitMs: 0, withIdentities: true }]);
   });
 
+  it('is as old as the confirmation of its last answer, and waits only while it is fresh', async () => {
+    const { view, asked, answer } = begin();
+    await answer(full(5), 2_000);
+    await answer({ kind: 'unchanged', version: 5, waitedMs: 1_900, isQuiet: true }, 3_000);
+    expect([view.ageMs(), view.isQuiet]).toEqual([3_100, true]);
+    await answer({ kind: 'unchanged', version: 5, waitedMs: 2_000 }, 0);
+    expect([view.ageMs(), view.isQuiet]).toEqual([1_000, false]);
+    expect(asked.map(({ waitMs }) => waitMs)).toEqual([0, 2_000, 2_000, 0]);
+  });
+
   it('asks from what it has taken on: so the leader knows what is in force', async () => {
     const { asked, answer } = begin(true);
     await answer(full(5));

@@ -41,3 +41,16 @@ export const systemClock: Clock = {
     });
   },
 };
+
+/** Periodic work runs on multiples of this time, so that one wake-up of the process serves all. */
+export const BEAT_MS = 1_000;
+/** A timer that ends a little early must not run its work twice on one beat. */
+const BEAT_SLACK_MS = 5;
+
+/**
+ * Milliseconds until the next multiple of `periodMs`. It uses the wall clock, so that all processes
+ * of a cluster share their beats. A jump of that clock only moves one beat.
+ */
+export function untilBeatMs(clock: Pick<Clock, 'wallMs'>, periodMs = BEAT_MS): number {
+  return periodMs + BEAT_SLACK_MS - ((clock.wallMs() + BEAT_SLACK_MS) % periodMs);
+}

@@ -1,5 +1,5 @@
 import { awaitedView, ownProcess } from '@azimuth/clients';
-import { FairSemaphore, Pace, Throttle } from '@azimuth/common';
+import { BEAT_MS, FairSemaphore, Pace, Throttle } from '@azimuth/common';
 import type { Service } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
 import { awaitedRootKey, ObjectKeys, watchRootKey } from '@azimuth/encryption';
@@ -26,8 +26,8 @@ type CuratorParts = Pick<CuratorContext, Clients> & { readonly registry: Registr
 const WINDOWS_PER_REBUILD = 24;
 const REBUILDS_WAITING_MAX = 1_024;
 const TRANSITION_MEMORY_BYTES = 256 * 1024 * 1024;
-/** Jobs on one beat also share a ReadIndex round. */
-const BEAT_MS = 1_000;
+/** In a quiet cluster, only time and the scrubbers make new work. */
+const QUIET_INTERVAL_MS = 6_000;
 
 /**
  * Serves the admin port, keeps the lease, and runs the jobs while the lease is held. The caller
@@ -70,10 +70,13 @@ export async function startCurator(
   };
   const stopped = new AbortController();
   const jobMetrics = createJobMetrics('curator', registry);
+  const quiet = { isQuiet: () => view.isQuiet === true, intervalMs: QUIET_INTERVAL_MS };
+  // Jobs on one beat also share a ReadIndex round.
+  const host = { ...parts, jobMetrics, quiet, beatMs: BEAT_MS };
   const lead = async (term: AbortSignal): Promise<void> => {
     metrics.isLeader.set(1);
     shared.progress.forget();
-    await new JobRunner(curatorJobs(shared), { ...parts, jobMetrics, beatMs: BEAT_MS }).run(term);
+    await new JobRunner(curatorJobs(shared), host).run(term);
     metrics.isLeader.set(0);
     // The next holder of the lease exports these. Our last values would keep an alert firing.
     for (const gauge of Object.values(metrics.replication)) gauge.reset();

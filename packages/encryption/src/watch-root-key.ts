@@ -1,13 +1,12 @@
 import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import type { ClusterView } from '@azimuth/clients';
-import { StoreError } from '@azimuth/common';
+import { BEAT_MS, StoreError, untilBeatMs } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 
 import type { RootKey } from './root-key';
 
 /** A node that lacks a root key repeats its report this often. */
 export const ROOT_KEY_REPORT_MS = 20_000;
-const CHECK_MS = 1_000;
 /** The first checks come soon: until there is a record, gateways can seal with different keys. */
 const FIRST_CHECK_MS = 20;
 
@@ -34,8 +33,9 @@ export function watchRootKey(rootKey: RootKey, options: WatchOptions): () => voi
       if (!(error instanceof StoreError)) throw error;
       logger.debug({ error }, 'cannot report the root key yet; will retry');
     }
-    if (isFresh) pauseMs = Math.min(2 * pauseMs, CHECK_MS);
-    if (!isStopped) cancel = clock.schedule(pauseMs, () => void turn());
+    if (isFresh) pauseMs = Math.min(2 * pauseMs, BEAT_MS);
+    const delayMs = pauseMs < BEAT_MS ? pauseMs : untilBeatMs(clock);
+    if (!isStopped) cancel = clock.schedule(delayMs, () => void turn());
   };
   let cancel = clock.schedule(0, () => void turn());
   return () => {

@@ -79,7 +79,11 @@ async function start(config = configOf()): Promise<Fixture> {
         systemClock.sleep(timeoutMs, signal).catch(() => undefined),
       documents: () => new Map([['root-key/cluster', '{"needed":[]}']]),
     } as unknown as ClusterView,
-    leaders: { silentMs: () => leaders.silentMs, close: () => undefined },
+    leaders: {
+      noteRequests: () => undefined,
+      silentMs: () => leaders.silentMs,
+      close: () => undefined,
+    },
     clock: systemClock,
     random: seededRandom(1),
     logger,

@@ -6,6 +6,7 @@ import {
   isBug,
   onAbort,
   StoreError,
+  untilBeatMs,
 } from '@azimuth/common';
 import type { Clock, LogFields, Logger } from '@azimuth/common';
 
@@ -14,8 +15,8 @@ import type { JobMetrics } from './job-metrics';
 import { isPaused } from './paused-jobs';
 
 const RETRY_MS = 5_000;
-/** A timer that fires a little early must not run a job twice on one beat. */
-const TIMER_SLACK_MS = 5;
+/** A run that began on a beat may have ended just before it, because timers are not exact. */
+const QUIET_SLACK_MS = 10;
 const REST_MS_MAX = 500;
 const CHANGE_WAIT_MS = 60_000;
 
@@ -26,8 +27,10 @@ export interface JobHost {
   /** With a view, jobs wait for the first cluster map, wake on changes, and can be paused. */
   readonly view?: ClusterView;
   readonly jobMetrics?: JobMetrics;
-  /** Jobs wake on multiples of this time, so that their queries share a message. */
+  /** Jobs wake on multiples of this time, so that they share a wake-up and a message. */
   readonly beatMs?: number;
+  /** While the cluster is quiet, a job runs at most once in each `intervalMs`, unless it is woken. */
+  readonly quiet?: { readonly isQuiet: () => boolean; readonly intervalMs: number };
   /** By default a failure is logged, and a failed assertion ends the process. */
   readonly onFailure?: (error: unknown, fields: LogFields) => void;
 }
@@ -101,6 +104,8 @@ class JobLoop {
   #abort = new AbortController();
   #running: Promise<void> | null = null;
   #isWoken = false;
+  /** The wall time at which the last run ended well; null when the next run must not be left out. */
+  #doneMs: number | null = null;
   #isClosed = false;
   #cancelTimer: () => void = () => undefined;
 
@@ -115,6 +120,7 @@ class JobLoop {
   }
 
   wake(): void {
+    this.#doneMs = null;
     if (this.#running === null) this.#schedule(0);
     else this.#isWoken = true;
   }
@@ -146,6 +152,10 @@ class JobLoop {
     if (this.#isClosed) return;
     this.#cancelTimer();
     this.#cancelTimer = this.#host.clock.schedule(delayMs, () => {
+      if (this.#mayRest()) {
+        this.#schedule(this.#delayAfter(true));
+        return;
+      }
       if (this.#abort.signal.aborted) this.#abort = new AbortController();
       const { signal } = this.#abort;
       this.#isWoken = false;
@@ -153,9 +163,18 @@ class JobLoop {
       this.#running = Promise.resolve().then(async () => {
         const isDone = await this.#runOnce(signal);
         this.#running = null;
+        this.#doneMs = isDone && !this.#isWoken ? this.#host.clock.wallMs() : null;
         this.#schedule(this.#isWoken ? 0 : this.#delayAfter(isDone));
       });
     });
+  }
+
+  #mayRest(): boolean {
+    const { clock, quiet } = this.#host;
+    if (quiet === undefined || this.#doneMs === null || !quiet.isQuiet()) return false;
+    // All jobs run in the same beat of the interval.
+    const untilMs = untilBeatMs(clock, quiet.intervalMs);
+    return clock.wallMs() - this.#doneMs + untilMs <= quiet.intervalMs + QUIET_SLACK_MS;
   }
 
   #delayAfter(isDone: boolean): number {
@@ -163,7 +182,8 @@ class JobLoop {
     const { clock, beatMs } = this.#host;
     const delayMs = isDone ? intervalMs : retryMs;
     if (beatMs === undefined) return delayMs;
-    return delayMs - (clock.monotonicMs() % Math.min(delayMs, beatMs)) + TIMER_SLACK_MS;
+    const periodMs = Math.min(delayMs, beatMs);
+    return delayMs - periodMs + untilBeatMs(clock, periodMs);
   }
 
   async #runOnce(signal: AbortSignal): Promise<boolean> {

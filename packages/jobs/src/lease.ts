@@ -6,9 +6,11 @@ import { JobRunner } from './job-runner';
 import type { JobHost } from './job-runner';
 
 export const LEASE_TTL_MS = 5_000;
-export const RENEW_INTERVAL_MS = 1_500;
+export const RENEW_INTERVAL_MS = 2_000;
+/** Shorter than the interval, so that a failure leaves time for another attempt. */
+export const RENEW_TIMEOUT_MS = 1_500;
 /** If the holder does not renew the lease for this time, other processes try to acquire it. */
-const SILENCE_MS = 2 * RENEW_INTERVAL_MS;
+const SILENCE_MS = 1.5 * RENEW_INTERVAL_MS;
 
 /**
  * Keeps a lease in the root group, so that only one of several processes works. This process
@@ -78,7 +80,8 @@ export class Lease {
         follow(this.isHeld);
       }
     };
-    await new JobRunner([{ name: 'lease', intervalMs: RENEW_INTERVAL_MS, run }], host).run(signal);
+    const job = { name: 'lease', intervalMs: RENEW_INTERVAL_MS, run };
+    await new JobRunner([job], { ...host, beatMs: RENEW_INTERVAL_MS }).run(signal);
     follow(false);
     await ended;
   }
@@ -87,7 +90,7 @@ export class Lease {
    * Tries once to acquire or renew the lease. After a failure, the current lease simply expires.
    */
   async renew(signal: AbortSignal): Promise<void> {
-    const options = { signal, timeoutMs: RENEW_INTERVAL_MS };
+    const options = { signal, timeoutMs: RENEW_TIMEOUT_MS };
     try {
       if (await this.#isKeptByAnother(options)) return;
       const sentMs = this.#clock.monotonicMs();

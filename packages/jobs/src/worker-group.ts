@@ -3,10 +3,10 @@ import { createHash } from 'node:crypto';
 import type { MetadataClient } from '@azimuth/clients';
 import type { Clock, Logger } from '@azimuth/common';
 
-import { Lease, RENEW_INTERVAL_MS } from './lease';
+import { Lease, RENEW_INTERVAL_MS, RENEW_TIMEOUT_MS } from './lease';
 
 /** A worker whose lease was not renewed for this time is dead. Less than the time of a lease. */
-const SILENCE_MS = 3 * RENEW_INTERVAL_MS;
+const SILENCE_MS = 2.25 * RENEW_INTERVAL_MS;
 
 interface Sighting {
   readonly expiresMs: number;
@@ -69,7 +69,7 @@ export class WorkerGroup {
   async renew(signal: AbortSignal): Promise<boolean> {
     await this.#lease.renew(signal);
     try {
-      const options = { signal, timeoutMs: RENEW_INTERVAL_MS };
+      const options = { signal, timeoutMs: RENEW_TIMEOUT_MS };
       const leases = await this.#metadata.queryRoot(
         'ListLeases',
         { prefix: this.#prefix },

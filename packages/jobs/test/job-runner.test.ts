@@ -154,3 +154,17 @@ it('J3: close aborts the work, waits for it, and begins no partition that waits'
   await at.clock.runUntil(500);
   expect([events.length, failures]).toEqual([2, []]);
 });
+
+it('runs a job once in the longer interval while the cluster is quiet, unless it is woken', async () => {
+  let isQuiet = true;
+  const quiet = { isQuiet: () => isQuiet, intervalMs: 5_000 };
+  const job = { name: 'j', intervalMs: 1_000, run: () => note() };
+  runner = new JobRunner([job], { ...at, logger: silentLogger, beatMs: 1_000, quiet });
+  runner.start();
+  await at.clock.runUntil(6_300);
+  runner.wake('j');
+  await at.clock.runUntil(11_500);
+  isQuiet = false;
+  await at.clock.runUntil(13_000);
+  expect(events).toEqual(['0', '5000', '6300', '10000', '12000', '13000']);
+});

@@ -99,7 +99,8 @@ const requestSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('witness'), group: text, blobIds: z.array(hexId).max(1_000) }),
   z.object({ kind: z.literal('status') }),
   // Every node answers with a `GroupLeader` for each group, as it sees it.
-  z.object({ kind: z.literal('leaders') }),
+  // With `isBusy`, a gateway says that it has requests, so the node must not be quiet.
+  z.object({ kind: z.literal('leaders'), isBusy: z.boolean().optional() }),
   // Every node answers with its own greeting. `clusterId` is the cluster that the caller expects.
   z.object({ kind: z.literal('greet'), clusterId: text, greeting: greetingSchema.nullable() }),
   // From the root leader to the leader of `group`, like `members`.

@@ -62,9 +62,15 @@ export interface HeartbeatResult {
 /**
  * The root state for gateways and curators. `full` replaces everything, `delta` contains only
  * changes. `version` is the root log index of this state, confirmed by the leader's quorum.
- * `history` is the end of the leader's history.
  */
-export type WatchResult = { readonly history?: History } & (
+export type WatchResult = {
+  /** The end of the leader's history. */
+  readonly history?: History;
+  /** The quorum confirmed the state at least this long after the request had arrived. */
+  readonly waitedMs?: number;
+  /** True when the cluster has had neither requests nor changes for a few seconds. */
+  readonly isQuiet?: boolean;
+} & (
   | { readonly kind: 'full'; readonly version: number; readonly map: ClusterMapDocument }
   | { readonly kind: 'delta'; readonly version: number; readonly map: ClusterMapDelta }
   | { readonly kind: 'unchanged'; readonly version: number }

@@ -101,7 +101,7 @@ export class ReplicationWorker {
         run: removeAbandoned,
       },
     ];
-    const runner = new JobRunner(jobs, this.#context);
+    const runner = new JobRunner(jobs, { ...this.#context, beatMs: RENEW_INTERVAL_MS });
     await runner.run(this.#signal);
   }
 

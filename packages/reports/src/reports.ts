@@ -1,6 +1,6 @@
 import { abandonedConsumersJob } from '@azimuth/clients';
 import type { Documents } from '@azimuth/clients';
-import { StoreError, withTimeout } from '@azimuth/common';
+import { BEAT_MS, StoreError, withTimeout } from '@azimuth/common';
 import { createJobMetrics, JobRunner, Lease, memoized, selectBuckets } from '@azimuth/jobs';
 import type { Job, JobHost } from '@azimuth/jobs';
 import { Dispatcher, Notifier } from '@azimuth/notifications';
@@ -20,7 +20,6 @@ import type { ReportContext } from './report-context';
 import type { ServedRequest } from './served-request';
 import { AuditTrail } from './trail/audit-trail';
 
-const BEAT_MS = 1_000;
 const DISPATCH_MS = 200;
 const SWEEP_MS = 30_000;
 /** Inventories at a time. Each holds a file in memory, and a scan in each index group. */
@@ -63,6 +62,7 @@ export class Reports {
       clock: context.clock,
       logger,
       jobMetrics: createJobMetrics('gateway', registry),
+      beatMs: BEAT_MS,
       onFailure: (error, fields) =>
         logger.warn(
           { ...fields, reason: reasonOf(error, this.#reports) },

@@ -15,10 +15,10 @@ export const CONNECT_TIMEOUT_MS = 2_000;
  * A peer that is frozen, or whose packets are lost, does not close its connections. Pings detect
  * it, at the latest after the interval plus the timeout. The timeout allows for a long pause of a
  * busy event loop, which must not look like a dead peer. A connection without an active call is not
- * pinged until the next call begins. Only connections for unary calls can be in that state.
+ * pinged until the next call begins.
  */
-const KEEPALIVE_INTERVAL_MS = 700;
-const KEEPALIVE_TIMEOUT_MS = 1_500;
+export const KEEPALIVE_INTERVAL_MS = 700;
+export const KEEPALIVE_TIMEOUT_MS = 1_500;
 
 const SHARED_CHANNEL_OPTIONS: ChannelOptions = {
   'grpc.keepalive_time_ms': KEEPALIVE_INTERVAL_MS,
@@ -36,7 +36,7 @@ const SHARED_CHANNEL_OPTIONS: ChannelOptions = {
  * The client's pings detect a silent peer soon enough for both sides. The server's pings only free
  * the resources of clients that are gone.
  */
-const SERVER_KEEPALIVE_INTERVAL_MS = 10_000;
+const SERVER_KEEPALIVE_INTERVAL_MS = 30_000;
 
 export const SERVER_CHANNEL_OPTIONS: ChannelOptions = {
   ...SHARED_CHANNEL_OPTIONS,

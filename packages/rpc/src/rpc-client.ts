@@ -10,7 +10,7 @@ import { offAbort, onAbort, required, StoreError, systemClock } from '@azimuth/c
 import type { Clock } from '@azimuth/common';
 
 import { dialedAddress } from './address-map';
-import { CLIENT_CHANNEL_OPTIONS } from './channel-options';
+import { CLIENT_CHANNEL_OPTIONS, KEEPALIVE_INTERVAL_MS } from './channel-options';
 import { clientCredentials } from './credentials';
 import type { ExpectedPeer } from './credentials';
 import type { TlsMaterial } from './identity';
@@ -32,18 +32,21 @@ export type ClientConstructor<Stub extends Client> = new (
 /**
  * Creates a stub with its own connection. The connection opens at the first call. The caller must
  * close the stub with `close()`.
+ *
+ * @param pingIntervalMs is longer for a caller with a stream that stays open, and with its own way
+ *   to notice a silent peer
  */
 export function createClient<Stub extends Client>(
   constructor: ClientConstructor<Stub>,
   peer: PeerAddress,
   clock: Clock = systemClock,
+  pingIntervalMs = KEEPALIVE_INTERVAL_MS,
 ): Stub {
   const { host, port } = dialedAddress(peer.tls.addressMap, peer);
-  return new constructor(
-    `${host}:${port}`,
-    clientCredentials(peer.tls, peer, clock),
-    CLIENT_CHANNEL_OPTIONS,
-  );
+  return new constructor(`${host}:${port}`, clientCredentials(peer.tls, peer, clock), {
+    ...CLIENT_CHANNEL_OPTIONS,
+    'grpc.keepalive_time_ms': pingIntervalMs,
+  });
 }
 
 export interface UnaryOptions {

@@ -1,3 +1,5 @@
+import type { Http2Session } from 'node:http2';
+
 import { assert, required, StoreError, systemClock } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import { Server } from '@grpc/grpc-js';
@@ -41,7 +43,8 @@ export interface RpcServer {
   close(): Promise<void>;
 }
 
-const CLOSE_TIMEOUT_MS = 1_000;
+/** The answers that are on their way get this long. */
+const CLOSE_GRACE_MS = 200;
 
 /** What unary calls and streams have in common. */
 type AnyCall = Pick<ServerUnaryCall<unknown, unknown>, 'emit' | 'getAuthContext' | 'getPath'>;
@@ -68,11 +71,16 @@ export async function startRpcServer(
 ): Promise<RpcServer> {
   const server = new Server(SERVER_CHANNEL_OPTIONS);
   let closing: Promise<void> | undefined;
+  const sessions = new Set<Http2Session>();
   const admit = (call: AnyCall, roles: readonly Role[]): StoreError | null => {
+    const session = sessionOf(call);
+    if (session !== undefined && !sessions.has(session)) {
+      sessions.add(session.once('close', () => sessions.delete(session)));
+    }
     if (closing === undefined) return admitCall(call, roles, options);
     // grpc-js keeps a connection whose TLS handshake ends after the shutdown. The peer would use it
     // for ever, and never reach the next server on this port.
-    sessionOf(call)?.destroy();
+    session?.destroy();
     return new StoreError('UNAVAILABLE', { reason: 'the server is closed' });
   };
   for (const registration of registrations) {
@@ -89,10 +97,12 @@ export async function startRpcServer(
     port,
     close: () => {
       closing ??= new Promise((resolve) => {
-        // Long-lived streams never end by themselves, so a graceful shutdown would wait forever. A
-        // connection to a frozen peer may keep its socket even after a forced shutdown. So wait
-        // only for a limited time.
-        const cancel = systemClock.schedule(CLOSE_TIMEOUT_MS, resolve);
+        // Long-lived streams never end by themselves, and without channelz `forceShutdown` of
+        // grpc-js knows no connection to end. One to a frozen peer may keep its socket even so.
+        const cancel = systemClock.schedule(CLOSE_GRACE_MS, () => {
+          for (const session of sessions) session.destroy();
+          resolve();
+        });
         server.tryShutdown(() => {
           cancel();
           resolve();

@@ -4,7 +4,7 @@ import type { Frames, MetadataHandlers } from '@azimuth/proto';
 import { FrameWriter } from './frame-writer';
 import type { PeerIdentity } from './identity';
 import { peerOf } from './rpc-server';
-import { PREFACE_HEADER } from './session-client';
+import { PING_ID, PREFACE_HEADER } from './session-client';
 import { toServiceError } from './status';
 
 /** Most concurrent requests of one stream. At this limit, the server stops reading the stream. */
@@ -53,7 +53,10 @@ export function serveSession(
   answers.use(call);
   call.on('data', ({ frames }: Frames) => {
     inWork += frames.length;
-    for (const { id, body } of frames) handler(body, peer).then((bytes) => answer(id, bytes), fail);
+    for (const { id, body } of frames) {
+      if (id === PING_ID) answer(id, Buffer.alloc(0));
+      else handler(body, peer).then((bytes) => answer(id, bytes), fail);
+    }
     if (inWork >= CONCURRENCY_MAX) call.pause();
   });
   call.on('end', () => {

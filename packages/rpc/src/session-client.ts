@@ -4,7 +4,7 @@ import type { Clock, Random } from '@azimuth/common';
 import { MetadataStub } from '@azimuth/proto';
 import type { Frames, MetadataStubClient } from '@azimuth/proto';
 
-import { CONNECT_TIMEOUT_MS } from './channel-options';
+import { CONNECT_TIMEOUT_MS, KEEPALIVE_INTERVAL_MS, KEEPALIVE_TIMEOUT_MS } from './channel-options';
 import { FRAMES_BYTES_MAX, FrameWriter } from './frame-writer';
 import { createClient, grpcDeadline } from './rpc-client';
 import type { PeerAddress } from './rpc-client';
@@ -14,10 +14,14 @@ const IN_FLIGHT_CALLS_MAX = 8_192;
 const IN_FLIGHT_BYTES_MAX = 64 * 1024 * 1024;
 const RECONNECT_BACKOFF = { baseMs: 100, maxMs: 1_000 };
 const RECONNECT_DELAY_MS_MIN = 20;
-/**
- * An unused connection is closed after this time, because an open connection needs regular pings.
- */
+/** An unused connection is closed after this time. The channel pings as seldom. */
 const IDLE_MS = 30_000;
+/** An answer that is this late makes the client ping the peer (C5). */
+const OVERDUE_MS = 200;
+
+/** The id of a frame that the server answers at once, without its handler. */
+export const PING_ID = 0;
+const PING = { id: PING_ID, body: Buffer.alloc(0) };
 
 export const PREFACE_HEADER = 'azimuth-preface-bin';
 
@@ -33,7 +37,7 @@ interface Pending {
   readonly bodyBytes: number;
   readonly resolve: (body: Buffer) => void;
   readonly reject: (error: StoreError) => void;
-  readonly cancelTimer: () => void;
+  cancelTimer: () => void;
   isSent: boolean;
 }
 
@@ -62,6 +66,8 @@ type State =
  * C3 There are at most `inFlightCallsMax` calls and IN_FLIGHT_BYTES_MAX bytes of bodies at a time.
  * C4 While the peer is known to be unreachable, calls fail at once, so that the caller can try
  *    another. This includes attempts to reconnect: the address of a deleted pod answers nothing.
+ * C5 While an answer is overdue, the client pings the peer. If then nothing at all arrives for
+ *    KEEPALIVE_TIMEOUT_MS, the peer counts as unreachable. Answers that come in time need no pings.
  *
  * The client connects at the first call. After that it reconnects by itself, with backoff, until
  * `close`. A connection without calls for IDLE_MS is closed, and the next call opens a new one.
@@ -74,11 +80,13 @@ export class SessionClient {
   readonly #inFlightCallsMax: number;
   readonly #pending = new Map<number, Pending>();
   #state: State = { kind: 'idle' };
-  readonly #outgoing = new FrameWriter(({ id }) => this.#markSent(id));
+  readonly #outgoing = new FrameWriter(({ id }) => id === PING_ID || this.#markSent(id));
   #inFlightBytes = 0;
   #nextId = 1;
   #attempt = 0;
   #cancelIdleCheck: () => void = () => undefined;
+  /** Null unless a ping waits for its answer. */
+  #cancelPing: (() => void) | null = null;
 
   constructor(peer: PeerAddress, options: SessionClientOptions = {}) {
     this.#peer = peer;
@@ -93,25 +101,28 @@ export class SessionClient {
     return this.#state.kind === 'open';
   }
 
-  /** Sends `body` and resolves with the response. See C1 to C4 for the errors. */
-  call(body: Buffer, timeoutMs: number): Promise<Buffer> {
+  /**
+   * Sends `body` and resolves with the response. See C1 to C4 for the errors.
+   *
+   * @param waitMs how long the server may hold the answer back, as part of `timeoutMs`
+   */
+  call(body: Buffer, timeoutMs: number, waitMs = 0): Promise<Buffer> {
     const refusal = this.#refusal(body.length);
     if (refusal !== null) return Promise.reject(refusal);
     if (this.#state.kind === 'idle') this.#connect(null);
     const id = this.#nextId;
     this.#nextId += 1;
     return new Promise((resolve, reject) => {
-      const cancelTimer = this.#clock.schedule(timeoutMs, () => {
-        const isSent = this.#pending.get(id)?.isSent ?? false;
-        this.#fail(id, new StoreError('TIMEOUT', { timeoutMs, sent: isSent }));
-      });
-      this.#pending.set(id, {
-        bodyBytes: body.length,
-        resolve,
-        reject,
-        cancelTimer,
-        isSent: false,
-      });
+      const wait = (stepMs: number, leftMs: number): (() => void) =>
+        this.#clock.schedule(Math.min(stepMs, leftMs), () => {
+          this.#ping();
+          if (leftMs > stepMs) pending.cancelTimer = wait(KEEPALIVE_INTERVAL_MS, leftMs - stepMs);
+          else this.#fail(id, new StoreError('TIMEOUT', { timeoutMs, sent: pending.isSent }));
+        });
+      const cancelTimer = wait(waitMs + OVERDUE_MS, timeoutMs);
+      const bodyBytes = body.length;
+      const pending: Pending = { bodyBytes, resolve, reject, cancelTimer, isSent: false };
+      this.#pending.set(id, pending);
       this.#inFlightBytes += body.length;
       this.#outgoing.push({ id, body });
     });
@@ -145,7 +156,7 @@ export class SessionClient {
   }
 
   #connect(error: StoreError | null): void {
-    const stub = createClient(MetadataStub, this.#peer, this.#clock);
+    const stub = createClient(MetadataStub, this.#peer, this.#clock, IDLE_MS);
     this.#state = { kind: 'connecting', stub, error };
     this.#awaitReady(stub, grpcDeadline(CONNECT_TIMEOUT_MS));
   }
@@ -201,6 +212,23 @@ export class SessionClient {
     });
   }
 
+  /** C5. */
+  #ping(): void {
+    if (this.#state.kind !== 'open' || this.#cancelPing !== null) return;
+    this.#outgoing.push(PING);
+    this.#cancelPing = this.#clock.schedule(KEEPALIVE_TIMEOUT_MS, () => {
+      // After a stall of this process, timers run before the sockets are read.
+      this.#cancelPing = this.#clock.schedule(OVERDUE_MS / 10, () =>
+        this.#lose(new StoreError('TIMEOUT', { peer: this.#address() })),
+      );
+    });
+  }
+
+  #endPing(): void {
+    this.#cancelPing?.();
+    this.#cancelPing = null;
+  }
+
   /** False for a call that timed out while it waited. It must not be sent any more. */
   #markSent(id: number): boolean {
     const pending = this.#pending.get(id);
@@ -210,6 +238,7 @@ export class SessionClient {
 
   #receive({ frames }: Frames): void {
     this.#attempt = 0;
+    this.#endPing();
     for (const { id, body } of frames) {
       // A call that timed out is no longer pending, so its late response is dropped.
       const pending = this.#settle(id);
@@ -232,6 +261,7 @@ export class SessionClient {
 
   #failAll(errorOf: (isSent: boolean) => StoreError): void {
     this.#outgoing.clear();
+    this.#endPing();
     for (const [id, pending] of [...this.#pending]) this.#fail(id, errorOf(pending.isSent));
   }
 
@@ -256,6 +286,7 @@ export class SessionClient {
   #release(): void {
     const state = this.#state;
     this.#cancelIdleCheck();
+    this.#endPing();
     this.#outgoing.use(null);
     if (state.kind === 'waiting') state.cancelTimer();
     if (state.kind === 'open') {

@@ -229,6 +229,24 @@ describe('SessionClient and serveSession', () => {
     proxy.close();
   });
 
+  it('C5: the server answers a ping itself', async () => {
+    const server = await serve(() => new Promise(() => undefined));
+    const pings: (() => void)[] = [];
+    let onAnswer: () => void = () => undefined;
+    const answered = new Promise<void>((resolve) => (onAnswer = resolve));
+    const schedule: Clock['schedule'] = (delayMs, callback) => {
+      if (delayMs === 200) pings.push(callback);
+      // Only an answer ends the wait for one.
+      return delayMs === 1_500 ? onAnswer : () => undefined;
+    };
+    const client = await connect(server.port, { clock: { ...systemClock, schedule } });
+    client.call(Buffer.from('x'), TIMEOUT_MS).catch(() => undefined);
+    while (!client.isConnected) await new Promise(setImmediate);
+    pings.shift()?.();
+    await answered;
+    expect(client.isConnected).toBe(true);
+  });
+
   it('disconnects when nobody has called for a while, and connects at the next call', async () => {
     const server = await serve((body) => Promise.resolve(body));
     const checks: (() => void)[] = [];

@@ -94,7 +94,11 @@ export function openDiskGroup(settings: StorageConfig, wiring: DiskWiring) {
       // Each disk has its own runner, so that one which hangs does not stop the others.
       const run = (): Promise<void> => store.maintain();
       const job = { name: 'maintenance', intervalMs: MAINTENANCE_INTERVAL_MS, run };
-      const jobs = new JobRunner([job], { clock, logger: logger.child({ diskId: store.diskId }) });
+      const jobs = new JobRunner([job], {
+        clock,
+        beatMs: MAINTENANCE_INTERVAL_MS,
+        logger: logger.child({ diskId: store.diskId }),
+      });
       jobs.start();
       onClose(() => jobs.close());
     }

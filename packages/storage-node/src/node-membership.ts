@@ -1,4 +1,5 @@
 import type { MetadataClient, NodeHost } from '@azimuth/clients';
+import { untilBeatMs } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
 import type { NodeHeartbeat } from '@azimuth/records';
@@ -16,7 +17,6 @@ export interface NodeMembershipOptions {
   readonly logger: Logger;
 }
 
-const HEARTBEAT_INTERVAL_MS = 1000;
 /** Shorter than the heartbeat interval, because a new node serves nobody until it is registered. */
 const REGISTER_INTERVAL_MS = 250;
 /** Shorter than the 3 s after which the root leader marks a silent node as down. */
@@ -125,10 +125,10 @@ export class NodeMembership {
     while (nodeHost.isBusy?.() === true && !signal.aborted) await clock.sleep(BUSY_POLL_MS);
     while (!signal.aborted) {
       const startedMs = clock.monotonicMs();
+      const beatMs = untilBeatMs(clock);
       await this.beat();
-      const passedMs = clock.monotonicMs() - startedMs;
-      const intervalMs = this.#isRegistered ? HEARTBEAT_INTERVAL_MS : REGISTER_INTERVAL_MS;
-      const restMs = Math.max(0, intervalMs - passedMs);
+      const intervalMs = this.#isRegistered ? beatMs : REGISTER_INTERVAL_MS;
+      const restMs = Math.max(0, startedMs + intervalMs - clock.monotonicMs());
       await clock.sleep(restMs, signal).catch(() => undefined);
     }
   }

@@ -136,6 +136,7 @@ export class SnapshotInstall {
     const { receiver } = this.#node(id);
     if (receiver === null) return null;
     return {
+      woken: () => undefined,
       receive: (messages) => receiver.receive(messages),
       receiveSnapshot: (transfer) => {
         this.#snapshots += 1;

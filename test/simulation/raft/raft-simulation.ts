@@ -74,6 +74,9 @@ const SURVEY_MS = 500;
  */
 const CORE_COMMIT_MS_MAX = 8_000;
 const CORE_SEEDS = 4;
+/** In one of so many seeds the nodes fall quiet between the faults, although clients go on. */
+const QUIET_SEEDS = 5;
+const ALERT_MS = 600;
 /**
  * Several times the steps of the busiest seed. An endless exchange of messages is also a failure.
  */
@@ -191,6 +194,7 @@ class RaftSimulation {
       compactionBytesMin,
       trailingEntries,
       segmentBytesMax,
+      alertMs: this.#options.seed % QUIET_SEEDS === 4 ? ALERT_MS : undefined,
       clock: this.#clock,
       skewMs: Math.round((this.#random.next() - 0.5) * 2 * skewMsMax),
       random: this.#random,

@@ -44,6 +44,7 @@ export interface SimNodeOptions {
   readonly compactionBytesMin: number;
   readonly trailingEntries: number;
   readonly segmentBytesMax: number;
+  readonly alertMs?: number | undefined;
   readonly onFailure: (error: unknown) => void;
   readonly onTrace: (event: string) => void;
   /** Called when this node becomes the leader of `group`. */
@@ -108,6 +109,7 @@ export class SimNode {
     if (this.#pausedUntilMs <= this.#options.clock.monotonicMs()) return driver;
     return {
       receive: (messages) => this.run(() => driver.receive(messages)),
+      woken: () => this.run(() => driver.woken()),
       receiveSnapshot: () => Promise.reject(new StoreError('UNAVAILABLE')),
     };
   }
@@ -273,6 +275,7 @@ export class SimNode {
       defer: (callback) => void nodeClock.schedule(0, callback),
       raft: DEFAULT_RAFT_CONFIG,
       tickMs: 95 + random.below(10),
+      alertMs: this.#options.alertMs,
       compactionBytesMin: this.#options.compactionBytesMin,
       keptLogBytes: this.#options.compactionBytesMin,
       trailingEntries: this.#options.trailingEntries,

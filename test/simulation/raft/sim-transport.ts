@@ -48,6 +48,11 @@ export class SimTransport implements RaftTransport {
     });
   }
 
+  wake(to: string): void {
+    const { id, network, isAlive, receiverOf } = this.#options;
+    if (isAlive()) network.send(id, to, () => receiverOf(to)?.woken());
+  }
+
   sendSnapshot(to: string, request: SnapshotRequest): Promise<SnapshotAnswer> {
     const { id, network, clock, receiverOf, isAlive } = this.#options;
     return new Promise((onAnswer, onError) => {

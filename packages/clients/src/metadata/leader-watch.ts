@@ -1,3 +1,4 @@
+import { untilBeatMs } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 
 import { CUT_OFF_AGE_MS } from '../view/cluster-view';
@@ -5,8 +6,9 @@ import { LeaderSilence } from './leader-silence';
 import type { SilentLeader } from './leader-silence';
 import type { LeadersListener, WatchingMetadataClient } from './session-metadata-client';
 
-const ASK_INTERVAL_MS = 1_000;
-/** With this time-out, at most two questions to a silent node are in flight. */
+const ASK_INTERVAL_MS = 500;
+const REST_MS = 10_000;
+/** With this time-out, at most three questions to a silent node are in flight. */
 const ANSWER_TIMEOUT_MS = 1_500;
 
 export interface LeaderWatchOptions {
@@ -19,22 +21,27 @@ export interface LeaderWatchOptions {
 export interface LeaderWatch {
   /**
    * Milliseconds since the leader of a group last answered; the longest over all groups. The
-   * leaders are those that the reachable nodes name. About 0 to 1,000 while all leaders answer.
+   * leaders are those that the reachable nodes name. About 0 to 500 while all leaders answer.
    */
   silentMs(): number;
+  /** Call this when a request begins or ends, with the number of requests in flight. */
+  noteRequests(count: number): void;
   close(): void;
 }
 
 /**
- * Asks every metadata node each second who leads, from now until `close`. It asks also when there
- * are no requests, so that an idle process notices when its leaders are reachable again.
+ * Asks every metadata node who leads, from now until `close`: often while there are requests or a
+ * leader is silent, and else now and then. The questions also tell the metadata nodes that there
+ * are requests, so that they notice a failure soon. See decision 33.
  */
 export function watchLeaders({ metadata, clock, logger }: LeaderWatchOptions): LeaderWatch {
   const silence = new LeaderSilence();
   let longest: SilentLeader | null = null;
-  let wasSilent = false;
-  let cancelTimer: () => void;
-  const silentMs = (): number => (longest === null ? 0 : clock.monotonicMs() - longest.sinceMs);
+  let [wasSilent, isResting, hadRequests, saidBusy] = [false, false, false, false];
+  let requests = 0;
+  let cancelTimer: () => void = () => undefined;
+  const silentMs = (): number =>
+    longest === null || isResting ? 0 : clock.monotonicMs() - longest.sinceMs;
   const judge = (): void => {
     longest = silence.longest(clock.monotonicMs());
     const isSilent = silentMs() > CUT_OFF_AGE_MS;
@@ -45,16 +52,40 @@ export function watchLeaders({ metadata, clock, logger }: LeaderWatchOptions): L
     else logger.info({}, 'reaching every Raft leader again');
   };
   const ask = (): void => {
+    cancelTimer();
+    // Nobody was asked during the rest, so nobody was silent.
+    if (isResting) silence.keepOnly([]);
+    isResting = false;
     const askedMs = clock.monotonicMs();
+    const answered = new Set<string>();
     judge();
     // Do not wait for the previous round: one silent node would delay the answers of the others.
-    cancelTimer = clock.schedule(ASK_INTERVAL_MS, ask);
+    cancelTimer = clock.schedule(ASK_INTERVAL_MS, () => {
+      isResting = !hadRequests && asked.every((nodeId) => answered.has(nodeId));
+      if (isResting) cancelTimer = clock.schedule(untilBeatMs(clock, REST_MS), ask);
+      else ask();
+    });
     const hear: LeadersListener = (nodeId, groups) => {
+      answered.add(nodeId);
       silence.hear(nodeId, askedMs, groups);
       judge();
     };
-    silence.keepOnly(metadata.askLeaders(hear, { timeoutMs: ANSWER_TIMEOUT_MS }));
+    const asked = metadata.askLeaders(hear, { timeoutMs: ANSWER_TIMEOUT_MS, isBusy: hadRequests });
+    silence.keepOnly(asked);
+    [saidBusy, hadRequests] = [hadRequests, requests > 0];
   };
   ask();
-  return { silentMs, close: () => cancelTimer() };
+  return {
+    silentMs,
+    noteRequests(count) {
+      requests = count;
+      hadRequests = true;
+      if (isResting || !saidBusy) ask();
+    },
+    close() {
+      // A request that ends after this must not start the questions again.
+      [isResting, saidBusy] = [false, true];
+      cancelTimer();
+    },
+  };
 }

@@ -59,12 +59,12 @@ export function localFirstSession(
     if (isSilent && peer === nodeId) remote.abandonCalls();
   });
   return {
-    call(body, timeoutMs) {
+    call(body, timeoutMs, waitMs) {
       if (nodes.silentPeers.has(nodeId) && !isClosed) {
         return Promise.reject(new StoreError('UNAVAILABLE', { peer: nodeId, sent: false }));
       }
       const handle = nodes.metadata.get(nodeId);
-      if (handle === undefined || isClosed) return remote.call(body, timeoutMs);
+      if (handle === undefined || isClosed) return remote.call(body, timeoutMs, waitMs);
       return new Promise((resolve, reject) => {
         const fail = (error: Error): void => {
           cancelTimer();

@@ -18,7 +18,7 @@ export class SeenHistory {
   onRecovery: () => void = () => undefined;
   readonly #listeners = new Set<() => void>();
 
-  /** Calls `listener` after each advance, until the returned function is called. */
+  /** Calls `listener` after each advance and mark, until the returned function is called. */
   listen(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -26,6 +26,12 @@ export class SeenHistory {
 
   get recoveryEpoch(): number {
     return recoveryEpochOf(this.current);
+  }
+
+  mark(index: number): void {
+    if (index === this.markIndex) return;
+    this.markIndex = index;
+    for (const listener of this.#listeners) listener();
   }
 
   /** Keeps the end of `history` if it is newer. A later recovery epoch is newer at any index. */

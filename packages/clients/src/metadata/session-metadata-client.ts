@@ -42,6 +42,8 @@ const TIMEOUT_MS = 10_000;
 const ATTEMPT_TIMEOUT_MS = 1_500;
 const STATUS_TIMEOUT_MS = 2_000;
 const BACKOFF = { baseMs: 25, maxMs: 250 };
+/** The pauses stay short for as long as an election takes. */
+const ROUNDS_PER_DOUBLING = 4;
 /** Failures after which another node, or the same node later, may succeed. */
 const NODE_FAILURES = [
   'UNAVAILABLE',
@@ -105,9 +107,14 @@ export function createMetadataClient(options: MetadataClientOptions): MetadataAd
 /** The state of one request that all its attempts share. */
 interface Request {
   readonly group: string;
-  /** How long the server may wait before it answers. Added to the time-out of each attempt. */
-  readonly waitMs: number;
   body: Buffer;
+  /**
+   * For the first attempt of a long poll: the server may wait `waitMs` before it answers. Later
+   * attempts send `body`, which asks for an answer at once, because the caller has waited already.
+   */
+  readonly poll?: { readonly body: Buffer; readonly waitMs: number };
+  /** How long the server may need to answer. Added to the time-out of each attempt. */
+  readonly waitMs: number;
   /** Encodes the command again with the given time; null when the request is not a command. */
   readonly reissue: ((nowMs: number) => Buffer) | null;
 }
@@ -172,7 +179,10 @@ export class SessionMetadataClient implements MetadataClient {
   /** A long poll: answers at the next change after `since`, or after `waitMs`. */
   async watch(request: WatchRequest, options?: CallOptions): Promise<WatchResult> {
     const asked = { kind: 'watch' as const, ...request };
-    const result = await this.#ask<WatchResult>('root', asked, options, request.waitMs);
+    const poll = { body: encodeRecord(asked), waitMs: request.waitMs };
+    const body = encodeRecord({ ...asked, waitMs: 0 });
+    const sent = this.#send({ group: 'root', body, poll, waitMs: 0, reissue: null }, options);
+    const result = (await sent) as WatchResult;
     this.#seen?.advance(result.history);
     if (result.kind !== 'unchanged') this.follow(result.map.metadataNodes);
     return result;
@@ -244,8 +254,12 @@ export class SessionMetadataClient implements MetadataClient {
    * answer. Returns the ids of the nodes that were asked: a joining node may be a leader before we
    * know its address, and then it is not asked.
    */
-  askLeaders(listener: LeadersListener, options?: CallOptions): readonly string[] {
-    const body = encodeRecord({ kind: 'leaders' } satisfies SessionRequest);
+  askLeaders(
+    listener: LeadersListener,
+    options?: CallOptions & { readonly isBusy?: boolean },
+  ): readonly string[] {
+    const isBusy = options?.isBusy ?? false;
+    const body = encodeRecord({ kind: 'leaders', isBusy } satisfies SessionRequest);
     const timeoutMs = options?.timeoutMs ?? STATUS_TIMEOUT_MS;
     const ask = async (nodeId: string, session: MetadataSession): Promise<void> => {
       const response = decodeRecord(await session.call(body, timeoutMs)) as SessionResponse;
@@ -325,7 +339,8 @@ export class SessionMetadataClient implements MetadataClient {
     options: CallOptions | undefined,
   ): Promise<unknown> {
     const deadlineMs = this.#clock.monotonicMs() + (options?.timeoutMs ?? TIMEOUT_MS);
-    for (;;) {
+    for (let { poll } = request; ; poll = undefined) {
+      const { body, waitMs } = poll ?? request;
       const leftMs = deadlineMs - this.#clock.monotonicMs();
       if (leftMs <= 0 || options?.signal?.aborted === true) {
         throw attempts.finalError(request.reissue !== null);
@@ -334,9 +349,9 @@ export class SessionMetadataClient implements MetadataClient {
       const session = required(this.#sessions.get(nodeId), 'session');
       let response: SessionResponse;
       try {
-        const timeoutMs = Math.min(leftMs, request.waitMs + ATTEMPT_TIMEOUT_MS);
+        const timeoutMs = Math.min(leftMs, waitMs + ATTEMPT_TIMEOUT_MS);
         attempts.isAsking = true;
-        response = decodeRecord(await session.call(request.body, timeoutMs)) as SessionResponse;
+        response = decodeRecord(await session.call(body, timeoutMs, waitMs)) as SessionResponse;
       } catch (error) {
         if (!hasCode(error, ...NODE_FAILURES)) throw error;
         this.#leaders.forget(request.group, nodeId);
@@ -408,7 +423,7 @@ export class SessionMetadataClient implements MetadataClient {
     // Ask the next node at once while there are nodes that were not asked yet.
     if (attempts.failed.size < this.#sessions.size) return;
     attempts.failed.clear();
-    const delayMs = backoffMs(attempts.rounds, BACKOFF, this.#random);
+    const delayMs = backoffMs(attempts.rounds / ROUNDS_PER_DOUBLING, BACKOFF, this.#random);
     attempts.rounds += 1;
     await this.#clock.sleep(Math.min(delayMs, deadlineMs - this.#clock.monotonicMs()));
   }

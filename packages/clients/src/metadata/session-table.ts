@@ -10,7 +10,7 @@ const RETIRED_MS = 30_000;
 
 /** Sends one request body to one node. It is a `SessionClient`, except in tests. */
 export interface MetadataSession {
-  call(body: Buffer, timeoutMs: number): Promise<Buffer>;
+  call(body: Buffer, timeoutMs: number, waitMs?: number): Promise<Buffer>;
   close(): void;
 }
 

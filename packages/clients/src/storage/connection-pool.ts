@@ -44,6 +44,11 @@ export class ConnectionPool {
     return this.#open.size > 0 ? Number.POSITIVE_INFINITY : this.#usedMs;
   }
 
+  /** True while a connection has an exchange, whose deadline must be watched. */
+  get isBusy(): boolean {
+    return this.#open.size > this.#idle.length;
+  }
+
   /** The most recently used idle connection, or a new one. Errors: OVERLOADED, UNAVAILABLE. */
   acquire(isFreshRequired = false): ShardConnection | Promise<ShardConnection> {
     if (this.#isClosed) throw unavailable('the client is closed');

@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 
-import { assert, hasCode, offAbort, onAbort, StoreError } from '@azimuth/common';
+import { assert, hasCode, offAbort, onAbort, StoreError, untilBeatMs } from '@azimuth/common';
 import type { BulkMode, Clock, Logger } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
 import { isBlobId } from '@azimuth/records';
@@ -333,11 +333,11 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
     });
   }
 
-  #scheduleSweep(): void {
+  #scheduleSweep(delayMs = SWEEP_INTERVAL_MS): void {
     if (this.#cancelSweep !== null || this.#isClosed) return;
     const { clock } = this.#options;
-    this.#sweepDueMs = clock.monotonicMs() + SWEEP_INTERVAL_MS;
-    this.#cancelSweep = clock.schedule(SWEEP_INTERVAL_MS, () => {
+    this.#sweepDueMs = clock.monotonicMs() + delayMs;
+    this.#cancelSweep = clock.schedule(delayMs, () => {
       this.#cancelSweep = null;
       this.#sweep();
     });
@@ -351,7 +351,9 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
       pool.sweep(nowMs);
       if (pool.unusedSinceMs() < nowMs - POOL_UNUSED_MAX_MS) this.#pools.delete(key);
     }
-    if (this.#pools.size > 0) this.#scheduleSweep();
+    if ([...this.#pools.values()].some(({ isBusy }) => isBusy)) this.#scheduleSweep();
+    // No deadline of a new exchange is shorter than a beat.
+    else if (this.#pools.size > 0) this.#scheduleSweep(untilBeatMs(this.#options.clock));
   }
 }
 

@@ -29,6 +29,8 @@ export interface ClusterView {
   identities(): IdentitySnapshot;
   /** Milliseconds since the root leader last confirmed this view. */
   ageMs(): number;
+  /** True when the last answer said that the cluster has neither requests nor changes. */
+  readonly isQuiet?: boolean;
   /** Resolves at the next change, after `timeoutMs`, or when `signal` aborts. */
   waitForChange(timeoutMs: number, signal?: AbortSignal): Promise<void>;
   /**

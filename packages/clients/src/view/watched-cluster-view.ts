@@ -22,12 +22,9 @@ import { SuspectDisks } from '../storage/suspect-disks';
 import type { ClusterView, IdentitySnapshot } from './cluster-view';
 import { IdentityTable } from './identity-table';
 
-/**
- * Wait of one long poll. Short, so that a working watch confirms the view well within
- * WATCH_AGE_MAX_MS.
- */
-const WATCH_WAIT_MS = 1_000;
-const WATCH_TIMEOUT_MS = 4_000;
+/** Wait of one long poll, and so the greatest age of a working view. See CUT_OFF_AGE_MS. */
+const WATCH_WAIT_MS = 2_000;
+const WATCH_TIMEOUT_MS = 5_000;
 const BACKOFF = { baseMs: 50, maxMs: 500 };
 
 export interface ClusterViewOptions {
@@ -61,10 +58,9 @@ export class WatchedClusterView implements ClosableClusterView {
   readonly #changes = new WatchLog();
   #identities = IdentityTable.of(0, []);
   #documents: ReadonlyMap<string, string> = new Map();
-  /**
-   * When we sent the question whose answer confirmed the view. The view cannot be older than that.
-   */
+  /** When we sent the last question, plus the time that it waited. The view cannot be older. */
   #confirmedMs = -Infinity;
+  #isQuiet = false;
   #isClosed = false;
   #waiting = new Set<() => void>();
   readonly #suspects: SuspectDisks;
@@ -119,6 +115,10 @@ export class WatchedClusterView implements ClosableClusterView {
     return this.#options.clock.monotonicMs() - this.#confirmedMs;
   }
 
+  get isQuiet(): boolean {
+    return this.#isQuiet;
+  }
+
   waitForChange(timeoutMs: number, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const finish = (): void => {
@@ -153,8 +153,8 @@ export class WatchedClusterView implements ClosableClusterView {
     while (!this.#isClosed) {
       const askedMs = clock.monotonicMs();
       try {
-        // Get the first answer at once, without waiting for a change.
-        const waitMs = this.#map === null ? 0 : WATCH_WAIT_MS;
+        // A view that is missing or old needs an answer at once.
+        const waitMs = this.ageMs() < WATCH_WAIT_MS / 4 ? WATCH_WAIT_MS : 0;
         const since = this.#map?.version ?? 0;
         const request = { since, waitMs, withIdentities };
         const result = await metadata.watch(request, { timeoutMs: WATCH_TIMEOUT_MS });
@@ -172,7 +172,9 @@ export class WatchedClusterView implements ClosableClusterView {
   }
 
   #take(result: WatchResult, askedMs: number): void {
-    this.#confirmedMs = askedMs;
+    const { waitedMs = 0, isQuiet = false } = result;
+    this.#confirmedMs = Math.min(askedMs + waitedMs, this.#options.clock.monotonicMs());
+    this.#isQuiet = isQuiet && result.kind === 'unchanged';
     if (result.kind === 'unchanged') return;
     const before = this.#map;
     if (result.kind === 'full') {

@@ -6,7 +6,7 @@ import type { Registry } from 'prom-client';
  * of 10 ms, the samples alone caused a quarter of the CPU use of an idle cluster. Delays longer
  * than this interval are still seen.
  */
-const EVENT_LOOP_SAMPLE_MS = 250;
+const EVENT_LOOP_SAMPLE_MS = 1_000;
 
 /**
  * Adds the metrics that every process has: CPU, memory, garbage collection, and the delay of its

@@ -72,7 +72,7 @@ const STUCK_WRITE_MS = 4_000;
 export interface PipelineOptions {
   readonly operations: ReadonlyMap<string, Operation | RefusedOperation>;
   readonly context: OperationContext;
-  readonly leaders: Pick<LeaderWatch, 'silentMs'>;
+  readonly leaders: Pick<LeaderWatch, 'silentMs' | 'noteRequests'>;
   readonly authenticator: Authenticator;
   readonly authorizer: Authorizer;
   /** Serves IAM, STS, KMS and the admin API. */
@@ -204,7 +204,7 @@ export class Pipeline {
     expectsContinue: boolean,
     session?: CredentialName,
   ): Promise<void> {
-    const { clock, metrics, requestIds, minimumProgress, requestLog } = this.#options;
+    const { clock, requestIds, minimumProgress, requestLog } = this.#options;
     const startedMs = clock.monotonicMs();
     const abort = this.#abortOf(request.socket);
     const body = new IncomingBody(bodyStreamOf(request, response), clock, minimumProgress, () => {
@@ -240,7 +240,7 @@ export class Pipeline {
       if (!response.writableFinished) abort.abort(clientGone());
     });
     const leave = this.#inFlight.add(exchange);
-    metrics.inFlight.set(this.#inFlight.size);
+    this.#countInFlight();
     let sentBytes = 0;
     try {
       sentBytes = await this.#answer(exchange);
@@ -253,10 +253,15 @@ export class Pipeline {
       // Reading the rest of a refused body may take long, so the request no longer counts.
       leave();
       exchange.place.leave();
-      metrics.inFlight.set(this.#inFlight.size);
+      this.#countInFlight();
       this.#record(exchange, startedMs, sentBytes);
     }
     if (!response.writableEnded && !response.destroyed) await this.#readRest(exchange);
+  }
+
+  #countInFlight(): void {
+    this.#options.metrics.inFlight.set(this.#inFlight.size);
+    this.#options.leaders.noteRequests(this.#inFlight.size);
   }
 
   #record(exchange: Exchange, startedMs: number, sentBytes: number): void {

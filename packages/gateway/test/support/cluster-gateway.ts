@@ -119,7 +119,7 @@ export class ClusterGateway {
     const service = await startGateway(config, {
       metadata,
       view: metadata.view,
-      leaders: { silentMs: () => 0, close: () => undefined },
+      leaders: { noteRequests: () => undefined, silentMs: () => 0, close: () => undefined },
       dataPath,
       slowReaders: new SlowReaders(clock),
       clock,

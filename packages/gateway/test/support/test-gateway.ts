@@ -158,7 +158,7 @@ export async function startTestGateway(options: TestGatewayOptions = {}): Promis
     ),
     // The operations above use only these fields of the context.
     context: options.context ?? ({ region: REGION, view } as OperationContext),
-    leaders: { silentMs: options.leaderSilentMs ?? (() => 0) },
+    leaders: { noteRequests: () => undefined, silentMs: options.leaderSilentMs ?? (() => 0) },
     authenticator,
     queryApi: new QueryApi({
       authenticator,

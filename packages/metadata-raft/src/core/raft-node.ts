@@ -4,7 +4,7 @@ import type { Random } from '@azimuth/common';
 import type { RaftConfig } from './config';
 import { assertRaftConfig } from './config';
 import { configurationRecord, isConfigurationEntry } from './configuration-entry';
-import { campaign, canTransferTo, checkQuorum, leaderToName } from './election';
+import { becomeFollower, campaign, canTransferTo, checkQuorum, leaderToName } from './election';
 import type { TransferRefusal } from './election';
 import type { LogReader } from './log-view';
 import { LogView } from './log-view';
@@ -17,7 +17,9 @@ import type {
   Message,
   NodeId,
   Term,
+  VoteRequest,
 } from './message';
+import type { Progress } from './progress';
 import type { Configuration } from './quorum';
 import type { RaftState, Role } from './raft-state';
 import { createRaftState, isDamaged, isPromotable, mayCampaign } from './raft-state';
@@ -196,6 +198,17 @@ export class RaftNode {
     if (this.#state.role !== 'leader') campaign(this.#state, 'PreVote');
   }
 
+  /**
+   * Gives up this node's pre-vote if `rival` asks for one too and may win. Otherwise each would grant
+   * the other's pre-vote, and they would split the votes. It is as if the answers had been lost.
+   */
+  yieldTo(rival: VoteRequest): void {
+    const state = this.#state;
+    if (state.role !== 'preCandidate' || rival.term <= state.currentTerm) return;
+    if (state.log.isUpToDate(rival.lastLogTerm, rival.lastLogIndex))
+      becomeFollower(state, state.currentTerm, null);
+  }
+
   propose(data: Uint8Array): ProposalOutcome {
     return this.proposeMany([data]);
   }
@@ -274,6 +287,15 @@ export class RaftNode {
   get isMembershipSettled(): boolean {
     const { log } = this.#state;
     return log.configurationIndex <= log.commitIndex && log.configuration.outgoing === null;
+  }
+
+  /** True when the group needs only heartbeats and appends, as far as this node knows. */
+  get isSteady(): boolean {
+    const state = this.#state;
+    if (this.leader === null || isDamaged(state) || state.leadTransferee !== null) return false;
+    const isFollowing = ([id, progress]: [NodeId, Progress]): boolean =>
+      progress.state === 'replicate' && isAlive(state, id);
+    return this.isMembershipSettled && [...state.progress].every(isFollowing);
   }
 
   membership(): RaftMembership {

@@ -1,3 +1,4 @@
+import { untilBeatMs } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 import type { VolumeRoom, VolumeStatus } from '@azimuth/records';
 
@@ -22,6 +23,9 @@ export interface VolumeReserveOptions {
 }
 
 const LOOK_MS = 250;
+/** A volume with this much room to spare cannot fill up in FAR_LOOK_MS. */
+const FAR_BYTES = 16 * 1024 ** 3;
+const FAR_LOOK_MS = 2_000;
 const SHARE_MAX = 1 / 4;
 /** The number of steps in which the reserve is filled. */
 const STEPS = 16;
@@ -171,7 +175,9 @@ export class VolumeReserve {
   }
 
   #lookLater(): void {
-    this.#cancel = this.#options.clock.schedule(LOOK_MS, () => {
+    const { clock } = this.#options;
+    const delayMs = this.unneededBytes > FAR_BYTES ? untilBeatMs(clock, FAR_LOOK_MS) : LOOK_MS;
+    this.#cancel = clock.schedule(delayMs, () => {
       this.look()
         .catch((error: unknown) => {
           this.#options.logger.error({ error }, 'the volume cannot be measured');

@@ -5,6 +5,7 @@ import type { Greeting } from '@azimuth/records';
 import { DEFAULT_RAFT_CONFIG } from '../core/config';
 import type { RaftConfig } from '../core/config';
 import { configurationOf } from '../core/configuration-entry';
+import { membersOf } from '../core/membership';
 import type { ConfigurationRecord, LogPosition, Message, NodeId } from '../core/message';
 import { RaftNode } from '../core/raft-node';
 import type { LogDisk } from '../disk/log-disk';
@@ -29,6 +30,7 @@ import { DriverGroup } from './raft-group';
 import { groupsToRebuild, markForRebuild } from './rebuild-marks';
 import { SkippedEntries } from './skipped-entries';
 import type { RaftGroup, StateMachine } from './state-machine';
+import { Ticker } from './ticker';
 
 export interface MetadataDriverOptions extends GroupRecoveryOptions {
   /** Opens the directory of a group's snapshots. It is on the file system of the state. */
@@ -47,6 +49,8 @@ export interface MetadataDriverOptions extends GroupRecoveryOptions {
   readonly defer?: (callback: () => void) => void;
   readonly raft?: RaftConfig;
   readonly tickMs?: number;
+  /** The node is quiet this long after the last {@link MetadataDriver.alert}. Default: never. */
+  readonly alertMs?: number | undefined;
   /** A peer that misses its heartbeats for this long is suspected. Default: `SILENCE_MS`. */
   readonly silenceMs?: number;
   /** Called when the suspicion of a peer begins and ends. */
@@ -71,6 +75,7 @@ export const SILENCE_MS = 600;
 const EARLY_ELECTION_MS = 10;
 /** The voters campaign one after the other, so that they do not split the votes. */
 const EARLY_ELECTION_STEP_MS = 50;
+const EARLY_ELECTION_ROUNDS = [1, 2, 4];
 /** A node applies this many entries in about a quarter of a second. */
 const APPLY_LAG_MAX = 2_000;
 const TICKS_PER_CHECKPOINT = 5;
@@ -95,6 +100,7 @@ export class MetadataDriver implements TransportReceiver {
   readonly #defer: (callback: () => void) => void;
   readonly #groups = new Map<string, DriverGroup>();
   readonly #silence: PeerSilence;
+  readonly #ticker: Ticker;
   #storage: Wal | null = null;
   #state: 'new' | 'running' | 'failed' | 'closed' = 'new';
   #isTurnScheduled = false;
@@ -102,17 +108,26 @@ export class MetadataDriver implements TransportReceiver {
   #isCheckpointDue = false;
   #isVoteCheckDue = false;
   #ticks = 0;
-  #cancelTick: (() => void) | null = null;
 
   constructor(options: MetadataDriverOptions) {
     const isFounder = options.voters.includes(options.nodeId);
     assert(isFounder || options.whenEmpty === 'join', 'this node is not a voter');
     this.#options = options;
     this.#defer = options.defer ?? ((callback) => void setImmediate(callback));
-    const { silenceMs = SILENCE_MS, tickMs = TICK_MS } = options;
+    const { silenceMs = SILENCE_MS, tickMs = TICK_MS, alertMs = Infinity } = options;
     this.#silence = new PeerSilence(Math.ceil(silenceMs / tickMs), (peer, isSilent) => {
       if (isSilent) this.#replaceLeader(peer);
       options.onSilence?.(peer, isSilent);
+    });
+    this.#ticker = new Ticker({
+      clock: options.clock,
+      tickMs,
+      alertMs,
+      tick: (isHeartbeatDue) => this.#guard(() => this.#tick(isHeartbeatDue)),
+      isSettled: () =>
+        !this.#silence.isAnyLate && [...this.#groups.values()].every(({ node }) => node.isSteady),
+      expectedPeers: () => this.#peers().filter((peer) => this.#isExpected(peer)),
+      wakePeers: () => this.#peers().forEach((peer) => options.transport.wake(peer)),
     });
   }
 
@@ -121,11 +136,26 @@ export class MetadataDriver implements TransportReceiver {
     assert(this.#state === 'new' && !this.#groups.has(name), `group ${name} cannot be added`);
     const group = new DriverGroup(name, stateMachine);
     this.#groups.set(name, group);
+    group.onLeadershipChange(() => this.alert());
     return group;
   }
 
   get isRunning(): boolean {
     return this.#state === 'running';
+  }
+
+  /** True while the cluster has neither requests, nor changes, nor trouble. See {@link Ticker}. */
+  get isQuiet(): boolean {
+    return this.#ticker.isQuiet;
+  }
+
+  /** Makes all nodes tick quickly for a while, so that they notice a failure soon. */
+  alert(): void {
+    this.#ticker.alert();
+  }
+
+  woken(): void {
+    this.#ticker.wake();
   }
 
   /**
@@ -174,7 +204,7 @@ export class MetadataDriver implements TransportReceiver {
     }
     this.#state = 'running';
     transport.start(this);
-    this.#scheduleTick();
+    this.#ticker.start();
     this.#wake();
   }
 
@@ -243,8 +273,10 @@ export class MetadataDriver implements TransportReceiver {
           continue;
         }
         this.#silence.hear(message.from);
+        this.#ticker.hear(message.from);
         if (this.#isTooMuch(message)) continue;
         if (this.#options.admits?.(name, group.node, message) === false) continue;
+        if (message.type === 'PreVote' && message.from < message.to) group.node.yieldTo(message);
         group.node.step(message);
         group.noteStatus();
       }
@@ -254,6 +286,7 @@ export class MetadataDriver implements TransportReceiver {
 
   disconnected(from: NodeId): void {
     if (this.#state !== 'running') return;
+    this.alert();
     this.#silence.excuse(from);
     this.#replaceLeader(from);
   }
@@ -281,10 +314,13 @@ export class MetadataDriver implements TransportReceiver {
     const isLagging = node.committedEntriesCount > APPLY_LAG_MAX;
     const rank = isLagging ? voters.length : voters.filter((id) => id < nodeId).length;
     // Later and slower rounds follow a split vote, or a pre-vote that came too early.
-    for (const slowness of [1, 2, 4]) {
+    const { term } = node;
+    for (const slowness of EARLY_ELECTION_ROUNDS) {
       const turn = 2 * voters.length * (slowness - 1) + rank * slowness;
       clock.schedule(EARLY_ELECTION_MS + turn * EARLY_ELECTION_STEP_MS, () => {
         if (this.#state !== 'running' || node.leader !== null) return;
+        // A vote waits for two disks. Only the last round may interrupt it.
+        if (node.term > term && slowness !== EARLY_ELECTION_ROUNDS.at(-1)) return;
         this.#guard(() => node.campaign());
         this.#wake();
       });
@@ -314,7 +350,7 @@ export class MetadataDriver implements TransportReceiver {
     if (this.#state === 'closed') return;
     const wasFailed = this.#state === 'failed';
     this.#state = 'closed';
-    this.#cancelTick?.();
+    this.#ticker.stop();
     await this.#options.transport.close();
     for (const group of this.#groups.values()) await group.close();
     await this.#syncing;
@@ -370,21 +406,29 @@ export class MetadataDriver implements TransportReceiver {
     if (isMajority(nodeId, node.membership().configuration)) node.campaign();
   }
 
-  #scheduleTick(): void {
-    this.#cancelTick = this.#options.clock.schedule(this.#options.tickMs ?? TICK_MS, () => {
-      if (this.#state !== 'running') return;
-      this.#guard(() => this.#tick());
-      this.#scheduleTick();
-    });
+  /** None for a node that is no member: the others would refuse it. */
+  #peers(): NodeId[] {
+    const members = [...this.#groups.values()].flatMap(({ node }) => [
+      ...membersOf(node.state.configuration),
+    ]);
+    const peers = new Set(members);
+    return peers.delete(this.#options.nodeId) ? [...peers] : [];
   }
 
-  #tick(): void {
+  /** True for a peer that should send heartbeats to this node, or answer its heartbeats. */
+  #isExpected(peer: NodeId): boolean {
+    const ends = [peer, this.#options.nodeId];
+    return [...this.#groups.values()].some(({ node }) => ends.includes(node.leader ?? ''));
+  }
+
+  #tick(isHeartbeatDue: boolean): void {
+    const { heartbeatTicks } = this.#options.raft ?? DEFAULT_RAFT_CONFIG;
     this.#ticks += 1;
-    for (const group of this.#groups.values()) group.tick();
-    const leaders = Array.from(this.#groups.values(), ({ node }) => node.leader);
-    const isLeading = leaders.includes(this.#options.nodeId);
-    this.#silence.tick((peer) => isLeading || leaders.includes(peer));
-    if (this.#ticks % TICKS_PER_CHECKPOINT === 0) {
+    for (let left = isHeartbeatDue ? heartbeatTicks : 1; left > 0; left -= 1) {
+      for (const group of this.#groups.values()) group.tick();
+    }
+    if (!this.isQuiet) this.#silence.tick((peer) => this.#isExpected(peer));
+    if (this.isQuiet || this.#ticks % TICKS_PER_CHECKPOINT === 0) {
       this.#isCheckpointDue = true;
       for (const name of this.#storage?.groupsToCompact() ?? []) {
         const snapshots = this.#groups.get(name)?.snapshots;
@@ -515,7 +559,7 @@ export class MetadataDriver implements TransportReceiver {
   #fail(error: unknown): void {
     if (this.#state !== 'running') return;
     this.#state = 'failed';
-    this.#cancelTick?.();
+    this.#ticker.stop();
     this.#options.logger.error({ error }, 'metadata node stopped');
     for (const group of this.#groups.values()) void group.close();
     this.#options.onFatal(error);

@@ -5,6 +5,7 @@ import type { NodeId } from '../core/message';
  * has returned as a follower sends nothing to the other followers.
  */
 export const SUSPICION_TICKS = 20;
+const LATE_SHARE = 0.6;
 
 /**
  * Suspects peers that have missed several heartbeats. It counts ticks and not time, so a stall of
@@ -19,6 +20,11 @@ export class PeerSilence {
   constructor(ticksMax: number, onChange: (peer: NodeId, isSilent: boolean) => void) {
     this.#ticksMax = ticksMax;
     this.#onChange = onChange;
+  }
+
+  /** True when a peer has missed so many heartbeats that it will soon be suspected, or is. */
+  get isAnyLate(): boolean {
+    return [...this.#ticks.values()].some((ticks) => ticks >= LATE_SHARE * this.#ticksMax);
   }
 
   hear(peer: NodeId): void {

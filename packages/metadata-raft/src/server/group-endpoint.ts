@@ -17,6 +17,8 @@ export interface GroupEndpointOptions<T extends CommandSet> {
   readonly machine: GroupStateMachine<T>;
   readonly clock: TimeSource;
   readonly random: Random;
+  /** Called before a command is proposed. */
+  readonly onCommand?: (name: string) => void;
 }
 
 export type AnyEndpoint = GroupEndpoint<RootCommandSet> | GroupEndpoint<IndexCommandSet>;
@@ -33,6 +35,7 @@ export class GroupEndpoint<T extends CommandSet> {
   readonly #random: Random;
   readonly #hybridClock: HybridClock;
   readonly #finder: CommandFinder;
+  readonly #onCommand: GroupEndpointOptions<T>['onCommand'];
   /** Number of commands proposed here, and the total time until their answers. */
   proposals = 0;
   proposalMs = 0;
@@ -44,6 +47,7 @@ export class GroupEndpoint<T extends CommandSet> {
     this.#kind = options.name === 'root' ? 'root' : 'index';
     this.#clock = options.clock;
     this.#random = options.random;
+    this.#onCommand = options.onCommand;
     this.#hybridClock = new HybridClock(options.clock);
     this.#finder = new CommandFinder(options.name);
   }
@@ -89,6 +93,7 @@ export class GroupEndpoint<T extends CommandSet> {
       });
     }
     const nowMs = this.nowMs();
+    this.#onCommand?.(command.name);
     this.proposals += 1;
     const startedMs = this.#clock.monotonicMs();
     const bytes = body === undefined ? null : this.#finder.find(body);

@@ -1,8 +1,9 @@
 import type { WatchingMetadataClient } from '@azimuth/clients';
-import { StoreError } from '@azimuth/common';
+import { StoreError, untilBeatMs } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 const ASK_INTERVAL_MS = 2_000;
+const QUIET_ASK_INTERVAL_MS = 10_000;
 /** Until a majority has answered, this node can propose nothing, so it asks more often. */
 const FIRST_ASK_INTERVAL_MS = 200;
 
@@ -10,6 +11,7 @@ export interface MajorityClockOptions {
   readonly nodeId: string;
   readonly clock: Clock;
   readonly client: Pick<WatchingMetadataClient, 'askLeaders'>;
+  readonly driver?: { readonly isQuiet: boolean };
   /** The metadata nodes whose clocks count. */
   readonly voters: () => readonly string[];
 }
@@ -32,6 +34,7 @@ export class MajorityClock {
   readonly #offsets = new Map<string, Offset>();
   /** The offsets that a majority confirms; null before it has answered for the first time. */
   #confirmed: Offset | null = null;
+  #askedMs = -Infinity;
   #cancelTimer: () => void = () => undefined;
 
   constructor(options: MajorityClockOptions) {
@@ -39,8 +42,24 @@ export class MajorityClock {
   }
 
   start(): void {
+    const { clock, driver } = this.#options;
+    const isRecent = clock.monotonicMs() - this.#askedMs < QUIET_ASK_INTERVAL_MS;
+    // A jump of our own clock may be that of the majority.
+    const mayRest = driver?.isQuiet === true && isRecent && this.#agrees();
+    if (!mayRest) this.#ask();
+    const delayMs =
+      this.#confirmed === null ? FIRST_ASK_INTERVAL_MS : untilBeatMs(clock, ASK_INTERVAL_MS);
+    this.#cancelTimer = clock.schedule(delayMs, () => this.start());
+  }
+
+  #agrees(): boolean {
+    const { clock } = this.#options;
+    return this.#confirmed !== null && Math.abs(this.wallMs() - clock.wallMs()) < ASK_INTERVAL_MS;
+  }
+
+  #ask(): void {
     const { clock, client } = this.#options;
-    const sentMs = clock.monotonicMs();
+    const sentMs = (this.#askedMs = clock.monotonicMs());
     client.askLeaders((nodeId, groups) => {
       const wallMs = groups?.[0]?.wallMs;
       if (wallMs === undefined) return;
@@ -50,8 +69,6 @@ export class MajorityClock {
       this.#count();
     });
     this.#count();
-    const intervalMs = this.#confirmed === null ? FIRST_ASK_INTERVAL_MS : ASK_INTERVAL_MS;
-    this.#cancelTimer = clock.schedule(intervalMs, () => this.start());
   }
 
   close(): void {

@@ -20,6 +20,7 @@ import type { Address, Registration, RpcServer } from '@azimuth/rpc';
 
 import type { VolumeReserve } from '../disk/volume-reserve';
 import { MetadataDriver } from '../driver/metadata-driver';
+import { ALERT_MS } from '../driver/ticker';
 import type { CommandSet, GroupStateMachine } from '../state-machine/group-state-machine';
 import { IndexCommandSet } from '../state-machine/index/index-commands';
 import { RootCommandSet } from '../state-machine/root/root-commands';
@@ -112,8 +113,12 @@ export class MetadataNode {
     this.#starts = starts;
     const { client } = network;
     const voters = (): readonly string[] => this.root.group.membership().configuration.voters;
-    this.#time = new MajorityClock({ nodeId: options.nodeId, clock, client, voters });
-    const sources = { clock: this.#time, random };
+    this.#time = new MajorityClock({ nodeId: options.nodeId, clock, client, voters, driver });
+    // Leases are renewed in an idle cluster too.
+    const onCommand = (name: string): void => {
+      if (name !== 'AcquireLease') driver.alert();
+    };
+    const sources = { clock: this.#time, random, onCommand };
     const endpoint = <T extends CommandSet>(name: string, machine: Machine<T>): GroupEndpoint<T> =>
       new GroupEndpoint({ name, machine, group: driver.addGroup(name, machine), ...sources });
     this.root = endpoint('root', machines.root);
@@ -225,6 +230,7 @@ export class MetadataNode {
       onFinding: (finding) => options.findings.add(finding),
       volume: options.reserve,
       admits: (...message) => required(node, 'node').#history.admits(...message),
+      alertMs: ALERT_MS,
       silenceMs: options.peerSilenceMs,
       onSilence: (peer, isSilent) => {
         if (node !== null) node.#onSilence(peer, isSilent);

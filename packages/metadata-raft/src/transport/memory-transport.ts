@@ -25,6 +25,9 @@ export class MemoryTransportHub {
       send: (to, messages) => {
         setImmediate(() => receiverOf(to)?.receive(messages));
       },
+      wake: (to) => {
+        setImmediate(() => receiverOf(to)?.woken());
+      },
       sendSnapshot: (to, request) => {
         const receiver = receiverOf(to);
         if (receiver === undefined) return Promise.reject(new StoreError('UNAVAILABLE', { to }));

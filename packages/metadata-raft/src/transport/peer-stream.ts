@@ -17,6 +17,13 @@ const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 /** The estimated size of a message without its entries. */
 const MESSAGE_OVERHEAD_BYTES = 128;
 const RECONNECT_BACKOFF = { baseMs: 50, maxMs: 500 };
+/** The heartbeats notice a silent peer. Pings only end a stream that TCP would keep for long. */
+const PING_INTERVAL_MS = 3_000;
+
+interface OutgoingBatch {
+  messages: OutgoingMessage[];
+  wakes: boolean;
+}
 
 interface Queued {
   readonly sizeBytes: number;
@@ -44,9 +51,10 @@ export class PeerStream {
   readonly #options: PeerStreamOptions;
   readonly address: PeerAddress;
   readonly stub: RaftStubClient;
-  #stream: ClientWritableStream<{ messages: OutgoingMessage[] }> | null = null;
+  #stream: ClientWritableStream<OutgoingBatch> | null = null;
   #queue: Queued[] = [];
   #queueBytes = 0;
+  #wakes = false;
   #isWriting = false;
   #isClosed = false;
   #failures = 0;
@@ -55,7 +63,12 @@ export class PeerStream {
   constructor(options: PeerStreamOptions) {
     this.#options = options;
     this.address = options.address;
-    this.stub = createClient<RaftStubClient>(RaftStub, options.address, options.clock);
+    this.stub = createClient<RaftStubClient>(
+      RaftStub,
+      options.address,
+      options.clock,
+      PING_INTERVAL_MS,
+    );
   }
 
   send(messages: readonly GroupMessage[]): void {
@@ -74,6 +87,11 @@ export class PeerStream {
     this.#flush();
   }
 
+  wake(): void {
+    this.#wakes = true;
+    this.#flush();
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#cancelReconnect?.();
@@ -84,8 +102,8 @@ export class PeerStream {
 
   /** New messages wait while one batch is being written. So batches grow with the load. */
   #flush(): void {
-    if (this.#isWriting || this.#isClosed || this.#queue.length === 0) return;
-    if (this.#cancelReconnect !== null) return;
+    if (this.#isWriting || this.#isClosed || this.#cancelReconnect !== null) return;
+    if (this.#queue.length === 0 && !this.#wakes) return;
     const opening = this.#stream === null ? { greeting: this.#options.greeting() } : {};
     const stream = (this.#stream ??= this.#open());
     let count = 0;
@@ -99,7 +117,9 @@ export class PeerStream {
     this.#queueBytes -= sizeBytes;
     this.#isWriting = true;
     const messages = batch.map(({ wire }) => wire);
-    stream.write({ messages, ...opening }, (error?: Error | null) => {
+    const wakes = this.#wakes;
+    this.#wakes = false;
+    stream.write({ messages, wakes, ...opening }, (error?: Error | null) => {
       // The stream's callback handles the failure of a stream.
       if (this.#stream !== stream || (error !== undefined && error !== null)) return;
       this.#failures = 0;
@@ -108,7 +128,7 @@ export class PeerStream {
     });
   }
 
-  #open(): ClientWritableStream<{ messages: OutgoingMessage[] }> {
+  #open(): ClientWritableStream<OutgoingBatch> {
     const stream = this.stub.Messages((error) => {
       this.#ended(stream, error);
     });

@@ -94,6 +94,7 @@ export function createRpcTransport(options: RpcTransportOptions): RpcTransport {
       receiver = to;
     },
     send: (to, messages) => streams.get(to)?.send(messages),
+    wake: (to) => streams.get(to)?.wake(),
     sendSnapshot: (to, request) => {
       const stream = streams.get(to);
       if (stream === undefined) return Promise.reject(new StoreError('INVALID_ARGUMENT', { to }));
@@ -134,7 +135,8 @@ function makeRegistration(
             if (messages.some(({ message }) => message.from !== sender)) {
               throw new StoreError('PERMISSION_DENIED', { nodeId: sender });
             }
-            to.receive(messages);
+            if (batch.wakes) to.woken();
+            if (messages.length > 0) to.receive(messages);
           } catch (error) {
             logger.warn({ error }, 'raft stream refused');
             done(toServiceError(error));

@@ -40,6 +40,8 @@ export interface TransportReceiver {
   receive(messages: readonly GroupMessage[]): void;
   /** The connection from this node has ended. Its process may have died. */
   disconnected?(from: NodeId): void;
+  /** Another node has called {@link RaftTransport.wake}. */
+  woken(): void;
   receiveSnapshot(request: SnapshotRequest): Promise<SnapshotAnswer>;
 }
 
@@ -50,6 +52,8 @@ export interface RaftTransport {
   start(receiver: TransportReceiver): void;
   /** Never blocks and never throws. Drops messages that do not fit in the queue. */
   send(to: NodeId, messages: readonly GroupMessage[]): void;
+  /** Tells a quiet node to tick quickly. It may be lost like a message. */
+  wake(to: NodeId): void;
   /** @throws StoreError UNAVAILABLE, TIMEOUT, and the errors of the receiver. */
   sendSnapshot(to: NodeId, request: SnapshotRequest): Promise<SnapshotAnswer>;
   close(): Promise<void>;

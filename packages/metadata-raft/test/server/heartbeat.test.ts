@@ -68,6 +68,7 @@ describe('heartbeats of storage nodes', () => {
     const group = leader(isTermApplied);
     const common = { clock: systemClock, random: seededRandom(1), logger: silentLogger };
     const service = new SessionService({
+      driver: { alert: () => undefined, isQuiet: false },
       onStopping: () => Promise.resolve(),
       onGreet: () => {
         throw new Error('not asked');

@@ -40,6 +40,7 @@ export function serviceOver(
   const common = { group, clock: systemClock, random: seededRandom(1) };
   const index = new GroupEndpoint({ ...common, name: 'index-0', machine });
   return new SessionService({
+    driver: { alert: () => undefined, isQuiet: false },
     onStopping: () => Promise.resolve(),
     onGreet: () => {
       throw new Error('not asked');

@@ -2,12 +2,11 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import { HistoryFile, NO_HISTORY } from '@azimuth/clients';
+import { untilBeatMs } from '@azimuth/common';
 import { recoveryEpochOf } from '@azimuth/records';
 import type { History } from '@azimuth/records';
 
 import type { ServerContext } from '../server-context';
-
-const ROUND_MS = 500;
 
 /**
  * Records in the data directory and on each disk what this server has seen of the cluster's
@@ -55,13 +54,18 @@ export class HistoryFiles {
   async keep(signal: AbortSignal): Promise<void> {
     const { nodes, clock } = this.#context;
     const disks = this.#ofFormattedDisks();
-    while (!signal.aborted) {
+    const update = (): void => {
       const { current, markIndex } = nodes.local.seen;
       // One disk with each mark exposes an old data directory. More would only cost more writes.
       for (const [n, file] of disks.entries()) file.update(current, n === 0 ? markIndex : 0);
       this.#ofData.update(this.#withDisks(current), markIndex);
-      await clock.sleep(ROUND_MS, signal).catch(() => undefined);
+    };
+    const stopListening = nodes.local.seen.listen(update);
+    while (!signal.aborted) {
+      update();
+      await clock.sleep(untilBeatMs(clock), signal).catch(() => undefined);
     }
+    stopListening();
     await this.replace(nodes.local.seen.current);
   }
 

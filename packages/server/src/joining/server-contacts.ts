@@ -1,5 +1,5 @@
 import { createMetadataClient } from '@azimuth/clients';
-import { hasCode, mapLimited, StoreError } from '@azimuth/common';
+import { hasCode, mapLimited, StoreError, untilBeatMs } from '@azimuth/common';
 import type { MetadataPeer } from '@azimuth/common';
 import { decodeRecord, encodeRecord } from '@azimuth/records';
 import type { Greeting, SessionRequest } from '@azimuth/records';
@@ -15,7 +15,7 @@ import { NO_CLUSTER, peerOf } from './first-step';
 import { tellStranger } from './former-cluster';
 
 const ROUND_MS = 400;
-const ROUNDS_PER_GREETING = 12;
+const ROUNDS_PER_GREETING = 5;
 const PROBES_IN_PARALLEL = 16;
 const ASK_TIMEOUT_MS = 1_000;
 const GREETING_TIMEOUT_MS = 5_000;
@@ -116,7 +116,8 @@ export class ServerContacts {
         onMoved();
         return;
       }
-      await clock.sleep(ROUND_MS, signal).catch(() => undefined);
+      const isCalm = isReady && addresses.length === 0;
+      await clock.sleep(isCalm ? untilBeatMs(clock) : ROUND_MS, signal).catch(() => undefined);
     }
   }
 

@@ -155,7 +155,7 @@ export class WorkerPool implements NodeEndpoints {
         if (this.#isClosing) this.#ports.get(nth)?.server.close();
       },
       noteHistory(history, markIndex) {
-        if (markIndex > 0) local.seen.markIndex = markIndex;
+        if (markIndex > 0) local.seen.mark(markIndex);
         local.seen.advance(history);
       },
       noteSilence: (nodeId, isSilent) => local.silentPeers.set(nodeId, isSilent),

@@ -1,11 +1,10 @@
-import { StoreError } from '@azimuth/common';
+import { StoreError, untilBeatMs } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 
 import { ConnectionQueue } from './connection-queue';
 import type { Channel, Health, MainCalls, WorkerCalls, WorkerSpec } from './protocol';
 import type { Launch, WorkerProcess } from './worker-process';
 
-const POLL_MS = 1_000;
 const POLL_UNTIL_READY_MS = 100;
 /** A worker that has not answered for this long gets no new connections. */
 const STALLED_MS = 1_000;
@@ -163,8 +162,9 @@ export class Worker implements Channel<WorkerCalls> {
     };
     let cancel = (): void => undefined;
     const schedule = (): void => {
-      const pauseMs = this.health?.whyNotReady === null ? POLL_MS : POLL_UNTIL_READY_MS;
-      cancel = clock.schedule(pauseMs, () => poll(pauseMs));
+      const pauseMs = this.health?.whyNotReady === null ? untilBeatMs(clock) : POLL_UNTIL_READY_MS;
+      // A pause until the next beat is a little shorter than a beat, but counts as one.
+      cancel = clock.schedule(pauseMs, () => poll(Math.ceil(pauseMs / 100) * 100));
     };
     schedule();
     return process.ended.finally(() => cancel());

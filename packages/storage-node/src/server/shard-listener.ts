@@ -3,7 +3,7 @@ import type { Server, Socket } from 'node:net';
 import { createServer as createSecureServer } from 'node:tls';
 
 import type { InPlaceReader } from '@azimuth/clients';
-import { listenAlone } from '@azimuth/common';
+import { BEAT_MS, listenAlone, untilBeatMs } from '@azimuth/common';
 import type { BulkMode, Clock, Listen } from '@azimuth/common';
 import { identityOfCertificate } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
@@ -25,7 +25,6 @@ export interface ShardListenerOptions {
   readonly onExchange: (exchange: ShardExchange) => void;
 }
 
-const SWEEP_INTERVAL_MS = 1000;
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 /**
  * Limit for open connections; more are refused. Each has a buffer of 16 KiB. A client opens at most
@@ -127,8 +126,9 @@ export class ShardListener {
 
   #scheduleSweep(): void {
     const { clock } = this.#options;
-    this.#sweepDueMs = clock.monotonicMs() + SWEEP_INTERVAL_MS;
-    this.#cancelSweep = clock.schedule(SWEEP_INTERVAL_MS, () => {
+    const delayMs = untilBeatMs(clock);
+    this.#sweepDueMs = clock.monotonicMs() + delayMs;
+    this.#cancelSweep = clock.schedule(delayMs, () => {
       this.#sweep(clock.monotonicMs());
       this.#scheduleSweep();
     });
@@ -137,7 +137,7 @@ export class ShardListener {
   #sweep(nowMs: number): void {
     // If this process itself was blocked, extend all deadlines: the peers did not cause the delay.
     const lateMs = nowMs - this.#sweepDueMs;
-    const graceMs = lateMs > SWEEP_INTERVAL_MS ? lateMs : 0;
+    const graceMs = lateMs > BEAT_MS ? lateMs : 0;
     for (const connection of [...this.#connections]) {
       connection.deadlineMs += graceMs;
       if (nowMs > connection.deadlineMs) connection.expire(nowMs);

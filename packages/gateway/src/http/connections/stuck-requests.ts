@@ -1,3 +1,4 @@
+import { untilBeatMs } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 import type { Pipeline } from '../pipeline';
@@ -12,14 +13,16 @@ const ATTENTIVE_MS_MIN = 1_000;
  * until it has been on time for a while.
  */
 export function keepEndingStuckRequests(
-  pipeline: Pick<Pipeline, 'endStuckRequests'>,
+  pipeline: Pick<Pipeline, 'endStuckRequests' | 'requestsInFlight'>,
   clock: Clock,
 ): () => void {
   let cancel: () => void = () => undefined;
   let attentiveSinceMs = clock.monotonicMs();
   const wait = (): void => {
-    const dueMs = clock.monotonicMs() + INTERVAL_MS;
-    cancel = clock.schedule(INTERVAL_MS, () => {
+    // A request that begins now cannot be stuck before the next beat.
+    const delayMs = pipeline.requestsInFlight > 0 ? INTERVAL_MS : untilBeatMs(clock);
+    const dueMs = clock.monotonicMs() + delayMs;
+    cancel = clock.schedule(delayMs, () => {
       const nowMs = clock.monotonicMs();
       if (nowMs - dueMs > INTERVAL_MS) attentiveSinceMs = nowMs;
       wait();

@@ -16,7 +16,10 @@ describe('stuck requests', () => {
       },
     };
     let calls = 0;
-    const stop = keepEndingStuckRequests({ endStuckRequests: () => (calls += 1) }, clock);
+    const stop = keepEndingStuckRequests(
+      { endStuckRequests: () => (calls += 1), requestsInFlight: 1 },
+      clock,
+    );
     /** Counts how often requests were ended, in a number of turns of the given length. */
     const callsOf = (turns: number, turnMs: number): number => {
       calls = 0;

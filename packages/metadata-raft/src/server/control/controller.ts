@@ -1,4 +1,4 @@
-import { hasCode } from '@azimuth/common';
+import { hasCode, untilBeatMs } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 import { JobRunner } from '@azimuth/jobs';
 import { awaitsZones } from '@azimuth/placement';
@@ -25,6 +25,7 @@ const FORMING_MS = 1_500;
 
 export interface ControllerOptions {
   readonly root: GroupEndpoint<RootCommandSet>;
+  readonly driver: { readonly isQuiet: boolean };
   readonly monitor: NodeMonitor;
   readonly settings: ClusterSettings;
   readonly heartbeatTimeoutMs: number;
@@ -62,10 +63,18 @@ export class Controller {
   constructor(options: ControllerOptions) {
     this.#options = options;
     this.#createdMs = options.clock.monotonicMs();
-    this.#rounds = new JobRunner(
-      [{ name: 'control', intervalMs: ROUND_MS, run: () => this.#runAwaitedRound() }],
-      { clock: options.clock, logger: options.logger, onFailure: (error) => this.#report(error) },
-    );
+    const job = {
+      name: 'control',
+      get intervalMs() {
+        return options.driver.isQuiet ? untilBeatMs(options.clock) : ROUND_MS;
+      },
+      run: () => this.#runAwaitedRound(),
+    };
+    this.#rounds = new JobRunner([job], {
+      clock: options.clock,
+      logger: options.logger,
+      onFailure: (error) => this.#report(error),
+    });
   }
 
   start(): void {
@@ -88,12 +97,12 @@ export class Controller {
   }
 
   /** Checks whether the process of a storage node has ended, without waiting for its silence. */
-  suspect(nodeId: string): void {
+  suspect(nodeId: string, delayMs = PROBE_DELAY_MS): void {
     const { root, clock, probe } = this.#options;
     if (!root.isLeader || this.#rounds.isClosed) return;
     const node = root.commands.state.get('node', nodeId);
     if (node?.state !== 'up') return;
-    void clock.sleep(PROBE_DELAY_MS).then(async () => {
+    void clock.sleep(delayMs).then(async () => {
       if ((await probe(node)) !== 'refuses') return;
       this.#ended.add(node.incarnation);
       this.wake();
@@ -146,7 +155,7 @@ export class Controller {
       // Storage nodes may have died together with the last leader. After a start of the whole
       // cluster, they are only still opening their disks.
       if (startedMs - this.#createdMs > this.#options.heartbeatTimeoutMs) {
-        for (const { nodeId } of root.commands.state.all('node')) this.suspect(nodeId);
+        for (const { nodeId } of root.commands.state.all('node')) this.suspect(nodeId, 0);
       }
       this.#lastJoinMs = startedMs;
     }

@@ -18,6 +18,8 @@ import { floorOf, hasForgotten, includes, isForked, isStale, isSuperseded } from
 const ROUND_MS = 1_000;
 /** A running node greets the others this seldom. It remembers their progress for their next start. */
 const ROUNDS_PER_GREETING = 5;
+/** Each greeting costs a TLS handshake, and a quiet cluster makes no progress that matters. */
+const QUIET_ROUNDS_PER_GREETING = 60;
 const ASK_INTERVAL_MS = 100;
 /** How long a starting node waits for the other voters before it votes without their answer. */
 const VOTERS_WAIT_MS = 5_000;
@@ -31,7 +33,7 @@ export interface HistoryGuardOptions {
   readonly clusterId: string;
   readonly dataDirectory: string;
   readonly root: GroupEndpoint<RootCommandSet>;
-  readonly driver: Pick<MetadataDriver, 'logs' | 'setVoteFloor' | 'seekLeaders'>;
+  readonly driver: Pick<MetadataDriver, 'isQuiet' | 'logs' | 'setVoteFloor' | 'seekLeaders'>;
   /** What the other roles of this process and their disks have seen. */
   readonly seen: SeenHistory;
   readonly greeter: Pick<PeerGreeter, 'greet' | 'hangUp'>;
@@ -73,6 +75,8 @@ export class HistoryGuard {
   #electing: Promise<void> | null = null;
   #hasMetStranger = false;
   #roundCount = 0;
+  /** Since the last greeting. */
+  #wasAlert = false;
   /** The sum of the commit indexes of the index groups at the last mark (H6). */
   #markedSum = 0;
   #isMarking = false;
@@ -93,7 +97,12 @@ export class HistoryGuard {
     seen.advance(this.#kept);
     this.#rounds = new JobRunner(
       [{ name: 'history', intervalMs: ROUND_MS, isDelayed: true, run: () => this.#runRound() }],
-      { clock, logger, onFailure: (error) => logger.error({ error }, 'cannot check the history') },
+      {
+        clock,
+        logger,
+        beatMs: ROUND_MS,
+        onFailure: (error) => logger.error({ error }, 'cannot check the history'),
+      },
     );
   }
 
@@ -263,7 +272,10 @@ export class HistoryGuard {
     this.#file.update(this.#record());
     void this.#mark();
     this.#roundCount += 1;
-    if (this.#electing !== null || this.#roundCount % ROUNDS_PER_GREETING !== 0) return;
+    this.#wasAlert ||= !this.#options.driver.isQuiet || this.#isAlone();
+    const rounds = this.#wasAlert ? ROUNDS_PER_GREETING : QUIET_ROUNDS_PER_GREETING;
+    if (this.#electing !== null || this.#roundCount % rounds !== 0) return;
+    this.#wasAlert = false;
     await this.#greetAll();
     this.#options.greeter.hangUp();
   }
@@ -273,7 +285,7 @@ export class HistoryGuard {
     const { root, seen } = this.#options;
     if (this.isFenced || !includes(this.#history(), seen.current)) return;
     seen.advance(this.#history());
-    seen.markIndex = root.commands.state.markIndex;
+    seen.mark(root.commands.state.markIndex);
   }
 
   /** H6. Never rejects. */

@@ -98,6 +98,7 @@ export class IntegrityGuard {
     const host: JobHost = {
       clock,
       logger,
+      beatMs: STEP_MS,
       onFailure: (error, fields) => logger.warn({ ...fields, error }, 'integrity check failed'),
     };
     this.#running = new JobRunner(jobs, host).run(this.#stop.signal);

@@ -9,6 +9,7 @@ import type {
   SessionRequest,
 } from '@azimuth/records';
 
+import type { MetadataDriver } from '../../driver/metadata-driver';
 import { APPLY_VERSION } from '../../state-machine/group-state-machine';
 import type { RootCommandSet } from '../../state-machine/root/root-commands';
 import type { GroupEndpoint } from '../group-endpoint';
@@ -17,6 +18,7 @@ import { planMetadata } from './metadata-plan';
 import type { GroupView, MetadataStep } from './metadata-plan';
 
 const ROUND_MS = 1_000;
+const QUIET_ROUND_MS = 6_000;
 const STEP_TIMEOUT_MS = 10_000;
 const STATUS_TIMEOUT_MS = 1_500;
 /** Leaders are evened out only after none has changed for this long. */
@@ -26,6 +28,7 @@ const STEPS_MAX = 16;
 
 export interface MembershipReconcilerOptions {
   readonly root: GroupEndpoint<RootCommandSet>;
+  readonly driver: Pick<MetadataDriver, 'alert' | 'isQuiet'>;
   readonly client: MetadataAdministration;
   /** The metadata nodes of a cluster that has no record of them yet. */
   readonly founders: () => readonly MetadataNodeEntry[];
@@ -49,7 +52,13 @@ export class MembershipReconciler {
     this.#options = options;
     this.#rounds = new JobRunner(
       [{ name: 'membership', intervalMs: ROUND_MS, isDelayed: true, run: () => this.#runRound() }],
-      { clock: options.clock, logger: options.logger, onFailure: (error) => this.#report(error) },
+      {
+        clock: options.clock,
+        logger: options.logger,
+        beatMs: ROUND_MS,
+        quiet: { isQuiet: () => options.driver.isQuiet, intervalMs: QUIET_ROUND_MS },
+        onFailure: (error) => this.#report(error),
+      },
     );
   }
 
@@ -113,7 +122,9 @@ export class MembershipReconciler {
   }
 
   async #take(step: MetadataStep, nodes: readonly MetadataNodeEntry[]): Promise<void> {
-    const { root, client, logger } = this.#options;
+    const { root, driver, client, logger } = this.#options;
+    // The next step should follow soon.
+    driver.alert();
     logger.info({ step }, 'changing the metadata nodes');
     const options = { timeoutMs: STEP_TIMEOUT_MS };
     try {

@@ -1,4 +1,4 @@
-import { FairSemaphore, hasCode, StoreError } from '@azimuth/common';
+import { FairSemaphore, hasCode, StoreError, untilBeatMs } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 import { decodeRecord, decodeRequest, encodeRecord } from '@azimuth/records';
 import type {
@@ -19,6 +19,7 @@ import type {
 } from '@azimuth/records';
 import type { PeerIdentity } from '@azimuth/rpc';
 
+import type { MetadataDriver } from '../../driver/metadata-driver';
 import type { IndexCommandSet } from '../../state-machine/index/index-commands';
 import { queryIndex } from '../../state-machine/index/index-queries';
 import type { RootCommandSet } from '../../state-machine/root/root-commands';
@@ -46,7 +47,7 @@ const WATCH_MS_MAX = 10_000;
 /**
  * Watches end at multiples of this time, so that watches with the same end share one confirmation.
  */
-const WATCH_GRID_MS = 1_000;
+const WATCH_GRID_MS = 2_000;
 /** Timers fire a little early. The watch would then wait again, and need another confirmation. */
 const TIMER_SLACK_MS = 5;
 /** The gateway of a server that stops has closed already, and will never confirm a change. */
@@ -90,6 +91,7 @@ export interface SessionServiceOptions {
   readonly zone: string;
   readonly root: GroupEndpoint<RootCommandSet>;
   readonly indexes: ReadonlyMap<string, GroupEndpoint<IndexCommandSet>>;
+  readonly driver: Pick<MetadataDriver, 'alert' | 'isQuiet'>;
   readonly monitor: NodeMonitor;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -172,6 +174,7 @@ export class SessionService {
       case 'status':
         return this.status();
       case 'leaders':
+        if (request.isBusy === true) this.#options.driver.alert();
         return this.#leaders();
       case 'greet':
         return this.#options.onGreet(request);
@@ -275,7 +278,8 @@ export class SessionService {
     // The object identifies the session, because two processes may share a certificate.
     if (peer.role === 'gateway') this.#watchers.hear(peer, request.since);
     try {
-      return { ...(await this.#watch(request)), history: this.#historyEnd() };
+      const result = await this.#watch(request);
+      return { ...result, history: this.#historyEnd(), isQuiet: this.#options.driver.isQuiet };
     } finally {
       this.#watches -= 1;
     }
@@ -290,19 +294,23 @@ export class SessionService {
     const { since, waitMs } = request;
     const { commands } = root;
     const waitMsBounded = Math.min(Math.max(0, waitMs), WATCH_MS_MAX);
-    let deadlineMs = clock.monotonicMs() + waitMsBounded;
-    if (waitMsBounded >= WATCH_GRID_MS) deadlineMs -= deadlineMs % WATCH_GRID_MS;
+    const arrivedMs = clock.monotonicMs();
+    let deadlineMs = arrivedMs + waitMsBounded;
+    if (waitMsBounded >= WATCH_GRID_MS)
+      deadlineMs += untilBeatMs(clock, WATCH_GRID_MS) - WATCH_GRID_MS;
     for (;;) {
       const waitableMs = deadlineMs - clock.monotonicMs();
       const isCurrent = isInitialized(commands) && commands.state.counters.mapVersion === since;
       // No confirmation is needed before the wait, because nothing is answered before it.
       if (waitableMs > 0 && isCurrent && root.isLeader)
         await this.#nextChange(waitableMs + TIMER_SLACK_MS);
+      const waitedMs = Math.floor(clock.monotonicMs() - arrivedMs);
       await root.confirm();
       root.requireReadable();
       const result = isInitialized(commands) ? watchResult(commands, request) : null;
       const leftMs = deadlineMs - clock.monotonicMs();
-      if (result !== null && (result.kind !== 'unchanged' || leftMs <= 0)) return result;
+      if (result !== null && (result.kind !== 'unchanged' || leftMs <= 0))
+        return { ...result, waitedMs };
       if (leftMs <= 0)
         throw new StoreError('UNAVAILABLE', { reason: 'the cluster is not initialized yet' });
       if (result === null) await this.#nextChange(leftMs);

@@ -3,7 +3,7 @@ import type { Clock } from '@azimuth/common';
 /** A watcher that is silent for this long is gone or has found another leader. */
 const WATCHER_SILENCE_MS_MAX = 3_000;
 const SETTLE_MS_MAX = 1_000;
-/** Slightly more than the second after which a watcher asks again at the latest. */
+/** The time in which watchers notice that their leader has changed, and find the new one. */
 const GATHER_MS = 1_250;
 
 interface Progress {

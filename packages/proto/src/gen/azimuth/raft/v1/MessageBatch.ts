@@ -5,9 +5,11 @@ import type { Message as _azimuth_raft_v1_Message, Message__Output as _azimuth_r
 export interface MessageBatch {
   'messages'?: (_azimuth_raft_v1_Message)[];
   'greeting'?: (Buffer | Uint8Array | string);
+  'wakes'?: (boolean);
 }
 
 export interface MessageBatch__Output {
   'messages': (_azimuth_raft_v1_Message__Output)[];
   'greeting': (Buffer);
+  'wakes': (boolean);
 }
