@@ -128,12 +128,13 @@ describe('damage on disks', () => {
   }
 
   it('serves the right bytes over a flipped one, and repairs the shard that a read found (P4)', async () => {
+    // An encrypted read needs no page checksums, so only the scrub finds damage in those.
     const rots: Rot[] = [
       { key: 'own-segments', zone: 'a', part: 'bytes' },
-      { key: 'own-segments-too', zone: 'a', part: 'checksums' },
+      { key: 'own-segments-too', zone: 'a', part: 'bytes' },
       { key: 'shared-erasure', zone: 'a', part: 'bytes' },
       { key: 'shared-copies', zone: 'a', part: 'bytes' },
-      { key: 'small-copies', zone: 'a', part: 'checksums' },
+      { key: 'small-copies', zone: 'a', part: 'bytes' },
     ];
     // Wait first. If a node started late, the uploads went into reduced groups. They will be moved
     // to new blobs, and then nobody would read the damaged shards of the old blobs.
