@@ -73,6 +73,10 @@ const OPEN_FILES_MAX = 256;
 const IDLE_BUFFERS_MAX = 32;
 export const LIST_LIMIT_MAX = 10_000;
 
+/** All disks of a process share these, so that it keeps buffers for its peak and not for each disk's. */
+const pieceBuffers = new BufferPool(READ_PIECE_BYTES, IDLE_BUFFERS_MAX);
+const writeBuffers = new AlignedBuffers(WRITE_BYTES);
+
 /**
  * Stores the shards of one disk in segments, with an index that can be rebuilt.
  *
@@ -95,7 +99,6 @@ export class SegmentStore implements ScrubSource {
   readonly #damage: DamageReports;
   readonly #log: SegmentLog;
   readonly #mutex = new KeyedMutex();
-  readonly #pool = new BufferPool(READ_PIECE_BYTES, IDLE_BUFFERS_MAX);
   readonly #uploads = new Set<ShardUpload>();
   readonly #operations = new Set<Promise<void>>();
   #sequence = 0;
@@ -129,7 +132,7 @@ export class SegmentStore implements ScrubSource {
       health: this.#health,
       clock,
       random,
-      writeBuffers: new AlignedBuffers(WRITE_BYTES),
+      writeBuffers,
       directorySync: new GroupSync(() => this.#syncDirectory()),
       onNoSpace: () => this.#space.markFull(),
       onSync: (seconds) => observer.synced(seconds),
@@ -206,7 +209,7 @@ export class SegmentStore implements ScrubSource {
           file,
           diskId: this.diskId,
           location,
-          pool: this.#pool,
+          pool: pieceBuffers,
           release: () => opened.release(),
           onCorrupt: (problem: string) => void this.#damage.met(location, problem),
         };
@@ -371,7 +374,7 @@ export class SegmentStore implements ScrubSource {
 
   #sharedTarget(head: RecordHead, release: () => void): UploadTarget {
     const { shardSizeBytes } = head.attributes;
-    return memoryTarget(shardSizeBytes, this.#pool, release, (bytes, table, shorter) => {
+    return memoryTarget(shardSizeBytes, pieceBuffers, release, (bytes, table, shorter) => {
       const stored = shorter === undefined ? head : { ...head, attributes: shorter };
       return this.#commit(stored, table, () => this.#append(stored, [bytes], table));
     });
