@@ -43,6 +43,16 @@ it('answers in the first line of the status', async () => {
   );
 }, 60_000);
 
+it('plans for the machines of the cluster that a profile names', async () => {
+  expect(await laptop('plan', '--json')).toBe(
+    await server.azimuth('plan', '--json', '--data', server.process.data),
+  );
+}, 60_000);
+
+it('refuses a zone that no server could join', async () => {
+  await expect(laptop('zone', 'add', 'A b/')).rejects.toThrow('INVALID_ARGUMENT');
+}, 60_000);
+
 it('puts each change into the audit trail, without its secrets', async () => {
   const trail = join(server.directory, 'trail');
   await laptop('audit', 'trail', 'set', '--directory', trail);

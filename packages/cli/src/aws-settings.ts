@@ -24,9 +24,9 @@ export async function readAwsSettings(
   const { parseKnownFiles } = await import('@smithy/core/config');
   const name = profile ?? env['AWS_PROFILE'] ?? 'default';
   const settings = lookUp(await parseKnownFiles({}), name);
-  if (settings === undefined && profile !== undefined)
-    throw invalidArgument(`there is no AWS profile ${name}`);
   const url = endpoint ?? awsEndpointOf(env) ?? settings?.['endpoint_url'];
+  const isNeeded = profile !== undefined || (url === undefined && name !== 'default');
+  if (settings === undefined && isNeeded) throw invalidArgument(`there is no AWS profile ${name}`);
   const caFile = env['AWS_CA_BUNDLE'] ?? settings?.['ca_bundle'];
   return {
     url: requireUrl(url),

@@ -140,6 +140,7 @@ export class AdminApi {
     // A parameter in the URL, such as `dryRun`, must not be ignored.
     if (head.rawQuery.length > 0) throw invalidArgument('the input belongs in the body, as JSON');
     const input = bytes.length === 0 ? {} : parseStrictJson(bytes);
+    if (input === undefined) throw invalidArgument('the body is not valid JSON, or repeats a name');
     notes.parameters = trailParameters(input);
     if (operation.needsLocalCaller === true)
       throw invalidArgument(`${name} is not offered over HTTP`, 'run it on a server, with --data');

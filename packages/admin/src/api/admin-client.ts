@@ -46,7 +46,8 @@ export class AdminClient {
     const call = { method: 'POST', path: ADMIN_PATH + name, headers, body, answerSink } as const;
     const answer = await this.#session.send(call, signal).catch((error: unknown) => {
       if (!(error instanceof StoreError) || !error.isRetryable) throw error;
-      const hint = 'check the endpoint; a change that had begun goes on without this command';
+      const hint =
+        'check the endpoint, and AWS_CA_BUNDLE for a private certificate; if a change had begun, it goes on';
       throw new StoreError(error.code, { ...error.detail, endpoint: this.#url, hint }, error);
     });
     if (answer.status !== 200) last = this.#parse(answer.body.toString(), answer.status);

@@ -1,7 +1,7 @@
 /** Which disks, nodes and zones store data. */
 import { isDeepStrictEqual } from 'node:util';
 
-import { invalidArgument } from '@azimuth/common';
+import { invalidArgument, NODE_CONFIG_SHAPE } from '@azimuth/common';
 import { intentKey, leavingIntent } from '@azimuth/placement';
 import type { TopologyChange } from '@azimuth/placement';
 import * as z from 'zod';
@@ -51,11 +51,14 @@ export const TOPOLOGY_OPERATIONS = {
   /** Commits a change. With `wait`, it reports the progress until the change is complete. */
   ChangeTopology: writes(FOLLOWED_CHANGE, changeTopology),
   /** Registers a zone, unless the cluster knows it. */
-  AddZone: writes({ zone: text, dryRun: flag }, async ({ metadata, view }, { zone, dryRun }) => {
-    const isNew = !view.map().settings.zones.includes(zone);
-    if (isNew && !dryRun) await metadata.root('AddZone', { zone });
-    return { isNew };
-  }),
+  AddZone: writes(
+    { zone: NODE_CONFIG_SHAPE.zone, dryRun: flag },
+    async ({ metadata, view }, { zone, dryRun }) => {
+      const isNew = !view.map().settings.zones.includes(zone);
+      if (isNew && !dryRun) await metadata.root('AddZone', { zone });
+      return { isNew };
+    },
+  ),
   /** Removes a disk, node or zone that is verified empty, or that is lost forever. */
   RemoveFromTopology: writes(REMOVAL, remove),
   // The next three are the steps of a rolling upgrade.
@@ -101,7 +104,9 @@ async function remove({ metadata, view }: Call, input: Fields<typeof REMOVAL>) {
   const disks = disksOfScope(map, { scope, name });
   const inService = disks.find(({ diskId }) => leavingIntent(map, diskId) === null);
   const isAlive = inService !== undefined && map.nodes.get(inService.nodeId)?.state === 'up';
-  if (isAlive && inService.state !== 'lost') {
+  const isEmptyZoneInService =
+    scope === 'zone' && disks.length === 0 && !map.intents.has(intentKey(scope, name));
+  if ((isAlive && inService.state !== 'lost') || isEmptyZoneInService) {
     const hint = `move its data first: azimuth ${scope} drain ${input.name} --wait`;
     throw invalidArgument(`${scope} ${input.name} is in service`, hint);
   }

@@ -66,7 +66,9 @@ export function planCommand(context: CliContext): CliCommand {
       const input = { ...rest, ...sizes, profiles: profile, conditions: set };
       const { data, config } = command.opts<ClusterLocation>();
       // A variable must not replace the machines that somebody describes.
-      const isAsked = command.getOptionValueSourceWithGlobals('endpoint') === 'cli';
+      const isAsked =
+        command.getOptionValueSourceWithGlobals('endpoint') === 'cli' ||
+        command.parent?.getOptionValueSource('profile') === 'cli';
       const plan =
         (data ?? config) === undefined && !isAsked
           ? planLayouts(planRequest(input))

@@ -150,20 +150,24 @@ function copyQuestion(
       const start = isFolder && path !== '' && !path.endsWith('/') ? `${path}/` : path;
       const keyOf = ({ key }: Entry): string => start + key.slice(from.length);
       // A copy could otherwise replace an object that has not been copied yet, or be copied again.
-      const overlaps = (a: Entry, b: Entry): boolean =>
-        keyOf(a) === b.key ||
-        (b.kind === 'folder' && keyOf(a).startsWith(b.key)) ||
-        (a.kind === 'folder' && b.key.startsWith(keyOf(a)));
-      if (to === bucket && entries.some((a) => entries.some((b) => overlaps(a, b))))
+      const requireNoOverlap = (source: Entry): void => {
+        const key = keyOf(source);
+        const isSource = (entry: Entry): boolean =>
+          entry.kind === 'folder' ? key.startsWith(entry.key) : key === entry.key;
+        if (to !== bucket || !entries.some(isSource)) return;
         throw new Refusal(
           'Overlap',
           'The destination overlaps with the source.',
           'Choose another key, folder or bucket.',
         );
+      };
+      entries.forEach(requireNoOverlap);
       await forEachObject(bucket, entries, work, async (object) => {
-        // The top of a bucket needs no marker for a folder.
-        if (keyOf(object) !== '' || object.sizeBytes > 0)
+        requireNoOverlap(object);
+        // The top of a bucket needs no marker for a folder. One that has bytes stays where it is.
+        if (keyOf(object) !== '')
           await copyObject(bucket, object, { bucket: to, key: keyOf(object) }, replace !== '');
+        else if (object.sizeBytes > 0) return;
         if (verb === 'Move')
           await s3(
             'DELETE',
