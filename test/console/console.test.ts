@@ -278,6 +278,15 @@ step('searches, copies, moves, deletes and undeletes', async () => {
     [],
     ['journey/cat.png', 'journey/day 1/film.bin'],
   ]);
+  await s3.putObject({ Bucket, Key: 'trunk/', Body: '' });
+  await s3.putObject({ Bucket, Key: 'trunk/zip', Body: 'z' });
+  await page.getByLabel('Search by prefix').fill('tru');
+  await page.getByLabel('Select trunk/').check();
+  await root.press('Move');
+  await root.submit({ 'To the folder': '' });
+  await root.sees('No name in this folder begins like that.');
+  expect([await keys('trunk'), await keys('zip')]).toEqual([[], ['zip']]);
+  await s3.deleteObject({ Bucket, Key: 'zip' });
   await page.goto(objectPage('journey/cat.png'));
   await root.press('Copy');
   await root.submit({ 'To the key': 'notes.txt' });

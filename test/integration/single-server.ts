@@ -14,6 +14,8 @@ export const ROOT_KEYS = {
   secretKey: 'a secret for these tests',
 };
 
+type Settings = Readonly<Record<string, string>>;
+
 /** One real server with its clients and its command line. */
 export class SingleServer {
   readonly directory = mkdtempSync(join(tmpdir(), 'azimuth-single-'));
@@ -38,16 +40,16 @@ export class SingleServer {
     this.kms = new KMS(settings);
   }
 
-  static async start(env: Readonly<Record<string, string>> = {}): Promise<SingleServer> {
+  /** @param env a function gets a directory for the files that its settings name */
+  static async start(
+    env: Settings | ((directory: string) => Settings) = {},
+  ): Promise<SingleServer> {
     const server = new SingleServer(await freePort(6));
-    await server.restart(env);
+    await server.restart(typeof env === 'function' ? env(server.directory) : env);
     return server;
   }
 
-  async restart(
-    change: Readonly<Record<string, string>> = {},
-    signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM',
-  ): Promise<void> {
+  async restart(change: Settings = {}, signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> {
     this.#env = { ...this.#env, ...change };
     await this.process.stop(signal);
     await this.process.start([], this.#env);

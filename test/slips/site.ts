@@ -24,7 +24,10 @@ const PATIENCE_MS = 120_000;
 /** See "An old copy of a server" in docs/operations/server.md. */
 const RECORDED_MS = 3_000;
 const DAY_MS = 86_400_000;
-const credentials = { accessKeyId: 'slipsdrill', secretAccessKey: 'a secret for this drill' };
+export const credentials = {
+  accessKeyId: 'slipsdrill',
+  secretAccessKey: 'a secret for this drill',
+};
 
 interface Version {
   readonly Key: string;

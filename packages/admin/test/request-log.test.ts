@@ -1,8 +1,10 @@
-import { VirtualClock } from '@azimuth/testkit';
+import { makeSiblings, VirtualClock } from '@azimuth/testkit';
 
 import { seriesOf } from '../src/gateways/gateway-operations';
 import { RequestLog, SLOT_MS, SLOTS_KEPT } from '../src/gateways/request-log';
 import type { TracedRequest } from '../src/gateways/request-log';
+import { shareRequestLog } from '../src/gateways/request-questions';
+import type { TraceCursor } from '../src/gateways/request-questions';
 
 const ALL = { errors: false, slowerThanMs: 0 };
 const REQUEST: TracedRequest = {
@@ -68,4 +70,21 @@ it('adds up the gateways, and keeps an hour', async () => {
   await clock.runUntil(SLOTS_KEPT * SLOT_MS);
   fast.count(200, 1, 0, 0);
   expect(fast.slotsFrom(0)).toHaveLength(1);
+});
+
+it('answers for all workers of a gateway, each from its own cursor', async () => {
+  const clock = new VirtualClock();
+  const logs = [new RequestLog(clock), new RequestLog(clock)];
+  const [ask] = makeSiblings(2).map((siblings, at) => shareRequestLog(logs[at]!, siblings));
+  const trace = (from: TraceCursor) => ask!({ kind: 'trace', from, filter: ALL });
+  logs[1]!.trace(REQUEST);
+  expect(await trace([])).toEqual({ requests: [], skipped: 0, next: [0, 1] });
+  for (const log of logs) {
+    log.trace(REQUEST);
+    log.count(200, 1, 0, 10);
+  }
+  expect(await trace([0, 1])).toEqual({ requests: [REQUEST, REQUEST], skipped: 0, next: [1, 2] });
+  expect(await ask!({ kind: 'activity', fromSlot: 0 })).toMatchObject([
+    { requests: 2, sentBytes: 20 },
+  ]);
 });

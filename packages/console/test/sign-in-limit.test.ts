@@ -1,5 +1,5 @@
 import { seededRandom } from '@azimuth/common';
-import { VirtualClock } from '@azimuth/testkit';
+import { makeSiblings, VirtualClock } from '@azimuth/testkit';
 
 import { SignInLimit } from '../src/sign-in-limit';
 
@@ -22,4 +22,12 @@ it('blocks an address that tries many keys, and its counter does not wrap around
     limit.noteFailure('eve', String(key));
     expect(limit.isBlocked('eve', 'fresh')).toBe(key >= 100);
   }
+});
+
+it('counts the failures at all workers of a server together', () => {
+  const limits = makeSiblings(5).map(
+    (each) => new SignInLimit(new VirtualClock(), seededRandom(1), each),
+  );
+  for (const limit of limits) limit.noteFailure('192.0.2.1', 'KEY');
+  expect(limits.filter((limit) => limit.isBlocked('192.0.2.1', 'KEY'))).toHaveLength(5);
 });

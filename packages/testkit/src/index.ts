@@ -21,3 +21,4 @@ export { freePort } from './free-port';
 export { ServerProcess } from './server-process';
 export { TEST_ROOT_KEY } from './root-key';
 export { makeMetadataStatus, makeReplicaStatus } from './metadata-status';
+export { makeSiblings } from './siblings';

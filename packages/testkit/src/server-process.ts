@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
+import { createInterface } from 'node:readline';
 
 import { sendHttp, systemClock } from '@azimuth/common';
 
@@ -11,15 +12,21 @@ const OUTPUT_CHARACTERS_MAX = 20_000;
 const READY_TIMEOUT_MS = 90_000;
 const POLL_MS = 20;
 
-/** An `azimuth server` on loopback. It ends with this process at the latest. Needs a build. */
+/**
+ * An `azimuth server` on loopback. It ends with this process at the latest. Needs a build. It is
+ * one process on any machine, unless `AZIMUTH_WORKERS` is set for it or for the test.
+ */
 export class ServerProcess {
   readonly data: string;
   readonly port: number;
   /** The end of what the server has printed. */
   output = '';
+  /** The last process of each worker, by name. */
+  readonly workers = new Map<string, number>();
   #env: Readonly<Record<string, string>> = {};
   #child: ChildProcess | null = null;
-  #ended: Promise<unknown> = Promise.resolve();
+  /** Resolves when all its processes have ended. */
+  ended: Promise<unknown> = Promise.resolve();
 
   constructor(data: string, port: number) {
     this.data = data;
@@ -43,11 +50,16 @@ export class ServerProcess {
     const child = spawn(
       process.execPath,
       [PROGRAM, 'server', '--exit-with-parent', ...place, ...args],
-      { env },
+      { env: { AZIMUTH_WORKERS: process.env['AZIMUTH_WORKERS'] ?? '1', ...env } },
     );
+    this.workers.clear();
+    createInterface(child.stdout).on('line', (line) => {
+      const [, name, pid] = /"worker":"(.+?)","pid":(\d+),"msg":"starting/.exec(line) ?? [];
+      if (name !== undefined) this.workers.set(name, Number(pid));
+    });
     this.#child = child;
     this.#env = env;
-    this.#ended = once(child, 'close');
+    this.ended = once(child, 'close');
     for (const stream of [child.stdout, child.stderr]) {
       stream.on('data', (chunk: Buffer) => {
         this.output = (this.output + chunk.toString()).slice(-OUTPUT_CHARACTERS_MAX);
@@ -64,14 +76,21 @@ export class ServerProcess {
     throw new Error(`the server did not get ready:\n${this.output}`);
   }
 
-  /** Does nothing when the server has ended. */
+  /** Freezes or thaws all its processes. Does nothing when the server has ended. */
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
-    this.#child?.kill(signal);
+    if (this.#child?.kill(signal) !== true) return;
+    for (const pid of this.workers.values()) {
+      try {
+        process.kill(pid, signal);
+      } catch {
+        // Its node has stopped.
+      }
+    }
   }
 
   async stop(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     this.#child?.kill(signal);
-    await this.#ended;
+    await this.ended;
   }
 
   status(): Promise<DevStatus> {

@@ -105,7 +105,7 @@ async function remove({ metadata, view }: Call, input: Fields<typeof REMOVAL>) {
   const inService = disks.find(({ diskId }) => leavingIntent(map, diskId) === null);
   const isAlive = inService !== undefined && map.nodes.get(inService.nodeId)?.state === 'up';
   const isEmptyZoneInService =
-    scope === 'zone' && disks.length === 0 && !map.intents.has(intentKey(scope, name));
+    scope === 'zone' && disks.length === 0 && map.intents?.has(intentKey(scope, name)) !== true;
   if ((isAlive && inService.state !== 'lost') || isEmptyZoneInService) {
     const hint = `move its data first: azimuth ${scope} drain ${input.name} --wait`;
     throw invalidArgument(`${scope} ${input.name} is in service`, hint);

@@ -89,6 +89,7 @@ export class Worker implements Channel<WorkerCalls> {
       noteClosed: (id) => connections.noteClosed(id),
     });
     this.#process = process;
+    this.#options.logger.info({ worker: this.name, pid: process.pid }, 'starting a worker');
     try {
       this.health = await process.call('start', spec);
     } catch (error) {
@@ -155,7 +156,10 @@ export class Worker implements Channel<WorkerCalls> {
         process.kill();
         return;
       }
-      const answered = (health: Health): void => void ([this.health, isAsked] = [health, false]);
+      const answered = (health: Health): void => {
+        [this.health, isAsked] = [health, false];
+        if (!isStuck) this.#silentMs = 0;
+      };
       if (!isAsked) process.call('health').then(answered, () => undefined);
       isAsked = true;
       schedule();

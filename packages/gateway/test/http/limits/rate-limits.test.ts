@@ -12,7 +12,9 @@ import type { Principal } from '@azimuth/access';
 import { ACCOUNT_RATE_LIMITS } from '@azimuth/bucket-rules';
 import type { RateLimit } from '@azimuth/bucket-rules';
 import { Documents } from '@azimuth/clients';
+import type { Siblings } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
+import { makeSiblings } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 
 import { Congestion } from '../../../src/http/limits/congestion';
@@ -25,8 +27,12 @@ import { ManualClock } from '../../support/manual-clock';
 
 const { signal } = new AbortController();
 
-function open(scope: 'account' | 'bucket' | 'none', limit: RateLimit = {}) {
-  const clock = new ManualClock(0);
+function open(
+  scope: 'account' | 'bucket' | 'none',
+  limit: RateLimit = {},
+  clock = new ManualClock(0),
+  siblings?: Siblings,
+) {
   const configurations = scope === 'bucket' ? { 'rate-limit': JSON.stringify(limit) } : {};
   const bucket = {
     name: 'b',
@@ -39,6 +45,7 @@ function open(scope: 'account' | 'bucket' | 'none', limit: RateLimit = {}) {
     accounts: { byCanonicalId: () => null },
     clock,
     registry: new Registry(),
+    siblings,
   });
   const admit = (sender: Principal): Charges | null => {
     const charges: Charges = new Map();
@@ -68,6 +75,25 @@ describe.each(['account', 'bucket'] as const)('the rate limit of one %s', (scope
     }
     expect(admitted).toBeGreaterThanOrEqual(200);
     expect(admitted).toBeLessThanOrEqual(221);
+  });
+
+  it.each([
+    ['uses one of four workers', [OWNER, null, null, null]],
+    ['uses all of them', [OWNER, OWNER, OWNER, OWNER]],
+    ['uses one, while others flood the rest', [OWNER, ANONYMOUS, ANONYMOUS, STRANGER]],
+  ])('L4: is the same for an owner who %s', (_how, senders) => {
+    const clock = new ManualClock(0);
+    const workers = makeSiblings(4).map((each) =>
+      open(scope, { requestsPerSecond: 20 }, clock, each),
+    );
+    let admitted = 0;
+    for (let tick = 0; tick < 1_000; tick += 1) {
+      for (const [at, sender] of senders.entries())
+        if (sender && workers[at]!.admit(sender) && sender === OWNER) admitted += 1;
+      clock.advance(10);
+    }
+    expect(admitted).toBeGreaterThanOrEqual(200);
+    expect(admitted).toBeLessThanOrEqual(230);
   });
 
   it('L2, L3: is not used up by the requests and downloads of others', async () => {
