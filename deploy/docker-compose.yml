@@ -13,6 +13,8 @@ x-server: &server
     AZIMUTH_CLUSTER_SECRET: ${AZIMUTH_CLUSTER_SECRET:?see the top of docker-compose.yml}
     AZIMUTH_JOIN: zone-a,zone-b,zone-c
     AZIMUTH_LISTEN_HOST: 0.0.0.0
+    # By default, each of the three would start workers for all cores of this one machine.
+    AZIMUTH_WORKERS: ${AZIMUTH_WORKERS:-1}
   read_only: true
   cap_drop: [ALL]
   restart: unless-stopped

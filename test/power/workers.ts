@@ -91,7 +91,7 @@ async function killWorkers({ site, load }: Stage): Promise<void> {
   }
 }
 
-/** Zone b is down too, so nothing is written without the Raft log and the other disk of zone a. */
+/** With zone b down too, a commit needs the Raft log of zone a, and a read its other disk. */
 async function freezeDisk({ site, load, disks }: Stage): Promise<void> {
   const { mountPoint } = disks.at(-1)!;
   execFileSync('fsfreeze', ['--freeze', mountPoint]);

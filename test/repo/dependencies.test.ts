@@ -28,7 +28,7 @@ const EXPECTED: Readonly<Record<string, readonly string[]>> = {
   clients: ['@node-rs/crc32', 'prom-client'],
   common: ['pino', 'prom-client', 'zod'],
   curator: ['prom-client', 'zod'],
-  server: ['prom-client', 'zod'],
+  server: ['birpc', 'prom-client', 'zod'],
   'data-path': ['@node-rs/crc32', 'hash-wasm'],
   'dev-cluster': [],
   erasure: [],
