@@ -92,7 +92,7 @@ it.each(['storage-0', 'metadata-0'])(
   async (name) => {
     await replace(name);
     await soon(PATIENCE_MS, requireAllObjects);
-    await soon(PATIENCE_MS, () => server.s3.putObject({ Bucket, Key: name, Body: BODIES[2] }));
+    await soon(PATIENCE_MS, () => server.s3.putObject({ Bucket, Key: name, Body: BODIES[2]! }));
   },
   180_000,
 );

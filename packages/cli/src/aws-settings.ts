@@ -25,8 +25,7 @@ export async function readAwsSettings(
   const name = profile ?? env['AWS_PROFILE'] ?? 'default';
   const settings = lookUp(await parseKnownFiles({}), name);
   const url = endpoint ?? awsEndpointOf(env) ?? settings?.['endpoint_url'];
-  const isNeeded = profile !== undefined || (url === undefined && name !== 'default');
-  if (settings === undefined && isNeeded) throw invalidArgument(`there is no AWS profile ${name}`);
+  if (settings === undefined) refuseMissingProfile(profile, url, env);
   const caFile = env['AWS_CA_BUNDLE'] ?? settings?.['ca_bundle'];
   return {
     url: requireUrl(url),
@@ -34,6 +33,16 @@ export async function readAwsSettings(
     ca: caFile === undefined ? undefined : readCertificates(caFile),
     ...(await readCredentials(profile, env)),
   };
+}
+
+/** The profile of a variable may be meant for other tools, unless it has to give the endpoint. */
+function refuseMissingProfile(
+  profile: string | undefined,
+  url: string | undefined,
+  env: CliContext['env'],
+): void {
+  const name = profile ?? (url === undefined ? env['AWS_PROFILE'] : undefined);
+  if (name !== undefined) throw invalidArgument(`there is no AWS profile ${name}`);
 }
 
 export function awsEndpointOf(env: CliContext['env']): string | undefined {

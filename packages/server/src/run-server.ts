@@ -56,7 +56,8 @@ export async function runServer(
   workerCommand?: WorkerCommand,
 ): Promise<RunningServer> {
   const config = parseServerConfig(sources);
-  const launch = workerCommand && config.workers > 1 ? launcherOf(workerCommand) : null;
+  const launch =
+    workerCommand && config.workers > 1 ? launcherOf(workerCommand, sources.env) : null;
   reserveIoThreads(diskPaths(config).length);
   const variables = await checkSettingNames(sources);
   await requireFreePorts(config);

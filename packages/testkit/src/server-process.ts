@@ -11,6 +11,8 @@ import type { DevStatus } from './dev-cluster';
 const OUTPUT_CHARACTERS_MAX = 20_000;
 const READY_TIMEOUT_MS = 90_000;
 const POLL_MS = 20;
+// eslint-disable-next-line no-restricted-properties -- it applies to every suite and drill
+const WORKERS = process.env['AZIMUTH_WORKERS'] ?? '1';
 
 /**
  * An `azimuth server` on loopback. It ends with this process at the latest. Needs a build. It is
@@ -50,7 +52,7 @@ export class ServerProcess {
     const child = spawn(
       process.execPath,
       [PROGRAM, 'server', '--exit-with-parent', ...place, ...args],
-      { env: { AZIMUTH_WORKERS: process.env['AZIMUTH_WORKERS'] ?? '1', ...env } },
+      { env: { AZIMUTH_WORKERS: WORKERS, ...env } },
     );
     this.workers.clear();
     createInterface(child.stdout).on('line', (line) => {

@@ -13,7 +13,9 @@ export function makeSiblings(count: number): Siblings[] {
       const all = getOrAdd(topics, name, () => []) as (typeof hear)[];
       all[index] = hear;
       return {
-        tell: (message) => all.forEach((other, at) => void (at !== index && other(message))),
+        tell(message) {
+          for (const [at, other] of all.entries()) if (at !== index) other(message);
+        },
         askAll: (message) => Promise.resolve(all.map((each) => each(message))),
       };
     },

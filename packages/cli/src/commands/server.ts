@@ -82,16 +82,17 @@ export function serverCommand(context: CliContext): Command {
     .action(async (lost: string) => {
       for (const line of await declareLost(sources(), lost)) context.print(line);
     });
-  command
-    .command('worker', { hidden: true })
-    .argument('<name>', 'only for the list of processes')
-    .action(() => {
-      prepareRoleProcess();
-      runWorker();
-    });
+  command.addCommand(workerCommand(), { hidden: true });
   return addGatewayOptions(command).action(({ exitWithParent }: RoleFlags) =>
     runRoleProcess(context, () => start(context, sources()), exitWithParent),
   );
+}
+
+function workerCommand(): Command {
+  return new Command('worker').argument('<name>', 'only for the list of processes').action(() => {
+    prepareRoleProcess();
+    runWorker();
+  });
 }
 
 async function start({ main }: CliContext, sources: ConfigSources): Promise<Service> {

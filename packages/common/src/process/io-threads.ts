@@ -17,5 +17,6 @@ export function ioThreadsFor(diskCount: number): number {
  * so call this before the first asynchronous file operation.
  */
 export function reserveIoThreads(diskCount: number): void {
+  // eslint-disable-next-line no-restricted-properties -- libuv has no other setting
   process.env['UV_THREADPOOL_SIZE'] ??= String(ioThreadsFor(diskCount));
 }

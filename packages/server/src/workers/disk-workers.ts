@@ -46,8 +46,9 @@ export async function openDisksInWorkers(
     ),
     registry: pool.registry,
     whyNotReady: () => pool.whyNotReady(),
-    drain: async () =>
-      void (await Promise.allSettled(pool.workers.map(({ call }) => call('drain')))),
+    async drain() {
+      await Promise.allSettled(pool.workers.map(({ call }) => call('drain')));
+    },
     close: () => pool.close(),
   };
 }

@@ -109,11 +109,11 @@ class HostedWorker {
   }
 
   #health(): Health {
-    const { isLive, whyNotReady, conditions } = this.#nodes.endpoints();
+    const endpoints = this.#nodes.endpoints();
     return {
-      isLive: isLive?.() !== false,
-      whyNotReady: whyNotReady(),
-      whyNotActive: conditions?.['/active']?.() ?? null,
+      isLive: endpoints.isLive?.() !== false,
+      whyNotReady: endpoints.whyNotReady(),
+      whyNotActive: endpoints.conditions?.['/active']?.() ?? null,
       disks: (this.#group?.disks ?? []).map(({ path, store }) => {
         return { path, diskId: store.diskId, statistics: store.statistics() };
       }),

@@ -37,11 +37,12 @@ export class WorkerMetrics extends Registry {
   }
 
   override async getMetricsAsJSON(): Promise<Metric[]> {
-    const ask = async (worker: Source): Promise<void> =>
-      void this.#last.set(
+    const ask = async (worker: Source): Promise<void> => {
+      this.#last.set(
         worker,
         await withTimeout(worker.call('metrics'), ANSWER_TIMEOUT_MS, this.#clock),
       );
+    };
     // A worker that does not answer keeps its last values.
     await Promise.allSettled(this.#workers.map(ask));
     return AggregatorRegistry.aggregate([

@@ -3,6 +3,7 @@ import type { SendHandle } from 'node:child_process';
 import type { Socket } from 'node:net';
 
 import { ioThreadsFor } from '@azimuth/common';
+import type { ConfigSources } from '@azimuth/common';
 
 import { openChannel } from './protocol';
 import type { Channel, Handover, MainCalls, WorkerCalls } from './protocol';
@@ -28,8 +29,11 @@ export type Launch = (
 export type WorkerCommand = readonly [script: string, ...args: string[]];
 
 /** Workers share the standard output, and so the log. Secrets reach them through the pipe. */
-export function launcherOf([script, ...args]: WorkerCommand): Launch {
-  const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('AZIMUTH_'));
+export function launcherOf(
+  [script, ...args]: WorkerCommand,
+  env: ConfigSources['env'] = {},
+): Launch {
+  const inherited = Object.entries(env).filter(([name]) => !name.startsWith('AZIMUTH_'));
   return ({ name, diskCount }, calls) => {
     const child = fork(script, [...args, name], {
       env: {
