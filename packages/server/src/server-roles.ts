@@ -64,8 +64,8 @@ export class ServerRoles {
     // A server that believes to be alone elects itself. If it is an old copy or has been wiped, it
     // should learn that before it acknowledges a write or deletes a shard.
     const isAlone = state.current.hasReplica && state.cluster.metadataPeers.length === 1;
-    // Only other servers can have requests for it yet.
-    nodes.isBusy = !isAlone;
+    // Only other servers can have requests for it yet. Workers do not wait for each other's start.
+    nodes.isBusy = !isAlone && context.launch === null;
     const listened = clock.sleep(isAlone && !isNewSecret ? LISTEN_MS : 0, signal).catch(() => null);
     await this.#contacts.greetJoinListIfAlone();
     for (const role of ROLES.filter((each) => each !== 'metadata' && config.roles.includes(each))) {
