@@ -14,7 +14,7 @@ import {
 import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { freePort, ServerProcess } from '@azimuth/testkit';
+import { freePort, readStatus } from '@azimuth/testkit';
 
 import { soon } from '../chaos/eventually';
 import { fromConda, installed } from '../services/service';
@@ -175,7 +175,7 @@ export function azimuthOf(name: string, checkout: string): Store {
         return [site.run(process.execPath, [programOf(checkout), 'server', ...flags], env)];
       });
       const worstMachine = async (): Promise<number> => {
-        const { raftGroups } = await new ServerProcess(site.folder('0'), site.port(0)).status();
+        const { raftGroups } = await readStatus(site.folder('0'), env);
         // The name of a node begins with its zone.
         return parseInt(raftGroups.find(({ group }) => group === 'root')!.leader!);
       };

@@ -2,7 +2,7 @@ export { makeShard, putShard, readShard, wireOf } from './conformance/shard-fixt
 export type { ShardFixture } from './conformance/shard-fixture';
 export { runShardStoreCase, seedOfCase, SHARD_STORE_CASES } from './conformance/shard-store-suite';
 export type { ShardStoreCase, ShardStoreHarness } from './conformance/shard-store-suite';
-export { PROGRAM, runProgram, startDevCluster } from './dev-cluster';
+export { PROGRAM, readStatus, runProgram, startDevCluster } from './dev-cluster';
 export type { DevCluster, DevClusterStart, DevStatus } from './dev-cluster';
 export { MemoryIndexBackend } from './memory-index-backend';
 export { MemoryMetadataClient } from './memory-metadata-client';
