@@ -60,12 +60,8 @@ async function quietCluster() {
     drivers.set(nodeId, driver);
     roots.set(nodeId, root!);
   }
-  let isStarted = false;
-  void Promise.all([...drivers.values()].map((each) => each.start())).then(
-    () => (isStarted = true),
-  );
+  await Promise.all([...drivers.values()].map((each) => each.start()));
   const run = (ms: number): Promise<void> => clock.runUntil(clock.monotonicMs() + ms);
-  while (!isStarted) await run(0);
   drivers.get('n1')!.seekLeaders();
   await run(10_010);
   Object.assign(seen, { timers: 0, batches: 0 });

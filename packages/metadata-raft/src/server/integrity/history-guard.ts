@@ -19,7 +19,7 @@ const ROUND_MS = 1_000;
 /** A running node greets the others this seldom. It remembers their progress for their next start. */
 const ROUNDS_PER_GREETING = 5;
 /** Each greeting costs a TLS handshake, and a quiet cluster makes no progress that matters. */
-const QUIET_ROUNDS_PER_GREETING = 60;
+const QUIET_ROUNDS_PER_GREETING = 600;
 const ASK_INTERVAL_MS = 100;
 /** How long a starting node waits for the other voters before it votes without their answer. */
 const VOTERS_WAIT_MS = 5_000;
