@@ -1,7 +1,7 @@
 /** One server whose roles run in processes of their own. */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, renameSync } from 'node:fs';
+import { existsSync, readdirSync, renameSync } from 'node:fs';
 import { Agent, get } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
@@ -74,6 +74,12 @@ it('is one node with all its disks, however many workers hold them', async () =>
   expect(storage.map(({ disks }) => disks.length)).toEqual([3]);
   await requireAllObjects();
 }, 120_000);
+
+// libuv ignores its variable in silence when anything has used the pool before.
+(existsSync('/proc/self/task') ? it : it.skip)('has enough I/O threads in every process', () => {
+  for (const pid of [server.process.pid, ...server.process.workers.values()])
+    expect(readdirSync(`/proc/${pid}/task`).length).toBeGreaterThan(64);
+});
 
 it('loses no count with a gateway that dies', async () => {
   const agents = Array.from({ length: 16 }, () => new Agent({ keepAlive: true }));

@@ -3,7 +3,6 @@ import {
   listenAlone,
   NO_SIBLINGS,
   openFaults,
-  reserveIoThreads,
   startService,
   steppedClock,
   systemClock,
@@ -60,7 +59,6 @@ export function runNode<Config extends NodeConfig, Started extends object>(
   start: (config: Config, runtime: NodeRuntime) => Promise<Started>,
 ): Promise<Started & Service> {
   return startService((onClose) => {
-    reserveIoThreads(0);
     const { nodeId, zone } = config;
     const { siblings = NO_SIBLINGS, listen = listenAlone } = nodeHost.worker ?? {};
     const tls = tlsOfNode(config, nodeHost);

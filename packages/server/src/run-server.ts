@@ -3,7 +3,6 @@ import { mkdirSync } from 'node:fs';
 import {
   createLogger,
   isPortFree,
-  reserveIoThreads,
   startAdminServer,
   startService,
   StoreError,
@@ -21,12 +20,7 @@ import { ensureCertificates } from './server-certificates';
 import { parseServerConfig, PORT_OFFSETS } from './server-config';
 import type { ServerConfig } from './server-config';
 import type { ServerContext } from './server-context';
-import {
-  diskPaths,
-  findConfiguredDisks,
-  requireDataDirectory,
-  requireOwnDisks,
-} from './server-disks';
+import { findConfiguredDisks, requireDataDirectory, requireOwnDisks } from './server-disks';
 import { ServerRoles } from './server-roles';
 import { readState, StateFile } from './server-state';
 import { checkSettingNames } from './setting-names';
@@ -58,7 +52,6 @@ export async function runServer(
   const config = parseServerConfig(sources);
   const launch =
     workerCommand && config.workers > 1 ? launcherOf(workerCommand, sources.env) : null;
-  reserveIoThreads(diskPaths(config).length);
   const variables = await checkSettingNames(sources);
   await requireFreePorts(config);
   const disks = await findConfiguredDisks(config);

@@ -1,6 +1,6 @@
 import { connectMetadata, ownProcess, runNode } from '@azimuth/clients';
 import type { NodeHost, NodeRuntime } from '@azimuth/clients';
-import { parseConfig, reserveIoThreads, StoreError } from '@azimuth/common';
+import { parseConfig, StoreError } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
 
 import { openDiskGroup } from './disk-group';
@@ -20,7 +20,6 @@ export async function runStorage(
   openDisks: OpenDisks = openDiskGroup,
 ): Promise<Service> {
   const config = parseConfig(storageConfigSchema, sources);
-  reserveIoThreads(config.diskPaths.length);
   return runNode('storage', config, nodeHost, (_, runtime) =>
     startStorage(config, runtime, openDisks),
   );

@@ -6,7 +6,7 @@ import { Readable } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import type { SecureContextOptions } from 'node:tls';
 
-import { listenAlone, lookUp } from '@azimuth/common';
+import { listenAlone, lookUp, WaitingRoom } from '@azimuth/common';
 import type { Clock, Listen } from '@azimuth/common';
 import { errorDocument, S3Error } from '@azimuth/messages';
 import type { S3ErrorCode } from '@azimuth/messages';
@@ -19,7 +19,6 @@ import type { ConnectionLimits, OpenConnection } from './connections/open-connec
 import { repairedRequest } from './connections/raw-target';
 import type { ParserError } from './connections/raw-target';
 import type { ErrorBoundary } from './error-boundary';
-import { WaitingRoom } from './limits/waiting-room';
 import type { RequestIds } from './request-id';
 
 export interface ServerOptions extends ConnectionLimits {

@@ -1,10 +1,4 @@
-import {
-  createLogger,
-  NODE_CONFIG_SHAPE,
-  parseConfig,
-  reserveIoThreads,
-  startAdminServer,
-} from '@azimuth/common';
+import { createLogger, NODE_CONFIG_SHAPE, parseConfig, startAdminServer } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
 import * as z from 'zod';
 
@@ -29,7 +23,6 @@ export async function runListedNodes(
   env: ConfigSources['env'] = {},
 ): Promise<Service> {
   const { host, adminPort, nodes: listed } = parseConfig(listSchema, { file });
-  reserveIoThreads(listed.filter(({ role }) => role === 'storage').length);
   const nodes = new NodeSet();
   const admin = await startAdminServer(nodes.endpoints(), { host, port: adminPort });
   for (const role of ROLES) {

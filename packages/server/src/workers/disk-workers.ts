@@ -1,14 +1,14 @@
 import type { Socket } from 'node:net';
 
-import { offAbort, onAbort, required, StoreError } from '@azimuth/common';
+import { offAbort, onAbort, required, StoreError, WaitingRoom } from '@azimuth/common';
 import type { DiskGroup, DiskMethod } from '@azimuth/storage-node';
 
 import type { Worker } from './worker';
 import { WorkerPool } from './worker-pool';
 import type { WorkerPoolOptions } from './worker-pool';
 
-/** Connections that have not named their disk yet. More are refused. */
-const UNNAMED_MAX = 4_096;
+/** For the connections that have not named their disk yet. */
+const UNNAMED = { placesMax: 1_024, stayMsMax: 10_000 };
 
 let lastCallId = 0;
 
@@ -18,17 +18,15 @@ export async function openDisksInWorkers(
   bulkPort: number,
 ): Promise<DiskGroup> {
   const { joinDiskCalls, readDiskId } = await import('@azimuth/storage-node');
-  let unnamed = 0;
+  const unnamed = new WaitingRoom({ ...UNNAMED, clock: options.clock });
   const route = async (accepted: Socket): Promise<void> => {
-    if (unnamed >= UNNAMED_MAX || pool.workers.some(({ health }) => health === null)) {
+    if (pool.workers.some(({ health }) => health === null)) {
       accepted.destroy();
       return;
     }
-    unnamed += 1;
-    const named = await readDiskId(accepted);
-    unnamed -= 1;
+    const named = await readDiskId(accepted, unnamed);
     if (named === null) return;
-    const connection = { ...named, nth: 0, address: '' };
+    const connection = { ...named, nth: 0 };
     const owner = pool.workers.find((worker) => hasDisk(worker, named.diskId));
     if (owner === undefined) pool.dispatch(connection);
     else owner.connections.add(connection);
@@ -49,7 +47,7 @@ export async function openDisksInWorkers(
     async drain() {
       await Promise.allSettled(pool.workers.map(({ call }) => call('drain')));
     },
-    close: () => pool.close(),
+    close: () => pool.close().finally(() => unnamed.clear()),
   };
 }
 

@@ -44,7 +44,7 @@ export function startInWorkers(
       node.role === 'gateway' ? await planGateways(context, node) : { count: 1, shares: {} };
     const pool = new WorkerPool({
       ...poolOptionsOf(context, node),
-      diskCounts: Array<number>(count).fill(0),
+      count,
       specOf: (_index, isReplacement) => specOf(node, isReplacement, shares),
     });
     await pool.start();
@@ -85,14 +85,14 @@ async function startStorage(
   return runStorage(sources, host, (settings, { secret }, onReplaced) => {
     const given = givenOf(DISK_LIMITS, sources);
     const { count, shares } = divideLimits(splitOf(context).storage, DISK_LIMITS, settings, given);
-    const paths = Array.from({ length: count }, (_, index) =>
-      disksOfWorker(settings.diskPaths, index, count),
-    );
     const options: WorkerPoolOptions = {
       ...poolOptionsOf(context, node),
-      diskCounts: paths.map(({ length }) => length),
+      count,
       specOf: (index, isReopened) => ({
-        ...specOf(node, isReopened, { ...shares, diskPaths: paths[index] }),
+        ...specOf(node, isReopened, {
+          ...shares,
+          diskPaths: disksOfWorker(settings.diskPaths, index, count),
+        }),
         disks: { secret, isReopened },
       }),
       onReplaced,

@@ -23,8 +23,7 @@ const NO_BYTES = Buffer.alloc(0);
 
 export interface WorkerPoolOptions {
   readonly role: NodeRole;
-  /** For each worker: the number of its disks. */
-  readonly diskCounts: readonly number[];
+  readonly count: number;
   readonly specOf: (
     index: number,
     isReplacement: boolean,
@@ -55,7 +54,7 @@ export class WorkerPool implements NodeEndpoints {
 
   constructor(options: WorkerPoolOptions) {
     this.#options = options;
-    this.workers = options.diskCounts.map((diskCount, index) => this.#workerAt(index, diskCount));
+    this.workers = Array.from({ length: options.count }, (_, index) => this.#workerAt(index));
     this.registry = new WorkerMetrics(this.workers, options.clock);
     const whyNotActive = (): string | null => this.#waitsFor('whyNotActive');
     this.conditions = options.role === 'gateway' ? { '/active': whyNotActive } : {};
@@ -115,12 +114,11 @@ export class WorkerPool implements NodeEndpoints {
     return reasons.find((reason) => reason !== null) ?? null;
   }
 
-  #workerAt(index: number, diskCount: number): Worker {
+  #workerAt(index: number): Worker {
     const { role, local, specOf, onReplaced, onFatal } = this.#options;
     const worker: Worker = new Worker({
       ...this.#options,
       name: `${role}-${index}`,
-      diskCount,
       specOf: (isReplacement) => ({
         ...specOf(index, isReplacement),
         role,

@@ -2,7 +2,6 @@ import { fork } from 'node:child_process';
 import type { SendHandle } from 'node:child_process';
 import type { Socket } from 'node:net';
 
-import { ioThreadsFor } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 
 import { openChannel } from './protocol';
@@ -20,10 +19,7 @@ export interface WorkerProcess extends Channel<WorkerCalls> {
   kill(): void;
 }
 
-export type Launch = (
-  worker: { readonly name: string; readonly diskCount: number },
-  calls: MainCalls,
-) => WorkerProcess;
+export type Launch = (name: string, calls: MainCalls) => WorkerProcess;
 
 /** The script and the arguments that make Node call `runWorker`. */
 export type WorkerCommand = readonly [script: string, ...args: string[]];
@@ -34,12 +30,9 @@ export function launcherOf(
   env: ConfigSources['env'] = {},
 ): Launch {
   const inherited = Object.entries(env).filter(([name]) => !name.startsWith('AZIMUTH_'));
-  return ({ name, diskCount }, calls) => {
+  return (name, calls) => {
     const child = fork(script, [...args, name], {
-      env: {
-        UV_THREADPOOL_SIZE: String(ioThreadsFor(diskCount)),
-        ...Object.fromEntries(inherited),
-      },
+      env: Object.fromEntries(inherited),
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
       serialization: 'advanced',
     });

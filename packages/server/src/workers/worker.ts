@@ -9,6 +9,8 @@ const POLL_UNTIL_READY_MS = 100;
 /** A worker that has not answered for this long gets no new connections. */
 const STALLED_MS = 1_000;
 export const HUNG_MS = 30_000;
+/** A start may read a long log without a pause. */
+export const START_HUNG_MS = 600_000;
 /** A worker that has run for this long is replaced without a pause. */
 const STABLE_MS = 10_000;
 const PAUSE_MS = 100;
@@ -16,7 +18,6 @@ const PAUSE_MS_MAX = 10_000;
 
 export interface WorkerOptions {
   readonly name: string;
-  readonly diskCount: number;
   readonly launch: Launch;
   /** Called for each start. It may refuse one by throwing. */
   readonly specOf: (isReplacement: boolean) => WorkerSpec;
@@ -83,13 +84,14 @@ export class Worker implements Channel<WorkerCalls> {
     const { launch, specOf, calls } = this.#options;
     const { connections } = this;
     const spec = specOf(isReplacement);
-    const process = launch(this.#options, {
+    const process = launch(this.name, {
       ...calls,
       accept: (id) => connections.accept(id),
       noteClosed: (id) => connections.noteClosed(id),
     });
     this.#process = process;
     this.#options.logger.info({ worker: this.name, pid: process.pid }, 'starting a worker');
+    this.#watch(process);
     try {
       this.health = await process.call('start', spec);
     } catch (error) {
@@ -107,7 +109,7 @@ export class Worker implements Channel<WorkerCalls> {
     let crashes = 0;
     for (let process: WorkerProcess | null = first; process !== null;) {
       const startedMs = clock.monotonicMs();
-      const cause = await this.#watch(process);
+      const cause = await process.ended;
       this.isRunning = false;
       this.connections.setReceiver(null);
       if (this.#stop.signal.aborted) return;
@@ -143,21 +145,24 @@ export class Worker implements Channel<WorkerCalls> {
    * Asks for the health until the process has ended. It adds up its own pauses, and does not read
    * the clock, so a machine that was suspended loses no worker.
    */
-  async #watch(process: WorkerProcess): Promise<string> {
+  #watch(process: WorkerProcess): void {
     const { name: worker, clock, logger } = this.#options;
+    this.#silentMs = 0;
     let [isAsked, offeredId] = [false, this.connections.offeredId];
     const poll = (pausedMs: number): void => {
       const isStuck = offeredId !== null && offeredId === this.connections.offeredId;
       offeredId = this.connections.offeredId;
       this.#silentMs = isAsked || isStuck ? this.#silentMs + pausedMs : 0;
-      if (this.#silentMs >= STALLED_MS) this.#options.onAway();
-      if (this.#silentMs >= HUNG_MS) {
+      if (this.isRunning && this.#silentMs >= STALLED_MS) this.#options.onAway();
+      if (this.#silentMs >= (this.isRunning ? HUNG_MS : START_HUNG_MS)) {
         logger.error({ worker, pid: process.pid }, 'a worker does not answer; killing it');
         process.kill();
         return;
       }
       const answered = (health: Health): void => {
-        [this.health, isAsked] = [health, false];
+        isAsked = false;
+        // While a worker starts, it knows nothing of its disks yet.
+        if (this.isRunning) this.health = health;
         if (!isStuck) this.#silentMs = 0;
       };
       if (!isAsked) process.call('health').then(answered, () => undefined);
@@ -166,11 +171,14 @@ export class Worker implements Channel<WorkerCalls> {
     };
     let cancel = (): void => undefined;
     const schedule = (): void => {
-      const pauseMs = this.health?.whyNotReady === null ? untilBeatMs(clock) : POLL_UNTIL_READY_MS;
+      const pauseMs =
+        this.isRunning && this.health?.whyNotReady === null
+          ? untilBeatMs(clock)
+          : POLL_UNTIL_READY_MS;
       // A pause until the next beat is a little shorter than a beat, but counts as one.
       cancel = clock.schedule(pauseMs, () => poll(Math.ceil(pauseMs / 100) * 100));
     };
     schedule();
-    return process.ended.finally(() => cancel());
+    void process.ended.finally(() => cancel());
   }
 }

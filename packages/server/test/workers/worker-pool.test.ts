@@ -7,8 +7,9 @@ import { VirtualClock } from '@azimuth/testkit';
 import { Counter, Registry } from 'prom-client';
 
 import type { NodeRole } from '../../src/roles';
+import { WAITING_MAX } from '../../src/workers/connection-queue';
 import type { Handover, Health, MainCalls, WorkerSpec } from '../../src/workers/protocol';
-import { HUNG_MS } from '../../src/workers/worker';
+import { HUNG_MS, START_HUNG_MS } from '../../src/workers/worker';
 import { WorkerPool } from '../../src/workers/worker-pool';
 import type { WorkerProcess } from '../../src/workers/worker-process';
 
@@ -28,7 +29,7 @@ class FakeProcess {
   readonly registry = new Registry();
   readonly requests = new Counter({ name: 'requests', help: 'x', registers: [this.registry] });
   spec: WorkerSpec | undefined;
-  isFrozen = false;
+  isFrozen = startsFrozen;
   isAlive = true;
   #end = (_cause: string): void => undefined;
 
@@ -69,17 +70,19 @@ let local: LocalNodes;
 let launched: FakeProcess[];
 let fatal: unknown[];
 let isBroken: boolean;
+let startsFrozen: boolean;
 
 beforeEach(() => {
+  startsFrozen = false;
   [clock, local, launched, fatal, isBroken] = [new VirtualClock(), new LocalNodes(), [], [], false];
 });
 
 async function startPool(role: NodeRole, count: number): Promise<WorkerPool> {
   const pool = new WorkerPool({
     role,
-    diskCounts: Array<number>(count).fill(0),
+    count,
     specOf: () => ({}) as WorkerSpec,
-    launch({ name }, calls) {
+    launch(name, calls) {
       launched.push(new FakeProcess(name, calls));
       return launched.at(-1) as WorkerProcess;
     },
@@ -109,6 +112,27 @@ it('spreads the connections of each address evenly, however the addresses take t
   expect(shares.map(({ length }) => length)).toEqual([2, 2]);
 });
 
+it('lets a flood of connections delay and displace only itself', async () => {
+  const pool = await startPool('gateway', 1);
+  connect(pool, 'flood', 2 * WAITING_MAX);
+  const [victim] = connect(pool, 'victim');
+  await pass(1);
+  expect(launched[0]!.sockets.indexOf(victim!)).toBeLessThan(3);
+  expect(launched[0]!.sockets).toContain(victim);
+  expect(launched[0]!.sockets).toHaveLength(WAITING_MAX + 1);
+});
+
+it('replaces a replacement that hangs in its start', async () => {
+  const pool = await startPool('storage', 1);
+  startsFrozen = true;
+  launched[0]!.kill();
+  await pass(START_HUNG_MS - 1_000);
+  expect(pool.whyNotReady()).toBe('the start of its worker storage-0');
+  startsFrozen = false;
+  await pass(5_000);
+  expect([launched.length, pool.whyNotReady()]).toEqual([3, null]);
+});
+
 it('gives another gateway the connections that a dying one has not accepted', async () => {
   const pool = await startPool('gateway', 2);
   launched[0]!.kill();
@@ -125,7 +149,7 @@ it('keeps connections until the only gateway has been replaced', async () => {
   await pass(1);
   expect(pool.whyNotReady()).toBe('the start of its worker gateway-0');
   await pass(1_000);
-  expect(launched[1]!.sockets).toEqual(sockets);
+  expect(new Set(launched[1]!.sockets)).toEqual(new Set(sockets));
 });
 
 it('passes over a gateway that hangs, and later replaces it', async () => {

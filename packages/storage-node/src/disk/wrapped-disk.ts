@@ -1,8 +1,10 @@
-import { DISK_OPERATIONS_MAX, FairSemaphore, injectDiskFault } from '@azimuth/common';
+import { FairSemaphore, injectDiskFault } from '@azimuth/common';
 import type { DiskAccess, DiskFaultOptions } from '@azimuth/common';
 
 import type { Disk, DiskFile } from './disk';
 
+/** With those of its index and its backups, a disk then keeps at most 16 I/O threads. */
+export const DISK_OPERATIONS_MAX = 12;
 const ERROR_TEXTS = { EIO: 'i/o error', ENOSPC: 'no space left on device' };
 
 /** `access` is null for an operation that works on a full disk too, and moves no data. */

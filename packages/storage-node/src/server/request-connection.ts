@@ -38,6 +38,8 @@ export interface RequestConnectionOptions {
   readonly nowMs: () => number;
   /** Never throws. Must answer or destroy every exchange. */
   readonly onExchange: (exchange: ShardExchange) => void;
+  /** Called for each request whose sender has proven its role. */
+  readonly onTrusted?: () => void;
   readonly onClosed: () => void;
 }
 
@@ -135,6 +137,10 @@ export class RequestConnection {
 
   get identity(): PeerIdentity | null {
     return this.#options.identity;
+  }
+
+  trust(): void {
+    this.#options.onTrusted?.();
   }
 
   get isDestroyed(): boolean {
@@ -453,6 +459,11 @@ export class ShardExchange {
 
   get identity(): PeerIdentity | null {
     return this.#connection.identity;
+  }
+
+  /** The sender has proven its role, so strangers can no longer displace its connection. */
+  trust(): void {
+    this.#connection.trust();
   }
 
   get isAnswerBegun(): boolean {

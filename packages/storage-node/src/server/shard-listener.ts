@@ -3,7 +3,7 @@ import type { Server, Socket } from 'node:net';
 import { createServer as createSecureServer } from 'node:tls';
 
 import type { InPlaceReader } from '@azimuth/clients';
-import { BEAT_MS, listenAlone, untilBeatMs } from '@azimuth/common';
+import { BEAT_MS, listenAlone, untilBeatMs, WaitingRoom } from '@azimuth/common';
 import type { BulkMode, Clock, Listen } from '@azimuth/common';
 import { identityOfCertificate } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
@@ -31,6 +31,8 @@ const HANDSHAKE_TIMEOUT_MS = 10_000;
  * 512 connections for each disk.
  */
 const CONNECTIONS_MAX = 4096;
+/** For those that have not sent a valid request yet. Their own deadlines end them sooner. */
+const STRANGERS = { placesMax: CONNECTIONS_MAX / 4, stayMsMax: 3_600_000 };
 
 /** Accepts connections of the shard protocol and closes those that make no progress. */
 export class ShardListener {
@@ -40,11 +42,13 @@ export class ShardListener {
   readonly #connections = new Set<RequestConnection>();
   /** All accepted sockets, including those in a TLS handshake. */
   readonly #accepted = new Set<Socket>();
+  readonly #strangers: WaitingRoom;
   #cancelSweep: () => void = () => undefined;
   #sweepDueMs = 0;
 
   private constructor(options: ShardListenerOptions) {
     this.#options = options;
+    this.#strangers = new WaitingRoom({ ...STRANGERS, clock: options.clock });
     this.#server = options.mode === 'secure' ? this.#secureServer() : this.#plainServer();
     this.#server.on('connection', (socket) => {
       // Ignore errors of a socket that does not belong to a connection yet.
@@ -115,11 +119,16 @@ export class ShardListener {
       accepted.destroy();
       return;
     }
+    const leave = this.#strangers.enter(() => connection.destroy(), accepted.remoteAddress);
     const connection: RequestConnection = new RequestConnection(open, {
       ...peer,
       nowMs: () => this.#options.clock.monotonicMs(),
       onExchange: this.#options.onExchange,
-      onClosed: () => this.#connections.delete(connection),
+      onTrusted: leave,
+      onClosed: () => {
+        leave();
+        this.#connections.delete(connection);
+      },
     });
     this.#connections.add(connection);
   }

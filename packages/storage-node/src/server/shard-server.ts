@@ -135,6 +135,7 @@ class ShardRequestHandler {
       // Check the sender before the request. An unauthenticated sender must learn nothing, not even
       // whether its request is valid.
       const role = this.#authorize(exchange);
+      exchange.trust();
       const { method, target, headers } = exchange.head;
       // A storage node has no map. It only reads, for a rebuild whose epoch it has checked.
       if (role !== PULLING_ROLE)

@@ -3,7 +3,8 @@ import { connect, createServer } from 'node:net';
 import type { Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 
-import { listenAlone } from '@azimuth/common';
+import { listenAlone, WaitingRoom } from '@azimuth/common';
+import { VirtualClock } from '@azimuth/testkit';
 
 import { readDiskId } from '../../src/server/read-disk-id';
 
@@ -25,10 +26,29 @@ it.each<[string, (port: number) => Socket, string | undefined | null]>([
   const server = createServer({ pauseOnConnect: true });
   const client = open(await listenAlone(server, { host, port: 0 })).on('error', () => undefined);
   const [accepted] = (await once(server, 'connection')) as [Socket];
-  const named = await readDiskId(accepted);
+  const named = await readDiskId(
+    accepted,
+    new WaitingRoom({ placesMax: 1, stayMsMax: 1, clock: new VirtualClock() }),
+  );
   expect(named && named.diskId).toBe(diskId);
   // What it has not read stays in the kernel, for the worker.
   expect(named?.socket.bytesRead).toBe(named?.firstBytes.length);
   for (const socket of [client, named?.socket]) socket?.destroy();
+  server.close();
+});
+
+it('lets a new connection displace one that names no disk', async () => {
+  const server = createServer({ pauseOnConnect: true });
+  const port = await listenAlone(server, { host, port: 0 });
+  const room = new WaitingRoom({ placesMax: 1, stayMsMax: 1, clock: new VirtualClock() });
+  const open = async (text: string) => {
+    const client = connect(port, host).on('error', () => undefined);
+    client.write(text);
+    const [accepted] = (await once(server, 'connection')) as [Socket];
+    return { client, named: readDiskId(accepted, room) };
+  };
+  const [slow, quick] = [await open('G'), await open(`GET /shards/${DISK}`)];
+  expect([await slow.named, (await quick.named)?.diskId]).toEqual([null, DISK]);
+  for (const socket of [slow.client, quick.client, (await quick.named)?.socket]) socket?.destroy();
   server.close();
 });

@@ -5,10 +5,9 @@ import { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 
 import { assert } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import type { Clock, WaitingRoom } from '@azimuth/common';
 
 import type { ErrorBoundary } from '../error-boundary';
-import type { WaitingRoom } from '../limits/waiting-room';
 import { repairedRequest } from './raw-target';
 import type { ParserError } from './raw-target';
 import { WireBody } from './wire-body';

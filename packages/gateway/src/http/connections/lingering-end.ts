@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 
-import type { WaitingRoom } from '../limits/waiting-room';
+import type { WaitingRoom } from '@azimuth/common';
 
 /**
  * Ends a connection in two steps. We end our side once everything is written, and close the

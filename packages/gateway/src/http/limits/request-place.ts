@@ -1,7 +1,7 @@
 /** How senders share a gateway. See docs/operations/rate-limits.md. */
 import { ANONYMOUS, Turns } from '@azimuth/access';
 import type { Authorizer, Principal } from '@azimuth/access';
-import { FairSemaphore, getOrAdd, SharedPlaces } from '@azimuth/common';
+import { FairSemaphore, getOrAdd, SharedPlaces, WaitingRoom } from '@azimuth/common';
 import type { ByteSink, ByteSource, Clock } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import { S3Error } from '@azimuth/messages';
@@ -13,7 +13,6 @@ import { meteredMetadata } from '../witnessed-metadata';
 import type { Congestion } from './congestion';
 import type { Charges, RateLimits } from './rate-limits';
 import { TimeSlices } from './time-slices';
-import { WaitingRoom } from './waiting-room';
 
 /** Largest shares of the places that others leave: without credentials, and of one account. */
 const ANONYMOUS_SHARE_MAX = 1 / 2;

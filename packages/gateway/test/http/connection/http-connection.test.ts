@@ -5,7 +5,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { connect } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 
-import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
+import { seededRandom, silentLogger, systemClock, WaitingRoom } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 import fc from 'fast-check';
 import { Registry } from 'prom-client';
@@ -14,7 +14,6 @@ import { bodyStreamOf, readIntoOwnBuffers } from '../../../src/http/connections/
 import { WireBody } from '../../../src/http/connections/wire-body';
 import { ErrorBoundary } from '../../../src/http/error-boundary';
 import { DEFAULT_MINIMUM_PROGRESS, IncomingBody } from '../../../src/http/incoming-body';
-import { WaitingRoom } from '../../../src/http/limits/waiting-room';
 
 const KIB = 1024;
 const NOISE = Buffer.from(seededRandom(1).bytes(410_000));

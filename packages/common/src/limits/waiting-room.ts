@@ -1,5 +1,5 @@
-import { countEach } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import type { Clock } from '../clock';
+import { countEach } from '../collections';
 
 export interface WaitingRoomOptions {
   readonly placesMax: number;

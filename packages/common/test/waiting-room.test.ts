@@ -1,9 +1,10 @@
-import { WaitingRoom } from '../../../src/http/limits/waiting-room';
-import { ManualClock } from '../../support/manual-clock';
+import { VirtualClock } from '@azimuth/testkit';
+
+import { WaitingRoom } from '../src/limits/waiting-room';
 
 describe('a waiting room', () => {
-  function open(): { clock: ManualClock; room: WaitingRoom; left: string[]; enter: Enter } {
-    const clock = new ManualClock();
+  function open(): { clock: VirtualClock; room: WaitingRoom; left: string[]; enter: Enter } {
+    const clock = new VirtualClock();
     const left: string[] = [];
     const room = new WaitingRoom({ placesMax: 2, stayMsMax: 1_000, clock });
     return { clock, room, left, enter: (name) => room.enter(() => left.push(name)) };
@@ -26,12 +27,12 @@ describe('a waiting room', () => {
     expect(left).toEqual(['b1', 'b2']);
   });
 
-  it('sends away whoever stays too long', () => {
+  it('sends away whoever stays too long', async () => {
     const { left, enter, clock, room } = open();
     enter('a');
-    clock.advance(600);
+    await clock.runUntil(600);
     enter('b');
-    clock.advance(600);
+    await clock.runUntil(1_200);
     expect([left, room.size]).toEqual([['a'], 1]);
     room.clear();
     expect([left, room.size, clock.timerCount]).toEqual([['a', 'b'], 0, 0]);
