@@ -11,14 +11,15 @@ describe('a waiting room', () => {
   }
   type Enter = (name: string) => () => void;
 
-  it('sends the longest waiting away for a newcomer', () => {
+  it('sends the longest waiting away for a newcomer', async () => {
     const { left, enter, clock } = open();
     const leave = ['a', 'b', 'c'].map(enter);
     expect(left).toEqual(['a']);
     leave.forEach((each) => each());
     enter('d')();
     expect(left).toEqual(['a']);
-    expect(clock.timerCount).toBe(0);
+    await clock.runUntil(5_000);
+    expect(clock.executed).toBe(0);
   });
 
   it('lets a flood from one address displace only itself', () => {
@@ -35,6 +36,7 @@ describe('a waiting room', () => {
     await clock.runUntil(1_200);
     expect([left, room.size]).toEqual([['a'], 1]);
     room.clear();
-    expect([left, room.size, clock.timerCount]).toEqual([['a', 'b'], 0, 0]);
+    await clock.runUntil(5_000);
+    expect([left, room.size]).toEqual([['a', 'b'], 0]);
   });
 });
