@@ -1,9 +1,11 @@
+import type { NodeHost } from '@azimuth/clients';
 import { invalidArgument } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import type { TlsMaterial } from '@azimuth/rpc';
 
 import { credentialsHash, requireKeys, secretsOf } from './cluster-secret';
 import type { ClusterKeys } from './cluster-secret';
+import type { NodeIdentity } from './node-identity';
 import { requireCertificates, tlsOfRole } from './server-certificates';
 import { parseServerConfig } from './server-config';
 import type { ServerConfig } from './server-config';
@@ -33,6 +35,15 @@ export function serverFaultsOf(data: string): string[] {
     'OLD DISKS: all disks of this server were restored from an older copy, so newer objects may ' +
       'be lost; see "Old disks under newer metadata" in docs/operations/server.md',
   ];
+}
+
+/** The parts of a `NodeHost` that come from the identity of a node. */
+export function hostIdentitiesOf({
+  tls,
+  adminTls,
+  data,
+}: NodeIdentity): Pick<NodeHost, 'tls' | 'admin'> {
+  return { tls, admin: { tls: adminTls, serverFaults: () => serverFaultsOf(data) } };
 }
 
 /** Returns the cluster secret of the server, as the setting. @throws as `adminSettingsOf` */

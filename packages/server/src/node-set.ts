@@ -2,20 +2,10 @@ import { LocalNodes } from '@azimuth/clients';
 import type { NodeEndpoints, NodeHost } from '@azimuth/clients';
 import { collectProcessMetrics, listenHostOf, startAdminServer } from '@azimuth/common';
 import type { AdminEndpoints, Service } from '@azimuth/common';
-import type { TlsMaterial } from '@azimuth/rpc';
 import { AggregatorRegistry, Registry } from 'prom-client';
 
-import { serverFaultsOf } from './admin-settings';
 import { ROLES } from './roles';
 import type { NodeRole } from './roles';
-
-/** What a server gives to its nodes, instead of files. */
-export interface NodeIdentity {
-  readonly tls: TlsMaterial;
-  readonly adminTls: TlsMaterial;
-  /** The data directory of the server. */
-  readonly data: string;
-}
 
 interface HostedNode {
   readonly role: NodeRole;
@@ -46,17 +36,14 @@ export class NodeSet {
   async start(
     name: string,
     role: NodeRole,
-    identity: NodeIdentity | null,
+    identities: Pick<NodeHost, 'tls' | 'admin'>,
     run: (host: NodeHost) => Promise<Service>,
   ): Promise<void> {
     const node: HostedNode = { role, service: null, endpoints: null };
     this.#nodes.set(name, node);
     node.service = await run({
       local: this.local,
-      ...(identity && {
-        tls: identity.tls,
-        admin: { tls: identity.adminTls, serverFaults: () => serverFaultsOf(identity.data) },
-      }),
+      ...identities,
       isBusy: () => this.isBusy,
       serveAdmin: async (endpoints, config) => {
         const listen = { host: listenHostOf(config), port: config.adminPort };

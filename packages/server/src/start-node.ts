@@ -1,6 +1,7 @@
 import { formatRootKey, StoreError } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 
+import { hostIdentitiesOf } from './admin-settings';
 import { hasLog, metadataDirectory } from './joining/replica-directory';
 import { startRole } from './roles';
 import type { NodeRole } from './roles';
@@ -26,7 +27,7 @@ export function startNode(context: ServerContext, role: NodeRole): Promise<void>
       throw new StoreError('UNAVAILABLE', { reason: `the Raft log in ${data} is gone` });
     return settingsOf(context, role);
   };
-  return nodes.start(role, role, identity, (host) =>
+  return nodes.start(role, role, hostIdentitiesOf(identity), (host) =>
     launch === null
       ? startRole(role, sourcesOf(false), host)
       : startInWorkers(context, { role, identity, sourcesOf, launch }, host),

@@ -27,7 +27,7 @@ export async function runListedNodes(
   const admin = await startAdminServer(nodes.endpoints(), { host, port: adminPort });
   for (const role of ROLES) {
     for (const { config } of listed.filter((node) => node.role === role)) {
-      await nodes.start(config, role, null, (node) => startRole(role, { file: config, env }, node));
+      await nodes.start(config, role, {}, (node) => startRole(role, { file: config, env }, node));
     }
   }
   nodes.waitsFor = null;

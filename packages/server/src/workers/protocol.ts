@@ -8,7 +8,7 @@ import type { DiskMethod, SessionSecret, ShardStoreStatistics } from '@azimuth/s
 import { createBirpc } from 'birpc';
 import type { MetricObjectWithValues, MetricValue } from 'prom-client';
 
-import type { NodeIdentity } from '../node-set';
+import type { NodeIdentity } from '../node-identity';
 import type { NodeRole } from '../roles';
 
 export type Metric = MetricObjectWithValues<MetricValue<string>>;

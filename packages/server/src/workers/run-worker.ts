@@ -5,6 +5,7 @@ import { getOrAdd, invalidArgument, required, StoreError } from '@azimuth/common
 import type { Listen, Siblings } from '@azimuth/common';
 import type { DiskGroup } from '@azimuth/storage-node';
 
+import { hostIdentitiesOf } from '../admin-settings';
 import { NodeSet } from '../node-set';
 import { startRole } from '../roles';
 import { followHistory, openChannel } from './protocol';
@@ -99,7 +100,7 @@ class HostedWorker {
     local.onStale = (staleness) => main.tell('onStale', staleness);
     local.onUnreachable = ({ host, port }) => main.tell('onUnreachable', { host, port });
     const worker = { siblings: this.#siblingsAt(index), listen: this.#listen };
-    await nodes.start(role, role, identity, async (host) => {
+    await nodes.start(role, role, hostIdentitiesOf(identity), async (host) => {
       if (disks === undefined) return startRole(role, sources, { ...host, worker });
       const { runDisks } = await import('@azimuth/storage-node');
       return (this.#group = await runDisks(sources, { ...host, worker }, disks));

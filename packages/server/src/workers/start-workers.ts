@@ -8,7 +8,7 @@ import {
 } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
 
-import type { NodeIdentity } from '../node-set';
+import type { NodeIdentity } from '../node-identity';
 import type { NodeRole } from '../roles';
 import type { ServerContext } from '../server-context';
 import { diskPaths } from '../server-disks';
