@@ -96,18 +96,16 @@ class Site {
   }
 
   readonly remove = (): void => {
-    signalAll(
-      this.#groups.map((pid) => -pid),
-      'SIGKILL',
-    );
+    signalAll(this.#groups, 'SIGKILL');
     rmSync(this.directory, { recursive: true, force: true, maxRetries: 10 });
   };
 }
 
+/** Signals programs that `run` has started, with their children. */
 export function signalAll(pids: readonly number[], signal: NodeJS.Signals): void {
   for (const pid of pids) {
     try {
-      process.kill(pid, signal);
+      process.kill(-pid, signal);
     } catch {
       // It has ended already.
     }

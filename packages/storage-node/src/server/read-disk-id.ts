@@ -19,7 +19,8 @@ export interface NamedConnection {
 
 /**
  * Reads a new shard connection until it has named its disk: after a slash in the first request, or
- * after the length of the TLS server name (RFC 6066, section 3). Null when it ends, or loses its place in `room`.
+ * after the length of the TLS server name (RFC 6066, section 3). Null when it ends first, or loses
+ * its place in `room`.
  *
  * @param accepted from a server with `pauseOnConnect`
  */
