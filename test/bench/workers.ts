@@ -23,7 +23,7 @@ const { values } = parseArgs({
     workers: { type: 'string', default: '8' },
     disks: { type: 'string', default: '6' },
     seconds: { type: 'string', default: '5' },
-    'warm-up': { type: 'string', default: '20' },
+    'warm-up': { type: 'string', default: '32' },
   },
 });
 const WORKERS = wholeNumberOption('workers', values.workers, 2);

@@ -50,7 +50,7 @@ it('plans for the machines of the cluster that a profile names', async () => {
 }, 60_000);
 
 it('refuses a zone that no server could join', async () => {
-  await expect(laptop('zone', 'add', 'A b/')).rejects.toThrow('INVALID_ARGUMENT');
+  await expect(laptop('zone', 'add', 'A b/')).rejects.toThrow('zone: Invalid string');
 }, 60_000);
 
 it('puts each change into the audit trail, without its secrets', async () => {

@@ -1,9 +1,11 @@
+import { existsSync } from 'node:fs';
+
 import { StorageInspector, VIEW_POLL_MS } from '@azimuth/admin';
 import type { ClusterAccess } from '@azimuth/admin';
 import { createClusterView, createMetadataClient } from '@azimuth/clients';
 import { NODE_CONFIG_SHAPE, parseConfig, silentLogger, StoreError } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
-import { adminConfigPath, readClusterDocument } from '@azimuth/dev-cluster';
+import { adminConfigPath, clusterDocumentPath, readClusterDocument } from '@azimuth/dev-cluster';
 import { loadTlsMaterial } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
 import { adminSettingsOf, serverFaultsOf } from '@azimuth/server';
@@ -102,7 +104,9 @@ export function openCluster(
   };
 }
 
+/** Only a development cluster lists the admin ports of its curators. */
 function curatorUrlsOf(directory: string): readonly string[] {
+  if (!existsSync(clusterDocumentPath(directory))) return [];
   return readClusterDocument(directory)
     .regions.flatMap(({ processes }) => processes)
     .filter(({ role }) => role === 'curator')

@@ -34,7 +34,7 @@ export function planCommand(context: CliContext): CliCommand {
         'the availability, the overhead, repair times and the bytes between zones. ' +
         'docs/durability-model.md has the formulas and the sources of the assumptions.',
     )
-    .option('--data <dir>', 'use the machines and the repair speed of this development cluster')
+    .option('--data <dir>', 'use the machines of this server or development cluster')
     .option('--region <name>', 'region of the development cluster (default: the first)')
     .option('--config <file>', 'use the machines of the cluster that these admin settings name')
     .option('--zones <count>', 'zones (default: 3)', positive)
