@@ -30,8 +30,8 @@ import type { ImageDisk } from './power-cut';
 const BUCKET = 'load';
 const CLIENTS = 4;
 const PATIENCE_MS = 180_000;
-/** Long enough for the requests of one disk to take all threads and memory, if they could. */
-const FROZEN_MS = 20_000;
+/** Long enough for one disk to take all threads if it could, and for the timers of a start. */
+const FROZEN_MS = 35_000;
 
 interface Stage {
   readonly site: Site;
@@ -82,6 +82,7 @@ async function during(load: Workload, begin: () => unknown, end: () => unknown):
 }
 
 async function killWorkers({ site, load }: Stage): Promise<void> {
+  assert.ok(site.server('a').workers.size > 0, 'the servers have no workers');
   for (const name of [...site.server('a').workers.keys()]) {
     const zone = site.pick(ZONES);
     site.server(zone).output = '';
@@ -186,9 +187,9 @@ async function play(site: Site, disks: readonly ImageDisk[]): Promise<void> {
 
 async function main(): Promise<void> {
   console.log(`seed ${values.seed}`);
-  process.env['AZIMUTH_WORKERS'] = values.workers;
   const directory = mkdtempSync(join(tmpdir(), 'azimuth-workers-'));
   const site = new Site(directory, seededRandom(Number(values.seed)), 2);
+  Object.assign(site.env, { AZIMUTH_WORKERS: values.workers });
   const disks = [...ZONES, 'frozen'].map((name) =>
     makeImageDisk(directory, name, name === 'b' ? 'xfs' : 'ext4'),
   );

@@ -26,13 +26,14 @@ describe('the detection of crash loops', () => {
     for (let round = 0; round < 3; round += 1) {
       const starts = start();
       expect(starts.begin()).toBe(false);
-      starts.resetWhenStable();
+      const reset = starts.resetWhenStable();
       await clock.runUntil(clock.monotonicMs() + STABLE_MS);
+      await reset;
     }
     start().begin();
     const cutShort = start();
     cutShort.begin();
-    cutShort.resetWhenStable();
+    void cutShort.resetWhenStable();
     await clock.runUntil(clock.monotonicMs() + STABLE_MS - 1);
     expect(start().begin()).toBe(true);
   });

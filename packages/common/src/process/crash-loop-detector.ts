@@ -1,4 +1,5 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 import type { Clock } from '../clock';
@@ -43,7 +44,7 @@ export class CrashLoopDetector {
   async guard<Opened>(open: (isDue: boolean) => Promise<Opened>): Promise<Opened> {
     try {
       const opened = await open(this.begin());
-      this.resetWhenStable();
+      void this.resetWhenStable();
       return opened;
     } catch (error) {
       this.reset();
@@ -65,9 +66,13 @@ export class CrashLoopDetector {
     return isDue;
   }
 
-  /** Call this when everything is open: the count ends after STABLE_MS. */
-  resetWhenStable(): void {
-    this.#cancel ??= this.#options.clock.schedule(STABLE_MS, () => this.reset());
+  /** Call this once, when everything is open: the count ends after STABLE_MS. Never rejects. */
+  async resetWhenStable(): Promise<void> {
+    await new Promise<void>((resolve) => {
+      this.#cancel = this.#options.clock.schedule(STABLE_MS, resolve);
+    });
+    // Not synchronously: the process is serving by now, and this disk may hang.
+    await rm(this.#path, { force: true }).catch((error: unknown) => this.#warn(error));
   }
 
   /** Ends the count. Safe to call twice. */
@@ -90,11 +95,13 @@ export class CrashLoopDetector {
     try {
       action();
     } catch (error) {
-      this.#options.logger.warn(
-        { path: this.#path, error },
-        'cannot update the record of recent starts',
-      );
+      this.#warn(error);
     }
+  }
+
+  #warn(error: unknown): void {
+    const { logger } = this.#options;
+    logger.warn({ path: this.#path, error }, 'cannot update the record of recent starts');
   }
 }
 
