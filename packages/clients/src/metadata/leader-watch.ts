@@ -24,7 +24,7 @@ export interface LeaderWatch {
    * leaders are those that the reachable nodes name. About 0 to 500 while all leaders answer.
    */
   silentMs(): number;
-  /** Call this when a request begins or ends, with the number of requests in flight. */
+  /** Call this when an S3 request begins or ends, with the number of those in flight. */
   noteRequests(count: number): void;
   close(): void;
 }

@@ -114,6 +114,7 @@ interface Exchange {
   /** When `endStuckRequests` last saw new bytes of the body. At first, the start of the request. */
   progressMs: number;
   progressBytes: number;
+  isS3: boolean;
   operation: string;
   head: RequestHead | null;
   /** Log positions at which the metadata answers hold. Null unless `tellsLogPositions` is set. */
@@ -138,6 +139,7 @@ export class Pipeline {
   readonly #aborts = new WeakMap<object, AbortController>();
   readonly #places: RequestPlaces;
   readonly #ignoredHeaders: IgnoredHeaders;
+  #s3Requests = 0;
 
   constructor(options: PipelineOptions) {
     this.#options = options;
@@ -222,6 +224,7 @@ export class Pipeline {
       abort,
       progressMs: startedMs,
       progressBytes: 0,
+      isS3: false,
       operation: 'Unknown',
       head: null,
       positions: this.#options.tellsLogPositions ? [] : null,
@@ -240,7 +243,7 @@ export class Pipeline {
       if (!response.writableFinished) abort.abort(clientGone());
     });
     const leave = this.#inFlight.add(exchange);
-    this.#countInFlight();
+    this.#options.metrics.inFlight.set(this.#inFlight.size);
     let sentBytes = 0;
     try {
       sentBytes = await this.#answer(exchange);
@@ -253,15 +256,17 @@ export class Pipeline {
       // Reading the rest of a refused body may take long, so the request no longer counts.
       leave();
       exchange.place.leave();
-      this.#countInFlight();
+      this.#options.metrics.inFlight.set(this.#inFlight.size);
+      if (exchange.isS3) this.#countS3Requests(-1);
       this.#record(exchange, startedMs, sentBytes);
     }
     if (!response.writableEnded && !response.destroyed) await this.#readRest(exchange);
   }
 
-  #countInFlight(): void {
-    this.#options.metrics.inFlight.set(this.#inFlight.size);
-    this.#options.leaders.noteRequests(this.#inFlight.size);
+  /** Only these keep Raft alert. An open console polls all day, and needs no quick failover. */
+  #countS3Requests(change: 1 | -1): void {
+    this.#s3Requests += change;
+    this.#options.leaders.noteRequests(this.#s3Requests);
   }
 
   #record(exchange: Exchange, startedMs: number, sentBytes: number): void {
@@ -366,6 +371,8 @@ export class Pipeline {
   ): Promise<S3Response> {
     const { operations, authenticator, authorizer } = this.#options;
     const { requestId, notes, place } = exchange;
+    exchange.isS3 = true;
+    this.#countS3Requests(1);
     const context = this.#contextOf(exchange);
     const authenticated = await authenticator.authenticate(head, nowMs);
     const operationName = routeRequest(head);

@@ -184,6 +184,16 @@ describe('a request', () => {
   });
 });
 
+it('wakes a quiet cluster for S3 requests, but not for the polls of a console', async () => {
+  const counts: number[] = [];
+  await gateway.close();
+  gateway = await startTestGateway({ noteRequests: (count) => counts.push(count) });
+  await call('POST', '/_azimuth/admin/GetOverview');
+  expect(counts).toEqual([]);
+  await call('GET', '/');
+  expect(counts).toEqual([1, 0]);
+});
+
 describe('a gateway that is cut off from the metadata', () => {
   it.each([
     ['its view is old', { viewAgeMs: 3_500, leaderSilentMs: 0 }],

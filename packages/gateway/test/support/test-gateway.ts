@@ -134,6 +134,7 @@ export interface TestGatewayOptions {
   readonly viewAgeMs?: () => number;
   /** How long a leader of the metadata has been silent. Default: 0. */
   readonly leaderSilentMs?: () => number;
+  readonly noteRequests?: (count: number) => void;
 }
 
 export async function startTestGateway(options: TestGatewayOptions = {}): Promise<TestGateway> {
@@ -158,7 +159,10 @@ export async function startTestGateway(options: TestGatewayOptions = {}): Promis
     ),
     // The operations above use only these fields of the context.
     context: options.context ?? ({ region: REGION, view } as OperationContext),
-    leaders: { noteRequests: () => undefined, silentMs: options.leaderSilentMs ?? (() => 0) },
+    leaders: {
+      noteRequests: options.noteRequests ?? (() => undefined),
+      silentMs: options.leaderSilentMs ?? (() => 0),
+    },
     authenticator,
     queryApi: new QueryApi({
       authenticator,
