@@ -1,4 +1,4 @@
-import { blobIdBefore } from '@azimuth/records';
+import { ageOrderOf, blobIdBefore } from '@azimuth/records';
 import type { Recovery } from '@azimuth/records';
 
 import { findLostBlobs } from '../src/recovery/lost-blobs';
@@ -7,14 +7,11 @@ const PAGE = 2;
 const RECOVERY = { recoveredMs: 2_000, points: [{ group: 'index-0', timeMs: 1_000 }] } as unknown;
 const idOf = (slot: number, timeMs: number): string =>
   `${blobIdBefore(slot, timeMs).slice(0, -1)}1`;
-const OLD = [0, 7, 255].flatMap((slot) => Array.from({ length: 100 }, (_, n) => idOf(slot, n)));
+const OLD = Array.from({ length: 300 }, (_, n) => idOf(n % 256, n));
 const REFERENCED = idOf(7, 1_001);
 /** By placement group. The map knows only the first. */
 const BLOBS = new Map([
-  [
-    1,
-    [...OLD, idOf(0, 1_000), REFERENCED, idOf(7, 1_500), idOf(7, 2_000), idOf(255, 1_999)].sort(),
-  ],
+  [1, [...OLD, idOf(0, 1_000), REFERENCED, idOf(7, 1_500), idOf(255, 1_999), idOf(7, 2_000)]],
   [2, [idOf(3, 1_200)]],
 ]);
 
@@ -29,7 +26,9 @@ function find(secondNode: 'up' | 'down') {
     groups: new Map([[1, {}]]),
   };
   const listShards = jest.fn((_node: unknown, query: { pgId: number; afterBlobId: string }) => {
-    const rest = BLOBS.get(query.pgId)!.filter((blobId) => blobId > query.afterBlobId);
+    const rest = BLOBS.get(query.pgId)!.filter(
+      (blobId) => ageOrderOf(blobId) > ageOrderOf(query.afterBlobId),
+    );
     const shards = rest.slice(0, PAGE).map((blobId) => ({ blobId, blobSizeBytes: 10 }));
     return { shards, isTruncated: rest.length > PAGE };
   });

@@ -5,6 +5,7 @@ import * as z from 'zod';
 
 const durationMs = z.coerce.number().int().min(0);
 const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
 
 /** Settings of a curator. The ages are safety margins; only tests may lower them. */
 export const curatorConfigSchema = z.object({
@@ -46,8 +47,10 @@ export const curatorConfigSchema = z.object({
    * leave yet.
    */
   leavingAgeMinMs: durationMs.default(60_000),
-  /** Maximum time between two full listings of a group. */
-  reconcileIntervalMs: durationMs.default(HOUR_MS),
+  /** The slots of each group are compared once in this time, also without an outage. */
+  reconcileIntervalMs: durationMs.min(1).default(14 * DAY_MS),
+  /** All blobs of each group are listed once in this time, to find the last orphans. */
+  orphanIntervalMs: durationMs.min(1).default(28 * DAY_MS),
 });
 
 export type CuratorConfig = Readonly<z.infer<typeof curatorConfigSchema>>;

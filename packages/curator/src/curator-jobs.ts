@@ -4,7 +4,6 @@ import { sumOf } from '@azimuth/common';
 import { lockEndOfKey } from '@azimuth/encryption';
 import { BucketSchedule, isPaused, runningScans, selectBuckets } from '@azimuth/jobs';
 import type { Job, Partition } from '@azimuth/jobs';
-import type { PlacementGroup } from '@azimuth/placement';
 import { OUTBOX_KIND_NAMES } from '@azimuth/records';
 import type { IndexQueries } from '@azimuth/records';
 
@@ -20,8 +19,8 @@ import { COPY_SCAN } from './buckets/request-copies';
 import { indexGroups } from './curator-context';
 import type { CuratorContext } from './curator-context';
 import { collectGarbage } from './garbage/collect-garbage';
-import { collectOrphans, OrphanCandidates } from './garbage/collect-orphans';
-import { collectStrays } from './garbage/collect-strays';
+import { findOrphans, OrphanCandidates, revisitOrphans } from './garbage/collect-orphans';
+import { StraySearch } from './garbage/collect-strays';
 import { LifecyclePasses } from './lifecycle/lifecycle-passes';
 import { settleRestores } from './lifecycle/settle-restores';
 import { emptyGroups } from './moves/empty-groups';
@@ -29,12 +28,11 @@ import { confirmDrainedDisks } from './moves/leaving-disks';
 import { restripeOutbox } from './moves/restripe-outbox';
 import { retireGroups, SealedGroups } from './moves/retire-groups';
 import { Backfills } from './moves/run-backfills';
-import { findMissingShards } from './repair/find-missing-shards';
+import { reconcileGroups } from './repair/reconcile-groups';
 import { readRepairs, repairOutbox } from './repair/repair-outbox';
 import { reportFindings } from './repair/report-findings';
 import { ProgressReporter } from './repair/report-progress';
 import { verifyGroups } from './repair/verify-groups';
-import { GroupSchedule } from './schedules/group-schedule';
 import { RetrySchedule } from './schedules/retry-schedule';
 
 const RETRY_DELAY_MS = 5_000;
@@ -54,7 +52,7 @@ type Work<Result> = (context: CuratorContext) => Promise<Result> | Result;
 
 /** The jobs of one term of the lease. Jobs with the same name share metrics and pauses. */
 export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Job[] {
-  const { clock, view, settings } = shared;
+  const { clock, view } = shared;
   const contextOf = (signal: AbortSignal): CuratorContext => {
     // Placement decisions need an up-to-date cluster map.
     requireRecentView(view);
@@ -83,7 +81,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
   const replicated = selectBuckets(view, (bucket) => replicationOf(bucket) !== null);
   const backfills = new Backfills();
   const reporter = new ProgressReporter();
-  const { reconcileIntervalMs } = settings;
+  const strays = new StraySearch();
   const sinceMs = shared.leaderNowMs();
   return [
     job('repair', 1_000, (c) => repairOutbox(c, repairs)),
@@ -96,16 +94,13 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     job('backfill', 500, (c) => backfills.run(c, 'fresh')),
     job('backfill', 10_000, (c) => backfills.run(c, 'stuck')),
     job('drained', 2_000, confirmDrainedDisks),
-    job('strays', 60_000, eachGroup(reconcileIntervalMs, collectStrays)),
-    job('reconcile', 1_000, eachGroup(reconcileIntervalMs, reconcile)),
+    job('strays', 60_000, (c) => strays.run(c)),
+    { ...job('reconcile', 60_000, reconcileGroups), wakesOnChange: true },
     job('restripe', 2_000, (c) => restripeOutbox(c, restripes)),
     job('empty', 2_000, (c) => emptyGroups(c, departures)),
     job('garbage', 5_000, collectGarbage),
-    job(
-      'orphans',
-      60_000,
-      eachGroup(reconcileIntervalMs, (c, group) => collectOrphans(c, group, candidates)),
-    ),
+    job('orphans', 60_000, (c) => findOrphans(c, candidates)),
+    job('orphans', 60_000, (c) => revisitOrphans(c, candidates)),
     job('findings', 5_000, (c) => reportFindings(c, findings)),
     job('buckets', 30_000, finishBucketDeletions),
     job('event-logs', 60_000, removeEventLogs),
@@ -121,27 +116,6 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     job('count', 2_000, countOutboxes),
     job('replication-lag', 5_000, (c) => measureReplication(c, replicated())),
   ];
-}
-
-/** Visits each placement group once in the interval, and when one of its disks has returned. */
-function eachGroup(
-  intervalMs: number,
-  visit: (context: CuratorContext, group: PlacementGroup) => Promise<unknown>,
-): Work<void> {
-  const schedule = new GroupSchedule(intervalMs);
-  return async (context) => {
-    for (const group of schedule.due(context)) {
-      await visit(context, group);
-      schedule.done(context, group.pgId);
-    }
-  };
-}
-
-async function reconcile(context: CuratorContext, group: PlacementGroup): Promise<void> {
-  const found = await findMissingShards(context, group);
-  if (found.reportedShards === 0) return;
-  const fields = { pgId: group.pgId, ...found };
-  context.logger.info(fields, 'found missing shards; repair will rebuild them');
 }
 
 async function maintainKeys(context: CuratorContext): Promise<void> {

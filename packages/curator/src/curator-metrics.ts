@@ -37,7 +37,7 @@ export function createCuratorMetrics(registry: Registry) {
     repairBytesToDo: gauge('repair_bytes_to_do', 'Bytes of the shards that wait for repair.'),
     groupsUnverified: gauge(
       'repair_groups_unverified',
-      'Placement groups not read back since something of them was missing.',
+      'Placement groups that wait for repair, or for their checks after an outage.',
     ),
     blobsAtRisk: gauge(
       'blobs_at_risk',

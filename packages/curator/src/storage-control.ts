@@ -2,7 +2,7 @@ import { StorageStubs } from '@azimuth/clients';
 import type { ShardAddress, ShardAttributes } from '@azimuth/clients';
 import { lookUp } from '@azimuth/common';
 import type { DiskId, StorageNodeEntry } from '@azimuth/placement';
-import type { ListFindingsResponse } from '@azimuth/proto';
+import type { ListFindingsResponse, ListGroupsResponse } from '@azimuth/proto';
 import { unaryCall } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
 
@@ -26,6 +26,23 @@ export interface RebuildOutcome {
   readonly isWritten: boolean;
   /** Sources that the node could not read. The caller may retry with others. */
   readonly failedSources: readonly { readonly shardIndex: number; readonly code: string }[];
+}
+
+/** The shards of one slot whose blobs were created in [fromMs, untilMs), up to about `limit`. */
+export interface DigestQuery {
+  readonly diskId: DiskId;
+  readonly pgId: number;
+  readonly shardIndex: number;
+  readonly fromMs: number;
+  readonly untilMs: number;
+  readonly limit: number;
+}
+
+export interface ShardDigest {
+  /** Equal on two disks exactly when their slots have shards of the same blobs. */
+  readonly digest: string;
+  /** The digest covers the blobs before this time. */
+  readonly untilMs: number;
 }
 
 /** The control calls from a curator to a storage node. Errors: UNAVAILABLE, TIMEOUT, … */
@@ -60,6 +77,20 @@ export interface StorageControl {
     limit: number,
     signal?: AbortSignal,
   ): Promise<readonly ShardFinding[]>;
+
+  /** Hashes the ids of shards. The node reads only keys of its index. */
+  digestShards(
+    node: StorageNodeEntry,
+    query: DigestQuery,
+    signal?: AbortSignal,
+  ): Promise<ShardDigest>;
+
+  /** The placement groups of which the disk has shards. */
+  listGroups(
+    node: StorageNodeEntry,
+    diskId: DiskId,
+    signal?: AbortSignal,
+  ): Promise<readonly number[]>;
 
   close(): void;
 }
@@ -127,6 +158,20 @@ export function createStorageControl(tls: TlsMaterial, clusterId: string): Stora
         { timeoutMs: LIST_TIMEOUT_MS, signal },
       );
       return findings.flatMap(({ pgId, shard }) => (shard === null ? [] : [{ pgId, ...shard }]));
+    },
+
+    digestShards: (node, query, signal) =>
+      unaryCall<ShardDigest>((options, done) => stubs.of(node).DigestShards(query, options, done), {
+        timeoutMs: LIST_TIMEOUT_MS,
+        signal,
+      }),
+
+    async listGroups(node, diskId, signal) {
+      const { pgIds } = await unaryCall<ListGroupsResponse>(
+        (options, done) => stubs.of(node).ListGroups({ diskId }, options, done),
+        { timeoutMs: LIST_TIMEOUT_MS, signal },
+      );
+      return pgIds;
     },
 
     close: () => stubs.close(),

@@ -261,7 +261,7 @@ describe('deleted shards', () => {
       await change();
       await after(minutes);
       await collectOrphans(deleting, cluster.map.groups.get(1)!, candidates);
-      await collectStrays(deleting, cluster.map.groups.get(1)!);
+      await collectStrays(deleting, cluster.map.groups.get(1)!, 'n0d1');
       counts.push(cluster.shards.size);
     }
     expect(counts).toEqual([13, 13, 13, 6]);

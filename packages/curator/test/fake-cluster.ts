@@ -20,16 +20,8 @@ import { ObjectKeys } from '@azimuth/encryption';
 import { createCodec, encodeShards, reconstructShards } from '@azimuth/erasure';
 import { isDiskReadable, stripeLayout } from '@azimuth/placement';
 import type { ClusterMap, DiskState, NodeState, PlacementGroup, Profile } from '@azimuth/placement';
-import { newBlobId } from '@azimuth/records';
-import type {
-  BlobRef,
-  BlobWitness,
-  BucketRecord,
-  OutboxEntry,
-  OutboxKind,
-  RepairRecord,
-  RepairReport,
-} from '@azimuth/records';
+import { ageOrderOf, createdMsOfBlob, newBlobId } from '@azimuth/records';
+import type { BlobRef, BlobWitness, BucketRecord, OutboxEntry, OutboxKind } from '@azimuth/records';
 import { TEST_ROOT_KEY } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 
@@ -73,6 +65,7 @@ export class FakeCluster {
   testimony: (nodeId: string, honest: BlobWitness) => BlobWitness | null = (_, honest) => honest;
   outbox: OutboxEntry[] = [];
   buckets: BucketRecord[] = [];
+  readonly documents = new Map<string, string>();
   readonly fenced = new Set<string>();
   readonly bucketsWithVersions = new Set<string>();
   readonly uploads = new Map<string, string[]>();
@@ -81,7 +74,6 @@ export class FakeCluster {
   /** False: as storage nodes that do not know how to rebuild. */
   nodesRebuild = true;
   readonly progress = new RepairProgress();
-  repairRecord: RepairRecord | null = null;
   nowMs = START_MS;
   gate: Gate = () => undefined;
   readonly random = seededRandom(7);
@@ -253,7 +245,8 @@ export class FakeCluster {
         sealedAgeMinMs: 13 * 3_600_000,
         bucketDeletionAgeMinMs: 60_000,
         leavingAgeMinMs: 60_000,
-        reconcileIntervalMs: 3_600_000,
+        reconcileIntervalMs: 14 * 86_400_000,
+        orphanIntervalMs: 28 * 86_400_000,
         ...settings,
       },
       leaderNowMs: () => this.nowMs,
@@ -285,7 +278,7 @@ export class FakeCluster {
       buckets: () => this.buckets,
       changedBuckets: () => null,
       knownBucket: () => null,
-      documents: () => new Map(),
+      documents: () => new Map(this.documents),
       identities: () => IdentityTable.of(0, []),
       ageMs: () => 0,
       waitForChange: () => Promise.resolve(),
@@ -306,6 +299,18 @@ export class FakeCluster {
     if (stored === undefined) throw new StoreError('SHARD_NOT_FOUND', { diskId });
     if (stored.isCorrupt) throw new StoreError('SHARD_CORRUPT', { diskId });
     return stored;
+  }
+
+  #listed(diskId: string, pgId: number) {
+    return [...this.shards]
+      .map(([key, shard]) => ({ key: key.split(SHARDS_SEPARATOR), shard }))
+      .filter(({ key, shard }) => key[0] === diskId && shard.attributes.pgId === pgId)
+      .map(({ key, shard }) => ({
+        ...shard.attributes,
+        blobId: key[1]!,
+        shardIndex: Number(key[2]),
+      }))
+      .sort((a, b) => (ageOrderOf(a.blobId) < ageOrderOf(b.blobId) ? -1 : 1));
   }
 
   #storage(): StorageClient {
@@ -360,16 +365,9 @@ export class FakeCluster {
       listShards: async (_node, { diskId, pgId, afterBlobId, limit }) => {
         await Promise.resolve();
         this.#reach('listShards', diskId);
-        const all = [...this.shards]
-          .map(([key, shard]) => ({ key: key.split(SHARDS_SEPARATOR), shard }))
-          .filter(({ key, shard }) => key[0] === diskId && shard.attributes.pgId === pgId)
-          .map(({ key, shard }) => ({
-            ...shard.attributes,
-            blobId: key[1]!,
-            shardIndex: Number(key[2]),
-          }))
-          .filter(({ blobId }) => afterBlobId === null || blobId > afterBlobId)
-          .sort((a, b) => (a.blobId < b.blobId ? -1 : 1));
+        const all = this.#listed(diskId, pgId).filter(
+          ({ blobId }) => afterBlobId === null || ageOrderOf(blobId) > ageOrderOf(afterBlobId),
+        );
         return { shards: all.slice(0, limit), isTruncated: all.length > limit };
       },
     };
@@ -419,6 +417,21 @@ export class FakeCluster {
         await Promise.resolve();
         this.#reach('listFindings', diskId);
         return this.findings.filter((finding) => finding.diskId === diskId);
+      },
+      digestShards: async (_node, { diskId, pgId, shardIndex, fromMs, untilMs, limit }) => {
+        await Promise.resolve();
+        this.#reach('digestShards', diskId);
+        const ids = this.#listed(diskId, pgId)
+          .filter((shard) => shard.shardIndex === shardIndex)
+          .map(({ blobId }) => ({ blobId, ms: createdMsOfBlob(blobId) }))
+          .filter(({ ms }) => ms >= fromMs && ms < untilMs);
+        const endMs = ids.find(({ ms }) => ms > (ids[limit - 1]?.ms ?? Infinity))?.ms ?? untilMs;
+        return { digest: JSON.stringify(ids.filter(({ ms }) => ms < endMs)), untilMs: endMs };
+      },
+      listGroups: async (_node, diskId) => {
+        await Promise.resolve();
+        this.#reach('listGroups', diskId);
+        return [...this.map.groups.keys()].filter((pgId) => this.#listed(diskId, pgId).length > 0);
       },
       close: () => undefined,
     };
@@ -513,12 +526,6 @@ export class FakeCluster {
       }),
       AbortUpload: ({ group, bucketId }: { group: string; bucketId: string }) => {
         this.uploads.delete(`${group}/${bucketId}`);
-        return null;
-      },
-      GetRepair: () => this.repairRecord,
-      ReportRepair: ({ report }: { report: RepairReport }) => {
-        const { verificationRequestedMs = 0 } = this.repairRecord ?? {};
-        this.repairRecord = { reportedMs: this.nowMs, report, verificationRequestedMs };
         return null;
       },
       ListBuckets: () => ({ buckets: this.buckets, isTruncated: false }),

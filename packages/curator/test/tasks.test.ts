@@ -11,7 +11,6 @@ import { Backfills } from '../src/moves/run-backfills';
 import { findMissingShards } from '../src/repair/find-missing-shards';
 import { repairOutbox } from '../src/repair/repair-outbox';
 import { reportFindings } from '../src/repair/report-findings';
-import { GroupSchedule } from '../src/schedules/group-schedule';
 import { RetrySchedule } from '../src/schedules/retry-schedule';
 import { dataPieces } from '../src/shards/blob-copy';
 import { crashAfter, encodeBlob, FakeCluster } from './fake-cluster';
@@ -199,26 +198,6 @@ describe('missing shards', () => {
     };
     await expect(findMissingShards(cluster.context(), groupOf(1))).rejects.toThrow('TIMEOUT');
     expect(cluster.outbox).toEqual([]);
-  });
-
-  it('is due for the groups of a disk that came back, and once an interval', () => {
-    const schedule = new GroupSchedule(HOUR_MS);
-    const context = cluster.context();
-    const due = (): number[] =>
-      schedule.due(context).map(({ pgId }) => {
-        schedule.done(context, pgId);
-        return pgId;
-      });
-    expect(due().sort()).toEqual([1, 2, 3]);
-    expect(due()).toEqual([]);
-    cluster.setNode('n1', 'down');
-    expect(due()).toEqual([]);
-    cluster.setNode('n1', 'up');
-    expect(due()).toEqual([1]);
-    cluster.setNode('n5', 'up', 'i2');
-    expect(due().sort()).toEqual([1, 3]);
-    cluster.nowMs += HOUR_MS;
-    expect(due().sort()).toEqual([1, 2, 3]);
   });
 });
 

@@ -1,7 +1,7 @@
 import { seededRandom } from '@azimuth/common';
 import { DELETION_HOLD } from '@azimuth/records';
 
-import { collectStrays } from '../src/garbage/collect-strays';
+import { StraySearch } from '../src/garbage/collect-strays';
 import { backfillGroup } from '../src/moves/backfill';
 import { confirmDrainedDisks } from '../src/moves/leaving-disks';
 import { repairOutbox } from '../src/repair/repair-outbox';
@@ -180,14 +180,14 @@ describe('strays', () => {
   it('go once the disk of the slot has the shard, and never before', async () => {
     const blob = cluster.putBlob(BYTES, 1);
     cluster.setGroup(1, MOVE);
-    await collectStrays(cluster.context(), group());
+    await new StraySearch().run(cluster.context());
     expect(cluster.shard('n0d0', blob, 0)).toBeDefined();
     await backfillGroup(cluster.context(), group());
     cluster.shard('n0d1', blob, 0)!.isCorrupt = true;
-    await collectStrays(cluster.context(), group());
+    await new StraySearch().run(cluster.context());
     expect(cluster.shard('n0d0', blob, 0)).toBeDefined();
     cluster.shard('n0d1', blob, 0)!.isCorrupt = false;
-    await collectStrays(cluster.context(), group());
+    await new StraySearch().run(cluster.context());
     expect(cluster.shard('n0d0', blob, 0)).toBeUndefined();
     expect(cluster.intactSlots(blob, BYTES)).toEqual(ALL);
   });
@@ -199,7 +199,7 @@ describe('strays', () => {
     cluster.dropShard(blob, 0);
     const context = cluster.context();
     const view = { ...context.view, documents: () => new Map([[DELETION_HOLD, 'true']]) };
-    for (let round = 0; round < 2; round += 1) await collectStrays({ ...context, view }, group());
+    for (let round = 0; round < 2; round += 1) await new StraySearch().run({ ...context, view });
     expect(cluster.intactSlots(blob, BYTES)).toEqual(ALL);
     expect(cluster.shard('n0d0', blob, 0)).toBeDefined();
   });
@@ -208,11 +208,11 @@ describe('strays', () => {
     const blob = cluster.putBlob(BYTES, 1);
     for (const slot of [1, 2]) cluster.dropShard(blob, slot);
     cluster.setGroup(1, { slots: group().slots.with(0, 'n0d1') });
-    await collectStrays(cluster.context(), group());
+    await new StraySearch().run(cluster.context());
     expect(cluster.intactSlots(blob, BYTES)).toEqual([0, 3, 4, 5]);
     expect(cluster.shard('n0d0', blob, 0)).toBeDefined();
     expect(cluster.outbox).toMatchObject([{ kind: 'repair', shardIndexes: [0] }]);
-    await collectStrays(cluster.context(), group());
+    await new StraySearch().run(cluster.context());
     expect(cluster.shard('n0d0', blob, 0)).toBeUndefined();
   });
 
@@ -220,7 +220,7 @@ describe('strays', () => {
     const blob = cluster.putBlob(BYTES, 1, { isReferenced: false });
     cluster.setGroup(1, { slots: group().slots.with(0, 'n0d1') });
     const isThere = async (): Promise<boolean> => {
-      await collectStrays(cluster.context(), group());
+      await new StraySearch().run(cluster.context());
       return cluster.shard('n0d0', blob, 0) !== undefined;
     };
     expect(await isThere()).toBe(true);
@@ -239,7 +239,7 @@ describe('strays', () => {
     drain('n0d0');
     cluster.setGroup(1, MOVE);
     await backfillGroup(cluster.context(), group());
-    await collectStrays(cluster.context(), group());
+    await new StraySearch().run(cluster.context());
     expect(cluster.shard('n0d0', blob, 0)).toBeDefined();
   });
 });

@@ -8,8 +8,8 @@ import { DELETION_HOLD, PAUSED_JOB } from '@azimuth/records';
  */
 export const PAUSABLE_JOBS = {
   repair: 'rebuilds missing shards',
-  verify: 'reads back all shards of a placement group after its repair',
-  reconcile: 'compares the shard lists of the disks with the metadata',
+  verify: 'reads back the shards that were written during an outage',
+  reconcile: 'compares the disks of each placement group, to find missing shards',
   backfill: 'moves slots to other disks',
   restripe: 'moves blobs that were written during an outage',
   garbage: 'deletes the shards of deleted versions',

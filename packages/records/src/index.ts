@@ -37,6 +37,8 @@ export type {
   MetadataNodeAddress,
   MetadataNodeEntry,
 } from './cluster/metadata-records';
+export { CHECK_KINDS } from './cluster/check-records';
+export type { CheckKind, GroupCheck } from './cluster/check-records';
 export { STUCK_MOVES_MAX } from './cluster/repair-records';
 export type { Verification, RepairRecord, RepairReport, StuckMove } from './cluster/repair-records';
 export { snapshotManifestSchema } from './cluster/snapshot-records';
@@ -82,6 +84,8 @@ export { isName, isTextUpTo } from './field-checks';
 export { fieldsExcept } from './fields-except';
 export { compareKeys } from './key-order';
 export {
+  ageOrderOf,
+  BLOB_TIME_END_MS,
   blobIdBefore,
   createdMsOfBlob,
   indexGroupOfKey,

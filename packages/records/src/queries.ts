@@ -1,4 +1,5 @@
 import type { BucketRecord, LeaseRecord } from './cluster/bucket-records';
+import type { CheckKind, GroupCheck } from './cluster/check-records';
 import type { IdentityEntry } from './cluster/identity-records';
 import type { RepairRecord } from './cluster/repair-records';
 import type { BucketScan } from './cluster/scan-records';
@@ -144,6 +145,18 @@ export interface RootQueries {
   /** The leases whose name begins with `prefix`, also those that have expired. */
   readonly ListLeases: Of<{ readonly prefix: string }, readonly LeaseRecord[]>;
   readonly GetRepair: Of<Record<string, never>, RepairRecord | null>;
+  /**
+   * The checks of these kinds that an event has called for, and then those whose period has come.
+   * The periods of the groups begin at different times. A period of null never comes.
+   */
+  readonly ListDueChecks: Of<
+    {
+      readonly kinds: readonly CheckKind[];
+      readonly periodMs: number | null;
+      readonly nowMs: number;
+    },
+    { readonly checks: readonly GroupCheck[]; readonly verificationRequestedMs: number }
+  >;
   /** The running or the last scan of each bucket, for at most `SCANS_PER_QUERY_MAX` buckets. */
   readonly GetBucketScans: Of<
     { readonly bucketIds: readonly string[]; readonly purpose: BucketScan['purpose'] },

@@ -79,6 +79,8 @@ export function actorControl(actor: Actor, machines: Machines): StorageControl {
         await storeRebuilt(store, target, { attributes, shards });
         return { isWritten: true, failedSources: [] };
       }),
+    digestShards: (_node, query) => reach('digest', query.diskId, (store) => store.digest(query)),
+    listGroups: (_node, diskId) => reach('groups', diskId, (store) => store.groups()),
     close: () => undefined,
   };
 }

@@ -1,6 +1,6 @@
 import { indexGroupOfBlob, isUnreferenced, resolveBlobs } from '@azimuth/clients';
 import { groupBy, mapLimited } from '@azimuth/common';
-import { isDiskReadable } from '@azimuth/placement';
+import { INDEX_SLOT_COUNT, isDiskReadable } from '@azimuth/placement';
 import type { StorageNodeEntry } from '@azimuth/placement';
 import { blobIdBefore, createdMsOfBlob, indexSlotOfBlob } from '@azimuth/records';
 import type { Recovery } from '@azimuth/records';
@@ -75,17 +75,15 @@ export async function findLostBlobs(source: Source, recovery: Recovery): Promise
   return lost;
 }
 
-/**
- * Adds the blobs of a span of time to `sizes`. Blob ids are in the order of index slot and time, so
- * the list can jump from one span to the next. Returns false when it has not reached the end.
- */
+/** Adds the blobs of a span of time to `sizes`. Returns false when it has not reached the end. */
 async function listBetween(
   { storage, signal }: Source,
   { node, diskId, pgId }: Place,
   [fromMsOf, untilMs]: readonly [(slot: number) => number, number],
   sizes: Map<string, number>,
 ): Promise<boolean> {
-  for (let afterBlobId = ''; sizes.size < GROUP_BLOBS_MAX;) {
+  const fromMs = Math.min(...Array.from({ length: INDEX_SLOT_COUNT }, (_, slot) => fromMsOf(slot)));
+  for (let afterBlobId = blobIdBefore(0, Math.floor(fromMs)); sizes.size < GROUP_BLOBS_MAX;) {
     signal.throwIfAborted();
     const page = await storage.listShards(node, { diskId, pgId, afterBlobId });
     if (page === null) return false;
@@ -95,11 +93,8 @@ async function listBetween(
       if (isInSpan) sizes.set(blobId, blobSizeBytes);
     }
     const last = page.shards.at(-1)?.blobId;
-    if (!page.isTruncated || last === undefined) return true;
-    const slot = indexSlotOfBlob(last) + (createdMsOfBlob(last) < untilMs ? 0 : 1);
-    if (slot > 0xff) return true;
-    const spanStart = blobIdBefore(slot, fromMsOf(slot));
-    afterBlobId = spanStart > last ? spanStart : last;
+    if (!page.isTruncated || last === undefined || createdMsOfBlob(last) >= untilMs) return true;
+    afterBlobId = last;
   }
   return false;
 }

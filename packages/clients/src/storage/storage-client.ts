@@ -149,7 +149,7 @@ export interface StorageClient {
 
   deleteShard(address: ShardAddress, signal?: AbortSignal): Promise<void>;
 
-  /** Shards of one group on one disk, ascending, that come after `afterBlobId`. */
+  /** Shards of one group on one disk, oldest blob first, that come after `afterBlobId`. */
   listShards(
     node: StorageNodeEntry,
     query: {

@@ -6,42 +6,93 @@ import type { BlobWitnesses } from '@azimuth/records';
 
 import type { CuratorContext } from '../curator-context';
 import { indexGroupOfBlob, resolveBlobs } from '../outbox';
+import { dueChecks, runChecks } from '../schedules/group-checks';
 import { addressOf } from '../shards/blob-shards';
-import { disksOfGroup, listGroup, readableDisks } from '../shards/group-listing';
-import type { ListedBlob } from '../shards/group-listing';
+import { disksOfGroup, lastMsOf, listGroup, readableDisks } from '../shards/group-listing';
+import type { BlobSpan, ListedBlob } from '../shards/group-listing';
 
 const DELETIONS_IN_PARALLEL = 4;
 const CANDIDATES_MAX = 100_000;
-const UNSEEN_MS_MAX = 24 * 3_600_000;
+const NEW_ORPHANS_INTERVAL_MS = 24 * 3_600_000;
+
+interface Candidate {
+  readonly pgId: number;
+  /** The first sighting, on the monotonic clock. */
+  readonly sinceMs: number;
+}
 
 /**
  * Old unreferenced blobs by id, with the time when a scan first saw them. Dropping an entry only
  * delays its deletion.
  */
 export class OrphanCandidates {
-  /** In the order of their last sighting. */
-  readonly #seen = new Map<string, { readonly sinceMs: number; readonly lastMs: number }>();
+  readonly #seen = new Map<string, Candidate>();
 
   /** Records that a blob was seen. Returns the time since the first sighting. */
-  ageMs(blobId: string, nowMs: number): number {
-    const sinceMs = this.#seen.get(blobId)?.sinceMs ?? nowMs;
-    this.#seen.delete(blobId);
-    if (this.#seen.size >= CANDIDATES_MAX) this.#forgetVanished(nowMs);
-    if (this.#seen.size < CANDIDATES_MAX) this.#seen.set(blobId, { sinceMs, lastMs: nowMs });
-    return nowMs - sinceMs;
+  ageMs(blobId: string, pgId: number, nowMs: number): number {
+    const known = this.#seen.get(blobId);
+    if (known !== undefined) return nowMs - known.sinceMs;
+    if (this.#seen.size < CANDIDATES_MAX) this.#seen.set(blobId, { pgId, sinceMs: nowMs });
+    return 0;
   }
 
-  /** Garbage that was kept for a backup is a candidate too, until its own job deletes it. */
-  #forgetVanished(nowMs: number): void {
-    for (const [blobId, { lastMs }] of this.#seen) {
-      if (nowMs - lastMs < UNSEEN_MS_MAX) return;
-      this.#seen.delete(blobId);
-    }
+  all(): readonly (readonly [string, Candidate])[] {
+    return [...this.#seen];
   }
 
   forget(blobId: string): void {
     this.#seen.delete(blobId);
   }
+}
+
+/**
+ * Looks at each blob once when it has become old enough to be an orphan. A slow pass over all blobs
+ * finds the rest: what a disk brought back later, and the candidates of an earlier curator.
+ */
+export async function findOrphans(
+  context: CuratorContext,
+  candidates: OrphanCandidates,
+): Promise<void> {
+  const { orphanAgeMinMs, orphanIntervalMs } = context.settings;
+  const kinds = [
+    ['new-orphans', Math.min(NEW_ORPHANS_INTERVAL_MS, orphanIntervalMs)],
+    ['orphans', orphanIntervalMs],
+  ] as const;
+  const due = await Promise.all(kinds.map(([kind, ms]) => dueChecks(context, [kind], ms)));
+  const checks = due.flatMap((each) => each.checks);
+  await runChecks(context, checks, 1, async (pass) => {
+    const untilMs = Math.max(0, Math.floor(context.leaderNowMs() - orphanAgeMinMs));
+    const span = { fromMs: pass.fromMs, untilMs };
+    await collectOrphans(context, pass.group, candidates, { span, reached: pass.reached });
+    await pass.finish(pass.kind === 'new-orphans' ? untilMs : 0);
+  });
+}
+
+/** Looks again at the candidates that have waited long enough, without listing other blobs. */
+export async function revisitOrphans(
+  context: CuratorContext,
+  candidates: OrphanCandidates,
+): Promise<void> {
+  const isInBackup = context.holds.blobTest();
+  for (const [blobId, { pgId, sinceMs }] of candidates.all()) {
+    const ageMs = context.clock.monotonicMs() - sinceMs;
+    if (!hasWaited(context, isInBackup, blobId, ageMs)) continue;
+    const group = context.view.map().groups.get(pgId);
+    const fromMs = createdMsOfBlob(blobId);
+    const span = { fromMs, untilMs: fromMs + 1 };
+    if (group !== undefined) await collectOrphans(context, group, candidates, { span });
+    candidates.forget(blobId);
+  }
+}
+
+function hasWaited(
+  context: CuratorContext,
+  isInBackup: (blobId: string, unreferencedMs: number) => boolean,
+  blobId: string,
+  ageMs: number,
+): boolean {
+  if (isInBackup(blobId, context.leaderNowMs() - ageMs)) return false;
+  return ageMs >= context.settings.garbageGraceMs;
 }
 
 /**
@@ -62,25 +113,24 @@ export async function collectOrphans(
   context: CuratorContext,
   group: PlacementGroup,
   candidates: OrphanCandidates,
+  part: { readonly span?: BlobSpan; readonly reached?: (fromMs: number) => Promise<void> } = {},
 ): Promise<number> {
   const disks = readableDisks(context.view.map(), disksOfGroup(group));
   let deleted = 0;
-  for await (const page of listGroup(context, group, disks)) {
+  for await (const page of listGroup(context, group, disks, part.span)) {
     const ageMinMs = context.settings.orphanAgeMinMs;
     const old = page.filter(
       ({ blob }) => context.leaderNowMs() - createdMsOfBlob(blob.blobId) > ageMinMs,
     );
-    if (old.length === 0) continue;
-    const resolved = await resolveBlobs(context, old);
+    const resolved = await context.throttle.run(() => resolveBlobs(context, old), context.signal);
     const isInBackup = context.holds.blobTest();
     const suspected = old.filter(({ blob: { blobId } }) => {
       if (!isUnreferenced(resolved, blobId)) {
         candidates.forget(blobId);
         return false;
       }
-      const ageMs = candidates.ageMs(blobId, context.clock.monotonicMs());
-      if (isInBackup(blobId, context.leaderNowMs() - ageMs)) return false;
-      return ageMs >= context.settings.garbageGraceMs;
+      const ageMs = candidates.ageMs(blobId, group.pgId, context.clock.monotonicMs());
+      return hasWaited(context, isInBackup, blobId, ageMs);
     });
     const orphans = await withWitnesses(context, suspected);
     await mapLimited(orphans, DELETIONS_IN_PARALLEL, async (orphan) => {
@@ -88,6 +138,7 @@ export async function collectOrphans(
       candidates.forget(orphan.blob.blobId);
       deleted += 1;
     });
+    await part.reached?.(lastMsOf(page));
   }
   context.metrics.blobsDeleted.inc({ reason: 'orphan' }, deleted);
   return deleted;

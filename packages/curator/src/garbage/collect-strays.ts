@@ -1,16 +1,80 @@
 import { isUnreferenced } from '@azimuth/clients';
+import { required, StoreError } from '@azimuth/common';
 import { isDeletionHeld } from '@azimuth/jobs';
 import { leavingIntent } from '@azimuth/placement';
-import type { PlacementGroup } from '@azimuth/placement';
+import type { DiskId, PlacementGroup } from '@azimuth/placement';
 import { createdMsOfBlob } from '@azimuth/records';
 
 import { isCurrent } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
-import { addressOf } from '../shards/blob-shards';
-import { disksOfGroup, listGroup, readableDisks } from '../shards/group-listing';
+import { addressOf, readableNodeOf } from '../shards/blob-shards';
+import { disksOfGroup, lastMsOf, listGroup, readableDisks } from '../shards/group-listing';
+import type { ListedBlob } from '../shards/group-listing';
 import { restoreMisplacedShards, shardKey } from '../shards/stray-shards';
 import type { DiskPage } from '../shards/stray-shards';
 import { withWitnesses } from './collect-orphans';
+
+const ASK_INTERVAL_MS = 3_600_000;
+/** Strays that a visit had to leave are visited again after this time. */
+const REVISIT_MS = 24 * 3_600_000;
+
+interface Visit {
+  /** A change of this calls for a new visit. */
+  readonly state: string;
+  readonly nextMs: number;
+}
+
+/**
+ * Asks each disk which groups it has shards of: once an hour, and when it has returned. Only groups
+ * that have no slot on it are listed.
+ */
+export class StraySearch {
+  readonly #disks = new Map<DiskId, Visit & { readonly groups: ReadonlyMap<number, Visit> }>();
+
+  async run(context: CuratorContext): Promise<void> {
+    const { view, holds, logger, signal } = context;
+    const map = view.map();
+    for (const group of map.groups.values()) holds.placedSinceMs(group, context.leaderNowMs());
+    for (const diskId of this.#disks.keys()) if (!map.disks.has(diskId)) this.#disks.delete(diskId);
+    for (const diskId of map.disks.keys()) {
+      await this.#search(context, diskId).catch((error: unknown) => {
+        signal.throwIfAborted();
+        logger.info({ diskId, error }, 'cannot collect the strays of a disk yet; will retry');
+      });
+    }
+  }
+
+  async #search(context: CuratorContext, diskId: DiskId): Promise<void> {
+    const { view, control, clock, signal } = context;
+    const nowMs = clock.monotonicMs();
+    const isDue = (last: Visit | undefined, state: string): boolean =>
+      last?.state !== state || nowMs >= last.nextMs;
+    const node = readableNodeOf(view.map(), diskId);
+    if (node === null || leavingIntent(view.map(), diskId) !== null) return;
+    const known = this.#disks.get(diskId);
+    if (!isDue(known, node.incarnation)) return;
+    const groups = new Map<number, Visit>();
+    for (const pgId of await control.listGroups(node, diskId, signal)) {
+      const group = view.map().groups.get(pgId);
+      if (group === undefined || disksOfGroup(group).includes(diskId)) continue;
+      const isHeld = areStraysHeld(context, group);
+      const state = [node.incarnation, isHeld, ...readableDisks(view.map(), group.slots)].join();
+      let visit = known?.groups.get(pgId);
+      if (visit === undefined || isDue(visit, state)) {
+        await collectStrays(context, group, diskId);
+        visit = { state, nextMs: isHeld ? Infinity : nowMs + REVISIT_MS };
+      }
+      groups.set(pgId, visit);
+    }
+    this.#disks.set(diskId, { state: node.incarnation, nextMs: nowMs + ASK_INTERVAL_MS, groups });
+  }
+}
+
+function areStraysHeld(context: CuratorContext, group: PlacementGroup): boolean {
+  const { view, holds } = context;
+  const placedSinceMs = holds.placedSinceMs(group, context.leaderNowMs());
+  return isDeletionHeld(view) || holds.keepsStrays(placedSinceMs);
+}
 
 /**
  * Deletes shards that moved slots have left on their old disks. No reader finds them, because
@@ -24,29 +88,48 @@ import { withWitnesses } from './collect-orphans';
  * are leaving are skipped, because they are removed as a whole. Nothing is deleted while a retained
  * backup may be older than the move.
  */
-export async function collectStrays(context: CuratorContext, group: PlacementGroup): Promise<void> {
-  const map = context.view.map();
-  const placedSinceMs = context.holds.placedSinceMs(group, context.leaderNowMs());
-  const own = new Set(disksOfGroup(group));
-  const foreign = [...map.disks.keys()].filter(
-    (diskId) => !own.has(diskId) && leavingIntent(map, diskId) === null,
-  );
-  for (const diskId of readableDisks(map, foreign)) {
-    for await (const page of listGroup(context, group, [diskId])) {
-      await collectPage(context, group, { diskId, page }, placedSinceMs);
+export async function collectStrays(
+  context: CuratorContext,
+  group: PlacementGroup,
+  diskId: DiskId,
+): Promise<void> {
+  for await (const all of listGroup(context, group, [diskId])) {
+    if (!isCurrent(context, group)) throw new StoreError('UNAVAILABLE', { pgId: group.pgId });
+    // Nothing is deleted during a hold, so only shards that their slot lacks are worth reading.
+    const page = areStraysHeld(context, group) ? await lackingInPlace(context, group, all) : all;
+    await collectPage(context, group, { diskId, page });
+  }
+}
+
+/** The blobs of a page with a shard that the disk of its slot does not list. */
+async function lackingInPlace(
+  context: CuratorContext,
+  group: PlacementGroup,
+  page: readonly ListedBlob[],
+): Promise<readonly ListedBlob[]> {
+  const slots = new Set(page.flatMap(({ found }) => found.map(({ shardIndex }) => shardIndex)));
+  const disks = group.slots.filter((_, slot) => slots.has(slot));
+  const fromMs = createdMsOfBlob(required(page[0], 'blob of a page').blob.blobId);
+  const span = { fromMs, untilMs: lastMsOf(page) + 1 };
+  const lacking = new Map(page.map((listed) => [listed.blob.blobId, listed]));
+  const readable = readableDisks(context.view.map(), disks);
+  for await (const inPlace of listGroup(context, group, readable, span)) {
+    for (const { blob, present } of inPlace) {
+      const found = lacking.get(blob.blobId)?.found ?? [];
+      if (found.every(({ shardIndex }) => present.has(shardIndex))) lacking.delete(blob.blobId);
     }
   }
+  return [...lacking.values()];
 }
 
 async function collectPage(
   context: CuratorContext,
   group: PlacementGroup,
   { diskId, page }: DiskPage,
-  placedSinceMs: number,
 ): Promise<void> {
   const { resolved, inPlace } = await restoreMisplacedShards(context, group, { diskId, page });
   // The copying goes on: a restored map may have slots on the disks that they have left since.
-  if (isDeletionHeld(context.view) || context.holds.keepsStrays(placedSinceMs)) return;
+  if (areStraysHeld(context, group)) return;
   const old = page.filter(
     ({ blob: { blobId } }) =>
       isUnreferenced(resolved, blobId) &&

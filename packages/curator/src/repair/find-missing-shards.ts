@@ -2,7 +2,7 @@ import type { PlacementGroup } from '@azimuth/placement';
 
 import type { CuratorContext } from '../curator-context';
 import { resolveBlobs } from '../outbox';
-import { disksOfGroup, listGroup, readableDisks } from '../shards/group-listing';
+import { ALL_BLOBS, disksOfGroup, listGroup, readableDisks } from '../shards/group-listing';
 import { reportMissing } from '../shards/report-missing';
 
 /**
@@ -14,13 +14,14 @@ import { reportMissing } from '../shards/report-missing';
 export async function findMissingShards(
   context: CuratorContext,
   group: PlacementGroup,
+  span = ALL_BLOBS,
 ): Promise<{ readonly blobs: number; readonly reportedShards: number }> {
   const map = context.view.map();
   const readable = new Set(readableDisks(map, disksOfGroup(group)));
   const slots = [...group.slots.keys()].filter((slot) => readable.has(group.slots[slot] ?? ''));
   let blobs = 0;
   let reportedShards = 0;
-  for await (const page of listGroup(context, group, [...readable])) {
+  for await (const page of listGroup(context, group, [...readable], span)) {
     blobs += page.length;
     const short = page.filter(({ present }) => slots.some((slot) => !present.has(slot)));
     const resolved = await resolveBlobs(context, short);
@@ -28,8 +29,7 @@ export async function findMissingShards(
       const shardIndexes = slots.filter((slot) => !present.has(slot));
       return resolved.get(blobId) != null ? [{ blobId, shardIndexes }] : [];
     });
-    if (short.length > 0) reportedShards += await reportMissing(context, missing, 'reconcile');
-    await context.throttle.run(() => Promise.resolve(), context.signal);
+    reportedShards += await reportMissing(context, group.pgId, missing, 'reconcile');
   }
   return { blobs, reportedShards };
 }

@@ -12,7 +12,6 @@ import { LEVEL_UNREADABLE, riskLevel } from '../schedules/risk-level';
 import { RiskQueue } from '../schedules/risk-queue';
 import { attributesOf } from '../shards/blob-shards';
 import { rebuildShards } from '../shards/rebuild-shards';
-import { RepairBacklog } from './repair-progress';
 
 const REPAIRS_IN_PARALLEL = 8;
 /** Limit for one scan. If there are more entries, those with the highest risk are kept. */
@@ -47,7 +46,7 @@ export async function repairOutbox(context: CuratorContext, retries: RetrySchedu
 /** Counts the backlog, and returns the entries that can be repaired now. */
 export async function readRepairs(context: CuratorContext, retries: RetrySchedule) {
   const map = context.view.map();
-  const backlog = new RepairBacklog();
+  const backlog = context.progress.beginBacklog();
   const makeQueue = (): RiskQueue<QueuedEntry> =>
     new RiskQueue(QUEUE_ENTRIES_MAX, ({ createdMs }) => createdMs);
   const [fresh, failed] = [makeQueue(), makeQueue()];

@@ -22,22 +22,17 @@ export class RepairBacklog {
   }
 }
 
-function isVerified(report: RepairReport | null): boolean {
-  return report?.groupsUnverified === 0 && report.verification?.finishedMs != null;
-}
-
 /**
- * The progress of repair. A group becomes unverified when one of its shards is missing. It stays
- * unverified until a verification has read back all its shards. A new curator restores the state
- * from the root group. If the previous curator left any group unverified, or nothing is known, all
- * groups count as unverified.
+ * The progress of repair, as the leading curator reports it. A group is unverified while a check
+ * that an outage has called for is open, and while repair work waits for it.
  */
 export class RepairProgress {
   #backlog: RepairBacklog | null = null;
-  #unverified = new Set<number>();
+  /** The backlog of the running scan of the outboxes. */
+  #nextBacklog = new RepairBacklog();
+  #unverified: readonly number[] | null = null;
   #verification: Verification | null = null;
   #isRestored = false;
-  #verificationRequestedMs = 0;
   #rebuiltBytes = 0;
   readonly #rate = new RebuildRate();
 
@@ -45,13 +40,14 @@ export class RepairProgress {
     return this.#isRestored;
   }
 
+  /** False while a report would claim too much, because the outboxes or checks are not read. */
+  get isKnown(): boolean {
+    return this.#backlog !== null && this.#unverified !== null;
+  }
+
   /** Null until this curator has finished its first scan. */
   get backlog(): RepairBacklog | null {
     return this.#backlog;
-  }
-
-  get unverified(): ReadonlySet<number> {
-    return this.#unverified;
   }
 
   get verification(): Verification | null {
@@ -62,48 +58,51 @@ export class RepairProgress {
   forget(): void {
     this.#isRestored = false;
     this.#backlog = null;
+    this.#unverified = null;
   }
 
-  /** Restores the state from the root group. `pgIds` are the ids of all groups. */
-  restore(record: RepairRecord | null, pgIds: Iterable<number>): void {
-    const { report = null, verificationRequestedMs = 0 } = record ?? {};
-    const isNew = !this.#isRestored;
-    if (isNew) this.#verification = report?.verification ?? null;
-    const startedMs = this.#verification?.startedMs ?? 0;
-    const isAsked = verificationRequestedMs > Math.max(this.#verificationRequestedMs, startedMs);
-    if (isAsked || (isNew && !isVerified(report))) for (const pgId of pgIds) this.doubt(pgId);
-    this.#verificationRequestedMs = Math.max(
-      this.#verificationRequestedMs,
-      verificationRequestedMs,
-    );
+  /** Takes over the verification of the previous curator. */
+  restore(record: RepairRecord | null): void {
+    this.#verification = record?.report?.verification ?? null;
     this.#isRestored = true;
   }
 
-  doubt(pgId: number): void {
-    this.#unverified.add(pgId);
+  setUnverified(pgIds: readonly number[]): void {
+    this.#unverified = pgIds;
+  }
+
+  /** Returns the backlog that a new scan fills, and passes to `setBacklog` at its end. */
+  beginBacklog(): RepairBacklog {
+    this.#nextBacklog = new RepairBacklog();
+    return this.#nextBacklog;
   }
 
   setBacklog(backlog: RepairBacklog): void {
     this.#backlog = backlog;
-    for (const pgId of backlog.groups) this.#unverified.add(pgId);
   }
 
-  rebuilt(pgId: number, bytes: number): void {
-    this.#unverified.add(pgId);
+  /** Counts a group with new repair work, which the running scan may have passed. */
+  noteMissing(pgId: number): void {
+    this.#backlog?.groups.add(pgId);
+    this.#nextBacklog.groups.add(pgId);
+  }
+
+  rebuilt(bytes: number): void {
     this.#rebuiltBytes += bytes;
   }
 
-  /** Forgets groups that no longer exist. */
-  keepOnly(pgIds: { has(pgId: number): boolean }): void {
-    for (const pgId of this.#unverified) if (!pgIds.has(pgId)) this.#unverified.delete(pgId);
-  }
-
-  beginVerification(groupsTotal: number, nowMs: number): void {
+  /** Goes on with an unfinished verification, unless an operator has asked for a new one since. */
+  beginVerification(groups: number, nowMs: number, requestedMs: number): void {
+    const last = this.#verification;
+    if (last?.finishedMs === null && last.startedMs >= requestedMs) {
+      this.#patchVerification({ groupsTotal: last.groupsDone + groups });
+      return;
+    }
     this.#verification = {
       // The time of the lease can be older than the request, whose author waits for a later start.
-      startedMs: Math.max(nowMs, this.#verificationRequestedMs),
+      startedMs: Math.max(nowMs, requestedMs),
       finishedMs: null,
-      groupsTotal,
+      groupsTotal: groups,
       groupsDone: 0,
       blobs: 0,
       shards: 0,
@@ -121,9 +120,8 @@ export class RepairProgress {
     });
   }
 
-  groupDone(pgId: number, isVerified: boolean): void {
+  groupDone(): void {
     this.#patchVerification({ groupsDone: (this.#verification?.groupsDone ?? 0) + 1 });
-    if (isVerified) this.#unverified.delete(pgId);
   }
 
   endVerification(nowMs: number): void {
@@ -138,7 +136,8 @@ export class RepairProgress {
       bytesToDo: this.#backlog?.bytes ?? 0,
       bytesPerSecond: Math.round(this.#rate.bytesPerSecond(this.#rebuiltBytes, nowMs)),
       blobsAtRisk: [...(this.#backlog?.blobsAtRisk ?? [])],
-      groupsUnverified: this.#unverified.size,
+      groupsUnverified: new Set([...(this.#unverified ?? []), ...(this.#backlog?.groups ?? [])])
+        .size,
       verification: this.#verification,
     };
   }

@@ -1,9 +1,13 @@
+import { groupBy } from '@azimuth/common';
+import type { DiskId } from '@azimuth/placement';
+
 import type { CuratorContext } from '../curator-context';
 import { resolveBlobs } from '../outbox';
 import type { RetrySchedule } from '../schedules/retry-schedule';
 import { readableNodeOf } from '../shards/blob-shards';
 import { reportMissing } from '../shards/report-missing';
 import { shardKey } from '../shards/stray-shards';
+import type { ShardFinding } from '../storage-control';
 
 const FINDINGS_MAX = 500;
 
@@ -17,34 +21,48 @@ export async function reportFindings(
   context: CuratorContext,
   reported: RetrySchedule,
 ): Promise<void> {
-  const map = context.view.map();
-  for (const diskId of map.disks.keys()) {
-    const node = readableNodeOf(map, diskId);
-    if (node === null) continue;
-    const all = await context.control
-      .listFindings(node, diskId, FINDINGS_MAX, context.signal)
-      .catch((error: unknown) => {
-        context.signal.throwIfAborted();
-        context.logger.warn(
-          { diskId, error },
-          'cannot list the damaged shards of a disk; will retry',
-        );
-        return [];
-      });
-    const fresh = all.filter(
-      (shard) =>
-        map.groups.get(shard.pgId)?.slots[shard.shardIndex] === diskId &&
-        reported.isDue(shardKey(shard)),
-    );
-    if (fresh.length === 0) continue;
-    const resolved = await resolveBlobs(
-      context,
-      fresh.map((blob) => ({ blob })),
-    );
-    const missing = fresh
-      .filter(({ blobId }) => resolved.get(blobId) != null)
-      .map(({ blobId, shardIndex }) => ({ blobId, shardIndexes: [shardIndex] }));
-    await reportMissing(context, missing, 'scrub');
+  for (const diskId of context.view.map().disks.keys()) {
+    const all = await findingsOf(context, diskId, FINDINGS_MAX).catch((error: unknown) => {
+      context.signal.throwIfAborted();
+      context.logger.warn(
+        { diskId, error },
+        'cannot list the damaged shards of a disk; will retry',
+      );
+      return [];
+    });
+    const fresh = all.filter((shard) => reported.isDue(shardKey(shard)));
+    await reportReferenced(context, fresh);
     for (const shard of fresh) reported.postpone(shardKey(shard));
   }
+}
+
+/** The damaged shards of the slots that a disk has, among its oldest `limit` findings. */
+export async function findingsOf(
+  { view, control, signal }: CuratorContext,
+  diskId: DiskId,
+  limit: number,
+): Promise<readonly ShardFinding[]> {
+  const map = view.map();
+  const node = readableNodeOf(map, diskId);
+  const all = node === null ? [] : await control.listFindings(node, diskId, limit, signal);
+  return all.filter((shard) => map.groups.get(shard.pgId)?.slots[shard.shardIndex] === diskId);
+}
+
+/** Returns the number of shards that have become repair work. */
+export async function reportReferenced(
+  context: CuratorContext,
+  findings: readonly ShardFinding[],
+): Promise<number> {
+  let shards = 0;
+  for (const [pgId, ofGroup] of groupBy(findings, (finding) => finding.pgId)) {
+    const resolved = await resolveBlobs(
+      context,
+      ofGroup.map((blob) => ({ blob })),
+    );
+    const missing = ofGroup
+      .filter(({ blobId }) => resolved.get(blobId) != null)
+      .map(({ blobId, shardIndex }) => ({ blobId, shardIndexes: [shardIndex] }));
+    shards += await reportMissing(context, pgId, missing, 'scrub');
+  }
+  return shards;
 }

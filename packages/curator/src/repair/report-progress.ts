@@ -9,7 +9,7 @@ export class ProgressReporter {
 
   async report(context: CuratorContext, stuckMoves: readonly StuckMove[] = []): Promise<void> {
     const { progress, metadata, metrics, clock, holder, signal } = context;
-    if (!progress.isRestored) return;
+    if (!progress.isKnown) return;
     const report = {
       ...progress.report(holder, clock.monotonicMs()),
       ...(stuckMoves.length > 0 && { stuckMoves: stuckMoves.slice(0, STUCK_MOVES_MAX) }),

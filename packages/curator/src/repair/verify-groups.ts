@@ -1,45 +1,50 @@
-import { sumOf } from '@azimuth/common';
+import { inBatches, sumOf } from '@azimuth/common';
 import { isDiskReadable } from '@azimuth/placement';
-import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
+import type { PlacementGroup } from '@azimuth/placement';
 import type { MissingShards } from '@azimuth/records';
 
 import type { CuratorContext } from '../curator-context';
 import { resolveBlobs } from '../outbox';
+import { dueChecks, runChecks } from '../schedules/group-checks';
+import type { CheckPass } from '../schedules/group-checks';
 import { attributesOf, readableNodeOf } from '../shards/blob-shards';
 import type { BlobShape } from '../shards/blob-shards';
-import { listGroup } from '../shards/group-listing';
+import { lastMsOf, listGroup } from '../shards/group-listing';
 import { reportMissing } from '../shards/report-missing';
 import type { ShardVerdict } from '../storage-control';
+import { findingsOf, reportReferenced } from './report-findings';
 
 /** Limit for one call, because the node reads all shards before it answers. */
 const VERIFY_BYTES_MAX = 64 * 1024 * 1024;
 const VERIFY_SHARDS_MAX = 200;
+const GROUPS_IN_PARALLEL = 4;
+/** As many as a disk keeps. */
+const FINDINGS_MAX = 10_000;
+/** A gateway whose clock is further ahead accepts no signature, and so creates no blob. */
+const GATEWAY_SKEW_MS = 15 * 60_000;
 
 /**
- * The verification that confirms the end of repair. It reads back every shard of each group that
- * had missing shards since the last verification. It starts when all disks of the group are
- * readable and no repair waits for the group. Damage that it finds becomes repair work, and the
- * group is read again later.
+ * The verification that confirms the end of an outage. In each group of a disk that was out, it
+ * reads back the shards of the blobs since then. `reconcileGroups` proves that the older ones are
+ * there, and the scrubbers find their rot. It starts when all disks of the group are readable and
+ * no repair waits for the group. Damage that it finds becomes repair work, and the group is read
+ * again from there.
  */
 export async function verifyGroups(context: CuratorContext): Promise<void> {
-  const { progress, view } = context;
-  const map = view.map();
-  const record = await context.metadata.queryRoot('GetRepair', {}, { signal: context.signal });
-  progress.restore(record, map.groups.keys());
-  progress.keepOnly(map.groups);
-  for (const group of map.groups.values()) {
-    if (!hasAllDisks(map, group)) progress.doubt(group.pgId);
-  }
-  const wanted = [...progress.unverified]
-    .map((pgId) => map.groups.get(pgId))
-    .filter((group) => group !== undefined)
-    .filter((group) => isReady(context, map, group));
-  if (wanted.length === 0) return;
-  progress.beginVerification(wanted.length, context.leaderNowMs());
-  for (const group of wanted) {
-    const missing = await verifyGroup(context, group);
-    progress.groupDone(group.pgId, missing === 0 && isUnchanged(context, group));
-  }
+  const { progress, metadata, signal } = context;
+  if (!progress.isRestored) progress.restore(await metadata.queryRoot('GetRepair', {}, { signal }));
+  const startMs = context.leaderNowMs();
+  const { checks, verificationRequestedMs } = await readUnverified(context);
+  const wanted = checks.filter(({ kind, pgId }) => kind === 'verify' && isReady(context, pgId));
+  // A verification that was cut off after its last group must still end.
+  const isCutOff = progress.verification?.finishedMs === null && checks.length === 0;
+  if (wanted.length === 0 && !isCutOff) return;
+  progress.beginVerification(wanted.length, startMs, verificationRequestedMs);
+  await runChecks(context, wanted, GROUPS_IN_PARALLEL, async (pass) => {
+    await verifyGroup(context, pass);
+    progress.groupDone();
+  });
+  await readUnverified(context);
   progress.endVerification(context.leaderNowMs());
   const { blobs, shards, shardsMissing } = progress.verification ?? {};
   context.logger.info(
@@ -48,15 +53,22 @@ export async function verifyGroups(context: CuratorContext): Promise<void> {
   );
 }
 
-function hasAllDisks(map: ClusterMap, group: PlacementGroup): boolean {
-  return group.slots.every((diskId) => isDiskReadable(map, diskId));
+async function readUnverified(context: CuratorContext) {
+  const due = await dueChecks(context, ['reconcile', 'verify'], null);
+  context.progress.setUnverified(due.checks.map(({ pgId }) => pgId));
+  return due;
 }
 
 /** Wait until repair has finished. An earlier verification would only find known problems. */
-function isReady({ progress }: CuratorContext, map: ClusterMap, group: PlacementGroup): boolean {
-  const { backlog } = progress;
-  const isWaiting = backlog === null || backlog.groups.has(group.pgId);
-  return !isWaiting && group.backfill === null && hasAllDisks(map, group);
+function isReady({ progress: { backlog }, view }: CuratorContext, pgId: number): boolean {
+  const map = view.map();
+  const group = map.groups.get(pgId);
+  const isWaiting = backlog === null || backlog.groups.has(pgId);
+  return (
+    !isWaiting &&
+    group?.backfill === null &&
+    group.slots.every((diskId) => isDiskReadable(map, diskId))
+  );
 }
 
 function isUnchanged({ view }: CuratorContext, group: PlacementGroup): boolean {
@@ -64,21 +76,37 @@ function isUnchanged({ view }: CuratorContext, group: PlacementGroup): boolean {
   return now !== undefined && now.slots.every((diskId, slot) => diskId === group.slots[slot]);
 }
 
-/** Returns the number of shards that are not intact on the disk of their slot. */
-async function verifyGroup(context: CuratorContext, group: PlacementGroup): Promise<number> {
-  let missing = 0;
-  for await (const page of listGroup(context, group, group.slots)) {
+async function verifyGroup(context: CuratorContext, pass: CheckPass): Promise<void> {
+  const { group } = pass;
+  const span = { fromMs: pass.fromMs, untilMs: context.leaderNowMs() + GATEWAY_SKEW_MS };
+  let { fromMs } = span;
+  let isIntact = true;
+  for await (const page of listGroup(context, group, group.slots, span)) {
     const resolved = await resolveBlobs(context, page);
     const blobs = page
       .filter(({ blob }) => resolved.get(blob.blobId) != null)
       .map(({ blob }) => blob);
     const short = await verifyBlobs(context, group, blobs);
-    const shardsMissing = short.length > 0 ? await reportMissing(context, short, 'verify') : 0;
+    const shardsMissing = await reportMissing(context, group.pgId, short, 'verify');
     const shards = blobs.length * group.slots.length;
     context.progress.counted({ blobs: blobs.length, shards, shardsMissing });
-    missing += shardsMissing;
+    isIntact &&= shardsMissing === 0 && isUnchanged(context, group);
+    if (isIntact) fromMs = lastMsOf(page);
+    await pass.reached(fromMs);
   }
-  return missing;
+  if (isIntact && (await reportKnownDamage(context, group)) === 0) await pass.finish();
+  else await pass.interrupt(fromMs);
+}
+
+/** A disk may have found older shards damaged at its start. Returns their number. */
+async function reportKnownDamage(context: CuratorContext, group: PlacementGroup): Promise<number> {
+  const all = await Promise.all(group.slots.map((id) => findingsOf(context, id, FINDINGS_MAX)));
+  const findings = all.flat().filter(({ pgId }) => pgId === group.pgId);
+  let shardsMissing = 0;
+  for (const batch of inBatches(findings, VERIFY_SHARDS_MAX))
+    shardsMissing += await reportReferenced(context, batch);
+  context.progress.counted({ blobs: 0, shards: shardsMissing, shardsMissing });
+  return shardsMissing;
 }
 
 /** Returns the blobs with shards that are not proven intact, and the indexes of these shards. */

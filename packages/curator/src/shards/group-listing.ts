@@ -1,13 +1,24 @@
 import { PageCursor } from '@azimuth/clients';
 import type { ShardListEntry } from '@azimuth/clients';
-import { StoreError } from '@azimuth/common';
+import { required, StoreError } from '@azimuth/common';
 import { isDiskReadable } from '@azimuth/placement';
 import type { BlobId, ClusterMap, DiskId, PlacementGroup } from '@azimuth/placement';
+import { ageOrderOf, BLOB_TIME_END_MS, blobIdBefore, createdMsOfBlob } from '@azimuth/records';
 
 import type { CuratorContext } from '../curator-context';
 import type { BlobShape } from './blob-shards';
 
 const LIST_PAGE_SHARDS = 500;
+/** A span may be short. Its pages begin with this size and double, so little is listed beyond it. */
+const FIRST_PAGE_SHARDS = 8;
+
+/** The blobs that were created in [fromMs, untilMs). */
+export interface BlobSpan {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+export const ALL_BLOBS: BlobSpan = { fromMs: 0, untilMs: BLOB_TIME_END_MS };
 
 /** A blob of a group, and the disks that list shards of it. */
 export interface ListedBlob {
@@ -47,7 +58,7 @@ export function isEveryBlobListed(map: ClusterMap, group: PlacementGroup, slot: 
 }
 
 /**
- * Lists all blobs of a group on `diskIds`, in ascending order of blob ids, in pages. An error of
+ * Lists the blobs of a group on `diskIds`, oldest first, in pages. An error of
  * any disk ends the scan with that error, because an incomplete list would make existing shards
  * look absent.
  */
@@ -55,8 +66,9 @@ export async function* listGroup(
   context: CuratorContext,
   group: PlacementGroup,
   diskIds: readonly DiskId[],
+  span = ALL_BLOBS,
 ): AsyncGenerator<readonly ListedBlob[]> {
-  const lists = diskIds.map((diskId) => listDisk(context, group.pgId, diskId));
+  const lists = diskIds.map((diskId) => listDisk(context, group.pgId, diskId, span));
   for (;;) {
     const page: ListedBlob[] = [];
     while (page.length < LIST_PAGE_SHARDS) {
@@ -80,9 +92,18 @@ function lowest(lists: readonly DiskList[]): BlobId | null {
   for (const {
     cursor: { head },
   } of lists) {
-    if (head !== null && (blobId === null || head.blobId < blobId)) blobId = head.blobId;
+    if (head !== null && (blobId === null || isOlder(head.blobId, blobId))) blobId = head.blobId;
   }
   return blobId;
+}
+
+function isOlder(a: BlobId, b: BlobId): boolean {
+  return a !== b && ageOrderOf(a) < ageOrderOf(b);
+}
+
+/** The creation time of the last blob of a page. */
+export function lastMsOf(page: readonly ListedBlob[]): number {
+  return createdMsOfBlob(required(page.at(-1), 'blob of a page').blob.blobId);
 }
 
 function takeBlob(group: PlacementGroup, lists: readonly DiskList[], blobId: BlobId): ListedBlob {
@@ -102,16 +123,21 @@ function takeBlob(group: PlacementGroup, lists: readonly DiskList[], blobId: Blo
   return { blob, present, found };
 }
 
-/** Reads the list of the group's shards on one disk, in ascending order of blob ids. */
-function listDisk(context: CuratorContext, pgId: number, diskId: DiskId): DiskList {
-  const cursor = new PageCursor(async (afterBlobId: BlobId | null) => {
+/** Reads the list of the group's shards on one disk. */
+function listDisk(context: CuratorContext, pgId: number, diskId: DiskId, span: BlobSpan): DiskList {
+  let limit = span.untilMs < BLOB_TIME_END_MS ? FIRST_PAGE_SHARDS : LIST_PAGE_SHARDS;
+  const read = async (afterBlobId: BlobId | null) => {
     const { storage, view, signal } = context;
     const map = view.map();
     const node = map.nodes.get(map.disks.get(diskId)?.nodeId ?? '');
     if (node === undefined) throw new StoreError('UNAVAILABLE', { diskId });
-    const query = { diskId, pgId, afterBlobId, limit: LIST_PAGE_SHARDS };
+    const query = { diskId, pgId, afterBlobId, limit };
+    limit = Math.min(2 * limit, LIST_PAGE_SHARDS);
     const { shards, isTruncated } = await storage.listShards(node, query, signal);
-    return { items: shards, next: isTruncated ? (shards.at(-1)?.blobId ?? null) : null };
-  });
-  return { diskId, cursor };
+    const items = shards.filter(({ blobId }) => createdMsOfBlob(blobId) < span.untilMs);
+    const isAtEnd = !isTruncated || items.length < shards.length;
+    return { items, next: isAtEnd ? null : (items.at(-1)?.blobId ?? null) };
+  };
+  const start = span.fromMs > 0 ? blobIdBefore(0, span.fromMs) : null;
+  return { diskId, cursor: new PageCursor(read, start) };
 }

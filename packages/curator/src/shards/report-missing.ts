@@ -10,6 +10,7 @@ type MissingSource = 'reconcile' | 'verify' | 'scrub';
 /** Adds repair work to the index groups of the blobs. Returns the number of shards. */
 export async function reportMissing(
   context: CuratorContext,
+  pgId: number,
   missing: readonly MissingShards[],
   source: MissingSource,
 ): Promise<number> {
@@ -18,6 +19,7 @@ export async function reportMissing(
   for (const [indexGroup, items] of byGroup) {
     await metadata.index(indexGroup, 'ReportMissingShards', { missing: items }, { signal });
   }
+  if (missing.length > 0) context.progress.noteMissing(pgId);
   const shards = sumOf(missing.map(({ shardIndexes }) => shardIndexes.length));
   context.metrics.missingReported.inc({ source }, shards);
   return shards;

@@ -44,7 +44,7 @@ export async function restoreMisplacedShards(
   const resolved = await resolveBlobs(context, found.page);
   const inPlace = await verdictsInPlace(context, group, found.page);
   const missing = await copyToSlots(context, group, found, { resolved, inPlace });
-  if (missing.length > 0) await reportMissing(context, missing, 'reconcile');
+  await reportMissing(context, group.pgId, missing, 'reconcile');
   return { resolved, inPlace };
 }
 

@@ -6,6 +6,7 @@ import type { BackupObjectNames as _azimuth_storage_v1_BackupObjectNames, Backup
 import type { BackupSpace as _azimuth_storage_v1_BackupSpace, BackupSpace__Output as _azimuth_storage_v1_BackupSpace__Output } from './azimuth/storage/v1/BackupSpace';
 import type { BackupSpaces as _azimuth_storage_v1_BackupSpaces, BackupSpaces__Output as _azimuth_storage_v1_BackupSpaces__Output } from './azimuth/storage/v1/BackupSpaces';
 import type { BulkSession as _azimuth_storage_v1_BulkSession, BulkSession__Output as _azimuth_storage_v1_BulkSession__Output } from './azimuth/storage/v1/BulkSession';
+import type { DigestShardsRequest as _azimuth_storage_v1_DigestShardsRequest, DigestShardsRequest__Output as _azimuth_storage_v1_DigestShardsRequest__Output } from './azimuth/storage/v1/DigestShardsRequest';
 import type { DiskStatistics as _azimuth_storage_v1_DiskStatistics, DiskStatistics__Output as _azimuth_storage_v1_DiskStatistics__Output } from './azimuth/storage/v1/DiskStatistics';
 import type { FailedSource as _azimuth_storage_v1_FailedSource, FailedSource__Output as _azimuth_storage_v1_FailedSource__Output } from './azimuth/storage/v1/FailedSource';
 import type { Finding as _azimuth_storage_v1_Finding, Finding__Output as _azimuth_storage_v1_Finding__Output } from './azimuth/storage/v1/Finding';
@@ -24,6 +25,7 @@ import type { RebuildShardRequest as _azimuth_storage_v1_RebuildShardRequest, Re
 import type { RebuildShardResponse as _azimuth_storage_v1_RebuildShardResponse, RebuildShardResponse__Output as _azimuth_storage_v1_RebuildShardResponse__Output } from './azimuth/storage/v1/RebuildShardResponse';
 import type { RebuildSource as _azimuth_storage_v1_RebuildSource, RebuildSource__Output as _azimuth_storage_v1_RebuildSource__Output } from './azimuth/storage/v1/RebuildSource';
 import type { ShardDescription as _azimuth_storage_v1_ShardDescription, ShardDescription__Output as _azimuth_storage_v1_ShardDescription__Output } from './azimuth/storage/v1/ShardDescription';
+import type { ShardDigest as _azimuth_storage_v1_ShardDigest, ShardDigest__Output as _azimuth_storage_v1_ShardDigest__Output } from './azimuth/storage/v1/ShardDigest';
 import type { ShardName as _azimuth_storage_v1_ShardName, ShardName__Output as _azimuth_storage_v1_ShardName__Output } from './azimuth/storage/v1/ShardName';
 import type { Statistics as _azimuth_storage_v1_Statistics, Statistics__Output as _azimuth_storage_v1_Statistics__Output } from './azimuth/storage/v1/Statistics';
 import type { StorageClient as _azimuth_storage_v1_StorageClient, StorageDefinition as _azimuth_storage_v1_StorageDefinition } from './azimuth/storage/v1/Storage';
@@ -43,6 +45,7 @@ export interface ProtoGrpcType {
         BackupSpace: MessageTypeDefinition<_azimuth_storage_v1_BackupSpace, _azimuth_storage_v1_BackupSpace__Output>
         BackupSpaces: MessageTypeDefinition<_azimuth_storage_v1_BackupSpaces, _azimuth_storage_v1_BackupSpaces__Output>
         BulkSession: MessageTypeDefinition<_azimuth_storage_v1_BulkSession, _azimuth_storage_v1_BulkSession__Output>
+        DigestShardsRequest: MessageTypeDefinition<_azimuth_storage_v1_DigestShardsRequest, _azimuth_storage_v1_DigestShardsRequest__Output>
         DiskStatistics: MessageTypeDefinition<_azimuth_storage_v1_DiskStatistics, _azimuth_storage_v1_DiskStatistics__Output>
         FailedSource: MessageTypeDefinition<_azimuth_storage_v1_FailedSource, _azimuth_storage_v1_FailedSource__Output>
         Finding: MessageTypeDefinition<_azimuth_storage_v1_Finding, _azimuth_storage_v1_Finding__Output>
@@ -61,6 +64,7 @@ export interface ProtoGrpcType {
         RebuildShardResponse: MessageTypeDefinition<_azimuth_storage_v1_RebuildShardResponse, _azimuth_storage_v1_RebuildShardResponse__Output>
         RebuildSource: MessageTypeDefinition<_azimuth_storage_v1_RebuildSource, _azimuth_storage_v1_RebuildSource__Output>
         ShardDescription: MessageTypeDefinition<_azimuth_storage_v1_ShardDescription, _azimuth_storage_v1_ShardDescription__Output>
+        ShardDigest: MessageTypeDefinition<_azimuth_storage_v1_ShardDigest, _azimuth_storage_v1_ShardDigest__Output>
         ShardName: MessageTypeDefinition<_azimuth_storage_v1_ShardName, _azimuth_storage_v1_ShardName__Output>
         ShardVerdict: EnumTypeDefinition
         Statistics: MessageTypeDefinition<_azimuth_storage_v1_Statistics, _azimuth_storage_v1_Statistics__Output>

@@ -7,7 +7,7 @@ import type { Infer } from '../field-schemas';
 export const STUCK_MOVES_MAX = 4_096;
 
 /**
- * The result of a verification, which reads every shard of the groups in question from its disk.
+ * The result of a verification, which reads the shards in question from their disks.
  */
 export type Verification = Infer<typeof verification>;
 const verification = z.strictObject({
@@ -40,7 +40,7 @@ export const repairReport = z.strictObject({
   bytesPerSecond: count,
   /** Blobs with missing shards, by the number of further losses that they survive, from 0. */
   blobsAtRisk: z.array(count).max(32),
-  /** Placement groups that had missing data and were not read back completely since then. */
+  /** Placement groups that wait for repair, or for their checks after an outage. */
   groupsUnverified: count,
   /** Absent when there is none. */
   stuckMoves: z.array(stuckMove).max(STUCK_MOVES_MAX).optional(),

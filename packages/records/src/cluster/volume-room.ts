@@ -63,6 +63,7 @@ const LEAST_ROOMS: { readonly [Name in keyof Commands]: LeastRoom<Commands[Name]
   RegisterMetadataNode: 'scarce',
   AcquireLease: 'scarce',
   ReportRepair: 'scarce',
+  SaveGroupCheck: 'scarce',
   MarkHistory: 'scarce',
   RequestVerification: 'scarce',
   // Lifecycle rules are a way to make room.

@@ -4,6 +4,7 @@ import type { ClusterSettings, PlacementGroup, RegionState } from '@azimuth/plac
 import * as z from 'zod';
 
 import type { BucketRecord, LeaseRecord } from '../cluster/bucket-records';
+import { groupCheck } from '../cluster/check-records';
 import { identityChange } from '../cluster/identity-records';
 import { METADATA_NODES_MAX, metadataAddress, metadataNode } from '../cluster/metadata-records';
 import { repairReport } from '../cluster/repair-records';
@@ -265,6 +266,11 @@ export const ROOT_ARGS = {
   }),
   /** Stores the repair progress for `azimuth status`. Sent by the curator that holds the lease. */
   ReportRepair: z.strictObject({ report: repairReport }),
+  /**
+   * Stores how far a check is. Errors: PRECONDITION_FAILED when an event has called for a new pass
+   * meanwhile, or the group is gone.
+   */
+  SaveGroupCheck: groupCheck,
   /** Changes nothing. Its place in the log shows that objects have changed before it. */
   MarkHistory: z.strictObject({}),
   /** Asks the curator for a verification of every group. Returns the leader's time. */

@@ -19,10 +19,18 @@ export function newBlobId(indexSlot: number, nowMs: number, random: Random): Blo
   return bytes.toString('hex');
 }
 
-/** Returns a text that sorts before the ids of an index slot from `timeMs` on, and after older ones. */
+/** Returns an id that sorts before those of an index slot from `timeMs` on, and after older ones. */
 export function blobIdBefore(indexSlot: number, timeMs: number): BlobId {
   const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, '0');
   return `${hex(indexSlot, 2)}${hex(timeMs, 12)}`.padEnd(32, '0');
+}
+
+/** A time after that of every blob. */
+export const BLOB_TIME_END_MS = 2 ** 48 - 1;
+
+/** Returns a text by which ids sort oldest first. Disks list their shards in this order. */
+export function ageOrderOf(blobId: BlobId): string {
+  return blobId.slice(2) + blobId.slice(0, 2);
 }
 
 export function indexSlotOfBlob(blobId: BlobId): number {

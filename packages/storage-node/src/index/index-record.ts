@@ -1,3 +1,4 @@
+import { ageOrderOf } from '@azimuth/records';
 import { crc32c } from '@node-rs/crc32';
 
 import type { RecordEntry } from '../segment/segment-format';
@@ -11,7 +12,8 @@ export interface ShardLocation extends RecordEntry {
 /**
  * Key formats (lengths in bytes):
  * - `b` blobId(16) shardIndex(1) → location
- * - `p` pgId(8) blobId(16) shardIndex(1) → empty value, to list the shards of a group
+ * - `p` pgId(8) blobId(16) shardIndex(1) → empty value, to list the shards of a group oldest first.
+ *   For this, the first byte of the blob id is moved to its end.
  * - `t` blobId(16) shardIndex(1) → sequence of the tombstone
  * - `f` blobId(16) shardIndex(1) → finding
  * - `m` name → metadata of the index
@@ -38,9 +40,18 @@ export function groupKey(pgId: number, id: ShardId): Buffer {
   const key = zeroed(26);
   key.writeUInt8(KEY_SPACES.group, 0);
   key.writeUIntBE(pgId, 3, 6);
-  key.write(id.blobId, 9, 16, 'hex');
+  key.write(ageOrderOf(id.blobId), 9, 16, 'hex');
   key.writeUInt8(id.shardIndex, 25);
   return key;
+}
+
+export function shardIdOfGroupKey(key: Buffer): ShardId {
+  const blobId = key.toString('hex', 24, 25) + key.toString('hex', 9, 24);
+  return { blobId, shardIndex: key.readUInt8(25) };
+}
+
+export function createdMsOfGroupKey(key: Buffer): number {
+  return key.readUIntBE(9, 6);
 }
 
 export function pgIdOfKey(key: Buffer): number {

@@ -13,10 +13,13 @@ import {
   KEY_SPACES,
   metaKey,
   pgIdOfKey,
+  shardIdOfGroupKey,
   shardIdOfKey,
   shardKey,
 } from './index-record';
 import type { ShardLocation } from './index-record';
+import { digestKeys, digestRange } from './shard-digest';
+import type { DigestQuery, ShardDigest } from './shard-digest';
 
 export type IndexChange =
   | { readonly kind: 'put'; readonly location: ShardLocation }
@@ -145,7 +148,7 @@ export class ShardIndex {
   }
 
   /**
-   * Yields the ids of a group's shards in ascending order. Starts after all shards of
+   * Yields the ids of a group's shards, oldest blob first. Starts after all shards of
    * `afterBlobId`.
    */
   async *groupIds(pgId: number, afterBlobId: string | null): AsyncGenerator<ShardId> {
@@ -154,7 +157,17 @@ export class ShardIndex {
       afterBlobId === null
         ? { gte: groupKey(pgId, { blobId: '0'.repeat(32), shardIndex: 0 }), lte }
         : { gt: groupKey(pgId, { blobId: afterBlobId, shardIndex: 255 }), lte };
-    for await (const [key] of this.#range(range)) yield shardIdOfKey(key);
+    for await (const [key] of this.#range(range)) yield shardIdOfGroupKey(key);
+  }
+
+  /** Hashes the ids of a slot's shards. It reads only keys. */
+  async digest(query: DigestQuery): Promise<ShardDigest> {
+    const keys = this.#database.keys(digestRange(query));
+    try {
+      return await digestKeys(query, () => keys.nextv(ITERATION_BATCH).catch(throwNamed));
+    } finally {
+      await keys.close();
+    }
   }
 
   /** Returns the placement groups that have shards here, ascending. It seeks once for each. */

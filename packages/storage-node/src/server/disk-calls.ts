@@ -7,6 +7,7 @@ import type { Registration } from '@azimuth/rpc';
 const OF_ONE_DISK = [
   'ListGroups',
   'ListShards',
+  'DigestShards',
   'VerifyShards',
   'RebuildShard',
   'ListFindings',

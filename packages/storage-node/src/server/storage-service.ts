@@ -1,7 +1,7 @@
 import type { SeenHistory, ShardListEntry } from '@azimuth/clients';
 import { invalidArgument, mapLimited, StoreError } from '@azimuth/common';
 import { storageService } from '@azimuth/proto';
-import { isBlobId } from '@azimuth/records';
+import { BLOB_TIME_END_MS, isBlobId } from '@azimuth/records';
 import { unaryHandler } from '@azimuth/rpc';
 import type { Registration, Role } from '@azimuth/rpc';
 
@@ -49,6 +49,7 @@ const VERDICTS = {
 /** Verification reads whole shards. More parallel reads would only add seeks on a hard disk. */
 const VERIFICATIONS_AT_A_TIME = 4;
 const VERIFY_SHARDS_MAX = 1000;
+const DIGEST_SHARDS_MAX = 65_536;
 const OBSERVERS: readonly Role[] = [...BULK_ROLES, 'metadata'];
 const MAINTENANCE_ROLES: readonly Role[] = ['curator', 'admin'];
 
@@ -74,6 +75,7 @@ export function storageRegistration(options: StorageServiceOptions): Registratio
       GetStatistics: OBSERVERS,
       ListGroups: MAINTENANCE_ROLES,
       ListShards: BULK_ROLES,
+      DigestShards: MAINTENANCE_ROLES,
       VerifyShards: MAINTENANCE_ROLES,
       RebuildShard: MAINTENANCE_ROLES,
       ListFindings: MAINTENANCE_ROLES,
@@ -107,6 +109,11 @@ export function diskCalls(options: DiskCallsOptions): DiskCalls {
       const after = afterBlobId === '' ? null : afterBlobId;
       const page = await diskOf(diskId).store.list(pgId, after, limit);
       return { shards: page.shards.map(describeShard), isTruncated: page.isTruncated };
+    },
+    async DigestShards(query) {
+      if (query.limit < 1 || query.limit > DIGEST_SHARDS_MAX) throw invalidArgument('limit');
+      if (Math.max(query.fromMs, query.untilMs) > BLOB_TIME_END_MS) throw invalidArgument('time');
+      return diskOf(query.diskId).store.digest(query);
     },
     async VerifyShards({ diskId, shards }) {
       const { store } = diskOf(diskId);

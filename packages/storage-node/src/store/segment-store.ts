@@ -251,7 +251,7 @@ export class SegmentStore implements ScrubSource {
   }
 
   /**
-   * Lists shards of a group in ascending order, starting after `afterBlobId`. All shards of a blob
+   * Lists shards of a group, oldest blob first, starting after `afterBlobId`. All shards of a blob
    * are on the same page.
    */
   async list(pgId: number, afterBlobId: string | null, limit: number): Promise<ShardPage> {
@@ -267,6 +267,9 @@ export class SegmentStore implements ScrubSource {
     }
     return { shards, isTruncated: false };
   }
+
+  /** Sums up a part of that list, so that disks can be compared without listing them. */
+  readonly digest: ShardIndex['digest'] = (query) => this.#index.digest(query);
 
   /** The placement groups of which the disk has shards, ascending. */
   groups(): Promise<number[]> {

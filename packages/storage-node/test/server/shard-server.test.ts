@@ -5,6 +5,7 @@ import { request as httpRequest } from 'node:http';
 import { createStorageClient } from '@azimuth/clients';
 import type { BulkSessionKey, ShardAddress, StorageClient } from '@azimuth/clients';
 import { Pace, seededRandom, silentLogger, StoreError, systemClock } from '@azimuth/common';
+import { ageOrderOf } from '@azimuth/records';
 import type { StorageNodeEntry } from '@azimuth/placement';
 import { makeShard, MemoryIndexBackend, wireOf } from '@azimuth/testkit';
 import type { ShardFixture } from '@azimuth/testkit';
@@ -240,7 +241,9 @@ describe('shard server and storage client', () => {
   it('lists a group page by page', async () => {
     const shards = [1, 2, 3, 4, 5].map(() => shardOf(64));
     for (const shard of shards) await put(shard);
-    const expected = shards.map(({ id }) => id.blobId).sort();
+    const expected = shards
+      .map(({ id }) => id.blobId)
+      .sort((a, b) => ageOrderOf(a).localeCompare(ageOrderOf(b)));
     const query = { diskId: store.diskId, pgId: 7, limit: 3 };
     const first = await client.listShards(node, { ...query, afterBlobId: null });
     expect(first.isTruncated).toBe(true);

@@ -1,6 +1,7 @@
 import { deepStrictEqual, ok, rejects, strictEqual } from 'node:assert';
 
 import { hasCode, seededRandom } from '@azimuth/common';
+import { ageOrderOf } from '@azimuth/records';
 import type { Random, StoreErrorCode } from '@azimuth/common';
 import type { SegmentStore } from '@azimuth/storage-node';
 
@@ -177,8 +178,8 @@ export const SHARD_STORE_CASES: readonly ShardStoreCase[] = [
       await Promise.all(shards.map((shard) => putShard(store, shard)));
       const expected = shards
         .filter(({ attributes }) => attributes.pgId === 1)
-        .map(({ id }) => `${id.blobId}/${id.shardIndex}`)
-        .sort();
+        .sort((a, b) => ageOrderOf(a.id.blobId).localeCompare(ageOrderOf(b.id.blobId)))
+        .map(({ id }) => `${id.blobId}/${id.shardIndex}`);
       const listed: string[] = [];
       let after: string | null = null;
       for (;;) {

@@ -13,6 +13,7 @@ import { rootIndexOf } from '@azimuth/records';
 import type { RepairRecord } from '@azimuth/records';
 
 import { refused } from '../command-context';
+import { verifyAll } from './group-checks';
 import { documentCharge, SYSTEM } from './root-room';
 import type { RootHandlers } from './root-state';
 
@@ -138,6 +139,7 @@ export const CLUSTER_COMMANDS = {
   RequestVerification(state, _args, { nowMs }) {
     const before = state.get('repair', '') ?? NO_REPAIR;
     state.put('repair', '', { ...before, verificationRequestedMs: nowMs });
+    verifyAll(state);
     return { requestedMs: nowMs };
   },
 

@@ -12,11 +12,12 @@ import type { PlacementGroup } from '@azimuth/placement';
 
 import { refused } from '../command-context';
 import { withoutField } from '../without-field';
+import { beginChecks, removeChecks } from './group-checks';
 import type { RootHandlers, RootState } from './root-state';
 
 /** The commands for placement groups. */
 export const GROUP_COMMANDS = {
-  OpenGroups(state, { groups }) {
+  OpenGroups(state, { groups }, { nowMs }) {
     const map = state.map();
     for (const { profile, slots, zone } of groups) {
       const problem = zoneConditionProblem(map, profile, slots, zone);
@@ -26,6 +27,7 @@ export const GROUP_COMMANDS = {
       state.counters.lastPgId += 1;
       const pgId = state.counters.lastPgId;
       putGroup(state, { ...group, pgId, state: 'active', backfill: null });
+      beginChecks(state, pgId, nowMs);
       return pgId;
     });
     return { pgIds };
@@ -81,6 +83,7 @@ export const GROUP_COMMANDS = {
       throw refused('not a sealed group that is reduced or in one zone', { pgId });
     }
     state.delete('group', String(pgId));
+    removeChecks(state, pgId);
   },
 } satisfies Partial<RootHandlers>;
 

@@ -11,6 +11,7 @@ import { BUCKET_COMMANDS } from './bucket-commands';
 import { CLUSTER_COMMANDS } from './cluster-commands';
 import { commitIdentities, reseal } from './commit-identities';
 import { epochsAfter } from './epochs';
+import { saveGroupCheck, withChecks } from './group-checks';
 import { GROUP_COMMANDS } from './group-commands';
 import { recoverRoot } from './recover-root';
 import { RootState } from './root-state';
@@ -23,6 +24,10 @@ const HANDLERS: RootHandlers = {
   ...TOPOLOGY_COMMANDS,
   ...GROUP_COMMANDS,
   ...BUCKET_COMMANDS,
+  RegisterNode: withChecks(TOPOLOGY_COMMANDS.RegisterNode),
+  SetNodeState: withChecks(TOPOLOGY_COMMANDS.SetNodeState),
+  SetDiskState: withChecks(TOPOLOGY_COMMANDS.SetDiskState),
+  SaveGroupCheck: saveGroupCheck,
   CommitIdentities: commitIdentities,
   Reseal: reseal,
   BeginBucketScan: beginScan,

@@ -11,6 +11,7 @@ import type {
 } from '@azimuth/records';
 
 import { handlerOf } from '../command-context';
+import { listDueChecks } from './group-checks';
 import type { RootCommandSet } from './root-commands';
 import type { RootState } from './root-state';
 import { scanName } from './scan-commands';
@@ -35,6 +36,7 @@ const HANDLERS: Handlers = {
   ListLeases: (state, { prefix }) =>
     [...state.all('lease')].filter(({ name }) => name.startsWith(prefix)),
   GetRepair: (state) => state.get('repair', ''),
+  ListDueChecks: listDueChecks,
   GetBucketScans(state, { bucketIds, purpose }) {
     if (bucketIds.length > SCANS_PER_QUERY_MAX)
       throw new StoreError('INVALID_ARGUMENT', { limit: SCANS_PER_QUERY_MAX });

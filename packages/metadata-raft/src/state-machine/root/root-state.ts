@@ -13,6 +13,7 @@ import { decodeRecord } from '@azimuth/records';
 import type {
   BucketRecord,
   Epoch,
+  GroupCheck,
   IdentityEntry,
   LeaseRecord,
   MetadataNodeEntry,
@@ -39,6 +40,8 @@ interface RootRecords {
   readonly lease: LeaseRecord;
   /** One record without a name. */
   readonly repair: RepairRecord;
+  /** Named `pgId/kind`. */
+  readonly check: GroupCheck;
   readonly metadata: MetadataNodeEntry;
   /** Named by `intentKey`. */
   readonly intent: Intent;
@@ -66,6 +69,7 @@ const LETTERS: Readonly<Record<RootKind, string>> = {
   bucket: 'B',
   lease: 'L',
   repair: 'P',
+  check: 'K',
   metadata: 'M',
   intent: 'T',
   identity: 'I',
@@ -83,7 +87,7 @@ const CHARGES: { readonly [Kind in RootKind]?: (record: RootRecords[Kind]) => Ch
   document: documentCharge,
 };
 /** Only its holder uses a lease, and those who need the others have queries. */
-const UNWATCHED: readonly RootKind[] = ['epochs', 'lease', 'repair', 'revision', 'scan'];
+const UNWATCHED: readonly RootKind[] = ['check', 'epochs', 'lease', 'repair', 'revision', 'scan'];
 
 /**
  * The root state. It is small, so all of it is also in memory, and every change goes to both

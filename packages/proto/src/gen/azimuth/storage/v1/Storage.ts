@@ -6,6 +6,7 @@ import type { BackupObject as _azimuth_storage_v1_BackupObject, BackupObject__Ou
 import type { BackupObjectNames as _azimuth_storage_v1_BackupObjectNames, BackupObjectNames__Output as _azimuth_storage_v1_BackupObjectNames__Output } from '../../../azimuth/storage/v1/BackupObjectNames';
 import type { BackupSpaces as _azimuth_storage_v1_BackupSpaces, BackupSpaces__Output as _azimuth_storage_v1_BackupSpaces__Output } from '../../../azimuth/storage/v1/BackupSpaces';
 import type { BulkSession as _azimuth_storage_v1_BulkSession, BulkSession__Output as _azimuth_storage_v1_BulkSession__Output } from '../../../azimuth/storage/v1/BulkSession';
+import type { DigestShardsRequest as _azimuth_storage_v1_DigestShardsRequest, DigestShardsRequest__Output as _azimuth_storage_v1_DigestShardsRequest__Output } from '../../../azimuth/storage/v1/DigestShardsRequest';
 import type { GetBackupSpaceRequest as _azimuth_storage_v1_GetBackupSpaceRequest, GetBackupSpaceRequest__Output as _azimuth_storage_v1_GetBackupSpaceRequest__Output } from '../../../azimuth/storage/v1/GetBackupSpaceRequest';
 import type { GetHealthRequest as _azimuth_storage_v1_GetHealthRequest, GetHealthRequest__Output as _azimuth_storage_v1_GetHealthRequest__Output } from '../../../azimuth/storage/v1/GetHealthRequest';
 import type { GetStatisticsRequest as _azimuth_storage_v1_GetStatisticsRequest, GetStatisticsRequest__Output as _azimuth_storage_v1_GetStatisticsRequest__Output } from '../../../azimuth/storage/v1/GetStatisticsRequest';
@@ -19,11 +20,21 @@ import type { ListShardsRequest as _azimuth_storage_v1_ListShardsRequest, ListSh
 import type { ListShardsResponse as _azimuth_storage_v1_ListShardsResponse, ListShardsResponse__Output as _azimuth_storage_v1_ListShardsResponse__Output } from '../../../azimuth/storage/v1/ListShardsResponse';
 import type { RebuildShardRequest as _azimuth_storage_v1_RebuildShardRequest, RebuildShardRequest__Output as _azimuth_storage_v1_RebuildShardRequest__Output } from '../../../azimuth/storage/v1/RebuildShardRequest';
 import type { RebuildShardResponse as _azimuth_storage_v1_RebuildShardResponse, RebuildShardResponse__Output as _azimuth_storage_v1_RebuildShardResponse__Output } from '../../../azimuth/storage/v1/RebuildShardResponse';
+import type { ShardDigest as _azimuth_storage_v1_ShardDigest, ShardDigest__Output as _azimuth_storage_v1_ShardDigest__Output } from '../../../azimuth/storage/v1/ShardDigest';
 import type { Statistics as _azimuth_storage_v1_Statistics, Statistics__Output as _azimuth_storage_v1_Statistics__Output } from '../../../azimuth/storage/v1/Statistics';
 import type { VerifyShardsRequest as _azimuth_storage_v1_VerifyShardsRequest, VerifyShardsRequest__Output as _azimuth_storage_v1_VerifyShardsRequest__Output } from '../../../azimuth/storage/v1/VerifyShardsRequest';
 import type { VerifyShardsResponse as _azimuth_storage_v1_VerifyShardsResponse, VerifyShardsResponse__Output as _azimuth_storage_v1_VerifyShardsResponse__Output } from '../../../azimuth/storage/v1/VerifyShardsResponse';
 
 export interface StorageClient extends grpc.Client {
+  DigestShards(argument: _azimuth_storage_v1_DigestShardsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_azimuth_storage_v1_ShardDigest__Output>): grpc.ClientUnaryCall;
+  DigestShards(argument: _azimuth_storage_v1_DigestShardsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_azimuth_storage_v1_ShardDigest__Output>): grpc.ClientUnaryCall;
+  DigestShards(argument: _azimuth_storage_v1_DigestShardsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_azimuth_storage_v1_ShardDigest__Output>): grpc.ClientUnaryCall;
+  DigestShards(argument: _azimuth_storage_v1_DigestShardsRequest, callback: grpc.requestCallback<_azimuth_storage_v1_ShardDigest__Output>): grpc.ClientUnaryCall;
+  digestShards(argument: _azimuth_storage_v1_DigestShardsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_azimuth_storage_v1_ShardDigest__Output>): grpc.ClientUnaryCall;
+  digestShards(argument: _azimuth_storage_v1_DigestShardsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_azimuth_storage_v1_ShardDigest__Output>): grpc.ClientUnaryCall;
+  digestShards(argument: _azimuth_storage_v1_DigestShardsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_azimuth_storage_v1_ShardDigest__Output>): grpc.ClientUnaryCall;
+  digestShards(argument: _azimuth_storage_v1_DigestShardsRequest, callback: grpc.requestCallback<_azimuth_storage_v1_ShardDigest__Output>): grpc.ClientUnaryCall;
+  
   GetBackupSpace(argument: _azimuth_storage_v1_GetBackupSpaceRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_azimuth_storage_v1_BackupSpaces__Output>): grpc.ClientUnaryCall;
   GetBackupSpace(argument: _azimuth_storage_v1_GetBackupSpaceRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_azimuth_storage_v1_BackupSpaces__Output>): grpc.ClientUnaryCall;
   GetBackupSpace(argument: _azimuth_storage_v1_GetBackupSpaceRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_azimuth_storage_v1_BackupSpaces__Output>): grpc.ClientUnaryCall;
@@ -144,6 +155,8 @@ export interface StorageClient extends grpc.Client {
 }
 
 export interface StorageHandlers extends grpc.UntypedServiceImplementation {
+  DigestShards: grpc.handleUnaryCall<_azimuth_storage_v1_DigestShardsRequest__Output, _azimuth_storage_v1_ShardDigest>;
+  
   GetBackupSpace: grpc.handleUnaryCall<_azimuth_storage_v1_GetBackupSpaceRequest__Output, _azimuth_storage_v1_BackupSpaces>;
   
   GetHealth: grpc.handleUnaryCall<_azimuth_storage_v1_GetHealthRequest__Output, _azimuth_storage_v1_Health>;
@@ -173,6 +186,7 @@ export interface StorageHandlers extends grpc.UntypedServiceImplementation {
 }
 
 export interface StorageDefinition extends grpc.ServiceDefinition {
+  DigestShards: MethodDefinition<_azimuth_storage_v1_DigestShardsRequest, _azimuth_storage_v1_ShardDigest, _azimuth_storage_v1_DigestShardsRequest__Output, _azimuth_storage_v1_ShardDigest__Output>
   GetBackupSpace: MethodDefinition<_azimuth_storage_v1_GetBackupSpaceRequest, _azimuth_storage_v1_BackupSpaces, _azimuth_storage_v1_GetBackupSpaceRequest__Output, _azimuth_storage_v1_BackupSpaces__Output>
   GetHealth: MethodDefinition<_azimuth_storage_v1_GetHealthRequest, _azimuth_storage_v1_Health, _azimuth_storage_v1_GetHealthRequest__Output, _azimuth_storage_v1_Health__Output>
   GetStatistics: MethodDefinition<_azimuth_storage_v1_GetStatisticsRequest, _azimuth_storage_v1_Statistics, _azimuth_storage_v1_GetStatisticsRequest__Output, _azimuth_storage_v1_Statistics__Output>

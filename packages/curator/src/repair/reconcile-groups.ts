@@ -1,0 +1,74 @@
+import { StoreError } from '@azimuth/common';
+import { isDiskReadable } from '@azimuth/placement';
+import type { PlacementGroup } from '@azimuth/placement';
+import { BLOB_TIME_END_MS } from '@azimuth/records';
+
+import type { CuratorContext } from '../curator-context';
+import { dueChecks, runChecks } from '../schedules/group-checks';
+import type { CheckPass } from '../schedules/group-checks';
+import { readableNodeOf } from '../shards/blob-shards';
+import type { ShardDigest } from '../storage-control';
+import { findMissingShards } from './find-missing-shards';
+
+const GROUPS_IN_PARALLEL = 8;
+/** Shards in one digest. Where the slots differ, it narrows down to the least, which is listed. */
+const DIGEST_SHARDS_MAX = 16_384;
+const DIGEST_SHARDS_MIN = 256;
+const NARROWING = 8;
+
+/**
+ * Finds missing shards in the groups of a disk that has returned, and in every group once in a
+ * period. It compares digests of the slots, and lists only the spans in which they differ.
+ */
+export async function reconcileGroups(context: CuratorContext): Promise<void> {
+  const { checks } = await dueChecks(context, ['reconcile'], context.settings.reconcileIntervalMs);
+  await runChecks(context, checks, GROUPS_IN_PARALLEL, (pass) => reconcileGroup(context, pass));
+}
+
+async function reconcileGroup(context: CuratorContext, pass: CheckPass): Promise<void> {
+  const { group } = pass;
+  // A slot that is out is compared when it returns, because that calls for a new pass.
+  const slots = [...group.slots.entries()].filter(([, diskId]) =>
+    isDiskReadable(context.view.map(), diskId),
+  );
+  let { fromMs } = pass;
+  let limit = DIGEST_SHARDS_MAX;
+  let reportedShards = 0;
+  while (slots.length > 1 && fromMs < BLOB_TIME_END_MS) {
+    const part = { fromMs, limit };
+    const digests = await context.throttle.run(
+      () => Promise.all(slots.map((slot) => digestOf(context, group, slot, part))),
+      context.signal,
+    );
+    const untilMs = Math.min(...digests.map((each) => each.untilMs));
+    if (new Set(digests.map(({ digest }) => digest)).size === 1) {
+      limit = Math.min(2 * limit, DIGEST_SHARDS_MAX);
+    } else if (limit > DIGEST_SHARDS_MIN) {
+      limit = Math.max(Math.floor(limit / NARROWING), DIGEST_SHARDS_MIN);
+      continue;
+    } else {
+      const found = await findMissingShards(context, group, { fromMs, untilMs });
+      reportedShards += found.reportedShards;
+    }
+    fromMs = untilMs;
+    if (fromMs < BLOB_TIME_END_MS) await pass.reached(fromMs);
+  }
+  const fields = { pgId: group.pgId, reportedShards };
+  if (reportedShards > 0)
+    context.logger.info(fields, 'found missing shards; repair will rebuild them');
+  await pass.finish();
+}
+
+async function digestOf(
+  { control, view, signal }: CuratorContext,
+  { pgId }: PlacementGroup,
+  [shardIndex, diskId]: readonly [number, string],
+  part: { readonly fromMs: number; readonly limit: number },
+): Promise<ShardDigest> {
+  const node = readableNodeOf(view.map(), diskId);
+  if (node === null) throw new StoreError('UNAVAILABLE', { diskId });
+  const query = { diskId, pgId, shardIndex, untilMs: BLOB_TIME_END_MS, ...part };
+  const answer = await control.digestShards(node, query, signal);
+  if (answer.untilMs > part.fromMs) return answer;
+  throw new StoreError('INTERNAL', { diskId, reason: 'the digest covers nothing' });
+}

@@ -1,0 +1,114 @@
+/**
+ * What the curator must check in each placement group, and how far it is. The commands that take a
+ * disk out or bring it back call for the checks themselves, so no outage goes unseen, also when no
+ * curator runs.
+ */
+
+import { StoreError } from '@azimuth/common';
+import { CHECK_KINDS } from '@azimuth/records';
+import type { CheckKind, GroupCheck, RootQueries } from '@azimuth/records';
+
+import type { CommandContext } from '../command-context';
+import type { RootHandlers, RootState } from './root-state';
+
+/** A verification begins this long before an outage was noticed, to cover the running writes. */
+const OUTAGE_MARGIN_MS = 60_000;
+/** Its multiples spread evenly over [0, 1), however many there are. */
+const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
+
+type Handler<Args, Result> = (state: RootState, args: Args, context: CommandContext) => Result;
+type DueChecks = RootQueries['ListDueChecks'];
+
+export const saveGroupCheck: RootHandlers['SaveGroupCheck'] = (state, check) => {
+  const { pgId, kind, revision } = check;
+  if (state.get('group', String(pgId)) === null || checkOf(state, pgId, kind).revision !== revision)
+    throw new StoreError('PRECONDITION_FAILED', { pgId, kind });
+  put(state, check);
+};
+
+export function listDueChecks(
+  state: RootState,
+  { kinds, periodMs, nowMs }: DueChecks['args'],
+): DueChecks['result'] {
+  const isDue = ({ pgId, doneMs }: GroupCheck): boolean => {
+    if (doneMs === null || periodMs === null) return doneMs === null;
+    const periodAt = (ms: number) => Math.floor(ms / periodMs + ((pgId * GOLDEN_RATIO) % 1));
+    return periodAt(nowMs) > periodAt(doneMs);
+  };
+  const checks = CHECK_KINDS.filter((kind) => kinds.includes(kind))
+    .flatMap((kind) => [...state.all('group')].map(({ pgId }) => checkOf(state, pgId, kind)))
+    .filter(isDue)
+    .sort((a, b) => (a.doneMs ?? 0) - (b.doneMs ?? 0));
+  const { verificationRequestedMs = 0 } = state.get('repair', '') ?? {};
+  return { checks, verificationRequestedMs };
+}
+
+/** A new group has nothing to check. */
+export function beginChecks(state: RootState, pgId: number, nowMs: number): void {
+  for (const kind of CHECK_KINDS) put(state, { ...checkOf(state, pgId, kind), doneMs: nowMs });
+}
+
+export function removeChecks(state: RootState, pgId: number): void {
+  for (const kind of CHECK_KINDS) state.delete('check', nameOf(pgId, kind));
+}
+
+/** Calls for a verification of every shard. */
+export function verifyAll(state: RootState): void {
+  for (const { pgId } of state.all('group')) callFor(state, checkOf(state, pgId, 'verify'), 0);
+}
+
+/**
+ * Makes a command call for checks of the groups whose disks it takes out or brings back. A disk may
+ * return as an old copy of itself, so all its blobs are compared. Only the recent ones are read.
+ */
+export function withChecks<Args, Result>(handler: Handler<Args, Result>): Handler<Args, Result> {
+  return (state, args, context) => {
+    const before = incarnations(state);
+    const result = handler(state, args, context);
+    const after = incarnations(state);
+    const sinceMs = Math.max(0, Math.floor(context.nowMs) - OUTAGE_MARGIN_MS);
+    for (const { pgId, slots, backfill } of state.all('group')) {
+      const disks = backfill === null ? slots : [...slots, backfill.targetDiskId];
+      const changed = disks.filter((diskId) => before.get(diskId) !== after.get(diskId));
+      const call = (kind: CheckKind, fromMs: number): void =>
+        callFor(state, { ...checkOf(state, pgId, kind), mapVersion: state.entryIndex }, fromMs);
+      if (changed.length > 0) call('verify', sinceMs);
+      if (changed.some((diskId) => after.has(diskId))) call('reconcile', 0);
+    }
+    return result;
+  };
+}
+
+/** The incarnation of the node of each readable disk. */
+function incarnations(state: RootState): ReadonlyMap<string, string> {
+  const readable = new Map<string, string>();
+  for (const disk of state.all('disk')) {
+    const node = state.get('node', disk.nodeId);
+    if (node?.state === 'up' && disk.state !== 'lost') readable.set(disk.diskId, node.incarnation);
+  }
+  return readable;
+}
+
+/** What an unfinished pass had left to do stays to be done. */
+function callFor(state: RootState, check: GroupCheck, fromMs: number): void {
+  put(state, {
+    ...check,
+    fromMs: check.doneMs === null ? Math.min(check.fromMs, fromMs) : fromMs,
+    doneMs: null,
+    revision: check.revision + 1,
+  });
+}
+
+/** Without a record, everything is still to be checked. */
+function checkOf(state: RootState, pgId: number, kind: CheckKind): GroupCheck {
+  const known = state.get('check', nameOf(pgId, kind));
+  return known ?? { pgId, kind, fromMs: 0, doneMs: null, revision: 0, mapVersion: 0 };
+}
+
+function put(state: RootState, check: GroupCheck): void {
+  state.put('check', nameOf(check.pgId, check.kind), check);
+}
+
+function nameOf(pgId: number, kind: CheckKind): string {
+  return `${pgId}/${kind}`;
+}

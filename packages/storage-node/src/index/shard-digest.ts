@@ -1,0 +1,46 @@
+import { createHash } from 'node:crypto';
+
+import { blobIdBefore } from '@azimuth/records';
+
+import { createdMsOfGroupKey, groupKey } from './index-record';
+
+/** The shards of one slot whose blobs were created in [fromMs, untilMs). */
+export interface DigestQuery {
+  readonly pgId: number;
+  readonly shardIndex: number;
+  readonly fromMs: number;
+  readonly untilMs: number;
+  /** The digest ends with the millisecond in which it has seen this many keys. */
+  readonly limit: number;
+}
+
+export interface ShardDigest {
+  /** Equal on two disks exactly when their slots have shards of the same blobs. */
+  readonly digest: string;
+  /** The digest covers the blobs before this time. */
+  readonly untilMs: number;
+}
+
+export function digestRange({ pgId, fromMs, untilMs }: DigestQuery): Record<'gte' | 'lt', Buffer> {
+  const keyAt = (ms: number) => groupKey(pgId, { blobId: blobIdBefore(0, ms), shardIndex: 0 });
+  return { gte: keyAt(fromMs), lt: keyAt(untilMs) };
+}
+
+/** Hashes the group keys that `read` returns. An empty batch is their end. */
+export async function digestKeys(
+  query: DigestQuery,
+  read: () => Promise<readonly Buffer[]>,
+): Promise<ShardDigest> {
+  const hash = createHash('sha256');
+  let [count, lastMs] = [0, -1];
+  for (let keys = await read(); keys.length > 0; keys = await read()) {
+    for (const key of keys) {
+      const createdMs = createdMsOfGroupKey(key);
+      if (count >= query.limit && createdMs > lastMs)
+        return { digest: hash.digest('hex'), untilMs: createdMs };
+      [count, lastMs] = [count + 1, createdMs];
+      if (key.at(-1) === query.shardIndex) hash.update(key.subarray(0, -1));
+    }
+  }
+  return { digest: hash.digest('hex'), untilMs: query.untilMs };
+}
