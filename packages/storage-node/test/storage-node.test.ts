@@ -165,6 +165,12 @@ describe('storage node', () => {
         { timeoutMs: 5_000 },
       );
       expect(verdicts).toEqual(['INTACT', 'ABSENT']);
+      const slot = { diskId, pgId: shard.attributes.pgId, shardIndex: 0, limit: 9 };
+      const digest = unaryCall(
+        (options, done) => stub.DigestShards({ ...slot, untilMs: 2 ** 48 - 1 }, options, done),
+        { timeoutMs: 5_000 },
+      );
+      expect(await digest).toMatchObject({ untilMs: 2 ** 48 - 1 });
       const { disks } = await unaryCall<{ readonly disks: readonly { diskId: string }[] }>(
         (options, done) => stub.GetStatistics({}, options, done),
         { timeoutMs: 5_000 },
