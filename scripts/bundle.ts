@@ -31,6 +31,8 @@ buildSync({
   // Each bundle lies in a `dist/`, so that paths from `__dirname` stay correct.
   entryPoints: {
     'cli/dist/main.bundle': './cli/src/main.ts',
+    'metadata-raft/dist/planner-thread.bundle':
+      './metadata-raft/src/server/control/planner-thread.ts',
     'server/dist/server-thread.bundle': './server/src/server-thread.ts',
   },
   outdir: '.',

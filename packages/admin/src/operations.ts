@@ -22,6 +22,7 @@ import { TARGET_OPERATIONS } from './regions/target-operations';
 import { STATUS_OPERATIONS } from './status/status-operations';
 import { METADATA_OPERATIONS } from './topology/metadata-operations';
 import { PLAN_OPERATIONS } from './topology/plan-operations';
+import { PROFILE_OPERATIONS } from './topology/profile-operations';
 import { STORAGE_CLASS_OPERATIONS } from './topology/storage-class-operations';
 import { TOPOLOGY_OPERATIONS } from './topology/topology-operations';
 
@@ -33,6 +34,7 @@ const TABLE = {
   ...TOPOLOGY_OPERATIONS,
   ...METADATA_OPERATIONS,
   ...RECOVERY_OPERATIONS,
+  ...PROFILE_OPERATIONS,
   ...STORAGE_CLASS_OPERATIONS,
   ...REGION_OPERATIONS,
   ...REPLICATION_OPERATIONS,

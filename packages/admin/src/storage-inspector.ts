@@ -63,10 +63,15 @@ export class StorageInspector {
     node: StorageNodeEntry,
     diskId: string,
   ): Promise<ReadonlyMap<number, number> | null> {
-    const answer = await this.#ask<ListGroupsResponse>(node, (stub, ...rest) =>
+    const answer = await this.usageOf(node, diskId);
+    return answer && new Map(answer.pgIds.map((pgId, at) => [pgId, answer.shardCounts[at] ?? 0]));
+  }
+
+  /** The shards and bytes of each placement group on a disk; null when the node does not answer. */
+  usageOf(node: StorageNodeEntry, diskId: string): Promise<ListGroupsResponse | null> {
+    return this.#ask<ListGroupsResponse>(node, (stub, ...rest) =>
       stub.ListGroups({ diskId }, ...rest),
     );
-    return answer && new Map(answer.pgIds.map((pgId, at) => [pgId, answer.shardCounts[at] ?? 0]));
   }
 
   /** One page of the shards of a group on a disk; null when the node does not answer. */

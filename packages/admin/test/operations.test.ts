@@ -139,6 +139,8 @@ it('returns JSON values without secrets, and a read-only operation commits nothi
     ['ListRegions', {}],
     ['ListReplicationTargets', { bucket }],
     ['ListStorageClasses', {}],
+    ['GetProfile', {}],
+    ['PreviewProfileChange', { profile: { k: 2, m: 1 } }],
   ];
   for (const [name, input] of samples) {
     story.commands.length = 0;

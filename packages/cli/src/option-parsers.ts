@@ -1,3 +1,4 @@
+import type { Profile } from '@azimuth/placement';
 import { InvalidArgumentError } from 'commander';
 
 type Parser = (text: string) => number;
@@ -32,4 +33,11 @@ export const TIME_LIMIT = [
 export function bytesOf(text: string): number {
   const [, number, unit = '', binary] = /^(\d+(?:\.\d+)?) ?(?:([KMGTP])(i)?)?B?$/.exec(text) ?? [];
   return Number(number) * (binary === undefined ? 1_000 : 1_024) ** ' KMGTP'.indexOf(unit);
+}
+
+/** Parses an erasure profile such as `6+3`. */
+export function parseProfile(text: string): Profile {
+  const [, k, m] = /^([1-9]\d?)\+([1-9]\d?)$/.exec(text) ?? [];
+  if (k === undefined) throw new InvalidArgumentError('write a profile such as 6+3');
+  return { k: Number(k), m: Number(m) };
 }

@@ -29,6 +29,7 @@ import { cosiCommand, rolloutCommand } from './commands/kubernetes';
 import { addMetadataCommands } from './commands/metadata';
 import { planCommand } from './commands/plan';
 import { addRecoverCommand, recoveryCommand } from './commands/recovery';
+import { profileCommand } from './commands/profile';
 import { repairCommand } from './commands/repair';
 import { regionCommand } from './commands/replication/region';
 import { addReplicationCommands } from './commands/replication/replication';
@@ -74,6 +75,7 @@ export function createProgram(context: CliContext): Command {
   add(
     'Change the cluster:',
     regionCommand(context),
+    profileCommand(context),
     storageClassCommand(context),
     jobsCommand(context),
     recoveryCommand(context),

@@ -44,6 +44,8 @@ export { checksumTableBytes, pageChecksum, PageChecksums } from './storage/page-
 export { SettingsPrecedence } from './view/settings-precedence';
 export { isShardSumTarget, parseShardSum, SUM_RANGE_BYTES_MAX } from './storage/shard-sum';
 export type { ShardSumRequest, ShardSumTerm, SumNode } from './storage/shard-sum';
+export { measureUsage } from './storage/measure-usage';
+export type { DiskUsage } from './storage/measure-usage';
 export { StorageStubs } from './storage/storage-stubs';
 export { SuspectDisks } from './storage/suspect-disks';
 export { readReplicationBacklog, recoveryPointOf } from './buckets/replication-backlog';

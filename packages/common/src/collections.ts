@@ -43,12 +43,15 @@ export function sumOf(values: Iterable<number>): number {
 }
 
 /** The index of the first of the ascending `names` that is not below `name`. */
-export function lowerBound(names: readonly string[], name: string): number {
+export function lowerBound<Name extends string | number>(
+  names: readonly Name[],
+  name: Name,
+): number {
   let low = 0;
   let high = names.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if ((names[middle] as string) < name) low = middle + 1;
+    if ((names[middle] as Name) < name) low = middle + 1;
     else high = middle;
   }
   return low;

@@ -23,11 +23,13 @@ import { findOrphans, OrphanCandidates, revisitOrphans } from './garbage/collect
 import { StraySearch } from './garbage/collect-strays';
 import { LifecyclePasses } from './lifecycle/lifecycle-passes';
 import { settleRestores } from './lifecycle/settle-restores';
+import { Conversion } from './moves/convert-groups';
 import { emptyGroups } from './moves/empty-groups';
 import { confirmDrainedDisks } from './moves/leaving-disks';
+import { reportUsage } from './moves/report-usage';
 import { restripeOutbox } from './moves/restripe-outbox';
 import { retireGroups, SealedGroups } from './moves/retire-groups';
-import { Backfills } from './moves/run-backfills';
+import { BACKFILL_SLOTS, Backfills } from './moves/run-backfills';
 import { reconcileGroups } from './repair/reconcile-groups';
 import { readRepairs, repairOutbox } from './repair/repair-outbox';
 import { reportFindings } from './repair/report-findings';
@@ -80,6 +82,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
   const unmetered = new BucketSchedule(({ bucketId }) => bucketId);
   const replicated = selectBuckets(view, (bucket) => replicationOf(bucket) !== null);
   const backfills = new Backfills();
+  const conversion = new Conversion(clock);
   const reporter = new ProgressReporter();
   const strays = new StraySearch();
   const sinceMs = shared.leaderNowMs();
@@ -91,8 +94,10 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     }),
     job('verify', 2_000, verifyGroups),
     job('progress', 2_000, (c) => reporter.report(c, backfills.stuck(c))),
-    job('backfill', 500, (c) => backfills.run(c, 'fresh')),
-    job('backfill', 10_000, (c) => backfills.run(c, 'stuck')),
+    { ...scans('backfill', 500, (c) => backfills.due(c)), slots: BACKFILL_SLOTS, tranquility: 0 },
+    job('backfill', 10_000, (c) => backfills.retryStuck(c)),
+    job('convert', 5_000, (c) => conversion.run(c, departures)),
+    { ...job('usage', 120_000, reportUsage), isDelayed: true },
     job('drained', 2_000, confirmDrainedDisks),
     job('strays', 60_000, (c) => strays.run(c)),
     { ...job('reconcile', 60_000, reconcileGroups), wakesOnChange: true },

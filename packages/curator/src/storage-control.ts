@@ -1,5 +1,5 @@
 import { StorageStubs } from '@azimuth/clients';
-import type { ShardAddress, ShardAttributes } from '@azimuth/clients';
+import type { DiskUsage, ShardAddress, ShardAttributes } from '@azimuth/clients';
 import { lookUp } from '@azimuth/common';
 import type { DiskId, StorageNodeEntry } from '@azimuth/placement';
 import type { ListFindingsResponse, ListGroupsResponse } from '@azimuth/proto';
@@ -47,6 +47,9 @@ export interface ShardDigest {
 
 /** The control calls from a curator to a storage node. Errors: UNAVAILABLE, TIMEOUT, … */
 export interface StorageControl {
+  /** The bytes of the disk, and of each placement group on it. */
+  usageOf(node: StorageNodeEntry, diskId: DiskId, signal?: AbortSignal): Promise<DiskUsage>;
+
   /**
    * Asks the node to read and verify each shard. Returns one verdict for each name, in the same
    * order.
@@ -114,6 +117,15 @@ const VERDICTS: Readonly<Record<string, ShardVerdict>> = {
 export function createStorageControl(tls: TlsMaterial, clusterId: string): StorageControl {
   const stubs = new StorageStubs(tls, clusterId);
   return {
+    usageOf: (node, diskId, signal) =>
+      unaryCall<DiskUsage>(
+        (options, done) => stubs.of(node).ListGroups({ diskId }, options, done),
+        {
+          timeoutMs: LIST_TIMEOUT_MS,
+          signal,
+        },
+      ),
+
     async verifyShards(node, diskId, shards, signal) {
       const request = { diskId, shards: [...shards] };
       const { verdicts } = await unaryCall<{ verdicts: readonly string[] }>(

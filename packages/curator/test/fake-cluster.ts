@@ -403,6 +403,7 @@ export class FakeCluster {
 
   #control(): StorageControl {
     return {
+      usageOf: () => Promise.reject(new StoreError('UNAVAILABLE')),
       verifyShards: async (_node, diskId, names) => {
         await Promise.resolve();
         this.#reach('verifyShards', diskId);

@@ -1,5 +1,5 @@
 import { seededRandom } from '@azimuth/common';
-import { planGroups } from '@azimuth/placement';
+import { planGroups, unconvertedGroups } from '@azimuth/placement';
 import type { ClusterMap } from '@azimuth/placement';
 import { indexSlotOfKey } from '@azimuth/records';
 import type { BlobRef, MissingShards } from '@azimuth/records';
@@ -8,8 +8,10 @@ import { MemoryMetadataClient } from '@azimuth/testkit';
 import type { CuratorContext } from '../src/curator-context';
 import { collectGarbage } from '../src/garbage/collect-garbage';
 import { backfillGroup, groupsToBackfill } from '../src/moves/backfill';
+import { Conversion } from '../src/moves/convert-groups';
 import { confirmDrainedDisks } from '../src/moves/leaving-disks';
 import { restripeOutbox } from '../src/moves/restripe-outbox';
+import { retireGroups, SealedGroups } from '../src/moves/retire-groups';
 import { findMissingShards } from '../src/repair/find-missing-shards';
 import { repairOutbox } from '../src/repair/repair-outbox';
 import { RetrySchedule } from '../src/schedules/retry-schedule';
@@ -291,5 +293,79 @@ describe('the tasks on the real state machines', () => {
     expect(metadata.view.map().intents?.size).toBe(0);
     story.sync();
     expect(cluster.intactSlots(late, BYTES)).toHaveLength(6);
+  });
+});
+
+describe('a change of the profile', () => {
+  const NARROW = { k: 2, m: 1 };
+
+  async function changed() {
+    const story = await Story.begin();
+    const old = await story.put(story.groupOf(false), []);
+    await story.metadata.root('SetErasureProfile', { profile: NARROW });
+    await story.plan();
+    const conversion = new Conversion(story.context().clock);
+    const convert = async (): Promise<void> => {
+      await conversion.run(story.context(), story.retries());
+      story.sync();
+    };
+    return { story, old, convert, left: () => unconvertedGroups(story.cluster.map).length };
+  }
+
+  it.each([
+    [{ k: 5, m: 1 }, 'the loss of a zone'],
+    [{ k: 16, m: 8 }, 'too few disks'],
+    [{ k: 1, m: 2 }, 'plain copies'],
+  ])('to %j is refused', async (profile, reason) => {
+    const { metadata } = await Story.begin();
+    await expect(metadata.root('SetErasureProfile', { profile })).rejects.toMatchObject({
+      detail: { reason: expect.stringContaining(reason) as string },
+    });
+  });
+
+  it('converts the stored blobs, and removes an old group only when it has no shard', async () => {
+    const { story, old, convert, left } = await changed();
+    await convert();
+    const blob = await story.currentBlob();
+    expect([blob.profile, left()]).toEqual([NARROW, 0]);
+    expect(story.cluster.intactSlots(blob, BYTES)).toHaveLength(3);
+
+    const sealed = new SealedGroups();
+    await retireGroups(story.context(), sealed);
+    story.cluster.nowMs += 14 * 3_600_000;
+    await retireGroups(story.context(), sealed);
+    expect(story.metadata.view.map().groups.has(old.pgId)).toBe(true);
+    await collectGarbage(story.context());
+    await retireGroups(story.context(), sealed);
+    expect(story.metadata.view.map().groups.has(old.pgId)).toBe(false);
+    expect(story.cluster.intactSlots(blob, BYTES)).toHaveLength(3);
+  });
+
+  it('does not count a group as done while one of its blobs cannot be read', async () => {
+    const { story, old, convert, left } = await changed();
+    for (const index of [0, 1, 2]) story.cluster.dropShard(old, index);
+    await convert();
+    expect([(await story.currentBlob()).blobId, left()]).toEqual([old.blobId, 1]);
+  });
+
+  it('converts an upload that commits after its group was done', async () => {
+    const { story, old, convert } = await changed();
+    await convert();
+    await story.put(old.pgId, []);
+    story.cluster.nowMs += 3_600_000;
+    await convert();
+    expect((await story.currentBlob()).profile).toEqual(NARROW);
+  });
+
+  it('can be taken back: the old groups take blobs again, and cannot be removed', async () => {
+    const { story, old, convert } = await changed();
+    await convert();
+    await story.metadata.root('SetErasureProfile', { profile: old.profile });
+    const removal = story.metadata.root('RemoveGroup', { pgId: old.pgId });
+    await expect(removal).rejects.toThrow('INVALID_ARGUMENT');
+    await story.plan();
+    expect(story.cluster.map.groups.get(old.pgId)).not.toHaveProperty('isConverted');
+    await convert();
+    expect((await story.currentBlob()).profile).toEqual(old.profile);
   });
 });

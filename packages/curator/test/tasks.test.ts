@@ -231,11 +231,12 @@ describe('backfill', () => {
     for (const shard of damaged) shard.isCorrupt = true;
     cluster.setGroup(1, move);
     const [backfills, context] = [new Backfills(), cluster.context()];
-    for (let attempt = 0; attempt < 3; attempt += 1) await backfills.run(context, 'fresh');
+    for (let attempt = 0; attempt < 3; attempt += 1)
+      await backfills.due(context)[0]!.run(context.signal);
     for (const shard of damaged) shard.isCorrupt = false;
-    await backfills.run(context, 'fresh');
+    expect(backfills.due(context)).toEqual([]);
     expect(backfills.stuck(context)).toEqual([{ pgId: 1, blobs: 1 }]);
-    await backfills.run(context, 'stuck');
+    await backfills.retryStuck(context);
     expect([groupOf(1).backfill, backfills.stuck(context)]).toEqual([null, []]);
   });
 

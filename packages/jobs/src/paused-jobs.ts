@@ -12,6 +12,7 @@ export const PAUSABLE_JOBS = {
   reconcile: 'compares the disks of each placement group, to find missing shards',
   backfill: 'moves slots to other disks',
   restripe: 'moves blobs that were written during an outage',
+  convert: 'rewrites stored objects after a change of the profile',
   garbage: 'deletes the shards of deleted versions',
   orphans: 'deletes the shards of uploads that were never committed',
   strays: 'deletes shards that moved slots have left behind',

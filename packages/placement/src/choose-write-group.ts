@@ -1,7 +1,9 @@
+import { lowerBound } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 
-import { isDiskWritable, isGroupWhole, leavingIntent } from './cluster-map';
-import type { ClusterMap, DiskId, PlacementGroup, Profile, ZoneId } from './cluster-map';
+import { countSlots, isDiskWritable, isGroupWhole, leavingIntent } from './cluster-map';
+import type { ClusterMap, DiskId, PlacementGroup, Profile, Usage, ZoneId } from './cluster-map';
+import { TopologyCache } from './topology-cache';
 import { failureDomainOf, nodesBesideDomain, promisedNodesOf } from './zone-condition';
 
 /** `erasure` for large bodies, `replica` for small ones. */
@@ -58,25 +60,77 @@ export interface WriteGroupChoice {
  *
  * The order of preference is: a normal group with every slot usable, a reduced group with every
  * slot usable, then the zone-safe group with the fewest unusable slots. A large body goes to a
- * replica group only when no erasure group can take it. Equal groups are chosen at random, so that
- * gateways spread their writes without coordination.
+ * replica group only when no erasure group can take it. Equal groups are chosen at random, by the
+ * free space of their disks, so that gateways spread their writes without coordination.
  *
  * With `oneZoneFrom`, groups in that zone come first, then groups in other zones, so that the
  * outage of a zone costs nothing. A spread group, which is safer, is used only when no zone has a
  * group.
  */
 export function chooseWriteGroup(map: ClusterMap, choice: WriteGroupChoice): PlacementGroup | null {
-  let best: PlacementGroup[] = [];
-  let bestRank = Number.POSITIVE_INFINITY;
-  for (const group of map.groups.values()) {
-    if (group.state !== 'active' || choice.excluded?.has(group.pgId) === true) continue;
-    const rank = writeRank(map, group, choice);
-    if (rank === null || rank > bestRank) continue;
-    if (rank < bestRank) best = [];
-    bestRank = rank;
-    best.push(group);
+  const { kind, wholeOnly = false, oneZoneFrom, excluded, random } = choice;
+  const usual = usualGroups.get(map, `${kind}/${String(wholeOnly)}/${oneZoneFrom ?? ''}`, () =>
+    bestGroups(map, { kind, wholeOnly, oneZoneFrom, isSuspect: () => false }),
+  );
+  // What only this writer knows makes no group better, so a usual one that it spares is the best.
+  for (let draws = 0; draws < DRAWS_MAX; draws += 1) {
+    const group = draw(usual, random);
+    if (group === null) return null;
+    if (excluded?.has(group.pgId) === true) continue;
+    if (!group.slots.some((diskId) => choice.isSuspect(diskId))) return group;
   }
-  return best[choice.random.below(Math.max(1, best.length))] ?? null;
+  return draw(bestGroups(map, choice), random);
+}
+
+type Wish = Omit<WriteGroupChoice, 'random'>;
+
+/** Equally good groups. `ends` adds up their weights; null gives all the same weight. */
+interface Candidates {
+  readonly groups: readonly PlacementGroup[];
+  readonly ends: readonly number[] | null;
+}
+
+const usualGroups = new TopologyCache<Candidates>();
+/** After this many groups that a write must avoid, it ranks all groups by itself. */
+const DRAWS_MAX = 16;
+/** The usage is only an estimate. A disk says by itself when it is full. */
+const FREE_SHARE_MIN = 0.01;
+
+function bestGroups(map: ClusterMap, wish: Wish): Candidates {
+  let groups: PlacementGroup[] = [];
+  let bestRank = Number.POSITIVE_INFINITY;
+  const ids = [...map.disks.keys()];
+  const disks = {
+    usable: new Set(ids.filter((id) => isDiskWritable(map, id) && !wish.isSuspect(id))),
+    leaving: new Set(ids.filter((id) => leavingIntent(map, id) !== null)),
+  };
+  for (const group of map.groups.values()) {
+    if (group.state !== 'active' || wish.excluded?.has(group.pgId) === true) continue;
+    const rank = writeRank(map, group, wish, disks);
+    if (rank === null || rank > bestRank) continue;
+    if (rank < bestRank) groups = [];
+    bestRank = rank;
+    groups.push(group);
+  }
+  return { groups, ends: map.usage === undefined ? null : addUpRoom(map, map.usage, groups) };
+}
+
+/** A disk shares its free bytes among its slots. The slot with the least room limits a group. */
+function addUpRoom(map: ClusterMap, usage: Usage, groups: readonly PlacementGroup[]): number[] {
+  const room = new Map<DiskId, number>();
+  for (const [diskId, slots] of countSlots(groups)) {
+    const capacityBytes = Math.max(1, map.disks.get(diskId)?.capacityBytes ?? 1);
+    const freeBytes = capacityBytes - (usage.diskBytes.get(diskId) ?? 0);
+    room.set(diskId, Math.max(freeBytes, FREE_SHARE_MIN * capacityBytes) / slots);
+  }
+  let end = 0;
+  const least = (bytes: number, id: DiskId): number => Math.min(bytes, room.get(id) ?? 0);
+  return groups.map(({ slots }) => (end += slots.reduce(least, Number.POSITIVE_INFINITY)));
+}
+
+function draw({ groups, ends }: Candidates, random: Random): PlacementGroup | null {
+  if (ends === null) return groups[random.below(Math.max(1, groups.length))] ?? null;
+  return groups[lowerBound(ends, random.next() * (ends.at(-1) ?? 0))] ?? null;
 }
 
 /**
@@ -100,7 +154,8 @@ const SPREAD_RANK = 10_000;
 function writeRank(
   map: ClusterMap,
   group: PlacementGroup,
-  choice: WriteGroupChoice,
+  choice: Wish,
+  disks: Readonly<Record<'usable' | 'leaving', ReadonlySet<DiskId>>>,
 ): number | null {
   const isForAll = group.zone === undefined || group.interim !== undefined;
   if (!isForAll && choice.oneZoneFrom === undefined) return null;
@@ -108,17 +163,19 @@ function writeRank(
   if (isOtherKind && choice.kind === 'replica') return null;
   const usable: number[] = [];
   group.slots.forEach((diskId, slot) => {
-    if (isDiskWritable(map, diskId) && !choice.isSuspect(diskId)) usable.push(slot);
+    if (disks.usable.has(diskId)) usable.push(slot);
   });
   const slotsOut = group.slots.length - usable.length;
   if (choice.wholeOnly === true && (slotsOut > 0 || group.isReduced)) return null;
-  if (!isZoneSafe(map, group, usable)) return null;
-  const isLeaving = group.slots.some((diskId) => leavingIntent(map, diskId) !== null);
+  // The zone condition makes a whole spread group safe. The write checks its shards in any case.
+  const isWholeAndSpread = slotsOut === 0 && group.zone === undefined;
+  if (!isWholeAndSpread && !isZoneSafe(map, group, usable)) return null;
+  const isLeaving = disks.leaving.size > 0 && group.slots.some((id) => disks.leaving.has(id));
   const rank = (isLeaving ? LEAVING_RANK : 0) + rankOfPlace(group, choice, slotsOut);
   return isOtherKind ? rank + (group.zone === undefined ? OTHER_KIND_RANK : COPIES_RANK) : rank;
 }
 
-function rankOfPlace(group: PlacementGroup, choice: WriteGroupChoice, slotsOut: number): number {
+function rankOfPlace(group: PlacementGroup, choice: Wish, slotsOut: number): number {
   if (group.zone !== undefined) {
     const isOtherZone = group.zone !== choice.oneZoneFrom;
     return (isOtherZone ? OTHER_ZONE_RANK : 0) + ONE_ZONE_SLOT_OUT_RANK * slotsOut;
@@ -135,6 +192,12 @@ function rankOfPlace(group: PlacementGroup, choice: WriteGroupChoice, slotsOut: 
  * the spread `one-zone`, groups in one zone count too.
  */
 export function hasWholeGroup(map: ClusterMap, kind: GroupKind, spread: Spread = 'zones'): boolean {
+  return wholeGroups.get(map, `${kind}/${spread}`, () => findsWholeGroup(map, kind, spread));
+}
+
+const wholeGroups = new TopologyCache<boolean>();
+
+function findsWholeGroup(map: ClusterMap, kind: GroupKind, spread: Spread): boolean {
   for (const group of map.groups.values()) {
     if (group.state !== 'active' || group.isReduced) continue;
     if (group.zone !== undefined) {

@@ -1,7 +1,10 @@
 import { zonesInService } from './cluster-map';
 import type { ClusterMap } from './cluster-map';
 import { disksInService, placeSlots, slotsPerDomain } from './place-slots';
+import { TopologyCache } from './topology-cache';
 import { profileProblem, promisedNodes } from './zone-condition';
+
+const partsOfClass = new TopologyCache<Pick<ClusterMap, 'groups' | 'settings'>>();
 
 /** Returns the `storageClass` of the placement groups that take new blobs of this class. */
 export function groupClassOf(
@@ -27,14 +30,16 @@ export function mapOfClass(map: ClusterMap, storageClass: string | undefined): C
   const { settings } = map;
   if (settings.classes === undefined) return map;
   const name = groupClassOf(map, storageClass);
-  const groups = new Map([...map.groups].filter(([, group]) => group.storageClass === name));
   const placement = name === undefined ? undefined : settings.classes[name]?.placement;
-  const erasureProfile = placement?.profile ?? settings.erasureProfile;
-  return { ...map, groups, settings: { ...settings, erasureProfile }, pool: placement?.pool };
+  const own = partsOfClass.get(map, name ?? '', () => ({
+    groups: new Map([...map.groups].filter(([, group]) => group.storageClass === name)),
+    settings: { ...settings, erasureProfile: placement?.profile ?? settings.erasureProfile },
+  }));
+  return { ...map, ...own, pool: placement?.pool };
 }
 
 /** Returns why the disks in service cannot hold a storage class; null when they can. */
-export function classProblem(cluster: ClusterMap, storageClass: string): string | null {
+export function classProblem(cluster: ClusterMap, storageClass: string | undefined): string | null {
   const map = mapOfClass(cluster, storageClass);
   const { erasureProfile, replicaProfile } = map.settings;
   if (erasureProfile.k === 1 && erasureProfile.m !== replicaProfile.m) {

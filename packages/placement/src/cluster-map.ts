@@ -3,6 +3,7 @@
  * group, and every gateway and curator watches it. This file contains pure data. The functions of
  * this package make decisions from it.
  */
+import { addTo } from '@azimuth/common';
 
 export type NodeId = string;
 export type ZoneId = string;
@@ -116,6 +117,11 @@ export interface PlacementGroup {
    * `emptied`: a check has proved that no object refers to it any more.
    */
   readonly interim?: 'used' | 'emptied';
+  /**
+   * Set when a pass has moved all blobs out of this superseded group. It shows the progress, and
+   * permits no deletion: an upload that began before may still commit.
+   */
+  readonly isConverted?: true;
   /** The only class that uses this group. Absent for groups of all classes without a placement. */
   readonly storageClass?: string;
 }
@@ -129,7 +135,7 @@ export interface ClassSettings {
   readonly restoreSeconds?: Readonly<Record<string, number>> | undefined;
 }
 
-/** Fixed when the cluster is created, except for `zones` and `classes`. */
+/** Fixed when the cluster is created, except for `zones`, `classes` and `erasureProfile`. */
 export interface ClusterSettings {
   readonly clusterId: string;
   readonly region: string;
@@ -174,8 +180,18 @@ export interface ClusterMap {
   readonly intents?: ReadonlyMap<string, Intent>;
   /** Absent before the first change. The region is then active. */
   readonly regionState?: RegionState;
+  /** Absent until a disk is filled to 1 %. All slots and disks count as empty till then. */
+  readonly usage?: Usage | undefined;
   /** The planner places slots on the disks of this pool. Only `mapOfClass` sets it. */
   readonly pool?: string | undefined;
+}
+
+/** What the disks hold, as it was last measured. It guides placement, and proves nothing. */
+export interface Usage {
+  /** The bytes of one slot, by `pgId`. Groups without bytes are absent. */
+  readonly slotBytes: ReadonlyMap<number, number>;
+  /** The used bytes of each disk, with its strays and its garbage. */
+  readonly diskBytes: ReadonlyMap<DiskId, number>;
 }
 
 /** Whether a region takes the writes of clients. A passive region takes only replicas. */
@@ -256,6 +272,13 @@ export function awaitsZones({ settings }: Pick<ClusterMap, 'settings'>): boolean
 /** True when every slot of the group can be written now. */
 export function isGroupWhole(map: ClusterMap, group: PlacementGroup): boolean {
   return group.slots.every((diskId) => isDiskWritable(map, diskId));
+}
+
+/** Counts the slots that these groups have on each disk. */
+export function countSlots(groups: Iterable<PlacementGroup>): Map<DiskId, number> {
+  const counts = new Map<DiskId, number>();
+  for (const { slots } of groups) for (const diskId of slots) addTo(counts, diskId);
+  return counts;
 }
 
 export function shardCount(profile: Profile): number {

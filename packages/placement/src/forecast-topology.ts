@@ -3,10 +3,18 @@ import { addTo, countEach, counted } from '@azimuth/common';
 import { kindOfProfile, profileOfKind } from './choose-write-group';
 import type { GroupKind } from './choose-write-group';
 import { groupClasses, mapOfClass } from './class-map';
-import { intentKey, intentsOf, isGroupWhole, leavingIntent, zonesInService } from './cluster-map';
+import {
+  countSlots,
+  intentKey,
+  intentsOf,
+  isGroupWhole,
+  leavingIntent,
+  zonesInService,
+} from './cluster-map';
 import type { ClusterMap, DiskId, IntentKind, IntentScope, PlacementGroup } from './cluster-map';
 import { groupDurability } from './durability';
 import { DEFAULT_GROUP_PLAN_OPTIONS } from './group-plan';
+import { FILL_MAX, movesAtOnce } from './move-draft';
 import { disksInService } from './place-slots';
 import { carryOutPlan, finishBackfills, isEmptyPlan, planGroups } from './plan-groups';
 import { hasSources } from './plan-moves';
@@ -28,20 +36,20 @@ export interface ForecastMove {
   readonly from: DiskId;
   readonly to: DiskId;
   readonly reason: string;
-  /** Estimated bytes of the slot: an equal share of the data on its disk. Null when unknown. */
+  /** Estimated bytes of the slot. Null when unknown. */
   readonly sizeBytes: number | null;
 }
 
 export type TopologyForecast = ReturnType<typeof forecastTopology>;
 
-/** A change may fill a disk up to this fraction of its capacity. */
-const FILL_MAX = 0.9;
 /** Maximum number of plans. Each plan moves at most one slot of each group. */
 const ROUNDS_MAX = 10_000;
 
 /**
  * Predicts the result of a change. It runs the real planner on a copy of the map until there is
- * nothing left to do. The prediction is exact if nothing else changes in the meantime. Pure.
+ * nothing left to do. The prediction is exact if nothing else changes in the meantime. But a large
+ * cluster would need hundreds of plans. There all moves begin at once, so that the real ones may
+ * choose other targets. Pure.
  */
 export function forecastTopology(
   map: ClusterMap,
@@ -52,16 +60,18 @@ export function forecastTopology(
   const run = runToRest(start, { isEven: change.kind === null, usedBytes });
   const { after } = run;
   const lost = [...after.groups.values()].filter((group) => isLostInZone(after, group));
-  const stuck = [...after.groups.values()].flatMap((group) => {
-    if (lost.includes(group)) return [];
-    return group.slots.flatMap((from, slot) => {
-      const isOfChange = intentsOf(start, from).some(
-        ({ scope, name }) => scope === change.scope && name === change.name,
-      );
-      if (!isOfChange || leavingIntent(start, from) === null) return [];
-      return [{ pgId: group.pgId, slot, from }];
-    });
-  });
+  const isOfChange = (diskId: DiskId): boolean =>
+    intentsOf(start, diskId).some(
+      ({ scope, name }) => scope === change.scope && name === change.name,
+    );
+  const leaving = new Set(
+    [...start.disks.keys()].filter((id) => isOfChange(id) && leavingIntent(start, id) !== null),
+  );
+  const stuck = [...after.groups.values()]
+    .filter((group) => group.slots.some((id) => leaving.has(id)) && !lost.includes(group))
+    .flatMap(({ pgId, slots }) =>
+      slots.flatMap((from, slot) => (leaving.has(from) ? [{ pgId, slot, from }] : [])),
+    );
   return {
     ...run,
     /** Slots that no disk can take. */
@@ -129,11 +139,14 @@ function runToRest(
   const moves: ForecastMove[] = [];
   const emptied: number[] = [];
   let opened = 0;
-  const sizes = slotBytes(start, options.usedBytes);
+  const sizeOf = slotBytesOf(start, options.usedBytes);
   let map = start;
+  const { backfillsMax } = DEFAULT_GROUP_PLAN_OPTIONS;
+  const isLarge = movesAtOnce(map.disks.size, backfillsMax) > backfillsMax;
   for (let round = 0; round < ROUNDS_MAX; round += 1) {
     const plan = planGroups(map, {
       ...DEFAULT_GROUP_PLAN_OPTIONS,
+      backfillsMax: isLarge ? Number.MAX_SAFE_INTEGER : backfillsMax,
       isSettled: options.isEven,
       nowMs: 0,
       drainedGroups: groupsToEmpty(map),
@@ -143,7 +156,7 @@ function runToRest(
     }
     for (const { pgId, slot, targetDiskId: to, reason } of plan.backfill) {
       const from = map.groups.get(pgId)?.slots[slot] ?? '';
-      moves.push({ pgId, slot, from, to, reason, sizeBytes: sizes.get(`${pgId}/${slot}`) ?? null });
+      moves.push({ pgId, slot, from, to, reason, sizeBytes: sizeOf(pgId, slot) });
     }
     opened += plan.open.length;
     emptied.push(...plan.remove.map(({ pgId }) => pgId));
@@ -160,22 +173,19 @@ function groupsToEmpty(map: ClusterMap): ReadonlySet<number> {
   return new Set(groups.map(({ pgId }) => pgId));
 }
 
-/** Estimates the bytes of each slot, assuming that all slots of a disk are equally large. */
-function slotBytes(
+/** The bytes of a slot. Before they are measured, all slots of a disk count as equally large. */
+function slotBytesOf(
   map: ClusterMap,
   usedBytes: ReadonlyMap<DiskId, number>,
-): ReadonlyMap<string, number> {
-  const counts = countEach([...map.groups.values()].flatMap(({ slots }) => slots));
-  const sizes = new Map<string, number>();
-  for (const { pgId, slots } of map.groups.values()) {
-    slots.forEach((diskId, slot) => {
-      const used = usedBytes.get(diskId);
-      if (used !== undefined) {
-        sizes.set(`${pgId}/${slot}`, Math.ceil(used / (counts.get(diskId) ?? 1)));
-      }
-    });
-  }
-  return sizes;
+): (pgId: number, slot: number) => number | null {
+  const { usage, groups } = map;
+  if (usage !== undefined) return (pgId) => usage.slotBytes.get(pgId) ?? 0;
+  const counts = countSlots(groups.values());
+  return (pgId, slot) => {
+    const diskId = groups.get(pgId)?.slots[slot] ?? '';
+    const used = usedBytes.get(diskId);
+    return used === undefined ? null : Math.ceil(used / (counts.get(diskId) ?? 1));
+  };
 }
 
 /**

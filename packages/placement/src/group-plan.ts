@@ -1,10 +1,11 @@
 import type { PlacementGroup } from './cluster-map';
-import type { MoveOptions, SlotMove } from './plan-moves';
+import type { SlotMove } from './move-draft';
+import type { MoveOptions } from './plan-moves';
 
 export interface GroupPlanOptions extends MoveOptions {
-  /** Desired number of active normal groups of each kind. */
+  /** The least number of active normal groups of each kind. Many disks get more. */
   readonly groupsPerKind: number;
-  /** Number of groups opened at a time when no whole group is left. */
+  /** The least number of groups that are opened when no whole group is left. */
   readonly groupsPerOutage: number;
   /**
    * Desired number of groups of each kind in each zone. Zones with many disks get more. 0 means
@@ -25,8 +26,18 @@ export const DEFAULT_GROUP_PLAN_OPTIONS = {
   nodeGraceMs: 15 * 60_000,
 } as const;
 
-/** Limit of groups opened by one plan. The next plan continues. */
-export const OPEN_PER_PLAN_MAX = 64;
+/** Limit of the groups of one kind that one plan opens. The next plan continues. */
+export const OPEN_PER_PLAN_MAX = 400;
+
+/** As many disks share the rebuild of one. Moves can then even out disks to a few percent. */
+const SLOTS_PER_DISK_MAX = 54;
+/** Up to this many disks, the least number of groups is enough. Each group costs background work. */
+const FEW_DISKS = 12;
+
+/** Returns how many slots for large bodies each of so many disks should have. */
+export function slotsPerDisk(disks: number): number {
+  return Math.max(0, Math.min(SLOTS_PER_DISK_MAX, disks - FEW_DISKS));
+}
 
 export type NewGroup = Omit<PlacementGroup, 'pgId' | 'backfill' | 'state'>;
 

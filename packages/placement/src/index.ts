@@ -31,6 +31,7 @@ export type {
   Profile,
   RegionState,
   StorageNodeEntry,
+  Usage,
   ZoneId,
 } from './cluster-map';
 export { stripeLayout } from './stripe-layout';
@@ -54,15 +55,15 @@ export {
   forecastLayout,
   layoutProblem,
   profileInOneZone,
-} from './forecast-layout';
+} from './loss/forecast-layout';
 export type {
   Hardware,
   LayoutForecast,
   LayoutProblem,
   OperatingConditions,
-} from './forecast-layout';
-export { forecastLoss } from './loss-model';
-export type { LossCause, LossRates, ObjectLayout } from './loss-model';
+} from './loss/forecast-layout';
+export { forecastLoss } from './loss/loss-model';
+export type { LossCause, LossRates, ObjectLayout } from './loss/loss-model';
 export { describeLosses, describeSurvival, survivedLosses, weakestLosses } from './survived-losses';
 export type { PlacedReplica, SurvivedLosses } from './survived-losses';
 export { DEFAULT_GROUP_PLAN_OPTIONS } from './group-plan';
@@ -71,12 +72,27 @@ export {
   carryOutPlan,
   finishBackfills,
   isEmptyPlan,
+  isRemovable,
   planGroups,
   stateAfterBackfill,
 } from './plan-groups';
 export { isGivenUp, isLostInZone, isToBeEmptied } from './plan-one-zone';
-export { hasSources, graceLeftMs, isUnfitTarget, reasonToLeave } from './plan-moves';
-export type { MoveOptions, SlotMove } from './plan-moves';
+export {
+  hasSources,
+  graceLeftMs,
+  isUnfitTarget,
+  nodesPastGrace,
+  reasonToLeave,
+} from './plan-moves';
+export type { MoveOptions } from './plan-moves';
+export type { SlotMove } from './move-draft';
+export {
+  forecastProfile,
+  isSuperseded,
+  profileChangeProblem,
+  unconvertedGroups,
+} from './former-profile';
+export { isSameHardware, isSameTopology } from './topology-cache';
 export {
   nodesBesideDomain,
   profileProblem,

@@ -1,36 +1,37 @@
-import { addTo, countEach, groupBy } from '@azimuth/common';
+import { addTo, groupBy, seededRandom } from '@azimuth/common';
 
 import { isDiskWritable, leavingIntent, zonesInService } from './cluster-map';
 import type { ClusterMap, DiskEntry, DiskId, Profile, ZoneId } from './cluster-map';
 import { failureDomainOf } from './zone-condition';
+
+/** So few disks have few combinations in any case. */
+const UNMIXED_DISKS_MAX = 4;
 
 /**
  * The load of each disk, as slots for each byte of capacity. Disks with less load are preferred.
  */
 export type DiskLoad = Map<DiskId, number>;
 
-/**
- * Returns the load from the slots of all groups, which the next choice uses to even out the disks.
- */
-export function loadOfDisks(map: ClusterMap): DiskLoad {
+/** Returns the load from the slots of similar groups, which the next one is to even out. */
+export function loadOfDisks(map: ClusterMap, slotsOfDisk: ReadonlyMap<DiskId, number>): DiskLoad {
   const load: DiskLoad = new Map();
-  for (const group of map.groups.values()) {
-    for (const diskId of group.slots) addLoad(load, map, diskId);
-    if (group.backfill !== null) addLoad(load, map, group.backfill.targetDiskId);
-  }
+  for (const [diskId, slots] of slotsOfDisk) addLoad(load, map, diskId, slots);
   return load;
 }
 
-export function addLoad(load: DiskLoad, map: ClusterMap, diskId: DiskId): void {
+export function addLoad(load: DiskLoad, map: ClusterMap, diskId: DiskId, slots = 1): void {
   const capacityBytes = Math.max(1, map.disks.get(diskId)?.capacityBytes ?? 1);
-  addTo(load, diskId, 1 / capacityBytes);
+  addTo(load, diskId, slots / capacityBytes);
 }
 
 export interface SlotRules {
   readonly profile: Profile;
   /** Limit of slots in one failure domain (zone); at most m. */
   readonly perDomainMax: number;
-  /** Rotates the order of the slots, so that all disks get data and parity roles in turn. */
+  /**
+   * Rotates the order of the slots, so that all disks get data and parity roles in turn. It also
+   * seeds the choice among equal disks.
+   */
   readonly rotation: number;
   /** The disks to choose from; see {@link disksByDomain}. */
   readonly domains: DisksByDomain;
@@ -52,48 +53,54 @@ export type DisksByDomain = ReadonlyMap<string, readonly DiskEntry[]>;
  */
 export function placeSlots(rules: SlotRules, load: DiskLoad): readonly DiskId[] | null {
   const { profile, perDomainMax, rotation, domains } = rules;
-  const slotCount = profile.k + profile.m;
+  const random = seededRandom(rotation);
   const chosen = new Map<string, DiskEntry[]>();
-  for (let slot = 0; slot < slotCount; slot += 1) {
+  // If equal disks were taken in their order, the same ones would meet in all their groups. Then
+  // a few disks would have to serve the whole rebuild of one.
+  const nextOf = (domain: string): DiskEntry | null => {
+    const [disks, taken] = [domains.get(domain) ?? [], chosen.get(domain) ?? []];
+    if (taken.length >= Math.min(perDomainMax, Math.max(1, profile.m))) return null;
+    const first = disks.length > UNMIXED_DISKS_MAX ? random.below(disks.length) : 0;
+    return leastLoaded(rotate(disks, first), taken, load);
+  };
+  const offers = new Map([...domains.keys()].map((domain) => [domain, nextOf(domain)]));
+  for (let slot = 0; slot < profile.k + profile.m; slot += 1) {
     let best: { readonly domain: string; readonly disk: DiskEntry; readonly count: number } | null =
       null;
-    for (const [domain, disks] of domains) {
-      const taken = chosen.get(domain) ?? [];
-      if (taken.length >= Math.min(perDomainMax, Math.max(1, profile.m))) continue;
-      const disk = leastLoaded(disks, taken, load);
-      if (disk === null) continue;
-      if (best !== null && best.count < taken.length) continue;
+    for (const [domain, disk] of offers) {
+      const count = chosen.get(domain)?.length ?? 0;
+      if (disk === null || (best !== null && best.count < count)) continue;
       const isBetter =
         best === null ||
-        taken.length < best.count ||
+        count < best.count ||
         (load.get(disk.diskId) ?? 0) < (load.get(best.disk.diskId) ?? 0);
-      if (isBetter) best = { domain, disk, count: taken.length };
+      if (isBetter) best = { domain, disk, count };
     }
     if (best === null) return null;
     chosen.set(best.domain, [...(chosen.get(best.domain) ?? []), best.disk]);
+    offers.set(best.domain, nextOf(best.domain));
   }
   return rotate(interleave([...chosen.values()]), rotation);
 }
 
 /**
  * Returns the best of `disks` that is not in `taken`: first on an unused node, then with the least
- * load.
+ * load. Less than half a slot is no difference, because no two real disks have the same capacity.
  */
-export function leastLoaded(
+function leastLoaded(
   disks: readonly DiskEntry[],
   taken: readonly DiskEntry[],
   load: DiskLoad,
 ): DiskEntry | null {
-  const nodes = countEach(taken.map(({ nodeId }) => nodeId));
   let best: DiskEntry | null = null;
-  let bestScore: readonly [number, number] = [Number.POSITIVE_INFINITY, 0];
+  let [bestOnNode, bestLoad] = [Number.POSITIVE_INFINITY, 0];
   for (const disk of disks) {
-    if (taken.some((other) => other.diskId === disk.diskId)) continue;
-    const score = [nodes.get(disk.nodeId) ?? 0, load.get(disk.diskId) ?? 0] as const;
-    if (score[0] > bestScore[0]) continue;
-    if (score[0] === bestScore[0] && score[1] >= bestScore[1]) continue;
-    best = disk;
-    bestScore = score;
+    let onNode = 0;
+    for (const other of taken) if (other.nodeId === disk.nodeId) onNode += 1;
+    if (onNode > bestOnNode || taken.includes(disk)) continue;
+    const own = load.get(disk.diskId) ?? 0;
+    if (onNode === bestOnNode && own + 0.5 / Math.max(1, disk.capacityBytes) >= bestLoad) continue;
+    [best, bestOnNode, bestLoad] = [disk, onNode, own];
   }
   return best;
 }
@@ -138,9 +145,9 @@ function interleave(lists: readonly (readonly DiskEntry[])[]): DiskId[] {
   return Array.from({ length }, (_, at) => lists.flatMap((list) => list[at]?.diskId ?? [])).flat();
 }
 
-function rotate(slots: readonly DiskId[], by: number): DiskId[] {
-  const at = by % slots.length;
-  return [...slots.slice(at), ...slots.slice(0, at)];
+function rotate<Item>(items: readonly Item[], by: number): Item[] {
+  const at = by % items.length;
+  return items.slice(at).concat(items.slice(0, at));
 }
 
 function compare(a: string, b: string): number {

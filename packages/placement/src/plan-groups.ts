@@ -1,11 +1,12 @@
-import { addTo, countEach } from '@azimuth/common';
+import { addTo, sumOf } from '@azimuth/common';
 
 import { kindOfProfile, profileOfKind } from './choose-write-group';
 import type { GroupKind } from './choose-write-group';
 import { groupClasses, mapOfClass } from './class-map';
-import { awaitsZones, isGroupWhole } from './cluster-map';
+import { awaitsZones, countSlots, isGroupWhole, shardCount } from './cluster-map';
 import type { ClusterMap, DiskId, GroupState, PlacementGroup, Profile } from './cluster-map';
-import { OPEN_PER_PLAN_MAX } from './group-plan';
+import { hasFormerProfile, isSuperseded } from './former-profile';
+import { OPEN_PER_PLAN_MAX, slotsPerDisk } from './group-plan';
 import type { GroupDraft, GroupPlan, GroupPlanOptions } from './group-plan';
 import {
   addLoad,
@@ -15,23 +16,32 @@ import {
   slotsPerDomain,
   writableDisks,
 } from './place-slots';
-import type { DiskLoad, DisksByDomain } from './place-slots';
+import type { DisksByDomain } from './place-slots';
 import { hasSlotToMove, planMoves } from './plan-moves';
 import { isToBeEmptied, planOneZone } from './plan-one-zone';
 import { reducedProfile } from './reduced-profile';
 
-/** Far more than outages can cause. It stops a faulty planner from filling the root log. */
-export const GROUPS_MAX = 4_096;
+/** It stops a faulty planner from filling the root log. */
+export const GROUPS_MAX = 65_536;
+/** Groups that only spread the data further end here, so that outages always find room. */
+const SPREADING_GROUPS_MAX = GROUPS_MAX / 2;
+/** Limit of the groups that one plan opens, and of those that it seals. The next plan continues. */
+const CHANGES_PER_PLAN_MAX = 1_000;
+/** Small bodies are a small part of all bytes, so they get this share of the slots. */
+const REPLICA_SLOTS_SHARE = 1 / 6;
+/** Enough to bring every live disk into use. */
+const OUTAGE_SLOTS_PER_DISK = 2;
 
 /**
  * Plans the changes to placement groups. Pure: equal maps and options give equal plans. After a
- * plan is carried out, the next one is empty.
+ * few plans are carried out, the next one is empty.
  */
 export function planGroups(map: ClusterMap, options: GroupPlanOptions): GroupPlan {
   const plans = groupClasses(map).map((name) => planClass(map, name, options));
+  const openMax = Math.max(0, Math.min(CHANGES_PER_PLAN_MAX, GROUPS_MAX - map.groups.size));
   return {
-    open: plans.flatMap(({ open }) => open).slice(0, Math.max(0, GROUPS_MAX - map.groups.size)),
-    seal: plans.flatMap(({ seal }) => seal),
+    open: plans.flatMap(({ open }) => open).slice(0, openMax),
+    seal: plans.flatMap(({ seal }) => seal).slice(0, CHANGES_PER_PLAN_MAX),
     backfill: plans.flatMap(({ backfill }) => backfill),
     remove: plans.flatMap(({ remove }) => remove),
   };
@@ -43,46 +53,47 @@ function planClass(
   options: GroupPlanOptions,
 ): GroupPlan {
   const map = mapOfClass(cluster, storageClass);
-  if (storageClass === undefined) return planFamily(map, options);
-  const seal = [...map.groups.values()]
-    .filter((group) => group.state === 'active' && hasFormerProfile(map, group))
-    .map(({ pgId }) => ({
-      pgId,
-      isSealed: true,
-      reason: `${storageClass} has another profile now`,
-    }));
-  const { oneZoneClasses = [] } = options;
-  const oneZoneGroupsPerKind = oneZoneClasses.includes(storageClass)
-    ? options.oneZoneGroupsPerKind
-    : 0;
-  const sealed = carryOutPlan(map, { open: [], seal, backfill: [], remove: [] });
-  const plan = planFamily(sealed, { ...options, oneZoneGroupsPerKind });
+  const seal = planProfile(map, storageClass ?? 'the cluster');
+  const sealed =
+    seal.length === 0 ? map : carryOutPlan(map, { open: [], seal, backfill: [], remove: [] });
+  const hasOneZone =
+    storageClass === undefined || options.oneZoneClasses?.includes(storageClass) === true;
+  const oneZoneGroupsPerKind = hasOneZone ? options.oneZoneGroupsPerKind : 0;
+  const hasRoom = cluster.groups.size < SPREADING_GROUPS_MAX;
+  const plan = planFamily(sealed, { ...options, oneZoneGroupsPerKind }, hasRoom);
   const open = plan.open.map(({ group, reason }) => ({
-    group: { ...group, storageClass },
+    group: storageClass === undefined ? group : { ...group, storageClass },
     reason,
   }));
-  return { ...plan, open, seal: [...seal, ...plan.seal] };
+  return { ...plan, open, seal: [...plan.seal, ...seal] };
 }
 
-/** Such a group keeps its blobs and is repaired, but takes no new blobs. */
-function hasFormerProfile(
-  { settings }: ClusterMap,
-  { profile, isReduced, zone }: PlacementGroup,
-): boolean {
-  if (isReduced || zone !== undefined || kindOfProfile(profile) === 'replica') return false;
-  return profile.k !== settings.erasureProfile.k || profile.m !== settings.erasureProfile.m;
+/** Seals the groups of a former profile, and takes them again when it comes back. */
+function planProfile(map: ClusterMap, owner: string): GroupPlan['seal'] {
+  const seal: GroupDraft['seal'] = [];
+  for (const group of map.groups.values()) {
+    const { pgId, state, backfill, isReduced, zone } = group;
+    if (isReduced || zone !== undefined || backfill !== null) continue;
+    const isSealed = hasFormerProfile(map, group);
+    if (isSealed === (state === 'sealed')) continue;
+    const reason = `${owner} has ${isSealed ? 'another profile now' : 'this profile again'}`;
+    seal.push({ pgId, isSealed, reason });
+  }
+  return seal;
 }
 
 /** Plans the groups of a map from `mapOfClass`. */
-function planFamily(map: ClusterMap, options: GroupPlanOptions): GroupPlan {
-  const load = loadOfDisks(map);
+function planFamily(map: ClusterMap, options: GroupPlanOptions, hasRoom: boolean): GroupPlan {
+  const { moves: backfill, isAtRest } = planMoves(map, options);
+  // New groups go to the disks with the fewest slots. Before the old slots have spread, those are
+  // the new disks, and these would then get the old slots too.
+  const maySpread = hasRoom && isAtRest && (options.isSettled || map.usage === undefined);
   const { open, seal }: GroupDraft = { open: [], seal: [] };
   for (const kind of ['erasure', 'replica'] as const) {
-    planKind(map, options, kind, { load, open, seal });
+    planKind(map, options, { kind, maySpread }, { open, seal });
   }
-  const oneZone = planOneZone(map, options, load);
+  const oneZone = planOneZone(map, options);
   open.push(...oneZone.open);
-  const backfill = planMoves(map, options, load);
   // A group with a slot that can still move may not have to be emptied afterwards.
   const moving = new Set(backfill.map(({ pgId }) => pgId));
   seal.push(...oneZone.seal.filter(({ pgId }) => !moving.has(pgId)));
@@ -91,13 +102,15 @@ function planFamily(map: ClusterMap, options: GroupPlanOptions): GroupPlan {
     seal,
     backfill,
     remove: [...map.groups.values()]
-      .filter(
-        (group) =>
-          ((group.isReduced && group.state === 'sealed') || isToBeEmptied(group)) &&
-          options.drainedGroups.has(group.pgId),
-      )
+      .filter((group) => options.drainedGroups.has(group.pgId) && isRemovable(map, group))
       .map(({ pgId }) => ({ pgId, reason: 'drained' })),
   };
+}
+
+/** True for a group that may be removed once a check has proved that it is empty. */
+export function isRemovable(map: ClusterMap, group: PlacementGroup): boolean {
+  const isRetired = group.isReduced && group.state === 'sealed';
+  return isRetired || isToBeEmptied(group) || isSuperseded(map, group);
 }
 
 /**
@@ -150,35 +163,58 @@ export function isEmptyPlan({ open, seal, backfill, remove }: GroupPlan): boolea
   return open.length + seal.length + backfill.length + remove.length === 0;
 }
 
-type Draft = GroupDraft & { readonly load: DiskLoad };
-
-function planKind(map: ClusterMap, options: GroupPlanOptions, kind: GroupKind, draft: Draft): void {
+function planKind(
+  map: ClusterMap,
+  options: GroupPlanOptions,
+  { kind, maySpread }: { readonly kind: GroupKind; readonly maySpread: boolean },
+  draft: GroupDraft,
+): void {
   const profile = profileOfKind(map, kind);
   // A cluster may use only copies. The replica groups then hold every blob.
   if (kindOfProfile(profile) !== kind || awaitsZones(map)) return;
   const groups = [...map.groups.values()].filter(
     (group) => group.zone === undefined && kindOfProfile(group.profile) === kind,
   );
-  const normal = groups.filter((group) => !group.isReduced);
-  const active = normal.filter((group) => group.state === 'active');
-  const whole = active.filter((group) => isGroupWhole(map, group));
+  const normal = groups.filter((group) => !group.isReduced && !hasFormerProfile(map, group));
+  const hasWhole = normal.some((group) => group.state === 'active' && isGroupWhole(map, group));
 
   // A group that is being backfilled comes back, so it is not replaced while other groups are
   // whole.
   const lasting = normal.filter(({ state, backfill }) => state === 'active' || backfill !== null);
-  const lacking = options.groupsPerKind - lasting.length;
-  const wanted = whole.length === 0 ? Math.max(lacking, options.groupsPerOutage) : lacking;
-  const opened = openNormal(map, profile, { count: wanted, normal }, draft);
+  const domains = disksInService(map);
+  const spread = maySpread ? groupsToSpread(map, kind, domains) : 0;
+  const lacking = Math.max(options.groupsPerKind, spread) - lasting.length;
+  const count = hasWhole ? lacking : Math.max(lacking, groupsInOutage(options, profile, domains));
+  const opened = openNormal(map, profile, { count, normal, domains }, draft);
 
   const reduced = groups.filter((group) => group.isReduced);
-  if (whole.length > 0 || opened > 0) {
+  if (hasWhole || opened > 0) {
     for (const group of reduced) {
       if (group.state !== 'active') continue;
       draft.seal.push({ pgId: group.pgId, isSealed: true, reason: 'a whole normal group exists' });
     }
-  } else if (normal.length > 0 || options.isSettled) {
+  } else if (groups.length > reduced.length || options.isSettled) {
     openReduced(map, options, { kind, reduced }, draft);
   }
+}
+
+/** The number of normal groups that gives every disk its slots. */
+function groupsToSpread(map: ClusterMap, kind: GroupKind, domains: DisksByDomain): number {
+  const disks = countDisks(domains);
+  const share = kindOfProfile(map.settings.erasureProfile) === kind ? 1 : REPLICA_SLOTS_SHARE;
+  return Math.floor(
+    (disks * Math.floor(slotsPerDisk(disks) * share)) / shardCount(profileOfKind(map, kind)),
+  );
+}
+
+function groupsInOutage(options: GroupPlanOptions, profile: Profile, live: DisksByDomain): number {
+  const disks = countDisks(live);
+  const slots = disks * Math.min(OUTAGE_SLOTS_PER_DISK, slotsPerDisk(disks));
+  return Math.max(options.groupsPerOutage, Math.ceil(slots / shardCount(profile)));
+}
+
+function countDisks(domains: DisksByDomain): number {
+  return sumOf([...domains.values()].map((disks) => disks.length));
 }
 
 /**
@@ -188,25 +224,32 @@ function planKind(map: ClusterMap, options: GroupPlanOptions, kind: GroupKind, d
 function openNormal(
   map: ClusterMap,
   profile: Profile,
-  wanted: { readonly count: number; readonly normal: readonly PlacementGroup[] },
-  draft: Draft,
+  wanted: {
+    readonly count: number;
+    readonly normal: readonly PlacementGroup[];
+    readonly domains: DisksByDomain;
+  },
+  draft: GroupDraft,
 ): number {
+  const { count, normal, domains } = wanted;
   const perDomainMax = slotsPerDomain(map, profile);
-  const slotsOfDisk = countEach(wanted.normal.flatMap(({ slots }) => slots));
-  const domains = disksInService(map);
+  const slotsOfDisk = countSlots(normal);
+  const load = loadOfDisks(map, slotsOfDisk);
+  let waitsForMoves: boolean | undefined;
   for (let opened = 0; ; opened += 1) {
-    const rotation = wanted.normal.length + opened;
-    const slots = placeSlots({ profile, perDomainMax, rotation, domains }, draft.load);
+    const rotation = normal.length + opened;
+    const slots = placeSlots({ profile, perDomainMax, rotation, domains }, load);
     if (slots === null) return opened;
-    const isWanted = opened < wanted.count;
+    const isWanted = opened < count;
     if (!isWanted) {
-      // A disk that replaces another one gets its slots by backfill.
-      if (wanted.normal.some((group) => hasSlotToMove(map, group))) return opened;
       const underused = underusedDisks(domains, slotsOfDisk, perDomainMax);
       if (!slots.some((diskId) => underused.has(diskId))) return opened;
+      // A disk that replaces another one gets its slots by backfill.
+      waitsForMoves ??= hasSlotToMove(map, normal);
+      if (waitsForMoves) return opened;
     }
     for (const diskId of slots) {
-      addLoad(draft.load, map, diskId);
+      addLoad(load, map, diskId);
       addTo(slotsOfDisk, diskId);
     }
     draft.open.push({
@@ -247,7 +290,7 @@ function openReduced(
   map: ClusterMap,
   options: GroupPlanOptions,
   { kind, reduced }: { readonly kind: GroupKind; readonly reduced: readonly PlacementGroup[] },
-  draft: Draft,
+  draft: GroupDraft,
 ): void {
   const normal = profileOfKind(map, kind);
   // Uses the disks that are in service or, if they are too few, all writable disks.
@@ -261,11 +304,17 @@ function openReduced(
   for (const { pgId } of usable.filter(({ state }) => state === 'sealed')) {
     draft.seal.push({ pgId, isSealed: false, reason: 'no whole normal group is left' });
   }
-  for (let count = usable.length; count < options.groupsPerOutage; count += 1) {
+  const load = loadOfDisks(map, countSlots(usable));
+  const wanted = groupsInOutage(options, profile, domains);
+  for (
+    let count = usable.length;
+    count < Math.min(wanted, usable.length + OPEN_PER_PLAN_MAX);
+    count += 1
+  ) {
     const rules = { profile, perDomainMax: profile.m, rotation: count, domains };
-    const slots = placeSlots(rules, draft.load);
+    const slots = placeSlots(rules, load);
     if (slots === null) return;
-    for (const diskId of slots) addLoad(draft.load, map, diskId);
+    for (const diskId of slots) addLoad(load, map, diskId);
     draft.open.push({
       group: { profile, slots, isReduced: true },
       reason: 'no whole normal group is left',

@@ -2,6 +2,7 @@ import { hasWholeGroup, kindOfProfile, profileOfKind } from './choose-write-grou
 import type { GroupKind } from './choose-write-group';
 import {
   awaitsZones,
+  countSlots,
   isDiskReadable,
   isGroupWhole,
   leavingIntent,
@@ -11,14 +12,16 @@ import {
 import type { ClusterMap, DiskEntry, DiskId, PlacementGroup, Profile, ZoneId } from './cluster-map';
 import { OPEN_PER_PLAN_MAX } from './group-plan';
 import type { GroupDraft, GroupPlanOptions } from './group-plan';
-import { addLoad, disksInsideZone, isDiskInService, placeSlots } from './place-slots';
-import type { DiskLoad } from './place-slots';
+import { addLoad, disksInsideZone, isDiskInService, loadOfDisks, placeSlots } from './place-slots';
 import { stuckInZone } from './plan-moves';
 import { reducedProfile } from './reduced-profile';
+import { TopologyCache } from './topology-cache';
 import { zoneConditionProblem } from './zone-condition';
 
 /** Ensures that every disk of a zone is in some groups. */
 const SLOTS_PER_DISK_MIN = 2;
+
+const profiles = new TopologyCache<Profile | null>();
 
 /**
  * Plans the groups inside each zone, for blobs that need not survive the loss of a zone. Pure.
@@ -33,18 +36,14 @@ const SLOTS_PER_DISK_MIN = 2;
  * Z4 A cluster that awaits more zones has only groups inside its zone, with a single copy if need
  *    be. These interim groups are emptied as soon as a spread group can take their blobs.
  */
-export function planOneZone(
-  map: ClusterMap,
-  options: GroupPlanOptions,
-  load: DiskLoad,
-): GroupDraft {
+export function planOneZone(map: ClusterMap, options: GroupPlanOptions): GroupDraft {
   const draft: GroupDraft = { open: [], seal: [] };
   const { settings } = map;
   const isInterim = awaitsZones(map);
   draft.seal.push(...outgrownGroups(map));
   if (draft.seal.length > 0) return draft;
   if (!isInterim && !hasWholeGroup(map, kindOfProfile(settings.erasureProfile))) return draft;
-  const stuck = stuckInZone(map, options, load);
+  const stuck = stuckInZone(map, options);
   for (const group of map.groups.values()) {
     if (group.zone === undefined || group.state !== 'active') continue;
     const { pgId, zone } = group;
@@ -55,7 +54,7 @@ export function planOneZone(
   const sealed = new Set(draft.seal.map(({ pgId }) => pgId));
   for (const zone of zonesInService(map)) {
     for (const kind of ['erasure', 'replica'] as const) {
-      openInZone(map, options, { zone, kind, sealed }, { load, open: draft.open });
+      openInZone(map, options, { zone, kind, sealed }, draft);
     }
   }
   return draft;
@@ -104,8 +103,7 @@ function reasonToEmpty(
   if (zoneConditionProblem(map, profile, slots, zone) !== null) {
     return `its slots are not spread over the nodes that zone ${zone} has now`;
   }
-  const kind = kindOfProfile(profile);
-  const allowed = isSettled ? oneZoneProfile(map, zone, kind) : null;
+  const allowed = isSettled ? oneZoneProfile(map, zone, kindOfProfile(profile)) : null;
   if (allowed === null || !isBetter(allowed, profile)) return null;
   const hasSuccessor = [...map.groups.values()].some(
     (other) =>
@@ -119,10 +117,12 @@ function reasonToEmpty(
 
 /** Z1. Counts all present nodes, up or down, because a node that reboots comes back. */
 function oneZoneProfile(map: ClusterMap, zone: ZoneId, kind: GroupKind): Profile | null {
-  const normal = profileOfKind(map, kind);
-  if (kindOfProfile(normal) !== kind) return null;
-  const profile = reducedProfile(disksInsideZone(map, zone, isMember(map)), normal, kind);
-  return profile ?? (awaitsZones(map) && kind === 'replica' ? { k: 1, m: 0 } : null);
+  return profiles.get(map, `${kind}/${zone}`, () => {
+    const normal = profileOfKind(map, kind);
+    if (kindOfProfile(normal) !== kind) return null;
+    const profile = reducedProfile(disksInsideZone(map, zone, isMember(map)), normal, kind);
+    return profile ?? (awaitsZones(map) && kind === 'replica' ? { k: 1, m: 0 } : null);
+  });
 }
 
 /** Selects disks that should hold data. */
@@ -161,7 +161,7 @@ function openInZone(
     /** Groups that this plan seals. */
     readonly sealed: ReadonlySet<number>;
   },
-  draft: Pick<GroupDraft, 'open'> & { readonly load: DiskLoad },
+  draft: GroupDraft,
 ): void {
   const { zone, kind, sealed } = wanted;
   const profile = oneZoneProfile(map, zone, kind);
@@ -174,15 +174,16 @@ function openInZone(
       !sealed.has(group.pgId) &&
       !isToBeEmptied(group) &&
       !isBetter(profile, group.profile),
-  ).length;
+  );
+  const load = loadOfDisks(map, countSlots(lasting));
   const count = groupsWantedInZone(members.flat().length, profile, options);
   const domains = disksInsideZone(map, zone, ({ diskId }) => isDiskInService(map, diskId));
   const perDomainMax = Math.ceil(shardCount(profile) / Math.max(1, domains.size));
-  for (let rotation = lasting; rotation < count; rotation += 1) {
+  for (let rotation = lasting.length; rotation < count; rotation += 1) {
     if (draft.open.length >= OPEN_PER_PLAN_MAX) return;
-    const slots = placeSlots({ profile, perDomainMax, rotation, domains }, draft.load);
+    const slots = placeSlots({ profile, perDomainMax, rotation, domains }, load);
     if (slots === null) return;
-    for (const diskId of slots) addLoad(draft.load, map, diskId);
+    for (const diskId of slots) addLoad(load, map, diskId);
     const { k, m } = profile;
     const reason = `too few groups inside zone ${zone}, of whose disks ${k}+${m} is made`;
     const group = { profile, slots, isReduced: false, zone };

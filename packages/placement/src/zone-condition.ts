@@ -1,4 +1,4 @@
-import { countEach, counted } from '@azimuth/common';
+import { countEach, counted, getOrAdd } from '@azimuth/common';
 
 import type { ClusterMap, DiskId, PlacementGroup, Profile, ZoneId } from './cluster-map';
 import { worstNodes } from './survived-losses';
@@ -60,14 +60,14 @@ export function failureDomainOf(map: ClusterMap, diskId: DiskId, zone?: ZoneId):
   return map.settings.zones.length > 1 ? disk.zone : disk.nodeId;
 }
 
+const zonesOfOneNode = new WeakMap<ClusterMap['disks'], Map<ZoneId, boolean>>();
+
 function isZoneOfOneNode({ disks }: ClusterMap, zone: ZoneId): boolean {
-  let nodeId: string | null = null;
-  for (const disk of disks.values()) {
-    if (disk.zone !== zone) continue;
-    if (nodeId !== null && nodeId !== disk.nodeId) return false;
-    nodeId = disk.nodeId;
-  }
-  return true;
+  const known = getOrAdd(zonesOfOneNode, disks, () => new Map());
+  return getOrAdd(known, zone, () => {
+    const inZone = [...disks.values()].filter((disk) => disk.zone === zone);
+    return new Set(inZone.map(({ nodeId }) => nodeId)).size <= 1;
+  });
 }
 
 /**

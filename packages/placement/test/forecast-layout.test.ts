@@ -1,4 +1,4 @@
-import { forecastAvailability } from '../src/availability-model';
+import { forecastAvailability } from '../src/loss/availability-model';
 import { forecastInOneZone, forecastLayout, layoutProblem } from '../src/index';
 import type { Hardware, OperatingConditions } from '../src/index';
 

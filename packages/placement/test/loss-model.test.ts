@@ -1,6 +1,6 @@
 import { seededRandom } from '@azimuth/common';
 
-import { absorptionOf } from '../src/absorbing-chain';
+import { absorptionOf } from '../src/loss/absorbing-chain';
 import { forecastLoss } from '../src/index';
 import { HARSH, layout, LAYOUTS } from './durability-layouts';
 import { simulateLosses } from './durability-simulation';

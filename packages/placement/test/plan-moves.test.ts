@@ -1,3 +1,4 @@
+import { countEach } from '@azimuth/common';
 import fc from 'fast-check';
 
 import {
@@ -42,7 +43,9 @@ function rest(map: ClusterMap, changes: Partial<GroupPlanOptions> = {}): Cluster
     const plan = planGroups(at, { ...options, ...changes });
     if (isEmptyPlan(plan)) return at;
     if (round > 2_000) throw new Error('the plan does not come to rest');
-    expect(plan.backfill.length).toBeLessThanOrEqual(options.backfillsMax);
+    for (const moves of countEach(plan.backfill.map(({ targetDiskId }) => targetDiskId)).values()) {
+      expect(moves).toBeLessThanOrEqual(options.backfillsMax);
+    }
     for (const { reason } of plan.backfill) expect(reason).toMatch(/; the least loaded disk /);
     at = finishBackfills(carryOutPlan(at, plan));
   }

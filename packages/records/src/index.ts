@@ -237,3 +237,5 @@ export type {
 export type { DocumentKind } from './cluster/document-kind';
 export { BACKUP_DOCUMENT } from './cluster/backup-records';
 export type { LentSnapshot } from './cluster/backup-records';
+export { usageOf } from './cluster/disk-usage';
+export type { UsageReport } from './cluster/disk-usage';

@@ -10,6 +10,7 @@ import type {
 
 import type { BucketRecord } from './cluster/bucket-records';
 import type { History } from './cluster/history-records';
+import type { UsageReport } from './cluster/disk-usage';
 import type { IdentityEntry } from './cluster/identity-records';
 import type { GroupMembership, MetadataNodeEntry } from './cluster/metadata-records';
 import type { VolumeStatus } from './cluster/volume-room';
@@ -89,6 +90,8 @@ export interface ClusterMapDocument {
   readonly intents: readonly Intent[];
   /** Always the present state, also in deltas. Null before the first change. */
   readonly regionState: RegionState | null;
+  /** Absent before the first report, and in a delta without a new one. */
+  readonly usage?: UsageReport;
   readonly buckets: readonly BucketRecord[];
   /** Empty unless requested. */
   readonly identities: readonly IdentityEntry[];

@@ -59,6 +59,7 @@ export function actorControl(actor: Actor, machines: Machines): StorageControl {
   return {
     verifyShards: (_node, diskId, shards) =>
       reach('verify', diskId, (store) => Promise.all(shards.map((shard) => store.verify(shard)))),
+    usageOf: () => Promise.reject(new Error('no story measures the disks')),
     listFindings: (_node, diskId, limit) =>
       reach('findings', diskId, (store) =>
         Promise.resolve(store.findings(limit).map(({ id, pgId }) => ({ ...id, pgId }))),

@@ -2,12 +2,12 @@ import { DEFAULT_POOL } from '@azimuth/admin';
 import type { ResultOf } from '@azimuth/admin';
 import { STORAGE_CLASSES } from '@azimuth/bucket-rules';
 import { counted } from '@azimuth/common';
-import type { Profile } from '@azimuth/placement';
 import { RESTORE_TIERS } from '@azimuth/records';
 import { Argument, InvalidArgumentError } from 'commander';
 
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
+import { parseProfile } from '../option-parsers';
 import { renderTable } from '../output/table';
 
 export function storageClassCommand(context: CliContext): CliCommand {
@@ -47,12 +47,6 @@ function renderClasses({ classes, daySeconds }: ResultOf<'ListStorageClasses'>):
     ...renderTable(['CLASS', 'PROFILE', 'POOL', 'DISKS', 'RESTORE SECONDS'], rows),
     `a day of lifecycle rules and restores has ${counted(daySeconds, 'second')}`,
   ];
-}
-
-function parseProfile(text: string): Profile {
-  const [, k, m] = /^([1-9]\d?)\+([1-9]\d?)$/.exec(text) ?? [];
-  if (k === undefined) throw new InvalidArgumentError('write a profile such as 6+3');
-  return { k: Number(k), m: Number(m) };
 }
 
 function parseDelays(text: string): Record<string, number> {

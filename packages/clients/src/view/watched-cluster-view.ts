@@ -10,6 +10,7 @@ import {
 import type { Clock, Logger, Random } from '@azimuth/common';
 import { intentKey } from '@azimuth/placement';
 import type { ClusterMap, Intent, StorageNodeEntry } from '@azimuth/placement';
+import { usageOf } from '@azimuth/records';
 import type {
   BucketRecord,
   ClusterMapDelta,
@@ -222,6 +223,7 @@ function changedMap(
   delta: Omit<ClusterMapDocument, 'settings'> & Partial<ClusterMapDelta>,
   version: number,
 ): ClusterMap {
+  const usage = delta.usage === undefined ? map.usage : usageOf(delta.usage);
   return {
     version,
     settings: map.settings,
@@ -229,6 +231,7 @@ function changedMap(
     disks: changed(map.disks, delta.disks, ({ diskId }) => diskId, delta.removedDisks),
     groups: changed(map.groups, delta.groups, ({ pgId }) => pgId, delta.removedGroups),
     intents: changed(map.intents, delta.intents, keyOf, delta.removedIntents),
+    ...(usage !== undefined && { usage }),
     ...(delta.regionState != null && { regionState: delta.regionState }),
   };
 }
@@ -243,6 +246,8 @@ function changed<Key, Entry>(
   nameOf: (entry: Entry) => Key,
   removed: readonly Key[] = [],
 ): ReadonlyMap<Key, Entry> {
+  // What placement has computed stays valid while the parts of the map keep their identity.
+  if (before !== undefined && present.length + removed.length === 0) return before;
   const entries = new Map(before);
   for (const key of removed) entries.delete(key);
   for (const entry of present) entries.set(nameOf(entry), entry);

@@ -1,5 +1,5 @@
 import { isUnreferenced } from '@azimuth/clients';
-import { mapLimited } from '@azimuth/common';
+import { addTo, mapLimited } from '@azimuth/common';
 import { isToBeEmptied } from '@azimuth/placement';
 import type { DiskId, PlacementGroup } from '@azimuth/placement';
 
@@ -34,19 +34,37 @@ export async function emptyGroups(context: CuratorContext, retries: RetrySchedul
   }
 }
 
+interface Departure {
+  readonly readable: readonly DiskId[];
+  readonly retries: RetrySchedule;
+}
+
 async function emptyGroup(
   context: CuratorContext,
   group: PlacementGroup,
-  { readable, retries }: { readonly readable: readonly DiskId[]; readonly retries: RetrySchedule },
+  departure: Departure,
 ): Promise<void> {
-  let moved = 0;
-  for await (const page of listGroup(context, group, readable)) {
-    moved += await emptyPage(context, group, page, retries);
-  }
-  if (moved > 0)
-    context.logger.info({ pgId: group.pgId, moved }, 'moved blobs out of a placement group');
+  await moveBlobsOut(context, group, departure);
   if (group.interim !== undefined) await confirmEmptied(context, group);
 }
+
+/** Copies the blobs of a group into other groups. Returns how many may still be in use there. */
+export async function moveBlobsOut(
+  context: CuratorContext,
+  group: PlacementGroup,
+  { readable, retries }: Departure,
+): Promise<number> {
+  const outcomes = new Map<Outcome, number>();
+  for await (const page of listGroup(context, group, readable)) {
+    for (const outcome of await emptyPage(context, group, page, retries)) addTo(outcomes, outcome);
+  }
+  const moved = outcomes.get('moved') ?? 0;
+  if (moved > 0)
+    context.logger.info({ pgId: group.pgId, moved }, 'moved blobs out of a placement group');
+  return outcomes.get('left') ?? 0;
+}
+
+type Outcome = 'moved' | 'unreferenced' | 'left';
 
 /**
  * Records that an interim group no longer limits what the cluster survives. The group itself stays
@@ -62,23 +80,25 @@ async function confirmEmptied(context: CuratorContext, group: PlacementGroup): P
   await context.metadata.root('ConfirmEmptied', { pgId: group.pgId }, { signal: context.signal });
 }
 
-/** @returns how many blobs have moved. */
 async function emptyPage(
   context: CuratorContext,
   group: PlacementGroup,
   page: readonly ListedBlob[],
   retries: RetrySchedule,
-): Promise<number> {
+): Promise<Outcome[]> {
   const due = page.filter(({ blob }) => retries.isDue(blob.blobId));
   const resolved = await resolveBlobs(context, due);
-  const moves = await mapLimited(due, COPIES_IN_PARALLEL, async ({ blob: { blobId } }) => {
+  return mapLimited(page, COPIES_IN_PARALLEL, async ({ blob: { blobId } }): Promise<Outcome> => {
+    if (isUnreferenced(resolved, blobId)) return 'unreferenced';
     const blob = resolved.get(blobId)?.blob;
-    if (blob === undefined || blob.pgId !== group.pgId) return false;
+    if (blob === undefined) return 'left';
+    if (blob.pgId !== group.pgId) return 'unreferenced';
     context.signal.throwIfAborted();
     const target = targetGroup(context, blob, group.zone);
-    if (target === null) return false;
+    if (target === null) return 'left';
     try {
-      return await moveBlob(context, indexGroupOfBlob(context, blobId), blob, target);
+      const isMoved = await moveBlob(context, indexGroupOfBlob(context, blobId), blob, target);
+      return isMoved ? 'moved' : 'left';
     } catch (error) {
       context.signal.throwIfAborted();
       retries.postpone(blobId);
@@ -86,8 +106,7 @@ async function emptyPage(
         { pgId: group.pgId, blobId, error },
         'cannot move a blob out of its placement group yet; will retry',
       );
-      return false;
+      return 'left';
     }
   });
-  return moves.filter((isMoved) => isMoved).length;
 }

@@ -1,4 +1,4 @@
-import { isGivenUp, isToBeEmptied } from '@azimuth/placement';
+import { isGivenUp, isRemovable, isToBeEmptied } from '@azimuth/placement';
 import type { PlacementGroup } from '@azimuth/placement';
 import { OUTBOX_KIND_NAMES } from '@azimuth/records';
 
@@ -20,14 +20,13 @@ export class SealedGroups {
   /** Groups to remove that have been sealed for long enough, by the monotonic clock. */
   old(context: CuratorContext): readonly PlacementGroup[] {
     const nowMs = context.clock.monotonicMs();
-    const { groups } = context.view.map();
+    const map = context.view.map();
+    const { groups } = map;
     for (const [pgId, { group }] of this.#since) {
       if (groups.get(pgId) !== group) this.#since.delete(pgId);
     }
     const retired = [...groups.values()].filter(
-      (group) =>
-        isToBeEmptied(group) ||
-        (group.isReduced && group.state === 'sealed' && group.backfill === null),
+      (group) => group.backfill === null && isRemovable(map, group),
     );
     for (const group of retired) {
       if (!this.#since.has(group.pgId)) this.#since.set(group.pgId, { group, sinceMs: nowMs });
@@ -43,7 +42,7 @@ export class SealedGroups {
 }
 
 /**
- * Removes drained reduced groups and emptied one-zone groups. After the removal, a blob of the
+ * Removes the reduced, superseded and one-zone groups that are empty. After the removal, a blob of the
  * group could never be read again. So a group is removed only if it has been sealed so long that no
  * commit can refer to its blobs, all its disks have listed no shards, and no outbox entry refers to
  * it. These checks are valid only for the group as it was then, so a group that changed meanwhile

@@ -1,12 +1,16 @@
 import { mapLimited } from '@azimuth/common';
-import { DEFAULT_GROUP_PLAN_OPTIONS } from '@azimuth/placement';
+import type { Partition } from '@azimuth/jobs';
+import { isDiskReadable } from '@azimuth/placement';
 import type { PlacementGroup } from '@azimuth/placement';
 import type { StuckMove } from '@azimuth/records';
 
 import type { CuratorContext } from '../curator-context';
 import { backfillGroup, groupsToBackfill } from './backfill';
 
-const BACKFILLS_IN_PARALLEL = DEFAULT_GROUP_PLAN_OPTIONS.backfillsMax;
+/** Urgent moves get half of these: one for each slot of a lost disk. Their targets do the work. */
+export const BACKFILL_SLOTS = 160;
+/** The bytes of a copy pass through the curator, so more of them would only take its memory. */
+const COPIES_IN_PARALLEL = 8;
 /** A move counts as stuck after this many attempts in a row that did not finish it. */
 const ATTEMPTS_MAX = 3;
 
@@ -31,18 +35,39 @@ export class Backfills {
     });
   }
 
-  /** Tries each move of this kind once. A failed move does not stop the others. */
-  async run(context: CuratorContext, kind: 'fresh' | 'stuck'): Promise<void> {
+  /**
+   * The moves that are not stuck. Each runs by itself: a move takes hours, and the rebuild of a disk
+   * that is lost meanwhile must not wait for it.
+   */
+  due(context: CuratorContext): readonly Partition[] {
+    const map = context.view.map();
     const groups = groupsToBackfill(context);
     const ids = new Set(groups.map(idOf));
     for (const id of this.#failures.keys()) if (!ids.has(id)) this.#failures.delete(id);
     const stuck = new Set(this.stuck(context).map(({ pgId }) => pgId));
-    const due = groups.filter(({ pgId }) => stuck.has(pgId) === (kind === 'stuck'));
-    await mapLimited(due, BACKFILLS_IN_PARALLEL, (group) => this.#attempt(context, group));
+    const fresh = groups.filter(({ pgId }) => !stuck.has(pgId));
+    const isUrgent = ({ slots, backfill }: PlacementGroup): boolean => {
+      const from = slots[backfill?.slot ?? 0] ?? '';
+      return !isDiskReadable(map, from) || map.disks.get(from)?.state === 'fenced';
+    };
+    const others = fresh.filter((group) => !isUrgent(group)).slice(0, COPIES_IN_PARALLEL);
+    return [...fresh.filter(isUrgent), ...others].map((group) => ({
+      id: String(group.pgId),
+      account: isUrgent(group) ? 'urgent' : 'voluntary',
+      run: (signal) => this.#attempt({ ...context, signal }, group.pgId),
+    }));
   }
 
-  async #attempt(context: CuratorContext, group: PlacementGroup): Promise<void> {
-    const { pgId } = group;
+  /** Tries each stuck move once. A failed move does not stop the others. */
+  async retryStuck(context: CuratorContext): Promise<void> {
+    await mapLimited(this.stuck(context), COPIES_IN_PARALLEL, ({ pgId }) =>
+      this.#attempt(context, pgId),
+    );
+  }
+
+  async #attempt(context: CuratorContext, pgId: number): Promise<void> {
+    const group = context.view.map().groups.get(pgId);
+    if (group === undefined) return;
     const blobs = await backfillGroup(context, group).catch((error: unknown) => {
       context.signal.throwIfAborted();
       context.logger.info({ pgId, error }, 'cannot move a slot yet; will retry');

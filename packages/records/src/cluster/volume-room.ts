@@ -55,6 +55,8 @@ const LEAST_ROOMS: { readonly [Name in keyof Commands]: LeastRoom<Commands[Name]
   SetRegionMode: 'scarce',
   ConfirmEmptied: 'scarce',
   ConfirmDrained: 'scarce',
+  ConfirmConverted: 'scarce',
+  ReportUsage: 'scarce',
   RemoveDisk: 'scarce',
   RemoveNode: 'scarce',
   AddZone: 'scarce',
@@ -69,6 +71,7 @@ const LEAST_ROOMS: { readonly [Name in keyof Commands]: LeastRoom<Commands[Name]
   // Lifecycle rules are a way to make room.
   BeginBucketScan: ({ purpose }) => (purpose.startsWith('lifecycle') ? 'scarce' : 'ample'),
   SetStorageClass: 'short',
+  SetErasureProfile: 'short',
   SaveBucketScan: 'scarce',
   RaiseApplyVersion: 'scarce',
   SetDocument: 'short',

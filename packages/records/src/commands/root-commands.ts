@@ -5,6 +5,7 @@ import * as z from 'zod';
 
 import type { BucketRecord, LeaseRecord } from '../cluster/bucket-records';
 import { groupCheck } from '../cluster/check-records';
+import { usageReport } from '../cluster/disk-usage';
 import { identityChange } from '../cluster/identity-records';
 import { METADATA_NODES_MAX, metadataAddress, metadataNode } from '../cluster/metadata-records';
 import { repairReport } from '../cluster/repair-records';
@@ -157,7 +158,11 @@ export const ROOT_ARGS = {
    * one does not.
    */
   FinishBackfill: slotMove,
-  /** Removes an empty sealed reduced group. */
+  /** A pass has moved all blobs out of a superseded group. Errors: NOT_FOUND; INVALID_ARGUMENT. */
+  ConfirmConverted: z.strictObject({ pgId: count }),
+  /** Replaces what the map says about the bytes of slots and disks. */
+  ReportUsage: usageReport,
+  /** Removes an empty sealed group that is reduced, superseded or in one zone. */
   RemoveGroup: z.strictObject({ pgId: count }),
   /**
    * Sets what an operator wants for a disk, a node or a zone; null puts it back into service.
@@ -225,6 +230,11 @@ export const ROOT_ARGS = {
       .partialRecord(z.enum(RESTORE_TIERS), count.max(RESTORE_DELAY_MS_MAX / 1_000))
       .optional(),
   }),
+  /**
+   * Changes the profile of large bodies. The curator then converts the stored ones. Errors:
+   * INVALID_ARGUMENT with `detail.reason` when the zones or the disks cannot hold it.
+   */
+  SetErasureProfile: z.strictObject({ profile }),
   /** Records that every metadata node applies entries with this version. It never goes back. */
   RaiseApplyVersion: z.strictObject({ applyVersion: count }),
   /**

@@ -102,7 +102,12 @@ export function diskCalls(options: DiskCallsOptions): DiskCalls {
     async ListGroups({ diskId }) {
       const { store } = diskOf(diskId);
       const pgIds = await store.groups();
-      return { pgIds, shardCounts: pgIds.map((pgId) => store.shardCounts().get(pgId) ?? 0) };
+      const shardCounts = pgIds.map((pgId) => store.shardCounts().get(pgId) ?? 0);
+      const { usedBytes, shardCount } = store.statistics();
+      const groupBytes = shardCounts.map((count) =>
+        Math.round((usedBytes * count) / Math.max(1, shardCount)),
+      );
+      return { pgIds, shardCounts, groupBytes, usedBytes };
     },
     async ListShards({ diskId, pgId, afterBlobId, limit }) {
       if (afterBlobId !== '' && !isBlobId(afterBlobId)) throw invalidArgument('afterBlobId');

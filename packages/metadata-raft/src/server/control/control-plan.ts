@@ -158,16 +158,19 @@ function planDisks({ map, sightings }: ControlInput): PlannedCommand[] {
   return commands;
 }
 
+/** What a plan depends on beside the map. */
+export type PlacementFacts = Pick<
+  GroupPlanOptions,
+  'isSettled' | 'nowMs' | 'nodeGraceMs' | 'stuckGroups'
+>;
+
 /**
  * Plans the commands for placement groups. Use a map for which {@link planNodes} has nothing to do.
  */
-export function planPlacement(
-  map: ClusterMap,
-  options: Pick<GroupPlanOptions, 'isSettled' | 'nowMs' | 'nodeGraceMs' | 'stuckGroups'>,
-): PlannedCommand[] {
+export function planPlacement(map: ClusterMap, facts: PlacementFacts): PlannedCommand[] {
   const plan = planGroups(map, {
     ...DEFAULT_GROUP_PLAN_OPTIONS,
-    ...options,
+    ...facts,
     oneZoneClasses: [...STORAGE_CLASSES.keys()].filter((name) => spreadOf(name) === 'one-zone'),
     // The curator verifies that a group is drained and then removes it.
     drainedGroups: new Set(),

@@ -1,27 +1,24 @@
 import { hasCode, untilBeatMs } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 import { JobRunner } from '@azimuth/jobs';
-import { awaitsZones } from '@azimuth/placement';
 import type { ClusterMap, ClusterSettings, StorageNodeEntry } from '@azimuth/placement';
 import type { PortState } from '@azimuth/rpc';
 
 import type { RootCommandSet } from '../../state-machine/root/root-commands';
 import type { GroupEndpoint } from '../group-endpoint';
-import { planNodes, planPlacement } from './control-plan';
+import { planNodes } from './control-plan';
 import type { ControlInput, PlannedCommand } from './control-plan';
 import type { NodeMonitor } from './node-monitor';
+import { PlacementControl } from './placement-control';
+import { Planner } from './planner';
 
 const ROUND_MS = 500;
 /** If a round is this late, the process was stalled and heartbeats may be waiting unread. */
 const STALL_MS = 1_000;
 /** The kernel closes the sockets of a dead process one after the other. */
 const PROBE_DELAY_MS = 20;
-const SETTLE_MS = 30_000;
-/**
- * The first groups are created when no new node has joined for this long, so that they use all
- * nodes.
- */
-const FORMING_MS = 1_500;
+/** The job `placement` runs when a round wakes it. */
+const PLACEMENT_INTERVAL_MS = 3_600_000;
 
 export interface ControllerOptions {
   readonly root: GroupEndpoint<RootCommandSet>;
@@ -55,10 +52,10 @@ export class Controller {
   #probed: ControlInput['probed'];
   /** Callers that wait for the end of a round that has not begun yet. */
   #waiting: (() => void)[] = [];
-  #knownNodes = 0;
-  #lastJoinMs = 0;
-  /** The last map for which there was nothing to plan. */
-  #rested: { readonly map: ClusterMap; readonly facts: string } | null = null;
+  /** Those of them whose round has ended but for its plan of the placement groups. */
+  #waitingForPlan: (() => void)[] = [];
+  readonly #planner: Planner;
+  readonly #placement: PlacementControl;
 
   constructor(options: ControllerOptions) {
     this.#options = options;
@@ -70,7 +67,19 @@ export class Controller {
       },
       run: () => this.#runAwaitedRound(),
     };
-    this.#rounds = new JobRunner([job], {
+    this.#planner = new Planner(options.logger);
+    this.#placement = new PlacementControl({
+      ...options,
+      planner: this.#planner,
+      propose: (command) => this.#propose(command),
+    });
+    const placement = {
+      name: 'placement',
+      intervalMs: PLACEMENT_INTERVAL_MS,
+      isDelayed: true,
+      run: () => this.#runPlacement(),
+    };
+    this.#rounds = new JobRunner([job, placement], {
       clock: options.clock,
       logger: options.logger,
       onFailure: (error) => this.#report(error),
@@ -127,15 +136,30 @@ export class Controller {
     });
   }
 
-  close(): Promise<void> {
-    for (const resolve of this.#waiting.splice(0)) resolve();
-    return this.#rounds.close();
+  async close(): Promise<void> {
+    for (const resolve of [...this.#waiting, ...this.#waitingForPlan]) resolve();
+    const closed = this.#rounds.close();
+    this.#planner.rest();
+    await closed;
   }
 
   async #runAwaitedRound(): Promise<void> {
     const waiting = this.#waiting.splice(0);
     try {
       await this.#runRound();
+      if (this.#rounds.isClosed || !this.#options.root.isLeader || !this.#placement.isDue()) return;
+      this.#waitingForPlan.push(...waiting.splice(0));
+      this.#rounds.wake('placement');
+    } finally {
+      for (const resolve of waiting) resolve();
+    }
+  }
+
+  /** A job of its own, so that a large plan does not delay the notice of a dead node. */
+  async #runPlacement(): Promise<void> {
+    const waiting = this.#waitingForPlan.splice(0);
+    try {
+      if (this.#listeningSinceMs !== null) await this.#placement.run();
     } finally {
       for (const resolve of waiting) resolve();
     }
@@ -145,6 +169,7 @@ export class Controller {
     const { root, monitor, clock, settings } = this.#options;
     if (!root.isLeader) {
       this.#listeningSinceMs = null;
+      this.#planner.rest();
       return;
     }
     const startedMs = clock.monotonicMs();
@@ -157,7 +182,7 @@ export class Controller {
       if (startedMs - this.#createdMs > this.#options.heartbeatTimeoutMs) {
         for (const { nodeId } of root.commands.state.all('node')) this.suspect(nodeId, 0);
       }
-      this.#lastJoinMs = startedMs;
+      this.#placement.beginTerm();
     }
     if (this.#listeningSinceMs === null || isStalled) this.#listeningSinceMs = startedMs;
 
@@ -184,7 +209,6 @@ export class Controller {
         steadyMs: this.#options.steadyMs,
       }),
     );
-    await this.#carryOut(() => this.#planGroups(state.map()));
   }
 
   #noteRegistrations({ nodes }: ClusterMap): ReadonlyMap<string, number> {
@@ -199,46 +223,15 @@ export class Controller {
     return this.#registeredMs;
   }
 
-  #planGroups(map: ClusterMap): readonly PlannedCommand[] {
-    const { root, nodeGraceMs } = this.#options;
-    const quietMs = this.#quietMs(map);
-    if (map.groups.size === 0 && quietMs < FORMING_MS && !awaitsZones(map)) return [];
-    const isSettled = quietMs >= SETTLE_MS;
-    const { stuckMoves = [] } = root.commands.state.get('repair', '')?.report ?? {};
-    const stuckGroups = new Set(stuckMoves.map(({ pgId }) => pgId));
-    const facts = [isSettled, ...stuckGroups].join();
-    // Without a new map or new facts, only the grace periods of nodes can change the plan.
-    const isAnyDown = [...map.nodes.values()].some(({ state }) => state === 'down');
-    if (map === this.#rested?.map && facts === this.#rested.facts && !isAnyDown) return [];
-    const plan = planPlacement(map, { isSettled, nowMs: root.nowMs(), nodeGraceMs, stuckGroups });
-    this.#rested = plan.length === 0 ? { map, facts } : null;
-    return plan;
-  }
-
-  /**
-   * Returns for how long no node has joined, counted from the start of this leadership at the
-   * earliest.
-   */
-  #quietMs({ nodes }: ClusterMap): number {
-    const nowMs = this.#options.clock.monotonicMs();
-    if (nodes.size !== this.#knownNodes) {
-      this.#knownNodes = nodes.size;
-      this.#lastJoinMs = nowMs;
-    }
-    return nowMs - this.#lastJoinMs;
-  }
-
   /** Most plans are empty, so the quorum is asked only when there seems to be work. */
   async #carryOut(plan: () => readonly PlannedCommand[]): Promise<void> {
     if (plan().length === 0) return;
     await this.#options.root.confirm();
-    for (const command of plan()) {
-      if (this.#rounds.isClosed) return;
-      await this.#propose(command);
-    }
+    for (const command of plan()) await this.#propose(command);
   }
 
   async #propose({ name, args, reason }: PlannedCommand): Promise<void> {
+    if (this.#rounds.isClosed) return;
     this.#options.logger.info({ command: name, args, reason }, 'controller proposes a command');
     await this.#options.root.propose(name, args);
     if (name === 'SetNodeState' && args.state === 'down') {

@@ -50,6 +50,7 @@ const ALLOWED: Partial<Record<Role, ReadonlySet<string>>> = {
 /** The commands that only some roles may propose. The root leader alone changes the members. */
 const PROPOSERS: ReadonlyMap<string, readonly Role[]> = new Map<RootCommandName, Role[]>([
   ['Reseal', ['admin']],
+  ['SetErasureProfile', ['admin']],
   ['CommitIdentities', ['gateway', 'admin']],
   ['RegisterMetadataNode', ['metadata']],
   ['ChangeMetadataNodes', []],

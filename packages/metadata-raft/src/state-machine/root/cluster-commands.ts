@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { lookUp, StoreError } from '@azimuth/common';
 import {
   classProblem,
+  profileChangeProblem,
   profileProblem,
   promisedNodes,
   regionStateOf,
@@ -52,6 +53,14 @@ export const CLUSTER_COMMANDS = {
       placement === undefined ? null : classProblem({ ...map, settings }, storageClass);
     if (problem !== null) throw refused(problem);
     state.put('settings', '', settings);
+  },
+
+  SetErasureProfile(state, { profile: erasureProfile }) {
+    const map = state.map();
+    if (isDeepStrictEqual(map.settings.erasureProfile, erasureProfile)) return;
+    const problem = profileChangeProblem(map, erasureProfile);
+    if (problem !== null) throw refused(problem);
+    state.put('settings', '', { ...map.settings, erasureProfile });
   },
 
   SetRegionMode(state, { mode, expectedEpoch }, { nowMs }) {

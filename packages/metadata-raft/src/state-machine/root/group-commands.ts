@@ -2,6 +2,8 @@ import { isDeepStrictEqual } from 'node:util';
 
 import { StoreError } from '@azimuth/common';
 import {
+  isRemovable,
+  isSuperseded,
   isToBeEmptied,
   isUnfitTarget,
   mapOfClass,
@@ -18,7 +20,7 @@ import type { RootHandlers, RootState } from './root-state';
 /** The commands for placement groups. */
 export const GROUP_COMMANDS = {
   OpenGroups(state, { groups }, { nowMs }) {
-    const map = state.map();
+    const map = state.hardware();
     for (const { profile, slots, zone } of groups) {
       const problem = zoneConditionProblem(map, profile, slots, zone);
       if (problem !== null) throw new StoreError('INVALID_ARGUMENT', { group: problem.kind });
@@ -52,7 +54,7 @@ export const GROUP_COMMANDS = {
       throw refused('slot or backfill', { pgId, slot });
     }
     const slots = group.slots.with(slot, targetDiskId);
-    const problem = zoneConditionProblem(state.map(), group.profile, slots, group.zone);
+    const problem = zoneConditionProblem(state.hardware(), group.profile, slots, group.zone);
     if (problem !== null) throw new StoreError('INVALID_ARGUMENT', { group: problem.kind, pgId });
     putGroup(state, { ...group, state: 'sealed', backfill });
   },
@@ -76,11 +78,21 @@ export const GROUP_COMMANDS = {
     if (group.interim === 'used') putGroup(state, { ...group, interim: 'emptied' });
   },
 
+  ConfirmConverted(state, { pgId }) {
+    const group = requireGroup(state, pgId);
+    if (!isSuperseded(state.hardware(), group)) throw refused('not a superseded group', { pgId });
+    if (group.isConverted !== true) putGroup(state, { ...group, isConverted: true });
+  },
+
+  ReportUsage(state, usage) {
+    state.put('usage', '', usage);
+  },
+
   RemoveGroup(state, { pgId }) {
     const group = state.get('group', String(pgId));
     if (group === null) return;
-    if (!isToBeEmptied(group) && (group.state !== 'sealed' || !group.isReduced)) {
-      throw refused('not a sealed group that is reduced or in one zone', { pgId });
+    if (!isRemovable(state.hardware(), group)) {
+      throw refused('not a sealed group that is reduced, superseded or in one zone', { pgId });
     }
     state.delete('group', String(pgId));
     removeChecks(state, pgId);
@@ -93,13 +105,15 @@ function isRetarget(
   { backfill, storageClass }: PlacementGroup,
   slot: number,
 ): boolean {
-  const map = mapOfClass(state.map(), storageClass);
+  const map = mapOfClass(state.hardware(), storageClass);
   return backfill?.slot === slot && isUnfitTarget(map, backfill.targetDiskId);
 }
 
 /** In an outage, a leaving disk can get a slot too. It is then no longer drained. */
 function putGroup(state: RootState, group: PlacementGroup): void {
-  state.put('group', String(group.pgId), group);
+  // A group that takes blobs again may have to be converted again.
+  const record = group.state === 'active' ? withoutField(group, 'isConverted') : group;
+  state.put('group', String(group.pgId), record);
   const { slots, backfill } = group;
   for (const diskId of backfill === null ? slots : [...slots, backfill.targetDiskId]) {
     const disk = state.get('disk', diskId);

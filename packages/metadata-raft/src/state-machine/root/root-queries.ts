@@ -110,11 +110,17 @@ function fullDocument(state: RootState, withIdentities: boolean): ClusterMapDocu
     metadataNodes: state.metadataNodes(),
     intents: [...state.all('intent')],
     regionState: state.get('region', ''),
+    ...usageField(state),
     buckets: [...state.all('bucket')],
     documents: [...state.all('document')].map(([name, text]) => [name, text]),
     identities: withIdentities ? [...state.all('identity')] : [],
     identityRevision: state.counters.identityRevision,
   };
+}
+
+function usageField(state: RootState): Pick<ClusterMapDocument, 'usage'> {
+  const usage = state.get('usage', '');
+  return usage === null ? {} : { usage };
 }
 
 type WatchedKind = 'node' | 'disk' | 'group' | 'intent' | 'bucket' | 'identity' | 'document';
@@ -148,6 +154,7 @@ function delta(
     intents: intents.present,
     removedIntents: intents.removed,
     regionState: state.get('region', ''),
+    ...(changed.has('usage') ? usageField(state) : {}),
     buckets: buckets.present,
     removedBuckets: buckets.removed,
     documents: documents.present.map(([name, text]) => [name, text]),

@@ -1,4 +1,4 @@
-import { invalidArgument } from '@azimuth/common';
+import { getOrAdd, invalidArgument } from '@azimuth/common';
 import type { WatchLog } from '@azimuth/common';
 import type {
   ClusterMap,
@@ -9,7 +9,7 @@ import type {
   RegionState,
   StorageNodeEntry,
 } from '@azimuth/placement';
-import { decodeRecord } from '@azimuth/records';
+import { decodeRecord, usageOf } from '@azimuth/records';
 import type {
   BucketRecord,
   Epoch,
@@ -18,6 +18,7 @@ import type {
   LeaseRecord,
   MetadataNodeEntry,
   RepairRecord,
+  UsageReport,
   RootCommands,
   BucketScan,
 } from '@azimuth/records';
@@ -55,6 +56,8 @@ interface RootRecords {
   readonly region: RegionState;
   /** One record without a name. */
   readonly epochs: readonly Epoch[];
+  /** One record without a name. */
+  readonly usage: UsageReport;
 }
 
 export type RootHandlers = CommandHandlers<RootState, RootCommands>;
@@ -78,6 +81,7 @@ const LETTERS: Readonly<Record<RootKind, string>> = {
   document: 'O',
   region: 'R',
   epochs: 'E',
+  usage: 'U',
 };
 const KINDS = Object.keys(LETTERS) as RootKind[];
 /** The kinds of records that tenants can add. */
@@ -108,6 +112,8 @@ export class RootState {
   readonly #unordered = new Set<RootKind>(KINDS);
   readonly #runningScans = new Set<BucketScan>();
   #map: ClusterMap | null = null;
+  /** The parts of the map that have not changed, by kind. Their identity tells planners so. */
+  readonly #parts = new Map<RootKind, unknown>();
 
   constructor(records: CheckedStore, counters: Counters, watchLog: WatchLog) {
     this.#records = records;
@@ -169,19 +175,35 @@ export class RootState {
    * @throws StoreError INVALID_ARGUMENT before InitializeCluster
    */
   map(): ClusterMap {
+    const groups = (): ClusterMap['groups'] =>
+      new Map(Array.from(this.all('group'), (group) => [group.pgId, group]));
+    return (this.#map ??= this.#mapWith(this.#part('group', groups)));
+  }
+
+  #mapWith(groups: ClusterMap['groups']): ClusterMap {
     const settings = this.settings();
     if (settings === null) throw invalidArgument('the cluster is not initialized');
     const regionState = this.get('region', '');
-    this.#map ??= {
+    const usage = this.get('usage', '');
+    return {
       version: this.counters.mapVersion,
       settings,
-      nodes: new Map(this.#ordered('node')),
-      disks: new Map(this.#ordered('disk')),
-      groups: new Map([...this.all('group')].map((group) => [group.pgId, group])),
-      intents: new Map(this.#ordered('intent')),
+      nodes: this.#part('node', () => new Map(this.#ordered('node'))),
+      disks: this.#part('disk', () => new Map(this.#ordered('disk'))),
+      groups,
+      intents: this.#part('intent', () => new Map(this.#ordered('intent'))),
+      ...(usage === null ? {} : { usage: this.#part('usage', () => usageOf(usage)) }),
       ...(regionState === null ? {} : { regionState }),
     };
-    return this.#map;
+  }
+
+  /** The map without its groups, for commands that come by the hundred and each change a group. */
+  hardware(): ClusterMap {
+    return this.#mapWith(new Map());
+  }
+
+  #part<Part>(kind: RootKind, make: () => Part): Part {
+    return getOrAdd(this.#parts, kind, make) as Part;
   }
 
   async load(): Promise<void> {
@@ -196,6 +218,7 @@ export class RootState {
       for (const record of this.#mirror[kind].values()) this.#count(kind, record, 1);
     }
     this.#map = null;
+    this.#parts.clear();
     // Last, because woken watchers read at once. Earlier they would read records of another index.
     this.#watchLog.restart(this.counters.mapVersion);
   }
@@ -229,6 +252,7 @@ export class RootState {
   #changed(kind: RootKind, name: string): void {
     if (UNWATCHED.includes(kind)) return;
     this.#map = null;
+    this.#parts.delete(kind);
     this.counters.mapVersion = this.entryIndex;
     this.#watchLog.add(this.entryIndex, kind, name);
   }

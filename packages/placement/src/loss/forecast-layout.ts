@@ -1,14 +1,14 @@
 import { forecastAvailability, isInOneZone } from './availability-model';
 import type { OutageRates } from './availability-model';
-import { kindOfProfile } from './choose-write-group';
-import type { Profile } from './cluster-map';
-import { DEFAULT_GROUP_PLAN_OPTIONS } from './group-plan';
+import { kindOfProfile } from '../choose-write-group';
+import type { Profile } from '../cluster-map';
+import { DEFAULT_GROUP_PLAN_OPTIONS } from '../group-plan';
 import { forecastLoss } from './loss-model';
 import type { LossRates, ObjectLayout } from './loss-model';
-import { groupsWantedInZone } from './plan-one-zone';
-import { profileForCounts } from './reduced-profile';
-import { describeLosses, survivedLosses } from './survived-losses';
-import type { PlacedReplica } from './survived-losses';
+import { groupsWantedInZone } from '../plan-one-zone';
+import { profileForCounts } from '../reduced-profile';
+import { describeLosses, survivedLosses } from '../survived-losses';
+import type { PlacedReplica } from '../survived-losses';
 
 /** The hardware of a cluster. All zones are alike, and so are all nodes and all disks. */
 export interface Hardware {

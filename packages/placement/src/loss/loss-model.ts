@@ -2,7 +2,7 @@ import { addTo, invalidArgument } from '@azimuth/common';
 
 import { absorptionOf } from './absorbing-chain';
 import type { AbsorbingChain } from './absorbing-chain';
-import type { Profile } from './cluster-map';
+import type { Profile } from '../cluster-map';
 
 /** The distribution of the shards of one object. Only the numbers matter. */
 export interface ObjectLayout {

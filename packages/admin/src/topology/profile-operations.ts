@@ -1,0 +1,65 @@
+/** The erasure profile of the cluster. */
+import { measureUsage } from '@azimuth/clients';
+import { invalidArgument } from '@azimuth/common';
+import { isPaused } from '@azimuth/jobs';
+import { forecastProfile, unconvertedGroups } from '@azimuth/placement';
+import type { Profile } from '@azimuth/placement';
+import * as z from 'zod';
+
+import { flag, reads, writes } from '../operation';
+import type { Call, Fields } from '../operation';
+
+const POLL_MS = 500;
+
+const profile = z.strictObject({ k: z.int().positive(), m: z.int().positive() });
+const CHANGE = { profile, wait: flag };
+
+/** The placement groups whose objects still have another profile. */
+interface ConversionStep {
+  readonly groupsLeft: number;
+}
+
+export const PROFILE_OPERATIONS = {
+  /** The profile of large objects, and what is left of its last change. */
+  GetProfile: reads({}, async (call) => {
+    const { groupsLeft, objectBytes, from } = await preview(
+      call,
+      call.view.map().settings.erasureProfile,
+    );
+    const paused = isPaused(call.view, 'convert', call.clock.wallMs());
+    return { profile: from, groupsLeft, objectBytes, isPaused: paused };
+  }),
+  PreviewProfileChange: reads({ profile }, (call, input) => preview(call, input.profile)),
+  /** With `wait`, it reports the progress until all stored objects are converted. */
+  ChangeProfile: writes(CHANGE, changeProfile),
+};
+
+async function preview({ view, storage }: Pick<Call, 'view' | 'storage'>, to: Profile) {
+  const map = view.map();
+  const usage = await measureUsage(map, (node, diskId) => storage.usageOf(node, diskId));
+  return { from: map.settings.erasureProfile, to, ...forecastProfile(map, to, usage) };
+}
+
+/** @throws StoreError INVALID_ARGUMENT with `detail.reason` when the change is refused */
+async function changeProfile(call: Call<ConversionStep>, input: Fields<typeof CHANGE>) {
+  const forecast = await preview(call, input.profile);
+  const isNew = !isSame(forecast.from, forecast.to);
+  if (isNew && forecast.problems.length > 0) throw invalidArgument(forecast.problems.join('; '));
+  await call.metadata.root('SetErasureProfile', { profile: input.profile });
+  for (let last = -1, isSeen = false; input.wait; await call.clock.sleep(POLL_MS, call.signal)) {
+    const map = call.view.map();
+    const isCurrent = isSame(map.settings.erasureProfile, input.profile);
+    if (isSeen && !isCurrent) throw invalidArgument('somebody has changed the profile again');
+    isSeen = isCurrent;
+    if (!isSeen) continue;
+    const groupsLeft = unconvertedGroups(map).length;
+    if (groupsLeft !== last) await call.report({ groupsLeft });
+    if (groupsLeft === 0) break;
+    last = groupsLeft;
+  }
+  return forecast;
+}
+
+function isSame(a: Profile, b: Profile): boolean {
+  return a.k === b.k && a.m === b.m;
+}

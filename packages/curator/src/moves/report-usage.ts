@@ -1,0 +1,33 @@
+import { measureUsage } from '@azimuth/clients';
+
+import type { CuratorContext } from '../curator-context';
+
+/** Each report goes to all gateways, so it waits until a disk has changed by this part. */
+const CHANGE_MIN = 0.01;
+
+interface UsageContext {
+  readonly view: Pick<CuratorContext['view'], 'map'>;
+  readonly metadata: Pick<CuratorContext['metadata'], 'root'>;
+  readonly control: Pick<CuratorContext['control'], 'usageOf'>;
+  readonly signal: AbortSignal;
+}
+
+/** Tells the map how full the slots and the disks are. Writers and the planner follow it. */
+export async function reportUsage({
+  view,
+  control,
+  metadata,
+  signal,
+}: UsageContext): Promise<void> {
+  const map = view.map();
+  const { slotBytes, diskBytes } = await measureUsage(map, (node, diskId) =>
+    control.usageOf(node, diskId, signal).catch(() => null),
+  );
+  const hasChanged = [...map.disks.values()].some(({ diskId, capacityBytes }) => {
+    const changeBytes = (diskBytes.get(diskId) ?? 0) - (map.usage?.diskBytes.get(diskId) ?? 0);
+    return Math.abs(changeBytes) > CHANGE_MIN * capacityBytes;
+  });
+  if (!hasChanged) return;
+  const report = { slotBytes: [...slotBytes], diskBytes: [...diskBytes] };
+  await metadata.root('ReportUsage', report, { signal });
+}

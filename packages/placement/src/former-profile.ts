@@ -1,0 +1,81 @@
+import { sumOf } from '@azimuth/common';
+
+import { kindOfProfile } from './choose-write-group';
+import { classProblem } from './class-map';
+import { shardCount, SHARDS_PER_BLOB_MAX } from './cluster-map';
+import type { ClusterMap, PlacementGroup, Profile, Usage } from './cluster-map';
+import { FILL_MAX } from './move-draft';
+import { disksInService } from './place-slots';
+
+/**
+ * True for a normal group of large bodies whose profile is not that of the map. It is repaired, but
+ * takes no new blobs. For the groups of a storage class, use the map of that class.
+ */
+export function hasFormerProfile(
+  { settings }: Pick<ClusterMap, 'settings'>,
+  { profile, isReduced, zone }: PlacementGroup,
+): boolean {
+  if (isReduced || zone !== undefined || kindOfProfile(profile) === 'replica') return false;
+  return profile.k !== settings.erasureProfile.k || profile.m !== settings.erasureProfile.m;
+}
+
+/**
+ * True for a group whose blobs are converted to the new profile of the cluster. The blobs of a
+ * storage class with its own placement keep their profile.
+ */
+export function isSuperseded(map: Pick<ClusterMap, 'settings'>, group: PlacementGroup): boolean {
+  const { state, backfill, storageClass } = group;
+  if (state !== 'sealed' || backfill !== null || storageClass !== undefined) return false;
+  return hasFormerProfile(map, group);
+}
+
+/** The groups whose blobs have still to be converted to the profile of the cluster. */
+export function unconvertedGroups(map: ClusterMap): readonly PlacementGroup[] {
+  return [...map.groups.values()]
+    .filter(({ storageClass, isConverted }) => storageClass === undefined && isConverted !== true)
+    .filter((group) => hasFormerProfile(map, group));
+}
+
+/** Returns why the cluster cannot change to a profile for large bodies; null when it can. */
+export function profileChangeProblem(map: ClusterMap, erasureProfile: Profile): string | null {
+  if ([map.settings.erasureProfile, erasureProfile].some(({ k }) => k === 1))
+    return 'only an erasure code can change, and only to another one; 1+m are plain copies';
+  if (shardCount(erasureProfile) > SHARDS_PER_BLOB_MAX)
+    return `a profile has at most ${SHARDS_PER_BLOB_MAX} shards`;
+  return classProblem({ ...map, settings: { ...map.settings, erasureProfile } }, undefined);
+}
+
+/**
+ * Predicts what a change to a profile costs. For the present profile, it says what is left of a
+ * change. Pure.
+ *
+ * @param usage what the disks hold now
+ */
+export function forecastProfile(map: ClusterMap, erasureProfile: Profile, usage: Usage) {
+  const left = unconvertedGroups({ ...map, settings: { ...map.settings, erasureProfile } });
+  const slotBytes = ({ pgId }: PlacementGroup): number => usage.slotBytes.get(pgId) ?? 0;
+  const objectBytes = sumOf(left.map((group) => slotBytes(group) * group.profile.k));
+  const oldBytes = sumOf(left.map((group) => slotBytes(group) * shardCount(group.profile)));
+  const newBytes = Math.ceil((objectBytes * shardCount(erasureProfile)) / erasureProfile.k);
+  const disks = [...disksInService(map).values()].flat();
+  const capacityBytes = sumOf(disks.map((disk) => disk.capacityBytes));
+  const usedBytes = sumOf(disks.map(({ diskId }) => usage.diskBytes.get(diskId) ?? 0));
+  const afterBytes = Math.max(0, usedBytes - oldBytes) + newBytes;
+  const problems = [profileChangeProblem(map, erasureProfile) ?? []].flat();
+  if (afterBytes > usedBytes && afterBytes > FILL_MAX * capacityBytes) {
+    const percent = Math.round((100 * afterBytes) / Math.max(1, capacityBytes));
+    problems.push(`not enough capacity: the disks would be ${percent} % full`);
+  }
+  return {
+    /** The groups of other profiles that still have blobs, and the bytes of these blobs. */
+    groupsLeft: left.length,
+    objectBytes,
+    capacityBytes,
+    usedBytes,
+    afterBytes,
+    /** The used bytes if no old shard is deleted before the end, for example because of backups. */
+    peakBytes: usedBytes + newBytes,
+    /** The reasons to refuse the change; empty when it is allowed. */
+    problems,
+  };
+}

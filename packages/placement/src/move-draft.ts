@@ -1,0 +1,236 @@
+import { addTo, countEach, groupBy } from '@azimuth/common';
+
+import type { ClusterMap, DiskEntry, DiskId, NodeId, PlacementGroup } from './cluster-map';
+import { disksInService } from './place-slots';
+import { nodesBesideDomain, promisedNodesOf, zoneConditionProblem } from './zone-condition';
+
+/** Moves fill a disk up to this fraction of its capacity, while another disk has room. */
+export const FILL_MAX = 0.9;
+/** For this many disks, the cluster runs as many moves at a time as one disk may. */
+const DISKS_PER_BUDGET = 16;
+/** An empty slot counts as this fraction of the smallest disk, because it will get its writes. */
+const EMPTY_SLOT_SHARE = 1 / 5_000;
+
+/**
+ * A slot that should move to another disk. The reason explains why it leaves its disk and why it
+ * goes to the target.
+ */
+export interface SlotMove {
+  readonly pgId: number;
+  readonly slot: number;
+  readonly targetDiskId: DiskId;
+  readonly reason: string;
+}
+
+/** An `urgent` move restores lost shards. It waits for no `voluntary` one. */
+export type MoveKind = 'urgent' | 'voluntary';
+
+interface TargetRules {
+  /** The group must survive this many nodes in addition to a zone. */
+  readonly floor: number;
+  readonly reason: string;
+  /** The one disk to consider. */
+  readonly only?: DiskEntry;
+}
+
+interface Target {
+  readonly disk: DiskEntry;
+  readonly rank: readonly number[];
+}
+
+/** The most moves of one kind that a cluster with this many disks runs at a time. */
+export function movesAtOnce(disks: number, backfillsMax: number): number {
+  return backfillsMax * Math.max(1, Math.floor(disks / DISKS_PER_BUDGET));
+}
+
+/** The moves of one plan. It chooses their targets, and keeps them within their limits. */
+export class MoveDraft {
+  readonly map: ClusterMap;
+  readonly moves: SlotMove[] = [];
+  /** The capacity of the largest disk in service. */
+  readonly largestBytes: number;
+  readonly #backfillsMax: number;
+  readonly #emptySlotBytes: number;
+  /** The disks in service. */
+  readonly #targets: ReadonlyMap<DiskId, DiskEntry>;
+  readonly #targetsOfNodes: readonly (readonly DiskEntry[])[];
+  /** The bytes on each disk, with those that are on their way to it. */
+  readonly #bytes = new Map<DiskId, number>();
+  readonly #moving = new Set<number>();
+  readonly #running = {
+    urgent: { count: 0, onDisk: new Map<DiskId, number>() },
+    voluntary: { count: 0, onDisk: new Map<DiskId, number>() },
+  };
+
+  /** @param backfillsMax the moves that one disk takes part in at a time */
+  constructor(map: ClusterMap, backfillsMax: number) {
+    this.map = map;
+    this.#backfillsMax = backfillsMax;
+    const targets = [...disksInService(map).values()].flat();
+    this.#targets = new Map(targets.map((disk) => [disk.diskId, disk]));
+    this.#targetsOfNodes = [...groupBy(targets, ({ nodeId }) => nodeId).values()];
+    const capacities = targets.map(({ capacityBytes }) => capacityBytes);
+    this.largestBytes = Math.max(1, ...capacities);
+    const smallestBytes = Math.max(1, Math.min(this.largestBytes, ...capacities));
+    this.#emptySlotBytes = Math.ceil(smallestBytes * EMPTY_SLOT_SHARE);
+    for (const group of map.groups.values()) {
+      const bytes = this.slotBytes(group);
+      for (const diskId of group.slots) addTo(this.#bytes, diskId, bytes);
+      if (group.backfill !== null) addTo(this.#bytes, group.backfill.targetDiskId, bytes);
+    }
+    // Strays and the groups of other storage classes take room too.
+    for (const [diskId, usedBytes] of map.usage?.diskBytes ?? []) {
+      this.#bytes.set(diskId, Math.max(usedBytes, this.#bytes.get(diskId) ?? 0));
+    }
+  }
+
+  /** The weight of each slot of a group, in bytes. It is never 0. */
+  slotBytes({ pgId }: PlacementGroup): number {
+    return (this.map.usage?.slotBytes.get(pgId) ?? 0) + this.#emptySlotBytes;
+  }
+
+  /** Counts a move against the limits. Only a voluntary move reads from the old disk. */
+  count(kind: MoveKind, from: DiskId, to: DiskId): void {
+    const { urgent, voluntary } = this.#running;
+    for (const running of kind === 'urgent' ? [urgent, voluntary] : [voluntary]) {
+      running.count += 1;
+      addTo(running.onDisk, to);
+    }
+    if (kind === 'voluntary') addTo(voluntary.onDisk, from);
+  }
+
+  /** True while no move runs or is planned. */
+  get isAtRest(): boolean {
+    return this.#running.voluntary.count === 0;
+  }
+
+  hasRoom(kind: MoveKind): boolean {
+    return this.#running[kind].count < movesAtOnce(this.#targets.size, this.#backfillsMax);
+  }
+
+  isBusy(kind: MoveKind, diskId: DiskId): boolean {
+    return (this.#running[kind].onDisk.get(diskId) ?? 0) >= this.#backfillsMax;
+  }
+
+  /** True for a disk in service that can begin another voluntary move. */
+  mayTake(diskId: DiskId): boolean {
+    return this.#targets.has(diskId) && !this.isBusy('voluntary', diskId);
+  }
+
+  /** True when this plan moves a slot of the group. */
+  isMoving({ pgId }: PlacementGroup): boolean {
+    return this.#moving.has(pgId);
+  }
+
+  /** Moves a slot to the best disk. False when there is none, or when the move must wait. */
+  move(kind: MoveKind, group: PlacementGroup, slot: number, rules: TargetRules): boolean {
+    const from = group.slots[slot] ?? '';
+    if (this.isMoving(group) || !this.hasRoom(kind)) return false;
+    if (kind === 'voluntary' && this.isBusy(kind, from)) return false;
+    const target = this.#chooseTarget(kind, group, slot, rules);
+    if (target === null || this.isBusy(kind, target.disk.diskId)) return false;
+    const { diskId: targetDiskId } = target.disk;
+    const bytes = this.slotBytes(group);
+    // Nothing forces a slot onto the one disk that was offered.
+    if (rules.only !== undefined && this.#fillOf(target.disk, bytes) > FILL_MAX) return false;
+    this.count(kind, from, targetDiskId);
+    this.#moving.add(group.pgId);
+    addTo(this.#bytes, targetDiskId, bytes);
+    const reason = `${rules.reason}; ${describeTarget(target)}`;
+    this.moves.push({ pgId: group.pgId, slot, targetDiskId, reason });
+    return true;
+  }
+
+  /** True when some disk can take the slot, now or later. */
+  hasTarget(group: PlacementGroup, slot: number): boolean {
+    return this.#chooseTarget('urgent', group, slot, { floor: 0 }) !== null;
+  }
+
+  /**
+   * Returns the best disk for a slot. The order of preference is: the group survives what is
+   * promised, the disk is in the same zone, its node has the fewest other slots of the group, it
+   * has room, it takes part in no other move, it is the emptiest. Null when every disk would violate
+   * the zone condition or `floor`.
+   */
+  #chooseTarget(
+    kind: MoveKind,
+    group: PlacementGroup,
+    slot: number,
+    { floor, only }: Omit<TargetRules, 'reason'>,
+  ): Target | null {
+    const { map } = this;
+    const { profile, slots, zone } = group;
+    const ownZone = map.disks.get(slots[slot] ?? '')?.zone;
+    const others = slots.filter((_, index) => index !== slot);
+    const onNode = countEach<NodeId | undefined>(others.map((id) => map.disks.get(id)?.nodeId));
+    let best: Target | null = null;
+    for (const disks of only === undefined ? this.#targetsOfNodes : [[only]]) {
+      const first = disks[0] as DiskEntry;
+      const place = [first.zone === ownZone ? 0 : 1, onNode.get(first.nodeId) ?? 0];
+      if (best !== null && isBetter(best.rank.slice(0, 3), [0, ...place])) continue;
+      // The zone condition is the same for all disks of a node, and it costs the most.
+      const free = this.#bestOfNode(kind, group, disks, others);
+      if (free === null) continue;
+      if (best !== null && !isBetter([0, ...place, ...free.rank], best.rank)) continue;
+      const moved = slots.with(slot, free.disk.diskId);
+      if (zoneConditionProblem(map, profile, moved, zone) !== null) continue;
+      const survived = nodesBesideDomain(map, profile, moved, zone);
+      if (survived < floor) continue;
+      const rank = [Math.max(0, promisedNodesOf(map, group) - survived), ...place, ...free.rank];
+      if (best === null || isBetter(rank, best.rank)) best = { disk: free.disk, rank };
+    }
+    return best;
+  }
+
+  #bestOfNode(
+    kind: MoveKind,
+    group: PlacementGroup,
+    disks: readonly DiskEntry[],
+    taken: readonly DiskId[],
+  ): Target | null {
+    const { onDisk } = this.#running[kind];
+    const bytes = this.slotBytes(group);
+    let best: Target | null = null;
+    for (const disk of disks) {
+      if (taken.includes(disk.diskId)) continue;
+      const moves = onDisk.get(disk.diskId) ?? 0;
+      const fill = this.#fillOf(disk, bytes);
+      const busy = moves >= this.#backfillsMax ? 2 : Math.min(1, moves);
+      const rank = [fill > FILL_MAX ? 1 : 0, busy, fill];
+      if (best === null || isBetter(rank, best.rank)) best = { disk, rank };
+    }
+    return best;
+  }
+
+  #fillOf({ diskId, capacityBytes }: DiskEntry, addedBytes: number): number {
+    return ((this.#bytes.get(diskId) ?? 0) + addedBytes) / Math.max(1, capacityBytes);
+  }
+}
+
+/**
+ * Returns how many nodes a group must still survive in addition to a zone after a voluntary move:
+ * as many as now, but not more than promised.
+ */
+export function keptNodes(map: ClusterMap, group: PlacementGroup): number {
+  const promised = promisedNodesOf(map, group);
+  if (promised === 0) return 0;
+  const now = nodesBesideDomain(map, group.profile, group.slots, group.zone);
+  return Math.max(0, Math.min(promised, now));
+}
+
+function isBetter(rank: readonly number[], than: readonly number[]): boolean {
+  const at = rank.findIndex((value, index) => value !== than[index]);
+  return at !== -1 && (rank[at] ?? 0) < (than[at] ?? 0);
+}
+
+function describeTarget({ disk, rank }: Target): string {
+  const [deficit = 0, isOtherZone = 0, onNode = 0] = rank;
+  const where = isOtherZone === 0 ? 'in the same zone' : `in zone ${disk.zone}`;
+  const node =
+    onNode === 0
+      ? 'on a node with no slot of the group'
+      : 'on a node with other slots of the group';
+  const less =
+    deficit > 0 ? '; the group cannot survive a zone and one more node until a node joins' : '';
+  return `the least loaded disk ${where}, ${node}${less}`;
+}

@@ -1,0 +1,148 @@
+import { groupBy } from '@azimuth/common';
+
+import { kindOfProfile } from './choose-write-group';
+import type { ClusterMap, DiskEntry, DiskId, PlacementGroup, ZoneId } from './cluster-map';
+import { keptNodes } from './move-draft';
+import type { MoveDraft } from './move-draft';
+
+/** Random writes make disks differ a little. That must not keep slots moving. */
+const TOLERANCE = 0.02;
+
+interface HeldSlot {
+  readonly group: PlacementGroup;
+  readonly slot: number;
+  readonly bytes: number;
+}
+
+/** What one disk holds of one family of groups. */
+interface Share {
+  readonly disk: DiskEntry;
+  readonly slots: HeldSlot[];
+  bytes: number;
+}
+
+/**
+ * M4. Moves slots from the fullest disks to the emptiest. The measure is the bytes of the slots for
+ * each byte of capacity. The used bytes of a disk would mislead, because a slot that has left stays
+ * there until its strays are deleted. Groups of each kind and zone are evened out by themselves,
+ * because their slots grow alike.
+ *
+ * After a move, the target is still emptier than the source was, so the planning ends.
+ */
+export function planEvenUse(draft: MoveDraft, groups: readonly PlacementGroup[]): void {
+  const families = groupBy(
+    groups,
+    ({ profile, zone }) => `${kindOfProfile(profile)}/${zone ?? ''}`,
+  );
+  for (const family of families.values()) {
+    const shares = sharesOf(draft, family);
+    for (let hasMoved = true; hasMoved;) {
+      const emptiestFirst = [...shares.values()].sort((a, b) => fillOf(a) - fillOf(b));
+      const targets = groupBy(
+        emptiestFirst.filter(({ disk }) => draft.mayTake(disk.diskId)),
+        ({ disk }) => disk.zone,
+      );
+      hasMoved = false;
+      for (const source of emptiestFirst.reverse()) {
+        if (!draft.hasRoom('voluntary')) return;
+        if (draft.isBusy('voluntary', source.disk.diskId)) continue;
+        if (relieve(draft, source, targets)) hasMoved = true;
+      }
+    }
+  }
+}
+
+function sharesOf(draft: MoveDraft, family: readonly PlacementGroup[]): Map<DiskId, Share> {
+  const shares = new Map<DiskId, Share>();
+  const inZone = family[0]?.zone;
+  for (const disk of draft.map.disks.values()) {
+    if (inZone === undefined || disk.zone === inZone)
+      shares.set(disk.diskId, { disk, slots: [], bytes: 0 });
+  }
+  for (const group of family) {
+    const bytes = draft.slotBytes(group);
+    group.slots.forEach((diskId, slot) => {
+      const share = shares.get(diskId);
+      if (share === undefined) return;
+      share.slots.push({ group, slot, bytes });
+      share.bytes += bytes;
+    });
+  }
+  return shares;
+}
+
+function fillOf({ bytes, disk }: Share, addedBytes = 0): number {
+  return (bytes + addedBytes) / Math.max(1, disk.capacityBytes);
+}
+
+/** Moves the largest slot of the source that an emptier disk can take. False when there is none. */
+function relieve(draft: MoveDraft, source: Share, targets: ReadonlyMap<ZoneId, Share[]>): boolean {
+  // Small slots would all leave, and the disk would hardly be emptier.
+  const bytesMin = source.bytes / source.slots.length / 2;
+  const slots = source.slots.filter(
+    ({ group, bytes }) => bytes >= bytesMin && !draft.isMoving(group),
+  );
+  const zones = new Set([source.disk.zone, ...targets.keys()]);
+  for (const held of slots.sort((a, b) => b.bytes - a.bytes)) {
+    for (const zone of zones) {
+      const inZone = targets.get(zone) ?? [];
+      const target = moveToOneOf(draft, source, held, inZone);
+      if (target === null) continue;
+      source.slots.splice(source.slots.indexOf(held), 1);
+      source.bytes -= held.bytes;
+      target.bytes += held.bytes;
+      // The next round sorts it in again, so that the emptiest disks take turns.
+      inZone.splice(inZone.indexOf(target), 1);
+      return true;
+    }
+  }
+  return false;
+}
+
+/** @param targets the disks of one zone, emptiest first */
+function moveToOneOf(
+  draft: MoveDraft,
+  source: Share,
+  { group, slot, bytes }: HeldSlot,
+  targets: readonly Share[],
+): Share | null {
+  const { map, largestBytes } = draft;
+  const { disk: from } = source;
+  const fill = fillOf(source);
+  // A move must gain half a slot of the larger disk. Otherwise disks of almost equal size would
+  // exchange slots without benefit.
+  const fillMax = (largerBytes: number): number =>
+    fill - Math.max(bytes / 2 / largerBytes, TOLERANCE * fill);
+  for (const target of targets) {
+    const { disk: to } = target;
+    // Not even the largest disk would gain at this fill, and the next ones are fuller.
+    if (fillOf(target) + bytes / largestBytes > fillMax(largestBytes)) return null;
+    const isOtherZone = to.zone !== from.zone;
+    if (isOtherZone && slotsInZone(map, group, to.zone) >= slotsInZone(map, group, from.zone))
+      return null;
+    if (fillOf(target, bytes) > fillMax(Math.max(1, from.capacityBytes, to.capacityBytes)))
+      continue;
+    if (!isAsSpread(map, group, from, to)) continue;
+    const reason = `disk ${from.diskId} holds more than its share`;
+    const rules = { floor: keptNodes(map, group), reason, only: to };
+    if (draft.move('voluntary', group, slot, rules)) return target;
+  }
+  return null;
+}
+
+function slotsInZone(map: ClusterMap, { slots }: PlacementGroup, zone: ZoneId): number {
+  return slots.filter((diskId) => map.disks.get(diskId)?.zone === zone).length;
+}
+
+/** True when the slots of the group are spread at least as evenly over nodes after the move. */
+function isAsSpread(
+  map: ClusterMap,
+  { slots }: PlacementGroup,
+  from: DiskEntry,
+  to: DiskEntry,
+): boolean {
+  const others = slots.filter((diskId) => diskId !== from.diskId);
+  const onNode = ({ nodeId }: DiskEntry): number =>
+    others.filter((diskId) => map.disks.get(diskId)?.nodeId === nodeId).length;
+  return onNode(to) <= onNode(from);
+}

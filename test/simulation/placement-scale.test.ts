@@ -1,0 +1,58 @@
+/** The short form of `npm run bench:scale`: 72 disks, and twice as many. All is seeded. */
+import { newBucket } from '../../packages/metadata-raft/test/state-machine/root-fixture';
+import {
+  disksInOutage,
+  doubleServers,
+  rebuildOfDisk,
+  withLostDisk,
+  workToPlan,
+} from '../bench/scale/placement-counts';
+import { SimulatedCluster } from '../bench/scale/simulated-cluster';
+
+async function halfFull(servers: number): Promise<SimulatedCluster> {
+  const cluster = await SimulatedCluster.found(servers);
+  await cluster.write(0.5, 1_000);
+  await cluster.settle();
+  return cluster;
+}
+
+describe('a cluster of 72 disks', () => {
+  it('writes to all live disks while a zone is out, and shares a rebuild among a zone', async () => {
+    const cluster = await halfFull(6);
+    expect(await disksInOutage(cluster)).toEqual({ erasure: 1, replica: 1 });
+    // The other disks of its server. The second server of the zone has a slot of each group.
+    const { targets, sources } = await rebuildOfDisk(cluster);
+    expect(targets).toBe(11);
+    expect(sources).toBeGreaterThan(40);
+  });
+
+  it('plans with work in proportion to its disks', async () => {
+    const [small, large] = [await SimulatedCluster.found(6), await SimulatedCluster.found(12)];
+    const work = workToPlan(withLostDisk(large.map)) / workToPlan(withLostDisk(small.map));
+    expect(work).toBeLessThanOrEqual(2 * 1.2);
+  });
+});
+
+it('evens out the disks after the servers have doubled, with few moves on each disk', async () => {
+  const cluster = await halfFull(6);
+  const { spread, moved, movesOfOneDisk } = await doubleServers(cluster);
+  expect(spread).toBeLessThanOrEqual(0.1);
+  expect(moved).toBeLessThanOrEqual(1.2);
+  expect(movesOfOneDisk).toBeLessThanOrEqual(4);
+});
+
+describe('the leader plans again', () => {
+  it('not for a bucket, and for a node that is down only when its grace ends', async () => {
+    const cluster = await SimulatedCluster.found(3);
+    await cluster.addServers(1);
+    await cluster.settle();
+    await cluster.run('SetNodeState', { nodeId: 's3', incarnation: 'i1', state: 'down' });
+    await cluster.settle();
+    const { plans } = cluster;
+    await cluster.run('CreateBucket', newBucket());
+    await cluster.round(10 * 60_000);
+    expect(cluster.plans).toBe(plans);
+    await cluster.round(5 * 60_000);
+    expect([...cluster.map.groups.values()].some(({ backfill }) => backfill !== null)).toBe(true);
+  });
+});
