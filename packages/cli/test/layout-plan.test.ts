@@ -57,7 +57,7 @@ describe('azimuth plan', () => {
       '',
       'durability of one object in a year; ANY LOSS is the probability that any object is lost',
       'PROFILE          SHARDS BY ZONE  SURVIVES LOSS OF                NINES  NINES WITHOUT ZONE LOSS  ANY LOSS  MAIN CAUSE',
-      '4+2              2 2 2           any one zone, or any two nodes  4.5    6.2                      6.6e-2    zone loss (97.7 %)',
+      '4+2              2 2 2           any one zone, or any two nodes  4.5    6.2                      6.9e-2    zone loss (97.7 %)',
       '2+1 in one zone  3 0 0           any one node                    2.9    3.7                      5.4e-1    zone loss (82.7 %)',
       '',
       'availability of reads and writes; STRICT WRITES are for buckets with the outage policy strict',

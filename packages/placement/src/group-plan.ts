@@ -1,4 +1,4 @@
-import type { PlacementGroup } from './cluster-map';
+import type { PlacementGroup, Profile } from './cluster-map';
 import type { SlotMove } from './move-draft';
 import type { MoveOptions } from './plan-moves';
 
@@ -37,6 +37,15 @@ const FEW_DISKS = 12;
 /** Returns how many slots for large bodies each of so many disks should have. */
 export function slotsPerDisk(disks: number): number {
   return Math.max(0, Math.min(SLOTS_PER_DISK_MAX, disks - FEW_DISKS));
+}
+
+/** Small bodies are a small part of all bytes, so they get this share of the slots. */
+const SMALL_SLOTS_SHARE = 1 / 6;
+
+/** Returns the number of normal groups that gives each disk its slots for large or small bodies. */
+export function groupsToSpread(disks: number, { k, m }: Profile, isSmall: boolean): number {
+  const slots = Math.floor(slotsPerDisk(disks) * (isSmall ? SMALL_SLOTS_SHARE : 1));
+  return Math.floor((disks * slots) / (k + m));
 }
 
 export type NewGroup = Omit<PlacementGroup, 'pgId' | 'backfill' | 'state'>;

@@ -6,7 +6,7 @@ import { groupClasses, mapOfClass } from './class-map';
 import { awaitsZones, countSlots, isGroupWhole, shardCount } from './cluster-map';
 import type { ClusterMap, DiskId, GroupState, PlacementGroup, Profile } from './cluster-map';
 import { hasFormerProfile, isSuperseded } from './former-profile';
-import { OPEN_PER_PLAN_MAX, slotsPerDisk } from './group-plan';
+import { groupsToSpread, OPEN_PER_PLAN_MAX, slotsPerDisk } from './group-plan';
 import type { GroupDraft, GroupPlan, GroupPlanOptions } from './group-plan';
 import {
   addLoad,
@@ -27,8 +27,6 @@ export const GROUPS_MAX = 65_536;
 const SPREADING_GROUPS_MAX = GROUPS_MAX / 2;
 /** Limit of the groups that one plan opens, and of those that it seals. The next plan continues. */
 const CHANGES_PER_PLAN_MAX = 1_000;
-/** Small bodies are a small part of all bytes, so they get this share of the slots. */
-const REPLICA_SLOTS_SHARE = 1 / 6;
 /** Enough to bring every live disk into use. */
 const OUTAGE_SLOTS_PER_DISK = 2;
 
@@ -182,7 +180,8 @@ function planKind(
   // whole.
   const lasting = normal.filter(({ state, backfill }) => state === 'active' || backfill !== null);
   const domains = disksInService(map);
-  const spread = maySpread ? groupsToSpread(map, kind, domains) : 0;
+  const isSmall = kindOfProfile(map.settings.erasureProfile) !== kind;
+  const spread = maySpread ? groupsToSpread(countDisks(domains), profile, isSmall) : 0;
   const lacking = Math.max(options.groupsPerKind, spread) - lasting.length;
   const count = hasWhole ? lacking : Math.max(lacking, groupsInOutage(options, profile, domains));
   const opened = openNormal(map, profile, { count, normal, domains }, draft);
@@ -196,15 +195,6 @@ function planKind(
   } else if (groups.length > reduced.length || options.isSettled) {
     openReduced(map, options, { kind, reduced }, draft);
   }
-}
-
-/** The number of normal groups that gives every disk its slots. */
-function groupsToSpread(map: ClusterMap, kind: GroupKind, domains: DisksByDomain): number {
-  const disks = countDisks(domains);
-  const share = kindOfProfile(map.settings.erasureProfile) === kind ? 1 : REPLICA_SLOTS_SHARE;
-  return Math.floor(
-    (disks * Math.floor(slotsPerDisk(disks) * share)) / shardCount(profileOfKind(map, kind)),
-  );
 }
 
 function groupsInOutage(options: GroupPlanOptions, profile: Profile, live: DisksByDomain): number {

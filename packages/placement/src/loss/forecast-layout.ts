@@ -2,7 +2,7 @@ import { forecastAvailability, isInOneZone } from './availability-model';
 import type { OutageRates } from './availability-model';
 import { kindOfProfile } from '../choose-write-group';
 import type { Profile } from '../cluster-map';
-import { DEFAULT_GROUP_PLAN_OPTIONS } from '../group-plan';
+import { DEFAULT_GROUP_PLAN_OPTIONS, groupsToSpread } from '../group-plan';
 import { forecastLoss } from './loss-model';
 import type { LossRates, ObjectLayout } from './loss-model';
 import { groupsWantedInZone } from '../plan-one-zone';
@@ -47,7 +47,7 @@ export interface OperatingConditions {
   /** Time until an outage counts as a loss. */
   readonly detectHours: number;
   readonly objectBytes: number;
-  /** Placement groups of the profile; null for enough groups to use every disk. */
+  /** Placement groups of the profile; null for as many as the planner opens. */
   readonly groups: number | null;
 }
 
@@ -136,7 +136,12 @@ function forecastPlaced(
     usableBytes: rawBytes / overhead,
     durability: forecastDurability(layout, rates, {
       objects: (rawBytes * fill) / overhead / conditions.objectBytes,
-      groups: conditions.groups ?? Math.max(GROUPS_MIN, zones * nodesPerZone * disksPerNode),
+      groups:
+        conditions.groups ??
+        Math.max(
+          GROUPS_MIN,
+          groupsToSpread(zones * nodesPerZone * disksPerNode, profile, profile.k === 1),
+        ),
       zones,
     }),
     availability: forecastAvailability(
