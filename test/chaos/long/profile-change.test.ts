@@ -63,7 +63,7 @@ it('converts old objects to a new profile, waits during a pause, and survives a 
   const write = async (prefix: string): Promise<void> => {
     for (const size of SIZES) await objects.put(client, `${prefix}/${size}`, size);
   };
-  const explain = (key: string) => azimuth('explain', `${objects.bucket}/${key}`);
+  const explain = (key: string) => azimuth('explain', `s3://${objects.bucket}/${key}`);
   for (const prefix of ['old1', 'old2', 'old3', 'old4']) await write(prefix);
   await expect(azimuth('profile', 'set', '4+2')).rejects.toThrow('too few disks');
 
