@@ -22,8 +22,8 @@ export const curatorConfigSchema = z.object({
     .min(16 * 1024 * 1024)
     .default(64 * 1024 * 1024),
   /**
-   * Limit for the bytes that repair reads and writes in the whole cluster. Each node also has its
-   * own limit.
+   * Limit for the bytes that repair reads and writes for this curator. Each node also has its own
+   * limit.
    */
   repairBytesPerSecond: z.coerce
     .number()

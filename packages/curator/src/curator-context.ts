@@ -5,6 +5,7 @@ import type { Clock, FairSemaphore, Logger, Pace, Random, Throttle } from '@azim
 import type { DataPath } from '@azimuth/data-path';
 import type { ObjectKeys } from '@azimuth/encryption';
 import type { Codec } from '@azimuth/erasure';
+import type { WorkShare } from '@azimuth/jobs';
 import type { PlacementGroup } from '@azimuth/placement';
 
 import type { BackupHolds } from './backups/backup-holds';
@@ -31,9 +32,11 @@ export interface CuratorContext {
   readonly logger: Logger;
   readonly metrics: CuratorMetrics;
   readonly throttle: Throttle;
-  /** Limits the repair traffic of the whole cluster. */
+  /** Limits the repair traffic that this curator causes. */
   readonly repairPace: Pace;
   readonly progress: RepairProgress;
+  /** The part of the `SHARED_JOBS` that this curator does. */
+  readonly share: WorkShare;
   /** What only backups use. */
   readonly backups: {
     readonly metadata: BackupContext['metadata'];

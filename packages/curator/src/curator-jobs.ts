@@ -50,6 +50,9 @@ export const REQUESTED_SCANS = {
   'replication-backfill': COPY_SCAN,
 };
 
+/** The jobs that all curators share when there is much to do. Each asks `share` what is its part. */
+export const SHARED_JOBS: readonly string[] = ['repair', 'restripe', 'garbage'];
+
 type Work<Result> = (context: CuratorContext) => Promise<Result> | Result;
 
 /** The jobs of one term of the lease. Jobs with the same name share metrics and pauses. */

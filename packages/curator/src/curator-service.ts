@@ -4,13 +4,14 @@ import type { Service } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
 import { awaitedRootKey, ObjectKeys, watchRootKey } from '@azimuth/encryption';
 import { createCodec } from '@azimuth/erasure';
-import { createJobMetrics, JobRunner, Lease } from '@azimuth/jobs';
+import { createJobMetrics, JobRunner, Lease, OnCallGroup } from '@azimuth/jobs';
+import type { Job, JobHost } from '@azimuth/jobs';
 import type { Registry } from 'prom-client';
 
 import { BackupHolds } from './backups/backup-holds';
 import type { CuratorConfig } from './curator-config';
 import type { CuratorContext } from './curator-context';
-import { curatorJobs } from './curator-jobs';
+import { curatorJobs, SHARED_JOBS } from './curator-jobs';
 import { createCuratorMetrics } from './curator-metrics';
 import { RepairProgress } from './repair/repair-progress';
 import { WINDOW_BYTES } from './shards/blob-shards';
@@ -30,8 +31,8 @@ const TRANSITION_MEMORY_BYTES = 256 * 1024 * 1024;
 const QUIET_INTERVAL_MS = 6_000;
 
 /**
- * Serves the admin port, keeps the lease, and runs the jobs while the lease is held. The caller
- * owns the objects in `parts` and must close them after `close`.
+ * Serves the admin port, keeps the lease, and runs the jobs while the lease is held. Without the
+ * lease, it helps with the shared jobs when it is called. The caller owns the objects in `parts` and must close them after `close`.
  */
 export async function startCurator(
   config: CuratorConfig,
@@ -41,6 +42,7 @@ export async function startCurator(
   const { metadata, view, clock, logger, registry } = parts;
   const metrics = createCuratorMetrics(registry);
   const lease = new Lease({ metadata, clock, logger, name: 'curator', holder: config.nodeId });
+  const onCall = new OnCallGroup({ ...parts, name: 'curator', nodeId: config.nodeId });
   const rebuildBytes = WINDOW_BYTES * WINDOWS_PER_REBUILD;
   const shared: Omit<CuratorContext, 'signal'> = {
     ...parts,
@@ -58,6 +60,7 @@ export async function startCurator(
       operationsPerSecond: config.repairOperationsPerSecond,
     }),
     progress: new RepairProgress(),
+    share: onCall.leaderShare,
     holds: new BackupHolds(parts),
     zone: config.zone,
     holder: config.nodeId,
@@ -76,7 +79,8 @@ export async function startCurator(
   const lead = async (term: AbortSignal): Promise<void> => {
     metrics.isLeader.set(1);
     shared.progress.forget();
-    await new JobRunner(curatorJobs(shared), host).run(term);
+    const jobs = curatorJobs(shared).map((job) => (isShared(job) ? onCall.watch(job) : job));
+    await new JobRunner(jobs, host).run(term);
     metrics.isLeader.set(0);
     // The next holder of the lease exports these. Our last values would keep an alert firing.
     for (const gauge of Object.values(metrics.replication)) gauge.reset();
@@ -89,14 +93,44 @@ export async function startCurator(
     config,
   );
   const keeping = lease.keep(lead, { clock, logger }, stopped.signal);
+  const helping = onCall.keep(helpOf(shared, { onCall, lease, host }), stopped.signal);
   const stopWatching = watchRootKey(rootKey, { ...parts, role: 'curator', nodeId: config.nodeId });
   logger.info({ adminPort: admin.port }, 'curator started');
   return {
     async close() {
       stopWatching();
       stopped.abort();
-      await keeping;
+      await Promise.all([keeping, helping]);
       await admin.close();
+    },
+  };
+}
+
+function isShared({ name }: Job): boolean {
+  return SHARED_JOBS.includes(name);
+}
+
+/** A helper sees only its part of the work, so it keeps its counts apart from those of a leader. */
+function helpOf(
+  leading: Omit<CuratorContext, 'signal'>,
+  { onCall, lease, host }: { onCall: OnCallGroup; lease: Lease; host: JobHost },
+): Parameters<OnCallGroup['keep']>[0] {
+  const context = {
+    ...leading,
+    share: onCall.helperShare,
+    progress: new RepairProgress(),
+    holds: new BackupHolds(leading),
+    leaderNowMs: () => onCall.leaderNowMs,
+  };
+  return {
+    isLeader: () => lease.isHeld,
+    onNewShare: () => context.holds.forgetGarbage(),
+    run(term) {
+      const jobs = curatorJobs(context).filter(isShared);
+      return new JobRunner(
+        jobs.map((job) => onCall.watch(job)),
+        host,
+      ).run(term);
     },
   };
 }

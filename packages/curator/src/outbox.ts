@@ -5,15 +5,24 @@ import type { OutboxEntry, OutboxKind } from '@azimuth/records';
 import type { CuratorContext } from './curator-context';
 
 const OUTBOX_PAGE_ENTRIES = 200;
+/**
+ * An id is a letter and a serial number in hex. Curators share an outbox in runs of this many
+ * numbers, so that each can skip the runs of the others without reading them.
+ */
+const RUN_IDS = 256;
+const PARTITIONS = 4_096;
 
 /** The index group that may reference the blob. */
 export function indexGroupOfBlob(context: CuratorContext, blobId: string): string {
   return groupByCount(blobId, context.view.map().settings.indexGroups);
 }
 
-/** Reads an outbox in pages, oldest entries first. No page is empty. */
+/**
+ * Reads an outbox in pages, oldest entries first. No page is empty. A helper skips most entries of
+ * the others. The leader reads them all, to count them. A shared job must check `isOurs` for each.
+ */
 export async function* outboxPages(
-  { metadata, signal }: CuratorContext,
+  { metadata, share, signal }: CuratorContext,
   indexGroup: string,
   kind: OutboxKind,
   afterId: string | null = null,
@@ -22,8 +31,33 @@ export async function* outboxPages(
   do {
     const page = await metadata.queryIndex(indexGroup, 'ListOutbox', { ...query }, { signal });
     if (page.entries.length > 0) yield page.entries;
-    query.afterId = page.isTruncated ? (page.entries.at(-1)?.id ?? null) : null;
+    const lastId = page.isTruncated ? (page.entries.at(-1)?.id ?? null) : null;
+    query.afterId = lastId === null || share.isLeader ? lastId : skipOthers(share, lastId);
   } while (query.afterId !== null);
+}
+
+/** True when this curator must do the work of the entry. */
+export function isOurs({ share }: CuratorContext, { id }: OutboxEntry): boolean {
+  return share.owns(partitionOf(runOf(id)));
+}
+
+/** Returns the id after which the next entries of the share begin; null when it has none. */
+function skipOthers(share: CuratorContext['share'], lastId: string): string | null {
+  const first = runOf(lastId);
+  for (let run = first; run < first + PARTITIONS; run += 1) {
+    if (!share.owns(partitionOf(run))) continue;
+    const before = (run * RUN_IDS - 1).toString(16).padStart(lastId.length - 1, '0');
+    return run === first ? lastId : lastId.slice(0, 1) + before;
+  }
+  return null;
+}
+
+function runOf(id: string): number {
+  return Math.floor(Number.parseInt(id.slice(1), 16) / RUN_IDS);
+}
+
+function partitionOf(run: number): string {
+  return `outbox/${run % PARTITIONS}`;
 }
 
 export async function acknowledge(

@@ -105,6 +105,32 @@ describe('startCurator', () => {
     expect(await gauge(registry, 'azimuth_missing_shards')).toBe(0);
   });
 
+  it('has a second curator help with garbage that keeps the first one busy', async () => {
+    const { clock, cluster, metadata, start } = await begin();
+    const blob = cluster.putBlob(BYTES, 1, { isReferenced: false, slot: 0 });
+    // Far apart, so that they are in many partitions.
+    const entries = Array.from({ length: 400 }, (_, n) => ({
+      ...cluster.addEntry('garbage', blob),
+      id: `g${(256 * n).toString(16).padStart(14, '0')}`,
+      createdMs: 0,
+    }));
+    cluster.outbox = entries;
+    const fake = cluster.context().metadata;
+    const { index, queryIndex } = metadata;
+    metadata.queryIndex = (group, name, ...rest) =>
+      (name === 'ListOutbox' ? fake.queryIndex : queryIndex)(group, name, ...rest);
+    metadata.index = async (group, name, ...rest) => {
+      if (name !== 'AcknowledgeOutbox') return index(group, name, ...rest);
+      await clock.sleep(25_000, rest[1]?.signal);
+      return fake.index(group, name, ...rest);
+    };
+    const curators = [await start('c1'), await start('c2')];
+    await advance(clock, 75_000);
+    expect(cluster.outbox).toEqual([]);
+    for (const registry of curators)
+      expect(await gauge(registry, 'azimuth_curator_blobs_deleted_total')).toBeGreaterThan(50);
+  });
+
   it('lets one of two curators work, and the other take over when it is gone', async () => {
     const { clock, start } = await begin();
     const first = await start('c1');

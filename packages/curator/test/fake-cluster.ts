@@ -171,7 +171,7 @@ export class FakeCluster {
   }
 
   addEntry(kind: OutboxKind, blob: BlobRef, shardIndexes: readonly number[] = []): OutboxEntry {
-    const id = String(this.#nextEntry).padStart(8, '0');
+    const id = this.#nextEntry.toString(16).padStart(8, '0');
     this.#nextEntry += 1;
     const entry = { id, kind, blob, shardIndexes, createdMs: this.nowMs };
     this.outbox.push(entry);
@@ -230,6 +230,7 @@ export class FakeCluster {
       throttle: new Throttle(clock, 0),
       repairPace: new Pace(clock, { bytesPerSecond: 1e12, operationsPerSecond: 1e9 }),
       progress: this.progress,
+      share: { isLeader: true, workers: () => 1, owns: () => true },
       backups: {
         metadata: this.#metadata() as never,
         openDisks: () => Promise.resolve([]),

@@ -7,5 +7,7 @@ export { createJobMetrics } from './job-metrics';
 export { JobRunner } from './job-runner';
 export type { JobHost } from './job-runner';
 export { Lease, RENEW_INTERVAL_MS } from './lease';
+export { OnCallGroup } from './on-call-group';
+export type { WorkShare } from './on-call-group';
 export { isDeletionHeld, isPaused, PAUSABLE_JOBS, pausedJobs } from './paused-jobs';
 export { WorkerGroup } from './worker-group';

@@ -1,9 +1,9 @@
 import type { CallOptions, MetadataClient } from '@azimuth/clients';
-import { StoreError } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 
 import { JobRunner } from './job-runner';
 import type { JobHost } from './job-runner';
+import { Terms } from './terms';
 
 export const LEASE_TTL_MS = 5_000;
 export const RENEW_INTERVAL_MS = 2_000;
@@ -63,15 +63,10 @@ export class Lease {
     { isNeeded = () => true, ...host }: JobHost & { readonly isNeeded?: () => boolean },
     signal: AbortSignal,
   ): Promise<void> {
-    let term: AbortController | null = null;
-    let ended = Promise.resolve();
+    const terms = new Terms(work);
     const follow = (isHeld: boolean): void => {
-      if (isHeld === (term !== null)) return;
-      this.#logger.info({ lease: this.#name, isHeld }, 'the lease changed');
-      term?.abort(new StoreError('CANCELLED'));
-      const next = isHeld ? new AbortController() : null;
-      if (next !== null) ended = ended.then(() => work(next.signal));
-      term = next;
+      if (terms.follow(isHeld))
+        this.#logger.info({ lease: this.#name, isHeld }, 'the lease changed');
     };
     const run = async (running: AbortSignal): Promise<void> => {
       try {
@@ -83,7 +78,7 @@ export class Lease {
     const job = { name: 'lease', intervalMs: RENEW_INTERVAL_MS, run };
     await new JobRunner([job], { ...host, beatMs: RENEW_INTERVAL_MS }).run(signal);
     follow(false);
-    await ended;
+    await terms.end();
   }
 
   /**

@@ -8,6 +8,9 @@ import { Lease, RENEW_INTERVAL_MS, RENEW_TIMEOUT_MS } from './lease';
 /** A worker whose lease was not renewed for this time is dead. Less than the time of a lease. */
 const SILENCE_MS = 2.25 * RENEW_INTERVAL_MS;
 
+/** An owner costs one hash for each worker, so the answers are kept. */
+const KNOWN_PARTITIONS_MAX = 20_000;
+
 interface Sighting {
   readonly expiresMs: number;
   /** When we first saw this time, on our monotonic clock. */
@@ -33,6 +36,7 @@ export class WorkerGroup {
   readonly #lease: Lease;
   #sightings: ReadonlyMap<string, Sighting> = new Map();
   #members: readonly string[] = [];
+  readonly #isOurs = new Map<string, boolean>();
 
   constructor(options: {
     readonly metadata: MetadataClient;
@@ -61,8 +65,18 @@ export class WorkerGroup {
     return this.#lease.isHeld;
   }
 
+  /** See `Lease.leaderNowMs`. */
+  get leaderNowMs(): number {
+    return this.#lease.leaderNowMs;
+  }
+
   owns(partitionId: string): boolean {
-    return this.isMember && ownerOf(partitionId, this.#members) === this.#self;
+    if (!this.isMember) return false;
+    if (this.#isOurs.size >= KNOWN_PARTITIONS_MAX) this.#isOurs.clear();
+    const isOurs =
+      this.#isOurs.get(partitionId) ?? ownerOf(partitionId, this.#members) === this.#self;
+    this.#isOurs.set(partitionId, isOurs);
+    return isOurs;
   }
 
   /** Renews our lease and looks for the other workers. Returns true when the group has changed. */
@@ -95,6 +109,7 @@ export class WorkerGroup {
       .sort();
     if (members.join() === this.#members.join()) return false;
     this.#members = members;
+    this.#isOurs.clear();
     this.#logger.info({ workers: members }, 'the workers have changed');
     return true;
   }

@@ -108,6 +108,7 @@ export type {
   VersionEncryption,
 } from './objects/encryption-records';
 export {
+  CALL_FOR_HELP,
   DETAILED_CONSUMER,
   PAUSED_JOB,
   REPLICATION_CONSUMER,

@@ -87,6 +87,11 @@ export class BackupHolds {
     return kept;
   }
 
+  /** Has all garbage read again, because other entries belong to this curator now. */
+  forgetGarbage(): void {
+    this.#garbage = new Map();
+  }
+
   /** Returns since when this curator has seen the group on its present disks. */
   placedSinceMs({ pgId, slots }: PlacementGroup, nowMs: number): number {
     const known = this.#placements.get(pgId);

@@ -6,7 +6,7 @@ import type { BlobRef, OutboxEntry } from '@azimuth/records';
 
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
-import { acknowledge, outboxPages, resolveBlobs } from '../outbox';
+import { acknowledge, isOurs, outboxPages, resolveBlobs } from '../outbox';
 import { addressOf } from '../shards/blob-shards';
 import { disksOfGroup } from '../shards/group-listing';
 
@@ -32,7 +32,10 @@ async function collectGroup(context: CuratorContext, indexGroup: string): Promis
     const due = entries.filter(({ createdMs }) => createdMs <= dueMs);
     const isInBackup = context.holds.blobTest();
     const held = new Set(due.filter(({ blob, createdMs }) => isInBackup(blob.blobId, createdMs)));
-    const free = due.filter((entry) => !held.has(entry));
+    // The leader's position waits for the entries of others too, in case these go away.
+    const free = due.filter(
+      (entry) => !held.has(entry) && (context.share.isLeader || isOurs(context, entry)),
+    );
     if ((await collectPage(context, indexGroup, free)) < free.length) isSettled = false;
     keptBytes += sumOf([...held].map(({ blob }) => shardBytesOf(blob)));
     kept.totalBytes = Math.max(kept.totalBytes, keptBytes);
@@ -53,7 +56,9 @@ async function collectPage(
   indexGroup: string,
   due: readonly OutboxEntry[],
 ): Promise<number> {
-  const possible = due.filter((entry) => canDelete(context.view.map(), entry));
+  const possible = due.filter(
+    (entry) => isOurs(context, entry) && canDelete(context.view.map(), entry),
+  );
   if (possible.length === 0) return 0;
   const resolved = await resolveBlobs(context, possible);
   const deleted = await mapLimited(possible, DELETIONS_IN_PARALLEL, async (entry) => {

@@ -4,7 +4,7 @@ import type { OutboxEntry } from '@azimuth/records';
 
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
-import { acknowledge, outboxPages, resolveBlobs } from '../outbox';
+import { acknowledge, isOurs, outboxPages, resolveBlobs } from '../outbox';
 import type { RetrySchedule } from '../schedules/retry-schedule';
 import { moveBlob, targetGroup } from '../shards/move-blob';
 
@@ -21,11 +21,12 @@ export async function restripeOutbox(
     let wasFruitless = false;
     for await (const entries of outboxPages(context, indexGroup, 'restripe')) {
       if (wasFruitless) await context.clock.sleep(FRUITLESS_PAGE_PAUSE_MS, context.signal);
-      const due = entries.filter(
+      const ours = entries.filter((entry) => isOurs(context, entry));
+      const due = ours.filter(
         (entry) => retries.isDue(entry.id) && targetGroup(context, entry.blob) !== null,
       );
       await restripePage(context, indexGroup, due, retries);
-      wasFruitless = due.length === 0;
+      wasFruitless = ours.length > 0 && due.length === 0;
     }
   }
 }

@@ -6,7 +6,7 @@ import type { OutboxEntry } from '@azimuth/records';
 
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
-import { acknowledge, outboxPages, resolveBlobs } from '../outbox';
+import { acknowledge, isOurs, outboxPages, resolveBlobs } from '../outbox';
 import type { RetrySchedule } from '../schedules/retry-schedule';
 import { LEVEL_UNREADABLE, riskLevel } from '../schedules/risk-level';
 import { RiskQueue } from '../schedules/risk-queue';
@@ -21,6 +21,13 @@ const CHUNK_ENTRIES = 200;
 const RETRIES_ENTRIES = 50;
 /** After this time the outboxes are read again, because more urgent entries may have arrived. */
 const ROUND_MS = 30_000;
+/**
+ * A round lasts at least this long for each entry that it has read: about ten times the reading.
+ * With rounds of a fixed length, the reading would grow with the square of the backlog.
+ */
+const ROUND_MS_PER_ENTRY = 0.2;
+const REST_MS_MIN = 1_000;
+const REST_MS_MAX = 5 * 60_000;
 
 interface QueuedEntry extends OutboxEntry {
   readonly indexGroup: string;
@@ -33,38 +40,81 @@ interface QueuedEntry extends OutboxEntry {
  * first. Entries that failed before, for example all shards on a node that hangs, only get a
  * limited part of the work.
  */
-export async function repairOutbox(context: CuratorContext, retries: RetrySchedule): Promise<void> {
-  const { clock } = context;
-  const { fresh, failed } = await readRepairs(context, retries);
-  const endMs = clock.monotonicMs() + ROUND_MS;
-  for (const chunk of inTurns(fresh.drain(CHUNK_ENTRIES), failed.drain(RETRIES_ENTRIES))) {
-    await repairChunk(context, chunk, retries);
-    if (clock.monotonicMs() > endMs) return;
+export async function repairOutbox(
+  context: CuratorContext,
+  retries: RetrySchedule,
+  queueEntriesMax = QUEUE_ENTRIES_MAX,
+): Promise<void> {
+  const { clock, view, signal } = context;
+  const { version } = view.map();
+  const { fresh, failed, entries } = await readRepairs(context, retries, queueEntriesMax);
+  const paidMs = clock.monotonicMs() + entries * ROUND_MS_PER_ENTRY;
+  const endMs = Math.max(paidMs, clock.monotonicMs() + ROUND_MS);
+  const queued = inTurns(fresh.drain(CHUNK_ENTRIES), failed.drain(RETRIES_ENTRIES));
+  for (const chunks of [queued, overflow(context, retries, fresh.droppedLevel)]) {
+    for await (const chunk of chunks) {
+      await repairChunk(context, chunk, retries);
+      if (clock.monotonicMs() > endMs) return;
+    }
   }
+  // Most entries wait for a disk. Its return is a change of the map.
+  const restMs = Math.min(paidMs - clock.monotonicMs(), REST_MS_MAX);
+  if (restMs >= REST_MS_MIN && fresh.droppedLevel === null && view.map().version === version)
+    await view.waitForChange(restMs, signal);
 }
 
-/** Counts the backlog, and returns the entries that can be repaired now. */
-export async function readRepairs(context: CuratorContext, retries: RetrySchedule) {
+/** Counts the backlog, and returns the entries that this curator can repair now. */
+export async function readRepairs(
+  context: CuratorContext,
+  retries: RetrySchedule,
+  queueEntriesMax = QUEUE_ENTRIES_MAX,
+) {
   const map = context.view.map();
   const backlog = context.progress.beginBacklog();
   const makeQueue = (): RiskQueue<QueuedEntry> =>
-    new RiskQueue(QUEUE_ENTRIES_MAX, ({ createdMs }) => createdMs);
+    new RiskQueue(queueEntriesMax, ({ createdMs }) => createdMs);
   const [fresh, failed] = [makeQueue(), makeQueue()];
-  for (const indexGroup of indexGroups(context)) {
-    for await (const page of outboxPages(context, indexGroup, 'repair')) {
-      for (const entry of page) {
-        const { blob, shardIndexes } = entry;
-        const level = riskLevel(map, entry);
-        const lossesLeft = level === LEVEL_UNREADABLE ? 0 : level;
-        const { shardSizeBytes } = attributesOf(blob);
-        backlog.add(blob.pgId, lossesLeft, shardIndexes.length, shardSizeBytes);
-        if (!retries.isDue(entry.id) || !canProgress(map, entry)) continue;
-        (retries.isPostponed(entry.id) ? failed : fresh).add({ ...entry, indexGroup }, level);
-      }
+  let entries = 0;
+  for await (const page of repairPages(context)) {
+    entries += page.length;
+    for (const entry of page) {
+      const { blob, shardIndexes } = entry;
+      const level = riskLevel(map, entry);
+      const lossesLeft = level === LEVEL_UNREADABLE ? 0 : level;
+      const { shardSizeBytes } = attributesOf(blob);
+      backlog.add(blob.pgId, lossesLeft, shardIndexes.length, shardSizeBytes);
+      if (!isOurs(context, entry) || !retries.isDue(entry.id) || !canProgress(map, entry)) continue;
+      (retries.isPostponed(entry.id) ? failed : fresh).add(entry, level);
     }
   }
   context.progress.setBacklog(backlog);
-  return { fresh, failed };
+  return { fresh, failed, entries };
+}
+
+/** Reads the entries up to a risk level for which the queue had no room, as they are needed. */
+async function* overflow(
+  context: CuratorContext,
+  retries: RetrySchedule,
+  level: number | null,
+): AsyncGenerator<readonly QueuedEntry[]> {
+  if (level === null) return;
+  for await (const page of repairPages(context)) {
+    const map = context.view.map();
+    yield page.filter(
+      (entry) =>
+        isOurs(context, entry) &&
+        !retries.isPostponed(entry.id) &&
+        canProgress(map, entry) &&
+        riskLevel(map, entry) <= level,
+    );
+  }
+}
+
+async function* repairPages(context: CuratorContext): AsyncGenerator<readonly QueuedEntry[]> {
+  for (const indexGroup of indexGroups(context)) {
+    for await (const page of outboxPages(context, indexGroup, 'repair'))
+      yield page.map((entry) => ({ ...entry, indexGroup }));
+  }
 }
 
 /** Alternates between the two iterators until both end. */
@@ -109,7 +159,7 @@ async function repairEntry(
   context.signal.throwIfAborted();
   const map = context.view.map();
   const group = map.groups.get(entry.blob.pgId);
-  if (group === undefined) return;
+  if (group === undefined || !isOurs(context, entry)) return;
   const targets = entry.shardIndexes
     .map((shardIndex) => ({ shardIndex, diskId: group.slots[shardIndex] ?? '' }))
     .filter(({ diskId }) => isDiskWritable(map, diskId));

@@ -8,11 +8,17 @@ export class RiskQueue<Item> {
   readonly #ageOf: (item: Item) => number;
   readonly #levels = new Map<number, Item[]>();
   #size = 0;
+  #droppedLevel: number | null = null;
 
   /** `ageOf` returns a number that is lower for older items. */
   constructor(itemsMax: number, ageOf: (item: Item) => number) {
     this.#itemsMax = itemsMax;
     this.#ageOf = ageOf;
+  }
+
+  /** The lowest level of the items that had no room; null when all had. */
+  get droppedLevel(): number | null {
+    return this.#droppedLevel;
   }
 
   /** Add the items of each level roughly in order of age, oldest first. */
@@ -38,6 +44,7 @@ export class RiskQueue<Item> {
     const highest = Math.max(...this.#levels.keys());
     const items = this.#levels.get(highest) ?? [];
     items.pop();
+    this.#droppedLevel = Math.min(highest, this.#droppedLevel ?? highest);
     if (items.length === 0) this.#levels.delete(highest);
     this.#size -= 1;
   }

@@ -72,7 +72,8 @@ export async function rebuildShards(
     proven.add(address.shardIndex);
     context.metrics.shardsRebuilt.inc();
     context.metrics.bytesRebuilt.inc(attributesOf(blob).shardSizeBytes);
-    context.progress.rebuilt(attributesOf(blob).shardSizeBytes);
+    // An estimate: each of the other curators does as much.
+    context.progress.rebuilt(attributesOf(blob).shardSizeBytes * context.share.workers());
   }
   if (failures.length > 0) throw failures[0];
   return proven;

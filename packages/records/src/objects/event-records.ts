@@ -51,6 +51,8 @@ export const REPLICATION_CONSUMER = 'replication:';
 export const REPORTS_LEASE = 'reports';
 /** The kind of the root documents that pause background jobs. */
 export const PAUSED_JOB = 'paused-job';
+/** The kind of the root documents that tell until when the holder of a lease wants help. */
+export const CALL_FOR_HELP = 'call-for-help';
 
 /** The facts for a notification. The version may be gone by the time of its delivery. */
 export interface EventDetails {
