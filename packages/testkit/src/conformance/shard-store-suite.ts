@@ -257,7 +257,7 @@ async function runRandomCommands(harness: ShardStoreHarness, random: Random): Pr
   const listed = await harness.store.list(7, null, 100);
   deepStrictEqual(
     listed.shards.map(({ blobId }) => blobId),
-    [...expected.keys()].sort(),
+    [...expected.keys()].sort((a, b) => ageOrderOf(a).localeCompare(ageOrderOf(b))),
   );
 }
 
