@@ -3,15 +3,17 @@
  * the first seed that fails.
  *
  * Usage: npm run simulate -- [--seed N] [--seeds COUNT] [--time-limit SECONDS]
- *   [--ending healed|core] [--trace]
+ *   [--ending healed|core] [--splits] [--trace]
  *
  * With the ending `core`, only a quorum of the nodes recovers and all others are lost permanently.
  * By default, one in four seeds ends like this.
+ * With `--splits`, index groups split under the faults.
  */
 import { parseArgs } from 'node:util';
 
 import { runRaftSimulation } from '../test/simulation/raft/raft-simulation';
 import type { Ending } from '../test/simulation/raft/raft-simulation';
+import { runSplitSimulation } from '../test/simulation/splits/split-simulation';
 import { wholeNumberOption } from './number-option';
 
 function endingOf(text: string | undefined): Ending | null {
@@ -27,6 +29,7 @@ async function main(): Promise<void> {
       seeds: { type: 'string', default: '1' },
       'time-limit': { type: 'string', default: '3600' },
       ending: { type: 'string' },
+      splits: { type: 'boolean', default: false },
       trace: { type: 'boolean', default: false },
     },
   });
@@ -38,7 +41,7 @@ async function main(): Promise<void> {
   const endMs = performance.now() + limitS * 1000;
   for (let seed = first; seed < first + count && performance.now() < endMs; seed += 1) {
     const startMs = performance.now();
-    const report = await runRaftSimulation({
+    const report = await (values.splits ? runSplitSimulation : runRaftSimulation)({
       seed,
       ...(ending === null ? {} : { ending }),
       ...(values.trace ? { onTrace } : {}),

@@ -156,7 +156,7 @@ export class MetadataRot {
     await driver.start();
     const guard = new IntegrityGuard({
       nodeId: id,
-      endpoints: [endpoint],
+      endpoints: () => [endpoint],
       driver,
       periodMs: SCRUB_PERIOD_MS,
       findings: this.#findings,

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 
-import { indexGroupsOf } from '@azimuth/clients';
+import { indexGroupsOf, parseIndexGroup } from '@azimuth/clients';
 import type { ClusterView, MetadataAdministration } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
@@ -62,6 +62,7 @@ export async function stateHashOf(context: BackupContext): Promise<string> {
  *    that was removed in between.
  * S3 When `root` has changed in between, we begin again. After a few rounds S2 must do, or a tenant
  *    that keeps changing a bucket would prevent all backups.
+ * S4 No group has split before the last snapshot. The backup would lack the child.
  *
  * @throws StoreError the error of the last node that was tried
  */
@@ -114,13 +115,16 @@ async function borrowFrom(context: BackupContext, nodeId: string): Promise<Borro
     for (let round = 1; ; round += 1) {
       const map = view.map();
       const groups: ({ readonly group: string } & LentSnapshot)[] = [];
-      for (const group of [...indexGroupsOf(map), 'root']) {
-        const indexMin = await committedIndex(context, group);
+      for (const name of [...indexGroupsOf(map), 'root']) {
+        const { group } = parseIndexGroup(name);
+        const indexMin = await committedIndex(context, name);
         groups.push({
           group,
           ...((await ask({ action: 'lend', group, indexMin })) as LentSnapshot),
         });
       }
+      // S4
+      for (const name of indexGroupsOf(map)) await committedIndex(context, name);
       if (groups.at(-1)?.mapVersion === map.version || round === ROUNDS_MAX)
         return { groups, read, release };
     }

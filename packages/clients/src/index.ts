@@ -60,7 +60,12 @@ export type { NodeEndpoints, NodeHost } from './node-host';
 export { Documents, RootDocuments } from './view/documents';
 export type { DocumentAccess } from './view/documents';
 export { readUsage, recountUsage, startMeters } from './buckets/bucket-usage';
-export { indexGroupsOf } from './view/index-groups';
+export {
+  indexGroupsOf,
+  overIndexGroups,
+  parseIndexGroup,
+  listingGroupOf,
+} from './view/index-groups';
 export { readEventLogs } from './buckets/read-event-logs';
 export { scanSnapshot } from './buckets/scan-snapshot';
 export { connectCluster, connectMetadata, runNode } from './run-node';

@@ -43,6 +43,8 @@ export const STORE_ERROR_CODES = {
   ALREADY_EXISTS: false,
   /** The command is too old: the state machine no longer recognises its retries. */
   COMMAND_EXPIRED: false,
+  /** The index group has split, and the caller does not know yet. Nothing was changed. */
+  WRONG_GROUP: true,
   BUCKET_NOT_FOUND: false,
   BUCKET_EXISTS: false,
   BUCKET_NOT_EMPTY: false,

@@ -1,4 +1,4 @@
-import { indexGroupsOf } from '@azimuth/clients';
+import { overIndexGroups } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
 
 /**
@@ -13,12 +13,12 @@ export async function lockEndOfKey(
     view,
   }: {
     readonly metadata: Pick<MetadataClient, 'queryIndex'>;
-    readonly view: Pick<ClusterView, 'map'>;
+    readonly view: Pick<ClusterView, 'map' | 'waitForChange'>;
   },
   keyArn: string,
 ): Promise<number> {
-  const ends = indexGroupsOf(view.map()).map((group) =>
-    metadata.queryIndex(group, 'GetLockEndOfKey', { keyArn }),
+  const ends = await overIndexGroups(view, (groups) =>
+    Promise.all(groups.map((group) => metadata.queryIndex(group, 'GetLockEndOfKey', { keyArn }))),
   );
-  return Math.max(...(await Promise.all(ends)));
+  return Math.max(...ends);
 }

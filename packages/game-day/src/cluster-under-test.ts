@@ -19,6 +19,7 @@ import type {
   ProcessDocument,
   RegionDocument,
 } from '@azimuth/dev-cluster';
+import { INDEX_GROUPS_MAX } from '@azimuth/placement';
 import type { S3Endpoint } from '@azimuth/s3-client';
 
 import type { GameDayContext } from './game-day-context';
@@ -27,6 +28,8 @@ import type { TestedCluster } from './tested-cluster';
 
 const LEADER_TIMEOUT_MS = 15_000;
 const FAULTS_NOTICED_MS = 300;
+/** The root leader begins a split within a second. */
+const SPLIT_MS = 1_500;
 
 export interface ClusterUnderTestOptions extends GameDayContext {
   /** Directory of the development cluster. */
@@ -38,6 +41,7 @@ export class ClusterUnderTest implements TestedCluster {
   readonly #options: ClusterUnderTestOptions;
   readonly #all: readonly ProcessDocument[];
   #failing: readonly string[] = [];
+  #indexGroups = 1;
   /** Times of the injected faults, oldest first. */
   readonly #faultsMs: number[] = [];
 
@@ -133,6 +137,19 @@ export class ClusterUnderTest implements TestedCluster {
   async leadingZone(): Promise<string> {
     const leader = await this.leadingNode();
     return required(this.#all.find(({ node }) => node === leader)?.zone, 'leader');
+  }
+
+  /** Asks for one more index group. Returns at a random moment before, in or after the split. */
+  async beginSplit(): Promise<void> {
+    const { inspector, clock, random } = this.#options;
+    const { settings } = required(await inspector.map(LEADER_TIMEOUT_MS), 'cluster map');
+    this.#indexGroups = Math.min(settings.indexGroups + 1, INDEX_GROUPS_MAX);
+    await inspector.split({ to: this.#indexGroups, wait: false });
+    await clock.sleep(random.below(SPLIT_MS));
+  }
+
+  async finishSplit(): Promise<void> {
+    await this.#options.inspector.split({ to: this.#indexGroups, wait: true });
   }
 
   /** Gives each node of these roles a process of its own, so that it can fail alone. */

@@ -36,6 +36,8 @@ export interface ClusterInspector {
   explain(object: { readonly bucket: string; readonly key: string }): Promise<Explanation>;
   /** Returns null when no root leader answers in time. */
   map(timeoutMs: number): Promise<ClusterMap | null>;
+  /** As `azimuth metadata split`. */
+  split(order: { readonly to: number; readonly wait: boolean }): Promise<unknown>;
 }
 
 /** What an operator does with two regions. The command line does it. */

@@ -101,6 +101,20 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     ...PROCESS_FAULT,
+    name: 'group-split',
+    story: 'An index group splits, and the zone of the root leader is killed meanwhile.',
+    inject: async (cluster) => {
+      const zone = await cluster.leadingZone();
+      await cluster.beginSplit();
+      await cluster.zone('kill', zone);
+    },
+    heal: async (cluster) => {
+      await cluster.startStopped();
+      await cluster.finishSplit();
+    },
+  },
+  {
+    ...PROCESS_FAULT,
     name: 'power-loss',
     story: 'All processes of all zones are killed at once and start again.',
     outageMsMax: null,

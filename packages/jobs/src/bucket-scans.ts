@@ -1,6 +1,6 @@
 import { findScan, indexGroupsOf, scanVersions } from '@azimuth/clients';
 import type { ClusterView, MetadataClient, VersionPage } from '@azimuth/clients';
-import { hasCode, required, StoreError } from '@azimuth/common';
+import { hasCode, required } from '@azimuth/common';
 import type { Clock, Throttle } from '@azimuth/common';
 import type { BucketScan, ScanPurpose, ScanResult } from '@azimuth/records';
 
@@ -91,10 +91,6 @@ export async function takeTurn<Purpose extends ScanPurpose, Context extends Scan
   }
   // A bucket without versions has a result too.
   result ??= await job.add(result, NO_VERSIONS, context, scan);
-  // Keys that moved to another index group during the turn may be missing.
-  if (indexGroupsOf(view.map()).length !== indexGroups.length) {
-    throw new StoreError('UNAVAILABLE', { reason: 'the index groups have changed' });
-  }
   const progress = { bucketId, purpose, revision, afterKey, result, isFinished };
   await metadata.root('SaveBucketScan', progress, { signal });
 }

@@ -226,7 +226,10 @@ export class Dispatcher {
     const subscription = this.#present(started);
     if (subscription === undefined || subscription.isBlocked) return;
     if (isGap) subscription.onGap();
-    await subscription.handle(events, signal);
+    await subscription.handle(
+      events.filter(({ isMoved }) => !isMoved),
+      signal,
+    );
     await cursor.advance(cursor.position, { signal });
   }
 }

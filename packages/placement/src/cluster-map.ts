@@ -148,8 +148,12 @@ export interface ClusterSettings {
   readonly replicaBytesMax: number;
   /** Bytes of one shard in a full stripe. */
   readonly blockBytes: number;
-  /** Number of index groups G; the slot table maps 256 slots onto them. */
+  /** The number of index groups now. Each split adds one. */
   readonly indexGroups: number;
+  /** Their number before the first split. Absent until then. */
+  readonly foundedIndexGroups?: number;
+  /** An operator has asked for this many. */
+  readonly wantedIndexGroups?: number;
   /**
    * The loss that acknowledged data survives: a zone, or a zone and then one more node. Absent:
    * `zone`.
@@ -207,16 +211,7 @@ export function regionStateOf(map: { readonly regionState?: RegionState | null }
   return map.regionState ?? { mode: 'active', epoch: 0, changedMs: 0 };
 }
 
-export const INDEX_SLOT_COUNT = 256;
 export const SHARDS_PER_BLOB_MAX = 32;
-
-/**
- * Returns the group that serves an index slot: `index-0` … `index-(G-1)`. The mapping is even and
- * fixed.
- */
-export function indexGroupOfSlot(slot: number, indexGroups: number): string {
-  return `index-${slot % indexGroups}`;
-}
 
 /** True when shards on this disk can be read now. */
 export function isDiskReadable(map: ClusterMap, diskId: DiskId): boolean {

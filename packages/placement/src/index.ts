@@ -1,7 +1,5 @@
 export {
-  INDEX_SLOT_COUNT,
   awaitsZones,
-  indexGroupOfSlot,
   intentKey,
   intentsOf,
   isDiskReadable,
@@ -101,3 +99,10 @@ export {
 } from './zone-condition';
 export type { ZoneConditionProblem } from './zone-condition';
 export { classProblem, groupClassOf, mapOfClass } from './class-map';
+export {
+  groupsOfSplit,
+  INDEX_GROUPS_MAX,
+  INDEX_SLOT_COUNT,
+  indexGroupOfSlot,
+  splitsBetween,
+} from './index-groups';

@@ -1,4 +1,5 @@
 import { isDictionary, StoreError } from '@azimuth/common';
+import { INDEX_GROUPS_MAX } from '@azimuth/placement';
 import * as z from 'zod';
 
 import { greetingSchema } from './cluster/history-records';
@@ -33,6 +34,7 @@ const intent = z.discriminatedUnion('kind', [
     zone: text.nullable(),
     mayLead: z.boolean(),
   }),
+  z.object({ kind: z.literal('split'), indexGroups: z.int().min(1).max(INDEX_GROUPS_MAX) }),
 ]);
 
 const diskStatistics = z.object({
@@ -89,6 +91,8 @@ const requestSchema = z.discriminatedUnion('kind', [
     args: queryArguments,
     /** Listings of different senders take turns. Absent for the system's own work. */
     sender: z.string().optional(),
+    /** See `Command`. */
+    split: count.optional(),
     wantsIndex,
   }),
   // Long poll on the root leader: answers when a change after `since` is applied, or after

@@ -176,6 +176,16 @@ export interface StorageSighting extends NodeHeartbeat {
   };
 }
 
+/** How large an index group is, and where it stands with its splits. */
+interface SlotsStatus {
+  /** The last split that it has taken part in; 0 for none. */
+  readonly split: number;
+  /** True until it has deleted the records that the split gave away. */
+  readonly isSweeping: boolean;
+  /** Versions and delete markers, with those that wait for the sweep. */
+  readonly versions: number;
+}
+
 /** The status of a metadata node as it sees itself, for `azimuth status`. */
 export interface MetadataStatus {
   readonly nodeId: string;
@@ -190,6 +200,8 @@ export interface MetadataStatus {
     readonly integrity: ReplicaIntegrity;
     readonly membership: GroupMembership;
     readonly failedEntry?: FailedEntry | undefined;
+    /** Only for an index group. */
+    readonly slots?: SlotsStatus | undefined;
   }[];
   /** Damage that the node found in its own data since its process started, newest last. */
   readonly findings: readonly MetadataFinding[];

@@ -80,7 +80,7 @@ export class CopyQueue {
     for (const event of events) {
       open.events.push(event);
       open.next = event.position + 1;
-      if (COPIED_EVENTS.has(event.event)) this.#ask(group, event);
+      if (COPIED_EVENTS.has(event.event) && !event.isMoved) this.#ask(group, event);
       else open.done.add(event.position);
     }
     settle(open);

@@ -35,6 +35,10 @@ export class CheckedMachine implements StateMachine {
     return this.#visibleIndex;
   }
 
+  get children(): StateMachine['children'] {
+    return this.machine.children;
+  }
+
   lastApplied(): number {
     return this.machine.lastApplied();
   }

@@ -57,6 +57,15 @@ export class Nemesis {
     });
   }
 
+  /** Often kills `node` while it clones a group. */
+  onChild(node: SimNode): void {
+    const { clock, random } = this.#options;
+    if (!this.#isActive || random.below(3) > 0) return;
+    clock.schedule(random.next() * 60, () => {
+      if (this.#isActive && node.isUp) this.#crash(node, 5 + random.next() * 1_000);
+    });
+  }
+
   /** Ends all faults and restarts all stopped nodes. */
   heal(): void {
     const { network, disks, nodes } = this.#options;

@@ -54,11 +54,11 @@ export interface RaftSimulationReport {
 export class RaftSimulationError extends Error {
   override readonly name = 'RaftSimulationError';
 
-  constructor(seed: number, steps: number, cause: unknown) {
+  constructor(seed: number, steps: number, cause: unknown, flags = '') {
     const what = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
     super(
       `seed=${String(seed)} steps=${String(steps)} · replay: npm run simulate -- --seed ` +
-        `${String(seed)}\n${what}`,
+        `${String(seed)}${flags}\n${what}`,
       { cause },
     );
   }

@@ -30,6 +30,12 @@ export class SafetyChecker {
   readonly #committed = new Map<string, CommittedRecord[]>();
   readonly #histories = new Map<string, CommittedHistory>();
   readonly #states = new Map<string, string>();
+  readonly #hasModel: boolean;
+
+  /** @param hasModel false for commands that the models of the groups do not know */
+  constructor({ hasModel = true } = {}) {
+    this.#hasModel = hasModel;
+  }
 
   /**
    * Log matching: an index and a term identify one entry, and by induction all entries before it.
@@ -53,7 +59,7 @@ export class SafetyChecker {
     const known = committed[index];
     if (known === undefined) {
       committed[index] = { term, data: text };
-      if (data.length > 0) this.history(group).commit(index, data);
+      if (data.length > 0 && this.#hasModel) this.history(group).commit(index, data);
     } else if (known.term !== term || known.data !== text) {
       throw new Error(
         `state machine safety: ${group}/${String(index)} is ${JSON.stringify(known)} and also ` +
@@ -64,6 +70,7 @@ export class SafetyChecker {
 
   /** The replica's answer to the entry at `index` must match the model. */
   onAnswer(group: string, index: number, answer: unknown): void {
+    if (!this.#hasModel) return;
     checkAnswer(`${group}/${String(index)}`, this.history(group).answerAt(index), answer);
   }
 

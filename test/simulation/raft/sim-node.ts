@@ -51,11 +51,23 @@ export interface SimNodeOptions {
   readonly onLeader: (node: SimNode, group: string) => void;
   /** Called when this node votes for another node. */
   readonly onVote: (node: SimNode) => void;
+  /** Called when the driver of a new process runs. */
+  readonly onStarted?: (process: SimProcess) => void;
+  /** Called when a group that splits off opens its state on this node. */
+  readonly onChild?: (node: SimNode) => void;
   readonly receiverOf: (id: string) => TransportReceiver | null;
   /**
    * Changes the messages that a node sends. Tests use it to prove that the checkers find errors.
    */
   readonly tamper?: ((message: Message) => Message | null) | undefined;
+}
+
+/** The parts of one life of a node. Its clock stops when the process dies. */
+export interface SimProcess {
+  readonly driver: MetadataDriver;
+  readonly clock: Clock;
+  /** Grows with each split. */
+  readonly endpoints: ReadonlyMap<string, GroupEndpoint<SimCommandSet>>;
 }
 
 /** An answer, and the range of log indexes at which the state may have been read. */
@@ -96,7 +108,6 @@ export class SimNode {
   constructor(options: SimNodeOptions) {
     this.id = options.id;
     this.#options = options;
-    for (const group of options.groups) this.#stores.set(group, new MemoryKeyValueStore());
   }
 
   get isUp(): boolean {
@@ -165,7 +176,7 @@ export class SimNode {
     this.#options.disk.replace();
     this.#isDiskReplaced = true;
     this.#isStateTorn = false;
-    for (const name of this.#options.groups) this.#stores.set(name, new MemoryKeyValueStore());
+    this.#stores.clear();
     for (const disk of this.#directories.values()) disk.replace();
     this.#options.onTrace(`${this.id} disk replaced`);
   }
@@ -236,27 +247,31 @@ export class SimNode {
       this.#isStateTorn = false;
     }
     const machines = new Map<string, CheckedMachine>();
-    for (const name of groups) {
-      const files = this.#stores.get(name) as MemoryKeyValueStore;
-      const store = await SeparatedStore.open({
-        base: new TableStore(new SimKeyValueStore(files, nodeClock), this.#mount(`state/${name}`)),
-        disk: this.#mount(`values/${name}`),
-        valueBytesMin: VALUE_BYTES_MIN,
-        fileBytesMax: VALUE_FILE_BYTES_MAX,
-      });
-      const machine = await GroupStateMachine.open(store, (records, counters): SimCommandSet =>
-        name === 'root'
-          ? new RootCommandSet(records, counters)
-          : new IndexCommandSet(records, counters),
-      );
-      machines.set(name, new CheckedMachine(name, machine, checker));
-    }
+    const endpoints = new Map<string, GroupEndpoint<SimCommandSet>>();
+    const open = async (name: string): Promise<CheckedMachine> => {
+      const machine = await this.#openMachine(name, nodeClock);
+      machines.set(name, machine);
+      return machine;
+    };
+    const add = (name: string, group: RaftGroup): void => {
+      if (life === this.#life)
+        endpoints.set(name, this.#addGroup(name, group, machines.get(name)!));
+    };
+    for (const name of groups) await open(name);
     const { tamper, receiverOf, onTrace } = this.#options;
-    const driver = new MetadataDriver({
+    const onChild = (): void => this.#options.onChild?.(this);
+    const driver: MetadataDriver = new MetadataDriver({
       nodeId: this.id,
       voters,
       disk: disk.mount(),
       openSnapshotDisk: (group) => Promise.resolve(this.#mount(`snapshots/${group}`)),
+      children: {
+        open(name) {
+          if (driver.isRunning) onChild();
+          return open(name);
+        },
+        onAdded: add,
+      },
       whenEmpty: this.#whenEmpty(),
       isStateWhole: this.#isStateWhole,
       transport: new SimTransport({
@@ -291,11 +306,29 @@ export class SimNode {
         });
       },
     });
-    for (const [name, machine] of machines) this.#addGroup(driver, name, machine);
+    for (const [name, machine] of machines) add(name, driver.addGroup(name, machine));
     this.#driver = driver;
     await driver.start();
     if (life === this.#life) this.#isStateWhole = true;
     this.#isStarting = false;
+    this.#options.onStarted?.({ driver, clock: nodeClock, endpoints });
+  }
+
+  async #openMachine(name: string, clock: Clock): Promise<CheckedMachine> {
+    const files = this.#stores.get(name) ?? new MemoryKeyValueStore();
+    this.#stores.set(name, files);
+    const store = await SeparatedStore.open({
+      base: new TableStore(new SimKeyValueStore(files, clock), this.#mount(`state/${name}`)),
+      disk: this.#mount(`values/${name}`),
+      valueBytesMin: VALUE_BYTES_MIN,
+      fileBytesMax: VALUE_FILE_BYTES_MAX,
+    });
+    const machine = await GroupStateMachine.open(store, (records, counters): SimCommandSet =>
+      name === 'root'
+        ? new RootCommandSet(records, counters)
+        : new IndexCommandSet(records, counters, { group: name }),
+    );
+    return new CheckedMachine(name, machine, this.#options.checker);
   }
 
   #whenEmpty(): 'bootstrap' | 'rejoin' | 'join' {
@@ -303,8 +336,7 @@ export class SimNode {
     return this.#isDiskReplaced ? 'rejoin' : 'bootstrap';
   }
 
-  #addGroup(driver: MetadataDriver, name: string, machine: CheckedMachine): void {
-    const group = driver.addGroup(name, machine);
+  #addGroup(name: string, group: RaftGroup, machine: CheckedMachine) {
     const endpoint = new GroupEndpoint({
       name,
       group,
@@ -316,6 +348,7 @@ export class SimNode {
     group.onLeadershipChange(({ role }) => {
       if (role === 'leader') this.#options.onLeader(this, name);
     });
+    return endpoint;
   }
 
   #mount(name: string): LogDisk {

@@ -1,5 +1,6 @@
 /** The audit of the settings of buckets, and the trail of the decisions of Object Lock. */
-import { indexGroupsOf } from '@azimuth/clients';
+import { indexGroupOfKey } from '@azimuth/records';
+import { indexGroupsOf, parseIndexGroup } from '@azimuth/clients';
 import type { LockDecision, LockTrailRecovery } from '@azimuth/records';
 import {
   AUDIT_SCHEDULE_NAME,
@@ -54,8 +55,15 @@ export const AUDIT_OPERATIONS = {
         problems += 1;
         return report({ problem });
       };
-      for (const group of indexGroupsOf(view.map())) {
-        const check = { group, anchor: anchors.get(group), clock, signal, report: reportProblem };
+      for (const name of indexGroupsOf(view.map())) {
+        const { group } = parseIndexGroup(name);
+        const check = {
+          group: name,
+          anchor: anchors.get(group),
+          clock,
+          signal,
+          report: reportProblem,
+        };
         const onRecovery = (recovery: LockTrailRecovery) => report({ group, recovery });
         const end = { group, ...(await verifyLockTrail(metadata, { ...check, onRecovery })) };
         await report(end);
@@ -67,12 +75,16 @@ export const AUDIT_OPERATIONS = {
   /** Reports each decision as the JSON text that its hash covers. Default: of all buckets. */
   ListLockDecisions: reads({ bucket: text.optional() }, async (call: Call<string>, input) => {
     const bucket = input.bucket === undefined ? null : await bucketNamed(call, input.bucket);
-    for (const group of indexGroupsOf(call.view.map())) {
-      for await (const { decision } of readLockTrail(call.metadata, group, call.signal)) {
+    const groups = indexGroupsOf(call.view.map());
+    for (const name of groups) {
+      // A child has the trail of its parent up to the split.
+      const isShown = (entry: LockDecision): boolean =>
+        (bucket === null || entry.bucketId === bucket.bucketId) &&
+        indexGroupOfKey(entry, groups.length) === parseIndexGroup(name).group;
+      for await (const { decision } of readLockTrail(call.metadata, name, call.signal)) {
         const entry = JSON.parse(decision) as LockDecision | LockTrailRecovery;
         // A recovery concerns every bucket.
-        if (bucket === null || entry.action === 'recover' || entry.bucketId === bucket.bucketId)
-          await call.report(decision);
+        if (entry.action === 'recover' || isShown(entry)) await call.report(decision);
       }
     }
   }),

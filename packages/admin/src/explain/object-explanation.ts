@@ -1,3 +1,4 @@
+import { listingGroupOf } from '@azimuth/clients';
 import { mapLimited, StoreError } from '@azimuth/common';
 import { describeReason, groupDurability, isDiskReadable } from '@azimuth/placement';
 import { indexGroupOfKey } from '@azimuth/records';
@@ -52,7 +53,7 @@ export async function explainVersions(call: Call, { bucket, key }: ObjectAddress
   const explained = await explainedCluster(call, bucket);
   const { bucketId } = explained.record;
   const { entries } = await call.metadata.queryIndex(
-    indexGroupOfKey({ bucketId, key }, explained.map.settings.indexGroups),
+    listingGroupOf({ bucketId, key }, explained.map),
     'ListVersions',
     { bucketId, prefix: key, delimiter: '', after: null, limit: VERSIONS_MAX + 1 },
     IN_TIME,

@@ -1,5 +1,6 @@
 /** The metadata nodes. These operations must work while a Raft group has no leader. */
 import { invalidArgument, StoreError } from '@azimuth/common';
+import { INDEX_GROUPS_MAX } from '@azimuth/placement';
 import * as z from 'zod';
 
 import { IN_TIME } from '../cluster-access';
@@ -29,6 +30,7 @@ const LEADERS = {
   backToNode: text.optional(),
   dryRun: flag,
 };
+const SPLIT = { to: z.int().min(1).max(INDEX_GROUPS_MAX), dryRun: flag, wait: flag };
 /** With `all`, the next entries that fail with the same error are skipped too. */
 const ENTRY = { group: text, index: z.int().positive(), all: flag };
 
@@ -36,6 +38,7 @@ export const METADATA_OPERATIONS = {
   ListMetadataNodes: withoutQuorum(reads({}, listNodes)),
   ChangeMetadataNodes: withoutQuorum(writes(MEMBERS, changeNodes)),
   TransferLeaders: withoutQuorum(writes(LEADERS, transferLeaders)),
+  SplitIndexGroups: writes(SPLIT, splitGroups),
   SkipLogEntry: withoutQuorum(writes(ENTRY, skipEntry)),
 };
 
@@ -79,6 +82,25 @@ async function changeNodes(
     reason: 'some nodes do not vote yet',
     hint: 'the change continues; `azimuth metadata list` shows its progress',
   });
+}
+
+/** Reports each step in sentences. The splits go on when the caller leaves. */
+async function splitGroups(
+  { metadata, view, clock, report, signal }: Call<string>,
+  { to, dryRun, wait }: Fields<typeof SPLIT>,
+) {
+  const isDone = (): boolean => view.map().settings.indexGroups >= to;
+  const intend = async (isDryRun: boolean): Promise<readonly string[]> =>
+    (await metadata.intend({ kind: 'split', indexGroups: to }, isDryRun, { signal })).lines;
+  let shown = await intend(dryRun);
+  await report(shown);
+  while (wait && !dryRun && !isDone()) {
+    await clock.sleep(POLL_MS, signal);
+    const lines = isDone() ? shown : await intend(true);
+    await report(lines.filter((line) => !shown.includes(line)));
+    shown = lines;
+  }
+  return { isDone: !dryRun && isDone() };
 }
 
 function transferLeaders({ metadata }: Call, input: Fields<typeof LEADERS>) {

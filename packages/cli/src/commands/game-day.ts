@@ -94,6 +94,7 @@ function gameDayContext(admin: AdminSession, data: string, context: CliContext):
     status: () => collectStatus(cluster),
     explain: ({ bucket, key }) => admin.call('ExplainObject', { bucket, key }),
     map: (timeoutMs) => cluster.map(timeoutMs),
+    split: (order) => admin.call('SplitIndexGroups', order),
   };
   const inRegions = <Name extends OperationName>(name: Name, input: InputOf<Name>) =>
     new AdminSession(context, regionLocations({ data })).use((all) => all.call(name, input));

@@ -21,7 +21,7 @@ const CHANGE: Output<'ChangeMetadataNodes'> = {
   text: ({ isDone }) => (isDone ? 'done' : []),
 };
 
-/** Adds `azimuth metadata list|add|remove|replace|transfer|skip` to the command of the role. */
+/** Adds `azimuth metadata list|add|remove|replace|transfer|split|skip` to the command of the role. */
 export function addMetadataCommands(role: CliCommand): void {
   role
     .command('list')
@@ -68,6 +68,13 @@ export function addMetadataCommands(role: CliCommand): void {
     .option('--back-to-zone <zone>', 'nodes of this zone may lead again')
     .option('--back-to-node <node>', 'this node may lead again')
     .calls('TransferLeaders', { text: ({ lines }) => lines });
+  role
+    .command('split')
+    .description('split index groups until there are this many; they never merge again')
+    .requiredOption('--to <groups>', 'number of index groups, up to 64', positive)
+    .option('--dry-run', 'show the next split, or what it waits for; change nothing', false)
+    .option('--no-wait', 'do not wait until the cluster has all groups')
+    .calls('SplitIndexGroups', CHANGE);
   role
     .command('skip')
     .description(

@@ -4,7 +4,7 @@ import type { BucketRecord, IndexQueries, MeteredUsage } from '@azimuth/records'
 
 import type { CallOptions, MetadataClient } from '../metadata/metadata-client';
 import type { ClusterView } from '../view/cluster-view';
-import { indexGroupsOf } from '../view/index-groups';
+import { indexGroupsOf, overIndexGroups } from '../view/index-groups';
 
 const BUCKETS_PER_QUERY = 1_000;
 
@@ -12,7 +12,7 @@ type CountedPage = IndexQueries['CountScan']['result'];
 
 export interface IndexAccess {
   readonly metadata: Pick<MetadataClient, 'index' | 'queryIndex'>;
-  readonly view: Pick<ClusterView, 'map'>;
+  readonly view: Pick<ClusterView, 'map' | 'waitForChange'>;
 }
 
 /** The usage of each bucket over all index groups, in the same order. It reads only counters. */
@@ -24,9 +24,9 @@ export async function readUsage(
   const usages: MeteredUsage[] = [];
   for (let from = 0; from < buckets.length; from += BUCKETS_PER_QUERY) {
     const bucketIds = buckets.slice(from, from + BUCKETS_PER_QUERY).map(({ bucketId }) => bucketId);
-    const answers = await Promise.all(
-      indexGroupsOf(view.map()).map((group) =>
-        metadata.queryIndex(group, 'GetUsage', { bucketIds, nowMs }),
+    const answers = await overIndexGroups(view, (groups) =>
+      Promise.all(
+        groups.map((group) => metadata.queryIndex(group, 'GetUsage', { bucketIds, nowMs })),
       ),
     );
     usages.push(

@@ -117,7 +117,7 @@ export class EventConsumer {
       if (isGap) return null;
       // The last commits may still be in progress. The next call finds them.
       if (events.length === 0) break;
-      await handler.handle(events);
+      await handler.handle(events.filter(({ isMoved }) => !isMoved));
       await cursor.advance(cursor.position, options);
     }
     return cursor.position - start;
@@ -170,7 +170,8 @@ export class EventCursor {
 
   /**
    * Returns the next events, at most {@link BATCH_EVENTS}; none at the end of the log. `isGap` is
-   * true when the log has removed events before these, which this consumer has not read.
+   * true when the log has removed events before these, which this consumer has not read. Pass over
+   * the events that have `isMoved`.
    */
   async read(options: CallOptions = {}) {
     const { group, bucketId } = this.#place;

@@ -48,7 +48,10 @@ export interface MetadataClient {
     options?: CallOptions,
   ): Promise<RootQueries[Name]['result']>;
 
-  /** `group` is `index-0` … */
+  /**
+   * `group` is a name of `indexGroupsOf`. For one key or blob, the result of `indexGroupOfKey` or
+   * `indexGroupOfBlob` is enough, also from an old view. Else an old name gets WRONG_GROUP.
+   */
   index<Name extends IndexCommandName>(
     group: string,
     name: Name,

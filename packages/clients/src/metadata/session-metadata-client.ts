@@ -28,6 +28,7 @@ import type {
 import { SessionClient } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
 
+import { parseIndexGroup } from '../view/index-groups';
 import type { LeaderTable } from './leader-table';
 import { localFirstSession } from './local-nodes';
 import type { LocalAccess } from './local-nodes';
@@ -106,7 +107,7 @@ export function createMetadataClient(options: MetadataClientOptions): MetadataAd
 
 /** The state of one request that all its attempts share. */
 interface Request {
-  readonly group: string;
+  group: string;
   body: Buffer;
   /**
    * For the first attempt of a long poll: the server may wait `waitMs` before it answers. Later
@@ -116,7 +117,7 @@ interface Request {
   /** How long the server may need to answer. Added to the time-out of each attempt. */
   readonly waitMs: number;
   /** Encodes the command again with the given time; null when the request is not a command. */
-  readonly reissue: ((nowMs: number) => Buffer) | null;
+  readonly reissue: ((group: string, nowMs: number) => Buffer) | null;
 }
 
 type Verdict = 'hop' | 'retry';
@@ -129,6 +130,8 @@ type Verdict = 'hop' | 'retry';
  *    the same id arrives. If the deadline passes or the caller aborts before that, the command ends
  *    as OUTCOME_UNKNOWN. CANCELLED means that the command was not applied.
  * F3 A command may be issued again under another id only when it was certainly not applied.
+ * F4 A request follows its key to the group that has split off. That group has the answers that its
+ *    parent gave before the split, so F1 holds.
  */
 export class SessionMetadataClient implements MetadataClient {
   readonly #sessions: SessionTable;
@@ -157,16 +160,19 @@ export class SessionMetadataClient implements MetadataClient {
   }
 
   root: MetadataClient['root'] = (name, args, options) =>
-    this.#propose('root', name, args, options);
+    this.#propose({ group: 'root' }, name, args, options);
 
   queryRoot: MetadataClient['queryRoot'] = (name, args, options) =>
     this.#ask('root', { kind: 'query', group: 'root', name, args }, options);
 
   index: MetadataClient['index'] = (group, name, args, options) =>
-    this.#propose(group, name, args, options);
+    this.#propose(parseIndexGroup(group), name, args, options);
 
-  queryIndex: MetadataClient['queryIndex'] = (group, name, args, options) =>
-    this.#ask(group, { kind: 'query', group, name, args, sender: options?.sender }, options);
+  queryIndex: MetadataClient['queryIndex'] = (groupName, name, args, options) => {
+    const { group, split } = parseIndexGroup(groupName);
+    const request = { kind: 'query', group, name, args, sender: options?.sender } as const;
+    return this.#ask(group, split === undefined ? request : { ...request, split }, options);
+  };
 
   async heartbeat(heartbeat: NodeHeartbeat, options?: CallOptions): Promise<HeartbeatResult> {
     const request = { kind: 'heartbeat' as const, heartbeat };
@@ -241,7 +247,8 @@ export class SessionMetadataClient implements MetadataClient {
     blobIds: readonly string[],
     options?: CallOptions,
   ): Promise<BlobWitnesses> {
-    const answers = await this.#askAll({ kind: 'witness', group, blobIds }, options);
+    const request = { kind: 'witness', group: parseIndexGroup(group).group, blobIds } as const;
+    const answers = await this.#askAll(request, options);
     return { nodeCount: this.#sessions.size, witnesses: answers as BlobWitness[] };
   }
 
@@ -290,18 +297,19 @@ export class SessionMetadataClient implements MetadataClient {
   }
 
   #propose<Result>(
-    group: string,
+    { group, split }: ReturnType<typeof parseIndexGroup>,
     name: string,
     args: unknown,
     options: CallOptions | undefined,
   ): Promise<Result> {
-    const issue = (issuedMs: number): Buffer => {
+    const issue = (to: string, issuedMs: number): Buffer => {
       const commandId = this.#random.bytes(16).toString('hex');
-      const command = { version: COMMAND_VERSION, name, commandId, issuedMs, args };
-      const request: SessionRequest = { kind: 'propose', group, command };
+      const plain = { version: COMMAND_VERSION, name, commandId, issuedMs, args };
+      const command = split === undefined ? plain : { ...plain, split };
+      const request: SessionRequest = { kind: 'propose', group: to, command };
       return encodeRecord(options?.onLogIndex === undefined ? request : wantingIndex(request));
     };
-    const body = issue(Math.floor(this.#clock.wallMs()) + this.#clockOffsetMs);
+    const body = issue(group, Math.floor(this.#clock.wallMs()) + this.#clockOffsetMs);
     return this.#send({ group, waitMs: 0, body, reissue: issue }, options) as Promise<Result>;
   }
 
@@ -389,6 +397,15 @@ export class SessionMetadataClient implements MetadataClient {
       this.#leaders.set(request.group, leader);
       return 'hop';
     }
+    const { group } = error.detail;
+    if (code === 'WRONG_GROUP' && typeof group === 'string') {
+      request.group = group;
+      request.body = encodeRecord({ ...(decodeRecord(request.body) as object), group });
+      attempts.isRerouted = true;
+      attempts.isAsking = false;
+      attempts.failed.clear();
+      return 'hop';
+    }
     if (code === 'COMMAND_EXPIRED') return this.#reissue(request, error, attempts);
     // This refusal says nothing about earlier attempts, which may have been applied.
     const isOver = code === 'DISK_FULL' ? !attempts.isUncertain : !PASSING_REFUSALS.has(code);
@@ -415,7 +432,7 @@ export class SessionMetadataClient implements MetadataClient {
     if (attempts.isUncertain) throw new StoreError('OUTCOME_UNKNOWN', {}, error);
     attempts.isReissued = true;
     this.#clockOffsetMs = nowMs - Math.floor(this.#clock.wallMs());
-    request.body = request.reissue(nowMs);
+    request.body = request.reissue(request.group, nowMs);
     return 'hop';
   }
 
@@ -431,14 +448,16 @@ export class SessionMetadataClient implements MetadataClient {
 
 function tellLogIndex(
   request: Request,
-  { logIndex }: SessionResponse,
+  response: SessionResponse,
   attempts: Attempts,
   options: CallOptions | undefined,
 ): void {
+  const { logIndex } = response;
   if (logIndex === undefined || options?.onLogIndex === undefined) return;
+  if (!response.ok && response.code === 'WRONG_GROUP') return;
   // The result may be that of an earlier attempt, which holds at an earlier index.
   const isKept = request.reissue !== null && attempts.isUncertain;
-  options.onLogIndex(isKept ? null : logIndex);
+  options.onLogIndex(isKept || attempts.isRerouted ? null : logIndex);
 }
 
 function wantingIndex(request: SessionRequest): SessionRequest {
@@ -454,6 +473,8 @@ class Attempts {
   /** True when an earlier attempt may have been applied. */
   isUncertain = false;
   isReissued = false;
+  /** True when another group answers than the one that the caller named (F4). */
+  isRerouted = false;
   /** True while a node may be processing the request. */
   isAsking = false;
   /** Why nodes refused at their last attempt, such as stale metadata. It beats "no quorum". */

@@ -1,6 +1,63 @@
+import { hasCode } from '@azimuth/common';
+import { groupsOfSplit, splitsBetween } from '@azimuth/placement';
 import type { ClusterMap } from '@azimuth/placement';
+import { indexGroupOfKey } from '@azimuth/records';
 
-/** The names of all index groups of a cluster. */
-export function indexGroupsOf({ settings }: Pick<ClusterMap, 'settings'>): string[] {
-  return Array.from({ length: settings.indexGroups }, (_, index) => `index-${index}`);
+import type { ClusterView } from './cluster-view';
+
+/** `root` records a split within a second or two. */
+const SPLIT_WAITS_MAX = 20;
+const SPLIT_WAIT_MS = 250;
+
+/**
+ * The names of all index groups of a cluster. A group that has taken part in a split has the last
+ * one in its name, as in `index-0@3`. When it splits again, it refuses that name with WRONG_GROUP.
+ * So nobody takes the answers of an old list for those of all groups.
+ */
+export function indexGroupsOf(map: Pick<ClusterMap, 'settings'>): string[] {
+  const length = map.settings.indexGroups;
+  return Array.from({ length }, (_, number) => withLastSplit(`index-${number}`, map));
+}
+
+/** The name in {@link indexGroupsOf} under which the versions of a key can be listed. */
+export function listingGroupOf(
+  address: Parameters<typeof indexGroupOfKey>[0],
+  map: Pick<ClusterMap, 'settings'>,
+): string {
+  return withLastSplit(indexGroupOfKey(address, map.settings.indexGroups), map);
+}
+
+function withLastSplit(group: string, { settings }: Pick<ClusterMap, 'settings'>): string {
+  const { indexGroups, foundedIndexGroups = indexGroups } = settings;
+  const split = splitsBetween(foundedIndexGroups, indexGroups).findLast((each) =>
+    Object.values(groupsOfSplit(each)).includes(group),
+  );
+  return split === undefined ? group : `${group}@${split}`;
+}
+
+/** Takes a name of {@link indexGroupsOf} apart. `group` is the name of the Raft group. */
+export function parseIndexGroup(name: string): { readonly group: string; readonly split?: number } {
+  const at = name.indexOf('@');
+  return at < 0 ? { group: name } : { group: name.slice(0, at), split: Number(name.slice(at + 1)) };
+}
+
+/**
+ * Runs `work` on the names of all index groups, and again when one of them has split meanwhile. For
+ * the requests of clients. A job needs no more than its own retry.
+ *
+ * @throws StoreError WRONG_GROUP when the view does not show the split within 5 s
+ */
+export async function overIndexGroups<Result>(
+  view: Pick<ClusterView, 'map' | 'waitForChange'>,
+  work: (groups: readonly string[]) => Promise<Result>,
+): Promise<Result> {
+  for (let waits = 0; ; waits += 1) {
+    const groups = indexGroupsOf(view.map());
+    try {
+      return await work(groups);
+    } catch (error) {
+      if (!hasCode(error, 'WRONG_GROUP') || waits === SPLIT_WAITS_MAX) throw error;
+    }
+    if (view.map().settings.indexGroups === groups.length) await view.waitForChange(SPLIT_WAIT_MS);
+  }
 }

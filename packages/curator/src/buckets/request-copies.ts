@@ -1,3 +1,4 @@
+import { listingGroupOf } from '@azimuth/clients';
 import { matchingRules, replicationOf } from '@azimuth/bucket-rules';
 import type { VersionPage } from '@azimuth/clients';
 import { groupBy, hasCode, lookUp, mapLimited, required, TimeSlicer } from '@azimuth/common';
@@ -156,7 +157,7 @@ async function* pagesOldestFirst(
   key: string,
 ): AsyncGenerator<readonly ListVersionEntry[]> {
   const { metadata, signal } = context;
-  const group = indexGroupOfKey({ bucketId, key }, context.view.map().settings.indexGroups);
+  const group = listingGroupOf({ bucketId, key }, context.view.map());
   const at = { bucketId, prefix: key, delimiter: '', limit: PAGE_VERSIONS };
   const starts: (VersionPosition | null)[] = [];
   let after: VersionPosition | null = null;

@@ -1,5 +1,5 @@
 import { paysForRequests } from '@azimuth/bucket-rules';
-import { indexGroupsOf } from '@azimuth/clients';
+import { overIndexGroups } from '@azimuth/clients';
 import { mapLimited, required } from '@azimuth/common';
 import { checkKeyLength, S3Error } from '@azimuth/messages';
 import { isOwnedBy, isVersioned, locateObject, requireWrites } from '@azimuth/objects';
@@ -98,7 +98,7 @@ export function inEachGroup<Answer>(
   { view }: OperationContext,
   ask: (group: string) => Promise<Answer>,
 ): Promise<Answer[]> {
-  return mapLimited(indexGroupsOf(view.map()), GROUPS_IN_FLIGHT_MAX, ask);
+  return overIndexGroups(view, (groups) => mapLimited(groups, GROUPS_IN_FLIGHT_MAX, ask));
 }
 
 /**

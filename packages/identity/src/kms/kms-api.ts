@@ -42,7 +42,7 @@ interface KmsApiOptions {
   readonly authorizer: Authorizer;
   readonly kms: Kms;
   readonly metadata: Pick<MetadataClient, 'queryIndex'>;
-  readonly view: Pick<ClusterView, 'identities' | 'ageMs' | 'map'>;
+  readonly view: Pick<ClusterView, 'identities' | 'ageMs' | 'map' | 'waitForChange'>;
   readonly operatorAccountId: string;
   readonly logger: Logger;
 }

@@ -3,6 +3,7 @@ import type { VolumeRoom } from '@azimuth/records';
 
 import type { NodeId } from '../core/message';
 import type { SnapshotAnswer, SnapshotRequest } from '../transport/transport';
+import type { ChildSeed } from './child-group';
 import type { Finding } from './state-machine';
 
 /** The services of the driver that a group uses. */
@@ -31,6 +32,9 @@ export interface GroupHost {
   wake(): void;
   /** Reports an error after which this process cannot continue. */
   fail(error: unknown): void;
+  hasGroup(name: string): boolean;
+  /** Starts a replica of a child. Without a seed it is empty, and its leader sends a snapshot. */
+  addChild(name: string, seed: ChildSeed | null): Promise<void>;
   found(finding: Finding): void;
   sendSnapshot(to: NodeId, request: SnapshotRequest): Promise<SnapshotAnswer>;
 }

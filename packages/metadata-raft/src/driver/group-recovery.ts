@@ -55,12 +55,14 @@ interface Group {
   readonly store: SnapshotStore;
 }
 
+type NodeLog = Pick<Wal, 'group' | 'write' | 'forget'>;
+
 /** Brings log, snapshots and state of each group into agreement before the group runs. */
 export class GroupRecovery {
   readonly #options: GroupRecoveryOptions;
-  readonly #log: Wal;
+  readonly #log: NodeLog;
 
-  constructor(options: GroupRecoveryOptions, log: Wal) {
+  constructor(options: GroupRecoveryOptions, log: NodeLog) {
     this.#options = options;
     this.#log = log;
   }

@@ -1,4 +1,4 @@
-import { assert, hasCode, StoreError, sumOf } from '@azimuth/common';
+import { assert, hasCode, required, StoreError, sumOf } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import type { Greeting } from '@azimuth/records';
 
@@ -8,6 +8,7 @@ import { configurationOf } from '../core/configuration-entry';
 import { membersOf } from '../core/membership';
 import type { ConfigurationRecord, LogPosition, Message, NodeId } from '../core/message';
 import { RaftNode } from '../core/raft-node';
+import { NO_FLOOR } from '../core/vote-floor';
 import type { LogDisk } from '../disk/log-disk';
 import type { VolumeReserve } from '../disk/volume-reserve';
 import type { GroupWrite } from '../log/log-storage';
@@ -21,6 +22,8 @@ import type {
   SnapshotRequest,
   TransportReceiver,
 } from '../transport/transport';
+import { firstWriteOf } from './child-group';
+import type { ChildSeed } from './child-group';
 import type { GroupHost } from './group-host';
 import { GroupRecovery, isMajority } from './group-recovery';
 import type { GroupRecoveryOptions } from './group-recovery';
@@ -35,6 +38,12 @@ import { Ticker } from './ticker';
 export interface MetadataDriverOptions extends GroupRecoveryOptions {
   /** Opens the directory of a group's snapshots. It is on the file system of the state. */
   readonly openSnapshotDisk: (group: string) => Promise<LogDisk>;
+  /** For groups that split. */
+  readonly children?: {
+    /** Opens the state of a child. The owner of the driver closes it. */
+    readonly open: (group: string) => Promise<StateMachine>;
+    readonly onAdded: (name: string, group: RaftGroup) => void;
+  };
   readonly transport: RaftTransport;
   readonly clock: Clock;
   readonly random: Random;
@@ -101,6 +110,10 @@ export class MetadataDriver implements TransportReceiver {
   readonly #groups = new Map<string, DriverGroup>();
   readonly #silence: PeerSilence;
   readonly #ticker: Ticker;
+  /** The vote floors, also of the children that this node does not have yet. */
+  readonly #floors = new Map<string, LogPosition>();
+  /** Writes to the log from outside the rounds. The log takes one write at a time. */
+  readonly #sideWrites: (() => Promise<void>)[] = [];
   #storage: Wal | null = null;
   #state: 'new' | 'running' | 'failed' | 'closed' = 'new';
   #isTurnScheduled = false;
@@ -131,9 +144,13 @@ export class MetadataDriver implements TransportReceiver {
     });
   }
 
-  /** Adds a group before {@link start}. Every voter must have the same groups. */
+  /** Adds a group before {@link start}. The driver finds the children of the groups by itself. */
   addGroup(name: string, stateMachine: StateMachine): RaftGroup {
     assert(this.#state === 'new' && !this.#groups.has(name), `group ${name} cannot be added`);
+    return this.#add(name, stateMachine);
+  }
+
+  #add(name: string, stateMachine: StateMachine): DriverGroup {
     const group = new DriverGroup(name, stateMachine);
     this.#groups.set(name, group);
     group.onLeadershipChange(() => this.alert());
@@ -193,8 +210,12 @@ export class MetadataDriver implements TransportReceiver {
     }
     const host = this.#makeHost(wal);
     const recovery = new GroupRecovery(this.#options, wal);
-    const { openSnapshotDisk, random } = this.#options;
+    const { openSnapshotDisk, random, children } = this.#options;
     const marked = await groupsToRebuild(disk);
+    // The log has a child only together with its configuration.
+    for (const name of wal.groups().filter((each) => !this.#groups.has(each))) {
+      children?.onAdded(name, this.#add(name, await children.open(name)));
+    }
     for (const group of this.#groups.values()) {
       const { name, stateMachine } = group;
       const store = await SnapshotStore.open(await openSnapshotDisk(name), random);
@@ -231,6 +252,7 @@ export class MetadataDriver implements TransportReceiver {
   }
 
   setVoteFloor(group: string, floor: LogPosition): void {
+    this.#floors.set(group, floor);
     this.#groups.get(group)?.node.setVoteFloor(floor);
   }
 
@@ -265,13 +287,15 @@ export class MetadataDriver implements TransportReceiver {
     this.#guard(() => {
       for (const { group: name, message } of messages) {
         const group = this.#groups.get(name);
-        if (group === undefined || message.to !== this.#options.nodeId) {
+        if (message.to !== this.#options.nodeId) {
           this.#options.logger.warn(
             { group: name, to: message.to },
             'Raft message for another node',
           );
           continue;
         }
+        // This node has not applied the split that makes the group yet.
+        if (group === undefined) continue;
         this.#silence.hear(message.from);
         this.#ticker.hear(message.from);
         if (this.#isTooMuch(message)) continue;
@@ -352,6 +376,7 @@ export class MetadataDriver implements TransportReceiver {
     this.#state = 'closed';
     this.#ticker.stop();
     await this.#options.transport.close();
+    for (const refuse of this.#sideWrites.splice(0)) await refuse();
     for (const group of this.#groups.values()) await group.close();
     await this.#syncing;
     if (wasFailed) await this.#storage?.abandon();
@@ -379,9 +404,55 @@ export class MetadataDriver implements TransportReceiver {
       hasRoomFor: (sizeBytes) => volume?.hasRoomFor(sizeBytes) ?? true,
       wake: () => this.#wake(),
       fail: (error) => this.#fail(error),
+      hasGroup: (name) => this.#groups.has(name),
+      addChild: (name, seed) => this.#addChild(wal, name, seed),
       found: (finding) => this.#options.onFinding?.(finding),
       sendSnapshot: (to, request) => transport.sendSnapshot(to, request),
     };
+  }
+
+  /** The order matters after a crash: first the snapshot, then the log, then the state. */
+  async #addChild(wal: Wal, name: string, seed: ChildSeed | null): Promise<void> {
+    const { openSnapshotDisk, random, disk, logger } = this.#options;
+    const children = required(this.#options.children, 'options for children');
+    const stateMachine = await children.open(name);
+    const store = await SnapshotStore.open(await openSnapshotDisk(name), random);
+    if (seed !== null && store.newest === null) await store.clone(seed.manifest, seed.files);
+    const isKnownLog = seed?.incarnations.includes(wal.incarnation) === true;
+    const start = { isKnownLog, entries: seed?.entries ?? [] };
+    await this.#writeAside(() =>
+      wal.write([firstWriteOf(name, wal.group(name), store.newest, start)]),
+    );
+    const recovery = new GroupRecovery(
+      { ...this.#options, isStateWhole: false, isStateSuspected: false },
+      {
+        group: (group) => wal.group(group),
+        write: (batch) => this.#writeAside(() => wal.write(batch)),
+        forget: (...args) => this.#writeAside(() => wal.forget(...args)),
+      },
+    );
+    const configuration = await recovery.recover({ name, stateMachine, store }, false);
+    const skipped = await SkippedEntries.open(disk, name);
+    if (!this.isRunning) return;
+    const group = this.#add(name, stateMachine);
+    const parts = { host: this.#makeHost(wal), log: wal.group(name), store };
+    this.#startGroup(group, parts, configuration, skipped);
+    group.node.setVoteFloor(this.#floors.get(name) ?? NO_FLOOR);
+    children.onAdded(name, group);
+    logger.info({ group: name, isCloned: store.newest !== null }, 'started a group that split off');
+    this.alert();
+    this.#campaignEarly(group.node, null);
+  }
+
+  /** @throws StoreError UNAVAILABLE when the driver stops first; the errors of `write` */
+  #writeAside(write: () => Promise<void>): Promise<void> {
+    const run = (): Promise<void> =>
+      this.isRunning ? write() : Promise.reject(new StoreError('UNAVAILABLE'));
+    if (!this.isRunning) return run();
+    return new Promise((resolve, reject) => {
+      this.#sideWrites.push(() => run().then(resolve, reject));
+      this.#wake();
+    });
   }
 
   #startGroup(
@@ -465,6 +536,7 @@ export class MetadataDriver implements TransportReceiver {
     assert(storage !== null);
     while (this.#state === 'running') {
       if (this.#isVoteCheckDue) await this.#checkVotes(storage);
+      while (this.#sideWrites.length > 0) await this.#sideWrites.shift()?.();
       const work = [...this.#groups.values()].filter((group) => group.hasWork);
       if (work.length === 0) {
         if (!this.#isCheckpointDue) return;

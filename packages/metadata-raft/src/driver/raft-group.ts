@@ -1,4 +1,4 @@
-import { StoreError, assert, required } from '@azimuth/common';
+import { StoreError, assert, hasCode, required } from '@azimuth/common';
 import { VOLUME_ROOMS } from '@azimuth/records';
 import type { FailedEntry, VolumeRoom } from '@azimuth/records';
 
@@ -8,6 +8,7 @@ import type { Entry, LogIndex, LogPosition, NodeId, Term } from '../core/message
 import type { RaftMembership, RaftNode } from '../core/raft-node';
 import type { GroupWrite } from '../log/log-storage';
 import { ApplyError } from './apply-error';
+import { recoveryEntries } from './child-group';
 import { isMajority } from './group-recovery';
 import { GroupSnapshots } from './group-snapshots';
 import type { GroupParts, SnapshotOwner } from './group-snapshots';
@@ -19,6 +20,7 @@ import { decodeSkip, encodeSkip } from './skipped-entries';
 import type { SkippedEntries } from './skipped-entries';
 import { SnapshotExchange } from './snapshot-exchange';
 import type {
+  ChildGroup,
   RaftGroup,
   RaftGroupStatus,
   SnapshotCounts,
@@ -53,6 +55,8 @@ interface Halt {
  * H2 Only a later committed entry, which an operator asks for, makes it skip that entry.
  * H3 A replica that has applied an entry which the others skip halts too. `IntegrityGuard` rebuilds
  *    a replica that has halted while a majority went on.
+ * C1 No entry after a split is applied before this node has a durable replica of the child. So the
+ *    parent can always be cloned again after a crash.
  */
 export class DriverGroup implements RaftGroup, SnapshotOwner {
   readonly name: string;
@@ -67,6 +71,8 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
   /** A tick found committed entries. Apply them now, however few they are. */
   #isApplyOverdue = false;
   #halt: Halt | null = null;
+  /** Never rejects. */
+  #addingChild: Promise<void> | null = null;
   #isClosed = false;
 
   constructor(name: string, stateMachine: StateMachine) {
@@ -222,6 +228,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     this.exchange.tick();
     this.noteStatus();
     this.#isApplyOverdue = this.node.committedEntriesCount > 0;
+    if (this.#applying === null) this.#addMissingChild();
   }
 
   /** Hands queued proposals and reads to the core. */
@@ -276,6 +283,49 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     this.#change.reject(new StoreError('OUTCOME_UNKNOWN', { group: this.name }));
     await this.#applying;
     await this.#running?.snapshots.close();
+    await this.#addingChild;
+  }
+
+  #missingChild(): ChildGroup | undefined {
+    const { host } = this.#require();
+    return this.stateMachine.children?.find(({ name }) => !host.hasGroup(name));
+  }
+
+  /** C1. Do not call this while entries are applied. */
+  #addMissingChild(): void {
+    const child = this.#missingChild();
+    if (child === undefined || this.#addingChild !== null || this.#isClosed) return;
+    const { host } = this.#require();
+    this.#addingChild = this.#addChild(child)
+      .catch((error: unknown) => host.fail(error))
+      .finally(() => {
+        this.#addingChild = null;
+        host.wake();
+      });
+  }
+
+  async #addChild({ name, start }: ChildGroup): Promise<void> {
+    const { host, node, log, store } = this.#require();
+    // A snapshot from the leader has taken this replica past the split.
+    if (start?.index !== this.stateMachine.lastApplied()) return host.addChild(name, null);
+    let loan: SnapshotLoan;
+    try {
+      loan = await this.lendSnapshot();
+    } catch (error) {
+      // The next tick tries again.
+      if (hasCode(error, 'UNAVAILABLE', 'DISK_FULL')) return;
+      throw error;
+    }
+    try {
+      const { manifest } = loan;
+      if (manifest.index !== start.index) return;
+      const isAlone = isMajority(node.id, node.membership().configuration);
+      const entries = isAlone ? recoveryEntries(log, start.index) : [];
+      const files = store.filesOf(manifest);
+      await host.addChild(name, { manifest, files, entries, incarnations: start.incarnations });
+    } finally {
+      loan.release();
+    }
   }
 
   #apply(): void {
@@ -308,6 +358,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
       this.#isApplyOverdue = false;
       await this.#applyEntries(entries);
       this.#settleReads();
+      this.#addMissingChild();
       if (snapshots.isCompactionDue) await snapshots.compact();
     }
     if (snapshots.isRoomMakingDue) await snapshots.makeRoom();
@@ -328,6 +379,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
   #areEntriesDue(): boolean {
     const { node } = this.#require();
     const count = node.committedEntriesCount;
+    if (count > 0 && this.#missingChild() !== undefined) return false;
     if (this.#halt !== null)
       return this.stateMachine.lastApplied() + count > this.#halt.searchedIndex;
     if (count === 0) return false;
@@ -341,14 +393,16 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     const { results, failure } = await this.#tryToApply(entries);
     const applied = entries.slice(0, results.length);
     const last = applied.at(-1)?.index ?? node.status().lastApplied;
-    assert(failure !== null || results.length === entries.length, 'one result an entry');
+    const isWhole = results.length === entries.length;
+    const isSplit = this.stateMachine.children?.at(-1)?.start?.index === last;
+    assert(failure !== null || isWhole || isSplit, 'one result an entry');
     assert(this.stateMachine.lastApplied() === last, 'the state machine skipped an entry');
     node.applied(last);
     for (const [position, entry] of applied.entries()) {
       this.#proposals.settle(entry, results[position]);
     }
     if (failure !== null) this.#haltAt(failure.entry, failure.cause);
-    else if (contradicted !== null) this.#haltAt(contradicted, null);
+    else if (contradicted !== null && isWhole) this.#haltAt(contradicted, null);
   }
 
   async #tryToApply(

@@ -12,13 +12,25 @@ export interface CommittedEntry {
   readonly data: Uint8Array;
 }
 
+/** A group that has split off another. */
+export interface ChildGroup {
+  readonly name: string;
+  /** Null when the parent has split again since. */
+  readonly start: {
+    /** The child starts with the state of its parent after this entry. */
+    readonly index: LogIndex;
+    /** The logs that the voters had when the split was proposed. */
+    readonly incarnations: readonly string[];
+  } | null;
+}
+
 /** The state that a group replicates. The driver calls one method at a time. */
 export interface StateMachine {
   /** The index of the last applied entry. 0 for an empty state. */
   lastApplied(): LogIndex;
   /**
    * Applies `entries`, which directly follow `lastApplied`. Returns one result per entry, in order.
-   * A refused command is a result, not an exception.
+   * A refused command is a result, not an exception. It stops after an entry that starts a child.
    *
    * @throws ApplyError halts this replica of the group. Any other exception stops the node.
    */
@@ -54,6 +66,8 @@ export interface StateMachine {
    * Data that snapshots refer to stays until those snapshots are gone.
    */
   reclaim?(): Promise<boolean>;
+  /** The groups that have split off this one up to `lastApplied`, oldest first. */
+  readonly children?: readonly ChildGroup[] | undefined;
   /** A hash of the state at `lastApplied`. It is equal on every replica. */
   stateHash?(): Promise<string>;
 }

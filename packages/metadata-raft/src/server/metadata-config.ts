@@ -1,5 +1,5 @@
 import { NODE_CONFIG_SHAPE, portSchema } from '@azimuth/common';
-import { DEFAULT_GROUP_PLAN_OPTIONS } from '@azimuth/placement';
+import { INDEX_GROUPS_MAX, DEFAULT_GROUP_PLAN_OPTIONS } from '@azimuth/placement';
 import type { ClusterSettings } from '@azimuth/placement';
 import * as z from 'zod';
 
@@ -21,7 +21,10 @@ export const metadataConfigSchema = z.object({
   zones: z.array(z.string().min(1)).min(1),
   /** See `ClusterSettings`. */
   canGrow: z.boolean().default(false),
-  indexGroups: z.number().int().min(1).max(64).default(1),
+  /** The index groups at the founding. */
+  indexGroups: z.number().int().min(1).max(INDEX_GROUPS_MAX).default(1),
+  /** An index group splits when it has more versions than this. */
+  indexGroupVersionsMax: z.coerce.number().int().min(1).default(40_000_000),
   erasureProfile: profileSchema.default({ k: 4, m: 2 }),
   replicaProfile: profileSchema.default({ k: 1, m: 2 }),
   inlineBytesMax: z.number().int().min(0).max(65_536).default(8_192),

@@ -20,6 +20,7 @@ import type { Address, Registration, RpcServer } from '@azimuth/rpc';
 
 import type { VolumeReserve } from '../disk/volume-reserve';
 import { MetadataDriver } from '../driver/metadata-driver';
+import type { RaftGroup } from '../driver/state-machine';
 import { ALERT_MS } from '../driver/ticker';
 import type { CommandSet, GroupStateMachine } from '../state-machine/group-state-machine';
 import { IndexCommandSet } from '../state-machine/index/index-commands';
@@ -81,7 +82,9 @@ interface Network {
 /** A metadata node: all its groups, their service, and the control loop. */
 export class MetadataNode {
   readonly root: GroupEndpoint<RootCommandSet>;
-  readonly indexes: ReadonlyMap<string, GroupEndpoint<IndexCommandSet>>;
+  readonly indexes = new Map<string, GroupEndpoint<IndexCommandSet>>();
+  /** Also has the state of a child that has not started yet. */
+  readonly #machines = new Map<string, Machine<IndexCommandSet>>();
   readonly service: SessionService;
   readonly #driver: MetadataDriver;
   readonly #controller: Controller;
@@ -100,13 +103,10 @@ export class MetadataNode {
     options: MetadataNodeOptions,
     driver: MetadataDriver,
     network: Network,
-    machines: {
-      readonly root: Machine<RootCommandSet>;
-      readonly indexes: ReadonlyMap<string, Machine<IndexCommandSet>>;
-    },
+    root: Machine<RootCommandSet>,
     starts: CrashLoopDetector,
   ) {
-    const { clock, random } = options;
+    const { clock } = options;
     this.#options = options;
     this.#driver = driver;
     this.#network = network;
@@ -114,28 +114,18 @@ export class MetadataNode {
     const { client } = network;
     const voters = (): readonly string[] => this.root.group.membership().configuration.voters;
     this.#time = new MajorityClock({ nodeId: options.nodeId, clock, client, voters, driver });
-    // Leases are renewed in an idle cluster too.
-    const onCommand = (name: string): void => {
-      if (name !== 'AcquireLease') driver.alert();
-    };
-    const sources = { clock: this.#time, random, onCommand };
-    const endpoint = <T extends CommandSet>(name: string, machine: Machine<T>): GroupEndpoint<T> =>
-      new GroupEndpoint({ name, machine, group: driver.addGroup(name, machine), ...sources });
-    this.root = endpoint('root', machines.root);
-    this.indexes = new Map(
-      [...machines.indexes].map(([name, machine]) => [name, endpoint(name, machine)]),
-    );
+    this.root = this.#endpointOf('root', driver.addGroup('root', root), root);
     this.#history = this.#openHistory();
     const parts = { ...options, root: this.root, indexes: this.indexes, driver, client };
+    const onCorrupt = (group: string, error: StoreError): void => this.#rebuild(group, error);
     this.#reconciler = new MembershipReconciler({
       ...parts,
-      groupCount: 1 + this.indexes.size,
+      onCorrupt,
       founders: () => options.peers.map(founderOf),
     });
     const monitor = new NodeMonitor(options.heartbeatTimeoutMs / 2);
     const { heartbeatTimeoutMs, nodeGraceMs } = options;
     const control = { heartbeatTimeoutMs, nodeGraceMs, steadyMs: STEADY_MS };
-    const onCorrupt = (group: string, error: StoreError): void => this.#rebuild(group, error);
     this.service = new SessionService({
       ...parts,
       monitor,
@@ -149,7 +139,7 @@ export class MetadataNode {
     });
     this.guard = new IntegrityGuard({
       ...parts,
-      endpoints: this.endpoints(),
+      endpoints: () => this.endpoints(),
       periodMs: options.scrubPeriodMs,
       askPeers: async () =>
         (await client.status()).filter(({ nodeId }) => nodeId !== options.nodeId),
@@ -162,6 +152,32 @@ export class MetadataNode {
       probe: ({ host, bulkPort: port }) =>
         probePort(dialedAddress(options.tls.addressMap, { host, port }), PROBE_MS, clock),
     });
+  }
+
+  #endpointOf<T extends CommandSet>(name: string, group: RaftGroup, machine: Machine<T>) {
+    // Leases are renewed in an idle cluster too.
+    const onCommand = (command: string): void => {
+      if (command !== 'AcquireLease') this.#driver.alert();
+    };
+    const { random } = this.#options;
+    return new GroupEndpoint({ name, group, machine, clock: this.#time, random, onCommand });
+  }
+
+  async #openIndex(group: string): Promise<Machine<IndexCommandSet>> {
+    const { indexGroups } = this.root.commands.state.settings() ?? this.#options.settings;
+    const machine = await openMachine(
+      this.#options,
+      group,
+      (records, counters) => new IndexCommandSet(records, counters, { group }),
+      Math.max(indexGroups, this.#machines.size + 1),
+    );
+    this.#machines.set(group, machine);
+    return machine;
+  }
+
+  #addIndex(name: string, group: RaftGroup): void {
+    const machine = required(this.#machines.get(name), 'state of the group');
+    this.indexes.set(name, this.#endpointOf(name, group, machine));
   }
 
   #openHistory(): HistoryGuard {
@@ -198,16 +214,6 @@ export class MetadataNode {
       'root',
       (records, counters) => new RootCommandSet(records, counters),
     );
-    const indexes = new Map<string, Machine<IndexCommandSet>>();
-    for (let group = 0; group < settings.indexGroups; group += 1) {
-      const name = `index-${group}`;
-      const machine = await openMachine(
-        options,
-        name,
-        (records, counters) => new IndexCommandSet(records, counters),
-      );
-      indexes.set(name, machine);
-    }
     const book = new PeerBook(dataDirectory, options.peers);
     let node: MetadataNode | null = null;
     const gate = gateOf(() => required(node, 'node').#history);
@@ -220,6 +226,10 @@ export class MetadataNode {
       voters: options.peers.map(({ nodeId }) => nodeId),
       disk,
       openSnapshotDisk: (group) => openSnapshotDisk(options, group),
+      children: {
+        open: (group) => required(node, 'node').#openIndex(group),
+        onAdded: (name, group) => required(node, 'node').#addIndex(name, group),
+      },
       whenEmpty: await askPeers(options, disk),
       isStateWhole,
       isStateSuspected,
@@ -238,7 +248,11 @@ export class MetadataNode {
       onFatal: (error) => node?.fail(error),
     });
     const network = { book, transport, client };
-    node = new MetadataNode(options, driver, network, { root, indexes }, starts);
+    node = new MetadataNode(options, driver, network, root, starts);
+    for (let number = 0; number < settings.indexGroups; number += 1) {
+      const name = `index-${number}`;
+      node.#addIndex(name, driver.addGroup(name, await node.#openIndex(name)));
+    }
     await driver.start();
     await node.#serve();
     return node;
@@ -320,7 +334,7 @@ export class MetadataNode {
   /** Closes all state machines. If one cannot be made durable, the next start rebuilds it. */
   async #closeState(): Promise<void> {
     const { dataDirectory, logger } = this.#options;
-    const closings = this.endpoints().map(({ machine }) => machine.close());
+    const closings = [this.root.machine, ...this.#machines.values()].map((each) => each.close());
     await Promise.allSettled(closings);
     try {
       await Promise.all(closings);

@@ -1,9 +1,8 @@
-import { copyFileSync, linkSync, mkdirSync, readdirSync } from 'node:fs';
+import { copyFileSync, existsSync, linkSync, mkdirSync, readdirSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 
 import type { NodeRuntime } from '@azimuth/clients';
 import { invalidArgument, makeSetAside, StoreError, systemRandom } from '@azimuth/common';
-import type { ClusterSettings } from '@azimuth/placement';
 
 import { faultyLogDisk } from '../disk/faulty-log-disk';
 import { openFileLogDisk } from '../disk/file-log-disk';
@@ -31,7 +30,6 @@ const LINK_TEST = 'link-test';
 
 export interface NodeStorageOptions extends Pick<NodeRuntime, 'clock' | 'logger' | 'faults'> {
   readonly dataDirectory: string;
-  readonly settings: Pick<ClusterSettings, 'indexGroups'>;
   readonly scrubPeriodMs: number;
   readonly reserve: Pick<VolumeReserve, 'reserveBytes'>;
 }
@@ -49,11 +47,11 @@ export async function openNodeDisk(
  * Marks the state of all groups as damaged, because it is unknown which store ended the process.
  * Each state is rebuilt from this disk.
  */
-export function markStatesDamaged({ dataDirectory, settings, logger }: NodeStorageOptions): void {
+export function markStatesDamaged({ dataDirectory, logger }: NodeStorageOptions): void {
   logger.warn({}, 'crash loop detected; all state is rebuilt as a precaution');
-  markStoreDamaged(stateDirectory(dataDirectory, 'root'));
-  for (let group = 0; group < settings.indexGroups; group += 1) {
-    markStoreDamaged(stateDirectory(dataDirectory, `index-${group}`));
+  const states = join(dataDirectory, 'state');
+  for (const group of existsSync(states) ? readdirSync(states) : []) {
+    markStoreDamaged(stateDirectory(dataDirectory, group));
   }
 }
 
@@ -119,18 +117,23 @@ function stateDirectory(dataDirectory: string, group: string): string {
   return join(dataDirectory, 'state', group);
 }
 
-/** Opens the state machine of a group. An index group also has value files. */
+/**
+ * Opens the state machine of a group. An index group also has value files.
+ *
+ * @param indexGroups how many index groups share the memory
+ */
 export async function openMachine<T extends CommandSet>(
   options: NodeStorageOptions,
   group: string,
   create: CommandSetFactory<T>,
+  indexGroups = 1,
 ): Promise<GroupStateMachine<T>> {
-  const { dataDirectory, logger, settings, scrubPeriodMs } = options;
+  const { dataDirectory, logger, scrubPeriodMs } = options;
   const onDiscard = (reason: string): void => {
     logger.warn({ group, reason }, 'the state is rebuilt from snapshot and log');
   };
   const fittingBytes = WRITE_BUFFER_SHARE * options.reserve.reserveBytes;
-  const share = Math.floor(Math.min(INDEX_WRITE_BUFFER_BYTES, fittingBytes) / settings.indexGroups);
+  const share = Math.floor(Math.min(INDEX_WRITE_BUFFER_BYTES, fittingBytes) / indexGroups);
   const writeBufferBytes =
     group === 'root' ? WRITE_BUFFER_BYTES_MIN : Math.max(WRITE_BUFFER_BYTES_MIN, share);
   const directory = stateDirectory(dataDirectory, group);

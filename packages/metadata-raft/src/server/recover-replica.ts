@@ -30,6 +30,7 @@ import { openSnapshots } from './node-storage';
 export interface StoppedReplica {
   /** It has the log and the snapshots of a node, or only snapshots. */
   readonly directory: string;
+  /** The replica must have this many. Its log also knows the groups that have split off since. */
   readonly indexGroups: number;
   readonly random: Random;
 }
@@ -119,7 +120,8 @@ async function withLog<Result>(
   try {
     const marked = await groupsToRebuild(disk);
     const groups: OpenGroup[] = [];
-    for (const group of ['root', ...Array.from({ length: indexGroups }, (_, n) => `index-${n}`)]) {
+    const founded = Array.from({ length: indexGroups }, (_, n) => `index-${n}`);
+    for (const group of new Set(['root', ...founded, ...wal.groups()])) {
       const { newest } = await openSnapshots(directory, group);
       const end = endOf(group, wal.group(group), newest);
       groups.push({ ...end, isDamaged: end.isDamaged || marked.has(group) });

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 
-import { hasCode, mapLimited, StoreError, sumOf } from '@azimuth/common';
+import { hasCode, mapLimited, required, StoreError, sumOf } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import type { SnapshotFile, SnapshotManifest } from '@azimuth/records';
 import { crc32c } from '@node-rs/crc32';
@@ -165,7 +165,7 @@ export class SnapshotStore {
   }
 
   async #link({ name, address }: StateFile): Promise<Link> {
-    const id = this.#random.bytes(ID_BYTES).toString('hex');
+    const id = this.#newId();
     const link = { id, name, sizeBytes: 0, checksum: 0 };
     // First, so that a sweep keeps the file (D2).
     this.#links.set(name, link);
@@ -213,6 +213,24 @@ export class SnapshotStore {
       await this.completePart(file);
     }
     await this.publish(manifest);
+  }
+
+  /**
+   * Stores a snapshot of another group on this node, by links to its files. They get new ids,
+   * because a file that grows in one group keeps its id.
+   */
+  async clone(source: SnapshotManifest, kept: readonly KeptFile[]): Promise<void> {
+    const files: SnapshotFile[] = [];
+    for (const [at, file] of source.files.entries()) {
+      const id = this.#newId();
+      await this.#disk.link(required(kept[at], 'file').address, id);
+      files.push({ ...file, id });
+    }
+    await this.publish({ ...source, files });
+  }
+
+  #newId(): string {
+    return this.#random.bytes(ID_BYTES).toString('hex');
   }
 
   /** The size of the files of which nothing has arrived yet. */

@@ -18,6 +18,7 @@ export const COUNTER_NAMES = [
   'lockDecisions',
   'earlyDeletes',
   'recoveryEpoch',
+  'versions',
 ] as const;
 
 export type Counters = Record<(typeof COUNTER_NAMES)[number], number>;

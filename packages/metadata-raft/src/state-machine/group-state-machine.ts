@@ -9,7 +9,7 @@ import type {
 } from '@azimuth/records';
 
 import { ApplyError } from '../driver/apply-error';
-import type { CommittedEntry, StateMachine } from '../driver/state-machine';
+import type { ChildGroup, CommittedEntry, StateMachine } from '../driver/state-machine';
 import type { KeptFile, StateFile } from '../snapshot/state-files';
 import type { CommandContext } from './command-context';
 import { CommandLedger } from './command-ledger';
@@ -22,14 +22,14 @@ import { decodeEntry, describeFailure } from './entry-codec';
 import type { DecodedEntry } from './entry-codec';
 
 const META_KEY = Buffer.from('m');
-const FORMAT_VERSION = 6;
+const FORMAT_VERSION = 7;
 const NO_PAGE = new Uint8Array(0);
 /**
  * Version of the code that applies entries. Raise it with every change to the effect of an entry or
  * to the hash of the changes. During a rolling upgrade, only replicas of the same version are
  * compared.
  */
-export const APPLY_VERSION = 23;
+export const APPLY_VERSION = 24;
 /** Marks a digest chain whose entries were applied by more than one version. */
 const MIXED_VERSIONS = 0;
 /**
@@ -62,6 +62,8 @@ export interface CommandSet {
   load(index: number): Promise<void>;
   /** Called when everything up to `index` is written. */
   afterApply?(index: number): void;
+  /** See `StateMachine`. */
+  readonly children?: readonly ChildGroup[];
 }
 
 export type CommandSetFactory<T extends CommandSet> = (
@@ -200,10 +202,19 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
           [failure, endIndex] = [error, entry.index];
         }
       }
+      if (answers.length > 0 && this.#isSplitAt(this.#lastApplied)) return answers;
       rest = entries.slice(answers.length).filter(({ index }) => index < endIndex);
     } while (rest.length > 0);
     if (failure === null) return answers;
     throw new ApplyError(describeFailure(failure.entry, failure.cause), answers, failure.cause);
+  }
+
+  get children(): readonly ChildGroup[] | undefined {
+    return this.commands.children;
+  }
+
+  #isSplitAt(index: number): boolean {
+    return this.children?.at(-1)?.start?.index === index;
   }
 
   async #rollBack(): Promise<void> {
@@ -251,6 +262,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
           throw hasCode(error, 'STATE_CORRUPT') ? error : new EntryThrew(entry, error);
         }
         if (index % ENTRIES_PER_DIGEST === 0) this.#noteDigest(index);
+        if (this.#isSplitAt(index)) break;
       }
       this.#putMeta(index);
       this.#visibleIndex = index;
@@ -401,8 +413,9 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   }
 
   #refuse(command: Command, context: CommandContext, refusal: StoreError): Buffer {
-    // After VERSION_CHANGED the gateway may commit the same data again, so the data must stay.
-    if (refusal.code !== 'VERSION_CHANGED') this.commands.abandon?.(command, context, refusal);
+    // After these, the gateway may commit the same data again, so the data must stay.
+    const isFinal = refusal.code !== 'VERSION_CHANGED' && refusal.code !== 'WRONG_GROUP';
+    if (isFinal) this.commands.abandon?.(command, context, refusal);
     return refusalOf(refusal);
   }
 

@@ -1,4 +1,4 @@
-import type { MetadataIntent, MetadataNodeEntry } from '@azimuth/records';
+import type { MetadataNodeEntry } from '@azimuth/records';
 import fc from 'fast-check';
 
 import { planIntent } from '../../src/server/membership/metadata-intent';
@@ -72,7 +72,7 @@ class ModelCluster {
     return this.nodes.every(({ state }) => state === 'voter') && this.#steps().length === 0;
   }
 
-  intend(intent: MetadataIntent): void {
+  intend(intent: Parameters<typeof planIntent>[1]): void {
     const alive = new Set(
       this.nodes.map(({ nodeId }) => nodeId).filter((id) => !this.dead.has(id)),
     );

@@ -21,7 +21,7 @@ beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'azimuth-node-storage-'));
   faults = NO_FAULTS;
   const options = {
-    ...{ dataDirectory: directory, settings: { indexGroups: 1 }, scrubPeriodMs: 1_000_000 },
+    ...{ dataDirectory: directory, scrubPeriodMs: 1_000_000 },
     ...{ clock: systemClock, logger: silentLogger },
     faults: { current: () => faults, close: () => undefined },
     reserve: { reserveBytes: 0 },

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { seededRandom } from '@azimuth/common';
+import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
 import {
   checkCommand,
   decodeRecord,
@@ -17,12 +17,17 @@ import type { Recovery } from '@azimuth/records';
 import { decodeConfiguration, isConfigurationEntry } from '../../src/core/configuration-entry';
 import { INITIAL_HARD_STATE } from '../../src/core/ready';
 import { openFileLogDisk } from '../../src/disk/file-log-disk';
+import { MetadataDriver } from '../../src/driver/metadata-driver';
+import type { RaftGroup } from '../../src/driver/state-machine';
 import { Wal } from '../../src/log/wal';
 import { includes } from '../../src/server/integrity/history';
+import { openMachine, openSnapshotDisk } from '../../src/server/node-storage';
 import { inspectReplica, recoverReplica } from '../../src/server/recover-replica';
 import type { StoppedReplica } from '../../src/server/recover-replica';
 import type { CommandSet, GroupStateMachine } from '../../src/state-machine/group-state-machine';
+import { IndexCommandSet } from '../../src/state-machine/index/index-commands';
 import { decodeVersionId } from '../../src/state-machine/index/versions/version-id';
+import { MemoryTransportHub } from '../../src/transport/memory-transport';
 import {
   BUCKET_ID,
   commandOf,
@@ -32,6 +37,7 @@ import {
   inlineData,
   START_MS,
 } from '../state-machine/index-fixture';
+import type { IndexMachine } from '../state-machine/index-fixture';
 import { RootDriver, SETTINGS } from '../state-machine/root-fixture';
 
 const NODE = { nodeId: 'a-000000', zone: 'a', host: 'h', port: 1 };
@@ -185,4 +191,59 @@ it('can run again after it was killed, and still reports the first loss', async 
 
 it.each(['root', 'index'] as const)('nobody can propose a recovery to a running %s', (kind) => {
   expect(() => checkCommand(kind, commandOf(RECOVER, {}, START_MS))).toThrow('INVALID_ARGUMENT');
+});
+
+it('gives the recovery to the child of a split that the survivor had not applied yet', async () => {
+  const split = entryOf(
+    3,
+    START_MS,
+    commandOf('SplitGroup', { split: 2, incarnations: [] }, START_MS),
+  );
+  await withWal((wal) =>
+    wal.write([{ group: 'index-0', hardState: null, snapshot: null, entries: [split] }]),
+  );
+  await recover(1);
+  const common = { clock: systemClock, logger: silentLogger };
+  const storage = {
+    ...common,
+    dataDirectory: replica.directory,
+    faults: null,
+    scrubPeriodMs: Infinity,
+    reserve: { reserveBytes: 0 },
+  };
+  const machines: IndexMachine[] = [];
+  const open = async (group: string): Promise<IndexMachine> => {
+    machines.push(
+      await openMachine(storage, group, (...parts) => new IndexCommandSet(...parts, { group })),
+    );
+    return machines.at(-1)!;
+  };
+  let onLeader: (group: RaftGroup) => void;
+  const child = new Promise<RaftGroup>((resolve) => (onLeader = resolve));
+  const onAdded = (name: string, group: RaftGroup): void => {
+    group.onLeadershipChange(
+      ({ role }) => name === 'index-1' && role === 'leader' && onLeader(group),
+    );
+  };
+  const driver = new MetadataDriver({
+    ...{
+      ...common,
+      nodeId: NODE.nodeId,
+      voters: [LOST.nodeId],
+      whenEmpty: 'join',
+      isStateWhole: false,
+    },
+    disk: await openFileLogDisk(join(replica.directory, 'log')),
+    openSnapshotDisk: (group) => openSnapshotDisk(storage, group),
+    children: { open, onAdded },
+    transport: new MemoryTransportHub().transport(NODE.nodeId),
+    random: seededRandom(1),
+    onFatal: () => undefined,
+  });
+  driver.addGroup('index-0', await open('index-0'));
+  await driver.start();
+  await (await child).readIndex();
+  expect(machines.at(-1)?.counters).toMatchObject({ recoveryEpoch: 1, versions: 1 });
+  await driver.close();
+  for (const machine of machines) await machine.close();
 });

@@ -1,10 +1,12 @@
 import { seededRandom, silentLogger, StoreError, systemClock } from '@azimuth/common';
+import type { VolumeStatus } from '@azimuth/records';
 
 import type { RaftGroup } from '../../src/driver/state-machine';
 import { NodeMonitor } from '../../src/server/control/node-monitor';
 import { GroupEndpoint } from '../../src/server/group-endpoint';
 import { FindingsLog } from '../../src/server/integrity/findings-log';
 import { SessionService } from '../../src/server/sessions/session-service';
+import type { SessionServiceOptions } from '../../src/server/sessions/session-service';
 import type { IndexMachine } from '../state-machine/index-fixture';
 
 /** A group that is not led from here: a witness speaks for its own replica. */
@@ -40,6 +42,14 @@ export function serviceOver(
   const common = { group, clock: systemClock, random: seededRandom(1) };
   const index = new GroupEndpoint({ ...common, name: 'index-0', machine });
   return new SessionService({
+    ...serviceOptions(),
+    indexes: new Map([['index-0', index]]),
+    onCorrupt: (name) => corrupt.push(name),
+  });
+}
+
+export function serviceOptions(): Omit<SessionServiceOptions, 'indexes' | 'onCorrupt'> {
+  return {
     driver: { alert: () => undefined, isQuiet: false },
     onStopping: () => Promise.resolve(),
     onGreet: () => {
@@ -50,15 +60,11 @@ export function serviceOver(
     root: { group: FOLLOWER } as never,
     onSkip: () => Promise.resolve(),
     onIntent: () => Promise.reject(new StoreError('UNAVAILABLE')),
-    indexes: new Map([['index-0', index]]),
     monitor: new NodeMonitor(1_000),
     clock: systemClock,
     logger: silentLogger,
     findings: new FindingsLog(systemClock),
     control: { heartbeatTimeoutMs: 3_000, steadyMs: 1_000, nodeGraceMs: 900_000 },
-    volume: () => {
-      throw new Error('not asked');
-    },
-    onCorrupt: (group) => corrupt.push(group),
-  });
+    volume: () => ({ room: 'ample' }) as VolumeStatus,
+  };
 }

@@ -158,6 +158,8 @@ export class IndexModel {
       case 'CorrectMeter':
       case 'ReserveRoom':
       case 'NoteAccess':
+      case 'SplitGroup':
+      case 'SweepGroup':
       case 'SetEventConsumer':
       case 'AdvanceEventConsumer':
       case 'AcknowledgeOutbox':

@@ -59,7 +59,7 @@ class Side {
     const limits = { perBucket: EVENTS_MAX, perGroup: EVENTS_MAX * 2 };
     const machine = await GroupStateMachine.open(
       store,
-      (records, counters) => new IndexCommandSet(records, counters, limits),
+      (records, counters) => new IndexCommandSet(records, counters, { eventLimits: limits }),
     );
     return new Side(store, new IndexDriver(machine), bucketId);
   }

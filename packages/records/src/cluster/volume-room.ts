@@ -74,6 +74,8 @@ const LEAST_ROOMS: { readonly [Name in keyof Commands]: LeastRoom<Commands[Name]
   SetErasureProfile: 'short',
   SaveBucketScan: 'scarce',
   RaiseApplyVersion: 'scarce',
+  WantIndexGroups: 'short',
+  RecordSplit: 'scarce',
   SetDocument: 'short',
   Reseal: 'short',
   StartMeter: 'short',
@@ -103,6 +105,8 @@ const LEAST_ROOMS: { readonly [Name in keyof Commands]: LeastRoom<Commands[Name]
   AcknowledgeOutbox: 'scarce',
   ReportMissingShards: 'short',
   ReplaceBlob: 'short',
+  SplitGroup: 'ample',
+  SweepGroup: 'short',
 };
 
 /**

@@ -31,6 +31,8 @@ export interface Command<Name extends string = string, Args = unknown> {
   /** Time of the first attempt on the proposer's clock, in ms. */
   readonly issuedMs: number;
   readonly args: Args;
+  /** The last split of the index group that the proposer knows. */
+  readonly split?: number;
 }
 
 /** In a bucket with notifications, the gateway adds this to every command of a request. */
@@ -54,6 +56,7 @@ const envelope = z.strictObject({
   commandId: hexId,
   issuedMs: count,
   args: z.unknown(),
+  split: count.optional(),
 });
 const ENVELOPE_FIELDS = Object.keys(envelope.shape);
 
@@ -82,7 +85,8 @@ function isEnvelope(command: unknown): boolean {
     command['version'] === COMMAND_VERSION &&
     typeof command['name'] === 'string' &&
     isHexId(command['commandId']) &&
-    isCount(command['issuedMs'])
+    isCount(command['issuedMs']) &&
+    command['split'] === undefined
   );
 }
 

@@ -1,6 +1,7 @@
-import { SHARDS_PER_BLOB_MAX } from '@azimuth/placement';
+import { INDEX_GROUPS_MAX, SHARDS_PER_BLOB_MAX } from '@azimuth/placement';
 import * as z from 'zod';
 
+import { METADATA_NODES_MAX } from '../cluster/metadata-records';
 import {
   count,
   hexId,
@@ -162,6 +163,11 @@ const condition = z.discriminatedUnion('place', [
     newerMin: count.max(NEWER_VERSIONS_MAX),
   }),
 ]);
+
+const split = count.min(2).max(INDEX_GROUPS_MAX);
+const recordKey = z.custom<Uint8Array>(
+  (value) => value instanceof Uint8Array && value.length <= 8_192,
+);
 
 /** The arguments of each command of an index group. */
 export const INDEX_ARGS = {
@@ -395,6 +401,18 @@ export const INDEX_ARGS = {
     bucketId: hexId,
     id: name,
     amount: z.strictObject({ bytes: count, versions: count }).nullable(),
+  }),
+  /**
+   * Gives every other slot to a new group, which starts with the state after this entry. `split` is
+   * the number of index groups afterwards. `incarnations` are the logs of the voters. Errors:
+   * PRECONDITION_FAILED when it is not this group's turn, or its last sweep is not over.
+   */
+  SplitGroup: z.strictObject({ split, incarnations: z.array(name).max(METADATA_NODES_MAX) }),
+  /** Deletes records that the split has given away. `next` is where to go on; null at the end. */
+  SweepGroup: z.strictObject({
+    split,
+    keys: z.array(recordKey).max(1_000),
+    next: recordKey.nullable(),
   }),
   /** Removes outbox entries whose work is done. Unknown ids are ignored. */
   AcknowledgeOutbox: z.strictObject({ ids: z.array(name).max(10_000) }),

@@ -237,6 +237,10 @@ export const ROOT_ARGS = {
   SetErasureProfile: z.strictObject({ profile }),
   /** Records that every metadata node applies entries with this version. It never goes back. */
   RaiseApplyVersion: z.strictObject({ applyVersion: count }),
+  /** Records the number of index groups that an operator wants. */
+  WantIndexGroups: z.strictObject({ indexGroups: count }),
+  /** Records that the next index group has split off. Any other `split` changes nothing. */
+  RecordSplit: z.strictObject({ split: count }),
   /**
    * Compare-and-set of a document of the cluster: a JSON text that all watchers get, such as a key
    * of the keyring. Null means none. With `account`, the document counts against the share of that

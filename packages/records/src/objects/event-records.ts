@@ -40,6 +40,8 @@ export interface VersionEvent {
   /** Set when lifecycle made the change, and no client (L-24). */
   readonly cause?: 'lifecycle';
   readonly details?: EventDetails;
+  /** True when a split has given the key to another group. That group has the event too. */
+  readonly isMoved?: true;
 }
 
 /** While a bucket has a consumer whose name begins like this, its events have details. */

@@ -315,25 +315,28 @@ export class HistoryGuard {
     const { driver, clock } = this.#options;
     const { signal } = this.#stop;
     const startedMs = clock.monotonicMs();
-    const held = new Map<string, { committed: LogPosition; floor: LogPosition }>(
-      driver.logs().map(({ group }) => [group, { committed: NO_FLOOR, floor: ABSTAIN }]),
-    );
+    const held = new Map<string, { committed: LogPosition; floor: LogPosition }>();
+    const released = new Set<string>();
     while (!signal.aborted && !this.#isStale) {
       const answers = await this.#greetAll();
       const waitedMs = clock.monotonicMs() - startedMs;
       const isInformed = this.#isInformed(answers, waitedMs);
-      for (const { group, last } of driver.logs()) {
-        const before = held.get(group);
-        if (before === undefined) continue;
+      const own = new Map(driver.logs().map(({ group, last }) => [group, last]));
+      // A copy from before a split lacks the child, although this node may have voted in it.
+      const ofOthers = answers.flatMap(({ logs }) => logs.map(({ group }) => group));
+      for (const group of new Set([...own.keys(), ...ofOthers])) {
+        if (released.has(group)) continue;
+        const last = own.get(group) ?? NO_FLOOR;
+        const before = held.get(group) ?? { committed: NO_FLOOR, floor: ABSTAIN };
         const { committed, floor } = floorOf(group, before.committed, answers);
         const now = { committed, floor: isInformed ? floor : ABSTAIN };
         // Under load the others are always a little ahead, so the floor of the last round counts.
         const isReached = isAtLeast(last, now.floor) || isAtLeast(last, before.floor);
         driver.setVoteFloor(group, isReached ? NO_FLOOR : now.floor);
-        if (isReached) held.delete(group);
-        else held.set(group, now);
+        if (isReached) released.add(group);
+        held.set(group, now);
       }
-      if (held.size === 0) break;
+      if (released.size === held.size) break;
       const pauseMs = waitedMs < 2 * VOTERS_WAIT_MS ? ASK_INTERVAL_MS : ROUND_MS;
       await clock.sleep(pauseMs, signal).catch(() => undefined);
     }

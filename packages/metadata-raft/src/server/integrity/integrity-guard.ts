@@ -27,7 +27,7 @@ const PAUSE_MS_MAX = 250;
 
 export interface IntegrityGuardOptions {
   readonly nodeId: string;
-  readonly endpoints: readonly AnyEndpoint[];
+  readonly endpoints: () => readonly AnyEndpoint[];
   readonly driver: Pick<
     MetadataDriver,
     'rebuildReplica' | 'isRunning' | 'verifyLog' | 'verifySnapshots' | 'verifyVotes'
@@ -114,7 +114,8 @@ export class IntegrityGuard {
    * (G1).
    */
   async compare(): Promise<void> {
-    const { endpoints, nodeId, logger } = this.#options;
+    const { nodeId, logger } = this.#options;
+    const endpoints = this.#options.endpoints();
     const tails = new Map(
       endpoints.map(({ name, group }) => {
         const { commitIndex, term } = group.status();
@@ -199,7 +200,7 @@ export class IntegrityGuard {
 
   /** Reads the views that entries have frozen, and first freezes the views of idle groups. */
   async scanStates(): Promise<void> {
-    for (const { name, machine } of this.#options.endpoints) {
+    for (const { name, machine } of this.#options.endpoints()) {
       if (this.#isIdleAndDue(name, machine.lastApplied())) machine.stateScan.begin();
       try {
         await machine.stateScan.read(this.#pacer());

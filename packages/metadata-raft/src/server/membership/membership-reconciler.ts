@@ -1,7 +1,7 @@
 import type { MetadataAdministration } from '@azimuth/clients';
 import { hasCode } from '@azimuth/common';
-import type { Clock, Logger } from '@azimuth/common';
 import { JobRunner } from '@azimuth/jobs';
+import { groupsOfSplit } from '@azimuth/placement';
 import type {
   MetadataIntentResult,
   MetadataNodeEntry,
@@ -11,8 +11,10 @@ import type {
 
 import type { MetadataDriver } from '../../driver/metadata-driver';
 import { APPLY_VERSION } from '../../state-machine/group-state-machine';
-import type { RootCommandSet } from '../../state-machine/root/root-commands';
-import type { GroupEndpoint } from '../group-endpoint';
+import { describeSplits, planSplit } from '../splits/split-plan';
+import type { SplitPlanInput } from '../splits/split-plan';
+import { sweepGroups } from '../splits/sweep-groups';
+import type { SweepOptions } from '../splits/sweep-groups';
 import { planIntent } from './metadata-intent';
 import { planMetadata } from './metadata-plan';
 import type { GroupView, MetadataStep } from './metadata-plan';
@@ -26,21 +28,19 @@ const STEADY_MS = 30_000;
 /** The steps of one round run at the same time, but at most this many. */
 const STEPS_MAX = 16;
 
-export interface MembershipReconcilerOptions {
-  readonly root: GroupEndpoint<RootCommandSet>;
+export interface MembershipReconcilerOptions extends SweepOptions {
   readonly driver: Pick<MetadataDriver, 'alert' | 'isQuiet'>;
   readonly client: MetadataAdministration;
   /** The metadata nodes of a cluster that has no record of them yet. */
   readonly founders: () => readonly MetadataNodeEntry[];
-  readonly groupCount: number;
-  readonly clock: Clock;
-  readonly logger: Logger;
+  /** An index group with more versions than this splits. */
+  readonly indexGroupVersionsMax: number;
 }
 
 /**
- * Part of the root leader. It changes the members and leaders of all groups until they match the
- * record in `root`. It keeps no state of its own, so a new leader continues from the record and
- * from the present configuration.
+ * On the root leader, it splits index groups, and changes the members and leaders of all groups
+ * until they match the record in `root`. It keeps no state of its own, so a new leader continues
+ * from the record and from the present configuration. On every node, it sweeps after a split.
  */
 export class MembershipReconciler {
   readonly #options: MembershipReconcilerOptions;
@@ -51,7 +51,10 @@ export class MembershipReconciler {
   constructor(options: MembershipReconcilerOptions) {
     this.#options = options;
     this.#rounds = new JobRunner(
-      [{ name: 'membership', intervalMs: ROUND_MS, isDelayed: true, run: () => this.#runRound() }],
+      [
+        { name: 'membership', intervalMs: ROUND_MS, isDelayed: true, run: () => this.#runRound() },
+        { name: 'sweep', intervalMs: ROUND_MS, run: (signal) => sweepGroups(options, signal) },
+      ],
       {
         clock: options.clock,
         logger: options.logger,
@@ -78,6 +81,12 @@ export class MembershipReconciler {
     const { root, client } = this.#options;
     const statuses = await client.status({ timeoutMs: STATUS_TIMEOUT_MS });
     await root.confirm();
+    if (intent.kind === 'split') {
+      const { indexGroups } = intent;
+      const lines = describeSplits(this.#stateOf(statuses), indexGroups);
+      if (!isDryRun) await root.propose('WantIndexGroups', { indexGroups });
+      return { lines };
+    }
     const { state } = root.commands;
     const nodes = state.metadataNodes();
     const alive = new Set(statuses.map(({ nodeId }) => nodeId));
@@ -90,7 +99,7 @@ export class MembershipReconciler {
   }
 
   async #runRound(): Promise<void> {
-    const { root, client, clock, founders, groupCount } = this.#options;
+    const { root, client, clock, founders } = this.#options;
     if (!root.isLeader || root.commands.state.settings() === null) {
       this.#leaders = '';
       return;
@@ -109,16 +118,50 @@ export class MembershipReconciler {
     ) {
       await root.propose('RaiseApplyVersion', { applyVersion });
     }
-    const groups = viewsOf(statuses);
+    const state = this.#stateOf(statuses);
+    const { groups, settings } = state;
+    if (await this.#split(state)) return;
     const leaders = groups.map(({ group, leader }) => `${group}=${leader}`).join();
     if (leaders !== this.#leaders) this.#steadySinceMs = clock.monotonicMs();
     this.#leaders = leaders;
     const isSteady = clock.monotonicMs() - this.#steadySinceMs >= STEADY_MS;
+    const steps = planMetadata({ ...state, groupCount: 1 + settings.indexGroups, isSteady });
+    await Promise.all(steps.slice(0, STEPS_MAX).map((step) => this.#take(step, nodes)));
+  }
+
+  #stateOf(statuses: readonly MetadataStatus[]): SplitPlanInput {
+    const { root, indexGroupVersionsMax: versionsMax } = this.#options;
+    const { state } = root.commands;
     const short = new Set(
       statuses.filter(({ volume }) => volume.room !== 'ample').map(({ nodeId }) => nodeId),
     );
-    const steps = planMetadata({ nodes, short, groups, groupCount, isSteady });
-    await Promise.all(steps.slice(0, STEPS_MAX).map((step) => this.#take(step, nodes)));
+    const { settings } = state.map();
+    return {
+      nodes: state.metadataNodes(),
+      groups: viewsOf(statuses),
+      short,
+      settings,
+      versionsMax,
+    };
+  }
+
+  /** Makes or finishes a split, if one is due. Returns whether it did. */
+  async #split(state: SplitPlanInput): Promise<boolean> {
+    const { root, client, logger } = this.#options;
+    const step = planSplit(state);
+    if (step === null || step.kind === 'wait') return false;
+    const { split } = step;
+    const { parent, child } = groupsOfSplit(split);
+    const options = { timeoutMs: STEP_TIMEOUT_MS };
+    if (step.kind === 'split') {
+      logger.info({ parent, child }, 'splitting an index group');
+      const incarnations = state.nodes.flatMap(({ incarnation }) => incarnation ?? []);
+      await client.index(parent, 'SplitGroup', { split, incarnations }, options);
+    }
+    // The child answers only when a majority of its replicas has its state.
+    await client.queryIndex(child, 'ResolveBlobs', { blobIds: [] }, options);
+    await root.propose('RecordSplit', { split });
+    return true;
   }
 
   async #take(step: MetadataStep, nodes: readonly MetadataNodeEntry[]): Promise<void> {
@@ -146,7 +189,7 @@ export class MembershipReconciler {
     // The next round, on this or the next leader, sees the result.
     const isNormal = hasCode(error, 'NOT_LEADER', 'OUTCOME_UNKNOWN', 'PRECONDITION_FAILED');
     if (isNormal || this.#rounds.isClosed) return;
-    this.#options.logger.warn({ error }, 'cannot change the metadata nodes yet; will retry');
+    this.#options.logger.warn({ error }, 'cannot change the metadata groups yet; will retry');
   }
 }
 
@@ -165,10 +208,10 @@ export function commonApplyVersion(
 function viewsOf(statuses: readonly MetadataStatus[]): GroupView[] {
   const views = new Map<string, GroupView & { readonly term: number }>();
   for (const { nodeId, groups } of statuses) {
-    for (const { group, role, term, commitIndex, membership } of groups) {
+    for (const { group, role, term, commitIndex, membership, slots } of groups) {
       if (role !== 'leader') continue;
       if (term < (views.get(group)?.term ?? 0)) continue;
-      views.set(group, { group, leader: nodeId, term, commitIndex, membership });
+      views.set(group, { group, leader: nodeId, term, commitIndex, membership, slots });
     }
   }
   return [...views.values()].sort((a, b) => (a.group < b.group ? -1 : 1));

@@ -18,7 +18,7 @@ export interface IntentPlan {
  */
 export function planIntent(
   nodes: readonly MetadataNodeEntry[],
-  intent: MetadataIntent,
+  intent: Exclude<MetadataIntent, { kind: 'split' }>,
   alive: ReadonlySet<string>,
   zones: readonly string[],
 ): IntentPlan {

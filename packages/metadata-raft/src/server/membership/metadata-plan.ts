@@ -1,4 +1,4 @@
-import type { GroupMembership, MetadataNodeEntry } from '@azimuth/records';
+import type { GroupMembership, MetadataNodeEntry, MetadataStatus } from '@azimuth/records';
 
 /** What the leader of a group reports about it. */
 export interface GroupView {
@@ -6,6 +6,7 @@ export interface GroupView {
   readonly leader: string;
   readonly commitIndex: number;
   readonly membership: GroupMembership;
+  readonly slots?: MetadataStatus['groups'][number]['slots'];
 }
 
 /** One step towards the state that the operator wants, with the reason for the log. */
@@ -175,7 +176,7 @@ function leadersIn(input: MetadataPlanInput, zone: string): number {
     .reduce((sum, { nodeId }) => sum + leadersOn(input, nodeId), 0);
 }
 
-function isCaughtUp({ membership, commitIndex }: GroupView, nodeId: string): boolean {
+export function isCaughtUp({ membership, commitIndex }: GroupView, nodeId: string): boolean {
   return membership.members.some(
     (member) =>
       member.nodeId === nodeId &&

@@ -48,12 +48,19 @@ const ALLOWED: Partial<Record<Role, ReadonlySet<string>>> = {
 };
 
 /** The commands that only some roles may propose. The root leader alone changes the members. */
-const PROPOSERS: ReadonlyMap<string, readonly Role[]> = new Map<RootCommandName, Role[]>([
+const PROPOSERS: ReadonlyMap<string, readonly Role[]> = new Map<
+  RootCommandName | IndexCommandName,
+  Role[]
+>([
   ['Reseal', ['admin']],
   ['SetErasureProfile', ['admin']],
   ['CommitIdentities', ['gateway', 'admin']],
   ['RegisterMetadataNode', ['metadata']],
   ['ChangeMetadataNodes', []],
+  ['WantIndexGroups', []],
+  ['RecordSplit', []],
+  ['SplitGroup', ['metadata']],
+  ['SweepGroup', []],
 ]);
 
 /** Gateways verify signatures, workers ask key policies, and operators reseal the secrets. */

@@ -1,5 +1,6 @@
 import { FairSemaphore, hasCode, StoreError, untilBeatMs } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
+import { INDEX_GROUPS_MAX } from '@azimuth/placement';
 import { decodeRecord, decodeRequest, encodeRecord } from '@azimuth/records';
 import type {
   BlobWitness,
@@ -223,7 +224,7 @@ export class SessionService {
   }
 
   async #query(
-    { group, name, args, sender }: RequestOf<'query'>,
+    { group, name, args, sender, split }: RequestOf<'query'>,
     onConfirmed: () => void = () => undefined,
   ): Promise<unknown> {
     const { root } = this.#options;
@@ -241,7 +242,8 @@ export class SessionService {
       try {
         endpoint.requireReadable();
         if (name === 'OpenScan') this.#held.hold(args as never);
-        return await queryIndex(endpoint.commands.state, name as IndexQueryName, args as never);
+        const { state } = endpoint.commands;
+        return await queryIndex(state, name as IndexQueryName, args as never, split);
       } finally {
         release?.();
       }
@@ -258,7 +260,8 @@ export class SessionService {
     const { nodeId } = this.#options;
     const { machine, commands } = this.#indexEndpoint(group);
     try {
-      const isReferenced = blobIds.map((blobId) => commands.state.blobs.find(blobId) !== null);
+      const references = queryIndex(commands.state, 'ResolveBlobs', { blobIds }) as unknown[];
+      const isReferenced = references.map((reference) => reference !== null);
       return { nodeId, appliedMs: machine.nowMs, isReferenced };
     } catch (error) {
       throw this.#afterRead(group, error);
@@ -387,6 +390,7 @@ export class SessionService {
         membership: membershipOf(endpoint.group.membership()),
         integrity: integrityOf(endpoint),
         failedEntry: endpoint.group.failedEntry() ?? undefined,
+        slots: slotsOf(indexes.get(endpoint.name)),
       };
     });
     const metadataNodes = root.commands.state.metadataNodes();
@@ -406,8 +410,10 @@ export class SessionService {
 
   #indexEndpoint(group: string): GroupEndpoint<IndexCommandSet> {
     const endpoint = this.#options.indexes.get(group);
-    if (endpoint === undefined) throw new StoreError('INVALID_ARGUMENT', { group });
-    return endpoint;
+    if (endpoint !== undefined) return endpoint;
+    // The group may have split off on the other nodes already.
+    const isPossible = Number(/^index-(\d+)$/.exec(group)?.[1]) < INDEX_GROUPS_MAX;
+    throw new StoreError(isPossible ? 'NOT_LEADER' : 'INVALID_ARGUMENT', { group });
   }
 
   /** Returns the address of the leader, because the client may not know that node yet. */
@@ -427,6 +433,13 @@ export class SessionService {
     this.#options.logger.error({ error }, 'request failed with an internal error');
     return encodeRecord({ ok: false, code: 'INTERNAL', detail: {} } satisfies SessionResponse);
   }
+}
+
+function slotsOf(endpoint: GroupEndpoint<IndexCommandSet> | undefined) {
+  if (endpoint === undefined) return undefined;
+  const { slots, counters } = endpoint.commands.state;
+  const isSweeping = slots.last?.sweepFrom != null;
+  return { split: slots.split, isSweeping, versions: counters.versions };
 }
 
 function isInitialized(commands: RootCommandSet): boolean {

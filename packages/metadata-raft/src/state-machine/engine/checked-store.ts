@@ -16,6 +16,8 @@ export type CheckedRange = RangeReader;
 const CHECKSUM_BYTES = 4;
 const READ_SIZE = 1_000;
 
+type RecordFilter = (key: Buffer, content: Buffer) => boolean;
+
 /** A hash chained over all applied changes. Replicas compare it to find out whether they agree. */
 export interface StateDigest {
   readonly high: number;
@@ -38,6 +40,8 @@ export class CheckedStore {
   #reads: Map<string, Buffer | null> | null = null;
   #digestHigh = 0;
   #digestLow = 0;
+  /** The ranges that are opened from now on return only the records that pass. */
+  filter: RecordFilter | null = null;
 
   constructor(store: KeyValueStore) {
     this.#store = store;
@@ -115,12 +119,16 @@ export class CheckedStore {
   }
 
   /** Reads the written records only, without the changes that are still in memory. */
-  range(range: KeyRange): CheckedRange {
+  range(range: KeyRange, filter = this.filter): CheckedRange {
     const reader = this.#store.range(range);
     return {
       async next(limit) {
-        const pairs = await reader.next(limit);
-        return pairs.map(([key, value]) => [key, verifiedContent(key, value)] as const);
+        for (;;) {
+          const pairs = await reader.next(limit);
+          const all = pairs.map(([key, value]) => [key, verifiedContent(key, value)] as const);
+          const passed = filter === null ? all : all.filter((pair) => filter(...pair));
+          if (passed.length > 0 || all.length === 0) return passed;
+        }
       },
       seek: (target) => reader.seek(target),
       close: () => reader.close(),

@@ -53,7 +53,7 @@ export class StateScan {
   /** Freezes the view. Does nothing while an earlier view is still being read. */
   begin(): void {
     if (this.#open !== null || this.#isReading) return;
-    this.#open = this.#records.range(ALL_RECORDS);
+    this.#open = this.#records.range(ALL_RECORDS, null);
   }
 
   /**

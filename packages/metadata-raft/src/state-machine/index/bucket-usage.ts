@@ -1,11 +1,14 @@
 import { StoreError } from '@azimuth/common';
-import { decodeRecord } from '@azimuth/records';
+import { INDEX_GROUPS_MAX } from '@azimuth/placement';
+import { decodeRecord, indexSlotOfKey } from '@azimuth/records';
 import type { IndexCommands, MeteredUsage, RecoveryPoints, ReplicaOrigin } from '@azimuth/records';
 
+import type { Counters } from '../counters';
 import type { CheckedStore } from '../engine/checked-store';
 import { newMeter, readMeter, withBytes } from './meter';
 import type { Meter } from './meter';
-import { bucketBytes, plainKey } from './record-keys';
+import { bucketBytes, plainKey, shareKey } from './record-keys';
+import type { OwnedSlots } from './splits/owned-slots';
 
 /** The state of a bucket in this group: its fence, and how many versions and uploads are here. */
 export interface BucketUsage {
@@ -17,11 +20,16 @@ export interface BucketUsage {
   readonly recoveryPoints: RecoveryPoints;
   /** The latest time in the order of a version that was deleted by its id (O2). */
   readonly deletedMs: number;
+  /** The counts are those of the slots that the group had after this split. */
+  readonly split: number;
   /** A command starts it, so that all replicas begin to count at the same entry. */
   readonly meter?: Meter | undefined;
 }
 
-type UsageFields = [number, number, number, RecoveryPoints, number, Meter?];
+type UsageFields = [number, number, number, RecoveryPoints, number, number, Meter?];
+type Share = readonly [versions: number, uploads: number, bytes: number];
+
+const NO_SHARE: Share = [0, 0, 0];
 
 const UNUSED: BucketUsage = {
   fenceMark: 0,
@@ -29,6 +37,7 @@ const UNUSED: BucketUsage = {
   uploads: 0,
   recoveryPoints: [],
   deletedMs: 0,
+  split: 0,
 };
 const REGIONS_MAX = 16;
 
@@ -40,23 +49,63 @@ interface UsageChange {
   readonly replica?: ReplicaOrigin | undefined;
 }
 
+/**
+ * The counts of each bucket. Each slot also has its share of them. So they are exact right after a
+ * split, although the split itself touches no bucket.
+ */
 export class BucketUsageStore {
   readonly #records: CheckedStore;
+  readonly #counters: Counters;
+  readonly #slots: OwnedSlots;
   /** Cache of the last record key, because one commit needs the same key three times. */
   #lastKey: { readonly bucketId: string; readonly key: Buffer } | null = null;
   /** Cache of the last usage, because most commands concern the same bucket as the one before. */
   #last: { readonly bucketId: string; readonly usage: BucketUsage } | null = null;
 
-  constructor(records: CheckedStore) {
+  constructor(records: CheckedStore, counters: Counters, slots: OwnedSlots) {
     this.#records = records;
+    this.#counters = counters;
+    this.#slots = slots;
   }
 
   read(bucketId: string): BucketUsage {
     if (this.#last?.bucketId === bucketId) return this.#last.usage;
     const content = this.#records.get(this.#keyOf(bucketId));
-    const usage = content === null ? UNUSED : decodeUsage(content);
+    const usage = content === null ? UNUSED : this.#divided(bucketId, decodeUsage(content));
     this.#last = { bucketId, usage };
     return usage;
+  }
+
+  /** Returns this group's part of counts that are from before its last split. */
+  #divided(bucketId: string, usage: BucketUsage): BucketUsage {
+    const { split, isChild } = this.#slots;
+    if (usage.split === split) return usage;
+    const [versions, uploads, bytes] = Array.from({ length: INDEX_GROUPS_MAX }, (_, slot) => slot)
+      .filter((slot) => usage.versions + usage.uploads > 0 && this.#slots.owns(slot))
+      .map((slot) => this.#share(shareKey('N', bucketId, slot)))
+      .reduce(addShares, NO_SHARE);
+    const meter = usage.meter && {
+      // The days and the reservations have no slot, so they stay with the parent.
+      ...(isChild ? newMeter(false) : usage.meter),
+      bytes,
+      revision: usage.meter.revision + 1,
+    };
+    return { ...usage, versions, uploads, meter, split };
+  }
+
+  /** Stores this group's part of the counts, so that later reads need not add up the shares. */
+  settle(bucketId: string): void {
+    this.#write(bucketId, this.read(bucketId));
+  }
+
+  /** Deletes the share of a slot that another group has now. */
+  dropShare(key: Buffer): void {
+    this.#counters.versions -= this.#share(key)[0];
+    this.#records.delete(key);
+  }
+
+  #share(key: Buffer): Share {
+    return (this.#records.getRecord(key) ?? NO_SHARE) as Share;
   }
 
   /** Clears the cache after the records were replaced. */
@@ -93,17 +142,27 @@ export class BucketUsageStore {
     return meter;
   }
 
-  add(bucketId: string, change: UsageChange, nowMs: number): void {
+  add(
+    { bucketId, key }: { readonly bucketId: string; readonly key: string },
+    change: UsageChange,
+    nowMs: number,
+  ): void {
+    const { versions = 0, uploads = 0, bytes = 0 } = change;
+    // Before the share changes, because the counts may come from the shares.
     const usage = this.read(bucketId);
-    if (change.versions === undefined && change.uploads === undefined && usage.meter === undefined)
-      return;
+    const ofSlot = shareKey('N', bucketId, indexSlotOfKey(bucketId, key));
+    const share = addShares(this.#share(ofSlot), [versions, uploads, bytes]);
+    if (share.every((count) => count === 0)) this.#records.delete(ofSlot);
+    else this.#records.putRecord(ofSlot, share);
+    this.#counters.versions += versions;
     this.#write(bucketId, {
       fenceMark: usage.fenceMark,
       deletedMs: usage.deletedMs,
-      versions: usage.versions + (change.versions ?? 0),
-      uploads: usage.uploads + (change.uploads ?? 0),
+      split: usage.split,
+      versions: usage.versions + versions,
+      uploads: usage.uploads + uploads,
       recoveryPoints: withRecoveryPoint(usage.recoveryPoints, change.replica),
-      meter: usage.meter && withBytes(usage.meter, change.bytes ?? 0, nowMs),
+      meter: usage.meter && withBytes(usage.meter, bytes, nowMs),
     });
   }
 
@@ -114,7 +173,8 @@ export class BucketUsageStore {
 
   #write(bucketId: string, usage: BucketUsage): void {
     const { fenceMark, versions, uploads, recoveryPoints, deletedMs, meter } = usage;
-    const fields: UsageFields = [fenceMark, versions, uploads, recoveryPoints, deletedMs];
+    const { split } = this.#slots;
+    const fields: UsageFields = [fenceMark, versions, uploads, recoveryPoints, deletedMs, split];
     if (meter !== undefined) fields.push(meter);
     this.#last = { bucketId, usage };
     this.#records.putRecord(this.#keyOf(bucketId), fields);
@@ -126,6 +186,10 @@ export class BucketUsageStore {
     }
     return this.#lastKey.key;
   }
+}
+
+function addShares(a: Share, b: Share): Share {
+  return [a[0] + b[0], a[1] + b[1], a[2] + b[2]];
 }
 
 function withRecoveryPoint(
@@ -149,6 +213,6 @@ function meterOf({ meter, versions, uploads }: BucketUsage): Meter {
 
 export function decodeUsage(content: Buffer): BucketUsage {
   const fields = decodeRecord(content) as UsageFields;
-  const [fenceMark, versions, uploads, recoveryPoints, deletedMs, meter] = fields;
-  return { fenceMark, versions, uploads, recoveryPoints, deletedMs, meter };
+  const [fenceMark, versions, uploads, recoveryPoints, deletedMs, split, meter] = fields;
+  return { fenceMark, versions, uploads, recoveryPoints, deletedMs, split, meter };
 }

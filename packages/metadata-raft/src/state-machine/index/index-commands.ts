@@ -2,6 +2,7 @@ import type { StoreError } from '@azimuth/common';
 import { SERIALS_PER_RECOVERY } from '@azimuth/records';
 import type { Command, IndexCommandName, IndexCommands, RecoverArgs } from '@azimuth/records';
 
+import type { ChildGroup } from '../../driver/state-machine';
 import { handlerOf } from '../command-context';
 import type { CommandContext } from '../command-context';
 import type { Counters } from '../counters';
@@ -15,11 +16,12 @@ import { setEncryption } from './commands/set-encryption';
 import { updateVersion } from './commands/update-version';
 import { UPLOAD_COMMANDS } from './commands/upload-commands';
 import { VERSION_COMMANDS } from './commands/version-commands';
-import type { EventLogLimits } from './event-log';
 import { IndexState } from './index-state';
-import type { IndexHandlers } from './index-state';
+import type { IndexHandlers, IndexOptions } from './index-state';
 import { LockRefusal } from './lock-trail';
 import { corrected, withReservation } from './meter';
+import { slotsOfRequest } from './splits/record-slots';
+import { SPLIT_COMMANDS } from './splits/split-commands';
 
 type Args<Name extends IndexCommandName> = IndexCommands[Name]['args'];
 
@@ -27,6 +29,7 @@ const HANDLERS: IndexHandlers = {
   ...VERSION_COMMANDS,
   ...UPLOAD_COMMANDS,
   ...RESTORE_COMMANDS,
+  ...SPLIT_COMMANDS,
   UpdateVersion: updateVersion,
   ApplyLifecycle: applyLifecycle,
   SetEncryption: setEncryption,
@@ -70,12 +73,17 @@ const HANDLERS: IndexHandlers = {
 export class IndexCommandSet implements CommandSet {
   readonly state: IndexState;
 
-  constructor(records: CheckedStore, counters: Counters, eventLimits?: EventLogLimits) {
-    this.state = new IndexState(records, counters, eventLimits);
+  constructor(records: CheckedStore, counters: Counters, options: IndexOptions = {}) {
+    this.state = new IndexState(records, counters, options);
+  }
+
+  get children(): readonly ChildGroup[] {
+    return this.state.slots.children;
   }
 
   execute(command: Command, context: CommandContext): unknown {
     const handler = handlerOf(HANDLERS, 'command', command.name as IndexCommandName);
+    this.state.slots.check(() => slotsOfRequest(command.name, command.args), command.split);
     const { actor, request } = command.args as Pick<CommandContext, 'actor' | 'request'>;
     const named = (actor ?? request) === undefined ? context : { ...context, actor, request };
     return handler(this.state, command.args as never, named);
@@ -116,7 +124,12 @@ export class IndexCommandSet implements CommandSet {
     this.state.deletedReplicas.evict(nowMs);
   }
 
+  afterApply(): void {
+    this.state.slots.updateFilter();
+  }
+
   async load(): Promise<void> {
+    this.state.slots.load();
     this.state.uploads.expiry.reload();
     this.state.scans.closeAll();
     this.state.usage.reload();

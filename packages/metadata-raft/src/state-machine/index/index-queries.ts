@@ -1,4 +1,4 @@
-import { countOutboxEntries } from '@azimuth/records';
+import { countOutboxEntries, indexSlotOfKey } from '@azimuth/records';
 import type { IndexQueries, IndexQueryName, UploadRecord } from '@azimuth/records';
 
 import { handlerOf } from '../command-context';
@@ -19,6 +19,7 @@ import {
   recordKey,
   uploadOrderSuffix,
 } from './record-keys';
+import { slotsOfRequest } from './splits/record-slots';
 import type { KeyAddress } from './versions/version-store';
 
 type Args<Name extends IndexQueryName> = IndexQueries[Name]['args'];
@@ -54,8 +55,7 @@ const HANDLERS: Handlers = {
   GetEventLog: ({ events }, { bucketId }) => events.find(bucketId),
   ListEventLogs: ({ events }, { after, limit, ...filter }) =>
     events.summaries(after, boundedLimit(limit), filter),
-  ReadEvents: ({ events }, { bucketId, position, limit }) =>
-    events.read(bucketId, position, boundedLimit(limit)),
+  ReadEvents: readEvents,
   GetRecoveryPoints: ({ usage }, { bucketId }) => usage.read(bucketId).recoveryPoints,
   GetCopyBacklog: (state, { bucketId }) => copyBacklog(state, bucketId),
   ReadLockTrail: ({ locks }, { position, limit }) => locks.read(position, boundedLimit(limit)),
@@ -74,14 +74,31 @@ const HANDLERS: Handlers = {
  * Answers a query from the applied state. Exact reads answer synchronously, which keeps HEAD cheap.
  * Lists read a range.
  *
- * @throws StoreError INVALID_ARGUMENT, STATE_CORRUPT
+ * @param split the last split of this group that the caller knows
+ * @throws StoreError INVALID_ARGUMENT, STATE_CORRUPT, WRONG_GROUP
  */
 export function queryIndex<Name extends IndexQueryName>(
   state: IndexState,
   name: Name,
   args: Args<Name>,
+  split?: number,
 ): Result<Name> | Promise<Result<Name>> {
-  return handlerOf(HANDLERS, 'query', name)(state, args);
+  const check = (): void => state.slots.check(() => slotsOfRequest(name, args), split);
+  check();
+  const result = handlerOf(HANDLERS, 'query', name)(state, args);
+  // The group may split while it reads a range.
+  return result instanceof Promise ? result.finally(check) : result;
+}
+
+async function readEvents(
+  { events, slots }: IndexState,
+  { bucketId, position, limit }: Args<'ReadEvents'>,
+): Promise<Result<'ReadEvents'>> {
+  const page = await events.read(bucketId, position, boundedLimit(limit));
+  if (slots.split === 0) return page;
+  return page.map((event) =>
+    slots.owns(indexSlotOfKey(bucketId, event.key)) ? event : { ...event, isMoved: true },
+  );
 }
 
 function getVersion(state: IndexState, args: Args<'GetVersion'>): Result<'GetVersion'> {

@@ -28,6 +28,7 @@ import { LockTrail } from './lock-trail';
 import { Outbox } from './outbox';
 import { encodeAddress } from './record-keys';
 import { RegionFence } from './region-fence';
+import { OwnedSlots } from './splits/owned-slots';
 import { UploadStore } from './upload-store';
 import { DeletedReplicas } from './versions/deleted-replicas';
 import { encodeVersionId, NULL_VERSION_ID } from './versions/version-id';
@@ -43,10 +44,17 @@ interface NewMarker extends Pick<IndexCommands['DeleteVersion']['args'], 'versio
 
 export type IndexHandlers = CommandHandlers<IndexState, IndexCommands>;
 
+export interface IndexOptions {
+  /** The name of the group. It counts only after a split. Default: `index-0`. */
+  readonly group?: string;
+  readonly eventLimits?: EventLogLimits | undefined;
+}
+
 /** The state of an index group: versions, uploads, blobs in use and outboxes. */
 export class IndexState {
   readonly records: CheckedStore;
   readonly counters: Counters;
+  readonly slots: OwnedSlots;
   readonly versions: VersionStore;
   readonly uploads: UploadStore;
   readonly deletedReplicas: DeletedReplicas;
@@ -59,14 +67,16 @@ export class IndexState {
   readonly locks: LockTrail;
   readonly scans: FrozenScans;
 
-  constructor(records: CheckedStore, counters: Counters, eventLimits?: EventLogLimits) {
+  constructor(records: CheckedStore, counters: Counters, options: IndexOptions) {
+    const { group = 'index-0', eventLimits } = options;
     this.records = records;
     this.counters = counters;
+    this.slots = new OwnedSlots(records, group);
     this.scans = new FrozenScans(records);
     this.versions = new VersionStore(records);
     this.uploads = new UploadStore(records, counters);
     this.deletedReplicas = new DeletedReplicas(records);
-    this.usage = new BucketUsageStore(records);
+    this.usage = new BucketUsageStore(records, counters, this.slots);
     this.outbox = new Outbox(records, counters);
     this.events = new EventLog(records, counters, eventLimits);
     this.fences = new GroupFences(records);
@@ -116,7 +126,7 @@ export class IndexState {
     );
     this.#insertVersion(at, head, version.body);
     this.usage.add(
-      at.bucketId,
+      at,
       { versions: 1, bytes: head.sizeBytes, replica: draft.replica },
       context.nowMs,
     );
@@ -141,7 +151,7 @@ export class IndexState {
       ...origin,
     };
     this.#insertVersion(at, marker, null);
-    this.usage.add(at.bucketId, { versions: 1, replica: attributes?.replica }, context.nowMs);
+    this.usage.add(at, { versions: 1, replica: attributes?.replica }, context.nowMs);
     this.events.append('marker-created', at, marker, context);
     return identity.versionId;
   }
@@ -223,7 +233,7 @@ export class IndexState {
     this.locks.enforce(at, { versionId, action: 'delete', isAllowed, before, after: {} }, context);
     const body = this.versions.remove(at, version);
     if (version.newerSequence === 0) this.#noteKeyChange(at);
-    this.usage.add(at.bucketId, { versions: -1, bytes: -before.sizeBytes }, context.nowMs);
+    this.usage.add(at, { versions: -1, bytes: -before.sizeBytes }, context.nowMs);
     if (isEarlyDelete(before, context.nowMs)) this.counters.earlyDeletes += 1;
     if (body !== null) this.blobs.release(body.blobs, context.nowMs);
     return version.head;

@@ -1,4 +1,5 @@
 import { assert } from '@azimuth/common';
+import { INDEX_GROUPS_MAX } from '@azimuth/placement';
 
 /**
  * Keys of the records of an index group. Their byte order is the order of listings:
@@ -17,7 +18,8 @@ import { assert } from '@azimuth/common';
  *   b blob                 blob → reference   q kind blob            its pending outbox entry
  *   o kind seq             outbox             n bucket               fence and counts
  *   e bucket seq           event log          f bucket               positions, consumers
- *   h bucket to rule       copies that replication still has to make
+ *   N bucket slot          the share of a slot in these counts    S  the last split
+ *   h bucket slot to rule  copies that replication still has to make
  *   x t seq                `t` records, oldest first
  *   x p page               pages of results   g placement group      fence
  *   s                      fence of the region a l seq               lock trail
@@ -30,14 +32,16 @@ import { assert } from '@azimuth/common';
  *
  * `bucket` has 16 bytes. `key` is UTF-8. In it, 00 is escaped as 00 FF, and 00 01 ends it, so that
  * no key is a prefix of another. A prefix followed by FF sorts after all keys with this prefix.
- * `~seq` is an inverted sequence of 8 bytes.
+ * `~seq` is an inverted sequence of 8 bytes. A record that concerns one key or blob must have its
+ * place in `splits/record-slots.ts`, or a split leaves it in both groups.
  */
 const TERMINATOR = Buffer.from([0x00, 0x01]);
 const PAST_TERMINATOR = Buffer.from([0x00, 0x02]);
 const PAST_PREFIX = Buffer.from([0xff]);
 export const BUCKET_ID_BYTES = 16;
 
-export type AddressKind = 'k' | 'v' | 'd' | 'l' | 'u' | 'w' | 'p' | 'y' | 't' | 'r' | 'U' | 'V';
+export const ADDRESS_KINDS = ['k', 'v', 'd', 'l', 'u', 'w', 'p', 'y', 't', 'r', 'U', 'V'] as const;
+export type AddressKind = (typeof ADDRESS_KINDS)[number];
 
 /** Encodes `bucket` and `key` as they occur in every record key that concerns the object key. */
 export function encodeAddress(bucketId: string, key: string): Buffer {
@@ -121,10 +125,18 @@ export function uploadOrderSuffix(initiatedMs: number, uploadId: string): Buffer
 
 /** A record key made of a letter and bytes that are not an address. */
 export function plainKey(
-  kind: 'b' | 'e' | 'f' | 'g' | 'h' | 'i' | 'j' | 'n' | 'o' | 'q' | 's' | 'x' | 'z',
+  kind: 'b' | 'e' | 'f' | 'g' | 'h' | 'i' | 'j' | 'n' | 'N' | 'o' | 'q' | 's' | 'x' | 'z',
   rest: Buffer,
 ): Buffer {
   return Buffer.concat([Buffer.from(kind, 'latin1'), rest]);
+}
+
+/**
+ * Counts that a split must divide are kept for each slot. Slots that no split can part share the
+ * count of the first of them.
+ */
+export function shareKey(kind: 'h' | 'N', bucketId: string, slot: number): Buffer {
+  return plainKey(kind, Buffer.concat([bucketBytes(bucketId), Buffer.of(slot % INDEX_GROUPS_MAX)]));
 }
 
 export function sequenceKey(kind: 'a' | 'o' | 'x', queue: string, sequence: number): Buffer {

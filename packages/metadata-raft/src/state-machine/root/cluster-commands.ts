@@ -4,6 +4,7 @@ import { lookUp, StoreError } from '@azimuth/common';
 import {
   classProblem,
   profileChangeProblem,
+  INDEX_GROUPS_MAX,
   profileProblem,
   promisedNodes,
   regionStateOf,
@@ -36,6 +37,17 @@ export const CLUSTER_COMMANDS = {
     const { settings } = state.map();
     if (applyVersion > (settings.applyVersion ?? 0))
       state.put('settings', '', { ...settings, applyVersion });
+  },
+
+  WantIndexGroups(state, { indexGroups }) {
+    state.put('settings', '', { ...state.map().settings, wantedIndexGroups: indexGroups });
+  },
+
+  RecordSplit(state, { split }) {
+    const { settings } = state.map();
+    const { indexGroups, foundedIndexGroups = indexGroups } = settings;
+    if (split === indexGroups + 1)
+      state.put('settings', '', { ...settings, indexGroups: split, foundedIndexGroups });
   },
 
   SetStorageClass(state, { storageClass, placement, restoreSeconds }) {
@@ -165,7 +177,7 @@ function checkSettings(settings: ClusterSettings): void {
   );
   const problems = [
     new Set(zones).size !== zones.length || zones.length === 0 ? 'zones' : null,
-    indexGroups < 1 || indexGroups > 256 ? 'indexGroups' : null,
+    indexGroups < 1 || indexGroups > INDEX_GROUPS_MAX ? 'indexGroups' : null,
     erasureProfile.k + erasureProfile.m > SHARDS_PER_BLOB_MAX ? 'erasureProfile' : null,
     replicaProfile.k !== 1 || replicaProfile.m + 1 > SHARDS_PER_BLOB_MAX ? 'replicaProfile' : null,
     settings.survive === 'zone+1' && !isPromiseKept ? 'survive' : null,

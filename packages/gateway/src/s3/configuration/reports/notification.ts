@@ -6,7 +6,7 @@ import {
   targetOfArn,
 } from '@azimuth/bucket-rules';
 import type { NotificationConfiguration, NotificationRule } from '@azimuth/bucket-rules';
-import { EventConsumer, indexGroupsOf } from '@azimuth/clients';
+import { EventConsumer, overIndexGroups } from '@azimuth/clients';
 import { formatUuid } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import {
@@ -84,9 +84,9 @@ export const NOTIFICATION_OPERATIONS = configurationOperations({
     for (const name of notificationTargetsOf(notificationOf(before))) {
       if (kept.includes(name)) continue;
       // After a failure, the dispatcher removes the consumer.
-      await consumerOf(before, name, context)
-        .remove()
-        .catch(() => undefined);
+      await withConsumer(before, name, context, (consumer) => consumer.remove()).catch(
+        () => undefined,
+      );
     }
   },
 });
@@ -198,18 +198,17 @@ async function openTargets(
     }),
   );
   for (const name of notificationTargetsOf(configuration))
-    await consumerOf(bucket, name, context).register({ signal });
+    await withConsumer(bucket, name, context, (consumer) => consumer.register({ signal }));
 }
 
-function consumerOf(
+function withConsumer(
   { bucketId, owner }: BucketRecord,
   target: string,
-  context: OperationContext,
-): EventConsumer {
-  return new EventConsumer(context.metadata, {
-    indexGroups: indexGroupsOf(context.view.map()),
-    bucketId,
-    owner,
-    name: notificationConsumer(target),
-  });
+  { metadata, view }: OperationContext,
+  use: (consumer: EventConsumer) => Promise<void>,
+): Promise<void> {
+  const source = { bucketId, owner, name: notificationConsumer(target) };
+  return overIndexGroups(view, (indexGroups) =>
+    use(new EventConsumer(metadata, { ...source, indexGroups })),
+  );
 }

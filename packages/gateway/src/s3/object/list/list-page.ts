@@ -1,4 +1,4 @@
-import { indexGroupsOf } from '@azimuth/clients';
+import { overIndexGroups } from '@azimuth/clients';
 import { mapLimited, sumOf } from '@azimuth/common';
 import { INDEX_SLOT_COUNT } from '@azimuth/placement';
 import { compareKeys, decodeListRows, decodeVersionRows } from '@azimuth/records';
@@ -54,14 +54,12 @@ export async function listPage(
   if (query.limit === 0) return { entries: [], commonPrefixes: [], next: null };
   const { prefix, delimiter, after, limit } = query;
   const common = { bucketId: bucket.bucketId, prefix, delimiter, withRows: true };
-  const pages = await readEnough(
-    indexGroupsOf(context.view.map()),
-    { after, limit },
-    async (group, part) => {
+  const pages = await overIndexGroups(context.view, (groups) =>
+    readEnough(groups, { after, limit }, async (group, part) => {
       const args: ListArgs = { ...common, ...part };
       const page = await context.metadata.queryIndex(group, 'ListObjects', args, { signal });
       return page.rows === undefined ? page : { ...page, entries: decodeListRows(page.rows) };
-    },
+    }),
   );
   return mergePages(pages, limit, (key, entry) => ({ key, isPrefix: entry === null }));
 }

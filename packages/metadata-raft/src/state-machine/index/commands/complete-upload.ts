@@ -53,7 +53,7 @@ export function completeUpload(state: IndexState, args: Args, context: CommandCo
   for (const part of stored) {
     if (!chosenNumbers.has(part.partNumber)) state.blobs.release(part.blobs, context.nowMs);
   }
-  state.usage.add(args.bucketId, { uploads: -1, bytes: -sizeOfParts(stored) }, context.nowMs);
+  state.usage.add(args, { uploads: -1, bytes: -sizeOfParts(stored) }, context.nowMs);
   return result;
 }
 

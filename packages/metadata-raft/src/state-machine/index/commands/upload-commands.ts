@@ -21,7 +21,7 @@ export const UPLOAD_COMMANDS = {
     }
     const upload = { ...args.upload, initiatedMs: context.nowMs };
     state.uploads.add(at, upload);
-    state.usage.add(at.bucketId, { uploads: 1 }, context.nowMs);
+    state.usage.add(at, { uploads: 1 }, context.nowMs);
     return upload;
   },
 
@@ -44,7 +44,7 @@ export const UPLOAD_COMMANDS = {
     state.uploads.putPart(at, uploadId, { ...part, lastModifiedMs: nowMs, ...data });
     const owner = { bucketId, key, sequence: null, uploadId, partNumber };
     state.blobs.add(data, owner, nowMs);
-    state.usage.add(at.bucketId, { bytes: sizeBytes - (replaced?.sizeBytes ?? 0) }, nowMs);
+    state.usage.add(at, { bytes: sizeBytes - (replaced?.sizeBytes ?? 0) }, nowMs);
     if (replaced !== null) state.blobs.release(replaced.blobs, nowMs);
     const facts = { uploadId, partNumber, sizeBytes, etag };
     if (upload.replica === undefined) state.events.notice('part-stored', at, facts, context);
@@ -58,7 +58,7 @@ export const UPLOAD_COMMANDS = {
     const upload = state.uploads.require(at, uploadId);
     const parts = state.uploads.end(at, upload, null, nowMs);
     for (const { blobs } of parts) state.blobs.release(blobs, nowMs);
-    state.usage.add(args.bucketId, { uploads: -1, bytes: -sizeOfParts(parts) }, nowMs);
+    state.usage.add(args, { uploads: -1, bytes: -sizeOfParts(parts) }, nowMs);
     if (upload.replica === undefined)
       state.events.notice('upload-aborted', at, { uploadId }, context);
   },

@@ -1,5 +1,5 @@
 import { lookUp } from '@azimuth/common';
-import { REPLICATION_CONSUMER } from '@azimuth/records';
+import { indexSlotOfKey, REPLICATION_CONSUMER } from '@azimuth/records';
 import type { CopyBacklog, PendingCopy } from '@azimuth/records';
 
 import { addressOf } from '../index-state';
@@ -28,7 +28,7 @@ export async function copyBacklog(state: IndexState, bucketId: string): Promise<
 
 /** Returns the first event from the position of the consumer on whose version is still PENDING. */
 async function oldestPending(
-  { events, versions }: IndexState,
+  { events, versions, slots }: IndexState,
   bucketId: string,
   destination: string,
 ): Promise<PendingCopy | null> {
@@ -40,6 +40,7 @@ async function oldestPending(
   for (let read = 0; read < ARRIVED_EVENTS_MAX; read += READ_EVENTS) {
     const page = await events.read(bucketId, position, READ_EVENTS);
     for (const { key, versionId, sequence, timeMs: sinceMs } of page) {
+      if (!slots.owns(indexSlotOfKey(bucketId, key))) continue;
       const head = versions.find(addressOf({ bucketId, key }), versionId)?.head;
       if (head?.sequence !== sequence) continue;
       const isPending = lookUp(head.replication, destination)?.status === 'PENDING';

@@ -1,8 +1,9 @@
-import { decodeRecord, encodeRecord } from '@azimuth/records';
+import { lookUp } from '@azimuth/common';
+import { decodeRecord, encodeRecord, indexSlotOfKey } from '@azimuth/records';
 import type { RuleBacklog, VersionHead } from '@azimuth/records';
 
 import type { CheckedStore } from '../../engine/checked-store';
-import { BUCKET_ID_BYTES, bucketBytes, pastPrefix, plainKey } from '../record-keys';
+import { BUCKET_ID_BYTES, bucketBytes, pastPrefix, plainKey, shareKey } from '../record-keys';
 
 /** The reason of copies that are PENDING. Those that have FAILED have another one. */
 const PENDING = '';
@@ -31,12 +32,13 @@ export class CopyCounts {
     if (after !== null) this.#addVersion(bucketId, after, 1);
   }
 
-  #addVersion(bucketId: string, { replication, sizeBytes }: VersionHead, sign: 1 | -1): void {
+  #addVersion(bucketId: string, { key, replication, sizeBytes }: VersionHead, sign: 1 | -1): void {
     for (const [destination, { rule, status, reason }] of Object.entries(replication ?? {})) {
       if (status === 'COMPLETED') continue;
       const failure = reason ?? UNKNOWN_REASON;
       const counted = [destination, rule, status === 'PENDING' ? PENDING : failure] as const;
-      this.#add(keyOf(bucketId, counted), [sign, sign * sizeBytes]);
+      const share = shareKey('h', bucketId, indexSlotOfKey(bucketId, key));
+      this.#add(Buffer.concat([share, encodeRecord(counted)]), [sign, sign * sizeBytes]);
     }
   }
 
@@ -59,12 +61,8 @@ export class CopyCounts {
   }
 }
 
-function keyOf(bucketId: string, counted: CountedCopies): Buffer {
-  return plainKey('h', Buffer.concat([bucketBytes(bucketId), encodeRecord(counted)]));
-}
-
 function addCounts(rules: Map<string, RuleBacklog>, key: Buffer, content: Buffer): void {
-  const counted = decodeRecord(key.subarray(1 + BUCKET_ID_BYTES)) as CountedCopies;
+  const counted = decodeRecord(key.subarray(2 + BUCKET_ID_BYTES)) as CountedCopies;
   const [destination, rule, reason] = counted;
   const [versions, bytes] = decodeRecord(content) as Counts;
   const id = JSON.stringify([destination, rule]);
@@ -77,7 +75,10 @@ function addCounts(rules: Map<string, RuleBacklog>, key: Buffer, content: Buffer
   };
   const change =
     reason === PENDING
-      ? { pendingVersions: versions, pendingBytes: bytes }
-      : { failed: { ...known.failed, [reason]: versions } };
+      ? {
+          pendingVersions: known.pendingVersions + versions,
+          pendingBytes: known.pendingBytes + bytes,
+        }
+      : { failed: { ...known.failed, [reason]: (lookUp(known.failed, reason) ?? 0) + versions } };
   rules.set(id, { ...known, ...change });
 }

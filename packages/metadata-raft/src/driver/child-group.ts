@@ -1,0 +1,55 @@
+/** How a group that splits off another gets its first replica on this node. */
+import { TERMS_PER_RECOVERY } from '@azimuth/records';
+import type { SnapshotManifest } from '@azimuth/records';
+
+import { configurationRecord } from '../core/configuration-entry';
+import { staticConfiguration } from '../core/membership';
+import type { Entry } from '../core/message';
+import { INITIAL_HARD_STATE } from '../core/ready';
+import type { SnapshotMark } from '../core/ready';
+import type { GroupLog, GroupWrite } from '../log/log-storage';
+import type { KeptFile } from '../snapshot/state-files';
+
+const EMPTY = { index: 0, term: 0, configuration: configurationRecord(staticConfiguration([])) };
+
+/** The state of the parent at the entry of the split. */
+export interface ChildSeed {
+  readonly manifest: SnapshotManifest;
+  readonly files: readonly KeptFile[];
+  /** See `ChildGroup`. */
+  readonly incarnations: readonly string[];
+  /** Entries that follow the snapshot in the log of the child. See {@link recoveryEntries}. */
+  readonly entries: readonly Entry[];
+}
+
+/**
+ * Returns the first write of a child. Without a snapshot the replica knows no voters, so it can
+ * never lead with its empty state.
+ *
+ * @param isKnownLog true when the split names this node's log. Otherwise the node may have voted in
+ *   the child with a log that it has lost since, and it abstains if a new group would.
+ */
+export function firstWriteOf(
+  group: string,
+  log: GroupLog,
+  snapshot: SnapshotMark | null,
+  { isKnownLog, entries }: { readonly isKnownLog: boolean; readonly entries: readonly Entry[] },
+): GroupWrite {
+  const { index, term, configuration } = snapshot ?? EMPTY;
+  const currentTerm = entries.at(-1)?.term ?? term;
+  const hardState = { ...(isKnownLog ? INITIAL_HARD_STATE : log.hardState()), currentTerm };
+  return { group, hardState, snapshot: { index, term, configuration }, entries };
+}
+
+/**
+ * Returns the entries that recoveries have appended after `index`, renumbered to follow it. A
+ * recovery cannot append them to a child that does not exist yet. Without them, the child would
+ * wait for voters that are lost.
+ */
+export function recoveryEntries(log: GroupLog, index: number): Entry[] {
+  const entries: Entry[] = [];
+  for (let at = index + 1; at <= log.lastIndex(); at += 1) {
+    if ((log.term(at) ?? 1) % TERMS_PER_RECOVERY === 0) entries.push(...log.entries(at, at + 1, 0));
+  }
+  return entries.map((entry, at) => ({ ...entry, index: index + 1 + at }));
+}

@@ -1,0 +1,76 @@
+/** Decides when an index group splits. Pure. See docs/decisions/0038-groups-that-split.md. */
+import { counted, invalidArgument } from '@azimuth/common';
+import { groupsOfSplit, INDEX_GROUPS_MAX, splitsBetween } from '@azimuth/placement';
+import type { ClusterSettings } from '@azimuth/placement';
+
+import { isCaughtUp } from '../membership/metadata-plan';
+import type { GroupView, MetadataPlanInput } from '../membership/metadata-plan';
+
+export interface SplitPlanInput extends Pick<MetadataPlanInput, 'nodes' | 'short' | 'groups'> {
+  readonly settings: Pick<
+    ClusterSettings,
+    'indexGroups' | 'foundedIndexGroups' | 'wantedIndexGroups'
+  >;
+  /** A group with more versions than this splits by itself. */
+  readonly versionsMax: number;
+}
+
+/** `split`: the parent must split. `record`: it has split, and `root` must say so. */
+export type SplitStep =
+  | { readonly kind: 'split' | 'record'; readonly split: number }
+  | { readonly kind: 'wait'; readonly reason: string };
+
+/**
+ * Plans the next step; null when the cluster has the groups that it needs.
+ *
+ * P1 One group splits at a time, and only while all its replicas can clone it.
+ * P2 A split that a group has made is always recorded. A split that `root` has recorded is always
+ *    made: the survivor of a recovery may lack its entry.
+ */
+export function planSplit(input: SplitPlanInput): SplitStep | null {
+  const { indexGroups, foundedIndexGroups = indexGroups, wantedIndexGroups = 0 } = input.settings;
+  const parentOf = (split: number): GroupView | undefined =>
+    input.groups.find(({ group }) => group === groupsOfSplit(split).parent);
+  const lost = splitsBetween(foundedIndexGroups, indexGroups).find(
+    (split) => (parentOf(split)?.slots?.split ?? Infinity) < split,
+  );
+  if (lost !== undefined) return { kind: 'split', split: lost };
+  const split = indexGroups + 1;
+  if (split > INDEX_GROUPS_MAX) return null;
+  const parent = parentOf(split);
+  if (parent?.slots?.split === split) return { kind: 'record', split };
+  const isLarge = (parent?.slots?.versions ?? 0) > input.versionsMax;
+  if (!isLarge && split > wantedIndexGroups) return null;
+  const reason = obstacleOf(input, parent);
+  return reason === null ? { kind: 'split', split } : { kind: 'wait', reason };
+}
+
+function obstacleOf(input: SplitPlanInput, parent: GroupView | undefined): string | null {
+  const { nodes, short, groups, settings } = input;
+  if (parent === undefined || groups.length <= settings.indexGroups) return 'a group has no leader';
+  if (nodes.some(({ state }) => state !== 'voter') || !parent.membership.isSettled)
+    return 'the metadata nodes are changing';
+  const behind = nodes.find(({ nodeId }) => !isCaughtUp(parent, nodeId));
+  if (behind !== undefined) return `${behind.nodeId} is down or behind`;
+  const [full] = short;
+  if (full !== undefined) return `the volume of ${full} has too little free space`;
+  return parent.slots?.isSweeping === true
+    ? `${parent.group} still deletes the records that it gave away`
+    : null;
+}
+
+/**
+ * Says what happens when an operator wants this many groups.
+ *
+ * @throws StoreError INVALID_ARGUMENT
+ */
+export function describeSplits(input: SplitPlanInput, wanted: number): string[] {
+  const { indexGroups } = input.settings;
+  const now = `the cluster has ${counted(indexGroups, 'index group')}`;
+  if (wanted < indexGroups) throw invalidArgument(`${now}, and groups never merge`);
+  if (wanted === indexGroups) return [now];
+  const { parent, child } = groupsOfSplit(indexGroups + 1);
+  const step = planSplit({ ...input, settings: { ...input.settings, wantedIndexGroups: wanted } });
+  const waits = step?.kind === 'wait' ? [`the split waits, because ${step.reason}`] : [];
+  return [`${now} of ${wanted}; next, ${parent} gives half of its keys to ${child}`, ...waits];
+}

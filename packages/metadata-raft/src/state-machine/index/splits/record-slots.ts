@@ -1,0 +1,64 @@
+/** The index slots of records and requests. Pure. See `record-keys.ts` for the layout of keys. */
+import { indexSlotOfBlob, indexSlotOfKey } from '@azimuth/records';
+
+import { decodeOutboxRecord } from '../record-codec';
+import { ADDRESS_KINDS, BUCKET_ID_BYTES, keyBytesOf } from '../record-keys';
+
+const ADDRESSED: ReadonlySet<string> = new Set(ADDRESS_KINDS);
+
+/** Returns the slot that a record belongs to; null for a record of the whole group. */
+export function slotOfRecord(key: Buffer, content: Buffer): number | null {
+  const kind = key.toString('latin1', 0, 1);
+  if (ADDRESSED.has(kind)) return slotOfAddress(key, 1);
+  switch (kind) {
+    case 'a':
+      return key.toString('latin1', 1, 2) === 'r' ? slotOfAddress(key, 2) : null;
+    case 'b':
+      return key.readUInt8(1);
+    case 'h':
+    case 'N':
+      return key.readUInt8(1 + BUCKET_ID_BYTES);
+    case 'j':
+      return slotOfAddress(key, 7);
+    case 'o':
+      return indexSlotOfBlob(decodeOutboxRecord(content).blob.blobId);
+    case 'z':
+      return slotOfAddress(key, key.indexOf(0) + 9);
+    default:
+      // A `q` record goes with its entry of the outbox.
+      return null;
+  }
+}
+
+function slotOfAddress(key: Buffer, start: number): number {
+  const bucketId = key.toString('hex', start, start + BUCKET_ID_BYTES);
+  return indexSlotOfKey(bucketId, keyBytesOf(key.subarray(start - 1)).toString());
+}
+
+/** The arguments by which commands and queries name what they concern. */
+interface Addresses {
+  readonly bucketId?: string;
+  readonly key?: string;
+  readonly upload?: Addresses;
+  readonly blob?: { readonly blobId: string };
+  readonly blobIds?: readonly string[];
+  readonly missing?: readonly { readonly blobId: string }[];
+}
+
+/** They are right whichever slots the group has, or check that themselves. */
+const FOR_ANY_SLOTS: ReadonlySet<string> = new Set([
+  'ReserveRoom',
+  'CloseScan',
+  'SplitGroup',
+  'SweepGroup',
+]);
+
+/** Returns the slots that a command or query concerns; null when it concerns all of the group. */
+export function slotsOfRequest(name: string, args: unknown): readonly number[] | null {
+  if (FOR_ANY_SLOTS.has(name)) return [];
+  const { upload, blob, blobIds, missing } = args as Addresses;
+  const { bucketId, key } = upload ?? (args as Addresses);
+  if (bucketId !== undefined && key !== undefined) return [indexSlotOfKey(bucketId, key)];
+  if (blob !== undefined) return [indexSlotOfBlob(blob.blobId)];
+  return (blobIds ?? missing?.map(({ blobId }) => blobId))?.map(indexSlotOfBlob) ?? null;
+}

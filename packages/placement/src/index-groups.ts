@@ -1,0 +1,32 @@
+/**
+ * Which index group has which keys. The groups split by linear hashing (Litwin, VLDB 1980), so
+ * their number alone says who has a slot. See docs/decisions/0038-groups-that-split.md.
+ */
+export const INDEX_SLOT_COUNT = 256;
+/** A page of a list costs a call to each group. */
+export const INDEX_GROUPS_MAX = 64;
+
+/** Returns the group that has an index slot: `index-0` … `index-(G-1)`. */
+export function indexGroupOfSlot(slot: number, indexGroups: number): string {
+  const half = highestBit(indexGroups);
+  const number = slot % (2 * half);
+  return `index-${number < indexGroups ? number : number - half}`;
+}
+
+/**
+ * Returns the groups of a split. A split is named by the number of index groups after it, which is
+ * at least 2. The child gets every other slot of the parent.
+ */
+export function groupsOfSplit(split: number): { readonly parent: string; readonly child: string } {
+  const child = split - 1;
+  return { parent: `index-${child - highestBit(child)}`, child: `index-${child}` };
+}
+
+/** Returns the splits that took a cluster from `before` to `after` groups, in order. */
+export function splitsBetween(before: number, after: number): number[] {
+  return Array.from({ length: after - before }, (_, at) => before + 1 + at);
+}
+
+function highestBit(value: number): number {
+  return 2 ** (31 - Math.clz32(value));
+}

@@ -1,0 +1,235 @@
+/**
+ * Index groups split while clients write and the nemesis causes faults. Client, service,
+ * reconciler, driver and state machines are the real ones.
+ */
+import { seededRandom, silentLogger, StoreError } from '@azimuth/common';
+import type { Random } from '@azimuth/common';
+import { groupsOfSplit } from '@azimuth/placement';
+import type { ClusterSettings } from '@azimuth/placement';
+import type { PeerIdentity } from '@azimuth/rpc';
+import { SimFileDisk, SimNetwork, VirtualClock } from '@azimuth/testkit';
+
+import { SessionMetadataClient } from '../../../packages/clients/src/metadata/session-metadata-client';
+import type { MetadataSession } from '../../../packages/clients/src/metadata/session-table';
+import { MembershipReconciler } from '../../../packages/metadata-raft/src/server/membership/membership-reconciler';
+import { SessionService } from '../../../packages/metadata-raft/src/server/sessions/session-service';
+import { APPLY_VERSION } from '../../../packages/metadata-raft/src/state-machine/group-state-machine';
+import type { IndexCommandSet } from '../../../packages/metadata-raft/src/state-machine/index/index-commands';
+import type { RootCommandSet } from '../../../packages/metadata-raft/src/state-machine/root/root-commands';
+import { serviceOptions } from '../../../packages/metadata-raft/test/server/session-fixture';
+import { Nemesis } from '../raft/nemesis';
+import { RaftSimulationError } from '../raft/raft-simulation';
+import { SafetyChecker } from '../raft/safety-checker';
+import { SimNode } from '../raft/sim-node';
+import type { SimProcess } from '../raft/sim-node';
+import { swarmOf } from '../raft/swarm';
+import { SplitClients } from './split-clients';
+
+const FOUNDING_MS = 1_500;
+const FAULT_MS = 10_000;
+const RECOVERY_MS_MAX = 60_000;
+const STEP_MS = 500;
+
+interface SplitSimulationOptions {
+  readonly seed: number;
+  readonly onTrace?: (event: string) => void;
+}
+
+class SplitSimulation {
+  readonly clock = new VirtualClock();
+  readonly #random: Random;
+  readonly #network: SimNetwork;
+  readonly #nodes = new Map<string, SimNode>();
+  readonly #services = new Map<string, SessionService>();
+  readonly #nemesis: Nemesis;
+  readonly #clients: SplitClients;
+  readonly #founded: ClusterSettings;
+  readonly #wanted: number;
+  #isFaulty = true;
+  #failure: { readonly error: unknown } | null = null;
+
+  constructor({ seed, onTrace: trace }: SplitSimulationOptions) {
+    const { clock } = this;
+    const random = (this.#random = seededRandom(seed));
+    const groups = ['root', 'index-0', 'index-1'].slice(0, 2 + random.below(2));
+    const swarm = { ...swarmOf(random), groups };
+    this.#founded = settingsOf(groups.length - 1);
+    this.#wanted = groups.length + random.below(3);
+    this.#network = new SimNetwork(clock, random, { ...swarm, latencyMsMin: 0.2 });
+    const onTrace = (event: string): void => trace?.(`${clock.monotonicMs().toFixed(3)} ${event}`);
+    const onFailure = (error: unknown): void => void (this.#failure ??= { error });
+    const voters = Array.from({ length: swarm.nodeCount }, (_, at) => `n${at + 1}`);
+    const disks = new Map(voters.map((id) => [id, new SimFileDisk(clock, random)]));
+    const common = { clock, random, network: this.#network, onTrace };
+    const checker = new SafetyChecker({ hasModel: false });
+    for (const [id, disk] of disks) {
+      disk.syncMsMax = swarm.syncMsMax;
+      const node = new SimNode({
+        ...swarm,
+        ...common,
+        ...{ id, voters, disk, checker, onFailure, skewMs: 0 },
+        onLeader: () => undefined,
+        onVote: (voter) => this.#nemesis.onVote(voter),
+        onChild: (cloning) => this.#nemesis.onChild(cloning),
+        onStarted: (process) => this.#serve(id, process, onFailure),
+        receiverOf: (to) => this.#nodes.get(to)?.receiver ?? null,
+      });
+      this.#nodes.set(id, node);
+    }
+    this.#nemesis = new Nemesis({ ...common, swarm, nodes: this.#nodes, disks });
+    const metadata = this.#connect('client', { clock });
+    const settings = (): ClusterSettings => this.#settings;
+    this.#clients = new SplitClients({ ...common, metadata, settings, onFailure });
+  }
+
+  async run() {
+    for (const node of this.#nodes.values()) node.start();
+    this.#clients.start();
+    await this.#runUntil(() => this.clock.monotonicMs() >= FOUNDING_MS);
+    this.#nemesis.start();
+    await this.#runUntil(() => this.clock.monotonicMs() >= FAULT_MS);
+    const splitsInFaults = this.#settings.indexGroups - this.#founded.indexGroups;
+    this.#isFaulty = false;
+    this.#nemesis.heal();
+    await this.#runUntil(() => this.#settings.indexGroups >= this.#wanted);
+    this.#clients.stop();
+    await this.#runUntil(() => this.#clients.isIdle && this.#isSettled());
+    this.#clients.checkEnd();
+    await this.#runUntil(() => this.#clients.isIdle);
+    const { crashes } = this.#nemesis;
+    return { ...this.#clients.counts, groups: this.#wanted, splitsInFaults, crashes };
+  }
+
+  /** The newest that any replica has applied. */
+  get #settings(): ClusterSettings {
+    const known = [...this.#nodes.values()].flatMap(
+      (node) =>
+        (node.machine('root')?.machine.commands as RootCommandSet | undefined)?.state.settings() ??
+        [],
+    );
+    return known.sort((a, b) => b.indexGroups - a.indexGroups)[0] ?? this.#founded;
+  }
+
+  /** True when every node has every group whole and swept, with the same entries. */
+  #isSettled(): boolean {
+    return Array.from({ length: this.#wanted }, (_, number) => `index-${number}`).every((name) => {
+      const indexes = [...this.#nodes.values()].map((node) => {
+        const machine = node.machine(name)?.machine;
+        const isSweeping =
+          (machine?.commands as IndexCommandSet | undefined)?.state.slots.last?.sweepFrom != null;
+        return isSweeping || node.group(name)?.status().isDamaged !== false
+          ? NaN
+          : machine?.lastApplied();
+      });
+      return indexes.every((index) => index === indexes[0]);
+    });
+  }
+
+  /** Starts what `MetadataNode` runs on top of its driver. */
+  #serve(nodeId: string, process: SimProcess, onFailure: (error: unknown) => void): void {
+    const { driver, clock, endpoints } = process;
+    const root = endpoints.get('root') as SessionOptions['root'];
+    const indexes = new Map() as Map<string, never>;
+    const client = this.#connect(nodeId, process);
+    const onCorrupt = (_group: string, error: StoreError): void => onFailure(error);
+    const parts = { root, indexes, driver, clock, logger: silentLogger, onCorrupt };
+    this.#services.set(nodeId, new SessionService({ ...serviceOptions(), ...parts, nodeId }));
+    const founders = [...this.#nodes.keys()].map((id) => ({ ...addressOf(id), ...FOUNDER }));
+    const options = { client, founders: () => founders, indexGroupVersionsMax: Infinity };
+    new MembershipReconciler({ ...parts, ...options }).start();
+    const registration = { ...addressOf(nodeId), incarnation: driver.incarnation };
+    const keepUp = (): void => {
+      clock.schedule(STEP_MS / 5, keepUp);
+      for (const [name, endpoint] of endpoints)
+        if (name !== 'root') indexes.set(name, endpoint as never);
+      const { state } = root.commands;
+      const propose = (name: string, args: object): void =>
+        void root.propose(name, args).catch(() => undefined);
+      if (state.settings() === null) {
+        propose('InitializeCluster', { settings: this.#founded });
+        return;
+      }
+      if (state.settings()?.wantedIndexGroups === undefined)
+        propose('WantIndexGroups', { indexGroups: this.#wanted });
+      if (this.#random.below(5) > 0) return;
+      if (state.get('metadata', nodeId)?.incarnation !== driver.incarnation)
+        client.root('RegisterMetadataNode', { ...registration, isRejoining: true }).catch(ignore);
+      // The reconciler splits only a healthy group, but its view can be out of date.
+      const split = state.map().settings.indexGroups + 1;
+      const incarnations = state.metadataNodes().flatMap(({ incarnation }) => incarnation ?? []);
+      if (this.#isFaulty && split <= this.#wanted && incarnations.length === this.#nodes.size)
+        client
+          .index(groupsOfSplit(split).parent, 'SplitGroup', { split, incarnations })
+          .catch(ignore);
+    };
+    keepUp();
+  }
+
+  #connect(from: string, { clock }: Pick<SimProcess, 'clock'>): SessionMetadataClient {
+    const role = this.#nodes.has(from) ? 'metadata' : 'curator';
+    const peer = { role, nodeId: from, zone: 'z' } as PeerIdentity;
+    const sessionTo = (to: string): MetadataSession => ({
+      close: ignore,
+      call: (body, timeoutMs) =>
+        new Promise((resolve, reject) => {
+          const cancel = clock.schedule(timeoutMs, () => reject(new StoreError('TIMEOUT')));
+          const node = this.#nodes.get(to)!;
+          const answer = (response: Buffer): void =>
+            this.#network.send(to, from, () => {
+              cancel();
+              clock.schedule(0, () => resolve(response));
+            });
+          this.#network.send(from, to, () => {
+            if (node.isUp)
+              node.run(() => void this.#services.get(to)?.handle(body, peer).then(answer));
+          });
+        }),
+    });
+    const sessions = new Map([...this.#nodes.keys()].map((id) => [id, sessionTo(id)]));
+    const sleep = (ms: number) => new Promise<void>((resolve) => clock.schedule(ms, resolve));
+    const own = { ...clock, wallMs: () => clock.wallMs(), monotonicMs: () => clock.monotonicMs() };
+    return new SessionMetadataClient(sessions, { clock: { ...own, sleep }, random: this.#random });
+  }
+
+  async #runUntil(isDone: () => boolean): Promise<void> {
+    while (!isDone()) {
+      if (this.clock.monotonicMs() > FAULT_MS + RECOVERY_MS_MAX)
+        throw new Error(`liveness: ${String(isDone)} stays false`);
+      await this.clock.runUntil(this.clock.monotonicMs() + STEP_MS, () => {
+        for (const node of this.#nodes.values()) node.check();
+      });
+      if (this.#failure !== null) throw this.#failure.error;
+    }
+  }
+}
+
+type SessionOptions = ConstructorParameters<typeof SessionService>[0];
+
+const FOUNDER = { incarnation: null, state: 'voter', mayLead: true } as const;
+
+function addressOf(nodeId: string) {
+  return { nodeId, zone: 'z', host: nodeId, port: 1 };
+}
+
+function settingsOf(indexGroups: number): ClusterSettings {
+  const profile = { k: 1, m: 0 };
+  return {
+    ...{ clusterId: 'splits', region: 'here', zones: ['z'], applyVersion: APPLY_VERSION },
+    ...{ erasureProfile: profile, replicaProfile: profile, indexGroups },
+    ...{ inlineBytesMax: 0, replicaBytesMax: 0, blockBytes: 4_096 },
+  };
+}
+
+function ignore(): void {
+  // The simulation checks what has happened, not what was asked for.
+}
+
+/** @throws RaftSimulationError with the seed, when a property does not hold */
+export async function runSplitSimulation(options: SplitSimulationOptions) {
+  const simulation = new SplitSimulation(options);
+  try {
+    return { seed: options.seed, ...(await simulation.run()) };
+  } catch (error) {
+    throw new RaftSimulationError(options.seed, simulation.clock.executed, error, ' --splits');
+  }
+}
