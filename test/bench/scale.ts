@@ -4,11 +4,12 @@
  * word, it runs only the functions whose names contain it.
  */
 import { markdownTable } from './report';
+import { JOB_ROWS } from './scale/job-rows';
 import { PLACEMENT_ROWS } from './scale/placement-rows';
 import type { ScaleRow } from './scale/scale-row';
 
 /** Each function returns one or more rows of the table. */
-const ROWS: readonly (() => Promise<readonly ScaleRow[]>)[] = [...PLACEMENT_ROWS];
+const ROWS: readonly (() => Promise<readonly ScaleRow[]>)[] = [...PLACEMENT_ROWS, ...JOB_ROWS];
 
 async function main(word = ''): Promise<void> {
   const rows: ScaleRow[] = [];

@@ -65,6 +65,11 @@ export function indexGroups(context: CuratorContext): readonly string[] {
   return indexGroupsOf(context.view.map());
 }
 
+/** True when this curator must move the blobs and slots of the placement group. */
+export function ownsGroup({ share }: CuratorContext, { pgId }: { readonly pgId: number }): boolean {
+  return share.owns(String(pgId));
+}
+
 /** True when the view is recent, and the placement group has not changed since `group` was read. */
 export function isCurrent({ view }: CuratorContext, group: PlacementGroup): boolean {
   return view.ageMs() <= WATCH_AGE_MAX_MS && view.map().groups.get(group.pgId) === group;

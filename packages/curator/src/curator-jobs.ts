@@ -51,7 +51,14 @@ export const REQUESTED_SCANS = {
 };
 
 /** The jobs that all curators share when there is much to do. Each asks `share` what is its part. */
-export const SHARED_JOBS: readonly string[] = ['repair', 'restripe', 'garbage'];
+export const SHARED_JOBS: readonly string[] = [
+  'repair',
+  'backfill',
+  'convert',
+  'restripe',
+  'empty',
+  'garbage',
+];
 
 type Work<Result> = (context: CuratorContext) => Promise<Result> | Result;
 
@@ -97,7 +104,12 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     }),
     job('verify', 2_000, verifyGroups),
     job('progress', 2_000, (c) => reporter.report(c, backfills.stuck(c))),
-    { ...scans('backfill', 500, (c) => backfills.due(c)), slots: BACKFILL_SLOTS, tranquility: 0 },
+    {
+      ...scans('backfill', 500, (c) => backfills.due(c)),
+      slots: BACKFILL_SLOTS,
+      tranquility: 0,
+      owner: shared.share,
+    },
     job('backfill', 10_000, (c) => backfills.retryStuck(c)),
     job('convert', 5_000, (c) => conversion.run(c, departures)),
     { ...job('usage', 120_000, reportUsage), isDelayed: true },

@@ -530,6 +530,9 @@ export class FakeCluster {
         this.uploads.delete(`${group}/${bucketId}`);
         return null;
       },
+      GetDocument: ({ name }: { name: string }) => this.documents.get(name) ?? null,
+      SetDocument: ({ name, document }: { name: string; document: string | null }) =>
+        document === null ? this.documents.delete(name) : this.documents.set(name, document),
       ListBuckets: () => ({ buckets: this.buckets, isTruncated: false }),
       FinishBackfill: (args: { pgId: number; slot: number; targetDiskId: string }) => {
         const { slots } = this.map.groups.get(args.pgId)!;

@@ -4,6 +4,7 @@ import type { OutboxKind } from '@azimuth/records';
 import type { CuratorContext } from '../src/curator-context';
 import { collectGarbage } from '../src/garbage/collect-garbage';
 import { restripeOutbox } from '../src/moves/restripe-outbox';
+import { Backfills } from '../src/moves/run-backfills';
 import { repairOutbox } from '../src/repair/repair-outbox';
 import { RetrySchedule } from '../src/schedules/retry-schedule';
 import { FakeCluster } from './fake-cluster';
@@ -35,7 +36,7 @@ function addEntries(kind: OutboxKind, count: number, shardIndexes = [0]): void {
 }
 
 function worker(number: number): CuratorContext {
-  const owns = (id: string) => Number(id.split('/')[1]) % WORKERS === number;
+  const owns = (id: string) => Number(id.split('/').at(-1)) % WORKERS === number;
   return { ...cluster.context(), share: { isLeader: number === 0, workers: () => WORKERS, owns } };
 }
 
@@ -85,4 +86,22 @@ it('the leader counts the repairs of all curators', async () => {
   const context = worker(0);
   await repairOutbox(context, retries(context));
   expect(cluster.progress.backlog?.shards).toBe(1_000);
+});
+
+it('a move is made by the owner of its group, and the leader learns when it is stuck', async () => {
+  const blob = cluster.putBlob(BYTES, 1);
+  const shards = COPIES.slots.map((diskId, slot) => cluster.shard(diskId, blob, slot)!);
+  for (const shard of shards) shard.isCorrupt = true;
+  cluster.setGroup(1, { state: 'sealed', backfill: { slot: 0, targetDiskId: 'n0d1' } });
+  const [leader, helper] = [worker(0), worker(1)];
+  const [ofLeader, ofHelper] = [new Backfills(), new Backfills()];
+  expect(ofLeader.due(leader)).toEqual([]);
+  for (let attempt = 0; attempt < 3; attempt += 1)
+    await ofHelper.due(helper)[0]!.run(helper.signal);
+  for (const shard of shards) shard.isCorrupt = false;
+  await ofLeader.retryStuck(leader);
+  expect(ofLeader.stuck(leader)).toEqual([{ pgId: 1, blobs: 1 }]);
+  await ofHelper.retryStuck(helper);
+  await ofLeader.retryStuck(leader);
+  expect([cluster.map.groups.get(1)!.backfill, cluster.documents.size]).toEqual([null, 0]);
 });

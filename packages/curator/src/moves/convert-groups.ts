@@ -1,7 +1,7 @@
 import { hasWholeGroup, isSuperseded, mapOfClass } from '@azimuth/placement';
 import type { Clock } from '@azimuth/common';
 
-import { isCurrent } from '../curator-context';
+import { isCurrent, ownsGroup } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 import { RetrySchedule } from '../schedules/retry-schedule';
 import { readableDisks } from '../shards/group-listing';
@@ -38,7 +38,7 @@ export class Conversion {
       const schedule = isConverted ? this.#finished : this.#unfinished;
       // In an outage the blobs have nowhere to go, and the operator may have changed back.
       if (!hasWholeGroup(mapOfClass(view.map(), undefined), 'erasure')) return;
-      if (!schedule.isDue(id) || !isCurrent(context, group)) continue;
+      if (!schedule.isDue(id) || !isCurrent(context, group) || !ownsGroup(context, group)) continue;
       const readable = readableDisks(view.map(), slots);
       if (readable.length < group.profile.k) continue;
       try {

@@ -3,6 +3,7 @@ import { addTo, mapLimited } from '@azimuth/common';
 import { isToBeEmptied } from '@azimuth/placement';
 import type { DiskId, PlacementGroup } from '@azimuth/placement';
 
+import { ownsGroup } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 import { indexGroupOfBlob, resolveBlobs } from '../outbox';
 import type { RetrySchedule } from '../schedules/retry-schedule';
@@ -20,7 +21,8 @@ const COPIES_IN_PARALLEL = 8;
  */
 export async function emptyGroups(context: CuratorContext, retries: RetrySchedule): Promise<void> {
   for (const group of context.view.map().groups.values()) {
-    if (!isToBeEmptied(group) || group.interim === 'emptied') continue;
+    if (!isToBeEmptied(group) || group.interim === 'emptied' || !ownsGroup(context, group))
+      continue;
     const readable = readableDisks(context.view.map(), group.slots);
     if (readable.length < group.profile.k) continue;
     // If a disk cannot be listed, continue with the other groups.
@@ -56,6 +58,8 @@ export async function moveBlobsOut(
 ): Promise<number> {
   const outcomes = new Map<Outcome, number>();
   for await (const page of listGroup(context, group, readable)) {
+    // A group takes hours, and another curator may have taken it over.
+    if (!ownsGroup(context, group)) return page.length;
     for (const outcome of await emptyPage(context, group, page, retries)) addTo(outcomes, outcome);
   }
   const moved = outcomes.get('moved') ?? 0;

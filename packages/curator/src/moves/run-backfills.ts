@@ -1,9 +1,11 @@
+import { Documents } from '@azimuth/clients';
 import { mapLimited } from '@azimuth/common';
 import type { Partition } from '@azimuth/jobs';
 import { isDiskReadable } from '@azimuth/placement';
 import type { PlacementGroup } from '@azimuth/placement';
-import type { StuckMove } from '@azimuth/records';
+import type { DocumentKind, StuckMove } from '@azimuth/records';
 
+import { ownsGroup } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 import { backfillGroup, groupsToBackfill } from './backfill';
 
@@ -18,6 +20,9 @@ interface Failure extends Pick<StuckMove, 'blobs'> {
   readonly attempts: number;
 }
 
+/** The moves that a helper has found stuck, by `idOf`. Only the leader reports to the planner. */
+const STUCK_MOVE: DocumentKind<Failure> = 'stuck-move';
+
 /**
  * Runs the moves of slots. A move that keeps failing is set aside as stuck, for example because one
  * of its blobs has too few shards left. It is still tried, but by a task of its own, and the
@@ -26,11 +31,14 @@ interface Failure extends Pick<StuckMove, 'blobs'> {
 export class Backfills {
   /** By `idOf`. */
   readonly #failures = new Map<string, Failure>();
+  #documents: Documents<Failure> | undefined;
 
   /** The moves that are stuck now. */
   stuck(context: CuratorContext): readonly StuckMove[] {
+    const told = this.#told(context).all();
     return groupsToBackfill(context).flatMap((group) => {
-      const { attempts = 0, blobs = 0 } = this.#failures.get(idOf(group)) ?? {};
+      const id = idOf(group);
+      const { attempts = 0, blobs = 0 } = told.get(id) ?? this.#failures.get(id) ?? {};
       return attempts < ATTEMPTS_MAX ? [] : [{ pgId: group.pgId, blobs }];
     });
   }
@@ -45,7 +53,7 @@ export class Backfills {
     const ids = new Set(groups.map(idOf));
     for (const id of this.#failures.keys()) if (!ids.has(id)) this.#failures.delete(id);
     const stuck = new Set(this.stuck(context).map(({ pgId }) => pgId));
-    const fresh = groups.filter(({ pgId }) => !stuck.has(pgId));
+    const fresh = groups.filter((group) => !stuck.has(group.pgId) && ownsGroup(context, group));
     const isUrgent = ({ slots, backfill }: PlacementGroup): boolean => {
       const from = slots[backfill?.slot ?? 0] ?? '';
       return !isDiskReadable(map, from) || map.disks.get(from)?.state === 'fenced';
@@ -60,9 +68,16 @@ export class Backfills {
 
   /** Tries each stuck move once. A failed move does not stop the others. */
   async retryStuck(context: CuratorContext): Promise<void> {
-    await mapLimited(this.stuck(context), COPIES_IN_PARALLEL, ({ pgId }) =>
-      this.#attempt(context, pgId),
-    );
+    const told = this.#told(context);
+    const ids = new Set(groupsToBackfill(context).map(idOf));
+    for (const id of told.all().keys())
+      if (context.share.isLeader && !ids.has(id)) await told.update(id, () => null);
+    const ours = this.stuck(context).filter((move) => ownsGroup(context, move));
+    await mapLimited(ours, COPIES_IN_PARALLEL, ({ pgId }) => this.#attempt(context, pgId));
+  }
+
+  #told(context: CuratorContext): Documents<Failure> {
+    return (this.#documents ??= new Documents(context, STUCK_MOVE));
   }
 
   async #attempt(context: CuratorContext, pgId: number): Promise<void> {
@@ -75,8 +90,11 @@ export class Backfills {
     });
     if (blobs === 0) return;
     const attempts = 1 + (this.#failures.get(idOf(group))?.attempts ?? 0);
-    this.#failures.set(idOf(group), { blobs: blobs ?? 0, attempts });
+    const failure = { blobs: blobs ?? 0, attempts };
+    this.#failures.set(idOf(group), failure);
     if (attempts === ATTEMPTS_MAX) context.logger.warn({ pgId, blobs }, 'move of a slot is stuck');
+    if (attempts >= ATTEMPTS_MAX && !context.share.isLeader)
+      await this.#told(context).update(idOf(group), (known) => known ?? failure);
   }
 }
 
