@@ -1,5 +1,6 @@
 /** Counts the work of the real jobs and the real root group, on disks that only pretend. */
 
+import { getOrAdd } from '@azimuth/common';
 import type { ClusterMap } from '@azimuth/placement';
 import { blobIdBefore, createdMsOfBlob } from '@azimuth/records';
 
@@ -38,7 +39,9 @@ class PretendedDisks {
     const { times, work } = this;
     const context = this.#cluster.context();
     const groups = () => this.#cluster.map.groups;
-    const indexAt = (ms: number): number => times.findLastIndex((time) => time < ms) + 1;
+    const groupsOfDisk = new Map<string, number[]>();
+    const indexAt = (ms: number): number =>
+      ms === 0 ? 0 : times.findLastIndex((time) => time < ms) + 1;
     const listShards: CuratorContext['storage']['listShards'] = (_, query) => {
       const { diskId, pgId, afterBlobId, limit } = query;
       const shardIndex = groups().get(pgId)!.slots.indexOf(diskId);
@@ -62,10 +65,14 @@ class PretendedDisks {
         work.oldRead += names.filter(({ blobId }) => createdMsOfBlob(blobId) < START_MS).length;
         return Promise.resolve(names.map(() => 'intact'));
       },
-      listGroups: (_, diskId) => {
-        const own = [...groups().values()].filter(({ slots }) => slots.includes(diskId));
-        return Promise.resolve(own.map(({ pgId }) => pgId));
-      },
+      listGroups: (_, diskId) =>
+        Promise.resolve(
+          getOrAdd(groupsOfDisk, diskId, () =>
+            [...groups().values()]
+              .filter(({ slots }) => slots.includes(diskId))
+              .map(({ pgId }) => pgId),
+          ),
+        ),
     };
     const queryIndex: CuratorContext['metadata']['queryIndex'] = (group, name, args) =>
       'blobIds' in args

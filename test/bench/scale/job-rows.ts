@@ -27,7 +27,7 @@ async function rollingUpgrade(): Promise<readonly ScaleRow[]> {
 }
 
 async function idleHours(): Promise<readonly ScaleRow[]> {
-  const { worst, total } = await countIdleHours({ ...SIZE, blobsPerGroup: 50 }, 24 * IDLE_DAYS);
+  const { worst, total } = await countIdleHours({ ...SIZE, blobsPerGroup: 20 }, 24 * IDLE_DAYS);
   return [
     {
       name: `shards listed in an idle hour, the worst of ${IDLE_DAYS} days`,
