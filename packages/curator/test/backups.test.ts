@@ -246,6 +246,15 @@ describe('deleted shards', () => {
     expect(cluster.shards.size).toBe(0);
   });
 
+  it('do not count twice when their index group has split', async () => {
+    const { deleting, after } = await begin();
+    await after(5);
+    deleting.holds.garbageOf('a former name').totalBytes = 1_000;
+    expect(deleting.holds.keptBytes).toBe(1_000);
+    await collectGarbage(deleting);
+    expect(deleting.holds.keptBytes).toBe(0);
+  });
+
   it('are no orphans or strays before the backups that may need them are gone', async () => {
     const { cluster, deleting, change, after } = await begin();
     const [old, moved] = [

@@ -1,5 +1,6 @@
 import { seededRandom, silentLogger } from '@azimuth/common';
 import type { Service } from '@azimuth/common';
+import { indexGroupOfSlot } from '@azimuth/placement';
 import { fieldsExcept, indexSlotOfKey } from '@azimuth/records';
 import { MemoryMetadataClient, VirtualClock } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
@@ -79,7 +80,7 @@ describe('startCurator', () => {
     const blob = cluster.putBlob(BYTES, 1, { slot });
     cluster.dropShard(blob, 2);
     const head = { key: 'k', sizeBytes: BYTES.length, etag: 'e', storageClass: 'STANDARD' };
-    await metadata.index(`index-${slot % 3}`, 'CommitVersion', {
+    await metadata.index(indexGroupOfSlot(slot, 3), 'CommitVersion', {
       bucketId: BUCKET_ID,
       key: 'k',
       versioning: 'unversioned',

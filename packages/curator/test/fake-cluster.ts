@@ -18,7 +18,7 @@ import type { Clock } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
 import { ObjectKeys } from '@azimuth/encryption';
 import { createCodec, encodeShards, reconstructShards } from '@azimuth/erasure';
-import { isDiskReadable, stripeLayout } from '@azimuth/placement';
+import { indexGroupOfSlot, isDiskReadable, stripeLayout } from '@azimuth/placement';
 import type { ClusterMap, DiskState, NodeState, PlacementGroup, Profile } from '@azimuth/placement';
 import { ageOrderOf, createdMsOfBlob, newBlobId } from '@azimuth/records';
 import type { BlobRef, BlobWitness, BucketRecord, OutboxEntry, OutboxKind } from '@azimuth/records';
@@ -470,7 +470,7 @@ export class FakeCluster {
 
   #handlers(): Record<string, (args: never) => unknown> {
     const groupOf = (blobId: string): string =>
-      `index-${Number.parseInt(blobId.slice(0, 2), 16) % 3}`;
+      indexGroupOfSlot(Number.parseInt(blobId.slice(0, 2), 16), 3);
     return {
       ListOutbox: ({ group, kind, afterId, limit }: ListOutboxArgs) => {
         const all = this.outbox.filter(

@@ -1,5 +1,5 @@
 import { seededRandom } from '@azimuth/common';
-import { planGroups, unconvertedGroups } from '@azimuth/placement';
+import { indexGroupOfSlot, planGroups, unconvertedGroups } from '@azimuth/placement';
 import type { ClusterMap } from '@azimuth/placement';
 import { indexSlotOfKey } from '@azimuth/records';
 import type { BlobRef, MissingShards } from '@azimuth/records';
@@ -34,7 +34,7 @@ class Story {
     this.cluster = cluster;
     this.#hardware = cluster.map;
     const slot = indexSlotOfKey(BUCKET_ID, KEY);
-    this.index = `index-${slot % cluster.map.settings.indexGroups}`;
+    this.index = indexGroupOfSlot(slot, cluster.map.settings.indexGroups);
   }
 
   static async begin(): Promise<Story> {

@@ -1,5 +1,6 @@
 import { findScan } from '@azimuth/clients';
 import { runningScans } from '@azimuth/jobs';
+import { indexGroupOfSlot } from '@azimuth/placement';
 import { indexSlotOfKey } from '@azimuth/records';
 import type {
   IndexQueries,
@@ -147,6 +148,6 @@ export class ScanStory {
 
   groupOf(key: string): string {
     const { indexGroups } = this.metadata.view.map().settings;
-    return `index-${indexSlotOfKey(BUCKET.bucketId, key) % indexGroups}`;
+    return indexGroupOfSlot(indexSlotOfKey(BUCKET.bucketId, key), indexGroups);
   }
 }

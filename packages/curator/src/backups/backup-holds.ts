@@ -87,9 +87,9 @@ export class BackupHolds {
     return kept;
   }
 
-  /** Has all garbage read again, because other entries belong to this curator now. */
-  forgetGarbage(): void {
-    this.#garbage = new Map();
+  /** Has the garbage of all other index groups read and counted again. */
+  forgetGarbage(except: readonly string[] = []): void {
+    this.#garbage = new Map([...this.#garbage].filter(([name]) => except.includes(name)));
   }
 
   /** Returns since when this curator has seen the group on its present disks. */

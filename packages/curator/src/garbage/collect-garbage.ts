@@ -20,7 +20,10 @@ const DELETIONS_IN_PARALLEL = 8;
  * repeated, which is harmless. A blob that a retained backup may name waits for that backup.
  */
 export async function collectGarbage(context: CuratorContext): Promise<void> {
-  for (const indexGroup of indexGroups(context)) await collectGroup(context, indexGroup);
+  const groups = indexGroups(context);
+  // A group that has split has a new name. Its garbage must not count under both.
+  context.holds.forgetGarbage(groups);
+  for (const indexGroup of groups) await collectGroup(context, indexGroup);
 }
 
 async function collectGroup(context: CuratorContext, indexGroup: string): Promise<void> {
