@@ -141,7 +141,12 @@ describe('a scan of the versions of a bucket', () => {
     await giveTurns(context);
     const { afterKey } = (await story.scan('usage'))!;
     expect(afterKey).not.toBeNull();
-    story.beforePage = () => Promise.resolve((place = later));
+    story.beforePage = () => {
+      place = later;
+      story.beforePage = () => Promise.resolve();
+      // So a group that has split answers its old name.
+      return Promise.reject(new StoreError('WRONG_GROUP'));
+    };
     await giveTurns(context);
     expect((await story.scan('usage'))!.afterKey).toBe(afterKey);
     await giveTurns(context);
