@@ -6,6 +6,7 @@
  */
 import { createCodec } from '../../packages/erasure/src/index';
 import { ReedSolomonOracle } from '../../packages/erasure/test/reed-solomon-oracle';
+import { median } from './report';
 
 const PROFILES = [
   { k: 4, m: 2 },
@@ -28,10 +29,6 @@ function measure(encode: () => void, dataBytes: number): number {
     calls += 1;
   } while (performance.now() - startMs < ROUND_MS);
   return (calls * dataBytes) / (performance.now() - startMs) / 1e6;
-}
-
-function median(values: readonly number[]): number {
-  return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)] ?? 0;
 }
 
 const codec = createCodec({ arenaBytes: 4 * STRIPE_BYTES });

@@ -10,7 +10,7 @@ import type { Browser } from 'playwright-core';
 import { wholeNumberOption } from '../../scripts/number-option';
 import { pause } from '../chaos/eventually';
 import { openBrowser, Visitor } from '../console/browser';
-import { markdownTable } from './report';
+import { markdownTable, median } from './report';
 import { BenchClient } from './s3-client';
 import { azimuth, withStore } from './stores';
 import type { RunningStore } from './stores';
@@ -31,10 +31,6 @@ async function signIn(browser: Browser, { target }: RunningStore, number: number
   const endpoint = target.endpoints[number % target.endpoints.length]!;
   const { url } = await fetch(endpoint, { headers: { accept: 'text/html' } });
   return (await Visitor.arrive(browser, url)).signIn(target);
-}
-
-function median(figures: readonly number[]): number {
-  return figures.toSorted((a, b) => a - b)[figures.length >> 1]!;
 }
 
 async function measureConsoles(browser: Browser, store: RunningStore): Promise<string> {

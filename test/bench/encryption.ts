@@ -1,5 +1,5 @@
 /** `npm run bench:encryption` compares the CPU time of encrypted and plain objects, in turns. */
-import { cpuSecondsOf, markdownTable } from './report';
+import { cpuSecondsOf, markdownTable, median } from './report';
 import { BenchClient } from './s3-client';
 import { azimuth, withStore } from './stores';
 import type { RunningStore } from './stores';
@@ -13,8 +13,6 @@ const CELLS: readonly Cell[] = [
 const [WARM_UP_ROUNDS, ROUNDS] = [3, 9];
 const SSE_S3 =
   '<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>';
-
-const median = (values: number[]): number => values.toSorted((a, b) => a - b)[values.length >> 1]!;
 
 async function measure({ target, machines }: RunningStore): Promise<string> {
   const client = new BenchClient(target, 64);

@@ -74,3 +74,7 @@ function renderRow(result: CellResult): string[] {
     isKnown && hasBody && bytes > 0 ? (result.shardBytes / bytes).toFixed(3) : '-',
   ];
 }
+
+export function median(figures: readonly number[]): number {
+  return figures.toSorted((a, b) => a - b)[figures.length >> 1] ?? 0;
+}

@@ -29,7 +29,7 @@ export async function seedObjects(
   { from, to }: { readonly from: number; readonly to: number },
 ): Promise<void> {
   const options = {
-    ...{ dataDirectory: join(data, 'metadata'), settings: { indexGroups: 1 } },
+    ...{ dataDirectory: join(data, 'metadata') },
     ...{ scrubPeriodMs: Infinity, reserve: { reserveBytes: Infinity } },
     ...{ clock: systemClock, logger: silentLogger, faults: null },
   };

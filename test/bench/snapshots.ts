@@ -1,19 +1,19 @@
 /** `npm run bench:snapshots` shows whether snapshots, a transfer and a backup are felt at size. */
-import { randomBytes, randomInt } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { required, sendHttp, sumOf } from '@azimuth/common';
+import { required, sumOf } from '@azimuth/common';
 import { freePort, runProgram, ServerProcess } from '@azimuth/testkit';
 
 import { openSnapshots } from '../../packages/metadata-raft/src/server/node-storage';
 import { readState } from '../../packages/server/src/server-state';
 import { wholeNumberOption } from '../../scripts/number-option';
 import { eventually, pause } from '../chaos/eventually';
-import { BenchClient } from './s3-client';
-import { seededKey, seedObjects } from './seed-objects';
+import { median } from './report';
+import { seedObjects } from './seed-objects';
+import { ask, BUCKET, found, Load, metricsOf, ROOT } from './seeded-server';
 
 const HELP = `npm run bench:snapshots -- [options]
 
@@ -27,74 +27,10 @@ Overwrites random objects with 4 KiB, from 64 clients without retries, and measu
   --seconds N    of step 2; step 1 takes a third of it for each size. Default 120
   --data DIR     keeps the servers there. The next run with it begins at step 2.
 `;
-const BUCKET = 'bench';
-const KEYS = {
-  region: 'us-east-1',
-  accessKey: 'benchmark',
-  secretKey: 'the secret of a benchmark',
-};
-const ROOT = { AZIMUTH_ACCESS_KEY: KEYS.accessKey, AZIMUTH_SECRET_KEY: KEYS.secretKey };
-const CLIENTS = 64;
 const WINDOW_MS = 10_000;
 const CATCH_UP_TIMEOUT_MS = 1_800_000;
 
 type Servers = readonly [ServerProcess, ServerProcess, ServerProcess];
-
-/** Overwrites objects until it is stopped. */
-class Load {
-  count = 0;
-  readonly #client: BenchClient;
-  readonly #failures = new Map<string, number>();
-  readonly #workers: Promise<unknown>;
-  #isStopped = false;
-
-  constructor(servers: readonly ServerProcess[], objects: number) {
-    this.#client = clientOf(servers);
-    this.#workers = Promise.all(Array.from({ length: CLIENTS }, () => this.#work(objects)));
-  }
-
-  /** Returns the failures as text. */
-  async stop(): Promise<string> {
-    this.#isStopped = true;
-    await this.#workers;
-    await this.#client.close();
-    if (this.#failures.size === 0) return 'no request failed';
-    process.exitCode = 1;
-    return `FAILED: ${JSON.stringify([...this.#failures])}`;
-  }
-
-  async #work(objects: number): Promise<void> {
-    const body = randomBytes(4096);
-    while (!this.#isStopped) {
-      try {
-        const path = `/${BUCKET}/${seededKey(randomInt(objects))}`;
-        await this.#client.succeed({ method: 'PUT', path, body });
-        this.count += 1;
-      } catch (error) {
-        this.#failures.set(String(error), (this.#failures.get(String(error)) ?? 0) + 1);
-      }
-    }
-  }
-}
-
-function clientOf(servers: readonly ServerProcess[]): BenchClient {
-  const endpoints = servers.map(({ address }) => `http://${address}`);
-  return new BenchClient({ ...KEYS, endpoints }, CLIENTS);
-}
-
-async function ask({ port }: ServerProcess, path: string): Promise<string> {
-  const answer = await sendHttp(`http://127.0.0.1:${port + 4}${path}`, { timeoutMs: 60_000 });
-  return answer.body.toString();
-}
-
-/** Returns a reader of the metrics of `index-0`. */
-async function metricsOf(server: ServerProcess): Promise<(name: string) => number> {
-  const text = await ask(server, '/metrics');
-  return (name) => {
-    const line = new RegExp(`^azimuth_raft_${name}\\{.*group="index-0".*\\} (.*)$`, 'm');
-    return Number(line.exec(text)?.[1] ?? 0);
-  };
-}
 
 async function measureSnapshots(
   server: ServerProcess,
@@ -177,10 +113,9 @@ async function measureSteadiness(servers: Servers, objects: number, forMs: numbe
     await pause(WINDOW_MS);
     rates.push(Math.round((1_000 * (load.count - before)) / WINDOW_MS));
   }
-  const median = rates.toSorted((a, b) => a - b)[rates.length >> 1] ?? 0;
   console.log(`PUTs a second in each 10 s: ${rates.join(' ')}`);
   console.log(
-    `the lowest is ${(Math.min(...rates) / median).toFixed(2)} of the median; ` +
+    `the lowest is ${(Math.min(...rates) / median(rates)).toFixed(2)} of the median; ` +
       `the backup began with window ${backupStart + 1}; ${await load.stop()}`,
   );
   console.log(await created);
@@ -197,12 +132,7 @@ async function grow(
   objects: number,
   forMs: number,
 ): Promise<void> {
-  await first.start(['--zone', 'a'], ROOT);
-  await runProgram(['backup', 'configure', '--every', '0', '--data', first.data], ROOT);
-  const client = clientOf([first]);
-  await client.succeed({ method: 'PUT', path: `/${BUCKET}` });
-  await client.succeed({ method: 'PUT', path: `/${BUCKET}/first`, body: randomBytes(1) });
-  await client.close();
+  await found(first);
   const times: (readonly number[])[] = [];
   let from = 0;
   for (const to of [Math.ceil(objects / 10), objects]) {

@@ -12,7 +12,7 @@ import { sumOf } from '@azimuth/common';
 import { freePort, ServerProcess } from '@azimuth/testkit';
 
 import { wholeNumberOption } from '../../scripts/number-option';
-import { markdownTable, renderFailures } from './report';
+import { markdownTable, renderFailures, median } from './report';
 import { BenchClient } from './s3-client';
 import { memoryBytesOf } from './server-usage';
 import { nameOf, runCell } from './workload';
@@ -92,10 +92,6 @@ async function measure(side: Side, cell: Cell) {
     share: busiest.ns / total,
     role: busiest.name.split('/')[0]!,
   };
-}
-
-function median(figures: readonly number[]): number {
-  return figures.toSorted((a, b) => a - b)[figures.length >> 1]!;
 }
 
 async function rowOf(one: Side, many: Side, cell: Cell): Promise<string[]> {

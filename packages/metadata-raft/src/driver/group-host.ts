@@ -32,6 +32,7 @@ export interface GroupHost {
   wake(): void;
   /** Reports an error after which this process cannot continue. */
   fail(error: unknown): void;
+  /** True when this node has a durable replica of the group. */
   hasGroup(name: string): boolean;
   /** Starts a replica of a child. Without a seed it is empty, and its leader sends a snapshot. */
   addChild(name: string, seed: ChildSeed | null): Promise<void>;

@@ -112,6 +112,8 @@ export class MetadataDriver implements TransportReceiver {
   readonly #ticker: Ticker;
   /** The vote floors, also of the children that this node does not have yet. */
   readonly #floors = new Map<string, LogPosition>();
+  /** The children that are durable here. They may still be opening their state. */
+  readonly #children = new Set<string>();
   /** Writes to the log from outside the rounds. The log takes one write at a time. */
   readonly #sideWrites: (() => Promise<void>)[] = [];
   #storage: Wal | null = null;
@@ -404,7 +406,7 @@ export class MetadataDriver implements TransportReceiver {
       hasRoomFor: (sizeBytes) => volume?.hasRoomFor(sizeBytes) ?? true,
       wake: () => this.#wake(),
       fail: (error) => this.#fail(error),
-      hasGroup: (name) => this.#groups.has(name),
+      hasGroup: (name) => this.#groups.has(name) || this.#children.has(name),
       addChild: (name, seed) => this.#addChild(wal, name, seed),
       found: (finding) => this.#options.onFinding?.(finding),
       sendSnapshot: (to, request) => transport.sendSnapshot(to, request),
@@ -423,6 +425,9 @@ export class MetadataDriver implements TransportReceiver {
     await this.#writeAside(() =>
       wal.write([firstWriteOf(name, wal.group(name), store.newest, start)]),
     );
+    // The parent need not wait for the rest.
+    this.#children.add(name);
+    this.#wake();
     const recovery = new GroupRecovery(
       { ...this.#options, isStateWhole: false, isStateSuspected: false },
       {

@@ -42,8 +42,8 @@ function withUnfinished(state: RootState, recovery: Recovery): Recovery {
   const text = state.get('document', LAST_RECOVERY)?.[1];
   if (text === undefined || state.get('document', DELETION_HOLD) === null) return recovery;
   const earlier = JSON.parse(text) as Recovery;
-  const points = recovery.points.map((point, at) => {
-    const before = earlier.points[at];
+  const points = recovery.points.map((point) => {
+    const before = earlier.points.find(({ group }) => group === point.group);
     return before !== undefined && before.timeMs < point.timeMs ? before : point;
   });
   return withLostHistory({ ...recovery, points }, earlier.lost);
