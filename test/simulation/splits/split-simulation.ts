@@ -76,7 +76,9 @@ class SplitSimulation {
       });
       this.#nodes.set(id, node);
     }
-    this.#nemesis = new Nemesis({ ...common, swarm, nodes: this.#nodes, disks });
+    // A node that is taken out of `root` behind the reconciler's back could not register again.
+    const ofNemesis = { ...swarm, groups: groups.slice(1) };
+    this.#nemesis = new Nemesis({ ...common, swarm: ofNemesis, nodes: this.#nodes, disks });
     const metadata = this.#connect('client', { clock });
     const settings = (): ClusterSettings => this.#settings;
     this.#clients = new SplitClients({ ...common, metadata, settings, onFailure });
@@ -191,10 +193,21 @@ class SplitSimulation {
     return new SessionMetadataClient(sessions, { clock: { ...own, sleep }, random: this.#random });
   }
 
+  #describe(): string {
+    const groups = ['root', ...Array.from({ length: this.#wanted }, (_, n) => `index-${n}`)];
+    const lines = groups.flatMap((name) =>
+      Array.from(this.#nodes.values(), (node) => {
+        const group = node.group(name);
+        return JSON.stringify([name, node.id, group?.status(), group?.membership().configuration]);
+      }),
+    );
+    return lines.join('\n');
+  }
+
   async #runUntil(isDone: () => boolean): Promise<void> {
     while (!isDone()) {
       if (this.clock.monotonicMs() > FAULT_MS + RECOVERY_MS_MAX)
-        throw new Error(`liveness: ${String(isDone)} stays false`);
+        throw new Error(`liveness: ${String(isDone)} stays false\n${this.#describe()}`);
       await this.clock.runUntil(this.clock.monotonicMs() + STEP_MS, () => {
         for (const node of this.#nodes.values()) node.check();
       });
