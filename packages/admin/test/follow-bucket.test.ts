@@ -16,11 +16,14 @@ const EVENT: VersionEvent = {
 
 type Attempt = (handler: EventHandler) => Promise<number>;
 
-/** A consumer whose calls have these outcomes, one after the other. */
+/** Consumers whose calls have these outcomes, one after the other. Each keeps its outcome. */
 function consumerOf(...attempts: Attempt[]) {
-  return {
-    register: () => Promise.resolve(),
-    catchUp: (handler: EventHandler) => attempts.shift()!(handler),
+  return () => {
+    let attempt: Attempt | undefined;
+    return {
+      register: () => Promise.resolve(),
+      catchUp: (handler: EventHandler) => (attempt ??= attempts.shift()!)(handler),
+    };
   };
 }
 
@@ -62,9 +65,9 @@ describe('azimuth bucket follow', () => {
     expect(written).toBe('{"event":"events-lost","bucket":"photos"}\n');
   });
 
-  it('waits for a leader, and goes on', async () => {
+  it.each(['UNAVAILABLE', 'WRONG_GROUP'] as const)('goes on after %s', async (code) => {
     const clock = new VirtualClock();
-    const away: Attempt = () => Promise.reject(new StoreError('UNAVAILABLE'));
+    const away: Attempt = () => Promise.reject(new StoreError(code));
     const following = followBucket(consumerOf(away, deliver), { ...options, clock });
     await clock.runUntil(1_000);
     await following;

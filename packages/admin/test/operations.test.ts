@@ -178,3 +178,8 @@ describe('a long operation', () => {
     expect(story.commands).toEqual([]);
   });
 });
+
+it('misses the lock trail of an index group that a restore has taken away', async () => {
+  const anchors = [{ group: 'index-63', length: 9, hash: 'f'.repeat(64) }];
+  expect(await call('VerifyLockTrail', { anchors }, [])).toMatchObject({ problems: 1 });
+});

@@ -29,6 +29,7 @@ const manifestSchema = z.object({
   cluster: z.object({
     clusterId: NODE_CONFIG_SHAPE.clusterId,
     region: z.string(),
+    /** At the founding. */
     indexGroups: z.number(),
   }),
   /** The gRPC ports of the cluster. A restore makes sure that it no longer runs there. */

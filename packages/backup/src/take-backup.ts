@@ -43,7 +43,8 @@ export async function takeBackup(
   { stores, elsewhere, isThorough }: BackupOrder,
 ): Promise<{ readonly backup: CompleteBackup; readonly failures: readonly StoreError[] }> {
   if (stores.length === 0) throw invalidArgument('no storage disk can take a backup now');
-  const { clusterId, region } = context.view.map().settings;
+  const { settings } = context.view.map();
+  const { clusterId, region, foundedIndexGroups: indexGroups = settings.indexGroups } = settings;
   const keys = splitRootKey(context.rootKeys);
   const rootKeys = keys.map(fingerprintOf);
   const key = new BackupKey(required(keys[0], 'root key'), clusterId);
@@ -68,9 +69,9 @@ export async function takeBackup(
   });
   try {
     const stateHash = await stateHashOf(context);
+    const cluster = { clusterId, region, indexGroups };
     const nodes = await addressesOf(context);
     const files = await withSnapshots(context, writer.previousNodeId, async (snapshots, nodeId) => {
-      const cluster = { clusterId, region, indexGroups: snapshots.groups.length - 1 };
       const keyring = encodeKeyring(new Keyring(context));
       const head = { id, asOfMs: entry.asOfMs, cluster, nodes, nodeId, rootKeys, keyring };
       await writer.write(head, snapshots).catch(async (error: unknown) => {

@@ -256,7 +256,14 @@ function cancel(abort: AbortController): void {
 
 function logFailure(logger: Logger, error: unknown, fields: LogFields): void {
   if (error instanceof AssertionError) throw error;
-  const isExpected = hasCode(error, 'UNAVAILABLE', 'TIMEOUT', 'NOT_LEADER', 'OVERLOADED');
+  const isExpected = hasCode(
+    error,
+    'UNAVAILABLE',
+    'TIMEOUT',
+    'NOT_LEADER',
+    'OVERLOADED',
+    'WRONG_GROUP',
+  );
   if (isExpected) logger.info({ ...fields, error }, 'job interrupted; will retry');
   else logger.error({ ...fields, error }, 'job failed; will retry');
 }

@@ -22,6 +22,7 @@ import type { ServerConfig } from './server-config';
 const clusterSchema = z.object({
   clusterId: NODE_CONFIG_SHAPE.clusterId,
   region: z.string(),
+  /** At the founding. */
   indexGroups: z.number(),
   /** The metadata nodes, as this server last saw them. */
   metadataPeers: NODE_CONFIG_SHAPE.metadataPeers,

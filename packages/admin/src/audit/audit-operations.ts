@@ -55,7 +55,15 @@ export const AUDIT_OPERATIONS = {
         problems += 1;
         return report({ problem });
       };
-      for (const name of indexGroupsOf(view.map())) {
+      const names = indexGroupsOf(view.map());
+      // A restore can take the cluster back to before a split.
+      for (const { group, length } of input.anchors) {
+        if (length > 0 && !names.some((name) => parseIndexGroup(name).group === group))
+          await reportProblem(
+            `${group}: the group and its trail are gone since the anchor was saved`,
+          );
+      }
+      for (const name of names) {
         const { group } = parseIndexGroup(name);
         const check = {
           group: name,

@@ -25,7 +25,13 @@ export const BUCKET_OPERATIONS = {
   /** Registers a consumer, and reports the changes to the bucket from its position on. */
   FollowBucket: {
     ...writes({ ...CONSUMER, once: flag }, async (call: Call<BucketChange>, input) => {
-      await followBucket(await consumerOf(call, input), { ...call, ...input });
+      const source = { ...(await eventSource(call, input.bucket)), name: input.consumer };
+      const present = (): EventConsumer =>
+        new EventConsumer(call.metadata, {
+          ...source,
+          indexGroups: indexGroupsOf(call.view.map()),
+        });
+      await followBucket(present, { ...call, ...input });
     }),
     needsLocalCaller: true,
   },

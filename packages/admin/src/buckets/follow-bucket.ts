@@ -20,10 +20,11 @@ interface FollowOptions extends Pick<Call<BucketChange>, 'clock' | 'report'> {
  * Reports each change to a bucket. A change counts as handled when the caller has taken it. Without
  * a leader, it waits for the next one.
  *
+ * @param consumerOf is called for each round, because the index groups may split
  * @throws StoreError NOT_FOUND when the consumer is removed meanwhile; the errors of `report`
  */
 export async function followBucket(
-  consumer: Pick<EventConsumer, 'register' | 'catchUp'>,
+  consumerOf: () => Pick<EventConsumer, 'register' | 'catchUp'>,
   { bucket, once, clock, report }: FollowOptions,
 ): Promise<void> {
   const handler = {
@@ -31,12 +32,14 @@ export async function followBucket(
       report(events.flatMap((event) => (event.versionId === '' ? [] : changeOf(bucket, event)))),
     compareAll: () => report({ event: 'events-lost', bucket }),
   };
-  await consumer.register();
+  await consumerOf().register();
   for (;;) {
-    const handled = await consumer.catchUp(handler).catch((error: unknown) => {
-      if (error instanceof StoreError && error.isRetryable) return null;
-      throw error;
-    });
+    const handled = await consumerOf()
+      .catchUp(handler)
+      .catch((error: unknown) => {
+        if (error instanceof StoreError && error.isRetryable) return null;
+        throw error;
+      });
     if (once && handled !== null) return;
     if (handled === null || handled === 0) await clock.sleep(POLL_MS);
   }

@@ -49,10 +49,16 @@ export async function openNodeDisk(
  */
 export function markStatesDamaged({ dataDirectory, logger }: NodeStorageOptions): void {
   logger.warn({}, 'crash loop detected; all state is rebuilt as a precaution');
-  const states = join(dataDirectory, 'state');
-  for (const group of existsSync(states) ? readdirSync(states) : []) {
+  for (const group of groupsIn(dataDirectory, 'state')) {
     markStoreDamaged(stateDirectory(dataDirectory, group));
   }
+}
+
+/** The groups that have a directory in this folder. */
+export function groupsIn(dataDirectory: string, folder: 'state' | 'snapshots'): string[] {
+  const path = join(dataDirectory, folder);
+  const names = existsSync(path) ? readdirSync(path) : [];
+  return names.filter((name) => /^(root|index-\d+)$/.test(name));
 }
 
 /**

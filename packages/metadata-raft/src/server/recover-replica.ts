@@ -25,12 +25,12 @@ import { Wal } from '../log/wal';
 import { decodeEntry, encodeEntry } from '../state-machine/entry-codec';
 import { takeStateClosed } from './integrity/closed-state';
 import { PEERS_FILE_NAME } from './membership/peer-book';
-import { openSnapshots } from './node-storage';
+import { groupsIn, openSnapshots } from './node-storage';
 
 export interface StoppedReplica {
   /** It has the log and the snapshots of a node, or only snapshots. */
   readonly directory: string;
-  /** The replica must have this many. Its log also knows the groups that have split off since. */
+  /** At the founding. The replica must have these, and knows the others by itself. */
   readonly indexGroups: number;
   readonly random: Random;
 }
@@ -121,8 +121,11 @@ async function withLog<Result>(
     const marked = await groupsToRebuild(disk);
     const groups: OpenGroup[] = [];
     const founded = Array.from({ length: indexGroups }, (_, n) => `index-${n}`);
-    for (const group of new Set(['root', ...founded, ...wal.groups()])) {
+    const known = new Set(['root', ...founded, ...wal.groups()]);
+    // After a restore, only its snapshot tells of a group that has split off.
+    for (const group of new Set([...known, ...groupsIn(directory, 'snapshots')])) {
       const { newest } = await openSnapshots(directory, group);
+      if (newest === null && !known.has(group)) continue;
       const end = endOf(group, wal.group(group), newest);
       groups.push({ ...end, isDamaged: end.isDamaged || marked.has(group) });
     }

@@ -104,7 +104,8 @@ async function tryToJoin(
     if (config.roles.some((role) => role === 'storage' || role === 'metadata')) {
       await client.root('AddZone', { zone });
     }
-    const { region, indexGroups } = settings;
+    // A restore may undo splits. A node finds the groups that have split off by itself.
+    const { region, foundedIndexGroups: indexGroups = settings.indexGroups } = settings;
     state.change({
       membership: metadataNodes.some(({ nodeId }) => nodeId === metadataId) ? 'founding' : 'none',
       cluster: { clusterId, region, indexGroups, metadataPeers: metadataNodes.map(peerOf) },
