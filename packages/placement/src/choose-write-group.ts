@@ -170,7 +170,7 @@ function writeRank(
   // The zone condition makes a whole spread group safe. The write checks its shards in any case.
   const isWholeAndSpread = slotsOut === 0 && group.zone === undefined;
   if (!isWholeAndSpread && !isZoneSafe(map, group, usable)) return null;
-  const isLeaving = disks.leaving.size > 0 && group.slots.some((id) => disks.leaving.has(id));
+  const isLeaving = group.slots.some((diskId) => disks.leaving.has(diskId));
   const rank = (isLeaving ? LEAVING_RANK : 0) + rankOfPlace(group, choice, slotsOut);
   return isOtherKind ? rank + (group.zone === undefined ? OTHER_KIND_RANK : COPIES_RANK) : rank;
 }

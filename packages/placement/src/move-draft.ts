@@ -163,23 +163,24 @@ export class MoveDraft {
     const ownZone = map.disks.get(slots[slot] ?? '')?.zone;
     const others = slots.filter((_, index) => index !== slot);
     const onNode = countEach<NodeId | undefined>(others.map((id) => map.disks.get(id)?.nodeId));
-    let best: Target | null = null;
+    let best: DiskEntry | null = null;
+    let bestRank = [Number.POSITIVE_INFINITY];
     for (const disks of only === undefined ? this.#targetsOfNodes : [[only]]) {
       const first = disks[0] as DiskEntry;
       const place = [first.zone === ownZone ? 0 : 1, onNode.get(first.nodeId) ?? 0];
-      if (best !== null && isBetter(best.rank.slice(0, 3), [0, ...place])) continue;
+      if (isBetter(bestRank.slice(0, 3), [0, ...place])) continue;
       // The zone condition is the same for all disks of a node, and it costs the most.
       const free = this.#bestOfNode(kind, group, disks, others);
       if (free === null) continue;
-      if (best !== null && !isBetter([0, ...place, ...free.rank], best.rank)) continue;
+      if (!isBetter([0, ...place, ...free.rank], bestRank)) continue;
       const moved = slots.with(slot, free.disk.diskId);
       if (zoneConditionProblem(map, profile, moved, zone) !== null) continue;
       const survived = nodesBesideDomain(map, profile, moved, zone);
       if (survived < floor) continue;
       const rank = [Math.max(0, promisedNodesOf(map, group) - survived), ...place, ...free.rank];
-      if (best === null || isBetter(rank, best.rank)) best = { disk: free.disk, rank };
+      if (isBetter(rank, bestRank)) [best, bestRank] = [free.disk, rank];
     }
-    return best;
+    return best === null ? null : { disk: best, rank: bestRank };
   }
 
   #bestOfNode(

@@ -46,18 +46,26 @@ async function changeProfile(call: Call<ConversionStep>, input: Fields<typeof CH
   const isNew = !isSame(forecast.from, forecast.to);
   if (isNew && forecast.problems.length > 0) throw invalidArgument(forecast.problems.join('; '));
   await call.metadata.root('SetErasureProfile', { profile: input.profile });
-  for (let last = -1, isSeen = false; input.wait; await call.clock.sleep(POLL_MS, call.signal)) {
-    const map = call.view.map();
-    const isCurrent = isSame(map.settings.erasureProfile, input.profile);
-    if (isSeen && !isCurrent) throw invalidArgument('somebody has changed the profile again');
-    isSeen = isCurrent;
-    if (!isSeen) continue;
-    const groupsLeft = unconvertedGroups(map).length;
-    if (groupsLeft !== last) await call.report({ groupsLeft });
-    if (groupsLeft === 0) break;
-    last = groupsLeft;
-  }
+  if (input.wait) await followConversion(call, input.profile);
   return forecast;
+}
+
+/** @throws StoreError INVALID_ARGUMENT when somebody changes the profile again */
+async function followConversion(call: Call<ConversionStep>, to: Profile): Promise<void> {
+  /** Null until the view has the new profile. */
+  let last: number | null = null;
+  for (;;) {
+    const map = call.view.map();
+    if (isSame(map.settings.erasureProfile, to)) {
+      const groupsLeft = unconvertedGroups(map).length;
+      if (groupsLeft !== last) await call.report({ groupsLeft });
+      if (groupsLeft === 0) return;
+      last = groupsLeft;
+    } else if (last !== null) {
+      throw invalidArgument('somebody has changed the profile again');
+    }
+    await call.clock.sleep(POLL_MS, call.signal);
+  }
 }
 
 function isSame(a: Profile, b: Profile): boolean {

@@ -86,3 +86,14 @@ it('PlacementControl drops a plan when a node has gone down meanwhile', async ()
   await control.run();
   expect(proposed).toMatchObject([{ name: 'OpenGroups' }]);
 });
+
+it('a watcher gets the usage when it has changed, and with the whole map', async () => {
+  const driver = await openCluster();
+  const usage = { slotBytes: [[1, 10]], diskBytes: [['d-a1', 10]] };
+  const before = mapOf(driver).version;
+  await driver.run('ReportUsage', usage);
+  const reported = mapOf(driver).version;
+  await driver.register('a3', ['d-a3']);
+  for (const since of [0, before]) expect(driver.watch(since)).toMatchObject({ map: { usage } });
+  expect(driver.watch(reported)).not.toHaveProperty('map.usage');
+});

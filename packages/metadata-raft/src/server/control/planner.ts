@@ -41,7 +41,7 @@ export class Planner {
     if (map.disks.size <= INLINE_DISKS_MAX) return planPlacement(map, facts);
     const running = (this.#running ??= { thread: this.#startThread(), groups: new Map() });
     const { groups, ...rest } = map;
-    const known = running.groups;
+    const known: ClusterMap['groups'] = running.groups;
     const changed = [...groups.values()].filter((group) => known.get(group.pgId) !== group);
     const removed = [...known.keys()].filter((pgId) => !groups.has(pgId));
     running.groups = groups;
