@@ -149,8 +149,8 @@ export class MoveDraft {
   /**
    * Returns the best disk for a slot. The order of preference is: the group survives what is
    * promised, the disk is in the same zone, its node has the fewest other slots of the group, it
-   * has room, it takes part in no other move, it is the emptiest. Null when every disk would violate
-   * the zone condition or `floor`.
+   * has room, it takes part in no other move, it is the emptiest. Null when every disk would
+   * violate the zone condition or `floor`.
    */
   #chooseTarget(
     kind: MoveKind,

@@ -32,7 +32,8 @@ interface Leave {
 
 /**
  * Plans the slots to move now. The limits count the moves that have already started. M1 has limits
- * of its own, so it never waits for the others. All progress is in the map, so the next leader can continue. The order is:
+ * of its own, so it never waits for the others. All progress is in the map, so the next leader can
+ * continue. The order is:
  *
  * M1 away from disks that will not return: lost, fenced, in a retired zone, or on a node that is
  *    down for longer than the grace period;

@@ -13,9 +13,9 @@ const RETRY_MS = 60_000;
 const RECHECK_MS = 3_600_000;
 
 /**
- * Converts stored blobs to the profile that the cluster has now: it copies them out of the groups of
- * former profiles. The map records each finished group, so the next curator goes on with the others.
- * `retireGroups` removes a group when it is empty.
+ * Converts stored blobs to the profile that the cluster has now: it copies them out of the groups
+ * of former profiles. The map records each finished group, so the next curator goes on with the
+ * others. `retireGroups` removes a group when it is empty.
  */
 export class Conversion {
   readonly #unfinished: RetrySchedule;

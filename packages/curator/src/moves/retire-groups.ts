@@ -42,11 +42,11 @@ export class SealedGroups {
 }
 
 /**
- * Removes the reduced, superseded and one-zone groups that are empty. After the removal, a blob of the
- * group could never be read again. So a group is removed only if it has been sealed so long that no
- * commit can refer to its blobs, all its disks have listed no shards, and no outbox entry refers to
- * it. These checks are valid only for the group as it was then, so a group that changed meanwhile
- * is kept.
+ * Removes the reduced, superseded and one-zone groups that are empty. After the removal, a blob of
+ * the group could never be read again. So a group is removed only if it has been sealed so long
+ * that no commit can refer to its blobs, all its disks have listed no shards, and no outbox entry
+ * refers to it. These checks are valid only for the group as it was then, so a group that changed
+ * meanwhile is kept.
  */
 export async function retireGroups(context: CuratorContext, sealed: SealedGroups): Promise<void> {
   for (const group of sealed.old(context)) {

@@ -44,8 +44,8 @@ export class Backfills {
   }
 
   /**
-   * The moves that are not stuck. Each runs by itself: a move takes hours, and the rebuild of a disk
-   * that is lost meanwhile must not wait for it.
+   * The moves that are not stuck. Each runs by itself: a move takes hours, and the rebuild of a
+   * disk that is lost meanwhile must not wait for it.
    */
   due(context: CuratorContext): readonly Partition[] {
     const map = context.view.map();
