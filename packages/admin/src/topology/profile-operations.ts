@@ -15,7 +15,7 @@ const profile = z.strictObject({ k: z.int().positive(), m: z.int().positive() })
 const CHANGE = { profile, wait: flag };
 
 /** The placement groups whose objects still have another profile. */
-interface ConversionStep {
+export interface ConversionStep {
   readonly groupsLeft: number;
 }
 
