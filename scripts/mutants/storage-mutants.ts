@@ -86,15 +86,15 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'an index that a power cut may have torn is believed (ShardStore)',
     file: `${STORE}/recover-store.ts`,
-    find: 'const isComplete = content.isSealed && shardBytes(content.entries) === indexedBytes;',
-    replace: 'const isComplete = content.isSealed && shardBytes(content.entries) >= indexedBytes;',
+    find: 'await merge.add(name, entries);',
+    replace: 'if (!isSealed) await merge.add(name, entries);',
     by: [unit('storage-node/test/store/crash-points')],
   },
   {
     name: 'compaction takes what the index has lost for dead',
     file: `${SEGMENT}/compaction.ts`,
-    find: 'if (access.index.newestSequence(entry.id) < entry.sequence) {',
-    replace: 'if (access.index.newestSequence(entry.id) < -1) {',
+    find: '(current?.sequence ?? -1) < entry.sequence;',
+    replace: '(current?.sequence ?? -1) < -1;',
     by: [unit('storage-node/test/segment/compaction')],
   },
   {
@@ -103,6 +103,13 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     find: '  await access.index.sync();\n',
     replace: '',
     by: [unit('storage-node/test/segment/compaction')],
+  },
+  {
+    name: 'a checkpoint is written before the index is durable',
+    file: `${STORE}/store-upkeep.ts`,
+    find: '    await index.sync();\n',
+    replace: '',
+    by: [unit('storage-node/test/store/crash-points')],
   },
   {
     name: 'a deletion leaves no tombstone',

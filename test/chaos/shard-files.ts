@@ -41,16 +41,19 @@ export function findShardRecords(
   const segments = join(diskDirectory, 'segments');
   if (!existsSync(segments)) return [];
   const wanted = Buffer.from(blobId, 'hex');
-  return readdirSync(segments).flatMap((name) => {
-    const path = join(segments, name);
-    const isOwnSegment = name.startsWith('own-');
-    return recordsOf(readSegment(path), isOwnSegment)
-      .filter(({ header }) => header.subarray(32, 48).equals(wanted) && header[6] === shardIndex)
-      .map(({ header, offset }) => {
-        const shardSizeBytes = Number(header.readBigUInt64BE(64));
-        return { path, offset, isOwnSegment, shardSizeBytes };
-      });
-  });
+  const names = readdirSync(segments, { recursive: true, encoding: 'utf8' });
+  return names
+    .filter((name) => name.endsWith('.segment'))
+    .flatMap((name) => {
+      const path = join(segments, name);
+      const isOwnSegment = name.includes('own-');
+      return recordsOf(readSegment(path), isOwnSegment)
+        .filter(({ header }) => header.subarray(32, 48).equals(wanted) && header[6] === shardIndex)
+        .map(({ header, offset }) => {
+          const shardSizeBytes = Number(header.readBigUInt64BE(64));
+          return { path, offset, isOwnSegment, shardSizeBytes };
+        });
+    });
 }
 
 /** Returns an empty buffer if the segment was removed after the listing. */

@@ -21,6 +21,8 @@ const SHARDS_PER_LARGE = 20;
 const LARGE_BYTES = 60_000;
 /** Small limits, so that many segments are sealed and compacted between two power cuts. */
 const LIMITS = { segmentBytesMax: 64 * 1024, ownSegmentAboveBytes: 32 * 1024 };
+/** As on a large disk: a start trusts its checkpoint, and audits nothing. */
+const UPKEEP = { tailRecords: 50, tailSegments: 4, startAuditKeys: 0 };
 
 /** A shard that a client knows. Its bytes depend only on the seed and the size. */
 interface KnownShard {
@@ -71,6 +73,7 @@ export class StoreUnderLoad {
       },
       space: { lowSpaceBytes: 0, capacityBytes: null },
       ...LIMITS,
+      upkeep: UPKEEP,
     });
   }
 
@@ -92,11 +95,11 @@ export class StoreUnderLoad {
   /** Reads all shards and returns the violations. Unknown states become known. */
   async check(): Promise<{ readonly checked: number; readonly violations: readonly string[] }> {
     const store = this.#require();
-    const violations = store.findings(10).map((finding) => `finding: ${JSON.stringify(finding)}`);
+    const violations: string[] = [];
     const checked = this.#known.size;
     for (const [name, known] of this.#known) {
       const shard = shardOf(known);
-      const isThere = store.stat(shard.id) !== null;
+      const isThere = (await store.stat(shard.id)) !== null;
       if (known.state === 'unknown') known.state = isThere ? 'stored' : 'deleted';
       if (isThere !== (known.state === 'stored')) {
         violations.push(`${name} was ${known.state}, and is ${isThere ? 'there' : 'gone'}`);
@@ -105,6 +108,8 @@ export class StoreUnderLoad {
       }
       if (known.state === 'deleted' && this.#random.below(4) === 0) this.#known.delete(name);
     }
+    while (!store.isAudited) await store.maintain();
+    violations.push(...store.findings(10).map((finding) => `finding: ${JSON.stringify(finding)}`));
     return { checked, violations };
   }
 

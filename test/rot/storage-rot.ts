@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { silentLogger, systemClock } from '@azimuth/common';
+import { hasCode, silentLogger, systemClock } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { makeShard, putShard, readShard } from '@azimuth/testkit';
 import type { ShardFixture } from '@azimuth/testkit';
@@ -96,7 +96,8 @@ export class StorageRot {
     return 'harmless';
   }
 
-  async #open(): Promise<SegmentStore> {
+  /** As a node opens a large disk: the audit runs after the start, and may ask for a rebuild. */
+  async #open(isIndexDamaged = false): Promise<SegmentStore> {
     const disk = new FileDisk(this.#directory);
     this.#store = await SegmentStore.open({
       disk,
@@ -109,8 +110,17 @@ export class StorageRot {
       space: { lowSpaceBytes: 0, capacityBytes: null },
       segmentBytesMax: 512 * KIB,
       ownSegmentAboveBytes: OWN_SEGMENT_ABOVE_BYTES,
+      upkeep: { tailRecords: 10, tailSegments: 2, startAuditKeys: 0 },
+      isIndexDamaged,
     });
-    return this.#store;
+    try {
+      while (!this.#store.isAudited) await this.#store.maintain();
+      return this.#store;
+    } catch (error) {
+      if (isIndexDamaged || !hasCode(error, 'UNAVAILABLE')) throw error;
+      await this.close();
+      return this.#open(true);
+    }
   }
 }
 

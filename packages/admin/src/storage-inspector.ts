@@ -116,12 +116,12 @@ export class StorageInspector {
     }));
   }
 
-  /** The number of shards that the node is receiving; 0 when it does not answer. */
-  async countUploads(node: StorageNodeEntry): Promise<number> {
+  /** The number of shards that the node is receiving; null when it, or a worker, does not answer. */
+  async countUploads(node: StorageNodeEntry): Promise<number | null> {
     const answer = await this.#ask<Statistics>(node, (stub, ...rest) =>
       stub.GetStatistics({}, ...rest),
     );
-    return answer?.openUploads ?? 0;
+    return answer === null || answer.isPartial ? null : answer.openUploads;
   }
 
   /** The backups on the node's disks. @throws StoreError when the node does not answer */

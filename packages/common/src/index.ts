@@ -76,7 +76,7 @@ export { CrashLoopDetector } from './process/crash-loop-detector';
 export { findFreePorts, isPortFree } from './process/free-ports';
 export { syncDirectory, writeDurably } from './files/durable-file';
 export { WatchLog } from './watch-log';
-export { withTimeout } from './with-timeout';
+export { withPatience, withTimeout } from './with-timeout';
 export { formatUuid } from './uuid';
 export { makeSetAside, SET_ASIDE } from './files/set-aside';
 export { startService } from './process/start-service';

@@ -185,7 +185,10 @@ export class ClusterUnderTest implements TestedCluster {
   flipBits(nodeId: string, count: number): void {
     const files = this.#disksOf(nodeId).flatMap((disk) => {
       const segments = join(disk, 'segments');
-      return existsSync(segments) ? readdirSync(segments).map((name) => join(segments, name)) : [];
+      const names = existsSync(segments)
+        ? readdirSync(segments, { recursive: true, encoding: 'utf8' })
+        : [];
+      return names.filter((name) => name.endsWith('.segment')).map((name) => join(segments, name));
     });
     for (let done = 0; done < count && files.length > 0; done += 1) {
       flipBit(required(files[this.#options.random.below(files.length)], 'file'), this.#options);

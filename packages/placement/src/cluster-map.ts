@@ -46,10 +46,10 @@ export interface StorageNodeEntry {
 
 /**
  * `online` accepts writes · `full` serves only reads and deletes · `fenced` had a failed fsync: it
- * serves only reads and must be replaced · `lost` will not return: its node runs without it, or an
- * operator declared it lost.
+ * serves only reads and must be replaced · `down` hangs or does not open, and may return · `lost`
+ * will not return: its node runs without it, or an operator declared it lost.
  */
-export type DiskState = 'online' | 'full' | 'fenced' | 'lost';
+export type DiskState = 'online' | 'full' | 'fenced' | 'down' | 'lost';
 
 export interface DiskEntry {
   readonly diskId: DiskId;
@@ -57,6 +57,8 @@ export interface DiskEntry {
   readonly zone: ZoneId;
   readonly capacityBytes: number;
   readonly state: DiskState;
+  /** Set while the state is `down`: since when, by the time of the log. */
+  readonly downSinceMs?: number;
   /** The label by which storage classes choose their disks. Absent for the default pool. */
   readonly pool?: string | undefined;
   /** When a check proved that a leaving disk holds no referenced data; absent before that. */
@@ -216,7 +218,7 @@ export const SHARDS_PER_BLOB_MAX = 32;
 /** True when shards on this disk can be read now. */
 export function isDiskReadable(map: ClusterMap, diskId: DiskId): boolean {
   const disk = map.disks.get(diskId);
-  if (disk === undefined || disk.state === 'lost') return false;
+  if (disk === undefined || disk.state === 'lost' || disk.state === 'down') return false;
   return map.nodes.get(disk.nodeId)?.state === 'up';
 }
 

@@ -1,6 +1,6 @@
 import { getOrAdd } from '@azimuth/common';
 
-import { intentKey, isDiskReadable, isDiskWritable, leavingIntent } from './cluster-map';
+import { intentKey, intentsOf, isDiskReadable, isDiskWritable, leavingIntent } from './cluster-map';
 import type { ClusterMap, DiskId, PlacementGroup, StorageNodeEntry } from './cluster-map';
 import { keptNodes, MoveDraft } from './move-draft';
 import type { MoveKind, SlotMove } from './move-draft';
@@ -204,12 +204,17 @@ export function reasonToLeave(
   const intent = leavingIntent(map, diskId);
   const node = map.nodes.get(disk.nodeId);
   if (intent !== null) {
-    const urgency = intent.kind === 'retire' || node?.state !== 'up' ? 0 : 2;
+    const urgency = intent.kind === 'retire' || !isDiskReadable(map, diskId) ? 0 : 2;
     return { urgency, reason: `${intent.scope} ${intent.name}: ${intent.kind}` };
   }
   const downMs = node === undefined ? null : downForMs(map, node, nowMs);
   if (downMs !== null && downMs > nodeGraceMs) {
     return { urgency: 1, reason: `node ${disk.nodeId} is down for ${minutes(downMs)}` };
+  }
+  const diskDownMs = nowMs - (disk.downSinceMs ?? nowMs);
+  const isMaintained = intentsOf(map, diskId).some(({ kind }) => kind === 'maintenance');
+  if (diskDownMs > nodeGraceMs && !isMaintained) {
+    return { urgency: 1, reason: `disk ${diskId} is down for ${minutes(diskDownMs)}` };
   }
   return disk.pool === map.pool
     ? null

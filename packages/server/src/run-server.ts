@@ -20,7 +20,13 @@ import { ensureCertificates } from './server-certificates';
 import { parseServerConfig, PORT_OFFSETS } from './server-config';
 import type { ServerConfig } from './server-config';
 import type { ServerContext } from './server-context';
-import { findConfiguredDisks, requireDataDirectory, requireOwnDisks } from './server-disks';
+import {
+  diskPaths,
+  readDisks,
+  requireDataDirectory,
+  requireOwnDisks,
+  requireRead,
+} from './server-disks';
 import { ServerRoles } from './server-roles';
 import { readState, StateFile } from './server-state';
 import { checkSettingNames } from './setting-names';
@@ -54,13 +60,15 @@ export async function runServer(
     workerCommand && config.workers > 1 ? launcherOf(workerCommand, sources.env) : null;
   const variables = await checkSettingNames(sources);
   await requireFreePorts(config);
-  const disks = await findConfiguredDisks(config);
-  requireDataDirectory(config.data, disks);
+  const disks = await readDisks(diskPaths(config));
+  // Without a cluster, a disk that cannot be read may be the only proof that there was one.
+  if (disks.unread.size > 0 && readState(config.data)?.cluster == null) requireRead(disks);
+  requireDataDirectory(config.data, disks.found);
   const isNewSecret = config.clusterSecret.length === 0 && !hasStoredSecret(config.data);
-  const context = { ...openContext(sources, config), launch };
+  const context = { ...openContext(sources, config), launch, disks };
   const { keys, state, nodes, logger } = context;
   if (variables.length > 0) logger.warn({ variables }, 'ignoring unknown environment variables');
-  requireOwnDisks(config, state.current, disks);
+  requireOwnDisks(config, state.current, disks.found, disks.unread);
   const endpoints = nodes.endpoints();
   const conditions = { ...endpoints.conditions, ...(isNewSecret && formerClusterRoute(context)) };
   const listen = { host: config.listenHost, port: config.port + PORT_OFFSETS.admin };
@@ -71,7 +79,7 @@ export async function runServer(
     if (state.current.cluster === null) await findCluster(context);
     await ensureCertificates(context);
     // It may have joined another cluster than that of its disks.
-    requireOwnDisks(config, state.current, disks);
+    requireOwnDisks(config, state.current, disks.found, disks.unread);
     const roles = new ServerRoles(context);
     await roles.start(isNewSecret);
     const stopped = new AbortController();
@@ -94,7 +102,10 @@ export async function runServer(
   });
 }
 
-function openContext(sources: ConfigSources, config: ServerConfig): Omit<ServerContext, 'launch'> {
+function openContext(
+  sources: ConfigSources,
+  config: ServerConfig,
+): Omit<ServerContext, 'launch' | 'disks'> {
   const random = systemRandom;
   refuseExposedSecret(config);
   mkdirSync(config.data, { recursive: true, mode: 0o700 });

@@ -4,6 +4,7 @@ import type { ClusterKeys } from './cluster-secret';
 import type { NodeSet } from './node-set';
 import { PORT_OFFSETS } from './server-config';
 import type { ServerConfig } from './server-config';
+import type { ServerDisks } from './server-disks';
 import type { StateFile } from './server-state';
 import type { Launch } from './workers/worker-process';
 
@@ -14,6 +15,8 @@ export interface ServerContext {
   readonly keys: ClusterKeys;
   readonly state: StateFile;
   readonly nodes: NodeSet;
+  /** What the server found on its disks before it wrote anything. */
+  readonly disks: ServerDisks;
   /** Null for a server in one process. */
   readonly launch: Launch | null;
   readonly clock: Clock;

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-import { invalidArgument, StoreError } from '@azimuth/common';
+import { invalidArgument, StoreError, systemClock } from '@azimuth/common';
 import type { ClusterMapDelta, ClusterMapDocument } from '@azimuth/records';
 import type { DiskIdentity } from '@azimuth/storage-node';
 
@@ -16,27 +16,43 @@ export function diskPaths({ data, disks, roles }: ServerConfig): readonly string
   return disks.length > 0 ? disks : [join(data, 'disk')];
 }
 
-/**
- * Reads the disks of the settings, before the server writes anything.
- *
- * @throws StoreError INVALID_ARGUMENT for a disk that is named twice; STATE_CORRUPT
- */
-export async function findConfiguredDisks(config: ServerConfig): Promise<FoundDisk[]> {
-  const paths = diskPaths(config);
-  if (paths.length > 1) await (await import('@azimuth/storage-node')).requireDistinctDisks(paths);
-  return findDisks(paths);
+export interface ServerDisks {
+  readonly found: readonly FoundDisk[];
+  /** The errors of the disks that fail or hang, by absolute path. */
+  readonly unread: ReadonlyMap<string, unknown>;
 }
 
-/** Reads the identities of the disks that are not empty. @throws StoreError STATE_CORRUPT */
-export async function findDisks(paths: readonly string[]): Promise<FoundDisk[]> {
-  const found: FoundDisk[] = [];
-  for (const path of paths.filter((each) => existsSync(each))) {
-    const { FileDisk, readDiskIdentity } = await import('@azimuth/storage-node');
-    const identity = await readDiskIdentity(new FileDisk(path)).catch((error: unknown) => {
-      if (!(error instanceof StoreError)) throw error;
+/**
+ * Reads the identities of the disks that are not empty, side by side.
+ *
+ * @throws StoreError INVALID_ARGUMENT for a disk that is named twice; STATE_CORRUPT for a directory
+ *   of other files
+ */
+export async function readDisks(paths: readonly string[]): Promise<ServerDisks> {
+  if (paths.length === 0) return { found: [], unread: new Map() };
+  const { surveyDisks } = await import('@azimuth/storage-node');
+  const { found, unread } = await surveyDisks(paths, systemClock);
+  return {
+    found: [...found].map(([path, identity]) => ({ ...identity, path: resolve(path) })),
+    unread: new Map([...unread].map(([path, error]) => [resolve(path), error])),
+  };
+}
+
+/** Like `readDisks`, for work that needs every disk. @throws also for a disk that fails or hangs */
+export async function findDisks(paths: readonly string[]): Promise<readonly FoundDisk[]> {
+  return requireRead(await readDisks(paths));
+}
+
+/** @throws StoreError for the first disk that fails or hangs */
+export function requireRead({ found, unread }: ServerDisks): readonly FoundDisk[] {
+  for (const [path, error] of unread) {
+    if (error instanceof StoreError)
       throw new StoreError(error.code, { ...error.detail, path }, error);
-    });
-    if (identity !== null) found.push({ ...identity, path: resolve(path) });
+    throw new StoreError(
+      'UNAVAILABLE',
+      { reason: `cannot read the disk: ${String(error)}`, path },
+      error,
+    );
   }
   return found;
 }
@@ -54,7 +70,8 @@ export function requireDataDirectory(data: string, [disk]: readonly FoundDisk[])
 
 /**
  * Checks that the server has all its disks and no others. A disk is
- * known by its id, so the disks of one server may change places. Pure.
+ * known by its id, so the disks of one server may change places. A disk that cannot be read is not
+ * missing: it is down. Pure.
  *
  * @throws StoreError INVALID_ARGUMENT with the directory
  */
@@ -62,6 +79,7 @@ export function requireOwnDisks(
   { data, join: servers }: Pick<ServerConfig, 'data' | 'join'>,
   kept: Pick<ServerState, 'name' | 'cluster' | 'disks'>,
   found: readonly FoundDisk[],
+  unread: ServerDisks['unread'] = new Map(),
 ): void {
   for (const { path, clusterId, nodeId } of found) {
     const owner = `the server ${nodeId} of the cluster ${clusterId}`;
@@ -72,7 +90,9 @@ export function requireOwnDisks(
       'check the mounts and --disks; to be that server again, give its --name and --join',
     );
   }
-  const missing = kept.disks.find(({ diskId }) => !found.some((disk) => disk.diskId === diskId));
+  const missing = kept.disks.find(
+    ({ path, diskId }) => !unread.has(path) && !found.some((disk) => disk.diskId === diskId),
+  );
   if (missing === undefined) return;
   refuseMissing(data, missing.path, `the disk ${missing.diskId} is missing from ${missing.path}`);
 }

@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { resolve } from 'node:path';
 
 import { createMetadataClient, LocalNodes } from '@azimuth/clients';
 import type { Staleness } from '@azimuth/clients';
@@ -14,7 +15,7 @@ import { ServerContacts } from './joining/server-contacts';
 import { ROLES } from './roles';
 import { ensureCertificates, identityOf, tlsOfRole } from './server-certificates';
 import type { ServerContext } from './server-context';
-import { diskPaths, findDisks } from './server-disks';
+import { diskPaths, readDisks } from './server-disks';
 import { SECOND_CLUSTER, secondClusterHint } from './server-state';
 import { startNode } from './start-node';
 
@@ -58,6 +59,7 @@ export class ServerRoles {
     const context = this.#context;
     const { config, state, nodes, clock } = context;
     const { signal } = this.#run;
+    await this.#histories.load([...context.disks.unread.keys()]);
     await this.#contacts.requireNoTwin();
     state.change({ address: { host: config.host, port: config.port } });
     if (hasLog(config.data) || state.current.membership === 'founding') await startReplica(context);
@@ -72,14 +74,26 @@ export class ServerRoles {
       if (role !== 'storage') await listened;
       if (signal.aborted) return;
       await startNode(context, role);
-      if (role !== 'storage') continue;
-      const disks = await findDisks(diskPaths(config));
-      state.change({ disks: disks.map(({ path, diskId }) => ({ path, diskId })) });
-      this.#histories.noticeOldDisks();
+      if (role === 'storage') await this.#recordDisks();
     }
     await listened;
     nodes.isBusy = false;
     if (!signal.aborted) nodes.waitsFor = null;
+  }
+
+  /** Adds the disks that were formatted. One that cannot be read now stays required. */
+  async #recordDisks(): Promise<void> {
+    const { config, state, disks } = this.#context;
+    const hung = [...disks.unread.keys()];
+    const { found } = await readDisks(
+      diskPaths(config).filter((path) => !hung.includes(resolve(path))),
+    );
+    const unseen = state.current.disks.filter(
+      (disk) => !found.some(({ diskId }) => diskId === disk.diskId),
+    );
+    state.change({ disks: [...found.map(({ path, diskId }) => ({ path, diskId })), ...unseen] });
+    await this.#histories.load(hung);
+    this.#histories.noticeOldDisks();
   }
 
   /** Resolves when `stopped` has aborted. Rejects when the roles cannot start again. */

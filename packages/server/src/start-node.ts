@@ -1,3 +1,5 @@
+import { resolve } from 'node:path';
+
 import { formatRootKey, StoreError } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 
@@ -55,7 +57,8 @@ function settingsOf(context: ServerContext, role: NodeRole): ConfigSources {
   return { ...sources, flags };
 }
 
-function roleSettings({ config, keys, state }: ServerContext, role: NodeRole): object {
+function roleSettings(context: ServerContext, role: NodeRole): object {
+  const { config, keys, state } = context;
   const { data, port, disks } = config;
   switch (role) {
     case 'metadata':
@@ -73,6 +76,7 @@ function roleSettings({ config, keys, state }: ServerContext, role: NodeRole): o
         rpcPort: port + PORT_OFFSETS.storage,
         bulkPort: port + PORT_OFFSETS.shards,
         diskPaths: diskPaths(config),
+        usedDiskPaths: diskPaths(config).filter((path) => isUsed(context, resolve(path))),
       };
     case 'gateway':
       return {
@@ -85,4 +89,8 @@ function roleSettings({ config, keys, state }: ServerContext, role: NodeRole): o
     case 'replication':
       return {};
   }
+}
+
+function isUsed({ disks }: ServerContext, path: string): boolean {
+  return disks.unread.has(path) || disks.found.some((disk) => disk.path === path);
 }

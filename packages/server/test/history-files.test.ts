@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -23,7 +23,7 @@ beforeEach(() => {
 
 afterEach(() => rmSync(data, { recursive: true }));
 
-function start(servers = 1) {
+async function start(servers = 1) {
   const disks = ['d1', 'd2'].map((diskId) => ({ diskId, path: join(data, diskId) }));
   const [error, change] = [jest.fn(), jest.fn()];
   const cluster = { clusterId: 'ours', metadataPeers: Array<object>(servers).fill({}) };
@@ -36,8 +36,14 @@ function start(servers = 1) {
   } as unknown as ServerContext;
   const paths = disks.map(({ path }) => path);
   const files = new HistoryFiles(context, paths);
+  await files.load();
   files.noticeOldDisks();
-  return { files, isLogged: error.mock.calls.length > 0, isKept: change.mock.calls.length > 0 };
+  return {
+    files,
+    seen: context.nodes.local.seen,
+    isLogged: error.mock.calls.length > 0,
+    isKept: change.mock.calls.length > 0,
+  };
 }
 
 it.each([
@@ -47,12 +53,12 @@ it.each([
   ['all disks of the only server', ['d1', 'd2'], 1, true, true],
   ['all disks of one of three servers', ['d1', 'd2'], 3, true, false],
 ])('knows what to say when %s went back', async (_, restored, servers, isLogged, isKept) => {
-  const { files } = start();
+  const { files } = await start();
   await files.replace(at(5));
   for (const name of restored) cpSync(join(data, name, 'history'), join(data, name, 'copy'));
   await files.replace(at(6));
   for (const name of restored) cpSync(join(data, name, 'copy'), join(data, name, 'history'));
-  expect(start(servers)).toMatchObject({ isLogged, isKept });
+  expect(await start(servers)).toMatchObject({ isLogged, isKept });
 });
 
 it.each([
@@ -66,4 +72,16 @@ it.each([
   // Waits for a running write, and writes nothing itself.
   await file.flush(at(0));
   expect(file.read().index).toBe(recorded);
+});
+
+it('learns the history of a disk that answers late, and does not take it for an old one', async () => {
+  await (await start()).files.replace(at(5));
+  await new HistoryFile(join(data, 'd2'), options).flush(at(9));
+  renameSync(join(data, 'd2'), join(data, 'away'));
+  const { files, seen, isLogged } = await start();
+  expect([seen.current.index, isLogged]).toEqual([5, false]);
+  renameSync(join(data, 'away'), join(data, 'd2'));
+  await files.replace(at(6));
+  await files.load();
+  expect(seen.current.index).toBe(9);
 });

@@ -25,6 +25,16 @@ it.each([
   expect(() => check({}, ...others)).toThrow(reason);
 });
 
+it('starts with a disk that cannot be read, but not with another that is missing', () => {
+  const [config, kept] = [
+    { data: '/data', join: [] },
+    { name: 'me', cluster, disks },
+  ];
+  const unread = (...paths: string[]) => new Map(paths.map((path) => [path, new Error('EIO')]));
+  expect(() => requireOwnDisks(config, kept, [], unread('/m1', '/m2'))).not.toThrow();
+  expect(() => requireOwnDisks(config, kept, [], unread('/m1'))).toThrow('d2 is missing');
+});
+
 const delta = { removedGroups: [], removedIntents: [], removedDisks: [] };
 const removedIntents = ['disk/d2'];
 const intents = (kind: string): object[] => [{ scope: 'disk', name: 'd2', kind }];

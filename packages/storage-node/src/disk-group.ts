@@ -1,19 +1,15 @@
-import { mkdir } from 'node:fs/promises';
-import { join } from 'node:path';
-
 import type { NodeRuntime } from '@azimuth/clients';
-import { CrashLoopDetector, listenHostOf, startService, StoreError } from '@azimuth/common';
+import { hasCode, listenHostOf, startService, StoreError, withPatience } from '@azimuth/common';
 import type { Service } from '@azimuth/common';
-import { JobRunner } from '@azimuth/jobs';
 import type { Registry } from 'prom-client';
 
-import { BackupDisk } from './backups/backup-disk';
-import { openDiskIdentity, readDiskIdentity } from './disk/disk-identity';
-import { faultyDisk, limitedDisk } from './disk/wrapped-disk';
-import { FileDisk } from './disk/file-disk';
-import { LevelIndexBackend } from './index/index-backend';
+import { DiskKeeper } from './disk-keeper';
+import type { DiskReport, Opening } from './disk-keeper';
+import { isWrongDisk } from './disk/disk-identity';
+import { isLockedError } from './index/index-backend';
+import { openDisk } from './open-disk';
+import type { DiskParts } from './open-disk';
 import { RepairService } from './repair/repair-service';
-import { Scrubber } from './scrubber/scrubber';
 import { BulkSessions } from './server/bulk-sessions';
 import type { SessionSecret } from './server/bulk-sessions';
 import type { DiskCalls } from './server/disk-calls';
@@ -22,23 +18,17 @@ import { diskCalls } from './server/storage-service';
 import type { ServedDisk } from './server/storage-service';
 import type { StorageConfig } from './storage-config';
 import { createStorageMetrics } from './storage-metrics';
-import type { StorageMetrics } from './storage-metrics';
-import { openStoreOf } from './store/open-store';
-import type { SegmentStore, SegmentStoreOptions } from './store/segment-store';
+import type { SegmentStore } from './store/segment-store';
 
 export interface DiskWiring extends Omit<NodeRuntime, 'local' | 'registry' | 'onClose'> {
   readonly secret: SessionSecret;
-  /** Called when an index is damaged. Opening the disks again rebuilds it. */
-  readonly onIndexDamaged?: () => void;
 }
 
 /** Open disks that serve their shards: in this process, or spread over workers. */
 export interface DiskGroup extends Service {
   readonly bulkPort: number;
-  readonly disks: readonly {
-    readonly path: string;
-    readonly store: Pick<SegmentStore, 'diskId' | 'statistics'>;
-  }[];
+  /** The disks that have opened. */
+  disks(): readonly DiskReport[];
   readonly calls: DiskCalls;
   readonly registry: Registry;
   /** Returns what some disks wait for; null when all serve. */
@@ -47,29 +37,33 @@ export interface DiskGroup extends Service {
   drain(): Promise<void>;
 }
 
-interface RunningDisk extends ServedDisk {
-  readonly path: string;
-  readonly scrubber: Scrubber;
-  readonly starts: CrashLoopDetector;
-}
+/** A node starts without a disk that takes longer to open. The disk joins it later. */
+const OPEN_WAIT_MS = 10_000;
+/** A stop waits this long for a disk. After a stop without it, its next start reads the tail. */
+const CLOSE_WAIT_MS = { serving: 30_000, down: 1_000 };
 
-const MAINTENANCE_INTERVAL_MS = 1000;
+/** By path, the keepers of this process that a stop has left behind. They may hold the index. */
+const closing = new Map<string, Promise<void>>();
 
-/** Opens `diskPaths` in this process. @throws StoreError if any disk cannot be opened */
+/**
+ * Opens `diskPaths` in this process, side by side. It goes on without a disk that fails or hangs.
+ *
+ * @throws StoreError for a disk of another owner or process, and for a new one that does not open
+ */
 export function openDiskGroup(settings: StorageConfig, wiring: DiskWiring) {
   const { nodeHost, secret, clock, random, logger } = wiring;
-  const disks = new Map<string, RunningDisk>();
+  const disks = new Map<string, ServedDisk>();
+  const stores = new Map<string, SegmentStore>();
   const metrics = createStorageMetrics(disks);
+  const serve = (disk: ServedDisk): (() => void) => {
+    const { diskId } = disk.store;
+    if (disks.has(diskId)) throw new StoreError('ALREADY_EXISTS', { diskId });
+    disks.set(diskId, disk);
+    stores.set(diskId, disk.store);
+    return () => [disks, stores].forEach((each) => each.delete(diskId));
+  };
   return startService(async (onClose) => {
-    for (const path of settings.diskPaths) {
-      const disk = await openDisk(path, settings, wiring, metrics);
-      disks.set(disk.store.diskId, disk);
-      onClose(async () => {
-        await disk.store.close();
-        disk.starts.reset();
-      });
-    }
-    const stores = new Map([...disks].map(([diskId, { store }]) => [diskId, store]));
+    const keepers = await keepDisks({ ...wiring, settings, metrics, serve }, onClose);
     const { seen } = nodeHost.local;
     const parts = { ...settings, ...wiring, host: listenHostOf(settings), stores, seen };
     const self = nodeHost.worker && { ...settings, incarnation: secret.generation };
@@ -88,23 +82,10 @@ export function openDiskGroup(settings: StorageConfig, wiring: DiskWiring) {
     onClose(() => bulk.close());
     nodeHost.local.storage.set(settings.nodeId, bulk.local);
     onClose(() => nodeHost.local.storage.delete(settings.nodeId));
-    for (const { scrubber, store } of disks.values()) {
-      scrubber.start();
-      onClose(() => scrubber.stop());
-      // Each disk has its own runner, so that one which hangs does not stop the others.
-      const run = (): Promise<void> => store.maintain();
-      const job = { name: 'maintenance', intervalMs: MAINTENANCE_INTERVAL_MS, run };
-      const jobs = new JobRunner([job], {
-        clock,
-        beatMs: MAINTENANCE_INTERVAL_MS,
-        logger: logger.child({ diskId: store.diskId }),
-      });
-      jobs.start();
-      onClose(() => jobs.close());
-    }
     return {
       bulkPort: bulk.port,
-      disks: [...disks.values()],
+      stores,
+      disks: () => keepers.flatMap((keeper) => keeper.report() ?? []),
       calls: diskCalls({ ...parts, disks, repair, uploads }),
       registry: metrics.registry,
       whyNotReady: () => null,
@@ -112,49 +93,42 @@ export function openDiskGroup(settings: StorageConfig, wiring: DiskWiring) {
         await uploads.drained(settings.shardDrainMs);
         logger.info({ uploadsLeft: uploads.count }, 'storage node stops');
       },
-    } satisfies Omit<DiskGroup, 'close'>;
+    } satisfies Omit<DiskGroup, 'close'> & { stores: unknown };
   });
 }
 
-async function openDisk(
-  path: string,
-  settings: StorageConfig,
-  wiring: DiskWiring,
-  metrics: StorageMetrics,
-): Promise<RunningDisk> {
-  const { clock, random, logger, faults } = wiring;
-  await mkdir(path, { recursive: true });
-  const fileDisk = new FileDisk(path);
-  const disk = limitedDisk(faults === null ? fileDisk : faultyDisk(fileDisk, { faults, clock }));
-  const identity = await openDiskIdentity(disk, settings, random);
-  const { diskId } = identity;
-  const { lowSpaceBytes, diskCapacityBytes: capacityBytes } = settings;
-  const backups: BackupDisk = new BackupDisk(diskId, path, async () => {
-    const statistics = store.statistics();
-    // Without its mount, the directory is on another file system, which backups must not fill.
-    if ((await readDiskIdentity(disk))?.diskId !== diskId)
-      throw new StoreError('DISK_UNKNOWN', { diskId });
-    const leftBytes = (capacityBytes ?? Infinity) - statistics.usedBytes - backups.usedBytes;
-    const freeBytes = Math.min((await disk.freeSpace()).freeBytes, leftBytes) - lowSpaceBytes;
-    return { capacityBytes: statistics.capacityBytes, freeBytes };
+async function keepDisks(
+  parts: DiskParts,
+  onClose: (close: () => Promise<unknown>) => void,
+): Promise<DiskKeeper[]> {
+  const { settings, clock, logger } = parts;
+  const keepers = settings.diskPaths.map((path) => {
+    const earlier = closing.get(path);
+    const open = async (opening: Opening) => {
+      await earlier;
+      return openDisk(path, parts, opening);
+    };
+    return [path, new DiskKeeper({ ...parts, path, open })] as const;
   });
-  const options: SegmentStoreOptions = {
-    ...settings,
-    ...wiring,
-    disk,
-    identity,
-    indexBackend: new LevelIndexBackend(join(path, 'index')),
-    observer: metrics.observerOf(diskId),
-    space: { lowSpaceBytes, capacityBytes, otherBytes: () => backups.usedBytes },
+  const close = async ([path, keeper]: (typeof keepers)[number]): Promise<void> => {
+    const waitMs = CLOSE_WAIT_MS[keeper.isServing ? 'serving' : 'down'];
+    const closed = keeper.close();
+    await withPatience(closed, waitMs, clock).catch(() => {
+      logger.error({ path }, 'a disk does not close; going on without it');
+      closing.set(path, closed);
+    });
   };
-  const starts = new CrashLoopDetector(join(path, 'index.starts'), { clock, logger });
-  const store = await openStoreOf(options, starts, () => metrics.onIndexDiscarded(diskId));
-  const pace = {
-    periodMs: settings.scrubPeriodMs,
-    floorBytesPerSecond: settings.scrubFloorBytesPerSecond,
-    capBytesPerSecond: settings.scrubCapBytesPerSecond,
-  };
-  const scrubber = new Scrubber(store, { pace, disk, clock, logger });
-  logger.info({ diskId, path, ...store.statistics() }, 'disk opened');
-  return { path, store, backups, scrubber, starts };
+  onClose(() => Promise.all(keepers.map(close)));
+  const wait = ([path, keeper]: (typeof keepers)[number]): Promise<void> =>
+    withPatience(keeper.firstAttempt, OPEN_WAIT_MS, clock).catch((error: unknown) => {
+      if (hasCode(error, 'TIMEOUT'))
+        logger.warn({ path }, 'a disk is slow to open; it is down until then');
+      else if (isWrongDisk(error) || isLockedError(error) || !settings.usedDiskPaths.includes(path))
+        throw error;
+    });
+  // All attempts end first, so that a refused start leaves nothing open.
+  const waits = keepers.map(wait);
+  await Promise.allSettled(waits);
+  await Promise.all(waits);
+  return keepers.map(([, keeper]) => keeper);
 }

@@ -1,7 +1,8 @@
 export type { Disk, DiskFile, FreeSpace, OpenMode } from './disk/disk';
 export { openDiskIdentity, readDiskIdentity } from './disk/disk-identity';
 export type { DiskIdentity } from './disk/disk-identity';
-export { requireDistinctDisks } from './disk/distinct-disks';
+export { surveyDisks } from './disk/survey-disks';
+export type { DiskReport } from './disk-keeper';
 export { FileDisk } from './disk/file-disk';
 export { LevelIndexBackend } from './index/index-backend';
 export type { IndexBackend, IndexDatabase } from './index/index-backend';
@@ -17,7 +18,6 @@ export { joinDiskCalls } from './server/disk-calls';
 export type { DiskMethod } from './server/disk-calls';
 export { readDiskId } from './server/read-disk-id';
 export type { OpenDisks } from './storage-node';
-export type { ShardStoreStatistics } from './store/shard-store';
 export { storageConfigSchema } from './storage-config';
 export { BackupDisk } from './backups/backup-disk';
 export { backupRegistration } from './backups/backup-service';

@@ -4,14 +4,15 @@ import type { Clock, Logger } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
 import type { NodeHeartbeat } from '@azimuth/records';
 
-import type { SegmentStore } from './store/segment-store';
+import type { DiskReport } from './disk-keeper';
+import type { StorageConfig } from './storage-config';
 
 export interface NodeMembershipOptions {
   readonly metadata: Pick<MetadataClient, 'root' | 'heartbeat'>;
-  readonly node: Omit<StorageNodeEntry, 'state'>;
-  readonly stores: readonly Pick<SegmentStore, 'diskId' | 'statistics'>[];
-  /** The pool of each store; undefined for the default pool. */
-  readonly pools?: readonly (string | undefined)[];
+  readonly node: Omit<StorageNodeEntry, 'state' | 'incarnation'>;
+  readonly incarnation: () => string;
+  readonly disks: () => readonly DiskReport[];
+  readonly settings: Pick<StorageConfig, 'diskPaths' | 'diskPools'>;
   readonly nodeHost: Pick<NodeHost, 'isBusy'>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -27,20 +28,38 @@ const REGISTER_TIMEOUT_MS = 5000;
 const LEAVE_TIMEOUT_MS = 1000;
 
 /**
+ * Returns what tells the incarnation of the node. It changes when a disk has opened or is gone. The
+ * node then registers again, and the curator compares the disks with the metadata, as after a start.
+ */
+export function followIncarnation(
+  first: string,
+  disks: () => readonly DiskReport[],
+  next: () => string,
+): () => string {
+  const openings = (): string =>
+    disks()
+      .map(({ openingId }) => openingId)
+      .join();
+  let [incarnation, known] = [first, openings()];
+  return () => {
+    if (openings() !== known) [incarnation, known] = [next(), openings()];
+    return incarnation;
+  };
+}
+
+/**
  * Reports to the root leader every second that this node is alive, with the state of its disks.
  * Registers the node first, and again whenever the leader does not know this incarnation.
  */
 export class NodeMembership {
   readonly #options: NodeMembershipOptions;
   readonly #stop = new AbortController();
-  #node: NodeMembershipOptions['node'];
   #running: Promise<void> | null = null;
   #isRegistered = false;
   #hasFailed = false;
 
   constructor(options: NodeMembershipOptions) {
     this.#options = options;
-    this.#node = options.node;
   }
 
   get isRegistered(): boolean {
@@ -49,11 +68,6 @@ export class NodeMembership {
 
   start(): void {
     this.#running ??= this.#run();
-  }
-
-  /** The leader does not know the next heartbeat, so the node then registers. */
-  registerAgain(incarnation: string): void {
-    this.#node = { ...this.#node, incarnation };
   }
 
   async stop(): Promise<void> {
@@ -90,16 +104,16 @@ export class NodeMembership {
   }
 
   async #register(): Promise<void> {
-    const { metadata, stores, pools, logger } = this.#options;
-    const node = this.#node;
-    const disks = stores.map((store, index) => {
-      const { capacityBytes, state } = store.statistics();
-      const disk = { diskId: store.diskId, capacityBytes, state };
-      const pool = pools?.[index];
+    const { metadata, incarnation, settings, logger } = this.#options;
+    const node = { ...this.#options.node, incarnation: incarnation() };
+    const disks = this.#options.disks().map(({ path, diskId, statistics }) => {
+      const disk = { diskId, capacityBytes: statistics.capacityBytes, state: statistics.state };
+      const pool = settings.diskPools[path];
       return pool === undefined ? disk : { ...disk, pool };
     });
+    const others = disks.length < settings.diskPaths.length && { hasUnopenedDisks: true };
     const options = { timeoutMs: REGISTER_TIMEOUT_MS, signal: this.#stop.signal };
-    await metadata.root('RegisterNode', { node, disks }, options);
+    await metadata.root('RegisterNode', { node, disks, ...others }, options);
     this.#isRegistered = true;
     logger.info({ incarnation: node.incarnation, disks: disks.length }, 'node registered');
   }
@@ -111,11 +125,11 @@ export class NodeMembership {
   }
 
   #report(): NodeHeartbeat {
-    const disks = this.#options.stores.map((store) => ({
-      diskId: store.diskId,
-      ...store.statistics(),
-    }));
-    return { nodeId: this.#node.nodeId, incarnation: this.#node.incarnation, disks };
+    const { node, incarnation } = this.#options;
+    const disks = this.#options
+      .disks()
+      .map(({ diskId, statistics }) => ({ diskId, ...statistics }));
+    return { nodeId: node.nodeId, incarnation: incarnation(), disks };
   }
 
   async #run(): Promise<void> {

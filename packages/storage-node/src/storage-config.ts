@@ -20,6 +20,8 @@ export const storageConfigSchema = z.object({
     (value) => (typeof value === 'string' ? value.split(',') : value),
     z.array(z.string().min(1)).min(1),
   ),
+  /** Those of `diskPaths` that are never formatted. A server sets it to the disks it has seen. */
+  usedDiskPaths: z.array(z.string()).default([]),
   /** The pool of a disk, by its path. Other disks are in the default pool. */
   diskPools: z.record(z.string(), z.string().regex(/^(?!default$)[a-z0-9-]{1,32}$/)).default({}),
   /** A disk with less free space than this takes no new shards. */

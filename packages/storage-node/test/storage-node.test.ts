@@ -1,4 +1,4 @@
-import { cp, mkdtemp, rm } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -28,7 +28,7 @@ const random = seededRandom(5);
 const { clusterId, zone, nodeId } = OWNER;
 let root: string;
 let node: Awaited<ReturnType<typeof start>>;
-const diskIds = (): string[] => node.group.disks.map(({ store }) => store.diskId);
+const diskIds = (): string[] => node.group.disks().map(({ diskId }) => diskId);
 let certificates: Map<Role, TlsMaterial>;
 let registrations: unknown[];
 let heartbeats: NodeHeartbeat[];
@@ -145,7 +145,14 @@ describe('storage node', () => {
       node = await start({ bulkMode });
       expect(registrations).toHaveLength(1);
       const [diskId] = diskIds() as [string];
-      const entry = { nodeId, zone, host: '127.0.0.1', state: 'up' as const, ...node };
+      const entry = {
+        nodeId,
+        zone,
+        host: '127.0.0.1',
+        state: 'up' as const,
+        ...node,
+        incarnation: node.incarnation(),
+      };
       const shard = makeShard(random, { sizeBytes: 2 * MIB });
       const address = { node: entry, diskId, ...shard.id };
       const client = clientOf('gateway', bulkMode);
@@ -204,11 +211,42 @@ describe('storage node', () => {
   it('keeps its disks and their shards over a restart, under another incarnation', async () => {
     node = await start();
     const disks = diskIds().sort();
-    const { incarnation } = node;
+    const incarnation = node.incarnation();
     await node.close();
     node = await start();
     expect(diskIds().sort()).toEqual(disks);
-    expect(node.incarnation).not.toBe(incarnation);
+    expect(node.incarnation()).not.toBe(incarnation);
+  });
+
+  it.each([
+    ['its identity is damaged', 'disk.json'],
+    ['its segments cannot be listed', 'segments'],
+  ])('starts without a disk when %s, and does not call it lost', async (_, name) => {
+    node = await start();
+    const [, diskId] = diskIds();
+    await node.close();
+    const path = join(root, 'disk-1', name);
+    await rm(path, { recursive: true });
+    await writeFile(path, 'rotten');
+    node = await start();
+    const registration = { disks: [{ diskId }], hasUnopenedDisks: true };
+    expect(registrations.at(-1)).toMatchObject(['RegisterNode', registration]);
+    expect(await readFile(path, 'utf8')).toBe('rotten');
+  });
+
+  it('never formats the empty mount point of a disk that was in use', async () => {
+    const path = join(root, 'disk-1');
+    await mkdir(path);
+    node = await start({ usedDiskPaths: [path] });
+    expect(diskIds()).toHaveLength(1);
+    expect(await readdir(path)).toEqual([]);
+  });
+
+  it('refuses to start with the disks of another node, or with disks that are open', async () => {
+    node = await start();
+    await expect(start()).rejects.toThrow('another process uses this disk');
+    await node.close();
+    await expect(start({ nodeId: 'other' })).rejects.toThrow('belongs to another node');
   });
 
   it('serves its metrics', async () => {

@@ -31,6 +31,13 @@ export interface Machine {
   readonly indexBackend: IndexBackend;
 }
 
+/** As on a large disk: each round of maintenance makes a checkpoint, and a start audits nothing. */
+export const AS_IF_LARGE = { upkeep: { tailRecords: 1, tailSegments: 1, startAuditKeys: 0 } };
+
+export async function audit(store: SegmentStore): Promise<void> {
+  while (!store.isAudited) await store.maintain();
+}
+
 /** Formats the disk when needed and opens its store with small limits, so that tests reach them. */
 export async function openStore(
   machine: Machine,

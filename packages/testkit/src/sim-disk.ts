@@ -162,6 +162,11 @@ export class SimDisk implements Disk {
     await Promise.resolve();
   }
 
+  async removeDirectory(path: string): Promise<void> {
+    if ((await this.list(path)).length > 0) throw systemError('ENOTEMPTY', path);
+    this.#directories.delete(path);
+  }
+
   async syncDirectory(path: string): Promise<void> {
     this.#count('syncDirectory');
     const isIn = (change: NameChange): boolean => directoryOf(change.path) === path;

@@ -105,7 +105,9 @@ function outagesOf({ outages, metadata, storage, damagedReplicas }: CheckedStatu
         advice:
           state === 'full'
             ? 'add disks, or delete objects'
-            : `replace it, and then run \`azimuth disk remove ${diskId.slice(0, 8)}\``,
+            : state === 'down'
+              ? `it hangs or does not open: see the log of ${nodeId}, and check its mount`
+              : `replace it, and then run \`azimuth disk remove ${diskId.slice(0, 8)}\``,
       })),
   ];
 }

@@ -10,6 +10,8 @@ const UPLOADS_WAIT_MS_MAX = 60_000;
 export interface ZoneUploads {
   /** The shards that the nodes of the zone are receiving. */
   readonly openUploads: number;
+  /** The nodes that are up, but have not said how many they are receiving. */
+  readonly silentNodes: number;
   /** True when the wait has ended without them. */
   readonly isGivenUp: boolean;
 }
@@ -26,10 +28,11 @@ export async function waitForUploads(
       (node) => node.zone === zone && node.state === 'up',
     );
     const counts = await mapLimited(nodes, PARALLEL_MAX, (node) => storage.countUploads(node));
-    const openUploads = sumOf(counts);
-    if (openUploads === 0) return;
+    const openUploads = sumOf(counts.filter((count) => count !== null));
+    const silentNodes = counts.filter((count) => count === null).length;
+    if (openUploads + silentNodes === 0) return;
     const isGivenUp = clock.monotonicMs() >= deadlineMs;
-    await report({ openUploads, isGivenUp });
+    await report({ openUploads, silentNodes, isGivenUp });
     if (isGivenUp) return;
     await clock.sleep(POLL_MS);
   }

@@ -66,7 +66,9 @@ export function renderStep(step: TopologyStep, name: string): string {
     return `${describeChange(step.committed)}; ${counted(step.moves, 'slot')} to move`;
   if ('waitsFor' in step) return `waiting for ${step.waitsFor}`;
   if ('openUploads' in step) {
-    const shards = `${counted(step.openUploads, 'shard')} on the way into zone ${name}`;
+    const silent =
+      step.silentNodes > 0 ? `, and the answer of ${counted(step.silentNodes, 'node')}` : '';
+    const shards = `${counted(step.openUploads, 'shard')} on the way into zone ${name}${silent}`;
     return step.isGivenUp
       ? `no longer waiting for ${shards}; such uploads move to other zones when it stops`
       : `waiting for ${shards}`;

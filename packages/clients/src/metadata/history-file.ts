@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { open, rename, writeFile } from 'node:fs/promises';
+import { open, readFile, rename, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 
@@ -23,8 +23,8 @@ interface HistoryFileOptions {
  * without it, the directory merely cannot expose an old copy.
  */
 export class HistoryFile {
-  /** The index that the file is known to hold, even after a power cut. */
-  durableIndex: number;
+  /** What the file is known to hold, even after a power cut. Empty before `load` or a write. */
+  durable = NO_HISTORY;
   readonly #path: string;
   readonly #options: HistoryFileOptions;
   #written = NO_HISTORY;
@@ -34,17 +34,24 @@ export class HistoryFile {
   constructor(directory: string, options: HistoryFileOptions) {
     this.#path = join(directory, HISTORY_FILE_NAME);
     this.#options = options;
-    this.durableIndex = this.read().index;
   }
 
   /** Returns an empty history when the file is missing, damaged or of another cluster. */
   read(): History {
     try {
-      const [text = '', checksum] = readFileSync(this.#path, 'utf8').split('\n');
-      return checksum === this.#checksumOf(text) ? (JSON.parse(text) as History) : NO_HISTORY;
+      return this.#parse(readFileSync(this.#path, 'utf8'));
     } catch {
       return NO_HISTORY;
     }
+  }
+
+  /** Like `read`, for a disk that may hang. Rejects when the file exists, but cannot be read. */
+  async load(): Promise<History> {
+    const content = await readFile(this.#path, 'utf8').catch((error: unknown) => {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return '';
+      throw error;
+    });
+    return (this.durable = this.#parse(content));
   }
 
   /**
@@ -78,10 +85,15 @@ export class HistoryFile {
       await rename(draft, this.#path);
       const directory = await open(dirname(this.#path));
       await directory.sync().finally(() => directory.close());
-      this.durableIndex = history.index;
+      this.durable = history;
     } catch (error) {
       this.#options.logger.warn({ error, path: this.#path }, 'cannot record the history');
     }
+  }
+
+  #parse(content: string): History {
+    const [text = '', checksum] = content.split('\n');
+    return checksum === this.#checksumOf(text) ? (JSON.parse(text) as History) : NO_HISTORY;
   }
 
   #checksumOf(text: string): string {

@@ -1,9 +1,8 @@
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
+import { rmSync } from 'node:fs';
+import { mkdir, open, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 import type { Clock } from '../clock';
-import { syncDirectory } from '../files/durable-file';
 import type { Logger } from '../logger';
 
 /** After this many early crashes in a row, the next start discards the store. */
@@ -14,6 +13,8 @@ export const STABLE_MS = 30_000;
 export interface CrashLoopDetectorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  /** More than the default for a store that takes long to rebuild. */
+  readonly crashesMax?: number;
 }
 
 /**
@@ -41,28 +42,25 @@ export class CrashLoopDetector {
   }
 
   /** Counts a start that runs `open`. With `isDue`, that must discard the store first. */
-  async guard<Opened>(open: (isDue: boolean) => Promise<Opened>): Promise<Opened> {
+  async guard<Opened>(start: (isDue: boolean) => Promise<Opened>): Promise<Opened> {
     try {
-      const opened = await open(this.begin());
+      const opened = await start(await this.begin());
       void this.resetWhenStable();
       return opened;
     } catch (error) {
-      this.reset();
+      await this.end();
       throw error;
     }
   }
 
   /** Counts this start durably. True when the caller must discard the store before it opens it. */
-  begin(): boolean {
-    const earlier = this.#read();
-    const isDue = earlier.length >= CRASHES_MAX && !earlier.some(isOtherAlive);
+  async begin(): Promise<boolean> {
+    const { crashesMax = CRASHES_MAX } = this.#options;
+    const earlier = await this.#read();
+    const isDue = earlier.length >= crashesMax && !earlier.some(isOtherAlive);
     const starts = isDue ? [process.pid] : [...earlier, process.pid];
     // A full disk must not stop a node. In that case this start is not counted.
-    this.#attempt(() => {
-      mkdirSync(dirname(this.#path), { recursive: true });
-      writeFileSync(this.#path, starts.map((pid) => `${pid}\n`).join(''), { flush: true });
-      syncDirectory(dirname(this.#path));
-    });
+    await this.#write(starts).catch((error: unknown) => this.#warn(error));
     return isDue;
   }
 
@@ -71,32 +69,35 @@ export class CrashLoopDetector {
     await new Promise<void>((resolve) => {
       this.#cancel = this.#options.clock.schedule(STABLE_MS, resolve);
     });
-    // Not synchronously: the process is serving by now, and this disk may hang.
+    await this.end();
+  }
+
+  /** Ends the count. Safe to call twice. Never rejects, and does not block on a disk that hangs. */
+  async end(): Promise<void> {
+    this.#cancel?.();
     await rm(this.#path, { force: true }).catch((error: unknown) => this.#warn(error));
   }
 
-  /** Ends the count. Safe to call twice. */
+  /** Like `end`, for a process that is about to exit. */
   reset(): void {
     this.#cancel?.();
-    this.#cancel = null;
-    this.#attempt(() => rmSync(this.#path, { force: true }));
-  }
-
-  #read(): number[] {
     try {
-      const lines = readFileSync(this.#path, 'utf8').split('\n');
-      return lines.filter((line) => line !== '').map(Number);
-    } catch {
-      return [];
-    }
-  }
-
-  #attempt(action: () => void): void {
-    try {
-      action();
+      rmSync(this.#path, { force: true });
     } catch (error) {
       this.#warn(error);
     }
+  }
+
+  async #read(): Promise<number[]> {
+    const lines = (await readFile(this.#path, 'utf8').catch(() => '')).split('\n');
+    return lines.filter((line) => line !== '').map(Number);
+  }
+
+  async #write(starts: readonly number[]): Promise<void> {
+    await mkdir(dirname(this.#path), { recursive: true });
+    await writeFile(this.#path, starts.map((pid) => `${pid}\n`).join(''), { flush: true });
+    const directory = await open(dirname(this.#path));
+    await directory.sync().finally(() => directory.close());
   }
 
   #warn(error: unknown): void {

@@ -145,7 +145,12 @@ export const ROOT_ARGS = {
    * and new disks are added. Errors: INVALID_ARGUMENT when a disk id belongs to another node or the
    * zone is unknown.
    */
-  RegisterNode: z.strictObject({ node, disks: z.array(disk).max(1_000) }),
+  RegisterNode: z.strictObject({
+    node,
+    disks: z.array(disk).max(1_000),
+    /** With it, the disks that the node had and does not name are `down`. Otherwise they are lost. */
+    hasUnopenedDisks: z.boolean().optional(),
+  }),
   SetNodeState: z.strictObject({ nodeId: name, incarnation: name, state: z.enum(['up', 'down']) }),
   SetDiskState: z.strictObject({ diskId: name, state: diskState }),
   /** Adds groups. Apply assigns each `pgId`. Refuses a group that violates the zone condition. */

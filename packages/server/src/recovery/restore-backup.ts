@@ -2,7 +2,7 @@ import { findBackups, StoredBackup } from '@azimuth/backup';
 import type { ConfigSources } from '@azimuth/common';
 
 import { parseServerConfig, PORT_OFFSETS } from '../server-config';
-import { findConfiguredDisks } from '../server-disks';
+import { diskPaths, findDisks } from '../server-disks';
 import { readState } from '../server-state';
 import { openPlaces, rootKeyOf } from './backup-places';
 import { checkRestore, restoreMetadata } from './restore-metadata';
@@ -36,7 +36,7 @@ export async function planRestore(
   },
 ): Promise<RestorePlan> {
   const config = parseServerConfig(sources);
-  const [disk] = await findConfiguredDisks(config);
+  const [disk] = await findDisks(diskPaths(config));
   const clusterId = disk?.clusterId ?? readState(config.data)?.cluster?.clusterId;
   const stores = await openPlaces(choice.from, sources);
   const backup = await StoredBackup.open(stores, rootKeyOf(sources), { id: choice.id, clusterId });

@@ -8,7 +8,7 @@ import type { Address } from '@azimuth/rpc';
 import { requireKeys } from '../cluster-secret';
 import { claimDirectory, hasLog, metadataDirectory, setAside } from '../joining/replica-directory';
 import { parseServerConfig } from '../server-config';
-import { findConfiguredDisks, requireOwnDisks } from '../server-disks';
+import { diskPaths, findDisks, requireOwnDisks } from '../server-disks';
 import { freshState, readState, writeState } from '../server-state';
 import type { KnownCluster } from '../server-state';
 import { beginRecovery, inspect, nextRecovery, ownNode, requireSurvivor } from './recovery-step';
@@ -92,7 +92,7 @@ async function restoringServer(
       `check --data; to give up that cluster, run \`azimuth server declare-lost ${data} --data ${data}\``,
     );
   }
-  const disks = await findConfiguredDisks(config);
+  const disks = await findDisks(diskPaths(config));
   // The first start would format a missing mount.
   const empty = config.disks.find((path) => !disks.some((each) => each.path === resolve(path)));
   if (empty !== undefined)

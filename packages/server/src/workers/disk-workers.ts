@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 
-import { offAbort, onAbort, required, StoreError, WaitingRoom } from '@azimuth/common';
+import { offAbort, onAbort, StoreError, WaitingRoom } from '@azimuth/common';
 import type { DiskGroup, DiskMethod } from '@azimuth/storage-node';
 
 import type { Worker } from './worker';
@@ -35,7 +35,8 @@ export async function openDisksInWorkers(
   await pool.start();
   return {
     bulkPort,
-    disks: pool.workers.flatMap(disksOf),
+    // While a worker is away, its disks keep their last statistics. They are not lost.
+    disks: () => pool.workers.flatMap(({ health }) => health?.disks ?? []),
     calls: joinDiskCalls(
       pool.workers.map((worker) => ({
         has: (diskId) => hasDisk(worker, diskId),
@@ -53,15 +54,6 @@ export async function openDisksInWorkers(
 
 function hasDisk({ health }: Worker, diskId: string | undefined): boolean {
   return health?.disks.some((disk) => disk.diskId === diskId) === true;
-}
-
-/** While a worker is away, its disks keep their last statistics. They are not lost. */
-function disksOf(worker: Worker): DiskGroup['disks'] {
-  return required(worker.health, 'health').disks.map(({ path, diskId, statistics: first }) => {
-    const statistics = () =>
-      worker.health?.disks.find((disk) => disk.diskId === diskId)?.statistics ?? first;
-    return { path, store: { diskId, statistics } };
-  });
 }
 
 function callDisks(worker: Worker, method: DiskMethod, request: object, signal: AbortSignal) {

@@ -4,7 +4,7 @@ import { refusalError, StoreError } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import type { History } from '@azimuth/records';
 import type { Address, PeerIdentity } from '@azimuth/rpc';
-import type { DiskMethod, SessionSecret, ShardStoreStatistics } from '@azimuth/storage-node';
+import type { DiskMethod, DiskReport, SessionSecret } from '@azimuth/storage-node';
 import { createBirpc } from 'birpc';
 import type { MetricObjectWithValues, MetricValue } from 'prom-client';
 
@@ -22,14 +22,14 @@ export interface WorkerSpec {
   readonly history: History;
   readonly silentPeers: readonly string[];
   /** Only for the role `storage`. */
-  readonly disks?: { readonly secret: SessionSecret; readonly isReopened: boolean };
+  readonly sessionSecret?: SessionSecret;
 }
 
 export interface Health {
   readonly isLive: boolean;
   readonly whyNotReady: string | null;
   readonly whyNotActive: string | null;
-  readonly disks: readonly { path: string; diskId: string; statistics: ShardStoreStatistics }[];
+  readonly disks: readonly DiskReport[];
 }
 
 export interface WorkerCalls {

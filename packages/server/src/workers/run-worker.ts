@@ -87,7 +87,8 @@ class HostedWorker {
     else server.emit('connection', socket);
   }
 
-  async #start({ role, index, sources, identity, disks, ...shared }: WorkerSpec): Promise<Health> {
+  async #start({ role, index, sources, identity, ...shared }: WorkerSpec): Promise<Health> {
+    const { sessionSecret } = shared;
     const [nodes, main] = [this.#nodes, this.#main];
     const { local } = nodes;
     const { seen, silentPeers } = local;
@@ -101,9 +102,9 @@ class HostedWorker {
     local.onUnreachable = ({ host, port }) => main.tell('onUnreachable', { host, port });
     const worker = { siblings: this.#siblingsAt(index), listen: this.#listen };
     await nodes.start(role, role, hostIdentitiesOf(identity), async (host) => {
-      if (disks === undefined) return startRole(role, sources, { ...host, worker });
+      if (sessionSecret === undefined) return startRole(role, sources, { ...host, worker });
       const { runDisks } = await import('@azimuth/storage-node');
-      return (this.#group = await runDisks(sources, { ...host, worker }, disks));
+      return (this.#group = await runDisks(sources, { ...host, worker }, sessionSecret));
     });
     nodes.waitsFor = null;
     return this.#health();
@@ -115,9 +116,7 @@ class HostedWorker {
       isLive: endpoints.isLive?.() !== false,
       whyNotReady: endpoints.whyNotReady(),
       whyNotActive: endpoints.conditions?.['/active']?.() ?? null,
-      disks: (this.#group?.disks ?? []).map(({ path, store }) => {
-        return { path, diskId: store.diskId, statistics: store.statistics() };
-      }),
+      disks: this.#group?.disks() ?? [],
     };
   }
 

@@ -82,7 +82,7 @@ async function startStorage(
 ): Promise<Service> {
   const { runStorage } = await import('@azimuth/storage-node');
   const sources = node.sourcesOf(false);
-  return runStorage(sources, host, (settings, { secret }, onReplaced) => {
+  return runStorage(sources, host, (settings, { secret }) => {
     const given = givenOf(DISK_LIMITS, sources);
     const { count, shares } = divideLimits(splitOf(context).storage, DISK_LIMITS, settings, given);
     const options: WorkerPoolOptions = {
@@ -92,10 +92,11 @@ async function startStorage(
         ...specOf(node, isReopened, {
           ...shares,
           diskPaths: disksOfWorker(settings.diskPaths, index, count),
+          // A disk that was unmounted under a running node must not be formatted as a new one.
+          usedDiskPaths: isReopened ? settings.diskPaths : settings.usedDiskPaths,
         }),
-        disks: { secret, isReopened },
+        sessionSecret: secret,
       }),
-      onReplaced,
     };
     return openDisksInWorkers(options, settings.bulkPort);
   });

@@ -27,10 +27,9 @@ export interface WorkerPoolOptions {
   readonly specOf: (
     index: number,
     isReplacement: boolean,
-  ) => Pick<WorkerSpec, 'sources' | 'identity' | 'disks'>;
+  ) => Pick<WorkerSpec, 'sources' | 'identity' | 'sessionSecret'>;
   /** Takes the connections of the ports. Default: `dispatch`. */
   readonly route?: (accepted: Socket) => void;
-  readonly onReplaced?: () => void;
   /** A worker with data cannot start again. The server must end, as a single process would. */
   readonly onFatal: (error: unknown) => void;
   readonly launch: Launch;
@@ -115,7 +114,7 @@ export class WorkerPool implements NodeEndpoints {
   }
 
   #workerAt(index: number): Worker {
-    const { role, local, specOf, onReplaced, onFatal } = this.#options;
+    const { role, local, specOf, onFatal } = this.#options;
     const worker: Worker = new Worker({
       ...this.#options,
       name: `${role}-${index}`,
@@ -134,7 +133,6 @@ export class WorkerPool implements NodeEndpoints {
         if (role === 'gateway')
           for (const each of worker.connections.takeBack()) this.dispatch(each);
       },
-      onReplaced: () => onReplaced?.(),
       onFailedStart: (error, failures) => {
         for (const { socket } of worker.connections.takeBack()) socket.destroy();
         if (['metadata', 'storage'].includes(role) && failures === FAILED_STARTS_MAX)

@@ -24,7 +24,6 @@ export interface WorkerOptions {
   readonly calls: Omit<MainCalls, 'accept' | 'noteClosed'>;
   /** The process has ended or stalls. */
   readonly onAway: () => void;
-  readonly onReplaced: () => void;
   /** @param failures the starts that have failed in a row */
   readonly onFailedStart: (error: unknown, failures: number) => void;
   readonly clock: Clock;
@@ -131,7 +130,6 @@ export class Worker implements Channel<WorkerCalls> {
       try {
         const process = await this.#launch(true);
         logger.info({ worker, pid: process.pid }, 'a worker has been replaced');
-        this.#options.onReplaced();
         return process;
       } catch (error) {
         if (isStopped()) return null;

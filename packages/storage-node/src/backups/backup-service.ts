@@ -1,4 +1,5 @@
-import { StoreError } from '@azimuth/common';
+import { StoreError, systemClock, withPatience } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
 import { storageService } from '@azimuth/proto';
 import type { Registration, Role } from '@azimuth/rpc';
 
@@ -6,6 +7,8 @@ import { handlersOf } from '../server/disk-calls';
 import type { DiskCalls } from '../server/disk-calls';
 import type { BackupDisk } from './backup-disk';
 
+/** Less than the caller waits. */
+const SPACE_WAIT_MS = 10_000;
 const READERS: readonly Role[] = ['curator', 'admin'];
 const WRITERS: readonly Role[] = ['curator'];
 
@@ -21,16 +24,23 @@ export const BACKUP_CALLERS = {
 type BackupCalls = Pick<DiskCalls, keyof typeof BACKUP_CALLERS>;
 
 /** @param disks by their ids */
-export function backupCalls(disks: ReadonlyMap<string, BackupDisk>): BackupCalls {
+export function backupCalls(
+  disks: ReadonlyMap<string, { readonly backups: BackupDisk }>,
+  clock: Clock,
+): BackupCalls {
   const diskOf = (diskId: string): BackupDisk => {
     const disk = disks.get(diskId);
     if (disk === undefined) throw new StoreError('DISK_UNKNOWN', { diskId });
-    return disk;
+    return disk.backups;
   };
   return {
     GetBackupSpace: async () => {
-      // A disk that fails must not hide the others.
-      const spaces = await Promise.allSettled([...disks.values()].map((disk) => disk.space()));
+      // A disk that fails or hangs must not hide the others.
+      const spaces = await Promise.allSettled(
+        [...disks.values()].map(({ backups }) =>
+          withPatience(backups.space(), SPACE_WAIT_MS, clock),
+        ),
+      );
       return { disks: spaces.flatMap((each) => (each.status === 'fulfilled' ? each.value : [])) };
     },
     ListBackupObjects: async ({ diskId }) => ({
@@ -55,7 +65,9 @@ export function backupRegistration(disks: ReadonlyMap<string, BackupDisk>): Regi
   const methods = Object.entries(storageService).filter(([name]) => name in BACKUP_CALLERS);
   return {
     service: Object.fromEntries(methods),
-    implementation: handlersOf(backupCalls(disks)),
+    implementation: handlersOf(
+      backupCalls(new Map([...disks].map(([id, backups]) => [id, { backups }])), systemClock),
+    ),
     allow: { ...BACKUP_CALLERS, WriteBackupObject: [], RemoveBackupObject: [] },
   };
 }

@@ -17,7 +17,7 @@ export class DiskHealth {
     this.#onFenced = onFenced;
   }
 
-  get state(): Exclude<DiskState, 'lost'> {
+  get state(): Exclude<DiskState, 'down' | 'lost'> {
     if (this.#fencedReason !== null) return 'fenced';
     return this.#isLowOnSpace ? 'full' : 'online';
   }

@@ -33,15 +33,20 @@ const IGNORED_NAMES = new Set([draftOf(IDENTITY_PATH), 'lost+found', SET_ASIDE])
  * Reads the disk's identity, or formats the disk if it is empty. A disk with content but without a
  * readable identity is never formatted. Otherwise one bad sector could destroy all shards.
  *
+ * @param random null forbids the format
  * @throws StoreError STATE_CORRUPT (unreadable identity) · PERMISSION_DENIED (another cluster, zone
- *   or node owns the disk).
+ *   or node owns the disk) · UNAVAILABLE (empty, and not to be formatted).
  */
 export async function openDiskIdentity(
   disk: Disk,
   owner: DiskOwner,
-  random: Random,
+  random: Random | null,
 ): Promise<DiskIdentity> {
-  const identity = (await readDiskIdentity(disk)) ?? (await format(disk, owner, random));
+  const identity =
+    (await readDiskIdentity(disk)) ?? (random && (await format(disk, owner, random)));
+  if (identity === null) {
+    throw new StoreError('UNAVAILABLE', { reason: 'the disk is empty now; check its mount' });
+  }
   for (const field of ['clusterId', 'zone', 'nodeId'] as const) {
     if (identity[field] !== owner[field]) {
       throw new StoreError('PERMISSION_DENIED', {
@@ -54,6 +59,11 @@ export async function openDiskIdentity(
     }
   }
   return identity;
+}
+
+/** True when the operator has named or mounted the wrong disk. Only these errors have a hint. */
+export function isWrongDisk(error: unknown): error is StoreError {
+  return error instanceof StoreError && error.detail['hint'] !== undefined;
 }
 
 /** Returns null for an empty disk. @throws StoreError STATE_CORRUPT */

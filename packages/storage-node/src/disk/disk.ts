@@ -15,6 +15,8 @@ export interface Disk {
   list(directory: string): Promise<string[]>;
   /** Makes a directory. Does nothing if it exists. */
   makeDirectory(path: string): Promise<void>;
+  /** Removes an empty directory. Fails with ENOTEMPTY for another. */
+  removeDirectory(path: string): Promise<void>;
   syncDirectory(path: string): Promise<void>;
   /** Makes the name of the disk's own directory durable. */
   syncParent(): Promise<void>;
@@ -60,7 +62,7 @@ export function nullIfMissing(error: unknown): null {
 
 /** Reads up to `lengthBytes`: fewer only at the end of the file. */
 export async function readAt(
-  file: DiskFile,
+  file: Pick<DiskFile, 'read'>,
   offsetBytes: number,
   lengthBytes: number,
 ): Promise<Buffer> {

@@ -46,6 +46,10 @@ export class FileDisk implements Disk {
     await fs.promises.mkdir(join(this.#root, path), { recursive: true, mode: 0o750 });
   }
 
+  removeDirectory(path: string): Promise<void> {
+    return fs.promises.rmdir(join(this.#root, path));
+  }
+
   syncDirectory(path: string): Promise<void> {
     return syncDirectoryAt(join(this.#root, path));
   }

@@ -1,19 +1,17 @@
-import { FairSemaphore, injectDiskFault } from '@azimuth/common';
+import { injectDiskFault } from '@azimuth/common';
 import type { DiskAccess, DiskFaultOptions } from '@azimuth/common';
 
 import type { Disk, DiskFile } from './disk';
+import type { DiskQueue } from './disk-queue';
 
-/** With those of its index and its backups, a disk then keeps at most 16 I/O threads. */
-export const DISK_OPERATIONS_MAX = 12;
 const ERROR_TEXTS = { EIO: 'i/o error', ENOSPC: 'no space left on device' };
 
 /** `access` is null for an operation that works on a full disk too, and moves no data. */
 type Around = <T>(access: DiskAccess | null, work: () => Promise<T>) => Promise<T>;
 
-/** A disk that cannot take all I/O threads of the process, even when it hangs. */
-export function limitedDisk(disk: Disk): Disk {
-  const threads = new FairSemaphore({ permits: DISK_OPERATIONS_MAX });
-  return wrapDisk(disk, (_access, work) => threads.run(work));
+/** A disk whose operations go through `queue`. */
+export function limitedDisk(disk: Disk, queue: DiskQueue): Disk {
+  return wrapDisk(disk, (_access, work) => queue.run(work));
 }
 
 /** A disk that is slow, full or failing when fault injection asks for it, as a real one is. */
@@ -48,6 +46,7 @@ function wrapDisk(disk: Disk, around: Around): Disk {
     unlink: (path) => around(null, () => disk.unlink(path)),
     list: (directory) => around(null, () => disk.list(directory)),
     makeDirectory: (path) => around('write', () => disk.makeDirectory(path)),
+    removeDirectory: (path) => around(null, () => disk.removeDirectory(path)),
     syncDirectory: (path) => around('sync', () => disk.syncDirectory(path)),
     syncParent: () => around(null, () => disk.syncParent()),
     freeSpace: () => around(null, () => disk.freeSpace()),

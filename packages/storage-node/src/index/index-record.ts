@@ -1,12 +1,22 @@
 import { ageOrderOf } from '@azimuth/records';
 import { crc32c } from '@node-rs/crc32';
 
-import type { RecordEntry } from '../segment/segment-format';
+import type { RecordEntry, SegmentKind } from '../segment/segment-format';
+import type { SegmentName } from '../segment/segment-table';
 import type { ShardId } from '../segment/shard-id';
 
 /** The place of a live shard on the disk. */
 export interface ShardLocation extends RecordEntry {
   readonly segment: number;
+  readonly segmentKind: SegmentKind;
+}
+
+export function locationOf(segment: SegmentName, entry: RecordEntry): ShardLocation {
+  return { ...entry, kind: 'shard', segment: segment.number, segmentKind: segment.kind };
+}
+
+export function segmentOf({ segment, segmentKind }: ShardLocation): SegmentName {
+  return { kind: segmentKind, number: segment };
 }
 
 /**
@@ -16,11 +26,20 @@ export interface ShardLocation extends RecordEntry {
  *   For this, the first byte of the blob id is moved to its end.
  * - `t` blobId(16) shardIndex(1) → sequence of the tombstone
  * - `f` blobId(16) shardIndex(1) → finding
+ * - `r` segment(8) blobId(16) shardIndex(1) → location of a dead record whose own segment must go
  * - `m` name → metadata of the index
  */
-export const KEY_SPACES = { shard: 0x62, group: 0x70, tombstone: 0x74, finding: 0x66, meta: 0x6d };
+export const KEY_SPACES = {
+  shard: 0x62,
+  group: 0x70,
+  tombstone: 0x74,
+  finding: 0x66,
+  removal: 0x72,
+  meta: 0x6d,
+};
 
 const VALUE_BYTES = 64;
+const VALUE_VERSION = 2;
 const TOMBSTONE_BYTES = 10;
 
 export function shardKey(space: number, id: ShardId): Buffer {
@@ -37,10 +56,18 @@ export function shardIdOfKey(key: Buffer): ShardId {
 }
 
 export function groupKey(pgId: number, id: ShardId): Buffer {
+  return numberedKey(KEY_SPACES.group, pgId, { ...id, blobId: ageOrderOf(id.blobId) });
+}
+
+export function removalKey({ segment, id }: ShardLocation): Buffer {
+  return numberedKey(KEY_SPACES.removal, segment, id);
+}
+
+function numberedKey(space: number, number: number, id: ShardId): Buffer {
   const key = zeroed(26);
-  key.writeUInt8(KEY_SPACES.group, 0);
-  key.writeUIntBE(pgId, 3, 6);
-  key.write(ageOrderOf(id.blobId), 9, 16, 'hex');
+  key.writeUInt8(space, 0);
+  key.writeUIntBE(number, 3, 6);
+  key.write(id.blobId, 9, 16, 'hex');
   key.writeUInt8(id.shardIndex, 25);
   return key;
 }
@@ -78,19 +105,21 @@ export function encodeLocation(location: ShardLocation): Buffer {
   bytes.writeUInt32BE(location.tableChecksum, 40);
   bytes.writeUInt8(attributes.profile.k, 44);
   bytes.writeUInt8(attributes.profile.m, 45);
-  bytes.writeUInt8(1, 46);
+  bytes.writeUInt8(VALUE_VERSION, 46);
+  bytes.writeUInt8(Number(location.segmentKind === 'own'), 47);
   bytes.writeUInt32BE(valueChecksum(bytes, location.id), VALUE_BYTES - 4);
   return bytes;
 }
 
 /** Returns null if the value is damaged or belongs to another id. */
 export function decodeLocation(id: ShardId, bytes: Buffer): ShardLocation | null {
-  if (bytes.byteLength !== VALUE_BYTES || bytes.readUInt8(46) !== 1) return null;
+  if (bytes.byteLength !== VALUE_BYTES || bytes.readUInt8(46) !== VALUE_VERSION) return null;
   if (bytes.readUInt32BE(VALUE_BYTES - 4) !== valueChecksum(bytes, id)) return null;
   return {
     kind: 'shard',
     id,
     segment: bytes.readUIntBE(0, 6),
+    segmentKind: bytes.readUInt8(47) === 1 ? 'own' : 'shared',
     offsetBytes: bytes.readUIntBE(6, 6),
     sequence: bytes.readUIntBE(12, 6),
     tableChecksum: bytes.readUInt32BE(40),

@@ -1,6 +1,8 @@
 import type { RecordEntry } from '../segment/segment-format';
+import type { SegmentName } from '../segment/segment-table';
 import { shardName } from '../segment/shard-id';
-import type { IndexChange, ShardIndex } from './shard-index';
+import { locationOf } from './index-record';
+import type { IndexChange, KnownShard, ShardIndex } from './shard-index';
 
 const BATCH_LENGTH_MAX = 5_000;
 
@@ -11,46 +13,52 @@ const BATCH_LENGTH_MAX = 5_000;
  */
 export class IndexMerge {
   readonly #index: ShardIndex;
-  readonly #news = new Map<string, RecordEntry & { readonly segment: number }>();
+  readonly #newest = new Map<string, readonly [SegmentName, RecordEntry]>();
 
   constructor(index: ShardIndex) {
     this.#index = index;
   }
 
-  async add(segment: number, entries: readonly RecordEntry[]): Promise<void> {
+  async add(segment: SegmentName, entries: readonly RecordEntry[]): Promise<void> {
     for (const entry of entries) {
-      const record = { ...entry, segment };
-      if (this.#isKnown(record)) continue;
       const name = shardName(entry.id);
-      const other = this.#news.get(name);
+      const [, other = entry] = this.#newest.get(name) ?? [];
       // Records with equal sequences are copies from an interrupted compaction. Either copy is
       // valid.
-      if (other === undefined || other.sequence <= entry.sequence) this.#news.set(name, record);
-      if (this.#news.size >= BATCH_LENGTH_MAX) await this.finish();
+      if (other.sequence <= entry.sequence) this.#newest.set(name, [segment, entry]);
+      if (this.#newest.size >= BATCH_LENGTH_MAX) await this.finish();
     }
   }
 
   async finish(): Promise<void> {
-    const changes: IndexChange[] = [];
-    for (const record of this.#news.values()) {
-      const { id, sequence } = record;
-      const present = this.#index.get(id);
-      if (present !== null) changes.push({ kind: 'delete', location: present });
-      if (record.kind === 'tombstone') changes.push({ kind: 'putTombstone', id, sequence });
-      else changes.push({ kind: 'put', location: { ...record, kind: 'shard' } });
-    }
-    this.#news.clear();
-    await this.#index.apply(changes);
+    const records = [...this.#newest.values()];
+    this.#newest.clear();
+    const known = await this.#index.lookUp(records.map(([, { id }]) => id));
+    await this.#index.apply(
+      records.flatMap(([segment, entry], at) =>
+        changesFor(segment, entry, known[at] as KnownShard),
+      ),
+    );
   }
+}
 
-  #isKnown(record: RecordEntry & { readonly segment: number }): boolean {
-    const { id, kind, sequence, segment, offsetBytes } = record;
-    const present = this.#index.get(id);
-    if (present !== null && present.sequence >= sequence) {
-      const isSamePlace = present.segment === segment && present.offsetBytes === offsetBytes;
-      return present.sequence > sequence || isSamePlace;
-    }
-    const isDeleted = (this.#index.getTombstone(id) ?? -1) >= sequence;
-    return isDeleted && (present === null || kind === 'shard');
+function changesFor(segment: SegmentName, entry: RecordEntry, known: KnownShard): IndexChange[] {
+  if (isKnown(segment, entry, known)) return [];
+  const { id, kind, sequence } = entry;
+  const { location } = known;
+  const news: IndexChange =
+    kind === 'tombstone'
+      ? { kind: 'putTombstone', id, sequence }
+      : { kind: 'put', location: locationOf(segment, entry) };
+  return location === null ? [news] : [{ kind: 'delete', location }, news];
+}
+
+function isKnown(segment: SegmentName, entry: RecordEntry, known: KnownShard): boolean {
+  const { kind, sequence, offsetBytes } = entry;
+  const { location: present, tombstone } = known;
+  if (present !== null && present.sequence >= sequence) {
+    const isSamePlace = present.segment === segment.number && present.offsetBytes === offsetBytes;
+    return present.sequence > sequence || isSamePlace;
   }
+  return (tombstone ?? -1) >= sequence && (present === null || kind === 'shard');
 }

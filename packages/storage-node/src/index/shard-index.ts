@@ -1,6 +1,7 @@
 import { hasCode, StoreError } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
+import type { DiskQueue } from '../disk/disk-queue';
 import type { ShardId } from '../segment/shard-id';
 import { isLockedError, throwNamed } from './index-backend';
 import type { IndexBackend, IndexDatabase } from './index-backend';
@@ -13,17 +14,22 @@ import {
   KEY_SPACES,
   metaKey,
   pgIdOfKey,
+  removalKey,
   shardIdOfGroupKey,
   shardIdOfKey,
   shardKey,
 } from './index-record';
 import type { ShardLocation } from './index-record';
+import { IndexTotals } from './index-totals';
 import { digestKeys, digestRange } from './shard-digest';
 import type { DigestQuery, ShardDigest } from './shard-digest';
 
 export type IndexChange =
   | { readonly kind: 'put'; readonly location: ShardLocation }
+  /** `location` must be the present entry. If it has an own segment, this includes `remove`. */
   | { readonly kind: 'delete'; readonly location: ShardLocation }
+  /** The own segment of a dead record must be removed; and then, its removal is durable. */
+  | { readonly kind: 'remove' | 'removed'; readonly location: ShardLocation }
   /**
    * For a damaged entry. Its group key stays in the index, which is harmless: it points to no
    * entry.
@@ -35,13 +41,28 @@ export type IndexChange =
   | { readonly kind: 'putFinding'; readonly id: ShardId; readonly value: Buffer }
   | { readonly kind: 'deleteFinding'; readonly id: ShardId };
 
+/** What the index has for one shard. `tombstone` is a sequence. */
+export interface KnownShard {
+  readonly location: ShardLocation | null;
+  readonly tombstone: number | null;
+}
+
+/** Reads the whole index as it was at the start of the scan. */
+export interface IndexScan {
+  /** Returns the entries among the next keys; null at the end. @throws StoreError STATE_CORRUPT */
+  next(keys: number): Promise<{ locations: ShardLocation[]; keyCount: number } | null>;
+}
+
+type MetaName = 'state' | 'checkpoint';
+
 type Operation =
   | { readonly type: 'put'; readonly key: Buffer; readonly value: Buffer }
   | { readonly type: 'del'; readonly key: Buffer };
 
 const NOTHING = Buffer.alloc(0);
-const STATE_KEY = metaKey('state');
-const ITERATION_BATCH = 1000;
+const PAGE_KEYS = 1000;
+/** Each costs a lookup, and a listing may want only a few. */
+const GROUP_PAGE_KEYS = 128;
 
 /**
  * The map from shards to their places on the disk, in LevelDB. The segments are the source of truth
@@ -52,15 +73,20 @@ const ITERATION_BATCH = 1000;
  * X1 For every shard with a record on the disk, the index holds the place of the newest record, or
  *    a tombstone. If the index knows nothing about a record, the index lost it; the record is not
  *    dead.
+ * X2 No read waits for the disk on the thread of the process, which may also run the Raft log.
  */
 export class ShardIndex {
+  /** They follow each change when readers see it. */
+  totals = new IndexTotals();
   readonly #backend: IndexBackend;
+  readonly #queue: DiskQueue;
   #database: IndexDatabase;
-  #pending: Operation[] = [];
+  #pending: IndexChange[] = [];
   #lastBatch: Promise<void> = Promise.resolve();
   #nextBatch: Promise<void> | null = null;
 
-  private constructor(backend: IndexBackend, database: IndexDatabase) {
+  private constructor(backend: IndexBackend, database: IndexDatabase, queue: DiskQueue) {
+    this.#queue = queue;
     this.#backend = backend;
     this.#database = database;
   }
@@ -70,15 +96,15 @@ export class ShardIndex {
    *
    * @throws StoreError UNAVAILABLE when another process has it open.
    */
-  static async open(backend: IndexBackend): Promise<ShardIndex> {
+  static async open(backend: IndexBackend, queue: DiskQueue): Promise<ShardIndex> {
     try {
-      return new ShardIndex(backend, await backend.open());
+      return new ShardIndex(backend, await backend.open(), queue);
     } catch (error) {
       if (isLockedError(error)) {
         throw new StoreError('UNAVAILABLE', { reason: 'another process uses this disk' }, error);
       }
       await backend.destroy();
-      return new ShardIndex(backend, await backend.open());
+      return new ShardIndex(backend, await backend.open(), queue);
     }
   }
 
@@ -86,30 +112,35 @@ export class ShardIndex {
   async reset(): Promise<void> {
     await this.#database.close();
     await this.#backend.destroy();
+    this.totals = new IndexTotals();
     this.#database = await this.#backend.open();
   }
 
   /** @throws StoreError SHARD_CORRUPT when the entry, or its index block, is damaged. */
-  get(id: ShardId): ShardLocation | null {
-    let value: Buffer | undefined;
+  async get(id: ShardId): Promise<ShardLocation | null> {
     try {
-      value = this.#getSync(shardKey(KEY_SPACES.shard, id));
+      return entryOf(id, await this.#get(shardKey(KEY_SPACES.shard, id)));
     } catch (error) {
       if (!hasCode(error, 'STATE_CORRUPT')) throw error;
       throw new StoreError('SHARD_CORRUPT', { ...id, problem: 'index block' }, error);
     }
-    if (value === undefined) return null;
-    const location = decodeLocation(id, value);
-    if (location === null) {
-      throw new StoreError('SHARD_CORRUPT', { ...id, problem: 'index entry' });
-    }
-    return location;
+  }
+
+  /** Reads many shards at once. @throws StoreError SHARD_CORRUPT, STATE_CORRUPT */
+  async lookUp(ids: readonly ShardId[]): Promise<KnownShard[]> {
+    const { shard, tombstone } = KEY_SPACES;
+    const keys = ids.flatMap((id) => [shardKey(shard, id), shardKey(tombstone, id)]);
+    const values = await this.#database.getMany(keys).catch(throwNamed);
+    return ids.map((id, at) => ({
+      location: entryOf(id, values[2 * at]),
+      tombstone: tombstoneOf(id, values[2 * at + 1]),
+    }));
   }
 
   /** Like `get`, but damage is a result. */
-  find(id: ShardId): ShardLocation | null | 'damaged' {
+  async find(id: ShardId): Promise<ShardLocation | null | 'damaged'> {
     try {
-      return this.get(id);
+      return await this.get(id);
     } catch (error) {
       if (!hasCode(error, 'SHARD_CORRUPT')) throw error;
       return 'damaged';
@@ -121,7 +152,7 @@ export class ShardIndex {
    * during a write of a batch share the next batch.
    */
   async apply(changes: readonly IndexChange[]): Promise<void> {
-    for (const change of changes) this.#pending.push(...operationsOf(change));
+    for (const change of changes) this.#pending.push(change);
     if (changes.length === 0) return;
     this.#nextBatch ??= this.#startBatch();
     await this.#nextBatch;
@@ -132,12 +163,28 @@ export class ShardIndex {
    */
   async #startBatch(): Promise<void> {
     await this.#lastBatch;
-    const operations = this.#pending;
+    const changes = this.#pending;
     this.#pending = [];
     this.#nextBatch = null;
-    const batch = this.#database.batch(operations).catch(throwNamed);
+    const batch = this.#write(changes);
     this.#lastBatch = batch.catch(() => undefined);
     await batch;
+  }
+
+  async #write(changes: readonly IndexChange[]): Promise<void> {
+    const operations = changes.flatMap(operationsOf);
+    await this.#run(() => this.#database.batch(operations));
+    for (const change of changes) {
+      if (change.kind === 'put') this.totals.count(change.location, 1);
+      else if (change.kind === 'delete') this.totals.count(change.location, -1);
+    }
+  }
+
+  /** Yields the dead records whose own segments may still exist. */
+  async *removals(): AsyncGenerator<ShardLocation> {
+    for await (const [key, value] of this.#range(spaceRange(KEY_SPACES.removal))) {
+      yield decodeLocation(shardIdOfKey(key), value) ?? throwDamaged();
+    }
   }
 
   /** Yields every entry in key order, and `null` for an entry with a wrong checksum. */
@@ -148,23 +195,37 @@ export class ShardIndex {
   }
 
   /**
-   * Yields the ids of a group's shards, oldest blob first. Starts after all shards of
+   * Yields the shards of a group, oldest blob first. Starts after all shards of
    * `afterBlobId`.
    */
-  async *groupIds(pgId: number, afterBlobId: string | null): AsyncGenerator<ShardId> {
+  async *groupEntries(
+    pgId: number,
+    afterBlobId: string | null,
+  ): AsyncGenerator<{ id: ShardId; location: ShardLocation | null | 'damaged' }> {
     const lte = groupKey(pgId, { blobId: 'f'.repeat(32), shardIndex: 255 });
     const range =
       afterBlobId === null
         ? { gte: groupKey(pgId, { blobId: '0'.repeat(32), shardIndex: 0 }), lte }
         : { gt: groupKey(pgId, { blobId: afterBlobId, shardIndex: 255 }), lte };
-    for await (const [key] of this.#range(range)) yield shardIdOfGroupKey(key);
+    for await (const page of this.#pages(range, GROUP_PAGE_KEYS)) {
+      const ids = page.map(([key]) => shardIdOfGroupKey(key));
+      const keys = ids.map((id) => shardKey(KEY_SPACES.shard, id));
+      const values = await this.#run(() => this.#database.getMany(keys));
+      for (const [at, id] of ids.entries()) {
+        const value = values[at];
+        yield {
+          id,
+          location: value === undefined ? null : (decodeLocation(id, value) ?? 'damaged'),
+        };
+      }
+    }
   }
 
   /** Hashes the ids of a slot's shards. It reads only keys. */
   async digest(query: DigestQuery): Promise<ShardDigest> {
     const keys = this.#database.keys(digestRange(query));
     try {
-      return await digestKeys(query, () => keys.nextv(ITERATION_BATCH).catch(throwNamed));
+      return await digestKeys(query, () => this.#run(() => keys.nextv(PAGE_KEYS)));
     } finally {
       await keys.close();
     }
@@ -176,7 +237,7 @@ export class ShardIndex {
     const { lt } = spaceRange(KEY_SPACES.group);
     for (;;) {
       const gte = groupKey((pgIds.at(-1) ?? 0) + 1, { blobId: '0'.repeat(32), shardIndex: 0 });
-      const [key] = await this.#database.keys({ gte, lt, limit: 1 }).all().catch(throwNamed);
+      const [key] = await this.#run(() => this.#database.keys({ gte, lt, limit: 1 }).all());
       if (key === undefined) return pgIds;
       pgIds.push(pgIdOfKey(key));
     }
@@ -193,12 +254,8 @@ export class ShardIndex {
    *
    * @throws StoreError SHARD_CORRUPT when the tombstone does not match its checksum.
    */
-  getTombstone(id: ShardId): number | null {
-    const value = this.#getSync(shardKey(KEY_SPACES.tombstone, id));
-    if (value === undefined) return null;
-    const sequence = decodeTombstone(id, value);
-    if (sequence !== null) return sequence;
-    throw new StoreError('SHARD_CORRUPT', { ...id, problem: 'index entry' });
+  async getTombstone(id: ShardId): Promise<number | null> {
+    return tombstoneOf(id, await this.#get(shardKey(KEY_SPACES.tombstone, id)));
   }
 
   /**
@@ -207,32 +264,23 @@ export class ShardIndex {
    *
    * @throws StoreError SHARD_CORRUPT
    */
-  newestSequence(id: ShardId): number {
-    return Math.max(this.get(id)?.sequence ?? -1, this.getTombstone(id) ?? -1);
+  async newestSequence(id: ShardId): Promise<number> {
+    return Math.max((await this.get(id))?.sequence ?? -1, (await this.getTombstone(id)) ?? -1);
   }
 
-  /** Yields the sequence of every tombstone, and `null` for a tombstone with a wrong checksum. */
-  async *tombstones(): AsyncGenerator<number | null> {
-    for await (const [key, value] of this.#range(spaceRange(KEY_SPACES.tombstone))) {
-      yield decodeTombstone(shardIdOfKey(key), value);
-    }
-  }
-
-  /** The id of the disk that this index belongs to. Null if the index is new. */
-  readDiskId(): string | null {
-    const value = this.#getSync(STATE_KEY);
-    if (value === undefined || value.byteLength < 4) return null;
+  /** Returns null when the index has no such value. @throws StoreError STATE_CORRUPT */
+  async readMeta(name: MetaName): Promise<unknown> {
+    const value = await this.#get(metaKey(name));
+    if (value === undefined) return null;
     const body = value.subarray(4);
-    if (value.readUInt32BE(0) !== crc32c(body)) return null;
-    return (JSON.parse(body.toString('utf8')) as { readonly diskId: string }).diskId;
+    if (value.byteLength < 4 || value.readUInt32BE(0) !== crc32c(body)) throwDamaged();
+    return JSON.parse(body.toString('utf8'));
   }
 
-  async writeDiskId(diskId: string): Promise<void> {
-    const body = Buffer.from(JSON.stringify({ diskId }));
-    const value = Buffer.alloc(4 + body.byteLength);
-    value.writeUInt32BE(crc32c(body), 0);
-    body.copy(value, 4);
-    await this.#database.put(STATE_KEY, value);
+  async writeMeta(name: MetaName, content: object): Promise<void> {
+    const value = Buffer.from(`0000${JSON.stringify(content)}`);
+    value.writeUInt32BE(crc32c(value.subarray(4)), 0);
+    await this.#run(() => this.#database.put(metaKey(name), value));
   }
 
   /** Resolves when all earlier changes survive a power cut. */
@@ -246,31 +294,37 @@ export class ShardIndex {
     await this.#database.close();
   }
 
-  /**
-   * Reads the whole database to find damage.
-   *
-   * @throws StoreError STATE_CORRUPT
-   */
-  async verify(): Promise<void> {
-    const pairs = this.#range({});
-    while ((await pairs.next()).done !== true);
+  /** It ends with the index, or after its last page. */
+  scan(): IndexScan {
+    const iterator = this.#database.iterator({ highWaterMarkBytes: 1024 * 1024 } as KeyRange);
+    return {
+      next: async (keys) => {
+        const pairs = await this.#run(() => iterator.nextv(keys));
+        if (pairs.length === 0) return iterator.close().then(() => null);
+        return { locations: pairs.flatMap(checkedEntry), keyCount: pairs.length };
+      },
+    };
   }
 
-  #getSync(key: Buffer): Buffer | undefined {
-    try {
-      return this.#database.getSync(key);
-    } catch (error) {
-      return throwNamed(error);
-    }
+  #get(key: Buffer): Promise<Buffer | undefined> {
+    return this.#run(() => this.#database.get(key));
+  }
+
+  #run<T>(work: () => Promise<T>): Promise<T> {
+    return this.#queue.run(work).catch(throwNamed);
   }
 
   async *#range(range: KeyRange): AsyncGenerator<[Buffer, Buffer]> {
+    for await (const page of this.#pages(range, PAGE_KEYS)) yield* page;
+  }
+
+  async *#pages(range: KeyRange, keys: number): AsyncGenerator<[Buffer, Buffer][]> {
     const iterator = this.#database.iterator(range);
     try {
       for (;;) {
-        const batch = await iterator.nextv(ITERATION_BATCH).catch(throwNamed);
+        const batch = await this.#run(() => iterator.nextv(keys));
         if (batch.length === 0) return;
-        yield* batch;
+        yield batch;
       }
     } finally {
       await iterator.close();
@@ -282,6 +336,36 @@ type KeyRange = Partial<Record<'gt' | 'gte' | 'lt' | 'lte', Buffer>>;
 
 function spaceRange(space: number): Record<'gte' | 'lt', Buffer> {
   return { gte: Buffer.from([space]), lt: Buffer.from([space + 1]) };
+}
+
+function entryOf(id: ShardId, value: Buffer | undefined): ShardLocation | null {
+  return value === undefined ? null : (decodeLocation(id, value) ?? throwDamagedEntry(id));
+}
+
+function tombstoneOf(id: ShardId, value: Buffer | undefined): number | null {
+  return value === undefined ? null : (decodeTombstone(id, value) ?? throwDamagedEntry(id));
+}
+
+/** Verifies a pair, and returns its entry if it is one. */
+function checkedEntry([key, value]: [Buffer, Buffer]): ShardLocation[] {
+  const isEntry = key[0] === KEY_SPACES.shard;
+  if (!isEntry && key[0] !== KEY_SPACES.tombstone) return [];
+  const id = key.byteLength === 18 ? shardIdOfKey(key) : throwDamaged();
+  if (isEntry) return [decodeLocation(id, value) ?? throwDamaged()];
+  return decodeTombstone(id, value) === null ? throwDamaged() : [];
+}
+
+function throwDamagedEntry(id: ShardId): never {
+  throw new StoreError('SHARD_CORRUPT', { ...id, problem: 'index entry' });
+}
+
+function throwDamaged(): never {
+  throw new StoreError('STATE_CORRUPT', { store: 'shard index' });
+}
+
+function removalOf(location: ShardLocation): Operation[] {
+  if (location.segmentKind !== 'own') return [];
+  return [{ type: 'put', key: removalKey(location), value: encodeLocation(location) }];
 }
 
 function operationsOf(change: IndexChange): Operation[] {
@@ -297,7 +381,12 @@ function operationsOf(change: IndexChange): Operation[] {
       return [
         { type: 'del', key: shardKey(shard, id) },
         { type: 'del', key: groupKey(change.location.attributes.pgId, id) },
+        ...removalOf(change.location),
       ];
+    case 'remove':
+      return removalOf(change.location);
+    case 'removed':
+      return [{ type: 'del', key: removalKey(change.location) }];
     case 'deleteEntry':
       return [{ type: 'del', key: shardKey(shard, id) }];
     case 'putTombstone': {

@@ -2,6 +2,7 @@ import { hasCode, mapLimited } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
 import { readAt } from '../disk/disk';
+import { locationOf } from '../index/index-record';
 import type { ShardLocation } from '../index/index-record';
 import type { IndexChange, ShardIndex } from '../index/shard-index';
 import { findBadPage } from './page-checksums';
@@ -30,8 +31,8 @@ export interface CompactionAccess {
   /** Adds a record that the index had lost. The caller must hold the shard's lock. */
   restore(location: ShardLocation): Promise<void>;
   damaged(location: ShardLocation, problem: string): Promise<void>;
-  /** False while a deleted file could not be removed from the disk. */
-  hasNoLeftovers(): boolean;
+  /** Removes the files of deleted shards durably. Returns false when one could not be removed. */
+  settle(): Promise<boolean>;
 }
 
 /** Compaction rewrites a sealed shared segment with a smaller share of live bytes than this. */
@@ -46,13 +47,17 @@ const COPIES_AT_A_TIME = 16;
 /** Returns the best segment to compact, or null if no segment needs compaction. */
 export function chooseSegment(
   segments: readonly Segment[],
+  liveBytes: ReadonlyMap<number, number>,
   segmentBytesMax: number,
 ): Segment | null {
   const sealed = segments.filter(({ kind, isSealed }) => kind === 'shared' && isSealed);
-  const ratio = (segment: Segment): number =>
-    (segment.liveBytes + segment.tombstoneBytes) / Math.max(1, segment.sizeBytes);
-  const worst = [...sealed].sort((a, b) => ratio(a) - ratio(b))[0];
-  if (worst !== undefined && ratio(worst) < LIVE_RATIO_MIN) return worst;
+  let [worst, worstRatio]: [Segment | null, number] = [null, LIVE_RATIO_MIN];
+  for (const segment of sealed) {
+    const keptBytes = (liveBytes.get(segment.number) ?? 0) + segment.tombstoneBytes;
+    const ratio = keptBytes / Math.max(1, segment.sizeBytes);
+    if (ratio < worstRatio) [worst, worstRatio] = [segment, ratio];
+  }
+  if (worst !== null) return worst;
   const small = sealed.filter(({ sizeBytes }) => sizeBytes < segmentBytesMax / 8);
   return small.length >= SMALL_SEGMENTS_MAX ? (small[0] ?? null) : null;
 }
@@ -74,20 +79,22 @@ export function chooseSegment(
  */
 export async function compactSegment(access: CompactionAccess, segment: Segment): Promise<number> {
   const { table, directorySync, diskId } = access.context;
-  const content = await table.withFile(segment.number, (file) =>
+  const content = await table.withFile(segment, (file) =>
     readSegment(file, { diskId, segment: segment.number }),
   );
   if (content === null || content.damages.length > 0) return 0;
+  const hasLeftovers = !(await access.settle());
   const outcomes = await mapLimited(content.entries, COPIES_AT_A_TIME, (entry) =>
     entry.kind === 'shard'
       ? access.exclusive(entry.id, () => moveShard(access, segment, entry))
-      : moveTombstone(access, segment, entry),
+      : moveTombstone(access, segment, entry, hasLeftovers),
   );
   if (outcomes.includes('damaged')) return 0;
   await directorySync.run();
   await access.index.sync();
   const freedBytes = segment.sizeBytes;
   await table.remove(segment);
+  table.settle(segment.number);
   // Drop tombstones last, because they mark other records of this segment as dead.
   const dropped = content.entries.filter(
     ({ kind }, at) => kind === 'tombstone' && outcomes[at] === 'dead',
@@ -99,7 +106,7 @@ export async function compactSegment(access: CompactionAccess, segment: Segment)
 /** Keeps the tombstone if the shard was stored and deleted again. */
 function forgetTombstone(access: CompactionAccess, { id, sequence }: RecordEntry): Promise<void> {
   return access.exclusive(id, async () => {
-    if (access.index.getTombstone(id) !== sequence) return;
+    if ((await access.index.getTombstone(id)) !== sequence) return;
     await access.apply([{ kind: 'deleteTombstone', id }]);
   });
 }
@@ -113,10 +120,12 @@ async function moveShard(
 ): Promise<Outcome> {
   let current: ShardLocation | null;
   try {
-    if (access.index.newestSequence(entry.id) < entry.sequence) {
-      await access.restore({ ...entry, kind: 'shard', segment: segment.number });
+    current = await access.index.get(entry.id);
+    const isInDoubt = (current?.sequence ?? -1) < entry.sequence;
+    if (isInDoubt && (await access.index.newestSequence(entry.id)) < entry.sequence) {
+      current = locationOf(segment, entry);
+      await access.restore(current);
     }
-    current = access.index.get(entry.id);
   } catch (error) {
     // The index entry is damaged, so we cannot know whether this record is dead.
     if (hasCode(error, 'SHARD_CORRUPT')) return 'damaged';
@@ -124,7 +133,7 @@ async function moveShard(
   }
   const isHere = current?.segment === segment.number && current.offsetBytes === entry.offsetBytes;
   if (current === null || !isHere) return 'dead';
-  const record = await access.context.table.withFile(segment.number, (file) =>
+  const record = await access.context.table.withFile(segment, (file) =>
     readAt(file, entry.offsetBytes, entryBytes(entry)),
   );
   const problem = record === null ? 'segment is missing' : problemOf(record, current, access);
@@ -134,9 +143,10 @@ async function moveShard(
   }
   const body = record.subarray(RECORD_HEADER_BYTES, trailerOffset(entry.attributes.shardSizeBytes));
   const appended = await access.log.append(entry, [body], () => entry);
-  const location = { ...appended.entry, kind: 'shard', segment: appended.segment.number } as const;
-  await access.apply([{ kind: 'put', location }]);
-  segment.liveBytes -= entryBytes(entry);
+  await access.apply([
+    { kind: 'delete', location: current },
+    { kind: 'put', location: locationOf(appended.segment, appended.entry) },
+  ]);
   return 'moved';
 }
 
@@ -144,9 +154,10 @@ async function moveTombstone(
   access: CompactionAccess,
   segment: Segment,
   entry: RecordEntry,
+  hasLeftovers: boolean,
 ): Promise<Outcome> {
   const isNeeded =
-    !access.hasNoLeftovers() ||
+    hasLeftovers ||
     access.context.table.all().some((other) => {
       const isOther = other.number !== segment.number && other.kind === 'shared';
       return isOther && other.minSequence < entry.sequence;

@@ -6,6 +6,7 @@ import { hasCode, StoreError } from '@azimuth/common';
 import { DIRECT_ALIGNMENT_BYTES } from '../disk/aligned-buffers';
 import type { DiskFile } from '../disk/disk';
 import { isSystemError } from '../disk/disk';
+import type { GroupSync } from '../disk/group-sync';
 import type { RecordEntry, RecordHead, SegmentBinding } from './segment-format';
 import {
   encodeFooter,
@@ -16,8 +17,8 @@ import {
   SEGMENT_HEADER_BYTES,
 } from './segment-format';
 import type { Appended, SegmentContext } from './segment-log';
-import { newBinding, newSegment, noteEntry, syncOrFence, writeOrFence } from './segment-log';
-import type { Segment } from './segment-table';
+import { discardSegment, newBinding, syncOrFence, writeOrFence } from './segment-log';
+import type { SegmentName } from './segment-table';
 import { segmentPath } from './segment-table';
 
 /**
@@ -43,7 +44,9 @@ const COPIED_REST_BYTES_MAX = 16 * 1024;
  */
 export class OwnSegmentWriter {
   readonly #context: SegmentContext;
-  readonly #segment: Segment;
+  readonly #segment: SegmentName;
+  /** Makes the name of the file durable. */
+  readonly #directorySync: GroupSync;
   readonly #binding: SegmentBinding;
   #head: RecordHead;
   #header: Buffer;
@@ -63,12 +66,14 @@ export class OwnSegmentWriter {
 
   private constructor(
     context: SegmentContext,
-    segment: Segment,
-    binding: SegmentBinding,
+    segment: SegmentName,
+    directorySync: GroupSync,
     head: RecordHead,
     file: DiskFile,
   ) {
+    const binding = newBinding(context, segment.number);
     this.#context = context;
+    this.#directorySync = directorySync;
     this.#segment = segment;
     this.#binding = binding;
     this.#head = head;
@@ -81,12 +86,13 @@ export class OwnSegmentWriter {
   /** @throws StoreError DISK_FULL · DISK_FENCED. */
   static async create(context: SegmentContext, head: RecordHead): Promise<OwnSegmentWriter> {
     context.health.requireUnfenced();
-    const segment = newSegment(context.table.takeNumber(), 'own');
-    const binding = newBinding(context, segment.number);
+    const segment = { kind: 'own', number: context.table.takeNumber() } as const;
     try {
+      const directorySync = await context.runs.prepare(segment.number);
       const file = await context.disk.open(segmentPath(segment), 'create-uncached');
-      return new OwnSegmentWriter(context, segment, binding, head, file);
+      return new OwnSegmentWriter(context, segment, directorySync, head, file);
     } catch (error) {
+      await discardSegment(context, segment, undefined);
       if (!isSystemError(error, 'ENOSPC')) throw error;
       throw new StoreError('DISK_FULL', { diskId: context.diskId }, error);
     }
@@ -141,7 +147,7 @@ export class OwnSegmentWriter {
       await writeOrFence(this.#context, this.#file, [this.#header], SEGMENT_HEADER_BYTES);
     }
     await syncOrFence(this.#context, this.#file);
-    await this.#context.directorySync.run();
+    await this.#directorySync.run();
     // Write the footer after the sync, so that a footer always describes a durable record. If a
     // power cut removes the footer, the next start reads the record itself.
     try {
@@ -150,10 +156,7 @@ export class OwnSegmentWriter {
       if (!hasCode(error, 'DISK_FULL')) throw error;
     }
     await this.#file.close();
-    this.#segment.sizeBytes = this.#writtenBytes;
-    this.#segment.isSealed = true;
-    noteEntry(this.#segment, entry);
-    this.#context.table.add(this.#segment);
+    this.#context.table.settle(this.#segment.number);
     return { segment: this.#segment, entry };
   }
 
@@ -161,8 +164,7 @@ export class OwnSegmentWriter {
   async discard(): Promise<void> {
     await this.#writing;
     this.#giveBuffers();
-    await this.#file.close().catch(() => undefined);
-    await this.#context.disk.unlink(segmentPath(this.#segment)).catch(() => undefined);
+    await discardSegment(this.#context, this.#segment, this.#file);
   }
 
   #isBehind(): boolean {

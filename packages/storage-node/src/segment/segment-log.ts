@@ -14,8 +14,9 @@ import {
   SEGMENT_HEADER_BYTES,
 } from './segment-format';
 import type { RecordEntry, RecordHead, RecordTrailer, SegmentBinding } from './segment-format';
-import { segmentPath } from './segment-table';
-import type { Segment, SegmentTable } from './segment-table';
+import type { RunDirectories } from './run-directories';
+import { newSegment, segmentPath } from './segment-table';
+import type { Segment, SegmentName, SegmentTable } from './segment-table';
 
 /** The dependencies that both kinds of segment writers share. */
 export interface SegmentContext {
@@ -29,6 +30,7 @@ export interface SegmentContext {
   readonly writeBuffers: AlignedBuffers;
   /** Makes new names in the segment directory durable. */
   readonly directorySync: GroupSync;
+  readonly runs: RunDirectories;
   /**
    * Called when a write fails for lack of space, even if the last measurement showed free space.
    */
@@ -38,7 +40,7 @@ export interface SegmentContext {
 }
 
 export interface Appended {
-  readonly segment: Segment;
+  readonly segment: SegmentName;
   readonly entry: RecordEntry;
 }
 
@@ -70,6 +72,8 @@ const BATCH_BYTES_MAX = 8 * 1024 * 1024;
  * L4 A failed fdatasync fences the disk and is never retried.
  */
 export class SegmentLog {
+  /** The records that were appended since the start. */
+  recordCount = 0;
   readonly #context: SegmentContext;
   readonly #segmentBytesMax: number;
   readonly #queue: QueuedAppend[] = [];
@@ -158,6 +162,7 @@ export class SegmentLog {
     await syncOrFence(this.#context, open.file);
     this.#context.table.resize(segment, endBytes);
     open.entries.push(...entries);
+    this.recordCount += entries.length;
     for (const entry of entries) noteEntry(segment, entry);
     return entries.map((entry) => ({ segment, entry }));
   }
@@ -177,18 +182,19 @@ export class SegmentLog {
     const context = this.#context;
     const segment = newSegment(context.table.takeNumber(), 'shared');
     const binding = newBinding(context, segment.number);
-    const file = await context.disk.open(segmentPath(segment), 'create');
+    let file: DiskFile | undefined;
     try {
+      file = await context.disk.open(segmentPath(segment), 'create');
       await writeOrFence(context, file, [encodeSegmentHeader({ ...binding, kind: 'shared' })], 0);
       await syncOrFence(context, file);
       await context.directorySync.run();
     } catch (error) {
-      await file.close().catch(() => undefined);
-      await context.disk.unlink(segmentPath(segment)).catch(() => undefined);
+      await discardSegment(context, segment, file);
       throw error;
     }
-    context.table.add({ ...segment, sizeBytes: SEGMENT_HEADER_BYTES });
-    return { segment: context.table.require(segment.number), binding, file, entries: [] };
+    segment.sizeBytes = SEGMENT_HEADER_BYTES;
+    context.table.add(segment);
+    return { segment, binding, file, entries: [] };
   }
 
   /**
@@ -205,6 +211,7 @@ export class SegmentLog {
       await writeOrFence(this.#context, file, [footer], segment.sizeBytes);
       await syncOrFence(this.#context, file);
       this.#context.table.resize(segment, segment.sizeBytes + footer.byteLength);
+      this.#context.table.settle(segment.number);
     } catch (error) {
       if (!hasCode(error, 'DISK_FULL', 'DISK_FENCED')) throw error;
     } finally {
@@ -214,16 +221,18 @@ export class SegmentLog {
   }
 }
 
-export function newSegment(number: number, kind: Segment['kind']): Segment {
-  return {
-    number,
-    kind,
-    sizeBytes: 0,
-    liveBytes: 0,
-    tombstoneBytes: 0,
-    minSequence: Number.MAX_SAFE_INTEGER,
-    isSealed: false,
-  };
+/** Removes a segment that holds nothing acknowledged. Never rejects: a start removes a leftover. */
+export async function discardSegment(
+  { table }: SegmentContext,
+  segment: SegmentName,
+  file: DiskFile | undefined,
+): Promise<void> {
+  await file?.close().catch(() => undefined);
+  table.unsettle(segment.number);
+  await table.remove(segment).then(
+    () => table.settle(segment.number),
+    () => undefined,
+  );
 }
 
 export function newBinding(context: SegmentContext, segment: number): SegmentBinding {
@@ -235,7 +244,6 @@ export function newBinding(context: SegmentContext, segment: number): SegmentBin
 export function noteEntry(segment: Segment, entry: RecordEntry): void {
   if (entry.kind === 'shard') {
     segment.minSequence = Math.min(segment.minSequence, entry.sequence);
-    segment.liveBytes += entryBytes(entry);
   } else {
     segment.tombstoneBytes += entryBytes(entry);
   }

@@ -35,35 +35,53 @@ export interface SegmentContent {
   readonly binding: SegmentBinding | null;
   readonly entries: readonly RecordEntry[];
   readonly damages: readonly SegmentDamage[];
+  /** Invalid records after the last valid one. Mostly a write that was never acknowledged. */
+  readonly torn: readonly SegmentDamage[];
   /** End of the last valid record. */
   readonly endBytes: number;
   /** True when the entries come from an intact footer. */
   readonly isSealed: boolean;
 }
 
-export interface SegmentName {
+interface SegmentOfDisk {
   readonly diskId: string;
   readonly segment: number;
 }
+
+type Readable = Pick<DiskFile, 'read'>;
 
 const READ_BYTES = 1024 * 1024;
 
 /**
  * Reads the entries of a segment: from its footer if that is intact, otherwise record by record.
  */
-export async function readSegment(file: DiskFile, name: SegmentName): Promise<SegmentContent> {
+export async function readSegment(file: DiskFile, name: SegmentOfDisk): Promise<SegmentContent> {
   const sizeBytes = await file.size();
   const header = decodeSegmentHeader(await readAt(file, 0, SEGMENT_HEADER_BYTES), name);
   if (header !== null) {
     const footer = await readFooter(file, header, sizeBytes);
     if (footer !== null) return footer;
   }
-  return scanRecords(file, name, header, sizeBytes);
+  return scanRecords(readingAhead(file), name, header, sizeBytes);
+}
+
+/** Serves small reads from a window. A segment may have hundreds of thousands of small records. */
+function readingAhead(file: Readable): Readable {
+  let [window, windowAt]: [Buffer, number] = [Buffer.alloc(0), 0];
+  return {
+    async read(target, offsetBytes) {
+      if (target.byteLength > READ_BYTES / 8) return file.read(target, offsetBytes);
+      if (offsetBytes < windowAt || offsetBytes + target.byteLength > windowAt + window.length) {
+        [window, windowAt] = [await readAt(file, offsetBytes, READ_BYTES), offsetBytes];
+      }
+      return window.copy(target, 0, offsetBytes - windowAt);
+    },
+  };
 }
 
 /** Returns null if the segment has no intact footer. */
 async function readFooter(
-  file: DiskFile,
+  file: Readable,
   binding: SegmentBinding,
   sizeBytes: number,
 ): Promise<SegmentContent | null> {
@@ -75,7 +93,7 @@ async function readFooter(
   if (tail.offsetBytes + entriesBytes !== tailAt) return null;
   const entries = decodeFooterEntries(await readAt(file, tail.offsetBytes, entriesBytes), tail);
   if (entries === null) return null;
-  return { binding, entries, damages: [], endBytes: tail.offsetBytes, isSealed: true };
+  return { binding, entries, damages: [], torn: [], endBytes: tail.offsetBytes, isSealed: true };
 }
 
 /**
@@ -84,8 +102,8 @@ async function readFooter(
  * write that was never acknowledged.
  */
 async function scanRecords(
-  file: DiskFile,
-  name: SegmentName,
+  file: Readable,
+  name: SegmentOfDisk,
   header: SegmentHeader | null,
   sizeBytes: number,
 ): Promise<SegmentContent> {
@@ -95,7 +113,7 @@ async function scanRecords(
   const damages: SegmentDamage[] = [];
   let undecided: SegmentDamage[] = [];
   let endBytes = SEGMENT_HEADER_BYTES;
-  if (binding === null) return { binding, entries, damages, endBytes, isSealed: false };
+  if (binding === null) return { binding, entries, damages, torn: [], endBytes, isSealed: false };
   if (header === null) {
     undecided.push({ segment, offsetBytes: 0, head: null, problem: 'segment header' });
   }
@@ -123,13 +141,13 @@ async function scanRecords(
     }
     offset += totalBytes;
   }
-  return { binding, entries, damages, endBytes, isSealed: false };
+  return { binding, entries, damages, torn: undecided, endBytes, isSealed: false };
 }
 
 /** Finds the salt if the segment header is damaged. Each intact record header contains it too. */
 async function bindingOfFirstRecord(
-  file: DiskFile,
-  name: SegmentName,
+  file: Readable,
+  name: SegmentOfDisk,
   sizeBytes: number,
 ): Promise<SegmentBinding | null> {
   for await (const { bytes, offsetBytes } of candidates(file, SEGMENT_HEADER_BYTES, sizeBytes)) {
@@ -142,7 +160,7 @@ async function bindingOfFirstRecord(
 }
 
 async function findRecord(
-  file: DiskFile,
+  file: Readable,
   binding: SegmentBinding,
   fromBytes: number,
   sizeBytes: number,
@@ -155,7 +173,7 @@ async function findRecord(
 
 /** Yields every position where a record header may start, with the bytes there. */
 async function* candidates(
-  file: DiskFile,
+  file: Readable,
   fromBytes: number,
   sizeBytes: number,
 ): AsyncGenerator<{ readonly bytes: Buffer; readonly offsetBytes: number }> {
@@ -172,7 +190,7 @@ export type RecordVerdict = { readonly entry: RecordEntry } | { readonly problem
 
 /** Reads a whole record and verifies all its checksums. */
 export async function verifyRecord(
-  file: DiskFile,
+  file: Readable,
   head: RecordHead,
   headerBytes: Buffer,
   offsetBytes: number,

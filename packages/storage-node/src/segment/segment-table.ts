@@ -1,19 +1,25 @@
-import { required } from '@azimuth/common';
-
 import { nullIfMissing } from '../disk/disk';
 import type { Disk, DiskFile } from '../disk/disk';
 import type { SegmentKind } from './segment-format';
 
 export const SEGMENT_DIRECTORY = 'segments';
-const NAME_PATTERN = /^(shared|own)-([0-9a-f]{12})\.segment$/;
+/**
+ * Own segments are too many for one directory, and for the memory. Those of a run of this many
+ * numbers share a directory, and one entry of the table. The last number of a run names it, and no
+ * segment has that number.
+ */
+export const RUN_LENGTH = 1024;
+const FILE_PATTERN = /^(shared|own)-([0-9a-f]{12})\.segment$/;
+const TOP_PATTERN = /^(?:(shared)-([0-9a-f]{12})\.segment|run-([0-9a-f]{12}))$/;
 
-/** The in-memory description of a segment. */
-export interface Segment {
+export interface SegmentName {
   readonly number: number;
   readonly kind: SegmentKind;
+}
+
+/** The in-memory description of a shared segment. A run is an empty one of the kind `own`. */
+export interface Segment extends SegmentName {
   sizeBytes: number;
-  /** Bytes of records that the index points to. */
-  liveBytes: number;
   /** Bytes of tombstones. A tombstone stays until no segment holds an older record of any shard. */
   tombstoneBytes: number;
   /**
@@ -25,18 +31,36 @@ export interface Segment {
   isSealed: boolean;
 }
 
-export function segmentPath(segment: Pick<Segment, 'kind' | 'number'>): string {
-  const name = segment.number.toString(16).padStart(12, '0');
-  return `${SEGMENT_DIRECTORY}/${segment.kind}-${name}.segment`;
+export function newSegment(number: number, kind: SegmentKind): Segment {
+  const minSequence = Number.MAX_SAFE_INTEGER;
+  return { number, kind, sizeBytes: 0, tombstoneBytes: 0, minSequence, isSealed: false };
 }
 
-/** Returns null if the name is not a segment's name. */
-export function parseSegmentName(
-  name: string,
-): { readonly kind: SegmentKind; readonly number: number } | null {
-  const match = NAME_PATTERN.exec(name);
-  if (match === null) return null;
-  return { kind: match[1] as SegmentKind, number: Number.parseInt(match[2] ?? '', 16) };
+export function runOf(number: number): number {
+  return number - (number % RUN_LENGTH) + RUN_LENGTH - 1;
+}
+
+export function runPath(run: number): string {
+  return `${SEGMENT_DIRECTORY}/run-${digitsOf(run)}`;
+}
+
+export function segmentPath({ kind, number }: SegmentName): string {
+  const directory = kind === 'own' ? runPath(runOf(number)) : SEGMENT_DIRECTORY;
+  return `${directory}/${kind}-${digitsOf(number)}.segment`;
+}
+
+function digitsOf(number: number): string {
+  return number.toString(16).padStart(12, '0');
+}
+
+/** Ignores the names that do not match. */
+function parseNames(names: readonly string[], pattern: RegExp): SegmentName[] {
+  return names.flatMap((name) => {
+    const match = pattern.exec(name);
+    if (match === null) return [];
+    const number = Number.parseInt(match[2] ?? match[3] ?? '', 16);
+    return { kind: match[1] === 'shared' ? 'shared' : 'own', number };
+  });
 }
 
 interface OpenSegmentFile {
@@ -46,8 +70,8 @@ interface OpenSegmentFile {
 }
 
 /**
- * All segments of a disk and their open files. Closes unused files when more than `openFilesMax`
- * are open.
+ * The shared segments and the runs of a disk, and the open files of all segments. Closes unused files
+ * when more than `openFilesMax` are open.
  */
 export class SegmentTable {
   readonly #disk: Disk;
@@ -56,6 +80,8 @@ export class SegmentTable {
   #sorted: readonly Segment[] | null = null;
   /** Open files, least recently used first. */
   readonly #files = new Map<number, OpenSegmentFile>();
+  /** The segments that are being written, or that the next start must read for another reason. */
+  readonly #unsettled = new Set<number>();
   readonly #openFilesMax: number;
   #nextNumber = 1;
   #usedBytes = 0;
@@ -65,17 +91,56 @@ export class SegmentTable {
     this.#openFilesMax = openFilesMax;
   }
 
+  /** The size of the shared segments. */
   get usedBytes(): number {
     return this.#usedBytes;
   }
 
-  /**
-   * Returns a number greater than the number of every current and earlier segment since the start.
-   */
+  get nextNumber(): number {
+    return this.#nextNumber;
+  }
+
+  /** Returns a number that no segment has had. It is unsettled until its writer settles it. */
   takeNumber(): number {
-    const number = this.#nextNumber;
-    this.#nextNumber += 1;
+    const number = this.#nextNumber + Number(runOf(this.#nextNumber) === this.#nextNumber);
+    this.#nextNumber = number + 1;
+    this.unsettle(number);
     return number;
+  }
+
+  unsettle(number: number): void {
+    this.#unsettled.add(number);
+  }
+
+  /** The segment is complete, or its file is gone. */
+  settle(number: number): void {
+    this.#unsettled.delete(number);
+  }
+
+  isSettled(number: number): boolean {
+    return !this.#unsettled.has(number);
+  }
+
+  unsettled(): number[] {
+    return [...this.#unsettled];
+  }
+
+  /** True when the run gets no more files. */
+  isRunClosed(run: number): boolean {
+    return run < this.#nextNumber && !this.unsettled().some((number) => runOf(number) === run);
+  }
+
+  /** The shared segments and the runs that are on the disk. */
+  async list(): Promise<SegmentName[]> {
+    return parseNames(await this.#disk.list(SEGMENT_DIRECTORY), TOP_PATTERN);
+  }
+
+  /** The own segments of a run that are on the disk, ascending. */
+  async listRun(run: number): Promise<SegmentName[]> {
+    const names = await this.#disk.list(runPath(run)).catch(nullIfMissing);
+    return parseNames(names ?? [], FILE_PATTERN).filter(
+      ({ kind, number }) => kind === 'own' && runOf(number) === run,
+    );
   }
 
   /** Reserves a segment number that an index entry names, even if that segment no longer exists. */
@@ -87,15 +152,10 @@ export class SegmentTable {
     this.#segments.set(segment.number, segment);
     this.#sorted = null;
     this.#usedBytes += segment.sizeBytes;
-    this.reserveNumber(segment.number);
   }
 
   get(number: number): Segment | null {
     return this.#segments.get(number) ?? null;
-  }
-
-  require(number: number): Segment {
-    return required(this.#segments.get(number), `segment ${number}`);
   }
 
   /** Ascending by number. */
@@ -114,8 +174,8 @@ export class SegmentTable {
    * Runs `use` with the segment's file, and keeps the file open meanwhile. Returns null when the
    * segment no longer exists; the caller must then look up the shard's new place.
    */
-  async withFile<T>(number: number, use: (file: DiskFile) => Promise<T>): Promise<T | null> {
-    const opened = this.acquire(number);
+  async withFile<T>(name: SegmentName, use: (file: DiskFile) => Promise<T>): Promise<T | null> {
+    const opened = this.acquire(name);
     if (opened === null) return null;
     try {
       const file = await opened.file.catch(nullIfMissing);
@@ -126,12 +186,12 @@ export class SegmentTable {
   }
 
   /** Like `withFile`, for a caller that reads in several steps. The caller must call `release`. */
-  acquire(number: number): { readonly file: Promise<DiskFile>; release(): void } | null {
-    const segment = this.#segments.get(number);
-    if (segment === undefined) return null;
+  acquire(name: SegmentName): { readonly file: Promise<DiskFile>; release(): void } | null {
+    const { kind, number } = name;
+    if (kind === 'shared' && !this.#segments.has(number)) return null;
     let opened = this.#files.get(number);
     if (opened === undefined) {
-      opened = { file: this.#disk.open(segmentPath(segment), 'read'), users: 0, isDropped: false };
+      opened = { file: this.#disk.open(segmentPath(name), 'read'), users: 0, isDropped: false };
       opened.file.catch(() => this.#files.delete(number));
     }
     this.#files.delete(number);
@@ -152,13 +212,19 @@ export class SegmentTable {
   }
 
   /** Removes a segment. All its records must be superseded, or durably dead. */
-  async remove(segment: Segment): Promise<void> {
-    this.#segments.delete(segment.number);
-    this.#sorted = null;
-    this.#usedBytes -= segment.sizeBytes;
-    const opened = this.#files.get(segment.number);
-    if (opened !== undefined) this.#drop(segment.number, opened);
-    await this.#disk.unlink(segmentPath(segment)).catch(nullIfMissing);
+  async remove(name: SegmentName): Promise<void> {
+    this.forget(name.number);
+    try {
+      await this.#disk.unlink(segmentPath(name)).catch(nullIfMissing);
+    } finally {
+      const opened = this.#files.get(name.number);
+      if (opened !== undefined) this.#drop(name.number, opened);
+    }
+  }
+
+  forget(number: number): void {
+    this.#usedBytes -= this.get(number)?.sizeBytes ?? 0;
+    if (this.#segments.delete(number)) this.#sorted = null;
   }
 
   async close(): Promise<void> {

@@ -49,12 +49,17 @@ export function joinDiskCalls(parts: readonly RemoteDisks[]): DiskCalls {
   const askAll = async (method: DiskMethod) => {
     const signal = AbortSignal.timeout(PART_TIMEOUT_MS);
     const answers = await Promise.all(
-      parts.map((part) => part.call(method, {}, signal).catch(() => ({}))),
+      parts.map((part) => part.call(method, {}, signal).catch(() => ({ isPartial: true }))),
     );
-    const found = answers as readonly { disks?: object[]; openUploads?: number }[];
+    const found = answers as readonly {
+      disks?: object[];
+      openUploads?: number;
+      isPartial?: true;
+    }[];
     return {
       disks: found.flatMap(({ disks = [] }) => disks),
       openUploads: sumOf(found.map(({ openUploads = 0 }) => openUploads)),
+      isPartial: found.some(({ isPartial }) => isPartial),
     };
   };
   return {

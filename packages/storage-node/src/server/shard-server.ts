@@ -231,7 +231,7 @@ class ShardRequestHandler {
       case 'get':
         return this.#get(store, parsed, exchange);
       case 'head': {
-        const attributes = store.stat(parsed.id);
+        const attributes = await store.stat(parsed.id);
         if (attributes === null) throw new StoreError('SHARD_NOT_FOUND');
         exchange.answer(200, { 'x-azimuth-shard-size': attributes.shardSizeBytes });
         return NO_BYTES;

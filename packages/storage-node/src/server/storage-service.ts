@@ -1,5 +1,6 @@
 import type { SeenHistory, ShardListEntry } from '@azimuth/clients';
 import { invalidArgument, mapLimited, StoreError } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
 import { storageService } from '@azimuth/proto';
 import { BLOB_TIME_END_MS, isBlobId } from '@azimuth/records';
 import { unaryHandler } from '@azimuth/rpc';
@@ -36,6 +37,7 @@ export interface DiskCallsOptions {
   readonly disks: ReadonlyMap<string, ServedDisk>;
   readonly repair: Pick<RepairService, 'rebuild'>;
   readonly nodeId: string;
+  readonly clock: Clock;
   readonly uploads: { readonly count: number };
   readonly seen: Pick<SeenHistory, 'recoveryEpoch'>;
 }
@@ -93,7 +95,7 @@ export function diskCalls(options: DiskCallsOptions): DiskCalls {
     return disk;
   };
   return {
-    ...backupCalls(new Map([...disks].map(([diskId, { backups }]) => [diskId, backups]))),
+    ...backupCalls(disks, options.clock),
     GetStatistics: () =>
       Promise.resolve({
         disks: [...disks.values()].map(diskStatistics),
@@ -102,7 +104,8 @@ export function diskCalls(options: DiskCallsOptions): DiskCalls {
     async ListGroups({ diskId }) {
       const { store } = diskOf(diskId);
       const pgIds = await store.groups();
-      const shardCounts = pgIds.map((pgId) => store.shardCounts().get(pgId) ?? 0);
+      // After a crash the counts may be behind, but none of these groups is empty.
+      const shardCounts = pgIds.map((pgId) => Math.max(1, store.shardCounts().get(pgId) ?? 0));
       const { usedBytes, shardCount } = store.statistics();
       const groupBytes = shardCounts.map((count) =>
         Math.round((usedBytes * count) / Math.max(1, shardCount)),

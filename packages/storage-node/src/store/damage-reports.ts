@@ -38,7 +38,7 @@ export class DamageReports {
     const { id, attributes } = location;
     if (this.#options.findings.has(id)) return;
     await this.#exclusive(id, async () => {
-      if (this.#isAt(location)) await this.note({ id, pgId: attributes.pgId, problem });
+      if (await this.#isAt(location)) await this.note({ id, pgId: attributes.pgId, problem });
     });
   }
 
@@ -53,7 +53,8 @@ export class DamageReports {
     const finding = { id, pgId: 0, problem: 'index entry' };
     await this.note(finding);
     await this.#exclusive(id, async () => {
-      if (findings.get(id) === finding && index.find(id) !== 'damaged') await this.#forget(id);
+      if (findings.get(id) !== finding) return;
+      if ((await index.find(id)) !== 'damaged') await this.#forget(id);
     });
   }
 
@@ -75,7 +76,7 @@ export class DamageReports {
   async over(known: Finding, location: ShardLocation): Promise<void> {
     const { id } = location;
     await this.#exclusive(id, async () => {
-      const isSame = this.#options.findings.get(id) === known && this.#isAt(location);
+      const isSame = this.#options.findings.get(id) === known && (await this.#isAt(location));
       if (isSame) await this.#forget(id);
     });
   }
@@ -84,8 +85,8 @@ export class DamageReports {
     await this.#options.apply(this.#options.findings.clear(id));
   }
 
-  #isAt({ id, segment, offsetBytes }: ShardLocation): boolean {
-    const current = this.#options.index.find(id);
+  async #isAt({ id, segment, offsetBytes }: ShardLocation): Promise<boolean> {
+    const current = await this.#options.index.find(id);
     if (current === 'damaged' || current === null) return false;
     return current.segment === segment && current.offsetBytes === offsetBytes;
   }

@@ -3,25 +3,26 @@ import type { CrashLoopDetector } from '@azimuth/common';
 import type { SegmentStoreOptions } from './segment-store';
 import { SegmentStore } from './segment-store';
 
+/** The rebuild of a large index takes long, so a few kills in a row must not cause it. */
+export const INDEX_CRASHES_MAX = 5;
+
 /**
  * Opens the store of a disk. After a crash loop, first deletes the index, calls `onDiscard`, and
- * rebuilds the index from the segments. The caller must reset `starts` when it closes the store.
+ * rebuilds the index from the segments. The caller must end `starts`, also when this fails.
  *
  * @throws StoreError see {@link SegmentStore.open}.
  */
-export function openStoreOf(
+export async function openStoreOf(
   options: SegmentStoreOptions,
   starts: CrashLoopDetector,
   onDiscard: () => void,
 ): Promise<SegmentStore> {
-  return starts.guard(async (isCrashLoop) => {
-    if (isCrashLoop) {
-      const { logger, identity, indexBackend } = options;
-      const { diskId } = identity;
-      logger.warn({ diskId }, 'crash loop detected; shard index is rebuilt as a precaution');
-      await indexBackend.destroy();
-      onDiscard();
-    }
-    return SegmentStore.open(options);
-  });
+  if (await starts.begin()) {
+    const { logger, identity, indexBackend } = options;
+    const { diskId } = identity;
+    logger.warn({ diskId }, 'crash loop detected; shard index is rebuilt as a precaution');
+    await indexBackend.destroy();
+    onDiscard();
+  }
+  return SegmentStore.open(options);
 }

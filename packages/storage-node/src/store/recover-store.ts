@@ -1,53 +1,49 @@
-import { addTo, hasCode, Tally } from '@azimuth/common';
+import { hasCode } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 
 import { isSystemError } from '../disk/disk';
-import type { DiskFile } from '../disk/disk';
 import type { ShardLocation } from '../index/index-record';
 import { IndexMerge } from '../index/rebuild-index';
 import type { IndexChange, ShardIndex } from '../index/shard-index';
 import type { Finding } from '../scrubber/findings';
-import {
-  encodeFooter,
-  entryBytes,
-  ownSegmentBytes,
-  SEGMENT_HEADER_BYTES,
-} from '../segment/segment-format';
+import { encodeFooter, SEGMENT_HEADER_BYTES } from '../segment/segment-format';
 import type { RecordEntry } from '../segment/segment-format';
-import { newSegment, noteEntry, syncOrFence, writeOrFence } from '../segment/segment-log';
+import { noteEntry, syncOrFence, writeOrFence } from '../segment/segment-log';
 import type { SegmentContext } from '../segment/segment-log';
 import { endOfEntries, readSegment } from '../segment/segment-scan';
-import type { SegmentContent, SegmentDamage } from '../segment/segment-scan';
-import { parseSegmentName, SEGMENT_DIRECTORY, segmentPath } from '../segment/segment-table';
-import type { Segment } from '../segment/segment-table';
+import type { SegmentContent } from '../segment/segment-scan';
+import { newSegment, RUN_LENGTH, runOf, segmentPath } from '../segment/segment-table';
+import type { SegmentName } from '../segment/segment-table';
 import { shardName } from '../segment/shard-id';
+import { NO_CHECKPOINT } from './checkpoint';
+import type { Checkpoint } from './checkpoint';
+import type { DoubtfulSegment } from './index-audit';
+
+/**
+ * A start skips this many sequences and segment numbers. The index may name some that were given
+ * out after the checkpoint, and whose records cannot be read now.
+ */
+const SKIPPED_SEQUENCES = 2 ** 20;
+const SKIPPED_NUMBERS = 4 * RUN_LENGTH;
 
 export interface RecoveryOptions {
   readonly context: SegmentContext;
   readonly index: ShardIndex;
   /** True for a fenced disk: recovery then seals, truncates and removes nothing. */
   readonly isReadOnly: boolean;
+  /** True rebuilds the index from all segments. */
+  readonly isIndexDamaged: boolean;
   readonly logger: Logger;
 }
 
 export interface RecoveryResult {
-  /** By placement group. */
-  readonly shardCounts: Tally<number>;
   readonly maxSequence: number;
   /** Shards that were acknowledged, or may have been, but are damaged or missing. */
   readonly findings: readonly Finding[];
-}
-
-type SegmentFileName = Pick<Segment, 'kind' | 'number'>;
-
-/** The result of a scan of the whole index. */
-interface IndexTotals {
-  readonly bytesBySegment: ReadonlyMap<number, number>;
-  /** By placement group. */
-  readonly shardCounts: Tally<number>;
-  /** Entries and tombstones with a wrong checksum. */
-  readonly badEntries: number;
-  readonly maxSequence: number;
+  /** By number. They stay in the tail until the audit has ended. */
+  readonly doubtful: ReadonlyMap<number, DoubtfulSegment>;
+  /** True when the totals of the index are (K2). */
+  readonly isExact: boolean;
 }
 
 /**
@@ -55,11 +51,11 @@ interface IndexTotals {
  * data: a disk can lose power while the machine keeps running, and a volume can be restored to an
  * older state.
  *
- * V1 The segments are the source of truth. Every start compares the index with all segments. It
- *    adds missing entries, and removes entries that a tombstone or a newer record has superseded.
- * V2 If the index has all shards of a sealed segment, only the segment's tombstones must be merged.
- *    This is safe because every index entry was correct at some time, and segment numbers are never
- *    reused.
+ * V1 The segments are the source of truth. Every start compares the index with the segments after
+ *    its checkpoint. It adds missing entries, and removes entries that a tombstone or a newer record
+ *    has superseded.
+ * V2 A start reads no other segment and no other entry. The audit and the scrub do so later. This is
+ *    safe because every index entry was correct at some time, and segment numbers are never reused.
  * V3 An index that is damaged, or belongs to another disk, is rebuilt.
  * V4 The records of an unsealed segment are synced before they are served. A later PUT of the same
  *    bytes is acknowledged because the shard exists, so the shard must be durable by then. An
@@ -69,6 +65,8 @@ interface IndexTotals {
  *    that no old index can point to it.
  * V6 A file is removed only if all its records are known to be dead, or belong to a write that was
  *    never acknowledged.
+ *
+ * @throws StoreError STATE_CORRUPT or SHARD_CORRUPT when it meets damage of the index
  */
 export function recoverStore(options: RecoveryOptions): Promise<RecoveryResult> {
   return new Recovery(options).run();
@@ -77,10 +75,11 @@ export function recoverStore(options: RecoveryOptions): Promise<RecoveryResult> 
 class Recovery {
   readonly #options: RecoveryOptions;
   readonly #findings = new Map<string, Finding>();
-  /**
-   * Contents of segments without an intact footer. These are few, because all others were sealed.
-   */
-  readonly #unsealed = new Map<number, SegmentContent>();
+  readonly #doubtful = new Map<number, DoubtfulSegment>();
+  /** Segments without an intact footer. These are few, because all others were sealed. */
+  readonly #unsealed: (readonly [DoubtfulSegment, SegmentContent])[] = [];
+  /** The own segments of the tail that have a record. */
+  readonly #own: (readonly [SegmentName, RecordEntry])[] = [];
   #maxSequence = 0;
 
   constructor(options: RecoveryOptions) {
@@ -88,166 +87,175 @@ class Recovery {
   }
 
   async run(): Promise<RecoveryResult> {
-    const { index, context, isReadOnly, logger } = this.#options;
-    const names = (await context.disk.list(SEGMENT_DIRECTORY))
-      .map(parseSegmentName)
-      .filter((name) => name !== null);
-    const diskId = readDiskId(index);
-    const isOurs = diskId === context.diskId;
-    const totals = isOurs ? await this.#totalsOfSoundIndex() : null;
-    if (totals === null) {
-      if (diskId !== null) {
+    const { index, context, isReadOnly, isIndexDamaged, logger } = this.#options;
+    const { table } = context;
+    const state = (await index.readMeta('state').catch(nullIfCorrupt)) as { diskId: string } | null;
+    const isOurs = state?.diskId === context.diskId;
+    const isSound = isOurs && !isIndexDamaged;
+    const stored = isSound ? ((await index.readMeta('checkpoint')) as Checkpoint | null) : null;
+    const checkpoint = stored ?? NO_CHECKPOINT;
+    const tail = await this.#listTail(checkpoint);
+    if (isSound) {
+      await this.#merge(tail, new Set(checkpoint.unsettled));
+    } else {
+      if (state !== null || tail.length > 0) {
         logger.warn({ diskId: context.diskId }, 'rebuilding the shard index from segments');
       }
-      await this.#rebuildIndex(names, isOurs);
-    } else {
-      await this.#completeIndex(names, totals);
+      await this.#rebuildIndex(tail, isOurs);
     }
-    await this.#reportUnverified();
-    const after = await totalsOf(index);
-    this.#noteSequence(after.maxSequence);
-    this.#accountLive(after);
+    for (const [segment, content] of this.#unsealed) await this.#judge(segment, content);
     if (!isReadOnly) await this.#tidy();
+    if (state !== null || tail.length > 0) {
+      table.reserveNumber(table.nextNumber + SKIPPED_NUMBERS);
+      this.#maxSequence += SKIPPED_SEQUENCES;
+    }
     return {
-      shardCounts: after.shardCounts,
       maxSequence: this.#maxSequence,
       findings: [...this.#findings.values()],
+      doubtful: this.#doubtful,
+      isExact: checkpoint.isExact && tail.length === 0,
     };
   }
 
-  /** Returns null if LevelDB cannot read its own files, or an entry has a wrong checksum (V3). */
-  async #totalsOfSoundIndex(): Promise<IndexTotals | null> {
-    const { index } = this.#options;
-    try {
-      await index.verify();
-      const totals = await totalsOf(index);
-      return totals.badEntries > 0 ? null : totals;
-    } catch (error) {
-      if (!hasCode(error, 'STATE_CORRUPT')) throw error;
-      return null;
+  /** Takes over what the checkpoint knows, and returns the other segments, ascending (K1). */
+  async #listTail(checkpoint: Checkpoint): Promise<SegmentName[]> {
+    const { index, context } = this.#options;
+    const { table } = context;
+    const { nextNumber, unsettled } = checkpoint;
+    index.totals.add(checkpoint.totals, 1);
+    table.reserveNumber(nextNumber - 1);
+    this.#maxSequence = checkpoint.sequence;
+    const known = new Map(checkpoint.shared.map((row) => [row[0], row]));
+    const unsettledRuns = new Set(unsettled.map(runOf));
+    const tail: SegmentName[] = [];
+    for (const name of await table.list()) {
+      const { kind, number } = name;
+      const row = known.get(number);
+      if (kind === 'own') {
+        table.add(newSegment(number, kind));
+        if (number < nextNumber && !unsettledRuns.has(number)) continue;
+        const files = await table.listRun(number);
+        tail.push(...files.filter((f) => f.number >= nextNumber || unsettled.includes(f.number)));
+      } else if (row === undefined) {
+        tail.push(name);
+      } else {
+        const [, sizeBytes, tombstoneBytes, minSequence] = row;
+        table.add({ kind, number, sizeBytes, tombstoneBytes, minSequence, isSealed: true });
+      }
     }
+    for (const { number } of tail) table.reserveNumber(number);
+    return tail.sort((a, b) => a.number - b.number);
   }
 
-  /** Updates the index to match the segments (V1). */
-  async #completeIndex(names: readonly SegmentFileName[], totals: IndexTotals): Promise<void> {
+  /** Updates the index to match these segments (V1). */
+  async #merge(names: readonly SegmentName[], unsettled: ReadonlySet<number>): Promise<void> {
     const { index, context } = this.#options;
-    const numbers = new Set(names.map(({ number }) => number));
     const merge = new IndexMerge(index);
     for (const name of names) {
-      const indexedBytes = totals.bytesBySegment.get(name.number) ?? 0;
-      if (name.kind === 'own' && indexedBytes > 0) {
-        this.#addSegment(name, ownSegmentBytes(indexedBytes), null);
-        continue;
+      const { content, sizeBytes } = await this.#read(name);
+      const { entries, damages, isSealed } = content;
+      const segment = { ...newSegment(name.number, name.kind), sizeBytes, isSealed: true };
+      for (const entry of entries) {
+        this.#maxSequence = Math.max(this.#maxSequence, entry.sequence);
+        noteEntry(segment, entry);
+        if (name.kind === 'own' && damages.length === 0) this.#own.push([name, entry]);
       }
-      const content = await this.#read(name);
-      const isNews = ({ kind }: RecordEntry): boolean => kind === 'tombstone';
-      const isComplete = content.isSealed && shardBytes(content.entries) === indexedBytes;
-      await merge.add(name.number, isComplete ? content.entries.filter(isNews) : content.entries);
+      if (name.kind === 'shared') context.table.add(segment);
+      await merge.add(name, entries);
+      if (isSealed && !unsettled.has(name.number)) continue;
+      const offsets = new Set(entries.map(({ offsetBytes }) => offsetBytes));
+      const isBlank = entries.length + damages.length === 0;
+      const doubtful = { ...name, offsets, isBlank, isSealed };
+      this.#doubtful.set(name.number, doubtful);
+      context.table.unsettle(name.number);
+      if (!isSealed) this.#unsealed.push([doubtful, content]);
     }
     await merge.finish();
-    const missing = [...totals.bytesBySegment.keys()].filter((number) => !numbers.has(number));
-    for (const number of missing) context.table.reserveNumber(number);
-    if (missing.length > 0) await this.#reportMissing(new Set(missing));
   }
 
-  /**
-   * Reports entries that point to a missing file and that no record on the disk has superseded
-   * (V5).
-   */
-  async #reportMissing(segments: ReadonlySet<number>): Promise<void> {
-    for await (const location of this.#options.index.entries()) {
-      if (location !== null && segments.has(location.segment)) {
-        this.#report(location, 'segment file is missing');
-      }
-    }
-  }
-
-  async #rebuildIndex(names: readonly SegmentFileName[], isOurs: boolean): Promise<void> {
+  async #rebuildIndex(names: readonly SegmentName[], isOurs: boolean): Promise<void> {
     const { index, context } = this.#options;
     const numbers = new Set(names.map(({ number }) => number));
-    const sealed: SegmentFileName[] = [];
-    for (const name of names) {
-      const content = await this.#read(name);
-      if (content.isSealed) sealed.push(name);
-    }
-    const acknowledged = await this.#acknowledgedIn((number) =>
-      numbers.has(number) ? this.#unsealed.has(number) : isOurs,
-    );
+    const acknowledged = await this.#acknowledged(names, isOurs);
     const findings: IndexChange[] = [];
     await asFarAsReadable(index.findings(), (finding) => {
       findings.push({ kind: 'putFinding', ...finding });
     });
     await index.reset();
     await index.apply(findings);
-
-    const merge = new IndexMerge(index);
-    for (const name of sealed) {
-      const content = await this.#read(name);
-      await merge.add(name.number, content.entries);
+    await this.#merge(names, new Set());
+    // Restore the entries whose records were not found, so that a read reports SHARD_CORRUPT (V5).
+    for (const location of acknowledged) {
+      if ((await index.newestSequence(location.id)) >= location.sequence) continue;
+      const hasFile = numbers.has(location.segment);
+      this.#report(location, hasFile ? 'record is damaged' : 'segment file is missing');
+      context.table.reserveNumber(location.segment);
+      this.#maxSequence = Math.max(this.#maxSequence, location.sequence);
+      await index.apply([{ kind: 'put', location }]);
     }
-    for (const [number, content] of this.#unsealed) await merge.add(number, content.entries);
-    await merge.finish();
-    await this.#keepAcknowledged(acknowledged, numbers);
-    await index.writeDiskId(context.diskId);
+    await index.writeMeta('state', { diskId: context.diskId });
     // Sync now, so that the old index cannot return after a crash. New segments may get numbers
     // that the old index uses for other segments.
     await index.sync();
   }
 
   /** Entries of the old index that point to a missing or unsealed segment. */
-  async #acknowledgedIn(isDoubtful: (segment: number) => boolean): Promise<ShardLocation[]> {
+  async #acknowledged(names: readonly SegmentName[], isOurs: boolean): Promise<ShardLocation[]> {
+    const { index } = this.#options;
+    const isUnsealed = new Map<number, boolean>();
+    const byNumber = new Map(names.map((name) => [name.number, name]));
     const acknowledged: ShardLocation[] = [];
-    await asFarAsReadable(this.#options.index.entries(), (location) => {
-      if (location !== null && isDoubtful(location.segment)) acknowledged.push(location);
+    await asFarAsReadable(index.entries(), async (location) => {
+      if (location === null) return;
+      const name = byNumber.get(location.segment);
+      if (name !== undefined && !isUnsealed.has(name.number)) {
+        isUnsealed.set(name.number, !(await this.#read(name)).content.isSealed);
+      }
+      if (isUnsealed.get(location.segment) ?? isOurs) acknowledged.push(location);
     });
     return acknowledged;
   }
 
-  /**
-   * Restores entries whose records the scan did not find, so that a read reports SHARD_CORRUPT
-   * (V5).
-   */
-  async #keepAcknowledged(
-    acknowledged: readonly ShardLocation[],
-    numbers: ReadonlySet<number>,
-  ): Promise<void> {
-    const { index, context } = this.#options;
-    for (const location of acknowledged) {
-      if (index.newestSequence(location.id) >= location.sequence) continue;
-      const hasFile = numbers.has(location.segment);
-      this.#report(location, hasFile ? 'record is damaged' : 'segment file is missing');
-      if (!hasFile) context.table.reserveNumber(location.segment);
-      await index.apply([{ kind: 'put', location }]);
+  /** If a segment cannot be read at all, it gets a damage entry, so that the store can still open. */
+  async #read(name: SegmentName): Promise<{ content: SegmentContent; sizeBytes: number }> {
+    const { context, logger } = this.#options;
+    const place = { diskId: context.diskId, segment: name.number };
+    const file = await context.disk.open(segmentPath(name), 'read');
+    let sizeBytes = 0;
+    try {
+      sizeBytes = await file.size();
+      return { content: await readSegment(file, place), sizeBytes };
+    } catch (error) {
+      if (!isSystemError(error, 'EIO')) throw error;
+      logger.error(place, 'segment cannot be read');
+      const damages = [{ segment: name.number, offsetBytes: 0, head: null, problem: 'read error' }];
+      const nothing = { binding: null, entries: [], torn: [], endBytes: SEGMENT_HEADER_BYTES };
+      return { content: { ...nothing, damages, isSealed: false }, sizeBytes };
+    } finally {
+      await file.close();
     }
   }
 
-  #noteSequence(sequence: number): void {
-    this.#maxSequence = Math.max(this.#maxSequence, sequence);
-  }
-
-  /** Reports shards that should be in unsealed segments but are damaged or missing (V5). */
-  async #reportUnverified(): Promise<void> {
-    if (this.#unsealed.size === 0) return;
-    const verified = new Set<string>();
-    for (const [number, content] of this.#unsealed) {
-      for (const { offsetBytes } of content.entries) verified.add(`${number}:${offsetBytes}`);
-      for (const damage of content.damages) this.#reportDamage(damage);
+  /** Reports the damaged records of an unsealed segment (V5), and seals it (V4). */
+  async #judge(segment: DoubtfulSegment, content: SegmentContent): Promise<void> {
+    const { index, context, isReadOnly, logger } = this.#options;
+    const kept: RecordEntry[] = [...content.entries];
+    for (const damage of [...content.damages, ...content.torn]) {
+      const { head, ...place } = damage;
+      const isDamage = content.damages.includes(damage);
+      if (isDamage) logger.error({ diskId: context.diskId, ...place }, 'segment is damaged');
+      if (head?.kind !== 'shard') continue;
+      const location = await index.get(head.id);
+      if (location?.segment === segment.number && location.offsetBytes === place.offsetBytes) {
+        // The record was acknowledged. It stays in the segment, although it is damaged.
+        this.#report(location, 'record is damaged');
+        kept.push(location);
+      } else if (isDamage && (await index.newestSequence(head.id)) < 0) {
+        this.#report(head, damage.problem);
+      }
     }
-    for await (const location of this.#options.index.entries()) {
-      if (location === null || !this.#unsealed.has(location.segment)) continue;
-      if (verified.has(`${location.segment}:${location.offsetBytes}`)) continue;
-      this.#report(location, 'record is damaged');
-    }
-  }
-
-  #reportDamage(damage: SegmentDamage): void {
-    const { logger, index, context } = this.#options;
-    const { head, ...place } = damage;
-    logger.error({ diskId: context.diskId, ...place }, 'segment is damaged');
-    if (head?.kind !== 'shard') return;
-    // Ignore the damaged record if the index has another record or a tombstone of the shard.
-    if (index.get(head.id) !== null || index.getTombstone(head.id) !== null) return;
-    this.#report(head, damage.problem);
+    if (isReadOnly || kept.length === 0) return;
+    await this.#seal(segment, content, kept).catch(ignoreUnwritable);
   }
 
   #report(of: { id: Finding['id']; attributes: { pgId: number } }, problem: string): void {
@@ -256,151 +264,65 @@ class Recovery {
     this.#findings.set(name, { id: of.id, pgId: of.attributes.pgId, problem });
   }
 
-  /** Reads a segment and adds it to the table. */
-  async #read(name: SegmentFileName): Promise<SegmentContent> {
+  async #seal(
+    segment: DoubtfulSegment,
+    { binding, endBytes: validBytes }: SegmentContent,
+    entries: readonly RecordEntry[],
+  ): Promise<void> {
     const { context } = this.#options;
-    const known = this.#unsealed.get(name.number);
-    if (known !== undefined) return known;
-    const file = await context.disk.open(segmentPath(name), 'read');
-    try {
-      const sizeBytes = await file.size();
-      const content = await this.#readContent(file, name);
-      if (!content.isSealed) this.#unsealed.set(name.number, content);
-      if (context.table.get(name.number) === null) this.#addSegment(name, sizeBytes, content);
-      return content;
-    } finally {
-      await file.close();
-    }
-  }
-
-  /**
-   * If the segment cannot be read at all, keeps it with a damage entry, so that the store can still
-   * open.
-   */
-  async #readContent(file: DiskFile, name: SegmentFileName): Promise<SegmentContent> {
-    const { context, logger } = this.#options;
-    try {
-      return await readSegment(file, { diskId: context.diskId, segment: name.number });
-    } catch (error) {
-      if (!isSystemError(error, 'EIO')) throw error;
-      logger.error({ diskId: context.diskId, segment: name.number }, 'segment cannot be read');
-      const damage = { segment: name.number, offsetBytes: 0, head: null, problem: 'read error' };
-      const endBytes = SEGMENT_HEADER_BYTES;
-      return { binding: null, entries: [], damages: [damage], endBytes, isSealed: false };
-    }
-  }
-
-  /** `#accountLive` sets the live bytes later, from the index. */
-  #addSegment(name: SegmentFileName, sizeBytes: number, content: SegmentContent | null): void {
-    const segment = { ...newSegment(name.number, name.kind), sizeBytes, isSealed: true };
-    for (const entry of content?.entries ?? []) {
-      this.#noteSequence(entry.sequence);
-      noteEntry(segment, entry);
-    }
-    this.#options.context.table.add(segment);
-  }
-
-  #accountLive(totals: IndexTotals): void {
-    for (const segment of this.#options.context.table.all()) {
-      segment.liveBytes = totals.bytesBySegment.get(segment.number) ?? 0;
-    }
-  }
-
-  /** Seals unsealed segments, makes them durable (V4), and removes dead segments (V6). */
-  async #tidy(): Promise<void> {
-    const { context } = this.#options;
-    try {
-      for (const segment of context.table.all()) {
-        const content = this.#unsealed.get(segment.number);
-        if (content !== undefined && !this.#isDead(segment)) await this.#seal(segment, content);
-      }
-      await context.directorySync.run();
-      // Remove dead segments only now, because only now the records that replace theirs are
-      // durable.
-      for (const segment of context.table.all()) {
-        if (this.#isDead(segment)) await context.table.remove(segment);
-      }
-      await context.directorySync.run();
-    } catch (error) {
-      // The disk is now fenced or full. Its records are still readable.
-      if (!hasCode(error, 'DISK_FENCED', 'DISK_FULL')) throw error;
-    }
-  }
-
-  #isDead(segment: Segment): boolean {
-    if (segment.liveBytes > 0 || segment.tombstoneBytes > 0) return false;
-    const content = this.#unsealed.get(segment.number);
-    if (content !== undefined && content.damages.length > 0) return false;
-    // Leave sealed shared segments to compaction.
-    return segment.kind === 'own' || content !== undefined;
-  }
-
-  async #seal(segment: Segment, content: SegmentContent): Promise<void> {
-    const { context, index } = this.#options;
-    if (content.binding === null) return;
-    const entries: RecordEntry[] = [...content.entries];
-    const offsets = new Set(entries.map(({ offsetBytes }) => offsetBytes));
-    // Records that only the index knows (V5) stay in the segment, although they are damaged.
-    for await (const location of index.entries()) {
-      if (location?.segment !== segment.number || offsets.has(location.offsetBytes)) continue;
-      entries.push(location);
-    }
-    const endBytes = Math.max(content.endBytes, endOfEntries(entries));
-    const footer = encodeFooter(entries, content.binding, endBytes);
+    if (binding === null) return;
+    context.health.requireUnfenced();
+    const endBytes = Math.max(validBytes, endOfEntries(entries));
+    const footer = encodeFooter(entries, binding, endBytes);
     const file = await context.disk.open(segmentPath(segment), 'write');
     try {
       await file.truncate(endBytes);
+      // The footer must prove that the records and the name are durable (V4).
+      await syncOrFence(context, file);
+      if (segment.kind === 'own') await context.runs.sync(runOf(segment.number));
       await writeOrFence(context, file, [footer], endBytes);
       await syncOrFence(context, file);
-      context.table.resize(segment, endBytes + footer.byteLength);
     } finally {
       await file.close();
     }
+    segment.isSealed = true;
+    const shared = context.table.get(segment.number);
+    if (shared !== null) context.table.resize(shared, endBytes + footer.byteLength);
+  }
+
+  /**
+   * Has the own segments of dead records removed (V6). Only now, because only now the records that
+   * replace theirs are durable. Compaction takes care of shared segments.
+   */
+  async #tidy(): Promise<void> {
+    const { index, context } = this.#options;
+    await context.directorySync.run().catch(ignoreUnwritable);
+    for (const [{ number: segment }, entry] of this.#own) {
+      if ((await index.newestSequence(entry.id)) <= entry.sequence) continue;
+      const location = { ...entry, kind: 'shard', segment, segmentKind: 'own' } as const;
+      await index.apply([{ kind: 'remove', location }]);
+    }
   }
 }
 
-/** Returns null for a new index, or if the id is unreadable. */
-function readDiskId(index: ShardIndex): string | null {
-  try {
-    return index.readDiskId();
-  } catch (error) {
-    if (!hasCode(error, 'STATE_CORRUPT')) throw error;
-    return null;
-  }
+/** The disk is now fenced or full. Its records are still readable. */
+function ignoreUnwritable(error: unknown): void {
+  if (!hasCode(error, 'DISK_FENCED', 'DISK_FULL')) throw error;
+}
+
+function nullIfCorrupt(error: unknown): null {
+  if (hasCode(error, 'STATE_CORRUPT')) return null;
+  throw error;
 }
 
 /** Reads the items up to the first damage. Data that a damaged index still returns is useful. */
-async function asFarAsReadable<T>(items: AsyncIterable<T>, use: (item: T) => void): Promise<void> {
+async function asFarAsReadable<T>(
+  items: AsyncIterable<T>,
+  use: (item: T) => Promise<void> | void,
+): Promise<void> {
   try {
-    for await (const item of items) use(item);
+    for await (const item of items) await use(item);
   } catch (error) {
-    if (!hasCode(error, 'STATE_CORRUPT')) throw error;
+    nullIfCorrupt(error);
   }
-}
-
-async function totalsOf(index: ShardIndex): Promise<IndexTotals> {
-  const bytesBySegment = new Map<number, number>();
-  const shardCounts = new Tally<number>();
-  let badEntries = 0;
-  let maxSequence = 0;
-  for await (const location of index.entries()) {
-    if (location === null) {
-      badEntries += 1;
-      continue;
-    }
-    addTo(bytesBySegment, location.segment, entryBytes(location));
-    shardCounts.add(location.attributes.pgId, 1);
-    maxSequence = Math.max(maxSequence, location.sequence);
-  }
-  for await (const sequence of index.tombstones()) {
-    if (sequence === null) badEntries += 1;
-    else maxSequence = Math.max(maxSequence, sequence);
-  }
-  return { bytesBySegment, shardCounts, badEntries, maxSequence };
-}
-
-function shardBytes(entries: readonly RecordEntry[]): number {
-  let bytes = 0;
-  for (const entry of entries) if (entry.kind === 'shard') bytes += entryBytes(entry);
-  return bytes;
 }

@@ -1,5 +1,5 @@
 import type { ShardAttributes, ShardListEntry, ShardPage, ShardRange } from '@azimuth/clients';
-import { hasCode, StoreError, Tally } from '@azimuth/common';
+import { hasCode, StoreError } from '@azimuth/common';
 import type { Clock, Logger, Random } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
@@ -8,19 +8,20 @@ import { isSystemError } from '../disk/disk';
 import type { Disk } from '../disk/disk';
 import { DiskHealth } from '../disk/disk-health';
 import type { DiskIdentity } from '../disk/disk-identity';
+import { DiskQueue } from '../disk/disk-queue';
 import { DiskSpace } from '../disk/disk-space';
 import type { DiskSpaceOptions } from '../disk/disk-space';
 import { GroupSync } from '../disk/group-sync';
 import type { IndexBackend } from '../index/index-backend';
+import { locationOf, segmentOf } from '../index/index-record';
 import type { ShardLocation } from '../index/index-record';
 import { ShardIndex } from '../index/shard-index';
 import type { IndexChange } from '../index/shard-index';
 import { Findings } from '../scrubber/findings';
 import type { Finding } from '../scrubber/findings';
 import type { ScrubSource } from '../scrubber/scrubber';
-import { chooseSegment, compactSegment } from '../segment/compaction';
-import type { CompactionAccess } from '../segment/compaction';
 import { OwnSegmentWriter, WRITE_BYTES } from '../segment/own-segment-writer';
+import { RunDirectories } from '../segment/run-directories';
 import {
   entryBytes,
   FOOTER_ENTRY_BYTES,
@@ -32,6 +33,7 @@ import { SegmentLog } from '../segment/segment-log';
 import type { Appended, SegmentContext } from '../segment/segment-log';
 import { readSegment } from '../segment/segment-scan';
 import { SEGMENT_DIRECTORY, SegmentTable } from '../segment/segment-table';
+import type { SegmentName } from '../segment/segment-table';
 import { shardName } from '../segment/shard-id';
 import type { ShardId } from '../segment/shard-id';
 import { hasIntactTrailer, readTable } from '../segment/stored-record';
@@ -45,6 +47,8 @@ import { isSameAttributes, READ_PIECE_BYTES, SegmentShardReader } from './segmen
 import type { ShardReader, ShardStoreStatistics, ShardUpload, ShardVerdict } from './shard-store';
 import { NO_ATTRIBUTES, requireValid, requireValidRange } from './shard-validity';
 import type { StoreObserver } from './store-observer';
+import { StoreUpkeep, UPKEEP_LIMITS } from './store-upkeep';
+import type { UpkeepAccess, UpkeepLimits } from './store-upkeep';
 import { WireShardUpload } from './wire-shard';
 import type { UploadTarget } from './wire-shard';
 
@@ -61,10 +65,12 @@ export interface SegmentStoreOptions {
   readonly segmentBytesMax: number;
   /** Larger shards get their own segment. */
   readonly ownSegmentAboveBytes: number;
-  /**
-   * Called when the index is damaged and cannot be written. The owner must close this store and
-   * open a new one, which rebuilds the index.
-   */
+  /** The queue of `disk`, if it has one. The index shares it. */
+  readonly queue?: DiskQueue;
+  readonly upkeep?: UpkeepLimits;
+  /** True rebuilds the index from all segments. */
+  readonly isIndexDamaged?: boolean;
+  /** The owner must then close this store, and open a new one with `isIndexDamaged`. */
   readonly onIndexDamaged?: () => void;
 }
 
@@ -101,11 +107,15 @@ export class SegmentStore implements ScrubSource {
   readonly #mutex = new KeyedMutex();
   readonly #uploads = new Set<ShardUpload>();
   readonly #operations = new Set<Promise<void>>();
+  /**
+   * By name, the shards that are being received. `isAbsent` saves their commit a second read of the
+   * index. Every change of a shard removes it from here.
+   */
+  readonly #expected = new Map<string, { isAbsent: boolean }>();
   #sequence = 0;
-  /** By placement group. */
-  #shardCounts = new Tally<number>();
-  #hasLeftovers = false;
-  #compaction: Promise<unknown> = Promise.resolve();
+  #upkeep: StoreUpkeep | null = null;
+  #maintenance: Promise<unknown> = Promise.resolve();
+  #isIndexDamaged = false;
   #isClosed = false;
 
   private constructor(options: SegmentStoreOptions, index: ShardIndex) {
@@ -124,16 +134,16 @@ export class SegmentStore implements ScrubSource {
     });
     this.#health = new DiskHealth(this.diskId, (reason) => this.#onFenced(reason));
     this.#table = new SegmentTable(disk, OPEN_FILES_MAX);
-    this.#space = new DiskSpace(disk, this.#health, options.space, () => this.#table.usedBytes);
+    this.#space = new DiskSpace(disk, this.#health, options.space, () => this.#usedBytes());
+    const directorySync = new GroupSync(() => this.#syncDirectory());
+    const parts = { disk, table: this.#table, health: this.#health, directorySync };
     this.#context = {
-      disk,
+      ...parts,
       diskId: this.diskId,
-      table: this.#table,
-      health: this.#health,
       clock,
       random,
       writeBuffers,
-      directorySync: new GroupSync(() => this.#syncDirectory()),
+      runs: new RunDirectories(parts),
       onNoSpace: () => this.#space.markFull(),
       onSync: (seconds) => observer.synced(seconds),
     };
@@ -141,22 +151,30 @@ export class SegmentStore implements ScrubSource {
   }
 
   /**
-   * Opens the store of a formatted disk, also after a crash.
+   * Opens the store of a formatted disk, also after a crash. Unless the index must be rebuilt, it
+   * reads only what was written after the last checkpoint.
    *
    * @throws StoreError UNAVAILABLE (another process has it open) · STATE_CORRUPT (a newer format).
    */
   static async open(options: SegmentStoreOptions): Promise<SegmentStore> {
     await options.disk.makeDirectory(SEGMENT_DIRECTORY);
     await options.disk.syncDirectory('').catch(() => undefined);
-    const index = await ShardIndex.open(options.indexBackend);
+    const index = await ShardIndex.open(options.indexBackend, options.queue ?? new DiskQueue());
     try {
       const store = new SegmentStore(options, index);
       await store.#recover();
       return store;
     } catch (error) {
       await index.close();
-      throw error;
+      const isDamage = hasCode(error, 'STATE_CORRUPT', 'SHARD_CORRUPT');
+      if (!isDamage || options.isIndexDamaged === true) throw error;
+      return SegmentStore.open({ ...options, isIndexDamaged: true });
     }
+  }
+
+  /** True when the whole index has been read since the start. */
+  get isAudited(): boolean {
+    return this.#upkeep?.isAudited === true;
   }
 
   /**
@@ -168,12 +186,28 @@ export class SegmentStore implements ScrubSource {
   async beginPut(id: ShardId, attributes: ShardAttributes): Promise<ShardUpload> {
     requireValid(id, attributes);
     this.#health.requireUnfenced();
-    const { shardSizeBytes } = attributes;
-    const existing = await this.#findIntact(id, attributes);
-    if (existing !== null) {
-      const target = compareTarget(id, () => this.#readTable(existing));
-      return this.#track(shardSizeBytes, target);
+    const [name, expected] = [shardName(id), { isAbsent: false }];
+    this.#expected.set(name, expected);
+    try {
+      const present = await this.#locateOrDamaged(id);
+      expected.isAbsent = present === null;
+      const target = (await this.#isIntact(present, attributes))
+        ? compareTarget(id, () => this.#readTable(present as ShardLocation))
+        : await this.#newTarget(id, attributes);
+      const upload: ShardUpload = new WireShardUpload(attributes.shardSizeBytes, target, () => {
+        this.#uploads.delete(upload);
+        this.#expected.delete(name);
+      });
+      this.#uploads.add(upload);
+      return upload;
+    } catch (error) {
+      this.#expected.delete(name);
+      throw error;
     }
+  }
+
+  async #newTarget(id: ShardId, attributes: ShardAttributes): Promise<UploadTarget> {
+    const { shardSizeBytes } = attributes;
     const head: RecordHead = { kind: 'shard', id, attributes };
     const isOwn = shardSizeBytes > this.#options.ownSegmentAboveBytes;
     const bytes = recordBytes(shardSizeBytes);
@@ -181,10 +215,7 @@ export class SegmentStore implements ScrubSource {
       isOwn ? ownSegmentBytes(bytes) : bytes + FOOTER_ENTRY_BYTES,
     );
     try {
-      const target = isOwn
-        ? await this.#ownTarget(head, release)
-        : this.#sharedTarget(head, release);
-      return this.#track(shardSizeBytes, target);
+      return isOwn ? await this.#ownTarget(head, release) : this.#sharedTarget(head, release);
     } catch (error) {
       release();
       throw error;
@@ -199,9 +230,9 @@ export class SegmentStore implements ScrubSource {
   async openRead(id: ShardId, range: ShardRange): Promise<ShardReader> {
     // Compaction may move the shard between the lookup and the open. Then look it up again.
     for (let attempt = 0; attempt < 3; attempt += 1) {
-      const location = this.#locateOrFinding(id);
+      const location = await this.#locateOrFinding(id);
       requireValidRange(range, location.attributes.shardSizeBytes);
-      const opened = this.#table.acquire(location.segment);
+      const opened = this.#table.acquire(segmentOf(location));
       if (opened === null) continue;
       try {
         const file = await opened.file;
@@ -223,15 +254,15 @@ export class SegmentStore implements ScrubSource {
   }
 
   /** Returns null if the shard does not exist. @throws StoreError SHARD_CORRUPT. */
-  stat(id: ShardId): ShardAttributes | null {
-    return this.#index.get(id)?.attributes ?? null;
+  async stat(id: ShardId): Promise<ShardAttributes | null> {
+    return (await this.#index.get(id))?.attributes ?? null;
   }
 
   /** Deletes a shard durably. Succeeds if it does not exist. @throws StoreError DISK_FENCED. */
   async delete(id: ShardId): Promise<void> {
     await this.#exclusive(id, async () => {
       this.#health.requireUnfenced();
-      const location = this.#locateOrDamaged(id);
+      const location = await this.#locateOrDamaged(id);
       if (location === null && !this.#findings.has(id)) return;
       // Without a location, a record may still exist on the disk. The tombstone prevents a rebuild
       // from restoring it.
@@ -244,8 +275,6 @@ export class SegmentStore implements ScrubSource {
         { kind: 'putTombstone', id, sequence },
         ...this.#findings.clear(id),
       ]);
-      if (location === null) return;
-      this.#count(location, -1);
       await this.#discardRecord(location);
     });
   }
@@ -256,12 +285,12 @@ export class SegmentStore implements ScrubSource {
    */
   async list(pgId: number, afterBlobId: string | null, limit: number): Promise<ShardPage> {
     const shards: ShardListEntry[] = [];
-    for await (const id of this.#index.groupIds(pgId, afterBlobId)) {
+    for await (const { id, location } of this.#index.groupEntries(pgId, afterBlobId)) {
       const isFull = shards.length >= Math.min(limit, LIST_LIMIT_MAX);
       if (isFull && shards.at(-1)?.blobId !== id.blobId) return { shards, isTruncated: true };
-      const location = this.#locateOrDamaged(id);
+      if (location === 'damaged') void this.#damage.metEntry(id);
       // Skip an outdated group key: its shard was deleted, or now belongs to another group.
-      if (location?.attributes.pgId !== pgId) continue;
+      if (location === 'damaged' || location?.attributes.pgId !== pgId) continue;
       const { profile, blobSizeBytes, blockBytes, shardSizeBytes } = location.attributes;
       shards.push({ ...id, profile, blobSizeBytes, blockBytes, shardSizeBytes });
     }
@@ -278,7 +307,7 @@ export class SegmentStore implements ScrubSource {
 
   /** Reads the whole shard from the disk and verifies all its checksums. */
   async verify(id: ShardId): Promise<ShardVerdict> {
-    const location = this.#index.find(id);
+    const location = await this.#index.find(id);
     if (location === 'damaged') return 'corrupt';
     if (location === null) return this.#findings.has(id) ? 'corrupt' : 'absent';
     return (await this.#readsIntact(location)) ? 'intact' : 'corrupt';
@@ -289,39 +318,69 @@ export class SegmentStore implements ScrubSource {
     return this.#findings.list(limit);
   }
 
-  /** The number of shards of each placement group. It reads only counters. */
+  /**
+   * The number of shards of each placement group. It reads only counters. After a crash, they lack
+   * the last changes before it, until the store `isAudited`.
+   */
   shardCounts(): ReadonlyMap<number, number> {
-    return this.#shardCounts.held;
+    return this.#index.totals.shardCounts;
   }
 
   statistics(): ShardStoreStatistics {
     return {
       state: this.#health.state,
       capacityBytes: this.#space.capacityBytes,
-      usedBytes: this.#table.usedBytes,
-      shardCount: this.#shardCounts.total,
+      usedBytes: this.#usedBytes(),
+      shardCount: Math.max(0, this.#index.totals.shardCount),
       corruptShards: this.#findings.count,
     };
   }
 
-  /** Regular maintenance: measures free space, then compacts the best segment, if any. */
-  async maintain(): Promise<void> {
-    if (this.#isClosed) return;
-    await this.#space.measure();
-    if (this.#health.state === 'fenced') return;
-    const segment = chooseSegment(this.#table.all(), this.#options.segmentBytesMax);
-    if (segment === null) return;
-    const compaction = compactSegment(this.#compactionAccess(), segment);
-    this.#compaction = compaction.catch(() => undefined);
-    this.#options.observer.compacted(await compaction);
+  /** Measures the free space, and does one round of checkpoint, compaction and audit. */
+  maintain(): Promise<void> {
+    const round = this.#maintenance.then(async () => {
+      if (this.#isClosed || this.#isIndexDamaged) return;
+      await this.#space.measure();
+      await this.#upkeep?.round().catch((error: unknown) => {
+        throw hasCode(error, 'STATE_CORRUPT') ? this.#indexDamaged(error) : error;
+      });
+    });
+    this.#maintenance = round.catch(() => undefined);
+    return round;
   }
 
+  /** A run of own segments counts as one segment. */
   scrubSegments(): readonly { readonly number: number; readonly sizeBytes: number }[] {
-    return this.#table.all();
+    const { liveBytes } = this.#index.totals;
+    return this.#table.all().map((segment) => {
+      const { kind, number } = segment;
+      return kind === 'own'
+        ? { number, sizeBytes: Math.max(0, liveBytes.get(number) ?? 0) }
+        : segment;
+    });
   }
 
   async scrubSegment(number: number, pace: (bytes: number) => Promise<void>): Promise<void> {
-    const content = await this.#table.withFile(number, (file) =>
+    const segment = this.#table.get(number);
+    if (segment === null) return;
+    const files = segment.kind === 'own' ? await this.#table.listRun(number) : [segment];
+    if (files.length === 0) await this.#context.runs.removeEmpty(number);
+    const errors: unknown[] = [];
+    for (const file of files) {
+      if (this.#isClosed) return;
+      // One file that cannot be read must not hide the rest of its run.
+      await this.#scrubFile(file, pace).catch((error: unknown) => {
+        if (!isSystemError(error, 'EIO')) throw error;
+        errors.push(error);
+      });
+    }
+    if (errors.length > 0) throw errors[0];
+  }
+
+  async #scrubFile(name: SegmentName, pace: (bytes: number) => Promise<void>): Promise<void> {
+    const { kind, number } = name;
+    if (kind === 'own' && !this.#table.isSettled(number)) return;
+    const content = await this.#table.withFile(name, (file) =>
       readSegment(file, { diskId: this.diskId, segment: number }),
     );
     if (content === null) return;
@@ -329,8 +388,8 @@ export class SegmentStore implements ScrubSource {
     for (const entry of entries) {
       if (this.#isClosed) return;
       if (entry.kind === 'tombstone') continue;
-      await this.#restoreIfLost({ ...entry, kind: 'shard', segment: number });
-      const current = this.#locateOrDamaged(entry.id);
+      await this.#restoreIfLost(locationOf(name, entry));
+      const current = await this.#locateOrDamaged(entry.id);
       if (current?.segment !== number || current.offsetBytes !== entry.offsetBytes) continue;
       await this.#readsIntact(current);
       this.#options.observer.scrubbed(entryBytes(entry));
@@ -344,8 +403,9 @@ export class SegmentStore implements ScrubSource {
     this.#isClosed = true;
     await Promise.all([...this.#uploads].map((upload) => upload.abort()));
     while (this.#operations.size > 0) await Promise.all(this.#operations);
-    await this.#compaction;
+    await this.#maintenance;
     await this.#log.close().catch(() => undefined);
+    if (!this.#isIndexDamaged) await this.#upkeep?.stop().catch(() => undefined);
     await this.#table.close();
     await this.#index.close();
   }
@@ -359,20 +419,18 @@ export class SegmentStore implements ScrubSource {
       index: this.#index,
       logger,
       isReadOnly: wasFenced,
+      isIndexDamaged: this.#options.isIndexDamaged === true,
     });
     this.#sequence = result.maxSequence;
-    this.#shardCounts = result.shardCounts;
     await this.#findings.load();
     for (const finding of result.findings) await this.#findings.add(finding);
+    this.#upkeep = new StoreUpkeep(this.#upkeepAccess(), result);
+    await this.#upkeep.start();
     await this.#space.measure();
   }
 
-  #track(shardSizeBytes: number, target: UploadTarget): ShardUpload {
-    const upload: ShardUpload = new WireShardUpload(shardSizeBytes, target, () =>
-      this.#uploads.delete(upload),
-    );
-    this.#uploads.add(upload);
-    return upload;
+  #usedBytes(): number {
+    return this.#table.usedBytes + Math.max(0, this.#index.totals.ownBytes);
   }
 
   #sharedTarget(head: RecordHead, release: () => void): UploadTarget {
@@ -410,7 +468,8 @@ export class SegmentStore implements ScrubSource {
   #commit(head: RecordHead, table: Buffer, write: () => Promise<Appended>): Promise<boolean> {
     const { id, attributes } = head;
     return this.#exclusive(id, async () => {
-      const present = this.#locateOrDamaged(id);
+      const isAbsent = this.#expected.get(shardName(id))?.isAbsent === true;
+      const present = isAbsent ? null : await this.#locateOrDamaged(id);
       if (present !== null && !this.#findings.has(id)) {
         const isSame =
           isSameAttributes(present.attributes, attributes) &&
@@ -419,7 +478,7 @@ export class SegmentStore implements ScrubSource {
         throw new StoreError('SHARD_EXISTS', { ...id });
       }
       const { segment, entry } = await write();
-      const location: ShardLocation = { ...entry, kind: 'shard', segment: segment.number };
+      const location = locationOf(segment, entry);
       const replaced: IndexChange[] =
         present === null ? [] : [{ kind: 'delete', location: present }];
       await this.#applyOrFence([
@@ -427,9 +486,6 @@ export class SegmentStore implements ScrubSource {
         { kind: 'put', location },
         ...this.#findings.clear(id),
       ]);
-      this.#count(location, 1);
-      if (present === null) return true;
-      this.#count(present, -1);
       await this.#discardRecord(present);
       return true;
     });
@@ -445,7 +501,10 @@ export class SegmentStore implements ScrubSource {
   /** Runs `task` while nothing else changes the shard. `close` waits for the task. */
   async #exclusive<T>(id: ShardId, task: () => Promise<T>): Promise<T> {
     if (this.#isClosed) throw new StoreError('UNAVAILABLE', { reason: 'the store is closed' });
-    const operation = this.#mutex.run(shardName(id), task);
+    const name = shardName(id);
+    const operation = this.#mutex.run(name, () =>
+      task().finally(() => this.#expected.delete(name)),
+    );
     const settled = operation.then(
       () => undefined,
       () => undefined,
@@ -463,61 +522,47 @@ export class SegmentStore implements ScrubSource {
     return this.#sequence;
   }
 
-  /**
-   * Updates the counters after a record became dead. Removes the file at once if the record had its
-   * own segment.
-   */
-  async #discardRecord(location: ShardLocation): Promise<void> {
-    const bytes = entryBytes(location);
-    const segment = this.#table.get(location.segment);
-    if (segment === null) return;
-    segment.liveBytes -= bytes;
-    if (segment.kind !== 'own') return;
-    try {
-      await this.#table.remove(segment);
-    } catch (error) {
-      // The tombstone is durable, so the next start removes the file. Until then, compaction must
-      // keep tombstones.
-      this.#hasLeftovers = true;
-      this.#options.logger.error({ diskId: this.diskId, error }, 'cannot delete a segment');
-    }
+  /** Frees the space of a dead record at once, if it has its own segment. */
+  async #discardRecord(location: ShardLocation | null): Promise<void> {
+    if (location?.segmentKind !== 'own') return;
+    // The index remembers the file until its removal is durable, so the upkeep tries again.
+    await this.#table.remove(segmentOf(location)).catch(() => undefined);
   }
 
-  /** Returns the stored shard if it is intact, and null if it is absent or damaged (S3). */
-  async #findIntact(id: ShardId, attributes: ShardAttributes): Promise<ShardLocation | null> {
-    const present = this.#locateOrDamaged(id);
-    if (present === null || this.#findings.has(id)) return null;
-    if (!(await this.#readsIntact(present))) return null;
-    if (!isSameAttributes(present.attributes, attributes)) {
-      throw new StoreError('SHARD_EXISTS', { ...id });
-    }
-    return present;
+  /** False for a shard that is absent or damaged (S3). @throws StoreError SHARD_EXISTS */
+  async #isIntact(present: ShardLocation | null, attributes: ShardAttributes): Promise<boolean> {
+    if (present === null || this.#findings.has(present.id)) return false;
+    if (!(await this.#readsIntact(present))) return false;
+    if (isSameAttributes(present.attributes, attributes)) return true;
+    throw new StoreError('SHARD_EXISTS', { ...present.id });
   }
 
   /** Looks up a shard. An entry with a wrong checksum becomes a finding and counts as absent. */
-  #locateOrDamaged(id: ShardId): ShardLocation | null {
-    const location = this.#index.find(id);
+  async #locateOrDamaged(id: ShardId): Promise<ShardLocation | null> {
+    const location = await this.#index.find(id);
     if (location !== 'damaged') return location;
     void this.#damage.metEntry(id);
     return null;
   }
 
-  #locateOrFinding(id: ShardId): ShardLocation {
-    const location = this.#locateOrDamaged(id);
+  async #locateOrFinding(id: ShardId): Promise<ShardLocation> {
+    const location = await this.#locateOrDamaged(id);
     if (location !== null) return location;
     if (this.#findings.has(id)) throw new StoreError('SHARD_CORRUPT', { ...id });
     throw new StoreError('SHARD_NOT_FOUND', { ...id });
   }
 
   async #lostFile(id: ShardId): Promise<StoreError> {
-    const location = this.#locateOrFinding(id);
+    const location = await this.#locateOrFinding(id);
     const problem = 'segment file is missing';
     await this.#damage.met(location, problem);
     return new StoreError('SHARD_CORRUPT', { ...id, problem });
   }
 
   async #readTable(location: ShardLocation): Promise<Buffer> {
-    const table = await this.#table.withFile(location.segment, (file) => readTable(file, location));
+    const table = await this.#table.withFile(segmentOf(location), (file) =>
+      readTable(file, location),
+    );
     if (table === null) throw new StoreError('UNAVAILABLE', { ...location.id });
     return table;
   }
@@ -550,7 +595,7 @@ export class SegmentStore implements ScrubSource {
 
   /** Checks the trailer. Readers do not need it, but a rebuild of the index does. */
   async #trailerProblem(location: ShardLocation): Promise<string | null> {
-    const isIntact = await this.#table.withFile(location.segment, (file) =>
+    const isIntact = await this.#table.withFile(segmentOf(location), (file) =>
       hasIntactTrailer(file, location),
     );
     return isIntact === false ? 'record trailer' : null;
@@ -561,17 +606,16 @@ export class SegmentStore implements ScrubSource {
    * `shard-index.ts`).
    */
   async #restoreIfLost(location: ShardLocation): Promise<void> {
-    if (!this.#isLost(location)) return;
+    if (!(await this.#isLost(location))) return;
     await this.#exclusive(location.id, async () => {
-      if (this.#table.get(location.segment) !== null && this.#isLost(location)) {
-        await this.#restore(location);
-      }
+      const isRemoved = (await this.#table.withFile(segmentOf(location), (f) => f.size())) === null;
+      if (!isRemoved && (await this.#isLost(location))) await this.#restore(location);
     });
   }
 
-  #isLost({ id, sequence }: ShardLocation): boolean {
+  async #isLost({ id, sequence }: ShardLocation): Promise<boolean> {
     try {
-      return this.#index.newestSequence(id) < sequence;
+      return (await this.#index.newestSequence(id)) < sequence;
     } catch (error) {
       if (!hasCode(error, 'SHARD_CORRUPT')) throw error;
       return false;
@@ -583,22 +627,18 @@ export class SegmentStore implements ScrubSource {
     const { diskId } = this;
     const { id } = location;
     this.#options.logger.error({ diskId, ...id }, 'shard index had lost an entry; restored it');
-    const older = this.#index.get(id);
+    const older = await this.#index.get(id);
     const replaced: IndexChange[] = older === null ? [] : [{ kind: 'delete', location: older }];
     await this.#applyOrFence([...replaced, { kind: 'put', location }]);
-    this.#table.require(location.segment).liveBytes += entryBytes(location);
-    this.#count(location, 1);
-    if (older === null) return;
-    this.#count(older, -1);
     await this.#discardRecord(older);
   }
 
-  #count({ attributes }: ShardLocation, change: 1 | -1): void {
-    this.#shardCounts.add(attributes.pgId, change);
-  }
-
-  #compactionAccess(): CompactionAccess {
+  #upkeepAccess(): UpkeepAccess {
+    const { logger, segmentBytesMax, observer, upkeep: limits = UPKEEP_LIMITS } = this.#options;
     return {
+      logger,
+      segmentBytesMax,
+      limits,
       context: this.#context,
       log: this.#log,
       exclusive: (id, task) => this.#exclusive(id, task),
@@ -607,7 +647,14 @@ export class SegmentStore implements ScrubSource {
       restore: (location) => this.#restore(location),
       damaged: ({ id, attributes }, problem) =>
         this.#damage.note({ id, pgId: attributes.pgId, problem }),
-      hasNoLeftovers: () => !this.#hasLeftovers,
+      sequence: () => this.#sequence,
+      drain: () => Promise.all(this.#operations),
+      compacted: (freedBytes) => observer.compacted(freedBytes),
+      check: async ({ id, segment, offsetBytes }) => {
+        const now = await this.#locateOrDamaged(id);
+        if (now?.segment === segment && now.offsetBytes === offsetBytes)
+          await this.#readsIntact(now);
+      },
     };
   }
 
@@ -619,11 +666,15 @@ export class SegmentStore implements ScrubSource {
       await this.#index.apply(changes);
     } catch (error) {
       if (!hasCode(error, 'STATE_CORRUPT')) throw this.#health.fence('index write failed', error);
-      // Only a file of LevelDB is damaged, not the disk. The next start rebuilds the index from the
-      // segments.
-      this.#options.onIndexDamaged?.();
-      throw new StoreError('UNAVAILABLE', { reason: 'the index is being rebuilt' }, error);
+      throw this.#indexDamaged(error);
     }
+  }
+
+  /** Only a file of LevelDB is damaged, not the disk. The owner has the index rebuilt. */
+  #indexDamaged(cause: unknown): StoreError {
+    this.#isIndexDamaged = true;
+    this.#options.onIndexDamaged?.();
+    return new StoreError('UNAVAILABLE', { reason: 'the index is being rebuilt' }, cause);
   }
 
   async #syncDirectory(): Promise<void> {

@@ -59,7 +59,7 @@ export interface ShardReader {
 export type ShardVerdict = 'intact' | 'absent' | 'corrupt';
 
 export interface ShardStoreStatistics {
-  readonly state: Exclude<DiskState, 'lost'>;
+  readonly state: Exclude<DiskState, 'down' | 'lost'>;
   readonly capacityBytes: number;
   readonly usedBytes: number;
   readonly shardCount: number;

@@ -113,7 +113,7 @@ afterEach(async () => {
 });
 
 function storeOf(index: number) {
-  return nodes[index]!.group.disks[0]!.store;
+  return [...nodes[index]!.group.stores.values()][0]!;
 }
 
 async function rebuild(role: Role) {
@@ -133,7 +133,14 @@ async function rebuild(role: Role) {
       const { incarnation, bulkPort, rpcPort } = nodes[shardIndex]!;
       const zone = ZONES[shardIndex]!;
       const place = { diskId: storeOf(shardIndex).diskId, nodeId: `s${shardIndex}`, zone };
-      return { shardIndex, ...place, incarnation, host: '127.0.0.1', bulkPort, rpcPort };
+      return {
+        shardIndex,
+        ...place,
+        incarnation: incarnation(),
+        host: '127.0.0.1',
+        bulkPort,
+        rpcPort,
+      };
     }),
   };
   try {
@@ -183,7 +190,13 @@ describe('RebuildShard', () => {
         logger: silentLogger,
       });
       const { incarnation, bulkPort, rpcPort } = nodes[1]!;
-      const reach = { incarnation, bulkPort, rpcPort, host: '127.0.0.1', adminPort: 0 };
+      const reach = {
+        incarnation: incarnation(),
+        bulkPort,
+        rpcPort,
+        host: '127.0.0.1',
+        adminPort: 0,
+      };
       const node = { ...reach, nodeId: 's1', zone: 'b', state: 'up' as const };
       const address = { node, diskId: storeOf(1).diskId, ...blobShards[1]!.id };
       await client.readShard(address, { offsetBytes: 0, lengthBytes: 100_000 });

@@ -79,7 +79,7 @@ describe('rebuilding from partial sums', () => {
     await cluster.nodes[4]!.server.close();
     const failed = await cluster.rebuild(blob, 0, [3, 1, 4, 2]);
     expect(failed).toEqual([{ shardIndex: 4, code: 'UNAVAILABLE' }]);
-    expect(cluster.nodes[0]!.store.stat(blob.shards[0]!.id)).toBeNull();
+    expect(await cluster.nodes[0]!.store.stat(blob.shards[0]!.id)).toBeNull();
     expect(await cluster.rebuild(blob, 0, [3, 1, 5, 2])).toEqual([]);
     expect(await cluster.isIntact(blob, 0)).toBe(true);
   });
@@ -95,7 +95,7 @@ describe('rebuilding from partial sums', () => {
     damage(cluster.nodes[bad]!.disk, blob.shards[bad]!.bytes);
     const failed = await cluster.rebuild(blob, 0, [3, 1, 4, 2]);
     expect(failed).toEqual([{ shardIndex: bad, code: 'SHARD_CORRUPT' }]);
-    expect(cluster.nodes[0]!.store.stat(blob.shards[0]!.id)).toBeNull();
+    expect(await cluster.nodes[0]!.store.stat(blob.shards[0]!.id)).toBeNull();
   });
 
   it('finds a sum that was computed wrong, by its samples (P3)', async () => {
@@ -103,7 +103,7 @@ describe('rebuilding from partial sums', () => {
     const blob = await cluster.put({ k: 4, m: 2 }, 4 * CROSS_CHECK_EVERY_BYTES, [0]);
     for (const node of cluster.nodes) node.distort = (bytes) => bytes.fill(7);
     await expect(cluster.rebuild(blob, 0, [3, 1, 4, 2])).rejects.toThrow('CHECKSUM_MISMATCH');
-    expect(cluster.nodes[0]!.store.stat(blob.shards[0]!.id)).toBeNull();
+    expect(await cluster.nodes[0]!.store.stat(blob.shards[0]!.id)).toBeNull();
   });
 
   it('asks a source that gives way to clients again', async () => {
@@ -128,7 +128,7 @@ describe('rebuilding from partial sums', () => {
       };
     }
     await expect(cluster.rebuild(blob, 0, [3, 1, 4, 2], stop.signal)).rejects.toThrow('CANCELLED');
-    expect(cluster.nodes[0]!.store.stat(blob.shards[0]!.id)).toBeNull();
+    expect(await cluster.nodes[0]!.store.stat(blob.shards[0]!.id)).toBeNull();
     for (let round = 0; round < 3; round += 1) {
       const next = await cluster.put({ k: 4, m: 2 }, 6 * 1024 * 1024, [0]);
       for (const node of cluster.nodes) node.beforeSum = () => undefined;

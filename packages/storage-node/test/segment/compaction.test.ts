@@ -39,7 +39,7 @@ async function expectContent(
   for (const shard of kept) {
     expect((await readShard(store, shard.id)).equals(shard.bytes)).toBe(true);
   }
-  for (const shard of gone) expect(store.stat(shard.id)).toBeNull();
+  for (const shard of gone) expect(await store.stat(shard.id)).toBeNull();
   expect(store.statistics().shardCount).toBe(kept.length);
   expect(store.findings(10)).toEqual([]);
 }
@@ -137,7 +137,7 @@ describe('compaction', () => {
     for (const shard of kept) {
       expect((await readShard(store, shard.id)).equals(shard.bytes)).toBe(true);
     }
-    for (const shard of gone) expect(store.stat(shard.id)).toBeNull();
+    for (const shard of gone) expect(await store.stat(shard.id)).toBeNull();
     expect(machine.disk.paths()).not.toContain('segments/shared-000000000001.segment');
     await store.close();
     const reopened = await openStore(machine, SMALL);

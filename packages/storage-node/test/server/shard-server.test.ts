@@ -7,12 +7,13 @@ import type { BulkSessionKey, ShardAddress, StorageClient } from '@azimuth/clien
 import { Pace, seededRandom, silentLogger, StoreError, systemClock } from '@azimuth/common';
 import { ageOrderOf } from '@azimuth/records';
 import type { StorageNodeEntry } from '@azimuth/placement';
-import { makeShard, MemoryIndexBackend, wireOf } from '@azimuth/testkit';
+import { makeShard, MemoryIndexBackend, putShard, wireOf } from '@azimuth/testkit';
 import type { ShardFixture } from '@azimuth/testkit';
 
 import { BulkSessions, newSessionSecret } from '../../src/server/bulk-sessions';
 import { startShardServer } from '../../src/server/shard-server';
 import type { ShardServer } from '../../src/server/shard-server';
+import { READ_PIECE_BYTES } from '../../src/store/segment-shard-reader';
 import type { SegmentStore } from '../../src/store/segment-store';
 import { MIB, NO_REPAIR, openStore, OWNER, simMachine } from '../store-fixture';
 
@@ -68,9 +69,10 @@ afterEach(async () => {
 function startServer(
   inFlightBytesMax: number,
   repairPace = NO_REPAIR.repairPace,
+  others: readonly SegmentStore[] = [],
 ): Promise<ShardServer> {
   return startShardServer({
-    stores: new Map([[store.diskId, store]]),
+    stores: new Map([store, ...others].map((each) => [each.diskId, each])),
     sessions,
     seen,
     mode: 'crc',
@@ -270,7 +272,7 @@ describe('shard server and storage client', () => {
   it('cuts the connection when damage shows after the answer began', async () => {
     const shard = shardOf(3 * MIB);
     await put(shard);
-    machine.disk.flip('segments/own-000000000001.segment', 2 * MIB + 5_000);
+    machine.disk.flip('segments/run-0000000003ff/own-000000000001.segment', 2 * MIB + 5_000);
     const lengthBytes = shard.bytes.byteLength;
     const read = client.readShard(addressOf(shard), { offsetBytes: 0, lengthBytes });
     expect(await codeOf(read)).toBe('UNAVAILABLE');
@@ -305,7 +307,7 @@ describe('a shard that is cut', () => {
     // Without its index, the store must read the segments.
     const reopened = await openStore({ ...machine, indexBackend: new MemoryIndexBackend() });
     const sizes = { blobSizeBytes: cutBytes, shardSizeBytes: cutBytes };
-    expect(reopened.stat(shard.id)).toEqual({ ...shard.attributes, ...sizes });
+    expect(await reopened.stat(shard.id)).toEqual({ ...shard.attributes, ...sizes });
     expect(await reopened.verify(shard.id)).toBe('intact');
     await reopened.close();
   });
@@ -318,7 +320,7 @@ describe('a shard that is cut', () => {
     const writer = server.local('gateway').openShard(addressOf(shard), shard.attributes);
     await writer.write(shard.bytes.subarray(0, sentBytes));
     await expect(writer.cut(cutBytes)).rejects.toMatchObject({ code });
-    expect(store.stat(shard.id)).toBeNull();
+    expect(await store.stat(shard.id)).toBeNull();
   });
 
   it('is refused when its bytes were changed on the way', async () => {
@@ -349,7 +351,7 @@ describe('bodies that are not what they say', () => {
     wire.writeUInt8(wire.readUInt8(wire.byteLength - 1) ^ 1, wire.byteLength - 1);
     const { status, code } = await sendPut(shard, wire);
     expect([status, code]).toEqual([400, 'CHECKSUM_MISMATCH']);
-    expect(store.stat(shard.id)).toBeNull();
+    expect(await store.stat(shard.id)).toBeNull();
     expect(store.statistics().shardCount).toBe(0);
   });
 
@@ -373,7 +375,7 @@ describe('bodies that are not what they say', () => {
     const cut = sendPut(shard, wire, { cutAfterBytes: size / 2 });
     await expect(cut).rejects.toThrow();
     await isDiscarded;
-    expect(store.stat(shard.id)).toBeNull();
+    expect(await store.stat(shard.id)).toBeNull();
     expect(machine.disk.paths().filter((path) => path.includes('own-'))).toEqual([]);
   });
 
@@ -507,7 +509,7 @@ describe('sessions (bulk mode crc)', () => {
       expect([name, status, code, body.byteLength]).toEqual([name, 401, 'UNAUTHENTICATED', 0]);
     }
     expect((await send({ method: 'GET', target, headers: good })).status).toBe(200);
-    expect(store.stat(shard.id)).not.toBeNull();
+    expect(await store.stat(shard.id)).not.toBeNull();
   });
 
   it('forgets sessions that expired', () => {
@@ -523,4 +525,23 @@ describe('sessions (bulk mode crc)', () => {
     nowMs = issued.expiresMs - 1;
     own.verify({ ...attempt, sessionId: issued.sessionId });
   });
+});
+
+it('leaves a quarter of the memory to the other disks when one hangs', async () => {
+  const openRead = jest.fn(() => new Promise(() => undefined));
+  const hung = { diskId: 'f'.repeat(32), openRead } as unknown as SegmentStore;
+  const shard = makeShard(random, { sizeBytes: 100 });
+  await putShard(store, shard);
+  const shared = await startServer(4 * READ_PIECE_BYTES, NO_REPAIR.repairPace, [hung]);
+  const ended = new AbortController();
+  const read = ({ diskId }: SegmentStore) =>
+    shared
+      .local('gateway')
+      .readShard({ ...addressOf(shard), diskId }, { offsetBytes: 0, lengthBytes: 100 }, ended);
+  const waiting = Promise.allSettled([1, 2, 3].map(() => read(hung)));
+  await expect(read(hung)).rejects.toMatchObject({ code: 'OVERLOADED' });
+  expect(openRead).toHaveBeenCalledTimes(3);
+  expect(Buffer.from(await read(store))).toEqual(shard.bytes);
+  ended.abort();
+  await Promise.all([waiting, shared.close()]);
 });

@@ -4,7 +4,7 @@ import type { ShardFixture } from '@azimuth/testkit';
 
 import { SEGMENT_DIRECTORY } from '../../src/segment/segment-table';
 import type { SegmentStore } from '../../src/store/segment-store';
-import { openStore, simMachine } from '../store-fixture';
+import { AS_IF_LARGE, audit, openStore, simMachine } from '../store-fixture';
 import type { SimMachine } from '../store-fixture';
 
 /** What the client of a store knows: each shard is stored, deleted, or nobody can tell. */
@@ -16,7 +16,7 @@ interface Client {
 }
 
 /** So small that the work below fills shared segments and makes own ones. */
-const SMALL = { segmentBytesMax: 40_000, ownSegmentAboveBytes: 64_000 };
+const SMALL = { ...AS_IF_LARGE, segmentBytesMax: 40_000, ownSegmentAboveBytes: 64_000 };
 
 const SHARDS = [40, 17_000, 5000, 90_000, 16_384, 60_000, 65_537].map((sizeBytes) =>
   makeShard(seededRandom(sizeBytes), { sizeBytes }),
@@ -44,8 +44,9 @@ async function work(store: SegmentStore, client: Client): Promise<void> {
     note(shard, 'deleted', store.delete(shard.id));
   await Promise.all([put(a), put(b), put(c)]);
   await put(d);
-  await remove(b);
-  await Promise.all([put(e), put(g)]);
+  // A checkpoint while shards are being written and deleted.
+  await Promise.all([store.maintain(), remove(b), put(g)]);
+  await put(e);
   await remove(d);
   await Promise.all([put(f), put(b), remove(c)]);
   await store.maintain();
@@ -56,10 +57,11 @@ async function work(store: SegmentStore, client: Client): Promise<void> {
 /** K1: acknowledged shards read back identical; K2: nothing is ever served with other bytes. */
 async function check(store: SegmentStore, client: Client): Promise<void> {
   for (const [shard, knowledge] of client.knowledge) {
-    const isStored = store.stat(shard.id) !== null;
+    const isStored = (await store.stat(shard.id)) !== null;
     if (knowledge !== 'unknown') expect(isStored).toBe(knowledge === 'stored');
     if (isStored) expect((await readShard(store, shard.id)).equals(shard.bytes)).toBe(true);
   }
+  await audit(store);
   expect(store.findings(10)).toEqual([]);
 }
 
@@ -95,6 +97,8 @@ async function crashAt(
   await check(third, client);
   expect(third.statistics().shardCount).toBe(client.shards.length);
   await third.close();
+  const own = machine.disk.paths().filter((path) => path.includes('own-'));
+  expect(own).toHaveLength(2);
   return hasCrashed;
 }
 

@@ -82,7 +82,7 @@ describe('damage on the disk', () => {
     await scrub(store);
     expect(store.findings(10)).toEqual([]);
     machine.disk.flip('segments/shared-000000000001.segment', HEADER + RECORD_HEADER + 17);
-    machine.disk.flip('segments/own-000000000002.segment', MIB / 2);
+    machine.disk.flip('segments/run-0000000003ff/own-000000000002.segment', MIB / 2);
     await scrub(store);
     expect(namesOf(store.findings(10)).sort()).toEqual(shards.map(({ id }) => id.blobId).sort());
     await store.close();
@@ -225,7 +225,7 @@ describe('recovery of damaged segments', () => {
       other.disk.replace('disk.json', machine.disk.contentOf('disk.json'));
       other.disk.replace(path, whole.subarray(0, secondAt + torn));
       const reopened = await openStore(other);
-      expect(reopened.stat(second.id) !== null).toBe(torn >= 5_164);
+      expect((await reopened.stat(second.id)) !== null).toBe(torn >= 5_164);
       expect(reopened.statistics().shardCount).toBe(torn >= 5_164 ? 2 : 1);
       const sealed = await openAgain(other, reopened);
       expect(sealed.statistics().shardCount).toBe(torn >= 5_164 ? 2 : 1);
@@ -291,7 +291,7 @@ describe('recovery of damaged segments', () => {
     const own = makeShard(random, { sizeBytes: MIB + 1 });
     await putShard(store, own);
     await store.close();
-    await machine.disk.unlink('segments/own-000000000002.segment');
+    await machine.disk.unlink('segments/run-0000000003ff/own-000000000002.segment');
     const reopened = await openStore(machine);
     expect(await code(readShard(reopened, own.id))).toBe('SHARD_CORRUPT');
     expect(namesOf(reopened.findings(10))).toEqual([own.id.blobId]);

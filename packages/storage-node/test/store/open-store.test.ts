@@ -7,7 +7,7 @@ import { makeShard, putShard, VirtualClock } from '@azimuth/testkit';
 
 import { openDiskIdentity } from '../../src/disk/disk-identity';
 import type { IndexBackend } from '../../src/index/index-backend';
-import { openStoreOf } from '../../src/store/open-store';
+import { INDEX_CRASHES_MAX, openStoreOf } from '../../src/store/open-store';
 import type { SegmentStore } from '../../src/store/segment-store';
 import { silentObserver } from '../../src/store/store-observer';
 import { MIB, openStore, OWNER, simMachine } from '../store-fixture';
@@ -22,7 +22,11 @@ describe('a shard index that ends the process', () => {
   async function start(
     indexBackend: IndexBackend,
   ): Promise<{ readonly store: SegmentStore; readonly starts: CrashLoopDetector }> {
-    const shared = { clock: new VirtualClock(), logger: silentLogger };
+    const shared = {
+      clock: new VirtualClock(),
+      logger: silentLogger,
+      crashesMax: INDEX_CRASHES_MAX,
+    };
     const starts = new CrashLoopDetector(join(directory, 'index.starts'), shared);
     const options = {
       disk: machine.disk,
@@ -45,27 +49,18 @@ describe('a shard index that ends the process', () => {
   });
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-  it('is discarded after two starts that never came to an end, and made from the segments', async () => {
+  it('is discarded after several starts that never came to an end, and made from the segments', async () => {
     const first = await openStore(machine);
     const shard = makeShard(random, { sizeBytes: 5_000 });
     await putShard(first, shard);
     await first.close();
 
-    let opens = 0;
-    let reach: () => void = () => undefined;
-    const reached = new Promise<void>((resolve) => (reach = resolve));
-    const aborting: IndexBackend = {
-      open: () => {
-        opens += 1;
-        if (opens === 2) reach();
-        return new Promise(() => undefined);
-      },
-      sync: () => Promise.resolve(),
-      destroy: () => Promise.resolve(),
-    };
-    void start(aborting);
-    void start(aborting);
-    await reached;
+    for (let crash = 0; crash < INDEX_CRASHES_MAX; crash += 1) {
+      await new Promise<void>((onOpen) => {
+        const open = () => new Promise<never>(() => onOpen());
+        void start({ open, sync: () => Promise.resolve(), destroy: () => Promise.resolve() });
+      });
+    }
     expect(discards).toBe(0);
     const { store, starts } = await start(machine.indexBackend);
     expect(discards).toBe(1);
@@ -76,21 +71,5 @@ describe('a shard index that ends the process', () => {
     expect(discards).toBe(1);
     await again.store.close();
     again.starts.reset();
-  });
-
-  it('is kept when starts fail with an error', async () => {
-    const failing: IndexBackend = {
-      open: () => Promise.reject(new Error('disk is away')),
-      sync: () => Promise.resolve(),
-      destroy: () => Promise.resolve(),
-    };
-    for (let round = 0; round < 4; round += 1) {
-      await expect(start(failing)).rejects.toThrow('disk is away');
-    }
-    const before = discards;
-    const { store, starts } = await start(machine.indexBackend);
-    expect(discards).toBe(before);
-    await store.close();
-    starts.reset();
   });
 });

@@ -37,7 +37,7 @@ export const SHARD_STORE_CASES: readonly ShardStoreCase[] = [
         const shard = makeShard(random, { sizeBytes });
         await putShard(store, shard);
         ok((await readShard(store, shard.id)).equals(shard.bytes), `${sizeBytes} bytes`);
-        deepStrictEqual(store.stat(shard.id), shard.attributes);
+        deepStrictEqual(await store.stat(shard.id), shard.attributes);
         strictEqual(await store.verify(shard.id), 'intact');
       }
       strictEqual(store.statistics().shardCount, SIZES.length);
@@ -262,7 +262,7 @@ async function runRandomCommands(harness: ShardStoreHarness, random: Random): Pr
 }
 
 async function expectAbsent(store: SegmentStore, shard: ShardFixture): Promise<void> {
-  strictEqual(store.stat(shard.id), null);
+  strictEqual(await store.stat(shard.id), null);
   strictEqual(await store.verify(shard.id), 'absent');
   await rejectsWith('SHARD_NOT_FOUND', readShard(store, shard.id));
 }

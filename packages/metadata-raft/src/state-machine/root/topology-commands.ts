@@ -14,7 +14,7 @@ const ZONES_MAX = 64;
 /** The commands for storage nodes, disks and zones. */
 export const TOPOLOGY_COMMANDS = {
   /** A storage node has started and reports the disks that it has now. */
-  RegisterNode(state, { node, disks }) {
+  RegisterNode(state, { node, disks, hasUnopenedDisks }, { nowMs }) {
     const { nodeId, zone } = node;
     if (!state.map().settings.zones.includes(zone)) {
       throw refused('the cluster does not have this zone', { zone });
@@ -35,10 +35,15 @@ export const TOPOLOGY_COMMANDS = {
     const present = new Set(disks.map(({ diskId }) => diskId));
     for (const disk of [...state.all('disk')]) {
       if (disk.nodeId !== nodeId || present.has(disk.diskId) || disk.state === 'lost') continue;
-      state.put('disk', disk.diskId, { ...disk, state: 'lost' });
+      state.put(
+        'disk',
+        disk.diskId,
+        inState(disk, hasUnopenedDisks === true ? 'down' : 'lost', nowMs),
+      );
     }
     for (const disk of disks) {
-      const entry = { ...disk, nodeId, zone };
+      const sinceMs = state.get('disk', disk.diskId)?.downSinceMs ?? nowMs;
+      const entry = inState({ ...disk, nodeId, zone }, disk.state, sinceMs);
       if (isDeepStrictEqual(state.get('disk', disk.diskId), entry)) continue;
       state.put('disk', disk.diskId, entry);
     }
@@ -57,14 +62,14 @@ export const TOPOLOGY_COMMANDS = {
     state.put('node', node.nodeId, changed);
   },
 
-  SetDiskState(state, args) {
+  SetDiskState(state, args, { nowMs }) {
     const disk = state.get('disk', args.diskId);
     if (disk === null) throw new StoreError('DISK_UNKNOWN', { diskId: args.diskId });
     if (disk.state === args.state) return;
     if (disk.state === 'lost') {
       throw refused('a lost disk returns only when its node registers it');
     }
-    state.put('disk', disk.diskId, { ...disk, state: args.state });
+    state.put('disk', disk.diskId, inState(disk, args.state, nowMs));
   },
 
   /** An operator takes a disk, a node or a zone out of service, or puts it back. */
@@ -161,6 +166,12 @@ function forgetDrained(state: RootState): void {
     if (disk.drainedMs === undefined || leavingIntent(state.map(), disk.diskId) !== null) continue;
     state.put('disk', disk.diskId, withoutField(disk, 'drainedMs'));
   }
+}
+
+/** A disk that stays down keeps its time, so that restarts of its node do not delay its repair. */
+function inState(disk: DiskEntry, state: DiskEntry['state'], nowMs: number): DiskEntry {
+  if (state !== 'down') return { ...withoutField(disk, 'downSinceMs'), state };
+  return { ...disk, state, downSinceMs: disk.downSinceMs ?? nowMs };
 }
 
 /**

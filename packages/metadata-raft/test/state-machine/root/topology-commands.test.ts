@@ -1,6 +1,8 @@
+import { isDiskReadable, reasonToLeave } from '@azimuth/placement';
 import { checkCommand } from '@azimuth/records';
 
 import { MemoryKeyValueStore } from '../../../src/state-machine/engine/memory-key-value-store';
+import { withoutField } from '../../../src/state-machine/without-field';
 import { commandOf, entryOf } from '../index-fixture';
 import { openCluster, RootDriver, SETTINGS } from '../root-fixture';
 import { snapshotOf } from '../table-store';
@@ -60,6 +62,24 @@ describe('topology commands', () => {
     await run('SetIntent', intent('zone', 'a', 'drain'));
     await run('RemoveZone', { zone: 'a' });
     await run('RegisterNode', { node: grown.machine.commands.state.get('node', 'a0'), disks: [] });
+  });
+
+  it('a disk that its node cannot open is down and not lost, and its slots wait for it', async () => {
+    const driver = await openCluster();
+    const { state } = driver.machine.commands;
+    const node = withoutField(state.get('node', 'a1')!, 'state');
+    const register = () => driver.run('RegisterNode', { node, disks: [], hasUnopenedDisks: true });
+    const reason = () =>
+      reasonToLeave(state.map(), 'd-a1', { nowMs: driver.nowMs, nodeGraceMs: 60_000 })?.reason;
+    await register();
+    expect(state.get('disk', 'd-a1')).toMatchObject({ state: 'down' });
+    expect([isDiskReadable(state.map(), 'd-a1'), reason()]).toEqual([false, undefined]);
+    driver.nowMs += 120_000;
+    // A restart of the node does not prolong the wait.
+    await register();
+    expect(reason()).toContain('disk d-a1 is down for');
+    await driver.run('SetDiskState', { diskId: 'd-a1', state: 'online' });
+    expect([isDiskReadable(state.map(), 'd-a1'), reason()]).toEqual([true, undefined]);
   });
 
   it('who watches hears of a snapshot once all of it is there', async () => {

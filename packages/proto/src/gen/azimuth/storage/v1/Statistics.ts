@@ -5,9 +5,11 @@ import type { DiskStatistics as _azimuth_storage_v1_DiskStatistics, DiskStatisti
 export interface Statistics {
   'disks'?: (_azimuth_storage_v1_DiskStatistics)[];
   'openUploads'?: (number);
+  'isPartial'?: (boolean);
 }
 
 export interface Statistics__Output {
   'disks': (_azimuth_storage_v1_DiskStatistics__Output)[];
   'openUploads': (number);
+  'isPartial': (boolean);
 }

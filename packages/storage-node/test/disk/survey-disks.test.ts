@@ -1,8 +1,10 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { requireDistinctDisks } from '../../src/disk/distinct-disks';
+import { systemClock } from '@azimuth/common';
+
+import { surveyDisks } from '../../src/disk/survey-disks';
 
 let root: string;
 
@@ -15,8 +17,11 @@ beforeEach(() => {
 
 afterEach(() => rmSync(root, { recursive: true }));
 
-function check(names: string): Promise<void> {
-  return requireDistinctDisks(names.split(',').map((name) => `${root}/${name}`));
+function check(names: string) {
+  return surveyDisks(
+    names.split(',').map((name) => `${root}/${name}`),
+    systemClock,
+  );
 }
 
 it.each([
@@ -34,5 +39,15 @@ it.each([
 });
 
 it.each(['d1,d10', 'link,new', 'new/a,new/b'])('accepts the disks %s', async (names) => {
-  await expect(check(names)).resolves.toBeUndefined();
+  await expect(check(names)).resolves.toEqual({ found: new Map(), unread: new Map() });
+});
+
+it('takes a disk that cannot be read for neither an empty nor a wrong one', async () => {
+  writeFileSync(join(root, 'd1', 'disk.json'), 'rotten');
+  expect([...(await check('d1,new')).unread.keys()]).toEqual([join(root, 'd1')]);
+});
+
+it('refuses a directory of other files', async () => {
+  writeFileSync(join(root, 'd1', 'letter.txt'), '');
+  await expect(check('d1')).rejects.toThrow('has files, but no disk.json');
 });

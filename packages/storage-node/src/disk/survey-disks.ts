@@ -1,0 +1,98 @@
+import { readlink, realpath, stat } from 'node:fs/promises';
+import { basename, dirname, join, resolve, sep } from 'node:path';
+
+import { invalidArgument, StoreError, withPatience } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
+
+import { isSystemError, nullIfMissing } from './disk';
+import { isWrongDisk, readDiskIdentity } from './disk-identity';
+import type { DiskIdentity } from './disk-identity';
+import { FileDisk } from './file-disk';
+
+const LINKS_MAX = 8;
+const READ_WAIT_MS = 5_000;
+
+/** The disks that are not empty, by their paths as they were given. */
+export interface DiskSurvey {
+  readonly found: ReadonlyMap<string, DiskIdentity>;
+  /** Those that fail or hang, with the error. Nobody knows what they hold. */
+  readonly unread: ReadonlyMap<string, unknown>;
+}
+
+interface Place {
+  readonly path: string;
+  /** Without symbolic links, and with a separator at its end. */
+  readonly realPath: string;
+  /** Exposes a bind mount. Null while the directory does not exist. */
+  readonly inode: string | null;
+}
+
+/**
+ * Reads the identities of disks side by side, and checks that each path is a disk of its own. Writes
+ * nothing. Two stores in one directory would overwrite each other's segments, and a copy would hide
+ * the newer shards of its original.
+ *
+ * @throws StoreError INVALID_ARGUMENT with both paths; STATE_CORRUPT for a directory of other files
+ */
+export async function surveyDisks(paths: readonly string[], clock: Clock): Promise<DiskSurvey> {
+  const unread = new Map<string, unknown>();
+  const read = async <T>(path: string, work: Promise<T>): Promise<T[]> => {
+    try {
+      return [await withPatience(work, READ_WAIT_MS, clock)];
+    } catch (error) {
+      if (isWrongDisk(error)) throw new StoreError(error.code, { ...error.detail, path }, error);
+      unread.set(path, error);
+      return [];
+    }
+  };
+  const places = (await Promise.all(paths.map((path) => read(path, placeOf(path))))).flat();
+  requireDistinct(places);
+  const identities = await Promise.all(
+    places.map(({ path }) => read(path, readDiskIdentity(new FileDisk(path)).catch(nullIfMissing))),
+  );
+  const found = new Map<string, DiskIdentity>();
+  for (const [at, { path }] of places.entries()) {
+    const identity = identities[at]?.[0];
+    if (identity == null) continue;
+    const [twin] = [...found].find(([, { diskId }]) => diskId === identity.diskId) ?? [];
+    if (twin !== undefined) {
+      const reason = `${twin} and ${path} are copies of the same disk ${identity.diskId}`;
+      throw invalidArgument(reason, 'name only the newer one; an additional disk must be empty');
+    }
+    found.set(path, identity);
+  }
+  return { found, unread };
+}
+
+function requireDistinct(places: readonly Place[]): void {
+  const hint = 'give each disk a directory of its own, and name it once';
+  for (const a of places) {
+    for (const b of places.filter((other) => other !== a)) {
+      if (a.realPath === b.realPath || (a.inode !== null && a.inode === b.inode)) {
+        throw invalidArgument(`the disks ${a.path} and ${b.path} are the same directory`, hint);
+      }
+      if (a.realPath.startsWith(b.realPath)) {
+        throw invalidArgument(`the disk ${a.path} is inside the disk ${b.path}`, hint);
+      }
+    }
+  }
+}
+
+async function placeOf(path: string): Promise<Place> {
+  const realPath = join(await realPathOf(resolve(path)), sep);
+  const found = await stat(realPath, { bigint: true }).catch(() => null);
+  return { path, realPath, inode: found && `${found.dev}:${found.ino}` };
+}
+
+/** Also takes a directory that the node has yet to create, and a link to one. */
+async function realPathOf(path: string, linksLeft = LINKS_MAX): Promise<string> {
+  try {
+    return await realpath(path);
+  } catch (error) {
+    if (!isSystemError(error, 'ENOENT')) throw error;
+    const parent = await realPathOf(dirname(path), linksLeft);
+    const target = linksLeft > 0 ? await readlink(path).catch(() => null) : null;
+    if (target === null) return join(parent, basename(path));
+    return realPathOf(resolve(parent, target), linksLeft - 1);
+  }
+}

@@ -1,0 +1,60 @@
+import { entryBytes, ownSegmentBytes } from '../segment/segment-format';
+import { runOf } from '../segment/segment-table';
+import type { ShardLocation } from './index-record';
+
+type Pairs = readonly (readonly [number, number])[];
+
+/** The totals as a checkpoint stores them. */
+export interface StoredTotals {
+  readonly shardCounts: Pairs;
+  readonly liveBytes: Pairs;
+  readonly ownBytes: number;
+}
+
+/** Sums over the entries of an index. They guide compaction and reports, and permit no removal. */
+export class IndexTotals {
+  /** By placement group. */
+  readonly shardCounts = new Map<number, number>();
+  /** By shared segment, and by run of own segments. */
+  readonly liveBytes = new Map<number, number>();
+  shardCount = 0;
+  /** The size of all own segments. */
+  ownBytes = 0;
+
+  get stored(): StoredTotals {
+    const { shardCounts, liveBytes, ownBytes } = this;
+    return { shardCounts: [...shardCounts], liveBytes: [...liveBytes], ownBytes };
+  }
+
+  get isZero(): boolean {
+    return this.shardCounts.size + this.liveBytes.size === 0;
+  }
+
+  count(location: ShardLocation, sign: 1 | -1): void {
+    const { segment, attributes } = location;
+    add(this.shardCounts, attributes.pgId, sign);
+    this.shardCount += sign;
+    if (location.segmentKind === 'shared') {
+      add(this.liveBytes, segment, sign * entryBytes(location));
+      return;
+    }
+    const bytes = sign * ownSegmentBytes(entryBytes(location));
+    add(this.liveBytes, runOf(segment), bytes);
+    this.ownBytes += bytes;
+  }
+
+  add(other: StoredTotals, sign: 1 | -1): void {
+    for (const [pgId, count] of other.shardCounts) {
+      add(this.shardCounts, pgId, sign * count);
+      this.shardCount += sign * count;
+    }
+    for (const [number, bytes] of other.liveBytes) add(this.liveBytes, number, sign * bytes);
+    this.ownBytes += sign * other.ownBytes;
+  }
+}
+
+function add(sums: Map<number, number>, key: number, amount: number): void {
+  const sum = (sums.get(key) ?? 0) + amount;
+  if (sum === 0) sums.delete(key);
+  else sums.set(key, sum);
+}

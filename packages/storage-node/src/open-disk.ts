@@ -1,0 +1,127 @@
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+
+import type { NodeRuntime } from '@azimuth/clients';
+import { CrashLoopDetector, startService, StoreError } from '@azimuth/common';
+import { JobRunner } from '@azimuth/jobs';
+
+import { BackupDisk } from './backups/backup-disk';
+import type { OpenDisk, Opening } from './disk-keeper';
+import type { Disk } from './disk/disk';
+import { openDiskIdentity, readDiskIdentity } from './disk/disk-identity';
+import type { DiskIdentity } from './disk/disk-identity';
+import { DiskQueue } from './disk/disk-queue';
+import { FileDisk } from './disk/file-disk';
+import { faultyDisk, limitedDisk } from './disk/wrapped-disk';
+import { LevelIndexBackend } from './index/index-backend';
+import { Scrubber } from './scrubber/scrubber';
+import type { ServedDisk } from './server/storage-service';
+import type { StorageConfig } from './storage-config';
+import type { StorageMetrics } from './storage-metrics';
+import { INDEX_CRASHES_MAX, openStoreOf } from './store/open-store';
+import type { SegmentStore, SegmentStoreOptions } from './store/segment-store';
+
+const MAINTENANCE_INTERVAL_MS = 1000;
+
+export interface DiskParts extends Pick<NodeRuntime, 'clock' | 'random' | 'logger' | 'faults'> {
+  readonly settings: StorageConfig;
+  readonly metrics: StorageMetrics;
+  /** Lets requests reach the disk, until the returned function is called. */
+  serve(disk: ServedDisk): () => void;
+}
+
+/** Opens a disk, serves it, and runs its maintenance and its scrub until `close`. */
+export function openDisk(path: string, parts: DiskParts, opening: Opening): Promise<OpenDisk> {
+  const { settings, metrics, clock, logger, faults } = parts;
+  const queue = new DiskQueue();
+  const files = new FileDisk(path);
+  const disk = limitedDisk(faults === null ? files : faultyDisk(files, { faults, clock }), queue);
+  return startService(async (onClose) => {
+    const identity = await identityOf(path, disk, parts, opening);
+    const { diskId } = identity;
+    const { lowSpaceBytes, diskCapacityBytes: capacityBytes } = settings;
+    const backups: BackupDisk = new BackupDisk(diskId, path, async () => {
+      const statistics = store.statistics();
+      // Without its mount, the directory is on another file system, which backups must not fill.
+      if ((await readDiskIdentity(disk))?.diskId !== diskId)
+        throw new StoreError('DISK_UNKNOWN', { diskId });
+      const leftBytes = (capacityBytes ?? Infinity) - statistics.usedBytes - backups.usedBytes;
+      const freeBytes = Math.min((await disk.freeSpace()).freeBytes, leftBytes) - lowSpaceBytes;
+      return { capacityBytes: statistics.capacityBytes, freeBytes };
+    });
+    const options: SegmentStoreOptions = {
+      ...settings,
+      ...parts,
+      ...opening,
+      disk,
+      queue,
+      identity,
+      indexBackend: new LevelIndexBackend(join(path, 'index')),
+      observer: metrics.observerOf(diskId),
+      space: { lowSpaceBytes, capacityBytes, otherBytes: () => backups.usedBytes },
+    };
+    const counting = { clock, logger, crashesMax: INDEX_CRASHES_MAX };
+    const starts = new CrashLoopDetector(join(path, 'index.starts'), counting);
+    onClose(() => starts.end());
+    const store = await openStoreOf(options, starts, () => metrics.onIndexDiscarded(diskId));
+    onClose(() => store.close());
+    const pace = {
+      periodMs: settings.scrubPeriodMs,
+      floorBytesPerSecond: settings.scrubFloorBytesPerSecond,
+      capBytesPerSecond: settings.scrubCapBytesPerSecond,
+    };
+    const scrubber = new Scrubber(store, { pace, disk, clock, logger });
+    scrubber.start();
+    onClose(() => scrubber.stop());
+    const jobs = startJobs({ store, queue, starts }, parts);
+    onClose(() => jobs.close());
+    onClose(parts.serve({ store, backups, scrubber }));
+    logger.info({ diskId, path, ...store.statistics() }, 'disk opened');
+    return { diskId, statistics: () => store.statistics(), isHung: () => queue.isHung };
+  });
+}
+
+/** A disk that has had data, or may have, is never formatted: its mount may be missing. */
+async function identityOf(
+  path: string,
+  disk: Disk,
+  { settings, random }: DiskParts,
+  { isFirst }: Opening,
+): Promise<DiskIdentity> {
+  if (isFirst && !settings.usedDiskPaths.includes(path)) {
+    await mkdir(path, { recursive: true });
+    return openDiskIdentity(disk, settings, random);
+  }
+  return openDiskIdentity(disk, settings, null);
+}
+
+/** Each disk has its own runner, so that one which hangs does not stop the others. */
+function startJobs(
+  disk: { store: SegmentStore; queue: DiskQueue; starts: CrashLoopDetector },
+  { clock, logger: nodeLogger }: DiskParts,
+): JobRunner {
+  const { store, queue, starts } = disk;
+  const logger = nodeLogger.child({ diskId: store.diskId });
+  let isCounted = true;
+  const maintain = async (): Promise<void> => {
+    await store.maintain();
+    // Until the audit has read the whole index, damage in it may still abort the process.
+    if (isCounted && store.isAudited) void starts.resetWhenStable();
+    isCounted &&= !store.isAudited;
+  };
+  const watch = (): void => {
+    const wasHung = queue.isHung;
+    queue.beat();
+    if (queue.isHung && !wasHung) logger.error({}, 'disk hangs; it is down until it answers');
+  };
+  const intervalMs = MAINTENANCE_INTERVAL_MS;
+  const jobs = new JobRunner(
+    [
+      { name: 'maintenance', intervalMs, run: maintain },
+      { name: 'watch', intervalMs, run: watch },
+    ],
+    { clock, beatMs: intervalMs, logger },
+  );
+  jobs.start();
+  return jobs;
+}

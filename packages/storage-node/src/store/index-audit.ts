@@ -1,0 +1,110 @@
+import { StoreError } from '@azimuth/common';
+
+import type { ShardLocation } from '../index/index-record';
+import { IndexTotals } from '../index/index-totals';
+import type { StoredTotals } from '../index/index-totals';
+import type { IndexScan, ShardIndex } from '../index/shard-index';
+import { RUN_LENGTH, runOf } from '../segment/segment-table';
+import type { SegmentName, SegmentTable } from '../segment/segment-table';
+
+const PAGE_KEYS = 1_000;
+
+/** A segment that had no footer at a start, so the index may know records that it has lost. */
+export interface DoubtfulSegment extends SegmentName {
+  /** Those of its intact records. */
+  readonly offsets: ReadonlySet<number>;
+  /** True when it holds nothing that anybody has acknowledged, unless the index says otherwise. */
+  isBlank: boolean;
+  /** False when the next start must read it again. */
+  isSealed: boolean;
+}
+
+export interface IndexAuditOptions {
+  readonly index: ShardIndex;
+  readonly table: SegmentTable;
+  readonly doubtful: ReadonlyMap<number, DoubtfulSegment>;
+  /** True when the totals must already match the entries. */
+  readonly isExact: boolean;
+  /** Reads a shard whose record seems to be missing, so that it becomes a finding. */
+  check(location: ShardLocation): Promise<void>;
+}
+
+/**
+ * Reads the whole index once after a start, in steps, while the disk serves. It finds damage of the
+ * index and entries without a record (V3, V5), and corrects the totals (K2). Create it while no
+ * change of the index is under way.
+ */
+export class IndexAudit {
+  readonly #options: IndexAuditOptions;
+  readonly #scan: IndexScan;
+  readonly #claimed: StoredTotals;
+  readonly #counted = new IndexTotals();
+  /** For each run that was listed, a byte for each of its numbers: 1 when that file exists. */
+  readonly #runs = new Map<number, Uint8Array>();
+  /** The rest of the current page. */
+  #locations: ShardLocation[] = [];
+  #budget = 0;
+
+  constructor(options: IndexAuditOptions) {
+    this.#options = options;
+    this.#scan = options.index.scan();
+    this.#claimed = options.index.totals.stored;
+  }
+
+  /**
+   * Reads about `keys` keys and file names. Returns true at the end.
+   *
+   * @throws StoreError STATE_CORRUPT when the index must be rebuilt
+   */
+  async step(keys: number): Promise<boolean> {
+    for (this.#budget = keys; this.#budget > 0;) {
+      const location = this.#locations.at(-1);
+      if (location === undefined) {
+        const page = await this.#scan.next(PAGE_KEYS);
+        if (page === null) return this.#finish();
+        this.#locations = page.locations;
+        this.#budget -= page.keyCount;
+        continue;
+      }
+      const run = runOf(location.segment);
+      if (location.segmentKind === 'own' && !this.#runs.has(run)) await this.#list(run);
+      // Before the check: a read error there must not make the audit repeat it for ever.
+      this.#locations.pop();
+      this.#counted.count(location, 1);
+      if (this.#hasRecord(location)) continue;
+      this.#budget -= PAGE_KEYS / 100;
+      await this.#options.check(location);
+    }
+    return false;
+  }
+
+  async #list(run: number): Promise<void> {
+    const names = await this.#options.table.listRun(run);
+    const files = new Uint8Array(RUN_LENGTH);
+    for (const { number } of names) files[number % RUN_LENGTH] = 1;
+    this.#runs.set(run, files);
+    this.#budget -= names.length;
+  }
+
+  #hasRecord({ segment, segmentKind, offsetBytes }: ShardLocation): boolean {
+    const { table, doubtful } = this.#options;
+    const inDoubt = doubtful.get(segment);
+    if (inDoubt !== undefined) {
+      inDoubt.isBlank = false;
+      return inDoubt.offsets.has(offsetBytes);
+    }
+    if (segmentKind === 'shared') return table.get(segment) !== null;
+    return this.#runs.get(runOf(segment))?.[segment % RUN_LENGTH] === 1;
+  }
+
+  #finish(): true {
+    const { index, isExact } = this.#options;
+    const difference = this.#counted;
+    difference.add(this.#claimed, -1);
+    if (isExact && !difference.isZero) {
+      throw new StoreError('STATE_CORRUPT', { reason: 'the shard index has lost entries' });
+    }
+    index.totals.add(difference.stored, 1);
+    return true;
+  }
+}

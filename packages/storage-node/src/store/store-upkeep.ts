@@ -1,0 +1,178 @@
+import { hasCode } from '@azimuth/common';
+import type { Logger } from '@azimuth/common';
+
+import type { ShardLocation } from '../index/index-record';
+import { segmentOf } from '../index/index-record';
+import type { ShardIndex } from '../index/shard-index';
+import { chooseSegment, compactSegment } from '../segment/compaction';
+import type { CompactionAccess } from '../segment/compaction';
+import { runOf } from '../segment/segment-table';
+import type { Checkpoint } from './checkpoint';
+import { IndexAudit } from './index-audit';
+import type { RecoveryResult } from './recover-store';
+
+export interface UpkeepLimits {
+  /** A checkpoint is due after this many records, or this many new segments. A start reads them. */
+  readonly tailRecords: number;
+  readonly tailSegments: number;
+  /** The keys that the audit reads during a start. A small disk is then done. */
+  readonly startAuditKeys: number;
+}
+
+export const UPKEEP_LIMITS: UpkeepLimits = {
+  tailRecords: 20_000,
+  tailSegments: 512,
+  startAuditKeys: 10_000,
+};
+/** The keys that the audit reads in each later round of maintenance. */
+const AUDIT_KEYS = 10_000;
+
+/** The parts of the store that its upkeep needs. */
+export interface UpkeepAccess extends Omit<CompactionAccess, 'index' | 'settle'> {
+  readonly index: ShardIndex;
+  readonly limits: UpkeepLimits;
+  readonly segmentBytesMax: number;
+  readonly logger: Logger;
+  sequence(): number;
+  /** Resolves when the changes of shards that are running now have ended. */
+  drain(): Promise<unknown>;
+  check(location: ShardLocation): Promise<void>;
+  compacted(freedBytes: number): void;
+}
+
+/**
+ * The background work of a store: the audit after a start, checkpoints and compaction. Call one
+ * method at a time. They throw StoreError STATE_CORRUPT when the index must be rebuilt.
+ */
+export class StoreUpkeep {
+  readonly #access: UpkeepAccess;
+  readonly #recovery: RecoveryResult;
+  #audit: IndexAudit | null;
+  /** The counts of records and segment numbers at the last checkpoint. */
+  #saved = { records: 0, nextNumber: 0 };
+  /** The count of records when compaction last found nothing to do. */
+  #tidyAt = -1;
+
+  constructor(access: UpkeepAccess, recovery: RecoveryResult) {
+    this.#access = access;
+    this.#recovery = recovery;
+    this.#audit = new IndexAudit({ ...access, ...recovery, table: access.context.table });
+  }
+
+  get isAudited(): boolean {
+    return this.#audit === null;
+  }
+
+  /** False while the totals lack the last changes before a crash (K2). */
+  get isExact(): boolean {
+    return this.isAudited || this.#recovery.isExact;
+  }
+
+  async start(): Promise<void> {
+    await this.#stepAudit(this.#access.limits.startAuditKeys);
+    await this.#saveIfPossible(false);
+  }
+
+  async round(): Promise<void> {
+    const { context, log, limits } = this.#access;
+    if (context.health.state !== 'fenced') {
+      const isDue =
+        this.#records() - this.#saved.records >= limits.tailRecords ||
+        context.table.nextNumber - this.#saved.nextNumber >= limits.tailSegments;
+      if (isDue) await this.#save(false);
+      if (this.isExact && this.#tidyAt !== log.recordCount) await this.#compact();
+    }
+    await this.#stepAudit(AUDIT_KEYS);
+  }
+
+  /** Call it when nothing changes any more. */
+  stop(): Promise<void> {
+    return this.#saveIfPossible(this.isExact);
+  }
+
+  #records(): number {
+    return this.#access.log.recordCount;
+  }
+
+  async #stepAudit(keys: number): Promise<void> {
+    if ((await this.#audit?.step(keys)) !== true) return;
+    this.#audit = null;
+    const { table, health } = this.#access.context;
+    if (health.state === 'fenced') return;
+    for (const segment of this.#recovery.doubtful.values()) {
+      if (segment.isBlank) await table.remove(segment);
+      if (segment.isBlank || segment.isSealed) table.settle(segment.number);
+    }
+  }
+
+  async #compact(): Promise<void> {
+    const { context, index, log, segmentBytesMax } = this.#access;
+    const { recordCount } = log;
+    // The totals follow a record a little later than the log counts it.
+    await this.#access.drain();
+    const segment = chooseSegment(context.table.all(), index.totals.liveBytes, segmentBytesMax);
+    if (segment === null) {
+      this.#tidyAt = recordCount;
+      return;
+    }
+    const access = { ...this.#access, settle: () => this.#settle() };
+    this.#access.compacted(await compactSegment(access, segment));
+  }
+
+  /** A start or a stop must not fail for a checkpoint: the last one stays valid. */
+  async #saveIfPossible(isExact: boolean): Promise<void> {
+    const { context, logger } = this.#access;
+    if (context.health.state === 'fenced') return;
+    await this.#save(isExact).catch((error: unknown) => {
+      if (hasCode(error, 'STATE_CORRUPT')) throw error;
+      logger.warn({ diskId: context.diskId, error }, 'cannot write a checkpoint');
+    });
+  }
+
+  async #save(isExact: boolean): Promise<void> {
+    const { context, index } = this.#access;
+    const { table } = context;
+    // K1: fix the tail first. Everything before it is in the index once the store has drained.
+    const { nextNumber } = table;
+    const records = this.#records();
+    const unsettled = table.unsettled();
+    const shared = table
+      .all()
+      .filter(({ kind, number }) => kind === 'shared' && table.isSettled(number))
+      .map((each) => [each.number, each.sizeBytes, each.tombstoneBytes, each.minSequence] as const);
+    await this.#settle();
+    await context.directorySync.run();
+    await index.sync();
+    const sequence = this.#access.sequence();
+    const totals = index.totals.stored;
+    const checkpoint: Checkpoint = { nextNumber, unsettled, sequence, shared, totals, isExact };
+    await index.writeMeta('checkpoint', checkpoint);
+    this.#saved = { records, nextNumber };
+  }
+
+  /**
+   * Waits for the running changes, and removes the own segments of dead records durably. Returns
+   * false when such a file is left. The index then remembers it for the next attempt.
+   */
+  async #settle(): Promise<boolean> {
+    const { context, index, logger } = this.#access;
+    const { table, diskId } = context;
+    await this.#access.drain();
+    const removed: ShardLocation[] = [];
+    let isClean = true;
+    for await (const location of index.removals()) {
+      try {
+        await table.remove(segmentOf(location));
+        removed.push(location);
+      } catch (error) {
+        isClean = false;
+        logger.error({ diskId, error }, 'cannot delete a segment');
+      }
+    }
+    for (const run of new Set(removed.map(({ segment }) => runOf(segment)))) {
+      await context.runs.sync(run);
+    }
+    await this.#access.apply(removed.map((location) => ({ kind: 'removed', location })));
+    return isClean;
+  }
+}
