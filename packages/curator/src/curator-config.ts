@@ -31,6 +31,12 @@ export const curatorConfigSchema = z.object({
     .min(1024 * 1024)
     .default(1024 * 1024 * 1024),
   repairOperationsPerSecond: z.coerce.number().int().min(1).default(2_000),
+  /** Each index group keeps this much of its newest inline bodies. Older ones move to the disks. */
+  inlineBytesKept: z.coerce
+    .number()
+    .int()
+    .min(0)
+    .default(1024 ** 3),
   /** Garbage is kept for this time, so that readers with an old manifest can finish. */
   garbageGraceMs: durationMs.default(10 * 60_000),
   /** An unreferenced blob younger than this may still be committed. */

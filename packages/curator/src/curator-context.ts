@@ -14,8 +14,11 @@ import type { CuratorMetrics } from './curator-metrics';
 import type { RepairProgress } from './repair/repair-progress';
 import type { StorageControl } from './storage-control';
 
-/** The settings that the jobs read: the ages and intervals. */
-export type CuratorSettings = Pick<CuratorConfig, keyof CuratorConfig & `${string}Ms`>;
+/** The settings that the jobs read: the ages, the intervals and one size. */
+export type CuratorSettings = Pick<
+  CuratorConfig,
+  (keyof CuratorConfig & `${string}Ms`) | 'inlineBytesKept'
+>;
 
 /** The dependencies of the jobs. All side effects of a job go through this object. */
 export interface CuratorContext {

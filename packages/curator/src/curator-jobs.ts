@@ -22,6 +22,7 @@ import { collectGarbage } from './garbage/collect-garbage';
 import { findOrphans, OrphanCandidates, revisitOrphans } from './garbage/collect-orphans';
 import { StraySearch } from './garbage/collect-strays';
 import { LifecyclePasses } from './lifecycle/lifecycle-passes';
+import { OldBodies } from './lifecycle/move-old-bodies';
 import { settleRestores } from './lifecycle/settle-restores';
 import { Conversion } from './moves/convert-groups';
 import { emptyGroups } from './moves/empty-groups';
@@ -91,6 +92,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
   const passes = new LifecyclePasses(shared.metrics);
   const unmetered = new BucketSchedule(({ bucketId }) => bucketId);
   const replicated = selectBuckets(view, (bucket) => replicationOf(bucket) !== null);
+  const bodies = new OldBodies();
   const backfills = new Backfills();
   const conversion = new Conversion(clock);
   const reporter = new ProgressReporter();
@@ -130,6 +132,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     job('keys', 60_000, maintainKeys),
     scans('lifecycle', 1_000, (c) => passes.due(c)),
     job('restores', 1_000, settleRestores),
+    job('bodies', 30_000, (c) => bodies.move(c)),
     job('retire', 5_000, (c) => retireGroups(c, sealed)),
     job('backup', 2_000, (c) => runBackups(c, sinceMs)),
     job('backup-watch', 10_000, (c) => watchBackups(c, sinceMs)),

@@ -22,6 +22,7 @@ export function createCuratorMetrics(registry: Registry) {
       'purpose',
     ),
     blobsRestriped: counter('blobs_restriped_total', 'Blobs moved to a normal group.'),
+    bodiesMoved: counter('bodies_moved_total', 'Inline bodies moved to the storage disks.'),
     blobsDeleted: counter('blobs_deleted_total', 'Unreferenced blobs deleted.', 'reason'),
     missingReported: counter(
       'missing_shards_reported_total',

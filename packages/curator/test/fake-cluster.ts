@@ -248,6 +248,7 @@ export class FakeCluster {
         leavingAgeMinMs: 60_000,
         reconcileIntervalMs: 14 * 86_400_000,
         orphanIntervalMs: 28 * 86_400_000,
+        inlineBytesKept: 0,
         ...settings,
       },
       leaderNowMs: () => this.nowMs,

@@ -17,6 +17,7 @@ export const PAUSABLE_JOBS = {
   orphans: 'deletes the shards of uploads that were never committed',
   strays: 'deletes shards that moved slots have left behind',
   lifecycle: 'expires and transitions versions',
+  bodies: 'moves old inline bodies from the metadata to the storage disks',
   encryption: 'encrypts versions, and wraps their keys again',
   replication: 'copies versions to other regions',
   inventories: 'writes inventories',

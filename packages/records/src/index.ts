@@ -240,3 +240,4 @@ export { BACKUP_DOCUMENT } from './cluster/backup-records';
 export type { LentSnapshot } from './cluster/backup-records';
 export { usageOf } from './cluster/disk-usage';
 export type { UsageReport } from './cluster/disk-usage';
+export { inlineDigest } from './objects/inline-digest';

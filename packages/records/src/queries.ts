@@ -263,6 +263,23 @@ export interface IndexQueries {
     { readonly nowMs: number; readonly limit: number },
     readonly VersionAddress[]
   >;
+  /**
+   * The next inline bodies, oldest first, that have at least `keptBytes` of newer ones behind them.
+   * The node that answers keeps the position, because each replica has its own order. It begins
+   * anew with `isRewound`, and after a start. A page may be empty before the end.
+   */
+  readonly NextOldBodies: Of<
+    { readonly keptBytes: number; readonly isRewound: boolean },
+    {
+      readonly bodies: readonly {
+        readonly bucketId: string;
+        readonly key: string;
+        readonly sequence: number;
+        readonly inline: Uint8Array;
+      }[];
+      readonly isAtEnd: boolean;
+    }
+  >;
   /** True when the bucket has ever had a version here that the curator moves without a rule. */
   readonly HasTieredVersions: Of<{ readonly bucketId: string }, boolean>;
   /** When the last lock of a version under this KMS key ends, as `lockEndMs`. One read. */

@@ -153,6 +153,7 @@ export class IndexModel {
       case 'ApplyLifecycle':
       case 'RestoreVersion':
       case 'SettleRestore':
+      case 'MoveBody':
       case 'SetEncryption':
       case 'StartMeter':
       case 'CorrectMeter':

@@ -90,6 +90,7 @@ const LEAST_ROOMS: { readonly [Name in keyof Commands]: LeastRoom<Commands[Name]
   UpdateVersion: 'short',
   ApplyLifecycle: ({ effect }) => (effect.kind === 'delete' ? 'scarce' : 'short'),
   RestoreVersion: 'short',
+  MoveBody: 'scarce',
   SettleRestore: 'scarce',
   NoteAccess: 'short',
   CreateUpload: 'ample',

@@ -286,6 +286,12 @@ export const INDEX_ARGS = {
     encryption: attributes.encryption.nonoptional(),
     data: data.nullable(),
   }),
+  /**
+   * Compare-and-set: replaces the inline bytes of a version, if they still have the `inlineDigest`,
+   * by one blob with the same bytes. Errors: PRECONDITION_FAILED, and those of the data in
+   * `CommitVersion`. Refused data becomes garbage.
+   */
+  MoveBody: z.strictObject({ ...address, sequence: count, digest: name, data }),
   /** Completes or ends the restore of a version, if that is due by the log's time. */
   SettleRestore: z.strictObject({ ...address, versionId: text }),
   /** Records the read of a version in INTELLIGENT_TIERING. */

@@ -7,6 +7,7 @@ import type {
   KeyValueOperation,
   KeyValuePair,
   KeyValueStore,
+  OldBodiesQuery,
   RangeReader,
 } from './key-value-store';
 
@@ -88,7 +89,8 @@ export class CheckedStore {
   put(key: Buffer, ...content: readonly Uint8Array[]): void {
     const value = seal(key, content);
     this.#chain(value.readUInt32LE(value.length - CHECKSUM_BYTES));
-    this.#changes.set(key.toString('latin1'), { key, value });
+    const name = key.toString('latin1');
+    this.#changes.set(name, { key, value, isReplacement: this.#reads?.get(name) != null });
   }
 
   /**
@@ -153,6 +155,12 @@ export class CheckedStore {
     } finally {
       await range.close();
     }
+  }
+
+  /** See `KeyValueStore`. @throws StoreError STATE_CORRUPT */
+  nextOldBodies(query: OldBodiesQuery): readonly KeyValuePair[] | null {
+    const pairs = this.#store.nextOldBodies?.(query);
+    return pairs?.map(([key, value]) => [key, verifiedContent(key, value)] as const) ?? null;
   }
 
   /** Visits all written records of a range, in order. @throws StoreError STATE_CORRUPT */

@@ -1,10 +1,17 @@
+import type { IndexQueries } from '@azimuth/records';
+
 import type { KeptFile, StateFile } from '../../snapshot/state-files';
 
 /** One change of an atomic write; a null value deletes the key. */
 export interface KeyValueOperation {
   readonly key: Buffer;
   readonly value: Buffer | null;
+  /** True when the writer has read an earlier value of the key. */
+  readonly isReplacement?: boolean;
 }
+
+/** See the query `NextOldBodies`. */
+export type OldBodiesQuery = IndexQueries['NextOldBodies']['args'];
 
 export type KeyValuePair = readonly [key: Buffer, value: Buffer];
 
@@ -53,6 +60,8 @@ export interface KeyValueStore {
   close(): Promise<void>;
   /** See `StateMachine`. */
   reclaim?(): Promise<boolean>;
+  /** Returns the next records of old bodies, maybe none; null at the end. Only with value files. */
+  nextOldBodies?(query: OldBodiesQuery): readonly KeyValuePair[] | null;
   /** A store that lives only in memory has none. */
   readonly files?: StoreFiles;
 }

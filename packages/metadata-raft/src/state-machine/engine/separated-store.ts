@@ -1,4 +1,4 @@
-import { hasCode, required, StoreError } from '@azimuth/common';
+import { hasCode, required, StoreError, sumOf } from '@azimuth/common';
 
 import type { LogDisk } from '../../disk/log-disk';
 import type { KeptFile } from '../../snapshot/state-files';
@@ -7,6 +7,7 @@ import type {
   KeyValueOperation,
   KeyValuePair,
   KeyValueStore,
+  OldBodiesQuery,
   RangeReader,
   StoreFiles,
 } from './key-value-store';
@@ -29,6 +30,8 @@ const VALUE_BYTES_MIN = 512;
 const COLLECT_BYTES_MAX = 256 * 1024;
 /** Number of garbage collection steps in one `reclaim` call. Log entries wait during the call. */
 const RECLAIM_STEPS = 32;
+/** One call of `nextOldBodies` reads this much. Log entries wait during the call. */
+const OLD_BODIES_BYTES = 512 * 1024;
 
 const INLINE_TAG = 0;
 const REFERENCE_TAG = 1;
@@ -74,6 +77,8 @@ export class SeparatedStore implements KeyValueStore {
   /** The files that wait for older readers to end, oldest first. */
   #emptied: ValueFile[] = [];
   readonly #touched = new Set<ValueFile>();
+  /** Where `nextOldBodies` goes on. */
+  #walk = { number: 0, offset: 0 };
   #scan: { readonly file: ValueFile; offset: number } | null = null;
 
   private constructor(options: SeparatedStoreOptions, files: ValueFiles) {
@@ -120,8 +125,9 @@ export class SeparatedStore implements KeyValueStore {
         batch.push(operation);
         continue;
       }
-      // A body with inline data has a new sequence in its key, so it never replaces an older value.
-      if (value === null || key[0] === PART_KIND) this.#forget(key);
+      // Most bodies have a new sequence in their key, and save this read.
+      if (value === null || key[0] === PART_KIND || operation.isReplacement === true)
+        this.#forget(key);
       if (value === null) batch.push({ key, value });
       else if (value.length >= this.#valueBytesMin) large.push({ key, value });
       else batch.push({ key, value: Buffer.concat([INLINE, value]) });
@@ -146,7 +152,24 @@ export class SeparatedStore implements KeyValueStore {
     };
   }
 
+  nextOldBodies({ keptBytes, isRewound }: OldBodiesQuery): readonly KeyValuePair[] | null {
+    if (isRewound) this.#walk = { number: 0, offset: 0 };
+    const files = this.#files.all().filter(({ emptiedAt }) => emptiedAt === null);
+    const from = this.#walk;
+    const at = files.findIndex(({ number, endOffset }) => {
+      return number > from.number || (number === from.number && from.offset < endOffset);
+    });
+    const file = files[at];
+    const newerBytes = sumOf(files.slice(at + 1).map(({ liveBytes }) => liveBytes));
+    if (file === undefined || newerBytes < keptBytes) return null;
+    const offset = file.number === from.number ? from.offset : FILE_HEADER_BYTES;
+    const { live, end } = this.#liveValues(file, offset, OLD_BODIES_BYTES);
+    this.#walk = { number: file.number, offset: end };
+    return live.filter(({ key }) => key[0] === BODY_KIND).map(({ key, value }) => [key, value]);
+  }
+
   async clear(): Promise<void> {
+    this.#walk = { number: 0, offset: 0 };
     await this.#base.clear();
     await this.#base.write([{ key: FORMAT_KEY, value: FORMAT }]);
     this.#scan = null;
@@ -274,24 +297,33 @@ export class SeparatedStore implements KeyValueStore {
   async #collect(): Promise<void> {
     const scan = (this.#scan ??= this.#nextScan());
     if (scan === null) return;
-    const moving: FoundValue[] = [];
-    const until = scan.offset + COLLECT_BYTES_MAX;
-    let isAtEnd = false;
-    while (scan.offset < until) {
-      const found = this.#files.recordAt(scan.file, scan.offset);
-      isAtEnd = found === null;
-      if (found === null) break;
-      if (this.#isLive(found)) moving.push(found);
-      scan.offset = found.end;
-    }
+    const { live: moving, end } = this.#liveValues(scan.file, scan.offset, COLLECT_BYTES_MAX);
+    scan.offset = end;
     const batch: KeyValueOperation[] = [];
     for (const { key, reference } of moving) this.#count(key, reference, -1);
     await this.#append(moving, batch);
     if (batch.length > 0) await this.#writeBase(batch);
-    if (!isAtEnd) return;
+    if (end < scan.file.endOffset) return;
     scan.file.emptiedAt = this.#readersMade;
     this.#emptied.push(scan.file);
     this.#scan = null;
+  }
+
+  /** Reads the records of about `sizeBytes` from `offset` on. `end` is where the next one begins. */
+  #liveValues(
+    file: ValueFile,
+    offset: number,
+    sizeBytes: number,
+  ): { live: FoundValue[]; end: number } {
+    const live: FoundValue[] = [];
+    let end = offset;
+    while (end < offset + sizeBytes) {
+      const found = this.#files.recordAt(file, end);
+      if (found === null) return { live, end: file.endOffset };
+      if (this.#isLive(found)) live.push(found);
+      end = found.end;
+    }
+    return { live, end };
   }
 
   #isLive({ key, reference }: FoundValue): boolean {
@@ -302,6 +334,8 @@ export class SeparatedStore implements KeyValueStore {
   #nextScan(): { readonly file: ValueFile; offset: number } | null {
     for (const file of this.#files.all()) {
       if (file.emptiedAt !== null || this.#files.isActive(file)) continue;
+      // The curator is emptying this file. To copy the rest now would make old bodies young.
+      if (file.number === this.#walk.number && this.#walk.offset < file.endOffset) continue;
       if (isMostlyGarbage(file)) return { file, offset: 0 };
     }
     return null;

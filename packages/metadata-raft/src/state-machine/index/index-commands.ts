@@ -10,6 +10,7 @@ import type { CheckedStore } from '../engine/checked-store';
 import type { CommandSet } from '../group-state-machine';
 import { applyLifecycle } from './commands/apply-lifecycle';
 import { completeUpload } from './commands/complete-upload';
+import { moveBody } from './commands/move-body';
 import { replaceBlob } from './commands/replace-blob';
 import { RESTORE_COMMANDS } from './commands/restore-commands';
 import { setEncryption } from './commands/set-encryption';
@@ -35,6 +36,7 @@ const HANDLERS: IndexHandlers = {
   SetEncryption: setEncryption,
   CompleteUpload: completeUpload,
   ReplaceBlob: replaceBlob,
+  MoveBody: moveBody,
   FenceGroup: ({ fences }, args) => fences.set(args),
   FenceRegion: ({ region }, args) => region.set(args),
   SetEventConsumer: ({ events }, args) => events.setConsumer(args),
@@ -95,7 +97,11 @@ export class IndexCommandSet implements CommandSet {
       const { actor } = command.args as Pick<CommandContext, 'actor'>;
       this.state.locks.noteRefusal(refusal.decision, { ...context, actor });
     }
-    if (['CommitVersion', 'CommitPart', 'ApplyLifecycle', 'SetEncryption'].includes(command.name)) {
+    if (
+      ['CommitVersion', 'CommitPart', 'ApplyLifecycle', 'SetEncryption', 'MoveBody'].includes(
+        command.name,
+      )
+    ) {
       const { data } = command.args as Args<'CommitVersion' | 'CommitPart' | 'ApplyLifecycle'>;
       this.state.blobs.abandon(data?.blobs ?? [], nowMs);
     } else if (command.name === 'ReplaceBlob') {

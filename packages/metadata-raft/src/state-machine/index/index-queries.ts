@@ -9,6 +9,7 @@ import { idOfEntryKey, outboxRange } from './outbox';
 import { copyBacklog } from './queries/copy-backlog';
 import { listObjects } from './queries/list-objects';
 import { listVersions } from './queries/list-versions';
+import { nextOldBodies } from './queries/old-bodies';
 import { boundedLimit, PAGE_BYTES_MAX } from './queries/paging';
 import { decodeOutboxRecord, decodePartSummary } from './record-codec';
 import {
@@ -61,6 +62,7 @@ const HANDLERS: Handlers = {
   ReadLockTrail: ({ locks }, { position, limit }) => locks.read(position, boundedLimit(limit)),
   ListDueRestores: ({ versions }, { nowMs, limit }) =>
     versions.tiering.dueRestores(nowMs, boundedLimit(limit)),
+  NextOldBodies: nextOldBodies,
   HasTieredVersions: ({ versions }, { bucketId }) => versions.tiering.hasTieredVersions(bucketId),
   GetLockEndOfKey: ({ versions }, { keyArn }) => versions.lockedKeys.endMs(keyArn),
   CountVersions: ({ usage }, { bucketId }) => usage.read(bucketId).versions,

@@ -103,6 +103,11 @@ export function invertedSequence(sequence: number): Buffer {
   return bytes;
 }
 
+/** Returns the sequence at the end of a record key. */
+export function sequenceOf(key: Buffer): number {
+  return Number(0xffff_ffff_ffff_ffffn - key.readBigUInt64BE(key.length - 8));
+}
+
 export function uploadSuffix(uploadId: string): Buffer {
   const id = Buffer.from(uploadId, 'latin1');
   return Buffer.concat([Buffer.from([id.length]), id]);

@@ -1,0 +1,94 @@
+import { hasCode, mapLimited, StoreError } from '@azimuth/common';
+import { rewriteBody } from '@azimuth/data-path';
+import { hasWholeGroup } from '@azimuth/placement';
+import { indexGroupOfKey, indexSlotOfKey, inlineDigest } from '@azimuth/records';
+import type { IndexQueries } from '@azimuth/records';
+
+import { indexGroups } from '../curator-context';
+import type { CuratorContext } from '../curator-context';
+
+const MOVES_AT_A_TIME = 32;
+/** After a failure, the walk through the old bodies begins anew, but not more often than this. */
+export const REWIND_AFTER_MS = 3_600_000;
+
+type OldBody = IndexQueries['NextOldBodies']['result']['bodies'][number];
+
+/**
+ * Moves the oldest inline bodies of index groups to the storage disks, until `inlineBytesKept` are
+ * left in each. Each becomes an ordinary blob, which repair, garbage collection and backups know.
+ *
+ * I1 A body leaves the metadata only when all copies of its blob are durable, and it was read back.
+ * I2 The blob holds the stored bytes as they are. So no key is needed, and nothing else changes.
+ * I3 The blob spans the zones whatever the storage class, as the metadata did.
+ */
+export class OldBodies {
+  /** By index group, when its walk first passed a body that is still inline. */
+  readonly #failedMs = new Map<string, number>();
+
+  /** The groups take turns, page by page. One that fails is left until the next run. */
+  async move(context: CuratorContext): Promise<void> {
+    const { view, clock, logger, signal } = context;
+    const groups = new Set(indexGroups(context));
+    while (groups.size > 0) {
+      for (const group of groups) {
+        if (!hasWholeGroup(view.map(), 'replica')) return;
+        const { isAtEnd, errors } = await this.#movePage(context, group).catch(
+          (error: unknown) => ({
+            isAtEnd: true,
+            errors: [error],
+          }),
+        );
+        if (isAtEnd) groups.delete(group);
+        if (errors.length === 0) continue;
+        if (!this.#failedMs.has(group)) this.#failedMs.set(group, clock.monotonicMs());
+        signal.throwIfAborted();
+        logger.warn({ group, count: errors.length, error: errors[0] }, 'cannot move inline bodies');
+      }
+    }
+  }
+
+  async #movePage(context: CuratorContext, group: string) {
+    const { metadata, clock, settings, throttle, signal } = context;
+    const failedMs = this.#failedMs.get(group) ?? Infinity;
+    const isRewound = clock.monotonicMs() - failedMs >= REWIND_AFTER_MS;
+    if (isRewound) this.#failedMs.delete(group);
+    const query = { keptBytes: settings.inlineBytesKept, isRewound };
+    const { bodies, isAtEnd } = await metadata.queryIndex(group, 'NextOldBodies', query, {
+      signal,
+    });
+    const errors: unknown[] = [];
+    const move = (body: OldBody) =>
+      moveBody(context, body).catch((error: unknown) => errors.push(error));
+    if (!isAtEnd) await throttle.run(() => mapLimited(bodies, MOVES_AT_A_TIME, move), signal);
+    return { isAtEnd: isAtEnd || errors.length > bodies.length / 2, errors };
+  }
+}
+
+async function moveBody(context: CuratorContext, { inline, ...version }: OldBody): Promise<void> {
+  const { metadata, view, dataPath, metrics, signal } = context;
+  const data = await rewriteBody(
+    dataPath,
+    { inline, blobs: [], parts: null },
+    {
+      sizeBytes: inline.length,
+      indexSlot: indexSlotOfKey(version.bucketId, version.key),
+      outagePolicy: 'strict',
+      isCompressed: false,
+      signal,
+    },
+  );
+  if (data.missing.length > 0) {
+    dataPath.discard(data.blobs);
+    throw new StoreError('QUORUM_NOT_REACHED', { reason: 'a copy of the body is missing' });
+  }
+  const group = indexGroupOfKey(version, view.map().settings.indexGroups);
+  try {
+    const args = { ...version, digest: inlineDigest(inline), data };
+    await metadata.index(group, 'MoveBody', args, { signal });
+    metrics.bodiesMoved.inc();
+  } catch (error) {
+    // Never discard the blob here. A refusal has made it garbage, and after any other error the
+    // version may refer to it.
+    if (!hasCode(error, 'PRECONDITION_FAILED')) throw error;
+  }
+}

@@ -1,0 +1,29 @@
+import { StoreError } from '@azimuth/common';
+import { inlineDigest } from '@azimuth/records';
+import type { IndexCommands } from '@azimuth/records';
+
+import { refused } from '../../command-context';
+import type { CommandContext } from '../../command-context';
+import { checkSize } from '../blob-ledger';
+import { addressOf, versionOwner } from '../index-state';
+import type { IndexState } from '../index-state';
+
+/** MoveBody. It does not touch the head of the version, so no client and no consumer learns of it. */
+export function moveBody(
+  { versions, blobs, fences }: IndexState,
+  args: IndexCommands['MoveBody']['args'],
+  { nowMs }: CommandContext,
+): void {
+  const { sequence, data } = args;
+  const at = addressOf(args);
+  const body = versions.body(at, sequence);
+  if (body?.inline == null || inlineDigest(body.inline) !== args.digest) {
+    throw new StoreError('PRECONDITION_FAILED', { condition: 'inline bytes' });
+  }
+  if (data.blobs.length !== 1 || data.streams !== undefined) throw refused('not one plain blob');
+  checkSize(body.inline.length, data);
+  blobs.check(at, data.blobs, nowMs);
+  fences.check(data);
+  versions.putBody(at, sequence, { ...body, inline: null, blobs: [...body.blobs, ...data.blobs] });
+  blobs.add(data, versionOwner(at, sequence), nowMs);
+}
