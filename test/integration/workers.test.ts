@@ -117,13 +117,16 @@ it('finishes an upload that is under way at SIGTERM, although all processes get 
   await Promise.all([upload, stopped]);
 }, 120_000);
 
-it('ends when a disk is gone at the replacement of its worker, and does not format its directory', async () => {
+it('goes on without a disk that is gone at the replacement of its worker, and does not format its directory', async () => {
   await server.restart();
   const disk = join(server.directory, '2');
   renameSync(disk, `${disk}.away`);
-  process.kill(server.process.workers.get('storage-1')!, 'SIGKILL');
-  // The output ends only when the workers have ended too.
-  await server.process.ended;
-  expect(server.process.output).toContain('the storage node cannot start again');
+  await replace('storage-1');
+  await soon(PATIENCE_MS, async () => {
+    const { storage } = await server.process.status();
+    const states = storage.flatMap(({ disks }) => disks.map(({ state }) => state));
+    expect(states.sort()).toEqual(['down', 'online', 'online']);
+  });
+  await soon(PATIENCE_MS, requireAllObjects);
   expect(existsSync(disk)).toBe(false);
 }, 180_000);

@@ -6,7 +6,7 @@ import type { CuratorContext } from '../src/curator-context';
 import { OldBodies, REWIND_AFTER_MS } from '../src/lifecycle/move-old-bodies';
 import { FakeCluster } from './fake-cluster';
 
-const BODY = { bucketId: '0'.repeat(32), key: 'k', sequence: 7, inline: seededRandom(1).bytes(90) };
+const BODY = { bucketId: '0'.repeat(32), key: 'k', sequence: 7, inline: seededRandom(1).bytes(96) };
 
 /** An index group with one old body, which it offers once, and again after a rewind. */
 function story(refusal?: StoreError) {
@@ -33,7 +33,7 @@ function story(refusal?: StoreError) {
 it('I1: commits a body when it has a copy in each zone', async () => {
   const { cluster, moves, run } = story();
   await run();
-  expect(moves).toMatchObject([{ sequence: 7, data: { blobs: [{ sizeBytes: 90 }], missing: [] } }]);
+  expect(moves).toMatchObject([{ sequence: 7, data: { blobs: [{ sizeBytes: 96 }], missing: [] } }]);
   expect([...cluster.shards.values()].map(({ bytes }) => Buffer.from(bytes))).toEqual(
     Array(3).fill(BODY.inline),
   );

@@ -30,8 +30,9 @@ async function start(flags: object = {}, laterMs = 0): Promise<string> {
     cluster: { clusterId: 'c'.repeat(32), region: 'r', indexGroups: 1, metadataPeers },
   });
   const clock = { ...systemClock, wallMs: () => Date.UTC(2026, 0) + laterMs };
+  const disks = { found: [], unread: new Map() };
   const parts = { nodes, launch: null, clock, random, logger: silentLogger };
-  await ensureCertificates({ ...parts, sources, config, keys, state });
+  await ensureCertificates({ ...parts, disks, sources, config, keys, state });
   return readFileSync(join(data(), 'certificates.sealed'), 'utf8');
 }
 

@@ -17,7 +17,7 @@ import { startShardServer } from './server/shard-server';
 import { diskCalls } from './server/storage-service';
 import type { ServedDisk } from './server/storage-service';
 import type { StorageConfig } from './storage-config';
-import { createStorageMetrics } from './storage-metrics';
+import { createStorageMetrics, registerDownGauge } from './storage-metrics';
 import type { SegmentStore } from './store/segment-store';
 
 export interface DiskWiring extends Omit<NodeRuntime, 'local' | 'registry' | 'onClose'> {
@@ -64,6 +64,7 @@ export function openDiskGroup(settings: StorageConfig, wiring: DiskWiring) {
   };
   return startService(async (onClose) => {
     const keepers = await keepDisks({ ...wiring, settings, metrics, serve }, onClose);
+    registerDownGauge(metrics.registry, keepers);
     const { seen } = nodeHost.local;
     const parts = { ...settings, ...wiring, host: listenHostOf(settings), stores, seen };
     const self = nodeHost.worker && { ...settings, incarnation: secret.generation };
@@ -85,7 +86,7 @@ export function openDiskGroup(settings: StorageConfig, wiring: DiskWiring) {
     return {
       bulkPort: bulk.port,
       stores,
-      disks: () => keepers.flatMap((keeper) => keeper.report() ?? []),
+      disks: () => keepers.flatMap(([, keeper]) => keeper.report() ?? []),
       calls: diskCalls({ ...parts, disks, repair, uploads }),
       registry: metrics.registry,
       whyNotReady: () => null,
@@ -100,7 +101,7 @@ export function openDiskGroup(settings: StorageConfig, wiring: DiskWiring) {
 async function keepDisks(
   parts: DiskParts,
   onClose: (close: () => Promise<unknown>) => void,
-): Promise<DiskKeeper[]> {
+): Promise<(readonly [path: string, DiskKeeper])[]> {
   const { settings, clock, logger } = parts;
   const keepers = settings.diskPaths.map((path) => {
     const earlier = closing.get(path);
@@ -130,5 +131,5 @@ async function keepDisks(
   const waits = keepers.map(wait);
   await Promise.allSettled(waits);
   await Promise.all(waits);
-  return keepers.map(([, keeper]) => keeper);
+  return keepers;
 }

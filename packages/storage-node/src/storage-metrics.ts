@@ -83,6 +83,22 @@ export function createStorageMetrics(disks: ReadonlyMap<string, ServedDisk>) {
   };
 }
 
+/** By path, because a disk that does not open has no known id. */
+export function registerDownGauge(
+  registry: Registry,
+  disks: readonly (readonly [path: string, { readonly isServing: boolean }])[],
+): void {
+  new Gauge({
+    name: 'azimuth_storage_disk_down',
+    help: '1 while the disk hangs or is not open.',
+    labelNames: ['path'],
+    registers: [registry],
+    collect() {
+      for (const [path, { isServing }] of disks) this.set({ path }, Number(!isServing));
+    },
+  });
+}
+
 type RegisterGauge<Source> = (name: string, help: string, read: (source: Source) => number) => void;
 
 /**

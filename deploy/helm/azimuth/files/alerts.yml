@@ -99,6 +99,15 @@ groups:
           summary: '{{ $value }} blobs in {{ $labels.region }} are kept with reduced protection'
           action: They are re-striped once the nodes that were out are back. Bring those back.
 
+      - alert: AzimuthDiskDown
+        expr: azimuth_storage_disk_down == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/operations/failures.md
+          summary: 'the disk {{ $labels.path }} of {{ $labels.node }} hangs or does not open'
+          action: Read the log of the node and check the mount. Its slots move after the grace period.
+
       - alert: AzimuthDiskFenced
         expr: azimuth_storage_disk_fenced == 1
         labels: { severity: critical }
