@@ -1,6 +1,6 @@
 import { hasCode, mapLimited, StoreError } from '@azimuth/common';
 import { rewriteBody } from '@azimuth/data-path';
-import { hasWholeGroup } from '@azimuth/placement';
+import { awaitsZones, hasWholeGroup } from '@azimuth/placement';
 import { indexGroupOfKey, indexSlotOfKey, inlineDigest } from '@azimuth/records';
 import type { IndexQueries } from '@azimuth/records';
 
@@ -19,7 +19,7 @@ type OldBody = IndexQueries['NextOldBodies']['result']['bodies'][number];
  *
  * I1 A body leaves the metadata only when all copies of its blob are durable, and it was read back.
  * I2 The blob holds the stored bytes as they are. So no key is needed, and nothing else changes.
- * I3 The blob spans the zones whatever the storage class, as the metadata did.
+ * I3 The blob spans all zones, whatever the storage class, as the metadata did.
  */
 export class OldBodies {
   /** By index group, when its walk first passed a body that is still inline. */
@@ -31,7 +31,8 @@ export class OldBodies {
     const groups = new Set(indexGroups(context));
     while (groups.size > 0) {
       for (const group of groups) {
-        if (!hasWholeGroup(view.map(), 'replica')) return;
+        const map = view.map();
+        if (!hasWholeGroup(map, 'replica', awaitsZones(map) ? 'one-zone' : 'zones')) return;
         const { isAtEnd, errors } = await this.#movePage(context, group).catch(
           (error: unknown) => ({
             isAtEnd: true,
@@ -72,7 +73,8 @@ async function moveBody(context: CuratorContext, { inline, ...version }: OldBody
     {
       sizeBytes: inline.length,
       indexSlot: indexSlotOfKey(version.bucketId, version.key),
-      outagePolicy: 'strict',
+      // A cluster with only its first zone has no other groups than those inside it.
+      outagePolicy: awaitsZones(view.map()) ? 'reduced' : 'strict',
       isCompressed: false,
       signal,
     },
