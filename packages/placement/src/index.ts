@@ -75,13 +75,7 @@ export {
   stateAfterBackfill,
 } from './plan-groups';
 export { isGivenUp, isLostInZone, isToBeEmptied } from './plan-one-zone';
-export {
-  hasSources,
-  graceLeftMs,
-  isUnfitTarget,
-  nodesPastGrace,
-  reasonToLeave,
-} from './plan-moves';
+export { hasSources, graceLeftMs, isUnfitTarget, pastGrace, reasonToLeave } from './plan-moves';
 export type { MoveOptions } from './plan-moves';
 export type { SlotMove } from './move-draft';
 export {

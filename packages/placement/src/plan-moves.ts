@@ -1,7 +1,13 @@
 import { getOrAdd } from '@azimuth/common';
 
 import { intentKey, intentsOf, isDiskReadable, isDiskWritable, leavingIntent } from './cluster-map';
-import type { ClusterMap, DiskId, PlacementGroup, StorageNodeEntry } from './cluster-map';
+import type {
+  ClusterMap,
+  DiskEntry,
+  DiskId,
+  PlacementGroup,
+  StorageNodeEntry,
+} from './cluster-map';
 import { keptNodes, MoveDraft } from './move-draft';
 import type { MoveKind, SlotMove } from './move-draft';
 import { planEvenUse } from './plan-even-use';
@@ -211,9 +217,8 @@ export function reasonToLeave(
   if (downMs !== null && downMs > nodeGraceMs) {
     return { urgency: 1, reason: `node ${disk.nodeId} is down for ${minutes(downMs)}` };
   }
-  const diskDownMs = nowMs - (disk.downSinceMs ?? nowMs);
-  const isMaintained = intentsOf(map, diskId).some(({ kind }) => kind === 'maintenance');
-  if (diskDownMs > nodeGraceMs && !isMaintained) {
+  const diskDownMs = diskDownForMs(map, disk, nowMs);
+  if (diskDownMs > nodeGraceMs) {
     return { urgency: 1, reason: `disk ${diskId} is down for ${minutes(diskDownMs)}` };
   }
   return disk.pool === map.pool
@@ -248,11 +253,23 @@ export function graceLeftMs(
   return downMs === null ? null : Math.max(0, nodeGraceMs - downMs);
 }
 
-/** The nodes whose slots move because they are down for too long. Time changes nothing else. */
-export function nodesPastGrace(map: ClusterMap, { nowMs, nodeGraceMs }: Grace): readonly string[] {
-  return [...map.nodes.values()]
-    .filter((node) => (downForMs(map, node, nowMs) ?? 0) > nodeGraceMs)
-    .map(({ nodeId }) => nodeId);
+/** The nodes and disks whose slots move because they are down for too long. Time changes no more. */
+export function pastGrace(map: ClusterMap, { nowMs, nodeGraceMs }: Grace): readonly string[] {
+  const nodes = [...map.nodes.values()].filter(
+    (node) => (downForMs(map, node, nowMs) ?? 0) > nodeGraceMs,
+  );
+  const disks = [...map.disks.values()].filter(
+    (disk) => diskDownForMs(map, disk, nowMs) > nodeGraceMs,
+  );
+  return [...nodes.map(({ nodeId }) => nodeId), ...disks.map(({ diskId }) => diskId)];
+}
+
+/** 0 for a disk that is not down, and during maintenance. */
+function diskDownForMs(map: ClusterMap, { diskId, downSinceMs }: DiskEntry, nowMs: number): number {
+  if (downSinceMs === undefined) return 0;
+  return intentsOf(map, diskId).some(({ kind }) => kind === 'maintenance')
+    ? 0
+    : nowMs - downSinceMs;
 }
 
 function minutes(durationMs: number): string {

@@ -1,6 +1,6 @@
 import { groupBy, mapLimited } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import { awaitsZones, isSameHardware, isSameTopology, nodesPastGrace } from '@azimuth/placement';
+import { awaitsZones, isSameHardware, isSameTopology, pastGrace } from '@azimuth/placement';
 import type { ClusterMap } from '@azimuth/placement';
 
 import type { RootCommandSet } from '../../state-machine/root/root-commands';
@@ -99,6 +99,6 @@ export class PlacementControl {
     const stuck = stuckMoves.map(({ pgId }) => pgId);
     const isSettled = quietMs >= SETTLE_MS;
     const facts = { isSettled, nowMs: root.nowMs(), nodeGraceMs, stuckGroups: new Set(stuck) };
-    return { map, facts, summary: JSON.stringify([isSettled, stuck, nodesPastGrace(map, facts)]) };
+    return { map, facts, summary: JSON.stringify([isSettled, stuck, pastGrace(map, facts)]) };
   }
 }

@@ -84,7 +84,8 @@ function incarnations(state: RootState): ReadonlyMap<string, string> {
   const readable = new Map<string, string>();
   for (const disk of state.all('disk')) {
     const node = state.get('node', disk.nodeId);
-    if (node?.state === 'up' && disk.state !== 'lost') readable.set(disk.diskId, node.incarnation);
+    const isHere = disk.state !== 'lost' && disk.state !== 'down';
+    if (node?.state === 'up' && isHere) readable.set(disk.diskId, node.incarnation);
   }
   return readable;
 }
