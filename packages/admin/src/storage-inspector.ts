@@ -116,7 +116,9 @@ export class StorageInspector {
     }));
   }
 
-  /** The number of shards that the node is receiving; null when it, or a worker, does not answer. */
+  /**
+   * The number of shards that the node is receiving; null when it, or a worker, does not answer.
+   */
   async countUploads(node: StorageNodeEntry): Promise<number | null> {
     const answer = await this.#ask<Statistics>(node, (stub, ...rest) =>
       stub.GetStatistics({}, ...rest),

@@ -253,7 +253,9 @@ export function graceLeftMs(
   return downMs === null ? null : Math.max(0, nodeGraceMs - downMs);
 }
 
-/** The nodes and disks whose slots move because they are down for too long. Time changes no more. */
+/**
+ * The nodes and disks whose slots move because they are down for too long. Time changes no more.
+ */
 export function pastGrace(map: ClusterMap, { nowMs, nodeGraceMs }: Grace): readonly string[] {
   const nodes = [...map.nodes.values()].filter(
     (node) => (downForMs(map, node, nowMs) ?? 0) > nodeGraceMs,

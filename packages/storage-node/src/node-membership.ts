@@ -29,7 +29,8 @@ const LEAVE_TIMEOUT_MS = 1000;
 
 /**
  * Returns what tells the incarnation of the node. It changes when a disk has opened or is gone. The
- * node then registers again, and the curator compares the disks with the metadata, as after a start.
+ * node then registers again, and the curator compares the disks with the metadata, as after a
+ * start.
  */
 export function followIncarnation(
   first: string,

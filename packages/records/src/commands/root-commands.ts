@@ -148,7 +148,9 @@ export const ROOT_ARGS = {
   RegisterNode: z.strictObject({
     node,
     disks: z.array(disk).max(1_000),
-    /** With it, the disks that the node had and does not name are `down`. Otherwise they are lost. */
+    /**
+     * With it, the disks that the node had and does not name are `down`. Otherwise they are lost.
+     */
     hasUnopenedDisks: z.boolean().optional(),
   }),
   SetNodeState: z.strictObject({ nodeId: name, incarnation: name, state: z.enum(['up', 'down']) }),

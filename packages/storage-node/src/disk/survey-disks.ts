@@ -28,9 +28,9 @@ interface Place {
 }
 
 /**
- * Reads the identities of disks side by side, and checks that each path is a disk of its own. Writes
- * nothing. Two stores in one directory would overwrite each other's segments, and a copy would hide
- * the newer shards of its original.
+ * Reads the identities of disks side by side, and checks that each path is a disk of its own.
+ * Writes nothing. Two stores in one directory would overwrite each other's segments, and a copy
+ * would hide the newer shards of its original.
  *
  * @throws StoreError INVALID_ARGUMENT with both paths; STATE_CORRUPT for a directory of other files
  */

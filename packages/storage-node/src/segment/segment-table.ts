@@ -70,8 +70,8 @@ interface OpenSegmentFile {
 }
 
 /**
- * The shared segments and the runs of a disk, and the open files of all segments. Closes unused files
- * when more than `openFilesMax` are open.
+ * The shared segments and the runs of a disk, and the open files of all segments. Closes unused
+ * files when more than `openFilesMax` are open.
  */
 export class SegmentTable {
   readonly #disk: Disk;

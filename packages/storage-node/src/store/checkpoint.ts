@@ -1,8 +1,8 @@
 import type { StoredTotals } from '../index/index-totals';
 
 /**
- * What a start takes on trust. It is a value in the index, written after the index was synced. So an
- * index that goes back in time takes its checkpoint along.
+ * What a start takes on trust. It is a value in the index, written after the index was synced. So
+ * an index that goes back in time takes its checkpoint along.
  *
  * K1 The tail is every segment from `nextNumber` on, those in `unsettled`, and every shared segment
  *    that is not in `shared`. The index has durably all records outside the tail.

@@ -52,10 +52,11 @@ export interface RecoveryResult {
  * older state.
  *
  * V1 The segments are the source of truth. Every start compares the index with the segments after
- *    its checkpoint. It adds missing entries, and removes entries that a tombstone or a newer record
- *    has superseded.
- * V2 A start reads no other segment and no other entry. The audit and the scrub do so later. This is
- *    safe because every index entry was correct at some time, and segment numbers are never reused.
+ *    its checkpoint. It adds missing entries, and removes entries that a tombstone or a newer
+ *    record has superseded.
+ * V2 A start reads no other segment and no other entry. The audit and the scrub do so later. This
+ *    is safe because every index entry was correct at some time, and segment numbers are never
+ *    reused.
  * V3 An index that is damaged, or belongs to another disk, is rebuilt.
  * V4 The records of an unsealed segment are synced before they are served. A later PUT of the same
  *    bytes is acknowledged because the shard exists, so the shard must be durable by then. An
@@ -216,7 +217,9 @@ class Recovery {
     return acknowledged;
   }
 
-  /** If a segment cannot be read at all, it gets a damage entry, so that the store can still open. */
+  /**
+   * If a segment cannot be read at all, it gets a damage entry, so that the store can still open.
+   */
   async #read(name: SegmentName): Promise<{ content: SegmentContent; sizeBytes: number }> {
     const { context, logger } = this.#options;
     const place = { diskId: context.diskId, segment: name.number };

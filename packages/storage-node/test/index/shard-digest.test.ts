@@ -1,6 +1,7 @@
 import { blobIdBefore } from '@azimuth/records';
 import { MemoryIndexBackend } from '@azimuth/testkit';
 
+import { DiskQueue } from '../../src/disk/disk-queue';
 import type { ShardLocation } from '../../src/index/index-record';
 import { ShardIndex } from '../../src/index/shard-index';
 import { NO_ATTRIBUTES } from '../../src/store/shard-validity';
@@ -8,12 +9,18 @@ import { NO_ATTRIBUTES } from '../../src/store/shard-validity';
 type Shard = readonly [indexSlot: number, createdMs: number, shardIndex: number, pgId?: number];
 
 async function digestOf(shards: readonly Shard[], query: object = {}) {
-  const index = await ShardIndex.open(new MemoryIndexBackend());
+  const index = await ShardIndex.open(new MemoryIndexBackend(), new DiskQueue());
   for (const [indexSlot, createdMs, shardIndex, pgId = 1] of shards) {
     const id = { blobId: blobIdBefore(indexSlot, createdMs), shardIndex };
     const attributes = { ...NO_ATTRIBUTES, pgId };
     const place = { segment: 1, offsetBytes: 0, sequence: 1, tableChecksum: 0 };
-    const location: ShardLocation = { kind: 'shard', id, attributes, ...place };
+    const location: ShardLocation = {
+      kind: 'shard',
+      segmentKind: 'shared',
+      id,
+      attributes,
+      ...place,
+    };
     await index.apply([{ kind: 'put', location }]);
   }
   return index.digest({ pgId: 1, shardIndex: 0, fromMs: 10, untilMs: 40, limit: 9, ...query });

@@ -160,7 +160,8 @@ export class CheckedStore {
   /** See `KeyValueStore`. @throws StoreError STATE_CORRUPT */
   nextOldBodies(query: OldBodiesQuery): readonly KeyValuePair[] | null {
     const pairs = this.#store.nextOldBodies?.(query);
-    return pairs?.map(([key, value]) => [key, verifiedContent(key, value)] as const) ?? null;
+    const all = pairs?.map(([key, value]) => [key, verifiedContent(key, value)] as const);
+    return all?.filter((pair) => this.filter?.(...pair) ?? true) ?? null;
   }
 
   /** Visits all written records of a range, in order. @throws StoreError STATE_CORRUPT */

@@ -309,7 +309,9 @@ export class SeparatedStore implements KeyValueStore {
     this.#scan = null;
   }
 
-  /** Reads the records of about `sizeBytes` from `offset` on. `end` is where the next one begins. */
+  /**
+   * Reads the records of about `sizeBytes` from `offset` on. `end` is where the next one begins.
+   */
   #liveValues(
     file: ValueFile,
     offset: number,

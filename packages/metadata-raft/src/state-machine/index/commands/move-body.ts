@@ -8,7 +8,9 @@ import { checkSize } from '../blob-ledger';
 import { addressOf, versionOwner } from '../index-state';
 import type { IndexState } from '../index-state';
 
-/** MoveBody. It does not touch the head of the version, so no client and no consumer learns of it. */
+/**
+ * MoveBody. It does not touch the head of the version, so no client and no consumer learns of it.
+ */
 export function moveBody(
   { versions, blobs, fences }: IndexState,
   args: IndexCommands['MoveBody']['args'],
