@@ -19,6 +19,7 @@ import { ShardIndex } from '../index/shard-index';
 import type { IndexChange } from '../index/shard-index';
 import { Findings } from '../scrubber/findings';
 import type { Finding } from '../scrubber/findings';
+import { scrubUnits, visitFiles } from '../scrubber/scrub-units';
 import type { ScrubSource } from '../scrubber/scrubber';
 import { OwnSegmentWriter, WRITE_BYTES } from '../segment/own-segment-writer';
 import { RunDirectories } from '../segment/run-directories';
@@ -349,37 +350,18 @@ export class SegmentStore implements ScrubSource {
     return round;
   }
 
-  /** A run of own segments counts as one segment. */
-  scrubSegments(): readonly { readonly number: number; readonly sizeBytes: number }[] {
-    const { liveBytes } = this.#index.totals;
-    return this.#table.all().map((segment) => {
-      const { kind, number } = segment;
-      return kind === 'own'
-        ? { number, sizeBytes: Math.max(0, liveBytes.get(number) ?? 0) }
-        : segment;
+  scrubSegments(): ReturnType<ScrubSource['scrubSegments']> {
+    return scrubUnits(this.#table.all(), this.#index.totals.liveBytes);
+  }
+
+  scrubSegment(number: number, pace: (bytes: number) => Promise<void>): Promise<void> {
+    return visitFiles(this.#context, number, async (file) => {
+      if (!this.#isClosed) await this.#scrubFile(file, pace);
     });
   }
 
-  async scrubSegment(number: number, pace: (bytes: number) => Promise<void>): Promise<void> {
-    const segment = this.#table.get(number);
-    if (segment === null) return;
-    const files = segment.kind === 'own' ? await this.#table.listRun(number) : [segment];
-    if (files.length === 0) await this.#context.runs.removeEmpty(number);
-    const errors: unknown[] = [];
-    for (const file of files) {
-      if (this.#isClosed) return;
-      // One file that cannot be read must not hide the rest of its run.
-      await this.#scrubFile(file, pace).catch((error: unknown) => {
-        if (!isSystemError(error, 'EIO')) throw error;
-        errors.push(error);
-      });
-    }
-    if (errors.length > 0) throw errors[0];
-  }
-
   async #scrubFile(name: SegmentName, pace: (bytes: number) => Promise<void>): Promise<void> {
-    const { kind, number } = name;
-    if (kind === 'own' && !this.#table.isSettled(number)) return;
+    const { number } = name;
     const content = await this.#table.withFile(name, (file) =>
       readSegment(file, { diskId: this.diskId, segment: number }),
     );

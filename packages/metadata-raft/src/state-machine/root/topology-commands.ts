@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { StoreError } from '@azimuth/common';
 import { intentKey, isLostInZone, leavingIntent, zoneIntentProblem } from '@azimuth/placement';
 import type { DiskEntry, IntentScope, StorageNodeEntry } from '@azimuth/placement';
+import type { RootCommands } from '@azimuth/records';
 
 import { refused } from '../command-context';
 import { withoutField } from '../without-field';
@@ -14,7 +15,8 @@ const ZONES_MAX = 64;
 /** The commands for storage nodes, disks and zones. */
 export const TOPOLOGY_COMMANDS = {
   /** A storage node has started and reports the disks that it has now. */
-  RegisterNode(state, { node, disks, hasUnopenedDisks }, { nowMs }) {
+  RegisterNode(state, args, { nowMs }) {
+    const { node, disks } = args;
     const { nodeId, zone } = node;
     if (!state.map().settings.zones.includes(zone)) {
       throw refused('the cluster does not have this zone', { zone });
@@ -32,21 +34,7 @@ export const TOPOLOGY_COMMANDS = {
 
     const up = { ...node, state: 'up', ...epochField(state.counters) } as const;
     if (!isDeepStrictEqual(known, up)) state.put('node', nodeId, up);
-    const present = new Set(disks.map(({ diskId }) => diskId));
-    for (const disk of [...state.all('disk')]) {
-      if (disk.nodeId !== nodeId || present.has(disk.diskId) || disk.state === 'lost') continue;
-      state.put(
-        'disk',
-        disk.diskId,
-        inState(disk, hasUnopenedDisks === true ? 'down' : 'lost', nowMs),
-      );
-    }
-    for (const disk of disks) {
-      const sinceMs = state.get('disk', disk.diskId)?.downSinceMs ?? nowMs;
-      const entry = inState({ ...disk, nodeId, zone }, disk.state, sinceMs);
-      if (isDeepStrictEqual(state.get('disk', disk.diskId), entry)) continue;
-      state.put('disk', disk.diskId, entry);
-    }
+    registerDisks(state, args, nowMs);
   },
 
   SetNodeState(state, args, { nowMs }) {
@@ -165,6 +153,25 @@ function forgetDrained(state: RootState): void {
   for (const disk of [...state.all('disk')]) {
     if (disk.drainedMs === undefined || leavingIntent(state.map(), disk.diskId) !== null) continue;
     state.put('disk', disk.diskId, withoutField(disk, 'drainedMs'));
+  }
+}
+
+function registerDisks(
+  state: RootState,
+  args: RootCommands['RegisterNode']['args'],
+  nowMs: number,
+): void {
+  const { nodeId, zone } = args.node;
+  const present = new Set(args.disks.map(({ diskId }) => diskId));
+  const absent = args.hasUnopenedDisks === true ? 'down' : 'lost';
+  for (const disk of [...state.all('disk')]) {
+    if (disk.nodeId !== nodeId || present.has(disk.diskId) || disk.state === 'lost') continue;
+    state.put('disk', disk.diskId, inState(disk, absent, nowMs));
+  }
+  for (const disk of args.disks) {
+    const known = state.get('disk', disk.diskId);
+    const entry = inState({ ...disk, nodeId, zone }, disk.state, known?.downSinceMs ?? nowMs);
+    if (!isDeepStrictEqual(known, entry)) state.put('disk', disk.diskId, entry);
   }
 }
 

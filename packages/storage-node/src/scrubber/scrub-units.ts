@@ -1,0 +1,39 @@
+import { isSystemError } from '../disk/disk';
+import type { SegmentContext } from '../segment/segment-log';
+import type { Segment, SegmentName } from '../segment/segment-table';
+import type { ScrubSegment } from './scrub-run';
+
+/** What a scrub visits: each shared segment, and each run of own segments as if it were one. */
+export function scrubUnits(
+  segments: readonly Segment[],
+  liveBytes: ReadonlyMap<number, number>,
+): ScrubSegment[] {
+  return segments.map((segment) => {
+    const { kind, number } = segment;
+    if (kind === 'shared') return segment;
+    return { number, sizeBytes: Math.max(0, liveBytes.get(number) ?? 0) };
+  });
+}
+
+/** Visits the complete files of one such unit. Removes the directory of a run that has none. */
+export async function visitFiles(
+  { table, runs }: SegmentContext,
+  number: number,
+  visit: (file: SegmentName) => Promise<void>,
+): Promise<void> {
+  const segment = table.get(number);
+  if (segment === null) return;
+  if (segment.kind === 'shared') return visit(segment);
+  const files = await table.listRun(number);
+  if (files.length === 0) await runs.removeEmpty(number);
+  const errors: unknown[] = [];
+  for (const file of files) {
+    if (!table.isSettled(file.number)) continue;
+    // One file that cannot be read must not hide the rest of its run.
+    await visit(file).catch((error: unknown) => {
+      if (!isSystemError(error, 'EIO')) throw error;
+      errors.push(error);
+    });
+  }
+  if (errors.length > 0) throw errors[0];
+}
