@@ -100,10 +100,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
   const sinceMs = shared.leaderNowMs();
   return [
     job('repair', 1_000, (c) => repairOutbox(c, repairs)),
-    // What is missing must show also while nothing is repaired.
-    job('backlog', 5_000, async (c) => {
-      if (isPaused(view, 'repair', clock.wallMs())) await readRepairs(c, repairs);
-    }),
+    job('backlog', 5_000, (c) => countPausedRepairs(c, repairs)),
     job('verify', 2_000, verifyGroups),
     job('progress', 2_000, (c) => reporter.report(c, backfills.stuck(c))),
     {
@@ -139,6 +136,11 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     job('count', 2_000, countOutboxes),
     job('replication-lag', 5_000, (c) => measureReplication(c, replicated())),
   ];
+}
+
+/** What is missing must show also while nothing is repaired. */
+async function countPausedRepairs(context: CuratorContext, retries: RetrySchedule): Promise<void> {
+  if (isPaused(context.view, 'repair', context.clock.wallMs())) await readRepairs(context, retries);
 }
 
 async function maintainKeys(context: CuratorContext): Promise<void> {

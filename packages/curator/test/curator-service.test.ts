@@ -119,7 +119,9 @@ describe('startCurator', () => {
     const fake = cluster.context().metadata;
     const { index, queryIndex } = metadata;
     metadata.queryIndex = (group, name, ...rest) =>
-      (name === 'ListOutbox' ? fake.queryIndex : queryIndex)(group, name, ...rest);
+      name === 'ListOutbox'
+        ? fake.queryIndex(group, name, ...rest)
+        : queryIndex(group, name, ...rest);
     metadata.index = async (group, name, ...rest) => {
       if (name !== 'AcknowledgeOutbox') return index(group, name, ...rest);
       await clock.sleep(25_000, rest[1]?.signal);

@@ -19,14 +19,16 @@ import type { RootHandlers } from './root-state';
 import { beginScan, saveScan } from './scan-commands';
 import { TOPOLOGY_COMMANDS } from './topology-commands';
 
+const TOPOLOGY: Pick<RootHandlers, keyof typeof TOPOLOGY_COMMANDS> = TOPOLOGY_COMMANDS;
+
 const HANDLERS: RootHandlers = {
   ...CLUSTER_COMMANDS,
-  ...TOPOLOGY_COMMANDS,
+  ...TOPOLOGY,
   ...GROUP_COMMANDS,
   ...BUCKET_COMMANDS,
-  RegisterNode: withChecks(TOPOLOGY_COMMANDS.RegisterNode),
-  SetNodeState: withChecks(TOPOLOGY_COMMANDS.SetNodeState),
-  SetDiskState: withChecks(TOPOLOGY_COMMANDS.SetDiskState),
+  RegisterNode: withChecks(TOPOLOGY.RegisterNode),
+  SetNodeState: withChecks(TOPOLOGY.SetNodeState),
+  SetDiskState: withChecks(TOPOLOGY.SetDiskState),
   SaveGroupCheck: saveGroupCheck,
   CommitIdentities: commitIdentities,
   Reseal: reseal,
