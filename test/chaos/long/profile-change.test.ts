@@ -72,7 +72,7 @@ it('converts old objects to a new profile, waits during a pause, and survives a 
     await server.start(disksOf(server, DISKS), env);
   }
   await isWhole();
-  expect(await azimuth('profile', 'preview', '4+2')).toMatch(/groups with \d\d\.\d MiB of objects/);
+  expect(await azimuth('profile', 'preview', '4+2')).toMatch(/groups with 25\.\d MiB of objects/);
 
   await azimuth('jobs', 'pause', 'convert');
   await azimuth('profile', 'set', '4+2');

@@ -7,6 +7,7 @@ type Pairs = readonly (readonly [number, number])[];
 /** The totals as a checkpoint stores them. */
 export interface StoredTotals {
   readonly shardCounts: Pairs;
+  readonly groupBytes: Pairs;
   readonly liveBytes: Pairs;
   readonly ownBytes: number;
 }
@@ -15,6 +16,7 @@ export interface StoredTotals {
 export class IndexTotals {
   /** By placement group. */
   readonly shardCounts = new Map<number, number>();
+  readonly groupBytes = new Map<number, number>();
   /** By shared segment, and by run of own segments. */
   readonly liveBytes = new Map<number, number>();
   shardCount = 0;
@@ -22,8 +24,13 @@ export class IndexTotals {
   ownBytes = 0;
 
   get stored(): StoredTotals {
-    const { shardCounts, liveBytes, ownBytes } = this;
-    return { shardCounts: [...shardCounts], liveBytes: [...liveBytes], ownBytes };
+    const { shardCounts, groupBytes, liveBytes, ownBytes } = this;
+    return {
+      shardCounts: [...shardCounts],
+      groupBytes: [...groupBytes],
+      liveBytes: [...liveBytes],
+      ownBytes,
+    };
   }
 
   get isZero(): boolean {
@@ -33,6 +40,7 @@ export class IndexTotals {
   count(location: ShardLocation, sign: 1 | -1): void {
     const { segment, attributes } = location;
     add(this.shardCounts, attributes.pgId, sign);
+    add(this.groupBytes, attributes.pgId, sign * entryBytes(location));
     this.shardCount += sign;
     if (location.segmentKind === 'shared') {
       add(this.liveBytes, segment, sign * entryBytes(location));
@@ -48,6 +56,7 @@ export class IndexTotals {
       add(this.shardCounts, pgId, sign * count);
       this.shardCount += sign * count;
     }
+    for (const [pgId, bytes] of other.groupBytes) add(this.groupBytes, pgId, sign * bytes);
     for (const [number, bytes] of other.liveBytes) add(this.liveBytes, number, sign * bytes);
     this.ownBytes += sign * other.ownBytes;
   }

@@ -104,13 +104,11 @@ export function diskCalls(options: DiskCallsOptions): DiskCalls {
     async ListGroups({ diskId }) {
       const { store } = diskOf(diskId);
       const pgIds = await store.groups();
+      const totals = store.groupTotals();
       // After a crash the counts may be behind, but none of these groups is empty.
-      const shardCounts = pgIds.map((pgId) => Math.max(1, store.shardCounts().get(pgId) ?? 0));
-      const { usedBytes, shardCount } = store.statistics();
-      const groupBytes = shardCounts.map((count) =>
-        Math.round((usedBytes * count) / Math.max(1, shardCount)),
-      );
-      return { pgIds, shardCounts, groupBytes, usedBytes };
+      const shardCounts = pgIds.map((pgId) => Math.max(1, totals.shardCounts.get(pgId) ?? 0));
+      const groupBytes = pgIds.map((pgId) => Math.max(0, totals.groupBytes.get(pgId) ?? 0));
+      return { pgIds, shardCounts, groupBytes, usedBytes: store.statistics().usedBytes };
     },
     async ListShards({ diskId, pgId, afterBlobId, limit }) {
       if (afterBlobId !== '' && !isBlobId(afterBlobId)) throw invalidArgument('afterBlobId');

@@ -29,6 +29,6 @@ export const NO_CHECKPOINT: Checkpoint = {
   unsettled: [],
   sequence: 0,
   shared: [],
-  totals: { shardCounts: [], liveBytes: [], ownBytes: 0 },
+  totals: { shardCounts: [], groupBytes: [], liveBytes: [], ownBytes: 0 },
   isExact: false,
 };

@@ -320,11 +320,11 @@ export class SegmentStore implements ScrubSource {
   }
 
   /**
-   * The number of shards of each placement group. It reads only counters. After a crash, they lack
+   * The shards and bytes of each placement group. It reads only counters. After a crash, they lack
    * the last changes before it, until the store `isAudited`.
    */
-  shardCounts(): ReadonlyMap<number, number> {
-    return this.#index.totals.shardCounts;
+  groupTotals(): Readonly<Record<'shardCounts' | 'groupBytes', ReadonlyMap<number, number>>> {
+    return this.#index.totals;
   }
 
   statistics(): ShardStoreStatistics {
