@@ -19,7 +19,7 @@ export interface DiskIdentity {
 
 export type DiskOwner = Omit<DiskIdentity, 'diskId'>;
 
-export const DISK_FORMAT_VERSION = 1;
+export const DISK_FORMAT_VERSION = 2;
 const IDENTITY_PATH = 'disk.json';
 const IDENTITY_BYTES_MAX = 4096;
 const OWNER_NOUNS = { clusterId: 'cluster', zone: 'zone', nodeId: 'node' } as const;
@@ -94,6 +94,7 @@ function decodeIdentity(bytes: Buffer): DiskIdentity {
   if (fields['formatVersion'] !== DISK_FORMAT_VERSION) {
     throw new StoreError('STATE_CORRUPT', {
       reason: 'disk.json has an unknown format version',
+      hint: 'start the build that wrote this disk',
       supported: DISK_FORMAT_VERSION,
     });
   }
