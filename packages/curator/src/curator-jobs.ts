@@ -43,6 +43,7 @@ const FINDING_AGAIN_MS = 10 * 60_000;
 /** Scans of one job at a time. */
 const SCAN_SLOTS = 4;
 const SCAN_TRANQUILITY = 5;
+const BACKFILL_BUDGET = { slots: BACKFILL_SLOTS, tranquility: 0 };
 /** Lifecycle and encryption have slots of their own, because they move bytes. */
 export const REQUESTED_SCANS = {
   usage: USAGE_SCAN,
@@ -65,7 +66,7 @@ type Work<Result> = (context: CuratorContext) => Promise<Result> | Result;
 
 /** The jobs of one term of the lease. Jobs with the same name share metrics and pauses. */
 export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Job[] {
-  const { clock, view } = shared;
+  const { clock, share, view } = shared;
   const contextOf = (signal: AbortSignal): CuratorContext => {
     // Placement decisions need an up-to-date cluster map.
     requireRecentView(view);
@@ -103,12 +104,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     job('backlog', 5_000, (c) => countPausedRepairs(c, repairs)),
     job('verify', 2_000, verifyGroups),
     job('progress', 2_000, (c) => reporter.report(c, backfills.stuck(c))),
-    {
-      ...scans('backfill', 500, (c) => backfills.due(c)),
-      slots: BACKFILL_SLOTS,
-      tranquility: 0,
-      owner: shared.share,
-    },
+    { ...scans('backfill', 500, (c) => backfills.due(c)), ...BACKFILL_BUDGET, owner: share },
     job('backfill', 10_000, (c) => backfills.retryStuck(c)),
     job('convert', 5_000, (c) => conversion.run(c, departures)),
     { ...job('usage', 120_000, reportUsage), isDelayed: true },
