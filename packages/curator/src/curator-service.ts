@@ -32,8 +32,8 @@ const QUIET_INTERVAL_MS = 6_000;
 
 /**
  * Serves the admin port, keeps the lease, and runs the jobs while the lease is held. Without the
- * lease, it helps with the shared jobs when it is called. The caller owns the objects in `parts` and
- * must close them after `close`.
+ * lease, it helps with the shared jobs when it is called. The caller owns the objects in `parts`
+ * and must close them after `close`.
  */
 export async function startCurator(
   config: CuratorConfig,
