@@ -358,9 +358,11 @@ export class Pipeline {
     if (typeof location === 'string')
       return Promise.resolve({ status: 302, headers: { location } });
     const nowMs = clock.wallMs();
-    return isQueryRequest(head) || isOwnRequest(head)
-      ? this.#handleQuery(exchange, head, client, nowMs)
-      : this.#handleS3(exchange, head, client, nowMs);
+    if (isQueryRequest(head) || isOwnRequest(head))
+      return this.#handleQuery(exchange, head, client, nowMs);
+    exchange.isS3 = true;
+    this.#countS3Requests(1);
+    return this.#handleS3(exchange, head, client, nowMs);
   }
 
   async #handleS3(
@@ -371,8 +373,6 @@ export class Pipeline {
   ): Promise<S3Response> {
     const { operations, authenticator, authorizer } = this.#options;
     const { requestId, notes, place } = exchange;
-    exchange.isS3 = true;
-    this.#countS3Requests(1);
     const context = this.#contextOf(exchange);
     const authenticated = await authenticator.authenticate(head, nowMs);
     const operationName = routeRequest(head);

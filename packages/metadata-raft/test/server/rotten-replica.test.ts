@@ -34,7 +34,12 @@ it.each([
   const rebuilt: string[] = [];
   const done = (): Promise<void> => Promise.resolve();
   await new IntegrityGuard({
-    ...{ nodeId: 'n1', endpoints: () => [endpoint], periodMs: 1, findings: new FindingsLog(systemClock) },
+    ...{
+      nodeId: 'n1',
+      endpoints: () => [endpoint],
+      periodMs: 1,
+      findings: new FindingsLog(systemClock),
+    },
     ...{ clock: systemClock, logger: silentLogger, onCorrupt: () => undefined },
     askPeers: () => Promise.resolve(peers),
     driver: {
