@@ -69,6 +69,9 @@ async function cpuMicroseconds({ server, objects }: Sized, work: Work, forMs: nu
 
 /** Until the first answer from the index. */
 async function restartMs({ server, objects }: Sized): Promise<number> {
+  // Three kills in a row would count as a crash loop, after which all state is verified.
+  await server.stop('SIGTERM');
+  await server.start([], ROOT);
   await server.stop('SIGKILL');
   const startedMs = performance.now();
   await server.start([], ROOT);
@@ -106,6 +109,7 @@ async function run(few: Sized, many: Sized, forMs: number): Promise<void> {
   for (const [name, measure] of measures) {
     const turns: (readonly [number, number])[] = [];
     while (turns.length < TURNS) turns.push([await measure(few), await measure(many)]);
+    console.error(name, JSON.stringify(turns.map((turn) => turn.map(Math.round))));
     const [ofFew, ofMany] = [median(turns.map(([a]) => a)), median(turns.map(([, b]) => b))];
     rows.push([name, ofFew.toFixed(0), ofMany.toFixed(0), (ofMany / ofFew).toFixed(2)]);
   }

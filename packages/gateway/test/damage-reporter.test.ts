@@ -36,8 +36,8 @@ describe('shards that a read found damaged', () => {
   it('become one command for each index group, each shard once', async () => {
     const { clock, commands, reporter } = fixture();
     for (const shard of [4, 1, 4]) reporter.report(blobOf('00'), shard);
-    reporter.report(blobOf('03'), 0);
-    reporter.report(blobOf('04'), 2);
+    reporter.report(blobOf('04'), 0);
+    reporter.report(blobOf('03'), 2);
     expect(commands).toEqual([]);
     clock.advance(500);
     await settle();
@@ -48,11 +48,11 @@ describe('shards that a read found damaged', () => {
         {
           missing: [
             { blobId: blobOf('00').blobId, shardIndexes: [1, 4] },
-            { blobId: blobOf('03').blobId, shardIndexes: [0] },
+            { blobId: blobOf('04').blobId, shardIndexes: [0] },
           ],
         },
       ],
-      ['index-1', { missing: [{ blobId: blobOf('04').blobId, shardIndexes: [2] }] }],
+      ['index-1', { missing: [{ blobId: blobOf('03').blobId, shardIndexes: [2] }] }],
     ]);
   });
 

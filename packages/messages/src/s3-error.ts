@@ -288,6 +288,7 @@ const SHOWN_AS_UNAVAILABLE: ReadonlyMap<string, S3ErrorOptions> = new Map([
   ['ZONE_OUT', {}],
   ['UNAVAILABLE', {}],
   ['NOT_LEADER', {}],
+  ['WRONG_GROUP', {}],
   ['OUTCOME_UNKNOWN', {}],
   [
     'QUORUM_NOT_REACHED',
