@@ -1,5 +1,5 @@
 /** `npm run bench:size` compares a server with many objects to one with few. Linux only. */
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -27,6 +27,7 @@ requests for random keys, and a start after kill -9. Then the large one splits u
 `;
 const FEW = 100_000;
 const TURNS = 3;
+const IDLE_SHARE = 0.15;
 const TIMEOUT_MS = 3_600_000;
 
 interface Sized {
@@ -55,10 +56,29 @@ function processesOf(server: ServerProcess) {
   return [{ role: 'server', pid: required(server.pid, 'process') }];
 }
 
+async function cpuSecondsOf(server: ServerProcess): Promise<number> {
+  return sumOf([...(await readUsage(processesOf(server))).cpuSecondsByRole.values()]);
+}
+
+/** Waits for compactions and scans to end. */
+function rest(server: ServerProcess): Promise<void> {
+  return eventually('an idle server', TIMEOUT_MS, async () => {
+    const before = await cpuSecondsOf(server);
+    await pause(2_000);
+    return (await cpuSecondsOf(server)) - before < 2 * IDLE_SHARE;
+  });
+}
+
+/** Without the tables that LevelDB maps, because the kernel takes those pages back when it needs them. */
+function ownMiB({ server }: Sized): Promise<number> {
+  const status = readFileSync(`/proc/${server.pid}/status`, 'utf8');
+  return Promise.resolve(Number(/^RssAnon:\s+(\d+)/m.exec(status)?.[1]) / 1024);
+}
+
 /** With the compactions that follow within two seconds. */
 async function cpuMicroseconds({ server, objects }: Sized, work: Work, forMs: number) {
-  const cpuSeconds = async () =>
-    sumOf([...(await readUsage(processesOf(server))).cpuSecondsByRole.values()]);
+  const cpuSeconds = () => cpuSecondsOf(server);
+  await rest(server);
   const before = await cpuSeconds();
   const load = new Load([server], objects, work);
   await pause(forMs);
@@ -102,7 +122,11 @@ async function run(few: Sized, many: Sized, forMs: number): Promise<void> {
       `${work}, µs of CPU`,
       (sized) => cpuMicroseconds(sized, work, forMs),
     ]),
-    ['memory, MiB', ({ server }) => Promise.resolve(memoryBytesOf(processesOf(server)) / 2 ** 20)],
+    ['memory, MiB', ownMiB],
+    [
+      'with mapped files, MiB',
+      ({ server }) => Promise.resolve(memoryBytesOf(processesOf(server)) / 2 ** 20),
+    ],
     ['start after kill -9, ms', restartMs],
   ];
   const rows: string[][] = [];

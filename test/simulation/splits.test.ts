@@ -2,7 +2,7 @@ import { runSplitSimulation } from './splits/split-simulation';
 
 // Many more: `npm run simulate -- --splits --seeds 2000`.
 it.each([1, 2, 3, 4, 5, 6])(
-  'groups split under faults, and lose nothing: seed %i',
+  'groups split and move under faults, and lose nothing: seed %i',
   async (seed) => {
     expect((await runSplitSimulation({ seed })).writes).toBeGreaterThan(0);
   },

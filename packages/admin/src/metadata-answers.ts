@@ -1,10 +1,14 @@
+import { holdsGroup } from '@azimuth/records';
 import type { FailedEntry, MetadataNodeEntry, MetadataStatus } from '@azimuth/records';
 
 import { ANSWER_TIMEOUT_MS } from './cluster-access';
 import type { ClusterAccess } from './cluster-access';
 
 /** A metadata node as `root` describes it or, if no node answers, as the settings do. */
-export type KnownMetadataNode = Pick<MetadataNodeEntry, 'nodeId' | 'zone' | 'state' | 'mayLead'>;
+export type KnownMetadataNode = Pick<
+  MetadataNodeEntry,
+  'nodeId' | 'zone' | 'state' | 'mayLead' | 'groups'
+>;
 
 export interface MetadataAnswers {
   readonly metadataNodes: readonly KnownMetadataNode[];
@@ -36,6 +40,30 @@ export function rootLeaderOf(statuses: readonly MetadataStatus[]): MetadataStatu
   );
   const termOf = ({ groups }: MetadataStatus): number => groups[0]?.term ?? 0;
   return leaders.sort((a, b) => termOf(b) - termOf(a))[0];
+}
+
+/** The Raft groups that a node has or should have, `root` first and then by number. */
+export function raftGroupsOf({ metadataNodes, statuses }: MetadataAnswers): string[] {
+  const rank = (name: string): number => (name === 'root' ? -1 : Number(name.split('-')[1]));
+  const running = statuses.flatMap(({ groups }) => groups.map(({ group }) => group));
+  const recorded = metadataNodes.flatMap(({ groups = [] }) => groups);
+  return [...new Set([...running, ...recorded])].sort((a, b) => rank(a) - rank(b));
+}
+
+/** The nodes that vote in a group now. The record runs ahead of a move, so the replicas know better. */
+export function votersOf(
+  { metadataNodes, statuses }: MetadataAnswers,
+  name: string,
+): KnownMetadataNode[] {
+  const [newest] = statuses
+    .flatMap(({ groups }) => groups.filter(({ group }) => group === name))
+    .filter(({ membership }) => membership.voters.length > 0)
+    .sort((a, b) => b.commitIndex - a.commitIndex);
+  return metadataNodes.filter((node) =>
+    node.groups === undefined || newest === undefined
+      ? node.state !== 'joining' && holdsGroup(node, name)
+      : newest.membership.voters.includes(node.nodeId),
+  );
 }
 
 /** The Raft groups that a node claims to lead. */

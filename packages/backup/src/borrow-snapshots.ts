@@ -54,8 +54,9 @@ export async function stateHashOf(context: BackupContext): Promise<string> {
 }
 
 /**
- * Runs `work` on a snapshot of each group from one metadata node, if possible from `preferredId`.
- * Goes on to the next node when one cannot lend, or has a damaged file.
+ * Runs `work` on a snapshot of each group from one voter of `root`, if possible from `preferredId`.
+ * The groups that it lacks come from its zone, so that the next backup finds the same files. Goes
+ * on to the next voter when a node cannot lend, or has a damaged file.
  *
  * S1 Each snapshot has all that was acknowledged before the call.
  * S2 `root` comes last. So it has each bucket, key and placement group that a version names, unless
@@ -73,16 +74,20 @@ export async function withSnapshots<Result>(
 ): Promise<Result> {
   const cost = ({ nodeId, groups }: MetadataStatus): number =>
     nodeId === preferredId ? -1 : groups.filter(({ role }) => role === 'leader').length;
-  const nodes = (await context.metadata.status())
-    .filter(({ groups }) =>
-      groups.every(({ integrity }) => !integrity.isDamaged && integrity.hasRottenFile !== true),
-    )
+  const statuses = await context.metadata.status();
+  const voters = statuses
+    .filter((status) => canLend(status, 'root'))
     .sort((a, b) => cost(a) - cost(b));
   let failure = new StoreError('UNAVAILABLE', { reason: 'no metadata node answers' });
-  for (const { nodeId } of nodes) {
+  for (const { nodeId, zone } of voters) {
+    const distance = (other: MetadataStatus): number =>
+      Number(other.nodeId !== nodeId) + Number(other.zone !== zone);
+    const lenders = statuses.toSorted((a, b) => distance(a) - distance(b));
+    const lenderOf = (group: string): string =>
+      lenders.find((status) => canLend(status, group))?.nodeId ?? nodeId;
     let snapshots: BorrowedSnapshots | undefined;
     try {
-      snapshots = await borrowFrom(context, nodeId);
+      snapshots = await borrowFrom(context, lenderOf);
       return await work(snapshots, nodeId);
     } catch (error) {
       if (!(error instanceof StoreError) || context.signal.aborted) throw error;
@@ -95,19 +100,37 @@ export async function withSnapshots<Result>(
   throw failure;
 }
 
-async function borrowFrom(context: BackupContext, nodeId: string): Promise<BorrowedSnapshots> {
+/** True for a voter of the group with a sound replica. */
+function canLend({ nodeId, groups }: MetadataStatus, name: string): boolean {
+  return groups.some(
+    ({ group, integrity, membership }) =>
+      group === name &&
+      membership.voters.includes(nodeId) &&
+      !integrity.isDamaged &&
+      integrity.hasRottenFile !== true,
+  );
+}
+
+async function borrowFrom(
+  context: BackupContext,
+  lenderOf: (group: string) => string,
+): Promise<BorrowedSnapshots> {
   const { metadata, view, clock, random, signal } = context;
   const loanId = random.bytes(16).toString('hex');
-  const send = (step: SnapshotRequest['step'], timeoutMs = TIMEOUT_MS): Promise<unknown> =>
+  const asked = new Set<string>();
+  const send = (nodeId: string, step: SnapshotRequest['step'], timeoutMs: number) =>
     metadata.askNode(nodeId, { kind: 'snapshot', loanId, step }, timeoutMs);
-  const ask = (step: SnapshotRequest['step']): Promise<unknown> =>
+  const ask = (step: Extract<SnapshotRequest['step'], { group: string }>): Promise<unknown> =>
     retried(clock, () => {
       signal.throwIfAborted();
-      return send(step);
+      asked.add(lenderOf(step.group));
+      return send(lenderOf(step.group), step, TIMEOUT_MS);
     });
   // A loan that is not released expires.
   const release = async (): Promise<void> => {
-    await send({ action: 'release' }, RELEASE_TIMEOUT_MS).catch(() => null);
+    await Promise.allSettled(
+      Array.from(asked, (nodeId) => send(nodeId, { action: 'release' }, RELEASE_TIMEOUT_MS)),
+    );
   };
   const read: Snapshots['read'] = (group, fileId, offsetBytes) =>
     ask({ action: 'read', group, fileId, offsetBytes }) as Promise<Buffer>;

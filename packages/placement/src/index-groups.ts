@@ -6,6 +6,10 @@ export const INDEX_SLOT_COUNT = 256;
 /** A page of a list costs a call to each group. */
 export const INDEX_GROUPS_MAX = 64;
 
+export function indexGroupNames(indexGroups: number): string[] {
+  return Array.from({ length: indexGroups }, (_, number) => `index-${number}`);
+}
+
 /** Returns the group that has an index slot: `index-0` … `index-(G-1)`. */
 export function indexGroupOfSlot(slot: number, indexGroups: number): string {
   const half = highestBit(indexGroups);

@@ -97,6 +97,7 @@ export {
   groupsOfSplit,
   INDEX_GROUPS_MAX,
   INDEX_SLOT_COUNT,
+  indexGroupNames,
   indexGroupOfSlot,
   splitsBetween,
 } from './index-groups';

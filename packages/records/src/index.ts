@@ -37,6 +37,14 @@ export type {
   MetadataNodeAddress,
   MetadataNodeEntry,
 } from './cluster/metadata-records';
+export {
+  holdsGroup,
+  isChanging,
+  isIndexHost,
+  isStaying,
+  METADATA_NODES_MAX,
+  wantsIndexHost,
+} from './cluster/metadata-records';
 export { CHECK_KINDS } from './cluster/check-records';
 export type { CheckKind, GroupCheck } from './cluster/check-records';
 export { STUCK_MOVES_MAX } from './cluster/repair-records';

@@ -26,6 +26,8 @@ const intent = z.discriminatedUnion('kind', [
     kind: z.literal('change'),
     add: z.array(z.object(metadataAddress.shape)).max(METADATA_NODES_MAX),
     remove: nodeIds,
+    /** Adds index hosts instead of voters. A server that offers itself says `if-wanted`. */
+    hosts: z.enum(['always', 'if-wanted']).optional(),
   }),
   // For one node, or for all nodes of a zone.
   z.object({

@@ -45,7 +45,7 @@ export interface BlobWitness {
   readonly isReferenced: readonly boolean[];
 }
 
-/** The answers of all reachable metadata nodes, and the number of all metadata nodes. */
+/** The answers of the reachable nodes that hold a group, and the number of all that do. */
 export interface BlobWitnesses {
   readonly nodeCount: number;
   readonly witnesses: readonly BlobWitness[];
@@ -184,6 +184,8 @@ interface SlotsStatus {
   readonly isSweeping: boolean;
   /** Versions and delete markers, with those that wait for the sweep. */
   readonly versions: number;
+  /** Of its newest snapshot. */
+  readonly sizeBytes: number;
 }
 
 /** The status of a metadata node as it sees itself, for `azimuth status`. */

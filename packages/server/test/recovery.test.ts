@@ -77,7 +77,14 @@ it.each([
     const options = { ...CLUSTER, clock: systemClock, logger: silentLogger };
     await new HistoryFile(data(), options).flush(historyOf(ofFiles, 90, FUTURE_MS));
     const answers = { asked: [], metadataNodes: [], recoveryEpoch: ofOthers };
-    const end = { group: 'root', index: 7, timeMs: 5, recoveryEpoch: ofReplica, isDamaged: false };
+    const end = {
+      group: 'root',
+      directory: '',
+      index: 7,
+      timeMs: 5,
+      recoveryEpoch: ofReplica,
+      isDamaged: false,
+    };
     expect(nextRecovery({ ...makeServer(), answers }, [end], null)).toMatchObject({
       epoch: 5,
       recoveredMs: FUTURE_MS,
@@ -89,7 +96,14 @@ it.each([
 
 it('the epoch goes beyond one that only the operator knows of', async () => {
   const { config, state } = makeServer();
-  const end = { group: 'root', index: 7, timeMs: 5, recoveryEpoch: 0, isDamaged: false };
+  const end = {
+    group: 'root',
+    directory: '',
+    index: 7,
+    timeMs: 5,
+    recoveryEpoch: 0,
+    isDamaged: false,
+  };
   expect(nextRecovery(await requireSurvivor(config, state, 4), [end], null).epoch).toBe(5);
 });
 

@@ -53,6 +53,8 @@ export interface SimNodeOptions {
   readonly onVote: (node: SimNode) => void;
   /** Called when the driver of a new process runs. */
   readonly onStarted?: (process: SimProcess) => void;
+  /** For a node whose index groups can move: whether it must start a child that it has missed. */
+  readonly wantsChild?: (group: string) => boolean;
   /** Called when a group that splits off opens its state on this node. */
   readonly onChild?: (node: SimNode) => void;
   readonly receiverOf: (id: string) => TransportReceiver | null;
@@ -66,8 +68,10 @@ export interface SimNodeOptions {
 export interface SimProcess {
   readonly driver: MetadataDriver;
   readonly clock: Clock;
-  /** Grows with each split. */
-  readonly endpoints: ReadonlyMap<string, GroupEndpoint<SimCommandSet>>;
+  readonly root: GroupEndpoint<SimCommandSet>;
+  /** Changes with each split and move. */
+  readonly indexes: ReadonlyMap<string, GroupEndpoint<SimCommandSet>>;
+  readonly dropReplica: (group: string) => Promise<void>;
 }
 
 /** An answer, and the range of log indexes at which the state may have been read. */
@@ -257,8 +261,8 @@ export class SimNode {
       if (life === this.#life)
         endpoints.set(name, this.#addGroup(name, group, machines.get(name)!));
     };
-    for (const name of groups) await open(name);
-    const { tamper, receiverOf, onTrace } = this.#options;
+    const { tamper, receiverOf, onTrace, wantsChild } = this.#options;
+    for (const name of wantsChild === undefined ? groups : ['root']) await open(name);
     const onChild = (): void => this.#options.onChild?.(this);
     const driver: MetadataDriver = new MetadataDriver({
       nodeId: this.id,
@@ -266,6 +270,7 @@ export class SimNode {
       disk: disk.mount(),
       openSnapshotDisk: (group) => Promise.resolve(this.#mount(`snapshots/${group}`)),
       children: {
+        ...(wantsChild && { founded: groups, isWanted: wantsChild }),
         open(name) {
           if (driver.isRunning) onChild();
           return open(name);
@@ -311,7 +316,26 @@ export class SimNode {
     await driver.start();
     if (life === this.#life) this.#isStateWhole = true;
     this.#isStarting = false;
-    this.#options.onStarted?.({ driver, clock: nodeClock, endpoints });
+    if (life === this.#life && wantsChild !== undefined) this.#announce(driver, endpoints);
+  }
+
+  #announce(driver: MetadataDriver, indexes: Map<string, GroupEndpoint<SimCommandSet>>): void {
+    const life = this.#life;
+    const removeFiles = (group: string): void => {
+      for (const kept of [this.#stores, this.#groups, this.#lastCommit]) kept.delete(group);
+      for (const folder of ['state', 'values', 'snapshots'])
+        this.#directories.delete(`${folder}/${group}`);
+    };
+    for (const group of this.#stores.keys()) if (driver.isDropped(group)) removeFiles(group);
+    const dropReplica = async (group: string): Promise<void> => {
+      this.#options.onTrace(`${this.id} drops ${group}`);
+      indexes.delete(group);
+      await driver.dropGroup(group);
+      if (life === this.#life) removeFiles(group);
+    };
+    const root = indexes.get('root')!;
+    indexes.delete('root');
+    this.#options.onStarted?.({ driver, clock: this.#clockOf(life), root, indexes, dropReplica });
   }
 
   async #openMachine(name: string, clock: Clock): Promise<CheckedMachine> {

@@ -1,11 +1,13 @@
 /**
- * Index groups split while clients write and the nemesis causes faults. Client, service,
+ * Index groups split, and move to the spare nodes of a seed, while clients write and the nemesis causes faults. Client, service,
  * reconciler, driver and state machines are the real ones.
  */
 import { seededRandom, silentLogger, StoreError } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
-import { groupsOfSplit } from '@azimuth/placement';
+import { groupsOfSplit, indexGroupNames } from '@azimuth/placement';
 import type { ClusterSettings } from '@azimuth/placement';
+import { holdsGroup } from '@azimuth/records';
+import type { MetadataNodeEntry } from '@azimuth/records';
 import type { PeerIdentity } from '@azimuth/rpc';
 import { SimFileDisk, SimNetwork, VirtualClock } from '@azimuth/testkit';
 
@@ -29,6 +31,7 @@ const FOUNDING_MS = 1_500;
 const FAULT_MS = 10_000;
 const RECOVERY_MS_MAX = 60_000;
 const STEP_MS = 500;
+const GRACE_MS = 1_500;
 
 interface SplitSimulationOptions {
   readonly seed: number;
@@ -45,6 +48,9 @@ class SplitSimulation {
   readonly #clients: SplitClients;
   readonly #founded: ClusterSettings;
   readonly #wanted: number;
+  readonly #founders: readonly MetadataNodeEntry[];
+  readonly #metadata: SessionMetadataClient;
+  #drops = 0;
   #isFaulty = true;
   #failure: { readonly error: unknown } | null = null;
 
@@ -58,8 +64,14 @@ class SplitSimulation {
     this.#network = new SimNetwork(clock, random, { ...swarm, latencyMsMin: 0.2 });
     const onTrace = (event: string): void => trace?.(`${clock.monotonicMs().toFixed(3)} ${event}`);
     const onFailure = (error: unknown): void => void (this.#failure ??= { error });
-    const voters = Array.from({ length: swarm.nodeCount }, (_, at) => `n${at + 1}`);
-    const disks = new Map(voters.map((id) => [id, new SimFileDisk(clock, random)]));
+    const ids = Array.from({ length: swarm.nodeCount + swarm.spareCount }, (_, at) => `n${at + 1}`);
+    const voters = ids.slice(0, swarm.nodeCount);
+    this.#founders = ids.map((id) => ({
+      ...addressOf(id),
+      ...FOUNDER,
+      ...(!voters.includes(id) && HOST),
+    }));
+    const disks = new Map(ids.map((id) => [id, new SimFileDisk(clock, random)]));
     const common = { clock, random, network: this.#network, onTrace };
     const checker = new SafetyChecker({ hasModel: false });
     for (const [id, disk] of disks) {
@@ -69,6 +81,8 @@ class SplitSimulation {
         ...common,
         ...{ id, voters, disk, checker, onFailure, skewMs: 0 },
         onLeader: () => undefined,
+        wantsChild: (group) =>
+          !indexGroupNames(this.#rootOf(id)?.settings()?.indexGroups ?? 0).includes(group),
         onVote: (voter) => this.#nemesis.onVote(voter),
         onChild: (cloning) => this.#nemesis.onChild(cloning),
         onStarted: (process) => this.#serve(id, process, onFailure),
@@ -79,7 +93,7 @@ class SplitSimulation {
     // A node that is taken out of `root` behind the reconciler's back could not register again.
     const ofNemesis = { ...swarm, groups: groups.slice(1) };
     this.#nemesis = new Nemesis({ ...common, swarm: ofNemesis, nodes: this.#nodes, disks });
-    const metadata = this.#connect('client', { clock });
+    const metadata = (this.#metadata = this.#connect('client', { clock }));
     const settings = (): ClusterSettings => this.#settings;
     this.#clients = new SplitClients({ ...common, metadata, settings, onFailure });
   }
@@ -99,54 +113,90 @@ class SplitSimulation {
     this.#clients.checkEnd();
     await this.#runUntil(() => this.#clients.isIdle);
     const { crashes } = this.#nemesis;
-    return { ...this.#clients.counts, groups: this.#wanted, splitsInFaults, crashes };
+    return {
+      ...this.#clients.counts,
+      groups: this.#wanted,
+      splitsInFaults,
+      drops: this.#drops,
+      crashes,
+    };
+  }
+
+  #rootOf(nodeId: string): RootCommandSet['state'] | undefined {
+    const commands = this.#nodes.get(nodeId)?.machine('root')?.machine.commands;
+    return (commands as RootCommandSet | undefined)?.state;
   }
 
   /** The newest that any replica has applied. */
-  get #settings(): ClusterSettings {
-    const known = [...this.#nodes.values()].flatMap(
-      (node) =>
-        (node.machine('root')?.machine.commands as RootCommandSet | undefined)?.state.settings() ??
-        [],
-    );
-    return known.sort((a, b) => b.indexGroups - a.indexGroups)[0] ?? this.#founded;
+  get #root(): RootCommandSet['state'] | undefined {
+    const known = [...this.#nodes.keys()].flatMap((id) => this.#rootOf(id) ?? []);
+    return known.sort((a, b) => b.counters.mapVersion - a.counters.mapVersion)[0];
   }
 
-  /** True when every node has every group whole and swept, with the same entries. */
+  get #settings(): ClusterSettings {
+    return this.#root?.settings() ?? this.#founded;
+  }
+
+  /** True when each group is whole and swept on its hosts, with the same entries, and on no other node. */
   #isSettled(): boolean {
-    return Array.from({ length: this.#wanted }, (_, number) => `index-${number}`).every((name) => {
-      const indexes = [...this.#nodes.values()].map((node) => {
+    const nodes = this.#root?.metadataNodes() ?? [];
+    return indexGroupNames(this.#wanted).every((name) => {
+      const indexes = nodes.flatMap((entry) => {
+        const node = this.#nodes.get(entry.nodeId)!;
         const machine = node.machine(name)?.machine;
+        if (!holdsGroup(entry, name)) return machine === undefined ? [] : NaN;
         const isSweeping =
           (machine?.commands as IndexCommandSet | undefined)?.state.slots.last?.sweepFrom != null;
         return isSweeping || node.group(name)?.status().isDamaged !== false
           ? NaN
           : machine?.lastApplied();
       });
-      return indexes.every((index) => index === indexes[0]);
+      const seats = nodes.filter(({ state }) => state === 'voter').length;
+      return indexes.length === seats && indexes.every((index) => index === indexes[0]);
     });
+  }
+
+  /** Gives a random group to another node, wherever its last move stands. */
+  #shuffle(nodes: readonly MetadataNodeEntry[]): MetadataNodeEntry[] {
+    const [from, to] = [0, 1].map(() => nodes[this.#random.below(nodes.length)]);
+    const group = from?.groups?.find((each) => to?.groups?.includes(each) === false);
+    if (group === undefined) return [];
+    return [
+      { ...from!, groups: from!.groups!.filter((each) => each !== group) },
+      { ...to!, groups: [...to!.groups!, group] },
+    ];
   }
 
   /** Starts what `MetadataNode` runs on top of its driver. */
   #serve(nodeId: string, process: SimProcess, onFailure: (error: unknown) => void): void {
-    const { driver, clock, endpoints } = process;
-    const root = endpoints.get('root') as SessionOptions['root'];
-    const indexes = new Map() as Map<string, never>;
+    const { driver, clock } = process;
+    const { root, indexes } = process as unknown as Pick<SessionOptions, 'root' | 'indexes'>;
     const client = this.#connect(nodeId, process);
     const onCorrupt = (_group: string, error: StoreError): void => onFailure(error);
     const parts = { root, indexes, driver, clock, logger: silentLogger, onCorrupt };
     this.#services.set(nodeId, new SessionService({ ...serviceOptions(), ...parts, nodeId }));
-    const founders = [...this.#nodes.keys()].map((id) => ({ ...addressOf(id), ...FOUNDER }));
-    const options = { client, founders: () => founders, indexGroupVersionsMax: Infinity };
-    new MembershipReconciler({ ...parts, ...options }).start();
+    new MembershipReconciler({
+      ...parts,
+      ...{ nodeId, client, indexGroupVersionsMax: Infinity, nodeGraceMs: GRACE_MS },
+      founders: () => this.#founders,
+      isTrusted: () => true,
+      dropReplica: (group) => {
+        this.#drops += 1;
+        return process.dropReplica(group);
+      },
+    }).start();
     const registration = { ...addressOf(nodeId), incarnation: driver.incarnation };
     const keepUp = (): void => {
       clock.schedule(STEP_MS / 5, keepUp);
-      for (const [name, endpoint] of endpoints)
-        if (name !== 'root') indexes.set(name, endpoint as never);
       const { state } = root.commands;
+      const nodes = state.metadataNodes();
+      client.follow(nodes);
+      if (root.isLeader) this.#metadata.follow(nodes);
       const propose = (name: string, args: object): void =>
         void root.propose(name, args).catch(() => undefined);
+      const isRegistered = state.get('metadata', nodeId)?.incarnation === driver.incarnation;
+      if (!isRegistered && this.#random.below(3) === 0)
+        client.root('RegisterMetadataNode', { ...registration, isRejoining: true }).catch(ignore);
       if (state.settings() === null) {
         propose('InitializeCluster', { settings: this.#founded });
         return;
@@ -154,11 +204,11 @@ class SplitSimulation {
       if (state.settings()?.wantedIndexGroups === undefined)
         propose('WantIndexGroups', { indexGroups: this.#wanted });
       if (this.#random.below(5) > 0) return;
-      if (state.get('metadata', nodeId)?.incarnation !== driver.incarnation)
-        client.root('RegisterMetadataNode', { ...registration, isRejoining: true }).catch(ignore);
+      const put = this.#isFaulty && root.isLeader ? this.#shuffle(nodes) : [];
+      if (put.length > 0) propose('ChangeMetadataNodes', { expected: nodes, put, remove: [] });
       // The reconciler splits only a healthy group, but its view can be out of date.
       const split = state.map().settings.indexGroups + 1;
-      const incarnations = state.metadataNodes().flatMap(({ incarnation }) => incarnation ?? []);
+      const incarnations = nodes.flatMap(({ incarnation }) => incarnation ?? []);
       if (this.#isFaulty && split <= this.#wanted && incarnations.length === this.#nodes.size)
         client
           .index(groupsOfSplit(split).parent, 'SplitGroup', { split, incarnations })
@@ -201,7 +251,7 @@ class SplitSimulation {
         return JSON.stringify([name, node.id, group?.status(), group?.membership().configuration]);
       }),
     );
-    return lines.join('\n');
+    return [JSON.stringify(this.#root?.metadataNodes()), ...lines].join('\n');
   }
 
   async #runUntil(isDone: () => boolean): Promise<void> {
@@ -219,6 +269,7 @@ class SplitSimulation {
 type SessionOptions = ConstructorParameters<typeof SessionService>[0];
 
 const FOUNDER = { incarnation: null, state: 'voter', mayLead: true } as const;
+const HOST = { state: 'host', groups: [] } as const;
 
 function addressOf(nodeId: string) {
   return { nodeId, zone: 'z', host: nodeId, port: 1 };

@@ -4,9 +4,15 @@ import type { ClusterMap, DiskId } from '@azimuth/placement';
 import { countOutboxEntries } from '@azimuth/records';
 import type { IndexQueries, MetadataStatus, RepairRecord } from '@azimuth/records';
 
-import { groupsLedBy, haltedGroups, rootLeaderOf } from '../metadata-answers';
+import {
+  groupsLedBy,
+  haltedGroups,
+  raftGroupsOf,
+  rootLeaderOf,
+  votersOf,
+} from '../metadata-answers';
 import type { MetadataAnswers } from '../metadata-answers';
-import { byRaftGroup, durabilityStatement, isOfOneZoneClass } from './durability-statement';
+import { durabilityStatement, isOfOneZoneClass } from './durability-statement';
 import type { RepairAnswers } from './durability-statement';
 import { outagesOf, waitingShare } from './outages';
 import { summarizeScrub } from './scrub-status';
@@ -75,7 +81,7 @@ export function summarizeCluster(answers: ClusterAnswers) {
     region: map?.settings.region ?? null,
     zones: zoneStatuses(map, storage, metadata),
     metadata,
-    raftGroups: raftGroups(statuses),
+    raftGroups: raftGroups(answers),
     storage,
     placementGroups: countGroups(map),
     slots: slotWorkOf(map),
@@ -193,24 +199,28 @@ function zoneStatuses(
   });
 }
 
-function raftGroups(statuses: readonly MetadataStatus[]) {
-  const names = new Set(statuses.flatMap(({ groups }) => groups.map(({ group }) => group)));
-  return [...names].sort(byRaftGroup).map((name) => {
-    const views = statuses.flatMap(({ nodeId, groups }) =>
+function raftGroups(answers: MetadataAnswers) {
+  return raftGroupsOf(answers).map((name) => {
+    const voters = votersOf(answers, name).map(({ nodeId }) => nodeId);
+    const views = answers.statuses.flatMap(({ nodeId, groups }) =>
       groups.filter(({ group }) => group === name).map((view) => ({ ...view, nodeId })),
     );
-    const term = Math.max(...views.map((view) => view.term));
-    const commitIndex = Math.max(...views.map((view) => view.commitIndex));
+    const applied = views
+      .filter(({ nodeId }) => voters.includes(nodeId))
+      .map((view) => view.lastApplied);
+    const term = Math.max(0, ...views.map((view) => view.term));
+    const commitIndex = Math.max(0, ...views.map((view) => view.commitIndex));
     // Only the leader of the newest term counts: an old leader may not know yet that it lost its
     // role.
     const leader = views.find((view) => view.role === 'leader' && view.term === term);
     return {
       group: name,
       leader: leader?.nodeId ?? null,
+      voters,
       term,
       commitIndex,
-      /** Entries that the slowest answering replica has not applied yet. */
-      applyLag: commitIndex - Math.min(...views.map((view) => view.lastApplied)),
+      /** Entries that the slowest answering voter has not applied yet. */
+      applyLag: commitIndex - Math.min(commitIndex, ...applied),
     };
   });
 }

@@ -9,6 +9,7 @@ import {
 import type { ClusterMap, PlacementGroup, SurvivedLosses } from '@azimuth/placement';
 import type { OutboxEntry } from '@azimuth/records';
 
+import { raftGroupsOf, votersOf } from '../metadata-answers';
 import type { MetadataAnswers } from '../metadata-answers';
 
 /** Maximum entries shown of a long list. The totals count all entries. */
@@ -181,11 +182,11 @@ export function blobsBelowPromise(map: ClusterMap, { entries, objects }: RepairA
  * alive. Each acknowledged entry is on the disks of a majority, so a minority of the voters may
  * also be lost permanently.
  */
-export function metadataDurability({ metadataNodes: known, statuses }: MetadataAnswers) {
-  const metadataNodes = known.filter(({ state }) => state !== 'joining');
-  const names = [...new Set(statuses.flatMap(({ groups }) => groups.map(({ group }) => group)))];
-  const majority = Math.floor(metadataNodes.length / 2) + 1;
-  return names.sort(byRaftGroup).map((name) => {
+export function metadataDurability(answers: MetadataAnswers) {
+  const { statuses } = answers;
+  return raftGroupsOf(answers).map((name) => {
+    const metadataNodes = votersOf(answers, name);
+    const majority = Math.floor(metadataNodes.length / 2) + 1;
     const isLive = (nodeId: string): boolean =>
       statuses.some(
         (status) =>
@@ -208,11 +209,4 @@ export function metadataDurability({ metadataNodes: known, statuses }: MetadataA
       ...stated(survivedLosses(live, majority)),
     };
   });
-}
-
-/** Sorts `root` first, then the index groups by number. */
-export function byRaftGroup(a: string, b: string): number {
-  const rank = (name: string): number =>
-    name === 'root' ? -1 : Number(name.slice(name.lastIndexOf('-') + 1));
-  return rank(a) - rank(b);
 }

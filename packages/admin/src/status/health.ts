@@ -1,5 +1,6 @@
 /** The verdict on a cluster in a few words: its state, what it survives, and what to do. Pure. */
 import { counted } from '@azimuth/common';
+import { isIndexHost } from '@azimuth/records';
 import { describeSurvival } from '@azimuth/placement';
 
 import type { BackupStatus } from '../backups/backup-operations';
@@ -58,7 +59,7 @@ export function healthOf(status: CheckedStatus): Health {
 
 /** The problems that stop a Raft group. */
 function stopsOf({ metadata, haltedGroups, clusterId, raftGroups }: CheckedStatus): Problem[] {
-  const voters = metadata.filter(({ state }) => state !== 'joining');
+  const voters = metadata.filter((node) => node.state !== 'joining' && !isIndexHost(node));
   const answering = voters.filter(({ isReachable }) => isReachable).length;
   if (2 * answering <= voters.length) {
     const reason = `no quorum: ${answering} of ${counted(voters.length, 'metadata node')} answer`;
@@ -72,6 +73,14 @@ function stopsOf({ metadata, haltedGroups, clusterId, raftGroups }: CheckedStatu
     }));
   const leaderless = clusterId === null ? 'root' : raftGroups.find(({ leader }) => !leader)?.group;
   if (halts.length > 0 || leaderless === undefined) return halts;
+  const { voters: hosts = [] } = raftGroups.find(({ group }) => group === leaderless) ?? {};
+  const silent = hosts.filter((id) =>
+    metadata.some((node) => node.nodeId === id && !node.isReachable),
+  );
+  if (2 * silent.length >= Math.max(1, hosts.length)) {
+    const reason = `${leaderless} has no quorum without ${silent.join(' and ')}`;
+    return [{ reason, advice: `start them, or ${RECOVERY}` }];
+  }
   return [
     {
       reason: `${leaderless} has no leader`,
@@ -90,9 +99,9 @@ function outagesOf({ outages, metadata, storage, damagedReplicas }: CheckedStatu
     ...outages.map(outageProblem),
     ...metadata
       .filter(({ isReachable, zone }) => !isReachable && !isZoneOut(zone))
-      .map(({ nodeId }) => ({
+      .map(({ nodeId, state }) => ({
         reason: `the metadata node ${nodeId} does not answer`,
-        advice: `start it, or ${RECOVERY}`,
+        advice: `start it, or ${state === 'host' ? `run \`azimuth metadata remove ${nodeId}\`` : RECOVERY}`,
       })),
     ...damagedReplicas.map(({ nodeId, group }) => ({
       reason: `${nodeId} rebuilds its replica of ${group}`,
@@ -180,6 +189,7 @@ function limitOf({ zones, metadata }: CheckedStatus, durability: DurabilityState
     durability.metadata.every((each) => each.survives !== weakest.survives)
   )
     return { reason: `the profile ${weakest.profile} has no more parity`, advice };
-  const majority = Math.floor(metadata.length / 2) + 1;
-  return { reason: `the metadata needs ${majority} of its ${metadata.length} nodes`, advice };
+  const voters = metadata.filter((node) => !isIndexHost(node)).length;
+  const what = voters === metadata.length ? 'the metadata' : 'each group of the metadata';
+  return { reason: `${what} needs ${Math.floor(voters / 2) + 1} of its ${voters} nodes`, advice };
 }

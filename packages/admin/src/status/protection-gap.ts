@@ -1,4 +1,5 @@
 import { counted } from '@azimuth/common';
+import { isChanging } from '@azimuth/records';
 
 import type { ClusterStatus } from './cluster-status';
 
@@ -10,8 +11,7 @@ export function protectionGap(status: ClusterStatus): string | null {
   const { shardsMissing, placementGroups, backlog, metadata, raftGroups, damagedReplicas } = status;
   if (shardsMissing === null) return 'an answer of the cluster';
   const absent =
-    metadata.find(({ isReachable, state }) => !isReachable || state !== 'voter') ??
-    damagedReplicas[0];
+    metadata.find((node) => !node.isReachable || isChanging(node)) ?? damagedReplicas[0];
   if (absent !== undefined) return `the metadata node ${absent.nodeId}`;
   const behind = raftGroups.find(
     ({ leader, applyLag }) => leader === null || applyLag > APPLY_LAG_MAX,

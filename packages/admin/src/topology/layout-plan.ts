@@ -119,7 +119,7 @@ function nameOf({ k, m }: Profile): string {
 
 /**
  * Describes the machines of a running cluster for the durability model. The model assumes equal
- * machines, so we use the smallest counts and disks. `voters` is the number of metadata nodes.
+ * machines, so we use the smallest counts and disks. `voters` is the number in a Raft group.
  */
 export function hardwareOf(
   map: ClusterMap,

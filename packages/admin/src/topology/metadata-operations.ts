@@ -1,10 +1,18 @@
 /** The metadata nodes. These operations must work while a Raft group has no leader. */
 import { invalidArgument, StoreError } from '@azimuth/common';
 import { INDEX_GROUPS_MAX } from '@azimuth/placement';
+import { isChanging } from '@azimuth/records';
 import * as z from 'zod';
 
 import { IN_TIME } from '../cluster-access';
-import { askMetadataNodes, groupsLedBy, haltedGroups, rootLeaderOf } from '../metadata-answers';
+import {
+  askMetadataNodes,
+  groupsLedBy,
+  haltedGroups,
+  raftGroupsOf,
+  rootLeaderOf,
+  votersOf,
+} from '../metadata-answers';
 import type { HaltedGroup } from '../metadata-answers';
 import { flag, reads, text, withoutQuorum, writes } from '../operation';
 import type { Call, Fields } from '../operation';
@@ -19,6 +27,8 @@ const port = z.int().min(1).max(65_535);
 const MEMBERS = {
   add: z.array(z.strictObject({ nodeId: text, zone: text, host: text, port })).default([]),
   remove: z.array(text).default([]),
+  /** True to add nodes that hold only a share of the index groups, and do not vote in `root`. */
+  indexHost: flag,
   dryRun: flag,
   /** True to wait until every group has its new voters. */
   wait: flag,
@@ -44,7 +54,8 @@ export const METADATA_OPERATIONS = {
 
 /** Lists the nodes that the root leader knows or, without one, the first node that answers. */
 async function listNodes(call: Call) {
-  const { statuses } = await askMetadataNodes(call);
+  const answers = await askMetadataNodes(call);
+  const { statuses } = answers;
   const source = rootLeaderOf(statuses) ?? statuses[0];
   if (source === undefined)
     throw new StoreError('UNAVAILABLE', {
@@ -54,6 +65,10 @@ async function listNodes(call: Call) {
   return source.metadataNodes.map((node) => ({
     ...node,
     isReachable: statuses.some(({ nodeId }) => nodeId === node.nodeId),
+    /** While a group moves, this differs from `groups`. */
+    votesIn: raftGroupsOf(answers).filter((group) =>
+      votersOf(answers, group).some(({ nodeId }) => nodeId === node.nodeId),
+    ),
     leads: groupsLedBy(node.nodeId, statuses),
   }));
 }
@@ -65,9 +80,15 @@ async function listNodes(call: Call) {
  */
 async function changeNodes(
   { metadata, clock, report }: Call<string>,
-  { add, remove, dryRun, wait }: Fields<typeof MEMBERS>,
+  { add, remove, indexHost, dryRun, wait }: Fields<typeof MEMBERS>,
 ) {
-  await report((await metadata.intend({ kind: 'change', add, remove }, dryRun, IN_TIME)).lines);
+  const change = {
+    kind: 'change',
+    add,
+    remove,
+    ...(indexHost && { hosts: 'always' as const }),
+  } as const;
+  await report((await metadata.intend(change, dryRun, IN_TIME)).lines);
   if (dryRun || !wait) return { isDone: false };
   const deadlineMs = clock.monotonicMs() + CHANGE_TIMEOUT_MS;
   while (clock.monotonicMs() <= deadlineMs) {
@@ -76,7 +97,7 @@ async function changeNodes(
     // Check the names too: a newly elected leader may still report the members from before.
     const has = (name: string): boolean => nodes.some(({ nodeId }) => nodeId === name);
     const isSeen = nodes.length > 0 && add.every(({ nodeId }) => has(nodeId)) && !remove.some(has);
-    if (isSeen && nodes.every(({ state }) => state === 'voter')) return { isDone: true };
+    if (isSeen && !nodes.some(isChanging)) return { isDone: true };
   }
   throw new StoreError('TIMEOUT', {
     reason: 'some nodes do not vote yet',

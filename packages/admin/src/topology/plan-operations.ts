@@ -1,6 +1,7 @@
 import * as z from 'zod';
 
 import { IN_TIME } from '../cluster-access';
+import { rootLeaderOf } from '../metadata-answers';
 import { reads, text } from '../operation';
 import type { Call, Fields } from '../operation';
 import {
@@ -42,7 +43,8 @@ export const PLAN_OPERATIONS = {
   GetPlanRequest: reads(PLAN, async (call, input): Promise<PlanRequest> => {
     const map = call.view.map();
     const statuses = await call.metadata.status(IN_TIME).catch(() => []);
-    const request = planRequest(input, hardwareOf(map, statuses, call.metadataPeers.length));
+    const voters = rootLeaderOf(statuses)?.groups[0]?.membership.voters ?? call.metadataPeers;
+    const request = planRequest(input, hardwareOf(map, statuses, voters.length));
     const { erasureProfile, replicaProfile } = map.settings;
     const { length: groups } = [...map.groups.values()].filter(
       ({ profile, isReduced, zone }) =>

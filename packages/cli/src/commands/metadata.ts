@@ -25,7 +25,7 @@ const CHANGE: Output<'ChangeMetadataNodes'> = {
 export function addMetadataCommands(role: CliCommand): void {
   role
     .command('list')
-    .description('list the metadata nodes and the Raft groups that they lead')
+    .description('list the metadata nodes and the Raft groups that they hold and lead')
     .calls('ListMetadataNodes', { text: renderNodes });
   changeCommand(role, 'add')
     .description(
@@ -35,6 +35,11 @@ export function addMetadataCommands(role: CliCommand): void {
       '--node <name=zone@host:port>',
       'node to add; repeat the option for more nodes',
       collectNode,
+    )
+    .option(
+      '--index-host',
+      'the nodes take a share of the index groups, and do not vote in root',
+      false,
     )
     .calls('ChangeMetadataNodes', { ...CHANGE, fields: { node: 'add' } });
   changeCommand(role, 'remove <node...>')
@@ -108,7 +113,17 @@ function renderNodes(nodes: ResultOf<'ListMetadataNodes'>): string[] {
     ANSWERS: ({ isReachable }) => (isReachable ? 'yes' : 'no'),
     'MAY LEAD': ({ mayLead }) => (mayLead ? 'yes' : 'no'),
     LEADS: ({ leads }) => leads.join(' ') || '-',
+    ...(nodes.some(({ groups }) => groups !== undefined) && { HOLDS: renderGroups }),
   });
+}
+
+/** A group that arrives has a plus, and one that leaves a minus. */
+function renderGroups({ groups = [], votesIn }: ResultOf<'ListMetadataNodes'>[number]): string {
+  const held = votesIn.map((group) =>
+    group === 'root' || groups.includes(group) ? group : `-${group}`,
+  );
+  const arriving = groups.filter((group) => !votesIn.includes(group)).map((group) => `+${group}`);
+  return [...held, ...arriving].join(' ') || '-';
 }
 
 function collectNode(

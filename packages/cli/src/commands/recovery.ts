@@ -10,6 +10,7 @@ interface RecoverFlags {
   readonly data?: string;
   readonly join?: string;
   readonly config?: string;
+  readonly from?: readonly string[];
   readonly aboveEpoch?: number;
   readonly yes: boolean;
 }
@@ -27,11 +28,25 @@ export function addRecoverCommand(role: CliCommand): void {
     )
     .option('--data <dir>', 'data directory of the server')
     .option('--join <servers>', 'more servers to ask, as HOST[:PORT],…')
+    .option(
+      '--from <dirs...>',
+      'metadata directories of other stopped servers, for the index groups that this one lacks',
+    )
     .option(...ABOVE_EPOCH)
     .option('--yes', 'carry the plan out', false);
   command.action(async () => {
-    const { data, join, config: file, aboveEpoch, yes } = command.optsWithGlobals<RecoverFlags>();
-    const plan = await planRecovery({ file, flags: { data, join }, env: context.env }, aboveEpoch);
+    const {
+      data,
+      join,
+      config: file,
+      aboveEpoch,
+      from,
+      yes,
+    } = command.optsWithGlobals<RecoverFlags>();
+    const plan = await planRecovery(
+      { file, flags: { data, join }, env: context.env },
+      { aboveEpoch, from },
+    );
     const end = yes ? await plan.confirm() : ['nothing has changed; to recover, add --yes'];
     await context.write(`${[...renderRecoveryPlan(plan), '', ...end].join('\n')}\n`);
     await exitAfterOutput(yes ? 0 : 2);

@@ -13,6 +13,7 @@ export function renderRecoveryPlan(plan: RecoveryPlan): string[] {
   const { recovery, survivor, lostNodes, asked, damagedGroups } = plan;
   return [
     `survives: the replica ${survivor} of the server ${recovery.server}`,
+    ...plan.copied.map(({ group, directory }) => `${group} is copied from ${directory}`),
     `given up: ${lostNodes.join(', ') || 'no other metadata node'}`,
     `no metadata node answers at ${asked.join(', ')}`,
     `new recovery epoch: ${recovery.epoch}`,

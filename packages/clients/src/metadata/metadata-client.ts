@@ -69,8 +69,8 @@ export interface MetadataClient {
   heartbeat(heartbeat: NodeHeartbeat, options?: CallOptions): Promise<HeartbeatResult>;
 
   /**
-   * Asks each reachable metadata node which references to the blobs it knows in its own copy of an
-   * index group. Not linearizable. Use it to prove that a blob is unreferenced for good.
+   * Asks each reachable host of an index group which references to the blobs it knows in its own
+   * copy. Not linearizable. Use it to prove that a blob is unreferenced for good.
    */
   witnessBlobs(
     group: string,

@@ -248,8 +248,9 @@ export class SessionMetadataClient implements MetadataClient {
     options?: CallOptions,
   ): Promise<BlobWitnesses> {
     const request = { kind: 'witness', group: parseIndexGroup(group).group, blobIds } as const;
-    const answers = await this.#askAll(request, options);
-    return { nodeCount: this.#sessions.size, witnesses: answers as BlobWitness[] };
+    const hosts = this.#sessions.hostsOf(request.group);
+    const answers = await this.#askAll(request, options, hosts);
+    return { nodeCount: hosts.length, witnesses: answers as BlobWitness[] };
   }
 
   async status(options?: CallOptions): Promise<readonly MetadataStatus[]> {
@@ -283,11 +284,18 @@ export class SessionMetadataClient implements MetadataClient {
   }
 
   /** The results of the nodes that answered. Never rejects. */
-  async #askAll(request: SessionRequest, options: CallOptions | undefined): Promise<unknown[]> {
+  async #askAll(
+    request: SessionRequest,
+    options: CallOptions | undefined,
+    only?: readonly string[],
+  ): Promise<unknown[]> {
     const body = encodeRecord(request);
     const timeoutMs = options?.timeoutMs ?? STATUS_TIMEOUT_MS;
     const answers = await Promise.allSettled(
-      this.#sessions.byNode().map(([, session]) => session.call(body, timeoutMs)),
+      this.#sessions
+        .byNode()
+        .filter(([nodeId]) => only?.includes(nodeId) ?? true)
+        .map(([, session]) => session.call(body, timeoutMs)),
     );
     return answers
       .filter((answer) => answer.status === 'fulfilled')
@@ -364,7 +372,7 @@ export class SessionMetadataClient implements MetadataClient {
         if (!hasCode(error, ...NODE_FAILURES)) throw error;
         this.#leaders.forget(request.group, nodeId);
         attempts.note(nodeId, error, error.detail['sent'] !== false);
-        await this.#pause(attempts, deadlineMs);
+        await this.#pause(request.group, attempts, deadlineMs);
         continue;
       }
       tellLogIndex(request, response, attempts, options);
@@ -373,7 +381,7 @@ export class SessionMetadataClient implements MetadataClient {
         return response.result;
       }
       const verdict = this.#judge(request, nodeId, response, attempts);
-      if (verdict === 'retry') await this.#pause(attempts, deadlineMs);
+      if (verdict === 'retry') await this.#pause(request.group, attempts, deadlineMs);
     }
   }
 
@@ -436,9 +444,9 @@ export class SessionMetadataClient implements MetadataClient {
     return 'hop';
   }
 
-  async #pause(attempts: Attempts, deadlineMs: number): Promise<void> {
+  async #pause(group: string, attempts: Attempts, deadlineMs: number): Promise<void> {
     // Ask the next node at once while there are nodes that were not asked yet.
-    if (attempts.failed.size < this.#sessions.size) return;
+    if (this.#sessions.hostsOf(group).some((nodeId) => !attempts.failed.has(nodeId))) return;
     attempts.failed.clear();
     const delayMs = backoffMs(attempts.rounds / ROUNDS_PER_DOUBLING, BACKOFF, this.#random);
     attempts.rounds += 1;

@@ -1,4 +1,5 @@
 import type { Clock } from '@azimuth/common';
+import { holdsGroup } from '@azimuth/records';
 import type { MetadataNodeEntry } from '@azimuth/records';
 
 import { SettingsPrecedence } from '../view/settings-precedence';
@@ -31,6 +32,7 @@ export class SessionTable {
   readonly #clock: Clock;
   readonly #retired = new Map<MetadataSession, () => void>();
   readonly #precedence = new SettingsPrecedence();
+  #recorded: readonly MetadataNodeEntry[] = [];
   #isClosed = false;
 
   /** @param open null when the set of sessions is fixed. */
@@ -44,11 +46,15 @@ export class SessionTable {
     );
     this.#open = open;
     this.#clock = clock;
-    this.leaders = new LeaderTable(this.#entries);
+    this.leaders = new LeaderTable(this.#entries, (group) => this.hostsOf(group));
   }
 
-  get size(): number {
-    return this.#entries.size;
+  /** The nodes that may hold a group. For a group that the record lacks, these are all. */
+  hostsOf(group: string): string[] {
+    const all = [...this.#entries.keys()];
+    const others = this.#recorded.filter((node) => !holdsGroup(node, group));
+    const hosts = all.filter((id) => !others.some(({ nodeId }) => nodeId === id));
+    return hosts.length > 0 ? hosts : all;
   }
 
   get(nodeId: string): MetadataSession | undefined {
@@ -61,12 +67,15 @@ export class SessionTable {
   }
 
   /**
-   * Replaces the list of metadata nodes. Joining nodes are left out, because they do not answer
-   * yet.
+   * Replaces the list of metadata nodes. A joining node is left out, because it may not answer
+   * yet, unless it has groups of its own.
    */
   follow(nodes: readonly MetadataNodeEntry[] | undefined): void {
-    const present = (nodes ?? []).filter(({ state }) => state !== 'joining');
+    const present = (nodes ?? []).filter(
+      ({ state, groups }) => state !== 'joining' || groups !== undefined,
+    );
     if (present.length === 0) return;
+    this.#recorded = present;
     for (const node of present) {
       const isOfSettings = this.#entries.get(node.nodeId)?.address === null;
       if (!isOfSettings || !this.#precedence.isOlderThanSettings(node)) this.learn(node);

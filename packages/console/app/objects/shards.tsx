@@ -52,7 +52,7 @@ export function Shards({
               <Notice tone={isSafe ? 'good' : losses.length === 0 ? 'bad' : 'warn'} title={title} />
               {blobs.length === 0 && (
                 <>
-                  <Empty>It is small, so each metadata node has a whole copy.</Empty>
+                  <Empty>It is small, so each node of its index group has a whole copy.</Empty>
                   <Zones
                     zones={(metadata?.votersByZone ?? []).map(({ zone, live, voters }) => [
                       zone,

@@ -46,6 +46,10 @@ export function isVoter(configuration: Configuration, id: NodeId): boolean {
   return configuration.voters.has(id) || configuration.outgoing?.has(id) === true;
 }
 
+export function isMember(configuration: Configuration, id: NodeId): boolean {
+  return isVoter(configuration, id) || configuration.learners.has(id);
+}
+
 /** All nodes that receive the log. */
 export function membersOf(configuration: Configuration): ReadonlySet<NodeId> {
   return new Set([...votersOf(configuration), ...configuration.learners]);

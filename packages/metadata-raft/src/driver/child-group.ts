@@ -36,8 +36,11 @@ export function firstWriteOf(
   { isKnownLog, entries }: { readonly isKnownLog: boolean; readonly entries: readonly Entry[] },
 ): GroupWrite {
   const { index, term, configuration } = snapshot ?? EMPTY;
+  // A replica that was dropped has left its term and its vote.
+  const before = isKnownLog ? INITIAL_HARD_STATE : log.hardState();
   const currentTerm = entries.at(-1)?.term ?? term;
-  const hardState = { ...(isKnownLog ? INITIAL_HARD_STATE : log.hardState()), currentTerm };
+  const hardState =
+    currentTerm > before.currentTerm ? { ...before, currentTerm, votedFor: null } : before;
   return { group, hardState, snapshot: { index, term, configuration }, entries };
 }
 

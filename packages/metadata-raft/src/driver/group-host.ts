@@ -32,8 +32,10 @@ export interface GroupHost {
   wake(): void;
   /** Reports an error after which this process cannot continue. */
   fail(error: unknown): void;
-  /** True when this node has a durable replica of the group. */
+  /** True when this node has a durable replica of the group, or has dropped one. */
   hasGroup(name: string): boolean;
+  /** Whether a parent that has missed the split must start this child empty. */
+  wantsChild(name: string): boolean;
   /** Starts a replica of a child. Without a seed it is empty, and its leader sends a snapshot. */
   addChild(name: string, seed: ChildSeed | null): Promise<void>;
   found(finding: Finding): void;

@@ -1,4 +1,4 @@
-import { assert, hasCode, StoreError } from '@azimuth/common';
+import { assert, hasCode, StoreError, sumOf } from '@azimuth/common';
 import type { SnapshotFile, SnapshotManifest } from '@azimuth/records';
 import { crc32c } from '@node-rs/crc32';
 
@@ -53,7 +53,13 @@ const KEPT_ENTRIES_MAX = 5_000_000;
 
 /** The snapshots of one group: makes, checks and installs them, and cuts the log behind them. */
 export class GroupSnapshots {
-  readonly counts: SnapshotCounts = { count: 0, durationMs: 0, pauseMs: 0, receivedBytes: 0 };
+  readonly counts: SnapshotCounts = {
+    count: 0,
+    durationMs: 0,
+    pauseMs: 0,
+    receivedBytes: 0,
+    sizeBytes: 0,
+  };
   /** Of the newest snapshot. See {@link StateMachine.rewrittenBytes}. */
   rewrittenBytes = 0;
   /** The members whose transfer runs or can be resumed. */
@@ -186,6 +192,7 @@ export class GroupSnapshots {
 
   #setNewest(manifest: SnapshotManifest): void {
     this.#newest = manifest;
+    this.counts.sizeBytes = sumOf(manifest.files.map(({ sizeBytes }) => sizeBytes));
     this.rewrittenBytes = this.#group.stateMachine.rewrittenBytes?.(manifest.files) ?? 0;
   }
 

@@ -5,8 +5,9 @@ import type { Greeting } from '@azimuth/records';
 import { DEFAULT_RAFT_CONFIG } from '../core/config';
 import type { RaftConfig } from '../core/config';
 import { configurationOf } from '../core/configuration-entry';
-import { membersOf } from '../core/membership';
+import { isMember, membersOf } from '../core/membership';
 import type { ConfigurationRecord, LogPosition, Message, NodeId } from '../core/message';
+import { votersOf } from '../core/quorum';
 import { RaftNode } from '../core/raft-node';
 import { NO_FLOOR } from '../core/vote-floor';
 import type { LogDisk } from '../disk/log-disk';
@@ -24,6 +25,7 @@ import type {
 } from '../transport/transport';
 import { firstWriteOf } from './child-group';
 import type { ChildSeed } from './child-group';
+import { scheduleEarlyElection } from './early-election';
 import type { GroupHost } from './group-host';
 import { GroupRecovery, isMajority } from './group-recovery';
 import type { GroupRecoveryOptions } from './group-recovery';
@@ -38,9 +40,13 @@ import { Ticker } from './ticker';
 export interface MetadataDriverOptions extends GroupRecoveryOptions {
   /** Opens the directory of a group's snapshots. It is on the file system of the state. */
   readonly openSnapshotDisk: (group: string) => Promise<LogDisk>;
-  /** For groups that split. */
+  /** For groups that split and move. */
   readonly children?: {
-    /** Opens the state of a child. The owner of the driver closes it. */
+    /** The groups of the founding. The driver opens those that it has not dropped. */
+    readonly founded?: readonly string[];
+    /** See {@link GroupHost.wantsChild}. Default: true. */
+    readonly isWanted?: (group: string) => boolean;
+    /** Opens the state of a group. The owner of the driver closes it. */
     readonly open: (group: string) => Promise<StateMachine>;
     readonly onAdded: (name: string, group: RaftGroup) => void;
   };
@@ -80,13 +86,6 @@ export interface MetadataDriverOptions extends GroupRecoveryOptions {
 const TICK_MS = 100;
 /** Three heartbeats. */
 export const SILENCE_MS = 600;
-/** The time in which all followers notice that the connections of their leader have ended. */
-const EARLY_ELECTION_MS = 10;
-/** The voters campaign one after the other, so that they do not split the votes. */
-const EARLY_ELECTION_STEP_MS = 50;
-const EARLY_ELECTION_ROUNDS = [1, 2, 4];
-/** A node applies this many entries in about a quarter of a second. */
-const APPLY_LAG_MAX = 2_000;
 const TICKS_PER_CHECKPOINT = 5;
 /** How long to wait before a write is repeated that found no room. */
 const FULL_RETRY_MS = 100;
@@ -112,7 +111,7 @@ export class MetadataDriver implements TransportReceiver {
   readonly #ticker: Ticker;
   /** The vote floors, also of the children that this node does not have yet. */
   readonly #floors = new Map<string, LogPosition>();
-  /** The children that are durable here. They may still be opening their state. */
+  /** The children that are durable here, and the groups that were dropped. They may not run. */
   readonly #children = new Set<string>();
   /** Writes to the log from outside the rounds. The log takes one write at a time. */
   readonly #sideWrites: (() => Promise<void>)[] = [];
@@ -215,7 +214,8 @@ export class MetadataDriver implements TransportReceiver {
     const { openSnapshotDisk, random, children } = this.#options;
     const marked = await groupsToRebuild(disk);
     // The log has a child only together with its configuration.
-    for (const name of wal.groups().filter((each) => !this.#groups.has(each))) {
+    for (const name of new Set([...(children?.founded ?? []), ...wal.groups()])) {
+      if (this.#groups.has(name) || wal.isDropped(name)) continue;
       children?.onAdded(name, this.#add(name, await children.open(name)));
     }
     for (const group of this.#groups.values()) {
@@ -248,9 +248,50 @@ export class MetadataDriver implements TransportReceiver {
     this.#fail(new StoreError('STATE_CORRUPT', { group: name, reason }));
   }
 
+  /**
+   * Starts an empty replica, to which the leader will send the group. Does nothing while a group of
+   * this node splits, because the split may make that very replica.
+   */
+  async openGroup(name: string): Promise<void> {
+    const isSplitting = [...this.#groups.values()].some((group) => group.isSplitting);
+    if (!this.isRunning || isSplitting || this.#groups.has(name)) return;
+    this.#children.add(name);
+    const wal = required(this.#storage, 'log');
+    await this.#addChild(wal, name, null).catch((error: unknown) => this.#fail(error));
+  }
+
+  /**
+   * Stops a replica at once, and drops its log. The owner then deletes its state and its snapshots.
+   *
+   * @throws StoreError UNAVAILABLE when the driver stops first
+   */
+  async dropGroup(name: string): Promise<void> {
+    const group = required(this.#groups.get(name), 'group');
+    const wal = required(this.#storage, 'log');
+    this.#children.add(name);
+    this.#groups.delete(name);
+    this.#floors.delete(name);
+    try {
+      await group.close();
+      await this.#writeAside(() => wal.drop(name));
+    } catch (error) {
+      this.#fail(error);
+      throw error;
+    }
+  }
+
+  isDropped(name: string): boolean {
+    return this.#storage?.isDropped(name) === true;
+  }
+
   /** The ends of the logs of all groups. Call this after {@link start}. */
   logs(): Greeting['logs'] {
-    return Array.from(this.#groups, ([group, { node }]) => ({ group, ...node.logEnds() }));
+    return Array.from(this.#groups, ([group, { node }]) => ({
+      group,
+      ...node.logEnds(),
+      hasLeader: node.leader !== null,
+      voters: [...votersOf(node.state.configuration)],
+    }));
   }
 
   setVoteFloor(group: string, floor: LogPosition): void {
@@ -296,7 +337,7 @@ export class MetadataDriver implements TransportReceiver {
           );
           continue;
         }
-        // This node has not applied the split that makes the group yet.
+        // This node has not opened its replica yet, or has dropped it.
         if (group === undefined) continue;
         this.#silence.hear(message.from);
         this.#ticker.hear(message.from);
@@ -321,8 +362,8 @@ export class MetadataDriver implements TransportReceiver {
    * Elects new leaders for the groups that `from` led, without waiting for the election timeout.
    */
   #replaceLeader(from: NodeId): void {
-    for (const { node } of this.#groups.values()) {
-      if (node.forgetLeader(from)) this.#campaignEarly(node, from);
+    for (const group of this.#groups.values()) {
+      if (group.node.forgetLeader(from)) this.#campaignEarly(group, from);
     }
   }
 
@@ -330,27 +371,15 @@ export class MetadataDriver implements TransportReceiver {
    * Call this when the peers can reach this node. They refuse its pre-vote if they have a leader.
    */
   seekLeaders(): void {
-    for (const { node } of this.#groups.values()) this.#campaignEarly(node, null);
+    for (const group of this.#groups.values()) this.#campaignEarly(group, null);
   }
 
-  #campaignEarly(node: RaftNode, lost: NodeId | null): void {
-    const { clock, nodeId } = this.#options;
-    const voters = node.membership().configuration.voters.filter((id) => id !== lost);
-    // A node that has much to apply would serve late, so it comes after all others.
-    const isLagging = node.committedEntriesCount > APPLY_LAG_MAX;
-    const rank = isLagging ? voters.length : voters.filter((id) => id < nodeId).length;
-    // Later and slower rounds follow a split vote, or a pre-vote that came too early.
-    const { term } = node;
-    for (const slowness of EARLY_ELECTION_ROUNDS) {
-      const turn = 2 * voters.length * (slowness - 1) + rank * slowness;
-      clock.schedule(EARLY_ELECTION_MS + turn * EARLY_ELECTION_STEP_MS, () => {
-        if (this.#state !== 'running' || node.leader !== null) return;
-        // A vote waits for two disks. Only the last round may interrupt it.
-        if (node.term > term && slowness !== EARLY_ELECTION_ROUNDS.at(-1)) return;
-        this.#guard(() => node.campaign());
-        this.#wake();
-      });
-    }
+  #campaignEarly(group: DriverGroup, lost: NodeId | null): void {
+    scheduleEarlyElection(group.node, lost, this.#options.clock, () => {
+      if (this.#state !== 'running' || group.isClosed) return;
+      this.#guard(() => group.node.campaign());
+      this.#wake();
+    });
   }
 
   /**
@@ -406,7 +435,8 @@ export class MetadataDriver implements TransportReceiver {
       hasRoomFor: (sizeBytes) => volume?.hasRoomFor(sizeBytes) ?? true,
       wake: () => this.#wake(),
       fail: (error) => this.#fail(error),
-      hasGroup: (name) => this.#groups.has(name) || this.#children.has(name),
+      hasGroup: (name) => this.#groups.has(name) || this.#children.has(name) || wal.isDropped(name),
+      wantsChild: (name) => this.#options.children?.isWanted?.(name) ?? true,
       addChild: (name, seed) => this.#addChild(wal, name, seed),
       found: (finding) => this.#options.onFinding?.(finding),
       sendSnapshot: (to, request) => transport.sendSnapshot(to, request),
@@ -444,9 +474,9 @@ export class MetadataDriver implements TransportReceiver {
     this.#startGroup(group, parts, configuration, skipped);
     group.node.setVoteFloor(this.#floors.get(name) ?? NO_FLOOR);
     children.onAdded(name, group);
-    logger.info({ group: name, isCloned: store.newest !== null }, 'started a group that split off');
+    logger.info({ group: name, isCloned: store.newest !== null }, 'started a replica');
     this.alert();
-    this.#campaignEarly(group.node, null);
+    this.#campaignEarly(group, null);
   }
 
   /** @throws StoreError UNAVAILABLE when the driver stops first; the errors of `write` */
@@ -477,7 +507,11 @@ export class MetadataDriver implements TransportReceiver {
       hardState: log.hardState(),
       lastApplied: group.stateMachine.lastApplied(),
     });
-    group.run({ ...parts, node }, skipped);
+    // A transfer or a scrub that was under way fails when the files of a dropped replica go.
+    const fail = (error: unknown): void => {
+      if (this.#groups.get(group.name) === group) this.#fail(error);
+    };
+    group.run({ ...parts, host: { ...parts.host, fail }, node }, skipped);
     // No other node can vote. Waiting for the election timeout would only delay the start.
     if (isMajority(nodeId, node.membership().configuration)) node.campaign();
   }
@@ -494,7 +528,11 @@ export class MetadataDriver implements TransportReceiver {
   /** True for a peer that should send heartbeats to this node, or answer its heartbeats. */
   #isExpected(peer: NodeId): boolean {
     const ends = [peer, this.#options.nodeId];
-    return [...this.#groups.values()].some(({ node }) => ends.includes(node.leader ?? ''));
+    return [...this.#groups.values()].some(
+      ({ node }) =>
+        ends.includes(node.leader ?? '') &&
+        ends.every((id) => isMember(node.state.configuration, id)),
+    );
   }
 
   #tick(isHeartbeatDue: boolean): void {

@@ -288,7 +288,16 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
 
   #missingChild(): ChildGroup | undefined {
     const { host } = this.#require();
-    return this.stateMachine.children?.find(({ name }) => !host.hasGroup(name));
+    const isClone = ({ start }: ChildGroup): boolean =>
+      start?.index === this.stateMachine.lastApplied();
+    return this.stateMachine.children?.find(
+      (child) => !host.hasGroup(child.name) && (isClone(child) || host.wantsChild(child.name)),
+    );
+  }
+
+  /** True from the entry of a split until its child runs. */
+  get isSplitting(): boolean {
+    return this.#addingChild !== null || this.#missingChild() !== undefined;
   }
 
   /** C1. Do not call this while entries are applied. */

@@ -84,6 +84,8 @@ export interface SnapshotCounts {
   /** The part of the duration in which no entry was applied. */
   pauseMs: number;
   receivedBytes: number;
+  /** Of the newest snapshot. */
+  sizeBytes: number;
 }
 
 /** A snapshot whose files stay until `release` is called. */

@@ -22,6 +22,8 @@ export interface LogSlot {
 
 /** The index of one group's log in the WAL. All entries in it are durable. */
 export class GroupIndex implements GroupLog {
+  /** See {@link drop}. */
+  isDropped = false;
   readonly #cacheBytesMax: number;
   /** `#slots[i]` belongs to the entry with index `#snapshot.index + 1 + i`. */
   #slots: LogSlot[] = [];
@@ -129,11 +131,22 @@ export class GroupIndex implements GroupLog {
   forget(configuration: ConfigurationRecord): void {
     const repairIndex = Math.max(1, this.#hardState.repairIndex, this.lastIndex());
     this.#hardState = { ...this.#hardState, repairIndex };
+    // Keep the last known configuration of the group. This node decides nothing by itself.
+    this.#clear(configuration);
+  }
+
+  /** Empties the log of a group that no longer counts on this node. Nothing needs a repair. */
+  drop(): void {
+    this.#hardState = { ...this.#hardState, repairIndex: 0, isRejoining: false };
+    this.isDropped = true;
+    this.#clear(null);
+  }
+
+  #clear(configuration: ConfigurationRecord | null): void {
     for (const slot of this.#slots) this.#forget(slot);
     this.#slots = [];
     this.#starts = [];
     this.#cachedFrom = 0;
-    // Keep the last known configuration of the group. This node decides nothing by itself.
     this.#snapshot = { index: 0, term: 0, configuration };
   }
 

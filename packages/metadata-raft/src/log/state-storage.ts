@@ -13,6 +13,8 @@ export interface GroupState extends HardState {
   readonly snapshotConfiguration: ConfigurationRecord | null;
   /** This node has acknowledged at least this index. */
   readonly ackedIndex: LogIndex;
+  /** True when the node has given its replica up. Only the term and the vote count then. */
+  readonly isDropped?: boolean;
 }
 
 export interface NodeState {

@@ -97,10 +97,12 @@ export class Wal {
     this.#batch = stored.ackedBatch;
     for (const [name, group] of Object.entries(stored.groups)) {
       const { currentTerm, votedFor, repairIndex, isRejoining } = group;
-      const { snapshotIndex: index, snapshotTerm: term, snapshotConfiguration } = group;
+      const { snapshotIndex, snapshotTerm: term, snapshotConfiguration } = group;
       const hardState = { currentTerm, votedFor, repairIndex, isRejoining };
-      const mark = { index, term, configuration: snapshotConfiguration };
-      this.#groups.set(name, new GroupIndex(hardState, mark, this.#options.cacheBytesMax));
+      const mark = { index: snapshotIndex, term, configuration: snapshotConfiguration };
+      const index = new GroupIndex(hardState, mark, this.#options.cacheBytesMax);
+      index.isDropped = group.isDropped === true;
+      this.#groups.set(name, index);
     }
   }
 
@@ -145,7 +147,12 @@ export class Wal {
   }
 
   groups(): readonly string[] {
-    return [...this.#groups.keys()];
+    return [...this.#groups.keys()].filter((name) => !this.isDropped(name));
+  }
+
+  /** True from {@link drop} until the next write to the group. */
+  isDropped(name: string): boolean {
+    return this.#groups.get(name)?.isDropped === true;
   }
 
   /**
@@ -193,6 +200,7 @@ export class Wal {
     let isCompacted = false;
     for (const write of batch) {
       const group = this.#groupIndex(write.group);
+      group.isDropped = false;
       if (write.hardState !== null) group.setHardState(write.hardState);
       if (write.snapshot !== null) group.setSnapshot(write.snapshot);
       isStateChanged ||= write.hardState !== null || write.snapshot !== null;
@@ -221,11 +229,20 @@ export class Wal {
    * entries again. Durable when the promise resolves. Do not call this during a write or while the
    * log is in use.
    */
-  async forget(name: string, configuration: ConfigurationRecord): Promise<void> {
+  forget(name: string, configuration: ConfigurationRecord): Promise<void> {
+    return this.#empty(() => this.#groupIndex(name).forget(configuration));
+  }
+
+  /** As {@link forget}, for a group of which this node is no member any more. */
+  drop(name: string): Promise<void> {
+    return this.#empty(() => this.#groupIndex(name).drop());
+  }
+
+  async #empty(emptyIndex: () => void): Promise<void> {
     await this.#writeAlone(async () => {
       // A later start may find records of the old log again. They either fit after the new log's
       // entries or are skipped, because the term of the previous entry is checked.
-      this.#groupIndex(name).forget(configuration);
+      emptyIndex();
       await this.#saveState();
       await this.#dropSegments();
     });
@@ -278,7 +295,7 @@ export class Wal {
   /** The groups whose old entries keep the most disk space in use. */
   groupsToCompact(): readonly string[] {
     const totalBytes = this.sizeBytes;
-    const count = this.#groups.size;
+    const count = this.groups().length;
     if (totalBytes <= count * this.#options.groupBytesTarget) return [];
     const oldest = this.#segments[0];
     // A group with more than its share makes snapshots by itself. Its log is kept for a slow
@@ -419,6 +436,7 @@ export class Wal {
         snapshotTerm: group.snapshotTerm(),
         snapshotConfiguration: group.snapshotConfiguration(),
         ackedIndex: group.lastIndex(),
+        ...(group.isDropped && { isDropped: true }),
       };
     }
     this.#batchesSinceCheckpoint = 0;
@@ -457,6 +475,7 @@ export class Wal {
   #replay(segment: WalSegment, record: FoundRecord): void {
     const group = this.#groupIndex(record.group);
     const { index, term, offset, sizeBytes } = record;
+    if (group.isDropped) return;
     // Skip records that are compacted, that follow a gap, or that belong to a replaced log.
     if (index <= group.snapshotIndex() || group.term(index - 1) !== record.previousTerm) return;
     const entry: Entry = { index, term, data: Buffer.from(record.data) };
@@ -470,6 +489,7 @@ export class Wal {
    */
   #markDamaged(stored: NodeState, maxIndex: ReadonlyMap<string, LogIndex>): void {
     for (const [name, group] of this.#groups) {
+      if (group.isDropped) continue;
       const repairIndex = Math.max(
         1,
         group.hardState().repairIndex,

@@ -4,6 +4,7 @@ import { createMetadataClient, NO_HISTORY } from '@azimuth/clients';
 import type { MetadataAdministration, NodeRuntime } from '@azimuth/clients';
 import { CrashLoopDetector, required } from '@azimuth/common';
 import type { MetadataPeer, StoreError } from '@azimuth/common';
+import { indexGroupNames } from '@azimuth/placement';
 import type { ClusterSettings } from '@azimuth/placement';
 import { metadataService } from '@azimuth/proto';
 import { encodeRecord, greetingSchema, historySchema, rootIndexOf } from '@azimuth/records';
@@ -42,11 +43,15 @@ import { PeerBook } from './membership/peer-book';
 import { askHolders, askPeers, decodeWith, PeerGreeter } from './membership/peer-questions';
 import type { MetadataConfig } from './metadata-config';
 import {
+  groupsIn,
   keepCopyOfReplica,
   markStatesDamaged,
   openMachine,
   openNodeDisk,
   openSnapshotDisk,
+  readGroupCount,
+  removeGroupFiles,
+  writeGroupCount,
 } from './node-storage';
 import { SessionService } from './sessions/session-service';
 
@@ -97,6 +102,7 @@ export class MetadataNode {
   readonly #starts: CrashLoopDetector;
   #server: RpcServer | null = null;
   #isFatal = false;
+  #groupCount: number;
   readonly #closed = new AbortController();
 
   private constructor(
@@ -111,6 +117,7 @@ export class MetadataNode {
     this.#driver = driver;
     this.#network = network;
     this.#starts = starts;
+    this.#groupCount = readGroupCount(options.dataDirectory);
     const { client } = network;
     const voters = (): readonly string[] => this.root.group.membership().configuration.voters;
     this.#time = new MajorityClock({ nodeId: options.nodeId, clock, client, voters, driver });
@@ -122,6 +129,8 @@ export class MetadataNode {
       ...parts,
       onCorrupt,
       founders: () => options.peers.map(founderOf),
+      isTrusted: () => this.#history.isTrusted,
+      dropReplica: (group) => this.#dropIndex(group),
     });
     const monitor = new NodeMonitor(options.heartbeatTimeoutMs / 2);
     const { heartbeatTimeoutMs, nodeGraceMs } = options;
@@ -164,12 +173,13 @@ export class MetadataNode {
   }
 
   async #openIndex(group: string): Promise<Machine<IndexCommandSet>> {
-    const { indexGroups } = this.root.commands.state.settings() ?? this.#options.settings;
+    const { groups = this.#recordedGroups() } =
+      this.root.commands.state.get('metadata', this.#options.nodeId) ?? {};
     const machine = await openMachine(
       this.#options,
       group,
       (records, counters) => new IndexCommandSet(records, counters, { group }),
-      Math.max(indexGroups, this.#machines.size + 1),
+      Math.max(groups.length, this.#machines.size + 1),
     );
     this.#machines.set(group, machine);
     return machine;
@@ -178,6 +188,23 @@ export class MetadataNode {
   #addIndex(name: string, group: RaftGroup): void {
     const machine = required(this.#machines.get(name), 'state of the group');
     this.indexes.set(name, this.#endpointOf(name, group, machine));
+  }
+
+  async #dropIndex(group: string): Promise<void> {
+    // A backup still reads it.
+    if (this.service.loans.isLent(group)) return;
+    const machine = required(this.#machines.get(group), 'state of the group');
+    this.indexes.delete(group);
+    await this.#driver.dropGroup(group);
+    this.#machines.delete(group);
+    await machine.close();
+    await removeGroupFiles(this.#options.dataDirectory, group);
+    this.#options.logger.info({ group }, 'deleted a replica that has moved to another node');
+  }
+
+  #recordedGroups(): string[] {
+    const { indexGroups } = this.root.commands.state.settings() ?? this.#options.settings;
+    return indexGroupNames(indexGroups);
   }
 
   #openHistory(): HistoryGuard {
@@ -189,6 +216,7 @@ export class MetadataNode {
       root: this.root,
       driver: this.#driver,
       seen: nodes.seen,
+      commitsElsewhere: () => this.#reconciler.commitsElsewhere,
       // An old copy may have forgotten nodes that the settings name.
       greeter: new PeerGreeter(options, () => [...options.peers, ...book.peers]),
       onPeer: (greeting) => this.#learnPeers(greeting),
@@ -227,6 +255,9 @@ export class MetadataNode {
       disk,
       openSnapshotDisk: (group) => openSnapshotDisk(options, group),
       children: {
+        founded: indexGroupNames(settings.indexGroups),
+        // Once `root` has a group, it says who holds it.
+        isWanted: (group) => !required(node, 'node').#recordedGroups().includes(group),
         open: (group) => required(node, 'node').#openIndex(group),
         onAdded: (name, group) => required(node, 'node').#addIndex(name, group),
       },
@@ -249,18 +280,18 @@ export class MetadataNode {
     });
     const network = { book, transport, client };
     node = new MetadataNode(options, driver, network, root, starts);
-    for (let number = 0; number < settings.indexGroups; number += 1) {
-      const name = `index-${number}`;
-      node.#addIndex(name, driver.addGroup(name, await node.#openIndex(name)));
-    }
     await driver.start();
     await node.#serve();
     return node;
   }
 
   async #serve(): Promise<void> {
-    const { nodeId, zone, host, listenHost, rpcPort, local } = this.#options;
+    const { nodeId, zone, host, listenHost, rpcPort, local, dataDirectory } = this.#options;
     this.#history.holdVotes();
+    // A crash may have interrupted a deletion.
+    for (const group of groupsIn(dataDirectory, 'snapshots')) {
+      if (this.#driver.isDropped(group)) await removeGroupFiles(dataDirectory, group);
+    }
     this.#server = await startRpcServer({ ...this.#options, host: listenHost, port: rpcPort }, [
       this.#serviceRegistration(),
       this.#network.transport.registration,
@@ -293,10 +324,14 @@ export class MetadataNode {
     return this.#driver.snapshotBytes;
   }
 
-  /** True while every group knows a leader. */
+  /** True while `root` knows a leader, and so does each group in which this node votes. */
   get isReady(): boolean {
-    if (this.#history.isFenced) return false;
-    return this.#driver.isRunning && this.endpoints().every(({ group }) => group.leader() !== null);
+    if (this.#history.isFenced || !this.#driver.isRunning) return false;
+    const isVoter = (group: RaftGroup): boolean =>
+      group.membership().configuration.voters.includes(this.#options.nodeId);
+    return this.endpoints().every(
+      ({ name, group }) => group.leader() !== null || (name !== 'root' && !isVoter(group)),
+    );
   }
 
   get isRunning(): boolean {
@@ -356,7 +391,9 @@ export class MetadataNode {
 
   #rebuild(group: string, error: StoreError): void {
     const endpoint = group === 'root' ? this.root : this.indexes.get(group);
-    endpoint?.machine.markDamaged();
+    // A scan of a replica that is being deleted fails in any way.
+    if (endpoint === undefined) return;
+    endpoint.machine.markDamaged();
     this.fail(error);
   }
 
@@ -372,6 +409,11 @@ export class MetadataNode {
       this.#options.logger.info({ peers: book.peers }, 'metadata nodes changed');
     }
     if (!book.isAheadOf(mapVersion)) client.follow(nodes.map((node) => book.located(node)));
+    const count = nodes.some(({ groups }) => groups !== undefined)
+      ? this.#recordedGroups().length
+      : 0;
+    if (count > this.#groupCount) writeGroupCount(this.#options.dataDirectory, count);
+    this.#groupCount = Math.max(this.#groupCount, count);
     watchLog.onChange(() => {
       this.#controller.wake();
       this.#followPeers();

@@ -1,8 +1,15 @@
-import { copyFileSync, existsSync, linkSync, mkdirSync, readdirSync } from 'node:fs';
+import { copyFileSync, existsSync, linkSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 
 import type { NodeRuntime } from '@azimuth/clients';
-import { invalidArgument, makeSetAside, StoreError, systemRandom } from '@azimuth/common';
+import {
+  invalidArgument,
+  makeSetAside,
+  StoreError,
+  systemRandom,
+  writeDurably,
+} from '@azimuth/common';
 
 import { faultyLogDisk } from '../disk/faulty-log-disk';
 import { openFileLogDisk } from '../disk/file-log-disk';
@@ -27,6 +34,9 @@ const INDEX_WRITE_BUFFER_BYTES = 64 * 1024 * 1024;
 const WRITE_BUFFER_SHARE = 1 / 4;
 const WRITE_BUFFER_BYTES_MIN = 4 * 1024 * 1024;
 const LINK_TEST = 'link-test';
+const GROUP_FOLDERS = ['state', 'values', 'snapshots'] as const;
+/** It has the number of index groups, once this node may lack some. A recovery needs to know them all. */
+export const GROUP_COUNT_FILE_NAME = 'index-groups';
 
 export interface NodeStorageOptions extends Pick<NodeRuntime, 'clock' | 'logger' | 'faults'> {
   readonly dataDirectory: string;
@@ -55,10 +65,27 @@ export function markStatesDamaged({ dataDirectory, logger }: NodeStorageOptions)
 }
 
 /** The groups that have a directory in this folder. */
-export function groupsIn(dataDirectory: string, folder: 'state' | 'snapshots'): string[] {
+export function groupsIn(dataDirectory: string, folder: (typeof GROUP_FOLDERS)[number]): string[] {
   const path = join(dataDirectory, folder);
   const names = existsSync(path) ? readdirSync(path) : [];
   return names.filter((name) => /^(root|index-\d+)$/.test(name));
+}
+
+/** Deletes the files of a replica whose log is dropped. The snapshots go last. */
+export async function removeGroupFiles(dataDirectory: string, group: string): Promise<void> {
+  for (const folder of GROUP_FOLDERS) {
+    await rm(join(dataDirectory, folder, group), { recursive: true, force: true, maxRetries: 3 });
+  }
+}
+
+/** 0 while every node holds all groups. */
+export function readGroupCount(dataDirectory: string): number {
+  const path = join(dataDirectory, GROUP_COUNT_FILE_NAME);
+  return existsSync(path) ? Number(readFileSync(path, 'utf8')) || 0 : 0;
+}
+
+export function writeGroupCount(dataDirectory: string, indexGroups: number): void {
+  writeDurably(join(dataDirectory, GROUP_COUNT_FILE_NAME), `${indexGroups}\n`);
 }
 
 /**

@@ -2,8 +2,9 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { invalidArgument } from '@azimuth/common';
+import { invalidArgument, required, silentLogger, systemClock } from '@azimuth/common';
 import type { MetadataPeer, Random } from '@azimuth/common';
+import { indexGroupNames } from '@azimuth/placement';
 import {
   COMMAND_VERSION,
   RECOVER,
@@ -25,11 +26,22 @@ import { Wal } from '../log/wal';
 import { decodeEntry, encodeEntry } from '../state-machine/entry-codec';
 import { takeStateClosed } from './integrity/closed-state';
 import { PEERS_FILE_NAME } from './membership/peer-book';
-import { groupsIn, openSnapshots } from './node-storage';
+import {
+  GROUP_COUNT_FILE_NAME,
+  groupsIn,
+  keepCopyOfReplica,
+  openSnapshots,
+  readGroupCount,
+  removeGroupFiles,
+} from './node-storage';
+
+const COPY_BYTES = 8 * 1024 * 1024;
 
 export interface StoppedReplica {
   /** It has the log and the snapshots of a node, or only snapshots. */
   readonly directory: string;
+  /** The directories of other stopped nodes. A group is taken from where it is newest. */
+  readonly others?: readonly string[];
   /** At the founding. The replica must have these, and knows the others by itself. */
   readonly indexGroups: number;
   readonly random: Random;
@@ -38,6 +50,8 @@ export interface StoppedReplica {
 /** The end of what a replica has of one group, committed or not. */
 export interface GroupEnd {
   readonly group: string;
+  /** Where this replica is. */
+  readonly directory: string;
   readonly index: number;
   /** The time of the last command; null when the log has none. */
   readonly timeMs: number | null;
@@ -47,6 +61,7 @@ export interface GroupEnd {
 }
 
 interface OpenGroup extends GroupEnd {
+  readonly term: number;
   /** Set when the newest snapshot replaces the log. */
   readonly snapshot: SnapshotMark | null;
 }
@@ -54,26 +69,34 @@ interface OpenGroup extends GroupEnd {
 /**
  * Returns the end of each group, `root` first. It repairs a torn log, as every start does.
  *
- * @throws StoreError INVALID_ARGUMENT when the replica has nothing of a group; STATE_CORRUPT
+ * @throws StoreError INVALID_ARGUMENT when no directory has a group; STATE_CORRUPT
  */
 export function inspectReplica(replica: StoppedReplica): Promise<readonly GroupEnd[]> {
-  return withLog(replica, (groups) => Promise.resolve(groups));
+  return newestEnds(replica);
 }
 
 /**
  * Makes `node` the only voter of all groups, in the epoch of `recovery`. It only appends to the
- * logs, so it takes the same time at any size. The node must not start before this has resolved.
+ * logs, so it takes the same time at any size, unless it must copy groups from other directories.
+ * The node must not start before this has resolved.
  * After a crash, call it again with a higher epoch. Returns the new history of `root`.
  *
  * @throws StoreError as {@link inspectReplica}; DISK_FULL, DISK_FENCED
  */
-export function recoverReplica(
+export async function recoverReplica(
   replica: StoppedReplica,
   node: MetadataPeer,
   recovery: Recovery,
 ): Promise<History> {
   const { directory, random } = replica;
-  return withLog(replica, async (groups, wal, disk) => {
+  const foreign = (await newestEnds(replica)).filter((end) => end.directory !== directory);
+  if (foreign.length > 0) {
+    keepCopyOfReplica({ dataDirectory: directory, clock: systemClock, logger: silentLogger });
+    takeStateClosed(directory);
+  }
+  for (const end of foreign) await copyGroup(end, replica);
+  const groups = await newestEnds({ ...replica, others: [] });
+  return withLog(replica, async (wal, disk) => {
     // The state may be ahead of a damaged log, and would then pass over the new entries.
     if (groups.some(({ isDamaged }) => isDamaged)) takeStateClosed(directory);
     const { incarnation } = wal;
@@ -83,7 +106,8 @@ export function recoverReplica(
     );
     await wal.write(writes);
     for (const group of await groupsToRebuild(disk)) await removeRebuildMark(disk, group);
-    rmSync(join(directory, PEERS_FILE_NAME), { force: true });
+    for (const name of [PEERS_FILE_NAME, GROUP_COUNT_FILE_NAME])
+      rmSync(join(directory, name), { force: true });
     const index = (groups[0]?.index ?? 0) + 1;
     // An epoch without an id matches the one that the node derives from these entries.
     return { epochs: [{ term: firstTermOf(recovery), index, id: '', startedMs: 0 }], index };
@@ -111,47 +135,99 @@ function firstTermOf({ epoch }: Recovery): number {
 }
 
 async function withLog<Result>(
-  { directory, indexGroups, random }: StoppedReplica,
-  work: (groups: readonly OpenGroup[], wal: Wal, disk: LogDisk) => Promise<Result>,
+  { directory, random }: Pick<StoppedReplica, 'directory' | 'random'>,
+  work: (wal: Wal, disk: LogDisk) => Promise<Result>,
 ): Promise<Result> {
   const disk = await openFileLogDisk(join(directory, 'log'));
   const incarnation = random.bytes(16).toString('hex');
   const { wal } = await Wal.open({ disk, whenEmpty: 'join', incarnation });
   try {
-    const marked = await groupsToRebuild(disk);
-    const groups: OpenGroup[] = [];
-    const founded = Array.from({ length: indexGroups }, (_, n) => `index-${n}`);
-    const known = new Set(['root', ...founded, ...wal.groups()]);
-    // After a restore, only its snapshot tells of a group that has split off.
-    for (const group of new Set([...known, ...groupsIn(directory, 'snapshots')])) {
-      const { newest } = await openSnapshots(directory, group);
-      if (newest === null && !known.has(group)) continue;
-      const end = endOf(group, wal.group(group), newest);
-      groups.push({ ...end, isDamaged: end.isDamaged || marked.has(group) });
-    }
-    return await work(groups, wal, disk);
+    return await work(wal, disk);
   } finally {
     await wal.close();
   }
 }
 
-function endOf(group: string, log: GroupLog, newest: SnapshotMark | null): OpenGroup {
+/** Of each group the newest replica (paper, 5.4.1), `root` first. Among equals, a sound one and then our own. */
+async function newestEnds(replica: StoppedReplica): Promise<OpenGroup[]> {
+  const directories = [replica.directory, ...(replica.others ?? [])];
+  const ends: OpenGroup[] = [];
+  for (const directory of directories) ends.push(...(await endsIn({ ...replica, directory })));
+  const names = indexGroupNames(Math.max(replica.indexGroups, ...directories.map(readGroupCount)));
+  const best = ends.toSorted(
+    (a, b) => b.term - a.term || b.index - a.index || Number(a.isDamaged) - Number(b.isDamaged),
+  );
+  const groups = [...new Set(['root', ...names, ...ends.map(({ group }) => group)])];
+  const found = groups.map((group) => best.find((end) => end.group === group && end.index > 0));
+  const missing = groups.filter((_, at) => found[at] === undefined);
+  if (missing.length === 0) return found.map((end) => required(end, 'end'));
+  throw invalidArgument(
+    `this replica has nothing of the group ${missing.join(', ')}`,
+    'add the metadata of other servers with --from, recover on another server, or restore a backup',
+  );
+}
+
+function endsIn({ directory, random }: StoppedReplica): Promise<OpenGroup[]> {
+  return withLog({ directory, random }, async (wal, disk) => {
+    const marked = await groupsToRebuild(disk);
+    const known = wal.groups();
+    const ends: OpenGroup[] = [];
+    // After a restore, only its snapshot tells of a group.
+    for (const group of new Set([...known, ...groupsIn(directory, 'snapshots')])) {
+      if (wal.isDropped(group)) continue;
+      const { newest } = await openSnapshots(directory, group);
+      if (newest === null && !known.includes(group)) continue;
+      const end = endOf(wal.group(group), newest);
+      ends.push({ ...end, group, directory, isDamaged: end.isDamaged || marked.has(group) });
+    }
+    return ends;
+  });
+}
+
+/** Replaces our replica of a group by that of another directory. After a crash, ours is older or whole. */
+async function copyGroup(end: OpenGroup, replica: StoppedReplica): Promise<void> {
+  const { group, directory } = end;
+  const source = await openSnapshots(directory, group);
+  const { newest } = source;
+  await withLog({ ...replica, directory }, async (theirs) => {
+    const log = theirs.group(group);
+    const { index = 0, term = 0 } = newest ?? {};
+    if (index < log.snapshotIndex())
+      throw invalidArgument(`${directory} has lost the snapshot of ${group}`, 'leave it out');
+    await withLog(replica, async (ours) => {
+      await ours.drop(group);
+      await removeGroupFiles(replica.directory, group);
+      const store = await openSnapshots(replica.directory, group);
+      if (newest !== null) {
+        const kept = new Map(source.filesOf(newest).map((file) => [file.name, file]));
+        await store.add(newest, (file) => required(kept.get(file.name), 'file').read());
+      }
+      const configuration = required(
+        newest?.configuration ?? log.snapshotConfiguration(),
+        'members',
+      );
+      const start = { hardState: log.hardState(), snapshot: { index, term, configuration } };
+      await ours.write([{ group, ...start, entries: [] }]);
+      for (let next = index + 1; next <= end.index;) {
+        const entries = log.entries(next, end.index + 1, COPY_BYTES);
+        await ours.write([{ group, hardState: null, snapshot: null, entries }]);
+        next += entries.length;
+      }
+    });
+  });
+}
+
+function endOf(log: GroupLog, newest: SnapshotMark | null): Omit<OpenGroup, 'group' | 'directory'> {
   const isReplaced =
     newest !== null && newest.index > log.snapshotIndex() && log.term(newest.index) !== newest.term;
   const snapshot = isReplaced
     ? { index: newest.index, term: newest.term, configuration: newest.configuration }
     : null;
   const index = snapshot?.index ?? log.lastIndex();
-  if (index === 0) {
-    throw invalidArgument(
-      `this replica has nothing of the group ${group}`,
-      'recover on another server, or restore a backup',
-    );
-  }
   const { currentTerm, repairIndex } = log.hardState();
   return {
-    group,
     index,
+    term: snapshot?.term ?? log.term(index) ?? 0,
     timeMs: snapshot === null ? lastCommandMs(log) : null,
     recoveryEpoch: recoveryEpochOfTerm(Math.max(currentTerm, snapshot?.term ?? 0)),
     isDamaged: repairIndex > 0,

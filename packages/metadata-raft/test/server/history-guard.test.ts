@@ -9,18 +9,19 @@ import { VirtualClock } from '@azimuth/testkit';
 import { HistoryGuard } from '../../src/server/integrity/history-guard';
 import type { HistoryGuardOptions } from '../../src/server/integrity/history-guard';
 
-it('H6: marks the history of root once after an index group has committed', async () => {
+it('H6: marks the history of root once after an index group has committed, here or on other nodes', async () => {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'azimuth-guard-'));
   const [clock, seen] = [new VirtualClock(), new SeenHistory()];
   const state = { markIndex: 0 };
   const commands = { history: { epochs: [], index: 10 }, state };
   let committed = { term: 1, index: 0 };
+  let elsewhere = 0;
   const propose = (): Promise<null> => {
     state.markIndex = commands.history.index += 1;
     return Promise.resolve(null);
   };
   const group = {
-    membership: () => ({ configuration: { voters: ['n1'] } }),
+    membership: () => ({ configuration: { voters: ['n1'], learners: [] } }),
     status: () => ({ isTermApplied: true }),
   };
   const guard = new HistoryGuard({
@@ -29,6 +30,7 @@ it('H6: marks the history of root once after an index group has committed', asyn
     dataDirectory,
     root: { commands, group, isLeader: true, propose },
     driver: { logs: () => [{ group: 'index-0', committed }] },
+    commitsElsewhere: () => elsewhere,
     greeter: { hangUp: () => undefined },
     seen,
     clock,
@@ -43,6 +45,9 @@ it('H6: marks the history of root once after an index group has committed', asyn
     await clock.runUntil(untilMs);
     expect(seen).toMatchObject({ current: { index: 11 }, markIndex: 11 });
   }
+  elsewhere = 3;
+  await clock.runUntil(6_000);
+  expect(seen.markIndex).toBe(12);
   await guard.close();
   rmSync(dataDirectory, { recursive: true });
 });

@@ -4,6 +4,7 @@ import type { Epoch, Greeting, History } from '@azimuth/records';
 import { NO_FLOOR } from '../../src/core/vote-floor';
 import {
   floorOf,
+  groupsToGuard,
   hasForgotten,
   includes,
   isForked,
@@ -24,11 +25,12 @@ function historyOf(text: string): History {
 function nodeOf(text: string, log: Partial<Greeting['logs'][number]> = {}): Greeting {
   const history = historyOf(text.replace('alone ', ''));
   const last = { term: 1, index: history.index };
-  const logs = [{ group: 'root', last, committed: last, canLead: true, ...log }];
+  const logs = [
+    { group: 'root', last, committed: last, canLead: true, hasLeader: false, voters: [], ...log },
+  ];
   const rest = {
     host: 'h',
     port: 1,
-    hasLeader: false,
     members: [],
     mapVersion: 0,
     recoveryEpoch: 0,
@@ -122,4 +124,25 @@ it('an epoch begins with its term, takes its id from the first command, and is k
     epochs = epochsAfter(epochs, { term, index: 10 * term }, undefined, 0);
   }
   expect(epochs).toHaveLength(EPOCHS_MAX);
+});
+
+it('a node guards its votes in the groups that it has, and in those that the newest record gives it', () => {
+  const entry = {
+    zone: 'z',
+    host: 'h',
+    port: 1,
+    incarnation: 'i',
+    mayLead: true,
+    state: 'host',
+  } as const;
+  const own = nodeOf('a1 4', { group: 'index-0', voters: ['a1 4', 'x'] });
+  const members = [
+    { ...entry, nodeId: own.nodeId, groups: ['index-2'] },
+    { ...entry, nodeId: 'y', groups: ['index-1', 'index-2'] },
+  ];
+  const other = { ...nodeOf('a1 9', { group: 'index-1' }), members, mapVersion: 9 };
+  expect(Object.fromEntries(groupsToGuard(own, [other]))).toEqual({
+    'index-0': ['a1 4', 'x'],
+    'index-2': ['a1 4', 'y'],
+  });
 });

@@ -1,14 +1,11 @@
 import type { MetadataNodeEntry } from '@azimuth/records';
 import fc from 'fast-check';
 
+import type { GroupView, MetadataPlanInput } from '../../src/server/membership/group-view';
 import { planIntent } from '../../src/server/membership/metadata-intent';
 import type { IntentPlan } from '../../src/server/membership/metadata-intent';
 import { planMetadata } from '../../src/server/membership/metadata-plan';
-import type {
-  GroupView,
-  MetadataPlanInput,
-  MetadataStep,
-} from '../../src/server/membership/metadata-plan';
+import type { MetadataStep } from '../../src/server/membership/metadata-plan';
 
 const node = (nodeId: string, more: Partial<MetadataNodeEntry> = {}): MetadataNodeEntry => ({
   nodeId,
@@ -30,6 +27,7 @@ const view = (
 ): GroupView => ({
   group,
   leader,
+  term: 1,
   commitIndex: 10_000,
   membership: {
     configurationIndex: 7,
@@ -49,7 +47,15 @@ const input = (
   nodes: readonly MetadataNodeEntry[],
   groups: readonly GroupView[],
   isSteady = false,
-): MetadataPlanInput => ({ nodes, short: new Set(), groups, groupCount: groups.length, isSteady });
+): MetadataPlanInput => ({
+  nodes,
+  short: new Set(),
+  gone: new Set(),
+  spareBytes: new Map(),
+  groups,
+  groupCount: groups.length,
+  isSteady,
+});
 
 /** Record and groups as they would follow the plan; nodes that are dead catch up with nothing. */
 class ModelCluster {

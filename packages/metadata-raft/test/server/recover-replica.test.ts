@@ -14,14 +14,19 @@ import {
 } from '@azimuth/records';
 import type { Recovery } from '@azimuth/records';
 
-import { decodeConfiguration, isConfigurationEntry } from '../../src/core/configuration-entry';
+import {
+  configurationRecord,
+  decodeConfiguration,
+  isConfigurationEntry,
+} from '../../src/core/configuration-entry';
+import { staticConfiguration } from '../../src/core/membership';
 import { INITIAL_HARD_STATE } from '../../src/core/ready';
 import { openFileLogDisk } from '../../src/disk/file-log-disk';
 import { MetadataDriver } from '../../src/driver/metadata-driver';
 import type { RaftGroup } from '../../src/driver/state-machine';
 import { Wal } from '../../src/log/wal';
 import { includes } from '../../src/server/integrity/history';
-import { openMachine, openSnapshotDisk } from '../../src/server/node-storage';
+import { openMachine, openSnapshotDisk, writeGroupCount } from '../../src/server/node-storage';
 import { inspectReplica, recoverReplica } from '../../src/server/recover-replica';
 import type { StoppedReplica } from '../../src/server/recover-replica';
 import type { CommandSet, GroupStateMachine } from '../../src/state-machine/group-state-machine';
@@ -88,8 +93,11 @@ beforeEach(async () => {
 
 afterEach(() => rmSync(replica.directory, { recursive: true }));
 
-async function withWal<T>(work: (wal: Wal) => T | Promise<T>): Promise<T> {
-  const disk = await openFileLogDisk(join(replica.directory, 'log'));
+async function withWal<T>(
+  work: (wal: Wal) => T | Promise<T>,
+  directory = replica.directory,
+): Promise<T> {
+  const disk = await openFileLogDisk(join(directory, 'log'));
   const { wal } = await Wal.open({ disk, whenEmpty: 'bootstrap', incarnation: 'ours' });
   return Promise.resolve(work(wal)).finally(() => wal.close());
 }
@@ -120,6 +128,37 @@ async function replay(group: string, machine: GroupStateMachine<CommandSet>) {
   };
   return { voters: [...decodeConfiguration(entries.at(-1)!.data).voters], hardState, run };
 }
+
+it('takes each group from the directory in which it is newest, and names a group that none has', async () => {
+  const other = mkdtempSync(join(tmpdir(), 'azimuth-recover-'));
+  const entries = [1, 2, 3].map((index) =>
+    entryOf(index, START_MS, commandOf('CommitVersion', COMMIT, START_MS)),
+  );
+  const snapshot = {
+    index: 0,
+    term: 0,
+    configuration: configurationRecord(staticConfiguration(['x'])),
+  };
+  const hardState = { ...INITIAL_HARD_STATE, currentTerm: 1 };
+  await withWal(async (wal) => {
+    await wal.write(
+      ['index-0', 'index-1', 'index-2'].map((group) => ({ group, hardState, snapshot, entries })),
+    );
+    await wal.drop('index-2');
+  }, other);
+  replica = { ...replica, others: [other] };
+  writeGroupCount(other, 3);
+  await expect(recover(1)).rejects.toThrow('nothing of the group index-2');
+
+  writeGroupCount(other, 2);
+  await recover(1);
+  rmSync(other, { recursive: true });
+  expect(await inspectReplica({ ...replica, others: [] })).toMatchObject([
+    { group: 'root', index: 4 + 2 },
+    { group: 'index-0', index: 3 + 2, recoveryEpoch: 1 },
+    { group: 'index-1', index: 3 + 2, recoveryEpoch: 1 },
+  ]);
+});
 
 it('tells how far each group has come, and refuses a replica that lacks one', async () => {
   expect(await inspectReplica(replica)).toMatchObject([

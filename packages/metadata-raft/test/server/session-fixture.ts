@@ -1,5 +1,4 @@
 import { seededRandom, silentLogger, StoreError, systemClock } from '@azimuth/common';
-import type { VolumeStatus } from '@azimuth/records';
 
 import type { RaftGroup } from '../../src/driver/state-machine';
 import { NodeMonitor } from '../../src/server/control/node-monitor';
@@ -65,6 +64,6 @@ export function serviceOptions(): Omit<SessionServiceOptions, 'indexes' | 'onCor
     logger: silentLogger,
     findings: new FindingsLog(systemClock),
     control: { heartbeatTimeoutMs: 3_000, steadyMs: 1_000, nodeGraceMs: 900_000 },
-    volume: () => ({ room: 'ample' }) as VolumeStatus,
+    volume: () => ({ room: 'ample', capacityBytes: 2 ** 40, freeBytes: 2 ** 40, neededBytes: 0 }),
   };
 }

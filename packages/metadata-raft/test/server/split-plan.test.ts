@@ -1,4 +1,4 @@
-import type { GroupView } from '../../src/server/membership/metadata-plan';
+import type { GroupView } from '../../src/server/membership/group-view';
 import { describeSplits, planSplit } from '../../src/server/splits/split-plan';
 import type { SplitPlanInput } from '../../src/server/splits/split-plan';
 
@@ -19,11 +19,11 @@ function inputOf(
     isSettled: true,
     members,
   };
-  const root = { group: 'root', leader: 'm1', commitIndex: 5, membership };
+  const root = { group: 'root', leader: 'm1', term: 1, commitIndex: 5, membership };
   const parent = {
     ...root,
     group: 'index-0',
-    slots: { split: 0, isSweeping: false, versions: 10, ...slots },
+    slots: { split: 0, isSweeping: false, versions: 10, sizeBytes: 0, ...slots },
   };
   const nodes = [{ ...NODE, state: 'voter' as const }];
   return {

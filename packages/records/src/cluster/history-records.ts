@@ -58,12 +58,18 @@ export const greetingSchema = z.object({
   recoveryEpoch: count,
   /** True when the node needs no other vote to lead. */
   isAlone: z.boolean(),
-  hasLeader: z.boolean(),
   /** The metadata nodes as of the root log index `mapVersion`. */
   members: z.array(z.object(metadataNode.shape)),
   mapVersion: count,
   /** `canLead` is false for a learner or a damaged log. */
   logs: z.array(
-    z.object({ group: text, last: position, committed: position, canLead: z.boolean() }),
+    z.object({
+      group: text,
+      last: position,
+      committed: position,
+      canLead: z.boolean(),
+      hasLeader: z.boolean(),
+      voters: z.array(text),
+    }),
   ),
 });

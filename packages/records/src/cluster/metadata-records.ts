@@ -1,9 +1,12 @@
+import { INDEX_GROUPS_MAX } from '@azimuth/placement';
 import * as z from 'zod';
 
 import { name } from '../field-schemas';
 import type { Infer } from '../field-schemas';
 
 export const METADATA_NODES_MAX = 32;
+/** Servers become index hosts by themselves until the cluster has this many metadata nodes. */
+const WANTED_NODES_MAX = 24;
 
 /** The address of a metadata node that should join. */
 export type MetadataNodeAddress = Infer<typeof metadataAddress>;
@@ -20,13 +23,53 @@ export const metadataNode = metadataAddress.extend({
   /** Identifies the log of the node, as reported at its first start; null before that. */
   incarnation: name.nullable(),
   /**
-   * A `joining` node receives the log of every group and becomes a voter when it has them. A
-   * `leaving` node stops voting in the same step.
+   * A `joining` node receives the logs of its groups and becomes a voter when it has them. A
+   * `leaving` node stops voting in the same step. A `host` votes only in its index groups, and is a
+   * learner of `root`. A `draining` host gives its groups away, and is then forgotten.
    */
-  state: z.enum(['voter', 'joining', 'leaving']),
+  state: z.enum(['voter', 'joining', 'leaving', 'host', 'draining']),
+  /** The index groups that the node is to hold. Absent means all. */
+  groups: z.array(name).max(INDEX_GROUPS_MAX).optional(),
   /** False keeps leaders away from the node, for example before maintenance. */
   mayLead: z.boolean(),
 });
+
+type NodeState = Pick<MetadataNodeEntry, 'state'>;
+
+export function isIndexHost({ state }: NodeState): boolean {
+  return state === 'host' || state === 'draining';
+}
+
+export function isStaying({ state }: NodeState): boolean {
+  return state !== 'leaving' && state !== 'draining';
+}
+
+/** True while the node joins or leaves. */
+export function isChanging({ state }: NodeState): boolean {
+  return state !== 'voter' && state !== 'host';
+}
+
+/** True when the record makes the node a voter of the group. A move may not have come that far. */
+export function holdsGroup(
+  node: Pick<MetadataNodeEntry, 'state' | 'groups'>,
+  group: string,
+): boolean {
+  return group === 'root' ? !isIndexHost(node) : (node.groups?.includes(group) ?? true);
+}
+
+/** True while a node of the zone would have to hold several index groups. */
+export function wantsIndexHost(
+  nodes: readonly Pick<MetadataNodeEntry, 'state' | 'zone'>[],
+  zone: string,
+  indexGroups: number,
+): boolean {
+  const voters = nodes.filter(({ state }) => state === 'voter');
+  const isSettled =
+    voters.length >= 3 && nodes.every((node) => isIndexHost(node) || !isChanging(node));
+  const countIn = (some: typeof nodes): number => some.filter((node) => node.zone === zone).length;
+  const perVoter = Math.min(indexGroups, Math.floor(WANTED_NODES_MAX / voters.length));
+  return isSettled && countIn(nodes) < perVoter * countIn(voters);
+}
 
 /** The answer to an intent: its effects as text. */
 export interface MetadataIntentResult {

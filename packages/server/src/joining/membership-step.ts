@@ -1,4 +1,5 @@
 import type { MetadataPeer } from '@azimuth/common';
+import { isIndexHost, isStaying, wantsIndexHost } from '@azimuth/records';
 import type { MetadataNodeEntry } from '@azimuth/records';
 
 import { serverNameOf } from '../server-state';
@@ -8,7 +9,12 @@ const VOTERS_WANTED = 3;
 export type MembershipStep =
   | { readonly kind: 'run'; readonly isVoter: boolean }
   | { readonly kind: 'give-up'; readonly membership: 'none' | 'retired' }
-  | { readonly kind: 'ask'; readonly add: MetadataPeer[]; readonly remove: readonly string[] }
+  | {
+      readonly kind: 'ask';
+      readonly add: MetadataPeer[];
+      readonly remove: readonly string[];
+      readonly hosts?: 'if-wanted';
+    }
   | { readonly kind: 'stay' };
 
 interface OwnReplica {
@@ -23,6 +29,7 @@ export function membershipStep(
   nodes: readonly MetadataNodeEntry[],
   self: MetadataPeer,
   { hasLog, isSuperseded = false, mayJoin }: OwnReplica,
+  indexGroups = 1,
 ): MembershipStep {
   // Unlike a node that an operator has removed, it is wanted again.
   if (isSuperseded) return { kind: 'give-up', membership: 'none' };
@@ -30,8 +37,7 @@ export function membershipStep(
   const former = formerOf(nodes, self);
   if (entry === undefined) {
     if (hasLog) return { kind: 'give-up', membership: former === undefined ? 'retired' : 'none' };
-    const wanted = mayJoin || former !== undefined ? wantedMember(nodes, self) : null;
-    return wanted === null ? { kind: 'stay' } : { kind: 'ask', add: [self], ...wanted };
+    return mayJoin || former !== undefined ? offer(nodes, self, indexGroups) : { kind: 'stay' };
   }
   // An old copy from before this server had a log. The id is spent.
   if (!hasLog && entry.incarnation !== null) return { kind: 'give-up', membership: 'none' };
@@ -42,16 +48,28 @@ export function membershipStep(
   return { kind: 'run', isVoter: entry.state !== 'joining' };
 }
 
+function offer(
+  nodes: readonly MetadataNodeEntry[],
+  self: MetadataPeer,
+  indexGroups: number,
+): MembershipStep {
+  const wanted = wantedMember(nodes, self);
+  if (wanted !== null) return { kind: 'ask', add: [self], ...wanted };
+  if (!wantsIndexHost(nodes, self.zone, indexGroups)) return { kind: 'stay' };
+  return { kind: 'ask', add: [self], remove: [], hosts: 'if-wanted' };
+}
+
 /**
  * Decides whether the cluster wants a metadata node on this server now. Pure. Returns the nodes
  * that it replaces, or null when it is not wanted. The goal is three voters in three zones.
  */
 export function wantedMember(
-  nodes: readonly MetadataNodeEntry[],
+  members: readonly MetadataNodeEntry[],
   self: MetadataPeer,
 ): { readonly remove: readonly string[] } | null {
-  const former = formerOf(nodes, self);
+  const former = formerOf(members, self);
   if (former !== undefined) return { remove: [former.nodeId] };
+  const nodes = members.filter((node) => !isIndexHost(node));
   if (nodes.some(({ state }) => state !== 'voter')) return null;
   const countIn = (zone: string): number => nodes.filter((node) => node.zone === zone).length;
   const neighbours = countIn(self.zone);
@@ -68,9 +86,9 @@ function formerOf(
   self: MetadataPeer,
 ): MetadataNodeEntry | undefined {
   return nodes.find(
-    ({ nodeId, state }) =>
-      state !== 'leaving' &&
-      nodeId !== self.nodeId &&
-      serverNameOf(nodeId) === serverNameOf(self.nodeId),
+    (node) =>
+      isStaying(node) &&
+      node.nodeId !== self.nodeId &&
+      serverNameOf(node.nodeId) === serverNameOf(self.nodeId),
   );
 }

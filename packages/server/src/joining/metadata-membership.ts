@@ -1,6 +1,7 @@
 import { createMetadataClient, RootDocuments } from '@azimuth/clients';
 import type { MetadataAdministration } from '@azimuth/clients';
 import { hasCode } from '@azimuth/common';
+import type { MetadataPeer } from '@azimuth/common';
 import { RECOVERY, withLostHistory } from '@azimuth/records';
 import type { ClusterMapDelta, ClusterMapDocument, MetadataNodeEntry } from '@azimuth/records';
 import type { Address } from '@azimuth/rpc';
@@ -20,7 +21,7 @@ import {
   metadataDirectory,
   setAside,
 } from './replica-directory';
-import { membershipStep } from './membership-step';
+import { membershipStep, wantedMember } from './membership-step';
 
 const WATCH_MS = 10_000;
 const RETRY_MS = 500;
@@ -47,6 +48,7 @@ export async function followMembership(
   });
   const disksAtStart = state.current.disks;
   let since = 0;
+  let indexGroups = 1;
   let lastProblem = '';
   while (!signal.aborted) {
     try {
@@ -56,7 +58,8 @@ export async function followMembership(
       noteDown(answer.map, down);
       state.change({ disks: requiredDisks(disksAtStart, state.current.disks, answer.map) });
       const { metadataNodes } = answer.map;
-      if (metadataNodes.length > 0) await follow(context, metadataNodes, client);
+      if ('settings' in answer.map) ({ indexGroups } = answer.map.settings);
+      if (metadataNodes.length > 0) await follow(context, metadataNodes, indexGroups, client);
       if (nodes.waitsFor === WAITS_FOR_NODE) nodes.waitsFor = null;
       await reportLostHistory(context, client);
       since = answer.version;
@@ -104,19 +107,25 @@ export function giveUpReplica(context: ServerContext, membership: 'none' | 'reti
 async function follow(
   context: ServerContext,
   members: readonly MetadataNodeEntry[],
+  indexGroups: number,
   client: MetadataAdministration,
 ): Promise<void> {
   const { config, state, nodes } = context;
   state.change({ cluster: { ...state.cluster, metadataPeers: members.map(peerOf) } });
-  const step = membershipStep(members, ownPeer(context), {
-    hasLog: hasLog(config.data),
-    isSuperseded: hasSupersededReplica(config.data, nodes.local.seen.recoveryEpoch),
-    mayJoin: state.current.membership !== 'retired' && config.roles.includes('metadata'),
-  });
+  const step = membershipStep(
+    members,
+    ownPeer(context),
+    {
+      hasLog: hasLog(config.data),
+      isSuperseded: hasSupersededReplica(config.data, nodes.local.seen.recoveryEpoch),
+      mayJoin: state.current.membership !== 'retired' && config.roles.includes('metadata'),
+    },
+    indexGroups,
+  );
   switch (step.kind) {
     case 'run':
       state.change({ membership: step.isVoter ? 'voter' : 'joining' });
-      if (nodes.names.includes('metadata')) return;
+      if (nodes.names.includes('metadata')) return offerVote(members, ownPeer(context), client);
       // The cluster counts on this node, so the server is not ready while its start fails.
       nodes.waitsFor ??= WAITS_FOR_NODE;
       return startReplica(context);
@@ -124,13 +133,25 @@ async function follow(
       await nodes.stop('metadata');
       giveUpReplica(context, step.membership);
       await ensureCertificates(context);
-      return follow(context, members, client);
+      return follow(context, members, indexGroups, client);
     case 'ask':
-      await client.intend({ kind: 'change', add: step.add, remove: step.remove }, false);
+      // Another server may have been quicker. The next map tells.
+      await client.intend({ ...step, kind: 'change' }, false);
       return;
     case 'stay':
       return;
   }
+}
+
+/** An index host takes the place of a voter that its zone has lost. */
+async function offerVote(
+  members: readonly MetadataNodeEntry[],
+  self: MetadataPeer,
+  client: MetadataAdministration,
+): Promise<void> {
+  const isHost = members.some(({ nodeId, state }) => nodeId === self.nodeId && state === 'host');
+  const wanted = isHost ? wantedMember(members, self) : null;
+  if (wanted !== null) await client.intend({ kind: 'change', add: [self], ...wanted }, false);
 }
 
 /** Adds to the report of a recovery how far this server has followed the lost history. */

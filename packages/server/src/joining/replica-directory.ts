@@ -28,8 +28,13 @@ export function hasLog(data: string): boolean {
 
 /** Returns null without a replica. @throws StoreError INVALID_ARGUMENT for a log without owner */
 export function readReplicaOwner(data: string): ReplicaOwner | null {
-  const file = join(metadataDirectory(data), OWNER_FILE);
-  return hasLog(data) ? parseConfig(ownerSchema, { file }) : null;
+  return ownerIn(metadataDirectory(data));
+}
+
+/** As {@link readReplicaOwner}, for a metadata directory in any place. */
+export function ownerIn(directory: string): ReplicaOwner | null {
+  const file = join(directory, OWNER_FILE);
+  return contentsOf(join(directory, 'log')).length > 0 ? parseConfig(ownerSchema, { file }) : null;
 }
 
 /** Prepares the directory for a new replica. */

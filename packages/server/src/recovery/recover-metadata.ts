@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 
 import { BACKUP_FOLDER, backupTimeOf, DirectoryStore, findBackups } from '@azimuth/backup';
 import { invalidArgument } from '@azimuth/common';
@@ -6,7 +6,7 @@ import type { ConfigSources } from '@azimuth/common';
 import type { Recovery } from '@azimuth/records';
 
 import { requireKeys } from '../cluster-secret';
-import { hasLog, metadataDirectory } from '../joining/replica-directory';
+import { hasLog, metadataDirectory, ownerIn, readReplicaOwner } from '../joining/replica-directory';
 import { requireCertificates } from '../server-certificates';
 import { parseServerConfig } from '../server-config';
 import { readState, replicaIn } from '../server-state';
@@ -24,6 +24,8 @@ export interface RecoveryPlan {
   readonly lostNodes: readonly string[];
   /** The servers where no metadata node has answered, as HOST:PORT. */
   readonly asked: readonly string[];
+  /** The groups that come from the directories of other servers. */
+  readonly copied: readonly { readonly group: string; readonly directory: string }[];
   /** The groups of which the survivor has lost entries, or differs from its peers. */
   readonly damagedGroups: readonly string[];
   /** True when objects may need buckets, keys or placement groups that `root` does not have yet. */
@@ -35,16 +37,19 @@ export interface RecoveryPlan {
 }
 
 /**
- * Plans how the cluster goes on from the replica of this stopped server alone. Only `confirm`
+ * Plans how the cluster goes on from this stopped server alone. Only `confirm`
  * changes the replica.
  *
- * @param aboveEpoch see `requireSurvivor`
+ * @param choice `aboveEpoch`: see `requireSurvivor`. `from`: metadata directories of other servers.
  * @throws StoreError INVALID_ARGUMENT without a replica; UNAVAILABLE while the server runs;
  *   PRECONDITION_FAILED while a metadata node answers; UNAUTHENTICATED for a wrong secret
  */
 export async function planRecovery(
   sources: ConfigSources,
-  aboveEpoch?: number,
+  choice: {
+    readonly aboveEpoch?: number | undefined;
+    readonly from?: readonly string[] | undefined;
+  } = {},
 ): Promise<RecoveryPlan> {
   const config = parseServerConfig(sources);
   const { data } = config;
@@ -59,7 +64,8 @@ export async function planRecovery(
   }
   requireCertificates(data, requireKeys(config));
   const state = { ...kept, ...replicaIn(data, kept), cluster: kept.cluster };
-  const survivor = await requireSurvivor(config, state, aboveEpoch);
+  const others = (choice.from ?? []).map((path) => requireSibling(resolve(path), data));
+  const survivor = { ...(await requireSurvivor(config, state, choice.aboveEpoch)), others };
   const ends = await inspect(survivor);
   const recovery = nextRecovery(survivor, ends, null);
   const members = state.cluster.metadataPeers.map(({ nodeId }) => nodeId);
@@ -75,8 +81,28 @@ export async function planRecovery(
     survivor: state.metadataId,
     lostNodes: members.filter((nodeId) => nodeId !== state.metadataId),
     asked: survivor.answers.asked,
+    copied: ends.filter(({ directory }) => others.includes(directory)),
     damagedGroups: ends.filter(({ isDamaged }) => isDamaged).map(({ group }) => group),
     isRootBehind: Math.max(...indexTimes) > rootMs + ROOT_BEHIND_MS_MAX,
     confirm: () => beginRecovery(survivor, recovery),
   };
+}
+
+/** @throws StoreError INVALID_ARGUMENT unless `directory` has another replica of the same history */
+function requireSibling(directory: string, data: string): string {
+  const refuse = (reason: string): never => {
+    throw invalidArgument(
+      `${directory} ${reason}`,
+      'pass the directory `metadata` of another stopped server, or a copy of it',
+    );
+  };
+  const [theirs, ours] = [ownerIn(directory) ?? refuse('has no replica'), readReplicaOwner(data)];
+  if (theirs.clusterId !== ours?.clusterId)
+    return refuse(`belongs to the cluster ${theirs.clusterId}`);
+  if (theirs.metadataId === ours.metadataId) refuse('has the replica of this server');
+  if (theirs.recoveryEpoch !== ours.recoveryEpoch)
+    refuse(
+      `is in recovery epoch ${theirs.recoveryEpoch}, and this server in ${ours.recoveryEpoch}`,
+    );
+  return directory;
 }

@@ -29,6 +29,8 @@ export interface Survivor {
   readonly config: ServerConfig;
   readonly state: ClusterMember;
   readonly answers: ServerAnswers;
+  /** The metadata directories of other servers, for the groups that this one lacks. */
+  readonly others?: readonly string[];
 }
 
 /**
@@ -131,9 +133,9 @@ export function ownNode(config: ServerConfig, state: ServerState): MetadataPeer 
   return { nodeId: state.metadataId, zone: state.zone, host, port: port + PORT_OFFSETS.metadata };
 }
 
-function replicaOf({ config, state }: Survivor) {
+function replicaOf({ config, state, others = [] }: Survivor) {
   const { indexGroups } = state.cluster;
-  return { directory: metadataDirectory(config.data), indexGroups, random: systemRandom };
+  return { directory: metadataDirectory(config.data), others, indexGroups, random: systemRandom };
 }
 
 /** A disk may be missing here, such as in a pod that has only the data volume. */

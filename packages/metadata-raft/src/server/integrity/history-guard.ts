@@ -1,6 +1,6 @@
 import { HistoryFile } from '@azimuth/clients';
 import type { SeenHistory, Staleness } from '@azimuth/clients';
-import { StoreError } from '@azimuth/common';
+import { StoreError, sumOf } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 import { JobRunner } from '@azimuth/jobs';
 import { recoveryEpochOfTerm } from '@azimuth/records';
@@ -13,11 +13,22 @@ import type { MetadataDriver } from '../../driver/metadata-driver';
 import type { RootCommandSet } from '../../state-machine/root/root-commands';
 import type { GroupEndpoint } from '../group-endpoint';
 import type { PeerGreeter } from '../membership/peer-questions';
-import { floorOf, hasForgotten, includes, isForked, isStale, isSuperseded } from './history';
+import {
+  floorOf,
+  groupsToGuard,
+  hasForgotten,
+  includes,
+  isForked,
+  isStale,
+  isSuperseded,
+  wasFurther,
+} from './history';
 
 const ROUND_MS = 1_000;
 /** A running node greets the others this seldom. It remembers their progress for their next start. */
 const ROUNDS_PER_GREETING = 5;
+/** With more nodes than this, each greets less often. */
+const NODES_PER_GREETING = 5;
 /** Each greeting costs a TLS handshake, and a quiet cluster makes no progress that matters. */
 const QUIET_ROUNDS_PER_GREETING = 600;
 const ASK_INTERVAL_MS = 100;
@@ -36,6 +47,8 @@ export interface HistoryGuardOptions {
   readonly driver: Pick<MetadataDriver, 'isQuiet' | 'logs' | 'setVoteFloor' | 'seekLeaders'>;
   /** What the other roles of this process and their disks have seen. */
   readonly seen: SeenHistory;
+  /** Changes when a group commits that this node does not hold (H6). */
+  readonly commitsElsewhere: () => number;
   readonly greeter: Pick<PeerGreeter, 'greet' | 'hangUp'>;
   /** Receives the greetings of nodes on the same history. */
   readonly onPeer: (greeting: Greeting) => void;
@@ -51,11 +64,11 @@ export interface HistoryGuardOptions {
  * H1 Raft messages pass only between nodes whose histories have not forked.
  * H2 A node answers a session only when it has all that the caller had seen at the session's start.
  * H3 After a start, a node votes only for a log that is as new as those of the nodes it can reach.
- *    If it has provably forgotten entries, it must reach all voters.
+ *    If it has provably forgotten entries, it must reach all voters of the group.
  * H4 A node that learns that it is stale answers nobody any more.
  * H5 A node never gives up a committed entry. An index group may fork while `root` stands still,
  *    which no history shows. The node then leaves Raft as in H4, and keeps its replica.
- * H6 Within a round after an index group has committed, `root` gets an entry. So the history of
+ * H6 Within two rounds after an index group has committed, `root` gets an entry. So the history of
  *    `root` also exposes a copy that lacks only objects.
  * H7 A replica from before a recovery is stale, whatever it has and whoever agrees with it.
  */
@@ -73,6 +86,10 @@ export class HistoryGuard {
   readonly #stop = new AbortController();
   /** Null once this node votes by its own log. */
   #electing: Promise<void> | null = null;
+  /** What this node says until the others have told what they remember of it. They must not hear of progress first. */
+  #historyAtStart: History | null = null;
+  /** `root` may catch up through other nodes than an index group. The proof would then be gone. */
+  #wasFurther = false;
   #hasMetStranger = false;
   #roundCount = 0;
   /** Since the last greeting. */
@@ -110,11 +127,17 @@ export class HistoryGuard {
     return this.#isStale || this.#isOlderThanDisks || this.#isContradicted;
   }
 
+  /** False while this node is fenced, or has not asked the others about its past yet. */
+  get isTrusted(): boolean {
+    return !this.isFenced && this.#historyAtStart === null;
+  }
+
   /** Call this before any Raft message can arrive. */
   holdVotes(): void {
     const { driver } = this.#options;
     if (this.#isAlone() || driver.logs().every(({ last }) => last.index === 0)) return;
     for (const { group } of driver.logs()) driver.setVoteFloor(group, ABSTAIN);
+    this.#historyAtStart = this.#history();
     this.#electing = this.#raiseFloors().finally(() => {
       this.#electing = null;
       this.#options.greeter.hangUp();
@@ -140,10 +163,9 @@ export class HistoryGuard {
       nodeId,
       host,
       port,
-      history: this.#history(),
+      history: this.#historyAtStart ?? this.#history(),
       recoveryEpoch: recoveryEpochOfTerm(root.group.status().term),
       isAlone: this.#isAlone(),
-      hasLeader: root.group.leader() !== null,
       members: state.metadataNodes(),
       mapVersion: state.counters.mapVersion,
       logs: driver.logs(),
@@ -235,8 +257,8 @@ export class HistoryGuard {
 
   #history(): History {
     const applied = this.#applied();
-    const voters = this.#voters();
-    const peers = [...this.#progress].filter(([nodeId]) => voters.includes(nodeId));
+    const members = this.#members();
+    const peers = [...this.#progress].filter(([nodeId]) => members.includes(nodeId));
     return { ...(applied.index >= this.#kept.index ? applied : this.#kept), peers };
   }
 
@@ -252,6 +274,10 @@ export class HistoryGuard {
   #voters(): readonly string[] {
     const { voters, outgoing } = this.#options.root.group.membership().configuration;
     return [...new Set([...voters, ...(outgoing ?? [])])];
+  }
+
+  #members(): readonly string[] {
+    return [...this.#voters(), ...this.#options.root.group.membership().configuration.learners];
   }
 
   #isAlone(): boolean {
@@ -273,7 +299,8 @@ export class HistoryGuard {
     void this.#mark();
     this.#roundCount += 1;
     this.#wasAlert ||= !this.#options.driver.isQuiet || this.#isAlone();
-    const rounds = this.#wasAlert ? ROUNDS_PER_GREETING : QUIET_ROUNDS_PER_GREETING;
+    const slowness = Math.max(1, Math.ceil(this.#members().length / NODES_PER_GREETING));
+    const rounds = this.#wasAlert ? slowness * ROUNDS_PER_GREETING : QUIET_ROUNDS_PER_GREETING;
     if (this.#electing !== null || this.#roundCount % rounds !== 0) return;
     this.#wasAlert = false;
     await this.#greetAll();
@@ -290,8 +317,9 @@ export class HistoryGuard {
 
   /** H6. Never rejects. */
   async #mark(): Promise<void> {
-    const { root, logger } = this.#options;
-    const sum = [...this.#committed.values()].reduce((total, { index }) => total + index, 0);
+    const { root, logger, commitsElsewhere } = this.#options;
+    const sum =
+      commitsElsewhere() + sumOf(Array.from(this.#committed.values(), ({ index }) => index));
     if (sum === this.#markedSum || this.#isMarking || !root.isLeader) return;
     this.#isMarking = true;
     try {
@@ -318,15 +346,17 @@ export class HistoryGuard {
     const held = new Map<string, { committed: LogPosition; floor: LogPosition }>();
     const released = new Set<string>();
     while (!signal.aborted && !this.#isStale) {
+      const atStart = this.#historyAtStart && this.greeting();
       const answers = await this.#greetAll();
+      this.#wasFurther ||= atStart !== null && wasFurther(atStart, answers);
+      this.#historyAtStart = null;
       const waitedMs = clock.monotonicMs() - startedMs;
-      const isInformed = this.#isInformed(answers, waitedMs);
-      const own = new Map(driver.logs().map(({ group, last }) => [group, last]));
-      // A copy from before a split lacks the child, although this node may have voted in it.
-      const ofOthers = answers.flatMap(({ logs }) => logs.map(({ group }) => group));
-      for (const group of new Set([...own.keys(), ...ofOthers])) {
+      const own = this.greeting();
+      const groups = groupsToGuard(own, answers);
+      for (const [group, voters] of groups) {
         if (released.has(group)) continue;
-        const last = own.get(group) ?? NO_FLOOR;
+        const isInformed = this.#isInformed(group, voters, answers, waitedMs);
+        const last = own.logs.find((log) => log.group === group)?.last ?? NO_FLOOR;
         const before = held.get(group) ?? { committed: NO_FLOOR, floor: ABSTAIN };
         const { committed, floor } = floorOf(group, before.committed, answers);
         const now = { committed, floor: isInformed ? floor : ABSTAIN };
@@ -336,23 +366,33 @@ export class HistoryGuard {
         if (isReached) released.add(group);
         held.set(group, now);
       }
-      if (released.size === held.size) break;
+      if ([...groups.keys()].every((group) => released.has(group))) break;
       const pauseMs = waitedMs < 2 * VOTERS_WAIT_MS ? ASK_INTERVAL_MS : ROUND_MS;
       await clock.sleep(pauseMs, signal).catch(() => undefined);
     }
-    if (!signal.aborted) driver.seekLeaders();
+    if (signal.aborted) return;
+    // A group that has moved away meanwhile may come back.
+    for (const group of this.#isStale ? [] : held.keys()) driver.setVoteFloor(group, NO_FLOOR);
+    driver.seekLeaders();
   }
 
   /** False while a voter that does not answer may have entries that nobody else has. */
-  #isInformed(answers: readonly Greeting[], waitedMs: number): boolean {
+  #isInformed(
+    group: string,
+    voters: readonly string[],
+    answers: readonly Greeting[],
+    waitedMs: number,
+  ): boolean {
     const { nodeId, logger } = this.#options;
-    const voters = this.#voters();
     const heard = [nodeId, ...answers.map((answer) => answer.nodeId)];
     const silent = voters.filter((voter) => !heard.includes(voter));
-    if (answers.some(({ hasLeader }) => hasLeader)) return true;
+    const logs = answers.flatMap((answer) => answer.logs);
+    if (logs.some((log) => log.group === group && log.hasLeader)) return true;
     if (silent.length === 0) return voters.length > 2 || waitedMs >= UNKNOWN_VOTER_WAIT_MS;
     if (waitedMs < VOTERS_WAIT_MS) return false;
-    if (!hasForgotten(this.greeting(), this.#seenAtStart, answers)) return true;
+    const ofVoters = answers.filter((answer) => voters.includes(answer.nodeId));
+    if (!this.#wasFurther && !hasForgotten(this.greeting(), this.#seenAtStart, ofVoters))
+      return true;
     if (!this.#hasWarned && answers.length > 0) {
       const hint = 'start them; see "An old copy of a server" in docs/operations/server.md';
       logger.error({ silent, hint }, 'metadata is an old copy; not voting until all voters answer');

@@ -2,7 +2,7 @@
  * Compares histories of `root`. Pure. Raft assumes that a node never forgets, and a restored copy
  * of a directory breaks that assumption. See docs/decisions/0025-old-copies.md.
  */
-import { recoveryEpochOf } from '@azimuth/records';
+import { holdsGroup, recoveryEpochOf } from '@azimuth/records';
 import type { Epoch, Greeting, History } from '@azimuth/records';
 
 import type { LogPosition } from '../../core/message';
@@ -57,11 +57,31 @@ export function isStale(own: Greeting, other: Greeting): boolean {
  * @param seen what the other directories of its server have recorded
  */
 export function hasForgotten(own: Greeting, seen: History, answers: readonly Greeting[]): boolean {
+  const isUnknown = [own, ...answers].every((node) => lastIndexOf(node) < seen.index);
+  return isUnknown || wasFurther(own, answers);
+}
+
+/** True when another node remembers that the node which says `own` had more of `root`. */
+export function wasFurther(own: Greeting, answers: readonly Greeting[]): boolean {
   const remembered = answers.flatMap(({ history }) => history.peers ?? []);
-  return (
-    remembered.some(([nodeId, index]) => nodeId === own.nodeId && index > lastIndexOf(own)) ||
-    [own, ...answers].every((node) => lastIndexOf(node) < seen.index)
-  );
+  return remembered.some(([nodeId, index]) => nodeId === own.nodeId && index > lastIndexOf(own));
+}
+
+/**
+ * Returns the voters of each group that the node which says `own` has, or should have. A copy from
+ * before a split or a move lacks a group, although the node may have voted in it.
+ */
+export function groupsToGuard(own: Greeting, answers: readonly Greeting[]): Map<string, string[]> {
+  const { members } = answers.reduce((a, b) => (b.mapVersion > a.mapVersion ? b : a), own);
+  const self = members.find(({ nodeId }) => nodeId === own.nodeId);
+  const held = self?.groups ?? answers.flatMap(({ logs }) => logs.map(({ group }) => group));
+  const votersOf = (group: string): string[] => {
+    const { voters = [] } = own.logs.find((log) => log.group === group) ?? {};
+    if (voters.length > 0) return [...voters];
+    return members.filter((node) => holdsGroup(node, group)).map(({ nodeId }) => nodeId);
+  };
+  const groups = [...own.logs.map(({ group }) => group), ...held];
+  return new Map(groups.map((group) => [group, votersOf(group)]));
 }
 
 /**

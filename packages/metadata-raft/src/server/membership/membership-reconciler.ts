@@ -1,7 +1,8 @@
 import type { MetadataAdministration } from '@azimuth/clients';
-import { hasCode } from '@azimuth/common';
+import { hasCode, sumOf } from '@azimuth/common';
 import { JobRunner } from '@azimuth/jobs';
 import { groupsOfSplit } from '@azimuth/placement';
+import { wantsIndexHost } from '@azimuth/records';
 import type {
   MetadataIntentResult,
   MetadataNodeEntry,
@@ -15,9 +16,12 @@ import { describeSplits, planSplit } from '../splits/split-plan';
 import type { SplitPlanInput } from '../splits/split-plan';
 import { sweepGroups } from '../splits/sweep-groups';
 import type { SweepOptions } from '../splits/sweep-groups';
+import { viewsOf } from './group-view';
+import { keepReplicas } from './keep-replicas';
+import type { KeepReplicasOptions } from './keep-replicas';
 import { planIntent } from './metadata-intent';
 import { planMetadata } from './metadata-plan';
-import type { GroupView, MetadataStep } from './metadata-plan';
+import type { MetadataStep } from './metadata-plan';
 
 const ROUND_MS = 1_000;
 const QUIET_ROUND_MS = 6_000;
@@ -28,25 +32,31 @@ const STEADY_MS = 30_000;
 /** The steps of one round run at the same time, but at most this many. */
 const STEPS_MAX = 16;
 
-export interface MembershipReconcilerOptions extends SweepOptions {
-  readonly driver: Pick<MetadataDriver, 'alert' | 'isQuiet'>;
+export interface MembershipReconcilerOptions extends SweepOptions, KeepReplicasOptions {
+  readonly driver: Pick<MetadataDriver, 'alert' | 'isQuiet' | 'openGroup' | 'logs'>;
   readonly client: MetadataAdministration;
   /** The metadata nodes of a cluster that has no record of them yet. */
   readonly founders: () => readonly MetadataNodeEntry[];
   /** An index group with more versions than this splits. */
   readonly indexGroupVersionsMax: number;
+  /** After a node has been silent for this long, its index groups move to others. */
+  readonly nodeGraceMs: number;
 }
 
 /**
  * On the root leader, it splits index groups, and changes the members and leaders of all groups
  * until they match the record in `root`. It keeps no state of its own, so a new leader continues
- * from the record and from the present configuration. On every node, it sweeps after a split.
+ * from the record and from the present configuration. On every node, it sweeps after a split, and
+ * opens and deletes replicas.
  */
 export class MembershipReconciler {
   readonly #options: MembershipReconcilerOptions;
   readonly #rounds: JobRunner;
   #leaders = '';
   #steadySinceMs = 0;
+  #silentSinceMs = new Map<string, number>();
+  /** On the root leader: the sum of the commit indexes of the groups that it does not hold. */
+  commitsElsewhere = 0;
 
   constructor(options: MembershipReconcilerOptions) {
     this.#options = options;
@@ -54,6 +64,7 @@ export class MembershipReconciler {
       [
         { name: 'membership', intervalMs: ROUND_MS, isDelayed: true, run: () => this.#runRound() },
         { name: 'sweep', intervalMs: ROUND_MS, run: (signal) => sweepGroups(options, signal) },
+        { name: 'replicas', intervalMs: ROUND_MS, run: () => keepReplicas(options) },
       ],
       {
         clock: options.clock,
@@ -89,8 +100,13 @@ export class MembershipReconciler {
     }
     const { state } = root.commands;
     const nodes = state.metadataNodes();
+    const { zones, indexGroups } = state.map().settings;
+    // All servers of a zone offer themselves at the same moment.
+    const isOffer = intent.kind === 'change' && intent.hosts === 'if-wanted';
+    if (isOffer && !intent.add.every(({ zone }) => wantsIndexHost(nodes, zone, indexGroups)))
+      return { lines: [] };
     const alive = new Set(statuses.map(({ nodeId }) => nodeId));
-    const { put, remove, lines } = planIntent(nodes, intent, alive, state.map().settings.zones);
+    const { put, remove, lines } = planIntent(nodes, intent, alive, zones);
     const isChange = put.length + remove.length > 0;
     if (isChange && !isDryRun) {
       await root.propose('ChangeMetadataNodes', { expected: nodes, put, remove });
@@ -99,9 +115,10 @@ export class MembershipReconciler {
   }
 
   async #runRound(): Promise<void> {
-    const { root, client, clock, founders } = this.#options;
+    const { nodeId, root, client, clock, founders } = this.#options;
     if (!root.isLeader || root.commands.state.settings() === null) {
       this.#leaders = '';
+      this.#silentSinceMs.clear();
       return;
     }
     const statuses = await client.status({ timeoutMs: STATUS_TIMEOUT_MS });
@@ -120,13 +137,31 @@ export class MembershipReconciler {
     }
     const state = this.#stateOf(statuses);
     const { groups, settings } = state;
+    const elsewhere = groups.filter(({ membership }) => !membership.voters.includes(nodeId));
+    this.commitsElsewhere = sumOf(elsewhere.map(({ commitIndex }) => commitIndex));
     if (await this.#split(state)) return;
     const leaders = groups.map(({ group, leader }) => `${group}=${leader}`).join();
     if (leaders !== this.#leaders) this.#steadySinceMs = clock.monotonicMs();
     this.#leaders = leaders;
     const isSteady = clock.monotonicMs() - this.#steadySinceMs >= STEADY_MS;
-    const steps = planMetadata({ ...state, groupCount: 1 + settings.indexGroups, isSteady });
-    await Promise.all(steps.slice(0, STEPS_MAX).map((step) => this.#take(step, nodes)));
+    const spareBytes = new Map(
+      statuses.map(({ nodeId: id, volume }) => [id, volume.freeBytes - volume.neededBytes]),
+    );
+    const gone = this.#goneOf(state.nodes.filter((node) => !spareBytes.has(node.nodeId)));
+    const groupCount = 1 + settings.indexGroups;
+    const steps = planMetadata({ ...state, spareBytes, gone, groupCount, isSteady });
+    await Promise.all(steps.slice(0, STEPS_MAX).map((step) => this.#take(step, state.nodes)));
+  }
+
+  /** A new leader of `root` begins the grace period again. */
+  #goneOf(silent: readonly MetadataNodeEntry[]): Set<string> {
+    const { clock, nodeGraceMs } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const since = silent.map(
+      ({ nodeId }) => [nodeId, this.#silentSinceMs.get(nodeId) ?? nowMs] as const,
+    );
+    this.#silentSinceMs = new Map(since);
+    return new Set(since.filter(([, ms]) => nowMs - ms >= nodeGraceMs).map(([nodeId]) => nodeId));
   }
 
   #stateOf(statuses: readonly MetadataStatus[]): SplitPlanInput {
@@ -202,17 +237,4 @@ export function commonApplyVersion(
     statuses.map(({ nodeId, groups }) => [nodeId, groups[0]?.integrity.applyVersion]),
   );
   return Math.min(...nodes.map(({ nodeId }) => versions.get(nodeId) ?? 0));
-}
-
-/** Returns one view for each group, from the leader with the latest term. */
-function viewsOf(statuses: readonly MetadataStatus[]): GroupView[] {
-  const views = new Map<string, GroupView & { readonly term: number }>();
-  for (const { nodeId, groups } of statuses) {
-    for (const { group, role, term, commitIndex, membership, slots } of groups) {
-      if (role !== 'leader') continue;
-      if (term < (views.get(group)?.term ?? 0)) continue;
-      views.set(group, { group, leader: nodeId, term, commitIndex, membership, slots });
-    }
-  }
-  return [...views.values()].sort((a, b) => (a.group < b.group ? -1 : 1));
 }

@@ -1,4 +1,5 @@
 import { countEach, counted, StoreError } from '@azimuth/common';
+import { isIndexHost, METADATA_NODES_MAX } from '@azimuth/records';
 import type { MetadataIntent, MetadataNodeAddress, MetadataNodeEntry } from '@azimuth/records';
 
 /** The changes that an intent makes to the record, and the messages for the operator. */
@@ -22,7 +23,54 @@ export function planIntent(
   alive: ReadonlySet<string>,
   zones: readonly string[],
 ): IntentPlan {
-  return intent.kind === 'lead' ? planLead(nodes, intent) : planChange(nodes, intent, alive, zones);
+  if (intent.kind === 'lead') return planLead(nodes, intent);
+  const { add, remove } = intent;
+  if (nodes.length + add.length > METADATA_NODES_MAX)
+    refuse(`a cluster can have ${METADATA_NODES_MAX} metadata nodes`);
+  const hosts = nodes.filter(isIndexHost);
+  const hostOf = (name: string) => hosts.find(({ nodeId }) => nodeId === name);
+  if (intent.hosts !== undefined || remove.some(hostOf)) {
+    return planHostChange(nodes, intent, zones);
+  }
+  const voters = nodes.filter((node) => !isIndexHost(node));
+  const plan = planChange(voters, intent, alive, zones);
+  // A host that becomes a voter keeps its log and its groups.
+  const promote = (node: MetadataNodeEntry): MetadataNodeEntry => {
+    const host = hostOf(node.nodeId);
+    if (host?.state === 'draining') refuse(`${host.nodeId} is leaving`);
+    return host === undefined ? node : { ...host, state: 'joining' };
+  };
+  return { ...plan, put: plan.put.map(promote) };
+}
+
+/** Hosts come and go at any time, because a group changes its voters only when that is safe. */
+function planHostChange(
+  nodes: readonly MetadataNodeEntry[],
+  { add, remove }: Extract<MetadataIntent, { kind: 'change' }>,
+  zones: readonly string[],
+): IntentPlan {
+  requireNames(nodes, add, remove, zones);
+  const leaving = nodes.filter(({ nodeId }) => remove.includes(nodeId));
+  if (!leaving.every(isIndexHost)) refuse('change voters and index hosts in separate commands');
+  return {
+    put: [
+      ...add.map((address) => ({ ...newNode(address), state: 'host' as const, groups: [] })),
+      ...leaving.map((node) => ({ ...node, state: 'draining' as const })),
+    ],
+    remove: [],
+    lines: [
+      ...add.map(
+        ({ nodeId, zone }) => `${nodeId} takes its share of the index groups in zone ${zone}`,
+      ),
+      ...leaving.map(
+        ({ nodeId, zone }) => `${nodeId} gives its index groups to other nodes of zone ${zone}`,
+      ),
+    ],
+  };
+}
+
+function newNode({ nodeId, zone, host, port }: MetadataNodeAddress): MetadataNodeEntry {
+  return { nodeId, zone, host, port, incarnation: null, state: 'joining', mayLead: true };
 }
 
 function planLead(
@@ -33,7 +81,9 @@ function planLead(
     node.nodeId === nodeId || node.zone === zone;
   const meant = nodes.filter(isMeant);
   if (meant.length === 0) refuse('no metadata node has this name or is in this zone');
-  const isAnyLeft = nodes.some((node) => (isMeant(node) ? mayLead : node.mayLead));
+  const isAnyLeft = nodes.some(
+    (node) => !isIndexHost(node) && (isMeant(node) ? mayLead : node.mayLead),
+  );
   if (!isAnyLeft) refuse('no metadata node could lead any more');
   const put = meant.map((node) => ({ ...node, mayLead }));
   const lines = meant.map((node) =>
@@ -62,15 +112,7 @@ function planChange(
   const decided = nodes.filter(({ state }) => state !== 'leaving');
   const leaving = decided.filter(({ nodeId }) => remove.includes(nodeId));
   const staying = decided.filter(({ nodeId }) => !remove.includes(nodeId));
-  const joining = add.map(({ nodeId, zone, host, port }) => ({
-    nodeId,
-    zone,
-    host,
-    port,
-    incarnation: null,
-    state: 'joining' as const,
-    mayLead: true,
-  }));
+  const joining = add.map(newNode);
   const after = [...staying, ...joining];
   requireQuorums(nodes, after, alive);
   requireSpread(decided, after, zones);

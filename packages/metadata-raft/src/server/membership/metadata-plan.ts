@@ -1,13 +1,9 @@
-import type { GroupMembership, MetadataNodeEntry, MetadataStatus } from '@azimuth/records';
+import { holdsGroup, isChanging, isIndexHost, isStaying } from '@azimuth/records';
+import type { MetadataNodeEntry } from '@azimuth/records';
 
-/** What the leader of a group reports about it. */
-export interface GroupView {
-  readonly group: string;
-  readonly leader: string;
-  readonly commitIndex: number;
-  readonly membership: GroupMembership;
-  readonly slots?: MetadataStatus['groups'][number]['slots'];
-}
+import { hostsOf, isAtRest, isCaughtUp, isSameSet } from './group-view';
+import type { GroupView, MetadataPlanInput } from './group-view';
+import { planHosts } from './host-plan';
 
 /** One step towards the state that the operator wants, with the reason for the log. */
 export type MetadataStep = { readonly reason: string } & (
@@ -26,37 +22,24 @@ export type MetadataStep = { readonly reason: string } & (
     }
 );
 
-export interface MetadataPlanInput {
-  readonly nodes: readonly MetadataNodeEntry[];
-  /** Nodes whose volume is short of room. Other nodes lead if they can. */
-  readonly short: ReadonlySet<string>;
-  /** The groups whose leader answered. */
-  readonly groups: readonly GroupView[];
-  /** The number of all groups. */
-  readonly groupCount: number;
-  /** True when no leader has changed for a while, so that leaders may be evened out. */
-  readonly isSteady: boolean;
-}
-
-/**
- * A new voter may be this many entries behind. The leader of the group makes the final decision.
- */
-const BEHIND_MAX = 1_024;
-
 /**
  * Plans what the root leader should do now about members and leaders of the groups. Pure.
  *
+ * P0 The record gives each group its hosts before any group changes.
  * P1 Each group takes one step at a time, starting from the configuration that its leader reports.
  *    New nodes become learners first. Then one joint change adds all new voters and removes all
  *    leaving ones. If the operator changes the plan halfway, each group can continue from its
- *    present configuration. A new node votes nowhere before it has caught up everywhere. Otherwise
- *    a small group would depend on it for the hours in which a large one is transferred.
+ *    present configuration. A new voter of `root` votes nowhere before it has caught up in all its
+ *    groups. Otherwise a small group would depend on it for the hours in which a large one is transferred.
  * P2 The record of a change is closed when every group has reported the final configuration.
  * P3 A leader moves at once when its node may not lead. Leaders are evened out only when no other
  *    change is needed, one at a time. A move must make the nodes more even, or the zones more even
  *    and the nodes no less even. The moves therefore end, and no leader moves back.
  */
 export function planMetadata(input: MetadataPlanInput): MetadataStep[] {
+  const put = planHosts(input);
+  if (put.length > 0)
+    return [{ kind: 'nodes', put, remove: [], reason: 'index groups get their hosts' }];
   const changes = input.groups
     .map((group) => nextMembers(input, group))
     .filter((step) => step !== null);
@@ -69,50 +52,45 @@ export function planMetadata(input: MetadataPlanInput): MetadataStep[] {
   return even === null ? [] : [even];
 }
 
-/** The voters that every group should have in the end. */
-function votersToBe(nodes: readonly MetadataNodeEntry[]): string[] {
-  return nodes.filter(({ state }) => state !== 'leaving').map(({ nodeId }) => nodeId);
-}
-
 function nextMembers(input: MetadataPlanInput, view: GroupView): MetadataStep | null {
-  const { nodes, groups, groupCount } = input;
   const { group, membership } = view;
   const { voters, learners, configurationIndex: expectedIndex, isSettled } = membership;
-  const target = votersToBe(nodes);
+  const target = hostsOf(input.nodes, group);
   if (!isSettled || target.length === 0) return null;
   const step = { kind: 'members' as const, group, expectedIndex };
-  if (isSameSet(voters, target)) {
-    if (learners.length === 0) return null;
-    return { ...step, voters, learners: [], reason: 'the new nodes no longer join' };
-  }
-  const newcomers = target.filter((nodeId) => !voters.includes(nodeId));
+  const outside = input.nodes.filter(({ nodeId }) => !voters.includes(nodeId));
+  const newcomers = outside.filter(({ nodeId }) => target.includes(nodeId));
+  // A host needs `root` for as long as it has a group.
+  const followers = group === 'root' ? outside.filter(isIndexHost) : [];
   // A node that has not reported its log yet may not be running.
-  const isKnown = (nodeId: string): boolean =>
-    nodes.some((node) => node.nodeId === nodeId && node.incarnation !== null);
-  if (!newcomers.every(isKnown)) return null;
-  if (!isSameSet(learners, newcomers)) {
-    return { ...step, voters, learners: newcomers, reason: 'the new nodes need the log' };
+  const knownOf = (some: readonly MetadataNodeEntry[]): string[] =>
+    some.filter(({ incarnation }) => incarnation !== null).map(({ nodeId }) => nodeId);
+  const wanted = knownOf([...newcomers, ...followers]);
+  if (!isSameSet(learners, wanted)) {
+    return { ...step, voters, learners: wanted, reason: 'other nodes need the log' };
   }
-  const isReady = (nodeId: string): boolean =>
-    groups.length === groupCount && groups.every((each) => isCaughtUp(each, nodeId));
-  if (!newcomers.every(isReady)) return null;
-  return { ...step, voters: target, learners: [], reason: 'all new voters have the log' };
+  if (isSameSet(voters, target) || !newcomers.every((node) => isReady(input, node, view)))
+    return null;
+  const reason = 'all new voters have the log';
+  return { ...step, voters: target, learners: knownOf(followers), reason };
+}
+
+function isReady(input: MetadataPlanInput, node: MetadataNodeEntry, view: GroupView): boolean {
+  if (node.state !== 'joining') return isCaughtUp(view, node.nodeId);
+  const held = input.groups.filter(({ group }) => holdsGroup(node, group));
+  const isAllKnown = input.groups.length === input.groupCount;
+  return isAllKnown && held.every((each) => isCaughtUp(each, node.nodeId));
 }
 
 function endOfChange({ nodes, groups, groupCount }: MetadataPlanInput): MetadataStep | null {
-  const isChanging = nodes.some(({ state }) => state !== 'voter');
-  const target = votersToBe(nodes);
-  const isDone = groups.every(
-    ({ membership: { isSettled, voters, learners } }) =>
-      isSettled && isSameSet(voters, target) && learners.length === 0,
-  );
-  if (!isChanging || groups.length < groupCount || !isDone) return null;
+  const isDone = groups.length >= groupCount && groups.every((view) => isAtRest(nodes, view));
+  if (!nodes.some(isChanging) || !isDone) return null;
   return {
     kind: 'nodes',
     put: nodes
       .filter(({ state }) => state === 'joining')
       .map((node) => ({ ...node, state: 'voter' as const })),
-    remove: nodes.filter(({ state }) => state === 'leaving').map(({ nodeId }) => nodeId),
+    remove: nodes.filter((node) => !isStaying(node)).map(({ nodeId }) => nodeId),
     reason: 'every group has its new voters',
   };
 }
@@ -121,7 +99,8 @@ function moveAway(input: MetadataPlanInput, view: GroupView): MetadataStep | nul
   const leader = input.nodes.find(({ nodeId }) => nodeId === view.leader);
   if (leader === undefined) return null;
   const isShort = input.short.has(leader.nodeId);
-  if (leader.mayLead && leader.state !== 'leaving' && !isShort) return null;
+  if (leader.mayLead && isStaying(leader) && holdsGroup(leader, view.group) && !isShort)
+    return null;
   const target = emptiest(input, view);
   if (target === null) return null;
   const why = isShort ? ': its volume has too little free space' : '';
@@ -152,13 +131,14 @@ function evenOut(input: MetadataPlanInput): MetadataStep | null {
  */
 function emptiest(input: MetadataPlanInput, view: GroupView): MetadataNodeEntry | null {
   const fit = input.nodes.filter(
-    ({ nodeId, mayLead, state }) =>
-      mayLead &&
-      !input.short.has(nodeId) &&
-      state === 'voter' &&
-      nodeId !== view.leader &&
-      view.membership.voters.includes(nodeId) &&
-      isCaughtUp(view, nodeId),
+    (node) =>
+      node.mayLead &&
+      !input.short.has(node.nodeId) &&
+      !isChanging(node) &&
+      holdsGroup(node, view.group) &&
+      node.nodeId !== view.leader &&
+      view.membership.voters.includes(node.nodeId) &&
+      isCaughtUp(view, node.nodeId),
   );
   const order = (a: MetadataNodeEntry, b: MetadataNodeEntry): number =>
     leadersOn(input, a.nodeId) - leadersOn(input, b.nodeId) ||
@@ -174,17 +154,4 @@ function leadersIn(input: MetadataPlanInput, zone: string): number {
   return input.nodes
     .filter((node) => node.zone === zone)
     .reduce((sum, { nodeId }) => sum + leadersOn(input, nodeId), 0);
-}
-
-export function isCaughtUp({ membership, commitIndex }: GroupView, nodeId: string): boolean {
-  return membership.members.some(
-    (member) =>
-      member.nodeId === nodeId &&
-      member.isAlive &&
-      member.matchIndex - member.applyLag + BEHIND_MAX >= commitIndex,
-  );
-}
-
-function isSameSet(a: readonly string[], b: readonly string[]): boolean {
-  return a.length === b.length && a.every((id) => b.includes(id));
 }

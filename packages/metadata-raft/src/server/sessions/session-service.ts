@@ -411,7 +411,7 @@ export class SessionService {
   #indexEndpoint(group: string): GroupEndpoint<IndexCommandSet> {
     const endpoint = this.#options.indexes.get(group);
     if (endpoint !== undefined) return endpoint;
-    // The group may have split off on the other nodes already.
+    // The group may be on other nodes.
     const isPossible = Number(/^index-(\d+)$/.exec(group)?.[1]) < INDEX_GROUPS_MAX;
     throw new StoreError(isPossible ? 'NOT_LEADER' : 'INVALID_ARGUMENT', { group });
   }
@@ -439,7 +439,8 @@ function slotsOf(endpoint: GroupEndpoint<IndexCommandSet> | undefined) {
   if (endpoint === undefined) return undefined;
   const { slots, counters } = endpoint.commands.state;
   const isSweeping = slots.last?.sweepFrom != null;
-  return { split: slots.split, isSweeping, versions: counters.versions };
+  const sizeBytes = endpoint.group.snapshotCounts()?.sizeBytes ?? 0;
+  return { split: slots.split, isSweeping, versions: counters.versions, sizeBytes };
 }
 
 function isInitialized(commands: RootCommandSet): boolean {

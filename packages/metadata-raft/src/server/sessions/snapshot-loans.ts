@@ -57,6 +57,10 @@ export class SnapshotLoans {
     return loan.read(step.fileId, step.offsetBytes);
   }
 
+  isLent(group: string): boolean {
+    return [...this.#borrowers.values()].some(({ loans }) => loans.has(group));
+  }
+
   close(): void {
     for (const loanId of this.#borrowers.keys()) this.#release(loanId);
   }

@@ -2,9 +2,10 @@
 import { counted, invalidArgument } from '@azimuth/common';
 import { groupsOfSplit, INDEX_GROUPS_MAX, splitsBetween } from '@azimuth/placement';
 import type { ClusterSettings } from '@azimuth/placement';
+import { isChanging } from '@azimuth/records';
 
-import { isCaughtUp } from '../membership/metadata-plan';
-import type { GroupView, MetadataPlanInput } from '../membership/metadata-plan';
+import { isAtRest, isCaughtUp } from '../membership/group-view';
+import type { GroupView, MetadataPlanInput } from '../membership/group-view';
 
 export interface SplitPlanInput extends Pick<MetadataPlanInput, 'nodes' | 'short' | 'groups'> {
   readonly settings: Pick<
@@ -48,11 +49,13 @@ export function planSplit(input: SplitPlanInput): SplitStep | null {
 function obstacleOf(input: SplitPlanInput, parent: GroupView | undefined): string | null {
   const { nodes, short, groups, settings } = input;
   if (parent === undefined || groups.length <= settings.indexGroups) return 'a group has no leader';
-  if (nodes.some(({ state }) => state !== 'voter') || !parent.membership.isSettled)
+  if (nodes.some(isChanging) || !parent.membership.isSettled)
     return 'the metadata nodes are changing';
-  const behind = nodes.find(({ nodeId }) => !isCaughtUp(parent, nodeId));
-  if (behind !== undefined) return `${behind.nodeId} is down or behind`;
-  const [full] = short;
+  if (!isAtRest(nodes, parent)) return `${parent.group} moves to other nodes`;
+  const { voters } = parent.membership;
+  const behind = voters.find((nodeId) => !isCaughtUp(parent, nodeId));
+  if (behind !== undefined) return `${behind} is down or behind`;
+  const full = voters.find((nodeId) => short.has(nodeId));
   if (full !== undefined) return `the volume of ${full} has too little free space`;
   return parent.slots?.isSweeping === true
     ? `${parent.group} still deletes the records that it gave away`

@@ -9,6 +9,7 @@ import {
   promisedNodes,
   regionStateOf,
   SHARDS_PER_BLOB_MAX,
+  groupsOfSplit,
 } from '@azimuth/placement';
 import type { ClusterSettings } from '@azimuth/placement';
 import { rootIndexOf } from '@azimuth/records';
@@ -46,8 +47,13 @@ export const CLUSTER_COMMANDS = {
   RecordSplit(state, { split }) {
     const { settings } = state.map();
     const { indexGroups, foundedIndexGroups = indexGroups } = settings;
-    if (split === indexGroups + 1)
-      state.put('settings', '', { ...settings, indexGroups: split, foundedIndexGroups });
+    if (split !== indexGroups + 1) return;
+    state.put('settings', '', { ...settings, indexGroups: split, foundedIndexGroups });
+    const { parent, child } = groupsOfSplit(split);
+    for (const { groups, ...node } of state.metadataNodes()) {
+      if (groups?.includes(parent) === true)
+        state.put('metadata', node.nodeId, { ...node, groups: [...groups, child] });
+    }
   },
 
   SetStorageClass(state, { storageClass, placement, restoreSeconds }) {

@@ -1,0 +1,119 @@
+/** Decides which nodes hold each index group. Pure. See docs/decisions/0039-hosts-of-groups.md. */
+import { isDeepStrictEqual } from 'node:util';
+
+import { groupBy } from '@azimuth/common';
+import { indexGroupNames } from '@azimuth/placement';
+import { isChanging, isIndexHost, isStaying } from '@azimuth/records';
+import type { MetadataNodeEntry } from '@azimuth/records';
+
+import { hostsOf, isAtRest, isCaughtUp } from './group-view';
+import type { GroupView, MetadataPlanInput } from './group-view';
+
+/** With fewer voters, a zone has lost its voter. Its hosts keep their replicas meanwhile. */
+const ZONES_WANTED = 3;
+/** A replica needs room for its compactions and its next split. */
+const ROOM_FACTOR = 2;
+
+/** A node, with the groups that it is to hold. */
+interface Host {
+  readonly node: MetadataNodeEntry;
+  readonly groups: Set<string>;
+}
+
+/**
+ * Returns the nodes whose groups must change in the record. Until the first host joins, the record
+ * names no groups, and each voter holds all.
+ *
+ * A1 In each zone, a group has as many replicas as `root` has voters. So it survives the same losses of zones.
+ * A2 A replica leaves a node that leaves, or that has been silent for the grace period. It stays in its zone.
+ * A3 Other moves only make the nodes of a zone more even, so they end. A group makes one at a time,
+ *    while all its replicas keep up, and a node takes part in one at a time.
+ */
+export function planHosts(input: MetadataPlanInput): MetadataNodeEntry[] {
+  const { nodes } = input;
+  if (nodes.every(({ groups }) => groups === undefined)) return [];
+  const names = indexGroupNames(input.groupCount - 1);
+  const hosts = nodes.map((node) => ({
+    node,
+    groups: new Set(isStaying(node) ? (node.groups ?? names) : []),
+  }));
+  const changed = (): MetadataNodeEntry[] =>
+    hosts.flatMap(({ node, groups: held }) => {
+      const groups = names.filter((name) => held.has(name));
+      return isDeepStrictEqual(groups, node.groups) ? [] : [{ ...node, groups }];
+    });
+  const staying = hosts.filter(({ node }) => isStaying(node));
+  const zones = [...groupBy(staying, ({ node }) => node.zone).values()];
+  const votersOf = (some: readonly Host[]): number =>
+    some.filter(({ node }) => !isIndexHost(node)).length;
+  const seatsMin = votersOf(staying) < ZONES_WANTED ? 1 : 0;
+  for (const zone of zones) {
+    for (const name of names) fillSeats(input, name, zone, Math.max(seatsMin, votersOf(zone)));
+  }
+  const isCalm = input.groups.length === input.groupCount && !nodes.some(isChanging);
+  if (isCalm && changed().length === 0) evenOut(input, zones);
+  return changed();
+}
+
+/** A1, A2. */
+function fillSeats(input: MetadataPlanInput, name: string, zone: readonly Host[], seats: number) {
+  const view = input.groups.find(({ group }) => group === name);
+  const rankOf = ({ node, groups }: Host): number => {
+    const isVoter = view?.membership.voters.includes(node.nodeId) === true;
+    if (groups.has(name)) {
+      const isStuck = view !== undefined && !isVoter && input.short.has(node.nodeId);
+      return input.gone.has(node.nodeId) || isStuck ? 4 : Number(!isVoter);
+    }
+    if (isVoter && input.spareBytes.has(node.nodeId)) return 2;
+    return view !== undefined && canTake(input, node, view) ? 3 : 5;
+  };
+  const ranked = zone.toSorted((a, b) => rankOf(a) - rankOf(b) || a.groups.size - b.groups.size);
+  for (const { groups } of ranked.slice(0, seats)) groups.add(name);
+  for (const { groups } of ranked.slice(seats)) groups.delete(name);
+}
+
+/** A3. */
+function evenOut(input: MetadataPlanInput, zones: readonly (readonly Host[])[]): void {
+  const views = input.groups.filter(({ group }) => group !== 'root');
+  const busy = new Set(views.flatMap((view) => moversOf(input, view)));
+  const movable = new Set(
+    views.filter(
+      (view) =>
+        isAtRest(input.nodes, view) &&
+        view.slots?.isSweeping !== true &&
+        view.membership.voters.every((nodeId) => isCaughtUp(view, nodeId)),
+    ),
+  );
+  for (const zone of zones) {
+    const ranked = zone.toSorted((a, b) => a.groups.size - b.groups.size);
+    const pairs = ranked.flatMap((to) => ranked.toReversed().map((from) => ({ from, to })));
+    for (const { from, to } of pairs) {
+      const ids = [from.node.nodeId, to.node.nodeId];
+      if (from.groups.size - to.groups.size < 2 || ids.some((id) => busy.has(id))) continue;
+      const view = [...movable].findLast(
+        (each) =>
+          from.groups.has(each.group) &&
+          !to.groups.has(each.group) &&
+          canTake(input, to.node, each),
+      );
+      if (view === undefined) continue;
+      from.groups.delete(view.group);
+      to.groups.add(view.group);
+      movable.delete(view);
+      for (const id of ids) busy.add(id);
+    }
+  }
+}
+
+/** The nodes that give or take a replica of the group now. */
+function moversOf({ nodes }: MetadataPlanInput, { group, membership }: GroupView): string[] {
+  const wanted = hostsOf(nodes, group);
+  return [...wanted, ...membership.voters].filter(
+    (nodeId) => wanted.includes(nodeId) !== membership.voters.includes(nodeId),
+  );
+}
+
+function canTake(input: MetadataPlanInput, node: MetadataNodeEntry, view: GroupView): boolean {
+  const neededBytes = ROOM_FACTOR * (view.slots?.sizeBytes ?? 0);
+  return node.incarnation !== null && (input.spareBytes.get(node.nodeId) ?? 0) > neededBytes;
+}
