@@ -70,7 +70,7 @@ type State =
  *    KEEPALIVE_TIMEOUT_MS, the peer counts as unreachable. Answers that come in time need no pings.
  *
  * The client connects at the first call. After that it reconnects by itself, with backoff, until
- * `close`. A connection without calls for IDLE_MS is closed, and the next call opens a new one.
+ * `close`. Without calls for IDLE_MS it closes the connection or stops trying, until the next call.
  */
 export class SessionClient {
   readonly #peer: PeerAddress;
@@ -84,6 +84,8 @@ export class SessionClient {
   #inFlightBytes = 0;
   #nextId = 1;
   #attempt = 0;
+  /** When the connection was lost, or a call last found none. */
+  #wantedMs = 0;
   #cancelIdleCheck: () => void = () => undefined;
   /** Null unless a ping waits for its answer. */
   #cancelPing: (() => void) | null = null;
@@ -108,6 +110,7 @@ export class SessionClient {
    */
   call(body: Buffer, timeoutMs: number, waitMs = 0): Promise<Buffer> {
     const refusal = this.#refusal(body.length);
+    if (this.#state.kind !== 'open') this.#wantedMs = this.#clock.monotonicMs();
     if (refusal !== null) return Promise.reject(refusal);
     if (this.#state.kind === 'idle') this.#connect(null);
     const id = this.#nextId;
@@ -269,6 +272,7 @@ export class SessionClient {
    * Handles a lost or failed connection. All calls in flight fail, and the client reconnects later.
    */
   #lose(cause: StoreError): void {
+    if (this.#state.kind === 'open') this.#wantedMs = this.#clock.monotonicMs();
     this.#release();
     const delayMs =
       RECONNECT_DELAY_MS_MIN + backoffMs(this.#attempt, RECONNECT_BACKOFF, this.#random);
@@ -278,7 +282,10 @@ export class SessionClient {
     const code = isRefusal ? cause.code : 'UNAVAILABLE';
     const detail = { peer: this.#address(), cause: cause.code };
     const error = new StoreError(code, detail, cause);
-    const cancelTimer = this.#clock.schedule(delayMs, () => this.#connect(error));
+    const cancelTimer = this.#clock.schedule(delayMs, () => {
+      if (this.#clock.monotonicMs() - this.#wantedMs < IDLE_MS) this.#connect(error);
+      else this.#state = { kind: 'idle' };
+    });
     this.#state = { kind: 'waiting', error, cancelTimer };
     this.#failAll((sent) => new StoreError(code, { ...detail, sent }, cause));
   }

@@ -7,7 +7,7 @@ import { StoreError } from '@azimuth/common';
 import type { Greeting } from '@azimuth/records';
 import type { TlsMaterial } from '@azimuth/rpc';
 
-import { peerOf } from './joining/first-step';
+import { contactsOf } from './joining/first-step';
 import { HistoryFiles } from './joining/history-files';
 import { giveUpReplica, followMembership, startReplica } from './joining/metadata-membership';
 import { hasLog } from './joining/replica-directory';
@@ -154,7 +154,7 @@ export class ServerRoles {
       const request = { since: 0, waitMs: 0, withIdentities: false };
       const answer = await client.watch(request, { timeoutMs: REJOIN_TIMEOUT_MS, signal });
       if (answer.kind !== 'full') return false;
-      const metadataPeers = answer.map.metadataNodes.map(peerOf);
+      const metadataPeers = contactsOf(answer.map.metadataNodes);
       state.change({ cluster: { ...state.cluster, metadataPeers } });
     } catch (error) {
       if (error instanceof StoreError) return false;

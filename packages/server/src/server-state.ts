@@ -38,6 +38,8 @@ const stateSchema = z.object({
    * cluster has recorded it as a voter. A server that was replaced stays `retired`.
    */
   membership: z.enum(['none', 'founding', 'joining', 'voter', 'retired']),
+  /** The metadata nodes that hold only index groups. */
+  indexHosts: NODE_CONFIG_SHAPE.metadataPeers.optional(),
   /** True from the first start of its metadata node until the replica is set aside. */
   hasReplica: z.boolean(),
   /** The disks of the last start. */

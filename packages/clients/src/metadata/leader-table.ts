@@ -18,6 +18,10 @@ export class LeaderTable {
     this.#leaders.set(group, nodeId);
   }
 
+  get(group: string): string | undefined {
+    return this.#leaders.get(group);
+  }
+
   /** Call this when `nodeId` does not lead the group or does not answer. */
   forget(group: string, nodeId: string): void {
     if (this.#leaders.get(group) === nodeId) this.#leaders.delete(group);

@@ -30,7 +30,7 @@ export interface LeaderWatch {
 }
 
 /**
- * Asks every metadata node who leads, from now until `close`: often while there are requests or a
+ * Asks the metadata nodes who leads, from now until `close`: often while there are requests or a
  * leader is silent, and else now and then. The questions also tell the metadata nodes that there
  * are requests, so that they notice a failure soon. See decision 33.
  */

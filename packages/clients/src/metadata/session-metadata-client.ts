@@ -85,7 +85,7 @@ export type WatchingMetadataClient = MetadataClient &
 export type MetadataAdministration = WatchingMetadataClient &
   Pick<
     SessionMetadataClient,
-    'follow' | 'lead' | 'changeMembers' | 'skipEntry' | 'intend' | 'askNode'
+    'follow' | 'lead' | 'changeMembers' | 'skipEntry' | 'intend' | 'askNode' | 'statusOf'
   >;
 
 export type MembersRequest = Omit<Extract<SessionRequest, { kind: 'members' }>, 'kind'>;
@@ -257,23 +257,43 @@ export class SessionMetadataClient implements MetadataClient {
     return (await this.#askAll({ kind: 'status' }, options)) as MetadataStatus[];
   }
 
+  /** As {@link status}, for some nodes. If each node asked all, each pair would need a connection. */
+  async statusOf(nodeIds: readonly string[]): Promise<readonly MetadataStatus[]> {
+    return (await this.#askAll({ kind: 'status' }, undefined, nodeIds)) as MetadataStatus[];
+  }
+
   /**
-   * Asks every metadata node who leads the groups in its view, and calls `listener` for each
-   * answer. Returns the ids of the nodes that were asked: a joining node may be a leader before we
-   * know its address, and then it is not asked.
+   * Asks who leads the groups, and calls `listener` for each answer. It asks the voters of `root`,
+   * and of each group on other hosts the leader, or all hosts while that is unknown or silent.
+   * Returns the ids of the nodes that were asked: a joining node may be a leader before we know its
+   * address, and then it is not asked.
    */
   askLeaders(
     listener: LeadersListener,
-    options?: CallOptions & { readonly isBusy?: boolean },
+    options?: CallOptions & { readonly isBusy?: boolean; readonly isRootOnly?: boolean },
   ): readonly string[] {
     const isBusy = options?.isBusy ?? false;
     const body = encodeRecord({ kind: 'leaders', isBusy } satisfies SessionRequest);
     const timeoutMs = options?.timeoutMs ?? STATUS_TIMEOUT_MS;
+    const spread = options?.isRootOnly === true ? [] : this.#sessions.spreadGroups;
     const ask = async (nodeId: string, session: MetadataSession): Promise<void> => {
-      const response = decodeRecord(await session.call(body, timeoutMs)) as SessionResponse;
-      listener(nodeId, response.ok ? (response.result as GroupLeader[]) : null);
+      let groups: GroupLeader[] | null = null;
+      try {
+        const response = decodeRecord(await session.call(body, timeoutMs)) as SessionResponse;
+        if (response.ok) groups = response.result as GroupLeader[];
+        listener(nodeId, groups);
+      } finally {
+        for (const name of spread) {
+          const isLeader = groups?.some(({ group, leader }) => group === name && leader === nodeId);
+          if (isLeader === true) this.#leaders.set(name, nodeId);
+          else this.#leaders.forget(name, nodeId);
+        }
+      }
     };
-    const asked = this.#sessions.byNode();
+    const asked = this.#sessions.byNode([
+      ...this.#sessions.hostsOf('root'),
+      ...spread.flatMap((group) => this.#leaders.get(group) ?? this.#sessions.hostsOf(group)),
+    ]);
     void Promise.allSettled(asked.map((each) => ask(...each)));
     return asked.map(([nodeId]) => nodeId);
   }
@@ -292,10 +312,7 @@ export class SessionMetadataClient implements MetadataClient {
     const body = encodeRecord(request);
     const timeoutMs = options?.timeoutMs ?? STATUS_TIMEOUT_MS;
     const answers = await Promise.allSettled(
-      this.#sessions
-        .byNode()
-        .filter(([nodeId]) => only?.includes(nodeId) ?? true)
-        .map(([, session]) => session.call(body, timeoutMs)),
+      this.#sessions.byNode(only).map(([, session]) => session.call(body, timeoutMs)),
     );
     return answers
       .filter((answer) => answer.status === 'fulfilled')

@@ -57,13 +57,20 @@ export class SessionTable {
     return hosts.length > 0 ? hosts : all;
   }
 
+  /** The index groups that the record gives to nodes. None while each node holds all. */
+  get spreadGroups(): string[] {
+    return [...new Set(this.#recorded.flatMap(({ groups = [] }) => groups))];
+  }
+
   get(nodeId: string): MetadataSession | undefined {
     return this.#entries.get(nodeId)?.session;
   }
 
-  /** Each session with the id of its node. */
-  byNode(): (readonly [nodeId: string, session: MetadataSession])[] {
-    return Array.from(this.#entries, ([nodeId, { session }]) => [nodeId, session] as const);
+  /** Each session with the id of its node. @param only default: all nodes */
+  byNode(only?: readonly string[]): (readonly [nodeId: string, session: MetadataSession])[] {
+    return Array.from(this.#entries, ([nodeId, { session }]) => [nodeId, session] as const).filter(
+      ([nodeId]) => only?.includes(nodeId) ?? true,
+    );
   }
 
   /**

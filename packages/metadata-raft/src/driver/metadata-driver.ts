@@ -141,7 +141,11 @@ export class MetadataDriver implements TransportReceiver {
       isSettled: () =>
         !this.#silence.isAnyLate && [...this.#groups.values()].every(({ node }) => node.isSteady),
       expectedPeers: () => this.#peers().filter((peer) => this.#isExpected(peer)),
-      wakePeers: () => this.#peers().forEach((peer) => options.transport.wake(peer)),
+      wakePeers: () => {
+        const hub = this.#hub();
+        const peers = hub === undefined || hub === options.nodeId ? this.#peers() : [hub];
+        for (const peer of peers) if (peer !== null) options.transport.wake(peer);
+      },
     });
   }
 
@@ -173,7 +177,19 @@ export class MetadataDriver implements TransportReceiver {
   }
 
   woken(): void {
-    this.#ticker.wake();
+    if (this.#hub() === this.#options.nodeId) this.#ticker.relay();
+    else this.#ticker.wake();
+  }
+
+  /**
+   * With learners in `root`, its leader passes wakes on, because it has a stream to each node
+   * anyway. While it has no leader (null), each node is alert by itself.
+   */
+  #hub(): NodeId | null | undefined {
+    const root = this.#groups.get('root')?.node;
+    return root !== undefined && root.state.configuration.learners.size > 0
+      ? root.leader
+      : undefined;
   }
 
   /**

@@ -30,6 +30,7 @@ export interface TickerOptions {
  *
  * Q1 A node that has a reason to be alert wakes all its peers, and they stay alert equally long. So
  *    an alert follower has an alert leader. A node that was woken wakes nobody, so the alert ends.
+ *    With many nodes, a node wakes only the hub, and the hub wakes all.
  * Q2 A quiet node suspects nobody. When a message is overdue, that is a reason to be alert.
  */
 export class Ticker {
@@ -39,6 +40,7 @@ export class Ticker {
   #state: 'stopped' | 'alert' | 'quiet' = 'stopped';
   #alertSinceMs = 0;
   #wokePeersMs = -Infinity;
+  #isRelayDue = false;
   #cancelTick: () => void = () => undefined;
 
   constructor(options: TickerOptions) {
@@ -68,8 +70,15 @@ export class Ticker {
     const nowMs = clock.monotonicMs();
     if (nowMs - this.#wokePeersMs < alertMs / WAKES_PER_ALERT) return;
     this.#wokePeersMs = nowMs;
+    this.#isRelayDue = false;
     wakePeers();
     this.wake();
+  }
+
+  /** A peer has woken the hub. The others follow, at the latest while they are still alert from the last time. */
+  relay(): void {
+    this.#isRelayDue = true;
+    this.alert();
   }
 
   /** A peer has a reason to be alert. */
@@ -95,7 +104,7 @@ export class Ticker {
 
   #choosePace(): void {
     const { clock, tickMs, alertMs, isSettled, expectedPeers } = this.#options;
-    if (!isSettled()) this.alert();
+    if (this.#isRelayDue || !isSettled()) this.alert();
     if (this.#state === 'alert' && clock.monotonicMs() - this.#alertSinceMs >= alertMs) {
       this.#state = 'quiet';
       for (const peer of expectedPeers()) this.#expect(peer);

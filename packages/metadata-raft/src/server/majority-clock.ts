@@ -60,14 +60,17 @@ export class MajorityClock {
   #ask(): void {
     const { clock, client } = this.#options;
     const sentMs = (this.#askedMs = clock.monotonicMs());
-    client.askLeaders((nodeId, groups) => {
-      const wallMs = groups?.[0]?.wallMs;
-      if (wallMs === undefined) return;
-      // The node has rounded its time down to a millisecond.
-      const offset = { minMs: wallMs - clock.monotonicMs(), maxMs: wallMs + 1 - sentMs };
-      this.#offsets.set(nodeId, offset);
-      this.#count();
-    });
+    client.askLeaders(
+      (nodeId, groups) => {
+        const wallMs = groups?.[0]?.wallMs;
+        if (wallMs === undefined) return;
+        // The node has rounded its time down to a millisecond.
+        const offset = { minMs: wallMs - clock.monotonicMs(), maxMs: wallMs + 1 - sentMs };
+        this.#offsets.set(nodeId, offset);
+        this.#count();
+      },
+      { isRootOnly: true },
+    );
     this.#count();
   }
 

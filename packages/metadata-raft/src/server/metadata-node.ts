@@ -7,7 +7,13 @@ import type { MetadataPeer, StoreError } from '@azimuth/common';
 import { indexGroupNames } from '@azimuth/placement';
 import type { ClusterSettings } from '@azimuth/placement';
 import { metadataService } from '@azimuth/proto';
-import { encodeRecord, greetingSchema, historySchema, rootIndexOf } from '@azimuth/records';
+import {
+  encodeRecord,
+  greetingSchema,
+  historySchema,
+  isIndexHost,
+  rootIndexOf,
+} from '@azimuth/records';
 import type { Greeting, MetadataNodeEntry } from '@azimuth/records';
 import {
   dialedAddress,
@@ -27,7 +33,7 @@ import type { CommandSet, GroupStateMachine } from '../state-machine/group-state
 import { IndexCommandSet } from '../state-machine/index/index-commands';
 import { RootCommandSet } from '../state-machine/root/root-commands';
 import { createRpcTransport } from '../transport/rpc-transport';
-import type { PeerGate, RpcTransport } from '../transport/rpc-transport';
+import type { PeerGate, RaftPeer, RpcTransport } from '../transport/rpc-transport';
 import { Controller } from './control/controller';
 import { NodeMonitor } from './control/node-monitor';
 import { registerNode } from './control/node-registration';
@@ -150,8 +156,7 @@ export class MetadataNode {
       ...parts,
       endpoints: () => this.endpoints(),
       periodMs: options.scrubPeriodMs,
-      askPeers: async () =>
-        (await client.status()).filter(({ nodeId }) => nodeId !== options.nodeId),
+      askPeers: () => client.statusOf(this.#neighbours().map(({ nodeId }) => nodeId)),
       onCorrupt,
     });
     this.#controller = new Controller({
@@ -202,6 +207,20 @@ export class MetadataNode {
     this.#options.logger.info({ group }, 'deleted a replica that has moved to another node');
   }
 
+  /** The other nodes, without the index hosts that share no group with this one. */
+  #neighbours(): RaftPeer[] {
+    const { state } = this.root.commands;
+    const { nodeId: self } = this.#options;
+    const held = state.get('metadata', self)?.groups ?? [];
+    const voters = this.endpoints().flatMap(({ group }) => group.membership().configuration.voters);
+    return this.#network.book.peers.filter(({ nodeId }) => {
+      const node = state.get('metadata', nodeId);
+      const isSharing =
+        voters.includes(nodeId) || held.some((group) => node?.groups?.includes(group));
+      return nodeId !== self && (node === null || !isIndexHost(node) || isSharing);
+    });
+  }
+
   #recordedGroups(): string[] {
     const { indexGroups } = this.root.commands.state.settings() ?? this.#options.settings;
     return indexGroupNames(indexGroups);
@@ -210,7 +229,6 @@ export class MetadataNode {
   #openHistory(): HistoryGuard {
     const options = this.#options;
     const { nodes } = options.local;
-    const { book } = this.#network;
     return new HistoryGuard({
       ...options,
       root: this.root,
@@ -218,7 +236,7 @@ export class MetadataNode {
       seen: nodes.seen,
       commitsElsewhere: () => this.#reconciler.commitsElsewhere,
       // An old copy may have forgotten nodes that the settings name.
-      greeter: new PeerGreeter(options, () => [...options.peers, ...book.peers]),
+      greeter: new PeerGreeter(options, () => [...options.peers, ...this.#neighbours()]),
       onPeer: (greeting) => this.#learnPeers(greeting),
       onStale: (staleness) => nodes.onStale(staleness),
     });

@@ -10,7 +10,7 @@ import type { Issue } from '../server-certificates';
 import { PORT_OFFSETS } from '../server-config';
 import { ownPeer } from '../server-context';
 import type { ServerContext } from '../server-context';
-import { firstStep, NO_CLUSTER, peerOf } from './first-step';
+import { contactsOf, firstStep, NO_CLUSTER, peerOf } from './first-step';
 import type { FirstStep, Greeting } from './first-step';
 
 const RETRY_MS = 500;
@@ -108,7 +108,7 @@ async function tryToJoin(
     const { region, foundedIndexGroups: indexGroups = settings.indexGroups } = settings;
     state.change({
       membership: metadataNodes.some(({ nodeId }) => nodeId === metadataId) ? 'founding' : 'none',
-      cluster: { clusterId, region, indexGroups, metadataPeers: metadataNodes.map(peerOf) },
+      cluster: { clusterId, region, indexGroups, metadataPeers: contactsOf(metadataNodes) },
     });
     logger.info({ clusterId }, 'joined the cluster');
   } catch (error) {

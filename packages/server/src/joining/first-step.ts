@@ -1,6 +1,8 @@
 import { createHash } from 'node:crypto';
 
 import type { MetadataPeer } from '@azimuth/common';
+import { isIndexHost } from '@azimuth/records';
+import type { MetadataNodeEntry } from '@azimuth/records';
 
 /** The cluster id in the certificate of a server that has no cluster yet. */
 export const NO_CLUSTER = '0'.repeat(32);
@@ -45,4 +47,9 @@ export function firstStep(selfId: string, greetings: readonly (Greeting | null)[
 /** Keeps only the fields that say how to reach a metadata node. */
 export function peerOf({ nodeId, zone, host, port }: MetadataPeer): MetadataPeer {
   return { nodeId, zone, host, port };
+}
+
+/** The first contacts of a server. Index hosts are not among them, because they cannot lead `root`. */
+export function contactsOf(nodes: readonly MetadataNodeEntry[]): MetadataPeer[] {
+  return nodes.filter((node) => !isIndexHost(node)).map(peerOf);
 }

@@ -2,7 +2,7 @@ import { createMetadataClient, RootDocuments } from '@azimuth/clients';
 import type { MetadataAdministration } from '@azimuth/clients';
 import { hasCode } from '@azimuth/common';
 import type { MetadataPeer } from '@azimuth/common';
-import { RECOVERY, withLostHistory } from '@azimuth/records';
+import { isIndexHost, RECOVERY, withLostHistory } from '@azimuth/records';
 import type { ClusterMapDelta, ClusterMapDocument, MetadataNodeEntry } from '@azimuth/records';
 import type { Address } from '@azimuth/rpc';
 
@@ -13,7 +13,7 @@ import type { ServerContext } from '../server-context';
 import { requiredDisks } from '../server-disks';
 import { withoutReplica } from '../server-state';
 import { startNode } from '../start-node';
-import { peerOf } from './first-step';
+import { contactsOf, peerOf } from './first-step';
 import {
   claimDirectory,
   hasLog,
@@ -111,7 +111,11 @@ async function follow(
   client: MetadataAdministration,
 ): Promise<void> {
   const { config, state, nodes } = context;
-  state.change({ cluster: { ...state.cluster, metadataPeers: members.map(peerOf) } });
+  const hosts = members.filter(isIndexHost).map(peerOf);
+  state.change({
+    cluster: { ...state.cluster, metadataPeers: contactsOf(members) },
+    indexHosts: hosts.length > 0 ? hosts : undefined,
+  });
   const step = membershipStep(
     members,
     ownPeer(context),

@@ -100,7 +100,10 @@ export class ServerContacts {
         onMoved();
         return;
       }
-      const isReporter = nodes.names.includes('metadata');
+      const isHost = state.current.indexHosts?.some(
+        ({ nodeId }) => nodeId === state.current.metadataId,
+      );
+      const isReporter = nodes.names.includes('metadata') && isHost !== true;
       const suspects = [
         ...this.#unreachable.values(),
         ...(isReporter ? this.down.values() : []),
@@ -179,7 +182,8 @@ export class ServerContacts {
     );
     if (other?.role !== 'metadata' || other.clusterId === NO_CLUSTER) return;
     const isForeign = other.clusterId !== clusterId;
-    if (!isForeign && metadataPeers.some(({ nodeId }) => nodeId === other.nodeId)) return;
+    const known = [...metadataPeers, ...(state.current.indexHosts ?? [])];
+    if (!isForeign && known.some(({ nodeId }) => nodeId === other.nodeId)) return;
     if (isForeign) this.#warnOnce('another cluster runs at', { host, port });
     const guest = { ...identityOf(state, 'admin'), clusterId: other.clusterId };
     const tls = isForeign ? await (await this.#openIssuer())(guest) : this.#tls;

@@ -38,13 +38,16 @@ export async function requireStopped(state: ServerState | null): Promise<void> {
  */
 export async function askServers(
   config: ServerConfig,
-  { name, zone, address, cluster }: ClusterMember,
+  { name, zone, address, cluster, indexHosts = [] }: ClusterMember,
 ): Promise<ServerAnswers> {
   const { clusterId, metadataPeers } = cluster;
   const issue = await openIssuer(requireKeys(config), systemClock);
   const tls = await issue({ clusterId, zone, role: 'admin', nodeId: name });
   const known = [
-    ...metadataPeers.map(({ host, port }) => ({ host, port: port - PORT_OFFSETS.metadata })),
+    ...[...metadataPeers, ...indexHosts].map(({ host, port }) => ({
+      host,
+      port: port - PORT_OFFSETS.metadata,
+    })),
     ...config.join,
     ...(address === null ? [] : [address]),
   ];

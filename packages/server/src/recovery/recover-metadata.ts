@@ -68,7 +68,9 @@ export async function planRecovery(
   const survivor = { ...(await requireSurvivor(config, state, choice.aboveEpoch)), others };
   const ends = await inspect(survivor);
   const recovery = nextRecovery(survivor, ends, null);
-  const members = state.cluster.metadataPeers.map(({ nodeId }) => nodeId);
+  const members = [...state.cluster.metadataPeers, ...(state.indexHosts ?? [])].map(
+    ({ nodeId }) => nodeId,
+  );
   const [rootMs = 0, ...indexTimes] = recovery.points.map(({ timeMs }) => timeMs);
   const folders = state.disks.map(({ path }) => new DirectoryStore(join(path, BACKUP_FOLDER)));
   const keptMs = Math.max(...recovery.points.map(({ timeMs }) => timeMs));

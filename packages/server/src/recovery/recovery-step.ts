@@ -116,6 +116,7 @@ export async function beginRecovery(survivor: Survivor, recovery: Recovery): Pro
     membership: 'voter',
     hasReplica: true,
     cluster: { ...cluster, metadataPeers: [node] },
+    indexHosts: undefined,
     isRecovering: undefined,
   });
   return [

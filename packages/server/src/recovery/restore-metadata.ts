@@ -107,6 +107,6 @@ async function restoringServer(
   const { address } = kept ?? fresh;
   const keptDisks = kept?.disks ?? disks.map(({ path, diskId }) => ({ path, diskId }));
   const join = [...config.join, ...source.servers];
-  const state = { ...fresh, address, disks: keptDisks, cluster };
+  const state = { ...fresh, address, disks: keptDisks, cluster, indexHosts: kept?.indexHosts };
   return requireSurvivor({ ...config, join }, state, source.aboveEpoch);
 }

@@ -7,13 +7,13 @@ import type { LogPosition } from '../../core/message';
 import { isAtLeast } from '../../core/vote-floor';
 import type { MetadataDriver } from '../../driver/metadata-driver';
 import type { SweepOptions } from '../splits/sweep-groups';
-import { isCaughtUp, viewsOf } from './group-view';
+import { hostsOf, isCaughtUp, viewsOf } from './group-view';
 import type { GroupView } from './group-view';
 
 export interface KeepReplicasOptions extends Pick<SweepOptions, 'root' | 'indexes'> {
   readonly nodeId: string;
   readonly driver: Pick<MetadataDriver, 'openGroup' | 'logs'>;
-  readonly client: Pick<MetadataAdministration, 'status'>;
+  readonly client: Pick<MetadataAdministration, 'statusOf'>;
   /** False while this node may be an old copy. */
   readonly isTrusted: () => boolean;
   /** Stops the replica at once, and then deletes it. It may refuse for now. */
@@ -49,7 +49,10 @@ export async function keepReplicas(options: KeepReplicasOptions): Promise<void> 
     isVoterOf(group) && indexes.get(group)?.group.leader() !== null;
   const spare = [...indexes.keys()].filter((each) => !holdsGroup(self, each) && !isServing(each));
   if (spare.length === 0) return;
-  for (const view of viewsOf(await client.status()).filter(({ group }) => spare.includes(group))) {
+  const hosts = spare.flatMap((group) => hostsOf(root.commands.state.metadataNodes(), group));
+  for (const view of viewsOf(await client.statusOf(hosts)).filter(({ group }) =>
+    spare.includes(group),
+  )) {
     const log = driver.logs().find(({ group }) => group === view.group);
     if (log !== undefined && isUnneeded(nodeId, log.last, view))
       await options.dropReplica(view.group);
