@@ -18,7 +18,7 @@ const ZONES = ['a', 'b', 'c'];
 const BUCKET = 'things';
 const GROUPS = 4;
 const SEED = Number(process.env['AZIMUTH_SEED'] ?? 1_212);
-const WAIT_MS = 300_000;
+const WAIT_MS = 200_000;
 
 interface Node {
   readonly nodeId: string;
@@ -46,8 +46,30 @@ const serverOf = ({ port }: Node) => servers.findLast((server) => server.port <=
 const endpoint = () => ({ endpoint: `http://${first.address}`, ...KEYS });
 const azimuth = (...args: string[]) => runProgram([...args, '--data', first.data], env);
 const kill = (some: readonly ServerProcess[]) => Promise.all(some.map((s) => s.stop('SIGKILL')));
-const start = (server: ServerProcess) =>
-  server.start(['--zone', zoneOf(server), '--join', first.address], env);
+
+/** One at a time, and most without a gateway, because twelve whole servers need more than two cores. */
+async function start(some: readonly ServerProcess[]): Promise<void> {
+  for (const server of some) {
+    const roles = servers.indexOf(server) < ZONES.length ? [] : ['--roles', 'metadata,storage'];
+    await server.start(['--zone', zoneOf(server), '--join', first.address, ...roles], env);
+  }
+}
+
+let hasFailed = false;
+
+/** Each step needs the cluster as the one before has left it. */
+function step(name: string, run: () => Promise<void>): void {
+  it(
+    name,
+    async () => {
+      if (hasFailed) throw new Error('an earlier step has failed');
+      hasFailed = true;
+      await run();
+      hasFailed = false;
+    },
+    3 * WAIT_MS,
+  );
+}
 
 /** Waits until the nodes pass `check`. */
 function nodesOnce(check: (nodes: readonly Node[]) => void): Promise<readonly Node[]> {
@@ -85,7 +107,7 @@ beforeAll(async () => {
   await first.start(['--zone', 'a'], env);
   env['AZIMUTH_CLUSTER_SECRET'] = readFileSync(join(first.data, 'cluster-secret'), 'utf8').trim();
   await azimuth('backup', 'configure', '--every', '0');
-  for (const server of servers.slice(1)) await start(server);
+  await start(servers.slice(1));
   await makeClient(endpoint(), 10).send(new CreateBucketCommand({ Bucket: BUCKET }));
   workload = new Workload(endpoint(), BUCKET, SEED);
 }, WAIT_MS);
@@ -97,67 +119,51 @@ afterAll(async () => {
 });
 
 describe(`twelve servers (AZIMUTH_SEED=${SEED})`, () => {
-  it(
-    'with one index group, only three of them are metadata nodes',
-    async () => {
-      await nodesOnce((nodes) =>
-        expect(nodes.map(({ state }) => state)).toEqual(ZONES.map(() => 'voter')),
-      );
-    },
-    WAIT_MS,
-  );
+  step('with one index group, only three of them are metadata nodes', async () => {
+    await nodesOnce((nodes) =>
+      expect(nodes.map(({ state }) => state)).toEqual(ZONES.map(() => 'voter')),
+    );
+  });
 
-  it(
-    'groups split and get their own hosts, although a zone is killed meanwhile',
-    async () => {
-      workload.start(2);
-      await workload.advance(30);
-      await azimuth('metadata', 'split', '--to', `${GROUPS}`, '--no-wait');
-      await nodesOnce((nodes) =>
-        expect(nodes.some((n) => n.state === 'host' && n.groups?.length)).toBe(true),
-      );
-      await kill(inZone('b'));
-      await workload.recover(performance.now());
-      await Promise.all(inZone('b').map(start));
-      await nodesOnce(expectSpread);
-      await kill(inZone('c'));
-      await workload.recover(performance.now());
-      await Promise.all(inZone('c').map(start));
-      await workload.stop();
-      await expectAllObjects();
-    },
-    3 * WAIT_MS,
-  );
+  step('groups split and get their own hosts, although a zone is killed meanwhile', async () => {
+    workload.start(1);
+    await workload.advance(30);
+    await azimuth('metadata', 'split', '--to', `${GROUPS}`, '--no-wait');
+    await nodesOnce((nodes) =>
+      expect(nodes.some((n) => n.state === 'host' && n.groups?.length)).toBe(true),
+    );
+    await kill(inZone('b'));
+    await workload.recover(performance.now());
+    await start(inZone('b'));
+    await nodesOnce(expectSpread);
+    await kill(inZone('c'));
+    await workload.recover(performance.now());
+    await start(inZone('c'));
+    await workload.stop();
+    await expectAllObjects();
+  });
 
-  it(
-    'status names the group that has lost two of its hosts',
-    async () => {
-      const nodes = await nodesOnce(expectSpread);
-      const hostsOf = (group: string) =>
-        nodes.filter((n) => n.state === 'host' && n.groups?.[0] === group && n.zone !== 'a');
-      const group = nodes
-        .map(({ groups }) => groups![0]!)
-        .find((each) => hostsOf(each).length === 2)!;
-      await kill(hostsOf(group).map(serverOf));
-      await soon(WAIT_MS, async () =>
-        expect(await azimuth('status').catch(String)).toContain(`${group} has no quorum`),
-      );
-      await Promise.all(hostsOf(group).map(serverOf).map(start));
-    },
-    WAIT_MS,
-  );
+  step('status names the group that has lost two of its hosts', async () => {
+    const nodes = await nodesOnce(expectSpread);
+    const hostsOf = (group: string) =>
+      nodes.filter((n) => n.state === 'host' && n.groups?.[0] === group && n.zone !== 'a');
+    const group = nodes
+      .map(({ groups }) => groups![0]!)
+      .find((each) => hostsOf(each).length === 2)!;
+    await kill(hostsOf(group).map(serverOf));
+    await soon(WAIT_MS, async () =>
+      expect(JSON.stringify(await first.status())).toContain(`${group} has no quorum`),
+    );
+    await start(hostsOf(group).map(serverOf));
+  });
 
-  it(
-    'a backup has all groups, from several nodes',
-    async () => {
-      await nodesOnce(expectSpread);
-      const place = join(directory, 'backup');
-      expect(await azimuth('backup', 'create', '--to', place)).toContain('took and verified');
-    },
-    WAIT_MS,
-  );
+  step('a backup has all groups, from several nodes', async () => {
+    await nodesOnce(expectSpread);
+    const place = join(directory, 'backup');
+    expect(await azimuth('backup', 'create', '--to', place)).toContain('took and verified');
+  });
 
-  it(
+  step(
     'after the loss of the metadata of two zones, one server gathers the groups of the third',
     async () => {
       await kill(servers);
@@ -169,49 +175,40 @@ describe(`twelve servers (AZIMUTH_SEED=${SEED})`, () => {
         'is copied from',
       );
       await first.start([], env);
-      for (const server of servers.slice(1)) await start(server);
+      await start(servers.slice(1));
       await nodesOnce(expectSpread);
       await expectAllObjects();
       await azimuth('recovery', 'finish');
     },
-    3 * WAIT_MS,
   );
 
-  it(
-    'a host takes the seat of a lost voter, and its groups',
-    async () => {
-      const lost = (await nodesOnce(expectSpread)).find(
-        (n) => n.state === 'voter' && n.zone === 'c',
-      )!;
-      await kill([serverOf(lost)]);
-      await azimuth('metadata', 'remove', lost.nodeId);
-      await nodesOnce((nodes) => {
-        const ofZone = nodes.filter(({ zone }) => zone === 'c');
-        expect(ofZone.map(({ state }) => state).sort()).toEqual(['host', 'host', 'voter']);
-        expect(ofZone.flatMap(({ votesIn }) => votesIn)).toHaveLength(GROUPS + 1);
-      });
-      await start(serverOf(lost));
-      await expectAllObjects();
-    },
-    2 * WAIT_MS,
-  );
+  step('a host takes the seat of a lost voter, and its groups', async () => {
+    const lost = (await nodesOnce(expectSpread)).find(
+      (n) => n.state === 'voter' && n.zone === 'c',
+    )!;
+    await kill([serverOf(lost)]);
+    await azimuth('metadata', 'remove', lost.nodeId);
+    await nodesOnce((nodes) => {
+      const ofZone = nodes.filter(({ zone }) => zone === 'c');
+      expect(ofZone.map(({ state }) => state).sort()).toEqual(['host', 'host', 'voter']);
+      expect(ofZone.flatMap(({ votesIn }) => votesIn)).toHaveLength(GROUPS + 1);
+    });
+    await start([serverOf(lost)]);
+    await expectAllObjects();
+  });
 
-  it(
-    'every group deletes the shards of its deleted objects',
-    async () => {
-      const client = makeClient(endpoint(), 10);
-      for await (const { Contents = [] } of paginateListObjectsV2({ client }, { Bucket: BUCKET })) {
-        for (const { Key } of Contents)
-          await client.send(new DeleteObjectCommand({ Bucket: BUCKET, Key }));
-      }
-      await soon(WAIT_MS, async () => {
-        await pause(2_000);
-        expect(await first.status()).toMatchObject({
-          shardsMissing: 0,
-          backlog: { garbageEntries: 0 },
-        });
+  step('every group deletes the shards of its deleted objects', async () => {
+    const client = makeClient(endpoint(), 10);
+    for await (const { Contents = [] } of paginateListObjectsV2({ client }, { Bucket: BUCKET })) {
+      for (const { Key } of Contents)
+        await client.send(new DeleteObjectCommand({ Bucket: BUCKET, Key }));
+    }
+    await soon(WAIT_MS, async () => {
+      await pause(2_000);
+      expect(await first.status()).toMatchObject({
+        shardsMissing: 0,
+        backlog: { garbageEntries: 0 },
       });
-    },
-    2 * WAIT_MS,
-  );
+    });
+  });
 });

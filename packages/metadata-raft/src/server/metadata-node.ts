@@ -11,6 +11,7 @@ import {
   encodeRecord,
   greetingSchema,
   historySchema,
+  holdsGroup,
   isIndexHost,
   rootIndexOf,
 } from '@azimuth/records';
@@ -342,14 +343,16 @@ export class MetadataNode {
     return this.#driver.snapshotBytes;
   }
 
-  /** True while `root` knows a leader, and so does each group in which this node votes. */
+  /** True while `root` and the groups of this node know a leader. Those that arrive or leave do not count. */
   get isReady(): boolean {
     if (this.#history.isFenced || !this.#driver.isRunning) return false;
-    const isVoter = (group: RaftGroup): boolean =>
-      group.membership().configuration.voters.includes(this.#options.nodeId);
-    return this.endpoints().every(
-      ({ name, group }) => group.leader() !== null || (name !== 'root' && !isVoter(group)),
-    );
+    const { nodeId } = this.#options;
+    const self = this.root.commands.state.get('metadata', nodeId);
+    const isOwn = ({ name, group }: AnyEndpoint): boolean =>
+      (self === null || holdsGroup(self, name)) &&
+      group.membership().configuration.voters.includes(nodeId);
+    const own = [this.root, ...this.endpoints().filter(isOwn)];
+    return own.every(({ group }) => group.leader() !== null);
   }
 
   get isRunning(): boolean {

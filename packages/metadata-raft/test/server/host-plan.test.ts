@@ -209,7 +209,6 @@ it.each<[string, string, number, (cluster: Cluster) => unknown, boolean]>([
     false,
   ],
   ['it has an entry that the leader has not committed', 'a1', 51, () => null, false],
-  ['a voter is down', 'a1', 50, (c) => c.silent.add('b0'), false],
 ])('K2: whether a replica may be deleted when %s', (_, nodeId, index, prepare, isDeleted) => {
   const cluster = new Cluster(1);
   prepare(cluster);

@@ -7,7 +7,7 @@ import type { LogPosition } from '../../core/message';
 import { isAtLeast } from '../../core/vote-floor';
 import type { MetadataDriver } from '../../driver/metadata-driver';
 import type { SweepOptions } from '../splits/sweep-groups';
-import { hostsOf, isCaughtUp, viewsOf } from './group-view';
+import { hostsOf, viewsOf } from './group-view';
 import type { GroupView } from './group-view';
 
 export interface KeepReplicasOptions extends Pick<SweepOptions, 'root' | 'indexes'> {
@@ -61,7 +61,7 @@ export async function keepReplicas(options: KeepReplicasOptions): Promise<void> 
 
 /**
  * True when the leader proves that the group needs nothing of a replica whose log ends at `last`:
- * its committed members are others, they all keep up, and the replica has no later entry, such as
+ * its committed members are others, and the replica has no later entry, such as
  * one that made it a member again. Pure.
  */
 export function isUnneeded(nodeId: string, last: LogPosition, view: GroupView): boolean {
@@ -69,7 +69,6 @@ export function isUnneeded(nodeId: string, last: LogPosition, view: GroupView): 
   return (
     isSettled &&
     ![...voters, ...learners].includes(nodeId) &&
-    voters.every((voter) => isCaughtUp(view, voter)) &&
     isAtLeast({ term: view.term, index: view.commitIndex }, last)
   );
 }
