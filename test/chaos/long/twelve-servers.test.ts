@@ -151,8 +151,10 @@ describe(`twelve servers (AZIMUTH_SEED=${SEED})`, () => {
       .map(({ groups }) => groups![0]!)
       .find((each) => hostsOf(each).length === 2)!;
     await kill(hostsOf(group).map(serverOf));
-    await soon(WAIT_MS, async () =>
-      expect(JSON.stringify(await first.status())).toContain(`${group} has no quorum`),
+    // Without a quorum, the command exits with an error.
+    const outputOf = (error: unknown) => ((error as Error).cause as { stdout: string }).stdout;
+    await soon(60_000, async () =>
+      expect(await azimuth('status').catch(outputOf)).toContain(`${group} has no quorum`),
     );
     await start(hostsOf(group).map(serverOf));
   });
