@@ -162,7 +162,9 @@ describe(`twelve servers (AZIMUTH_SEED=${SEED})`, () => {
   step('a backup has all groups, from several nodes', async () => {
     await nodesOnce(expectSpread);
     const place = join(directory, 'backup');
-    expect(await azimuth('backup', 'create', '--to', place)).toContain('took and verified');
+    expect(await azimuth('backup', 'create', '--to', place, '--keep', '0')).toContain(
+      'took and verified',
+    );
   });
 
   step(
