@@ -13,3 +13,7 @@ export const ABSTAIN: LogPosition = { term: Infinity, index: Infinity };
 export function isAtLeast(log: LogPosition, floor: LogPosition): boolean {
   return log.term > floor.term || (log.term === floor.term && log.index >= floor.index);
 }
+
+export function higherOf(a: LogPosition, b: LogPosition): LogPosition {
+  return isAtLeast(a, b) ? a : b;
+}

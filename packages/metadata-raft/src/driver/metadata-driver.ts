@@ -9,7 +9,7 @@ import { isMember, membersOf } from '../core/membership';
 import type { ConfigurationRecord, LogPosition, Message, NodeId } from '../core/message';
 import { votersOf } from '../core/quorum';
 import { RaftNode } from '../core/raft-node';
-import { NO_FLOOR } from '../core/vote-floor';
+import { higherOf, NO_FLOOR } from '../core/vote-floor';
 import type { LogDisk } from '../disk/log-disk';
 import type { VolumeReserve } from '../disk/volume-reserve';
 import type { GroupWrite } from '../log/log-storage';
@@ -312,7 +312,8 @@ export class MetadataDriver implements TransportReceiver {
 
   setVoteFloor(group: string, floor: LogPosition): void {
     this.#floors.set(group, floor);
-    this.#groups.get(group)?.node.setVoteFloor(floor);
+    const dropped = this.#storage?.droppedAt(group) ?? NO_FLOOR;
+    this.#groups.get(group)?.node.setVoteFloor(higherOf(floor, dropped));
   }
 
   /** Requests a check of the stored terms and votes. A damaged copy is written again. */
@@ -488,7 +489,6 @@ export class MetadataDriver implements TransportReceiver {
     const group = this.#add(name, stateMachine);
     const parts = { host: this.#makeHost(wal), log: wal.group(name), store };
     this.#startGroup(group, parts, configuration, skipped);
-    group.node.setVoteFloor(this.#floors.get(name) ?? NO_FLOOR);
     children.onAdded(name, group);
     logger.info({ group: name, isCloned: store.newest !== null }, 'started a replica');
     this.alert();
@@ -528,6 +528,7 @@ export class MetadataDriver implements TransportReceiver {
       if (this.#groups.get(group.name) === group) this.#fail(error);
     };
     group.run({ ...parts, host: { ...parts.host, fail }, node }, skipped);
+    this.setVoteFloor(group.name, this.#floors.get(group.name) ?? NO_FLOOR);
     // No other node can vote. Waiting for the election timeout would only delay the start.
     if (isMajority(nodeId, node.membership().configuration)) node.campaign();
   }

@@ -1,7 +1,8 @@
 import { StoreError, assert } from '@azimuth/common';
 
-import type { ConfigurationRecord, Entry, LogIndex, Term } from '../core/message';
+import type { ConfigurationRecord, Entry, LogIndex, LogPosition, Term } from '../core/message';
 import type { HardState, SnapshotMark } from '../core/ready';
+import { higherOf, NO_FLOOR } from '../core/vote-floor';
 
 import type { GroupLog, StartMark } from './log-storage';
 import { withConfiguration } from './log-storage';
@@ -24,6 +25,7 @@ export interface LogSlot {
 export class GroupIndex implements GroupLog {
   /** See {@link drop}. */
   isDropped = false;
+  droppedAt: LogPosition | undefined;
   readonly #cacheBytesMax: number;
   /** `#slots[i]` belongs to the entry with index `#snapshot.index + 1 + i`. */
   #slots: LogSlot[] = [];
@@ -139,6 +141,8 @@ export class GroupIndex implements GroupLog {
   drop(): void {
     this.#hardState = { ...this.#hardState, repairIndex: 0, isRejoining: false };
     this.isDropped = true;
+    const last = { term: this.term(this.lastIndex()) ?? 0, index: this.lastIndex() };
+    this.droppedAt = higherOf(last, this.droppedAt ?? NO_FLOOR);
     this.#clear(null);
   }
 

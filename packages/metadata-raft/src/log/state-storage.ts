@@ -1,7 +1,7 @@
 import { assert, StoreError } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
-import type { ConfigurationRecord, LogIndex, Term } from '../core/message';
+import type { ConfigurationRecord, LogIndex, LogPosition, Term } from '../core/message';
 import type { HardState } from '../core/ready';
 import type { LogDisk, LogFile } from '../disk/log-disk';
 
@@ -13,8 +13,10 @@ export interface GroupState extends HardState {
   readonly snapshotConfiguration: ConfigurationRecord | null;
   /** This node has acknowledged at least this index. */
   readonly ackedIndex: LogIndex;
-  /** True when the node has given its replica up. Only the term and the vote count then. */
+  /** True when the node has given its replica up. */
   readonly isDropped?: boolean;
+  /** Where the log ended when it was last dropped. */
+  readonly droppedAt?: LogPosition;
 }
 
 export interface NodeState {

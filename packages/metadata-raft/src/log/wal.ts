@@ -1,7 +1,8 @@
 import { assert, hasCode, StoreError } from '@azimuth/common';
 
-import type { ConfigurationRecord, Entry, LogIndex, Term } from '../core/message';
+import type { ConfigurationRecord, Entry, LogIndex, LogPosition, Term } from '../core/message';
 import type { HardState } from '../core/ready';
+import { NO_FLOOR } from '../core/vote-floor';
 import type { LogDisk } from '../disk/log-disk';
 import { GroupIndex, readEntry } from './group-index';
 import type { LogSlot } from './group-index';
@@ -102,6 +103,7 @@ export class Wal {
       const mark = { index: snapshotIndex, term, configuration: snapshotConfiguration };
       const index = new GroupIndex(hardState, mark, this.#options.cacheBytesMax);
       index.isDropped = group.isDropped === true;
+      index.droppedAt = group.droppedAt;
       this.#groups.set(name, index);
     }
   }
@@ -148,6 +150,19 @@ export class Wal {
 
   groups(): readonly string[] {
     return [...this.#groups.keys()].filter((name) => !this.isDropped(name));
+  }
+
+  /** The groups that were dropped, and have not been written since. */
+  droppedGroups(): readonly string[] {
+    return [...this.#groups.keys()].filter((name) => this.isDropped(name));
+  }
+
+  /**
+   * Where the log of a group ended when it was last dropped. A former member that has missed its
+   * removal still asks for votes. The old log would have refused it, and so must a new one.
+   */
+  droppedAt(name: string): LogPosition {
+    return this.#groups.get(name)?.droppedAt ?? NO_FLOOR;
   }
 
   /** True from {@link drop} until the next write to the group. */
@@ -437,6 +452,7 @@ export class Wal {
         snapshotConfiguration: group.snapshotConfiguration(),
         ackedIndex: group.lastIndex(),
         ...(group.isDropped && { isDropped: true }),
+        ...(group.droppedAt && { droppedAt: group.droppedAt }),
       };
     }
     this.#batchesSinceCheckpoint = 0;

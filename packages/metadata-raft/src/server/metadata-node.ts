@@ -212,7 +212,7 @@ export class MetadataNode {
   #neighbours(): RaftPeer[] {
     const { state } = this.root.commands;
     const { nodeId: self } = this.#options;
-    const held = state.get('metadata', self)?.groups ?? [];
+    const held = [...(state.get('metadata', self)?.groups ?? []), ...this.indexes.keys()];
     const voters = this.endpoints().flatMap(({ group }) => group.membership().configuration.voters);
     return this.#network.book.peers.filter(({ nodeId }) => {
       const node = state.get('metadata', nodeId);

@@ -170,12 +170,12 @@ async function newestEnds(replica: StoppedReplica): Promise<OpenGroup[]> {
 function endsIn({ directory, random }: StoppedReplica): Promise<OpenGroup[]> {
   return withLog({ directory, random }, async (wal, disk) => {
     const marked = await groupsToRebuild(disk);
-    const known = wal.groups();
+    // A dropped group has nothing here, but it exists.
+    const known = [...wal.groups(), ...wal.droppedGroups()];
     const ends: OpenGroup[] = [];
     // After a restore, only its snapshot tells of a group.
     for (const group of new Set([...known, ...groupsIn(directory, 'snapshots')])) {
-      if (wal.isDropped(group)) continue;
-      const { newest } = await openSnapshots(directory, group);
+      const newest = wal.isDropped(group) ? null : (await openSnapshots(directory, group)).newest;
       if (newest === null && !known.includes(group)) continue;
       const end = endOf(wal.group(group), newest);
       ends.push({ ...end, group, directory, isDamaged: end.isDamaged || marked.has(group) });

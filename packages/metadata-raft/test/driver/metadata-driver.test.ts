@@ -92,6 +92,30 @@ describe('metadata driver', () => {
     }
   });
 
+  it('a replica that was dropped and opened again elects no former member with an older log', async () => {
+    const children = {
+      open: () => Promise.resolve(new RegisterMachine()),
+      onAdded: () => undefined,
+    };
+    for (const id of VOTERS) await cluster.start(id, { children });
+    const leader = await cluster.leader();
+    const [stale, other] = VOTERS.filter((id) => id !== leader.id) as [string, string];
+    await leader.group.propose(write('a', '1'));
+    await cluster.stop(stale);
+    await leader.group.propose(write('a', '2'));
+    await cluster.stop(other);
+    await leader.driver.dropGroup('root');
+    cluster.snapshots[leader.id] = new RamDisk();
+    await leader.driver.openGroup('root');
+    await cluster.stop(leader.id);
+    await cluster.start(leader.id, { children });
+
+    const { group } = await cluster.start(stale);
+    const startedMs = clock.monotonicMs();
+    await eventually(() => group.leader() !== null || clock.monotonicMs() > startedMs + 2_000);
+    expect(group.leader()).toBeNull();
+  });
+
   describe('without waiting for the election timeout', () => {
     /** Starts n1 as the leader of two followers whose election timeout never comes. */
     async function startBehindLeader(silenceMs: number): Promise<readonly Node[]> {

@@ -138,11 +138,11 @@ it('a node guards its votes in the groups that it has, and in those that the new
   const own = nodeOf('a1 4', { group: 'index-0', voters: ['a1 4', 'x'] });
   const members = [
     { ...entry, nodeId: own.nodeId, groups: ['index-2'] },
-    { ...entry, nodeId: 'y', groups: ['index-1', 'index-2'] },
+    { ...entry, nodeId: 'y', groups: ['index-0', 'index-1', 'index-2'] },
   ];
   const other = { ...nodeOf('a1 9', { group: 'index-1' }), members, mapVersion: 9 };
   expect(Object.fromEntries(groupsToGuard(own, [other]))).toEqual({
-    'index-0': ['a1 4', 'x'],
+    'index-0': ['a1 4', 'x', 'y'],
     'index-2': ['a1 4', 'y'],
   });
 });

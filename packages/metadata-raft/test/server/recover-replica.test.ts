@@ -147,16 +147,19 @@ it('takes each group from the directory in which it is newest, and names a group
     await wal.drop('index-2');
   }, other);
   replica = { ...replica, others: [other] };
-  writeGroupCount(other, 3);
+  writeGroupCount(other, 4);
+  await expect(recover(1)).rejects.toThrow('nothing of the group index-2, index-3');
+  writeGroupCount(other, 0);
   await expect(recover(1)).rejects.toThrow('nothing of the group index-2');
 
-  writeGroupCount(other, 2);
+  await withWal((wal) => wal.write([{ group: 'index-2', hardState, snapshot, entries }]), other);
   await recover(1);
   rmSync(other, { recursive: true });
   expect(await inspectReplica({ ...replica, others: [] })).toMatchObject([
     { group: 'root', index: 4 + 2 },
     { group: 'index-0', index: 3 + 2, recoveryEpoch: 1 },
     { group: 'index-1', index: 3 + 2, recoveryEpoch: 1 },
+    { group: 'index-2', index: 3 + 2, recoveryEpoch: 1 },
   ]);
 });
 

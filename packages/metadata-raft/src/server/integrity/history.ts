@@ -6,7 +6,7 @@ import { holdsGroup, recoveryEpochOf } from '@azimuth/records';
 import type { Epoch, Greeting, History } from '@azimuth/records';
 
 import type { LogPosition } from '../../core/message';
-import { isAtLeast } from '../../core/vote-floor';
+import { higherOf } from '../../core/vote-floor';
 
 /** True when each history has committed entries that the other one lacks. */
 export function isForked(a: History, b: History): boolean {
@@ -69,7 +69,8 @@ export function wasFurther(own: Greeting, answers: readonly Greeting[]): boolean
 
 /**
  * Returns the voters of each group that the node which says `own` has, or should have. A copy from
- * before a split or a move lacks a group, although the node may have voted in it.
+ * before a split or a move lacks a group, although the node may have voted in it. Or it has a group
+ * that has moved away, and must hear the new hosts. Else two such copies would elect each other.
  */
 export function groupsToGuard(own: Greeting, answers: readonly Greeting[]): Map<string, string[]> {
   const { members } = answers.reduce((a, b) => (b.mapVersion > a.mapVersion ? b : a), own);
@@ -77,8 +78,10 @@ export function groupsToGuard(own: Greeting, answers: readonly Greeting[]): Map<
   const held = self?.groups ?? answers.flatMap(({ logs }) => logs.map(({ group }) => group));
   const votersOf = (group: string): string[] => {
     const { voters = [] } = own.logs.find((log) => log.group === group) ?? {};
-    if (voters.length > 0) return [...voters];
-    return members.filter((node) => holdsGroup(node, group)).map(({ nodeId }) => nodeId);
+    const isOurs = self === undefined || holdsGroup(self, group);
+    if (voters.length > 0 && isOurs) return [...voters];
+    const hosts = members.filter((node) => holdsGroup(node, group)).map(({ nodeId }) => nodeId);
+    return [...new Set([...voters, ...hosts])];
   };
   const groups = [...own.logs.map(({ group }) => group), ...held];
   return new Map(groups.map((group) => [group, votersOf(group)]));
@@ -95,11 +98,10 @@ export function floorOf(
   answers: readonly Greeting[],
 ): { readonly committed: LogPosition; readonly floor: LogPosition } {
   const logs = answers.flatMap((answer) => answer.logs.filter((log) => log.group === group));
-  const newest = (a: LogPosition, b: LogPosition): LogPosition => (isAtLeast(a, b) ? a : b);
-  const known = logs.map((log) => log.committed).reduce(newest, committed);
+  const known = logs.map((log) => log.committed).reduce(higherOf, committed);
   // A follower may not know that its last entries are committed. They count while it can lead.
   const ends = logs.filter(({ canLead }) => canLead).map(({ last }) => last);
-  return { committed: known, floor: ends.reduce(newest, known) };
+  return { committed: known, floor: ends.reduce(higherOf, known) };
 }
 
 /** Where and when `history` leaves the epochs that it shares with `other`. */

@@ -25,8 +25,8 @@ export function planIntent(
 ): IntentPlan {
   if (intent.kind === 'lead') return planLead(nodes, intent);
   const { add, remove } = intent;
-  if (nodes.length + add.length > METADATA_NODES_MAX)
-    refuse(`a cluster can have ${METADATA_NODES_MAX} metadata nodes`);
+  if (new Set([...nodes, ...add].map(({ nodeId }) => nodeId)).size > METADATA_NODES_MAX)
+    refuse(`a cluster can have ${METADATA_NODES_MAX} metadata nodes; remove an index host first`);
   const hosts = nodes.filter(isIndexHost);
   const hostOf = (name: string) => hosts.find(({ nodeId }) => nodeId === name);
   if (intent.hosts !== undefined || remove.some(hostOf)) {
