@@ -2,8 +2,7 @@ import {
   asksForBucketLock,
   asksForBypass,
   LEGAL_HOLD,
-  LOCK_MODE,
-  LOCK_UNTIL,
+  RETENTION_HEADERS,
   parseTaggingHeader,
 } from '@azimuth/messages';
 import type { RequestHead } from '@azimuth/messages';
@@ -91,7 +90,7 @@ function extraOfNewObject(request: RequestDetail): readonly RequiredAccess[] {
     const conditions = requestTagConditions(parseTaggingHeader(headers));
     extra.push({ ...objectAccess('PutObjectTagging'), conditions });
   }
-  if (headers.has(LOCK_MODE) || headers.has(LOCK_UNTIL))
+  if (RETENTION_HEADERS.some((name) => headers.has(name)))
     extra.push(objectAccess('PutObjectRetention'));
   if (headers.has(LEGAL_HOLD)) extra.push(objectAccess('PutObjectLegalHold'));
   return extra.map((each) => ({ ...each, isNew: true }));

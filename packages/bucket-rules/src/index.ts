@@ -62,7 +62,12 @@ export type { Redirect, RoutingRule, WebsiteConfiguration, WebsiteLocation } fro
 export { DAY_MS, dayMsOf, midnightAfter } from './lifecycle/days';
 export {
   changeHold,
+  activeEventHold,
+  changeRetention,
   coversRetention,
+  periodMsOf,
+  retainUntilMs,
+  retentionByDefault,
   DAYS_OF_UNIT,
   defaultRetentionOf,
   hasLock,

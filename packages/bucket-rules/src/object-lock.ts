@@ -1,5 +1,8 @@
+import { TIME_MS_MAX } from '@azimuth/records';
 import type {
   BucketRecord,
+  EventHold,
+  LockPeriod,
   DefaultRetention,
   LegalHold,
   Retention,
@@ -18,13 +21,19 @@ export interface ObjectLockConfiguration {
   /** The default retention; null for none. */
   readonly rule: {
     readonly mode: Retention['mode'];
-    readonly unit: 'Days' | 'Years';
-    readonly count: number;
+    /** With an event hold, the period may be absent. */
+    readonly unit?: LockPeriod['unit'];
+    readonly count?: number;
+    readonly eventHold?: LockPeriod;
   } | null;
 }
 
 /** O-10: a year has 365 days. */
 export const DAYS_OF_UNIT = { Days: 1, Years: 365 } as const;
+
+export function periodMsOf({ unit, count }: LockPeriod): number {
+  return count * DAYS_OF_UNIT[unit] * DAY_MS;
+}
 
 export function objectLockOf(bucket: BucketRecord): ObjectLockConfiguration | null {
   return storedConfiguration(bucket, 'object-lock') as ObjectLockConfiguration | null;
@@ -33,7 +42,54 @@ export function objectLockOf(bucket: BucketRecord): ObjectLockConfiguration | nu
 export function defaultRetentionOf(bucket: BucketRecord): DefaultRetention | null {
   const rule = objectLockOf(bucket)?.rule;
   if (rule == null) return null;
-  return { mode: rule.mode, periodMs: rule.count * DAYS_OF_UNIT[rule.unit] * DAY_MS };
+  const { mode, unit = 'Days', count = 0, eventHold } = rule;
+  return { mode, periodMs: periodMsOf({ unit, count }), ...(eventHold && { eventHold }) };
+}
+
+/** O-10: the retention of a version that was created at `nowMs` without one of its own. */
+export function retentionByDefault(
+  { mode, periodMs, eventHold }: DefaultRetention,
+  nowMs: number,
+): Retention {
+  return {
+    mode,
+    untilMs: periodMs === 0 && eventHold !== undefined ? 0 : nowMs + periodMs,
+    ...(eventHold && { eventHold: { ...eventHold, isOn: true, changedMs: nowMs } }),
+  };
+}
+
+/** The event hold of a retention, while it is on. */
+export function activeEventHold(retention: Retention | undefined): EventHold | undefined {
+  return retention?.eventHold?.isOn === true ? retention.eventHold : undefined;
+}
+
+/** O-29: when a retention ends if its event hold is released at `nowMs`. */
+export function retainUntilMs(retention: Retention, nowMs: number): number {
+  const hold = activeEventHold(retention);
+  return Math.max(retention.untilMs, hold === undefined ? 0 : nowMs + periodMsOf(hold));
+}
+
+/**
+ * Returns the retention that a client asks for. {@link mayChangeRetention} decides about it.
+ *
+ * @param wanted its date 0 keeps the present one. Without an event hold, it keeps the present one (O-30).
+ */
+export function changeRetention(
+  old: Retention | undefined,
+  wanted: Retention | undefined,
+  isRelease: boolean,
+  nowMs: number,
+): Retention | undefined {
+  const mode = (wanted ?? old)?.mode;
+  const untilMs = (wanted?.untilMs ?? 0) || (old?.untilMs ?? 0);
+  const changedMs = Math.min(TIME_MS_MAX, Math.max(nowMs, (old?.eventHold?.changedMs ?? 0) + 1));
+  const placed = activeEventHold(wanted);
+  const eventHold = placed === undefined ? old?.eventHold : { ...placed, changedMs };
+  if (mode === undefined || (untilMs === 0 && eventHold === undefined)) return undefined;
+  const kept = { mode, untilMs, ...(eventHold && { eventHold }) };
+  if (!isRelease || eventHold?.isOn !== true) return kept;
+  const released = { ...eventHold, isOn: false, changedMs };
+  return { mode, untilMs: retainUntilMs(kept, nowMs), eventHold: released };
 }
 
 /** The lock attributes of a version, without its other fields. */
@@ -55,12 +111,13 @@ export function isLocked(version: VersionLock, nowMs: number, bypassesGovernance
   return isHeld(version) || isBinding(version.retention, nowMs, bypassesGovernance);
 }
 
-/** The end of a legal hold, which has no date. */
+/** The end of a legal hold or an event hold, which has no date. */
 export const HELD_UNTIL_MS = Number.MAX_SAFE_INTEGER;
 
 /** When the lock of a version ends by itself; 0 without a lock. */
 export function lockEndMs(version: VersionLock): number {
-  return isHeld(version) ? HELD_UNTIL_MS : (version.retention?.untilMs ?? 0);
+  const isOpen = isHeld(version) || activeEventHold(version.retention) !== undefined;
+  return isOpen ? HELD_UNTIL_MS : (version.retention?.untilMs ?? 0);
 }
 
 /** O-11 to O-13: a binding retention can only be extended, in the same mode. */
@@ -71,7 +128,7 @@ export function mayChangeRetention(
   bypassesGovernance: boolean,
 ): boolean {
   if (old === undefined || !isBinding(old, nowMs, bypassesGovernance)) return true;
-  return wanted?.mode === old.mode && wanted.untilMs >= old.untilMs;
+  return wanted?.mode === old.mode && coversRetention(wanted, old, nowMs);
 }
 
 function isBinding(
@@ -79,18 +136,31 @@ function isBinding(
   nowMs: number,
   bypassesGovernance: boolean,
 ): boolean {
-  if (retention === undefined || retention.untilMs <= nowMs) return false;
+  if (retention === undefined || retainUntilMs(retention, nowMs) <= nowMs) return false;
   return retention.mode === 'COMPLIANCE' || !bypassesGovernance;
 }
 
-/** True when `retention` protects at least as long and as strictly as `other`. */
+/**
+ * True when `retention` protects at least as long and as strictly as `other`.
+ *
+ * @param releasedMs when `retention` has released the event hold of `other`, if that is known
+ */
 export function coversRetention(
   retention: Retention | undefined,
   other: Retention | undefined,
+  releasedMs = 0,
 ): boolean {
   if (other === undefined) return true;
-  if (retention === undefined || retention.untilMs < other.untilMs) return false;
-  return retention.mode === 'COMPLIANCE' || other.mode === 'GOVERNANCE';
+  if (retention === undefined) return false;
+  if (retention.mode === 'GOVERNANCE' && other.mode === 'COMPLIANCE') return false;
+  const isLongEnough = retainUntilMs(retention, releasedMs) >= retainUntilMs(other, releasedMs);
+  const [ours, theirs] = [retention.eventHold, activeEventHold(other)];
+  if (theirs === undefined) return isLongEnough;
+  if (ours === undefined) return false;
+  return (
+    isLongEnough &&
+    (ours.isOn ? periodMsOf(ours) >= periodMsOf(theirs) : ours.changedMs >= theirs.changedMs)
+  );
 }
 
 /** Returns the hold after a client of `region` has placed or released it. */
@@ -120,12 +190,29 @@ function mergeRetentions(
 ): Retention | undefined {
   const present = both.filter((retention) => retention !== undefined);
   if (present.length === 0) return undefined;
-  const untilMs = Math.max(...present.map((retention) => retention.untilMs));
+  const eventHold = mergeEventHolds(present.flatMap((each) => each.eventHold ?? []));
+  // A release counts from its arrival.
+  const endOf = (each: Retention): number =>
+    eventHold?.isOn === true ? each.untilMs : retainUntilMs(each, nowMs);
+  const untilMs = Math.max(...present.map(endOf));
   // A COMPLIANCE retention that has ended does not make its successor stricter.
   const isStrict = present.some(
-    (each) => each.mode === 'COMPLIANCE' && (each.untilMs > nowMs || each.untilMs === untilMs),
+    (each) =>
+      each.mode === 'COMPLIANCE' &&
+      (retainUntilMs(each, nowMs) > nowMs ||
+        (each.untilMs === untilMs && eventHold?.isOn !== true)),
   );
-  return { mode: isStrict ? 'COMPLIANCE' : 'GOVERNANCE', untilMs };
+  return { mode: isStrict ? 'COMPLIANCE' : 'GOVERNANCE', untilMs, ...(eventHold && { eventHold }) };
+}
+
+/** O-32: the later change decides whether the hold is on, and the longer period of those that are on stays. */
+function mergeEventHolds(holds: readonly EventHold[]): EventHold | undefined {
+  const [last] = holds.toSorted(
+    (a, b) => b.changedMs - a.changedMs || Number(b.isOn) - Number(a.isOn),
+  );
+  if (last?.isOn !== true) return last;
+  const longest = holds.reduce((a, b) => (b.isOn && periodMsOf(b) > periodMsOf(a) ? b : a), last);
+  return { ...longest, changedMs: last.changedMs };
 }
 
 function mergeHolds(

@@ -24,7 +24,13 @@ export {
   asksForBypass,
   BYPASS,
   LEGAL_HOLD,
+  EVENT_HOLD,
+  EVENT_HOLD_PERIOD,
+  eventHoldHeaders,
+  eventHoldIn,
   LOCK_MODE,
+  periodsIn,
+  RETENTION_HEADERS,
   LOCK_UNTIL,
 } from './headers/lock-headers';
 export { contentRange, decideRange } from './headers/range';

@@ -12,6 +12,7 @@ import {
   matchesEvent,
   notificationOf,
   targetOfArn,
+  retainUntilMs,
 } from '@azimuth/bucket-rules';
 import { formatUuid, lookUp } from '@azimuth/common';
 import type { BucketRecord, EventDetails, VersionEvent, VersionEventKind } from '@azimuth/records';
@@ -142,7 +143,8 @@ function objectOf({ bucket, event, versionId, sizeBytes, etag, logIndex }: Occur
 }
 
 function retentionOf({ retention }: Occurrence): readonly [mode?: string, until?: Date] {
-  return retention === undefined ? [] : [retention.mode, new Date(retention.untilMs)];
+  if (retention === undefined) return [];
+  return [retention.mode, new Date(retainUntilMs(retention, retention.eventHold?.changedMs ?? 0))];
 }
 
 /** N-2. */

@@ -12,7 +12,7 @@ import type { ObjectLocation } from './object-location';
 /** Changes to a version. An absent field stays unchanged. */
 export type VersionChange = Pick<
   IndexCommands['UpdateVersion']['args'],
-  'versionId' | 'sequence' | 'tags' | 'acl' | 'retention' | 'isHeld' | 'actor'
+  'versionId' | 'sequence' | 'tags' | 'acl' | 'retention' | 'releasesEventHold' | 'isHeld' | 'actor'
 >;
 
 export interface VersionUpdate {

@@ -152,10 +152,18 @@ export {
   ListRowWriter,
 } from './objects/list-rows';
 export type { ListFields, OtherFields } from './objects/list-rows';
-export { HOLD_REGIONS_MAX, lockTrailHash, RETENTION_MODES } from './objects/lock-records';
+export {
+  HOLD_REGIONS_MAX,
+  PERIOD_DAYS_MAX,
+  PERIOD_UNITS,
+  lockTrailHash,
+  RETENTION_MODES,
+} from './objects/lock-records';
 export type {
   Actor,
   DefaultRetention,
+  EventHold,
+  LockPeriod,
   LegalHold,
   LockDecision,
   LockTrailEntry,
@@ -249,3 +257,4 @@ export type { LentSnapshot } from './cluster/backup-records';
 export { usageOf } from './cluster/disk-usage';
 export type { UsageReport } from './cluster/disk-usage';
 export { inlineDigest } from './objects/inline-digest';
+export { TIME_MS_MAX } from './objects/version-attributes';

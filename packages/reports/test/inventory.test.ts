@@ -73,7 +73,7 @@ it('I-1: lists older versions and delete markers only on request', async () => {
   ]);
 });
 
-it('I-1: has the dates of lifecycle and tiering, and no event holds', async () => {
+it('I-1: has the dates of lifecycle and tiering, and event holds', async () => {
   await at.store.setVersioning('enabled');
   const rule = {
     id: 'r',
@@ -84,8 +84,10 @@ it('I-1: has the dates of lifecycle and tiering, and no event holds', async () =
   };
   await at.store.configure('lifecycle', { rules: [rule], minimumSize: 'all_storage_classes_128K' });
   const attributes = { storageClass: 'INTELLIGENT_TIERING' };
-  for (const key of 'aab')
-    await at.store.put(key, Buffer.alloc(key === 'a' ? 128 * 1024 : 1), { attributes });
+  for (const key of 'aa') await at.store.put(key, Buffer.alloc(128 * 1024), { attributes });
+  const eventHold = { isOn: true, unit: 'Years', count: 2, changedMs: 1 } as const;
+  const retention = { mode: 'GOVERNANCE', untilMs: 0, eventHold } as const;
+  await at.store.put('b', Buffer.alloc(1), { attributes: { ...attributes, retention } });
   const fields = [
     'LifecycleExpirationDate',
     'IntelligentTieringReferenceDate',
@@ -102,7 +104,7 @@ it('I-1: has the dates of lifecycle and tiering, and no event holds', async () =
     // The rule is not about noncurrent versions.
     ['', '2026-01-03T00:00:00.000Z', '', ''],
     // `b` is too small to change its tier.
-    ['', '', '', ''],
+    ['', '', 'ON', '2 YEARS'],
   ]);
 });
 

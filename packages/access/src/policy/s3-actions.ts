@@ -147,6 +147,8 @@ export const S3_CONDITION_KEYS: ReadonlySet<string> = new Set([
   'isbucketauthorizedforabac',
   'locationconstraint',
   'max-keys',
+  'object-lock-event-hold',
+  'object-lock-event-hold-duration-days',
   'object-lock-legal-hold',
   'object-lock-mode',
   'object-lock-remaining-retention-days',

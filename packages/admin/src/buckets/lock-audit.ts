@@ -1,4 +1,9 @@
-import { coversRetention, isLocked, mayChangeRetention } from '@azimuth/bucket-rules';
+import {
+  coversRetention,
+  isLocked,
+  mayChangeRetention,
+  retainUntilMs,
+} from '@azimuth/bucket-rules';
 import type { MetadataClient } from '@azimuth/clients';
 import type { Clock } from '@azimuth/common';
 import { lockTrailHash } from '@azimuth/records';
@@ -83,7 +88,7 @@ async function problemOf(
     after: { retention },
   } = decision;
   const isRunning = (): boolean =>
-    retention?.mode === 'COMPLIANCE' && retention.untilMs > clock.wallMs();
+    retention?.mode === 'COMPLIANCE' && retainUntilMs(retention, decision.timeMs) > clock.wallMs();
   if (!isRunning()) return null;
   const found = await metadata.queryIndex(group, 'GetVersion', {
     bucketId,
@@ -92,14 +97,14 @@ async function problemOf(
     withBody: false,
   });
   // The retention may have ended during the query.
-  const isLost = !coversRetention(found?.head.retention, retention) && isRunning();
+  const isLost = !coversRetention(found?.head.retention, retention, decision.timeMs) && isRunning();
   return isLost ? 'the version or its retention is gone' : null;
 }
 
 function breaksLock({ action, before, after, timeMs, actor }: LockDecision): boolean {
   if (action === 'delete') return isLocked(before, timeMs, actor.bypassesGovernance);
   return (
-    !coversRetention(after.retention, before.retention) &&
+    !coversRetention(after.retention, before.retention, timeMs) &&
     !mayChangeRetention(before, after, timeMs, actor.bypassesGovernance)
   );
 }

@@ -1,6 +1,7 @@
-import { coversRetention, isHeld } from '@azimuth/bucket-rules';
+import { coversRetention, isHeld, lockEndMs } from '@azimuth/bucket-rules';
 import { hasCode, invalidArgument, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
+import { EVENT_HOLD, EVENT_HOLD_PERIOD, eventHoldIn } from '@azimuth/messages';
 import { decodeReplicaHeader, REPLICA_HEADER, RETENTION_MODES } from '@azimuth/records';
 import type { ReplicaAttributes, VersionHead } from '@azimuth/records';
 import {
@@ -76,7 +77,8 @@ export async function hasLockOf(
   copyId: string,
 ): Promise<boolean> {
   const { bucket, clock } = remote;
-  const retention = (head.retention?.untilMs ?? 0) > clock.wallMs() ? head.retention : undefined;
+  const retention =
+    lockEndMs({ retention: head.retention }) > clock.wallMs() ? head.retention : undefined;
   if (retention === undefined && !isHeld(head)) return true;
   const [path, query] = [`/${bucket}/${encodeKey(head.key)}`, `versionId=${encodeValue(copyId)}`];
   const { headers } = await ask(remote, { method: 'HEAD', path, query });
@@ -84,7 +86,11 @@ export async function hasLockOf(
   // Some stores drop the milliseconds.
   const untilMs = Date.parse(String(headers['x-amz-object-lock-retain-until-date'])) + 999;
   const isHeldThere = headers['x-amz-object-lock-legal-hold'] === 'ON';
-  return coversRetention(mode && { mode, untilMs }, retention) && (isHeldThere || !isHeld(head));
+  const eventHold = eventHoldIn(headers[EVENT_HOLD], (unit) => headers[EVENT_HOLD_PERIOD[unit]]);
+  return (
+    coversRetention(mode && { mode, untilMs, ...eventHold }, retention) &&
+    (isHeldThere || !isHeld(head))
+  );
 }
 
 async function ask({ send, clock }: RemoteBucket, call: S3Call): Promise<S3Answer> {

@@ -10,7 +10,7 @@ import type {
 } from '@azimuth/records';
 
 import { hasSizeFilter, matchesFilter } from '../object-filter';
-import { hasLock, isHeld } from '../object-lock';
+import { hasLock, HELD_UNTIL_MS, lockEndMs } from '../object-lock';
 import { abandonedCopies, awaitsCopy } from '../replication';
 import { idleSinceMs, isMonitored, tierRulesOf } from './intelligent-tiering';
 import type { TierRule } from './intelligent-tiering';
@@ -273,6 +273,6 @@ function delayed(action: LifecycleAction, head: VersionHead): LifecycleAction {
   if (action.effect.kind !== 'delete' || !hasLock(head)) return action;
   return {
     ...action,
-    dueMs: Math.max(action.dueMs, isHeld(head) ? Infinity : (head.retention?.untilMs ?? 0)),
+    dueMs: Math.max(action.dueMs, lockEndMs(head) === HELD_UNTIL_MS ? Infinity : lockEndMs(head)),
   };
 }

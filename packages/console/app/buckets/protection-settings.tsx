@@ -58,9 +58,14 @@ export function Versioning({ bucket }: OfBucket) {
 
 export function ObjectLock({ bucket }: OfBucket) {
   const query = useSetting({ bucket }, 'object-lock');
-  const [mode = '', days = '', years = ''] = ['Mode', 'Days', 'Years'].map((name) =>
-    textAt(query.data, `Rule/DefaultRetention/${name}`),
-  );
+  const [mode = '', days = '', years = '', holdDays = '', holdYears = ''] = [
+    'Mode',
+    'Days',
+    'Years',
+    'DefaultEventHold/Days',
+    'DefaultEventHold/Years',
+  ].map((name) => textAt(query.data, `Rule/DefaultRetention/${name}`));
+  const hold = holdYears ? `${365 * Number(holdYears)}` : holdDays;
   const button = query.isSuccess && (
     <AskButton
       question={{
@@ -78,13 +83,23 @@ export function ObjectLock({ bucket }: OfBucket) {
             initial: years ? `${365 * Number(years)}` : days,
             isOptional: true,
           },
+          hold: {
+            label: 'Event hold: days after its release',
+            type: 'number',
+            initial: hold,
+            isOptional: true,
+          },
         },
         action: 'Save',
         run: (values) => {
           const rule =
             values.mode &&
             xml('Rule', [
-              xml('DefaultRetention', [xml('Mode', values.mode), xml('Days', values.days)]),
+              xml('DefaultRetention', [
+                xml('Mode', values.mode),
+                values.days && xml('Days', values.days),
+                values.hold && xml('DefaultEventHold', [xml('Days', values.hold)]),
+              ]),
             ]);
           return writeSetting(
             { bucket },
@@ -96,7 +111,13 @@ export function ObjectLock({ bucket }: OfBucket) {
     />
   );
   const period = years ? counted(Number(years), 'year') : counted(Number(days), 'day');
-  const retention = mode ? `${mode.toLowerCase()} for ${period}` : 'no default retention';
+  const ends = [
+    (days || years) && `for ${period}`,
+    hold && `until ${counted(Number(hold), 'day')} after an event`,
+  ];
+  const retention = mode
+    ? `${mode.toLowerCase()} ${ends.filter(Boolean).join(' and ')}`
+    : 'no default retention';
   return (
     <Section title="Object Lock" about="Protects versions from deletion." actions={button}>
       <Loaded query={query}>

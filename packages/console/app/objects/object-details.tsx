@@ -191,6 +191,7 @@ function Locks({
   const { 'x-amz-object-lock-mode': mode, 'x-amz-object-lock-retain-until-date': until = '' } =
     headers;
   const isHeld = headers['x-amz-object-lock-legal-hold'] === 'ON';
+  const hasEventHold = headers['x-amz-object-lock-event-hold'] === 'ON';
   // A lock is for the version that is shown, even if a newer one has come since.
   const version = { ...address, versionId: headers['x-amz-version-id'] };
   if (useSetting({ bucket: address.bucket }, 'object-lock').data === null) return null;
@@ -216,6 +217,7 @@ function Locks({
             ),
         }}
       />
+      {hasEventHold && <ReleaseButton version={version} untilMs={Date.parse(until)} />}
       <AskButton
         question={{
           title: isHeld ? 'Lift the legal hold' : 'Place a legal hold',
@@ -239,10 +241,30 @@ function Locks({
             'Retention',
             mode === undefined ? 'none' : `${mode.toLowerCase()} until ${time(Date.parse(until))}`,
           ],
+          ['Event hold', hasEventHold ? 'on; the date moves until it is released' : 'off'],
           ['Legal hold', isHeld ? 'on' : 'off'],
         ]}
       />
     </Section>
+  );
+}
+
+function ReleaseButton({
+  version,
+  untilMs,
+}: {
+  readonly version: Parameters<typeof writeSetting>[0];
+  readonly untilMs: number;
+}) {
+  return (
+    <AskButton
+      question={{
+        title: 'Release the event hold',
+        text: `The version can then be deleted from ${time(untilMs)} on.`,
+        action: 'Release',
+        run: () => writeSetting(version, 'retention', xml('Retention', [xml('EventHold', 'OFF')])),
+      }}
+    />
   );
 }
 

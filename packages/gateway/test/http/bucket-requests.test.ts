@@ -261,7 +261,7 @@ describe('what we do not know', () => {
     ['DELETE', '?partNumber=1', {}],
     ['DELETE', '?annotationName=a', {}],
     ['PUT', '?x-amz-object-lock-future=ON', {}],
-    ['PUT', '', { 'x-amz-object-lock-event-hold': 'ON' }],
+    ['DELETE', '', { 'x-amz-object-lock-event-hold': 'ON' }],
     ['PUT', '', { 'x-amz-server-side-encryption-future': '1' }],
     ['PUT', '', { 'x-amz-checksum-future': '1' }],
     ['PUT', '', { 'x-amz-grant-future': '1' }],

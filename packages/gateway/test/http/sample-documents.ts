@@ -218,9 +218,14 @@ const SAMPLES: Readonly<Record<string, readonly Sample[]>> = {
   PutObjectLegalHold: [{ Status: 'ON' }],
   PutObjectLockConfiguration: ['Days', 'Years'].map((unit) => ({
     ObjectLockEnabled: 'Enabled',
-    Rule: { DefaultRetention: { Mode: 'GOVERNANCE', [unit]: 1 } },
+    Rule: { DefaultRetention: { Mode: 'GOVERNANCE', [unit]: 1, DefaultEventHold: { [unit]: 1 } } },
   })),
-  PutObjectRetention: [{ Mode: 'GOVERNANCE', RetainUntilDate: DATE }],
+  PutObjectRetention: ['Days', 'Years'].map((unit) => ({
+    Mode: 'GOVERNANCE',
+    RetainUntilDate: DATE,
+    EventHold: 'ON',
+    EventHoldDuration: { [unit]: 1 },
+  })),
   PutObjectTagging: [{ TagSet: { Tag } }],
   PutPublicAccessBlock: [
     {

@@ -24,8 +24,6 @@ const REFUSED_ELEMENTS: Readonly<Record<string, readonly string[]>> = {
   PutBucketLogging: ['LoggingEnabled/TargetGrants/Grant'],
   PutBucketNotificationConfiguration: ['CloudFunctionConfiguration/InvocationRole'],
   PutBucketReplication: ['Rule/Destination/EncryptionConfiguration/UseSourceMultiRegionKey'],
-  PutObjectLockConfiguration: ['Rule/DefaultRetention/DefaultEventHold'],
-  PutObjectRetention: ['EventHold', 'EventHoldDuration'],
   RestoreObject: ['OutputLocation', 'SelectParameters', 'Type'],
 };
 
@@ -249,6 +247,10 @@ async function callWith(name: string, value: string, body: string): Promise<Call
   if (name === 'x-amz-checksum-type') headers['x-amz-checksum-algorithm'] = 'CRC32';
   if (name === 'x-amz-object-lock-mode')
     headers['x-amz-object-lock-retain-until-date'] = '2030-01-01T00:00:00Z';
+  if (name === 'x-amz-object-lock-event-hold' && value === 'ON') {
+    headers['x-amz-object-lock-mode'] = 'GOVERNANCE';
+    headers['x-amz-object-lock-event-hold-duration-days'] = '1';
+  }
   if (name === 'x-amz-sdk-checksum-algorithm') {
     const algorithm: ChecksumAlgorithm =
       CHECKSUM_ALGORITHMS.find((each) => each === value) ?? 'CRC32';
@@ -279,7 +281,6 @@ it('accepts each value of a header or parameter but these, and no other', async 
   expect(sorted([...known].filter((choice) => !accepted.has(choice)))).toEqual(
     sorted([
       'x-amz-bucket-namespace: account-regional',
-      ...['ON', 'OFF'].map((value) => `x-amz-object-lock-event-hold: ${value}`),
       ...OTHER_ENCRYPTIONS.map((value) => `x-amz-server-side-encryption: ${value}`),
       ...OTHER_CLASSES.map((value) => `x-amz-storage-class: ${value}`),
     ]),

@@ -44,9 +44,6 @@ it('G-17: knows each header of the operations that it serves, and refuses only t
   expect([...ignored]).toEqual([]);
   expect([...refused].sort()).toEqual([
     'x-amz-if-match-initiated-time',
-    'x-amz-object-lock-event-hold',
-    'x-amz-object-lock-event-hold-duration-days',
-    'x-amz-object-lock-event-hold-duration-years',
     'x-amz-write-offset-bytes',
   ]);
 });

@@ -4,6 +4,7 @@ import { CIPHERTEXT_HEADER, REPLICA_HEADER, WRAPPED_KEY_HEADER } from '@azimuth/
 import { S3Error } from '../s3-error';
 import { EMPTY_CHECKSUMS } from './header-parameters';
 import type { Headers } from './headers';
+import { LEGAL_HOLD, RETENTION_HEADERS } from './lock-headers';
 
 /**
  * A name with one of these words asks for protection, or changes the effect of a write. A PUT with
@@ -54,10 +55,7 @@ const ACCEPTORS: readonly (readonly [headers: readonly string[], writes: readonl
   [['if-none-match'], OBJECT_WRITES],
   [amz('if-match-last-modified-time', 'if-match-size'), ['DeleteObject']],
   [amz('object-if-match'), ['DeleteObjectAnnotation']],
-  [
-    amz('object-lock-legal-hold', 'object-lock-mode', 'object-lock-retain-until-date'),
-    OBJECT_STEPS,
-  ],
+  [[LEGAL_HOLD, ...RETENTION_HEADERS], OBJECT_STEPS],
   [amz(SSE, `${SSE}-aws-kms-key-id`, `${SSE}-bucket-key-enabled`, `${SSE}-context`), OBJECT_STEPS],
   [amz('storage-class', 'tagging', 'website-redirect-location'), OBJECT_STEPS],
   [amz('checksum-algorithm', 'checksum-type'), OBJECT_STEPS],

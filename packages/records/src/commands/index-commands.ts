@@ -23,7 +23,7 @@ import {
   RESTORE_TIERS,
 } from '../objects/lifecycle-records';
 import type { LifecycleEffect } from '../objects/lifecycle-records';
-import { RETENTION_MODES } from '../objects/lock-records';
+import { PERIOD_DAYS_MAX, PERIOD_UNITS, RETENTION_MODES } from '../objects/lock-records';
 import type { Actor, VersionLock } from '../objects/lock-records';
 import { CHECKSUM_ALGORITHMS } from '../objects/object-records';
 import type {
@@ -73,7 +73,13 @@ const attributes = Object.fromEntries(
 };
 const { owner, tags, acl, replica, replication, retention, legalHold } = attributes;
 const defaultRetention = z
-  .strictObject({ mode: z.enum(RETENTION_MODES), periodMs: count })
+  .strictObject({
+    mode: z.enum(RETENTION_MODES),
+    periodMs: count,
+    eventHold: z
+      .strictObject({ unit: z.enum(PERIOD_UNITS), count: count.min(1).max(PERIOD_DAYS_MAX) })
+      .optional(),
+  })
   .optional();
 
 const checksumAlgorithm = z.enum(CHECKSUM_ALGORITHMS);
@@ -225,6 +231,8 @@ export const INDEX_ARGS = {
     acl: acl.optional(),
     /** Null removes the retention. */
     retention: retention.nullable().optional(),
+    /** With it, `retention` may be absent, or have the date 0. */
+    releasesEventHold: z.literal(true).optional(),
     /** Places or releases the legal hold. */
     isHeld: z.boolean().optional(),
     /** The lock of the version in another region. It can only add protection (O-25). */

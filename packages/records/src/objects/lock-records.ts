@@ -5,7 +5,25 @@ export const RETENTION_MODES = ['GOVERNANCE', 'COMPLIANCE'] as const;
 /** Protects a version until a time. Only GOVERNANCE can be bypassed (O-12, O-13). */
 export interface Retention {
   readonly mode: (typeof RETENTION_MODES)[number];
+  /** 0 while an event hold is on and no client has named a date. */
   readonly untilMs: number;
+  readonly eventHold?: EventHold;
+}
+
+export const PERIOD_UNITS = ['Days', 'Years'] as const;
+export const PERIOD_DAYS_MAX = 36_500;
+
+/** A period in the unit in which the client gave it. */
+export interface LockPeriod {
+  readonly unit: (typeof PERIOD_UNITS)[number];
+  readonly count: number;
+}
+
+/** Keeps a retention running while it is on, and for its period after the release (O-28). */
+export interface EventHold extends LockPeriod {
+  readonly isOn: boolean;
+  /** Of two regions, the later change stays. */
+  readonly changedMs: number;
 }
 
 /**
@@ -28,7 +46,9 @@ export interface VersionLock {
 /** The retention of a new version that has none. It counts from the version's creation (O-10). */
 export interface DefaultRetention {
   readonly mode: Retention['mode'];
+  /** 0 for none. */
   readonly periodMs: number;
+  readonly eventHold?: LockPeriod | undefined;
 }
 
 /** The author of a command that a lock can refuse. */

@@ -12,7 +12,7 @@ import {
 import { ENCRYPTION_MODES } from './encryption-records';
 import type { VersionEncryption } from './encryption-records';
 import type { VersionTiering } from './lifecycle-records';
-import { HOLD_REGIONS_MAX, RETENTION_MODES } from './lock-records';
+import { HOLD_REGIONS_MAX, PERIOD_DAYS_MAX, PERIOD_UNITS, RETENTION_MODES } from './lock-records';
 import type { VersionLock } from './lock-records';
 
 /**
@@ -135,7 +135,7 @@ export const ATTRIBUTE_CHECKS: {
 };
 
 /** The end of the year 9999 in every time zone. No request can name a later date. */
-const TIME_MS_MAX = Date.UTC(10_000, 0, 2);
+export const TIME_MS_MAX = Date.UTC(10_000, 0, 2);
 
 function isTime(value: unknown): boolean {
   return isCount(value) && value <= TIME_MS_MAX;
@@ -200,10 +200,20 @@ function isEncryption(value: unknown): boolean {
 
 function isRetention(value: unknown): boolean {
   return (
-    hasOnly(value, ['mode', 'untilMs']) &&
+    hasOnly(value, ['mode', 'untilMs', 'eventHold']) &&
+    (!('eventHold' in value) || isEventHold(value['eventHold'])) &&
     RETENTION_MODES.some((mode) => mode === value['mode']) &&
     isTime(value['untilMs'])
   );
+}
+
+function isEventHold(value: unknown): boolean {
+  if (!hasOnly(value, ['isOn', 'unit', 'count', 'changedMs'])) return false;
+  const { isOn, unit, count, changedMs } = value;
+  const countMax = unit === 'Years' ? PERIOD_DAYS_MAX / 365 : PERIOD_DAYS_MAX;
+  const isPeriod =
+    PERIOD_UNITS.some((each) => each === unit) && isCount(count) && count > 0 && count <= countMax;
+  return typeof isOn === 'boolean' && isPeriod && isTime(changedMs);
 }
 
 function isLegalHold(value: unknown): boolean {

@@ -1,8 +1,15 @@
 import { createHash } from 'node:crypto';
 
-import { coversRetention, isHeld, mergeLocks } from '@azimuth/bucket-rules';
+import {
+  activeEventHold,
+  coversRetention,
+  isHeld,
+  mergeLocks,
+  retainUntilMs,
+} from '@azimuth/bucket-rules';
 import { lookUp, required } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
+import { eventHoldHeaders, eventHoldIn } from '@azimuth/messages';
 import { isName, RETENTION_MODES, usesKms } from '@azimuth/records';
 import type { Retention, VersionHead, VersionLock } from '@azimuth/records';
 import { encodeValue, parseVersionPage, textOf, versionsQuery } from '@azimuth/s3-client';
@@ -176,17 +183,18 @@ export class S3Destination implements Destination {
   async #putRetention(copy: Copy, retention: Retention): Promise<void> {
     const nowMs = this.#clock.wallMs();
     // S3 refuses a retention that has ended.
-    if (retention.untilMs <= nowMs) return;
-    let answer = await this.#putDocument(copy, 'retention', retentionOf(retention));
+    if (retainUntilMs(retention, nowMs) <= nowMs) return;
+    let answer = await this.#putDocument(copy, 'retention', retentionOf(retention, nowMs));
     if (isRefusal(answer)) {
       const present = await this.#getRetention(copy);
-      if (coversRetention(present, retention)) return;
+      const isUnreleased = activeEventHold(present) && retention.eventHold?.isOn === false;
+      if (isUnreleased !== true && coversRetention(present, retention)) return;
       const merged =
         mergeLocks({ retention: present }, { retention }, nowMs).retention ?? retention;
       // S3 changes the mode only with a bypass. What we know of the copy cannot get weaker by it.
       const bypass = { 'x-amz-bypass-governance-retention': 'true' };
       if (present !== undefined) {
-        answer = await this.#putDocument(copy, 'retention', retentionOf(merged), bypass);
+        answer = await this.#putDocument(copy, 'retention', retentionOf(merged, nowMs), bypass);
       }
     }
     if (isRefusal(answer)) throw new DestinationError('version', 'DstPutRetentionNotPermitted');
@@ -202,7 +210,9 @@ export class S3Destination implements Destination {
     const text = requireDone('GetObject', answer).body.toString();
     const mode = RETENTION_MODES.find((each) => each === textOf(text, 'Mode'));
     const untilMs = Date.parse(textOf(text, 'RetainUntilDate'));
-    return mode === undefined || Number.isNaN(untilMs) ? undefined : { mode, untilMs };
+    return mode === undefined || Number.isNaN(untilMs)
+      ? undefined
+      : { mode, untilMs, ...eventHoldIn(textOf(text, 'EventHold'), (unit) => textOf(text, unit)) };
   }
 
   #putDocument(
@@ -324,9 +334,12 @@ function lockHeaders(lock: VersionLock, nowMs: number): Readonly<Record<string, 
   const headers: Record<string, string> = {};
   if (legalHold !== undefined) headers['x-amz-object-lock-legal-hold'] = holdOf(lock);
   // S3 refuses a retention that has ended.
-  if (retention !== undefined && retention.untilMs > nowMs) {
+  if (retention !== undefined && retainUntilMs(retention, nowMs) > nowMs) {
     headers['x-amz-object-lock-mode'] = retention.mode;
-    headers['x-amz-object-lock-retain-until-date'] = new Date(retention.untilMs).toISOString();
+    headers['x-amz-object-lock-retain-until-date'] = new Date(
+      retainUntilMs(retention, nowMs),
+    ).toISOString();
+    Object.assign(headers, eventHoldHeaders(activeEventHold(retention)));
   }
   return headers;
 }
@@ -335,9 +348,15 @@ function holdOf(lock: VersionLock): string {
   return isHeld(lock) ? 'ON' : 'OFF';
 }
 
-function retentionOf({ mode, untilMs }: Retention): string {
-  const date = `<RetainUntilDate>${new Date(untilMs).toISOString()}</RetainUntilDate>`;
-  return `<Retention><Mode>${mode}</Mode>${date}</Retention>`;
+/** It always has a date, so that a store without event holds protects the copy for one period at least. */
+function retentionOf(retention: Retention, nowMs: number): string {
+  const { mode, eventHold: hold } = retention;
+  const date = new Date(retainUntilMs(retention, nowMs)).toISOString();
+  const parts = [`<Mode>${mode}</Mode><RetainUntilDate>${date}</RetainUntilDate>`];
+  if (hold !== undefined) parts.push(`<EventHold>${hold.isOn ? 'ON' : 'OFF'}</EventHold>`);
+  if (hold?.isOn === true)
+    parts.push(`<EventHoldDuration><${hold.unit}>${hold.count}</${hold.unit}></EventHoldDuration>`);
+  return `<Retention>${parts.join('')}</Retention>`;
 }
 
 function* attributeDocuments(

@@ -4,6 +4,7 @@
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/storage-inventory.html
  */
 import {
+  activeEventHold,
   aclOf,
   expirationOf,
   idleSinceMs,
@@ -43,7 +44,10 @@ const OPTIONAL_COLUMNS = {
   IsMultipartUploaded: ['boolean', ({ etag }) => etag.includes('-')],
   ReplicationStatus: ['text', (head) => replicationStatus(head)],
   EncryptionStatus: ['text', ({ encryption }) => encryption?.mode ?? 'NOT-SSE'],
-  ObjectLockRetainUntilDate: ['time', ({ retention }) => retention?.untilMs],
+  ObjectLockRetainUntilDate: [
+    'time',
+    ({ retention }) => (retention?.untilMs === 0 ? null : retention?.untilMs),
+  ],
   ObjectLockMode: ['text', ({ retention }) => retention?.mode],
   ObjectLockLegalHoldStatus: ['text', (head) => head.legalHold && (isHeld(head) ? 'ON' : 'OFF')],
   IntelligentTieringAccessTier: [
@@ -75,9 +79,17 @@ const OPTIONAL_COLUMNS = {
     'time',
     (head, { dayMs }) => (isMonitored(head) ? idleSinceMs(head, dayMs) : null),
   ],
-  // No version here has an event hold.
-  ObjectLockEventHoldStatus: ['text', () => null],
-  ObjectLockEventHoldDuration: ['text', () => null],
+  ObjectLockEventHoldStatus: [
+    'text',
+    ({ retention: { eventHold } = {} }) => eventHold && (eventHold.isOn ? 'ON' : 'OFF'),
+  ],
+  ObjectLockEventHoldDuration: [
+    'text',
+    ({ retention }) => {
+      const hold = activeEventHold(retention);
+      return hold && `${hold.count} ${hold.unit.toUpperCase()}`;
+    },
+  ],
 } as const satisfies Definitions<OptionalRead>;
 
 type OptionalField = keyof typeof OPTIONAL_COLUMNS;

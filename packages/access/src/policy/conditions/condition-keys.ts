@@ -1,4 +1,6 @@
-import { DAY_MS, isHeld } from '@azimuth/bucket-rules';
+import { DAY_MS, isHeld, activeEventHold, periodMsOf, retainUntilMs } from '@azimuth/bucket-rules';
+import { EVENT_HOLD, EVENT_HOLD_PERIOD, LOCK_UNTIL, periodsIn } from '@azimuth/messages';
+import { PERIOD_DAYS_MAX } from '@azimuth/records';
 import { lookUp } from '@azimuth/common';
 import { COPY_SOURCE_HEADER, copySourceNames, parseCopySource } from '@azimuth/messages';
 import type { VersionHead, VersionLock } from '@azimuth/records';
@@ -75,7 +77,7 @@ const HEADER_KEYS: Readonly<Record<string, string>> = {
   's3:x-amz-storage-class': 'x-amz-storage-class',
   's3:x-amz-website-redirect-location': 'x-amz-website-redirect-location',
   's3:object-lock-mode': 'x-amz-object-lock-mode',
-  's3:object-lock-retain-until-date': 'x-amz-object-lock-retain-until-date',
+  's3:object-lock-event-hold': EVENT_HOLD,
   's3:object-lock-legal-hold': 'x-amz-object-lock-legal-hold',
   's3:if-match': 'if-match',
 };
@@ -100,6 +102,8 @@ const REQUEST_KEYS: readonly (readonly [string, Read])[] = [
     ({ request, region }) =>
       request.action === 's3:CreateBucket' && hasBody(request) ? region : null,
   ],
+  ['s3:object-lock-retain-until-date', ({ request }) => retainUntil(request)],
+  ['s3:object-lock-event-hold-duration-days', ({ request }) => holdDays(request)?.toString()],
   ['s3:object-lock-remaining-retention-days', ({ request }) => remainingDays(request)],
 ];
 
@@ -211,8 +215,13 @@ export function lockConditions(lock: VersionLock, nowMs: number): Conditions {
   if (lock.legalHold !== undefined)
     conditions['s3:object-lock-legal-hold'] = [isHeld(lock) ? 'ON' : 'OFF'];
   if (lock.retention === undefined) return conditions;
-  const { mode, untilMs } = lock.retention;
-  conditions['s3:object-lock-mode'] = [mode];
+  const [hold, untilMs] = [activeEventHold(lock.retention), retainUntilMs(lock.retention, nowMs)];
+  conditions['s3:object-lock-mode'] = [lock.retention.mode];
+  if (lock.retention.eventHold !== undefined)
+    conditions['s3:object-lock-event-hold'] = [hold ? 'ON' : 'OFF'];
+  if (hold !== undefined)
+    conditions['s3:object-lock-event-hold-duration-days'] = [String(periodMsOf(hold) / DAY_MS)];
+  if (untilMs === 0) return conditions;
   conditions['s3:object-lock-retain-until-date'] = [new Date(untilMs).toISOString()];
   conditions['s3:object-lock-remaining-retention-days'] = [daysUntil(untilMs, nowMs)];
   return conditions;
@@ -222,7 +231,22 @@ function daysUntil(untilMs: number, nowMs: number): string {
   return String(Math.ceil((untilMs - nowMs) / DAY_MS));
 }
 
-function remainingDays({ facts }: AccessRequest): string | null {
-  const untilMs = Date.parse(facts.headers.get('x-amz-object-lock-retain-until-date') ?? '');
-  return Number.isNaN(untilMs) ? null : daysUntil(untilMs, facts.nowMs);
+/** Undefined also for a period that the operation will refuse. */
+function holdDays({ facts }: AccessRequest): number | undefined {
+  const [period] = periodsIn((unit) => facts.headers.get(EVENT_HOLD_PERIOD[unit]));
+  const days = period === undefined ? NaN : periodMsOf(period) / DAY_MS;
+  return days >= 1 && days <= PERIOD_DAYS_MAX ? days : undefined;
+}
+
+/** O-33: an event hold counts as if it were released now. Else it would get around a limit on dates. */
+function retainUntil(request: AccessRequest): string | undefined {
+  const { headers, nowMs } = request.facts;
+  const [date, days] = [headers.get(LOCK_UNTIL), holdDays(request)];
+  if (days === undefined || Date.parse(date ?? '') >= nowMs + days * DAY_MS) return date;
+  return new Date(nowMs + days * DAY_MS).toISOString();
+}
+
+function remainingDays(request: AccessRequest): string | null {
+  const untilMs = Date.parse(retainUntil(request) ?? '');
+  return Number.isNaN(untilMs) ? null : daysUntil(untilMs, request.facts.nowMs);
 }

@@ -1,10 +1,8 @@
-import { DAYS_OF_UNIT } from '@azimuth/bucket-rules';
 import type { ObjectLockConfiguration } from '@azimuth/bucket-rules';
 import {
   childrenNamed,
   childText,
   element,
-  invalidArgument,
   malformedXml,
   S3Error,
   textElement,
@@ -12,12 +10,11 @@ import {
 } from '@azimuth/messages';
 import type { XmlElement } from '@azimuth/messages';
 
-import { EVENT_HOLD, parseRetentionMode } from '../object/lock/version-lock';
+import { parsePeriod, parseRetentionMode, PERIOD, renderPeriod } from '../object/lock/version-lock';
 import { configurationOperations } from './configuration-operation';
 import { ANY_TEXT, elements, INTEGER, parseDocument, required, text } from './element-shape';
 
 const ROOT = 'ObjectLockConfiguration';
-const DAYS_MAX = 36_500;
 
 const SHAPE = elements({
   ObjectLockEnabled: required(text(/^Enabled$/)),
@@ -27,7 +24,7 @@ const SHAPE = elements({
         Mode: required(ANY_TEXT),
         Days: INTEGER,
         Years: INTEGER,
-        DefaultEventHold: EVENT_HOLD,
+        DefaultEventHold: PERIOD,
       }),
     ),
   }),
@@ -45,7 +42,8 @@ export const OBJECT_LOCK_OPERATIONS = configurationOperations({
         element('Rule', [
           element('DefaultRetention', [
             textElement('Mode', rule.mode),
-            textElement(rule.unit, rule.count),
+            rule.unit === undefined ? null : textElement(rule.unit, rule.count ?? 0),
+            renderPeriod('DefaultEventHold', rule.eventHold),
           ]),
         ]),
     ]),
@@ -65,20 +63,10 @@ export const OBJECT_LOCK_OPERATIONS = configurationOperations({
 /** O-3 to O-5. */
 function parseRule(retention: XmlElement): ObjectLockConfiguration['rule'] {
   const mode = parseRetentionMode(childText(retention, 'Mode'));
-  const [unit, another] = (['Days', 'Years'] as const).filter(
-    (name) => childText(retention, name) !== null,
-  );
-  if (mode === null || unit === undefined || another !== undefined) throw malformedXml();
-  const count = Number(childText(retention, unit));
-  if (count <= 0) {
-    throw invalidArgument(
-      'Default retention period must be a positive integer value.',
-      unit,
-      `${count}`,
-    );
-  }
-  if (count * DAYS_OF_UNIT[unit] > DAYS_MAX) {
-    throw invalidArgument('Default retention period too large.', unit, `${count}`);
-  }
-  return { mode, unit, count };
+  const [hold] = childrenNamed(retention, 'DefaultEventHold');
+  if (mode === null) throw malformedXml();
+  const period = parsePeriod(retention, 'Default retention period');
+  const eventHold = hold && parsePeriod(hold, 'Event hold duration');
+  if ((hold === undefined ? period : eventHold) === undefined) throw malformedXml();
+  return { mode, ...period, ...(eventHold && { eventHold }) };
 }

@@ -6,6 +6,9 @@ import { isDeepStrictEqual } from 'node:util';
 
 import { isHeld, SSE_ALGORITHMS } from '@azimuth/bucket-rules';
 import {
+  EVENT_HOLD,
+  EVENT_HOLD_PERIOD,
+  eventHoldHeaders,
   invalidArgument,
   LEGAL_HOLD,
   LOCK_MODE,
@@ -39,6 +42,11 @@ type Comparison = (value: string, upload: Begun, step: Step) => boolean | Promis
 const COMPARISONS: ReadonlyMap<string, Comparison> = new Map<string, Comparison>([
   [LOCK_MODE, (value, { retention }) => value === retention?.mode],
   [LOCK_UNTIL, (value, { retention }) => parseIsoDate(value) === retention?.untilMs],
+  ...[EVENT_HOLD, ...Object.values(EVENT_HOLD_PERIOD)].map((name): [string, Comparison] => [
+    name,
+    (value, { retention }) =>
+      value === { [EVENT_HOLD]: 'OFF', ...eventHoldHeaders(retention?.eventHold) }[name],
+  ]),
   [LEGAL_HOLD, (value, upload) => value === (isHeld(upload) ? 'ON' : 'OFF')],
   [SSE, isSameMode],
   [KEY_ID, isSameKey],

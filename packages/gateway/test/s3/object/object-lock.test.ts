@@ -1,7 +1,13 @@
 import { createHash } from 'node:crypto';
 
 import { DAY_MS } from '@azimuth/bucket-rules';
-import { LEGAL_HOLD, LOCK_MODE, LOCK_UNTIL } from '@azimuth/messages';
+import {
+  EVENT_HOLD,
+  EVENT_HOLD_PERIOD,
+  LEGAL_HOLD,
+  LOCK_MODE,
+  LOCK_UNTIL,
+} from '@azimuth/messages';
 
 import { BUCKET, documentOf, Harness, OWNER, text, texts } from '../harness';
 import type { Call } from '../harness';
@@ -303,4 +309,130 @@ it('an account with a quota cannot grow the lock trail at will, but can always d
 
   s3.clock.advance(DAY_MS);
   expect((await s3.put('other', '', locked)).status).toBe(200);
+});
+
+describe('event holds', () => {
+  const { Days: DAYS, Years: YEARS } = EVENT_HOLD_PERIOD;
+  const onHold = (mode: string) => ({ [LOCK_MODE]: mode, [EVENT_HOLD]: 'ON', [DAYS]: '10' });
+  const on = (days: number) =>
+    `<EventHold>ON</EventHold><EventHoldDuration><Days>${days}</Days></EventHoldDuration>`;
+  const OFF = '<EventHold>OFF</EventHold>';
+  const STRICT = '<Mode>COMPLIANCE</Mode>';
+  const date = (days: number) => `<RetainUntilDate>${inDays(days)}</RetainUntilDate>`;
+  const change = (content: string, call: Call = {}) =>
+    s3.send('PutObjectRetention', { key: KEY, body: `<Retention>${content}</Retention>`, ...call });
+  const shown = async () => (await s3.send('GetObjectRetention', { key: KEY })).bytes.toString();
+  const wait = (days: number) => s3.clock.advance(days * DAY_MS);
+
+  it('O-28, O-29: protect while they are on, and for their period after the release', async () => {
+    const versionId = await put(onHold('COMPLIANCE'));
+    wait(400);
+    expect(await remove(versionId, { headers: BYPASS })).toMatchObject(LOCKED);
+    expect((await s3.get(KEY)).headers).toMatchObject({
+      ...onHold('COMPLIANCE'),
+      [LOCK_UNTIL]: inDays(10),
+    });
+    expect(await shown()).toContain(STRICT + date(10) + on(10));
+
+    expect((await change(OFF)).code).toBeNull();
+    wait(9);
+    expect((await change(OFF)).code).toBeNull();
+    expect(await shown()).toContain(`${date(1)}${OFF}</Retention>`);
+    expect(await remove(versionId)).toMatchObject(LOCKED);
+    wait(2);
+    expect((await remove(versionId)).status).toBe(204);
+  });
+
+  it.each<[string, () => string, number | 'refused', string]>([
+    ['a longer period', () => STRICT + on(20), 20, 'ON'],
+    ['a shorter period', () => STRICT + on(9), 'refused', 'ON'],
+    ['a date alone', () => STRICT + date(1), 10, 'ON'],
+    ['a later date', () => STRICT + date(30), 30, 'ON'],
+    ['a release with an early date', () => STRICT + date(1) + OFF, 10, 'OFF'],
+    ['a release with a late date', () => STRICT + date(30) + OFF, 30, 'OFF'],
+    ['a release with a short period', () => STRICT + on(1).replace('ON', 'OFF'), 10, 'OFF'],
+    ['a release into a weaker mode', () => `<Mode>GOVERNANCE</Mode>${OFF}`, 'refused', 'ON'],
+    ['no retention', () => '', 'refused', 'ON'],
+  ])('O-30, O-31: COMPLIANCE with a hold of 10 days gets %s', async (_, content, days, status) => {
+    await put(onHold('COMPLIANCE'));
+    wait(50);
+    expect((await change(content(), { headers: BYPASS })).status).toBe(
+      days === 'refused' ? 403 : 200,
+    );
+    const until = inDays(days === 'refused' ? 10 : days);
+    expect((await s3.get(KEY)).headers).toMatchObject({
+      [EVENT_HOLD]: status,
+      [LOCK_UNTIL]: until,
+    });
+  });
+
+  it('O-30: a hold that comes later keeps the date, and a bypass ends GOVERNANCE', async () => {
+    const versionId = await put(retained('GOVERNANCE', 30));
+    await change(`<Mode>GOVERNANCE</Mode>${on(1)}`);
+    expect(await untilOf()).toBe(inDays(30));
+    wait(40);
+    expect(await remove(versionId)).toMatchObject(LOCKED);
+    expect((await remove(versionId, { headers: BYPASS })).status).toBe(204);
+  });
+
+  it.each(['', '<Days>30</Days>'])(
+    'O-10: the default of a bucket can have one, beside "%s"',
+    async (period) => {
+      const content = rule(`${period}<DefaultEventHold><Years>1</Years></DefaultEventHold>`);
+      await configure(content);
+      expect((await s3.send('GetObjectLockConfiguration', {})).bytes.toString()).toContain(content);
+      await put({ [EVENT_HOLD]: 'OFF' });
+      expect((await s3.get(KEY)).headers).toMatchObject({ [EVENT_HOLD]: 'ON', [YEARS]: '1' });
+      await put(retained('GOVERNANCE'));
+      expect((await s3.get(KEY)).headers[EVENT_HOLD]).toBeUndefined();
+    },
+  );
+
+  it('O-28: a copy and an upload in parts can ask for one', async () => {
+    await put({}, 'source');
+    const headers = { ...onHold('GOVERNANCE'), 'x-amz-copy-source': `${BUCKET}/source` };
+    await s3.send('CopyObject', { key: 'copy', headers });
+    const begun = await s3.send('CreateMultipartUpload', {
+      key: KEY,
+      headers: onHold('GOVERNANCE'),
+    });
+    const uploadId = text(documentOf(begun), 'UploadId');
+    const part = { key: KEY, query: { uploadId, partNumber: '1' }, body: 'x' };
+    expect(
+      (await s3.send('UploadPart', { ...part, headers: { ...md5Of('x'), [DAYS]: '11' } })).status,
+    ).toBe(400);
+    const { etag } = (
+      await s3.send('UploadPart', { ...part, headers: { ...md5Of('x'), [DAYS]: '10' } })
+    ).headers;
+    const body = `<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>${etag}</ETag></Part></CompleteMultipartUpload>`;
+    await s3.send('CompleteMultipartUpload', { key: KEY, query: { uploadId }, body });
+    for (const key of ['copy', KEY])
+      expect((await s3.get(key)).headers).toMatchObject(onHold('GOVERNANCE'));
+  });
+
+  it.each<Record<string, string>>([
+    { [EVENT_HOLD]: 'ON', [DAYS]: '1' },
+    { [LOCK_MODE]: 'GOVERNANCE', [EVENT_HOLD]: 'ON' },
+    { [LOCK_MODE]: 'GOVERNANCE', [EVENT_HOLD]: 'OFF' },
+    { [DAYS]: '1' },
+    ...[{ [EVENT_HOLD]: 'on' }, { [YEARS]: '1' }].map((more) => ({
+      ...onHold('GOVERNANCE'),
+      ...more,
+    })),
+    ...['0', '36501', '1e1', ''].map((days) => ({ ...onHold('GOVERNANCE'), [DAYS]: days })),
+  ])('O-28: an upload with %j is refused', async (headers) => {
+    expect((await s3.put(KEY, '', { headers: { ...md5Of(''), ...headers } })).code).toBe(
+      'InvalidArgument',
+    );
+  });
+
+  it.each([
+    on(1),
+    `${STRICT}<EventHold>ON</EventHold>`,
+    STRICT + on(1).replace(/^.*?<\/EventHold>/, ''),
+    STRICT,
+  ])('O-28: the retention %s is malformed', async (content) => {
+    await put();
+    expect((await change(content)).code).toBe('MalformedXML');
+  });
 });

@@ -1,17 +1,15 @@
-import { hasLock, isEarlyDelete, isLocked } from '@azimuth/bucket-rules';
+import { hasLock, isEarlyDelete, isLocked, retentionByDefault } from '@azimuth/bucket-rules';
 import { StoreError } from '@azimuth/common';
 import { attributesOf, plainAttributes } from '@azimuth/records';
 import type {
   BlobOwner,
   CommitVersionResult,
-  DefaultRetention,
   IndexCommands,
   ReplicaOrigin,
   VersionBody,
   VersionDraft,
   VersionHead,
   VersioningState,
-  VersionLock,
 } from '@azimuth/records';
 
 import type { CommandContext, CommandHandlers } from '../command-context';
@@ -116,7 +114,10 @@ export class IndexState {
       ...(uploadId !== undefined && draft.replica === undefined && { uploadId }),
       ...attributesOf(draft),
       ...origin,
-      ...(draft.retention === undefined && retained(defaultRetention, identity)),
+      ...(draft.retention === undefined &&
+        defaultRetention && {
+          retention: retentionByDefault(defaultRetention, identity.lastModifiedMs),
+        }),
     };
     const { versionId } = head;
     this.locks.enforce(
@@ -243,14 +244,6 @@ export class IndexState {
     // Most buckets have no open uploads, and their writes save a read.
     if (this.usage.read(at.bucketId).uploads > 0) this.uploads.noteKeyChange(at);
   }
-}
-
-function retained(
-  rule: DefaultRetention | undefined,
-  { lastModifiedMs }: CommitVersionResult,
-): VersionLock | null {
-  if (rule === undefined) return null;
-  return { retention: { mode: rule.mode, untilMs: lastModifiedMs + rule.periodMs } };
 }
 
 export function addressOf(of: { readonly bucketId: string; readonly key: string }): KeyAddress {

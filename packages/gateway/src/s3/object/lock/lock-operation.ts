@@ -5,8 +5,7 @@ import {
   asksForBypass,
   invalidArgument,
   LEGAL_HOLD,
-  LOCK_MODE,
-  LOCK_UNTIL,
+  RETENTION_HEADERS,
   parseXml,
   S3Error,
   versionIdOf,
@@ -27,7 +26,7 @@ const DOCUMENT_BYTES_MAX = 4 * 1024;
 /** A GET of the retention or the legal hold. `render` returns null when there is none (O-8). */
 export function getLockOperation(
   name: string,
-  render: (lock: VersionLock) => string | null,
+  render: (lock: VersionLock, nowMs: number) => string | null,
 ): Operation {
   return {
     name,
@@ -37,7 +36,10 @@ export function getLockOperation(
       const location = await requireObject(request, context);
       requireLockBucket(location.bucket);
       const query = { versionId, describes: true };
-      const document = render((await requireVersion(location, query, request, context)).head);
+      const document = render(
+        (await requireVersion(location, query, request, context)).head,
+        context.clock.wallMs(),
+      );
       if (document === null) throw new S3Error('NoSuchObjectLockConfiguration');
       return xmlResponse(document);
     },
@@ -50,7 +52,10 @@ export function getLockOperation(
  */
 export function putLockOperation(
   name: string,
-  parse: (root: XmlElement, nowMs: number) => Pick<VersionChange, 'retention' | 'isHeld'>,
+  parse: (
+    root: XmlElement,
+    nowMs: number,
+  ) => Pick<VersionChange, 'retention' | 'releasesEventHold' | 'isHeld'>,
 ): Operation {
   return {
     name,
@@ -74,9 +79,12 @@ export function putLockOperation(
       const document = await readDocument(request, DOCUMENT_BYTES_MAX);
       const nowMs = context.clock.wallMs();
       const change = parse(parseXml(document), nowMs);
-      const { retention, isHeld } = change;
+      const { retention, releasesEventHold, isHeld } = change;
       const legalHold = isHeld === undefined ? undefined : changeHold({}, context.region, isHeld);
-      const conditions = lockConditions({ retention: retention ?? undefined, legalHold }, nowMs);
+      const conditions = {
+        ...lockConditions({ retention: retention ?? undefined, legalHold }, nowMs),
+        ...(releasesEventHold && { 's3:object-lock-event-hold': ['OFF'] }),
+      };
       const isBypass = retention !== undefined && asksForBypass(headers);
       await requirePermission(name, conditions);
       if (isBypass) await requirePermission('BypassGovernanceRetention', conditions);
@@ -91,7 +99,7 @@ export function putLockOperation(
 
 /** Policies would take these headers for the new lock, but only the document has an effect. */
 function refuseLockHeaders(headers: Headers): void {
-  for (const name of [LOCK_MODE, LOCK_UNTIL, LEGAL_HOLD]) {
+  for (const name of [...RETENTION_HEADERS, LEGAL_HOLD]) {
     const value = headers.get(name);
     if (value !== undefined)
       throw invalidArgument(`${name} does not apply to this operation`, name, value);

@@ -1,24 +1,53 @@
-import { childText, malformedXml, parseIsoDate, requireRoot } from '@azimuth/messages';
+import { periodMsOf } from '@azimuth/bucket-rules';
+import {
+  childrenNamed,
+  childText,
+  malformedXml,
+  parseIsoDate,
+  requireRoot,
+} from '@azimuth/messages';
+import type { XmlElement } from '@azimuth/messages';
 
-import { ANY_TEXT, elements, requireShape } from '../../configuration/element-shape';
+import { ANY_TEXT, elements, requireShape, text } from '../../configuration/element-shape';
 import { putLockOperation } from './lock-operation';
-import { EVENT_HOLD, parseRetentionMode, pastRetention } from './version-lock';
+import { parsePeriod, parseRetentionMode, pastRetention, PERIOD } from './version-lock';
 
 const SHAPE = elements({
   Mode: ANY_TEXT,
   RetainUntilDate: ANY_TEXT,
-  EventHold: EVENT_HOLD,
-  EventHoldDuration: EVENT_HOLD,
+  EventHold: text(/^(ON|OFF)$/),
+  EventHoldDuration: PERIOD,
 });
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutObjectRetention.html */
 export const putObjectRetention = putLockOperation('PutObjectRetention', (root, nowMs) => {
   requireShape(requireRoot(root, 'Retention'), SHAPE);
   if (root.children.length === 0) return { retention: null };
+  const status = childText(root, 'EventHold');
+  if (status === 'OFF' && root.children.length === 1) return { releasesEventHold: true };
   const mode = parseRetentionMode(childText(root, 'Mode'));
-  const date = childText(root, 'RetainUntilDate')?.trim() ?? '';
-  const untilMs = parseIsoDate(date);
-  if (mode === null || untilMs === null) throw malformedXml();
-  if (untilMs <= nowMs) throw pastRetention('RetainUntilDate', date);
+  const [duration] = childrenNamed(root, 'EventHoldDuration');
+  const period = duration && parsePeriod(duration, 'Event hold duration');
+  if (mode === null || (duration !== undefined && period === undefined)) throw malformedXml();
+  const untilMs = parseDate(root, nowMs);
+  const changedMs = Math.floor(nowMs);
+  if (status === 'OFF') {
+    // O-31: a period in a release can only make the retention longer.
+    const endMs = Math.max(untilMs, period === undefined ? 0 : changedMs + periodMsOf(period));
+    return { retention: { mode, untilMs: endMs }, releasesEventHold: true };
+  }
+  if (status === 'ON' && period !== undefined)
+    return { retention: { mode, untilMs, eventHold: { ...period, isOn: true, changedMs } } };
+  if (status === 'ON' || period !== undefined || untilMs === 0) throw malformedXml();
   return { retention: { mode, untilMs } };
 });
+
+/** 0 without a date. */
+function parseDate(root: XmlElement, nowMs: number): number {
+  const date = childText(root, 'RetainUntilDate')?.trim();
+  if (date === undefined) return 0;
+  const untilMs = parseIsoDate(date);
+  if (untilMs === null) throw malformedXml();
+  if (untilMs <= nowMs) throw pastRetention('RetainUntilDate', date);
+  return untilMs;
+}

@@ -1,6 +1,19 @@
-import { changeHold, defaultRetentionOf, hasLock, objectLockOf } from '@azimuth/bucket-rules';
+import {
+  changeHold,
+  DAYS_OF_UNIT,
+  defaultRetentionOf,
+  hasLock,
+  objectLockOf,
+} from '@azimuth/bucket-rules';
 import type { Clock } from '@azimuth/common';
 import {
+  childText,
+  element,
+  EVENT_HOLD,
+  EVENT_HOLD_PERIOD,
+  malformedXml,
+  periodsIn,
+  textElement,
   invalidArgument,
   invalidRequest,
   LEGAL_HOLD,
@@ -8,17 +21,37 @@ import {
   LOCK_UNTIL,
   parseIsoDate,
 } from '@azimuth/messages';
-import type { Headers, S3Error } from '@azimuth/messages';
+import type { Headers, S3Error, XmlElement, XmlFragment } from '@azimuth/messages';
 import type { NewVersion } from '@azimuth/objects';
-import { RETENTION_MODES } from '@azimuth/records';
-import type { BucketRecord, Retention, VersionLock } from '@azimuth/records';
+import { PERIOD_DAYS_MAX, RETENTION_MODES } from '@azimuth/records';
+import type { BucketRecord, EventHold, LockPeriod, Retention, VersionLock } from '@azimuth/records';
 
 import type { ExpectedDigests } from '../../checksums/checksum-headers';
-import { unimplemented } from '../../configuration/element-shape';
+import { choice, INTEGER } from '../../configuration/element-shape';
 import type { OperationContext } from '../../operation';
 
-/** Each element of a document that belongs to an event hold. */
-export const EVENT_HOLD = unimplemented('Use a retention period or a legal hold.');
+/** The period of an event hold in a document. */
+export const PERIOD = choice({ Days: INTEGER, Years: INTEGER });
+
+/** Returns the period in the children of `parent`, if it has one (O-3, O-4). @throws S3Error */
+export function parsePeriod(parent: XmlElement, what: string): LockPeriod | undefined {
+  const [period, another] = periodsIn((unit) => childText(parent, unit));
+  if (another !== undefined) throw malformedXml();
+  return period && requireRange(period, what, period.unit);
+}
+
+function requireRange(period: LockPeriod, what: string, argument: string): LockPeriod {
+  const { unit, count } = period;
+  if (!(count > 0))
+    throw invalidArgument(`${what} must be a positive integer value.`, argument, `${count}`);
+  if (count * DAYS_OF_UNIT[unit] > PERIOD_DAYS_MAX)
+    throw invalidArgument(`${what} too large.`, argument, `${count}`);
+  return period;
+}
+
+export function renderPeriod(name: string, period: LockPeriod | undefined): XmlFragment | null {
+  return period === undefined ? null : element(name, [textElement(period.unit, period.count)]);
+}
 
 /** O-7. @throws S3Error InvalidRequest */
 export function requireLockBucket(bucket: BucketRecord): void {
@@ -51,11 +84,19 @@ export function lockOfNewObject(
 function parseRetentionHeaders(headers: Headers, clock: Clock): Retention | null {
   const name = headers.get(LOCK_MODE);
   const date = headers.get(LOCK_UNTIL);
-  if (name === undefined && date === undefined) return null;
-  if (name === undefined || date === undefined) {
+  const eventHold = parseEventHoldHeaders(headers, clock);
+  if (name === undefined && date === undefined && eventHold === undefined) return null;
+  if (name === undefined || (date === undefined && eventHold === undefined)) {
     const missing = name === undefined ? LOCK_MODE : LOCK_UNTIL;
     throw invalidArgument(`${LOCK_UNTIL} and ${LOCK_MODE} must both be supplied`, missing, '');
   }
+  const untilMs = date === undefined ? 0 : parseDateHeader(date, clock);
+  const mode = parseRetentionMode(name);
+  if (mode === null) throw invalidArgument('Unknown wormMode directive.', LOCK_MODE, name);
+  return { mode, untilMs, ...(eventHold && { eventHold }) };
+}
+
+function parseDateHeader(date: string, clock: Clock): number {
   const untilMs = parseIsoDate(date);
   if (untilMs === null) {
     throw invalidArgument(
@@ -65,9 +106,24 @@ function parseRetentionHeaders(headers: Headers, clock: Clock): Retention | null
     );
   }
   if (untilMs <= clock.wallMs()) throw pastRetention(LOCK_UNTIL, date);
-  const mode = parseRetentionMode(name);
-  if (mode === null) throw invalidArgument('Unknown wormMode directive.', LOCK_MODE, name);
-  return { mode, untilMs };
+  return untilMs;
+}
+
+/** O-28. OFF asks for nothing. */
+function parseEventHoldHeaders(headers: Headers, clock: Clock): EventHold | undefined {
+  const status = headers.get(EVENT_HOLD);
+  const [period, another] = periodsIn((unit) => headers.get(EVENT_HOLD_PERIOD[unit]));
+  const refuse = (message: string): never => {
+    throw invalidArgument(message, EVENT_HOLD, status ?? '');
+  };
+  if (status !== undefined && status !== 'ON' && status !== 'OFF')
+    refuse("Event Hold must be either of 'ON' or 'OFF'");
+  if (status !== 'ON')
+    return period && refuse('An event hold duration needs an event hold that is ON');
+  if (period === undefined || another !== undefined)
+    return refuse('An event hold needs a duration in either days or years');
+  requireRange(period, 'Event hold duration', EVENT_HOLD_PERIOD[period.unit]);
+  return { ...period, isOn: true, changedMs: Math.floor(clock.wallMs()) };
 }
 
 /** O-5: the case matters. */

@@ -1,6 +1,7 @@
-import { hasLock, isHeld } from '@azimuth/bucket-rules';
+import { hasLock, isHeld, retainUntilMs } from '@azimuth/bucket-rules';
 import {
   LEGAL_HOLD,
+  eventHoldHeaders,
   LOCK_MODE,
   LOCK_UNTIL,
   preconditionFailed,
@@ -64,7 +65,7 @@ export async function describeVersion(
   const isGuarded = hasLock(head) || Object.keys(head.tags).length > 0;
   const headers = {
     ...versionHeaders(head, isVersioned(bucket)),
-    ...(isGuarded && (await guardedHeaders(head, read))),
+    ...(isGuarded && (await guardedHeaders(head, read, context.clock.wallMs()))),
     ...(!request.query.has('versionId') && expirationHeaders(bucket, head, context)),
     ...zoneHeaders(version, context),
     ...encryptionHeaders(head, request.headers),
@@ -78,6 +79,7 @@ export async function describeVersion(
 async function guardedHeaders(
   head: VersionHead,
   { request: { access, query }, location }: ObjectRead,
+  nowMs: number,
 ): Promise<Record<string, string>> {
   const headers: Record<string, string> = {};
   const versionId = versionIdOf(query);
@@ -88,7 +90,8 @@ async function guardedHeaders(
   }
   if (head.retention !== undefined && (await access.isAllowed('s3:GetObjectRetention', target))) {
     headers[LOCK_MODE] = head.retention.mode;
-    headers[LOCK_UNTIL] = new Date(head.retention.untilMs).toISOString();
+    headers[LOCK_UNTIL] = new Date(retainUntilMs(head.retention, nowMs)).toISOString();
+    Object.assign(headers, eventHoldHeaders(head.retention.eventHold));
   }
   if (head.legalHold !== undefined && (await access.isAllowed('s3:GetObjectLegalHold', target))) {
     headers[LEGAL_HOLD] = isHeld(head) ? 'ON' : 'OFF';

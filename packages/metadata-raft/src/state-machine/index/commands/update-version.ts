@@ -1,7 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import {
+  activeEventHold,
   changeHold,
+  changeRetention,
   isHeld as hasHold,
   lockOf,
   mayChangeRetention,
@@ -48,8 +50,7 @@ export function updateVersion(
   }
   const lock = decideLock(head, args, context);
   if (lock !== null) {
-    const isRelease = hasHold(head) && !hasHold(lock.after);
-    if (!isRelease) locks.requireAllowance(context);
+    if (!isRelease(head, lock.after)) locks.requireAllowance(context);
     locks.enforce(at, { versionId, action: 'change', before: head, ...lock }, context);
   }
   const updated = withStates(withAttributes(head, args, lock?.after, context), args.replication);
@@ -73,14 +74,19 @@ function findVersion(versions: VersionStore, at: KeyAddress, args: Args): Stored
   return version;
 }
 
-function changesAttributes({ tags, acl, retention, isHeld }: Args): boolean {
-  return [tags, acl, retention, isHeld].some((value) => value !== undefined);
+function isRelease(before: VersionLock, after: VersionLock): boolean {
+  const hasEventHold = ({ retention }: VersionLock) => activeEventHold(retention) !== undefined;
+  return [hasHold, hasEventHold].some((isOn) => isOn(before) && !isOn(after));
+}
+
+function changesAttributes({ tags, acl, retention, releasesEventHold, isHeld }: Args): boolean {
+  return [tags, acl, retention, releasesEventHold, isHeld].some((value) => value !== undefined);
 }
 
 /** Returns the lock that the command asks for; null when it leaves the lock alone. */
 function decideLock(
   head: VersionHead,
-  { retention, isHeld, remoteLock, change }: Args,
+  { retention, releasesEventHold, isHeld, remoteLock, change }: Args,
   { nowMs, actor }: CommandContext,
 ): Pick<LockDecision, 'after' | 'isAllowed'> | null {
   if (remoteLock !== undefined) {
@@ -92,12 +98,15 @@ function decideLock(
     }
     return { after, isAllowed: true };
   }
-  if (retention === undefined && isHeld === undefined) return null;
+  if ([retention, releasesEventHold, isHeld].every((value) => value === undefined)) return null;
   if (typeof change !== 'string') {
     throw refused('a change of a lock names its region');
   }
   const after = {
-    retention: retention === null ? undefined : (retention ?? head.retention),
+    retention:
+      retention === null
+        ? undefined
+        : changeRetention(head.retention, retention, releasesEventHold === true, nowMs),
     legalHold: isHeld === undefined ? head.legalHold : changeHold(head, change, isHeld),
   };
   const isAllowed = mayChangeRetention(head, after, nowMs, actor?.bypassesGovernance === true);
