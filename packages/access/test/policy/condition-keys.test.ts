@@ -138,6 +138,22 @@ describe('condition keys', () => {
       '10',
       { headers: { 'x-amz-object-lock-retain-until-date': '2026-01-12T03:04:05Z' } },
     ],
+    // O-33: the later of the date and the duration counts.
+    [
+      's3:object-lock-remaining-retention-days',
+      '365',
+      {
+        headers: {
+          'x-amz-object-lock-retain-until-date': '2026-01-12T03:04:05Z',
+          'x-amz-object-lock-event-hold-duration-years': '1',
+        },
+      },
+    ],
+    [
+      's3:object-lock-event-hold-duration-days',
+      '7',
+      { headers: { 'x-amz-object-lock-event-hold-duration-days': '7' } },
+    ],
     ['issuer.example.com:sub', 'subject', { principal: SESSION }],
     // Values from the operation take precedence over the headers.
     [

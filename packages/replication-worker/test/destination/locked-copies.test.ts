@@ -77,6 +77,25 @@ describe.each(['azimuth', 's3'] as const)(
       expect(isHeld(await headIn(two))).toBe(false);
     });
 
+    it('O-32: with an event hold and its release', async () => {
+      const retain = (Retention: object) =>
+        one.s3.send(new PutObjectRetentionCommand({ ...AT, Retention }));
+      await enableLock(two);
+      await retain({ Mode: 'GOVERNANCE', EventHold: 'ON', EventHoldDuration: { Years: 2 } });
+      await copy();
+      expect((await headIn(two)).retention?.eventHold).toMatchObject({
+        isOn: true,
+        unit: 'Years',
+        count: 2,
+      });
+      await retain({ EventHold: 'OFF' });
+      const released = await headIn(one);
+      await destination.putAttributes(released, signal);
+      const { retention } = await headIn(two);
+      expect(retention?.eventHold?.isOn).toBe(false);
+      expect(retention?.untilMs).toBeGreaterThanOrEqual(released.retention!.untilMs);
+    });
+
     async function makeStrict(untilMs: number): Promise<boolean> {
       const Retention = { Mode: 'COMPLIANCE', RetainUntilDate: new Date(untilMs) } as const;
       await one.s3.send(
