@@ -107,8 +107,6 @@ describe('metadata driver', () => {
     await leader.driver.dropGroup('root');
     cluster.snapshots[leader.id] = new RamDisk();
     await leader.driver.openGroup('root');
-    await cluster.stop(leader.id);
-    await cluster.start(leader.id, { children });
 
     const { group } = await cluster.start(stale);
     const startedMs = clock.monotonicMs();

@@ -396,7 +396,7 @@ describe('event holds', () => {
       key: KEY,
       headers: onHold('GOVERNANCE'),
     });
-    const uploadId = text(documentOf(begun), 'UploadId');
+    const uploadId = text(documentOf(begun), 'UploadId')!;
     const part = { key: KEY, query: { uploadId, partNumber: '1' }, body: 'x' };
     expect(
       (await s3.send('UploadPart', { ...part, headers: { ...md5Of('x'), [DAYS]: '11' } })).status,
