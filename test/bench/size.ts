@@ -69,7 +69,10 @@ function rest(server: ServerProcess): Promise<void> {
   });
 }
 
-/** Without the tables that LevelDB maps, because the kernel takes those pages back when it needs them. */
+/**
+ * Without the tables that LevelDB maps, because the kernel takes those pages back when it needs
+ * them.
+ */
 function ownMiB({ server }: Sized): Promise<number> {
   const status = readFileSync(`/proc/${server.pid}/status`, 'utf8');
   return Promise.resolve(Number(/^RssAnon:\s+(\d+)/m.exec(status)?.[1]) / 1024);

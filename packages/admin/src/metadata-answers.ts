@@ -50,7 +50,9 @@ export function raftGroupsOf({ metadataNodes, statuses }: MetadataAnswers): stri
   return [...new Set([...running, ...recorded])].sort((a, b) => rank(a) - rank(b));
 }
 
-/** The nodes that vote in a group now. The record runs ahead of a move, so the replicas know better. */
+/**
+ * The nodes that vote in a group now. The record runs ahead of a move, so the replicas know better.
+ */
 export function votersOf(
   { metadataNodes, statuses }: MetadataAnswers,
   name: string,

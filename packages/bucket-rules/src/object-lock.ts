@@ -72,7 +72,8 @@ export function retainUntilMs(retention: Retention, nowMs: number): number {
 /**
  * Returns the retention that a client asks for. {@link mayChangeRetention} decides about it.
  *
- * @param wanted its date 0 keeps the present one. Without an event hold, it keeps the present one (O-30).
+ * @param wanted its date 0 keeps the present one. Without an event hold, it keeps the present one
+ * (O-30).
  */
 export function changeRetention(
   old: Retention | undefined,
@@ -80,16 +81,22 @@ export function changeRetention(
   isRelease: boolean,
   nowMs: number,
 ): Retention | undefined {
-  const mode = (wanted ?? old)?.mode;
-  const untilMs = (wanted?.untilMs ?? 0) || (old?.untilMs ?? 0);
-  const changedMs = Math.min(TIME_MS_MAX, Math.max(nowMs, (old?.eventHold?.changedMs ?? 0) + 1));
+  const { mode } = wanted ?? old ?? {};
+  const { untilMs: presentMs = 0, eventHold: present } = old ?? {};
+  const untilMs = wanted !== undefined && wanted.untilMs > 0 ? wanted.untilMs : presentMs;
+  const changedMs = nextChangeMs(present, nowMs);
   const placed = activeEventHold(wanted);
-  const eventHold = placed === undefined ? old?.eventHold : { ...placed, changedMs };
+  const eventHold = placed === undefined ? present : { ...placed, changedMs };
   if (mode === undefined || (untilMs === 0 && eventHold === undefined)) return undefined;
   const kept = { mode, untilMs, ...(eventHold && { eventHold }) };
   if (!isRelease || eventHold?.isOn !== true) return kept;
   const released = { ...eventHold, isOn: false, changedMs };
   return { mode, untilMs: retainUntilMs(kept, nowMs), eventHold: released };
+}
+
+/** Later than the change before, also with a slow clock. */
+function nextChangeMs(hold: EventHold | undefined, nowMs: number): number {
+  return Math.min(TIME_MS_MAX, Math.max(nowMs, (hold?.changedMs ?? 0) + 1));
 }
 
 /** The lock attributes of a version, without its other fields. */
@@ -205,7 +212,10 @@ function mergeRetentions(
   return { mode: isStrict ? 'COMPLIANCE' : 'GOVERNANCE', untilMs, ...(eventHold && { eventHold }) };
 }
 
-/** O-32: the later change decides whether the hold is on, and the longer period of those that are on stays. */
+/**
+ * O-32: the later change decides whether the hold is on, and the longer period of those that are on
+ * stays.
+ */
 function mergeEventHolds(holds: readonly EventHold[]): EventHold | undefined {
   const [last] = holds.toSorted(
     (a, b) => b.changedMs - a.changedMs || Number(b.isOn) - Number(a.isOn),

@@ -47,7 +47,9 @@ const endpoint = () => ({ endpoint: `http://${first.address}`, ...KEYS });
 const azimuth = (...args: string[]) => runProgram([...args, '--data', first.data], env);
 const kill = (some: readonly ServerProcess[]) => Promise.all(some.map((s) => s.stop('SIGKILL')));
 
-/** One at a time, and most without a gateway, because twelve whole servers need more than two cores. */
+/**
+ * One at a time, and most without a gateway, because twelve whole servers need more than two cores.
+ */
 async function start(some: readonly ServerProcess[]): Promise<void> {
   for (const server of some) {
     const roles = servers.indexOf(server) < ZONES.length ? [] : ['--roles', 'metadata,storage'];

@@ -1,5 +1,6 @@
 /**
- * Index groups split, and move to the spare nodes of a seed, while clients write and the nemesis causes faults. Client, service,
+ * Index groups split, and move to the spare nodes of a seed, while clients write and the nemesis
+ * causes faults. Client, service,
  * reconciler, driver and state machines are the real ones.
  */
 import { seededRandom, silentLogger, StoreError } from '@azimuth/common';
@@ -137,7 +138,10 @@ class SplitSimulation {
     return this.#root?.settings() ?? this.#founded;
   }
 
-  /** True when each group is whole and swept on its hosts, with the same entries, and on no other node. */
+  /**
+   * True when each group is whole and swept on its hosts, with the same entries, and on no other
+   * node.
+   */
   #isSettled(): boolean {
     const nodes = this.#root?.metadataNodes() ?? [];
     return indexGroupNames(this.#wanted).every((name) => {

@@ -257,7 +257,9 @@ export class SessionMetadataClient implements MetadataClient {
     return (await this.#askAll({ kind: 'status' }, options)) as MetadataStatus[];
   }
 
-  /** As {@link status}, for some nodes. If each node asked all, each pair would need a connection. */
+  /**
+   * As {@link status}, for some nodes. If each node asked all, each pair would need a connection.
+   */
   async statusOf(nodeIds: readonly string[]): Promise<readonly MetadataStatus[]> {
     return (await this.#askAll({ kind: 'status' }, undefined, nodeIds)) as MetadataStatus[];
   }

@@ -50,7 +50,10 @@ export function periodsIn(textOf: (unit: LockPeriod['unit']) => unknown): LockPe
   });
 }
 
-/** Reads the event hold in the answer of another store. It has no time, so it loses against any change of ours. */
+/**
+ * Reads the event hold in the answer of another store. It has no time, so it loses against any
+ * change of ours.
+ */
 export function eventHoldIn(
   status: unknown,
   textOf: (unit: LockPeriod['unit']) => unknown,

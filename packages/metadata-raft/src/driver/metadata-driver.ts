@@ -524,9 +524,7 @@ export class MetadataDriver implements TransportReceiver {
       lastApplied: group.stateMachine.lastApplied(),
     });
     // A transfer or a scrub that was under way fails when the files of a dropped replica go.
-    const fail = (error: unknown): void => {
-      if (this.#groups.get(group.name) === group) this.#fail(error);
-    };
+    const fail = (error: unknown): void => (group.isClosed ? undefined : this.#fail(error));
     group.run({ ...parts, host: { ...parts.host, fail }, node }, skipped);
     this.setVoteFloor(group.name, this.#floors.get(group.name) ?? NO_FLOOR);
     // No other node can vote. Waiting for the election timeout would only delay the start.
@@ -535,10 +533,8 @@ export class MetadataDriver implements TransportReceiver {
 
   /** None for a node that is no member: the others would refuse it. */
   #peers(): NodeId[] {
-    const members = [...this.#groups.values()].flatMap(({ node }) => [
-      ...membersOf(node.state.configuration),
-    ]);
-    const peers = new Set(members);
+    const all = Array.from(this.#groups.values(), ({ node }) => node.state.configuration);
+    const peers = new Set(all.flatMap((each) => [...membersOf(each)]));
     return peers.delete(this.#options.nodeId) ? [...peers] : [];
   }
 

@@ -75,7 +75,10 @@ export class Ticker {
     this.wake();
   }
 
-  /** A peer has woken the hub. The others follow, at the latest while they are still alert from the last time. */
+  /**
+   * A peer has woken the hub. The others follow, at the latest while they are still alert from the
+   * last time.
+   */
   relay(): void {
     this.#isRelayDue = true;
     this.alert();

@@ -343,7 +343,10 @@ export class MetadataNode {
     return this.#driver.snapshotBytes;
   }
 
-  /** True while `root` and the groups of this node know a leader. Those that arrive or leave do not count. */
+  /**
+   * True while `root` and the groups of this node know a leader. Those that arrive or leave do not
+   * count.
+   */
   get isReady(): boolean {
     if (this.#history.isFenced || !this.#driver.isRunning) return false;
     const { nodeId } = this.#options;

@@ -35,7 +35,10 @@ const WRITE_BUFFER_SHARE = 1 / 4;
 const WRITE_BUFFER_BYTES_MIN = 4 * 1024 * 1024;
 const LINK_TEST = 'link-test';
 const GROUP_FOLDERS = ['state', 'values', 'snapshots'] as const;
-/** It has the number of index groups, once this node may lack some. A recovery needs to know them all. */
+/**
+ * It has the number of index groups, once this node may lack some. A recovery needs to know them
+ * all.
+ */
 export const GROUP_COUNT_FILE_NAME = 'index-groups';
 
 export interface NodeStorageOptions extends Pick<NodeRuntime, 'clock' | 'logger' | 'faults'> {

@@ -148,7 +148,10 @@ async function withLog<Result>(
   }
 }
 
-/** Of each group the newest replica (paper, 5.4.1), `root` first. Among equals, a sound one and then our own. */
+/**
+ * Of each group the newest replica (paper, 5.4.1), `root` first. Among equals, a sound one and then
+ * our own.
+ */
 async function newestEnds(replica: StoppedReplica): Promise<OpenGroup[]> {
   const directories = [replica.directory, ...(replica.others ?? [])];
   const ends: OpenGroup[] = [];
@@ -184,7 +187,10 @@ function endsIn({ directory, random }: StoppedReplica): Promise<OpenGroup[]> {
   });
 }
 
-/** Replaces our replica of a group by that of another directory. After a crash, ours is older or whole. */
+/**
+ * Replaces our replica of a group by that of another directory. After a crash, ours is older or
+ * whole.
+ */
 async function copyGroup(end: OpenGroup, replica: StoppedReplica): Promise<void> {
   const { group, directory } = end;
   const source = await openSnapshots(directory, group);

@@ -348,7 +348,10 @@ function holdOf(lock: VersionLock): string {
   return isHeld(lock) ? 'ON' : 'OFF';
 }
 
-/** It always has a date, so that a store without event holds protects the copy for one period at least. */
+/**
+ * It always has a date, so that a store without event holds protects the copy for one period at
+ * least.
+ */
 function retentionOf(retention: Retention, nowMs: number): string {
   const { mode, eventHold: hold } = retention;
   const date = new Date(retainUntilMs(retention, nowMs)).toISOString();

@@ -10,7 +10,7 @@ import type { Issue } from '../server-certificates';
 import { PORT_OFFSETS } from '../server-config';
 import { ownPeer } from '../server-context';
 import type { ServerContext } from '../server-context';
-import { contactsOf, firstStep, NO_CLUSTER, peerOf } from './first-step';
+import { contactsOf, firstStep, NO_CLUSTER } from './first-step';
 import type { FirstStep, Greeting } from './first-step';
 
 const RETRY_MS = 500;

@@ -49,7 +49,9 @@ export function peerOf({ nodeId, zone, host, port }: MetadataPeer): MetadataPeer
   return { nodeId, zone, host, port };
 }
 
-/** The first contacts of a server. Index hosts are not among them, because they cannot lead `root`. */
+/**
+ * The first contacts of a server. Index hosts are not among them, because they cannot lead `root`.
+ */
 export function contactsOf(nodes: readonly MetadataNodeEntry[]): MetadataPeer[] {
   return nodes.filter((node) => !isIndexHost(node)).map(peerOf);
 }

@@ -90,7 +90,9 @@ export async function planRecovery(
   };
 }
 
-/** @throws StoreError INVALID_ARGUMENT unless `directory` has another replica of the same history */
+/**
+ * @throws StoreError INVALID_ARGUMENT unless `directory` has another replica of the same history
+ */
 function requireSibling(directory: string, data: string): string {
   const refuse = (reason: string): never => {
     throw invalidArgument(

@@ -238,7 +238,9 @@ function holdDays({ facts }: AccessRequest): number | undefined {
   return days >= 1 && days <= PERIOD_DAYS_MAX ? days : undefined;
 }
 
-/** O-33: an event hold counts as if it were released now. Else it would get around a limit on dates. */
+/**
+ * O-33: an event hold counts as if it were released now. Else it would get around a limit on dates.
+ */
 function retainUntil(request: AccessRequest): string | undefined {
   const { headers, nowMs } = request.facts;
   const [date, days] = [headers.get(LOCK_UNTIL), holdDays(request)];

@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import { isHeld, SSE_ALGORITHMS } from '@azimuth/bucket-rules';
+import { lookUp } from '@azimuth/common';
 import {
   EVENT_HOLD,
   EVENT_HOLD_PERIOD,
@@ -45,7 +46,7 @@ const COMPARISONS: ReadonlyMap<string, Comparison> = new Map<string, Comparison>
   ...[EVENT_HOLD, ...Object.values(EVENT_HOLD_PERIOD)].map((name): [string, Comparison] => [
     name,
     (value, { retention }) =>
-      value === { [EVENT_HOLD]: 'OFF', ...eventHoldHeaders(retention?.eventHold) }[name],
+      value === lookUp({ [EVENT_HOLD]: 'OFF', ...eventHoldHeaders(retention?.eventHold) }, name),
   ]),
   [LEGAL_HOLD, (value, upload) => value === (isHeld(upload) ? 'ON' : 'OFF')],
   [SSE, isSameMode],

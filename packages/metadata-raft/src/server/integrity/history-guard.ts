@@ -37,6 +37,12 @@ const VOTERS_WAIT_MS = 5_000;
 /** Two voters may have become three since a copy was made. The third needs this long to call. */
 const UNKNOWN_VOTER_WAIT_MS = 1_500;
 
+interface Floor {
+  readonly committed: LogPosition;
+  readonly floor: LogPosition;
+  readonly isReached: boolean;
+}
+
 export interface HistoryGuardOptions {
   readonly nodeId: string;
   readonly host: string;
@@ -86,7 +92,10 @@ export class HistoryGuard {
   readonly #stop = new AbortController();
   /** Null once this node votes by its own log. */
   #electing: Promise<void> | null = null;
-  /** What this node says until the others have told what they remember of it. They must not hear of progress first. */
+  /**
+   * What this node says until the others have told what they remember of it. They must not hear of
+   * progress first.
+   */
   #historyAtStart: History | null = null;
   /** `root` may catch up through other nodes than an index group. The proof would then be gone. */
   #wasFurther = false;
@@ -343,37 +352,45 @@ export class HistoryGuard {
     const { driver, clock } = this.#options;
     const { signal } = this.#stop;
     const startedMs = clock.monotonicMs();
-    const held = new Map<string, { committed: LogPosition; floor: LogPosition }>();
-    const released = new Set<string>();
+    const held = new Map<string, Floor>();
     while (!signal.aborted && !this.#isStale) {
-      const atStart = this.#historyAtStart && this.greeting();
-      const answers = await this.#greetAll();
-      this.#wasFurther ||= atStart !== null && wasFurther(atStart, answers);
-      this.#historyAtStart = null;
+      const answers = await this.#askAboutPast();
       const waitedMs = clock.monotonicMs() - startedMs;
-      const own = this.greeting();
-      const groups = groupsToGuard(own, answers);
-      for (const [group, voters] of groups) {
-        if (released.has(group)) continue;
-        const isInformed = this.#isInformed(group, voters, answers, waitedMs);
-        const last = own.logs.find((log) => log.group === group)?.last ?? NO_FLOOR;
-        const before = held.get(group) ?? { committed: NO_FLOOR, floor: ABSTAIN };
-        const { committed, floor } = floorOf(group, before.committed, answers);
-        const now = { committed, floor: isInformed ? floor : ABSTAIN };
-        // Under load the others are always a little ahead, so the floor of the last round counts.
-        const isReached = isAtLeast(last, now.floor) || isAtLeast(last, before.floor);
-        driver.setVoteFloor(group, isReached ? NO_FLOOR : now.floor);
-        if (isReached) released.add(group);
-        held.set(group, now);
+      if (this.#moveFloors(held, answers, waitedMs)) {
+        // A group that has moved away meanwhile may come back.
+        for (const group of held.keys()) driver.setVoteFloor(group, NO_FLOOR);
+        break;
       }
-      if ([...groups.keys()].every((group) => released.has(group))) break;
       const pauseMs = waitedMs < 2 * VOTERS_WAIT_MS ? ASK_INTERVAL_MS : ROUND_MS;
       await clock.sleep(pauseMs, signal).catch(() => undefined);
     }
-    if (signal.aborted) return;
-    // A group that has moved away meanwhile may come back.
-    for (const group of this.#isStale ? [] : held.keys()) driver.setVoteFloor(group, NO_FLOOR);
-    driver.seekLeaders();
+    if (!signal.aborted) driver.seekLeaders();
+  }
+
+  /** One round of H3. Returns true when all floors are reached. */
+  #moveFloors(held: Map<string, Floor>, answers: readonly Greeting[], waitedMs: number): boolean {
+    const own = this.greeting();
+    const groups = groupsToGuard(own, answers);
+    for (const [group, voters] of groups) {
+      const before = held.get(group) ?? { committed: NO_FLOOR, floor: ABSTAIN, isReached: false };
+      if (before.isReached) continue;
+      const last = own.logs.find((log) => log.group === group)?.last ?? NO_FLOOR;
+      const { committed, floor: known } = floorOf(group, before.committed, answers);
+      const floor = this.#isInformed(group, voters, answers, waitedMs) ? known : ABSTAIN;
+      // Under load the others are always a little ahead, so the floor of the last round counts.
+      const isReached = isAtLeast(last, floor) || isAtLeast(last, before.floor);
+      this.#options.driver.setVoteFloor(group, isReached ? NO_FLOOR : floor);
+      held.set(group, { committed, floor, isReached });
+    }
+    return [...groups.keys()].every((group) => held.get(group)?.isReached);
+  }
+
+  async #askAboutPast(): Promise<Greeting[]> {
+    const atStart = this.#historyAtStart && this.greeting();
+    const answers = await this.#greetAll();
+    this.#wasFurther ||= atStart !== null && wasFurther(atStart, answers);
+    this.#historyAtStart = null;
+    return answers;
   }
 
   /** False while a voter that does not answer may have entries that nobody else has. */

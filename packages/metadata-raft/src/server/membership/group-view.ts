@@ -2,7 +2,9 @@
 import { holdsGroup, isStaying } from '@azimuth/records';
 import type { GroupMembership, MetadataNodeEntry, MetadataStatus } from '@azimuth/records';
 
-/** A new voter may be this many entries behind. The leader of the group makes the final decision. */
+/**
+ * A new voter may be this many entries behind. The leader of the group makes the final decision.
+ */
 const BEHIND_MAX = 1_024;
 
 /** What the leader of a group reports about it. */

@@ -24,8 +24,10 @@ interface Host {
  * Returns the nodes whose groups must change in the record. Until the first host joins, the record
  * names no groups, and each voter holds all.
  *
- * A1 In each zone, a group has as many replicas as `root` has voters. So it survives the same losses of zones.
- * A2 A replica leaves a node that leaves, or that has been silent for the grace period. It stays in its zone.
+ * A1 In each zone, a group has as many replicas as `root` has voters. So it survives the same
+ *    losses of zones.
+ * A2 A replica leaves a node that leaves, or that has been silent for the grace period. It stays in
+ *    its zone.
  * A3 Other moves only make the nodes of a zone more even, so they end. A group makes one at a time,
  *    while all its replicas keep up, and a node takes part in one at a time.
  */

@@ -21,8 +21,10 @@ export interface KeepReplicasOptions extends Pick<SweepOptions, 'root' | 'indexe
 }
 
 /**
- * K1 A node opens an empty replica of each group that `root` gives it, unless a split will make that replica.
- * K2 The record alone deletes nothing, because this replica of `root` may be old. See {@link isUnneeded}.
+ * K1 A node opens an empty replica of each group that `root` gives it, unless a split will make
+ *    that replica.
+ * K2 The record alone deletes nothing, because this replica of `root` may be old. See {@link
+ *    isUnneeded}.
  */
 export async function keepReplicas(options: KeepReplicasOptions): Promise<void> {
   const { nodeId, root, indexes, driver, client } = options;

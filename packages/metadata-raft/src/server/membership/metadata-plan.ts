@@ -30,7 +30,8 @@ export type MetadataStep = { readonly reason: string } & (
  *    New nodes become learners first. Then one joint change adds all new voters and removes all
  *    leaving ones. If the operator changes the plan halfway, each group can continue from its
  *    present configuration. A new voter of `root` votes nowhere before it has caught up in all its
- *    groups. Otherwise a small group would depend on it for the hours in which a large one is transferred.
+ *    groups. Otherwise a small group would depend on it for the hours in which a large one is
+ *    transferred.
  * P2 The record of a change is closed when every group has reported the final configuration.
  * P3 A leader moves at once when its node may not lead. Leaders are evened out only when no other
  *    change is needed, one at a time. A move must make the nodes more even, or the zones more even
