@@ -30,6 +30,10 @@ export function renderRecoveryPlan(plan: RecoveryPlan): string[] {
       : [
           `WARNING: the backup ${plan.newerBackup} is newer than this replica; a restore loses less`,
         ]),
+    ...plan.rivals.map(
+      ({ group, longerIn }) =>
+        `WARNING: ${longerIn} has a longer log of ${group}, of an older term; see docs/operations/recovery.md`,
+    ),
     ...damagedGroups.map(
       (group) => `WARNING: this replica of ${group} is damaged; a backup may be the better source`,
     ),

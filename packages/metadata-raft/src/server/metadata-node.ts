@@ -124,7 +124,7 @@ export class MetadataNode {
     this.#driver = driver;
     this.#network = network;
     this.#starts = starts;
-    this.#groupCount = readGroupCount(options.dataDirectory);
+    this.#groupCount = readGroupCount(options.dataDirectory) || 0;
     const { client } = network;
     const voters = (): readonly string[] => this.root.group.membership().configuration.voters;
     this.#time = new MajorityClock({ nodeId: options.nodeId, clock, client, voters, driver });

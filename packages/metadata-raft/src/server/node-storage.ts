@@ -81,10 +81,10 @@ export async function removeGroupFiles(dataDirectory: string, group: string): Pr
   }
 }
 
-/** 0 while every node holds all groups. */
+/** 0 while every node holds all groups. NaN for a damaged file. */
 export function readGroupCount(dataDirectory: string): number {
   const path = join(dataDirectory, GROUP_COUNT_FILE_NAME);
-  return existsSync(path) ? Number(readFileSync(path, 'utf8')) || 0 : 0;
+  return existsSync(path) ? Number(/^\d\d?$/m.exec(readFileSync(path, 'utf8'))?.[0]) : 0;
 }
 
 export function writeGroupCount(dataDirectory: string, indexGroups: number): void {

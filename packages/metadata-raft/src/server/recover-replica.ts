@@ -52,6 +52,8 @@ export interface GroupEnd {
   readonly group: string;
   /** Where this replica is. */
   readonly directory: string;
+  /** A directory whose log has an older term, but more entries. The two may have forked. */
+  readonly longerIn?: string;
   readonly index: number;
   /** The time of the last command; null when the log has none. */
   readonly timeMs: number | null;
@@ -156,6 +158,11 @@ async function newestEnds(replica: StoppedReplica): Promise<OpenGroup[]> {
   const directories = [replica.directory, ...(replica.others ?? [])];
   const ends: OpenGroup[] = [];
   for (const directory of directories) ends.push(...(await endsIn({ ...replica, directory })));
+  const damaged = directories.find((directory) => Number.isNaN(readGroupCount(directory)));
+  if (damaged !== undefined) {
+    const reason = `${join(damaged, GROUP_COUNT_FILE_NAME)} is damaged`;
+    throw invalidArgument(reason, 'write the number of index groups into it');
+  }
   const names = indexGroupNames(Math.max(replica.indexGroups, ...directories.map(readGroupCount)));
   const best = ends.toSorted(
     (a, b) => b.term - a.term || b.index - a.index || Number(a.isDamaged) - Number(b.isDamaged),
@@ -163,11 +170,16 @@ async function newestEnds(replica: StoppedReplica): Promise<OpenGroup[]> {
   const groups = [...new Set(['root', ...names, ...ends.map(({ group }) => group)])];
   const found = groups.map((group) => best.find((end) => end.group === group && end.index > 0));
   const missing = groups.filter((_, at) => found[at] === undefined);
-  if (missing.length === 0) return found.map((end) => required(end, 'end'));
+  if (missing.length === 0) return found.map((end) => withRival(required(end, 'end'), ends));
   throw invalidArgument(
     `this replica has nothing of the group ${missing.join(', ')}`,
     'add the metadata of other servers with --from, recover on another server, or restore a backup',
   );
+}
+
+function withRival(end: OpenGroup, ends: readonly OpenGroup[]): OpenGroup {
+  const rival = ends.find(({ group, index }) => group === end.group && index > end.index);
+  return rival === undefined ? end : { ...end, longerIn: rival.directory };
 }
 
 function endsIn({ directory, random }: StoppedReplica): Promise<OpenGroup[]> {

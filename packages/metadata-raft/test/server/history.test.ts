@@ -142,7 +142,7 @@ it('a node guards its votes in the groups that it has, and in those that the new
   ];
   const other = { ...nodeOf('a1 9', { group: 'index-1' }), members, mapVersion: 9 };
   expect(Object.fromEntries(groupsToGuard(own, [other]))).toEqual({
-    'index-0': ['a1 4', 'x', 'y'],
-    'index-2': ['a1 4', 'y'],
+    'index-0': { voters: ['a1 4', 'x'], heirs: ['y'] },
+    'index-2': { voters: ['a1 4', 'y'], heirs: [] },
   });
 });

@@ -212,5 +212,5 @@ it.each<[string, string, number, (cluster: Cluster) => unknown, boolean]>([
 ])('K2: whether a replica may be deleted when %s', (_, nodeId, index, prepare, isDeleted) => {
   const cluster = new Cluster(1);
   prepare(cluster);
-  expect(isUnneeded(nodeId, { term: 3, index }, cluster.view('index-0'))).toBe(isDeleted);
+  expect(isUnneeded(nodeId, { term: 2, index }, cluster.view('index-0'))).toBe(isDeleted);
 });

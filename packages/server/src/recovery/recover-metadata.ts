@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 import { BACKUP_FOLDER, backupTimeOf, DirectoryStore, findBackups } from '@azimuth/backup';
 import { invalidArgument } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
+import type { GroupEnd } from '@azimuth/metadata-raft';
 import type { Recovery } from '@azimuth/records';
 
 import { requireKeys } from '../cluster-secret';
@@ -25,7 +26,9 @@ export interface RecoveryPlan {
   /** The servers where no metadata node has answered, as HOST:PORT. */
   readonly asked: readonly string[];
   /** The groups that come from the directories of other servers. */
-  readonly copied: readonly { readonly group: string; readonly directory: string }[];
+  readonly copied: readonly Pick<GroupEnd, 'group' | 'directory'>[];
+  /** The groups of which a log with more entries is given up. */
+  readonly rivals: readonly Pick<GroupEnd, 'group' | 'longerIn'>[];
   /** The groups of which the survivor has lost entries, or differs from its peers. */
   readonly damagedGroups: readonly string[];
   /** True when objects may need buckets, keys or placement groups that `root` does not have yet. */
@@ -83,6 +86,7 @@ export async function planRecovery(
     survivor: state.metadataId,
     lostNodes: members.filter((nodeId) => nodeId !== state.metadataId),
     asked: survivor.answers.asked,
+    rivals: ends.filter(({ longerIn }) => longerIn !== undefined),
     copied: ends.filter(({ directory }) => others.includes(directory)),
     damagedGroups: ends.filter(({ isDamaged }) => isDamaged).map(({ group }) => group),
     isRootBehind: Math.max(...indexTimes) > rootMs + ROOT_BEHIND_MS_MAX,

@@ -23,6 +23,7 @@ import {
   isSuperseded,
   wasFurther,
 } from './history';
+import type { GuardedGroup } from './history';
 
 const ROUND_MS = 1_000;
 /** A running node greets the others this seldom. It remembers their progress for their next start. */
@@ -71,6 +72,7 @@ export interface HistoryGuardOptions {
  * H2 A node answers a session only when it has all that the caller had seen at the session's start.
  * H3 After a start, a node votes only for a log that is as new as those of the nodes it can reach.
  *    If it has provably forgotten entries, it must reach all voters of the group.
+ *    In a group that the record has given to other hosts, it must reach most of those.
  * H4 A node that learns that it is stale answers nobody any more.
  * H5 A node never gives up a committed entry. An index group may fork while `root` stands still,
  *    which no history shows. The node then leaves Raft as in H4, and keeps its replica.
@@ -371,12 +373,12 @@ export class HistoryGuard {
   #moveFloors(held: Map<string, Floor>, answers: readonly Greeting[], waitedMs: number): boolean {
     const own = this.greeting();
     const groups = groupsToGuard(own, answers);
-    for (const [group, voters] of groups) {
+    for (const [group, guarded] of groups) {
       const before = held.get(group) ?? { committed: NO_FLOOR, floor: ABSTAIN, isReached: false };
       if (before.isReached) continue;
       const last = own.logs.find((log) => log.group === group)?.last ?? NO_FLOOR;
       const { committed, floor: known } = floorOf(group, before.committed, answers);
-      const floor = this.#isInformed(group, voters, answers, waitedMs) ? known : ABSTAIN;
+      const floor = this.#isInformed(group, guarded, answers, waitedMs) ? known : ABSTAIN;
       // Under load the others are always a little ahead, so the floor of the last round counts.
       const isReached = isAtLeast(last, floor) || isAtLeast(last, before.floor);
       this.#options.driver.setVoteFloor(group, isReached ? NO_FLOOR : floor);
@@ -396,13 +398,15 @@ export class HistoryGuard {
   /** False while a voter that does not answer may have entries that nobody else has. */
   #isInformed(
     group: string,
-    voters: readonly string[],
+    { voters, heirs }: GuardedGroup,
     answers: readonly Greeting[],
     waitedMs: number,
   ): boolean {
     const { nodeId, logger } = this.#options;
     const heard = [nodeId, ...answers.map((answer) => answer.nodeId)];
     const silent = voters.filter((voter) => !heard.includes(voter));
+    const heardHeirs = heirs.filter((heir) => heard.includes(heir)).length;
+    if (heirs.length > 0 && heardHeirs <= heirs.length / 2) return false;
     const logs = answers.flatMap((answer) => answer.logs);
     if (logs.some((log) => log.group === group && log.hasLeader)) return true;
     if (silent.length === 0) return voters.length > 2 || waitedMs >= UNKNOWN_VOTER_WAIT_MS;

@@ -67,24 +67,37 @@ export function wasFurther(own: Greeting, answers: readonly Greeting[]): boolean
   return remembered.some(([nodeId, index]) => nodeId === own.nodeId && index > lastIndexOf(own));
 }
 
+/** Whom a starting node asks about one group. */
+export interface GuardedGroup {
+  readonly voters: readonly string[];
+  /** The hosts to which the record has given the group instead. Empty when it is still ours. */
+  readonly heirs: readonly string[];
+}
+
 /**
- * Returns the voters of each group that the node which says `own` has, or should have. A copy from
- * before a split or a move lacks a group, although the node may have voted in it. Or it has a group
- * that has moved away, and must hear the new hosts. Else two such copies would elect each other.
+ * Returns the groups that the node which says `own` has, or should have. A copy from before a split
+ * or a move lacks a group, although the node may have voted in it. Or it has a group that has moved
+ * away, and two such copies could elect each other.
  */
-export function groupsToGuard(own: Greeting, answers: readonly Greeting[]): Map<string, string[]> {
+export function groupsToGuard(
+  own: Greeting,
+  answers: readonly Greeting[],
+): Map<string, GuardedGroup> {
   const { members } = answers.reduce((a, b) => (b.mapVersion > a.mapVersion ? b : a), own);
   const self = members.find(({ nodeId }) => nodeId === own.nodeId);
   const held = self?.groups ?? answers.flatMap(({ logs }) => logs.map(({ group }) => group));
-  const votersOf = (group: string): string[] => {
+  const guardOf = (group: string): GuardedGroup => {
     const { voters = [] } = own.logs.find((log) => log.group === group) ?? {};
-    const isOurs = self === undefined || holdsGroup(self, group);
-    if (voters.length > 0 && isOurs) return [...voters];
     const hosts = members.filter((node) => holdsGroup(node, group)).map(({ nodeId }) => nodeId);
-    return [...new Set([...voters, ...hosts])];
+    const isOurs =
+      self === undefined ? members.every(({ groups }) => !groups) : holdsGroup(self, group);
+    return {
+      voters: voters.length > 0 ? voters : hosts,
+      heirs: isOurs || group === 'root' ? [] : hosts,
+    };
   };
   const groups = [...own.logs.map(({ group }) => group), ...held];
-  return new Map(groups.map((group) => [group, votersOf(group)]));
+  return new Map(groups.map((group) => [group, guardOf(group)]));
 }
 
 /**

@@ -4,7 +4,6 @@ import { groupsOfSplit, indexGroupNames } from '@azimuth/placement';
 import { holdsGroup } from '@azimuth/records';
 
 import type { LogPosition } from '../../core/message';
-import { isAtLeast } from '../../core/vote-floor';
 import type { MetadataDriver } from '../../driver/metadata-driver';
 import type { SweepOptions } from '../splits/sweep-groups';
 import { hostsOf, viewsOf } from './group-view';
@@ -71,6 +70,7 @@ export function isUnneeded(nodeId: string, last: LogPosition, view: GroupView): 
   return (
     isSettled &&
     ![...voters, ...learners].includes(nodeId) &&
-    isAtLeast({ term: view.term, index: view.commitIndex }, last)
+    view.term >= last.term &&
+    view.commitIndex >= last.index
   );
 }
