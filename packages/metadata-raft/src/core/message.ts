@@ -138,3 +138,7 @@ export type Message =
 export function isVoteRequest(message: Message): message is VoteRequest {
   return message.type === 'PreVote' || message.type === 'RequestVote';
 }
+
+export function hasEntries(message: Message): boolean {
+  return message.type === 'AppendEntries' && message.entries.length > 0;
+}

@@ -6,6 +6,7 @@ import { DEFAULT_RAFT_CONFIG } from '../core/config';
 import type { RaftConfig } from '../core/config';
 import { configurationOf } from '../core/configuration-entry';
 import { isMember, membersOf } from '../core/membership';
+import { hasEntries } from '../core/message';
 import type { ConfigurationRecord, LogPosition, Message, NodeId } from '../core/message';
 import { votersOf } from '../core/quorum';
 import { RaftNode } from '../core/raft-node';
@@ -296,6 +297,11 @@ export class MetadataDriver implements TransportReceiver {
     }
   }
 
+  /** See {@link Wal.droppedEnds}. */
+  droppedEnds(): [string, LogPosition][] {
+    return [...(this.#storage?.droppedEnds() ?? [])];
+  }
+
   isDropped(name: string): boolean {
     return this.#storage?.isDropped(name) === true;
   }
@@ -312,7 +318,7 @@ export class MetadataDriver implements TransportReceiver {
 
   setVoteFloor(group: string, floor: LogPosition): void {
     this.#floors.set(group, floor);
-    const dropped = this.#storage?.droppedAt(group) ?? NO_FLOOR;
+    const dropped = this.#storage?.droppedEnds().get(group) ?? NO_FLOOR;
     this.#groups.get(group)?.node.setVoteFloor(higherOf(floor, dropped));
   }
 
@@ -358,7 +364,8 @@ export class MetadataDriver implements TransportReceiver {
         if (group === undefined) continue;
         this.#silence.hear(message.from);
         this.#ticker.hear(message.from);
-        if (this.#isTooMuch(message)) continue;
+        // The remaining room is for votes. The leader sends the entries again.
+        if (hasEntries(message) && this.#options.volume?.room === 'exhausted') continue;
         if (this.#options.admits?.(name, group.node, message) === false) continue;
         if (message.type === 'PreVote' && message.from < message.to) group.node.yieldTo(message);
         group.node.step(message);
@@ -397,15 +404,6 @@ export class MetadataDriver implements TransportReceiver {
       this.#guard(() => group.node.campaign());
       this.#wake();
     });
-  }
-
-  /**
-   * True for new entries when the volume is exhausted. The remaining room is for votes. The driver
-   * drops such a message as if it were lost, and the leader sends it again.
-   */
-  #isTooMuch(message: Message): boolean {
-    const isGrowing = message.type === 'AppendEntries' && message.entries.length > 0;
-    return isGrowing && this.#options.volume?.room === 'exhausted';
   }
 
   async receiveSnapshot(request: SnapshotRequest): Promise<SnapshotAnswer> {

@@ -2,7 +2,6 @@ import { assert, hasCode, StoreError } from '@azimuth/common';
 
 import type { ConfigurationRecord, Entry, LogIndex, LogPosition, Term } from '../core/message';
 import type { HardState } from '../core/ready';
-import { NO_FLOOR } from '../core/vote-floor';
 import type { LogDisk } from '../disk/log-disk';
 import { GroupIndex, readEntry } from './group-index';
 import type { LogSlot } from './group-index';
@@ -158,11 +157,15 @@ export class Wal {
   }
 
   /**
-   * Where the log of a group ended when it was last dropped. A former member that has missed its
-   * removal still asks for votes. The old log would have refused it, and so must a new one.
+   * Where each log ended when it was last dropped. A former member that has missed its removal
+   * still asks for votes. The old log would have refused it, and so must a new one.
    */
-  droppedAt(name: string): LogPosition {
-    return this.#groups.get(name)?.droppedAt ?? NO_FLOOR;
+  droppedEnds(): Map<string, LogPosition> {
+    return new Map(
+      [...this.#groups].flatMap(([name, { droppedAt }]) =>
+        droppedAt === undefined ? [] : [[name, droppedAt] as const],
+      ),
+    );
   }
 
   /** True from {@link drop} until the next write to the group. */

@@ -146,3 +146,12 @@ it('a node guards its votes in the groups that it has, and in those that the new
     'index-2': { voters: ['a1 4', 'y'], heirs: [] },
   });
 });
+
+it('a node that has given a group away still raises the floor of old copies', () => {
+  const [old, end] = [
+    { term: 1, index: 4 },
+    { term: 2, index: 40 },
+  ];
+  const former = { ...nodeOf('a1 9'), dropped: [['index-1', end] as const] };
+  expect(floorOf('index-1', old, [former]).floor).toEqual(end);
+});

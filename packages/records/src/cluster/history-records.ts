@@ -61,6 +61,8 @@ export const greetingSchema = z.object({
   /** The metadata nodes as of the root log index `mapVersion`. */
   members: z.array(z.object(metadataNode.shape)),
   mapVersion: count,
+  /** Where its log ended, for each group that has once moved away from the node. */
+  dropped: z.array(z.tuple([text, position])).optional(),
   /** `canLead` is false for a learner or a damaged log. */
   logs: z.array(
     z.object({

@@ -51,7 +51,10 @@ export interface HistoryGuardOptions {
   readonly clusterId: string;
   readonly dataDirectory: string;
   readonly root: GroupEndpoint<RootCommandSet>;
-  readonly driver: Pick<MetadataDriver, 'isQuiet' | 'logs' | 'setVoteFloor' | 'seekLeaders'>;
+  readonly driver: Pick<
+    MetadataDriver,
+    'isQuiet' | 'logs' | 'droppedEnds' | 'setVoteFloor' | 'seekLeaders'
+  >;
   /** What the other roles of this process and their disks have seen. */
   readonly seen: SeenHistory;
   /** Changes when a group commits that this node does not hold (H6). */
@@ -180,6 +183,7 @@ export class HistoryGuard {
       members: state.metadataNodes(),
       mapVersion: state.counters.mapVersion,
       logs: driver.logs(),
+      dropped: driver.droppedEnds(),
     };
   }
 

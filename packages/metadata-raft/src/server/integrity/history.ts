@@ -111,7 +111,8 @@ export function floorOf(
   answers: readonly Greeting[],
 ): { readonly committed: LogPosition; readonly floor: LogPosition } {
   const logs = answers.flatMap((answer) => answer.logs.filter((log) => log.group === group));
-  const known = logs.map((log) => log.committed).reduce(higherOf, committed);
+  const dropped = answers.map((answer) => new Map(answer.dropped).get(group) ?? committed);
+  const known = [...logs.map((log) => log.committed), ...dropped].reduce(higherOf, committed);
   // A follower may not know that its last entries are committed. They count while it can lead.
   const ends = logs.filter(({ canLead }) => canLead).map(({ last }) => last);
   return { committed: known, floor: ends.reduce(higherOf, known) };
