@@ -106,3 +106,29 @@ describe('the lock trail', () => {
     expect(await problemsOf(entries(), { length: 3, hash: trail[2]!.hash })).toContain(problem);
   });
 });
+
+it('follows an event hold for as long as it is on, and accepts what its rules allow', async () => {
+  s3 = await Harness.create(1);
+  await s3.send('CreateBucket', { headers: { 'x-amz-bucket-object-lock-enabled': 'true' } });
+  const { headers } = await s3.put('a', '');
+  const change = (content: string) =>
+    s3.send('PutObjectRetention', { key: 'a', body: `<Retention>${content}</Retention>` });
+  const hold = (days: number) =>
+    change(
+      `<Mode>COMPLIANCE</Mode><EventHold>ON</EventHold><EventHoldDuration><Days>${days}</Days></EventHoldDuration>`,
+    );
+  const release = () => change('<EventHold>OFF</EventHold>');
+  const read = async () =>
+    (await s3.metadata.queryIndex(GROUP, 'ReadLockTrail', { position: 0, limit: 9 })).entries;
+  await hold(10);
+  await release();
+  await hold(1);
+  const onHold = await read();
+  expect(await problemsOf(onHold)).toBe('');
+
+  await release();
+  s3.clock.advance(11 * 86_400_000);
+  await s3.send('DeleteObject', { key: 'a', query: { versionId: headers['x-amz-version-id']! } });
+  expect(await problemsOf(await read())).toBe('');
+  expect(await problemsOf(onHold)).toContain('never released');
+});

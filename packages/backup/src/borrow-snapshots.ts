@@ -15,6 +15,8 @@ import { retried } from './stores/backup-store';
 const ROUNDS_MAX = 5;
 const TIMEOUT_MS = 20_000;
 const RELEASE_TIMEOUT_MS = 1_000;
+/** A lender waits while the groups of the others are read. It would give its loan up. */
+const RENEW_MS = 60_000;
 
 /** What a backup needs of the cluster. */
 export interface BackupContext extends Pacing {
@@ -126,11 +128,18 @@ async function borrowFrom(
       asked.add(lenderOf(step.group));
       return send(lenderOf(step.group), step, TIMEOUT_MS);
     });
+  const tellAll = (action: 'release' | 'renew') =>
+    Promise.allSettled(Array.from(asked, (nodeId) => send(nodeId, { action }, RELEASE_TIMEOUT_MS)));
+  const keepLoans = (): (() => void) =>
+    clock.schedule(RENEW_MS, () => {
+      void tellAll('renew');
+      stopRenewing = keepLoans();
+    });
+  let stopRenewing = keepLoans();
   // A loan that is not released expires.
   const release = async (): Promise<void> => {
-    await Promise.allSettled(
-      Array.from(asked, (nodeId) => send(nodeId, { action: 'release' }, RELEASE_TIMEOUT_MS)),
-    );
+    stopRenewing();
+    await tellAll('release');
   };
   const read: Snapshots['read'] = (group, fileId, offsetBytes) =>
     ask({ action: 'read', group, fileId, offsetBytes }) as Promise<Buffer>;

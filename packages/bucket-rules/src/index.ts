@@ -65,6 +65,7 @@ export {
   activeEventHold,
   changeRetention,
   coversRetention,
+  inheritsIntoMode,
   periodMsOf,
   retainUntilMs,
   retentionByDefault,

@@ -91,7 +91,20 @@ export function changeRetention(
   const kept = { mode, untilMs, ...(eventHold && { eventHold }) };
   if (!isRelease || eventHold?.isOn !== true) return kept;
   const released = { ...eventHold, isOn: false, changedMs };
-  return { mode, untilMs: retainUntilMs(kept, nowMs), eventHold: released };
+  return { mode, untilMs: Math.max(presentMs, retainUntilMs(kept, nowMs)), eventHold: released };
+}
+
+/**
+ * O-33: true when another mode would get a date or a hold that no policy has seen with that mode.
+ */
+export function inheritsIntoMode(
+  old: Retention | undefined,
+  wanted: Retention | null | undefined,
+  nowMs: number,
+): boolean {
+  if (old === undefined || wanted == null || wanted.mode === old.mode) return false;
+  const keepsHold = activeEventHold(old) !== undefined && activeEventHold(wanted) === undefined;
+  return keepsHold || (wanted.untilMs === 0 && old.untilMs > nowMs);
 }
 
 /** Later than the change before, also with a slow clock. */
@@ -198,16 +211,19 @@ function mergeRetentions(
   const present = both.filter((retention) => retention !== undefined);
   if (present.length === 0) return undefined;
   const eventHold = mergeEventHolds(present.flatMap((each) => each.eventHold ?? []));
-  // A release counts from its arrival.
-  const endOf = (each: Retention): number =>
-    eventHold?.isOn === true ? each.untilMs : retainUntilMs(each, nowMs);
+  // A release counts from its arrival. A remote hold that was released here long ago must not count
+  // from now.
+  const endOf = (each: Retention): number => {
+    if (eventHold === undefined || eventHold.isOn) return each.untilMs;
+    return retainUntilMs(each, each === both[0] ? nowMs : eventHold.changedMs);
+  };
   const untilMs = Math.max(...present.map(endOf));
   // A COMPLIANCE retention that has ended does not make its successor stricter.
   const isStrict = present.some(
     (each) =>
       each.mode === 'COMPLIANCE' &&
-      (retainUntilMs(each, nowMs) > nowMs ||
-        (each.untilMs === untilMs && eventHold?.isOn !== true)),
+      (endOf(each) > nowMs ||
+        (eventHold?.isOn === true ? activeEventHold(each) !== undefined : endOf(each) === untilMs)),
   );
   return { mode: isStrict ? 'COMPLIANCE' : 'GOVERNANCE', untilMs, ...(eventHold && { eventHold }) };
 }

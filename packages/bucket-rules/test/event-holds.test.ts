@@ -48,10 +48,7 @@ it.each<[string, Retention, Retention, object]>([
     mergeLocks({ retention: x }, { retention: y }, 8 * DAY_MS).retention!;
   const merged = merge(a, b);
   expect(merged).toMatchObject(expected);
-  expect([
-    merge(b, a),
-    merge(merged, a.eventHold?.isOn === merged.eventHold?.isOn ? a : b),
-  ]).toEqual([merged, merged]);
+  expect([merge(merged, a), merge(merged, b)]).toEqual([merged, merged]);
   expect([a, b].every((each) => coversRetention(merged, each, 8 * DAY_MS))).toBe(true);
 });
 
@@ -63,4 +60,9 @@ it('the audit sees a release that is too short, and a hold that has vanished', (
   expect(coversRetention({ mode: 'COMPLIANCE', untilMs: 99 * DAY_MS }, before, 5 * DAY_MS)).toBe(
     false,
   );
+});
+
+it('O-32: an old copy of a hold does not begin its period again', () => {
+  const local = { retention: released(held(10, 1), 5) };
+  expect(mergeLocks(local, { retention: held(10, 1) }, 400 * DAY_MS)).toEqual(local);
 });

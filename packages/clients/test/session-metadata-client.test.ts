@@ -78,6 +78,25 @@ describe('SessionMetadataClient', () => {
     expect(nodes.get('c')?.requests).toHaveLength(2);
   });
 
+  it('asks the recorded hosts of a group first, and in the end the others', async () => {
+    const { client, nodes } = connect({ a: () => OK, b: () => failure('NOT_LEADER') });
+    const node = {
+      zone: 'z',
+      host: 'h',
+      port: 1,
+      incarnation: 'i',
+      state: 'host',
+      mayLead: true,
+    } as const;
+    client.follow([
+      { ...node, nodeId: 'a', groups: [] },
+      { ...node, nodeId: 'b', groups: ['index-0'] },
+    ]);
+    await fence(client);
+    expect(nodes.get('b')?.requests.length).toBeGreaterThan(10);
+    expect(nodes.get('a')?.requests).toHaveLength(1);
+  });
+
   it('F1: keeps the command id over a lost leader and an election (pitfall 26)', async () => {
     let attempts = 0;
     const { client, proposed } = connect({

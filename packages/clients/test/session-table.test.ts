@@ -10,6 +10,6 @@ describe('the sessions to the metadata nodes', () => {
     const address = { nodeId: 'b', zone: 'b', host: 'b', port: 1 };
     table.follow([{ ...address, incarnation: '1', state: 'voter', mayLead: true }]);
     table.leaders.set('index-0', 'a');
-    expect(table.leaders.choose('index-0', new Set())).toBe('b');
+    expect(table.leaders.choose('index-0', new Set(), () => table.hostsOf('index-0'))).toBe('b');
   });
 });

@@ -142,9 +142,9 @@ function objectOf({ bucket, event, versionId, sizeBytes, etag, logIndex }: Occur
   };
 }
 
-function retentionOf({ retention }: Occurrence): readonly [mode?: string, until?: Date] {
+function retentionOf({ retention, timeMs }: Occurrence): readonly [mode?: string, until?: Date] {
   if (retention === undefined) return [];
-  return [retention.mode, new Date(retainUntilMs(retention, retention.eventHold?.changedMs ?? 0))];
+  return [retention.mode, new Date(retainUntilMs(retention, timeMs))];
 }
 
 /** N-2. */

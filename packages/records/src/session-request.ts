@@ -68,7 +68,7 @@ const snapshotRequest = z.object({
     // The answer is a `LentSnapshot` that includes the entry `indexMin`.
     z.object({ action: z.literal('lend'), group: text, indexMin: count }),
     z.object({ action: z.literal('read'), group: text, fileId: text, offsetBytes: count.int() }),
-    z.object({ action: z.literal('release') }),
+    z.object({ action: z.enum(['release', 'renew']) }),
   ]),
 });
 

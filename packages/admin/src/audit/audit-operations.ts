@@ -71,6 +71,7 @@ export const AUDIT_OPERATIONS = {
           clock,
           signal,
           report: reportProblem,
+          isOwn: (entry: LockDecision) => indexGroupOfKey(entry, names.length) === group,
         };
         const onRecovery = (recovery: LockTrailRecovery) => report({ group, recovery });
         const end = { group, ...(await verifyLockTrail(metadata, { ...check, onRecovery })) };

@@ -1,4 +1,5 @@
 import {
+  activeEventHold,
   coversRetention,
   isLocked,
   mayChangeRetention,
@@ -10,6 +11,7 @@ import { lockTrailHash } from '@azimuth/records';
 import type { LockDecision, LockTrailEntry, LockTrailRecovery } from '@azimuth/records';
 
 const PAGE_ENTRIES = 250;
+const HOLD_IS_GONE = 'the version is gone, but its event hold was never released';
 
 type Metadata = Pick<MetadataClient, 'queryIndex'>;
 
@@ -41,34 +43,43 @@ interface TrailCheck {
   readonly anchor: TrailAnchor | undefined;
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly signal?: AbortSignal;
+  /** False for a key that has split off. The trail of the other group goes on with it. */
+  readonly isOwn?: (decision: LockDecision) => boolean;
   readonly report: (problem: string) => Promise<void> | void;
   /** Receives the marks of recoveries and restores. They are no problem of the trail. */
   readonly onRecovery?: (recovery: LockTrailRecovery) => Promise<void> | void;
 }
 
 /**
- * Checks the lock trail of an index group in constant memory, and returns its end. The hashes must
+ * Checks the lock trail of an index group and returns its end. The hashes must
  * form a chain through the anchor. No decision may break a lock. Each version whose COMPLIANCE
  * retention still runs must exist with that retention.
  */
-export async function verifyLockTrail(
-  metadata: Metadata,
-  { group, anchor, clock, signal, report, onRecovery }: TrailCheck,
-): Promise<TrailAnchor> {
+export async function verifyLockTrail(metadata: Metadata, check: TrailCheck): Promise<TrailAnchor> {
+  const { group, anchor, signal, report, onRecovery } = check;
   let end: TrailAnchor = { length: 0, hash: '' };
   let isAnchored = anchor === undefined || anchor.length === 0;
+  /** By version: it was on hold and is gone. A later entry must explain that. */
+  const unexplained = new Map<string, string>();
+  const checkDecision = async (entry: LockDecision, textOf: (problem: string) => string) => {
+    if (!entry.isAllowed) return;
+    const id = JSON.stringify([entry.bucketId, entry.key, entry.versionId]);
+    unexplained.delete(id);
+    const problem = await problemOf(entry, metadata, check);
+    if (problem === null) return;
+    if (problem !== HOLD_IS_GONE) await report(textOf(problem));
+    else if (check.isOwn?.(entry) ?? true) unexplained.set(id, textOf(problem));
+  };
   for await (const { decision, hash } of readLockTrail(metadata, group, signal)) {
-    let problem: string | null = 'the hash does not match';
+    const textOf = (problem: string) => `${group}, entry ${end.length}: ${problem}: ${decision}`;
     if (hash === lockTrailHash(end.hash, decision)) {
       const entry = JSON.parse(decision) as LockDecision | LockTrailRecovery;
-      if (entry.action === 'recover') await onRecovery?.(entry);
-      problem =
-        entry.action === 'recover' ? null : await problemOf(entry, metadata, { group, clock });
-    }
-    if (problem !== null) await report(`${group}, entry ${end.length}: ${problem}: ${decision}`);
+      await (entry.action === 'recover' ? onRecovery?.(entry) : checkDecision(entry, textOf));
+    } else await report(textOf('the hash does not match'));
     end = { length: end.length + 1, hash };
     isAnchored ||= end.length === anchor?.length && hash === anchor.hash;
   }
+  for (const text of unexplained.values()) await report(text);
   if (!isAnchored)
     await report(`${group}: the trail was cut or rewritten since the anchor was saved`);
   return end;
@@ -79,7 +90,6 @@ async function problemOf(
   metadata: Metadata,
   { group, clock }: Pick<TrailCheck, 'group' | 'clock'>,
 ): Promise<string | null> {
-  if (!decision.isAllowed) return null;
   if (breaksLock(decision)) return 'the decision breaks a lock';
   const {
     bucketId,
@@ -87,9 +97,10 @@ async function problemOf(
     versionId,
     after: { retention },
   } = decision;
-  const isRunning = (): boolean =>
-    retention?.mode === 'COMPLIANCE' && retainUntilMs(retention, decision.timeMs) > clock.wallMs();
-  if (!isRunning()) return null;
+  if (retention?.mode !== 'COMPLIANCE') return null;
+  const endMs = retainUntilMs(retention, decision.timeMs);
+  const isOnHold = activeEventHold(retention) !== undefined;
+  if (endMs <= clock.wallMs() && !isOnHold) return null;
   const found = await metadata.queryIndex(group, 'GetVersion', {
     bucketId,
     key,
@@ -97,8 +108,11 @@ async function problemOf(
     withBody: false,
   });
   // The retention may have ended during the query.
-  const isLost = !coversRetention(found?.head.retention, retention, decision.timeMs) && isRunning();
-  return isLost ? 'the version or its retention is gone' : null;
+  const nowMs = Math.max(clock.wallMs(), decision.timeMs);
+  if (endMs <= nowMs) return isOnHold && found === null ? HOLD_IS_GONE : null;
+  const kept = found?.head.retention;
+  const isKept = kept?.mode === 'COMPLIANCE' && retainUntilMs(kept, nowMs) >= endMs;
+  return isKept ? null : 'the version or its retention is gone';
 }
 
 function breaksLock({ action, before, after, timeMs, actor }: LockDecision): boolean {

@@ -3,15 +3,13 @@ import { assert } from '@azimuth/common';
 /** The known leader of each group, learned from answers. */
 export class LeaderTable {
   readonly #nodes: ReadonlyMap<string, unknown>;
-  readonly #hostsOf: (group: string) => readonly string[];
   readonly #leaders = new Map<string, string>();
   #next = 0;
 
   /** @param nodes the present nodes by id. The owner of this map keeps it current. */
-  constructor(nodes: ReadonlyMap<string, unknown>, hostsOf: (group: string) => readonly string[]) {
+  constructor(nodes: ReadonlyMap<string, unknown>) {
     assert(nodes.size > 0, 'no metadata nodes');
     this.#nodes = nodes;
-    this.#hostsOf = hostsOf;
   }
 
   set(group: string, nodeId: string): void {
@@ -27,12 +25,12 @@ export class LeaderTable {
     if (this.#leaders.get(group) === nodeId) this.#leaders.delete(group);
   }
 
-  /** The known leader, or else any host of the group that did not fail just now. */
-  choose(group: string, failed: ReadonlySet<string>): string {
+  /** The known leader, or else any of the `hosts` that did not fail just now. */
+  choose(group: string, failed: ReadonlySet<string>, hosts: () => readonly string[]): string {
     const leader = this.#leaders.get(group);
     // A node may have answered as a leader after it has left.
     if (leader !== undefined && this.#nodes.has(leader) && !failed.has(leader)) return leader;
-    const nodeIds = this.#hostsOf(group);
+    const nodeIds = hosts();
     for (let tries = 0; tries < nodeIds.length; tries += 1) {
       const nodeId = nodeIds[(this.#next + tries) % nodeIds.length] as string;
       if (failed.has(nodeId)) continue;

@@ -45,6 +45,8 @@ const STATUS_TIMEOUT_MS = 2_000;
 const BACKOFF = { baseMs: 25, maxMs: 250 };
 /** The pauses stay short for as long as an election takes. */
 const ROUNDS_PER_DOUBLING = 4;
+/** About a second, which is longer than an election. Other nodes may be frozen, and cost time. */
+const ROUNDS_AMONG_HOSTS = 16;
 /** Failures after which another node, or the same node later, may succeed. */
 const NODE_FAILURES = [
   'UNAVAILABLE',
@@ -380,7 +382,9 @@ export class SessionMetadataClient implements MetadataClient {
       if (leftMs <= 0 || options?.signal?.aborted === true) {
         throw attempts.finalError(request.reissue !== null);
       }
-      const nodeId = this.#leaders.choose(request.group, attempts.failed);
+      const nodeId = this.#leaders.choose(request.group, attempts.failed, () =>
+        this.#candidates(request.group, attempts),
+      );
       const session = required(this.#sessions.get(nodeId), 'session');
       let response: SessionResponse;
       try {
@@ -463,9 +467,15 @@ export class SessionMetadataClient implements MetadataClient {
     return 'hop';
   }
 
+  /** The record runs ahead of a move, so in the end any node may have the group. */
+  #candidates(group: string, { rounds }: Attempts): readonly string[] {
+    if (rounds < ROUNDS_AMONG_HOSTS) return this.#sessions.hostsOf(group);
+    return this.#sessions.byNode().map(([nodeId]) => nodeId);
+  }
+
   async #pause(group: string, attempts: Attempts, deadlineMs: number): Promise<void> {
     // Ask the next node at once while there are nodes that were not asked yet.
-    if (this.#sessions.hostsOf(group).some((nodeId) => !attempts.failed.has(nodeId))) return;
+    if (this.#candidates(group, attempts).some((nodeId) => !attempts.failed.has(nodeId))) return;
     attempts.failed.clear();
     const delayMs = backoffMs(attempts.rounds / ROUNDS_PER_DOUBLING, BACKOFF, this.#random);
     attempts.rounds += 1;

@@ -46,7 +46,7 @@ export class SessionTable {
     );
     this.#open = open;
     this.#clock = clock;
-    this.leaders = new LeaderTable(this.#entries, (group) => this.hostsOf(group));
+    this.leaders = new LeaderTable(this.#entries);
   }
 
   /** The nodes that may hold a group. For a group that the record lacks, these are all. */

@@ -207,7 +207,9 @@ async function requireUnlocked(arn: string, { lockEndOf, nowMs }: KmsCall): Prom
   const endMs = await lockEndOf(arn);
   if (endMs <= nowMs) return;
   const lock =
-    endMs === HELD_UNTIL_MS ? 'has a legal hold' : `is locked until ${new Date(endMs).toJSON()}`;
+    endMs === HELD_UNTIL_MS
+      ? 'has a legal hold or an event hold'
+      : `is locked until ${new Date(endMs).toJSON()}`;
   throw new KmsError('KMSInvalidState', `${arn} encrypts an object version that ${lock}.`);
 }
 

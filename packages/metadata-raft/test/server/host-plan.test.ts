@@ -145,6 +145,14 @@ it('a host that is removed follows root until its groups are elsewhere', () => {
   expect(cluster.members.get('root')?.learners).toEqual([]);
 });
 
+it('the removal of a host can be taken back', () => {
+  const cluster = new Cluster(2, 'a1').settle();
+  cluster.change([], ['a1']);
+  cluster.round();
+  cluster.change(['a1'], [], 'always');
+  expect(cluster.settle().loads).toMatchObject({ a0: 1, a1: 1 });
+});
+
 it('a zone that has lost its voter keeps its replicas, and a host can take the seat', () => {
   const cluster = new Cluster(2, 'a1').settle();
   cluster.silent.add('a0');

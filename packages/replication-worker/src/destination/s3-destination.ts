@@ -183,8 +183,14 @@ export class S3Destination implements Destination {
   async #putRetention(copy: Copy, retention: Retention): Promise<void> {
     const nowMs = this.#clock.wallMs();
     // S3 refuses a retention that has ended.
-    if (retainUntilMs(retention, nowMs) <= nowMs) return;
+    if (retainUntilMs(retention, nowMs) <= nowMs) return this.#releaseLate(copy, retention);
     let answer = await this.#putDocument(copy, 'retention', retentionOf(retention, nowMs));
+    if (retention.eventHold !== undefined && UNKNOWN_ELEMENT.includes(answer.code)) {
+      return this.#putRetention(copy, {
+        mode: retention.mode,
+        untilMs: retainUntilMs(retention, nowMs),
+      });
+    }
     if (isRefusal(answer)) {
       const present = await this.#getRetention(copy);
       const isUnreleased = activeEventHold(present) && retention.eventHold?.isOn === false;
@@ -200,6 +206,17 @@ export class S3Destination implements Destination {
     if (isRefusal(answer)) throw new DestinationError('version', 'DstPutRetentionNotPermitted');
     if (answer.code === 'NoSuchVersion') throw new DestinationError('temporary', answer.code);
     requireDone('PutObjectRetention', answer);
+  }
+
+  /**
+   * The period has ended here before the release reached the copy, which would stay on hold for
+   * good.
+   */
+  async #releaseLate(copy: Copy, { eventHold }: Retention): Promise<void> {
+    if (eventHold === undefined || activeEventHold(await this.#getRetention(copy)) === undefined)
+      return;
+    const release = '<Retention><EventHold>OFF</EventHold></Retention>';
+    requireDone('PutObjectRetention', await this.#putDocument(copy, 'retention', release));
   }
 
   /** Undefined when the copy has none, or the store does not tell. */
@@ -328,6 +345,9 @@ function hasRoomForSource(head: VersionHead): boolean {
   );
   return [...texts, SOURCE_HEADER, sourceOf(head)].join('').length <= METADATA_BYTES_MAX;
 }
+
+/** What a store without event holds may answer. */
+const UNKNOWN_ELEMENT: readonly unknown[] = ['MalformedXML', 'NotImplemented'];
 
 function lockHeaders(lock: VersionLock, nowMs: number): Readonly<Record<string, string>> {
   const { retention, legalHold } = lock;

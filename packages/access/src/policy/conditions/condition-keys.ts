@@ -221,7 +221,6 @@ export function lockConditions(lock: VersionLock, nowMs: number): Conditions {
     conditions['s3:object-lock-event-hold'] = [hold ? 'ON' : 'OFF'];
   if (hold !== undefined)
     conditions['s3:object-lock-event-hold-duration-days'] = [String(periodMsOf(hold) / DAY_MS)];
-  if (untilMs === 0) return conditions;
   conditions['s3:object-lock-retain-until-date'] = [new Date(untilMs).toISOString()];
   conditions['s3:object-lock-remaining-retention-days'] = [daysUntil(untilMs, nowMs)];
   return conditions;

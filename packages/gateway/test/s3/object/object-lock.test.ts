@@ -366,6 +366,17 @@ describe('event holds', () => {
     });
   });
 
+  it('O-31, O-33: a release keeps the date, and another mode does not inherit it unseen', async () => {
+    await put({ ...onHold('GOVERNANCE'), [LOCK_UNTIL]: inDays(100) });
+    for (const content of [on(1), OFF, date(1)])
+      expect(await change(STRICT + content, { headers: BYPASS })).toMatchObject(LOCKED);
+    await change(`<Mode>GOVERNANCE</Mode>${on(10).replace('ON', 'OFF')}`, { headers: BYPASS });
+    expect((await s3.get(KEY)).headers).toMatchObject({
+      [EVENT_HOLD]: 'OFF',
+      [LOCK_UNTIL]: inDays(100),
+    });
+  });
+
   it('O-30: a hold that comes later keeps the date, and a bypass ends GOVERNANCE', async () => {
     const versionId = await put(retained('GOVERNANCE', 30));
     await change(`<Mode>GOVERNANCE</Mode>${on(1)}`);

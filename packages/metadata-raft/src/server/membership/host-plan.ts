@@ -1,7 +1,7 @@
 /** Decides which nodes hold each index group. Pure. See docs/decisions/0039-hosts-of-groups.md. */
 import { isDeepStrictEqual } from 'node:util';
 
-import { groupBy } from '@azimuth/common';
+import { groupBy, sumOf } from '@azimuth/common';
 import { indexGroupNames } from '@azimuth/placement';
 import { isChanging, isIndexHost, isStaying } from '@azimuth/records';
 import type { MetadataNodeEntry } from '@azimuth/records';
@@ -67,7 +67,7 @@ function fillSeats(input: MetadataPlanInput, name: string, zone: readonly Host[]
       return input.gone.has(node.nodeId) || isStuck ? 4 : Number(!isVoter);
     }
     if (isVoter && input.spareBytes.has(node.nodeId)) return 2;
-    return view !== undefined && canTake(input, node, view) ? 3 : 5;
+    return view !== undefined && canTake(input, { node, groups }, view) ? 3 : 5;
   };
   const ranked = zone.toSorted((a, b) => rankOf(a) - rankOf(b) || a.groups.size - b.groups.size);
   for (const { groups } of ranked.slice(0, seats)) groups.add(name);
@@ -94,9 +94,7 @@ function evenOut(input: MetadataPlanInput, zones: readonly (readonly Host[])[]):
       if (from.groups.size - to.groups.size < 2 || ids.some((id) => busy.has(id))) continue;
       const view = [...movable].findLast(
         (each) =>
-          from.groups.has(each.group) &&
-          !to.groups.has(each.group) &&
-          canTake(input, to.node, each),
+          from.groups.has(each.group) && !to.groups.has(each.group) && canTake(input, to, each),
       );
       if (view === undefined) continue;
       from.groups.delete(view.group);
@@ -115,7 +113,12 @@ function moversOf({ nodes }: MetadataPlanInput, { group, membership }: GroupView
   );
 }
 
-function canTake(input: MetadataPlanInput, node: MetadataNodeEntry, view: GroupView): boolean {
-  const neededBytes = ROOM_FACTOR * (view.slots?.sizeBytes ?? 0);
+/** The groups that are on their way to the node need their room too. */
+function canTake(input: MetadataPlanInput, { node, groups }: Host, view: GroupView): boolean {
+  const arriving = input.groups.filter(
+    (each) =>
+      each === view || (groups.has(each.group) && !each.membership.voters.includes(node.nodeId)),
+  );
+  const neededBytes = ROOM_FACTOR * sumOf(arriving.map(({ slots }) => slots?.sizeBytes ?? 0));
   return node.incarnation !== null && (input.spareBytes.get(node.nodeId) ?? 0) > neededBytes;
 }

@@ -147,7 +147,12 @@ export class MembershipReconciler {
     const spareBytes = new Map(
       statuses.map(({ nodeId: id, volume }) => [id, volume.freeBytes - volume.neededBytes]),
     );
-    const gone = this.#goneOf(state.nodes.filter((node) => !spareBytes.has(node.nodeId)));
+    // While a whole zone is silent, no grace period runs. Its first node to return would get all
+    // groups.
+    const zones = new Set(statuses.map(({ zone }) => zone));
+    const gone = this.#goneOf(
+      state.nodes.filter((node) => !spareBytes.has(node.nodeId) && zones.has(node.zone)),
+    );
     const groupCount = 1 + settings.indexGroups;
     const steps = planMetadata({ ...state, spareBytes, gone, groupCount, isSteady });
     await Promise.all(steps.slice(0, STEPS_MAX).map((step) => this.#take(step, state.nodes)));

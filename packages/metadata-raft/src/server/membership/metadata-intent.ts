@@ -49,12 +49,24 @@ function planHostChange(
   { add, remove }: Extract<MetadataIntent, { kind: 'change' }>,
   zones: readonly string[],
 ): IntentPlan {
-  requireNames(nodes, add, remove, zones);
+  // To add a host that drains takes its removal back.
+  const drainingOf = (name: string) =>
+    nodes.find(({ nodeId, state }) => nodeId === name && state === 'draining');
+  requireNames(
+    nodes,
+    add.filter(({ nodeId }) => drainingOf(nodeId) === undefined),
+    remove,
+    zones,
+  );
   const leaving = nodes.filter(({ nodeId }) => remove.includes(nodeId));
   if (!leaving.every(isIndexHost)) refuse('change voters and index hosts in separate commands');
   return {
     put: [
-      ...add.map((address) => ({ ...newNode(address), state: 'host' as const, groups: [] })),
+      ...add.map((address) => ({
+        ...(drainingOf(address.nodeId) ?? newNode(address)),
+        state: 'host' as const,
+        groups: [],
+      })),
       ...leaving.map((node) => ({ ...node, state: 'draining' as const })),
     ],
     remove: [],

@@ -121,6 +121,7 @@ export class SessionService {
   readonly #ranges = new FairSemaphore({ permits: RANGE_QUERIES_MAX, share: 1 });
   #requests = 0;
   #watches = 0;
+  #hints = 0;
 
   constructor(options: SessionServiceOptions) {
     this.#options = options;
@@ -413,7 +414,19 @@ export class SessionService {
     if (endpoint !== undefined) return endpoint;
     // The group may be on other nodes.
     const isPossible = Number(/^index-(\d+)$/.exec(group)?.[1]) < INDEX_GROUPS_MAX;
-    throw new StoreError(isPossible ? 'NOT_LEADER' : 'INVALID_ARGUMENT', { group });
+    if (!isPossible) throw new StoreError('INVALID_ARGUMENT', { group });
+    throw new StoreError('NOT_LEADER', { group, ...this.#hostOf(group) });
+  }
+
+  /** Names the hosts in turns, for a client that knows only the voters of `root`. */
+  #hostOf(group: string): { readonly leader?: string } {
+    const { root, nodeId } = this.#options;
+    const hosts = root.commands.state
+      .metadataNodes()
+      .filter((node) => node.nodeId !== nodeId && node.groups?.includes(group));
+    this.#hints += 1;
+    const host = hosts[this.#hints % hosts.length];
+    return host === undefined ? {} : { leader: host.nodeId };
   }
 
   /** Returns the address of the leader, because the client may not know that node yet. */

@@ -42,8 +42,9 @@ export class SnapshotLoans {
 
   /** @throws StoreError UNAVAILABLE while this replica lags; DISK_FULL, OVERLOADED, NOT_FOUND */
   async handle({ loanId, step }: SnapshotRequest): Promise<LentSnapshot | Buffer | null> {
-    if (step.action === 'release') {
-      this.#release(loanId);
+    if (!('group' in step)) {
+      if (step.action === 'release') this.#release(loanId);
+      else if (this.#borrowers.has(loanId)) this.#renew(loanId);
       return null;
     }
     if (this.#options.volume().room !== 'ample') {

@@ -1,17 +1,8 @@
 import { lockConditions } from '@azimuth/access';
 import type { Conditions } from '@azimuth/access';
 import { changeHold, objectLockOf } from '@azimuth/bucket-rules';
-import {
-  asksForBypass,
-  invalidArgument,
-  LEGAL_HOLD,
-  RETENTION_HEADERS,
-  parseXml,
-  S3Error,
-  versionIdOf,
-  xmlResponse,
-} from '@azimuth/messages';
-import type { Headers, XmlElement } from '@azimuth/messages';
+import { asksForBypass, parseXml, S3Error, versionIdOf, xmlResponse } from '@azimuth/messages';
+import type { XmlElement } from '@azimuth/messages';
 import { actorOf, objectTarget, requireVersion, updateVersion } from '@azimuth/objects';
 import type { VersionChange } from '@azimuth/objects';
 import type { VersionLock } from '@azimuth/records';
@@ -19,7 +10,7 @@ import type { VersionLock } from '@azimuth/records';
 import { requireObject, requireWritableObject } from '../../bucket-access';
 import type { Operation } from '../../operation';
 import { readDocument } from '../../request-document';
-import { requireLockBucket } from './version-lock';
+import { refuseLockHeaders, requireLockBucket } from './version-lock';
 
 const DOCUMENT_BYTES_MAX = 4 * 1024;
 
@@ -81,10 +72,8 @@ export function putLockOperation(
       const change = parse(parseXml(document), nowMs);
       const { retention, releasesEventHold, isHeld } = change;
       const legalHold = isHeld === undefined ? undefined : changeHold({}, context.region, isHeld);
-      const conditions = {
-        ...lockConditions({ retention: retention ?? undefined, legalHold }, nowMs),
-        ...(releasesEventHold && { 's3:object-lock-event-hold': ['OFF'] }),
-      };
+      const asked = lockConditions({ retention: retention ?? undefined, legalHold }, nowMs);
+      const conditions = releasesEventHold ? ofRelease(asked, retention) : asked;
       const isBypass = retention !== undefined && asksForBypass(headers);
       await requirePermission(name, conditions);
       if (isBypass) await requirePermission('BypassGovernanceRetention', conditions);
@@ -97,11 +86,8 @@ export function putLockOperation(
   };
 }
 
-/** Policies would take these headers for the new lock, but only the document has an effect. */
-function refuseLockHeaders(headers: Headers): void {
-  for (const name of [...RETENTION_HEADERS, LEGAL_HOLD]) {
-    const value = headers.get(name);
-    if (value !== undefined)
-      throw invalidArgument(`${name} does not apply to this operation`, name, value);
-  }
+/** A release need not name a date. */
+function ofRelease(asked: Conditions, retention: VersionChange['retention']): Conditions {
+  const mode = retention == null ? {} : { 's3:object-lock-mode': [retention.mode] };
+  return { ...(retention?.untilMs === 0 ? mode : asked), 's3:object-lock-event-hold': ['OFF'] };
 }

@@ -13,6 +13,7 @@ import {
   EVENT_HOLD_PERIOD,
   malformedXml,
   periodsIn,
+  RETENTION_HEADERS,
   textElement,
   invalidArgument,
   invalidRequest,
@@ -124,6 +125,17 @@ function parseEventHoldHeaders(headers: Headers, clock: Clock): EventHold | unde
     return refuse('An event hold needs a duration in either days or years');
   requireRange(period, 'Event hold duration', EVENT_HOLD_PERIOD[period.unit]);
   return { ...period, isOn: true, changedMs: Math.floor(clock.wallMs()) };
+}
+
+/**
+ * For a request whose lock is not in its headers. Policies would take the headers for that lock.
+ */
+export function refuseLockHeaders(headers: Headers): void {
+  for (const name of [...RETENTION_HEADERS, LEGAL_HOLD]) {
+    const value = headers.get(name);
+    if (value !== undefined)
+      throw invalidArgument(`${name} does not apply to this operation`, name, value);
+  }
 }
 
 /** O-5: the case matters. */

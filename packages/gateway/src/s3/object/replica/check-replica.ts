@@ -32,7 +32,12 @@ const aclSchema = jsonOf(z.strictObject({ grants: z.array(grant).max(GRANTS_MAX)
 export function invalidAttributeOf(sent: ReplicaAttributes, nowMs: number): string | null {
   const { storageClass, owner, acl, replica, changed } = sent;
   const metadata = Object.entries(sent.userMetadata);
-  const timeMs = Math.max(replica.completeMs ?? 0, replica.revokedMs ?? 0, changed?.timeMs ?? 0);
+  const timeMs = Math.max(
+    replica.completeMs ?? 0,
+    replica.revokedMs ?? 0,
+    changed?.timeMs ?? 0,
+    sent.retention?.eventHold?.changedMs ?? 0,
+  );
   checkedTags(Object.entries(sent.tags), OBJECT_TAG_LIMIT);
   const validities = {
     'storage class': STORAGE_CLASSES.has(storageClass),

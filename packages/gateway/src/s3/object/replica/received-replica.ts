@@ -22,7 +22,7 @@ import type {
 
 import type { OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
-import { requireLockBucket } from '../lock/version-lock';
+import { refuseLockHeaders, requireLockBucket } from '../lock/version-lock';
 import { invalidAttributeOf } from './check-replica';
 
 /**
@@ -49,6 +49,7 @@ export async function receivedReplica(
     const message = 'Destination bucket must have versioning enabled.';
     throw new S3Error('InvalidBucketState', {}, { message });
   }
+  refuseLockHeaders(headers);
   const sent = decodeReplicaHeader(text);
   if (sent === null) {
     throw invalidArgument('The description of the replica is not valid', REPLICA_HEADER, text);

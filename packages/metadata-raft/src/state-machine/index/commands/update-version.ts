@@ -4,6 +4,7 @@ import {
   activeEventHold,
   changeHold,
   changeRetention,
+  inheritsIntoMode,
   isHeld as hasHold,
   lockOf,
   mayChangeRetention,
@@ -76,7 +77,8 @@ function findVersion(versions: VersionStore, at: KeyAddress, args: Args): Stored
 
 function isRelease(before: VersionLock, after: VersionLock): boolean {
   const hasEventHold = ({ retention }: VersionLock) => activeEventHold(retention) !== undefined;
-  return [hasHold, hasEventHold].some((isOn) => isOn(before) && !isOn(after));
+  const steps = [hasHold, hasEventHold].map((isOn) => Number(isOn(after)) - Number(isOn(before)));
+  return steps.includes(-1) && !steps.includes(1);
 }
 
 function changesAttributes({ tags, acl, retention, releasesEventHold, isHeld }: Args): boolean {
@@ -110,7 +112,7 @@ function decideLock(
     legalHold: isHeld === undefined ? head.legalHold : changeHold(head, change, isHeld),
   };
   const isAllowed = mayChangeRetention(head, after, nowMs, actor?.bypassesGovernance === true);
-  return { after, isAllowed };
+  return { after, isAllowed: isAllowed && !inheritsIntoMode(head.retention, retention, nowMs) };
 }
 
 /** Of a change from another region that comes too late, only the lock counts. */
