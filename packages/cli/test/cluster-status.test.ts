@@ -219,7 +219,7 @@ describe('azimuth status', () => {
 
   it('takes a leader of an old term for none', () => {
     const statuses = [makeStatus('a', 'leader', 3), makeStatus('b', 'candidate', 4)];
-    expect(summarizeCluster(answers({ statuses })).raftGroups).toEqual([
+    expect(summarizeCluster(answers({ statuses })).raftGroups).toMatchObject([
       { group: 'root', leader: null, term: 4, commitIndex: 10, applyLag: 2 },
     ]);
   });

@@ -124,7 +124,13 @@ export class MemoryMetadataClient implements MetadataClient {
   status(): Promise<readonly MetadataStatus[]> {
     const groups = [['root', this.#root] as const, ...this.#indexes].map(([group, { machine }]) => {
       const index = machine.lastApplied();
-      return makeReplicaStatus({ group, leader: 'memory', commitIndex: index, lastApplied: index });
+      const status = makeReplicaStatus({
+        group,
+        leader: 'memory',
+        commitIndex: index,
+        lastApplied: index,
+      });
+      return { ...status, membership: { ...status.membership, voters: ['memory'] } };
     });
     const storage = [...this.#heartbeats.values()].map((heartbeat) => ({ ...heartbeat, ageMs: 0 }));
     const zone = this.#root.machine.commands.state.map().settings.zones[0] ?? '';
