@@ -26,6 +26,8 @@ export interface NodeView {
  */
 export class SafetyChecker {
   readonly #leaders = new Map<string, string>();
+  /** The highest term that has had a leader, by group. */
+  readonly #ledTerms = new Map<string, number>();
   readonly #entries = new Map<string, string>();
   readonly #committed = new Map<string, CommittedRecord[]>();
   readonly #histories = new Map<string, CommittedHistory>();
@@ -85,7 +87,10 @@ export class SafetyChecker {
     const key = `${node.group}/${String(node.term)}`;
     const isNew = !this.#leaders.has(key);
     same(this.#leaders, key, node.id, 'election safety');
-    if (!isNew) return;
+    // A candidate that was paused can still win its old term. What a later leader has committed
+    // meanwhile does not bind it (paper, figure 3), and it can commit nothing.
+    if (!isNew || node.term < (this.#ledTerms.get(node.group) ?? 0)) return;
+    this.#ledTerms.set(node.group, node.term);
     for (const [index, entry] of this.#committedOf(node.group).entries()) {
       // The array has no element at index 0.
       if ((entry as CommittedRecord | undefined) === undefined || index < node.firstIndex) continue;
