@@ -1,6 +1,7 @@
 import {
   asksForBucketLock,
   asksForBypass,
+  AT_HEADER,
   LEGAL_HOLD,
   RETENTION_HEADERS,
   parseTaggingHeader,
@@ -28,6 +29,8 @@ interface OperationAccess {
   readonly required: readonly RequiredAccess[];
   /** Replaces `required` when the request names a version (V-13). */
   readonly requiredForVersion?: readonly RequiredAccess[];
+  /** Replaces `required` when the request names a time. Default: `requiredForVersion`. */
+  readonly requiredAtTime?: readonly RequiredAccess[];
   /** Additional permissions that the headers make necessary. */
   readonly extra?: ((request: RequestDetail) => readonly RequiredAccess[]) | undefined;
   /** Actions for which the operation may ask after it has read the body. */
@@ -134,6 +137,11 @@ function identified(name: string): Entries {
   ];
 }
 
+const LISTING: OperationAccess = {
+  ...onBucket('ListBucket'),
+  requiredAtTime: onBucket('ListBucketVersions').required,
+};
+
 const BUCKETS: Entries = [
   ['ListBuckets', onService('ListAllMyBuckets')],
   ['ListDirectoryBuckets', onService('ListAllMyDirectoryBuckets')],
@@ -147,8 +155,8 @@ const BUCKETS: Entries = [
   ['DeleteBucket', onBucket('DeleteBucket')],
   ['HeadBucket', onBucket('ListBucket')],
   ['GetBucketLocation', onBucket('GetBucketLocation')],
-  ['ListObjects', onBucket('ListBucket')],
-  ['ListObjectsV2', onBucket('ListBucket')],
+  ['ListObjects', LISTING],
+  ['ListObjectsV2', LISTING],
   ['ListObjectVersions', onBucket('ListBucketVersions')],
   ['ListMultipartUploads', onBucket('ListBucketMultipartUploads')],
   ['CreateSession', onBucket('CreateSession')],
@@ -248,11 +256,11 @@ export function requiredAccess(
   const access = OPERATION_ACCESS.get(operation);
   // An operation that is not in the table is allowed only to callers who may do everything.
   if (access === undefined) return [{ action: `s3:${operation}`, on: 'bucket' }];
-  const { requiredForVersion, isTagged = false } = access;
+  const { requiredForVersion, requiredAtTime = requiredForVersion, isTagged = false } = access;
   const required =
-    requiredForVersion !== undefined && request.query.has('versionId')
-      ? requiredForVersion
-      : access.required;
+    (request.headers.has(AT_HEADER) ? requiredAtTime : undefined) ??
+    (request.query.has('versionId') ? requiredForVersion : undefined) ??
+    access.required;
   const extra = access.extra?.(request) ?? [];
   if (extra.length === 0) return required;
   if (!isTagged || !request.headers.has(TAGGING)) return [...required, ...extra];

@@ -15,6 +15,8 @@ import { GATEWAY_OPERATIONS } from './gateways/gateway-operations';
 import { JOB_OPERATIONS } from './job-operations';
 import { KEY_OPERATIONS } from './keys/key-operations';
 import type { Operation } from './operation';
+import { REWIND_OPERATIONS } from './past/rewind-operations';
+import { WINDOW_OPERATIONS } from './past/window-operations';
 import { RECOVERY_OPERATIONS } from './recovery/recovery-operations';
 import { REGION_OPERATIONS } from './regions/region-operations';
 import { REPLICATION_OPERATIONS } from './regions/replication-operations';
@@ -40,6 +42,8 @@ const TABLE = {
   ...REPLICATION_OPERATIONS,
   ...TARGET_OPERATIONS,
   ...BUCKET_OPERATIONS,
+  ...REWIND_OPERATIONS,
+  ...WINDOW_OPERATIONS,
   ...LIMIT_OPERATIONS,
   ...NOTIFICATION_OPERATIONS,
   ...INVENTORY_OPERATIONS,

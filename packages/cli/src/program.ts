@@ -16,6 +16,7 @@ import { benchCommand } from './commands/bench';
 import { bucketCommand, lifecycleCommand } from './commands/buckets/bucket';
 import { inventoryCommand } from './commands/buckets/inventory';
 import { quotaCommand, rateLimitCommand } from './commands/buckets/limits';
+import { recoveryWindowCommand } from './commands/buckets/rewind';
 import { notificationCommand } from './commands/buckets/notification';
 import { completionCommand } from './commands/completion';
 import { devCommand } from './commands/dev/dev';
@@ -82,7 +83,7 @@ export function createProgram(context: CliContext): Command {
   );
   add('Change the cluster:', backupCommand(context));
   add(BUCKETS, bucketCommand(context), lifecycleCommand(context));
-  add(BUCKETS, quotaCommand(context), rateLimitCommand(context));
+  add(BUCKETS, quotaCommand(context), rateLimitCommand(context), recoveryWindowCommand(context));
   add(BUCKETS, notificationCommand(context), inventoryCommand(context), auditCommand(context));
   add('Encryption:', kmsCommand(context), encryptCommand(context));
   add('Kubernetes:', rolloutCommand(context), cosiCommand(context));

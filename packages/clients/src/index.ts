@@ -73,3 +73,5 @@ export type { NodeRuntime } from './run-node';
 export type { InPlaceReader } from './storage/shard-connection';
 export { findScan, findScans } from './buckets/find-scan';
 export { ChangePace } from './view/change-pace';
+export { addSteps, planRewind, stepsOf } from './buckets/rewind-plan';
+export type { RewindPage } from './buckets/rewind-plan';

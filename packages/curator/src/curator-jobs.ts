@@ -2,7 +2,13 @@ import { replicationOf } from '@azimuth/bucket-rules';
 import { requireRecentView } from '@azimuth/clients';
 import { sumOf } from '@azimuth/common';
 import { lockEndOfKey } from '@azimuth/encryption';
-import { BucketSchedule, isPaused, runningScans, selectBuckets } from '@azimuth/jobs';
+import {
+  BucketSchedule,
+  isPaused,
+  runningScans,
+  scanPartitions,
+  selectBuckets,
+} from '@azimuth/jobs';
 import type { Job, Partition } from '@azimuth/jobs';
 import { OUTBOX_KIND_NAMES } from '@azimuth/records';
 import type { IndexQueries } from '@azimuth/records';
@@ -31,6 +37,8 @@ import { reportUsage } from './moves/report-usage';
 import { restripeOutbox } from './moves/restripe-outbox';
 import { retireGroups, SealedGroups } from './moves/retire-groups';
 import { BACKFILL_SLOTS, Backfills } from './moves/run-backfills';
+import { expireWindows } from './past/expire-windows';
+import { rewindBucket } from './past/rewind-bucket';
 import { reconcileGroups } from './repair/reconcile-groups';
 import { readRepairs, repairOutbox } from './repair/repair-outbox';
 import { reportFindings } from './repair/report-findings';
@@ -44,6 +52,7 @@ const FINDING_AGAIN_MS = 10 * 60_000;
 const SCAN_SLOTS = 4;
 const SCAN_TRANQUILITY = 5;
 const BACKFILL_BUDGET = { slots: BACKFILL_SLOTS, tranquility: 0 };
+const REWIND_BUDGET = { slots: 8, tranquility: 0 };
 /** Lifecycle and encryption have slots of their own, because they move bytes. */
 export const REQUESTED_SCANS = {
   usage: USAGE_SCAN,
@@ -124,6 +133,8 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     job('meters', 1_000, (c) => meterBuckets(c, unmetered)),
     job('keys', 60_000, maintainKeys),
     scans('lifecycle', 1_000, (c) => passes.due(c)),
+    { ...scans('rewind', 5_000, runningRewinds), ...REWIND_BUDGET, wakesOnChange: true },
+    job('windows', 10_000, expireWindows),
     job('restores', 1_000, settleRestores),
     job('bodies', 30_000, (c) => bodies.move(c)),
     job('retire', 5_000, (c) => retireGroups(c, sealed)),
@@ -132,6 +143,12 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     job('count', 2_000, countOutboxes),
     job('replication-lag', 5_000, (c) => measureReplication(c, replicated())),
   ];
+}
+
+function runningRewinds(context: CuratorContext): Promise<readonly Partition[]> {
+  return scanPartitions(context, ['rewind'], (scan, signal) =>
+    rewindBucket({ ...context, signal }, scan),
+  );
 }
 
 /** What is missing must show also while nothing is repaired. */

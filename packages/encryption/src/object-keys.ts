@@ -120,7 +120,7 @@ export function kmsContextOf(
 ): EncryptionContext {
   return {
     ...context,
-    'aws:s3:arn': `arn:aws:s3:::${bucket.name}${usesBucketKey ? '' : `/${key}`}`,
+    'aws:s3:arn': `arn:aws:s3:::${bucket.firstName ?? bucket.name}${usesBucketKey ? '' : `/${key}`}`,
   };
 }
 

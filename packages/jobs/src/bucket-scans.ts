@@ -38,22 +38,33 @@ export interface ScanJob<Purpose extends ScanPurpose, Context> {
 }
 
 /** Lists one turn for each running scan that has a job. */
-export async function runningScans<Context extends ScanContext>(
+export function runningScans<Context extends ScanContext>(
   context: Context,
   jobs: { readonly [Purpose in ScanPurpose]?: ScanJob<Purpose, Context> },
 ): Promise<readonly Partition[]> {
+  return scanPartitions(context, Object.keys(jobs) as ScanPurpose[], (scan, signal) => {
+    const job: ScanJob<ScanPurpose, Context> = required(jobs[scan.purpose], 'job');
+    return takeTurn({ ...context, signal }, scan, job);
+  });
+}
+
+/** Lists a partition for each running scan with one of these purposes. */
+export async function scanPartitions<Purpose extends ScanPurpose>(
+  context: Pick<ScanContext, 'metadata' | 'view' | 'signal'>,
+  purposes: readonly Purpose[],
+  goOn: (scan: BucketScan<Purpose>, signal: AbortSignal) => Promise<void>,
+): Promise<readonly Partition[]> {
   const { metadata, view } = context;
-  const query = { limit: SCANS_OF_ACCOUNT_MAX, purposes: Object.keys(jobs) };
+  const query = { limit: SCANS_OF_ACCOUNT_MAX, purposes };
   const scans = await metadata.queryRoot('ListBucketScans', query, { signal: context.signal });
-  return scans.map(({ bucket, bucketId, purpose }) => ({
+  return (scans as readonly BucketScan<Purpose>[]).map(({ bucket, bucketId, purpose }) => ({
     id: `${bucketId}/${purpose}`,
     account: view.knownBucket(bucket)?.owner ?? '',
     async run(signal) {
       // The last turn may have ended since the list was made.
       const scan = await findScan(metadata, { bucketId, purpose }, { signal });
       if (scan?.finishedMs !== null) return;
-      const job: ScanJob<ScanPurpose, Context> = required(jobs[purpose], 'job');
-      await takeTurn({ ...context, signal }, scan, job).catch((error: unknown) => {
+      await goOn(scan, signal).catch((error: unknown) => {
         // The bucket was deleted, and the scan with it.
         if (!hasCode(error, 'NOT_FOUND')) throw error;
       });

@@ -1,5 +1,5 @@
 export { memoized, selectBuckets } from './bucket-changes';
-export { runningScans, takeTurn } from './bucket-scans';
+export { runningScans, scanPartitions, takeTurn } from './bucket-scans';
 export type { ScanJob } from './bucket-scans';
 export { BucketSchedule } from './bucket-schedule';
 export type { Job, Partition } from './job';

@@ -17,6 +17,8 @@ export const PAUSABLE_JOBS = {
   orphans: 'deletes the shards of uploads that were never committed',
   strays: 'deletes shards that moved slots have left behind',
   lifecycle: 'expires and transitions versions',
+  rewind: 'rewinds buckets',
+  windows: 'releases what recovery windows have kept for long enough',
   bodies: 'moves old inline bodies from the metadata to the storage disks',
   encryption: 'encrypts versions, and wraps their keys again',
   replication: 'copies versions to other regions',
@@ -36,7 +38,7 @@ export function pausedJobs(access: DocumentAccess): Documents<number> {
  * The jobs that wait after a recovery or a restore. Older metadata takes newer shards for orphans.
  * It may also have lost a longer retention, or the end of a lifecycle rule or of a key's deletion.
  */
-const HELD_JOBS: readonly string[] = ['garbage', 'orphans', 'lifecycle', 'keys'];
+const HELD_JOBS: readonly string[] = ['garbage', 'orphans', 'lifecycle', 'windows', 'keys'];
 
 /** True from a recovery or a restore until an operator has finished it. */
 export function isDeletionHeld(view: Pick<ClusterView, 'documents'>): boolean {

@@ -98,3 +98,5 @@ export {
   xmlDocument,
 } from './xml/xml-writer';
 export type { XmlFragment } from './xml/xml-writer';
+export { AT_HEADER, COPY_SOURCE_AT_HEADER, parseTimeHeader } from './headers/time-headers';
+export type { TimeHeader } from './headers/time-headers';

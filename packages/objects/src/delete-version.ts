@@ -8,7 +8,7 @@ import type {
 } from '@azimuth/records';
 
 import { findVersion, requireReading, writeDecided } from './find-version';
-import { actorOf } from './lock-actor';
+import { actorOf, trackingFor } from './lock-actor';
 import type { Caller, ObjectContext } from './object-context';
 import type { ObjectLocation } from './object-location';
 
@@ -59,7 +59,10 @@ export async function deleteVersion(
     replica === null
       ? requestedCopies(bucket, { key, tags: {}, isDeleteMarker: true })
       : { replica: replica.replica };
-  const actor = actorOf(bucket, principal, context, bypassesGovernance);
+  const actor = {
+    ...actorOf(bucket, principal, context, bypassesGovernance),
+    ...trackingFor(bucket, principal, context),
+  };
   const args = { ...address, versioning, versionId, owner, precondition, marker, ...actor };
   return writeDecided(location, versionId, caller, context, (condition) =>
     context.metadata.index(group, 'DeleteVersion', { ...args, ...condition }, { signal }),

@@ -34,31 +34,43 @@ const ATTEMPTS_MAX = 5;
  * Finds a version. Returns null when there is none. The result may be a delete marker.
  *
  * @throws S3Error AccessDenied when access was decided on another version and is not allowed for
- *   this one.
+ *   this one; NoSuchVersion when the version of an earlier time is gone.
  */
 export async function findVersion(
-  { group, address }: ObjectLocation,
-  { versionId, withBody = false }: VersionQuery,
+  location: ObjectLocation,
+  query: VersionQuery,
   { decision, signal }: Decided,
-  { metadata }: ObjectContext,
+  context: ObjectContext,
 ): Promise<FoundVersion | null> {
-  const args = { ...address, versionId, withBody };
-  const version = await metadata.queryIndex(group, 'GetVersion', args, { signal });
+  const found = await lookUpVersion(location, query, signal, context);
+  const version = found === 'gone' ? null : found;
   const decided = decision.confirm(version?.head ?? null);
   if (decided !== undefined) await decided;
-  return version;
+  if (found !== 'gone') return version;
+  const message = 'The version that was current at that time has been deleted for good.';
+  throw new S3Error('NoSuchVersion', { Key: location.key }, { message });
+}
+
+function lookUpVersion(
+  { group, address, past }: ObjectLocation,
+  { versionId, withBody = false }: VersionQuery,
+  signal: AbortSignal,
+  { metadata }: ObjectContext,
+): Promise<IndexQueries['GetVersionAt']['result']> {
+  return past === undefined
+    ? metadata.queryIndex(group, 'GetVersion', { ...address, versionId, withBody }, { signal })
+    : metadata.queryIndex(group, 'GetVersionAt', { ...address, ...past, withBody }, { signal });
 }
 
 /** A decision that is not taken yet. It looks up the version only when a rule needs it. */
 export function decisionOn(
   locate: () => ObjectLocation,
   { versionId, signal }: Pick<VersionQuery & Caller, 'versionId' | 'signal'>,
-  { metadata }: ObjectContext,
+  context: ObjectContext,
 ): VersionDecision {
   return new VersionDecision(async () => {
-    const { group, address } = locate();
-    const args = { ...address, versionId, withBody: false };
-    return (await metadata.queryIndex(group, 'GetVersion', args, { signal }))?.head ?? null;
+    const found = await lookUpVersion(locate(), { versionId }, signal, context);
+    return found === 'gone' ? null : (found?.head ?? null);
   });
 }
 
@@ -133,7 +145,8 @@ export async function requireReading(
   { access, decision }: Pick<Caller, 'access' | 'decision'>,
 ): Promise<void> {
   // V-13: the action depends on whether the caller names a version.
-  const action = versionId === null ? 's3:GetObject' : 's3:GetObjectVersion';
+  const isCurrent = versionId === null && location.past === undefined;
+  const action = isCurrent ? 's3:GetObject' : 's3:GetObjectVersion';
   await decision.require((object) =>
     access.require(action, objectTarget(location, versionId, object)),
   );

@@ -1,5 +1,5 @@
 import type { Principal } from '@azimuth/access';
-import { objectLockOf } from '@azimuth/bucket-rules';
+import { objectLockOf, trackingOf } from '@azimuth/bucket-rules';
 import type { Actor, BucketRecord } from '@azimuth/records';
 
 import type { ObjectContext } from './object-context';
@@ -7,6 +7,7 @@ import type { ObjectContext } from './object-context';
 /** For an account with a quota. Backup programs extend each retention about once a day. */
 const TRAIL_ENTRIES_PER_VERSION = 10;
 const TRAIL_ENTRIES_PER_DAY_MIN = 1_000;
+const AUTHOR_LENGTH_MAX = 200;
 
 /** The author for the lock trail. Commands for other buckets leave it out to stay small. */
 export function actorOf(
@@ -24,4 +25,14 @@ export function actorOf(
     TRAIL_ENTRIES_PER_DAY_MIN + TRAIL_ENTRIES_PER_VERSION * versions,
   );
   return { actor: { ...actor, allowance: { account: bucket.owner, entriesPerDay } } };
+}
+
+/** Names the caller in the history of a bucket. The keys of sessions change, so they have the ARN. */
+export function trackingFor(
+  bucket: BucketRecord,
+  { kind, accessKeyId, service, arn }: Principal,
+  { view }: Pick<ObjectContext, 'view'>,
+): ReturnType<typeof trackingOf> {
+  const author = accessKeyId ?? service ?? (kind === 'anonymous' ? kind : arn);
+  return trackingOf(bucket, author.slice(0, AUTHOR_LENGTH_MAX), view.documents());
 }

@@ -1,7 +1,7 @@
 import type { AccessTarget, AccountDirectory } from '@azimuth/access';
 import { indexGroupOfSlot } from '@azimuth/placement';
 import { indexSlotOfKey } from '@azimuth/records';
-import type { BucketRecord, VersionHead } from '@azimuth/records';
+import type { BucketRecord, PastTime, VersionHead } from '@azimuth/records';
 
 import type { ObjectContext } from './object-context';
 
@@ -14,6 +14,8 @@ export interface ObjectLocation {
   readonly indexSlot: number;
   /** Index group, `index-0` … */
   readonly group: string;
+  /** Set for a read of the key as it was. Its "current" version is then the one of that time. */
+  readonly past?: PastTime;
 }
 
 /** Finds the place of a key in the index. It does no I/O. */

@@ -1,4 +1,4 @@
-export type { BucketRecord, LeaseRecord } from './cluster/bucket-records';
+export type { BucketRecord, DeletedBucket, LeaseRecord } from './cluster/bucket-records';
 export { EPOCHS_MAX, greetingSchema, historySchema } from './cluster/history-records';
 export type { Epoch, Greeting, History } from './cluster/history-records';
 export {
@@ -55,13 +55,21 @@ export { SCAN_HOLD_MS, sumAmounts, sumUsages } from './cluster/usage-records';
 export type { Amount, MeteredUsage } from './cluster/usage-records';
 export { isTakenWith, VOLUME_ROOMS } from './cluster/volume-room';
 export type { VolumeRoom, VolumeStatus } from './cluster/volume-room';
-export { REPLICATION_SCANS, SCAN_PURPOSES, SCANS_PER_QUERY_MAX } from './cluster/scan-records';
+export {
+  NAMED_BYTES_MAX,
+  NAMED_KEYS_MAX,
+  newRewind,
+  REPLICATION_SCANS,
+  SCAN_PURPOSES,
+  SCANS_PER_QUERY_MAX,
+} from './cluster/scan-records';
 export type {
   BucketScan,
   BucketUsage,
   CopyRequests,
   EncryptionProgress,
   LifecycleProgress,
+  RewindProgress,
   ScanPurpose,
   ScanResult,
 } from './cluster/scan-records';
@@ -258,3 +266,18 @@ export { usageOf } from './cluster/disk-usage';
 export type { UsageReport } from './cluster/disk-usage';
 export { inlineDigest } from './objects/inline-digest';
 export { TIME_MS_MAX } from './objects/version-attributes';
+export {
+  CHANGE_COUNT_MS,
+  DEFAULT_WINDOW,
+  KEYS_PER_COMMAND_MAX,
+  RECOVERY_WINDOW,
+  WINDOW_DAYS_MAX,
+} from './objects/past-records';
+export type {
+  ChangeCount,
+  PastTime,
+  RemovedVersionId,
+  RewindChange,
+  RewindStep,
+  Tracking,
+} from './objects/past-records';

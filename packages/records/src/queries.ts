@@ -1,4 +1,4 @@
-import type { BucketRecord, LeaseRecord } from './cluster/bucket-records';
+import type { BucketRecord, DeletedBucket, LeaseRecord } from './cluster/bucket-records';
 import type { CheckKind, GroupCheck } from './cluster/check-records';
 import type { IdentityEntry } from './cluster/identity-records';
 import type { RepairRecord } from './cluster/repair-records';
@@ -17,6 +17,7 @@ import type {
   VersionHead,
 } from './objects/object-records';
 import type { OutboxEntry, OutboxEntryCounts, OutboxKind } from './objects/outbox-records';
+import type { ChangeCount, PastTime, RemovedVersionId, RewindStep } from './objects/past-records';
 
 /** A query of a metadata group: its arguments and its result. */
 interface Of<Args, Result> {
@@ -138,6 +139,16 @@ export interface RootQueries {
     { readonly after: string | null; readonly prefix: string; readonly limit: number },
     { readonly buckets: readonly BucketRecord[]; readonly isTruncated: boolean }
   >;
+  /** The deleted buckets that a recovery window keeps; with `owner`, only those of this account. */
+  readonly ListDeletedBuckets: Of<{ readonly owner?: string }, readonly DeletedBucket[]>;
+  /**
+   * For how long each bucket, deleted or not, keeps its removed versions: 0 for an unknown one, and
+   * null while a rewind needs them all.
+   */
+  readonly GetRecoveryWindows: Of<
+    { readonly bucketIds: readonly string[] },
+    readonly (number | null)[]
+  >;
   /** All identities but access keys and token keys, which are secret. */
   readonly ListIdentities: Of<Record<string, never>, readonly IdentityEntry[]>;
   readonly GetDocument: Of<{ readonly name: string }, string | null>;
@@ -176,6 +187,46 @@ export interface IndexQueries {
     { readonly head: VersionHead; readonly body: VersionBody | null } | null
   >;
   readonly ListObjects: Of<ListQuery<ListPosition>, ListObjectsResult>;
+  /** The version that was current at a time; `gone` when it has been deleted for good. */
+  readonly GetVersionAt: Of<
+    ObjectAddress & PastTime & { readonly withBody: boolean },
+    IndexQueries['GetVersion']['result'] | 'gone'
+  >;
+  /**
+   * Lists the objects that were current at a time, except those that are gone. A page can be short
+   * or empty before the end. Its `next` is then the last key that it has looked at.
+   */
+  readonly ListObjectsAt: Of<ListQuery<ListPosition> & PastTime, ListObjectsResult>;
+  /** A step for each of the next keys. `rewindMs` is the start of the rewind; null for a preview. */
+  readonly PlanRewind: Of<
+    {
+      readonly bucketId: string;
+      readonly prefix: string;
+      readonly afterKey: string | null;
+      readonly toMs: number;
+      readonly rewindMs: number | null;
+    },
+    { readonly steps: readonly RewindStep[]; readonly isTruncated: boolean }
+  >;
+  /** The last removal of a version that the bucket knows nothing of; 0 when there was none. */
+  readonly GetForgottenTime: Of<{ readonly bucketId: string }, number>;
+  /** The counts from `sinceMs` on, oldest first. `next` is null on the last page. */
+  readonly ListChangeCounts: Of<
+    { readonly bucketId: string; readonly sinceMs: number; readonly from: Uint8Array | null },
+    { readonly counts: readonly ChangeCount[]; readonly next: Uint8Array | null }
+  >;
+  /** The next buckets that have kept versions, by id, each with the oldest removal. */
+  readonly ListKeepingBuckets: Of<
+    { readonly after: string | null },
+    readonly { readonly bucketId: string; readonly oldestMs: number }[]
+  >;
+  /** The oldest kept versions of a bucket that were removed at `untilMs` or earlier. */
+  readonly ListKeptVersions: Of<
+    { readonly bucketId: string; readonly untilMs: number },
+    readonly RemovedVersionId[]
+  >;
+  /** The first removed versions of a key, kept or not. */
+  readonly ListRemovedVersions: Of<ObjectAddress, readonly RemovedVersionId[]>;
   /**
    * Lists all versions and delete markers. A position stays valid after its version was removed
    * (V-15).

@@ -46,7 +46,7 @@ export function identityCredentialStore(options: IdentityCredentialOptions): Cre
       if (known !== undefined) return known;
       const credential =
         sessionToken === null
-          ? longTermCredential(accessKeyId, snapshot, options)
+          ? withOwnKey(longTermCredential(accessKeyId, snapshot, options))
           : sessionCredential(accessKeyId, sessionToken, snapshot, options);
       // Do not keep unknown keys: an attacker can invent any number of them.
       if (credential === null) requireCertainty(options);
@@ -66,6 +66,12 @@ function requireCertainty({ view, rootKey }: IdentityCredentialOptions): void {
   requireRecentView(view, CUT_OFF_AGE_MS);
   if (rootKey.missing().length > 0)
     throw new StoreError('KMS_UNAVAILABLE', { reason: 'wrong root key' });
+}
+
+function withOwnKey(credential: Credential | null): Credential | null {
+  if (credential === null) return null;
+  const { accessKeyId, principal } = credential;
+  return { ...credential, principal: { ...principal, accessKeyId } };
 }
 
 function longTermCredential(

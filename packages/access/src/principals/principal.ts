@@ -28,6 +28,8 @@ export interface Principal {
   readonly tags: Readonly<Record<string, string>>;
   /** Set for temporary credentials. Null for keys that do not expire. */
   readonly session: PrincipalSession | null;
+  /** The key that signed the request, unless it is that of a session. */
+  readonly accessKeyId?: string;
   /** Set when the cluster itself delivers an object: `logging.s3.amazonaws.com`. */
   readonly service?: string;
 }

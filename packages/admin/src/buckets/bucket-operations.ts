@@ -1,5 +1,6 @@
 /** What an operator does with a bucket that S3 has no operation for. */
-import { EventConsumer, indexGroupsOf, listEventConsumers } from '@azimuth/clients';
+import { EventConsumer, indexGroupsOf, listEventConsumers, readUsage } from '@azimuth/clients';
+import { sumUsages } from '@azimuth/records';
 import * as z from 'zod';
 
 import { flag, reads, text, timeLimitSeconds, writes } from '../operation';
@@ -46,7 +47,8 @@ export const BUCKET_OPERATIONS = {
     const { bucket } = input;
     const { bucketId, startedMs, result } = await scanBucket(call, { ...input, purpose: 'usage' });
     const versionsStored = await countStoredVersions(call, bucketId);
-    return { bucket, startedMs, ...result, versionsStored };
+    const { kept } = sumUsages(await readUsage(call, [{ bucketId }], call.clock.wallMs()));
+    return { bucket, startedMs, ...result, versionsStored, kept };
   }),
   PreviewLifecycle: reads({ bucket: text, withDisabled: flag }, (call: Call<PreviewLine>, input) =>
     previewLifecycle(call, input),

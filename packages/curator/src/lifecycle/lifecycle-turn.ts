@@ -12,6 +12,7 @@ import {
   NO_PROGRESS,
   replicationOf,
   tierRulesOf,
+  trackingOf,
 } from '@azimuth/bucket-rules';
 import type { LifecycleAction, PlannedVersion } from '@azimuth/bucket-rules';
 import { scanUploads, WATCH_AGE_MAX_MS } from '@azimuth/clients';
@@ -109,7 +110,7 @@ export class LifecycleTurn implements LifecycleJob {
   }
 
   async #apply(head: VersionHead, { effect, condition, dueMs }: LifecycleAction): Promise<void> {
-    const { metadata, dataPath, signal } = this.#context;
+    const { metadata, view, dataPath, signal } = this.#context;
     const data =
       effect.kind === 'transition'
         ? await transitionCopy(this.#context, this.#bucket, head, effect)
@@ -126,7 +127,10 @@ export class LifecycleTurn implements LifecycleJob {
       stamp: lifecycleStamp(head),
       abandoned: abandonedCopies(this.#bucket, head),
     };
-    const args = { ...version, owner, versioning, effect, condition, dueMs, data };
+    // The recovery window is no part of the rules, and may have changed during the turn.
+    const latest = view.knownBucket(this.#bucket.name) ?? this.#bucket;
+    const tracking = trackingOf(latest, 'lifecycle', view.documents());
+    const args = { ...version, ...tracking, owner, versioning, effect, condition, dueMs, data };
     const group = indexGroupOfKey(version, this.#context.view.map().settings.indexGroups);
     await metadata.index(group, 'ApplyLifecycle', args, {
       signal,

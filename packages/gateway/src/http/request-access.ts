@@ -10,13 +10,14 @@ import type {
 } from '@azimuth/access';
 import { ownershipOf } from '@azimuth/bucket-rules';
 import { required } from '@azimuth/common';
-import { S3Error, toS3Error } from '@azimuth/messages';
+import { AT_HEADER, S3Error, toS3Error } from '@azimuth/messages';
 import type { RequestHead } from '@azimuth/messages';
 import { bucketTarget, decisionOn, locateObject } from '@azimuth/objects';
 import type { ObjectLocation } from '@azimuth/objects';
 import type { BucketRecord, UploadRecord } from '@azimuth/records';
 
 import type { OperationContext } from '../s3/operation';
+import { atTime, pastOf } from '../s3/past-time';
 import type { S3Request } from '../s3/request';
 import { findUpload } from '../s3/upload-id';
 
@@ -54,8 +55,11 @@ export async function requireOperationAccess(
     if (bucketRecord === null) throw new S3Error('NoSuchBucket', { BucketName: head.bucket });
   }
   const versionId = head.query.get('versionId') ?? null;
-  const locate = (): ObjectLocation =>
-    locateObject(required(bucketRecord, 'bucket'), required(head.key, 'key'), context);
+  const locate = (): ObjectLocation => {
+    const bucket = required(bucketRecord, 'bucket');
+    const past = pastOf(bucket, { headers: head.headers, principal: attempt.principal }, AT_HEADER);
+    return atTime(locateObject(bucket, required(head.key, 'key'), context), past);
+  };
   const decision = decisionOn(locate, { versionId, signal }, context);
   const upload = (): Promise<UploadRecord | null> =>
     findUpload(locate(), { query: head.query, signal }, context);
@@ -141,8 +145,10 @@ function isRuledByObjectAcl(bucket: BucketRecord, action: string): boolean {
   return aclRuleOf(action.toLowerCase())?.scope === 'object';
 }
 
-function listingActionOf({ query }: RequestHead): string {
-  return query.has('versionId') ? 's3:ListBucketVersions' : 's3:ListBucket';
+function listingActionOf({ query, headers }: RequestHead): string {
+  return query.has('versionId') || headers.has(AT_HEADER)
+    ? 's3:ListBucketVersions'
+    : 's3:ListBucket';
 }
 
 function targetOf(

@@ -1,12 +1,13 @@
 import { paysForRequests } from '@azimuth/bucket-rules';
 import { overIndexGroups } from '@azimuth/clients';
 import { mapLimited, required } from '@azimuth/common';
-import { checkKeyLength, S3Error } from '@azimuth/messages';
+import { AT_HEADER, checkKeyLength, S3Error } from '@azimuth/messages';
 import { isOwnedBy, isVersioned, locateObject, requireWrites } from '@azimuth/objects';
 import type { ObjectLocation } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
 import type { OperationContext } from './operation';
+import { atTime, requirePast } from './past-time';
 import type { S3Request } from './request';
 
 export const GROUPS_IN_FLIGHT_MAX = 8;
@@ -81,7 +82,9 @@ export async function requireObject(
 ): Promise<ObjectLocation> {
   const key = required(request.key, 'object key');
   checkKeyLength(key);
-  return locateObject(await requireBucket(request, context), key, context);
+  const bucket = await requireBucket(request, context);
+  const named = { header: AT_HEADER, versionId: request.query.get('versionId') ?? null } as const;
+  return atTime(locateObject(bucket, key, context), requirePast(bucket, request, named, context));
 }
 
 /** The location of the object that a request writes. */

@@ -208,7 +208,7 @@ async function requireUnlocked(arn: string, { lockEndOf, nowMs }: KmsCall): Prom
   if (endMs <= nowMs) return;
   const lock =
     endMs === HELD_UNTIL_MS
-      ? 'has a legal hold or an event hold'
+      ? 'has a legal hold or an event hold, or is in a recovery window'
       : `is locked until ${new Date(endMs).toJSON()}`;
   throw new KmsError('KMSInvalidState', `${arn} encrypts an object version that ${lock}.`);
 }

@@ -5,6 +5,7 @@ import { S3Error } from '../s3-error';
 import { EMPTY_CHECKSUMS } from './header-parameters';
 import type { Headers } from './headers';
 import { LEGAL_HOLD, RETENTION_HEADERS } from './lock-headers';
+import { AT_HEADER, COPY_SOURCE_AT_HEADER } from './time-headers';
 
 /**
  * A name with one of these words asks for protection, or changes the effect of a write. A PUT with
@@ -73,6 +74,7 @@ const ACCEPTORS: readonly (readonly [headers: readonly string[], writes: readonl
     [...COPIES, 'CreateMultipartUpload', ...UPLOAD_ENDS],
   ],
   [amz('source-expected-bucket-owner'), [...COPIES, 'CreateMultipartUpload', ...UPLOAD_ENDS]],
+  [[COPY_SOURCE_AT_HEADER], [...COPIES, 'CreateMultipartUpload', ...UPLOAD_ENDS]],
   [amz('mp-object-size'), UPLOAD_ENDS],
   [amz('bucket-namespace', 'bucket-object-lock-enabled', 'object-ownership'), ['CreateBucket']],
   [amz('transition-default-minimum-object-size'), ['PutBucketLifecycleConfiguration']],
@@ -83,6 +85,9 @@ const ACCEPTORS: readonly (readonly [headers: readonly string[], writes: readonl
 const ACCEPTED_BY: ReadonlyMap<string, readonly string[]> = new Map(
   ACCEPTORS.flatMap(([headers, writes]) => headers.map((name) => [name, writes] as const)),
 );
+
+/** Any other operation would show or change the present, and its sender would not notice. */
+const READS_AT_A_TIME = ['GetObject', 'HeadObject', 'ListObjects', 'ListObjectsV2'];
 
 /** The headers with a digest, and their values for an empty body. */
 const DIGESTS: ReadonlyMap<string, string> = new Map([
@@ -108,6 +113,10 @@ export function checkHeaders(operation: string, headers: Headers): readonly stri
   const isWrite = !/^(?:Get|Head|List)/.test(operation);
   const ignored: string[] = [];
   for (const [name, value] of headers) {
+    if (name === AT_HEADER) {
+      if (READS_AT_A_TIME.includes(operation)) continue;
+      throw new S3Error('NotImplemented', { Header: name });
+    }
     if (asksForNothing(name, value)) continue;
     if (isWrite && changesEffect(name) && !accepts(operation, name, value)) {
       throw new S3Error('NotImplemented', { Header: name });

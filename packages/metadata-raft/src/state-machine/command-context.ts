@@ -1,6 +1,6 @@
 import { StoreError } from '@azimuth/common';
 import type { ErrorDetail } from '@azimuth/common';
-import type { Actor, EventRequest } from '@azimuth/records';
+import type { Actor, EventRequest, Tracking } from '@azimuth/records';
 
 /**
  * Log index and time of the entry of a command. The time comes from the log, never from the
@@ -14,6 +14,9 @@ export interface CommandContext {
   /** The author that the command names. */
   readonly actor?: Actor | undefined;
   readonly request?: EventRequest | undefined;
+  readonly tracking?: Tracking | undefined;
+  /** Set for the changes of a rewind: the time at which it began. */
+  readonly rewindMs?: number | undefined;
 }
 
 /** The author of lifecycle actions. It can bypass no lock (O-24). */

@@ -22,14 +22,14 @@ import { decodeEntry, describeFailure } from './entry-codec';
 import type { DecodedEntry } from './entry-codec';
 
 const META_KEY = Buffer.from('m');
-const FORMAT_VERSION = 7;
+const FORMAT_VERSION = 8;
 const NO_PAGE = new Uint8Array(0);
 /**
  * Version of the code that applies entries. Raise it with every change to the effect of an entry or
  * to the hash of the changes. During a rolling upgrade, only replicas of the same version are
  * compared.
  */
-export const APPLY_VERSION = 24;
+export const APPLY_VERSION = 25;
 /** Marks a digest chain whose entries were applied by more than one version. */
 const MIXED_VERSIONS = 0;
 /**

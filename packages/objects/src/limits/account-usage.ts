@@ -1,7 +1,7 @@
 import { readUsage } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import { sumUsages } from '@azimuth/records';
-import type { BucketRecord, MeteredUsage } from '@azimuth/records';
+import type { BucketRecord, DeletedBucket, MeteredUsage } from '@azimuth/records';
 
 interface UsageAccess {
   readonly metadata: MetadataClient;
@@ -11,7 +11,7 @@ interface UsageAccess {
 /** The callers that share one read. */
 interface Batch {
   /** By id. The view may not have the bucket of a caller yet. */
-  readonly buckets: Map<string, BucketRecord>;
+  readonly buckets: Map<string, Pick<BucketRecord, 'bucketId'>>;
   nowMs: number;
   readonly usage: Promise<MeteredUsage>;
 }
@@ -26,6 +26,8 @@ export class AccountUsage {
   /** By owner: the batch that has not begun, and the last one until it has ended. */
   readonly #waiting = new Map<string, Batch>();
   readonly #last = new Map<string, Promise<MeteredUsage>>();
+  /** By owner. They change only with the view, so most reads need not ask the root group. */
+  readonly #deleted = new Map<string, { version: number; buckets: readonly DeletedBucket[] }>();
 
   constructor(access: UsageAccess) {
     this.#access = access;
@@ -39,6 +41,16 @@ export class AccountUsage {
     return batch.usage;
   }
 
+  /** What the recovery windows of deleted buckets hold still counts. */
+  async #deletedOf(owner: string): Promise<readonly DeletedBucket[]> {
+    const { version } = this.#access.view.map();
+    const known = this.#deleted.get(owner);
+    if (known?.version === version) return known.buckets;
+    const buckets = await this.#access.metadata.queryRoot('ListDeletedBuckets', { owner });
+    this.#deleted.set(owner, { version, buckets });
+    return buckets;
+  }
+
   #open(owner: string): Batch {
     const begin = async (): Promise<MeteredUsage> => {
       this.#waiting.delete(owner);
@@ -46,6 +58,7 @@ export class AccountUsage {
         if (bucket.owner === owner) batch.buckets.set(bucket.bucketId, bucket);
       }
       try {
+        for (const each of await this.#deletedOf(owner)) batch.buckets.set(each.bucketId, each);
         return sumUsages(await readUsage(this.#access, [...batch.buckets.values()], batch.nowMs));
       } finally {
         if (!this.#waiting.has(owner)) this.#last.delete(owner);

@@ -102,11 +102,13 @@ async function commitReserved<Result>(
 
 /** False when only the reservations are too many. They are taken to include `growth`. */
 async function fits({ quota, usage }: Limit, growth: Amount, nowMs: number): Promise<boolean> {
-  const used = await usage(nowMs);
+  const metered = await usage(nowMs);
+  // Otherwise a tenant could fill the cluster through its recovery window.
+  const used = sumAmounts([metered, metered.kept]);
   if (exceedsQuota(quota, used, growth)) throw new S3Error('QuotaExceeded');
   const ofOthers = sumAmounts([
     used,
-    used.reserved,
+    metered.reserved,
     { bytes: -growth.bytes, versions: -growth.versions },
   ]);
   return !exceedsQuota(quota, ofOthers, growth);

@@ -5,7 +5,7 @@ import { checkWritePrecondition } from '@azimuth/records';
 import type { IndexCommands, VersionDraft, WritePrecondition } from '@azimuth/records';
 
 import { findVersion, requireReading, writeDecided } from '../find-version';
-import { actorOf } from '../lock-actor';
+import { actorOf, trackingFor } from '../lock-actor';
 import type { Caller, ObjectContext } from '../object-context';
 import { bucketTarget } from '../object-location';
 import type { ObjectLocation } from '../object-location';
@@ -41,6 +41,7 @@ export async function commitVersion<Result>(
     draft,
     precondition,
     ...actorOf(bucket, caller.principal, context),
+    ...trackingFor(bucket, caller.principal, context),
     ...(defaultRetention && { defaultRetention }),
   };
   try {

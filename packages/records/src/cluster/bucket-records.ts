@@ -25,6 +25,18 @@ export interface BucketRecord {
    * own mark.
    */
   readonly deletionMark: number;
+  /** The days of its recovery window; 0 for none. Absent when it has the default of the cluster. */
+  readonly windowDays?: number | undefined;
+  /** Set when it came back under another name. Its KMS encryption context keeps this one. */
+  readonly firstName?: string | undefined;
+}
+
+/** A bucket that was deleted, and that its recovery window still keeps. */
+export interface DeletedBucket extends Pick<
+  BucketRecord,
+  'name' | 'bucketId' | 'owner' | 'createdMs' | 'deletionMark' | 'windowDays'
+> {
+  readonly deletedMs: number;
 }
 
 /** A lease in the root group. It has one holder until `expiresMs` on the leader's clock. */

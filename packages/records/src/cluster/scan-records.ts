@@ -38,6 +38,26 @@ const lifecycle = z.strictObject({
   actions: dictionaryOf(name, count, 32),
 });
 
+/** A report names at most so many keys, with so many bytes together. It counts all. */
+export const NAMED_KEYS_MAX = 1_000;
+export const NAMED_BYTES_MAX = 64 * 1024;
+/** The order of a rewind, and its keys by outcome. See `RewindStep`. */
+const rewind = z.strictObject({
+  toMs: count,
+  prefix: text,
+  keep: count,
+  restore: count,
+  remove: count,
+  gone: count,
+  written: count,
+  restoredBytes: count,
+  named: z
+    .array(z.strictObject({ key: text, action: z.enum(['gone', 'written']) }))
+    .max(NAMED_KEYS_MAX),
+  /** Why it ended before the last key. */
+  stopped: z.enum(['cancelled', 'window-removed']).optional(),
+});
+
 /**
  * What all versions of a bucket can be scanned for, with the schema of the result. Scans for
  * replication ask for the oldest version of a key first.
@@ -57,6 +77,7 @@ export const SCAN_RESULTS = {
   lifecycle,
   encrypt: encryption,
   rewrap: encryption,
+  rewind,
 };
 export const SCAN_PURPOSES = Object.keys(SCAN_RESULTS) as ScanPurpose[];
 export const SCANS_PER_QUERY_MAX = 500;
@@ -71,7 +92,14 @@ export type ScanResult<Purpose extends ScanPurpose> = Infer<(typeof SCAN_RESULTS
 export type BucketUsage = ScanResult<'usage'>;
 export type CopyRequests = ScanResult<'replication-retry'>;
 export type EncryptionProgress = ScanResult<'encrypt'>;
+export type RewindProgress = ScanResult<'rewind'>;
 export type LifecycleProgress = ScanResult<'lifecycle'>;
+
+/** The progress of a rewind before its first key. */
+export function newRewind(toMs: number, prefix: string): RewindProgress {
+  const counts = { keep: 0, restore: 0, remove: 0, gone: 0, written: 0, restoredBytes: 0 };
+  return { toMs, prefix, ...counts, named: [] };
+}
 
 /** The progress of a scan, in the root group. It is removed with its bucket. */
 export interface BucketScan<Purpose extends ScanPurpose = ScanPurpose> {

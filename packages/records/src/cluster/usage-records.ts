@@ -15,6 +15,8 @@ export interface MeteredUsage extends Amount {
   readonly weekBytes: number;
   /** The room that writes in progress have reserved. */
   readonly reserved: Amount;
+  /** What the recovery window holds besides. It counts against quotas too. */
+  readonly kept: Amount;
 }
 
 /** After `OpenScan` with `isHeld`, the leader delays its answers to the bucket's writes so long. */
@@ -33,5 +35,6 @@ export function sumUsages(usages: readonly MeteredUsage[]): MeteredUsage {
     isExact: usages.every(({ isExact }) => isExact),
     weekBytes: usages.reduce((sum, { weekBytes }) => sum + weekBytes, 0),
     reserved: sumAmounts(usages.map(({ reserved }) => reserved)),
+    kept: sumAmounts(usages.map(({ kept }) => kept)),
   };
 }

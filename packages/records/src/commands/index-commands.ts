@@ -2,6 +2,7 @@ import { INDEX_GROUPS_MAX, SHARDS_PER_BLOB_MAX } from '@azimuth/placement';
 import * as z from 'zod';
 
 import { METADATA_NODES_MAX } from '../cluster/metadata-records';
+import type { Amount } from '../cluster/usage-records';
 import {
   count,
   hexId,
@@ -33,6 +34,8 @@ import type {
   VersionBody,
   VersionDraft,
 } from '../objects/object-records';
+import { isTracking, KEYS_PER_COMMAND_MAX } from '../objects/past-records';
+import type { Tracking } from '../objects/past-records';
 import { ATTRIBUTE_CHECKS, isAttributeChange } from '../objects/version-attributes';
 import type { AttributeChange, VersionAttributes } from '../objects/version-attributes';
 import { isInlineBytes, isObjectKey, isStream } from './plain-commit';
@@ -124,6 +127,8 @@ const actor = z.strictObject({
   bypassesGovernance: z.boolean(),
   allowance: z.strictObject({ account: text, entriesPerDay: count }).optional(),
 }) as z.ZodType<Actor>;
+const tracking = z.custom<Tracking>(isTracking);
+const removal = { sequence: count, serial: count };
 /** For a write whose permission depends on the version that it replaces or changes. */
 const decided = {
   /**
@@ -186,6 +191,7 @@ export const INDEX_ARGS = {
   CommitVersion: z.strictObject({
     ...address,
     ...decided,
+    tracking: tracking.optional(),
     versioning,
     draft,
     defaultRetention,
@@ -199,6 +205,7 @@ export const INDEX_ARGS = {
   DeleteVersion: z.strictObject({
     ...address,
     ...decided,
+    tracking: tracking.optional(),
     versioning,
     versionId: text.nullable(),
     owner: text,
@@ -249,6 +256,7 @@ export const INDEX_ARGS = {
     versioning,
     /** The owner of the bucket. A deleted replica is remembered in its share. */
     owner: text.optional(),
+    tracking: tracking.optional(),
     /** The `lifecycleStamp` of the version that the rules were evaluated for. */
     stamp: text,
     /** Destinations whose copies no rule wants any more, so that nothing waits (L-20). */
@@ -300,6 +308,48 @@ export const INDEX_ARGS = {
    * `CommitVersion`. Refused data becomes garbage.
    */
   MoveBody: z.strictObject({ ...address, sequence: count, digest: name, data }),
+  /**
+   * Compare-and-set for each key: gives it the content of an older version as a new version, or
+   * deletes it, if its current version is still the expected one. `rewindMs` names the rewind.
+   * Returns how many keys it left alone. Errors: BUCKET_FENCED, REGION_PASSIVE; INVALID_ARGUMENT
+   * without versioning and without a window, because it would then destroy versions.
+   */
+  RewindKeys: z.strictObject({
+    bucketId: hexId,
+    rewindMs: count,
+    tracking,
+    versioning,
+    defaultRetention,
+    keys: z
+      .array(
+        z.strictObject({
+          key,
+          currentSequence: count,
+          source: z
+            .strictObject({ versionId: text, sequence: count, serial: count.nullable() })
+            .nullable(),
+          replication: replication.optional(),
+        }),
+      )
+      .max(KEYS_PER_COMMAND_MAX),
+  }),
+  /**
+   * Releases versions that a recovery window has kept for `windowMs` by the log's time. It may stop
+   * early after large ones. Returns how many it has released.
+   */
+  ExpireVersions: z.strictObject({
+    bucketId: hexId,
+    windowMs: count,
+    versions: z.array(z.strictObject({ key, ...removal })).max(KEYS_PER_COMMAND_MAX),
+  }),
+  /**
+   * Forgets removed versions of a key at once, with an entry in the lock trail for each that was
+   * kept. It may stop early after large ones. Returns what the window no longer holds.
+   */
+  PurgeVersions: z.strictObject({
+    ...address,
+    versions: z.array(z.strictObject(removal)).max(KEYS_PER_COMMAND_MAX),
+  }),
   /** Completes or ends the restore of a version, if that is due by the log's time. */
   SettleRestore: z.strictObject({ ...address, versionId: text }),
   /** Records the read of a version in INTELLIGENT_TIERING. */
@@ -348,6 +398,7 @@ export const INDEX_ARGS = {
   CompleteUpload: z.strictObject({
     ...address,
     ...decided,
+    tracking: tracking.optional(),
     uploadId,
     versioning,
     draft,
@@ -458,6 +509,9 @@ interface IndexResults {
   };
   readonly UpdateVersion: { readonly versionId: string };
   readonly RestoreVersion: { readonly isReady: boolean };
+  readonly RewindKeys: { readonly missed: number };
+  readonly ExpireVersions: { readonly versions: number };
+  readonly PurgeVersions: Amount;
   readonly CreateUpload: UploadRecord;
   readonly CommitPart: { readonly lastModifiedMs: number };
   readonly CompleteUpload: CommitVersionResult & Pick<VersionDraft, 'etag' | 'checksum'>;

@@ -1,6 +1,7 @@
 import { isDictionary, lookUp } from '@azimuth/common';
 
 import { hasOnly, isCount, isText, isTextUpTo } from '../field-checks';
+import { isTracking } from '../objects/past-records';
 import { ATTRIBUTE_CHECKS } from '../objects/version-attributes';
 
 /**
@@ -9,7 +10,15 @@ import { ATTRIBUTE_CHECKS } from '../objects/version-attributes';
  * accepts, the general check accepts too. All other commits, for example with an unknown field, go
  * to the general check.
  */
-const COMMIT_FIELDS = ['bucketId', 'key', 'versioning', 'draft', 'data', 'precondition'];
+const COMMIT_FIELDS = [
+  'bucketId',
+  'key',
+  'versioning',
+  'draft',
+  'data',
+  'precondition',
+  'tracking',
+];
 const DATA_FIELDS = ['inline', 'blobs', 'missing', 'streams'];
 const STREAM_FIELDS = ['number', 'sizeBytes', 'nonce', 'plainBytes'];
 const KEY_BYTES_MAX = 1_024;
@@ -27,11 +36,12 @@ const PLAIN_DRAFT_CHECKS = Object.entries(PLAIN_DRAFT);
 
 export function isPlainCommit(args: unknown): boolean {
   if (!hasOnly(args, COMMIT_FIELDS) || args['precondition'] !== null) return false;
-  const { bucketId, key, versioning, draft, data } = args;
+  const { bucketId, key, versioning, draft, data, tracking } = args;
   return (
     isHexId(bucketId) &&
     isObjectKey(key) &&
     (versioning === 'unversioned' || versioning === 'enabled' || versioning === 'suspended') &&
+    (tracking === undefined || isTracking(tracking)) &&
     isInline(data) &&
     isPlainDraft(draft)
   );

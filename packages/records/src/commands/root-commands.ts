@@ -25,6 +25,7 @@ import {
 } from '../field-schemas';
 import type { Commands } from '../field-schemas';
 import { RESTORE_DELAY_MS_MAX, RESTORE_TIERS } from '../objects/lifecycle-records';
+import { WINDOW_DAYS_MAX } from '../objects/past-records';
 import { isObjectKey } from './plain-commit';
 
 /** S3 allows 20 KiB for the largest kind of document, and a thousand rules for another kind. */
@@ -137,9 +138,28 @@ export const ROOT_ARGS = {
   ]),
   /**
    * Removes the bucket. Before this, all index groups must have been fenced for `mark` and found
-   * empty. Idempotent. Errors: INVALID_ARGUMENT when the mark was taken back in the meantime.
+   * empty. A recovery window keeps its record. Idempotent. Errors: INVALID_ARGUMENT when the mark
+   * was taken back in the meantime.
    */
   RemoveBucket: z.strictObject({ name, bucketId: hexId, mark: count }),
+  /** Brings a deleted bucket back under `name`. Errors: BUCKET_NOT_FOUND, BUCKET_EXISTS. */
+  UndeleteBucket: z.strictObject({ name, bucketId: hexId }),
+  /** Drops the record of a deleted bucket, if its window has ended by the log's time. */
+  ForgetBucket: z.strictObject({ bucketId: hexId }),
+  /**
+   * Sets the recovery window of a bucket, also of a deleted one. With null it has the default.
+   * Errors: BUCKET_NOT_FOUND.
+   */
+  SetRecoveryWindow: z.strictObject({
+    name,
+    bucketId: hexId,
+    days: count.max(WINDOW_DAYS_MAX).nullable(),
+  }),
+  /**
+   * Asks the curator for a rewind, as a scan. Returns the running one if it has the same time and
+   * prefix. Errors: BUCKET_NOT_FOUND; ALREADY_EXISTS while another runs.
+   */
+  BeginRewind: z.strictObject({ bucket: name, bucketId: hexId, toMs: count, prefix: text }),
   /**
    * Registers a storage node that has started. Its entry becomes `up`, missing disks become `lost`,
    * and new disks are added. Errors: INVALID_ARGUMENT when a disk id belongs to another node or the
@@ -304,7 +324,7 @@ export const ROOT_ARGS = {
   BeginBucketScan: z.strictObject({
     bucket: name,
     bucketId: hexId,
-    purpose,
+    purpose: purpose.refine((each): boolean => each !== 'rewind'),
   }),
   /**
    * Stores how far a scan is. `revision` is that of the record from which the author went on.
@@ -332,6 +352,8 @@ interface RootResults {
   readonly AcquireLease: LeaseRecord;
   readonly RequestVerification: { readonly requestedMs: number };
   readonly BeginBucketScan: BucketScan;
+  readonly BeginRewind: BucketScan;
+  readonly SaveBucketScan: { readonly revision: number };
 }
 
 export type RootCommands = Commands<typeof ROOT_ARGS, RootResults>;

@@ -67,13 +67,13 @@ export interface TrailAllowance {
   readonly entriesPerDay: number;
 }
 
-/** One decision about a version that has, or gets, a lock. */
+/** One decision about a version that has, or gets, a lock, or a purge from a recovery window. */
 export interface LockDecision {
   readonly timeMs: number;
   readonly bucketId: string;
   readonly key: string;
   readonly versionId: string;
-  readonly action: 'create' | 'change' | 'delete';
+  readonly action: 'create' | 'change' | 'delete' | 'purge';
   readonly isAllowed: boolean;
   readonly actor: Omit<Actor, 'allowance'>;
   /** Of the counters of a legal hold, the trail has one: one that is on, if there is any. */

@@ -100,6 +100,13 @@ export interface VersionHead extends VersionAttributes {
   readonly partsCount: number;
   /** The multipart upload that became this version. A replica has none. */
   readonly uploadId?: string;
+  /**
+   * Set when other versions of the key may have the same body, or when its body is not stored under
+   * its sequence: the number under which it is.
+   */
+  readonly bodyId?: number;
+  /** Set for a version that a rewind made: the time at which that rewind began. */
+  readonly rewindMs?: number;
 }
 
 /**
@@ -158,6 +165,8 @@ const OTHER_FIELDS = {
   checksum: true,
   partsCount: true,
   uploadId: true,
+  bodyId: true,
+  rewindMs: true,
   initiatedMs: true,
   initiator: true,
   initiatorId: true,
@@ -189,7 +198,7 @@ export interface PartRecord extends Pick<VersionBody, 'streams'> {
 export interface BlobOwner {
   readonly bucketId: string;
   readonly key: string;
-  /** The sequence of a version; null for a part of an upload. */
+  /** The number of a body, as `VersionHead.bodyId`; null for a part of an upload. */
   readonly sequence: number | null;
   readonly uploadId: string | null;
   readonly partNumber: number | null;

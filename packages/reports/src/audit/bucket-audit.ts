@@ -15,6 +15,7 @@ import {
   ownershipOf,
   publicAccessBlockOf,
   replicationOf,
+  windowDaysOf,
 } from '@azimuth/bucket-rules';
 import { Documents, IdentityTable, indexGroupsOf, readUsage } from '@azimuth/clients';
 import type { DocumentAccess } from '@azimuth/clients';
@@ -81,17 +82,20 @@ export async function* auditBuckets(
     const some = buckets.splice(0, BUCKETS_PER_STEP);
     const usages = await readUsage(access, some, clock.wallMs());
     for (const [index, bucket] of some.entries()) {
-      const { bytes, versions, weekBytes, isExact } = required(usages[index], 'usage');
+      const { bytes, versions, weekBytes, isExact, kept } = required(usages[index], 'usage');
       const accountId = accounts.byCanonicalId(bucket.owner)?.accountId ?? bucket.owner;
       const logging = bucketConfiguration(bucket, 'logging');
       const facts: BucketFacts = {
         name: bucket.name,
         accountId,
-        settings: settingsOf(bucket, accounts),
+        settings: {
+          ...settingsOf(bucket, accounts),
+          recoveryWindow: windowDaysOf(bucket, view.documents()) > 0,
+        },
         publicBy: reach.publicBy(bucket),
         reach: reach.of(bucket),
         durability,
-        usage: { bytes, versions, weekBytes, isExact },
+        usage: { bytes, versions, weekBytes, isExact, kept },
         quota: bucketConfiguration(bucket, 'quota'),
         inventories: inventoriesOf(bucket)
           .filter(({ isEnabled }) => isEnabled)
@@ -145,7 +149,10 @@ export async function writeDueAudit(
   );
 }
 
-function settingsOf(bucket: BucketRecord, accounts: AccountDirectory): BucketFacts['settings'] {
+function settingsOf(
+  bucket: BucketRecord,
+  accounts: AccountDirectory,
+): Omit<BucketFacts['settings'], 'recoveryWindow'> {
   const anyEnabled = (rules: readonly { readonly isEnabled: boolean }[] = []): boolean =>
     rules.some(({ isEnabled }) => isEnabled);
   return {

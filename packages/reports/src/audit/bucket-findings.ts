@@ -2,7 +2,8 @@
 import { exceedsQuota, SSE_ALGORITHMS } from '@azimuth/bucket-rules';
 import type { Quota } from '@azimuth/bucket-rules';
 import { lookUp } from '@azimuth/common';
-import type { MeteredUsage } from '@azimuth/records';
+import { sumAmounts } from '@azimuth/records';
+import type { Amount, MeteredUsage } from '@azimuth/records';
 import * as z from 'zod';
 
 import type { InventoryRun } from '../inventory/inventory-schedule';
@@ -24,6 +25,7 @@ const settingsSchema = z.strictObject({
   logging: z.boolean(),
   inventory: z.boolean(),
   quota: z.boolean(),
+  recoveryWindow: z.boolean(),
   acls: z.boolean(),
   blockPublicAccess: z.boolean(),
 });
@@ -116,6 +118,8 @@ const MENDS: {
       : api('delete-bucket-inventory-configuration', bucket, '--id ID'),
   quota: (bucket, isOn) =>
     isOn ? `azimuth quota set ${bucket} --size SIZE` : `azimuth quota remove ${bucket}`,
+  recoveryWindow: (bucket, isOn) =>
+    `azimuth recovery-window set ${bucket} --days ${isOn ? 'DAYS' : '0'}`,
   acls: (bucket, isOn) =>
     api(
       'put-bucket-ownership-controls',
@@ -206,7 +210,7 @@ const CHECKS: Readonly<
   },
   'quota-nearly-used': ({ name, quota, usage }) =>
     quota !== null &&
-    exceedsQuota(quota, usage, { bytes: usage.bytes / 9, versions: usage.versions / 9 }) && [
+    isNearlyUsed(quota, sumAmounts([usage, usage.kept])) && [
       'medium',
       'it uses more than 90 % of its quota',
       MENDS.quota(name, true),
@@ -215,8 +219,17 @@ const CHECKS: Readonly<
     logTarget?.name === name && ['low', 'it keeps its own access logs', MENDS.logging(name, true)],
 };
 
+function isNearlyUsed(quota: Quota, used: Amount): boolean {
+  return exceedsQuota(quota, used, { bytes: used.bytes / 9, versions: used.versions / 9 });
+}
+
 /** Where the baseline is silent, another value is a finding of low severity. */
-const ADVISED: Partial<Settings> = { versioning: 'enabled', blockPublicAccess: true, acls: false };
+const ADVISED: Partial<Settings> = {
+  versioning: 'enabled',
+  recoveryWindow: true,
+  blockPublicAccess: true,
+  acls: false,
+};
 
 /** For each setting, the last rule that matches a bucket counts. */
 export const baselineSchema = z.strictObject({

@@ -9,8 +9,10 @@ import { CliCommand } from '../../cli-command';
 import type { CliContext } from '../../cli-context';
 import { TIME_LIMIT } from '../../option-parsers';
 import { describeMassExpiry, describePreview } from '../../output/lifecycle-text';
+import { describeKept } from '../../output/rewind-text';
 import { renderBytes, renderTable } from '../../output/table';
 import { renderUsage } from '../../output/usage-text';
+import { addPastCommands } from './rewind';
 
 /** `azimuth bucket`: what an operator does with a bucket that has no S3 operation. */
 export function bucketCommand(context: CliContext): CliCommand {
@@ -58,8 +60,9 @@ export function bucketCommand(context: CliContext): CliCommand {
     .json()
     .calls('CountBucketUsage', {
       fields: { timeLimit: 'timeLimitSeconds' },
-      text: (usage) => renderUsage(usage, usage.versionsStored),
+      text: (usage) => [...renderUsage(usage, usage.versionsStored), ...describeKept(usage.kept)],
     });
+  addPastCommands(command);
   return command.summary('settings, changes and figures that S3 has no operation for');
 }
 

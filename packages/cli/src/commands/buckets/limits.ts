@@ -35,14 +35,15 @@ export function quotaCommand(context: CliContext): CliCommand {
     .calls('ListQuotas', {
       text: (entries) =>
         renderTable(
-          ['ACCOUNT', 'BUCKET', 'SIZE', 'LIMIT', 'VERSIONS', 'LIMIT'],
-          entries.map(({ accountId, bucket, bytes, versions, isExact, quota: limits }) => [
+          ['ACCOUNT', 'BUCKET', 'SIZE', 'LIMIT', 'VERSIONS', 'LIMIT', 'IN WINDOW'],
+          entries.map(({ accountId, bucket, bytes, versions, kept, isExact, quota: limits }) => [
             accountId,
             bucket,
-            isExact ? renderBytes(bytes) : 'counting',
+            isExact ? renderBytes(bytes + kept.bytes) : 'counting',
             renderLimit(limits?.bytes),
-            versions,
+            versions + kept.versions,
             limits?.versions ?? '-',
+            kept.versions === 0 ? '-' : renderBytes(kept.bytes),
           ]),
         ),
     });

@@ -4,6 +4,7 @@ import {
   DETAILED_CONSUMER,
   PAUSED_JOB,
   RECOVERY,
+  RECOVERY_WINDOW,
   REPORTS_LEASE,
 } from '@azimuth/records';
 import type { Command, IndexCommandName, RootCommandName, SessionRequest } from '@azimuth/records';
@@ -54,6 +55,8 @@ const PROPOSERS: ReadonlyMap<string, readonly Role[]> = new Map<
 >([
   ['Reseal', ['admin']],
   ['SetErasureProfile', ['admin']],
+  ['SetRecoveryWindow', ['admin']],
+  ['PurgeVersions', ['admin']],
   ['CommitIdentities', ['gateway', 'admin']],
   ['RegisterMetadataNode', ['metadata']],
   ['ChangeMetadataNodes', []],
@@ -120,12 +123,13 @@ function checkScope({ name: command, args }: Command, { role, nodeId }: PeerIden
   const name = String((args as { name?: unknown } | undefined)?.name);
   if (role === 'gateway' && name.startsWith(`${BACKUP_DOCUMENT}/`))
     throw new StoreError('PERMISSION_DENIED', { command, role });
-  // The only document of a worker is its report of its root keys. Only operators pause jobs, and
-  // finish a recovery.
+  // The only document of a worker is its report of its root keys. Only operators pause jobs,
+  // finish a recovery, and set the recovery window.
   const isAllowed =
     role === 'replication'
       ? name === `root-key-report/${role}/${nodeId}`
-      : role === 'admin' || ![PAUSED_JOB, RECOVERY].some((kind) => name.startsWith(`${kind}/`));
+      : role === 'admin' ||
+        ![PAUSED_JOB, RECOVERY, RECOVERY_WINDOW].some((kind) => name.startsWith(`${kind}/`));
   if (!isAllowed) throw new StoreError('PERMISSION_DENIED', { command, role });
 }
 

@@ -64,6 +64,8 @@ const SETTLING_COMMANDS: ReadonlySet<string> = new Set<RootCommandName>([
   'SetBucketVersioning',
   'MarkBucketDeleting',
   'RemoveBucket',
+  'UndeleteBucket',
+  'SetRecoveryWindow',
   'CommitIdentities',
   'SetStorageClass',
   'SetDocument',
@@ -80,6 +82,13 @@ const RANGE_QUERIES: ReadonlySet<string> = new Set<IndexQueryName>([
   'CountScan',
   'GetCopyBacklog',
   'ListDueRestores',
+  'GetVersionAt',
+  'ListObjectsAt',
+  'PlanRewind',
+  'ListChangeCounts',
+  'ListKeepingBuckets',
+  'ListKeptVersions',
+  'ListRemovedVersions',
 ]);
 
 /** Requests about the node itself. It answers them whatever its history is. */

@@ -1,7 +1,13 @@
 import { StoreError } from '@azimuth/common';
 import { INDEX_GROUPS_MAX } from '@azimuth/placement';
-import { decodeRecord, indexSlotOfKey } from '@azimuth/records';
-import type { IndexCommands, MeteredUsage, RecoveryPoints, ReplicaOrigin } from '@azimuth/records';
+import { decodeRecord, indexSlotOfKey, sumAmounts } from '@azimuth/records';
+import type {
+  Amount,
+  IndexCommands,
+  MeteredUsage,
+  RecoveryPoints,
+  ReplicaOrigin,
+} from '@azimuth/records';
 
 import type { Counters } from '../counters';
 import type { CheckedStore } from '../engine/checked-store';
@@ -24,12 +30,37 @@ export interface BucketUsage {
   readonly split: number;
   /** A command starts it, so that all replicas begin to count at the same entry. */
   readonly meter?: Meter | undefined;
+  /** What the recovery window holds. */
+  readonly kept: Amount;
+  /** The most by which the time in the order of a version is ahead of its creation (O2). */
+  readonly leadMs: number;
+  /** The last removal of a version of which nothing is known any more. */
+  readonly forgottenMs: number;
 }
 
-type UsageFields = [number, number, number, RecoveryPoints, number, number, Meter?];
-type Share = readonly [versions: number, uploads: number, bytes: number];
+type UsageFields = [
+  fenceMark: number,
+  versions: number,
+  uploads: number,
+  recoveryPoints: RecoveryPoints,
+  deletedMs: number,
+  split: number,
+  meter: Meter | null,
+  keptVersions: number,
+  keptBytes: number,
+  leadMs: number,
+  forgottenMs: number,
+];
+type Share = readonly [
+  versions: number,
+  uploads: number,
+  bytes: number,
+  keptVersions: number,
+  keptBytes: number,
+];
 
-const NO_SHARE: Share = [0, 0, 0];
+const NO_SHARE: Share = [0, 0, 0, 0, 0];
+const NOTHING: Amount = { versions: 0, bytes: 0 };
 
 const UNUSED: BucketUsage = {
   fenceMark: 0,
@@ -38,6 +69,9 @@ const UNUSED: BucketUsage = {
   recoveryPoints: [],
   deletedMs: 0,
   split: 0,
+  kept: NOTHING,
+  leadMs: 0,
+  forgottenMs: 0,
 };
 const REGIONS_MAX = 16;
 
@@ -45,6 +79,10 @@ interface UsageChange {
   readonly versions?: number;
   readonly uploads?: number;
   readonly bytes?: number;
+  readonly kept?: Amount;
+  /** These two only ever raise the stored value. */
+  readonly leadMs?: number;
+  readonly forgottenMs?: number;
   /** The origin of the version that is added. */
   readonly replica?: ReplicaOrigin | undefined;
 }
@@ -80,8 +118,14 @@ export class BucketUsageStore {
   #divided(bucketId: string, usage: BucketUsage): BucketUsage {
     const { split, isChild } = this.#slots;
     if (usage.split === split) return usage;
-    const [versions, uploads, bytes] = Array.from({ length: INDEX_GROUPS_MAX }, (_, slot) => slot)
-      .filter((slot) => usage.versions + usage.uploads > 0 && this.#slots.owns(slot))
+    const [versions, uploads, bytes, keptVersions, keptBytes] = Array.from(
+      { length: INDEX_GROUPS_MAX },
+      (_, slot) => slot,
+    )
+      .filter(
+        (slot) =>
+          usage.versions + usage.uploads + usage.kept.versions > 0 && this.#slots.owns(slot),
+      )
       .map((slot) => this.#share(shareKey('N', bucketId, slot)))
       .reduce(addShares, NO_SHARE);
     const meter = usage.meter && {
@@ -90,7 +134,8 @@ export class BucketUsageStore {
       bytes,
       revision: usage.meter.revision + 1,
     };
-    return { ...usage, versions, uploads, meter, split };
+    const kept = { versions: keptVersions, bytes: keptBytes };
+    return { ...usage, versions, uploads, meter, split, kept };
   }
 
   /** Stores this group's part of the counts, so that later reads need not add up the shares. */
@@ -100,7 +145,8 @@ export class BucketUsageStore {
 
   /** Deletes the share of a slot that another group has now. */
   dropShare(key: Buffer): void {
-    this.#counters.versions -= this.#share(key)[0];
+    const [versions, , , keptVersions] = this.#share(key);
+    this.#counters.versions -= versions + keptVersions;
     this.#records.delete(key);
   }
 
@@ -131,7 +177,8 @@ export class BucketUsageStore {
 
   metered(bucketId: string, nowMs: number): MeteredUsage {
     const usage = this.read(bucketId);
-    return { versions: usage.versions + usage.uploads, ...readMeter(meterOf(usage), nowMs) };
+    const { versions, uploads, kept } = usage;
+    return { versions: versions + uploads, kept, ...readMeter(meterOf(usage), nowMs) };
   }
 
   /** Starts the meter if the bucket has none. */
@@ -147,14 +194,20 @@ export class BucketUsageStore {
     change: UsageChange,
     nowMs: number,
   ): void {
-    const { versions = 0, uploads = 0, bytes = 0 } = change;
+    const { versions = 0, uploads = 0, bytes = 0, kept = NOTHING } = change;
     // Before the share changes, because the counts may come from the shares.
     const usage = this.read(bucketId);
     const ofSlot = shareKey('N', bucketId, indexSlotOfKey(bucketId, key));
-    const share = addShares(this.#share(ofSlot), [versions, uploads, bytes]);
+    const share = addShares(this.#share(ofSlot), [
+      versions,
+      uploads,
+      bytes,
+      kept.versions,
+      kept.bytes,
+    ]);
     if (share.every((count) => count === 0)) this.#records.delete(ofSlot);
     else this.#records.putRecord(ofSlot, share);
-    this.#counters.versions += versions;
+    this.#counters.versions += versions + kept.versions;
     this.#write(bucketId, {
       fenceMark: usage.fenceMark,
       deletedMs: usage.deletedMs,
@@ -163,6 +216,9 @@ export class BucketUsageStore {
       uploads: usage.uploads + uploads,
       recoveryPoints: withRecoveryPoint(usage.recoveryPoints, change.replica),
       meter: usage.meter && withBytes(usage.meter, bytes, nowMs),
+      kept: kept === NOTHING ? usage.kept : sumAmounts([usage.kept, kept]),
+      leadMs: Math.max(usage.leadMs, change.leadMs ?? 0),
+      forgottenMs: Math.max(usage.forgottenMs, change.forgottenMs ?? 0),
     });
   }
 
@@ -171,11 +227,25 @@ export class BucketUsageStore {
     if (orderTimeMs > usage.deletedMs) this.#write(bucketId, { ...usage, deletedMs: orderTimeMs });
   }
 
+  noteForgotten(bucketId: string, removedMs: number): void {
+    const usage = this.read(bucketId);
+    if (removedMs > usage.forgottenMs) this.#write(bucketId, { ...usage, forgottenMs: removedMs });
+  }
+
   #write(bucketId: string, usage: BucketUsage): void {
-    const { fenceMark, versions, uploads, recoveryPoints, deletedMs, meter } = usage;
-    const { split } = this.#slots;
-    const fields: UsageFields = [fenceMark, versions, uploads, recoveryPoints, deletedMs, split];
-    if (meter !== undefined) fields.push(meter);
+    const fields: UsageFields = [
+      usage.fenceMark,
+      usage.versions,
+      usage.uploads,
+      usage.recoveryPoints,
+      usage.deletedMs,
+      this.#slots.split,
+      usage.meter ?? null,
+      usage.kept.versions,
+      usage.kept.bytes,
+      usage.leadMs,
+      usage.forgottenMs,
+    ];
     this.#last = { bucketId, usage };
     this.#records.putRecord(this.#keyOf(bucketId), fields);
   }
@@ -189,7 +259,7 @@ export class BucketUsageStore {
 }
 
 function addShares(a: Share, b: Share): Share {
-  return [a[0] + b[0], a[1] + b[1], a[2] + b[2]];
+  return [a[0] + b[0], a[1] + b[1], a[2] + b[2], a[3] + b[3], a[4] + b[4]];
 }
 
 function withRecoveryPoint(
@@ -214,5 +284,16 @@ function meterOf({ meter, versions, uploads }: BucketUsage): Meter {
 export function decodeUsage(content: Buffer): BucketUsage {
   const fields = decodeRecord(content) as UsageFields;
   const [fenceMark, versions, uploads, recoveryPoints, deletedMs, split, meter] = fields;
-  return { fenceMark, versions, uploads, recoveryPoints, deletedMs, split, meter };
+  return {
+    fenceMark,
+    versions,
+    uploads,
+    recoveryPoints,
+    deletedMs,
+    split,
+    meter: meter ?? undefined,
+    kept: { versions: fields[7], bytes: fields[8] },
+    leadMs: fields[9],
+    forgottenMs: fields[10],
+  };
 }

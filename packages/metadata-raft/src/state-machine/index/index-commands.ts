@@ -17,10 +17,12 @@ import { setEncryption } from './commands/set-encryption';
 import { updateVersion } from './commands/update-version';
 import { UPLOAD_COMMANDS } from './commands/upload-commands';
 import { VERSION_COMMANDS } from './commands/version-commands';
+import type { ExpiringRecords } from './expiring-records';
 import { IndexState } from './index-state';
 import type { IndexHandlers, IndexOptions } from './index-state';
 import { LockRefusal } from './lock-trail';
 import { corrected, withReservation } from './meter';
+import { PAST_COMMANDS } from './past/past-commands';
 import { slotsOfRequest } from './splits/record-slots';
 import { SPLIT_COMMANDS } from './splits/split-commands';
 
@@ -31,6 +33,7 @@ const HANDLERS: IndexHandlers = {
   ...UPLOAD_COMMANDS,
   ...RESTORE_COMMANDS,
   ...SPLIT_COMMANDS,
+  ...PAST_COMMANDS,
   UpdateVersion: updateVersion,
   ApplyLifecycle: applyLifecycle,
   SetEncryption: setEncryption,
@@ -74,9 +77,12 @@ const HANDLERS: IndexHandlers = {
 /** The commands of an index group. */
 export class IndexCommandSet implements CommandSet {
   readonly state: IndexState;
+  readonly #expiries: readonly ExpiringRecords[];
 
   constructor(records: CheckedStore, counters: Counters, options: IndexOptions = {}) {
     this.state = new IndexState(records, counters, options);
+    const { deletedReplicas, removed, changes } = this.state;
+    this.#expiries = [deletedReplicas.expiry, removed.expiry, changes.expiry];
   }
 
   get children(): readonly ChildGroup[] {
@@ -86,8 +92,9 @@ export class IndexCommandSet implements CommandSet {
   execute(command: Command, context: CommandContext): unknown {
     const handler = handlerOf(HANDLERS, 'command', command.name as IndexCommandName);
     this.state.slots.check(() => slotsOfRequest(command.name, command.args), command.split);
-    const { actor, request } = command.args as Pick<CommandContext, 'actor' | 'request'>;
-    const named = (actor ?? request) === undefined ? context : { ...context, actor, request };
+    const { actor, request, tracking } = command.args as Partial<CommandContext>;
+    const isNamed = (actor ?? request ?? tracking) !== undefined;
+    const named = isNamed ? { ...context, actor, request, tracking } : context;
     return handler(this.state, command.args as never, named);
   }
 
@@ -127,7 +134,7 @@ export class IndexCommandSet implements CommandSet {
   evict(nowMs: number): void {
     this.state.uploads.expiry.evict(nowMs);
     this.state.scans.evict(nowMs);
-    this.state.deletedReplicas.evict(nowMs);
+    for (const expiry of this.#expiries) expiry.evict(nowMs);
   }
 
   afterApply(): void {
@@ -140,7 +147,7 @@ export class IndexCommandSet implements CommandSet {
     this.state.scans.closeAll();
     this.state.usage.reload();
     this.state.region.reload();
-    await this.state.deletedReplicas.load();
+    for (const expiry of this.#expiries) await expiry.load();
     await this.state.events.load();
   }
 }

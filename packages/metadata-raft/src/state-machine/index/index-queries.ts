@@ -6,6 +6,7 @@ import { countScan } from './frozen-scans';
 import { addressOf } from './index-state';
 import type { IndexState } from './index-state';
 import { idOfEntryKey, outboxRange } from './outbox';
+import { getVersionAt, listObjectsAt, planRewind } from './past/past-queries';
 import { copyBacklog } from './queries/copy-backlog';
 import { listObjects } from './queries/list-objects';
 import { listVersions } from './queries/list-versions';
@@ -40,6 +41,14 @@ const HANDLERS: Handlers = {
     args.scanId === undefined
       ? listVersions(records, args)
       : scans.read(args.scanId, (range) => listVersions(records, args, range)),
+  GetVersionAt: getVersionAt,
+  ListObjectsAt: listObjectsAt,
+  PlanRewind: planRewind,
+  GetForgottenTime: ({ usage }, { bucketId }) => usage.read(bucketId).forgottenMs,
+  ListChangeCounts: ({ changes }, args) => changes.list(args),
+  ListKeepingBuckets: ({ removed }, { after }) => removed.keepingBuckets(after),
+  ListKeptVersions: ({ removed }, { bucketId, untilMs }) => removed.keptUntil(bucketId, untilMs),
+  ListRemovedVersions: ({ removed }, args) => removed.ofKey(addressOf(args)),
   OpenScan: ({ scans }, { scanId }) => scans.open(scanId),
   CloseScan: ({ scans }, { scanId }) => scans.close(scanId),
   CountScan: ({ scans }, args) => scans.read(args.scanId, (range) => countScan(range, args)),
@@ -109,7 +118,7 @@ function getVersion(state: IndexState, args: Args<'GetVersion'>): Result<'GetVer
   if (version === null) return null;
   const { head } = version;
   const hasBody = args.withBody && !head.isDeleteMarker;
-  return { head, body: hasBody ? state.versions.body(at, head.sequence) : null };
+  return { head, body: hasBody ? state.bodies.of(at, head) : null };
 }
 
 function getPart({ uploads, versions }: IndexState, args: Args<'GetPart'>): Result<'GetPart'> {

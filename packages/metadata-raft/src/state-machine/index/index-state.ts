@@ -24,13 +24,22 @@ import { FrozenScans } from './frozen-scans';
 import { GroupFences } from './group-fences';
 import { LockTrail } from './lock-trail';
 import { Outbox } from './outbox';
+import { ChangeCounts } from './past/change-counts';
+import { RemovedVersions } from './past/removed-versions';
 import { encodeAddress } from './record-keys';
 import { RegionFence } from './region-fence';
 import { OwnedSlots } from './splits/owned-slots';
 import { UploadStore } from './upload-store';
 import { DeletedReplicas } from './versions/deleted-replicas';
+import { bodyIdOf, bodyOwner, VersionBodies } from './versions/version-bodies';
 import { encodeVersionId, NULL_VERSION_ID } from './versions/version-id';
-import { nextOrder, orderTimeOf, placeOfReplica } from './versions/version-order';
+import {
+  createdMsOf,
+  nextOrder,
+  orderTimeOf,
+  placeOfReplica,
+  timeOfSequence,
+} from './versions/version-order';
 import { VersionStore } from './versions/version-store';
 import type { KeyAddress } from './versions/version-store';
 
@@ -54,6 +63,9 @@ export class IndexState {
   readonly counters: Counters;
   readonly slots: OwnedSlots;
   readonly versions: VersionStore;
+  readonly bodies: VersionBodies;
+  readonly removed: RemovedVersions;
+  readonly changes: ChangeCounts;
   readonly uploads: UploadStore;
   readonly deletedReplicas: DeletedReplicas;
   readonly blobs: BlobLedger;
@@ -75,6 +87,9 @@ export class IndexState {
     this.uploads = new UploadStore(records, counters);
     this.deletedReplicas = new DeletedReplicas(records);
     this.usage = new BucketUsageStore(records, counters, this.slots);
+    this.bodies = new VersionBodies(records);
+    this.removed = new RemovedVersions(records, this.usage, this.versions.lockedKeys);
+    this.changes = new ChangeCounts(records, group);
     this.outbox = new Outbox(records, counters);
     this.events = new EventLog(records, counters, eventLimits);
     this.fences = new GroupFences(records);
@@ -85,7 +100,7 @@ export class IndexState {
 
   /**
    * Stores a version by the rules V-2, V-4 and V-5. The caller has done all checks, except that a
-   * replica may have no place.
+   * replica may have no place. It gives the blobs to `owner` afterwards.
    *
    * @throws StoreError PRECONDITION_FAILED, OBJECT_LOCKED, INVALID_ARGUMENT, before any change
    */
@@ -96,13 +111,17 @@ export class IndexState {
       readonly draft: VersionDraft;
       readonly partsCount: number;
       readonly uploadId?: string;
-      readonly body: VersionBody;
+      /** A new body, or the id of one that the caller has shared. */
+      readonly body: VersionBody | number;
     },
     context: CommandContext,
-  ): CommitVersionResult {
-    const { draft, partsCount, uploadId } = version;
+  ): { readonly commit: CommitVersionResult; readonly owner: BlobOwner } {
+    const { draft, partsCount, uploadId, body } = version;
     if (hasLock(draft) || defaultRetention !== undefined) this.locks.requireAllowance(context);
-    const { identity, origin } = this.makePlace(at, versioning, draft.replica, context);
+    const isOverwrite = this.#hasTrackedObject(at, context);
+    const { identity, origin } = this.#makePlace(at, versioning, draft.replica, context);
+    // A replica can come again after it was removed, while its first body is still held.
+    const isTaken = draft.replica !== undefined && this.bodies.find(at, identity.sequence) !== null;
     const head: VersionHead = {
       key: at.key,
       ...identity,
@@ -112,6 +131,7 @@ export class IndexState {
       checksum: draft.checksum,
       partsCount,
       ...(uploadId !== undefined && draft.replica === undefined && { uploadId }),
+      ...(typeof body === 'number' ? { bodyId: body } : isTaken && { bodyId: context.index }),
       ...attributesOf(draft),
       ...origin,
       ...(draft.retention === undefined &&
@@ -125,20 +145,18 @@ export class IndexState {
       { versionId, action: 'create', isAllowed: true, before: {}, after: head },
       context,
     );
-    this.#insertVersion(at, head, version.body);
-    this.usage.add(
-      at,
-      { versions: 1, bytes: head.sizeBytes, replica: draft.replica },
-      context.nowMs,
-    );
+    this.#insertVersion(at, head, draft.replica, context);
+    if (typeof body !== 'number') this.bodies.put(at, bodyIdOf(head), body);
+    if (isOverwrite) this.changes.add(at.bucketId, 'overwrites', context);
     this.events.append('created', at, head, context);
-    return identity;
+    return { commit: identity, owner: bodyOwner(at, bodyIdOf(head)) };
   }
 
   /** Stores a delete marker and returns its id. @throws StoreError as `putVersion` */
   putMarker(at: KeyAddress, args: NewMarker, context: CommandContext): string {
     const { versioning, owner, marker: attributes } = args;
-    const { identity, origin } = this.makePlace(at, versioning, attributes?.replica, context);
+    const isDelete = this.#hasTrackedObject(at, context);
+    const { identity, origin } = this.#makePlace(at, versioning, attributes?.replica, context);
     const marker: VersionHead = {
       key: at.key,
       ...identity,
@@ -151,21 +169,32 @@ export class IndexState {
       ...attributes,
       ...origin,
     };
-    this.#insertVersion(at, marker, null);
-    this.usage.add(at, { versions: 1, replica: attributes?.replica }, context.nowMs);
+    this.#insertVersion(at, marker, attributes?.replica, context);
+    if (isDelete) this.changes.add(at.bucketId, 'deletes', context);
     this.events.append('marker-created', at, marker, context);
     return identity.versionId;
   }
 
-  /** Stores a version at the place that was made for it. A marker has no body. */
-  #insertVersion(at: KeyAddress, head: VersionHead, body: VersionBody | null): void {
+  #hasTrackedObject(at: KeyAddress, { tracking }: CommandContext): boolean {
+    return tracking !== undefined && this.versions.current(at)?.head.isDeleteMarker === false;
+  }
+
+  /** Stores a head at the place that was made for it, and counts it. */
+  #insertVersion(
+    at: KeyAddress,
+    head: VersionHead,
+    replica: ReplicaOrigin | undefined,
+    { nowMs, rewindMs }: CommandContext,
+  ): void {
     const current = this.versions.current(at);
-    this.versions.insert(at, current, head, body);
+    this.versions.insert(at, current, rewindMs === undefined ? head : { ...head, rewindMs });
     if (head.sequence > (current?.head.sequence ?? 0)) this.#noteKeyChange(at);
+    const leadMs = timeOfSequence(head.sequence) - createdMsOf(head);
+    this.usage.add(at, { versions: 1, bytes: head.sizeBytes, replica, leadMs }, nowMs);
   }
 
   /** Makes a place for a new version. If its id is `null`, removes the version that has this id. */
-  makePlace(
+  #makePlace(
     at: KeyAddress,
     versioning: VersioningState,
     replica: ReplicaOrigin | undefined,
@@ -216,13 +245,22 @@ export class IndexState {
     if (removed === null) return null;
     // O2: other regions can still have the version.
     this.usage.noteDeletion(at.bucketId, orderTimeOf(removed));
+    this.changes.add(at.bucketId, 'versionDeletes', context);
     this.events.append('deleted', at, removed, context);
     return removed;
   }
 
+  /** Deletes the object of a bucket without versioning. */
+  deleteObject(at: KeyAddress, context: CommandContext): void {
+    const removed = this.removeVersion(at, NULL_VERSION_ID, context);
+    if (removed === null) return this.events.notice('absent-key-deleted', at, {}, context);
+    this.changes.add(at.bucketId, 'deletes', context);
+    this.events.append('deleted', at, removed, context);
+  }
+
   /**
    * Removes a version if it exists, and returns its head. No version disappears in another way, so
-   * this one check enforces Object Lock for every command (P6).
+   * this one place enforces Object Lock (P6) and the recovery window for every command.
    *
    * @throws StoreError OBJECT_LOCKED, before any change
    */
@@ -232,12 +270,26 @@ export class IndexState {
     const before = version.head;
     const isAllowed = !isLocked(before, context.nowMs, context.actor?.bypassesGovernance);
     this.locks.enforce(at, { versionId, action: 'delete', isAllowed, before, after: {} }, context);
-    const body = this.versions.remove(at, version);
+    this.versions.remove(at, version);
     if (version.newerSequence === 0) this.#noteKeyChange(at);
-    this.usage.add(at, { versions: -1, bytes: -before.sizeBytes }, context.nowMs);
-    if (isEarlyDelete(before, context.nowMs)) this.counters.earlyDeletes += 1;
-    if (body !== null) this.blobs.release(body.blobs, context.nowMs);
-    return version.head;
+    const { tracking, nowMs } = context;
+    const forgottenMs = tracking === undefined ? nowMs : 0;
+    this.usage.add(at, { versions: -1, bytes: -before.sizeBytes, forgottenMs }, nowMs);
+    if (isEarlyDelete(before, nowMs)) this.counters.earlyDeletes += 1;
+    const isKept = tracking?.hasWindow === true;
+    if (!isKept) this.releaseBody(at, before, nowMs);
+    if (tracking !== undefined) this.removed.add(at, before, tracking, context);
+    // A body that outlives its version keeps the sequence, so no later version may get that.
+    if (isKept || before.bodyId !== undefined)
+      this.usage.noteDeletion(at.bucketId, timeOfSequence(before.sequence));
+    return before;
+  }
+
+  /** Ends the hold of a version on its body. Returns the number of blobs that are garbage now. */
+  releaseBody(at: KeyAddress, head: VersionHead, nowMs: number): number {
+    const blobs = head.isDeleteMarker ? [] : (this.bodies.release(at, head)?.blobs ?? []);
+    this.blobs.release(blobs, nowMs);
+    return blobs.length;
   }
 
   #noteKeyChange(at: KeyAddress): void {
@@ -249,12 +301,4 @@ export class IndexState {
 export function addressOf(of: { readonly bucketId: string; readonly key: string }): KeyAddress {
   const { bucketId, key } = of;
   return { bucketId, key, address: encodeAddress(bucketId, key) };
-}
-
-/** The owner of the blobs of a version. */
-export function versionOwner(
-  at: { readonly bucketId: string; readonly key: string },
-  sequence: number,
-): BlobOwner {
-  return { bucketId: at.bucketId, key: at.key, sequence, uploadId: null, partNumber: null };
 }

@@ -18,6 +18,7 @@ import type { KeyAddress } from './versions/version-store';
 
 const REFUSALS_IN_FULL = 10;
 const NO_ACTOR: Actor = { name: 'unknown', bypassesGovernance: false };
+const OPERATOR: Actor = { name: 'operator', bypassesGovernance: false };
 
 type Usage = readonly [day: number, entries: number];
 
@@ -37,7 +38,7 @@ export class LockRefusal extends StoreError {
  * T1 An entry is written in the apply that decides. No command changes or removes an entry.
  * T2 The hash of an entry covers the hash of the entry before it. So one saved hash proves all
  *    entries up to it.
- * T3 A version without lock attributes has no entries and costs nothing.
+ * T3 A version without lock attributes costs nothing. Only a purge from a window has an entry.
  * T4 Of the refusals for a version since its last allowed change, the first `REFUSALS_IN_FULL` get
  *    an entry, and then each that doubles their number. A refusal costs its sender nothing, so it
  *    must not cost the volume anything either. A flood hides no attempt on another version.
@@ -99,6 +100,12 @@ export class LockTrail {
     this.#records.putRecord(key, refusals);
     if (refusals <= REFUSALS_IN_FULL) this.#append(decision, context);
     else if ((refusals & (refusals - 1)) === 0) this.#append({ ...decision, refusals }, context);
+  }
+
+  notePurge({ bucketId, key }: KeyAddress, versionId: string, { nowMs }: CommandContext): void {
+    const version = { timeMs: nowMs, bucketId, key, versionId };
+    const verdict = { isAllowed: true, actor: OPERATOR, before: {}, after: {} };
+    this.#append({ ...version, action: 'purge', ...verdict }, { nowMs });
   }
 
   noteRecovery(recovery: LockTrailRecovery): void {

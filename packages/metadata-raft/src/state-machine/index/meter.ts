@@ -67,7 +67,7 @@ export function withReservation(
 export function readMeter(
   { bytes, revision, days, reservations }: Meter,
   nowMs: number,
-): Omit<MeteredUsage, 'versions'> {
+): Omit<MeteredUsage, 'versions' | 'kept'> {
   const today = Math.floor(nowMs / DAY_MS);
   return {
     bytes,

@@ -82,9 +82,8 @@ const PLACED_IN_HEAD: ReadonlySet<string> = new Set<keyof VersionHead>([
   'acl',
 ]);
 
-export function encodeVersion(version: StoredVersion): Buffer {
-  const { head } = version;
-  const first: ListFields = [
+function listFieldsOfHead(head: VersionHead): ListFields {
+  return [
     head.isDeleteMarker,
     head.sizeBytes,
     head.etag,
@@ -94,6 +93,14 @@ export function encodeVersion(version: StoredVersion): Buffer {
     head.checksum?.algorithm ?? null,
     head.checksum?.type ?? null,
   ];
+}
+
+export function listEntryOfHead(head: VersionHead): ListEntry {
+  return listEntryOf(head.key, listFieldsOfHead(head));
+}
+
+export function encodeVersion(version: StoredVersion): Buffer {
+  const { head } = version;
   const second: OtherFields = [
     head.versionId,
     head.sequence,
@@ -108,7 +115,7 @@ export function encodeVersion(version: StoredVersion): Buffer {
     head.acl,
   ];
   const all = withLaterFields(second, head, PLACED_IN_HEAD);
-  return joinTwo(encodeRecord(first), encodeRecord(all));
+  return joinTwo(encodeRecord(listFieldsOfHead(head)), encodeRecord(all));
 }
 
 export function decodeVersion(key: string, content: Buffer): StoredVersion {

@@ -7,6 +7,10 @@ import { INDEX_GROUPS_MAX } from '@azimuth/placement';
  *   k bucket key           current version of a key: head, and links to the older ones
  *   v bucket key ~seq      a version that is not current, newest first
  *   d bucket key ~seq      body of a version: inline bytes or blobs
+ *   D bucket key ~seq      how many more versions have this body
+ *   R bucket key ~seq ~serial   a removed version, and whether a recovery window keeps its body
+ *   J bucket time (R key)  the kept versions, oldest first
+ *   H bucket minute group author   overwrites and deletes
  *   l bucket key level ~seq   skip list over the versions, to find the place of a late replica
  *   u bucket key id        an upload          w bucket key time id   the order of ListUploads
  *   p bucket key id n      a part             y bucket key id        set of its part numbers
@@ -26,6 +30,7 @@ import { INDEX_GROUPS_MAX } from '@azimuth/placement';
  *   a a account            its entries in the lock trail today
  *   a r bucket key id      how often a lock has refused commands for a version
  *   x r account/seq        `r` records, oldest first   x R account   the ends of that queue
+ *   x g, x G               the same for `R` records without a body;  x c, x C  for `H` records
  *   i bucket               has tiered data    j time bucket key ~seq next step of a restore
  *   z arn ~time bucket key ~seq   a version under this KMS key, and the end of its lock
  *   m                      applied index, time, counters
@@ -40,7 +45,22 @@ const PAST_TERMINATOR = Buffer.from([0x00, 0x02]);
 const PAST_PREFIX = Buffer.from([0xff]);
 export const BUCKET_ID_BYTES = 16;
 
-export const ADDRESS_KINDS = ['k', 'v', 'd', 'l', 'u', 'w', 'p', 'y', 't', 'r', 'U', 'V'] as const;
+export const ADDRESS_KINDS = [
+  'k',
+  'v',
+  'd',
+  'l',
+  'u',
+  'w',
+  'p',
+  'y',
+  't',
+  'r',
+  'U',
+  'V',
+  'D',
+  'R',
+] as const;
 export type AddressKind = (typeof ADDRESS_KINDS)[number];
 
 /** Encodes `bucket` and `key` as they occur in every record key that concerns the object key. */
@@ -76,6 +96,11 @@ export function pastPrefix(prefix: Buffer): Buffer {
  */
 export function pastKey(position: Buffer): Buffer {
   return Buffer.concat([position, PAST_TERMINATOR]);
+}
+
+/** Returns the first possible record key after all records of one kind for an object key. */
+export function pastAddress(kind: AddressKind, address: Buffer): Buffer {
+  return pastKey(recordKey(kind, address.subarray(0, -TERMINATOR.length)));
 }
 
 /** Returns the object key, in UTF-8, from a record key of an address kind. */
@@ -130,7 +155,8 @@ export function uploadOrderSuffix(initiatedMs: number, uploadId: string): Buffer
 
 /** A record key made of a letter and bytes that are not an address. */
 export function plainKey(
-  kind: 'b' | 'e' | 'f' | 'g' | 'h' | 'i' | 'j' | 'n' | 'N' | 'o' | 'q' | 's' | 'x' | 'z',
+  kind:
+    'b' | 'e' | 'f' | 'g' | 'h' | 'H' | 'i' | 'j' | 'J' | 'n' | 'N' | 'o' | 'q' | 's' | 'x' | 'z',
   rest: Buffer,
 ): Buffer {
   return Buffer.concat([Buffer.from(kind, 'latin1'), rest]);

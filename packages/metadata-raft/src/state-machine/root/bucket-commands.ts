@@ -1,7 +1,9 @@
+import { dayMsOf, windowDaysOf } from '@azimuth/bucket-rules';
 import { lookUp, StoreError } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 
 import { refused } from '../command-context';
+import { withoutField } from '../without-field';
 import { changeConfiguration, checkConfigurations, claimOf } from './bucket-configurations';
 import { bucketCharge } from './root-room';
 import type { RootHandlers, RootState } from './root-state';
@@ -73,7 +75,7 @@ export const BUCKET_COMMANDS = {
     return { mark: changed.deletionMark };
   },
 
-  RemoveBucket(state, { name, bucketId, mark }) {
+  RemoveBucket(state, { name, bucketId, mark }, { nowMs }) {
     const bucket = state.get('bucket', name);
     if (bucket?.bucketId !== bucketId) return;
     if (bucket.deletingSinceMs === null || bucket.deletionMark !== mark) {
@@ -81,8 +83,44 @@ export const BUCKET_COMMANDS = {
     }
     state.delete('bucket', name);
     removeScans(state, bucketId);
+    if (windowMsOf(state, bucket) > 0)
+      state.put('deleted', bucketId, { ...bucket, deletedMs: nowMs });
+  },
+
+  UndeleteBucket(state, { name, bucketId }) {
+    const deleted = state.get('deleted', bucketId);
+    if (deleted === null) throw new StoreError('BUCKET_NOT_FOUND', { name });
+    const existing = state.get('bucket', name);
+    if (existing !== null) throw new StoreError('BUCKET_EXISTS', { owner: existing.owner });
+    const { firstName = deleted.name } = deleted;
+    const bucket = {
+      ...withoutField(deleted, 'deletedMs', 'firstName'),
+      name,
+      deletingSinceMs: null,
+    };
+    state.delete('deleted', bucketId);
+    state.put('bucket', name, firstName === name ? bucket : { ...bucket, firstName });
+  },
+
+  ForgetBucket(state, { bucketId }, { nowMs }) {
+    const deleted = state.get('deleted', bucketId);
+    if (deleted !== null && deleted.deletedMs + windowMsOf(state, deleted) <= nowMs)
+      state.delete('deleted', bucketId);
+  },
+
+  SetRecoveryWindow(state, { name, bucketId, days }) {
+    const windowDays = days ?? undefined;
+    const deleted = state.get('deleted', bucketId);
+    if (deleted !== null) state.put('deleted', bucketId, { ...deleted, windowDays });
+    else state.put('bucket', name, { ...requireBucket(state, name, bucketId), windowDays });
   },
 } satisfies Partial<RootHandlers>;
+
+/** The length of the recovery window of a bucket; 0 when it has none. */
+export function windowMsOf(state: RootState, bucket: BucketRecord): number {
+  const days = windowDaysOf(bucket, { get: (name) => state.get('document', name)?.[1] });
+  return days === 0 ? 0 : days * dayMsOf(state.hardware().settings);
+}
 
 function requireBucket(state: RootState, name: string, bucketId: string): BucketRecord {
   const bucket = state.get('bucket', name);

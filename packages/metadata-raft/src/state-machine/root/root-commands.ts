@@ -16,7 +16,7 @@ import { GROUP_COMMANDS } from './group-commands';
 import { recoverRoot } from './recover-root';
 import { RootState } from './root-state';
 import type { RootHandlers } from './root-state';
-import { beginScan, saveScan } from './scan-commands';
+import { beginRewind, beginScan, saveScan } from './scan-commands';
 import { TOPOLOGY_COMMANDS } from './topology-commands';
 
 const TOPOLOGY: Pick<RootHandlers, keyof typeof TOPOLOGY_COMMANDS> = TOPOLOGY_COMMANDS;
@@ -33,6 +33,7 @@ const HANDLERS: RootHandlers = {
   CommitIdentities: commitIdentities,
   Reseal: reseal,
   BeginBucketScan: beginScan,
+  BeginRewind: beginRewind,
   SaveBucketScan: saveScan,
 };
 

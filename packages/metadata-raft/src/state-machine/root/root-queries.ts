@@ -11,6 +11,7 @@ import type {
 } from '@azimuth/records';
 
 import { handlerOf } from '../command-context';
+import { windowMsOf } from './bucket-commands';
 import { listDueChecks } from './group-checks';
 import type { RootCommandSet } from './root-commands';
 import type { RootState } from './root-state';
@@ -29,6 +30,8 @@ const PUBLIC_IDENTITIES: readonly IdentityKind[] = ['account', 'user', 'group', 
 const HANDLERS: Handlers = {
   GetBucket: (state, { name }) => state.get('bucket', name),
   ListBuckets: listBuckets,
+  ListDeletedBuckets: listDeletedBuckets,
+  GetRecoveryWindows: getRecoveryWindows,
   ListIdentities: (state) =>
     [...state.all('identity')].filter(({ kind }) => PUBLIC_IDENTITIES.includes(kind)),
   GetDocument: (state, { name }) => state.get('document', name)?.[1] ?? null,
@@ -65,6 +68,40 @@ function listBuckets(state: RootState, args: Args<'ListBuckets'>): Result<'ListB
   // Bucket names are ASCII, where the order of strings is the order of bytes.
   found.sort((a, b) => (a.name < b.name ? -1 : 1));
   return { buckets: found.slice(0, limit), isTruncated: limit > 0 && found.length > limit };
+}
+
+function listDeletedBuckets(
+  state: RootState,
+  args: Args<'ListDeletedBuckets'>,
+): Result<'ListDeletedBuckets'> {
+  return [...state.all('deleted')]
+    .filter(({ owner }) => owner === (args.owner ?? owner))
+    .map(({ name, bucketId, owner, createdMs, deletedMs, deletionMark, windowDays }) => ({
+      name,
+      bucketId,
+      owner,
+      createdMs,
+      deletedMs,
+      deletionMark,
+      windowDays,
+    }));
+}
+
+/** One read covers both kinds of buckets, so that none is missed while it is deleted or comes back. */
+function getRecoveryWindows(
+  state: RootState,
+  { bucketIds }: Args<'GetRecoveryWindows'>,
+): Result<'GetRecoveryWindows'> {
+  const wanted = new Set(bucketIds);
+  const existing = new Map<string, BucketRecord>();
+  for (const each of state.all('bucket'))
+    if (wanted.has(each.bucketId)) existing.set(each.bucketId, each);
+  return bucketIds.map((bucketId) => {
+    if (state.get('scan', scanName({ bucketId, purpose: 'rewind' }))?.finishedMs === null)
+      return null;
+    const bucket = existing.get(bucketId) ?? state.get('deleted', bucketId);
+    return bucket === null ? 0 : windowMsOf(state, bucket);
+  });
 }
 
 function listRunningScans(

@@ -38,6 +38,8 @@ interface RootRecords {
   readonly disk: DiskEntry;
   readonly group: PlacementGroup;
   readonly bucket: BucketRecord;
+  /** A deleted bucket in its recovery window, named by its id. It still takes its room. */
+  readonly deleted: BucketRecord & { readonly deletedMs: number };
   readonly lease: LeaseRecord;
   /** One record without a name. */
   readonly repair: RepairRecord;
@@ -70,6 +72,7 @@ const LETTERS: Readonly<Record<RootKind, string>> = {
   disk: 'D',
   group: 'G',
   bucket: 'B',
+  deleted: 'X',
   lease: 'L',
   repair: 'P',
   check: 'K',
@@ -87,11 +90,20 @@ const KINDS = Object.keys(LETTERS) as RootKind[];
 /** The kinds of records that tenants can add. */
 const CHARGES: { readonly [Kind in RootKind]?: (record: RootRecords[Kind]) => Charge } = {
   bucket: bucketCharge,
+  deleted: bucketCharge,
   identity: identityCharge,
   document: documentCharge,
 };
 /** Only its holder uses a lease, and those who need the others have queries. */
-const UNWATCHED: readonly RootKind[] = ['check', 'epochs', 'lease', 'repair', 'revision', 'scan'];
+const UNWATCHED: readonly RootKind[] = [
+  'check',
+  'deleted',
+  'epochs',
+  'lease',
+  'repair',
+  'revision',
+  'scan',
+];
 
 /**
  * The root state. It is small, so all of it is also in memory, and every change goes to both

@@ -1,11 +1,11 @@
-import { StoreError } from '@azimuth/common';
-import { REPLICATION_SCANS, SCAN_PURPOSES } from '@azimuth/records';
-import type { RootCommands, BucketScan } from '@azimuth/records';
+import { required, StoreError } from '@azimuth/common';
+import { newRewind, REPLICATION_SCANS, SCAN_PURPOSES } from '@azimuth/records';
+import type { BucketScan, RewindProgress, RootCommands } from '@azimuth/records';
 
 import type { CommandContext } from '../command-context';
 import type { RootState } from './root-state';
 
-type Args<Name extends 'BeginBucketScan' | 'SaveBucketScan'> = RootCommands[Name]['args'];
+type Args<Name extends keyof RootCommands> = RootCommands[Name]['args'];
 
 /** Name of the record of a scan. */
 export function scanName({ bucketId, purpose }: Pick<BucketScan, 'bucketId' | 'purpose'>): string {
@@ -14,8 +14,9 @@ export function scanName({ bucketId, purpose }: Pick<BucketScan, 'bucketId' | 'p
 
 export function beginScan(
   state: RootState,
-  { bucket, bucketId, purpose }: Args<'BeginBucketScan'>,
+  { bucket, bucketId, purpose }: Pick<BucketScan, 'bucket' | 'bucketId' | 'purpose'>,
   { nowMs, index }: CommandContext,
+  result: BucketScan['result'] = null,
 ): BucketScan {
   if (state.get('bucket', bucket)?.bucketId !== bucketId) {
     throw new StoreError('BUCKET_NOT_FOUND', { name: bucket });
@@ -37,9 +38,27 @@ export function beginScan(
     finishedMs: null,
     revision: index,
     afterKey: null,
-    result: null,
+    result,
   };
   state.put('scan', name, scan);
+  return scan;
+}
+
+export function beginRewind(
+  state: RootState,
+  { toMs, prefix, ...names }: Args<'BeginRewind'>,
+  context: CommandContext,
+): BucketScan {
+  const scan = beginScan(state, { ...names, purpose: 'rewind' }, context, newRewind(toMs, prefix));
+  const order = scan.result as RewindProgress;
+  if (order.toMs !== toMs || order.prefix !== prefix) {
+    throw new StoreError('ALREADY_EXISTS', {
+      reason: `a rewind of the bucket to ${new Date(order.toMs).toISOString()} is running`,
+      hint: 'wait for it, or cancel it',
+    });
+  }
+  // Nobody watches scans. The change of its bucket wakes the curator at once.
+  state.put('bucket', names.bucket, required(state.get('bucket', names.bucket), 'bucket'));
   return scan;
 }
 
@@ -47,7 +66,7 @@ export function saveScan(
   state: RootState,
   { bucketId, purpose, revision, afterKey, result, isFinished }: Args<'SaveBucketScan'>,
   { nowMs, index }: CommandContext,
-): null {
+): { readonly revision: number } {
   const name = scanName({ bucketId, purpose });
   const scan = state.get('scan', name);
   if (scan === null) throw new StoreError('NOT_FOUND', { scan: name });
@@ -60,7 +79,7 @@ export function saveScan(
     ? { afterKey: null, isRepeated: false }
     : { afterKey, finishedMs: isFinished ? nowMs : null };
   state.put('scan', name, { ...saved, ...change });
-  return null;
+  return { revision: index };
 }
 
 export function removeScans(state: RootState, bucketId: string): void {

@@ -23,13 +23,13 @@ it('forgets only the deletions of the account that makes too many, and all in ti
     deleted.add(at(key), { versionId: 'null', head, account }, START_MS + n);
     await records.write();
     deleted = new DeletedReplicas(records, 8);
-    await deleted.load();
+    await deleted.expiry.load();
   }
   const known = () => keys.filter((key) => deleted.has(at(key), replica));
   expect(known()).toEqual(['honest', '48', '49']);
-  deleted.evict(START_MS + OUTAGE_MS_MAX + 1);
+  deleted.expiry.evict(START_MS + OUTAGE_MS_MAX + 1);
   expect(known()).toEqual(['48', '49']);
-  deleted.evict(START_MS + 2 * OUTAGE_MS_MAX);
+  deleted.expiry.evict(START_MS + 2 * OUTAGE_MS_MAX);
   await records.write();
   const range = records.range({ from: Buffer.from('r'), to: Buffer.from('y') });
   expect(await range.next(9)).toEqual([]);

@@ -1,5 +1,6 @@
 import { overIndexGroups } from '@azimuth/clients';
 import { mapLimited, sumOf } from '@azimuth/common';
+import { AT_HEADER } from '@azimuth/messages';
 import { INDEX_SLOT_COUNT } from '@azimuth/placement';
 import { compareKeys, decodeListRows, decodeVersionRows } from '@azimuth/records';
 import type {
@@ -13,6 +14,7 @@ import type {
 
 import { GROUPS_IN_FLIGHT_MAX, inEachGroup } from '../../bucket-access';
 import type { OperationContext } from '../../operation';
+import { requirePast } from '../../past-time';
 import type { S3Request } from '../../request';
 
 /**
@@ -47,13 +49,16 @@ type ListVersionsArgs = IndexQueries['ListVersions']['args'];
 export async function listPage(
   bucket: BucketRecord,
   query: Omit<ListArgs, 'bucketId'>,
-  { signal }: S3Request,
+  request: S3Request,
   context: OperationContext,
 ): Promise<ObjectPage> {
+  const { signal } = request;
+  const past = requirePast(bucket, request, { header: AT_HEADER, versionId: null }, context);
   // An empty page is complete, whatever the bucket holds (K-2).
   if (query.limit === 0) return { entries: [], commonPrefixes: [], next: null };
   const { prefix, delimiter, after, limit } = query;
   const common = { bucketId: bucket.bucketId, prefix, delimiter, withRows: true };
+  if (past !== undefined) return listPageAt({ ...common, ...past, after, limit }, signal, context);
   const pages = await overIndexGroups(context.view, (groups) =>
     readEnough(groups, { after, limit }, async (group, part) => {
       const args: ListArgs = { ...common, ...part };
@@ -61,7 +66,31 @@ export async function listPage(
       return page.rows === undefined ? page : { ...page, entries: decodeListRows(page.rows) };
     }),
   );
-  return mergePages(pages, limit, (key, entry) => ({ key, isPrefix: entry === null }));
+  return mergePages(pages, limit, objectPosition);
+}
+
+function objectPosition(key: string, entry: ListEntry | null): ListPosition {
+  return { key, isPrefix: entry === null };
+}
+
+/**
+ * A group looks at a limited number of keys, and may find none that existed at the time. We then
+ * ask again, because clients of ListObjects cannot go on after an empty page.
+ */
+async function listPageAt(
+  query: IndexQueries['ListObjectsAt']['args'],
+  signal: AbortSignal,
+  context: OperationContext,
+): Promise<ObjectPage> {
+  for (let { after } = query; ;) {
+    const args = { ...query, after };
+    const pages = await inEachGroup(context, (group) =>
+      context.metadata.queryIndex(group, 'ListObjectsAt', args, { signal }),
+    );
+    const [page, horizon] = [mergePages(pages, query.limit, objectPosition), horizonOf(pages)];
+    if (page.next !== null || horizon === null) return page;
+    after = { key: horizon, isPrefix: false };
+  }
 }
 
 /**

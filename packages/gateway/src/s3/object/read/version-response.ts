@@ -62,11 +62,12 @@ export async function describeVersion(
   const { bucket } = read.location;
   const { head } = version;
   const { status, range, headers: ofRange } = selectBytes(request, head, version.body);
+  const isCurrent = !request.query.has('versionId') && read.location.past === undefined;
   const isGuarded = hasLock(head) || Object.keys(head.tags).length > 0;
   const headers = {
     ...versionHeaders(head, isVersioned(bucket)),
     ...(isGuarded && (await guardedHeaders(head, read, context.clock.wallMs()))),
-    ...(!request.query.has('versionId') && expirationHeaders(bucket, head, context)),
+    ...(isCurrent && expirationHeaders(bucket, head, context)),
     ...zoneHeaders(version, context),
     ...encryptionHeaders(head, request.headers),
     ...read.overrides,
@@ -82,7 +83,7 @@ async function guardedHeaders(
   nowMs: number,
 ): Promise<Record<string, string>> {
   const headers: Record<string, string> = {};
-  const versionId = versionIdOf(query);
+  const versionId = location.past === undefined ? versionIdOf(query) : head.versionId;
   const target = objectTarget(location, versionId, () => Promise.resolve(head));
   const tagCount = Object.keys(head.tags).length;
   if (tagCount > 0 && (await access.isAllowed(readTagsAction(versionId), target))) {

@@ -2,7 +2,13 @@ import { requestTagConditions } from '@azimuth/access';
 import { needsRestore } from '@azimuth/bucket-rules';
 import { required } from '@azimuth/common';
 import type { RangeReader } from '@azimuth/data-path';
-import { copySourceNames, invalidRequest, preconditionFailed, S3Error } from '@azimuth/messages';
+import {
+  COPY_SOURCE_AT_HEADER,
+  copySourceNames,
+  invalidRequest,
+  preconditionFailed,
+  S3Error,
+} from '@azimuth/messages';
 import type { ByteRange, CopySource, ObjectTags } from '@azimuth/messages';
 import {
   bucketTarget,
@@ -18,12 +24,12 @@ import {
   requireReading,
 } from '@azimuth/objects';
 import type { ContentSource, FoundVersion, ObjectLocation } from '@azimuth/objects';
-import type { BucketRecord } from '@azimuth/records';
 
 import { requireBucketNamed } from '../../bucket-access';
 import { parseCustomerKey, SOURCE_CUSTOMER } from '../../headers/encryption-headers';
 import { evaluateReadConditions, parseReadConditions } from '../../headers/precondition';
 import type { OperationContext } from '../../operation';
+import { atTime, pastOf, requireFoundVersion, requirePast } from '../../past-time';
 import type { S3Request } from '../../request';
 import { readTagsAction } from '../read/version-response';
 
@@ -54,11 +60,14 @@ export async function requireCopySource(
   const { versionId } = source;
   // For the log of the source bucket, also when the copy is refused.
   request.notes.others = [{ bucket: bucket.name, key: source.key, versionId }];
-  const location = locateObject(bucket, source.key, context);
+  const past = pastOf(bucket, request, COPY_SOURCE_AT_HEADER);
+  const location = atTime(locateObject(bucket, source.key, context), past);
   const version = await findReadable(location, versionId, request, context);
-  const found = copyable(location, version) ?? (await findSpaced(bucket, source, request, context));
+  const found =
+    copyable(location, version) ?? (await findSpaced(location, source, request, context));
   if (found === null) {
-    const listing = versionId === null ? 's3:ListBucket' : 's3:ListBucketVersions';
+    const isCurrent = versionId === null && past === undefined;
+    const listing = isCurrent ? 's3:ListBucket' : 's3:ListBucketVersions';
     await access.require(listing, bucketTarget(location));
     throw notCopyable(source, version !== null);
   }
@@ -93,19 +102,31 @@ function copyable(location: ObjectLocation, version: FoundVersion | null): Locat
 async function findReadable(
   location: ObjectLocation,
   versionId: string | null,
-  { access, signal }: S3Request,
+  request: S3Request,
   context: OperationContext,
 ): Promise<FoundVersion | null> {
+  const { access, signal } = request;
   const decision = decisionOn(() => location, { versionId, signal }, context);
   await requireReading(location, versionId, { access, decision });
-  return findVersion(location, { versionId, withBody: true }, { decision, signal }, context);
+  const find = () =>
+    findVersion(location, { versionId, withBody: true }, { decision, signal }, context);
+  if (location.past === undefined) return find();
+  requirePast(location.bucket, request, { header: COPY_SOURCE_AT_HEADER, versionId }, context);
+  const found = await find().catch(async (error: unknown) => {
+    // P-3.
+    if (error instanceof S3Error && error.code === 'NoSuchVersion')
+      await access.require('s3:ListBucketVersions', bucketTarget(location));
+    throw error;
+  });
+  if (found !== null) await requireFoundVersion(location, found.head, request);
+  return found;
 }
 
 /**
  * Some clients write a space as `+`. When no key with the `+` exists, we try the key with spaces.
  */
 async function findSpaced(
-  bucket: BucketRecord,
+  { bucket, past }: ObjectLocation,
   { spacedKey, versionId }: CopySource,
   request: S3Request,
   context: OperationContext,
@@ -118,7 +139,7 @@ async function findSpaced(
   await decision.require((object) =>
     access.require('s3:PutObject', objectTarget(target, null, object), conditions),
   );
-  const location = locateObject(bucket, spacedKey, context);
+  const location = atTime(locateObject(bucket, spacedKey, context), past);
   return copyable(location, await findReadable(location, versionId, request, context));
 }
 
@@ -149,8 +170,9 @@ export async function copiedTags(
   const { head } = version;
   const { tags } = head;
   if (Object.keys(tags).length === 0) return tags;
-  const from = objectTarget(location, source.versionId, () => Promise.resolve(head));
-  await access.require(readTagsAction(source.versionId), from);
+  const versionId = location.past === undefined ? source.versionId : head.versionId;
+  const from = objectTarget(location, versionId, () => Promise.resolve(head));
+  await access.require(readTagsAction(versionId), from);
   const to = newObjectTarget(destination);
   await access.require('s3:PutObjectTagging', to, requestTagConditions(tags));
   return tags;

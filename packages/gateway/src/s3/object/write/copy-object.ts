@@ -99,7 +99,7 @@ async function refuseCopyToItself(
   if (given.headers[REDIRECT_HEADER] !== undefined) return;
   // A storage class in the request counts as a change, even when the object has this class already.
   if (given.storageClass !== null) return;
-  if (source.versionId !== null) {
+  if (source.versionId !== null || location.past !== undefined) {
     const current = await findVersion(target, { versionId: null }, request, context);
     if (current?.head.sequence !== version.head.sequence) return;
   }

@@ -1,13 +1,14 @@
 import { awaitsCopy, INTELLIGENT_TIERING, lifecycleStamp } from '@azimuth/bucket-rules';
-import { required, StoreError } from '@azimuth/common';
+import { StoreError } from '@azimuth/common';
 import type { CommittedData, IndexCommands, LifecycleEffect, VersionHead } from '@azimuth/records';
 
 import { LIFECYCLE } from '../../command-context';
 import type { CommandContext } from '../../command-context';
 import { checkEncryption, checkSize } from '../blob-ledger';
-import { addressOf, versionOwner } from '../index-state';
+import { addressOf } from '../index-state';
 import type { IndexState } from '../index-state';
 import type { StoredVersion } from '../record-codec';
+import { bodyIdOf, bodyOwner } from '../versions/version-bodies';
 import type { KeyAddress, VersionStore } from '../versions/version-store';
 
 type Args = IndexCommands['ApplyLifecycle']['args'];
@@ -31,8 +32,7 @@ export function applyLifecycle(state: IndexState, args: Args, entry: CommandCont
   }
   const { head } = version;
   if (effect.kind === 'transition') {
-    if (data !== null) replaceData(state, at, head, data, context);
-    const moved = transitioned(head, effect, context);
+    const moved = transitioned(replaceData(state, at, head, data, context), effect, context);
     state.versions.replaceHead(at, version, moved);
     state.events.append('transitioned', at, moved, context);
   } else if (effect.kind === 'delete') {
@@ -73,23 +73,30 @@ function stillApplies(
   }
 }
 
-/** The old blobs become garbage in the same apply in which the new ones get their reference. */
+/**
+ * Gives a version other bytes, if there are any, and returns the head that the caller must store.
+ * The old blobs become garbage in the same apply, unless other versions share them.
+ */
 export function replaceData(
-  { versions, blobs, fences }: IndexState,
+  state: IndexState,
   at: KeyAddress,
   head: VersionHead,
-  data: CommittedData,
-  { nowMs }: CommandContext,
-): void {
-  const { sequence, sizeBytes } = head;
-  checkSize(sizeBytes, data);
+  data: CommittedData | null,
+  { index, nowMs }: CommandContext,
+): VersionHead {
+  if (data === null) return head;
+  const { bodies, blobs, fences } = state;
+  checkSize(head.sizeBytes, data);
   checkEncryption(head, data);
   blobs.check(at, data.blobs, nowMs);
   fences.check(data);
-  const old = required(versions.body(at, sequence), 'body');
-  versions.putBody(at, sequence, { ...data, parts: old.parts });
-  blobs.release(old.blobs, nowMs);
-  blobs.add(data, versionOwner(at, sequence), nowMs);
+  const { parts } = bodies.of(at, head);
+  // The index of a log entry is below every sequence, and no other body of the key has it.
+  const replaced = bodies.isShared(at, head) ? { ...head, bodyId: index } : head;
+  state.releaseBody(at, head, nowMs);
+  bodies.put(at, bodyIdOf(replaced), { ...data, parts });
+  blobs.add(data, bodyOwner(at, bodyIdOf(replaced)), nowMs);
+  return replaced;
 }
 
 function transitioned(

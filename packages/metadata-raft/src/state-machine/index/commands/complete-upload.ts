@@ -12,7 +12,7 @@ import type {
 import { refused } from '../../command-context';
 import type { CommandContext } from '../../command-context';
 import { checkSize } from '../blob-ledger';
-import { addressOf, versionOwner } from '../index-state';
+import { addressOf } from '../index-state';
 import type { IndexState } from '../index-state';
 import { sizeOfParts } from '../upload-store';
 import { acceptRepeatedCopy } from './repeated-copy';
@@ -42,11 +42,13 @@ export function completeUpload(state: IndexState, args: Args, context: CommandCo
 
   const replicated = acceptRepeatedCopy(state, at, draft, context);
   const version = { draft, partsCount, uploadId, body };
-  const commit = replicated ?? state.putVersion(at, args, version, context);
+  const { commit, owner } =
+    replicated === null
+      ? state.putVersion(at, args, version, context)
+      : { commit: replicated, owner: null };
+  if (owner !== null) for (const blob of body.blobs) state.blobs.own(blob, owner);
   // The parts of a repeated replica are not needed.
-  const used = replicated === null ? chosen : [];
-  const owner = versionOwner(at, commit.sequence);
-  for (const { blobs } of used) for (const blob of blobs) state.blobs.own(blob, owner);
+  const used = owner === null ? [] : chosen;
   const chosenNumbers = new Set(used.map(({ partNumber }) => partNumber));
   const result = { ...commit, etag: draft.etag, checksum: draft.checksum };
   const stored = state.uploads.end(at, upload, result, context.nowMs);

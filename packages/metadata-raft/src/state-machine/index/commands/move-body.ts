@@ -5,20 +5,21 @@ import type { IndexCommands } from '@azimuth/records';
 import { refused } from '../../command-context';
 import type { CommandContext } from '../../command-context';
 import { checkSize } from '../blob-ledger';
-import { addressOf, versionOwner } from '../index-state';
+import { addressOf } from '../index-state';
 import type { IndexState } from '../index-state';
+import { bodyOwner } from '../versions/version-bodies';
 
 /**
  * MoveBody. It does not touch the head of the version, so no client and no consumer learns of it.
  */
 export function moveBody(
-  { versions, blobs, fences }: IndexState,
+  { bodies, blobs, fences }: IndexState,
   args: IndexCommands['MoveBody']['args'],
   { nowMs }: CommandContext,
 ): void {
   const { sequence, data } = args;
   const at = addressOf(args);
-  const body = versions.body(at, sequence);
+  const body = bodies.find(at, sequence);
   if (body?.inline == null || inlineDigest(body.inline) !== args.digest) {
     throw new StoreError('PRECONDITION_FAILED', { condition: 'inline bytes' });
   }
@@ -26,6 +27,6 @@ export function moveBody(
   checkSize(body.inline.length, data);
   blobs.check(at, data.blobs, nowMs);
   fences.check(data);
-  versions.putBody(at, sequence, { ...body, inline: null, blobs: [...body.blobs, ...data.blobs] });
-  blobs.add(data, versionOwner(at, sequence), nowMs);
+  bodies.put(at, sequence, { ...body, inline: null, blobs: [...body.blobs, ...data.blobs] });
+  blobs.add(data, bodyOwner(at, sequence), nowMs);
 }

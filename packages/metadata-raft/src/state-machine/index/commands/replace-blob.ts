@@ -24,8 +24,8 @@ export function replaceBlob(state: IndexState, args: Args, { nowMs }: CommandCon
     blobs.map((each) => (each.blobId === oldBlobId ? blob : each));
 
   if (owner.sequence !== null) {
-    const body = required(state.versions.body(at, owner.sequence), 'body of the owner');
-    state.versions.putBody(at, owner.sequence, { ...body, blobs: swap(body.blobs) });
+    const body = required(state.bodies.find(at, owner.sequence), 'body of the owner');
+    state.bodies.put(at, owner.sequence, { ...body, blobs: swap(body.blobs) });
   } else {
     const uploadId = required(owner.uploadId, 'upload of the owner');
     const partNumber = required(owner.partNumber, 'part of the owner');

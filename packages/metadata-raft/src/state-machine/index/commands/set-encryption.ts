@@ -27,7 +27,6 @@ export function setEncryption(
   ) {
     throw new StoreError('PRECONDITION_FAILED', { condition: 'encryption' });
   }
-  const head = { ...version.head, encryption };
-  if (data !== null) replaceData(state, at, head, data, context);
+  const head = replaceData(state, at, { ...version.head, encryption }, data, context);
   state.versions.replaceHead(at, version, head);
 }

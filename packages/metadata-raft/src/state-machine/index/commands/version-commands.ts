@@ -6,12 +6,9 @@ import {
 } from '@azimuth/records';
 import type { VersionBody } from '@azimuth/records';
 
-import type { CommandContext } from '../../command-context';
 import { checkEncryption, checkSize } from '../blob-ledger';
-import { addressOf, versionOwner } from '../index-state';
-import type { IndexHandlers, IndexState } from '../index-state';
-import { NULL_VERSION_ID } from '../versions/version-id';
-import type { KeyAddress } from '../versions/version-store';
+import { addressOf } from '../index-state';
+import type { IndexHandlers } from '../index-state';
 import { acceptRepeatedCopy } from './repeated-copy';
 
 /** The commands that add and delete versions. */
@@ -36,9 +33,9 @@ export const VERSION_COMMANDS = {
       return earlier;
     }
     const body: VersionBody = { parts: null, ...data };
-    const result = state.putVersion(at, args, { draft, partsCount: 0, body }, context);
-    state.blobs.add(data, versionOwner(at, result.sequence), context.nowMs);
-    return result;
+    const { commit, owner } = state.putVersion(at, args, { draft, partsCount: 0, body }, context);
+    state.blobs.add(data, owner, context.nowMs);
+    return commit;
   },
 
   DeleteVersion(state, args, context) {
@@ -56,7 +53,7 @@ export const VERSION_COMMANDS = {
       return { versionId, isDeleteMarker: removed?.isDeleteMarker ?? false };
     }
     if (args.versioning === 'unversioned' && args.marker?.replica === undefined) {
-      deleteObject(state, at, context);
+      state.deleteObject(at, context);
       return { versionId: null, isDeleteMarker: false };
     }
     const copy = { ...plainAttributes(args.owner), ...args.marker, etag: '' };
@@ -65,9 +62,3 @@ export const VERSION_COMMANDS = {
     return { versionId: state.putMarker(at, args, context), isDeleteMarker: true };
   },
 } satisfies Partial<IndexHandlers>;
-
-function deleteObject(state: IndexState, at: KeyAddress, context: CommandContext): void {
-  const removed = state.removeVersion(at, NULL_VERSION_ID, context);
-  if (removed === null) state.events.notice('absent-key-deleted', at, {}, context);
-  else state.events.append('deleted', at, removed, context);
-}

@@ -20,6 +20,8 @@ export function slotOfRecord(key: Buffer, content: Buffer): number | null {
       return key.readUInt8(1 + BUCKET_ID_BYTES);
     case 'j':
       return slotOfAddress(key, 7);
+    case 'J':
+      return slotOfAddress(key, 1 + BUCKET_ID_BYTES + 6);
     case 'o':
       return indexSlotOfBlob(decodeOutboxRecord(content).blob.blobId);
     case 'z':

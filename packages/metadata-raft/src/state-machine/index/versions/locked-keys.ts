@@ -1,4 +1,4 @@
-import { lockEndMs } from '@azimuth/bucket-rules';
+import { HELD_UNTIL_MS, lockEndMs } from '@azimuth/bucket-rules';
 import { decodeRecord } from '@azimuth/records';
 import type { VersionHead } from '@azimuth/records';
 
@@ -24,6 +24,14 @@ export class LockedKeys {
     if (next !== null) this.#records.putRecord(next.key, next.endMs);
   }
 
+  /** Holds the key of a version while a recovery window keeps it. `serial` names its removal. */
+  hold(address: Buffer, head: VersionHead, serial: number, isHeld: boolean): void {
+    const entry = entryOf(address, { ...head, sequence: serial }, HELD_UNTIL_MS);
+    if (entry === null) return;
+    if (isHeld) this.#records.putRecord(entry.key, entry.endMs);
+    else this.#records.delete(entry.key);
+  }
+
   /** Returns the end of the longest lock, as `lockEndMs`. */
   async endMs(keyArn: string): Promise<number> {
     const from = prefixOf(keyArn);
@@ -36,9 +44,10 @@ export class LockedKeys {
 function entryOf(
   address: Buffer,
   head: VersionHead | null,
+  heldUntilMs?: number,
 ): { readonly key: Buffer; readonly endMs: number } | null {
   if (head?.encryption?.keyArn === undefined) return null;
-  const endMs = lockEndMs(head);
+  const endMs = heldUntilMs ?? lockEndMs(head);
   if (endMs <= 0) return null;
   const place = [invertedSequence(endMs), address, invertedSequence(head.sequence)];
   return { key: Buffer.concat([prefixOf(head.encryption.keyArn), ...place]), endMs };

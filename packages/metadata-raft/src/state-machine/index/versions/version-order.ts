@@ -51,7 +51,21 @@ export function placeOf({ versionId, sequence, lastModifiedMs }: VersionIdentity
 
 /** Returns the time in ms by which a version is ordered. */
 export function orderTimeOf(head: VersionHead): number {
-  return Math.floor(placeOf(head) / SEQUENCES_PER_MS);
+  return timeOfSequence(placeOf(head));
+}
+
+export function timeOfSequence(sequence: number): number {
+  return Math.floor(sequence / SEQUENCES_PER_MS);
+}
+
+/** Returns when a version came into its bucket. A tenant chooses the other times of a replica. */
+export function createdMsOf(head: Pick<VersionHead, 'replica' | 'lastModifiedMs'>): number {
+  return head.replica?.receivedMs ?? head.lastModifiedMs;
+}
+
+/** Returns a sequence above that of every version whose order has this time or an earlier one. */
+export function sequenceAfter(orderTimeMs: number): number {
+  return (orderTimeMs + 1) * SEQUENCES_PER_MS;
 }
 
 /** Compares two versions with the same place. The ids of newer versions are smaller. */

@@ -1,8 +1,8 @@
 import { assert, required, StoreError } from '@azimuth/common';
-import type { VersionBody, VersionHead } from '@azimuth/records';
+import type { VersionHead } from '@azimuth/records';
 
 import type { CheckedStore } from '../../engine/checked-store';
-import { decodeBody, decodeVersion, encodeBody, encodeVersion } from '../record-codec';
+import { decodeVersion, encodeVersion } from '../record-codec';
 import type { StoredVersion } from '../record-codec';
 import { invertedSequence, recordKey, uploadSuffix } from '../record-keys';
 import { CopyCounts } from './copy-counts';
@@ -84,15 +84,6 @@ export class VersionStore {
     return newerSequence === 0 ? null : (this.#older(at, newerSequence) ?? this.current(at));
   }
 
-  body(at: KeyAddress, sequence: number): VersionBody | null {
-    const content = this.#records.get(recordKey('d', at.address, invertedSequence(sequence)));
-    return content === null ? null : decodeBody(content);
-  }
-
-  putBody(at: KeyAddress, sequence: number, body: VersionBody): void {
-    this.#records.put(recordKey('d', at.address, invertedSequence(sequence)), ...encodeBody(body));
-  }
-
   /**
    * Returns the sequence for a replica: the middle of its place, or one between the versions that
    * other regions wrote at the same place (O3). Null when nothing is free.
@@ -123,21 +114,15 @@ export class VersionStore {
 
   /**
    * Makes `head` the current version instead of `previous`, or puts it below the versions that have
-   * a greater sequence. A marker has no body.
+   * a greater sequence.
    */
-  insert(
-    at: KeyAddress,
-    previous: StoredVersion | null,
-    head: VersionHead,
-    body: VersionBody | null,
-  ): void {
+  insert(at: KeyAddress, previous: StoredVersion | null, head: VersionHead): void {
     if (previous !== null && previous.head.sequence > head.sequence) {
       this.#insertOlder(at, previous, head);
     } else {
       this.#insertCurrent(at, previous, head);
     }
     if (previous !== null) this.#landmarks.add(at, head.sequence);
-    if (body !== null) this.putBody(at, head.sequence, body);
     this.#track(at, null, head);
   }
 
@@ -200,10 +185,10 @@ export class VersionStore {
   }
 
   /**
-   * Removes a version that was found before and returns its body. If it was the current version,
-   * the next older one becomes current.
+   * Removes a version that was found before. If it was the current version, the next
+   * older one becomes current.
    */
-  remove(at: KeyAddress, version: StoredVersion): VersionBody | null {
+  remove(at: KeyAddress, version: StoredVersion): void {
     const current = required(this.current(at), 'current version');
     this.#landmarks.remove(at, version.head.sequence);
     const isNull = version.head.versionId === NULL_VERSION_ID;
@@ -214,7 +199,6 @@ export class VersionStore {
       this.#removeOlder(at, version, { ...current, nullSequence });
     }
     this.#track(at, version.head, null);
-    return this.#takeBody(at, version.head);
   }
 
   #removeCurrent(at: KeyAddress, current: StoredVersion, nullSequence: number): void {
@@ -255,13 +239,6 @@ export class VersionStore {
       this.#records.put(uploadKey(address, after.uploadId), Buffer.from(after.versionId));
     if (after === null && before?.uploadId !== undefined)
       this.#records.delete(uploadKey(address, before.uploadId));
-  }
-
-  #takeBody(at: KeyAddress, head: VersionHead): VersionBody | null {
-    if (head.isDeleteMarker) return null;
-    const body = required(this.body(at, head.sequence), 'body');
-    this.#records.delete(recordKey('d', at.address, invertedSequence(head.sequence)));
-    return body;
   }
 
   #older(at: KeyAddress, sequence: number): StoredVersion | null {

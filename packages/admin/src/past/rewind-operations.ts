@@ -1,0 +1,156 @@
+/** See docs/operations/rewind.md. */
+import { refusalOfTime } from '@azimuth/bucket-rules';
+import { addSteps, findScan, planRewind, stepsOf } from '@azimuth/clients';
+import { hasCode, invalidArgument, required, StoreError } from '@azimuth/common';
+import { isPaused } from '@azimuth/jobs';
+import { regionStateOf } from '@azimuth/placement';
+import { newRewind } from '@azimuth/records';
+import type { BucketRecord, BucketScan } from '@azimuth/records';
+
+import { askIndexGroups, bucketNamed } from '../buckets/bucket-records';
+import { flag, reads, text, timeLimitSeconds, writes } from '../operation';
+import type { Call, Fields } from '../operation';
+import { readHistory } from './bucket-history';
+import { BUCKET_OR_DELETED, bucketOrDeleted, requireTime } from './past-inputs';
+
+const POLL_MS = 100;
+const REPORT_MS = 2_000;
+
+const ORDER = { bucket: text, to: text, prefix: text.default('') };
+
+/** A rewind that runs or has ended. The counts are keys, by their `RewindStep`. */
+type Rewind = ReturnType<typeof describe>;
+
+export const REWIND_OPERATIONS = {
+  /** Changes nothing. Reports each key whose version is gone; the result names the first ones. */
+  PreviewRewind: reads(ORDER, async (call: Call<{ readonly gone: string }>, input) => {
+    const { bucket, toMs, exactSinceMs } = await checkOrder(call, input);
+    const query = { bucketId: bucket.bucketId, prefix: input.prefix, toMs, rewindMs: null };
+    let progress = newRewind(toMs, input.prefix);
+    let afterKey: string | null = null;
+    do {
+      const page = await planRewind(call, { ...query, afterKey }, { signal: call.signal });
+      const steps = stepsOf(page);
+      progress = addSteps(progress, steps);
+      await call.report(
+        steps.flatMap(({ key, action }) => (action === 'gone' ? { gone: key } : [])),
+      );
+      afterKey = page.lastKey;
+    } while (afterKey !== null);
+    return { ...progress, exactSinceMs };
+  }),
+  /** Begins a rewind, or joins the running one with the same time and prefix. */
+  RewindBucket: writes(
+    { ...ORDER, wait: flag, timeLimitSeconds },
+    async (call: Call<Rewind>, input) => {
+      const { bucket, toMs, exactSinceMs } = await checkOrder(call, input);
+      if (regionStateOf(call.view.map()).mode === 'passive')
+        throw invalidArgument('this region is passive', 'rewind the bucket in the active region');
+      const order = { bucket: bucket.name, bucketId: bucket.bucketId, toMs, prefix: input.prefix };
+      const scan = (await call.metadata.root('BeginRewind', order)) as BucketScan<'rewind'>;
+      const rewind = input.wait ? await awaitEnd(call, scan, input) : describe(call, scan);
+      return { ...rewind, exactSinceMs };
+    },
+  ),
+  /** The running or the last rewind; null when there was none. */
+  GetRewind: reads({ bucket: text }, async (call, { bucket }) => {
+    const scan = await findRewind(call, await bucketNamed(call, bucket));
+    return scan && describe(call, scan);
+  }),
+  /** The keys that were rewound stay so. */
+  CancelRewind: writes({ bucket: text }, async (call, input) => {
+    const bucket = await bucketNamed(call, input.bucket);
+    while (!(await cancel(call, bucket))) await call.clock.sleep(POLL_MS / 10);
+    return describe(call, required(await findRewind(call, bucket), 'rewind'));
+  }),
+  /** Default: the last 24 hours. */
+  GetBucketHistory: reads(
+    { ...BUCKET_OR_DELETED, since: text.optional(), until: text.optional() },
+    async (call, { since, until, ...named }) => {
+      const [sinceMs, untilMs] = [since, until].map((time) =>
+        time === undefined ? undefined : requireTime(time),
+      );
+      return readHistory(call, await bucketOrDeleted(call, named), { sinceMs, untilMs });
+    },
+  ),
+};
+
+/** `exactSinceMs` is null when the bucket knows of every version that it had at the time. */
+async function checkOrder(call: Call, input: Fields<typeof ORDER>) {
+  const toMs = requireTime(input.to);
+  const bucket = await bucketNamed(call, input.bucket);
+  const refusal = refusalOfTime(bucket, toMs, call.clock.wallMs(), call.view.documents());
+  if (refusal !== null) throw invalidArgument(refusal);
+  const { bucketId } = bucket;
+  const forgottenMs = Math.max(...(await askIndexGroups(call, 'GetForgottenTime', { bucketId })));
+  if (toMs >= forgottenMs) return { bucket, toMs, exactSinceMs: null };
+  if (bucket.versioning !== 'unversioned') return { bucket, toMs, exactSinceMs: forgottenMs };
+  // It would take overwritten keys for new ones, and delete them. Only a marker can be undone for good.
+  throw invalidArgument(
+    'the bucket has no record of what was overwritten or deleted at that time',
+    `choose ${new Date(forgottenMs).toISOString()} or a later time`,
+  );
+}
+
+function findRewind({ metadata }: Call, { bucketId }: Pick<BucketRecord, 'bucketId'>) {
+  return findScan(metadata, { bucketId, purpose: 'rewind' });
+}
+
+function describe({ view, clock }: Call, scan: BucketScan<'rewind'>) {
+  const { bucket, startedMs, finishedMs, afterKey, result } = scan;
+  const isWaiting = finishedMs === null && isPaused(view, 'rewind', clock.wallMs());
+  return {
+    bucket,
+    startedMs,
+    finishedMs,
+    afterKey,
+    isPaused: isWaiting,
+    ...required(result, 'order'),
+  };
+}
+
+/** @throws StoreError BUCKET_NOT_FOUND, NOT_FOUND, TIMEOUT */
+async function awaitEnd(
+  call: Call<Rewind>,
+  begun: BucketScan<'rewind'>,
+  input: { readonly timeLimitSeconds: number },
+): Promise<Rewind> {
+  const { clock } = call;
+  const endMs = clock.monotonicMs() + 1_000 * input.timeLimitSeconds;
+  let reportMs = clock.monotonicMs() + REPORT_MS;
+  while (clock.monotonicMs() <= endMs) {
+    await clock.sleep(POLL_MS);
+    const scan = await findRewind(call, begun).catch((error: unknown) => {
+      // The rewind outlasts an election, and so does the wait for it.
+      if (error instanceof StoreError && error.isRetryable) return begun;
+      throw error;
+    });
+    if (scan === null) throw new StoreError('BUCKET_NOT_FOUND', { bucket: begun.bucket });
+    if (scan.startedMs !== begun.startedMs)
+      throw new StoreError('NOT_FOUND', { reason: 'the rewind has ended, and another has begun' });
+    if (scan.finishedMs !== null) return describe(call, scan);
+    if (scan === begun || clock.monotonicMs() < reportMs) continue;
+    reportMs = clock.monotonicMs() + REPORT_MS;
+    await call.report(describe(call, scan));
+  }
+  throw new StoreError('TIMEOUT', {
+    reason: 'the rewind has not ended yet',
+    hint: 'it continues; see `azimuth bucket rewind BUCKET --status`',
+  });
+}
+
+/** False when the curator has stored its progress first. */
+async function cancel(call: Call, bucket: BucketRecord): Promise<boolean> {
+  const scan = await findRewind(call, bucket);
+  if (scan?.finishedMs !== null) throw invalidArgument('no rewind of the bucket is running');
+  const { bucketId, purpose, revision, afterKey } = scan;
+  const result = { ...required(scan.result, 'order'), stopped: 'cancelled' } as const;
+  try {
+    const args = { bucketId, purpose, revision, afterKey, result, isFinished: true };
+    await call.metadata.root('SaveBucketScan', args);
+    return true;
+  } catch (error) {
+    if (hasCode(error, 'PRECONDITION_FAILED')) return false;
+    throw error;
+  }
+}

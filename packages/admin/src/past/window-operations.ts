@@ -1,0 +1,150 @@
+/** Recovery windows. See docs/operations/rewind.md. */
+import { dayMsOf, windowDaysOf } from '@azimuth/bucket-rules';
+import { Documents, overIndexGroups, readUsage } from '@azimuth/clients';
+import { hasCode, invalidArgument, mapLimited, required, StoreError } from '@azimuth/common';
+import { isBucketName } from '@azimuth/messages';
+import {
+  DEFAULT_WINDOW,
+  indexGroupOfKey,
+  RECOVERY_WINDOW,
+  sumAmounts,
+  WINDOW_DAYS_MAX,
+} from '@azimuth/records';
+import { readAccounts } from '@azimuth/reports';
+import * as z from 'zod';
+
+import { bucketNamed, listBuckets } from '../buckets/bucket-records';
+import { PARALLEL_MAX } from '../cluster-access';
+import { flag, reads, text, writes } from '../operation';
+import type { Call, Fields } from '../operation';
+import {
+  BUCKET_OR_DELETED,
+  bucketOrDeleted,
+  deletedBucket,
+  deletedBucketsNamed,
+} from './past-inputs';
+
+const KEY_BYTES_MAX = 1_024;
+
+const days = z.int().min(0).max(WINDOW_DAYS_MAX);
+const UNDELETE = { ...BUCKET_OR_DELETED, as: text.optional() };
+const PURGE = {
+  ...BUCKET_OR_DELETED,
+  key: text.min(1).refine((key) => Buffer.byteLength(key) <= KEY_BYTES_MAX, 'too long'),
+};
+
+export const WINDOW_OPERATIONS = {
+  /** 0 days turn the window off, and null gives the bucket the default. A shorter one needs `yes`. */
+  SetRecoveryWindow: writes(
+    { ...BUCKET_OR_DELETED, days: days.nullable(), yes: flag },
+    async (call, input) => {
+      const bucket = await bucketOrDeleted(call, input);
+      const usual = (await defaultWindow(call).read(DEFAULT_WINDOW)) ?? 0;
+      requireConsent(bucket.windowDays ?? usual, input.days ?? usual, input.yes);
+      const { name, bucketId } = bucket;
+      await call.metadata.root('SetRecoveryWindow', { name, bucketId, days: input.days });
+      return { days: input.days ?? usual };
+    },
+  ),
+  /** For all buckets that have no window of their own. */
+  SetDefaultRecoveryWindow: writes({ days, yes: flag }, async (call, input) => {
+    await defaultWindow(call).update(DEFAULT_WINDOW, (before) => {
+      requireConsent(before ?? 0, input.days, input.yes);
+      return input.days === 0 ? null : input.days;
+    });
+    return { days: input.days };
+  }),
+  ListRecoveryWindows: reads({}, listWindows),
+  /** The bucket comes back with its settings, and empty. A rewind then brings its objects back. */
+  UndeleteBucket: writes(UNDELETE, undelete),
+  /** Erases what the window keeps of a key. The versions that the key still has stay. */
+  PurgeKey: writes(PURGE, purge),
+};
+
+function defaultWindow(call: Call): Documents<number> {
+  return new Documents(call, RECOVERY_WINDOW);
+}
+
+function requireConsent(before: number, after: number, isConfirmed: boolean): void {
+  if (after >= before || isConfirmed) return;
+  throw invalidArgument(
+    `this shortens the window from ${before} to ${after} days, and destroys what was removed earlier`,
+    'pass --yes to do it',
+  );
+}
+
+/** The buckets that have a window or still keep versions, and the deleted ones. */
+async function listWindows(call: Call) {
+  const { accounts } = await readAccounts(call);
+  const deleted = await call.metadata.queryRoot('ListDeletedBuckets', {});
+  const all = [...(await listBuckets(call)), ...deleted];
+  const usages = await readUsage(call, all, call.clock.wallMs());
+  const documents = call.view.documents();
+  const buckets = all.map((bucket, index) => {
+    const windowDays = windowDaysOf(bucket, documents);
+    const deletedMs = 'deletedMs' in bucket ? bucket.deletedMs : null;
+    return {
+      bucket: bucket.name,
+      id: bucket.bucketId,
+      accountId: accounts.byCanonicalId(bucket.owner)?.accountId ?? bucket.owner,
+      days: windowDays,
+      isDefault: bucket.windowDays === undefined,
+      kept: required(usages[index], 'usage').kept,
+      deletedMs,
+      /** The end of the window of a deleted bucket. Versions that were removed earlier go earlier. */
+      untilMs: deletedMs && deletedMs + windowDays * dayMsOf(call.view.map().settings),
+    };
+  });
+  return {
+    defaultDays: windowDaysOf({}, documents),
+    buckets: buckets.filter((each) => !each.isDefault || each.days + each.kept.versions > 0),
+  };
+}
+
+async function undelete(call: Call, input: Fields<typeof UNDELETE>) {
+  const { bucketId, deletionMark: mark, deletedMs } = await deletedBucket(call, input);
+  const name = input.as ?? input.bucket;
+  if (!isBucketName(name)) throw invalidArgument('the new name is not a valid bucket name');
+  const taken = new StoreError('ALREADY_EXISTS', {
+    reason: `another bucket has the name ${name} now`,
+    hint: 'pass --as with a free name',
+  });
+  if ((await call.metadata.queryRoot('GetBucket', { name })) !== null) throw taken;
+  // First, so that a call that is interrupted can simply be made again.
+  await overIndexGroups(call.view, (groups) =>
+    mapLimited(groups, PARALLEL_MAX, (group) =>
+      call.metadata.index(group, 'FenceBucket', { bucketId, isFenced: false, mark }),
+    ),
+  );
+  await call.metadata.root('UndeleteBucket', { name, bucketId }).catch((error: unknown) => {
+    throw hasCode(error, 'BUCKET_EXISTS') ? taken : error;
+  });
+  const { configurations } = await bucketNamed(call, name);
+  return { bucket: name, deletedMs, configurations: Object.keys(configurations).sort() };
+}
+
+async function purge(call: Call, { key, ...named }: Fields<typeof PURGE>) {
+  const { metadata, view, signal } = call;
+  const { bucketId } = await bucketOrDeleted(call, named);
+  const address = { bucketId, key };
+  const group = indexGroupOfKey(address, view.map().settings.indexGroups);
+  let purged = sumAmounts([]);
+  for (;;) {
+    const removed = await metadata.queryIndex(group, 'ListRemovedVersions', address, { signal });
+    if (removed.length === 0) break;
+    const versions = removed.map(({ sequence, serial }) => ({ sequence, serial }));
+    purged = sumAmounts([
+      purged,
+      await metadata.index(group, 'PurgeVersions', { ...address, versions }),
+    ]);
+  }
+  const query = { ...address, versionId: null, withBody: false };
+  const others = await deletedBucketsNamed(call, { bucket: named.bucket });
+  return {
+    ...purged,
+    /** True when S3 still shows versions or delete markers of the key. */
+    hasVersions: (await metadata.queryIndex(group, 'GetVersion', query)) !== null,
+    /** Other deleted buckets with this name. They may keep the key too. */
+    otherIds: others.map((each) => each.bucketId).filter((id) => id !== bucketId),
+  };
+}

@@ -1,0 +1,76 @@
+import { dayMsOf, windowDaysOf } from '@azimuth/bucket-rules';
+
+import { indexGroups } from '../curator-context';
+import type { CuratorContext } from '../curator-context';
+
+/** So many commands for a bucket in one round, so that a large one keeps no other waiting. */
+const COMMANDS_PER_BUCKET = 20;
+
+/**
+ * Releases the versions and the deleted buckets whose recovery window has ended. The window that a
+ * bucket has now counts, so an operator who has noticed damage can still make it longer.
+ */
+export async function expireWindows(context: CuratorContext): Promise<void> {
+  for (let hasMore = true; hasMore;) {
+    await forgetBuckets(context);
+    hasMore = false;
+    for (const group of indexGroups(context)) hasMore = (await expireIn(context, group)) || hasMore;
+  }
+}
+
+async function forgetBuckets(context: CuratorContext): Promise<void> {
+  const { metadata, view, signal } = context;
+  for (const bucket of await metadata.queryRoot('ListDeletedBuckets', {}, { signal })) {
+    const windowMs = windowDaysOf(bucket, view.documents()) * dayMsOf(view.map().settings);
+    if (bucket.deletedMs + windowMs > context.leaderNowMs()) continue;
+    await metadata.root('ForgetBucket', { bucketId: bucket.bucketId }, { signal });
+  }
+}
+
+/** Returns true when more is due. */
+async function expireIn(context: CuratorContext, group: string): Promise<boolean> {
+  const { metadata, throttle, signal } = context;
+  let hasMore = false;
+  for (let after: string | null = null; ;) {
+    const query: { readonly after: string | null } = { after };
+    const buckets = await throttle.run(
+      () => metadata.queryIndex(group, 'ListKeepingBuckets', query, { signal }),
+      signal,
+    );
+    const bucketIds = buckets.map(({ bucketId }) => bucketId);
+    if (bucketIds.length === 0) return hasMore;
+    const windowsMs = await metadata.queryRoot('GetRecoveryWindows', { bucketIds }, { signal });
+    for (const [index, { bucketId, oldestMs }] of buckets.entries()) {
+      const isDue = oldestMs + (windowsMs[index] ?? Infinity) <= context.leaderNowMs();
+      if (isDue) hasMore = (await expireBucket(context, group, bucketId)) || hasMore;
+    }
+    after = bucketIds.at(-1) ?? null;
+  }
+}
+
+async function expireBucket(
+  context: CuratorContext,
+  group: string,
+  bucketId: string,
+): Promise<boolean> {
+  const { metadata, throttle, signal } = context;
+  // Again, because the other buckets may have taken long.
+  const [windowMs] = await metadata.queryRoot(
+    'GetRecoveryWindows',
+    { bucketIds: [bucketId] },
+    { signal },
+  );
+  if (windowMs == null) return false;
+  const query = { bucketId, untilMs: Math.max(0, context.leaderNowMs() - windowMs) };
+  for (let commands = 0; commands < COMMANDS_PER_BUCKET; commands += 1) {
+    const versions = await metadata.queryIndex(group, 'ListKeptVersions', query, { signal });
+    if (versions.length === 0) return false;
+    const expired = await throttle.run(
+      () => metadata.index(group, 'ExpireVersions', { bucketId, windowMs, versions }, { signal }),
+      signal,
+    );
+    // The clock of this group is behind.
+    if (expired.versions === 0) return false;
+  }
+  return true;
+}

@@ -1,0 +1,105 @@
+import { attributesOf } from '@azimuth/records';
+import type { Actor, IndexCommands, VersionDraft, VersionHead } from '@azimuth/records';
+
+import { refused } from '../../command-context';
+import type { CommandContext } from '../../command-context';
+import { withoutField } from '../../without-field';
+import { addressOf } from '../index-state';
+import type { IndexHandlers, IndexState } from '../index-state';
+import { bodyIdOf } from '../versions/version-bodies';
+import type { KeyAddress } from '../versions/version-store';
+import { findAgain, isReadable } from './past-queries';
+import type { RemovedVersion } from './removed-versions';
+
+/** One version can have this many. A command stops after them, so that it stays short. */
+const BLOBS_PER_COMMAND = 10_000;
+const REWIND: Actor = { name: 'rewind', bypassesGovernance: false };
+
+type RewindArgs = IndexCommands['RewindKeys']['args'];
+
+export const PAST_COMMANDS = {
+  RewindKeys(state, args, entry) {
+    if (args.versioning === 'unversioned' && !args.tracking.hasWindow)
+      throw refused('a rewind would destroy versions');
+    state.usage.checkOpen(args.bucketId);
+    state.region.check(undefined);
+    const context = { ...entry, actor: REWIND, rewindMs: args.rewindMs };
+    return { missed: args.keys.filter((each) => !rewindKey(state, args, each, context)).length };
+  },
+
+  ExpireVersions(state, { bucketId, windowMs, versions }, { nowMs }) {
+    let [expired, blobs] = [0, 0];
+    for (const { key, sequence, serial } of versions) {
+      const at = addressOf({ bucketId, key });
+      const version = state.removed.find(at, sequence, serial);
+      if (version?.isKept !== true || version.removedMs + windowMs > nowMs) continue;
+      blobs += forget(state, at, version, nowMs);
+      state.removed.addTombstone(at, version, nowMs);
+      expired += 1;
+      if (blobs >= BLOBS_PER_COMMAND) break;
+    }
+    return { versions: expired };
+  },
+
+  PurgeVersions(state, args, context) {
+    const at = addressOf(args);
+    let [versions, bytes, blobs] = [0, 0, 0];
+    for (const { sequence, serial } of args.versions) {
+      const version = state.removed.find(at, sequence, serial);
+      if (version === null) continue;
+      blobs += forget(state, at, version, context.nowMs);
+      if (!version.isKept) continue;
+      state.locks.notePurge(at, version.head.versionId, context);
+      [versions, bytes] = [versions + 1, bytes + version.head.sizeBytes];
+      if (blobs >= BLOBS_PER_COMMAND) break;
+    }
+    return { versions, bytes };
+  },
+} satisfies Partial<IndexHandlers>;
+
+/** Returns false when the key or its old version has changed since the plan. */
+function rewindKey(
+  state: IndexState,
+  { bucketId, tracking, defaultRetention, ...args }: RewindArgs,
+  { key, currentSequence, source, replication }: RewindArgs['keys'][number],
+  context: CommandContext,
+): boolean {
+  const at = addressOf({ bucketId, key });
+  if ((state.versions.current(at)?.head.sequence ?? 0) !== currentSequence) return false;
+  // With the id `null`, a suspended bucket would lose the version that has this id now.
+  const versioning = args.versioning === 'unversioned' ? 'unversioned' : 'enabled';
+  const copies = replication && { replication };
+  if (source === null) {
+    if (versioning === 'unversioned') state.deleteObject(at, context);
+    else state.putMarker(at, { versioning, owner: tracking.account, marker: copies }, context);
+    return true;
+  }
+  const old = findAgain(state, at, source);
+  if (old === null || !isReadable(old) || old.head.isDeleteMarker) return false;
+  const holder = { ...old.head, bodyId: bodyIdOf(old.head) };
+  const existing = old.serial === null && state.versions.find(at, holder.versionId);
+  // Y3.
+  if (existing) state.versions.replaceHead(at, existing, holder);
+  state.bodies.share(at, holder);
+  const version = { draft: { ...draftOf(holder), ...copies }, partsCount: holder.partsCount };
+  state.putVersion(
+    at,
+    { versioning, defaultRetention },
+    { ...version, body: holder.bodyId },
+    context,
+  );
+  return true;
+}
+
+/** As in a copy, the lock, the restore and the replication of the old version stay with it. */
+function draftOf(head: VersionHead): VersionDraft {
+  const { key, sizeBytes, etag, checksum } = head;
+  const own = ['retention', 'legalHold', 'restore', 'replica', 'replication', 'changed'] as const;
+  return { key, sizeBytes, etag, checksum, ...withoutField(attributesOf(head), ...own) };
+}
+
+/** Returns the number of blobs that have become garbage. */
+function forget(state: IndexState, at: KeyAddress, version: RemovedVersion, nowMs: number): number {
+  state.removed.delete(at, version, nowMs);
+  return version.isKept ? state.releaseBody(at, version.head, nowMs) : 0;
+}

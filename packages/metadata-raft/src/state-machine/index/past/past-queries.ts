@@ -1,0 +1,155 @@
+/** Reads of a bucket at an earlier time. Errors: INVALID_ARGUMENT, STATE_CORRUPT. */
+import { StoreError } from '@azimuth/common';
+import { haveSameTraits, TIME_MS_MAX } from '@azimuth/records';
+import type { IndexQueries, ListEntry, ListPosition, RewindStep } from '@azimuth/records';
+
+import { addressOf } from '../index-state';
+import type { IndexState } from '../index-state';
+import { boundedLimit, commonPrefixOf, PAGE_BYTES_MAX, QUERY_LIMIT_MAX } from '../queries/paging';
+import { listEntryOfHead } from '../record-codec';
+import { bodyIdOf } from '../versions/version-bodies';
+import type { KeyAddress } from '../versions/version-store';
+import { KeyWalk } from './key-walk';
+import type { KeyPast, PastVersion } from './key-walk';
+
+/** A list looks at so many keys at most, however few of them existed at its time. */
+const KEYS_SEEN_MAX = 5_000;
+const ATTEMPTS_MAX = 5;
+
+type Args<Name extends keyof IndexQueries> = IndexQueries[Name]['args'];
+type Result<Name extends keyof IndexQueries> = IndexQueries[Name]['result'];
+
+export async function getVersionAt(
+  state: IndexState,
+  args: Args<'GetVersionAt'>,
+): Promise<Result<'GetVersionAt'>> {
+  const at = addressOf(args);
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+    const found = await walking(state, { ...args, prefix: args.key }, async (walk) => {
+      const key = await walk.peek();
+      return key?.toString() === args.key
+        ? (await walk.take(key, [args.timeMs])).versions[0]
+        : null;
+    });
+    if (found == null) return null;
+    // Entries were applied during the walk. The head and the body must come from one state.
+    const version = findAgain(state, at, { ...found.head, serial: found.serial });
+    if (version === null) continue;
+    const { head } = version;
+    if (head.isDeleteMarker) return { head, body: null };
+    if (!isReadable(version, args.withKept)) return 'gone';
+    return { head, body: args.withBody ? state.bodies.of(at, head) : null };
+  }
+  throw new StoreError('OVERLOADED', { reason: 'the version was removed during the read' });
+}
+
+/** Finds a version by exact reads. */
+export function findAgain(
+  { versions, removed }: IndexState,
+  at: KeyAddress,
+  name: { readonly versionId: string; readonly sequence: number; readonly serial: number | null },
+): PastVersion | null {
+  if (name.serial !== null) return removed.find(at, name.sequence, name.serial);
+  const head = versions.find(at, name.versionId)?.head;
+  return head?.sequence === name.sequence ? { head, serial: null } : null;
+}
+
+export function isReadable(version: PastVersion, withKept = true): boolean {
+  return version.serial === null || (version.isKept && withKept);
+}
+
+export function listObjectsAt(
+  state: IndexState,
+  args: Args<'ListObjectsAt'>,
+): Promise<Result<'ListObjectsAt'>> {
+  const [prefix, delimiter] = [Buffer.from(args.prefix), Buffer.from(args.delimiter)];
+  const limit = boundedLimit(args.limit);
+  return walking(state, args, async (walk) => {
+    if (args.after !== null) walk.pass(args.after);
+    const page = { entries: [] as ListEntry[], commonPrefixes: [] as string[] };
+    let next: ListPosition | null = null;
+    for (let seen = 0; seen < KEYS_SEEN_MAX; seen += 1) {
+      const keyBytes = await walk.peek();
+      if (keyBytes === null) return { ...page, isTruncated: false, next };
+      const { key, versions } = await walk.take(keyBytes, [args.timeMs]);
+      const [version] = versions;
+      if (version == null || version.head.isDeleteMarker || !isReadable(version, args.withKept)) {
+        next = { key, isPrefix: false };
+        continue;
+      }
+      if (page.entries.length + page.commonPrefixes.length === limit) break;
+      const common = commonPrefixOf(keyBytes, prefix, delimiter)?.toString();
+      if (common === undefined) page.entries.push(listEntryOfHead(version.head));
+      else page.commonPrefixes.push(common);
+      next = { key: common ?? key, isPrefix: common !== undefined };
+      walk.pass(next);
+    }
+    return { ...page, isTruncated: true, next };
+  });
+}
+
+export function planRewind(
+  state: IndexState,
+  args: Args<'PlanRewind'>,
+): Promise<Result<'PlanRewind'>> {
+  const { afterKey, toMs, rewindMs } = args;
+  return walking(state, { ...args, timeMs: toMs }, async (walk) => {
+    if (afterKey !== null) walk.pass({ key: afterKey, isPrefix: false });
+    const steps: RewindStep[] = [];
+    let pageBytes = 0;
+    for (let key = await walk.peek(); key !== null; key = await walk.peek()) {
+      if (steps.length === QUERY_LIMIT_MAX || pageBytes >= PAGE_BYTES_MAX)
+        return { steps, isTruncated: true };
+      const step = stepOf(await walk.take(key, [toMs, rewindMs ?? toMs]), rewindMs);
+      steps.push(step);
+      pageBytes += JSON.stringify(step).length;
+    }
+    return { steps, isTruncated: false };
+  });
+}
+
+/** What a rewind has done to a key shows in the key. So a plan that is made again counts the same. */
+function stepOf(past: KeyPast, rewindMs: number | null): RewindStep {
+  const { key, current, versions } = past;
+  const [then = null, atStart = null] = versions;
+  const now = current?.isDeleteMarker === false ? current : null;
+  if (rewindMs !== null) {
+    const lastMs =
+      current?.rewindMs ?? (current === null && atStart?.serial != null && atStart.rewindMs);
+    const action = now === null ? 'remove' : 'restore';
+    if (lastMs === rewindMs) return { key, action, sizeBytes: now?.sizeBytes ?? 0, change: null };
+    if (atStart?.head.sequence !== current?.sequence) return { key, action: 'written' };
+  }
+  const currentSequence = current?.sequence ?? 0;
+  if (then === null || then.head.isDeleteMarker) {
+    if (now === null) return { key, action: 'keep' };
+    return { key, action: 'remove', sizeBytes: 0, change: { currentSequence, source: null } };
+  }
+  const hasSameBody = now !== null && bodyIdOf(now) === bodyIdOf(then.head);
+  if (!isReadable(then)) return { key, action: hasSameBody ? 'keep' : 'gone' };
+  if (hasSameBody && haveSameTraits(now, then.head)) return { key, action: 'keep' };
+  const { versionId, sequence, sizeBytes, tags, storageClass, accessTier, encryption } = then.head;
+  const traits = {
+    tags,
+    storageClass,
+    ...(accessTier && { accessTier }),
+    ...(encryption && { encryption }),
+  };
+  const source = { versionId, sequence, serial: then.serial, traits };
+  return { key, action: 'restore', sizeBytes, change: { currentSequence, source } };
+}
+
+async function walking<Answer>(
+  state: IndexState,
+  { bucketId, prefix, timeMs }: Pick<Args<'ListObjectsAt'>, 'bucketId' | 'prefix' | 'timeMs'>,
+  read: (walk: KeyWalk) => Promise<Answer>,
+): Promise<Answer> {
+  if (!Number.isInteger(timeMs) || timeMs < 0 || timeMs > TIME_MS_MAX)
+    throw new StoreError('INVALID_ARGUMENT', { timeMs });
+  const walk = new KeyWalk(state, bucketId, prefix);
+  try {
+    return await read(walk);
+  } finally {
+    await walk.close();
+  }
+}

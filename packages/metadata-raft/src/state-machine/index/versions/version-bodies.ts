@@ -1,0 +1,76 @@
+import { required } from '@azimuth/common';
+import type { BlobOwner, VersionBody, VersionHead } from '@azimuth/records';
+
+import type { CheckedStore } from '../../engine/checked-store';
+import { decodeBody, encodeBody } from '../record-codec';
+import { invertedSequence, recordKey } from '../record-keys';
+import type { KeyAddress } from './version-store';
+
+type Holder = Pick<VersionHead, 'sequence' | 'bodyId'>;
+
+/**
+ * The bodies of versions. Several versions of a key have the same one after a rewind.
+ *
+ * Y1 A blob belongs to one body, however many versions hold that. So repair and moves change one
+ *    record, and sharing costs the same for any size.
+ * Y2 A body lives until its last holder releases it. A version in a recovery window is a holder.
+ * Y3 Each holder of a shared body has a `bodyId`. So other versions never read the count.
+ */
+export class VersionBodies {
+  readonly #records: CheckedStore;
+
+  constructor(records: CheckedStore) {
+    this.#records = records;
+  }
+
+  find(at: KeyAddress, bodyId: number): VersionBody | null {
+    const content = this.#records.get(keyOf('d', at, bodyId));
+    return content === null ? null : decodeBody(content);
+  }
+
+  of(at: KeyAddress, holder: Holder): VersionBody {
+    return required(this.find(at, bodyIdOf(holder)), 'body');
+  }
+
+  put(at: KeyAddress, bodyId: number, body: VersionBody): void {
+    this.#records.put(keyOf('d', at, bodyId), ...encodeBody(body));
+  }
+
+  isShared(at: KeyAddress, holder: Holder): boolean {
+    return this.#others(at, holder) > 0;
+  }
+
+  /** Counts one more holder. */
+  share(at: KeyAddress, holder: Required<Holder>): void {
+    this.#records.putRecord(keyOf('D', at, holder.bodyId), this.#others(at, holder) + 1);
+  }
+
+  /** Counts one holder less. After the last one, deletes the body and returns it. */
+  release(at: KeyAddress, holder: Holder): VersionBody | null {
+    const [bodyId, others] = [bodyIdOf(holder), this.#others(at, holder)];
+    if (others > 1) this.#records.putRecord(keyOf('D', at, bodyId), others - 1);
+    if (others === 1) this.#records.delete(keyOf('D', at, bodyId));
+    if (others > 0) return null;
+    const body = this.of(at, holder);
+    this.#records.delete(keyOf('d', at, bodyId));
+    return body;
+  }
+
+  #others(at: KeyAddress, { bodyId }: Holder): number {
+    if (bodyId === undefined) return 0;
+    return (this.#records.getRecord(keyOf('D', at, bodyId)) ?? 0) as number;
+  }
+}
+
+export function bodyIdOf({ bodyId, sequence }: Holder): number {
+  return bodyId ?? sequence;
+}
+
+/** The owner of the blobs of a body. */
+export function bodyOwner({ bucketId, key }: KeyAddress, bodyId: number): BlobOwner {
+  return { bucketId, key, sequence: bodyId, uploadId: null, partNumber: null };
+}
+
+function keyOf(kind: 'd' | 'D', { address }: KeyAddress, bodyId: number): Buffer {
+  return recordKey(kind, address, invertedSequence(bodyId));
+}
