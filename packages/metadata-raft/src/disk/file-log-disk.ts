@@ -1,4 +1,4 @@
-import { readSync, fstatSync } from 'node:fs';
+import { existsSync, readSync, fstatSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { constants, link, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -16,6 +16,19 @@ export async function openFileLogDisk(directory: string): Promise<LogDisk> {
       await syncDirectoryAt(dirname(at));
     }
   }
+  return diskAt(directory);
+}
+
+/** For a caller that only reads. It creates nothing, so the volume may be mounted read-only. */
+export function readFileLogDisk(directory: string): LogDisk {
+  return {
+    ...diskAt(directory),
+    list: async () => (existsSync(directory) ? readdir(directory) : []),
+    open: async (name) => new FileLogFile(await existing(open(join(directory, name), 'r'))),
+  };
+}
+
+function diskAt(directory: string): LogDisk {
   return {
     list: () => readdir(directory),
     open: async (name) => new FileLogFile(await fitting(openForUpdate(join(directory, name)))),

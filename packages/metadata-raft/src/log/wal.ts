@@ -10,6 +10,7 @@ import { isSegmentIntact } from './segment-verification';
 import { STATE_FILE_NAME, StateStorage } from './state-storage';
 import type { GroupState, NodeState } from './state-storage';
 import { scanWal } from './wal-recovery';
+import type { WalScan } from './wal-recovery';
 import {
   encodeRecord,
   encodeSegmentHeader,
@@ -58,6 +59,7 @@ const BATCHES_PER_CHECKPOINT = 256;
 /**
  * - `writing`: one write is in progress. There is only one at a time.
  * - `fenced`: a write failed. The log accepts no others, because it does not know what is durable.
+ *   A log that is only read is fenced from the start.
  * - `closed`: the files are closed.
  */
 type Phase = 'ready' | 'writing' | 'fenced' | 'closed';
@@ -113,16 +115,26 @@ export class Wal {
    * @throws StoreError STATE_CORRUPT when there is a log without a readable state file.
    */
   static async open(options: WalOptions): Promise<WalOpening> {
-    const names = await options.disk.list();
-    if (!names.includes(STATE_FILE_NAME)) {
-      if (await hasRecords(options.disk, names)) {
-        throw new StoreError('STATE_CORRUPT', { file: STATE_FILE_NAME });
-      }
+    if (!(await hasLog(options.disk)))
       return { wal: await Wal.#create(options), condition: 'created' };
-    }
     const { storage, state } = await StateStorage.load(options.disk);
     const wal = new Wal(options, storage, state);
-    return { wal, condition: await wal.#recover(state) };
+    const scan = await wal.#load(state);
+    await wal.#repair(scan);
+    return { wal, condition: scan.condition };
+  }
+
+  /**
+   * Shows what {@link open} would find, but changes no file and accepts no write. Null when there
+   * is no log.
+   */
+  static async read(disk: LogDisk): Promise<Wal | null> {
+    if (!(await hasLog(disk))) return null;
+    const { storage, state } = await StateStorage.load(disk);
+    const wal = new Wal({ disk, whenEmpty: 'join', cacheBytesMax: 0 }, storage, state);
+    wal.#phase = 'fenced';
+    await wal.#load(state);
+    return wal;
   }
 
   static async #create(options: WalOptions): Promise<Wal> {
@@ -147,13 +159,9 @@ export class Wal {
     return this.#groupIndex(name);
   }
 
+  /** All groups, also the dropped ones. */
   groups(): readonly string[] {
-    return [...this.#groups.keys()].filter((name) => !this.isDropped(name));
-  }
-
-  /** The groups that were dropped, and have not been written since. */
-  droppedGroups(): readonly string[] {
-    return [...this.#groups.keys()].filter((name) => this.isDropped(name));
+    return [...this.#groups.keys()];
   }
 
   /**
@@ -313,7 +321,7 @@ export class Wal {
   /** The groups whose old entries keep the most disk space in use. */
   groupsToCompact(): readonly string[] {
     const totalBytes = this.sizeBytes;
-    const count = this.groups().length;
+    const count = this.groups().filter((name) => !this.isDropped(name)).length;
     if (totalBytes <= count * this.#options.groupBytesTarget) return [];
     const oldest = this.#segments[0];
     // A group with more than its share makes snapshots by itself. Its log is kept for a slow
@@ -469,15 +477,20 @@ export class Wal {
     });
   }
 
-  async #recover(stored: NodeState): Promise<'whole' | 'torn' | 'damaged'> {
+  async #load(stored: NodeState): Promise<WalScan> {
     const scan = await scanWal(this.#disk, stored, (segment, record) => {
       this.#replay(segment, record);
     });
     this.#segments = scan.segments;
     this.#batch = Math.max(scan.lastBatch, stored.ackedBatch);
     this.#chain = scan.lastCrc;
+    if (scan.condition === 'damaged') this.#markDamaged(stored, scan.maxIndex);
+    for (const group of this.#groups.values()) adoptLastTerm(group);
+    return scan;
+  }
+
+  async #repair(scan: WalScan): Promise<void> {
     if (scan.condition === 'damaged') {
-      this.#markDamaged(stored, scan.maxIndex);
       await this.#rewrite();
     } else if (scan.condition === 'torn') {
       const last = this.#segments.at(-1);
@@ -486,9 +499,7 @@ export class Wal {
       await last.file.truncate(scan.endOffset);
       await last.file.sync();
     }
-    for (const group of this.#groups.values()) adoptLastTerm(group);
     await this.#removeStrays();
-    return scan.condition;
   }
 
   #replay(segment: WalSegment, record: FoundRecord): void {
@@ -574,6 +585,15 @@ export class Wal {
     }
     await this.#disk.syncDirectory();
   }
+}
+
+/** @throws StoreError STATE_CORRUPT when there are records without a state file. */
+async function hasLog(disk: LogDisk): Promise<boolean> {
+  const names = await disk.list();
+  if (names.includes(STATE_FILE_NAME)) return true;
+  if (await hasRecords(disk, names))
+    throw new StoreError('STATE_CORRUPT', { file: STATE_FILE_NAME });
+  return false;
 }
 
 /**

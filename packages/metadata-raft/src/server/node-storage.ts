@@ -101,9 +101,10 @@ export function keepCopyOfReplica({
   logger,
 }: Pick<NodeStorageOptions, 'dataDirectory' | 'clock' | 'logger'>): void {
   const folder = makeSetAside(dataDirectory, clock.wallMs());
-  const files = ['log', 'snapshots'].flatMap((name) =>
-    readdirSync(join(dataDirectory, name), { recursive: true, withFileTypes: true }),
-  );
+  const files = ['log', 'snapshots']
+    .map((name) => join(dataDirectory, name))
+    .filter((path) => existsSync(path))
+    .flatMap((path) => readdirSync(path, { recursive: true, withFileTypes: true }));
   for (const { parentPath, name } of files.filter((file) => file.isFile())) {
     const from = join(parentPath, name);
     const to = join(folder, relative(dataDirectory, from));

@@ -17,12 +17,13 @@ import { encodeConfiguration, isConfigurationEntry } from '../core/configuration
 import { staticConfiguration } from '../core/membership';
 import { INITIAL_HARD_STATE } from '../core/ready';
 import type { SnapshotMark } from '../core/ready';
-import { openFileLogDisk } from '../disk/file-log-disk';
-import type { LogDisk } from '../disk/log-disk';
+import { openFileLogDisk, readFileLogDisk } from '../disk/file-log-disk';
 import { groupsToRebuild, removeRebuildMark } from '../driver/rebuild-marks';
 import { decodeSkip } from '../driver/skipped-entries';
 import type { GroupLog, GroupWrite } from '../log/log-storage';
+import { MemoryGroupLog } from '../log/memory-log';
 import { Wal } from '../log/wal';
+import { SnapshotStore } from '../snapshot/snapshot-store';
 import { decodeEntry, encodeEntry } from '../state-machine/entry-codec';
 import { takeStateClosed } from './integrity/closed-state';
 import { PEERS_FILE_NAME } from './membership/peer-book';
@@ -33,6 +34,7 @@ import {
   openSnapshots,
   readGroupCount,
   removeGroupFiles,
+  snapshotDirectory,
 } from './node-storage';
 
 const COPY_BYTES = 8 * 1024 * 1024;
@@ -66,15 +68,25 @@ interface OpenGroup extends GroupEnd {
   readonly term: number;
   /** Set when the newest snapshot replaces the log. */
   readonly snapshot: SnapshotMark | null;
+  readonly log: GroupLog;
+  readonly snapshots: SnapshotStore;
+}
+
+interface OpenDirectory {
+  readonly directory: string;
+  /** Null when the directory has no log. */
+  readonly wal: Wal | null;
 }
 
 /**
- * Returns the end of each group, `root` first. It repairs a torn log, as every start does.
+ * Returns the end of each group, `root` first. It changes no file.
  *
  * @throws StoreError INVALID_ARGUMENT when no directory has a group; STATE_CORRUPT
  */
 export function inspectReplica(replica: StoppedReplica): Promise<readonly GroupEnd[]> {
-  return newestEnds(replica);
+  return withLogsOf([replica.directory, ...(replica.others ?? [])], (all) =>
+    newestEnds(replica, all),
+  );
 }
 
 /**
@@ -91,18 +103,15 @@ export async function recoverReplica(
   recovery: Recovery,
 ): Promise<History> {
   const { directory, random } = replica;
-  const foreign = (await newestEnds(replica)).filter((end) => end.directory !== directory);
-  if (foreign.length > 0) {
-    keepCopyOfReplica({ dataDirectory: directory, clock: systemClock, logger: silentLogger });
-    takeStateClosed(directory);
-  }
-  for (const end of foreign) await copyGroup(end, replica);
-  const groups = await newestEnds({ ...replica, others: [] });
-  return withLog(replica, async (wal, disk) => {
+  const disk = await openFileLogDisk(join(directory, 'log'));
+  const incarnation = random.bytes(16).toString('hex');
+  const { wal } = await Wal.open({ disk, whenEmpty: 'join', incarnation });
+  try {
+    await withLogsOf(replica.others ?? [], (others) => copyNewerGroups(replica, wal, others));
+    const groups = await newestEnds(replica, [{ directory, wal }]);
     // The state may be ahead of a damaged log, and would then pass over the new entries.
     if (groups.some(({ isDamaged }) => isDamaged)) takeStateClosed(directory);
-    const { incarnation } = wal;
-    const voter = { ...node, incarnation, state: 'voter', mayLead: true } as const;
+    const voter = { ...node, incarnation: wal.incarnation, state: 'voter', mayLead: true } as const;
     const writes = groups.map((end) =>
       recoveryWrite(end, { group: end.group, recovery, node: voter }, random),
     );
@@ -113,7 +122,9 @@ export async function recoverReplica(
     const index = (groups[0]?.index ?? 0) + 1;
     // An epoch without an id matches the one that the node derives from these entries.
     return { epochs: [{ term: firstTermOf(recovery), index, id: '', startedMs: 0 }], index };
-  });
+  } finally {
+    await wal.close();
+  }
 }
 
 function recoveryWrite(
@@ -136,17 +147,18 @@ function firstTermOf({ epoch }: Recovery): number {
   return epoch * TERMS_PER_RECOVERY;
 }
 
-async function withLog<Result>(
-  { directory, random }: Pick<StoppedReplica, 'directory' | 'random'>,
-  work: (wal: Wal, disk: LogDisk) => Promise<Result>,
+/** Opens the logs only to read them. */
+async function withLogsOf<Result>(
+  directories: readonly string[],
+  work: (all: readonly OpenDirectory[]) => Promise<Result>,
 ): Promise<Result> {
-  const disk = await openFileLogDisk(join(directory, 'log'));
-  const incarnation = random.bytes(16).toString('hex');
-  const { wal } = await Wal.open({ disk, whenEmpty: 'join', incarnation });
+  const all: OpenDirectory[] = [];
   try {
-    return await work(wal, disk);
+    for (const directory of directories)
+      all.push({ directory, wal: await Wal.read(readFileLogDisk(join(directory, 'log'))) });
+    return await work(all);
   } finally {
-    await wal.close();
+    for (const { wal } of all) await wal?.close();
   }
 }
 
@@ -154,16 +166,14 @@ async function withLog<Result>(
  * Of each group the newest replica (paper, 5.4.1), `root` first. Among equals, a sound one and then
  * our own.
  */
-async function newestEnds(replica: StoppedReplica): Promise<OpenGroup[]> {
-  const directories = [replica.directory, ...(replica.others ?? [])];
+async function newestEnds(
+  replica: StoppedReplica,
+  all: readonly OpenDirectory[],
+): Promise<OpenGroup[]> {
   const ends: OpenGroup[] = [];
-  for (const directory of directories) ends.push(...(await endsIn({ ...replica, directory })));
-  const damaged = directories.find((directory) => Number.isNaN(readGroupCount(directory)));
-  if (damaged !== undefined) {
-    const reason = `${join(damaged, GROUP_COUNT_FILE_NAME)} is damaged`;
-    throw invalidArgument(reason, 'write the number of index groups into it');
-  }
-  const names = indexGroupNames(Math.max(replica.indexGroups, ...directories.map(readGroupCount)));
+  for (const each of all) ends.push(...(await endsIn(each, replica.random)));
+  const counts = all.map(({ directory }) => requireGroupCount(directory));
+  const names = indexGroupNames(Math.max(replica.indexGroups, ...counts));
   const best = ends.toSorted(
     (a, b) => b.term - a.term || b.index - a.index || Number(a.isDamaged) - Number(b.isDamaged),
   );
@@ -182,60 +192,77 @@ function withRival(end: OpenGroup, ends: readonly OpenGroup[]): OpenGroup {
   return rival === undefined ? end : { ...end, longerIn: rival.directory };
 }
 
-function endsIn({ directory, random }: StoppedReplica): Promise<OpenGroup[]> {
-  return withLog({ directory, random }, async (wal, disk) => {
-    const marked = await groupsToRebuild(disk);
-    // A dropped group has nothing here, but it exists.
-    const known = [...wal.groups(), ...wal.droppedGroups()];
-    const ends: OpenGroup[] = [];
-    // After a restore, only its snapshot tells of a group.
-    for (const group of new Set([...known, ...groupsIn(directory, 'snapshots')])) {
-      const newest = wal.isDropped(group) ? null : (await openSnapshots(directory, group)).newest;
-      if (newest === null && !known.includes(group)) continue;
-      const end = endOf(wal.group(group), newest);
-      ends.push({ ...end, group, directory, isDamaged: end.isDamaged || marked.has(group) });
-    }
-    return ends;
-  });
+function requireGroupCount(directory: string): number {
+  const count = readGroupCount(directory);
+  if (!Number.isNaN(count)) return count;
+  const reason = `${join(directory, GROUP_COUNT_FILE_NAME)} is damaged`;
+  throw invalidArgument(reason, 'write the number of index groups into it');
+}
+
+async function endsIn({ directory, wal }: OpenDirectory, random: Random): Promise<OpenGroup[]> {
+  const marked = await groupsToRebuild(readFileLogDisk(join(directory, 'log')));
+  // A dropped group has nothing here, but it exists.
+  const known = wal?.groups() ?? [];
+  const ends: OpenGroup[] = [];
+  // After a restore, only its snapshot tells of a group.
+  for (const group of new Set([...known, ...groupsIn(directory, 'snapshots')])) {
+    const disk = readFileLogDisk(snapshotDirectory(directory, group));
+    const snapshots = await SnapshotStore.open(disk, random);
+    const newest = wal?.isDropped(group) === true ? null : snapshots.newest;
+    if (newest === null && !known.includes(group)) continue;
+    const log = wal?.group(group) ?? new MemoryGroupLog();
+    const end = endOf(log, newest);
+    const isDamaged = end.isDamaged || marked.has(group);
+    ends.push({ ...end, group, directory, isDamaged, log, snapshots });
+  }
+  return ends;
+}
+
+async function copyNewerGroups(
+  replica: StoppedReplica,
+  wal: Wal,
+  others: readonly OpenDirectory[],
+): Promise<void> {
+  const { directory } = replica;
+  const ends = await newestEnds(replica, [{ directory, wal }, ...others]);
+  const foreign = ends.filter((end) => end.directory !== directory);
+  if (foreign.length === 0) return;
+  keepCopyOfReplica({ dataDirectory: directory, clock: systemClock, logger: silentLogger });
+  takeStateClosed(directory);
+  for (const end of foreign) await copyGroup(end, directory, wal);
 }
 
 /**
  * Replaces our replica of a group by that of another directory. After a crash, ours is older or
  * whole.
  */
-async function copyGroup(end: OpenGroup, replica: StoppedReplica): Promise<void> {
-  const { group, directory } = end;
-  const source = await openSnapshots(directory, group);
-  const { newest } = source;
-  await withLog({ ...replica, directory }, async (theirs) => {
-    const log = theirs.group(group);
-    const { index = 0, term = 0 } = newest ?? {};
-    if (index < log.snapshotIndex())
-      throw invalidArgument(`${directory} has lost the snapshot of ${group}`, 'leave it out');
-    await withLog(replica, async (ours) => {
-      await ours.drop(group);
-      await removeGroupFiles(replica.directory, group);
-      const store = await openSnapshots(replica.directory, group);
-      if (newest !== null) {
-        const kept = new Map(source.filesOf(newest).map((file) => [file.name, file]));
-        await store.add(newest, (file) => required(kept.get(file.name), 'file').read());
-      }
-      const configuration = required(
-        newest?.configuration ?? log.snapshotConfiguration(),
-        'members',
-      );
-      const start = { hardState: log.hardState(), snapshot: { index, term, configuration } };
-      await ours.write([{ group, ...start, entries: [] }]);
-      for (let next = index + 1; next <= end.index;) {
-        const entries = log.entries(next, end.index + 1, COPY_BYTES);
-        await ours.write([{ group, hardState: null, snapshot: null, entries }]);
-        next += entries.length;
-      }
-    });
-  });
+async function copyGroup(end: OpenGroup, directory: string, ours: Wal): Promise<void> {
+  const { group, log, snapshots } = end;
+  const { newest } = snapshots;
+  const { index = 0, term = 0 } = newest ?? {};
+  if (index < log.snapshotIndex())
+    throw invalidArgument(`${end.directory} has lost the snapshot of ${group}`, 'leave it out');
+  await ours.drop(group);
+  await removeGroupFiles(directory, group);
+  if (newest !== null) {
+    const store = await openSnapshots(directory, group);
+    const kept = new Map(snapshots.filesOf(newest).map((file) => [file.name, file]));
+    await store.add(newest, (file) => required(kept.get(file.name), 'file').read());
+  }
+  const configuration = required(newest?.configuration ?? log.snapshotConfiguration(), 'members');
+  const start = { hardState: log.hardState(), snapshot: { index, term, configuration } };
+  await ours.write([{ group, ...start, entries: [] }]);
+  for (let next = index + 1; next <= end.index;) {
+    const entries = log.entries(next, end.index + 1, COPY_BYTES);
+    await ours.write([{ group, hardState: null, snapshot: null, entries }]);
+    next += entries.length;
+  }
 }
 
-function endOf(log: GroupLog, newest: SnapshotMark | null): Omit<OpenGroup, 'group' | 'directory'> {
+function endOf(
+  log: GroupLog,
+  newest: SnapshotMark | null,
+): Omit<OpenGroup, 'group' | 'directory' | 'log' | 'snapshots'> {
   const isReplaced =
     newest !== null && newest.index > log.snapshotIndex() && log.term(newest.index) !== newest.term;
   const snapshot = isReplaced

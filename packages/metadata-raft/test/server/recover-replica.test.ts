@@ -1,4 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -25,6 +26,7 @@ import { openFileLogDisk } from '../../src/disk/file-log-disk';
 import { MetadataDriver } from '../../src/driver/metadata-driver';
 import type { RaftGroup } from '../../src/driver/state-machine';
 import { Wal } from '../../src/log/wal';
+import { segmentName } from '../../src/log/wal-segment';
 import { includes } from '../../src/server/integrity/history';
 import { openMachine, openSnapshotDisk, writeGroupCount } from '../../src/server/node-storage';
 import { inspectReplica, recoverReplica } from '../../src/server/recover-replica';
@@ -162,6 +164,37 @@ it('takes each group from the directory in which it is newest, and names a group
     { group: 'index-2', index: 3 + 2, recoveryEpoch: 1 },
   ]);
 });
+
+function filesIn(directory: string): string[] {
+  return readdirSync(directory, { recursive: true, withFileTypes: true }).map((file) => {
+    const path = join(file.parentPath, file.name);
+    const bytes = file.isFile() ? readFileSync(path) : '';
+    return `${path} ${createHash('sha256').update(bytes).digest('hex')}`;
+  });
+}
+
+it.each<[string, (bytes: Buffer) => Buffer, boolean]>([
+  ['whole', (bytes) => bytes, false],
+  ['torn', (bytes) => Buffer.concat([bytes, Buffer.from('half a record')]), false],
+  ['damaged', (bytes) => bytes.subarray(0, -1), true],
+])(
+  'with %s logs, a plan changes no byte, and a recovery none of another server',
+  async (_, spoil, isDamaged) => {
+    const { directory } = replica;
+    const segment = join(directory, 'log', segmentName(1, 1));
+    writeFileSync(segment, spoil(readFileSync(segment)));
+    const other = mkdtempSync(join(tmpdir(), 'azimuth-recover-'));
+    cpSync(directory, other, { recursive: true });
+    replica = { ...replica, others: [other, join(other, 'without-a-log')] };
+    const [ours, theirs] = [filesIn(directory), filesIn(other)];
+
+    expect((await inspectReplica(replica))[0]).toMatchObject({ index: 4, isDamaged });
+    expect([filesIn(directory), filesIn(other)]).toEqual([ours, theirs]);
+    await recover(1);
+    expect(filesIn(other)).toEqual(theirs);
+    rmSync(other, { recursive: true });
+  },
+);
 
 it('tells how far each group has come, and refuses a replica that lacks one', async () => {
   expect(await inspectReplica(replica)).toMatchObject([
