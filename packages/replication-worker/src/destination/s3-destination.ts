@@ -120,7 +120,13 @@ export class S3Destination implements Destination {
     // Last, so that a refused retention does not keep a legal hold from the copies.
     if (retention !== undefined) {
       for (const versionId of versionIds) {
-        await this.#putRetention({ key, versionId, signal }, retention);
+        const copy = { key, versionId, signal };
+        await this.#putRetention(copy, retention);
+        if (!endsStandIn(head)) continue;
+        requireDone(
+          'PutObjectLegalHold',
+          await this.#putDocument(copy, 'legal-hold', legalHoldOf('OFF')),
+        );
       }
     }
     return known.some((versionId) => versionIds.has(versionId));
@@ -350,9 +356,10 @@ function hasRoomForSource(head: VersionHead): boolean {
 const UNKNOWN_ELEMENT: readonly unknown[] = ['MalformedXML', 'NotImplemented'];
 
 function lockHeaders(lock: VersionLock, nowMs: number): Readonly<Record<string, string>> {
-  const { retention, legalHold } = lock;
+  const { retention } = lock;
   const headers: Record<string, string> = {};
-  if (legalHold !== undefined) headers['x-amz-object-lock-legal-hold'] = holdOf(lock);
+  const hold = holdOf(lock);
+  if (hold !== undefined) headers['x-amz-object-lock-legal-hold'] = hold;
   // S3 refuses a retention that has ended.
   if (retention !== undefined && retainUntilMs(retention, nowMs) > nowMs) {
     headers['x-amz-object-lock-mode'] = retention.mode;
@@ -364,8 +371,22 @@ function lockHeaders(lock: VersionLock, nowMs: number): Readonly<Record<string, 
   return headers;
 }
 
-function holdOf(lock: VersionLock): string {
-  return isHeld(lock) ? 'ON' : 'OFF';
+/**
+ * The legal hold of a copy. O-34: it also stands in for an event hold, because a store may ignore
+ * that without a word, and the date of the copy would then pass while its source is on hold.
+ */
+function holdOf(lock: VersionLock): 'ON' | 'OFF' | undefined {
+  if (isHeld(lock) || activeEventHold(lock.retention) !== undefined) return 'ON';
+  return lock.legalHold === undefined ? undefined : 'OFF';
+}
+
+/** After the release of an event hold, the legal hold stays until the copy has its new date. */
+function endsStandIn(lock: VersionLock): boolean {
+  return lock.retention?.eventHold?.isOn === false && !isHeld(lock);
+}
+
+function legalHoldOf(status: 'ON' | 'OFF'): string {
+  return `<LegalHold><Status>${status}</Status></LegalHold>`;
 }
 
 /**
@@ -385,10 +406,9 @@ function retentionOf(retention: Retention, nowMs: number): string {
 function* attributeDocuments(
   head: VersionHead,
 ): Generator<readonly [operation: SentOperation, subresource: string, text: string]> {
-  if (head.legalHold !== undefined) {
-    const hold = `<LegalHold><Status>${holdOf(head)}</Status></LegalHold>`;
-    yield ['PutObjectLegalHold', 'legal-hold', hold];
-  }
+  const hold = holdOf(head);
+  if (hold !== undefined && !endsStandIn(head))
+    yield ['PutObjectLegalHold', 'legal-hold', legalHoldOf(hold)];
   yield ['PutObjectTagging', 'tagging', taggingOf(head.tags)];
 }
 
