@@ -106,6 +106,26 @@ describe('the comparison of two regions', () => {
     expect(await verdicts([pending], [there])).toEqual({ 'a 1': `pending ${name}` });
   });
 
+  it.each([
+    [true, 'equal'],
+    [false, 'different retention'],
+  ])(
+    'O-32: only a hold covers an event hold; a later one with isOn %s is %s',
+    async (isOn, verdict) => {
+      const eventHold = { isOn: true, unit: 'Days', count: 1, changedMs: 1_000 } as const;
+      const retention = { mode: 'COMPLIANCE', untilMs: 0, eventHold } as const;
+      const later = {
+        ...retention,
+        untilMs: Date.UTC(2099),
+        eventHold: { ...eventHold, isOn, changedMs: 2_000 },
+      };
+      const there = copyOf({ ...version('a 1'), retention: later });
+      expect(await verdicts([{ ...version('a 1'), retention }], [there])).toEqual({
+        'a 1': verdict,
+      });
+    },
+  );
+
   it('finds versions of a key in another order', async () => {
     const [a, b, c] = ['a 3', 'a 2', 'a 1'].map((name) => version(name));
     const there = [b!, a!, c!].map((head) => copyOf(head));

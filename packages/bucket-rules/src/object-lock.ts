@@ -163,7 +163,8 @@ function isBinding(
 /**
  * True when `retention` protects at least as long and as strictly as `other`.
  *
- * @param releasedMs when `retention` has released the event hold of `other`, if that is known
+ * @param releasedMs when `retention` has released the event hold of `other`. Without it, only a
+ *   hold covers a hold.
  */
 export function coversRetention(
   retention: Retention | undefined,
@@ -177,10 +178,8 @@ export function coversRetention(
   const [ours, theirs] = [retention.eventHold, activeEventHold(other)];
   if (theirs === undefined) return isLongEnough;
   if (ours === undefined) return false;
-  return (
-    isLongEnough &&
-    (ours.isOn ? periodMsOf(ours) >= periodMsOf(theirs) : ours.changedMs >= theirs.changedMs)
-  );
+  if (ours.isOn) return isLongEnough && periodMsOf(ours) >= periodMsOf(theirs);
+  return isLongEnough && releasedMs > 0 && ours.changedMs >= theirs.changedMs;
 }
 
 /** Returns the hold after a client of `region` has placed or released it. */
