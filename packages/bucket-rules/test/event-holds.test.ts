@@ -66,3 +66,9 @@ it('O-32: an old copy of a hold does not begin its period again', () => {
   const local = { retention: released(held(10, 1), 5) };
   expect(mergeLocks(local, { retention: held(10, 1) }, 400 * DAY_MS)).toEqual(local);
 });
+
+it('O-32: an old copy of a COMPLIANCE hold does not make a later retention stricter', () => {
+  const ended = released(held(10, 1), 5);
+  const local = { retention: { ...ended, mode: 'GOVERNANCE', untilMs: 500 * DAY_MS } } as const;
+  expect(mergeLocks(local, { retention: held(10, 1) }, 400 * DAY_MS)).toEqual(local);
+});

@@ -114,6 +114,20 @@ describe.each(['azimuth', 's3'] as const)(
       expect((await headIn(two)).retention).toEqual(expected);
     });
 
+    it('O-32: with a release that arrives after its period has ended', async () => {
+      const Retention = { Mode: 'GOVERNANCE', EventHold: 'ON', EventHoldDuration: { Days: 1 } };
+      await enableLock(two);
+      await one.s3.send(new PutObjectRetentionCommand({ ...AT, Retention: Retention as object }));
+      await copy();
+      await one.s3.send(
+        new PutObjectRetentionCommand({ ...AT, Retention: { EventHold: 'OFF' } as object }),
+      );
+      const head = await headIn(one);
+      const retention = { ...head.retention!, untilMs: Date.now() - 1 };
+      await destination.putAttributes({ ...head, retention }, signal);
+      expect((await headIn(two)).retention?.eventHold?.isOn).toBe(false);
+    });
+
     if (kind === 'azimuth') return;
 
     it.each([

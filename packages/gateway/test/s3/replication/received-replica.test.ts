@@ -6,6 +6,7 @@ import {
   BUCKET_OWNER,
   decodeReplicaHeader,
   encodeReplicaHeader,
+  REPLICA_AHEAD_MS_MAX,
   REPLICA_HEADER,
 } from '@azimuth/records';
 import type { VersionHead } from '@azimuth/records';
@@ -185,6 +186,35 @@ describe('replicas from another region', () => {
     const headers = { [REPLICA_HEADER]: 'nonsense' };
     const reply = await two.put(KEY, 'text', { principal: SENDER, headers });
     expect(reply).toMatchObject({ code: 'InvalidArgument' });
+  });
+
+  async function putHeld(aheadMs: number, more = {}): Promise<Reply> {
+    const [one, two] = [await region('one'), await Harness.create(3, 'two')];
+    await two.send('CreateBucket', { headers: { 'x-amz-bucket-object-lock-enabled': 'true' } });
+    await one.put(KEY, '');
+    const changedMs = two.clock.wallMs() + aheadMs;
+    const eventHold = { isOn: true, unit: 'Days', count: 1, changedMs } as const;
+    const retention = { mode: 'GOVERNANCE', untilMs: 0, eventHold } as const;
+    const header = encodeReplicaHeader({ ...(await headOf(one, null)), retention }, 'one');
+    const headers = { [REPLICA_HEADER]: header, 'x-amz-checksum-crc32': 'AAAAAA==', ...more };
+    return two.put(KEY, '', { principal: SENDER, headers });
+  }
+
+  it('O-32: an event hold from the future is refused, because it would outlast each release', async () => {
+    expect(await putHeld(REPLICA_AHEAD_MS_MAX)).toMatchObject({ status: 200 });
+    expect(await putHeld(REPLICA_AHEAD_MS_MAX + 1)).toMatchObject({
+      message: 'The replica has invalid attributes: times',
+    });
+  });
+
+  it.each([
+    ['x-amz-object-lock-mode', 'GOVERNANCE'],
+    ['x-amz-object-lock-event-hold', 'OFF'],
+    ['x-amz-object-lock-legal-hold', 'OFF'],
+  ])('O-33: a replica cannot show a policy another lock with %s', async (name, value) => {
+    expect(await putHeld(0, { [name]: value })).toMatchObject({
+      message: `${name} does not apply to this operation`,
+    });
   });
 
   it('a list for another region has the attributes of all versions, and no other list has', async () => {
