@@ -31,10 +31,14 @@ beforeAll(async () => {
 async function problemsOf(
   entries: readonly LockTrailEntry[],
   anchor?: TrailAnchor,
+  unexplainedMax = 100,
 ): Promise<string> {
   const queryIndex = (group: string, name: IndexQueryName, args: never) =>
     name === 'ReadLockTrail'
-      ? Promise.resolve({ entries, length: entries.length })
+      ? Promise.resolve({
+          entries: entries.slice((args as { position: number }).position),
+          length: entries.length,
+        })
       : s3.metadata.queryIndex(group, name, args);
   const problems: string[] = [];
   const report = (problem: string): void => void problems.push(problem);
@@ -43,6 +47,7 @@ async function problemsOf(
     {
       group: GROUP,
       anchor,
+      unexplainedMax,
       clock: s3.clock,
       report,
     },
@@ -51,7 +56,7 @@ async function problemsOf(
 }
 
 /** The trail with a replaced text and new hashes. */
-function rewritten(from: string, to: string): readonly LockTrailEntry[] {
+function rewritten(from: string | RegExp, to: string): readonly LockTrailEntry[] {
   let hash = '';
   return trail.map((entry) => {
     const decision = entry.decision.replace(from, to);
@@ -131,4 +136,33 @@ it('follows an event hold for as long as it is on, and accepts what its rules al
   await s3.send('DeleteObject', { key: 'a', query: { versionId: headers['x-amz-version-id']! } });
   expect(await problemsOf(await read())).toBe('');
   expect(await problemsOf(onHold)).toContain('never released');
+});
+
+it('keeps only some versions in memory that were on hold and are gone, and still finds a lost one', async () => {
+  s3 = await Harness.create(1);
+  await s3.send('CreateBucket', { headers: { 'x-amz-bucket-object-lock-enabled': 'true' } });
+  const change = (key: string, content: string) =>
+    s3.send('PutObjectRetention', { key, body: `<Retention>${content}</Retention>` });
+  const versions = new Map<string, string>();
+  for (const key of ['a', 'b', 'c', 'd', 'e']) {
+    versions.set(key, (await s3.put(key, '')).headers['x-amz-version-id']!);
+    await change(
+      key,
+      '<Mode>COMPLIANCE</Mode><EventHold>ON</EventHold><EventHoldDuration><Days>1</Days></EventHoldDuration>',
+    );
+  }
+  for (const key of versions.keys()) await change(key, '<EventHold>OFF</EventHold>');
+  s3.clock.advance(2 * 86_400_000);
+  for (const [key, versionId] of versions)
+    await s3.send('DeleteObject', { key, query: { versionId } });
+  trail = (await s3.metadata.queryIndex(GROUP, 'ReadLockTrail', { position: 0, limit: 99 }))
+    .entries;
+  expect(await problemsOf(trail, undefined, 2)).toBe('');
+
+  // The first hold is never released. The order shows that the check has not kept it to the end.
+  const lost = rewritten(/"key":"a"(?=.*"before":\{\})/, '"key":"lost"');
+  expect((await problemsOf(lost.toSpliced(-2, 1), undefined, 2)).split('\n')).toEqual([
+    expect.stringContaining('entry 0: the version is gone, but its event hold was never released'),
+    expect.stringContaining('entry 13: the hash does not match'),
+  ]);
 });

@@ -11,6 +11,8 @@ import { lockTrailHash } from '@azimuth/records';
 import type { LockDecision, LockTrailEntry, LockTrailRecovery } from '@azimuth/records';
 
 const PAGE_ENTRIES = 250;
+/** The most entries that a check keeps in memory. With more, it reads ahead in the trail. */
+const UNEXPLAINED_MAX = 50_000;
 const HOLD_IS_GONE = 'the version is gone, but its event hold was never released';
 
 type Metadata = Pick<MetadataClient, 'queryIndex'>;
@@ -26,9 +28,10 @@ export async function* readLockTrail(
   metadata: Metadata,
   group: string,
   signal?: AbortSignal,
+  start = 0,
 ): AsyncGenerator<LockTrailEntry> {
   let end = Infinity;
-  for (let position = 0; position < end; position += PAGE_ENTRIES) {
+  for (let position = start; position < end; position += PAGE_ENTRIES) {
     signal?.throwIfAborted();
     const args = { position, limit: PAGE_ENTRIES };
     const page = await metadata.queryIndex(group, 'ReadLockTrail', args);
@@ -43,6 +46,7 @@ interface TrailCheck {
   readonly anchor: TrailAnchor | undefined;
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly signal?: AbortSignal;
+  readonly unexplainedMax?: number;
   /** False for a key that has split off. The trail of the other group goes on with it. */
   readonly isOwn?: (decision: LockDecision) => boolean;
   readonly report: (problem: string) => Promise<void> | void;
@@ -51,19 +55,19 @@ interface TrailCheck {
 }
 
 /**
- * Checks the lock trail of an index group and returns its end. The hashes must
+ * Checks the lock trail of an index group in bounded memory, and returns its end. The hashes must
  * form a chain through the anchor. No decision may break a lock. Each version whose COMPLIANCE
  * retention still runs must exist with that retention.
  */
 export async function verifyLockTrail(metadata: Metadata, check: TrailCheck): Promise<TrailAnchor> {
-  const { group, anchor, signal, report, onRecovery } = check;
+  const { group, anchor, signal, report, onRecovery, unexplainedMax = UNEXPLAINED_MAX } = check;
   let end: TrailAnchor = { length: 0, hash: '' };
   let isAnchored = anchor === undefined || anchor.length === 0;
   /** By version: it was on hold and is gone. A later entry must explain that. */
   const unexplained = new Map<string, string>();
   const checkDecision = async (entry: LockDecision, textOf: (problem: string) => string) => {
     if (!entry.isAllowed) return;
-    const id = JSON.stringify([entry.bucketId, entry.key, entry.versionId]);
+    const id = versionOf(entry);
     unexplained.delete(id);
     const problem = await problemOf(entry, metadata, check);
     if (problem === null) return;
@@ -78,11 +82,37 @@ export async function verifyLockTrail(metadata: Metadata, check: TrailCheck): Pr
     } else await report(textOf('the hash does not match'));
     end = { length: end.length + 1, hash };
     isAnchored ||= end.length === anchor?.length && hash === anchor.hash;
+    if (unexplained.size < unexplainedMax) continue;
+    await explainAhead(metadata, check, end, unexplained);
+    for (const text of unexplained.values()) await report(text);
+    unexplained.clear();
   }
   for (const text of unexplained.values()) await report(text);
   if (!isAnchored)
     await report(`${group}: the trail was cut or rewritten since the anchor was saved`);
   return end;
+}
+
+/** Removes the versions about which the trail has an allowed decision after `start`. */
+async function explainAhead(
+  metadata: Metadata,
+  { group, signal }: TrailCheck,
+  start: TrailAnchor,
+  unexplained: Map<string, string>,
+): Promise<void> {
+  let previous = start.hash;
+  for await (const { decision, hash } of readLockTrail(metadata, group, signal, start.length)) {
+    if (hash === lockTrailHash(previous, decision)) {
+      const entry = JSON.parse(decision) as LockDecision | LockTrailRecovery;
+      if (entry.action !== 'recover' && entry.isAllowed) unexplained.delete(versionOf(entry));
+    }
+    if (unexplained.size === 0) return;
+    previous = hash;
+  }
+}
+
+function versionOf({ bucketId, key, versionId }: LockDecision): string {
+  return JSON.stringify([bucketId, key, versionId]);
 }
 
 async function problemOf(
