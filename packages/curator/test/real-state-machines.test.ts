@@ -1,5 +1,10 @@
 import { seededRandom } from '@azimuth/common';
-import { indexGroupOfSlot, planGroups, unconvertedGroups } from '@azimuth/placement';
+import {
+  conversionObstacle,
+  indexGroupOfSlot,
+  planGroups,
+  unconvertedGroups,
+} from '@azimuth/placement';
 import type { ClusterMap } from '@azimuth/placement';
 import { indexSlotOfKey } from '@azimuth/records';
 import type { BlobRef, MissingShards } from '@azimuth/records';
@@ -347,6 +352,39 @@ describe('a change of the profile', () => {
     await convert();
     expect([(await story.currentBlob()).blobId, left()]).toEqual([old.blobId, 1]);
   });
+
+  it.each(['before it begins', 'while it lists a group'])(
+    'waits when a disk gets nearly full %s, and goes on when there is room',
+    async (when) => {
+      const { story, old, left } = await changed();
+      const { diskId, capacityBytes } = [...story.cluster.map.disks.values()][0]!;
+      const fill = (share: number) =>
+        story.metadata.root('ReportUsage', {
+          slotBytes: [],
+          diskBytes: [[diskId, Math.floor(share * capacityBytes)]],
+        });
+      const context = story.context();
+      const conversion = new Conversion(context.clock);
+      if (when === 'before it begins') await fill(0.96);
+      const queryIndex = story.metadata.queryIndex.bind(story.metadata);
+      const lookUp = jest
+        .spyOn(story.metadata, 'queryIndex')
+        .mockImplementation(async (...args) => {
+          await fill(0.96);
+          return queryIndex(...args);
+        });
+      await conversion.run(context, story.retries());
+      lookUp.mockRestore();
+      expect((await story.currentBlob()).blobId).toBe(old.blobId);
+      expect(conversionObstacle(context.view.map())).toContain(diskId);
+
+      await fill(0.94);
+      story.cluster.nowMs += 60_000;
+      await conversion.run(context, story.retries());
+      story.sync();
+      expect([(await story.currentBlob()).profile, left()]).toEqual([NARROW, 0]);
+    },
+  );
 
   it('converts an upload that commits after its group was done', async () => {
     const { story, old, convert } = await changed();

@@ -1,11 +1,14 @@
 import { sumOf } from '@azimuth/common';
 
 import { kindOfProfile } from './choose-write-group';
-import { classProblem } from './class-map';
+import { classProblem, mapOfClass } from './class-map';
 import { shardCount, SHARDS_PER_BLOB_MAX } from './cluster-map';
-import type { ClusterMap, PlacementGroup, Profile, Usage } from './cluster-map';
+import type { ClusterMap, DiskEntry, PlacementGroup, Profile, Usage } from './cluster-map';
 import { FILL_MAX } from './move-draft';
-import { disksInService } from './place-slots';
+import { disksInService, isDiskInService } from './place-slots';
+
+/** Above `FILL_MAX`, so that a change that was allowed can end also on uneven disks. */
+const CONVERSION_FILL_MAX = 0.95;
 
 /**
  * True for a normal group of large bodies whose profile is not that of the map. It is repaired, but
@@ -34,6 +37,21 @@ export function unconvertedGroups(map: ClusterMap): readonly PlacementGroup[] {
   return [...map.groups.values()]
     .filter(({ storageClass, isConverted }) => storageClass === undefined && isConverted !== true)
     .filter((group) => hasFormerProfile(map, group));
+}
+
+/**
+ * Returns why the conversion must wait for room; null when it may go on. Its old shards stay until
+ * they are collected, so it could take the last room from the writes of clients.
+ */
+export function conversionObstacle(map: ClusterMap): string | null {
+  const { pool } = mapOfClass(map, undefined);
+  const isFull = ({ diskId, capacityBytes }: DiskEntry): boolean =>
+    (map.usage?.diskBytes.get(diskId) ?? 0) > CONVERSION_FILL_MAX * capacityBytes;
+  const full = [...map.disks.values()].find(
+    (disk) => disk.pool === pool && isFull(disk) && isDiskInService(map, disk.diskId),
+  );
+  if (full === undefined) return null;
+  return `the disk ${full.diskId} of ${full.nodeId} is over ${100 * CONVERSION_FILL_MAX} % full`;
 }
 
 /** Returns why the cluster cannot change to a profile for large bodies; null when it can. */

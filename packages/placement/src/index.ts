@@ -79,6 +79,7 @@ export { hasSources, graceLeftMs, isUnfitTarget, pastGrace, reasonToLeave } from
 export type { MoveOptions } from './plan-moves';
 export type { SlotMove } from './move-draft';
 export {
+  conversionObstacle,
   forecastProfile,
   isSuperseded,
   profileChangeProblem,

@@ -1,9 +1,11 @@
 /** The erasure profile of the cluster. */
+import { isDeepStrictEqual } from 'node:util';
+
 import { measureUsage } from '@azimuth/clients';
 import { invalidArgument } from '@azimuth/common';
 import { isPaused } from '@azimuth/jobs';
-import { forecastProfile, unconvertedGroups } from '@azimuth/placement';
-import type { Profile } from '@azimuth/placement';
+import { conversionObstacle, forecastProfile, unconvertedGroups } from '@azimuth/placement';
+import type { ClusterMap, Profile } from '@azimuth/placement';
 import * as z from 'zod';
 
 import { flag, reads, writes } from '../operation';
@@ -17,6 +19,8 @@ const CHANGE = { profile, wait: flag };
 /** The placement groups whose objects still have another profile. */
 export interface ConversionStep {
   readonly groupsLeft: number;
+  /** Why the conversion waits for room. */
+  readonly obstacle: string | null;
 }
 
 export const PROFILE_OPERATIONS = {
@@ -27,7 +31,8 @@ export const PROFILE_OPERATIONS = {
       call.view.map().settings.erasureProfile,
     );
     const paused = isPaused(call.view, 'convert', call.clock.wallMs());
-    return { profile: from, groupsLeft, objectBytes, isPaused: paused };
+    const { obstacle } = stepOf(call.view.map());
+    return { profile: from, groupsLeft, objectBytes, isPaused: paused, obstacle };
   }),
   PreviewProfileChange: reads({ profile }, (call, input) => preview(call, input.profile)),
   /** With `wait`, it reports the progress until all stored objects are converted. */
@@ -53,19 +58,24 @@ async function changeProfile(call: Call<ConversionStep>, input: Fields<typeof CH
 /** @throws StoreError INVALID_ARGUMENT when somebody changes the profile again */
 async function followConversion(call: Call<ConversionStep>, to: Profile): Promise<void> {
   /** Null until the view has the new profile. */
-  let last: number | null = null;
+  let last: ConversionStep | null = null;
   for (;;) {
     const map = call.view.map();
     if (isSame(map.settings.erasureProfile, to)) {
-      const groupsLeft = unconvertedGroups(map).length;
-      if (groupsLeft !== last) await call.report({ groupsLeft });
-      if (groupsLeft === 0) return;
-      last = groupsLeft;
+      const step = stepOf(map);
+      if (!isDeepStrictEqual(step, last)) await call.report(step);
+      if (step.groupsLeft === 0) return;
+      last = step;
     } else if (last !== null) {
       throw invalidArgument('somebody has changed the profile again');
     }
     await call.clock.sleep(POLL_MS, call.signal);
   }
+}
+
+function stepOf(map: ClusterMap): ConversionStep {
+  const groupsLeft = unconvertedGroups(map).length;
+  return { groupsLeft, obstacle: groupsLeft === 0 ? null : conversionObstacle(map) };
 }
 
 function isSame(a: Profile, b: Profile): boolean {

@@ -25,7 +25,8 @@ export function profileCommand(context: CliContext): CliCommand {
     .argument('<profile>', 'data shards and parity shards, such as 4+2', parseProfile)
     .option('--wait', 'follow the progress until all objects are converted')
     .calls('ChangeProfile', {
-      progress: ({ groupsLeft }) => `${counted(groupsLeft, 'placement group')} left`,
+      progress: ({ groupsLeft, obstacle }) =>
+        `${counted(groupsLeft, 'placement group')} left${waiting(obstacle)}`,
       text: ({ to }, { wait }) =>
         wait === true
           ? `the objects have the profile ${named(to)}`
@@ -35,12 +36,18 @@ export function profileCommand(context: CliContext): CliCommand {
 }
 
 function renderProgress(result: ResultOf<'GetProfile'>): string[] {
-  const { profile, groupsLeft, objectBytes, isPaused } = result;
+  const { profile, groupsLeft, objectBytes, isPaused, obstacle } = result;
   const left = `${counted(groupsLeft, 'placement group')} with ${renderBytes(objectBytes)} of objects`;
   return [
     `profile: ${named(profile)}`,
-    ...(groupsLeft === 0 ? [] : [`to convert: ${left}${isPaused ? ' (paused)' : ''}`]),
+    ...(groupsLeft === 0
+      ? []
+      : [`to convert: ${left}${isPaused ? ' (paused)' : waiting(obstacle)}`]),
   ];
+}
+
+function waiting(obstacle: string | null): string {
+  return obstacle === null ? '' : ` (waiting: ${obstacle})`;
 }
 
 function renderPreview(result: ResultOf<'PreviewProfileChange'>): string[] {

@@ -1,4 +1,4 @@
-import { hasWholeGroup, isSuperseded, mapOfClass } from '@azimuth/placement';
+import { conversionObstacle, hasWholeGroup, isSuperseded, mapOfClass } from '@azimuth/placement';
 import type { Clock } from '@azimuth/common';
 
 import { isCurrent, ownsGroup } from '../curator-context';
@@ -20,6 +20,7 @@ const RECHECK_MS = 3_600_000;
 export class Conversion {
   readonly #unfinished: RetrySchedule;
   readonly #finished: RetrySchedule;
+  #obstacle: string | null = null;
 
   constructor(clock: Clock) {
     this.#unfinished = new RetrySchedule(clock, RETRY_MS);
@@ -32,6 +33,7 @@ export class Conversion {
     const superseded = [...view.map().groups.values()]
       .filter((group) => isSuperseded(view.map(), group))
       .sort((a, b) => Number(a.isConverted ?? false) - Number(b.isConverted ?? false));
+    const mustWait = (): boolean => this.#mustWait(context);
     for (const group of superseded) {
       const { pgId, slots, isConverted = false } = group;
       const id = String(pgId);
@@ -39,10 +41,11 @@ export class Conversion {
       // In an outage the blobs have nowhere to go, and the operator may have changed back.
       if (!hasWholeGroup(mapOfClass(view.map(), undefined), 'erasure')) return;
       if (!schedule.isDue(id) || !isCurrent(context, group) || !ownsGroup(context, group)) continue;
+      if (mustWait()) return;
       const readable = readableDisks(view.map(), slots);
       if (readable.length < group.profile.k) continue;
       try {
-        const left = await moveBlobsOut(context, group, { readable, retries });
+        const left = await moveBlobsOut(context, group, { readable, retries, mustWait });
         if (left === 0 && readable.length === slots.length && !isConverted) {
           await metadata.root('ConfirmConverted', { pgId }, { signal });
           this.#finished.postpone(id);
@@ -53,5 +56,13 @@ export class Conversion {
       }
       schedule.postpone(id);
     }
+  }
+
+  #mustWait({ view, logger }: CuratorContext): boolean {
+    const reason = conversionObstacle(view.map());
+    if (reason !== null && reason !== this.#obstacle)
+      logger.warn({ reason }, 'the conversion waits for room');
+    this.#obstacle = reason;
+    return reason !== null;
   }
 }

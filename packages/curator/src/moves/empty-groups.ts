@@ -39,6 +39,8 @@ export async function emptyGroups(context: CuratorContext, retries: RetrySchedul
 interface Departure {
   readonly readable: readonly DiskId[];
   readonly retries: RetrySchedule;
+  /** Is asked before each blob. */
+  readonly mustWait?: () => boolean;
 }
 
 async function emptyGroup(
@@ -54,13 +56,14 @@ async function emptyGroup(
 export async function moveBlobsOut(
   context: CuratorContext,
   group: PlacementGroup,
-  { readable, retries }: Departure,
+  departure: Departure,
 ): Promise<number> {
   const outcomes = new Map<Outcome, number>();
-  for await (const page of listGroup(context, group, readable)) {
+  for await (const page of listGroup(context, group, departure.readable)) {
     // A group takes hours, and another curator may have taken it over.
-    if (!ownsGroup(context, group)) return page.length;
-    for (const outcome of await emptyPage(context, group, page, retries)) addTo(outcomes, outcome);
+    if (!ownsGroup(context, group) || departure.mustWait?.() === true) return page.length;
+    for (const outcome of await emptyPage(context, group, page, departure))
+      addTo(outcomes, outcome);
   }
   const moved = outcomes.get('moved') ?? 0;
   if (moved > 0)
@@ -88,7 +91,7 @@ async function emptyPage(
   context: CuratorContext,
   group: PlacementGroup,
   page: readonly ListedBlob[],
-  retries: RetrySchedule,
+  { retries, mustWait }: Departure,
 ): Promise<Outcome[]> {
   const due = page.filter(({ blob }) => retries.isDue(blob.blobId));
   const resolved = await resolveBlobs(context, due);
@@ -99,7 +102,7 @@ async function emptyPage(
     if (blob.pgId !== group.pgId) return 'unreferenced';
     context.signal.throwIfAborted();
     const target = targetGroup(context, blob, group.zone);
-    if (target === null) return 'left';
+    if (target === null || mustWait?.() === true) return 'left';
     try {
       const isMoved = await moveBlob(context, indexGroupOfBlob(context, blobId), blob, target);
       return isMoved ? 'moved' : 'left';
