@@ -56,6 +56,10 @@ export class GroupEndpoint<T extends CommandSet> {
     return this.group.status().role === 'leader';
   }
 
+  get voters(): readonly string[] {
+    return this.group.membership().configuration.voters;
+  }
+
   get commands(): T {
     return this.machine.commands;
   }

@@ -126,7 +126,7 @@ export class MetadataNode {
     this.#starts = starts;
     this.#groupCount = readGroupCount(options.dataDirectory) || 0;
     const { client } = network;
-    const voters = (): readonly string[] => this.root.group.membership().configuration.voters;
+    const voters = (): readonly string[] => this.root.voters;
     this.#time = new MajorityClock({ nodeId: options.nodeId, clock, client, voters, driver });
     this.root = this.#endpointOf('root', driver.addGroup('root', root), root);
     this.#history = this.#openHistory();
@@ -213,7 +213,7 @@ export class MetadataNode {
     const { state } = this.root.commands;
     const { nodeId: self } = this.#options;
     const held = [...(state.get('metadata', self)?.groups ?? []), ...this.indexes.keys()];
-    const voters = this.endpoints().flatMap(({ group }) => group.membership().configuration.voters);
+    const voters = this.endpoints().flatMap((endpoint) => endpoint.voters);
     return this.#network.book.peers.filter(({ nodeId }) => {
       const node = state.get('metadata', nodeId);
       const isSharing =
@@ -351,9 +351,8 @@ export class MetadataNode {
     if (this.#history.isFenced || !this.#driver.isRunning) return false;
     const { nodeId } = this.#options;
     const self = this.root.commands.state.get('metadata', nodeId);
-    const isOwn = ({ name, group }: AnyEndpoint): boolean =>
-      (self === null || holdsGroup(self, name)) &&
-      group.membership().configuration.voters.includes(nodeId);
+    const isOwn = ({ name, voters }: AnyEndpoint): boolean =>
+      (self === null || holdsGroup(self, name)) && voters.includes(nodeId);
     const own = [this.root, ...this.endpoints().filter(isOwn)];
     return own.every(({ group }) => group.leader() !== null);
   }

@@ -20,8 +20,8 @@ const membership = (
     matchIndex: matchIndex ?? 100,
   })),
 });
-const ledBy = (nodeId: string, term: number, ...args: Parameters<typeof membership>) => ({
-  nodeId,
+const ledBy = (leader: string, term: number, ...args: Parameters<typeof membership>) => ({
+  leader,
   term,
   membership: membership(...args),
 });

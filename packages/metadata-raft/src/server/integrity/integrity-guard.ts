@@ -8,7 +8,8 @@ import type { LogPosition } from '../../core/message';
 import type { RaftMembership } from '../../core/raft-node';
 import type { MetadataDriver } from '../../driver/metadata-driver';
 import type { AnyEndpoint } from '../group-endpoint';
-import { isHeldByOthers, leadersOf } from '../membership/log-holders';
+import { viewsOf } from '../membership/group-view';
+import { isHeldByOthers } from '../membership/log-holders';
 import type { FindingsLog } from './findings-log';
 import { majorityPast, requireMajorityHalted } from './halted-replicas';
 import type { Replicas } from './halted-replicas';
@@ -146,7 +147,8 @@ export class IntegrityGuard {
       const isRotten = voters.length > 2 && rotten.includes(endpoint);
       if (!(verdict.kind === 'outvoted' || isLeftBehind || isRotten) || isOtherDamaged) continue;
       const tail = required(tails.get(endpoint.name), 'tail');
-      const leaders = [...leadersOf(endpoint.name, peers), ...this.#ownView(endpoint)];
+      const views = viewsOf(peers).filter(({ group }) => group === endpoint.name);
+      const leaders = [...views, ...this.#ownView(endpoint)];
       // The next start checks this again, because the log does not grow then.
       if (isHeldByOthers(nodeId, tail, leaders)) await this.#rebuild(endpoint.name);
     }
@@ -163,7 +165,7 @@ export class IntegrityGuard {
     if (!endpoint.isLeader) throw endpoint.notLeader();
     if (group.failedEntry()?.index === entry.index) {
       const replicas = this.#replicasOf(endpoint, await this.#options.askPeers());
-      requireMajorityHalted(entry.index, replicas, group.membership().configuration.voters.length);
+      requireMajorityHalted(entry.index, replicas, endpoint.voters.length);
     }
     await group.skipEntry(entry);
   }
@@ -225,7 +227,7 @@ export class IntegrityGuard {
   #ownView({ group }: AnyEndpoint): Parameters<typeof isHeldByOthers>[2] {
     const { role, term } = group.status();
     if (role !== 'leader') return [];
-    return [{ nodeId: this.#options.nodeId, term, membership: membershipOf(group.membership()) }];
+    return [{ leader: this.#options.nodeId, term, membership: membershipOf(group.membership()) }];
   }
 
   async #rebuild(group: string): Promise<void> {

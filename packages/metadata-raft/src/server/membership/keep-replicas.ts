@@ -34,7 +34,7 @@ export async function keepReplicas(options: KeepReplicasOptions): Promise<void> 
   if (settings === null || self === null || !isCurrent || !options.isTrusted()) return;
   const names = indexGroupNames(settings.indexGroups);
   const isVoterOf = (group: string): boolean =>
-    indexes.get(group)?.group.membership().configuration.voters.includes(nodeId) === true;
+    indexes.get(group)?.voters.includes(nodeId) === true;
   const willSplitOff = (group: string): boolean => {
     const split = names.indexOf(group) + 1;
     if (split <= (settings.foundedIndexGroups ?? settings.indexGroups)) return false;

@@ -1,18 +1,14 @@
 import type { Clock } from '@azimuth/common';
-import type { GroupMembership, MetadataStatus } from '@azimuth/records';
 
 import type { LogPosition } from '../../core/message';
 import { statusesOf } from '../integrity/lost-log';
 import type { PeerSession } from '../integrity/lost-log';
+import { viewsOf } from './group-view';
+import type { GroupView } from './group-view';
 
 const ASK_INTERVAL_MS = 500;
 
-/** What the leader of a group reports about the logs of the group. */
-interface LeaderView {
-  readonly nodeId: string;
-  readonly term: number;
-  readonly membership: GroupMembership;
-}
+type LeaderView = Pick<GroupView, 'leader' | 'term' | 'membership'>;
 
 /**
  * Returns true when a majority of all voters, not counting `self`, holds every entry that may be
@@ -32,7 +28,7 @@ export function isHeldByOthers(
   // In its own term, a leader sends its entries before they are on its disk, and never removes one.
   // Its `matchIndex` may therefore be too small.
   const isOwn = newest.term === tail.term;
-  const own = members.find(({ nodeId }) => nodeId === newest.nodeId);
+  const own = members.find(({ nodeId }) => nodeId === newest.leader);
   const end = isOwn ? tail.index : (own?.matchIndex ?? tail.index);
   const needed = Math.min(tail.index, end);
   const holders = members.filter(
@@ -40,15 +36,6 @@ export function isHeldByOthers(
       nodeId !== self && voters.includes(nodeId) && isAlive && matchIndex >= needed,
   );
   return holders.length > voters.length / 2;
-}
-
-/** Returns the views of all nodes that claim to lead `group`. */
-export function leadersOf(group: string, statuses: readonly MetadataStatus[]): LeaderView[] {
-  return statuses.flatMap(({ nodeId, groups }) =>
-    groups.flatMap(({ group: name, role, term, membership }) =>
-      name === group && role === 'leader' ? [{ nodeId, term, membership }] : [],
-    ),
-  );
 }
 
 /**
@@ -66,8 +53,8 @@ export async function waitUntilHeldByOthers(
 ): Promise<boolean> {
   const deadlineMs = clock.monotonicMs() + timeoutMs;
   for (;;) {
-    const statuses = await statusesOf(peers);
-    if (isHeldByOthers(self, tail, leadersOf(group, statuses))) return true;
+    const leaders = viewsOf(await statusesOf(peers)).filter((view) => view.group === group);
+    if (isHeldByOthers(self, tail, leaders)) return true;
     if (clock.monotonicMs() >= deadlineMs) return false;
     await clock.sleep(ASK_INTERVAL_MS);
   }
