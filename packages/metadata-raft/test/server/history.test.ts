@@ -147,6 +147,17 @@ it('a node guards its votes in the groups that it has, and in those that the new
   });
 });
 
+it('a node that lacks its group also asks a voter that leaves, which may have entries alone', () => {
+  const entry = { zone: 'z', host: 'h', port: 1, incarnation: 'i', mayLead: true };
+  const own = nodeOf('a1 4');
+  const members = [
+    { ...entry, nodeId: own.nodeId, state: 'voter' as const },
+    { ...entry, nodeId: 'y', state: 'leaving' as const },
+  ];
+  const other = { ...nodeOf('a1 9', { group: 'index-1' }), members, mapVersion: 9 };
+  expect(groupsToGuard(own, [other]).get('index-1')?.voters).toEqual([own.nodeId, 'y']);
+});
+
 it('a node that has given a group away still raises the floor of old copies', () => {
   const [old, end] = [
     { term: 1, index: 4 },

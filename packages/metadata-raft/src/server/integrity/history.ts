@@ -88,6 +88,7 @@ export function groupsToGuard(
   const held = self?.groups ?? answers.flatMap(({ logs }) => logs.map(({ group }) => group));
   const guardOf = (group: string): GuardedGroup => {
     const { voters = [] } = own.logs.find((log) => log.group === group) ?? {};
+    // Unlike `hostsOf`, with the nodes that leave: they vote until their groups have moved.
     const hosts = members.filter((node) => holdsGroup(node, group)).map(({ nodeId }) => nodeId);
     const isOurs =
       self === undefined ? members.every(({ groups }) => !groups) : holdsGroup(self, group);
