@@ -43,6 +43,7 @@ export {
   isIndexHost,
   isStaying,
   METADATA_NODES_MAX,
+  VOTERS_WANTED,
   wantsIndexHost,
 } from './cluster/metadata-records';
 export { CHECK_KINDS } from './cluster/check-records';

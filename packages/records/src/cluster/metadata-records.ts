@@ -5,6 +5,8 @@ import { name } from '../field-schemas';
 import type { Infer } from '../field-schemas';
 
 export const METADATA_NODES_MAX = 32;
+/** One in each of three zones. */
+export const VOTERS_WANTED = 3;
 /** Servers become index hosts by themselves until the cluster has this many metadata nodes. */
 const WANTED_NODES_MAX = 24;
 
@@ -65,7 +67,7 @@ export function wantsIndexHost(
 ): boolean {
   const voters = nodes.filter(({ state }) => state === 'voter');
   const isSettled =
-    voters.length >= 3 && nodes.every((node) => isIndexHost(node) || !isChanging(node));
+    voters.length >= VOTERS_WANTED && nodes.every((node) => isIndexHost(node) || !isChanging(node));
   const countIn = (some: typeof nodes): number => some.filter((node) => node.zone === zone).length;
   const perVoter = Math.min(indexGroups, Math.floor(WANTED_NODES_MAX / voters.length));
   return isSettled && countIn(nodes) < perVoter * countIn(voters);

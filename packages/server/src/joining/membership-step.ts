@@ -1,10 +1,8 @@
 import type { MetadataPeer } from '@azimuth/common';
-import { isIndexHost, isStaying, wantsIndexHost } from '@azimuth/records';
+import { isIndexHost, isStaying, VOTERS_WANTED, wantsIndexHost } from '@azimuth/records';
 import type { MetadataNodeEntry } from '@azimuth/records';
 
 import { serverNameOf } from '../server-state';
-
-const VOTERS_WANTED = 3;
 
 export type MembershipStep =
   | { readonly kind: 'run'; readonly isVoter: boolean }

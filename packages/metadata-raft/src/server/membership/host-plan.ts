@@ -3,16 +3,16 @@ import { isDeepStrictEqual } from 'node:util';
 
 import { groupBy, sumOf } from '@azimuth/common';
 import { indexGroupNames } from '@azimuth/placement';
-import { isChanging, isIndexHost, isStaying } from '@azimuth/records';
+import { isChanging, isIndexHost, isStaying, VOTERS_WANTED } from '@azimuth/records';
 import type { MetadataNodeEntry } from '@azimuth/records';
 
 import { hostsOf, isAtRest, isCaughtUp } from './group-view';
 import type { GroupView, MetadataPlanInput } from './group-view';
 
-/** With fewer voters, a zone has lost its voter. Its hosts keep their replicas meanwhile. */
-const ZONES_WANTED = 3;
 /** A replica needs room for its compactions and its next split. */
 const ROOM_FACTOR = 2;
+/** The claims of nodes to a replica, the best first. */
+const RANK = { votes: 0, catchesUp: 1, stillVotes: 2, hasRoom: 3, isStuck: 4, hasNoRoom: 5 };
 
 /** A node, with the groups that it is to hold. */
 interface Host {
@@ -48,7 +48,8 @@ export function planHosts(input: MetadataPlanInput): MetadataNodeEntry[] {
   const zones = [...groupBy(staying, ({ node }) => node.zone).values()];
   const votersOf = (some: readonly Host[]): number =>
     some.filter(({ node }) => !isIndexHost(node)).length;
-  const seatsMin = votersOf(staying) < ZONES_WANTED ? 1 : 0;
+  // With fewer voters, a zone has lost its voter. Its hosts keep their replicas meanwhile.
+  const seatsMin = votersOf(staying) < VOTERS_WANTED ? 1 : 0;
   for (const zone of zones) {
     for (const name of names) fillSeats(input, name, zone, Math.max(seatsMin, votersOf(zone)));
   }
@@ -64,10 +65,13 @@ function fillSeats(input: MetadataPlanInput, name: string, zone: readonly Host[]
     const isVoter = view?.membership.voters.includes(node.nodeId) === true;
     if (groups.has(name)) {
       const isStuck = view !== undefined && !isVoter && input.short.has(node.nodeId);
-      return input.gone.has(node.nodeId) || isStuck ? 4 : Number(!isVoter);
+      if (input.gone.has(node.nodeId) || isStuck) return RANK.isStuck;
+      return isVoter ? RANK.votes : RANK.catchesUp;
     }
-    if (isVoter && input.spareBytes.has(node.nodeId)) return 2;
-    return view !== undefined && canTake(input, { node, groups }, view) ? 3 : 5;
+    if (isVoter && input.spareBytes.has(node.nodeId)) return RANK.stillVotes;
+    return view !== undefined && canTake(input, { node, groups }, view)
+      ? RANK.hasRoom
+      : RANK.hasNoRoom;
   };
   const ranked = zone.toSorted((a, b) => rankOf(a) - rankOf(b) || a.groups.size - b.groups.size);
   for (const { groups } of ranked.slice(0, seats)) groups.add(name);
