@@ -13,7 +13,7 @@ import {
   splitRootKey,
   writeDurably,
 } from '@azimuth/common';
-import type { Random } from '@azimuth/common';
+import type { MetadataPeer, Random } from '@azimuth/common';
 import * as z from 'zod';
 
 import { hasLog, metadataDirectory, readReplicaOwner } from './joining/replica-directory';
@@ -77,6 +77,11 @@ export function secondClusterHint(data: string): string {
     `\`azimuth server declare-lost ${data} --data ${data}\`, and start with the cluster secret ` +
     'and --join; to keep this cluster, stop the other one and declare `history` lost'
   );
+}
+
+/** The voters and the index hosts, as this server last saw them. */
+export function knownMetadataNodes({ cluster, indexHosts = [] }: ServerState): MetadataPeer[] {
+  return [...(cluster?.metadataPeers ?? []), ...indexHosts];
 }
 
 /** Returns the name of the server that runs a metadata node. */

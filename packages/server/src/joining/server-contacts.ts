@@ -10,7 +10,7 @@ import { identityOf, openIssuer } from '../server-certificates';
 import type { Issue } from '../server-certificates';
 import { PORT_OFFSETS } from '../server-config';
 import type { ServerContext } from '../server-context';
-import { serverNameOf } from '../server-state';
+import { knownMetadataNodes, serverNameOf } from '../server-state';
 import { NO_CLUSTER, peerOf } from './first-step';
 import { tellStranger } from './former-cluster';
 
@@ -175,14 +175,14 @@ export class ServerContacts {
    */
   async #visit({ host, port }: Address, signal: AbortSignal): Promise<void> {
     const { state } = this.#context;
-    const { clusterId, metadataPeers } = state.cluster;
+    const { clusterId } = state.cluster;
     if (signal.aborted) return;
     const other = await this.#identityAt({ host, port }, () =>
       tellStranger(this.#context, { host, port }),
     );
     if (other?.role !== 'metadata' || other.clusterId === NO_CLUSTER) return;
     const isForeign = other.clusterId !== clusterId;
-    const known = [...metadataPeers, ...(state.current.indexHosts ?? [])];
+    const known = knownMetadataNodes(state.current);
     if (!isForeign && known.some(({ nodeId }) => nodeId === other.nodeId)) return;
     if (isForeign) this.#warnOnce('another cluster runs at', { host, port });
     const guest = { ...identityOf(state, 'admin'), clusterId: other.clusterId };

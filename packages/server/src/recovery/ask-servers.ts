@@ -8,6 +8,7 @@ import { requireKeys } from '../cluster-secret';
 import { openIssuer } from '../server-certificates';
 import { PORT_OFFSETS } from '../server-config';
 import type { ServerConfig } from '../server-config';
+import { knownMetadataNodes } from '../server-state';
 import type { ClusterMember, ServerState } from '../server-state';
 
 const SERVERS_IN_PARALLEL = 16;
@@ -38,13 +39,14 @@ export async function requireStopped(state: ServerState | null): Promise<void> {
  */
 export async function askServers(
   config: ServerConfig,
-  { name, zone, address, cluster, indexHosts = [] }: ClusterMember,
+  state: ClusterMember,
 ): Promise<ServerAnswers> {
-  const { clusterId, metadataPeers } = cluster;
+  const { name, zone, address } = state;
+  const { clusterId } = state.cluster;
   const issue = await openIssuer(requireKeys(config), systemClock);
   const tls = await issue({ clusterId, zone, role: 'admin', nodeId: name });
   const known = [
-    ...[...metadataPeers, ...indexHosts].map(({ host, port }) => ({
+    ...knownMetadataNodes(state).map(({ host, port }) => ({
       host,
       port: port - PORT_OFFSETS.metadata,
     })),

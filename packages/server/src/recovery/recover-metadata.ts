@@ -10,7 +10,7 @@ import { requireKeys } from '../cluster-secret';
 import { hasLog, metadataDirectory, ownerIn, readReplicaOwner } from '../joining/replica-directory';
 import { requireCertificates } from '../server-certificates';
 import { parseServerConfig } from '../server-config';
-import { readState, replicaIn } from '../server-state';
+import { knownMetadataNodes, readState, replicaIn } from '../server-state';
 import { beginRecovery, inspect, nextRecovery, requireSurvivor } from './recovery-step';
 
 /** `root` gets an entry within a second after objects have changed, if the replica keeps up. */
@@ -71,9 +71,7 @@ export async function planRecovery(
   const survivor = { ...(await requireSurvivor(config, state, choice.aboveEpoch)), others };
   const ends = await inspect(survivor);
   const recovery = nextRecovery(survivor, ends, null);
-  const members = [...state.cluster.metadataPeers, ...(state.indexHosts ?? [])].map(
-    ({ nodeId }) => nodeId,
-  );
+  const members = knownMetadataNodes(state).map(({ nodeId }) => nodeId);
   const [rootMs = 0, ...indexTimes] = recovery.points.map(({ timeMs }) => timeMs);
   const folders = state.disks.map(({ path }) => new DirectoryStore(join(path, BACKUP_FOLDER)));
   const keptMs = Math.max(...recovery.points.map(({ timeMs }) => timeMs));
