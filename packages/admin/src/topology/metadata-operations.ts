@@ -62,13 +62,14 @@ async function listNodes(call: Call) {
       reason: 'no metadata node answers',
       hint: 'check that the metadata nodes run',
     });
+  const groups = raftGroupsOf(answers).map((name) => ({ name, voters: votersOf(answers, name) }));
   return source.metadataNodes.map((node) => ({
     ...node,
     isReachable: statuses.some(({ nodeId }) => nodeId === node.nodeId),
     /** While a group moves, this differs from `groups`. */
-    votesIn: raftGroupsOf(answers).filter((group) =>
-      votersOf(answers, group).some(({ nodeId }) => nodeId === node.nodeId),
-    ),
+    votesIn: groups
+      .filter(({ voters }) => voters.some(({ nodeId }) => nodeId === node.nodeId))
+      .map(({ name }) => name),
     leads: groupsLedBy(node.nodeId, statuses),
   }));
 }

@@ -1,5 +1,5 @@
 import { hasCode } from '@azimuth/common';
-import { groupsOfSplit, splitsBetween } from '@azimuth/placement';
+import { groupsOfSplit, indexGroupNames, splitsBetween } from '@azimuth/placement';
 import type { ClusterMap } from '@azimuth/placement';
 import { indexGroupOfKey } from '@azimuth/records';
 
@@ -15,8 +15,7 @@ const SPLIT_WAIT_MS = 250;
  * So nobody takes the answers of an old list for those of all groups.
  */
 export function indexGroupsOf(map: Pick<ClusterMap, 'settings'>): string[] {
-  const length = map.settings.indexGroups;
-  return Array.from({ length }, (_, number) => withLastSplit(`index-${number}`, map));
+  return indexGroupNames(map.settings.indexGroups).map((group) => withLastSplit(group, map));
 }
 
 /** The name in {@link indexGroupsOf} under which the versions of a key can be listed. */
