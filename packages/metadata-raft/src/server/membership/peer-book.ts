@@ -54,10 +54,10 @@ export class PeerBook {
   }
 
   /**
-   * Adopts the nodes that `root` names. The last change of `root` is at `index`. Returns false when
-   * `root` names no nodes, is out of date, or changes nothing.
+   * Adopts the nodes that `root` names, here or on a peer. Its last change is at `index`. Returns
+   * false when it names no nodes, is out of date, or changes nothing.
    *
-   * @param isReplayed true when this change was in the log when the node started.
+   * @param isReplayed true when the change may be from before the start of this node.
    */
   follow(nodes: readonly MetadataNodeEntry[], index: number, isReplayed: boolean): boolean {
     const peers = nodes.map((node) => this.#placeOf(node, isReplayed));
