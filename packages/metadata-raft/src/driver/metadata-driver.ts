@@ -297,9 +297,10 @@ export class MetadataDriver implements TransportReceiver {
     }
   }
 
-  /** See {@link Wal.droppedEnds}. */
+  /** See {@link Wal.droppedAt}. */
   droppedEnds(): [string, LogPosition][] {
-    return [...(this.#storage?.droppedEnds() ?? [])];
+    const all = this.#storage?.groups().map((name) => [name, this.#storage?.droppedAt(name)]);
+    return (all ?? []).filter((pair): pair is [string, LogPosition] => pair[1] !== undefined);
   }
 
   isDropped(name: string): boolean {
@@ -318,7 +319,7 @@ export class MetadataDriver implements TransportReceiver {
 
   setVoteFloor(group: string, floor: LogPosition): void {
     this.#floors.set(group, floor);
-    const dropped = this.#storage?.droppedEnds().get(group) ?? NO_FLOOR;
+    const dropped = this.#storage?.droppedAt(group) ?? NO_FLOOR;
     this.#groups.get(group)?.node.setVoteFloor(higherOf(floor, dropped));
   }
 

@@ -165,15 +165,11 @@ export class Wal {
   }
 
   /**
-   * Where each log ended when it was last dropped. A former member that has missed its removal
+   * Where the log ended when it was last dropped. A former member that has missed its removal
    * still asks for votes. The old log would have refused it, and so must a new one.
    */
-  droppedEnds(): Map<string, LogPosition> {
-    return new Map(
-      [...this.#groups].flatMap(([name, { droppedAt }]) =>
-        droppedAt === undefined ? [] : [[name, droppedAt] as const],
-      ),
-    );
+  droppedAt(name: string): LogPosition | undefined {
+    return this.#groups.get(name)?.droppedAt;
   }
 
   /** True from {@link drop} until the next write to the group. */
