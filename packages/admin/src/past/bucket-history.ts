@@ -11,6 +11,8 @@ const STEPS_MAX = 60;
 const AUTHORS_MAX = 100;
 const OTHER_AUTHORS = 'others';
 
+type Query = IndexQueries['ListChangeCounts'];
+
 /**
  * The overwrites and deletes of a bucket, in at most {@link STEPS_MAX} steps of whole minutes.
  * `changes` has one entry for each step and author that had any, oldest first.
@@ -65,10 +67,9 @@ async function* readCounts(
   untilMs: number,
 ): AsyncGenerator<ChangeCount> {
   for (const group of indexGroupsOf(view.map())) {
-    let page: IndexQueries['ListChangeCounts']['result'] | null = null;
+    let page: Query['result'] | null = null;
     do {
-      const from: Uint8Array | null = page?.next ?? null;
-      const query = { bucketId, sinceMs, from };
+      const query: Query['args'] = { bucketId, sinceMs, from: page?.next ?? null };
       page = await metadata.queryIndex(group, 'ListChangeCounts', query, { signal });
       yield* page.counts.filter(({ firstMs }) => firstMs <= untilMs);
     } while (page.next !== null && (page.counts[0]?.firstMs ?? 0) <= untilMs + CHANGE_COUNT_MS);

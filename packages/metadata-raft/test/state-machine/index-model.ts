@@ -154,6 +154,9 @@ export class IndexModel {
       case 'RestoreVersion':
       case 'SettleRestore':
       case 'MoveBody':
+      case 'RewindKeys':
+      case 'ExpireVersions':
+      case 'PurgeVersions':
       case 'SetEncryption':
       case 'StartMeter':
       case 'CorrectMeter':

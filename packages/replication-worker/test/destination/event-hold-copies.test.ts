@@ -66,9 +66,10 @@ afterAll(() => {
 
 function headOf(lock: VersionLock): VersionHead {
   const version = { key: 'k', versionId: 'v', sizeBytes: 0, partsCount: 0, checksum: null };
-  const replication = { photos: { rule: 'r', status: 'PENDING', copyIds: ['1'] } };
+  const replication = { photos: { rule: 'r', status: 'PENDING', copyIds: ['1'] } } as const;
   const etag = 'd41d8cd98f00b204e9800998ecf8427e';
-  return { ...plainAttributes('me'), ...version, etag, replication, ...lock } as VersionHead;
+  const place = { sequence: 1, isDeleteMarker: false, lastModifiedMs: 0 };
+  return { ...plainAttributes('me'), ...version, ...place, etag, replication, ...lock };
 }
 
 const put = (lock: VersionLock) => destination.putVersion(headOf(lock), EMPTY, signal);
