@@ -94,6 +94,7 @@ describe('a refused call changes nothing', () => {
 });
 
 it('returns JSON values without secrets, and a read-only operation commits nothing', async () => {
+  const to = new Date(story.cluster.clock.wallMs()).toISOString();
   const samples: readonly Sample[] = [
     ['SetQuota', { name: bucket, bytes: 10 }],
     ['SetRateLimit', { name: bucket, requestsPerSecond: 10 }],
@@ -122,6 +123,12 @@ it('returns JSON values without secrets, and a read-only operation commits nothi
     ['ExplainBucket', { bucket }],
     ['PreviewTopologyChange', { scope: 'zone', name: 'b', kind: 'drain' }],
     ['PreviewLifecycle', { bucket }],
+    ['SetRecoveryWindow', { bucket, days: 1 }],
+    ['PreviewRewind', { bucket, to }],
+    ['RewindBucket', { bucket, to }],
+    ['GetRewind', { bucket }],
+    ['GetBucketHistory', { bucket }],
+    ['ListRecoveryWindows', {}],
     ['AuditBuckets', {}],
     ['VerifyLockTrail', {}],
     ['ListLockDecisions', {}],

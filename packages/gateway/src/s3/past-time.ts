@@ -1,4 +1,4 @@
-/** Reads of a bucket as it was (V-25 to V-28). See docs/operations/rewind.md. */
+/** Reads of a bucket as it was (V-26 to V-29). See docs/operations/rewind.md. */
 import { refusalOfTime } from '@azimuth/bucket-rules';
 import { invalidArgument, parseTimeHeader, S3Error } from '@azimuth/messages';
 import type { TimeHeader } from '@azimuth/messages';

@@ -16,6 +16,8 @@ beforeEach(async () => {
   s3 = new S3(gateway.settings(ROOT));
   await s3.createBucket({ Bucket });
   await s3.putBucketVersioning({ Bucket, VersioningConfiguration: { Status: 'Enabled' } });
+  const { name, bucketId } = gateway.metadata.view.knownBucket(Bucket)!;
+  await gateway.metadata.root('SetRecoveryWindow', { name, bucketId, days: 7 });
 });
 afterEach(() => gateway.close());
 
@@ -104,4 +106,10 @@ it.each([
   });
   const alice = { who: User!.Arn, rights: ['read'], why: 'policy p of group readers' };
   expect((await audit()).reach).toMatchObject([{ why: 'owner' }, ...(reaches ? [alice] : [])]);
+});
+
+it('recommends a recovery window', async () => {
+  const { name, bucketId } = gateway.metadata.view.knownBucket(Bucket)!;
+  await gateway.metadata.root('SetRecoveryWindow', { name, bucketId, days: null });
+  expect(await findings()).toEqual(['low recoveryWindow']);
 });

@@ -222,3 +222,41 @@ it('finds the slot of the records of copies, restores and locks', async () => {
     ['z', slot],
   ]);
 });
+
+it('gives kept versions and shared bodies to the group of their key, and counts changes once', async () => {
+  const tracking = { account: 'me', author: 'AK', hasWindow: true };
+  const parent = await open('index-0');
+  for (const key of [STAYING, MOVING]) {
+    const { result } = (await parent.send(put(key))) as { result: VersionHead };
+    const { versionId, sequence } = result;
+    const keys = [
+      { key, currentSequence: sequence, source: { versionId, sequence, serial: null } },
+    ];
+    const common = { bucketId, tracking, versioning: 'enabled' };
+    await parent.run('RewindKeys', { ...common, rewindMs: 1, keys });
+    await parent.run('DeleteVersion', {
+      ...common,
+      key,
+      versionId,
+      owner: 'me',
+      precondition: null,
+    });
+  }
+  const groups = [parent, await split(parent)];
+  for (const isSwept of [false, true]) {
+    const counts = [];
+    for (const [at, group] of groups.entries()) {
+      if (isSwept) await sweep(group);
+      const { removed, usage, changes } = group.state;
+      expect(await removed.keptUntil(bucketId, START_MS)).toMatchObject([
+        { key: [STAYING, MOVING][at] },
+      ]);
+      expect(usage.read(bucketId).kept).toEqual({ versions: 1, bytes: 100 });
+      counts.push(...(await changes.list({ bucketId, sinceMs: 0, from: null })).counts);
+    }
+    expect(counts).toMatchObject([{ overwrites: 2, versionDeletes: 2 }]);
+  }
+  const kinds = (await pairsOf(parent.store)).map(([key]) => key.toString('latin1', 0, 1));
+  expect(kinds.filter((kind) => 'DJR'.includes(kind))).toEqual(['D', 'J', 'R']);
+  expect(parent.state.counters.versions).toBe(2);
+});
