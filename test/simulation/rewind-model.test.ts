@@ -7,6 +7,7 @@ import { readUsage } from '@azimuth/clients';
 import { BUCKET, DAY_MS, RewindStory } from './rewind-story';
 
 const KEYS = ['a', 'a/b', 'a/c', 'a\0', 'b/a', 'é'];
+const KILL = new Error('the owner of the job dies');
 const STEPS = 80;
 const SEEDS = process.env['SEED'] ? [Number(process.env['SEED'])] : [...Array(32).keys()];
 
@@ -138,15 +139,16 @@ class Model {
     story.mark();
     let written: string | undefined;
     story.beforeCommand = async (name) => {
-      if (name === 'SaveBucketScan' && story.random.below(3) === 0) throw new Error('killed');
+      if (name === 'SaveBucketScan' && story.random.below(3) === 0) throw KILL;
       if (name !== 'RewindKeys' || written !== undefined) return;
       written = this.pick(KEYS);
       await this.put(written);
     };
     const run = (): ReturnType<RewindStory['runRewind']> =>
-      story
-        .runRewind()
-        .catch((error: Error) => (error.message === 'killed' ? run() : Promise.reject(error)));
+      story.runRewind().catch((error: unknown) => {
+        if (error !== KILL) throw error;
+        return run();
+      });
     const report = await run();
     story.beforeCommand = () => Promise.resolve();
     const named = (key: string) => report.named.find((each) => each.key === key)?.action;

@@ -17,7 +17,7 @@ export function windowDaysOf(
 
 /** The argument of commands that can replace or delete a version. Other buckets pay nothing. */
 export function trackingOf(
-  bucket: BucketRecord,
+  bucket: Pick<BucketRecord, 'owner' | 'versioning' | 'windowDays'>,
   author: string,
   documents: Documents,
 ): { readonly tracking?: Tracking } {
@@ -33,11 +33,8 @@ export function refusalOfTime(
   nowMs: number,
   documents: Documents,
 ): string | null {
-  const shown = (ms: number): string => new Date(ms).toISOString();
   if (trackingOf(bucket, '', documents).tracking === undefined)
     return 'the bucket has neither versioning nor a recovery window';
-  if (timeMs > nowMs) return `the time is in the future; it is now ${shown(nowMs)}`;
-  if (timeMs < bucket.createdMs)
-    return `the time is before the creation of the bucket, at ${shown(bucket.createdMs)}`;
-  return null;
+  if (timeMs > nowMs) return 'the time is in the future';
+  return timeMs < bucket.createdMs ? 'the time is before the creation of the bucket' : null;
 }

@@ -34,5 +34,12 @@ export function trackingFor(
   { view }: Pick<ObjectContext, 'view'>,
 ): ReturnType<typeof trackingOf> {
   const author = accessKeyId ?? service ?? (kind === 'anonymous' ? kind : arn);
-  return trackingOf(bucket, author.slice(0, AUTHOR_LENGTH_MAX), view.documents());
+  // An upload can take hours, and the bucket may have got a recovery window meanwhile.
+  const known = view.knownBucket(bucket.name);
+  const windowDays = (known?.bucketId === bucket.bucketId ? known : bucket).windowDays;
+  return trackingOf(
+    { versioning: bucket.versioning, owner: bucket.owner, windowDays },
+    author.slice(0, AUTHOR_LENGTH_MAX),
+    view.documents(),
+  );
 }

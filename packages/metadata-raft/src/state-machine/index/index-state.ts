@@ -253,7 +253,10 @@ export class IndexState {
   /** Deletes the object of a bucket without versioning. */
   deleteObject(at: KeyAddress, context: CommandContext): void {
     const removed = this.removeVersion(at, NULL_VERSION_ID, context);
-    if (removed === null) return this.events.notice('absent-key-deleted', at, {}, context);
+    if (removed === null) {
+      this.events.notice('absent-key-deleted', at, {}, context);
+      return;
+    }
     this.changes.add(at.bucketId, 'deletes', context);
     this.events.append('deleted', at, removed, context);
   }

@@ -23,6 +23,11 @@ import type { RemovedVersion } from './removed-versions';
 /** A version that exists, or one that was removed. */
 export type PastVersion = RemovedVersion | { readonly head: VersionHead; readonly serial: null };
 
+/** False when its bytes are gone, or are kept but hidden from this reader. */
+export function isReadable(version: PastVersion, withKept = true): boolean {
+  return version.serial === null || (version.isKept && withKept);
+}
+
 /** A key with its current version, and with the version that was current at each of some times. */
 export interface KeyPast {
   readonly key: string;

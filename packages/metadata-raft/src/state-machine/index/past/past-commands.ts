@@ -8,7 +8,8 @@ import { addressOf } from '../index-state';
 import type { IndexHandlers, IndexState } from '../index-state';
 import { bodyIdOf } from '../versions/version-bodies';
 import type { KeyAddress } from '../versions/version-store';
-import { findAgain, isReadable } from './past-queries';
+import { isReadable } from './key-walk';
+import { findAgain } from './past-queries';
 import type { RemovedVersion } from './removed-versions';
 
 /** One version can have this many. A command stops after them, so that it stays short. */

@@ -1,16 +1,16 @@
 /** Reads of a bucket at an earlier time. Errors: INVALID_ARGUMENT, STATE_CORRUPT. */
 import { StoreError } from '@azimuth/common';
-import { haveSameTraits, TIME_MS_MAX } from '@azimuth/records';
+import { TIME_MS_MAX } from '@azimuth/records';
 import type { IndexQueries, ListEntry, ListPosition, RewindStep } from '@azimuth/records';
 
 import { addressOf } from '../index-state';
 import type { IndexState } from '../index-state';
 import { boundedLimit, commonPrefixOf, PAGE_BYTES_MAX, QUERY_LIMIT_MAX } from '../queries/paging';
 import { listEntryOfHead } from '../record-codec';
-import { bodyIdOf } from '../versions/version-bodies';
 import type { KeyAddress } from '../versions/version-store';
-import { KeyWalk } from './key-walk';
-import type { KeyPast, PastVersion } from './key-walk';
+import { isReadable, KeyWalk } from './key-walk';
+import type { PastVersion } from './key-walk';
+import { stepOf } from './rewind-step';
 
 /** A list looks at so many keys at most, however few of them existed at its time. */
 const KEYS_SEEN_MAX = 5_000;
@@ -52,10 +52,6 @@ export function findAgain(
   if (name.serial !== null) return removed.find(at, name.sequence, name.serial);
   const head = versions.find(at, name.versionId)?.head;
   return head?.sequence === name.sequence ? { head, serial: null } : null;
-}
-
-export function isReadable(version: PastVersion, withKept = true): boolean {
-  return version.serial === null || (version.isKept && withKept);
 }
 
 export function listObjectsAt(
@@ -106,37 +102,6 @@ export function planRewind(
     }
     return { steps, isTruncated: false };
   });
-}
-
-/** What a rewind has done to a key shows in the key. So a plan that is made again counts the same. */
-function stepOf(past: KeyPast, rewindMs: number | null): RewindStep {
-  const { key, current, versions } = past;
-  const [then = null, atStart = null] = versions;
-  const now = current?.isDeleteMarker === false ? current : null;
-  if (rewindMs !== null) {
-    const lastMs =
-      current?.rewindMs ?? (current === null && atStart?.serial != null && atStart.rewindMs);
-    const action = now === null ? 'remove' : 'restore';
-    if (lastMs === rewindMs) return { key, action, sizeBytes: now?.sizeBytes ?? 0, change: null };
-    if (atStart?.head.sequence !== current?.sequence) return { key, action: 'written' };
-  }
-  const currentSequence = current?.sequence ?? 0;
-  if (then === null || then.head.isDeleteMarker) {
-    if (now === null) return { key, action: 'keep' };
-    return { key, action: 'remove', sizeBytes: 0, change: { currentSequence, source: null } };
-  }
-  const hasSameBody = now !== null && bodyIdOf(now) === bodyIdOf(then.head);
-  if (!isReadable(then)) return { key, action: hasSameBody ? 'keep' : 'gone' };
-  if (hasSameBody && haveSameTraits(now, then.head)) return { key, action: 'keep' };
-  const { versionId, sequence, sizeBytes, tags, storageClass, accessTier, encryption } = then.head;
-  const traits = {
-    tags,
-    storageClass,
-    ...(accessTier && { accessTier }),
-    ...(encryption && { encryption }),
-  };
-  const source = { versionId, sequence, serial: then.serial, traits };
-  return { key, action: 'restore', sizeBytes, change: { currentSequence, source } };
 }
 
 async function walking<Answer>(

@@ -92,9 +92,10 @@ export class RemovedVersions {
       account: tracking.account,
       rewindMs,
     };
-    if (!version.isKept) return this.addTombstone(at, version, nowMs);
-    this.#put(at, version);
-    this.#count(at, version, 1, nowMs);
+    if (version.isKept) {
+      this.#put(at, version);
+      this.#count(at, version, 1, nowMs);
+    } else this.addTombstone(at, version, nowMs);
   }
 
   addTombstone(at: KeyAddress, version: RemovedVersion, nowMs: number): void {
