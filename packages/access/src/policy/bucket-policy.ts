@@ -1,10 +1,11 @@
+import { scopesOf } from './action-scopes';
 import { malformedPolicy } from './malformed-policy';
 import { parsePolicyDocument } from './parse-policy';
-import type { PatternElement, PolicyDocument, Statement } from './policy-document';
+import type { PolicyDocument, Statement } from './policy-document';
 import { matchesPattern, parsePattern } from './policy-pattern';
 import type { PolicyPrincipal } from './policy-principal';
 import type { ActionScope } from './s3-actions';
-import { S3_ACTIONS, S3_CONDITION_KEYS } from './s3-actions';
+import { S3_CONDITION_KEYS } from './s3-actions';
 
 /**
  * Parses the policy of a PutBucketPolicy request, with the checks that need the bucket (P-4).
@@ -19,32 +20,17 @@ export function parseBucketPolicy(
 ): PolicyDocument {
   const policy = parsePolicyDocument(text, 'resource');
   for (const statement of policy.statements) {
-    requireActions(statement.action);
+    const actions = statement.action.patterns.map(({ source }) => scopesOf(source));
+    if (actions.some((scopes) => scopes.length === 0)) {
+      throw malformedPolicy('Policy has invalid action');
+    }
     requireConditionKeys(statement);
-    requireResources(statement, bucketName);
+    requireResources(statement, actions, bucketName);
     if (statement.principal?.principals.every(isKnown) !== true) {
       throw malformedPolicy('Invalid principal in policy');
     }
   }
   return policy;
-}
-
-const NAMES = [...S3_ACTIONS].map(([name, scope]) => [name.toLowerCase(), scope] as const);
-
-/**
- * Returns the kinds of resources for each pattern of actions. Without an action, a set is empty.
- */
-function scopesOf({ patterns }: PatternElement): readonly ReadonlySet<ActionScope>[] {
-  return patterns.map((pattern) => {
-    const matching = NAMES.filter(([name]) => matchesPattern(pattern, name, () => undefined));
-    return new Set(matching.map(([, scope]) => scope));
-  });
-}
-
-function requireActions(action: PatternElement): void {
-  if (scopesOf(action).some((scopes) => scopes.size === 0)) {
-    throw malformedPolicy('Policy has invalid action');
-  }
 }
 
 function requireConditionKeys({ conditions }: Statement): void {
@@ -58,7 +44,11 @@ function requireConditionKeys({ conditions }: Statement): void {
 
 const RESOURCE_PREFIX = 'arn:aws:s3:::';
 
-function requireResources({ action, resource }: Statement, bucketName: string): void {
+function requireResources(
+  { action, resource }: Statement,
+  actions: readonly (readonly ActionScope[])[],
+  bucketName: string,
+): void {
   const scopes = new Set<ActionScope>();
   for (const { source } of resource?.patterns ?? []) {
     if (!source.startsWith(RESOURCE_PREFIX)) throw malformedPolicy('Policy has invalid resource');
@@ -75,8 +65,8 @@ function requireResources({ action, resource }: Statement, bucketName: string): 
     if (slash >= 0 || path.includes('*')) scopes.add('object');
   }
   if (action.isNegated || resource?.isNegated === true) return;
-  for (const wanted of scopesOf(action)) {
-    if (![...wanted].some((scope) => scopes.has(scope))) {
+  for (const wanted of actions) {
+    if (!wanted.some((scope) => scopes.has(scope))) {
       throw malformedPolicy('Action does not apply to any resource(s) in statement');
     }
   }
