@@ -64,10 +64,12 @@ function partsOf(source: string, options: PatternOptions): readonly Part[] {
     text = '';
     parts.push(part);
   };
+  // Without it, each of thousands of `${` that never close would search the rest of the text.
+  const lastBrace = options.variables ? source.lastIndexOf('}') : -1;
   for (let at = 0; at < source.length; at += 1) {
     const character = source[at] ?? '';
-    const end = variableEnd(source, at, options);
-    if (end !== -1) {
+    if (at < lastBrace && source.startsWith('${', at)) {
+      const end = source.indexOf('}', at);
       const variable = source.slice(at + 2, end);
       if (ESCAPED.has(variable)) text += variable;
       else push(parseVariable(variable));
@@ -80,11 +82,6 @@ function partsOf(source: string, options: PatternOptions): readonly Part[] {
   }
   if (text !== '') parts.push({ kind: 'text', text });
   return parts;
-}
-
-/** Returns the index of the brace that ends the variable at `at`, or -1 without a variable. */
-function variableEnd(source: string, at: number, { variables }: PatternOptions): number {
-  return variables && source.startsWith('${', at) ? source.indexOf('}', at) : -1;
 }
 
 /** Parses `aws:username` or `aws:username, 'nobody'`. */

@@ -67,3 +67,12 @@ describe('patterns of policies', () => {
     expect(matches(`${'*a'.repeat(500)}b`, 'a'.repeat(1024))).toBe(false);
   });
 });
+
+it('does not search the rest of a pattern for each variable that never closes', () => {
+  const source = '${a}' + '${'.repeat(1_000);
+  const searches = jest.spyOn(String.prototype, 'indexOf');
+  const { parts } = parsePattern(source, { wildcards: true, variables: true });
+  const count = searches.mock.calls.length;
+  searches.mockRestore();
+  expect([count, parts.map(({ kind }) => kind)]).toEqual([1, ['variable', 'text']]);
+});

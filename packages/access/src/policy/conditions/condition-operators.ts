@@ -53,7 +53,10 @@ function arnComponents(text: string): string[] | null {
 /** Splits the pattern before its variables are replaced, so that no value can move the borders. */
 function arnPatterns(pattern: PolicyPattern): PolicyPattern[] | null {
   // The colons in `${aws:username}` do not separate parts of the ARN.
-  const source = pattern.source.replaceAll(/\$\{[^}]*\}/g, (text) => text.replaceAll(':', '\0'));
+  // A `${` that never closes matches too, or each of them would search the rest of the text.
+  const source = pattern.source.replaceAll(/\$\{[^}]*\}?/g, (text) =>
+    text.endsWith('}') ? text.replaceAll(':', '\0') : text,
+  );
   const components = arnComponents(source);
   if (components === null) return null;
   const options = { wildcards: true, variables: pattern.hasVariable };
