@@ -52,6 +52,13 @@ export interface ConsoleHost {
     response: ServerResponse,
     session: CredentialName,
   ) => Promise<void>;
+  /**
+   * Counts a call that the console answers itself for the limits of its user. Resolves when the
+   * user's next slice of the thread begins.
+   *
+   * @throws StoreError OVERLOADED
+   */
+  readonly charge: (principal: Principal) => Promise<void>;
   /** Calls STS without a signature, for the client of `request`. */
   readonly callSts: (
     request: IncomingMessage,
@@ -224,6 +231,7 @@ export class ConsoleServer {
     const { isSecure } = this.#parts.clientOf(request);
     // This browser forgets the session even when the cluster cannot record its end.
     response.setHeader('set-cookie', this.#sessions.cookie('session', null, isSecure));
+    await this.#parts.charge(credential.principal);
     await this.#sessions.end(session, credential.principal);
     this.#parts.audit(request, { operation: 'ConsoleLogout', principal: credential.principal });
     return null;
@@ -304,8 +312,9 @@ export class ConsoleServer {
 
   /** A download is a navigation, which cannot have our header. So it gets a ticket instead. */
   async #prepareDownload({ request }: Visit): Promise<string> {
-    const { browser, issuedMs } = this.#require(request).session;
-    const { bucket, key, versionId } = await this.#read(request, OBJECT);
+    const { session, credential } = this.#require(request);
+    const { browser, issuedMs } = session;
+    const { bucket, key, versionId } = await this.#read(request, OBJECT, credential.principal);
     const disposition = `attachment; filename*=UTF-8''${encodeValue(key.slice(key.lastIndexOf('/') + 1))}`;
     const version = versionId === undefined ? '' : `&versionId=${encodeValue(versionId)}`;
     const target = `/${bucket}/${encodeKey(key)}?${AS_FILE}&response-content-disposition=${encodeValue(disposition)}${version}`;
@@ -329,7 +338,11 @@ export class ConsoleServer {
   async #share({ request }: Visit) {
     const { session, credential } = this.#require(request);
     const shape = { ...OBJECT, seconds: z.int().min(1).max(604_800) };
-    const { bucket, key, versionId, seconds } = await this.#read(request, shape);
+    const { bucket, key, versionId, seconds } = await this.#read(
+      request,
+      shape,
+      credential.principal,
+    );
     if (key.split('/').some((part) => part === '.' || part === '..'))
       throw invalidArgument(
         'a browser would remove the dots from this link',
@@ -357,22 +370,26 @@ export class ConsoleServer {
 
   /** Refuses what IAM or S3 would refuse, apart from principals that do not exist. */
   async #checkPolicy({ request }: Visit): Promise<null> {
-    this.#require(request);
-    const { policy, bucket } = await this.#read(request, {
-      policy: z.string(),
-      bucket: text.optional(),
-    });
+    const { principal } = this.#require(request).credential;
+    const shape = { policy: z.string(), bucket: text.optional() };
+    const { policy, bucket } = await this.#read(request, shape, principal);
     if (bucket === undefined) parsePolicyDocument(policy, 'identity');
     else parseBucketPolicy(policy, bucket, () => true);
     return null;
   }
 
-  async #read<Shape extends z.ZodRawShape>(request: IncomingMessage, shape: Shape) {
+  /** @param user pays for the call. A sign-in has none, and its own limit. */
+  async #read<Shape extends z.ZodRawShape>(
+    request: IncomingMessage,
+    shape: Shape,
+    user?: Principal,
+  ) {
     if (!(Number(request.headers['content-length']) <= BODY_BYTES_MAX))
       throw invalidArgument(`the body must have a length of at most ${BODY_BYTES_MAX} bytes`);
     const cancelTimer = this.#parts.clock.schedule(BODY_MS_MAX, () => request.destroy());
     const chunks = await request.toArray().catch(() => []);
     cancelTimer();
+    if (user !== undefined) await this.#parts.charge(user);
     const { data } = z
       .strictObject(shape)
       .safeParse(parseStrictJson(Buffer.concat(chunks as Buffer[])));

@@ -5,16 +5,26 @@ import type { RequestHead } from '@azimuth/messages';
 import type { IncomingMessage } from 'node:http';
 
 import { clientFacts } from './client-facts';
+import { RequestPlace } from './limits/request-place';
 import type { Pipeline, PipelineOptions } from './pipeline';
 
 /** What the gateway does for its console. */
 export function consoleHostOf(pipeline: Pipeline, options: PipelineOptions): ConsoleHost {
-  const { requestIds, queryApi, trustedProxies, clock } = options;
+  const { requestIds, queryApi, trustedProxies, places, clock } = options;
   const clientOf = (request: IncomingMessage) =>
     clientFacts(request, headOf(request).headers, trustedProxies);
   return {
     clientOf,
     forward: (request, response, session) => pipeline.serve(request, response, false, session),
+    async charge(principal) {
+      const place = new RequestPlace(places, new AbortController().signal);
+      try {
+        place.takeFor(principal);
+        await places.slices.take(place.sender);
+      } finally {
+        place.leave();
+      }
+    },
     async callSts(request, form, signal) {
       const head = headOf(request);
       const { headers, query } = head;
