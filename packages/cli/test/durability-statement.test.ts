@@ -471,3 +471,13 @@ describe('the explanation of an object', () => {
     );
   });
 });
+
+it('reads no disk again while the topology stays the same', () => {
+  const map = makeMap(['a1']);
+  const first = durabilityStatement(answers({ map }));
+  const reads = jest.spyOn(map.disks, 'get');
+  expect(durabilityStatement(answers({ map: { ...map, version: 2 } }))).toEqual(first);
+  expect(reads.mock.calls.length).toBe(0);
+  const { nodes } = makeMap();
+  expect(durabilityStatement(answers({ map: { ...map, nodes } })).groupsAtRiskTotal).toBe(0);
+});

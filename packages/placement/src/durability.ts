@@ -1,4 +1,4 @@
-import { countEach, counted } from '@azimuth/common';
+import { countEach, counted, getOrAdd, groupBy, required } from '@azimuth/common';
 
 import { isDiskReadable } from './cluster-map';
 import type { ClusterMap, DiskId, NodeId, PlacementGroup, ZoneId } from './cluster-map';
@@ -74,6 +74,44 @@ export function groupDurability(
   return { zones, survival: blobSurvival(map, group, live), reasons };
 }
 
+/**
+ * Sorts groups into classes that survive the same: they have one profile, and as many shards on the
+ * nodes of each zone. Thousands of groups make a few classes, and each is computed once.
+ */
+export function survivalClasses(map: ClusterMap, groups: readonly PlacementGroup[]) {
+  const places = new Map<DiskId, { zoneIndex: number; liveNode: NodeId | null }>();
+  const zoneIndexes = new Map<ZoneId, number>();
+  for (const { diskId, zone, nodeId } of map.disks.values()) {
+    const zoneIndex = getOrAdd(zoneIndexes, zone, () => zoneIndexes.size);
+    places.set(diskId, { zoneIndex, liveNode: isDiskReadable(map, diskId) ? nodeId : null });
+  }
+  const shapeOf = ({ profile, slots }: PlacementGroup): string => {
+    const own = slots.map((diskId) => places.get(diskId));
+    const labels = own.map((place) => {
+      if (place === undefined) return -1;
+      let live = 0;
+      for (const other of own) if (other?.liveNode === place.liveNode) live += 1;
+      return place.zoneIndex + zoneIndexes.size * (place.liveNode === null ? 0 : live);
+    });
+    return `${profile.k}+${profile.m} ${labels.sort((a, b) => a - b).join()}`;
+  };
+  return [...groupBy(groups, shapeOf).values()].map((alike) => {
+    const { zones, survival } = groupDurability(map, required(alike[0], 'group'));
+    return { groups: alike, zones, survival };
+  });
+}
+
+/** True when the disk gives each of its groups a reason of risk. */
+export function isDiskAtRisk(map: ClusterMap, diskId: DiskId): boolean {
+  const disk = map.disks.get(diskId);
+  return disk === undefined || !isSafe(disk.state) || map.nodes.get(disk.nodeId)?.state === 'down';
+}
+
+/** A full disk keeps its data as safely as any other. */
+function isSafe(diskState: string): boolean {
+  return diskState === 'online' || diskState === 'full';
+}
+
 /** Sorted by effect, greatest first: zones, nodes, disks, single shards. */
 function riskReasons(
   map: ClusterMap,
@@ -99,8 +137,7 @@ function riskReasons(
     ...nodes.map(([nodeId, slots]) => ({ kind: 'node-down' as const, nodeId, slots })),
     ...disks
       .map(({ diskId, disk }) => ({ diskId, state: disk?.state ?? 'unknown' }))
-      // A full disk keeps its data as safely as any other.
-      .filter(({ state }) => state !== 'online' && state !== 'full')
+      .filter(({ state }) => !isSafe(state))
       .map((disk) => ({ kind: 'disk-state' as const, ...disk })),
     ...(missingSlots.length === 0 ? [] : [{ kind: 'missing' as const, slots: missingSlots }]),
     ...(group.backfill === null ? [] : [{ kind: 'backfill' as const, ...group.backfill }]),

@@ -1,4 +1,4 @@
-import { addTo, countEach, counted } from '@azimuth/common';
+import { addTo, counted } from '@azimuth/common';
 
 import { kindOfProfile, profileOfKind } from './choose-write-group';
 import type { GroupKind } from './choose-write-group';
@@ -12,7 +12,7 @@ import {
   zonesInService,
 } from './cluster-map';
 import type { ClusterMap, DiskId, IntentKind, IntentScope, PlacementGroup } from './cluster-map';
-import { groupDurability } from './durability';
+import { survivalClasses } from './durability';
 import { DEFAULT_GROUP_PLAN_OPTIONS } from './group-plan';
 import { FILL_MAX, movesAtOnce } from './move-draft';
 import { disksInService } from './place-slots';
@@ -193,10 +193,13 @@ function slotBytesOf(
  * text. A slot is read at its old place until it has moved, so only slots that are out are missing.
  */
 function survivalMeanwhile(map: ClusterMap, moves: readonly ForecastMove[]) {
-  const texts = [...new Set(moves.map(({ pgId }) => pgId))]
-    .flatMap((pgId) => map.groups.get(pgId) ?? [])
-    .map((group) => groupDurability(map, group).survival.text);
-  return [...countEach(texts)].map(([text, groups]) => ({ text, groups }));
+  const moving = [...new Set(moves.map(({ pgId }) => pgId))].flatMap(
+    (pgId) => map.groups.get(pgId) ?? [],
+  );
+  const counts = new Map<string, number>();
+  for (const { groups, survival } of survivalClasses(map, moving))
+    addTo(counts, survival.text, groups.length);
+  return [...counts].map(([text, groups]) => ({ text, groups }));
 }
 
 function problemsOf(

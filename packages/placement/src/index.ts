@@ -46,7 +46,7 @@ export {
 export type { GroupKind, OutagePolicy, Spread, WriteGroupChoice } from './choose-write-group';
 export { forecastTopology, zoneIntentProblem } from './forecast-topology';
 export type { ForecastMove, TopologyChange, TopologyForecast } from './forecast-topology';
-export { describeReason, groupDurability } from './durability';
+export { describeReason, groupDurability, isDiskAtRisk, survivalClasses } from './durability';
 export type { RiskReason } from './durability';
 export {
   forecastInOneZone,
@@ -85,7 +85,7 @@ export {
   profileChangeProblem,
   unconvertedGroups,
 } from './former-profile';
-export { isSameHardware, isSameTopology } from './topology-cache';
+export { isSameHardware, isSameTopology, TopologyCache } from './topology-cache';
 export {
   nodesBesideDomain,
   profileProblem,

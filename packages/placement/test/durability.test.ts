@@ -1,9 +1,13 @@
+import fc from 'fast-check';
+
 import {
   carryOutPlan,
   DEFAULT_GROUP_PLAN_OPTIONS,
   describeReason,
   groupDurability,
+  isDiskAtRisk,
   planGroups,
+  survivalClasses,
 } from '../src/index';
 import type { ClusterMap, PlacementGroup } from '../src/index';
 import { buildMap, withStates } from './map-builder';
@@ -160,5 +164,54 @@ describe('groupDurability', () => {
         expect(groupDurability(during, group).survival.losses.length).toBeGreaterThan(1);
       }
     }
+  });
+});
+
+describe('classes of groups', () => {
+  const map = buildMap(
+    ['a', 'a', 'a', 'b', 'b', 'c'].map((zone) => ({
+      zone,
+      disks: ['online', 'online', 'online'] as const,
+    })),
+  );
+  const diskIds = [...map.disks.keys()];
+
+  it('say of each group what it would say alone', () => {
+    const group = fc.record({
+      slots: fc.shuffledSubarray([...diskIds, 'unknown'], { minLength: 4, maxLength: 4 }),
+      profile: fc.constantFrom({ k: 2, m: 2 }, { k: 3, m: 1 }),
+    });
+    const states = fc.record({
+      nodes: fc.dictionary(fc.constantFrom('n0', 'n5'), fc.constant('down' as const)),
+      disks: fc.dictionary(fc.constantFrom(...diskIds), fc.constantFrom('lost', 'full')),
+    });
+    fc.assert(
+      fc.property(fc.array(group, { minLength: 50 }), states, (shapes, changed) => {
+        const now = withStates(map, changed);
+        const classes = survivalClasses(
+          now,
+          shapes.map((shape) => ({ ...GROUP, ...shape })),
+        );
+        const found = classes.flatMap(({ groups, zones, survival }) =>
+          groups.map(({ slots }) => [zones, survival, slots.some((id) => isDiskAtRisk(now, id))]),
+        );
+        const alone = classes
+          .flatMap(({ groups }) => groups)
+          .map((each) => groupDurability(now, each));
+        expect(found).toEqual(
+          alone.map(({ zones, survival, reasons }) => [zones, survival, reasons.length > 0]),
+        );
+      }),
+      { numRuns: 30 },
+    );
+  });
+
+  it('depend neither on the order of the slots nor on the names of the nodes', () => {
+    const groups = [
+      ['n0d0', 'n1d0', 'n3d0', 'n5d0'],
+      ['n5d1', 'n4d2', 'n2d0', 'n0d1'],
+      ['n0d0', 'n0d1', 'n3d0', 'n5d0'],
+    ].map((slots) => ({ ...GROUP, slots, profile: { k: 2, m: 2 } }));
+    expect(survivalClasses(map, groups).map((each) => each.groups.length)).toEqual([2, 1]);
   });
 });

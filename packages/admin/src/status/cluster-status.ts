@@ -1,5 +1,12 @@
 import { sumOf } from '@azimuth/common';
-import { hasSources, intentKey, intentsOf, isDiskReadable, isGroupWhole } from '@azimuth/placement';
+import {
+  hasSources,
+  intentKey,
+  intentsOf,
+  isDiskReadable,
+  isGroupWhole,
+  TopologyCache,
+} from '@azimuth/placement';
 import type { ClusterMap, DiskId } from '@azimuth/placement';
 import { countOutboxEntries } from '@azimuth/records';
 import type { IndexQueries, MetadataStatus, RepairRecord } from '@azimuth/records';
@@ -117,6 +124,12 @@ export function summarizeCluster(answers: ClusterAnswers) {
  * no disk can say whether they have any object.
  */
 export function unreadableSlots(map: ClusterMap) {
+  return unreadable.get(map, '', () => findUnreadableSlots(map));
+}
+
+const unreadable = new TopologyCache<ReturnType<typeof findUnreadableSlots>>();
+
+function findUnreadableSlots(map: ClusterMap) {
   // An emptied interim group has no blobs, and may have no other disk that could say so.
   return [...map.groups.values()]
     .filter(({ interim }) => interim !== 'emptied')

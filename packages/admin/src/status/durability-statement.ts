@@ -1,9 +1,12 @@
-import { lookUp } from '@azimuth/common';
+import { groupBy, required } from '@azimuth/common';
 import {
   describeLosses,
   describeReason,
   groupDurability,
+  isDiskAtRisk,
+  survivalClasses,
   survivedLosses,
+  TopologyCache,
   weakestLosses,
 } from '@azimuth/placement';
 import type { ClusterMap, PlacementGroup, SurvivedLosses } from '@azimuth/placement';
@@ -24,7 +27,7 @@ export interface LossStatement {
 }
 
 export type DurabilityStatement = ReturnType<typeof durabilityStatement>;
-export type GroupAtRisk = ReturnType<typeof groupsBelowPromise>[number];
+export type GroupAtRisk = ReturnType<typeof groupAtRisk>;
 export type BlobAtRisk = ReturnType<typeof blobsBelowPromise>[number];
 export type MetadataDurability = ReturnType<typeof metadataDurability>[number];
 
@@ -60,28 +63,37 @@ export interface RepairAnswers {
  */
 export function durabilityStatement(answers: DurabilityAnswers) {
   const { map, repairs } = answers;
-  const groupsAtRisk = groupsBelowPromise(map);
+  const ofGroups = statements.get(map, '', () => statementOfGroups(map));
   const blobsAtRisk = repairs === null ? null : blobsBelowPromise(map, repairs);
-  const profiles = profileDurability(map);
   const metadata = metadataDurability(answers);
   const blobs = (blobsAtRisk ?? []).map((blob) => ({
     ...blob,
     isOneZone: isOfOneZoneClass(map.groups.get(blob.pgId)),
   }));
-  const ofData = [...profiles, ...blobs];
+  const ofData = [...ofGroups.profiles, ...blobs];
   const inOneZone = ofData.filter(({ isOneZone }) => isOneZone);
   return {
     ...weakestOf([...ofData.filter(({ isOneZone }) => !isOneZone), ...metadata]),
     /** The losses that data in a single zone survives; null without such placement groups. */
     oneZone: inOneZone.length === 0 ? null : weakestOf(inOneZone),
-    profiles,
-    groupsAtRisk: groupsAtRisk.slice(0, GROUPS_SHOWN_MAX),
-    groupsAtRiskTotal: groupsAtRisk.length,
+    ...ofGroups,
     blobsAtRisk: blobsAtRisk?.slice(0, BLOBS_SHOWN_MAX) ?? null,
     blobsAtRiskTotal: repairs?.total ?? null,
     /** `losses` covers only the inspected blobs. */
     blobsInspected: repairs?.entries.length ?? null,
     metadata,
+  };
+}
+
+const statements = new TopologyCache<ReturnType<typeof statementOfGroups>>();
+
+function statementOfGroups(map: ClusterMap) {
+  const kinds = kindsOf(map);
+  const atRisk = groupsBelowPromise(map, kinds);
+  return {
+    profiles: kinds.map(durabilityOfKind),
+    groupsAtRisk: atRisk.slice(0, GROUPS_SHOWN_MAX).map(({ group }) => groupAtRisk(map, group)),
+    groupsAtRiskTotal: atRisk.length,
   };
 }
 
@@ -98,27 +110,37 @@ export function profileDurability(
   map: ClusterMap,
   isIncluded: (pgId: number) => boolean = () => true,
 ): ProfileDurability[] {
-  const byProfile = new Map<string, ProfileDurability>();
-  for (const group of map.groups.values()) {
-    if (!isIncluded(group.pgId) || group.interim === 'emptied') continue;
-    const profile = `${group.profile.k}+${group.profile.m}`;
-    const { isReduced } = group;
-    const isOneZone = isOfOneZoneClass(group);
-    const key = `${profile} ${String(isReduced)} ${String(isOneZone)}`;
-    const { zones, survival } = groupDurability(map, group);
-    const { groups = 0, slotsByZone = {}, losses = survival.losses } = byProfile.get(key) ?? {};
-    const most = { ...slotsByZone };
-    for (const { zone, slots } of zones) most[zone] = Math.max(lookUp(most, zone) ?? 0, slots);
-    byProfile.set(key, {
-      profile,
-      isReduced,
-      isOneZone,
-      groups: groups + 1,
-      slotsByZone: Object.fromEntries(Object.entries(most).sort(([a], [b]) => (a < b ? -1 : 1))),
-      ...stated(weakestLosses([losses, survival.losses])),
-    });
-  }
-  return [...byProfile.values()];
+  return kindsOf(map, isIncluded).map(durabilityOfKind);
+}
+
+type Kind = ReturnType<typeof kindsOf>[number];
+
+/** The groups that may hold data, by profile, and within that by what they survive. */
+function kindsOf(map: ClusterMap, isIncluded: (pgId: number) => boolean = () => true) {
+  const all = [...map.groups.values()].filter(
+    ({ pgId, interim }) => isIncluded(pgId) && interim !== 'emptied',
+  );
+  const keyOf = (group: PlacementGroup): string =>
+    [group.profile.k, group.profile.m, group.isReduced, isOfOneZoneClass(group)].join();
+  return [...groupBy(all, keyOf).values()].map((groups) => ({
+    groups,
+    classes: survivalClasses(map, groups),
+  }));
+}
+
+function durabilityOfKind({ groups, classes }: Kind): ProfileDurability {
+  const first = required(groups[0], 'group');
+  const most = new Map<string, number>();
+  for (const { zone, slots } of classes.flatMap(({ zones }) => zones))
+    most.set(zone, Math.max(most.get(zone) ?? 0, slots));
+  return {
+    profile: `${first.profile.k}+${first.profile.m}`,
+    isReduced: first.isReduced,
+    isOneZone: isOfOneZoneClass(first),
+    groups: groups.length,
+    slotsByZone: Object.fromEntries([...most].sort(([a], [b]) => (a < b ? -1 : 1))),
+    ...stated(weakestLosses(classes.map(({ survival }) => survival.losses))),
+  };
 }
 
 /** An interim group is inside one zone too, but its objects expect to survive that zone. */
@@ -129,26 +151,31 @@ export function isOfOneZoneClass(group: PlacementGroup | undefined): boolean {
 const RISK_RANK = { lost: 0, 'at-risk': 1, degraded: 2, none: 3 } as const;
 
 /** The groups below normal protection, weakest first. */
-function groupsBelowPromise(map: ClusterMap) {
-  return (
-    [...map.groups.values()]
-      .filter(({ interim }) => interim !== 'emptied')
-      .map((group) => ({ group, durability: groupDurability(map, group) }))
-      // Skip complete groups that are reduced and sealed: they count as re-striping backlog.
-      .filter(({ group, durability: { reasons } }) =>
-        reasons.some(({ kind }) => kind !== 'reduced' || group.state === 'active'),
-      )
-      .map(({ group, durability: { zones, survival, reasons } }) => ({
-        pgId: group.pgId,
-        profile: `${group.profile.k}+${group.profile.m}`,
-        risk: survival.risk,
-        zones,
-        fatalZones: survival.fatalZones,
-        reasons: reasons.map(describeReason),
-        ...stated(survival.losses),
-      }))
-      .sort((a, b) => RISK_RANK[a.risk] - RISK_RANK[b.risk] || a.pgId - b.pgId)
-  );
+function groupsBelowPromise(map: ClusterMap, kinds: readonly Kind[]) {
+  // Skip complete groups that are reduced and sealed: they count as re-striping backlog.
+  const isBelow = ({ backfill, isReduced, state, slots }: PlacementGroup): boolean =>
+    backfill !== null ||
+    (isReduced && state === 'active') ||
+    slots.some((diskId) => isDiskAtRisk(map, diskId));
+  return kinds
+    .flatMap(({ classes }) => classes)
+    .flatMap(({ groups, survival }) =>
+      groups.filter(isBelow).map((group) => ({ group, rank: RISK_RANK[survival.risk] })),
+    )
+    .sort((a, b) => a.rank - b.rank || a.group.pgId - b.group.pgId);
+}
+
+function groupAtRisk(map: ClusterMap, group: PlacementGroup) {
+  const { zones, survival, reasons } = groupDurability(map, group);
+  return {
+    pgId: group.pgId,
+    profile: `${group.profile.k}+${group.profile.m}`,
+    risk: survival.risk,
+    zones,
+    fatalZones: survival.fatalZones,
+    reasons: reasons.map(describeReason),
+    ...stated(survival.losses),
+  };
 }
 
 /**

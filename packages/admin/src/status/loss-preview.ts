@@ -1,6 +1,6 @@
 import { indexGroupsOf } from '@azimuth/clients';
 import { sumOf } from '@azimuth/common';
-import { describeSurvival, groupDurability } from '@azimuth/placement';
+import { describeSurvival, survivalClasses } from '@azimuth/placement';
 import type { ClusterMap, IntentScope, PlacementGroup } from '@azimuth/placement';
 
 import { askMetadataNodes, rootLeaderOf } from '../metadata-answers';
@@ -57,11 +57,12 @@ export function afterLoss(now: DurabilityAnswers, place: Place, empty: ReadonlyS
   const after = durabilityStatement({ ...now, map, statuses });
   const hasQuorum = statuses.length > 0 && after.metadata.every((each) => each.hasQuorum);
   const losses = hasQuorum ? after.losses : [];
-  const isLost = (diskId: string): boolean => lost.some((disk) => disk.diskId === diskId);
+  const lostIds = new Set(lost.map(({ diskId }) => diskId));
+  const isLost = (diskId: string): boolean => lostIds.has(diskId);
   const hit = [...map.groups.values()].filter(
     ({ pgId, slots, interim }) => interim !== 'emptied' && !empty.has(pgId) && slots.some(isLost),
   );
-  const unreadable = hit.filter((group) => groupDurability(map, group).survival.risk === 'lost');
+  const unreadable = survivalClasses(map, hit).filter(({ survival }) => survival.risk === 'lost');
   const reported = rootLeaderOf(now.statuses)?.storage.flatMap((node) => node.disks) ?? [];
   return {
     ...place,
@@ -75,7 +76,7 @@ export function afterLoss(now: DurabilityAnswers, place: Place, empty: ReadonlyS
     usedBytes: sumOf(reported.filter(({ diskId }) => isLost(diskId)).map((disk) => disk.usedBytes)),
     groupsHit: hit.length,
     /** These include the groups of the class ONEZONE_IA, which `survival` leaves out. */
-    groupsUnreadable: unreadable.length,
+    groupsUnreadable: sumOf(unreadable.map(({ groups }) => groups.length)),
   };
 }
 

@@ -21,7 +21,7 @@ import type { DocumentAccess } from '@azimuth/clients';
 import { hasCode, required } from '@azimuth/common';
 import { Keyring } from '@azimuth/encryption';
 import { Targets } from '@azimuth/notifications';
-import { describeLosses, groupDurability, weakestLosses } from '@azimuth/placement';
+import { describeLosses, survivalClasses, weakestLosses } from '@azimuth/placement';
 import type { BucketRecord } from '@azimuth/records';
 
 import type { DeliveryContext } from '../delivery';
@@ -187,7 +187,7 @@ async function durabilityOf({ metadata, view }: AuditAccess): Promise<BucketFact
   const groups = [...map.groups.values()].filter(({ zone, interim }) =>
     interim === undefined ? zone === undefined : interim !== 'emptied',
   );
-  const losses = weakestLosses(groups.map((group) => groupDurability(map, group).survival.losses));
+  const losses = weakestLosses(survivalClasses(map, groups).map(({ survival }) => survival.losses));
   const repairs = await Promise.all(
     indexGroupsOf(map).map((group) => metadata.queryIndex(group, 'CountOutbox', {})),
   );
