@@ -69,3 +69,8 @@ export function useOverview(pollMs?: number) {
       (pollMs ?? (data?.health.level === 'healthy' ? POLL_MS.calm : POLL_MS.troubled)),
   });
 }
+
+/** Only the leader of `root` marks servers as down. Without one, the map says what once was. */
+export function isMapCurrent({ metadata }: Overview): boolean {
+  return metadata.some(({ leads }) => leads.includes('root'));
+}

@@ -3,6 +3,7 @@ import { Server, Vote } from 'lucide-react';
 import type { CSSProperties, ReactNode } from 'react';
 import { useLocation } from 'wouter';
 
+import { isMapCurrent } from '../api/admin';
 import type { Overview } from '../api/admin';
 import { addressOf } from '../parts/address';
 import { bytes } from '../parts/format';
@@ -20,13 +21,15 @@ interface ClusterMapProps {
 /** Zones with their servers and disks. Each of them opens the preview of its loss. */
 export function ClusterMap({ overview, zoneActions }: ClusterMapProps) {
   const { zones, storage, metadata } = overview;
+  const isKnown = isMapCurrent(overview);
   const open = useOpen();
   return (
     <SimpleGrid cols={{ base: 1, md: Math.min(3, zones.length) }}>
       {zones.map((each) => {
         const { zone, state, intent, storageNodes, storageNodesUp } = each;
         const isWhole = storageNodesUp === storageNodes && intent === null;
-        const tone: Tone = state === 'down' ? 'bad' : isWhole ? 'good' : 'warn';
+        const known: Tone = state === 'down' ? 'bad' : isWhole ? 'good' : 'warn';
+        const tone = isKnown ? known : 'muted';
         return (
           <Stack
             key={zone}
@@ -40,13 +43,15 @@ export function ClusterMap({ overview, zoneActions }: ClusterMapProps) {
               <UnstyledButton fw={700} fz="lg" onClick={() => open('zone', zone)}>
                 Zone {zone}
               </UnstyledButton>
-              <State tone={tone}>{[state, intent].filter(Boolean).join(', ')}</State>
+              <State tone={tone}>
+                {[isKnown ? state : 'unknown', intent].filter(Boolean).join(', ')}
+              </State>
             </Group>
             {storage
               .filter((node) => node.zone === zone)
               .sort((a, b) => a.nodeId.localeCompare(b.nodeId, 'en', { numeric: true }))
               .map((node) => (
-                <ServerBox key={node.nodeId} node={node} />
+                <ServerBox key={node.nodeId} node={node} isKnown={isKnown} />
               ))}
             {metadata
               .filter((node) => node.zone === zone)
@@ -77,11 +82,13 @@ function useOpen() {
   return (scope: string, name: string): void => navigate(addressOf(path, { scope, name }));
 }
 
-function ServerBox({ node: { nodeId, state, disks } }: { readonly node: Node }) {
+function ServerBox({ node, isKnown }: { readonly node: Node; readonly isKnown: boolean }) {
+  const { nodeId, state, disks } = node;
   const open = useOpen();
   const isUp = state === 'up';
+  const shown = (tone: Tone): Tone => (isKnown ? tone : 'muted');
   return (
-    <Stack className="place" data-tone={isUp ? 'good' : 'bad'} gap={6} p="xs">
+    <Stack className="place" data-tone={shown(isUp ? 'good' : 'bad')} gap={6} p="xs">
       <Group gap={6} wrap="nowrap">
         <Server size={16} aria-hidden />
         <UnstyledButton
@@ -94,7 +101,7 @@ function ServerBox({ node: { nodeId, state, disks } }: { readonly node: Node }) 
         >
           {nodeId}
         </UnstyledButton>
-        <State tone={isUp ? 'good' : 'bad'}>{state}</State>
+        <State tone={shown(isUp ? 'good' : 'bad')}>{isKnown ? state : 'unknown'}</State>
       </Group>
       <Group gap={6}>
         {disks.map(({ diskId, state: own, intent, usedBytes, capacityBytes }) => {
@@ -107,7 +114,7 @@ function ServerBox({ node: { nodeId, state, disks } }: { readonly node: Node }) 
             <UnstyledButton
               key={diskId}
               className="disk"
-              data-tone={tone}
+              data-tone={shown(tone)}
               style={style}
               onClick={() => open('disk', diskId)}
             >

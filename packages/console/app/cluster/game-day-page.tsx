@@ -1,7 +1,7 @@
 import { Group, Text } from '@mantine/core';
 import { useEffect, useState } from 'react';
 
-import { admin, useOverview } from '../api/admin';
+import { admin, isMapCurrent, useOverview } from '../api/admin';
 import type { Overview } from '../api/admin';
 import { hasCode, randomHex } from '../api/call';
 import { s3 } from '../api/s3';
@@ -51,7 +51,12 @@ function GameDay({ overview }: { readonly overview: Overview }) {
       >
         <ClusterMap
           overview={overview}
-          zoneActions={({ zone, state }) => <ZoneButton zone={zone} isUp={state === 'up'} />}
+          zoneActions={({ zone, state, metadataNodesUp }) => (
+            <ZoneButton
+              zone={zone}
+              isUp={isMapCurrent(overview) ? state === 'up' : metadataNodesUp > 0}
+            />
+          )}
         />
       </Section>
       <Section

@@ -95,8 +95,10 @@ function Figures({ overview }: { readonly overview: Overview }) {
   const hasCopies = replication !== null && replication.buckets > 0;
   return (
     <SimpleGrid cols={{ base: 2, md: 4 }}>
-      <Figure label="Capacity" value={`${bytes(used)} used`}>
-        of {bytes(capacity)} on {counted(known.length, 'disk')}, with parity
+      <Figure label="Capacity" value={known.length === 0 ? 'Unknown' : `${bytes(used)} used`}>
+        {known.length === 0
+          ? 'No disk has reported its usage.'
+          : `of ${bytes(capacity)} on ${counted(known.length, 'disk')}, with parity`}
         <Progress
           value={(100 * used) / (capacity || 1)}
           size="sm"
