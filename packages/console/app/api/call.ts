@@ -34,6 +34,16 @@ export function unreachable(): Refusal {
   return new Refusal('Unreachable', 'The gateway does not answer.', 'Try again in a moment.');
 }
 
+/** For a dialog that would undo a change which its user has not seen. */
+export function requireUnchanged(what: string, isUnchanged: boolean): void {
+  if (isUnchanged) return;
+  throw new Refusal(
+    'Changed',
+    `The ${what} has changed meanwhile.`,
+    'Close this dialog, and look at it again.',
+  );
+}
+
 export function hasCode(error: unknown, pattern: RegExp): boolean {
   return error instanceof Refusal && pattern.test(error.code);
 }

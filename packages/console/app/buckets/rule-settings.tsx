@@ -4,7 +4,7 @@ import { useQuery } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
 
 import { admin, firstSteps } from '../api/admin';
-import { parseXml, randomHex } from '../api/call';
+import { parseXml, randomHex, requireUnchanged } from '../api/call';
 import { readSetting, s3, writeSetting } from '../api/s3';
 import { useIsOperator, useUser } from '../api/session';
 import { elementsAt, serialize, textAt, xml } from '../api/xml';
@@ -88,9 +88,10 @@ function RuleList({ bucket, setting, empty, warning }: RuleListProps) {
     const toggled = rule.cloneNode(true) as Element;
     for (const element of elementsAt(toggled, 'Status')) element.textContent = `${verb}d`;
     const replace = (others: string[]) => () =>
-      changeRules(bucket, setting, (rules) =>
-        rules.flatMap((each) => (each === own ? others : each)),
-      );
+      changeRules(bucket, setting, (rules) => {
+        requireUnchanged('rule', rules.includes(own));
+        return rules.flatMap((each) => (each === own ? others : each));
+      });
     return (
       <Group gap="xs" justify="end">
         {status !== '' && (
