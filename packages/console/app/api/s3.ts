@@ -186,3 +186,8 @@ export async function copyObject(bucket: string, source: Entry, to: Address, may
   };
   return s3Xml('PUT', to, {}, { headers });
 }
+
+/** Deletes an object, unless it was replaced after the listing has shown it. */
+export function deleteObject(bucket: string, { key, etag }: Entry) {
+  return s3('DELETE', { bucket, key }, {}, { headers: { 'if-match': etag } });
+}

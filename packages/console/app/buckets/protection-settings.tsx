@@ -2,6 +2,7 @@ import { Code, Text } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 
 import { admin, useAdmin } from '../api/admin';
+import { requireUnchanged } from '../api/call';
 import { readSetting, writeSetting } from '../api/s3';
 import { useUser } from '../api/session';
 import { elementsAt, serialize, textAt, xml } from '../api/xml';
@@ -10,7 +11,7 @@ import { bytes, counted } from '../parts/format';
 import { Empty, Loaded, Section } from '../parts/layout';
 import { policyOf } from '../parts/policy-editor';
 import { Name, State } from '../parts/text';
-import { useSetting } from './use-setting';
+import { replaceSetting, useSetting } from './use-setting';
 
 export interface OfBucket {
   readonly bucket: string;
@@ -101,9 +102,10 @@ export function ObjectLock({ bucket }: OfBucket) {
                 values.hold && xml('DefaultEventHold', [xml('Days', values.hold)]),
               ]),
             ]);
-          return writeSetting(
+          return replaceSetting(
             { bucket },
             'object-lock',
+            query.data,
             xml('ObjectLockConfiguration', [xml('ObjectLockEnabled', 'Enabled'), rule]),
           );
         },
@@ -164,9 +166,10 @@ export function Encryption({ bucket }: OfBucket) {
             xml('SSEAlgorithm', values.algorithm),
             xml('KMSMasterKeyID', keyId),
           ]);
-          return writeSetting(
+          return replaceSetting(
             { bucket },
             'encryption',
+            query.data,
             xml('ServerSideEncryptionConfiguration', [
               xml('Rule', [chosen, ...others.map(serialize)]),
             ]),
@@ -211,7 +214,9 @@ export function Quota({ bucket }: OfBucket) {
           },
         },
         action: 'Save',
-        run: ({ size, versions }) => {
+        run: async ({ size, versions }) => {
+          const now = (await admin('AuditBuckets', { names: [bucket] }))[0]?.quota;
+          requireUnchanged('quota', now?.bytes === sizeMax && now?.versions === versionsMax);
           if (!size && !versions) return admin('RemoveQuota', { name: bucket });
           return admin('SetQuota', {
             name: bucket,
@@ -253,6 +258,10 @@ export function Policy({ bucket }: OfBucket) {
     Action: 's3:GetObject',
     Resource: `arn:aws:s3:::${bucket}/*`,
   });
+  const replace = async (policy: string | null) => {
+    requireUnchanged('policy', (await readSetting({ bucket }, 'policy')) === query.data);
+    return writeSetting({ bucket }, 'policy', policy);
+  };
   const buttons = query.isSuccess && (
     <>
       <AskButton
@@ -262,7 +271,7 @@ export function Policy({ bucket }: OfBucket) {
             policy: { label: 'Bucket policy', type: 'policy', initial: text ?? example, bucket },
           },
           action: 'Save',
-          run: ({ policy }) => writeSetting({ bucket }, 'policy', policy),
+          run: ({ policy }) => replace(policy),
         }}
       />
       {text && (
@@ -272,7 +281,7 @@ export function Policy({ bucket }: OfBucket) {
             text: 'What it allows and what it denies both end.',
             action: 'Remove',
             isDangerous: true,
-            run: () => writeSetting({ bucket }, 'policy', null),
+            run: () => replace(null),
           }}
         />
       )}

@@ -1,7 +1,7 @@
 import { Group, TextInput } from '@mantine/core';
 
 import { callConsole, Refusal } from '../api/call';
-import { copyObject, objectsOf, s3 } from '../api/s3';
+import { copyObject, deleteObject, objectsOf } from '../api/s3';
 import type { Address, Entry } from '../api/s3';
 import { deleteVersion, makeCurrent, undelete } from '../api/versions';
 import { AskButton } from '../parts/dialog';
@@ -117,7 +117,7 @@ export function ObjectActions(props: ActionsProps) {
           action: 'Delete',
           isDangerous: true,
           run: (_values, work) =>
-            forEachObject(bucket, entries, work, ({ key }) => s3('DELETE', { bucket, key })).then(
+            forEachObject(bucket, entries, work, (object) => deleteObject(bucket, object)).then(
               onDone,
             ),
         }}
@@ -168,13 +168,7 @@ function copyQuestion(
         if (keyOf(object) !== '')
           await copyObject(bucket, object, { bucket: to, key: keyOf(object) }, replace !== '');
         else if (object.sizeBytes > 0) return;
-        if (verb === 'Move')
-          await s3(
-            'DELETE',
-            { bucket, key: object.key },
-            {},
-            { headers: { 'if-match': object.etag } },
-          );
+        if (verb === 'Move') await deleteObject(bucket, object);
       });
       onDone();
     },

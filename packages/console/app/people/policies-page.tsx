@@ -3,6 +3,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Plus } from 'lucide-react';
 import { useLocation } from 'wouter';
 
+import { requireUnchanged } from '../api/call';
 import { iam, listIam } from '../api/identity';
 import { textAt } from '../api/xml';
 import { PolicyText } from '../buckets/protection-settings';
@@ -95,6 +96,15 @@ export function PoliciesPage() {
   );
 }
 
+async function readPolicy(PolicyArn: string): Promise<string> {
+  const VersionId = textAt(await iam('GetPolicy', { PolicyArn }), 'Policy/DefaultVersionId');
+  const text = textAt(
+    await iam('GetPolicyVersion', { PolicyArn, VersionId }),
+    'PolicyVersion/Document',
+  );
+  return JSON.stringify(JSON.parse(decodeURIComponent(text)), null, 2);
+}
+
 function Policy({
   PolicyArn,
   onDeleted,
@@ -104,14 +114,7 @@ function Policy({
 }) {
   const query = useQuery({
     queryKey: ['iam', 'policy', PolicyArn],
-    queryFn: async () => {
-      const VersionId = textAt(await iam('GetPolicy', { PolicyArn }), 'Policy/DefaultVersionId');
-      const text = textAt(
-        await iam('GetPolicyVersion', { PolicyArn, VersionId }),
-        'PolicyVersion/Document',
-      );
-      return JSON.stringify(JSON.parse(decodeURIComponent(text)), null, 2);
-    },
+    queryFn: () => readPolicy(PolicyArn),
   });
   /** Deletes the oldest versions that are not the default, and keeps so many of them. */
   const keepOlder = async (count: number): Promise<void> => {
@@ -142,10 +145,15 @@ function Policy({
                       PolicyDocument: { label: 'Document', type: 'policy', initial: text },
                     },
                     action: 'Save',
-                    run: (values) =>
-                      keepOlder(VERSIONS_MAX - 2).then(() =>
-                        iam('CreatePolicyVersion', { ...values, PolicyArn, SetAsDefault: 'true' }),
-                      ),
+                    run: async (values) => {
+                      requireUnchanged('policy', (await readPolicy(PolicyArn)) === text);
+                      await keepOlder(VERSIONS_MAX - 2);
+                      return iam('CreatePolicyVersion', {
+                        ...values,
+                        PolicyArn,
+                        SetAsDefault: 'true',
+                      });
+                    },
                   }}
                 />
                 <AskButton
