@@ -18,6 +18,7 @@ export interface OfBucket {
 }
 
 const GIB = 2 ** 30;
+const UNITS = ['Days', 'Years'];
 export const LOCK_MODES = [
   { value: 'GOVERNANCE', label: 'Governance: users with a special permission can lift it' },
   { value: 'COMPLIANCE', label: 'Compliance: nobody can lift it, not even the root' },
@@ -57,16 +58,18 @@ export function Versioning({ bucket }: OfBucket) {
   );
 }
 
+/** A period keeps its unit, because a year is not always 365 days. */
+function periodAt(root: Element | null | undefined, path: string) {
+  const unit = textAt(root, `${path}/Years`) ? 'Years' : 'Days';
+  const count = textAt(root, `${path}/${unit}`);
+  return { unit, count, text: counted(Number(count), unit === 'Years' ? 'year' : 'day') };
+}
+
 export function ObjectLock({ bucket }: OfBucket) {
   const query = useSetting({ bucket }, 'object-lock');
-  const [mode = '', days = '', years = '', holdDays = '', holdYears = ''] = [
-    'Mode',
-    'Days',
-    'Years',
-    'DefaultEventHold/Days',
-    'DefaultEventHold/Years',
-  ].map((name) => textAt(query.data, `Rule/DefaultRetention/${name}`));
-  const hold = holdYears ? `${365 * Number(holdYears)}` : holdDays;
+  const mode = textAt(query.data, 'Rule/DefaultRetention/Mode');
+  const period = periodAt(query.data, 'Rule/DefaultRetention');
+  const hold = periodAt(query.data, 'Rule/DefaultRetention/DefaultEventHold');
   const button = query.isSuccess && (
     <AskButton
       question={{
@@ -78,18 +81,15 @@ export function ObjectLock({ bucket }: OfBucket) {
             choices: [{ value: '', label: 'None' }, ...LOCK_MODES],
             initial: mode,
           },
-          days: {
-            label: 'Days',
-            type: 'number',
-            initial: years ? `${365 * Number(years)}` : days,
-            isOptional: true,
-          },
+          period: { label: 'Period', type: 'number', initial: period.count, isOptional: true },
+          unit: { label: 'Unit of the period', choices: UNITS, initial: period.unit },
           hold: {
-            label: 'Event hold: days after its release',
+            label: 'Event hold: period after its release',
             type: 'number',
-            initial: hold,
+            initial: hold.count,
             isOptional: true,
           },
+          holdUnit: { label: 'Unit of the event hold', choices: UNITS, initial: hold.unit },
         },
         action: 'Save',
         run: (values) => {
@@ -98,8 +98,8 @@ export function ObjectLock({ bucket }: OfBucket) {
             xml('Rule', [
               xml('DefaultRetention', [
                 xml('Mode', values.mode),
-                values.days && xml('Days', values.days),
-                values.hold && xml('DefaultEventHold', [xml('Days', values.hold)]),
+                xml(values.unit, values.period),
+                values.hold && xml('DefaultEventHold', [xml(values.holdUnit, values.hold)]),
               ]),
             ]);
           return replaceSetting(
@@ -112,10 +112,9 @@ export function ObjectLock({ bucket }: OfBucket) {
       }}
     />
   );
-  const period = years ? counted(Number(years), 'year') : counted(Number(days), 'day');
   const ends = [
-    (days || years) && `for ${period}`,
-    hold && `until ${counted(Number(hold), 'day')} after an event`,
+    period.count && `for ${period.text}`,
+    hold.count && `until ${hold.text} after an event`,
   ];
   const retention = mode
     ? `${mode.toLowerCase()} ${ends.filter(Boolean).join(' and ')}`
