@@ -6,7 +6,7 @@ import { admin, useAdmin } from '../api/admin';
 import type { Overview } from '../api/admin';
 import { sentence } from '../api/call';
 import { useParameters } from '../parts/address';
-import { AskButton } from '../parts/dialog';
+import { AskButton, useRefused } from '../parts/dialog';
 import { bytes, counted, sum } from '../parts/format';
 import { Facts, Loaded, Section } from '../parts/layout';
 import { Notice, Sentence } from '../parts/text';
@@ -140,10 +140,12 @@ function Outcome({ loss }: { readonly loss: ResultOf<'PreviewLoss'> }) {
 
 function Forecast({ change, about }: { readonly change: Change; readonly about: string }) {
   const { scope, name, kind } = change;
+  const query = useAdmin('PreviewTopologyChange', change);
+  useRefused((query.data?.problems.length ?? 0) > 0);
   return (
     <Stack>
       {about}
-      <Loaded query={useAdmin('PreviewTopologyChange', change)}>
+      <Loaded query={query}>
         {({ moves, meanwhile, problems, lost }) => (
           <>
             {problems.map((problem) => (

@@ -54,6 +54,14 @@ export function useAsk() {
   return use(AskContext) as <Name extends string>(question: Question<Name>) => void;
 }
 
+const RefuseContext = createContext<(isRefused: boolean) => void>(() => undefined);
+
+/** Lets the text of a dialog disable its button. */
+export function useRefused(isRefused: boolean): void {
+  const setRefused = use(RefuseContext);
+  useEffect(() => setRefused(isRefused), [setRefused, isRefused]);
+}
+
 export function Dialogs({ children }: { readonly children: ReactNode }) {
   const [question, setQuestion] = useState<Question | null>(null);
   const close = (): void => setQuestion(null);
@@ -74,8 +82,7 @@ export function Dialogs({ children }: { readonly children: ReactNode }) {
   );
 }
 
-function Form({ question, close }: { readonly question: Question; readonly close: () => void }) {
-  const { text, fields = {}, action, isDangerous = false, run } = question;
+function useChange({ fields = {}, run }: Question, close: () => void) {
   const client = useQueryClient();
   const [[stop], [progress, report]] = [useState(() => new AbortController()), useState('')];
   useEffect(() => () => stop.abort(), [stop]);
@@ -90,6 +97,13 @@ function Form({ question, close }: { readonly question: Question; readonly close
     onSuccess: (result) => isValidElement(result) || stop.signal.aborted || close(),
     onSettled: () => void client.invalidateQueries(),
   });
+  return { change, progress };
+}
+
+function Form({ question, close }: { readonly question: Question; readonly close: () => void }) {
+  const { text, fields = {}, action, isDangerous = false, run } = question;
+  const { change, progress } = useChange(question, close);
+  const [isRefused, setRefused] = useState(false);
   if (isValidElement(change.data) || run === undefined)
     return (
       <Stack>
@@ -109,7 +123,7 @@ function Form({ question, close }: { readonly question: Question; readonly close
       <Stack>
         {text !== undefined && (
           <Text component="div" size="sm">
-            {text}
+            <RefuseContext value={setRefused}>{text}</RefuseContext>
           </Text>
         )}
         {Object.entries(fields).map(([name, field], at) => (
@@ -125,7 +139,12 @@ function Form({ question, close }: { readonly question: Question; readonly close
           <Button variant="default" onClick={close}>
             {change.isPending && progress !== '' ? 'Stop' : 'Cancel'}
           </Button>
-          <Button type="submit" color={isDangerous ? 'red' : undefined} loading={change.isPending}>
+          <Button
+            type="submit"
+            color={isDangerous ? 'red' : undefined}
+            loading={change.isPending}
+            disabled={isRefused}
+          >
             {action}
           </Button>
         </Group>
