@@ -9,7 +9,7 @@ import { useParameters } from '../parts/address';
 import { AskButton, useRefused } from '../parts/dialog';
 import { bytes, counted, sum } from '../parts/format';
 import { Facts, Loaded, Section } from '../parts/layout';
-import { Notice, Sentence } from '../parts/text';
+import { Notice, Sentence, visible } from '../parts/text';
 
 type Place = InputOf<'PreviewLoss'>;
 type Change = InputOf<'PreviewTopologyChange'>;
@@ -45,7 +45,7 @@ export function WhatIf({ overview }: { readonly overview: Overview }) {
       onClose={() => navigate(path)}
       position="right"
       size="lg"
-      title={place && `What if ${labelOf(place)} is lost?`}
+      title={place && visible(`What if ${labelOf(place)} is lost?`)}
     >
       {place !== undefined && (
         <Stack>

@@ -15,7 +15,7 @@ import { createContext, isValidElement, use, useEffect, useState } from 'react';
 import type { ReactNode } from 'react';
 
 import { PolicyEditor } from './policy-editor';
-import { Problem } from './text';
+import { Problem, visible } from './text';
 
 interface Field {
   readonly label: string;
@@ -71,7 +71,7 @@ export function Dialogs({ children }: { readonly children: ReactNode }) {
       <Modal
         opened={question !== null}
         onClose={close}
-        title={question?.title}
+        title={visible(question?.title ?? '')}
         size="lg"
         zIndex={300}
         closeOnClickOutside={false}

@@ -12,7 +12,7 @@ import {
 import { useDocumentTitle } from '@mantine/hooks';
 import type { ReactNode } from 'react';
 
-import { Problem } from './text';
+import { Problem, visible } from './text';
 
 interface Titled {
   readonly title: string;
@@ -21,12 +21,12 @@ interface Titled {
 }
 
 export function Page({ title, actions, children }: Titled) {
-  useDocumentTitle(`${title} · Azimuth`);
+  useDocumentTitle(`${visible(title)} · Azimuth`);
   return (
     <Stack maw={1200} mx="auto">
       <Group justify="space-between">
         <Title order={1} size="h2" className="name">
-          {title}
+          {visible(title)}
         </Title>
         <Group gap="xs">{actions}</Group>
       </Group>

@@ -10,12 +10,19 @@ export type Tone = 'good' | 'warn' | 'bad' | 'muted';
 /** Controls, and characters that are invisible or turn the text around. */
 const HIDDEN = /([\p{Cc}\p{Cf}\p{Zl}\p{Zp}])/u;
 
+/** Writes the hidden characters as their codes. */
+export function visible(text: string): string {
+  return text.replace(
+    new RegExp(HIDDEN, 'gu'),
+    (each) => `U+${(each.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`,
+  );
+}
+
 /** A text that somebody else has chosen. It cannot pass for another, or affect what is around it. */
 export function Name({ children }: { readonly children: string }) {
-  const parts = children.split(HIDDEN).map((part, at) => {
-    const code = (part.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0');
-    return at % 2 === 0 ? part : <mark key={at}>U+{code}</mark>;
-  });
+  const parts = children
+    .split(HIDDEN)
+    .map((part, at) => (at % 2 === 0 ? part : <mark key={at}>{visible(part)}</mark>));
   return <bdi className="name">{parts}</bdi>;
 }
 
