@@ -35,6 +35,16 @@ export async function s3Xml(...call: Parameters<typeof s3>): Promise<Element> {
   return root;
 }
 
+/** The headers of an object. An answer to HEAD has no body, so a GET asks for the reason of a 400. */
+export async function headersOf(address: Address): Promise<Record<string, string>> {
+  const { headers } = await s3('HEAD', address).catch(async (error: unknown) => {
+    if (hasCode(error, /^Status400$/))
+      await s3('GET', address, {}, { headers: { range: 'bytes=0-0' } });
+    throw error;
+  });
+  return Object.fromEntries(headers);
+}
+
 export function crc32Of(bytes: Uint8Array): string {
   const sum = CRC32.buf(bytes);
   return btoa(String.fromCharCode(...[24, 16, 8, 0].map((shift) => (sum >>> shift) & 255)));
@@ -174,7 +184,7 @@ const KEPT_IN_COPY =
 /** Copies a version as the listing has shown it, with its class and its KMS key. */
 export async function copyObject(bucket: string, source: Entry, to: Address, mayReplace: boolean) {
   const from = { bucket, key: source.key, versionId: source.versionId };
-  const own = [...(await s3('HEAD', from)).headers];
+  const own = Object.entries(await headersOf(from));
   const headers = {
     ...Object.fromEntries(
       own.filter(([name, value]) => KEPT_IN_COPY.test(name) && value !== 'AES256'),

@@ -31,6 +31,7 @@ export function BucketPage({
           <Tabs.Tab value="settings">Settings</Tabs.Tab>
           {isOperator && <Tabs.Tab value="audit">Audit</Tabs.Tab>}
         </Tabs.List>
+        <Text className="no-tab">There is no such tab.</Text>
         <Tabs.Panel value="objects">
           <ObjectBrowser bucket={bucket} />
         </Tabs.Panel>

@@ -2,7 +2,7 @@ import { Button, Drawer, Group, Stack, Text } from '@mantine/core';
 import { useMutation, useQuery } from '@tanstack/react-query';
 
 import { parseXml } from '../api/call';
-import { listPage, readSetting, s3, writeSetting } from '../api/s3';
+import { headersOf, listPage, readSetting, writeSetting } from '../api/s3';
 import type { Address, Entry } from '../api/s3';
 import { useIsOperator } from '../api/session';
 import { elementsAt, serialize, textAt, xml } from '../api/xml';
@@ -55,7 +55,7 @@ function Details({ address, folder, onClose }: DetailsProps) {
   const saving = useMutation({ mutationFn: () => download(address) });
   const query = useQuery({
     queryKey: ['head', address],
-    queryFn: async () => Object.fromEntries((await s3('HEAD', address)).headers),
+    queryFn: () => headersOf(address),
   });
   return (
     <Stack>
