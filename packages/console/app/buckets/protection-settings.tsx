@@ -2,6 +2,7 @@ import { Code, Text } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 
 import { admin, useAdmin } from '../api/admin';
+import { requireUnchanged } from '../api/call';
 import { readSetting, writeSetting } from '../api/s3';
 import { useUser } from '../api/session';
 import { elementsAt, serialize, textAt, xml } from '../api/xml';
@@ -10,13 +11,14 @@ import { bytes, counted } from '../parts/format';
 import { Empty, Loaded, Section } from '../parts/layout';
 import { policyOf } from '../parts/policy-editor';
 import { Name, State } from '../parts/text';
-import { useSetting } from './use-setting';
+import { replaceSetting, useSetting } from './use-setting';
 
 export interface OfBucket {
   readonly bucket: string;
 }
 
 const GIB = 2 ** 30;
+const UNITS = ['Days', 'Years'];
 export const LOCK_MODES = [
   { value: 'GOVERNANCE', label: 'Governance: users with a special permission can lift it' },
   { value: 'COMPLIANCE', label: 'Compliance: nobody can lift it, not even the root' },
@@ -56,16 +58,18 @@ export function Versioning({ bucket }: OfBucket) {
   );
 }
 
+/** A period keeps its unit, because a year is not always 365 days. */
+function periodAt(root: Element | null | undefined, path: string) {
+  const unit = textAt(root, `${path}/Years`) ? 'Years' : 'Days';
+  const count = textAt(root, `${path}/${unit}`);
+  return { unit, count, text: counted(Number(count), unit === 'Years' ? 'year' : 'day') };
+}
+
 export function ObjectLock({ bucket }: OfBucket) {
   const query = useSetting({ bucket }, 'object-lock');
-  const [mode = '', days = '', years = '', holdDays = '', holdYears = ''] = [
-    'Mode',
-    'Days',
-    'Years',
-    'DefaultEventHold/Days',
-    'DefaultEventHold/Years',
-  ].map((name) => textAt(query.data, `Rule/DefaultRetention/${name}`));
-  const hold = holdYears ? `${365 * Number(holdYears)}` : holdDays;
+  const mode = textAt(query.data, 'Rule/DefaultRetention/Mode');
+  const period = periodAt(query.data, 'Rule/DefaultRetention');
+  const hold = periodAt(query.data, 'Rule/DefaultRetention/DefaultEventHold');
   const button = query.isSuccess && (
     <AskButton
       question={{
@@ -77,18 +81,15 @@ export function ObjectLock({ bucket }: OfBucket) {
             choices: [{ value: '', label: 'None' }, ...LOCK_MODES],
             initial: mode,
           },
-          days: {
-            label: 'Days',
-            type: 'number',
-            initial: years ? `${365 * Number(years)}` : days,
-            isOptional: true,
-          },
+          period: { label: 'Period', type: 'number', initial: period.count, isOptional: true },
+          unit: { label: 'Unit of the period', choices: UNITS, initial: period.unit },
           hold: {
-            label: 'Event hold: days after its release',
+            label: 'Event hold: period after its release',
             type: 'number',
-            initial: hold,
+            initial: hold.count,
             isOptional: true,
           },
+          holdUnit: { label: 'Unit of the event hold', choices: UNITS, initial: hold.unit },
         },
         action: 'Save',
         run: (values) => {
@@ -97,23 +98,23 @@ export function ObjectLock({ bucket }: OfBucket) {
             xml('Rule', [
               xml('DefaultRetention', [
                 xml('Mode', values.mode),
-                values.days && xml('Days', values.days),
-                values.hold && xml('DefaultEventHold', [xml('Days', values.hold)]),
+                xml(values.unit, values.period),
+                values.hold && xml('DefaultEventHold', [xml(values.holdUnit, values.hold)]),
               ]),
             ]);
-          return writeSetting(
+          return replaceSetting(
             { bucket },
             'object-lock',
+            query.data,
             xml('ObjectLockConfiguration', [xml('ObjectLockEnabled', 'Enabled'), rule]),
           );
         },
       }}
     />
   );
-  const period = years ? counted(Number(years), 'year') : counted(Number(days), 'day');
   const ends = [
-    (days || years) && `for ${period}`,
-    hold && `until ${counted(Number(hold), 'day')} after an event`,
+    period.count && `for ${period.text}`,
+    hold.count && `until ${hold.text} after an event`,
   ];
   const retention = mode
     ? `${mode.toLowerCase()} ${ends.filter(Boolean).join(' and ')}`
@@ -164,9 +165,10 @@ export function Encryption({ bucket }: OfBucket) {
             xml('SSEAlgorithm', values.algorithm),
             xml('KMSMasterKeyID', keyId),
           ]);
-          return writeSetting(
+          return replaceSetting(
             { bucket },
             'encryption',
+            query.data,
             xml('ServerSideEncryptionConfiguration', [
               xml('Rule', [chosen, ...others.map(serialize)]),
             ]),
@@ -211,7 +213,9 @@ export function Quota({ bucket }: OfBucket) {
           },
         },
         action: 'Save',
-        run: ({ size, versions }) => {
+        run: async ({ size, versions }) => {
+          const now = (await admin('AuditBuckets', { names: [bucket] }))[0]?.quota;
+          requireUnchanged('quota', now?.bytes === sizeMax && now?.versions === versionsMax);
           if (!size && !versions) return admin('RemoveQuota', { name: bucket });
           return admin('SetQuota', {
             name: bucket,
@@ -253,6 +257,10 @@ export function Policy({ bucket }: OfBucket) {
     Action: 's3:GetObject',
     Resource: `arn:aws:s3:::${bucket}/*`,
   });
+  const replace = async (policy: string | null) => {
+    requireUnchanged('policy', (await readSetting({ bucket }, 'policy')) === query.data);
+    return writeSetting({ bucket }, 'policy', policy);
+  };
   const buttons = query.isSuccess && (
     <>
       <AskButton
@@ -262,7 +270,7 @@ export function Policy({ bucket }: OfBucket) {
             policy: { label: 'Bucket policy', type: 'policy', initial: text ?? example, bucket },
           },
           action: 'Save',
-          run: ({ policy }) => writeSetting({ bucket }, 'policy', policy),
+          run: ({ policy }) => replace(policy),
         }}
       />
       {text && (
@@ -272,7 +280,7 @@ export function Policy({ bucket }: OfBucket) {
             text: 'What it allows and what it denies both end.',
             action: 'Remove',
             isDangerous: true,
-            run: () => writeSetting({ bucket }, 'policy', null),
+            run: () => replace(null),
           }}
         />
       )}
