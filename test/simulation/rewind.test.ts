@@ -149,6 +149,30 @@ describe('a rewind (V-30)', () => {
   });
 });
 
+describe('a key with thousands of removed versions', () => {
+  async function withRemoved(order: (ids: string[]) => string[]) {
+    const story = await RewindStory.begin('enabled');
+    await story.put('cat', 'good');
+    const goodMs = story.mark();
+    const ids: string[] = [];
+    while (ids.length < 2_050) ids.push((await story.delete('cat')).versionId!);
+    for (const versionId of order(ids)) await story.delete('cat', versionId);
+    story.nowMs += DAY_MS;
+    return { story, goodMs };
+  }
+
+  it('is read with a jump, when the oldest went first', async () => {
+    const { story } = await withRemoved((ids) => ids);
+    expect(await story.findAt('cat', story.nowMs)).toMatchObject({ head: { etag: 'good' } });
+  });
+
+  it('otherwise costs a client an error, and not the leader its time, and stops no rewind', async () => {
+    const { story, goodMs } = await withRemoved((ids) => ids.reverse());
+    await expect(story.findAt('cat', story.nowMs)).rejects.toThrow('versions to pass');
+    expect(await story.rewind(goodMs)).toMatchObject({ keep: 1, written: 0 });
+  });
+});
+
 describe('a recovery window (V-31)', () => {
   it('ends after its days, as they are set now, but not during a rewind', async () => {
     const { story, goodMs, isKept } = await withKeptObject();
@@ -187,6 +211,15 @@ describe('a recovery window (V-31)', () => {
     expect(preview).toMatchObject({ restore: 1, restoredBytes: 10 });
   });
 
+  it('passes to a bucket that the owner makes again under the same name', async () => {
+    const { story } = await withKeptObject();
+    await story.setWindow(90);
+    await deleteBucket(story);
+    const again = { name: bucket, bucketId: 'e'.repeat(32), owner: 'me', configurations: {} };
+    await story.metadata.root('CreateBucket', { ...again, versioning: 'unversioned' });
+    expect(story.bucket.windowDays).toBe(90);
+  });
+
   it('lets a deleted bucket go with all that it kept', async () => {
     const { story, isKept } = await withKeptObject();
     await deleteBucket(story);
@@ -208,7 +241,7 @@ describe('a recovery window (V-31)', () => {
       versions: 1,
       hasVersions: false,
     });
-    expect([await isKept(), await story.findAt('cat', goodMs)]).toEqual([false, null]);
+    expect([await isKept(), await story.findAt('cat', goodMs)]).toEqual([false, 'gone']);
     const { entries } = await story.metadata.queryIndex(story.groupOf('cat'), 'ReadLockTrail', {
       position: 0,
       limit: 9,

@@ -30,11 +30,12 @@ export function trackingOf(
 export function refusalOfTime(
   bucket: BucketRecord,
   timeMs: number,
-  nowMs: number,
-  documents: Documents,
+  now: { readonly nowMs: number; readonly documents: Documents },
+  format: (timeMs: number) => string,
 ): string | null {
-  if (trackingOf(bucket, '', documents).tracking === undefined)
+  if (trackingOf(bucket, '', now.documents).tracking === undefined)
     return 'the bucket has neither versioning nor a recovery window';
-  if (timeMs > nowMs) return 'the time is in the future';
-  return timeMs < bucket.createdMs ? 'the time is before the creation of the bucket' : null;
+  if (timeMs > now.nowMs) return `the time is in the future; it is now ${format(now.nowMs)}`;
+  if (timeMs >= bucket.createdMs) return null;
+  return `the time is before the creation of the bucket, at ${format(bucket.createdMs)}`;
 }

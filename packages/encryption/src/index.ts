@@ -9,3 +9,4 @@ export { kmsContextOf, ObjectKeys } from './object-keys';
 export type { DecryptGuard, Envelope, Wrapping } from './object-keys';
 export { fingerprintOf, RootKey } from './root-key';
 export { awaitedRootKey, ROOT_KEY_REPORT_MS, watchRootKey } from './watch-root-key';
+export { PENDING_DAYS_MIN } from './keyring';

@@ -15,6 +15,9 @@ import type { Clock, Siblings } from '@azimuth/common';
 
 import { RootKey } from './root-key';
 
+/** The shortest wait of `ScheduleKeyDeletion`. */
+export const PENDING_DAYS_MIN = 7;
+
 const KEY_BYTES = 32;
 const KEY_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 const ARN = /^arn:aws:kms:([a-z0-9-]+):(\d{12}):(?:key\/(.+)|(alias\/.+))$/;
@@ -212,14 +215,18 @@ export class Keyring {
   /**
    * Destroys and rotates the keys that are due. Returns the ids of the destroyed keys.
    *
+   * @param windowMs a key stays at least so long after its deletion was asked for
    * @param lockEndOf as `lockEndOfKey`. A version can get its lock while its key is pending
    *   deletion. The key then stays until the lock ends (E-12).
    */
   async maintain(
     nowMs: number,
     lockEndOf: (keyArn: string) => Promise<number>,
+    windowMs = 0,
   ): Promise<readonly string[]> {
-    const isDoomed = ({ deletionMs = Infinity }: KeyRecord): boolean => deletionMs <= nowMs;
+    const delayMs = Math.max(0, windowMs - PENDING_DAYS_MIN * DAY_MS);
+    const isDoomed = ({ deletionMs = Infinity }: KeyRecord): boolean =>
+      deletionMs + delayMs <= nowMs;
     const isOld = ({ state, rotation }: KeyRecord): boolean =>
       state === 'Enabled' && (rotation?.nextMs ?? Infinity) <= nowMs;
     const destroyed: string[] = [];

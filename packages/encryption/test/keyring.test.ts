@@ -92,6 +92,8 @@ it('destroys a key and its aliases at its date, and not before', async () => {
     deletionMs: 100,
   }));
   expect(await kms.keyring.maintain(99, noLock)).toEqual([]);
+  // A recovery window of eight days is a day longer than the shortest wait.
+  expect(await kms.keyring.maintain(100, noLock, 8 * 86_400_000)).toEqual([]);
   expect(await kms.keyring.maintain(100, noLock)).toEqual([key.keyId]);
   expect(kms.keyring.aliases.all().size).toBe(0);
   await expect(kms.decrypt(ciphertext, {})).rejects.toThrow('KMS_KEY_NOT_FOUND');

@@ -225,8 +225,11 @@ export interface IndexQueries {
     { readonly bucketId: string; readonly untilMs: number },
     readonly RemovedVersionId[]
   >;
-  /** The first removed versions of a key, kept or not. */
-  readonly ListRemovedVersions: Of<ObjectAddress, readonly RemovedVersionId[]>;
+  /** The kept versions of a key. `next` is null on the last page; others may be empty. */
+  readonly ListKeptOfKey: Of<
+    ObjectAddress & { readonly from: Uint8Array | null },
+    { readonly versions: readonly RemovedVersionId[]; readonly next: Uint8Array | null }
+  >;
   /**
    * Lists all versions and delete markers. A position stays valid after its version was removed
    * (V-15).

@@ -1,7 +1,8 @@
 /** The operator's side of the keyring. Clients use `aws kms`. */
 import { restoreKeyring } from '@azimuth/backup';
+import { HELD_UNTIL_MS } from '@azimuth/bucket-rules';
 import { invalidArgument } from '@azimuth/common';
-import { keyNotFound, Keyring } from '@azimuth/encryption';
+import { keyNotFound, Keyring, lockEndOfKey } from '@azimuth/encryption';
 import type { KeyRecord } from '@azimuth/encryption';
 import { defaultKeyPolicy } from '@azimuth/identity';
 import type { EncryptionProgress } from '@azimuth/records';
@@ -32,7 +33,9 @@ export const KEY_OPERATIONS = {
   ),
   GetKeyImpact: reads(KEY, async (call, input) => {
     const key = keyNamed(call, input.key);
-    return { key: key.arn, buckets: await keyImpact(call, key) };
+    // The scan does not see what recovery windows keep.
+    const isHeld = (await lockEndOfKey(call, key.arn)) === HELD_UNTIL_MS;
+    return { key: key.arn, isHeld, buckets: await keyImpact(call, key) };
   }),
   RotateKey: writes(KEY, async (call, input) => {
     await requireRootKey(call);

@@ -10,6 +10,7 @@ import {
   sumAmounts,
   WINDOW_DAYS_MAX,
 } from '@azimuth/records';
+import type { IndexQueries } from '@azimuth/records';
 import { readAccounts } from '@azimuth/reports';
 import * as z from 'zod';
 
@@ -25,6 +26,8 @@ import {
 } from './past-inputs';
 
 const KEY_BYTES_MAX = 1_024;
+
+type Listing = IndexQueries['ListKeptOfKey'];
 
 const days = z.int().min(0).max(WINDOW_DAYS_MAX);
 const UNDELETE = { ...BUCKET_OR_DELETED, as: text.optional() };
@@ -129,14 +132,16 @@ async function purge(call: Call, { key, ...named }: Fields<typeof PURGE>) {
   const address = { bucketId, key };
   const group = indexGroupOfKey(address, view.map().settings.indexGroups);
   let purged = sumAmounts([]);
-  for (;;) {
-    const removed = await metadata.queryIndex(group, 'ListRemovedVersions', address, { signal });
-    if (removed.length === 0) break;
-    const versions = removed.map(({ sequence, serial }) => ({ sequence, serial }));
-    purged = sumAmounts([
-      purged,
-      await metadata.index(group, 'PurgeVersions', { ...address, versions }),
-    ]);
+  for (let from: Uint8Array | null = null; ;) {
+    const query: Listing['args'] = { ...address, from };
+    const page = await metadata.queryIndex(group, 'ListKeptOfKey', query, { signal });
+    const versions = page.versions.map(({ sequence, serial }) => ({ sequence, serial }));
+    // A command may stop early, so a page is read again until it keeps nothing.
+    if (versions.length > 0) {
+      const args = { ...address, versions };
+      purged = sumAmounts([purged, await metadata.index(group, 'PurgeVersions', args)]);
+    } else if (page.next === null) break;
+    else from = page.next;
   }
   const query = { ...address, versionId: null, withBody: false };
   const others = await deletedBucketsNamed(call, { bucket: named.bucket });

@@ -116,8 +116,11 @@ function renderKeys(keys: ResultOf<'ListKeys'>): string[] {
   });
 }
 
-function renderImpact({ buckets }: ResultOf<'GetKeyImpact'>): string[] {
-  if (buckets.length === 0) return ['no stored version needs this key'];
+function renderImpact({ buckets, isHeld }: ResultOf<'GetKeyImpact'>): string[] {
+  const held = isHeld
+    ? ['a hold or a recovery window needs this key; kept versions are not counted']
+    : [];
+  if (buckets.length === 0) return isHeld ? held : ['no stored version needs this key'];
   const bytes = buckets.reduce((sum, each) => sum + each.bytes, 0);
   return [
     ...renderTable(
@@ -125,5 +128,6 @@ function renderImpact({ buckets }: ResultOf<'GetKeyImpact'>): string[] {
       buckets.map((each) => [each.bucket, each.versions, each.lockedVersions, each.bytes]),
     ),
     `without this key, nobody could read ${renderBytes(bytes)} in ${counted(buckets.length, 'bucket')}`,
+    ...held,
   ];
 }

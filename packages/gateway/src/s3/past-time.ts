@@ -1,6 +1,6 @@
 /** Reads of a bucket as it was (V-26 to V-29). See docs/operations/rewind.md. */
 import { refusalOfTime } from '@azimuth/bucket-rules';
-import { invalidArgument, parseTimeHeader, S3Error } from '@azimuth/messages';
+import { invalidArgument, isoDate, parseTimeHeader, S3Error } from '@azimuth/messages';
 import type { TimeHeader } from '@azimuth/messages';
 import { objectTarget } from '@azimuth/objects';
 import type { ObjectLocation } from '@azimuth/objects';
@@ -44,7 +44,12 @@ export function requirePast(
   if (past === undefined) return undefined;
   const refusal =
     versionId === null
-      ? refusalOfTime(bucket, past.timeMs, clock.wallMs(), view.documents())
+      ? refusalOfTime(
+          bucket,
+          past.timeMs,
+          { nowMs: clock.wallMs(), documents: view.documents() },
+          isoDate,
+        )
       : 'the request names a version too';
   if (refusal === null) return past;
   throw invalidArgument(

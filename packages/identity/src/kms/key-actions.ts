@@ -1,5 +1,5 @@
 import { DAY_MS, HELD_UNTIL_MS } from '@azimuth/bucket-rules';
-import { requireEnabled } from '@azimuth/encryption';
+import { PENDING_DAYS_MIN, requireEnabled } from '@azimuth/encryption';
 import type { KeyRecord } from '@azimuth/encryption';
 import { S3Error } from '@azimuth/messages';
 import * as z from 'zod';
@@ -110,7 +110,7 @@ export const KEY_ACTIONS: KmsActions = {
     changeKey(call, input.KeyId, () => ({ state: 'Disabled' })),
   ),
   ScheduleKeyDeletion: kmsAction(
-    { KeyId, PendingWindowInDays: z.int().min(7).max(30).default(30) },
+    { KeyId, PendingWindowInDays: z.int().min(PENDING_DAYS_MIN).max(30).default(30) },
     async (input, call) => {
       const { PendingWindowInDays } = input;
       const { arn } = await ownKey(call, input.KeyId);

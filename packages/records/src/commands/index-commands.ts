@@ -343,8 +343,8 @@ export const INDEX_ARGS = {
     versions: z.array(z.strictObject({ key, ...removal })).max(KEYS_PER_COMMAND_MAX),
   }),
   /**
-   * Forgets removed versions of a key at once, with an entry in the lock trail for each that was
-   * kept. It may stop early after large ones. Returns what the window no longer holds.
+   * Releases kept versions of a key at once, with an entry in the lock trail for each. It may stop
+   * early after large ones. Returns what the window no longer holds.
    */
   PurgeVersions: z.strictObject({
     ...address,

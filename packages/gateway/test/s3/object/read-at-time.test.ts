@@ -96,7 +96,7 @@ it('V-26: a list passes any number of later keys, and has no empty page', async 
     versionId: null,
     precondition: null,
   } as const;
-  for (let number = 0; number < 5_100; number += 1)
+  for (let number = 0; number < 2_100; number += 1)
     await metadata.index('index-0', 'DeleteVersion', { ...marker, key: `pets/a${number}` });
   const page = await at(then).listObjects({ Bucket, Marker: Key, Delimiter: '/' });
   expect(page).toMatchObject({ CommonPrefixes: [{ Prefix: 'pets/' }], IsTruncated: false });

@@ -88,7 +88,7 @@ const RANGE_QUERIES: ReadonlySet<string> = new Set<IndexQueryName>([
   'ListChangeCounts',
   'ListKeepingBuckets',
   'ListKeptVersions',
-  'ListRemovedVersions',
+  'ListKeptOfKey',
 ]);
 
 /** Requests about the node itself. It answers them whatever its history is. */

@@ -36,6 +36,8 @@ export interface BucketUsage {
   readonly leadMs: number;
   /** The last removal of a version of which nothing is known any more. */
   readonly forgottenMs: number;
+  /** The last arrival of a replica. Only a replica can come below a version that was removed. */
+  readonly replicaMs: number;
 }
 
 type UsageFields = [
@@ -50,6 +52,7 @@ type UsageFields = [
   keptBytes: number,
   leadMs: number,
   forgottenMs: number,
+  replicaMs: number,
 ];
 type Share = readonly [
   versions: number,
@@ -72,6 +75,7 @@ const UNUSED: BucketUsage = {
   kept: NOTHING,
   leadMs: 0,
   forgottenMs: 0,
+  replicaMs: 0,
 };
 const REGIONS_MAX = 16;
 
@@ -219,6 +223,7 @@ export class BucketUsageStore {
       kept: kept === NOTHING ? usage.kept : sumAmounts([usage.kept, kept]),
       leadMs: Math.max(usage.leadMs, change.leadMs ?? 0),
       forgottenMs: Math.max(usage.forgottenMs, change.forgottenMs ?? 0),
+      replicaMs: change.replica === undefined ? usage.replicaMs : nowMs,
     });
   }
 
@@ -245,6 +250,7 @@ export class BucketUsageStore {
       usage.kept.bytes,
       usage.leadMs,
       usage.forgottenMs,
+      usage.replicaMs,
     ];
     this.#last = { bucketId, usage };
     this.#records.putRecord(this.#keyOf(bucketId), fields);
@@ -295,5 +301,6 @@ export function decodeUsage(content: Buffer): BucketUsage {
     kept: { versions: fields[7], bytes: fields[8] },
     leadMs: fields[9],
     forgottenMs: fields[10],
+    replicaMs: fields[11],
   };
 }

@@ -48,7 +48,7 @@ const HANDLERS: Handlers = {
   ListChangeCounts: ({ changes }, args) => changes.list(args),
   ListKeepingBuckets: ({ removed }, { after }) => removed.keepingBuckets(after),
   ListKeptVersions: ({ removed }, { bucketId, untilMs }) => removed.keptUntil(bucketId, untilMs),
-  ListRemovedVersions: ({ removed }, args) => removed.ofKey(addressOf(args)),
+  ListKeptOfKey: ({ removed }, args) => removed.keptOfKey(addressOf(args), args.from),
   OpenScan: ({ scans }, { scanId }) => scans.open(scanId),
   CloseScan: ({ scans }, { scanId }) => scans.close(scanId),
   CountScan: ({ scans }, args) => scans.read(args.scanId, (range) => countScan(range, args)),

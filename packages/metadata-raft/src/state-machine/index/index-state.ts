@@ -281,7 +281,7 @@ export class IndexState {
     if (isEarlyDelete(before, nowMs)) this.counters.earlyDeletes += 1;
     const isKept = tracking?.hasWindow === true;
     if (!isKept) this.releaseBody(at, before, nowMs);
-    if (tracking !== undefined) this.removed.add(at, before, tracking, context);
+    if (tracking !== undefined) this.removed.add(at, version, tracking, context);
     // A body that outlives its version keeps the sequence, so no later version may get that.
     if (isKept || before.bodyId !== undefined)
       this.usage.noteDeletion(at.bucketId, timeOfSequence(before.sequence));

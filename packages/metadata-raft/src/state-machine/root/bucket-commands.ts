@@ -25,6 +25,7 @@ export const BUCKET_COMMANDS = {
       configurations,
       deletingSinceMs: null,
       deletionMark: 0,
+      ...inheritedWindow(state, args),
     };
     state.room.require([], [bucketCharge(bucket)], 'share');
     state.put('bucket', bucket.name, bucket);
@@ -120,6 +121,17 @@ export const BUCKET_COMMANDS = {
 export function windowMsOf(state: RootState, bucket: BucketRecord): number {
   const days = windowDaysOf(bucket, { get: (name) => state.get('document', name)?.[1] });
   return days === 0 ? 0 : days * dayMsOf(state.hardware().settings);
+}
+
+/** A tenant must not get rid of a window by deleting its bucket and making it again. */
+function inheritedWindow(
+  state: RootState,
+  { name, owner }: Pick<BucketRecord, 'name' | 'owner'>,
+): Pick<BucketRecord, 'windowDays'> {
+  const days = [...state.all('deleted')]
+    .filter((each) => each.name === name && each.owner === owner)
+    .reduce((most, { windowDays = 0 }) => Math.max(most, windowDays), 0);
+  return days === 0 ? {} : { windowDays: days };
 }
 
 function requireBucket(state: RootState, name: string, bucketId: string): BucketRecord {

@@ -92,14 +92,10 @@ function getRecoveryWindows(
   state: RootState,
   { bucketIds }: Args<'GetRecoveryWindows'>,
 ): Result<'GetRecoveryWindows'> {
-  const wanted = new Set(bucketIds);
-  const existing = new Map<string, BucketRecord>();
-  for (const each of state.all('bucket'))
-    if (wanted.has(each.bucketId)) existing.set(each.bucketId, each);
   return bucketIds.map((bucketId) => {
     if (state.get('scan', scanName({ bucketId, purpose: 'rewind' }))?.finishedMs === null)
       return null;
-    const bucket = existing.get(bucketId) ?? state.get('deleted', bucketId);
+    const bucket = state.bucketWithId(bucketId) ?? state.get('deleted', bucketId);
     return bucket === null ? 0 : windowMsOf(state, bucket);
   });
 }

@@ -162,6 +162,11 @@ export class RootState {
     this.#changed(kind, name);
   }
 
+  bucketWithId(bucketId: string): BucketRecord | null {
+    const byId = () => new Map(Array.from(this.all('bucket'), (each) => [each.bucketId, each]));
+    return this.#part('bucket', byId).get(bucketId) ?? null;
+  }
+
   /** The scans that have not finished, oldest progress first. */
   runningScans(): BucketScan[] {
     return [...this.#runningScans].sort((a, b) => a.revision - b.revision);

@@ -1,6 +1,8 @@
+import { StoreError } from '@azimuth/common';
 import type { ListPosition, VersionHead } from '@azimuth/records';
 
 import type { CheckedRange } from '../../engine/checked-store';
+import type { BucketUsage } from '../bucket-usage';
 import type { IndexState } from '../index-state';
 import { startsWith } from '../queries/paging';
 import { RecordCursor } from '../queries/record-cursor';
@@ -20,6 +22,9 @@ import { createdMsOf, sequenceAfter } from '../versions/version-order';
 import { decodeRemoved } from './removed-versions';
 import type { RemovedVersion } from './removed-versions';
 
+/** A query reads about so many versions, so that those of other tenants get their turns. */
+const VERSIONS_READ_MAX = 2_000;
+
 /** A version that exists, or one that was removed. */
 export type PastVersion = RemovedVersion | { readonly head: VersionHead; readonly serial: null };
 
@@ -28,11 +33,12 @@ export function isReadable(version: PastVersion, withKept = true): boolean {
   return version.serial === null || (version.isKept && withKept);
 }
 
-/** A key with its current version, and with the version that was current at each of some times. */
+/** A key with its current version, and those that were current at two earlier times. */
 export interface KeyPast {
   readonly key: string;
   readonly current: VersionHead | null;
-  readonly versions: readonly (PastVersion | null)[];
+  readonly atTime: PastVersion | null;
+  readonly atStart: PastVersion | null;
 }
 
 /**
@@ -40,19 +46,20 @@ export interface KeyPast {
  *
  * The current version is the one with the greatest sequence. So the version at a time is the one
  * with the greatest sequence among those that had been created and not yet removed. A seek passes
- * the later ones, so the cost does not depend on their number.
+ * the later ones. A version that had been removed tells which older ones were gone before it.
  */
 export class KeyWalk {
   readonly #bucketId: string;
-  readonly #leadMs: number;
+  readonly #usage: BucketUsage;
   readonly #range: CheckedRange;
   readonly #current: RecordCursor;
   readonly #older: RecordCursor;
   readonly #removed: RecordCursor;
+  #versionsRead = 0;
 
   constructor({ records, usage }: IndexState, bucketId: string, prefix: string) {
     this.#bucketId = bucketId;
-    this.#leadMs = usage.read(bucketId).leadMs;
+    this.#usage = usage.read(bucketId);
     const start = encodeAddressPrefix(bucketId, Buffer.from(prefix));
     const partOf = (kind: 'k' | 'v' | 'R') =>
       [recordKey(kind, start), pastPrefix(recordKey(kind, start))] as const;
@@ -60,6 +67,11 @@ export class KeyWalk {
     this.#current = new RecordCursor(this.#range, ...partOf('k'));
     this.#older = new RecordCursor(this.#range, ...partOf('v'));
     this.#removed = new RecordCursor(this.#range, ...partOf('R'));
+  }
+
+  /** True when the query should end its page. */
+  get isSpent(): boolean {
+    return this.#versionsRead >= VERSIONS_READ_MAX;
   }
 
   close(): Promise<void> {
@@ -80,49 +92,65 @@ export class KeyWalk {
     return keys.sort((a, b) => Buffer.compare(a, b))[0] ?? null;
   }
 
-  /** Reads the key that `peek` has returned, and moves past it. */
-  async take(keyBytes: Buffer, timesMs: readonly number[]): Promise<KeyPast> {
+  /**
+   * Reads the key that `peek` has returned, and moves past it. A rewind passes its start. It reads
+   * as many versions as the time needs, but for its start it soon assumes the current one.
+   *
+   * @throws StoreError INVALID_ARGUMENT when a client's read of one key needs too many
+   */
+  async take(keyBytes: Buffer, timeMs: number, rewind?: { startMs: number }): Promise<KeyPast> {
     const key = keyBytes.toString();
     const address = encodeAddress(this.#bucketId, key);
     const pair = await this.#current.peek();
     const isHere = pair?.[0].equals(recordKey('k', address)) === true;
     const current = isHere ? decodeVersion(key, pair[1]) : null;
+    const startMs = rewind?.startMs ?? timeMs;
+    const open = new Set([timeMs, startMs]);
     const found = new Map<number, PastVersion>();
-    const open = (): number[] => timesMs.filter((timeMs) => !found.has(timeMs));
-    const below = (): number => sequenceAfter(Math.max(...open()) + this.#leadMs);
-    for await (const version of this.#newestFirst(address, current, below)) {
-      const removedMs = version.serial === null ? Infinity : version.removedMs;
-      for (const timeMs of open()) {
-        if (createdMsOf(version.head) <= timeMs && timeMs < removedMs) found.set(timeMs, version);
+    const readMax = this.#versionsRead + VERSIONS_READ_MAX;
+    for await (const version of this.#newestFirst(address, current, open)) {
+      this.#versionsRead += 1;
+      for (const each of [...open].filter((ms) => existedAt(version, ms))) {
+        found.set(each, version);
+        open.delete(each);
       }
-      if (open().length === 0) break;
+      if (this.#versionsRead === readMax) {
+        if (rewind === undefined) throw tooManyVersions();
+        if (startMs !== timeMs && open.delete(startMs) && current !== null)
+          found.set(startMs, { head: current.head, serial: null });
+      }
+      if (open.size === 0) break;
     }
     this.#current.skipTo(pastAddress('k', address));
     this.#removed.skipTo(pastAddress('R', address));
-    const versions = timesMs.map((timeMs) => found.get(timeMs) ?? null);
-    return { key, current: current?.head ?? null, versions };
+    const [atTime = null, atStart = null] = [found.get(timeMs), found.get(startMs)];
+    return { key, current: current?.head ?? null, atTime, atStart };
   }
 
-  /** Merges the existing and the removed versions. It may pass those at or above `below()`. */
+  /** Merges the existing and the removed versions. It may pass those that none of the times had. */
   async *#newestFirst(
     address: Buffer,
     current: StoredVersion | null,
-    below: () => number,
+    timesMs: ReadonlySet<number>,
   ): AsyncGenerator<PastVersion> {
-    const next = async (cursor: RecordCursor, kind: 'v' | 'R') => {
-      cursor.skipTo(recordKey(kind, address, invertedSequence(below())));
+    const { leadMs, replicaMs } = this.#usage;
+    const next = async (cursor: RecordCursor, kind: 'v' | 'R', sequenceMax = Infinity) => {
+      const sequence = Math.min(sequenceMax, sequenceAfter(Math.max(...timesMs) + leadMs));
+      cursor.skipTo(recordKey(kind, address, invertedSequence(sequence)));
       const pair = await cursor.peek();
       return pair !== null && startsWith(pair[0], recordKey(kind, address)) ? cursor.take() : null;
     };
-    const nextRemoved = async (): Promise<RemovedVersion | null> => {
-      const pair = await next(this.#removed, 'R');
+    const nextRemoved = async (last?: RemovedVersion): Promise<RemovedVersion | null> => {
+      const removedMs = last?.removedMs ?? Infinity;
+      const mayJump = removedMs > replicaMs && removedMs <= Math.min(...timesMs);
+      const pair = await next(this.#removed, 'R', mayJump ? last?.olderSequence : Infinity);
       return pair && decodeRemoved(...pair);
     };
     let [existing, removed] = [current, await nextRemoved()];
     while (existing !== null || removed !== null) {
       if (removed !== null && removed.head.sequence > (existing?.head.sequence ?? 0)) {
         yield removed;
-        removed = await nextRemoved();
+        removed = await nextRemoved(removed);
       } else if (existing !== null) {
         yield { head: existing.head, serial: null };
         const pair = existing.olderSequence === 0 ? null : await next(this.#older, 'v');
@@ -130,4 +158,14 @@ export class KeyWalk {
       }
     }
   }
+}
+
+function existedAt(version: PastVersion, timeMs: number): boolean {
+  const removedMs = version.serial === null ? Infinity : version.removedMs;
+  return createdMsOf(version.head) <= timeMs && timeMs < removedMs;
+}
+
+function tooManyVersions(): StoreError {
+  const reason = `a key has more than ${VERSIONS_READ_MAX} versions to pass for this time`;
+  return new StoreError('INVALID_ARGUMENT', { reason });
 }

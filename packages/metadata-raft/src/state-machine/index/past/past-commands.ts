@@ -34,8 +34,7 @@ export const PAST_COMMANDS = {
       const at = addressOf({ bucketId, key });
       const version = state.removed.find(at, sequence, serial);
       if (version?.isKept !== true || version.removedMs + windowMs > nowMs) continue;
-      blobs += forget(state, at, version, nowMs);
-      state.removed.addTombstone(at, version, nowMs);
+      blobs += release(state, at, version, nowMs);
       expired += 1;
       if (blobs >= BLOBS_PER_COMMAND) break;
     }
@@ -47,9 +46,8 @@ export const PAST_COMMANDS = {
     let [versions, bytes, blobs] = [0, 0, 0];
     for (const { sequence, serial } of args.versions) {
       const version = state.removed.find(at, sequence, serial);
-      if (version === null) continue;
-      blobs += forget(state, at, version, context.nowMs);
-      if (!version.isKept) continue;
+      if (version?.isKept !== true) continue;
+      blobs += release(state, at, version, context.nowMs);
       state.locks.notePurge(at, version.head.versionId, context);
       [versions, bytes] = [versions + 1, bytes + version.head.sizeBytes];
       if (blobs >= BLOBS_PER_COMMAND) break;
@@ -100,7 +98,12 @@ function draftOf(head: VersionHead): VersionDraft {
 }
 
 /** Returns the number of blobs that have become garbage. */
-function forget(state: IndexState, at: KeyAddress, version: RemovedVersion, nowMs: number): number {
-  state.removed.delete(at, version, nowMs);
-  return version.isKept ? state.releaseBody(at, version.head, nowMs) : 0;
+function release(
+  state: IndexState,
+  at: KeyAddress,
+  version: RemovedVersion,
+  nowMs: number,
+): number {
+  state.removed.release(at, version, nowMs);
+  return state.releaseBody(at, version.head, nowMs);
 }

@@ -13,7 +13,7 @@ import type { PastVersion } from './key-walk';
 import { stepOf } from './rewind-step';
 
 /** A list looks at so many keys at most, however few of them existed at its time. */
-const KEYS_SEEN_MAX = 5_000;
+const KEYS_SEEN_MAX = 2_000;
 const ATTEMPTS_MAX = 5;
 
 type Args<Name extends keyof IndexQueries> = IndexQueries[Name]['args'];
@@ -27,11 +27,9 @@ export async function getVersionAt(
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     const found = await walking(state, { ...args, prefix: args.key }, async (walk) => {
       const key = await walk.peek();
-      return key?.toString() === args.key
-        ? (await walk.take(key, [args.timeMs])).versions[0]
-        : null;
+      return key?.toString() === args.key ? (await walk.take(key, args.timeMs)).atTime : null;
     });
-    if (found == null) return null;
+    if (found === null) return null;
     // Entries were applied during the walk. The head and the body must come from one state.
     const version = findAgain(state, at, { ...found.head, serial: found.serial });
     if (version === null) continue;
@@ -64,12 +62,11 @@ export function listObjectsAt(
     if (args.after !== null) walk.pass(args.after);
     const page = { entries: [] as ListEntry[], commonPrefixes: [] as string[] };
     let next: ListPosition | null = null;
-    for (let seen = 0; seen < KEYS_SEEN_MAX; seen += 1) {
+    for (let seen = 0; seen < KEYS_SEEN_MAX && !walk.isSpent; seen += 1) {
       const keyBytes = await walk.peek();
       if (keyBytes === null) return { ...page, isTruncated: false, next };
-      const { key, versions } = await walk.take(keyBytes, [args.timeMs]);
-      const [version] = versions;
-      if (version == null || version.head.isDeleteMarker || !isReadable(version, args.withKept)) {
+      const { key, atTime: version } = await walk.take(keyBytes, args.timeMs);
+      if (version === null || version.head.isDeleteMarker || !isReadable(version, args.withKept)) {
         next = { key, isPrefix: false };
         continue;
       }
@@ -94,9 +91,9 @@ export function planRewind(
     const steps: RewindStep[] = [];
     let pageBytes = 0;
     for (let key = await walk.peek(); key !== null; key = await walk.peek()) {
-      if (steps.length === QUERY_LIMIT_MAX || pageBytes >= PAGE_BYTES_MAX)
+      if (steps.length === QUERY_LIMIT_MAX || pageBytes >= PAGE_BYTES_MAX || walk.isSpent)
         return { steps, isTruncated: true };
-      const step = stepOf(await walk.take(key, [toMs, rewindMs ?? toMs]), rewindMs);
+      const step = stepOf(await walk.take(key, toMs, { startMs: rewindMs ?? toMs }), rewindMs);
       steps.push(step);
       pageBytes += JSON.stringify(step).length;
     }

@@ -7,6 +7,7 @@ import type { CheckedStore } from '../../engine/checked-store';
 import type { BucketUsageStore } from '../bucket-usage';
 import { ExpiringRecords } from '../expiring-records';
 import { decodeVersion, encodeVersion } from '../record-codec';
+import type { StoredVersion } from '../record-codec';
 import {
   BUCKET_ID_BYTES,
   bucketBytes,
@@ -33,6 +34,8 @@ const NO_CONTENT = Buffer.alloc(0);
 /** A version that is no longer among those of its key. */
 export interface RemovedVersion {
   readonly head: VersionHead;
+  /** The next older version that existed at the removal; 0 for none. */
+  readonly olderSequence: number;
   /** Of the log entry that removed it. */
   readonly serial: number;
   readonly removedMs: number;
@@ -82,10 +85,12 @@ export class RemovedVersions {
   }
 
   /** Records a removal. With a window, the caller must not release the body. */
-  add(at: KeyAddress, head: VersionHead, tracking: Tracking, context: CommandContext): void {
+  add(at: KeyAddress, stored: StoredVersion, tracking: Tracking, context: CommandContext): void {
+    const { head, olderSequence } = stored;
     const { index: serial, nowMs, rewindMs = null } = context;
     const version = {
       head: { ...head, bodyId: bodyIdOf(head) },
+      olderSequence,
       serial,
       removedMs: nowMs,
       isKept: tracking.hasWindow,
@@ -95,23 +100,23 @@ export class RemovedVersions {
     if (version.isKept) {
       this.#put(at, version);
       this.#count(at, version, 1, nowMs);
-    } else this.addTombstone(at, version, nowMs);
+    } else this.#addTombstone(at, version, nowMs);
   }
 
-  addTombstone(at: KeyAddress, version: RemovedVersion, nowMs: number): void {
+  /** Turns a kept version into a tombstone. The caller releases its body. */
+  release(at: KeyAddress, version: RemovedVersion, nowMs: number): void {
+    this.#count(at, version, -1, nowMs);
+    this.#addTombstone(at, version, nowMs);
+  }
+
+  #addTombstone(at: KeyAddress, version: RemovedVersion, nowMs: number): void {
     const key = this.#put(at, { ...version, head: tombstoneOf(version.head), isKept: false });
     this.expiry.add(key, version.account, nowMs);
   }
 
-  /** Leaves nothing of a version. The caller releases the body of one that was kept. */
-  delete(at: KeyAddress, version: RemovedVersion, nowMs: number): void {
-    this.#records.delete(removedKey(at, version.head.sequence, version.serial));
-    if (version.isKept) this.#count(at, version, -1, nowMs);
-  }
-
   #put(at: KeyAddress, version: RemovedVersion): Buffer {
-    const { head, removedMs, isKept, account, rewindMs } = version;
-    const encoded = encodeVersion({ head, olderSequence: 0, newerSequence: 0, nullSequence: 0 });
+    const { head, olderSequence, removedMs, isKept, account, rewindMs } = version;
+    const encoded = encodeVersion({ head, olderSequence, newerSequence: 0, nullSequence: 0 });
     const key = removedKey(at, head.sequence, version.serial);
     this.#records.putRecord(key, [removedMs, isKept, account, rewindMs, encoded] satisfies Fields);
     return key;
@@ -127,10 +132,20 @@ export class RemovedVersions {
     this.#usage.add(at, { kept: { versions: sign, bytes: sign * head.sizeBytes } }, nowMs);
   }
 
-  async ofKey({ address }: KeyAddress): Promise<readonly RemovedVersionId[]> {
-    const keys = { from: recordKey('R', address), to: pastAddress('R', address) };
-    const page = await this.#records.readPage(keys, KEYS_PER_COMMAND_MAX);
-    return page.map(([key]) => idOf(key));
+  async keptOfKey(
+    { address }: KeyAddress,
+    from: Uint8Array | null,
+  ): Promise<IndexQueries['ListKeptOfKey']['result']> {
+    const start = from === null ? recordKey('R', address) : Buffer.from(from);
+    const keys = { from: start, to: pastAddress('R', address) };
+    const page = await this.#records.readPage(keys, KEYS_PER_COMMAND_MAX + 1);
+    const kept = page
+      .slice(0, KEYS_PER_COMMAND_MAX)
+      .filter((pair) => decodeRemoved(...pair).isKept);
+    return {
+      versions: kept.map(([key]) => idOf(key)),
+      next: page[KEYS_PER_COMMAND_MAX]?.[0] ?? null,
+    };
   }
 
   async keptUntil(bucketId: string, untilMs: number): Promise<readonly RemovedVersionId[]> {
@@ -165,8 +180,8 @@ export class RemovedVersions {
 
 export function decodeRemoved(key: Buffer, content: Buffer): RemovedVersion {
   const [removedMs, isKept, account, rewindMs, encoded] = decodeRecord(content) as Fields;
-  const { head } = decodeVersion(keyBytesOf(key).toString(), Buffer.from(encoded));
-  return { head, serial: sequenceOf(key), removedMs, isKept, account, rewindMs };
+  const { head, olderSequence } = decodeVersion(keyBytesOf(key).toString(), Buffer.from(encoded));
+  return { head, olderSequence, serial: sequenceOf(key), removedMs, isKept, account, rewindMs };
 }
 
 /** Nothing of what the client has stored stays, except the key. */

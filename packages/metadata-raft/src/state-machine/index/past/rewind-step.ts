@@ -6,13 +6,9 @@ import { bodyIdOf } from '../versions/version-bodies';
 import { isReadable } from './key-walk';
 import type { KeyPast, PastVersion } from './key-walk';
 
-/**
- * @param past has the versions at the wanted time and at the start of the rewind
- * @param rewindMs that start; null for a preview
- */
+/** @param rewindMs the start of the rewind; null for a preview */
 export function stepOf(past: KeyPast, rewindMs: number | null): RewindStep {
-  const { key, current } = past;
-  const [then = null, atStart = null] = past.versions;
+  const { key, current, atTime: then, atStart } = past;
   if (rewindMs === null) return stepTo(key, current, then);
   // What a rewind has done shows in the key. So a plan that is made again counts the same.
   if (rewindOf(current, atStart) === rewindMs) {
