@@ -511,6 +511,120 @@ step('signs in through OpenID Connect, and lets that person make a key', async (
   await alice.sees('Only operators see the cluster.');
 });
 
+step('shows the history of a damaged bucket, and rewinds it', async () => {
+  const Bucket = 'ledger';
+  const put = (Key: string, Body: string) => s3.putObject({ Bucket, Key, Body });
+  const operator = await (
+    await Visitor.arrive(browser, url, { timezoneId: 'Asia/Kolkata' })
+  ).signIn(cluster);
+  const { page } = operator;
+  const [objects, rewind, report] = [
+    operator.section('Objects'),
+    operator.section('Rewind'),
+    operator.section('The last rewind'),
+  ];
+  await s3.createBucket({ Bucket });
+  await page.goto('/buckets/ledger/history');
+  await operator.sees('Enable versioning, or set a recovery window.');
+  await operator.inspect('history-empty');
+  await page.getByRole('link', { name: 'Open the settings' }).click();
+  await operator.change('Set the window', { Days: '14' });
+  await operator.sees('14 days');
+  await operator.press('Set the window');
+  await operator.submit({ Days: '7' });
+  await operator.sees('The window goes from 14 to 7 days.');
+  await operator.inspect('shorter-window');
+  await operator.submit();
+  await operator.sees('7 days', operator.section('Recovery window'));
+
+  const names = ['2026/march.csv', '2026/page.html', '2026/\u202evsc.exe', 'readme'];
+  for (const name of names) await put(name, SCRIPT);
+  for (const name of names) await put(name, 'encrypted');
+  for (const Key of names) await s3.deleteObject({ Bucket, Key });
+  await s3.deleteBucket({ Bucket });
+  await page.goto('/buckets');
+  await operator.sees('ledger', operator.section('Deleted buckets'));
+  await operator.inspect('deleted-buckets');
+  await operator.change('Undelete');
+  await operator.sees('Nothing is here at this time.');
+  await put('2026/ransom', 'pay');
+
+  await page.getByRole('slider').press('Home');
+  await page.waitForURL(/at=/);
+  await operator.sees('Nothing is here at this time.');
+  await operator.press(`Just before the first change of ${cluster.accessKey}`);
+  await objects.getByRole('link', { name: '2026/' }).click();
+  await page.reload();
+  await operator.sees('U+202E', objects);
+  const [saved] = await Promise.all([
+    page.waitForEvent('download'),
+    operator.press('Download 2026/page.html'),
+  ]);
+  expect(readFileSync(await saved.path(), 'utf8')).toBe(SCRIPT);
+  await operator.press('Preview for the bucket');
+  await operator.sees('4 keys, ', rewind);
+  await operator.press('Preview for this folder');
+  await operator.sees('3 keys, ', rewind);
+  await operator.inspect('history');
+
+  const setPaused = (isPaused: boolean) =>
+    cluster.azimuth('jobs', isPaused ? 'pause' : 'resume', 'rewind');
+  await setPaused(true);
+  await operator.change('Rewind');
+  await operator.sees('Paused');
+  await operator.inspect('rewind-paused');
+  await operator.change('Stop the rewind');
+  await operator.sees('Cancelled', report);
+  await setPaused(false);
+  await operator.press('Preview for this folder');
+  await operator.change('Rewind');
+  await operator.sees('Done', report);
+  await operator.sees('3 keys, ', report);
+  expect((await s3.listObjectsV2({ Bucket })).Contents).toMatchObject(
+    names.slice(0, 3).map((Key) => ({ Key, Size: SCRIPT.length })),
+  );
+  await operator.press('Go to just before it');
+  await operator.sees('ransom', objects);
+  await page.emulateMedia({ colorScheme: 'dark' });
+  await page.getByLabel('Period').selectOption('168');
+  await operator.inspect('dark-history');
+  await page.setViewportSize({ width: 375, height: 1600 });
+  await page.reload();
+  await operator.sees('Done', report);
+  await operator.inspect('narrow-history');
+  await page.context().close();
+});
+
+step('lets a tenant browse the history, and no more', async () => {
+  const [own, at] = [new S3(settingsOf(TENANT)), { Bucket: 'diary', Key: 'monday' }];
+  const tenant = await (await Visitor.arrive(browser, url)).signIn(TENANT);
+  const { page } = tenant;
+  await own.createBucket({ Bucket: at.Bucket });
+  await page.goto('/buckets/diary/history');
+  await tenant.sees('ask an operator for a recovery window');
+  await own.putBucketVersioning({
+    Bucket: at.Bucket,
+    VersioningConfiguration: { Status: 'Enabled' },
+  });
+  await own.putObject({ ...at, Body: 'rain' });
+  await page.reload();
+  await tenant.sees('monday');
+  const local = await page.evaluate<string>(
+    `new Date(Date.now() - 60000 * new Date().getTimezoneOffset()).toISOString().replace(/\\.?0*Z/, '')`,
+  );
+  await own.deleteObject(at);
+  await page.reload();
+  await tenant.sees('Nothing is here at this time.');
+  await page.getByLabel('Exact time').fill(local);
+  await tenant.press('Show');
+  await tenant.sees('monday');
+  await tenant.inspect('tenant-history');
+  expect([await page.getByRole('alert').count(), await page.getByRole('region').count()]).toEqual([
+    0, 2,
+  ]);
+  await page.context().close();
+});
+
 step('previews losses and planned work', async () => {
   const { page } = root;
   await page.goto('/overview');

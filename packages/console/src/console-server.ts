@@ -5,7 +5,7 @@ import { clusterRootPrincipal, parseBucketPolicy, parsePolicyDocument } from '@a
 import type { CredentialName, Principal } from '@azimuth/access';
 import { invalidArgument, StoreError } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
-import { parseStrictJson, S3Error } from '@azimuth/messages';
+import { AT_HEADER, parseStrictJson, S3Error } from '@azimuth/messages';
 import { encodeKey, encodeValue, S3RequestSigner, textOf } from '@azimuth/s3-client';
 import * as z from 'zod';
 
@@ -80,6 +80,8 @@ interface Visit {
 
 interface DownloadTicket {
   readonly target: string;
+  /** The object as it was at this time. */
+  readonly at: string | undefined;
   readonly browser: string;
   readonly issuedMs: number;
   readonly expiresMs: number;
@@ -305,12 +307,13 @@ export class ConsoleServer {
   /** A download is a navigation, which cannot have our header. So it gets a ticket instead. */
   async #prepareDownload({ request }: Visit): Promise<string> {
     const { browser, issuedMs } = this.#require(request).session;
-    const { bucket, key, versionId } = await this.#read(request, OBJECT);
+    const shape = { ...OBJECT, at: z.iso.datetime().optional() };
+    const { bucket, key, versionId, at } = await this.#read(request, shape);
     const disposition = `attachment; filename*=UTF-8''${encodeValue(key.slice(key.lastIndexOf('/') + 1))}`;
     const version = versionId === undefined ? '' : `&versionId=${encodeValue(versionId)}`;
     const target = `/${bucket}/${encodeKey(key)}?${AS_FILE}&response-content-disposition=${encodeValue(disposition)}${version}`;
     const expiresMs = this.#parts.clock.wallMs() + DOWNLOAD_TICKET_MS;
-    const ticket: DownloadTicket = { target, browser, issuedMs, expiresMs };
+    const ticket: DownloadTicket = { target, at, browser, issuedMs, expiresMs };
     return `${API_PATH}download?ticket=${this.#sessions.seal('download', ticket)}`;
   }
 
@@ -322,6 +325,7 @@ export class ConsoleServer {
     const signedIn = this.#require(request, ticket?.browser ?? '');
     if (ticket?.issuedMs !== signedIn.session.issuedMs)
       throw invalidArgument('the ticket is of another session');
+    if (ticket.at !== undefined) request.headers[AT_HEADER] = ticket.at;
     return this.#forward(request, response, ticket.target, signedIn);
   }
 

@@ -83,6 +83,8 @@ export interface Listing {
   readonly hasFolders: boolean;
   readonly hasVersions: boolean;
   readonly limit: number;
+  /** Lists the bucket as it was at this time. */
+  readonly at?: string;
 }
 
 const KINDS = new Map<string, Entry['kind']>([
@@ -94,7 +96,7 @@ const KINDS = new Map<string, Entry['kind']>([
 
 /** One page, folders first. Its cost does not depend on the size of the bucket. */
 export async function listPage(
-  { bucket, prefix, hasFolders, hasVersions, limit }: Listing,
+  { bucket, prefix, hasFolders, hasVersions, limit, at }: Listing,
   after: Query,
 ) {
   const root = await s3Xml(
@@ -108,6 +110,7 @@ export async function listPage(
       'encoding-type': 'url',
       'max-keys': `${limit}`,
     },
+    { headers: at === undefined ? {} : { 'x-amz-azimuth-at': at } },
   );
   const decoded = (element: Element, name: string): string =>
     decodeURIComponent(textAt(element, name).replaceAll('+', ' '));

@@ -5,6 +5,8 @@ import { useAdmin } from '../api/admin';
 import { sentence } from '../api/call';
 import { s3 } from '../api/s3';
 import { useIsOperator } from '../api/session';
+import { HistoryTab } from '../history/history-tab';
+import { RecoveryWindow } from '../history/recovery-window';
 import { ObjectBrowser } from '../objects/object-browser';
 import { AskButton } from '../parts/dialog';
 import { Loaded, Page, Section } from '../parts/layout';
@@ -28,11 +30,15 @@ export function BucketPage({
       <Tabs value={tab} onChange={open} keepMounted={false}>
         <Tabs.List mb="md">
           <Tabs.Tab value="objects">Objects</Tabs.Tab>
+          <Tabs.Tab value="history">History</Tabs.Tab>
           <Tabs.Tab value="settings">Settings</Tabs.Tab>
           {isOperator && <Tabs.Tab value="audit">Audit</Tabs.Tab>}
         </Tabs.List>
         <Tabs.Panel value="objects">
           <ObjectBrowser bucket={bucket} />
+        </Tabs.Panel>
+        <Tabs.Panel value="history">
+          <HistoryTab bucket={bucket} />
         </Tabs.Panel>
         <Tabs.Panel value="settings">
           <Stack>
@@ -42,6 +48,7 @@ export function BucketPage({
               <Encryption bucket={bucket} />
               {isOperator && <Quota bucket={bucket} />}
             </SimpleGrid>
+            {isOperator && <RecoveryWindow bucket={bucket} />}
             <Lifecycle bucket={bucket} />
             <Replication bucket={bucket} />
             <Notifications bucket={bucket} />

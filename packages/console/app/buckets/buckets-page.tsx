@@ -5,6 +5,8 @@ import { useState } from 'react';
 import { useLocation } from 'wouter';
 
 import { listBuckets, s3 } from '../api/s3';
+import { useIsOperator } from '../api/session';
+import { DeletedBuckets } from '../history/recovery-window';
 import { AskButton } from '../parts/dialog';
 import { time } from '../parts/format';
 import { Empty, Loaded, Page, Rows } from '../parts/layout';
@@ -15,6 +17,7 @@ const SHOWN_MAX = 200;
 
 export function BucketsPage() {
   const [, navigate] = useLocation();
+  const isOperator = useIsOperator();
   const [part, setPart] = useState('');
   const query = useQuery({ queryKey: ['buckets'], queryFn: listBuckets });
   const actions = (
@@ -105,6 +108,7 @@ export function BucketsPage() {
           );
         }}
       </Loaded>
+      {isOperator && <DeletedBuckets />}
     </Page>
   );
 }

@@ -12,7 +12,7 @@ import { Name } from '../parts/text';
 const AT_A_TIME = 4;
 const NAMES_SHOWN_MAX = 5;
 
-export async function download(address: Address): Promise<void> {
+export async function download(address: Address & { readonly at?: string }): Promise<void> {
   // An error then fails the download, and does not replace the page.
   const link = Object.assign(document.createElement('a'), { download: '' });
   link.href = await callConsole<string>('POST', 'download', address);

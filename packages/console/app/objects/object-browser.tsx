@@ -27,12 +27,12 @@ import { ObjectActions, VersionActions } from './object-actions';
 import { ObjectDetails } from './object-details';
 import { droppedFiles, uploadFiles } from './transfers';
 
-const PAGE_ENTRIES = 100;
+export const PAGE_ENTRIES = 100;
 const SEARCH_AFTER_MS = 200;
 const ICONS = { folder: Folder, object: FileIcon, marker: FileX };
 
 /** Returns the address of this view with some parameters changed. */
-type AddressWith = (changes: Record<string, string | undefined>) => string;
+export type AddressWith = (changes: Record<string, string | undefined>) => string;
 
 export function ObjectBrowser({ bucket }: { readonly bucket: string }) {
   const parameters = useParameters();
@@ -149,7 +149,7 @@ function forget({ currentTarget }: { readonly currentTarget: HTMLInputElement })
   currentTarget.value = '';
 }
 
-function Path({
+export function Path({
   bucket,
   folder,
   addressWith,
@@ -178,7 +178,7 @@ function Path({
   );
 }
 
-function useEntries(listing: Listing) {
+export function useEntries(listing: Listing) {
   return useInfiniteQuery({
     queryKey: ['objects', listing],
     queryFn: ({ pageParam }) => listPage(listing, pageParam),

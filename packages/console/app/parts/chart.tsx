@@ -3,7 +3,10 @@ import { useElementSize } from '@mantine/hooks';
 import { useEffect, useRef, useState } from 'react';
 import uPlot from 'uplot';
 
+import { sum } from './format';
+
 const HEIGHT = 140;
+const HOUR_MS = 3_600_000;
 
 export interface Series {
   readonly label: string;
@@ -19,30 +22,36 @@ interface ChartProps {
   readonly series: readonly Series[];
   /** So many values at the start are not shown. */
   readonly skipped?: number;
+  /** Each value counts the events of its step. The legend then has the sums. */
+  readonly hasCounts?: boolean;
+  /** A time that gets a line. */
+  readonly markMs?: number | null;
   readonly format: (value: number) => string;
 }
 
 /** Lines over time. The legend has the last values, or those under the pointer. */
 export function Chart(props: ChartProps) {
-  const { title, startMs, stepMs, series, skipped = 0, format } = props;
+  const { title, startMs, stepMs, series, skipped = 0, hasCounts, markMs, format } = props;
   const { ref, width } = useElementSize<HTMLDivElement>();
   const box = useRef<HTMLDivElement>(null);
   const scheme = useComputedColorScheme();
   const [pointed, setPointed] = useState<number | null>(null);
   const plot = useRef<uPlot>(null);
+  const mark = useRef(markMs);
   useEffect(() => {
     if (box.current === null || width === 0) return undefined;
-    const created = new uPlot(optionsOf(props, width, setPointed), [[]], box.current);
+    const created = new uPlot(optionsOf(props, width, setPointed, mark), [[]], box.current);
     plot.current = created;
     return () => created.destroy();
   }, [width, scheme]);
   useEffect(() => {
     const times = (series[0]?.values ?? []).map((_, at) => (startMs + at * stepMs) / 1_000);
+    mark.current = markMs;
     plot.current?.setData([
       times.slice(skipped),
       ...series.map(({ values }) => values.slice(skipped)),
     ]);
-  }, [width, scheme, series, skipped, startMs, stepMs]);
+  }, [width, scheme, series, skipped, startMs, stepMs, markMs]);
   return (
     <div ref={ref} style={{ minWidth: 0 }}>
       <Group justify="space-between" gap="xs">
@@ -51,7 +60,8 @@ export function Chart(props: ChartProps) {
         </Text>
         <Group gap="sm">
           {series.map(({ label, color, values }) => {
-            const value = values.at(pointed === null ? -1 : skipped + pointed);
+            const usual = hasCounts ? sum(values, Number) : values.at(-1);
+            const value = pointed === null ? usual : values[skipped + pointed];
             return (
               <Text key={label} size="xs" fw={600} c={`var(--${color})`}>
                 {label} {value == null ? '–' : format(value)}
@@ -71,9 +81,10 @@ export function Chart(props: ChartProps) {
 }
 
 function optionsOf(
-  { series, format, stepMs }: ChartProps,
+  { series, format, stepMs, hasCounts }: ChartProps,
   width: number,
   onPoint: (at: number | null) => void,
+  mark: { readonly current: ChartProps['markMs'] },
 ): uPlot.Options {
   const colorOf = (name: string): string =>
     getComputedStyle(document.documentElement).getPropertyValue(`--${name}`);
@@ -84,7 +95,21 @@ function optionsOf(
   };
   const timeStyle = stepMs < 10_000 ? 'medium' : 'short';
   const timeOf = (seconds: number): string =>
-    new Date(1_000 * seconds).toLocaleTimeString('en-GB', { timeStyle });
+    new Date(1_000 * seconds).toLocaleString(
+      'en-GB',
+      stepMs > HOUR_MS ? { day: 'numeric', month: 'short' } : { timeStyle },
+    );
+  const drawMark = (plot: uPlot): void => {
+    if (mark.current == null) return;
+    const { ctx, bbox } = plot;
+    const x = plot.valToPos(mark.current / 1_000, 'x', true);
+    if (x < bbox.left || x > bbox.left + bbox.width) return;
+    ctx.save();
+    ctx.fillStyle = colorOf('good');
+    ctx.fillRect(x - devicePixelRatio, bbox.top, 2 * devicePixelRatio, bbox.height);
+    ctx.restore();
+  };
+  const paths = hasCounts ? uPlot.paths.stepped?.({ align: 1 }) : undefined;
   return {
     width,
     height: HEIGHT,
@@ -97,6 +122,7 @@ function optionsOf(
         grid: { show: false },
         size: 26,
         space: 70,
+        ...(stepMs > HOUR_MS && { incrs: [1, 2, 5, 10].map((days) => days * 86_400) }),
         values: (_plot, ticks) => ticks.map(timeOf),
       },
       {
@@ -110,9 +136,15 @@ function optionsOf(
       {},
       ...series.map(({ color }) => {
         const fill = `color-mix(in srgb, ${colorOf(color)} 12%, transparent)`;
-        return { stroke: colorOf(color), fill, width: 1.5, points: { show: false } };
+        return {
+          stroke: colorOf(color),
+          fill,
+          ...(paths && { paths }),
+          width: 1.5,
+          points: { show: false },
+        };
       }),
     ],
-    hooks: { setCursor: [({ cursor }) => onPoint(cursor.idx ?? null)] },
+    hooks: { draw: [drawMark], setCursor: [({ cursor }) => onPoint(cursor.idx ?? null)] },
   };
 }

@@ -1,0 +1,58 @@
+import type { ResultOf } from '@azimuth/admin';
+import { keepPreviousData, useQuery } from '@tanstack/react-query';
+
+import { admin } from '../api/admin';
+import { listPage } from '../api/s3';
+import { useIsOperator } from '../api/session';
+
+const HOUR_MS = 3_600_000;
+const NO_PAST = /neither versioning nor a recovery window/;
+const CREATION = /before the creation of the bucket, at (\S+Z)/;
+
+/** By their hours. */
+export const PERIODS = [
+  { value: '1', label: 'The last hour' },
+  { value: '24', label: 'The last 24 hours' },
+  { value: '168', label: 'The last 7 days' },
+  { value: '720', label: 'The last 30 days' },
+];
+
+export type History = ResultOf<'GetBucketHistory'>;
+
+export interface Period {
+  readonly fromMs: number;
+  readonly untilMs: number;
+  /** Only operators see it. */
+  readonly history: History | null;
+}
+
+/** The last hours, as far as the bucket existed. Null for a bucket that keeps no past. */
+export function usePeriod(bucket: string, hours: number) {
+  const isOperator = useIsOperator();
+  const read = async (): Promise<Period> => {
+    const sinceMs = Date.now() - hours * HOUR_MS;
+    const since = new Date(sinceMs).toISOString();
+    const history = isOperator ? await admin('GetBucketHistory', { bucket, since }) : null;
+    const fromMs = Math.max(sinceMs, history?.createdMs ?? (await firstTime(bucket, since)));
+    return { fromMs, untilMs: history?.untilMs ?? Date.now(), history };
+  };
+  return useQuery({
+    queryKey: ['period', bucket, hours, isOperator],
+    queryFn: () =>
+      read().catch((error: Error) => (NO_PAST.test(error.message) ? null : Promise.reject(error))),
+    placeholderData: keepPreviousData,
+  });
+}
+
+/** S3 shows no recovery window, and not everybody may list buckets. But a refusal tells both. */
+function firstTime(bucket: string, at: string): Promise<number> {
+  const listing = { bucket, at, prefix: '', hasFolders: false, hasVersions: false, limit: 1 };
+  return listPage(listing, {}).then(
+    () => Date.parse(at),
+    (error: Error) => {
+      const created = CREATION.exec(error.message)?.[1];
+      if (created === undefined) throw error;
+      return Date.parse(created);
+    },
+  );
+}

@@ -1,0 +1,114 @@
+import { Group, Text } from '@mantine/core';
+import { useEffect } from 'react';
+import { useLocation } from 'wouter';
+
+import { admin, useAdmin } from '../api/admin';
+import { AskButton, useAsk } from '../parts/dialog';
+import type { Question } from '../parts/dialog';
+import { bytes, counted, time } from '../parts/format';
+import { Loaded, Rows, Section } from '../parts/layout';
+import { Name, Problem, State } from '../parts/text';
+
+export function RecoveryWindow({ bucket }: { readonly bucket: string }) {
+  const query = useAdmin('ListRecoveryWindows', {});
+  const { defaultDays = 0, buckets = [] } = query.data ?? {};
+  const own = buckets.find((each) => each.bucket === bucket && each.deletedMs === null);
+  const { days = defaultDays, isDefault = true, kept } = own ?? {};
+  const change = async (wanted: number | null) => {
+    const set = (yes: boolean) => admin('SetRecoveryWindow', { bucket, days: wanted, yes });
+    const after = wanted ?? defaultDays;
+    if (after >= days) return set(false);
+    const question = {
+      title: 'Shorten the recovery window',
+      text: `The window goes from ${days} to ${counted(after, 'day')}. What was removed before that is destroyed within seconds, and no rewind can bring it back.`,
+      action: 'Shorten',
+      isDangerous: true,
+      run: () => set(true),
+    };
+    return <NextQuestion question={question} />;
+  };
+  const button = query.isSuccess && (
+    <AskButton
+      question={{
+        title: 'Set the window',
+        text: 'For so many days, a rewind can bring back what was deleted for good, even the bucket. What the window keeps counts against quotas.',
+        fields: {
+          days: {
+            label: 'Days',
+            type: 'number',
+            about: `0 turns it off. Leave it empty for the default: ${counted(defaultDays, 'day')}.`,
+            initial: isDefault ? '' : `${days}`,
+            isOptional: true,
+          },
+        },
+        action: 'Save',
+        run: (values) => change(values.days === '' ? null : Number(values.days)),
+      }}
+    />
+  );
+  return (
+    <Section title="Recovery window" about="Keeps what is deleted for good." actions={button}>
+      <Loaded query={query}>
+        {() => (
+          <Group gap="sm">
+            <State tone={days === 0 ? 'muted' : 'good'}>
+              {days === 0 ? 'Off' : counted(days, 'day')}
+              {isDefault && ', by default'}
+            </State>
+            {kept !== undefined && (
+              <Text size="sm">
+                It keeps {bytes(kept.bytes)} in {counted(kept.versions, 'version')}.
+              </Text>
+            )}
+          </Group>
+        )}
+      </Loaded>
+    </Section>
+  );
+}
+
+/** Takes the place of the open dialog. */
+function NextQuestion({ question }: { readonly question: Question }) {
+  const ask = useAsk();
+  useEffect(() => ask(question), [ask, question]);
+  return null;
+}
+
+/** Shows nothing while no window keeps a bucket. */
+export function DeletedBuckets() {
+  const [, navigate] = useLocation();
+  const { data, error } = useAdmin('ListRecoveryWindows', {});
+  const deleted = data?.buckets.filter(({ deletedMs }) => deletedMs !== null) ?? [];
+  if (error !== null) return <Problem error={error} />;
+  if (deleted.length === 0) return null;
+  const undelete = (bucket: string, id: string): Question<'name'> => ({
+    title: 'Undelete',
+    text: 'The bucket comes back empty, and a rewind then fills it. Check its settings: whoever deleted it may have changed them.',
+    fields: { name: { label: 'Name', about: 'Change it if it is taken.', initial: bucket } },
+    action: 'Undelete',
+    run: async ({ name }) => {
+      await admin('UndeleteBucket', { bucket, id, as: name });
+      navigate(`/buckets/${name}/history`);
+    },
+  });
+  return (
+    <Section title="Deleted buckets" about="Of all accounts, until their recovery windows end.">
+      <Rows
+        rows={deleted}
+        empty={null}
+        columns={[
+          { title: 'Name', cell: ({ bucket }) => <Name>{bucket}</Name> },
+          { title: 'Account', kind: 'detail', cell: ({ accountId }) => accountId },
+          { title: 'Size', kind: 'detail', cell: ({ kept }) => bytes(kept.bytes) },
+          { title: 'Deleted', cell: ({ deletedMs }) => time(deletedMs ?? NaN) },
+          { title: 'Kept until', kind: 'detail', cell: ({ untilMs }) => time(untilMs ?? NaN) },
+          {
+            title: 'Actions',
+            kind: 'controls',
+            cell: ({ bucket, id }) => <AskButton question={undelete(bucket, id)} />,
+          },
+        ]}
+      />
+    </Section>
+  );
+}
