@@ -595,7 +595,7 @@ step('shows the history of a damaged bucket, and rewinds it', async () => {
   await page.context().close();
 });
 
-step('lets a tenant browse the history, and no more', async () => {
+step('lets a tenant browse the history, and only an operator rewind it', async () => {
   const [own, at] = [new S3(settingsOf(TENANT)), { Bucket: 'diary', Key: 'monday' }];
   const tenant = await (await Visitor.arrive(browser, url)).signIn(TENANT);
   const { page } = tenant;
@@ -622,7 +622,21 @@ step('lets a tenant browse the history, and no more', async () => {
   expect([await page.getByRole('alert').count(), await page.getByRole('region').count()]).toEqual([
     0, 2,
   ]);
+  const address = page.url();
+  await own.putObject({ ...at, Key: 'tuesday', Body: 'sun' });
   await page.context().close();
+
+  const operator = await (await Visitor.arrive(browser, url)).signIn(cluster);
+  await operator.page.goto(address);
+  await operator.sees('You may not list the objects of this bucket.');
+  await operator.press('Preview for the bucket');
+  await operator.change('Rewind');
+  await operator.sees('Done', operator.section('The last rewind'));
+  await operator.inspect('history-of-a-tenant');
+  expect((await own.listObjectsV2({ Bucket: at.Bucket })).Contents).toMatchObject([
+    { Key: at.Key },
+  ]);
+  await operator.page.context().close();
 });
 
 step('previews losses and planned work', async () => {

@@ -2,12 +2,13 @@ import { ActionIcon, Button, Group } from '@mantine/core';
 import { useMutation } from '@tanstack/react-query';
 import { Download, File as FileIcon, Folder } from 'lucide-react';
 
+import { hasCode } from '../api/call';
 import type { Entry } from '../api/s3';
 import { download } from '../objects/object-actions';
 import { PAGE_ENTRIES, Path, useEntries } from '../objects/object-browser';
 import type { AddressWith } from '../objects/object-browser';
 import { bytes, exactTime, time } from '../parts/format';
-import { Loaded, Rows, Section } from '../parts/layout';
+import { Empty, Loaded, Rows, Section } from '../parts/layout';
 import type { Column } from '../parts/layout';
 import { Name, PageLink, Problem } from '../parts/text';
 
@@ -56,6 +57,13 @@ export function PastObjects({ bucket, folder, at, addressWith }: PastObjectsProp
         ),
     },
   ];
+  // Usual for an operator in the bucket of a tenant.
+  if (hasCode(query.error, /^AccessDenied$/))
+    return (
+      <Section title="Objects">
+        <Empty>You may not list the objects of this bucket. A rewind does not need that.</Empty>
+      </Section>
+    );
   const about = at === undefined ? 'As they are now.' : `As at ${exactTime(Date.parse(at))}.`;
   return (
     <Section title="Objects" about={about}>

@@ -55,7 +55,7 @@ export function RecoveryWindow({ bucket }: { readonly bucket: string }) {
               {days === 0 ? 'Off' : counted(days, 'day')}
               {isDefault && ', by default'}
             </State>
-            {kept !== undefined && (
+            {kept !== undefined && kept.versions > 0 && (
               <Text size="sm">
                 It keeps {bytes(kept.bytes)} in {counted(kept.versions, 'version')}.
               </Text>

@@ -22,7 +22,7 @@ interface ChartProps {
   readonly series: readonly Series[];
   /** So many values at the start are not shown. */
   readonly skipped?: number;
-  /** Each value counts the events of its step. The legend then has the sums. */
+  /** Each value counts the events of its step. It is then a bar, and the legend has the sums. */
   readonly hasCounts?: boolean;
   /** A time that gets a line. */
   readonly markMs?: number | null;
@@ -109,7 +109,18 @@ function optionsOf(
     ctx.fillRect(x - devicePixelRatio, bbox.top, 2 * devicePixelRatio, bbox.height);
     ctx.restore();
   };
-  const paths = hasCounts ? uPlot.paths.stepped?.({ align: 1 }) : undefined;
+  // The bars of the series stand side by side in their step.
+  const barSeconds = stepMs / 1_000 / (series.length + 1);
+  const barsOf = (at: number) =>
+    uPlot.paths.bars?.({
+      disp: {
+        x0: {
+          unit: 1,
+          values: ({ data }) => Array.from(data[0], (x) => x + (at + 0.5) * barSeconds),
+        },
+        size: { unit: 1, values: () => [barSeconds] },
+      },
+    });
   return {
     width,
     height: HEIGHT,
@@ -134,12 +145,13 @@ function optionsOf(
     ],
     series: [
       {},
-      ...series.map(({ color }) => {
+      ...series.map(({ color }, at) => {
+        if (hasCounts)
+          return { fill: colorOf(color), width: 0, paths: barsOf(at), points: { show: false } };
         const fill = `color-mix(in srgb, ${colorOf(color)} 12%, transparent)`;
         return {
           stroke: colorOf(color),
           fill,
-          ...(paths && { paths }),
           width: 1.5,
           points: { show: false },
         };
