@@ -145,6 +145,7 @@ step('creates a bucket, and changes each of its settings', async () => {
   await root.change('Set Object Lock');
   await root.change('Set encryption', { 'New objects are encrypted': 'aws:kms' });
   await root.change('Set the quota', { 'Size in GiB': '1.5' });
+  await root.change('Set the window', { Days: '14' });
   await root.change('Edit the policy');
   const [lifecycle, replication, notifications] = [
     root.section('Lifecycle'),
