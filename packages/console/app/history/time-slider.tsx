@@ -49,23 +49,21 @@ export function TimeSlider({ period: { fromMs, untilMs }, atMs, choose }: TimeSl
         />
       </div>
       <form
-        style={{ minWidth: 0 }}
         onSubmit={(event) => {
           event.preventDefault();
           // When summer time ends, one text stands for two times. So only an edit counts.
           if (shownMs === null || typed !== localText(shownMs)) choose(Date.parse(typed) || null);
         }}
       >
-        <Group align="end" gap="xs" wrap="nowrap">
+        <Group align="end" gap="xs">
           <TextInput
             label="Exact time"
-            miw={0}
             type="datetime-local"
             step={0.001}
             value={typed}
             onChange={(event) => setTyped(event.target.value)}
           />
-          <Button flex="none" type="submit" variant="default">
+          <Button type="submit" variant="default">
             Show
           </Button>
         </Group>

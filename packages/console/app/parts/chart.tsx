@@ -24,7 +24,7 @@ interface ChartProps {
   readonly skipped?: number;
   /** Each value counts the events of its step. It is then a bar, and the legend has the sums. */
   readonly hasCounts?: boolean;
-  /** A time that gets a line. */
+  /** A time that gets a dashed line. */
   readonly markMs?: number | null;
   readonly format: (value: number) => string;
 }
@@ -105,8 +105,10 @@ function optionsOf(
     const x = plot.valToPos(mark.current / 1_000, 'x', true);
     if (x < bbox.left || x > bbox.left + bbox.width) return;
     ctx.save();
-    ctx.fillStyle = colorOf('good');
-    ctx.fillRect(x - devicePixelRatio, bbox.top, 2 * devicePixelRatio, bbox.height);
+    ctx.strokeStyle = colorOf('muted');
+    ctx.lineWidth = devicePixelRatio;
+    ctx.setLineDash([4 * devicePixelRatio]);
+    ctx.stroke(new Path2D(`M ${x} ${bbox.top} v ${bbox.height}`));
     ctx.restore();
   };
   // The bars of the series stand side by side in their step.
