@@ -6,10 +6,10 @@ import { admin, useAdmin } from '../api/admin';
 import type { Overview } from '../api/admin';
 import { sentence } from '../api/call';
 import { useParameters } from '../parts/address';
-import { AskButton } from '../parts/dialog';
+import { AskButton, useRefused } from '../parts/dialog';
 import { bytes, counted, sum } from '../parts/format';
 import { Facts, Loaded, Section } from '../parts/layout';
-import { Notice, Sentence } from '../parts/text';
+import { Notice, Sentence, visible } from '../parts/text';
 
 type Place = InputOf<'PreviewLoss'>;
 type Change = InputOf<'PreviewTopologyChange'>;
@@ -45,7 +45,7 @@ export function WhatIf({ overview }: { readonly overview: Overview }) {
       onClose={() => navigate(path)}
       position="right"
       size="lg"
-      title={place && `What if ${labelOf(place)} is lost?`}
+      title={place && visible(`What if ${labelOf(place)} is lost?`)}
     >
       {place !== undefined && (
         <Stack>
@@ -140,10 +140,12 @@ function Outcome({ loss }: { readonly loss: ResultOf<'PreviewLoss'> }) {
 
 function Forecast({ change, about }: { readonly change: Change; readonly about: string }) {
   const { scope, name, kind } = change;
+  const query = useAdmin('PreviewTopologyChange', change);
+  useRefused((query.data?.problems.length ?? 0) > 0);
   return (
     <Stack>
       {about}
-      <Loaded query={useAdmin('PreviewTopologyChange', change)}>
+      <Loaded query={query}>
         {({ moves, meanwhile, problems, lost }) => (
           <>
             {problems.map((problem) => (
