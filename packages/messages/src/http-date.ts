@@ -12,6 +12,11 @@ const TWO_DIGITS = Array.from({ length: 60 }, (_, value) => String(value).padSta
 let knownDay = Number.NaN;
 let knownDayText = '';
 
+/** ISO 8601 with milliseconds, for a time that a client may send back. */
+export function exactDate(timeMs: number): string {
+  return new Date(timeMs).toISOString();
+}
+
 /** Formats a time for documents: ISO 8601, in whole seconds with `.000Z` (V-22). */
 export function isoDate(timeMs: number): string {
   const seconds = Math.floor(timeMs / 1000);

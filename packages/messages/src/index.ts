@@ -35,7 +35,14 @@ export {
 } from './headers/lock-headers';
 export { contentRange, decideRange } from './headers/range';
 export type { ByteRange } from './headers/range';
-export { httpDate, isoDate, parseHttpDate, parseIsoDate, wholeSeconds } from './http-date';
+export {
+  exactDate,
+  httpDate,
+  isoDate,
+  parseHttpDate,
+  parseIsoDate,
+  wholeSeconds,
+} from './http-date';
 export { checkKeyLength, KEY_BYTES_MAX } from './object-key';
 export { canonicalPercent, decodePercent, encodeKey, hexDigit } from './percent-encoding';
 export type { Query, RawParameter } from './query';

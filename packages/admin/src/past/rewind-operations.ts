@@ -3,7 +3,7 @@ import { refusalOfTime } from '@azimuth/bucket-rules';
 import { addSteps, findScan, planRewind, stepsOf } from '@azimuth/clients';
 import { hasCode, invalidArgument, required, StoreError } from '@azimuth/common';
 import { isPaused } from '@azimuth/jobs';
-import { isoDate } from '@azimuth/messages';
+import { exactDate } from '@azimuth/messages';
 import { regionStateOf } from '@azimuth/placement';
 import { newRewind } from '@azimuth/records';
 import type { BucketRecord, BucketScan } from '@azimuth/records';
@@ -81,7 +81,7 @@ async function checkOrder(call: Call, input: Fields<typeof ORDER>) {
   const toMs = requireTime(input.to);
   const bucket = await bucketNamed(call, input.bucket);
   const now = { nowMs: call.clock.wallMs(), documents: call.view.documents() };
-  const refusal = refusalOfTime(bucket, toMs, now, isoDate);
+  const refusal = refusalOfTime(bucket, toMs, now, exactDate);
   if (refusal !== null) throw invalidArgument(refusal);
   const { bucketId } = bucket;
   const forgottenMs = Math.max(...(await askIndexGroups(call, 'GetForgottenTime', { bucketId })));
@@ -90,7 +90,7 @@ async function checkOrder(call: Call, input: Fields<typeof ORDER>) {
   // It would take overwritten keys for new ones, and delete them. Only a marker can be undone for good.
   throw invalidArgument(
     'the bucket has no record of what was overwritten or deleted at that time',
-    `choose ${isoDate(forgottenMs)} or a later time`,
+    `choose ${exactDate(forgottenMs)} or a later time`,
   );
 }
 

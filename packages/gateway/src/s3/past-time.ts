@@ -1,6 +1,6 @@
 /** Reads of a bucket as it was (V-26 to V-29). See docs/operations/rewind.md. */
 import { refusalOfTime } from '@azimuth/bucket-rules';
-import { invalidArgument, isoDate, parseTimeHeader, S3Error } from '@azimuth/messages';
+import { exactDate, invalidArgument, parseTimeHeader, S3Error } from '@azimuth/messages';
 import type { TimeHeader } from '@azimuth/messages';
 import { objectTarget } from '@azimuth/objects';
 import type { ObjectLocation } from '@azimuth/objects';
@@ -48,7 +48,7 @@ export function requirePast(
           bucket,
           past.timeMs,
           { nowMs: clock.wallMs(), documents: view.documents() },
-          isoDate,
+          exactDate,
         )
       : 'the request names a version too';
   if (refusal === null) return past;
