@@ -12,6 +12,8 @@ export interface S3Answer {
   readonly bytes: number;
   /** The response body; empty unless `keepText` is set or the request failed. */
   readonly text: string;
+  /** The same, as it was received. */
+  readonly chunks: readonly Buffer[];
 }
 
 export interface S3Call {
@@ -79,7 +81,8 @@ export class BenchClient {
             bytes += chunk.length;
             if (request.keepText === true || status >= 300) chunks.push(Buffer.from(chunk));
           },
-          onResponseEnd: () => resolve({ status, bytes, text: Buffer.concat(chunks).toString() }),
+          onResponseEnd: () =>
+            resolve({ status, bytes, chunks, text: Buffer.concat(chunks).toString() }),
           onResponseError: (_controller, error) => reject(error),
         },
       );

@@ -152,10 +152,7 @@ async function losePower({ site, disks }: Stage): Promise<void> {
 }
 
 async function play(site: Site, disks: readonly ImageDisk[]): Promise<void> {
-  await site.readdress();
-  await site.start('a');
-  await site.startAll(['b', 'c'], ['a']);
-  await site.waitUntilProtected();
+  await site.found();
   await site.client('a').createBucket({ Bucket: BUCKET });
   await site
     .client('a')

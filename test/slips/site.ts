@@ -96,6 +96,14 @@ export class Site {
     });
   }
 
+  /** Starts a new cluster of three servers. */
+  async found(env = {}): Promise<void> {
+    await this.readdress();
+    await this.start('a', [], env);
+    await Promise.all([this.start('b', ['a'], env), this.start('c', ['a'], env)]);
+    await this.waitUntilProtected();
+  }
+
   async startAll(zones: readonly Zone[], joined: readonly Zone[] = []): Promise<void> {
     await Promise.all(zones.map((zone) => this.start(zone, joined)));
   }
@@ -142,9 +150,9 @@ export class Site {
     };
   }
 
-  client(zone: Zone): S3 {
+  client(zone: Zone, key = credentials): S3 {
     const endpoint = `http://${this.server(zone).address}`;
-    return new S3({ endpoint, region: 'us-east-1', credentials, maxAttempts: 1 });
+    return new S3({ endpoint, region: 'us-east-1', credentials: key, maxAttempts: 1 });
   }
 
   async createBucket(zone: Zone): Promise<void> {
@@ -269,7 +277,7 @@ export class Site {
   }
 }
 
-function hashOf(bytes: Uint8Array): string {
+export function hashOf(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex');
 }
 

@@ -147,11 +147,8 @@ async function main(): Promise<void> {
   const rounds = wholeNumberOption('rounds', values.rounds, 1);
   const directory = mkdtempSync(join(tmpdir(), 'azimuth-uploads-'));
   const site = new Site(directory, systemRandom, wholeNumberOption('disks', values.disks, 1));
-  await site.readdress();
   try {
-    await site.start('a');
-    await site.startAll(['b', 'c'], ['a']);
-    await site.waitUntilProtected();
+    await site.found();
     await site.client('a').createBucket({ Bucket });
     for (let round = 0; round < rounds; round += 1) {
       for (const { name, play } of scenarios) {

@@ -56,7 +56,11 @@ export const lockedRestic: Scenario = {
   },
 };
 
-function resticEnvironment(target: Target, scratch: string, bucket: string): NodeJS.ProcessEnv {
+export function resticEnvironment(
+  target: Target,
+  scratch: string,
+  bucket: string,
+): NodeJS.ProcessEnv {
   return {
     RESTIC_REPOSITORY: `s3:${target.endpoint}/${bucket}/repository`,
     RESTIC_PASSWORD: 'a password for a test',
