@@ -13,12 +13,15 @@ import type { ResultOf } from '@azimuth/admin';
 import { mapLimited, systemRandom } from '@azimuth/common';
 
 import { wholeNumberOption } from '../../scripts/number-option';
+import { soon } from '../chaos/eventually';
 import { Site, ZONES } from '../slips/site';
 import { markdownTable, median } from './report';
 
 const SIZES_KIB = [16, 1024];
 const IN_PARALLEL = 16;
-const ROUNDS = 5;
+const ROUNDS = 3;
+/** A client repeats a request that gets a 503. */
+const PATIENCE_MS = 60_000;
 
 const { values } = parseArgs({ options: { keys: { type: 'string', default: '3000' } } });
 const keyCount = wholeNumberOption('keys', values.keys, 1);
@@ -38,7 +41,9 @@ async function measure(): Promise<void> {
   const rows = await mapLimited(buckets, 1, async ({ Bucket, sizeKib, old, rewinds }) => {
     const startMs = performance.now();
     await mapLimited(old, IN_PARALLEL, ({ client, Key, VersionId }) =>
-      client.copyObject({ Bucket, Key, CopySource: `${Bucket}/${Key}?versionId=${VersionId}` }),
+      soon(PATIENCE_MS, () =>
+        client.copyObject({ Bucket, Key, CopySource: `${Bucket}/${Key}?versionId=${VersionId}` }),
+      ),
     );
     const copyMs = performance.now() - startMs;
     const commandMs = median(rewinds.map((each) => each.commandMs));
@@ -66,7 +71,8 @@ async function damagedBucket(sizeKib: number) {
   const writeAll = (Body: Buffer) =>
     mapLimited([...Array(keyCount).keys()], IN_PARALLEL, async (n) => {
       const [client, Key] = [clients[n % clients.length]!, `${n}`];
-      return { client, Key, ...(await client.putObject({ Bucket, Key, Body })) };
+      const { VersionId } = await soon(PATIENCE_MS, () => client.putObject({ Bucket, Key, Body }));
+      return { client, Key, VersionId };
     });
   const old = await writeAll(randomBytes(sizeKib * 1024));
   const good = new Date();
