@@ -62,7 +62,7 @@ export const CRAFTED_REQUESTS: readonly Attack[] = [
         const body = Buffer.concat([form, Buffer.alloc(MIB + ((4_000 + 997 * round) % 40_000))]);
         const answer = await fetch(url, { method: 'POST', headers, body });
         const text = await answer.text();
-        requireStatus('a form', { status: answer.status, bytes: 0, text }, 400);
+        requireStatus('a form', { status: answer.status, bytes: 0, text, chunks: [] }, 400);
       });
     },
   },

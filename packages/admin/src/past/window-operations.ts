@@ -110,7 +110,7 @@ async function undelete(call: Call, input: Fields<typeof UNDELETE>) {
   if (!isBucketName(name)) throw invalidArgument('the new name is not a valid bucket name');
   const taken = new StoreError('ALREADY_EXISTS', {
     reason: `another bucket has the name ${name} now`,
-    hint: 'pass --as with a free name',
+    hint: 'give it a free name; the command takes that with --as',
   });
   if ((await call.metadata.queryRoot('GetBucket', { name })) !== null) throw taken;
   // First, so that a call that is interrupted can simply be made again.

@@ -18,7 +18,8 @@ export function HistoryTab({ bucket }: { readonly bucket: string }) {
   const isOperator = useIsOperator();
   const folder = parameters.get('folder') ?? '';
   const hours = PERIODS.find(({ value }) => value === parameters.get('hours'))?.value;
-  const atMs = Date.parse(parameters.get('at') ?? '') || null;
+  const chosenMs = Date.parse(parameters.get('at') ?? '');
+  const atMs = chosenMs > 0 && chosenMs < Date.UTC(10_000, 0) ? chosenMs : null;
   const at = isoOf(atMs);
   const addressWith = (changes: Record<string, string | undefined>): string =>
     addressOf(`/buckets/${bucket}/history`, { at, folder, hours, ...changes });

@@ -39,7 +39,10 @@ export function usePeriod(bucket: string, hours: number) {
   return useQuery({
     queryKey: ['period', bucket, hours, isOperator],
     queryFn: () =>
-      read().catch((error: Error) => (NO_PAST.test(error.message) ? null : Promise.reject(error))),
+      read().catch((error: unknown) => {
+        if (NO_PAST.test(String(error))) return null;
+        throw error;
+      }),
     placeholderData: keepPreviousData,
   });
 }
@@ -49,8 +52,8 @@ function firstTime(bucket: string, at: string): Promise<number> {
   const listing = { bucket, at, prefix: '', hasFolders: false, hasVersions: false, limit: 1 };
   return listPage(listing, {}).then(
     () => Date.parse(at),
-    (error: Error) => {
-      const created = CREATION.exec(error.message)?.[1];
+    (error: unknown) => {
+      const created = CREATION.exec(String(error))?.[1];
       if (created === undefined) throw error;
       return Date.parse(created);
     },

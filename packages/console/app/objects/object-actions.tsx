@@ -214,7 +214,7 @@ export function VersionActions({
       <AskButton
         question={{
           title: 'Delete this version for good',
-          text: <>Nothing can bring this version of {name} back.</>,
+          text: <>Only a recovery window, if the bucket has one, keeps this version of {name}.</>,
           action: 'Delete for good',
           isDangerous: true,
           run: () => deleteVersion(bucket, entry),

@@ -7,6 +7,8 @@ import { sum } from './format';
 
 const HEIGHT = 140;
 const HOUR_MS = 3_600_000;
+/** uPlot declares this enum, but its module has no such value. */
+const SCALE_UNIT = 1 as unknown as uPlot.Series.BarsPathBuilderFacet['unit'];
 
 export interface Series {
   readonly label: string;
@@ -117,10 +119,10 @@ function optionsOf(
     uPlot.paths.bars?.({
       disp: {
         x0: {
-          unit: 1,
+          unit: SCALE_UNIT,
           values: ({ data }) => Array.from(data[0], (x) => x + (at + 0.5) * barSeconds),
         },
-        size: { unit: 1, values: () => [barSeconds] },
+        size: { unit: SCALE_UNIT, values: () => [barSeconds] },
       },
     });
   return {

@@ -44,6 +44,8 @@ const WATCHES_MAX = 4_096;
  * up their memory, and the event loop would reach ticks and heartbeats only after all of them.
  */
 const RANGE_QUERIES_MAX = 4;
+/** A gateway has given up by then. Work for nobody would keep the queue of its sender long. */
+const RANGE_WAIT_MS_MAX = 10_000;
 const WATCH_MS_MAX = 10_000;
 /**
  * Watches end at multiples of this time, so that watches with the same end share one confirmation.
@@ -248,7 +250,7 @@ export class SessionService {
       const endpoint = this.#indexEndpoint(group);
       await endpoint.confirm();
       onConfirmed();
-      const release = RANGE_QUERIES.has(name) ? await this.#ranges.acquire(sender) : null;
+      const release = RANGE_QUERIES.has(name) ? await this.#awaitRange(sender) : null;
       try {
         endpoint.requireReadable();
         if (name === 'OpenScan') this.#held.hold(args as never);
@@ -260,6 +262,16 @@ export class SessionService {
     } catch (error) {
       throw this.#afterRead(group, error);
     }
+  }
+
+  /** @throws StoreError OVERLOADED */
+  async #awaitRange(sender: string | undefined): Promise<() => void> {
+    const { clock } = this.#options;
+    const arrivedMs = clock.monotonicMs();
+    const release = await this.#ranges.acquire(sender);
+    if (clock.monotonicMs() - arrivedMs <= RANGE_WAIT_MS_MAX) return release;
+    release();
+    throw new StoreError('OVERLOADED', { reason: 'the query has waited too long for its turn' });
   }
 
   /**

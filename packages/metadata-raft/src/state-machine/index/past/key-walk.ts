@@ -101,9 +101,7 @@ export class KeyWalk {
   async take(keyBytes: Buffer, timeMs: number, rewind?: { startMs: number }): Promise<KeyPast> {
     const key = keyBytes.toString();
     const address = encodeAddress(this.#bucketId, key);
-    const pair = await this.#current.peek();
-    const isHere = pair?.[0].equals(recordKey('k', address)) === true;
-    const current = isHere ? decodeVersion(key, pair[1]) : null;
+    const current = await this.#currentOf(key, address);
     const startMs = rewind?.startMs ?? timeMs;
     const open = new Set([timeMs, startMs]);
     const found = new Map<number, PastVersion>();
@@ -123,8 +121,13 @@ export class KeyWalk {
     }
     this.#current.skipTo(pastAddress('k', address));
     this.#removed.skipTo(pastAddress('R', address));
-    const [atTime = null, atStart = null] = [found.get(timeMs), found.get(startMs)];
-    return { key, current: current?.head ?? null, atTime, atStart };
+    const at = (ms: number): PastVersion | null => found.get(ms) ?? null;
+    return { key, current: current?.head ?? null, atTime: at(timeMs), atStart: at(startMs) };
+  }
+
+  async #currentOf(key: string, address: Buffer): Promise<StoredVersion | null> {
+    const pair = await this.#current.peek();
+    return pair?.[0].equals(recordKey('k', address)) === true ? decodeVersion(key, pair[1]) : null;
   }
 
   /** Merges the existing and the removed versions. It may pass those that none of the times had. */
