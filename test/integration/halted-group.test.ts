@@ -124,7 +124,12 @@ describe('an entry that a replica cannot apply', () => {
 
   /** The leader of the group comes first. */
   async function nodeIds(): Promise<string[]> {
-    const all = await replicas();
+    // On a busy machine, a node can miss the time limit of a status.
+    const all = await soon(WAIT_MS, async () => {
+      const answers = await replicas();
+      expect(answers).toHaveLength(cluster.peers.length);
+      return answers;
+    });
     const rank = ({ role }: Replica): number => (role === 'leader' ? 0 : 1);
     return all.sort((a, b) => rank(a) - rank(b)).map(({ nodeId }) => nodeId);
   }
