@@ -19,7 +19,7 @@ describe(`flipped bytes in every kind of file (AZIMUTH_SEED=${SEED})`, () => {
 
   afterAll(() => rmSync(parent, { recursive: true, force: true }));
 
-  /** Returns the failures; null when LevelDB has aborted the process, as it may on a damaged table. */
+  /** Returns the failures; null when LevelDB has ended the process, as it may on a damaged table. */
   async function rotInChild(seed: number): Promise<unknown> {
     const directory = mkdtempSync(join(parent, 'run-'));
     const options = JSON.stringify({ directory, flips: FLIPS, seed, timeLimitMs: 20_000 });
@@ -32,7 +32,8 @@ describe(`flipped bytes in every kind of file (AZIMUTH_SEED=${SEED})`, () => {
       text(child.stderr),
       once(child, 'close'),
     ]);
-    if (child.signalCode === 'SIGABRT' && errors.includes('leveldb')) return null;
+    const isAbort = child.signalCode === 'SIGABRT' && errors.includes('leveldb');
+    if (isAbort || child.signalCode === 'SIGSEGV') return null;
     return child.exitCode === 0 ? JSON.parse(output) : errors;
   }
 

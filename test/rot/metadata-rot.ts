@@ -1,5 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { inspect } from 'node:util';
 
 import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
@@ -13,6 +14,7 @@ import { FindingsLog } from '../../packages/metadata-raft/src/server/integrity/f
 import {
   IntegrityGuard,
   integrityOf,
+  membershipOf,
 } from '../../packages/metadata-raft/src/server/integrity/integrity-guard';
 import { LevelKeyValueStore } from '../../packages/metadata-raft/src/state-machine/engine/level-key-value-store';
 import { SeparatedStore } from '../../packages/metadata-raft/src/state-machine/engine/separated-store';
@@ -63,7 +65,7 @@ export class MetadataRot {
   readonly #random: Random;
   readonly #hub = new MemoryTransportHub();
   readonly #nodes = new Map<string, Node>();
-  readonly #findings = new FindingsLog(systemClock);
+  #findings = new FindingsLog(systemClock);
   #isStateWhole = true;
   #writes = 0;
 
@@ -88,7 +90,8 @@ export class MetadataRot {
     if (files.length === 0) throw new Error(`no file of kind ${kind}`);
     const path = join(root, files[this.#random.below(files.length)] ?? '');
     const flipped = flipByteOf(path, this.#random);
-    const findingsBefore = this.#findingCount();
+    // A node rebuilds a replica once in ten minutes. Real flips are further apart.
+    this.#findings = new FindingsLog(systemClock);
     // Simulate a start after a clean stop or after a kill, at random.
     this.#isStateWhole = this.#random.below(2) > 0;
     await this.#start(VICTIM);
@@ -100,7 +103,7 @@ export class MetadataRot {
     }
     const isEqual = await this.#areEqual();
     if (!isEqual) return 'WRONG';
-    const isFound = this.#findingCount() > findingsBefore;
+    const isFound = this.#findingCount() > 0;
     if (isFound || !isStillFlipped(flipped)) return 'repaired';
     return 'harmless';
   }
@@ -205,6 +208,8 @@ export class MetadataRot {
    */
   async #agree(): Promise<void> {
     await this.#until(async () => {
+      // Rot can hide a record from an entry. The replica then halts until its guard notices (G4).
+      if (this.#victim.endpoint.group.failedEntry() !== null) await this.#victim.guard.compare();
       await this.#restartFailed();
       const nodes = [...this.#nodes.values()];
       const leader = nodes.find(({ endpoint }) => endpoint.isLeader);
@@ -254,8 +259,10 @@ export class MetadataRot {
       .map(({ id, endpoint }) => {
         const { role, term, leader, commitIndex, lastApplied } = endpoint.group.status();
         const integrity = integrityOf(endpoint);
-        const group = { group: GROUP, role, term, leader, commitIndex, lastApplied, integrity };
-        return makeMetadataStatus({ nodeId: id, zone: id, groups: [makeReplicaStatus(group)] });
+        const membership = membershipOf(endpoint.group.membership());
+        const group = { group: GROUP, role, term, leader, commitIndex, lastApplied };
+        const groups = [makeReplicaStatus({ ...group, integrity, membership })];
+        return makeMetadataStatus({ nodeId: id, zone: id, groups });
       });
   }
 
@@ -273,8 +280,20 @@ export class MetadataRot {
   async #until(isDone: () => Promise<boolean>): Promise<void> {
     const endMs = performance.now() + WAIT_MS_MAX;
     while (!(await isDone())) {
-      if (performance.now() > endMs) throw new Error('the replicas do not agree');
+      if (performance.now() > endMs) throw new Error(`the replicas do not agree: ${this.#state()}`);
       await systemClock.sleep(5);
     }
+  }
+
+  #state(): string {
+    const nodes = [...this.#nodes.values()].map(({ id, endpoint: { group }, fatal }) => ({
+      id,
+      ...group.status(),
+      hasRottenFile: group.hasRottenFile(),
+      failedEntry: group.failedEntry(),
+      members: group.membership().members,
+      fatal,
+    }));
+    return inspect(nodes, { depth: 4 });
   }
 }

@@ -69,6 +69,7 @@ export {
   requireStrongCredentials,
   SECRET_KEY_LENGTH_MIN,
 } from './strong-credentials';
+export { isLevelCorruption } from './files/level-corruption';
 export { syncLevel } from './files/sync-level';
 export { Tally } from './limits/tally';
 export { claimUncaught, containUncaught, throwUncaught } from './process/uncaught';

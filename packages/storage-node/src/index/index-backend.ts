@@ -3,7 +3,7 @@ import { rm } from 'node:fs/promises';
 import type { AbstractLevel } from 'abstract-level';
 import { Level } from 'level';
 
-import { StoreError, syncLevel } from '@azimuth/common';
+import { isLevelCorruption, StoreError, syncLevel } from '@azimuth/common';
 
 import { isSystemError } from '../disk/disk';
 
@@ -40,7 +40,7 @@ export function isLockedError(error: unknown): boolean {
 
 /** Throws a corruption error of LevelDB as our own STATE_CORRUPT, and other errors unchanged. */
 export function throwNamed(error: unknown): never {
-  if (!isSystemError(error, 'LEVEL_CORRUPTION')) throw error;
+  if (!isLevelCorruption(error)) throw error;
   throw new StoreError('STATE_CORRUPT', { store: 'shard index' }, error);
 }
 

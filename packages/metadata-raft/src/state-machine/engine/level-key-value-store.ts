@@ -2,7 +2,7 @@ import { closeSync, existsSync, fsyncSync, mkdirSync, openSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
-import { hasCode, StoreError, syncDirectory, syncLevel } from '@azimuth/common';
+import { hasCode, isLevelCorruption, StoreError, syncDirectory, syncLevel } from '@azimuth/common';
 import { Level } from 'level';
 
 import type {
@@ -221,9 +221,8 @@ const NO_ROOM = /No space left on device|Disk quota exceeded/;
  * and then still has everything that was written before.
  */
 function namedFailure(error: unknown): unknown {
-  const { code, message, cause } = error as Error & { readonly code?: unknown };
-  if (code === 'LEVEL_CORRUPTION')
-    return new StoreError('STATE_CORRUPT', { store: 'level' }, error);
+  const { message, cause } = error as Error;
+  if (isLevelCorruption(error)) return new StoreError('STATE_CORRUPT', { store: 'level' }, error);
   if ((cause as { readonly code?: unknown } | undefined)?.code === 'LEVEL_LOCKED') {
     const reason = 'another process uses this data directory';
     return new StoreError('UNAVAILABLE', { reason }, error);
