@@ -44,7 +44,7 @@ export type {
   Replicator,
   RequestedCopies,
 } from './replication';
-export { refusalOfTime, trackingOf, windowDaysOf } from './recovery-window';
+export { refusalOfTime, trackingOf, windowDaysOf, windowMsOf } from './recovery-window';
 export { paysForRequests } from './request-payment';
 export {
   DEFAULT_STORAGE_CLASS,

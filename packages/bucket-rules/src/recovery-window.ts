@@ -1,6 +1,9 @@
 /** Which buckets have a past that can be read and rewound. See docs/operations/rewind.md. */
+import type { ClusterSettings } from '@azimuth/placement';
 import { DEFAULT_WINDOW, RECOVERY_WINDOW } from '@azimuth/records';
 import type { BucketRecord, Tracking } from '@azimuth/records';
+
+import { dayMsOf } from './lifecycle/days';
 
 /** The texts of the documents of the root group, by name. */
 type Documents = Pick<ReadonlyMap<string, string>, 'get'>;
@@ -13,6 +16,15 @@ export function windowDaysOf(
   documents: Documents,
 ): number {
   return bucket.windowDays ?? Number(documents.get(DEFAULT_DOCUMENT) ?? 0);
+}
+
+/** As `windowDaysOf`, in milliseconds. */
+export function windowMsOf(
+  bucket: Pick<BucketRecord, 'windowDays'>,
+  view: { documents(): Documents; map(): { readonly settings: ClusterSettings } },
+): number {
+  const days = windowDaysOf(bucket, view.documents());
+  return days === 0 ? 0 : days * dayMsOf(view.map().settings);
 }
 
 /** The argument of commands that can replace or delete a version. Other buckets pay nothing. */
@@ -31,8 +43,8 @@ export function refusalOfTime(
   bucket: BucketRecord,
   timeMs: number,
   now: { readonly nowMs: number; readonly documents: Documents },
-  format: (timeMs: number) => string,
 ): string | null {
+  const format = (ms: number): string => new Date(ms).toISOString();
   if (trackingOf(bucket, '', now.documents).tracking === undefined)
     return 'the bucket has neither versioning nor a recovery window';
   if (timeMs > now.nowMs) return `the time is in the future; it is now ${format(now.nowMs)}`;

@@ -1,4 +1,4 @@
-import { dayMsOf, replicationOf, windowDaysOf } from '@azimuth/bucket-rules';
+import { replicationOf, windowMsOf } from '@azimuth/bucket-rules';
 import { requireRecentView } from '@azimuth/clients';
 import { sumOf } from '@azimuth/common';
 import { lockEndOfKey } from '@azimuth/encryption';
@@ -159,14 +159,14 @@ async function countPausedRepairs(context: CuratorContext, retries: RetrySchedul
 async function maintainKeys(context: CuratorContext): Promise<void> {
   const { keys, view } = context;
   // Deleting a key destroys its versions, and any bucket may have some. So the longest window counts.
-  const days = [{}, ...view.buckets()].reduce<number>(
-    (most, bucket) => Math.max(most, windowDaysOf(bucket, view.documents())),
+  const windowMs = [{}, ...view.buckets()].reduce<number>(
+    (most, bucket) => Math.max(most, windowMsOf(bucket, view)),
     0,
   );
   const destroyed = await keys.kms.keyring.maintain(
     context.leaderNowMs(),
     (arn) => lockEndOfKey(context, arn),
-    days * dayMsOf(view.map().settings),
+    windowMs,
   );
   for (const keyId of destroyed) context.logger.warn({ keyId }, 'KMS key destroyed');
 }

@@ -25,7 +25,7 @@ export interface VersionQuery {
 }
 
 /** The access decision must also hold for the version that is found. */
-type Decided = Pick<Caller, 'decision' | 'signal'>;
+type Decided = Pick<Caller, 'access' | 'decision' | 'signal'>;
 
 /** After this many attempts the client must retry: others change the version each time. */
 const ATTEMPTS_MAX = 5;
@@ -39,13 +39,19 @@ const ATTEMPTS_MAX = 5;
 export async function findVersion(
   location: ObjectLocation,
   query: VersionQuery,
-  { decision, signal }: Decided,
+  { access, decision, signal }: Decided,
   context: ObjectContext,
 ): Promise<FoundVersion | null> {
   const found = await lookUpVersion(location, query, signal, context);
   const version = found === 'gone' ? null : found;
   const decided = decision.confirm(version?.head ?? null);
   if (decided !== undefined) await decided;
+  if (location.past !== undefined && version !== null) {
+    // A policy can deny single versions, and only the look-up has told which one a time selects.
+    const { head } = version;
+    const target = objectTarget(location, head.versionId, () => Promise.resolve(head));
+    await access.require('s3:GetObjectVersion', target);
+  }
   if (found !== 'gone') return version;
   const message = 'The version that was current at that time has been deleted for good.';
   throw new S3Error('NoSuchVersion', { Key: location.key }, { message });

@@ -9,13 +9,13 @@ import { newRewind } from '@azimuth/records';
 import type { BucketRecord, BucketScan } from '@azimuth/records';
 
 import { askIndexGroups, bucketNamed } from '../buckets/bucket-records';
+import { followScan } from '../buckets/scan-bucket';
 import { flag, reads, text, timeLimitSeconds, writes } from '../operation';
 import type { Call, Fields } from '../operation';
 import { readHistory } from './bucket-history';
 import { BUCKET_OR_DELETED, bucketOrDeleted, requireTime } from './past-inputs';
 
-const POLL_MS = 100;
-const REPORT_MS = 2_000;
+const CANCEL_RETRY_MS = 10;
 
 const ORDER = { bucket: text, to: text, prefix: text.default('') };
 
@@ -61,7 +61,7 @@ export const REWIND_OPERATIONS = {
   /** The keys that were rewound stay so. */
   CancelRewind: writes({ bucket: text }, async (call, input) => {
     const bucket = await bucketNamed(call, input.bucket);
-    while (!(await cancel(call, bucket))) await call.clock.sleep(POLL_MS / 10);
+    while (!(await cancel(call, bucket))) await call.clock.sleep(CANCEL_RETRY_MS);
     return describe(call, required(await findRewind(call, bucket), 'rewind'));
   }),
   /** Default: the last 24 hours. */
@@ -81,7 +81,7 @@ async function checkOrder(call: Call, input: Fields<typeof ORDER>) {
   const toMs = requireTime(input.to);
   const bucket = await bucketNamed(call, input.bucket);
   const now = { nowMs: call.clock.wallMs(), documents: call.view.documents() };
-  const refusal = refusalOfTime(bucket, toMs, now, exactDate);
+  const refusal = refusalOfTime(bucket, toMs, now);
   if (refusal !== null) throw invalidArgument(refusal);
   const { bucketId } = bucket;
   const forgottenMs = Math.max(...(await askIndexGroups(call, 'GetForgottenTime', { bucketId })));
@@ -117,22 +117,10 @@ async function awaitEnd(
   begun: BucketScan<'rewind'>,
   input: { readonly timeLimitSeconds: number },
 ): Promise<Rewind> {
-  const { clock } = call;
-  const endMs = clock.monotonicMs() + 1_000 * input.timeLimitSeconds;
-  let reportMs = clock.monotonicMs() + REPORT_MS;
-  while (clock.monotonicMs() <= endMs) {
-    await clock.sleep(POLL_MS);
-    const scan = await findRewind(call, begun).catch((error: unknown) => {
-      // The rewind outlasts an election, and so does the wait for it.
-      if (error instanceof StoreError && error.isRetryable) return begun;
-      throw error;
-    });
-    if (scan === null) throw new StoreError('BUCKET_NOT_FOUND', { bucket: begun.bucket });
+  for await (const scan of followScan(call, begun, input.timeLimitSeconds)) {
     if (scan.startedMs !== begun.startedMs)
       throw new StoreError('NOT_FOUND', { reason: 'the rewind has ended, and another has begun' });
     if (scan.finishedMs !== null) return describe(call, scan);
-    if (scan === begun || clock.monotonicMs() < reportMs) continue;
-    reportMs = clock.monotonicMs() + REPORT_MS;
     await call.report(describe(call, scan));
   }
   throw new StoreError('TIMEOUT', {

@@ -1,8 +1,8 @@
 /** Recovery windows. See docs/operations/rewind.md. */
-import { dayMsOf, windowDaysOf } from '@azimuth/bucket-rules';
+import { windowDaysOf, windowMsOf } from '@azimuth/bucket-rules';
 import { Documents, overIndexGroups, readUsage } from '@azimuth/clients';
 import { hasCode, invalidArgument, mapLimited, required, StoreError } from '@azimuth/common';
-import { isBucketName } from '@azimuth/messages';
+import { isBucketName, KEY_BYTES_MAX } from '@azimuth/messages';
 import {
   DEFAULT_WINDOW,
   indexGroupOfKey,
@@ -24,8 +24,6 @@ import {
   deletedBucket,
   deletedBucketsNamed,
 } from './past-inputs';
-
-const KEY_BYTES_MAX = 1_024;
 
 type Listing = IndexQueries['ListKeptOfKey'];
 
@@ -84,18 +82,17 @@ async function listWindows(call: Call) {
   const usages = await readUsage(call, all, call.clock.wallMs());
   const documents = call.view.documents();
   const buckets = all.map((bucket, index) => {
-    const windowDays = windowDaysOf(bucket, documents);
     const deletedMs = 'deletedMs' in bucket ? bucket.deletedMs : null;
     return {
       bucket: bucket.name,
       id: bucket.bucketId,
       accountId: accounts.byCanonicalId(bucket.owner)?.accountId ?? bucket.owner,
-      days: windowDays,
+      days: windowDaysOf(bucket, documents),
       isDefault: bucket.windowDays === undefined,
       kept: required(usages[index], 'usage').kept,
       deletedMs,
       /** The end of the window of a deleted bucket. Versions that were removed earlier go earlier. */
-      untilMs: deletedMs && deletedMs + windowDays * dayMsOf(call.view.map().settings),
+      untilMs: deletedMs && deletedMs + windowMsOf(bucket, call.view),
     };
   });
   return {

@@ -1,11 +1,11 @@
-import { ActionIcon, Button, Group } from '@mantine/core';
+import { ActionIcon, Group } from '@mantine/core';
 import { useMutation } from '@tanstack/react-query';
 import { Download, File as FileIcon, Folder } from 'lucide-react';
 
 import { hasCode } from '../api/call';
 import type { Entry } from '../api/s3';
 import { download } from '../objects/object-actions';
-import { PAGE_ENTRIES, Path, useEntries } from '../objects/object-browser';
+import { PAGE_ENTRIES, Path, ShowMore, useEntries } from '../objects/object-browser';
 import type { AddressWith } from '../objects/object-browser';
 import { bytes, exactTime, time } from '../parts/format';
 import { Empty, Loaded, Rows, Section } from '../parts/layout';
@@ -78,15 +78,7 @@ export function PastObjects({ bucket, folder, at, addressWith }: PastObjectsProp
           />
         )}
       </Loaded>
-      {query.hasNextPage && (
-        <Button
-          variant="default"
-          loading={query.isFetchingNextPage}
-          onClick={() => void query.fetchNextPage()}
-        >
-          Show more
-        </Button>
-      )}
+      <ShowMore query={query} />
     </Section>
   );
 }

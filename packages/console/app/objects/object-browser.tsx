@@ -188,6 +188,19 @@ export function useEntries(listing: Listing) {
   });
 }
 
+export function ShowMore({ query }: { readonly query: ReturnType<typeof useEntries> }) {
+  if (!query.hasNextPage) return null;
+  return (
+    <Button
+      variant="default"
+      loading={query.isFetchingNextPage}
+      onClick={() => void query.fetchNextPage()}
+    >
+      Show more
+    </Button>
+  );
+}
+
 function Entries({
   listing,
   folder,
@@ -255,15 +268,7 @@ function Entries({
             </Group>
           )}
           <Rows rows={entries} columns={columns} empty={empty} />
-          {query.hasNextPage && (
-            <Button
-              variant="default"
-              loading={query.isFetchingNextPage}
-              onClick={() => void query.fetchNextPage()}
-            >
-              Show more
-            </Button>
-          )}
+          <ShowMore query={query} />
         </>
       )}
     </Loaded>

@@ -1,4 +1,4 @@
-import { dayMsOf, windowDaysOf } from '@azimuth/bucket-rules';
+import { windowMsOf } from '@azimuth/bucket-rules';
 
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
@@ -21,8 +21,7 @@ export async function expireWindows(context: CuratorContext): Promise<void> {
 async function forgetBuckets(context: CuratorContext): Promise<void> {
   const { metadata, view, signal } = context;
   for (const bucket of await metadata.queryRoot('ListDeletedBuckets', {}, { signal })) {
-    const windowMs = windowDaysOf(bucket, view.documents()) * dayMsOf(view.map().settings);
-    if (bucket.deletedMs + windowMs > context.leaderNowMs()) continue;
+    if (bucket.deletedMs + windowMsOf(bucket, view) > context.leaderNowMs()) continue;
     await metadata.root('ForgetBucket', { bucketId: bucket.bucketId }, { signal });
   }
 }

@@ -1,10 +1,9 @@
 /** Reads of a bucket as it was (V-26 to V-29). See docs/operations/rewind.md. */
 import { refusalOfTime } from '@azimuth/bucket-rules';
-import { exactDate, invalidArgument, parseTimeHeader, S3Error } from '@azimuth/messages';
+import { invalidArgument, parseTimeHeader, S3Error } from '@azimuth/messages';
 import type { TimeHeader } from '@azimuth/messages';
-import { objectTarget } from '@azimuth/objects';
 import type { ObjectLocation } from '@azimuth/objects';
-import type { BucketRecord, PastTime, VersionHead } from '@azimuth/records';
+import type { BucketRecord, PastTime } from '@azimuth/records';
 
 import type { OperationContext } from './operation';
 import type { S3Request } from './request';
@@ -44,12 +43,7 @@ export function requirePast(
   if (past === undefined) return undefined;
   const refusal =
     versionId === null
-      ? refusalOfTime(
-          bucket,
-          past.timeMs,
-          { nowMs: clock.wallMs(), documents: view.documents() },
-          exactDate,
-        )
+      ? refusalOfTime(bucket, past.timeMs, { nowMs: clock.wallMs(), documents: view.documents() })
       : 'the request names a version too';
   if (refusal === null) return past;
   throw invalidArgument(
@@ -61,14 +55,4 @@ export function requirePast(
 
 export function atTime(location: ObjectLocation, past: PastTime | undefined): ObjectLocation {
   return past === undefined ? location : { ...location, past };
-}
-
-/** A policy can deny single versions, and only the look-up has told which one a time selects. */
-export function requireFoundVersion(
-  location: ObjectLocation,
-  head: VersionHead,
-  { access }: S3Request,
-): Promise<void> {
-  const target = objectTarget(location, head.versionId, () => Promise.resolve(head));
-  return access.require('s3:GetObjectVersion', target);
 }

@@ -301,9 +301,10 @@ async function requireAsCompleted(
 ): Promise<void> {
   const hasKey = parseCustomerKey(request) !== null;
   if (!hasKey && !namesAttributes(request.headers)) return;
-  const { signal } = request;
+  const { access, signal } = request;
   const decision = decisionOn(() => location, { versionId, signal }, context);
-  const head = (await findVersion(location, { versionId }, { decision, signal }, context))?.head;
+  const caller = { access, decision, signal };
+  const head = (await findVersion(location, { versionId }, caller, context))?.head;
   if (head?.etag !== etag) return;
   if (hasKey) await requireCustomerKey(location, head, request, context);
   const { algorithm: checksumAlgorithm = null, type: checksumType = null } = checksum ?? {};

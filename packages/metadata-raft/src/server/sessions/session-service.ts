@@ -266,12 +266,16 @@ export class SessionService {
 
   /** @throws StoreError OVERLOADED */
   async #awaitRange(sender: string | undefined): Promise<() => void> {
-    const { clock } = this.#options;
-    const arrivedMs = clock.monotonicMs();
-    const release = await this.#ranges.acquire(sender);
-    if (clock.monotonicMs() - arrivedMs <= RANGE_WAIT_MS_MAX) return release;
-    release();
-    throw new StoreError('OVERLOADED', { reason: 'the query has waited too long for its turn' });
+    const late = new AbortController();
+    const cancel = this.#options.clock.schedule(RANGE_WAIT_MS_MAX, () => late.abort());
+    try {
+      return await this.#ranges.acquire(sender, 1, late.signal);
+    } catch (error) {
+      const reason = 'the query has waited too long for its turn';
+      throw new StoreError('OVERLOADED', { reason }, error);
+    } finally {
+      cancel();
+    }
   }
 
   /**

@@ -1,4 +1,4 @@
-import { dayMsOf, windowDaysOf } from '@azimuth/bucket-rules';
+import { windowMsOf } from '@azimuth/bucket-rules';
 import { lookUp, StoreError } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 
@@ -84,7 +84,7 @@ export const BUCKET_COMMANDS = {
     }
     state.delete('bucket', name);
     removeScans(state, bucketId);
-    if (windowMsOf(state, bucket) > 0)
+    if (windowMsIn(state, bucket) > 0)
       state.put('deleted', bucketId, { ...bucket, deletedMs: nowMs });
   },
 
@@ -105,7 +105,7 @@ export const BUCKET_COMMANDS = {
 
   ForgetBucket(state, { bucketId }, { nowMs }) {
     const deleted = state.get('deleted', bucketId);
-    if (deleted !== null && deleted.deletedMs + windowMsOf(state, deleted) <= nowMs)
+    if (deleted !== null && deleted.deletedMs + windowMsIn(state, deleted) <= nowMs)
       state.delete('deleted', bucketId);
   },
 
@@ -118,9 +118,9 @@ export const BUCKET_COMMANDS = {
 } satisfies Partial<RootHandlers>;
 
 /** The length of the recovery window of a bucket; 0 when it has none. */
-export function windowMsOf(state: RootState, bucket: BucketRecord): number {
-  const days = windowDaysOf(bucket, { get: (name) => state.get('document', name)?.[1] });
-  return days === 0 ? 0 : days * dayMsOf(state.hardware().settings);
+export function windowMsIn(state: RootState, bucket: BucketRecord): number {
+  const documents = { get: (name: string) => state.get('document', name)?.[1] };
+  return windowMsOf(bucket, { documents: () => documents, map: () => state.hardware() });
 }
 
 /** A tenant must not get rid of a window by deleting its bucket and making it again. */

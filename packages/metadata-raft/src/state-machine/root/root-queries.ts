@@ -11,7 +11,7 @@ import type {
 } from '@azimuth/records';
 
 import { handlerOf } from '../command-context';
-import { windowMsOf } from './bucket-commands';
+import { windowMsIn } from './bucket-commands';
 import { listDueChecks } from './group-checks';
 import type { RootCommandSet } from './root-commands';
 import type { RootState } from './root-state';
@@ -96,7 +96,7 @@ function getRecoveryWindows(
     if (state.get('scan', scanName({ bucketId, purpose: 'rewind' }))?.finishedMs === null)
       return null;
     const bucket = state.bucketWithId(bucketId) ?? state.get('deleted', bucketId);
-    return bucket === null ? 0 : windowMsOf(state, bucket);
+    return bucket === null ? 0 : windowMsIn(state, bucket);
   });
 }
 

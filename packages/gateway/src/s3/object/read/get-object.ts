@@ -12,7 +12,6 @@ import { requireObject } from '../../bucket-access';
 import { parseCustomerKey, refuseEncryptionChoice } from '../../headers/encryption-headers';
 import { parseResponseOverrides } from '../../headers/object-headers';
 import type { Operation, OperationContext } from '../../operation';
-import { requireFoundVersion } from '../../past-time';
 import type { S3Request } from '../../request';
 import { primeRead } from './primed-read';
 import { describeVersion, notModified } from './version-response';
@@ -56,7 +55,6 @@ async function answer(
 ): Promise<S3Response> {
   const { request, location } = read;
   const { head } = version;
-  if (location.past !== undefined) await requireFoundVersion(location, head, request);
   const content = await openContent(location, version, parseCustomerKey(request), request, context);
   const unchanged = notModified(head, read, context);
   if (unchanged !== null) return unchanged;

@@ -5,7 +5,6 @@ import { requireObject } from '../../bucket-access';
 import { refuseEncryptionChoice, requireCustomerKey } from '../../headers/encryption-headers';
 import { parseResponseOverrides } from '../../headers/object-headers';
 import type { Operation } from '../../operation';
-import { requireFoundVersion } from '../../past-time';
 import { describeVersion, notModified } from './version-response';
 import { mayBeInOneZone } from './zone-headers';
 
@@ -28,7 +27,6 @@ export const headObject: Operation = {
       version = await requireVersion(location, { versionId, withBody: true }, request, context);
     }
     const { head } = version;
-    if (location.past !== undefined) await requireFoundVersion(location, head, request);
     await requireCustomerKey(location, head, request, context);
     const read = { request, location, overrides };
     return notModified(head, read, context) ?? describeVersion(version, read, context);

@@ -29,7 +29,7 @@ import { requireBucketNamed } from '../../bucket-access';
 import { parseCustomerKey, SOURCE_CUSTOMER } from '../../headers/encryption-headers';
 import { evaluateReadConditions, parseReadConditions } from '../../headers/precondition';
 import type { OperationContext } from '../../operation';
-import { atTime, pastOf, requireFoundVersion, requirePast } from '../../past-time';
+import { atTime, pastOf, requirePast } from '../../past-time';
 import type { S3Request } from '../../request';
 import { readTagsAction } from '../read/version-response';
 
@@ -109,17 +109,15 @@ async function findReadable(
   const decision = decisionOn(() => location, { versionId, signal }, context);
   await requireReading(location, versionId, { access, decision });
   const find = () =>
-    findVersion(location, { versionId, withBody: true }, { decision, signal }, context);
+    findVersion(location, { versionId, withBody: true }, { access, decision, signal }, context);
   if (location.past === undefined) return find();
   requirePast(location.bucket, request, { header: COPY_SOURCE_AT_HEADER, versionId }, context);
-  const found = await find().catch(async (error: unknown) => {
+  return find().catch(async (error: unknown) => {
     // P-3.
     if (error instanceof S3Error && error.code === 'NoSuchVersion')
       await access.require('s3:ListBucketVersions', bucketTarget(location));
     throw error;
   });
-  if (found !== null) await requireFoundVersion(location, found.head, request);
-  return found;
 }
 
 /**
