@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { hasCode, isLevelCorruption, StoreError, syncDirectory, syncLevel } from '@azimuth/common';
 import { Level } from 'level';
 
+import { openWithLowPriority } from './compaction-thread';
 import type {
   KeyRange,
   KeyValueOperation,
@@ -250,7 +251,9 @@ async function openDatabase(
     cacheSize: CACHE_BYTES,
     compression: true,
   };
-  await database.open(options).catch(rethrow);
+  await openWithLowPriority(database as CompactingLevel, () => database.open(options)).catch(
+    rethrow,
+  );
   syncDirectory(storeDirectory);
   syncDirectory(directory);
   syncDirectory(dirname(directory));
