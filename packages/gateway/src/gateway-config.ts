@@ -3,6 +3,7 @@ import { jsonOf, listOf, NODE_CONFIG_SHAPE, portSchema } from '@azimuth/common';
 import { CONSOLE_SHAPE } from '@azimuth/console';
 import { KEY_SERVER_SHAPE } from '@azimuth/encryption';
 import { tokenIssuersSchema } from '@azimuth/identity';
+import { isBucketName } from '@azimuth/messages';
 import * as z from 'zod';
 
 const regionSchema = z.string().regex(/^[a-z0-9-]{1,32}$/);
@@ -49,6 +50,10 @@ export const gatewayConfigSchema = z.object({
   allowSignatureV2: z.boolean().default(false),
   /** Refuses Signature Version 2 in URLs and POST forms, where SDKs still use it. */
   refusePresignedV2: z.boolean().default(false),
+  /** Lets a PUT or a part that will be locked come without a digest, as MinIO does (O-14). */
+  allowLockWithoutDigest: z.boolean().default(false),
+  /** Buckets of the root account that a start creates, unless they exist. */
+  buckets: listOf(z.string().refine(isBucketName, 'a valid bucket name')).default([]),
   /** File that declares accounts and users. See docs/operations/identities.md. */
   identitiesFile: z.string().min(1).optional(),
   /** Identity providers for AssumeRoleWithWebIdentity. */

@@ -15,10 +15,11 @@ import { JobRunner } from '@azimuth/jobs';
 import { isOwnRequest } from '@azimuth/messages';
 import { Targets } from '@azimuth/notifications';
 import { objectContextOf } from '@azimuth/objects';
-import { regionStateOf } from '@azimuth/placement';
+import { chooseWriteGroup, regionStateOf } from '@azimuth/placement';
 import { Reports } from '@azimuth/reports';
 import type { Registry } from 'prom-client';
 
+import { declaredBuckets } from './declared-buckets';
 import type { GatewayConfig } from './gateway-config';
 import { openIdentity } from './gateway-identity';
 import type { GatewayIdentity, IdentityParts } from './gateway-identity';
@@ -107,7 +108,12 @@ export function startGateway(
     const servers: GatewayServer[] = [];
     onClose(() => Promise.all(servers.map((each) => each.close())));
     const urls = new PublicUrls(config);
-    const shared = pipelineOptionsOf(config, parts, identity, { context, reports, urls });
+    let endpoints: NodeEndpoints | null = null;
+    const health = {
+      isReady: () => endpoints?.whyNotReady() === null,
+      hasDisks: () => hasDisks(parts),
+    };
+    const shared = pipelineOptionsOf(config, parts, identity, { context, reports, urls, health });
     const { pipeline, server, ports, secured } = await startServers(
       config,
       { ...shared, listen: parts.listen },
@@ -116,15 +122,15 @@ export function startGateway(
         new ConsoleServer(config, { ...parts, ...host, credentials: identity.credentials, urls }),
     );
     urls.learnPorts(ports);
-    if (parts.admin != null) {
-      const address = { host: config.host, port: server.port };
-      const listing = new JobRunner([listGatewayJob(parts, config.nodeId, address)], parts);
-      listing.start();
-      onClose(() => listing.close());
-    }
+    const buckets = declaredBuckets(config, parts);
+    const listing = listGatewayJob(parts, config.nodeId, { host: config.host, port: server.port });
+    const jobs = new JobRunner([...(parts.admin == null ? [] : [listing]), buckets], parts);
+    jobs.start();
+    onClose(() => jobs.close());
     onClose(keepEndingStuckRequests(pipeline, parts.clock));
     const isServing = (): boolean => !server.isDraining && !pipeline.isCutOff;
-    admin = await nodeHost.serveAdmin(endpointsOf(parts, isServing, identity), config);
+    endpoints = endpointsOf(parts, isServing, identity, buckets.pending);
+    admin = await nodeHost.serveAdmin(endpoints, config);
     const allPorts = { ...ports, adminPort: admin.port };
     logger.info({ ...allPorts, region: config.region }, 'gateway started');
     const renew = (): void => {
@@ -149,16 +155,23 @@ function endpointsOf(
   { registry, view }: GatewayParts,
   isServing: () => boolean,
   { keys, isStarting }: GatewayIdentity,
+  pendingBuckets: ReadonlySet<string>,
 ): NodeEndpoints {
   const whyNotReady = (): string | null => {
     const rootKey = awaitedRootKey(keys.kms.keyring.rootKey);
     if (rootKey !== null) return rootKey;
     if (!isServing()) return 'a leader of the metadata that it can reach';
+    if (pendingBuckets.size > 0) return 'the buckets of the setting buckets to be created';
     return isStarting() ? 'the identities file to be applied' : null;
   };
   const whyNotActive = (): string | null =>
     whyNotReady() === null && takesWrites(view) ? null : 'this region to become active';
   return { registry, whyNotReady, conditions: { '/active': whyNotActive } };
+}
+
+function hasDisks({ view, random }: GatewayParts): boolean {
+  const isSuspect = (): boolean => false;
+  return chooseWriteGroup(view.map(), { kind: 'erasure', isSuspect, random }) !== null;
 }
 
 /** True while the region takes the writes of clients, as far as this gateway knows. */
@@ -220,7 +233,7 @@ async function startServers(
 }
 
 function operationContextOf(
-  { region, encryptByDefault, rootKey }: GatewayConfig,
+  { region, encryptByDefault, rootKey, allowLockWithoutDigest }: GatewayConfig,
   { metadata, view, dataPath, clock, random, siblings }: GatewayParts,
   { accounts, authorizer, keys, committer }: GatewayIdentity,
 ): OperationContext {
@@ -237,6 +250,7 @@ function operationContextOf(
     // Each request sets it in a copy. V8 copies fast only when the field exists.
     onCopySource: undefined,
     bulkDeletes: bulkDeleteSlots(),
+    allowLockWithoutDigest,
   };
 }
 
@@ -244,7 +258,12 @@ function pipelineOptionsOf(
   config: GatewayConfig,
   parts: GatewayParts,
   identity: GatewayIdentity,
-  { context, reports, urls }: { context: OperationContext; reports: Reports; urls: PublicUrls },
+  {
+    context,
+    reports,
+    urls,
+    health,
+  }: Pick<PipelineOptions, 'context' | 'health'> & { reports: Reports; urls: PublicUrls },
 ): PipelineOptions {
   const { leaders, clock, random, registry, admin: cluster = null } = parts;
   const { authenticator, authorizer, queryApi } = identity;
@@ -273,6 +292,7 @@ function pipelineOptionsOf(
       serve: (request) => (isOwnRequest(request.head) ? adminApi : queryApi).serve(request),
     },
     consoleUrlOf: (host) => urls.console(host),
+    health,
     requestLog,
     trustedProxies: new IpRanges(config.trustedProxies),
     domains: [...config.domains, LOCAL_DOMAIN],

@@ -12,6 +12,8 @@ export function addGatewayOptions(command: Command): Command {
       '--trusted-proxies <ranges>',
       'proxies whose X-Forwarded-For is trusted: 10.0.0.0/8,192.0.2.7',
     )
+    .option('--buckets <names>', 'create these buckets at the start, unless they exist: a,b')
+    .option('--allow-lock-without-digest', 'take locked uploads without a digest, as MinIO does')
     .option('--allow-signature-v2', 'accept Signature Version 2 in headers')
     .option('--refuse-presigned-v2', 'refuse Signature Version 2 in URLs and POST forms');
 }

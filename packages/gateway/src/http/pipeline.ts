@@ -51,6 +51,8 @@ import type { MinimumProgress } from './incoming-body';
 import { RequestPlace } from './limits/request-place';
 import type { RequestPlaces } from './limits/request-place';
 import { logRequest } from './log-request';
+import { answerMinioRequest, MINIO_PATH } from './minio-requests';
+import type { GatewayHealth } from './minio-requests';
 import { concealMissing, requireOperationAccess } from './request-access';
 import { limitedSource, openRequestBody } from './request-body';
 import type { RequestIds } from './request-id';
@@ -79,6 +81,7 @@ export interface PipelineOptions {
   readonly queryApi: Pick<QueryApi, 'serve'>;
   /** Where a browser that has reached this host finds the console; null when there is none. */
   readonly consoleUrlOf: (host: string) => string | null;
+  readonly health: GatewayHealth;
   readonly requestLog: RequestLog;
   /** Domains under which buckets are subdomains. */
   readonly domains: readonly string[];
@@ -339,10 +342,17 @@ export class Pipeline {
   #handle(exchange: Exchange): Promise<S3Response> {
     const { context, domains, clock, trustedProxies } = this.#options;
     const { request } = exchange;
+    const { method = '', url = '', rawHeaders } = request;
+    const parse = (): RequestHead => parseRequestHead({ method, url, rawHeaders }, domains);
+    // Also under overload, or a liveness probe would have a busy server killed.
+    const ofMinio = url.startsWith(MINIO_PATH) && answerMinioRequest(parse(), this.#options.health);
+    if (ofMinio) {
+      exchange.operation = 'Minio';
+      return Promise.resolve(ofMinio);
+    }
     // Check this before any work: under overload, a refusal must cost almost nothing.
     this.#places.shared.requireAny();
-    const { method = '', url = '', rawHeaders } = request;
-    const head = parseRequestHead({ method, url, rawHeaders }, domains);
+    const head = parse();
     const client = clientFacts(request, head.headers, trustedProxies);
     exchange.head = head;
     exchange.client = client;

@@ -16,6 +16,7 @@ export interface OperationContext extends DeliveryContext {
   /** Counts a copy for the rate limits of its source. @throws StoreError OVERLOADED */
   readonly onCopySource?: ((bucket: BucketRecord) => void) | undefined;
   readonly bulkDeletes: FairSemaphore;
+  readonly allowLockWithoutDigest?: boolean;
 }
 
 /**

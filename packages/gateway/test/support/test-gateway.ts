@@ -152,6 +152,7 @@ export async function startTestGateway(options: TestGatewayOptions = {}): Promis
   const authenticator = new Authenticator(singleCredentialStore(credential), REGION);
   const boundary = new ErrorBoundary(silentLogger, registry);
   const pipeline = new Pipeline({
+    health: { isReady: () => true, hasDisks: () => true },
     boundary,
     onServed: () => undefined,
     operations: new Map(

@@ -1,6 +1,5 @@
 import { requestTags } from '@azimuth/access';
 import { objectLockOf } from '@azimuth/bucket-rules';
-import type { BucketConfigurations } from '@azimuth/bucket-rules';
 import { hasCode, isLimitExceeded, required } from '@azimuth/common';
 import { asksForBucketLock, isBucketName, NO_TAGS, S3Error } from '@azimuth/messages';
 import type { ObjectTags } from '@azimuth/messages';
@@ -9,10 +8,9 @@ import { requireFreshView } from '@azimuth/objects';
 import type { Operation, OperationContext } from '../operation';
 import type { S3Request } from '../request';
 import { readDocument } from '../request-document';
-import { firstConfigurations, parseBucketDocument } from './new-bucket';
+import { firstConfigurations, newBucketOf, parseBucketDocument } from './new-bucket';
 
 const DOCUMENT_BYTES_MAX = 1024 ** 2;
-const BUCKET_ID_BYTES = 16;
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_CreateBucket.html */
 export const createBucket: Operation = {
@@ -30,16 +28,8 @@ export const createBucket: Operation = {
     // The permissions for ACL headers and the like were checked with the request.
     await requireCreation(name, tagging, request);
 
-    const bucketId = context.random.bytes(BUCKET_ID_BYTES).toString('hex');
-    const bucket = {
-      name,
-      bucketId,
-      owner: canonicalId,
-      versioning: 'object-lock' in configurations ? 'enabled' : 'unversioned',
-      configurations: documentsOf(
-        tagging === null ? configurations : { ...configurations, tagging },
-      ),
-    } as const;
+    const all = tagging === null ? configurations : { ...configurations, tagging };
+    const bucket = newBucketOf({ name, owner: canonicalId }, all, context.random);
     const create = () => context.metadata.root('CreateBucket', bucket, { signal: request.signal });
     try {
       await context.changePace.change(bucket, create, document.byteLength);
@@ -62,12 +52,6 @@ async function requireCreation(
   const conditions = requestTags(tags ?? NO_TAGS);
   await access.require('s3:CreateBucket', target, conditions);
   if (tags !== null) await access.require('s3:TagResource', target, conditions);
-}
-
-function documentsOf(configurations: Partial<BucketConfigurations>): Record<string, string> {
-  return Object.fromEntries(
-    Object.entries(configurations).map(([name, value]) => [name, JSON.stringify(value)]),
-  );
 }
 
 /**

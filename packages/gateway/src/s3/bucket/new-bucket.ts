@@ -6,6 +6,7 @@ import {
   parseObjectOwnership,
 } from '@azimuth/bucket-rules';
 import type { BucketConfigurations, ObjectOwnership } from '@azimuth/bucket-rules';
+import type { Random } from '@azimuth/common';
 import {
   asksForBucketLock,
   BUCKET_TAG_LIMIT,
@@ -23,9 +24,33 @@ import type { Headers } from '@azimuth/messages';
 
 import { grantsOf, parseAclHeaders } from '../acl/acl-headers';
 
+const BUCKET_ID_BYTES = 16;
+
+/** The argument of the command `CreateBucket`. */
+export function newBucketOf(
+  { name, owner }: { readonly name: string; readonly owner: string },
+  configurations: Partial<BucketConfigurations>,
+  random: Random,
+) {
+  return {
+    name,
+    bucketId: random.bytes(BUCKET_ID_BYTES).toString('hex'),
+    owner,
+    versioning: 'object-lock' in configurations ? 'enabled' : 'unversioned',
+    configurations: Object.fromEntries(
+      Object.entries(configurations).map(([kind, value]) => [kind, JSON.stringify(value)]),
+    ),
+  } as const;
+}
+
+/** No ACLs and no public access (P-5, P-8). */
+export const DEFAULT_CONFIGURATIONS = {
+  ownership: 'BucketOwnerEnforced',
+  'public-access-block': EVERYTHING_BLOCKED,
+} as const satisfies Partial<BucketConfigurations>;
+
 /**
- * The configurations of a new bucket: no ACLs and no public access, unless the request says
- * otherwise (P-5, P-8).
+ * The configurations of a new bucket: the defaults, unless the request says otherwise.
  *
  * @param owner canonical id of the account that creates the bucket.
  * @throws S3Error NotImplemented, InvalidArgument, InvalidBucketAclWithObjectOwnership,
@@ -39,7 +64,7 @@ export function firstConfigurations(
   refuseUnimplemented(headers);
   const ownership = parseOwnershipHeader(headers);
   const lock = asksForBucketLock(headers) ? { 'object-lock': { rule: null } } : {};
-  const configurations = { ownership, 'public-access-block': EVERYTHING_BLOCKED, ...lock };
+  const configurations = { ...DEFAULT_CONFIGURATIONS, ownership, ...lock };
   const requested = parseAclHeaders(headers, 'bucket', accounts);
   if (requested === null) return configurations;
   const acl = grantsOf(requested, { resource: 'bucket', owner, bucketOwner: owner });
@@ -54,7 +79,7 @@ export function firstConfigurations(
 function parseOwnershipHeader(headers: Headers): ObjectOwnership {
   const name = 'x-amz-object-ownership';
   const text = headers.get(name) ?? '';
-  if (text === '') return 'BucketOwnerEnforced';
+  if (text === '') return DEFAULT_CONFIGURATIONS.ownership;
   const ownership = parseObjectOwnership(text);
   if (ownership === null)
     throw invalidArgument('Invalid x-amz-object-ownership header', name, text);

@@ -31,7 +31,8 @@ export const uploadPart: Operation = {
     const location = await requireWritableObject(request, context);
     const upload = await requireUpload(location, request, context);
     requireUploader(upload, location, request);
-    requireDigestForLock('Put Part', expected, upload, location.bucket);
+    if (context.allowLockWithoutDigest !== true)
+      requireDigestForLock('Put Part', expected, upload, location.bucket);
     const content = headers.has(CIPHERTEXT_HEADER)
       ? { source: ciphertextOfRequest(request, expected, partNumber), algorithm: null }
       : {

@@ -12,8 +12,8 @@ let isFirstOpen = true;
  * Opens a store. The first call also lowers the CPU priority of LevelDB's compaction thread, so
  * that a busy machine slows compactions down, and not requests. RocksDB has
  * `LowerThreadPoolCPUPriority` for this. LevelDB has no option, but it starts the one thread of a
- * process with the first compaction, and on Linux each thread has its own priority (setpriority(2)).
- * The priority stays unless exactly one thread appears.
+ * process with the first compaction, and on Linux each thread has its own priority
+ * (setpriority(2)). The priority stays unless exactly one thread appears.
  */
 export async function openWithLowPriority(
   database: { compactRange(from: Buffer, to: Buffer): Promise<void> },

@@ -45,7 +45,8 @@ export const putObject: Operation = {
       algorithm: parseObjectAlgorithm(headers, expected.checksum?.algorithm),
       precondition,
     };
-    requireDigestForLock('Put Object', expected, version.attributes, location.bucket);
+    if (context.allowLockWithoutDigest !== true)
+      requireDigestForLock('Put Object', expected, version.attributes, location.bucket);
     const stored = await storeVersion(location, version, request, context);
     const { versionId, etag, checksum } = stored;
     return {

@@ -1,0 +1,52 @@
+/** The paths beside S3 that the probes and tools of MinIO use. See docs/from-minio.md. */
+import type { RequestHead, S3Response } from '@azimuth/messages';
+
+export const MINIO_PATH = '/minio/';
+
+export interface GatewayHealth {
+  isReady(): boolean;
+  /** True when enough disks are up for a write. It must cost no request to another node. */
+  hasDisks(): boolean;
+}
+
+const PROBES = new Map<string, (health: GatewayHealth) => boolean>([
+  ['health/live', () => true],
+  ['health/ready', (health) => health.isReady()],
+  ['health/cluster', (health) => health.isReady() && health.hasDisks()],
+  ['health/cluster/read', (health) => health.isReady()],
+]);
+
+/**
+ * Returns null for a request of S3. A bucket may have the name `minio`, so a probe must be
+ * unsigned, and a call of the admin API must come from the library of `mc admin`. The owner of that
+ * bucket can then neither answer probes nor receive such calls.
+ */
+export function answerMinioRequest(head: RequestHead, health: GatewayHealth): S3Response | null {
+  const { method, rawPath, key, query, headers } = head;
+  if (key === null || rawPath !== MINIO_PATH + key) return null;
+  const probe = PROBES.get(key);
+  if (probe === undefined) {
+    if (headers.get('user-agent')?.includes('madmin-go/') !== true) return null;
+    return notImplemented('This is Azimuth. It has no `mc admin`: see `azimuth --help`.');
+  }
+  const isSigned = headers.has('authorization') || [...query.keys()].some(isSignature);
+  if (isSigned || (method !== 'GET' && method !== 'HEAD')) return null;
+  // A 200 would tell a script that it may stop this server.
+  if (query.get('maintenance') === 'true')
+    return notImplemented('Use `azimuth zone maintenance start ZONE --wait`.');
+  return { status: probe(health) ? 200 : 503, headers: { 'content-length': '0' } };
+}
+
+function isSignature(parameter: string): boolean {
+  return /^(?:x-amz-)?signature$/i.test(parameter);
+}
+
+/** MinIO's tools read errors as JSON. */
+function notImplemented(Message: string): S3Response {
+  const text = JSON.stringify({ Code: 'NotImplemented', Message });
+  return {
+    status: 501,
+    headers: {},
+    body: { kind: 'text', contentType: 'application/json', text },
+  };
+}
