@@ -43,8 +43,8 @@ export function refusalOfTime(
   bucket: BucketRecord,
   timeMs: number,
   now: { readonly nowMs: number; readonly documents: Documents },
+  format: (timeMs: number) => string,
 ): string | null {
-  const format = (ms: number): string => new Date(ms).toISOString();
   if (trackingOf(bucket, '', now.documents).tracking === undefined)
     return 'the bucket has neither versioning nor a recovery window';
   if (timeMs > now.nowMs) return `the time is in the future; it is now ${format(now.nowMs)}`;

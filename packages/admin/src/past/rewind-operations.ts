@@ -81,7 +81,7 @@ async function checkOrder(call: Call, input: Fields<typeof ORDER>) {
   const toMs = requireTime(input.to);
   const bucket = await bucketNamed(call, input.bucket);
   const now = { nowMs: call.clock.wallMs(), documents: call.view.documents() };
-  const refusal = refusalOfTime(bucket, toMs, now);
+  const refusal = refusalOfTime(bucket, toMs, now, exactDate);
   if (refusal !== null) throw invalidArgument(refusal);
   const { bucketId } = bucket;
   const forgottenMs = Math.max(...(await askIndexGroups(call, 'GetForgottenTime', { bucketId })));

@@ -1,6 +1,6 @@
 /** Reads of a bucket as it was (V-26 to V-29). See docs/operations/rewind.md. */
 import { refusalOfTime } from '@azimuth/bucket-rules';
-import { invalidArgument, parseTimeHeader, S3Error } from '@azimuth/messages';
+import { exactDate, invalidArgument, parseTimeHeader, S3Error } from '@azimuth/messages';
 import type { TimeHeader } from '@azimuth/messages';
 import type { ObjectLocation } from '@azimuth/objects';
 import type { BucketRecord, PastTime } from '@azimuth/records';
@@ -43,7 +43,12 @@ export function requirePast(
   if (past === undefined) return undefined;
   const refusal =
     versionId === null
-      ? refusalOfTime(bucket, past.timeMs, { nowMs: clock.wallMs(), documents: view.documents() })
+      ? refusalOfTime(
+          bucket,
+          past.timeMs,
+          { nowMs: clock.wallMs(), documents: view.documents() },
+          exactDate,
+        )
       : 'the request names a version too';
   if (refusal === null) return past;
   throw invalidArgument(
