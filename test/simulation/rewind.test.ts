@@ -1,6 +1,7 @@
 /** The rules of docs/operations/rewind.md, on the real state machines, operations and jobs. */
 import { HELD_UNTIL_MS } from '@azimuth/bucket-rules';
 import { lockEndOfKey } from '@azimuth/encryption';
+import type { HistoryPosition } from '@azimuth/records';
 
 import { encodeVersionId } from '../../packages/metadata-raft/src/state-machine/index/versions/version-id';
 import { BUCKET, DAY_MS, RewindStory } from './rewind-story';
@@ -87,6 +88,9 @@ describe('a rewind (V-30)', () => {
         configuration,
         document: JSON.stringify(value),
       });
+    expect(await story.call('PreviewRewind', { bucket, to: iso(goodMs) })).toMatchObject({
+      retention: { mode: 'COMPLIANCE', periodMs: DAY_MS },
+    });
     const group = story.groupOf('cat');
     await story.metadata.index(group, 'SetEventConsumer', {
       bucketId,
@@ -168,9 +172,33 @@ describe('a key with thousands of removed versions', () => {
 
   it('otherwise costs a client an error, and not the leader its time, and stops no rewind', async () => {
     const { story, goodMs } = await withRemoved((ids) => ids.reverse());
-    await expect(story.findAt('cat', story.nowMs)).rejects.toThrow('versions to pass');
+    await expect(story.findAt('cat', story.nowMs)).rejects.toThrow('at most 2000 versions');
     expect(await story.rewind(goodMs)).toMatchObject({ keep: 1, written: 0 });
   });
+});
+
+it.each([
+  ['exists', false],
+  ['is kept', true],
+])('a burst on one key is planned in short queries, when its old version %s', async (_, isKept) => {
+  const story = await RewindStory.begin('enabled');
+  await story.setWindow(1);
+  const old = await story.put('cat', 'good');
+  for (const key of ['ant', 'dog']) await story.put(key, 'good');
+  const toMs = story.mark();
+  for (const key of ['ant', 'dog']) await story.put(key, 'bad');
+  for (let count = 0; count < 10_500; count += 1) {
+    const { versionId } = await story.delete('cat');
+    if (count % 3 === 1) await story.delete('cat', versionId);
+  }
+  if (isKept) await story.delete('cat', old.versionId);
+  const query = { bucketId, prefix: 'cat', afterKey: null, toMs, rewindMs: null };
+  const plan = (from?: HistoryPosition) =>
+    story.metadata.queryIndex(story.groupOf('cat'), 'PlanRewind', { ...query, from });
+  expect(await plan((await plan()).next)).toMatchObject({ steps: [], next: { key: 'cat' } });
+
+  expect(await story.rewind(toMs)).toMatchObject({ restore: 3, remove: 0, gone: 0 });
+  expect(await story.find('cat')).toMatchObject({ head: { etag: 'good' } });
 });
 
 describe('a recovery window (V-31)', () => {

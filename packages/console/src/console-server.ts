@@ -59,6 +59,8 @@ export interface ConsoleHost {
    * @throws StoreError OVERLOADED
    */
   readonly charge: (principal: Principal) => Promise<void>;
+  /** Resolves when the next slice of the thread begins for the address of a client. */
+  readonly takeSlice: (request: IncomingMessage) => Promise<void>;
   /** Calls STS without a signature, for the client of `request`. */
   readonly callSts: (
     request: IncomingMessage,
@@ -145,10 +147,13 @@ export class ConsoleServer {
     const isApi = path.startsWith(API_PATH);
     if (!isApi && ['GET', 'HEAD'].includes(method))
       return this.#files.serve(path, request, response);
-    const route = isApi ? this.#routes.get(`${method} ${path.slice(API_PATH.length)}`) : undefined;
+    const name = `${method} ${path.slice(API_PATH.length)}`;
+    const route = isApi ? this.#routes.get(name) : undefined;
     try {
       if (route === undefined)
         throw new StoreError('NOT_FOUND', { reason: 'this is the port of the console' });
+      // The gateway shares its thread among forwarded requests itself.
+      if (!name.endsWith(' call') && name !== 'GET download') await this.#parts.takeSlice(request);
       const result = await route({ request, response, query: new URLSearchParams(search) });
       if (result !== undefined) answer(response, 200, { result });
     } catch (error) {
@@ -191,13 +196,12 @@ export class ConsoleServer {
     const name = { accessKeyId, sessionToken: null };
     const credential = this.#sessions.lookUp(name);
     const digestOf = (secret: string): Buffer => hash('sha256', secret, 'buffer');
-    if (
-      timingSafeEqual(digestOf(secretKey), digestOf(credential?.secretKey ?? '')) &&
-      credential !== null
-    )
-      return this.#describe(
-        this.#admit(request, response, this.#sessions.begin(name, credential, browser)),
-      );
+    const isRight = timingSafeEqual(digestOf(secretKey), digestOf(credential?.secretKey ?? ''));
+    if (isRight && credential !== null) {
+      await this.#parts.charge(credential.principal);
+      const signedIn = this.#sessions.begin(name, credential, browser);
+      return this.#describe(this.#admit(request, response, signedIn));
+    }
     this.#noteFailure(request, accessKeyId);
     throw new StoreError('UNAUTHENTICATED', {
       reason: 'the access key or the secret key is wrong',
@@ -382,7 +386,7 @@ export class ConsoleServer {
     return null;
   }
 
-  /** @param user pays for the call. A sign-in has none, and its own limit. */
+  /** @param user pays for the call. A sign-in has none yet. */
   async #read<Shape extends z.ZodRawShape>(
     request: IncomingMessage,
     shape: Shape,

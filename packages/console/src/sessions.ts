@@ -23,6 +23,8 @@ import type { ConsoleConfig } from './console-config';
 export const API_PATH = '/_console/';
 const BROWSER_HEADER = 'x-azimuth-browser';
 const BROWSER_ID = /^[0-9a-f]{32}$/;
+/** A browser has one of each kind, and a few that others have planted. Each costs a decryption. */
+const COOKIES_TRIED_MAX = 4;
 /** More sign-outs of one identity also end its sessions that began between the oldest of them. */
 const ENDED_OF_IDENTITY_MAX = 16;
 
@@ -141,6 +143,7 @@ export class Sessions {
     return (headers.cookie ?? '')
       .split(/; */)
       .filter((pair) => pair.startsWith(prefix))
+      .slice(0, COOKIES_TRIED_MAX)
       .flatMap((pair) => (this.unseal(kind, pair.slice(prefix.length)) as Content | null) ?? []);
   }
 

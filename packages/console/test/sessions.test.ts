@@ -88,6 +88,14 @@ it('counts in no other cluster, and as no other kind of ticket', async () => {
   expect(isValid(sessions, { cookie: `${ticket}; ${cookie}` })).toBe(true);
 });
 
+it('is looked for among four cookies only, because each costs a decryption', async () => {
+  const { isValid, sessions, cookie } = await signIn();
+  const after = (count: number) => ({
+    cookie: cookie.replace(/=.*/, '=x; ').repeat(count) + cookie,
+  });
+  expect([isValid(sessions, after(3)), isValid(sessions, after(4))]).toEqual([true, false]);
+});
+
 it('is in a cookie that no script reads, and that plain HTTP never gets from HTTPS', async () => {
   const { sessions, session } = await signIn();
   expect(sessions.cookie('session', session, true).split('; ').slice(1)).toEqual([

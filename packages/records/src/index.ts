@@ -223,6 +223,7 @@ export { haveSameTraits, traitsOf } from './objects/version-traits';
 export type { VersionTraits } from './objects/version-traits';
 export type {
   CopyBacklog,
+  HistoryPosition,
   IndexQueries,
   IndexQueryName,
   ListEntry,

@@ -205,8 +205,14 @@ export interface IndexQueries {
       readonly afterKey: string | null;
       readonly toMs: number;
       readonly rewindMs: number | null;
+      readonly from?: HistoryPosition | undefined;
     },
-    { readonly steps: readonly RewindStep[]; readonly isTruncated: boolean }
+    {
+      readonly steps: readonly RewindStep[];
+      readonly isTruncated: boolean;
+      /** Set when the page ends inside a key with a long history. It may then have no step. */
+      readonly next?: HistoryPosition;
+    }
   >;
   /** The last removal of a version that the bucket knows nothing of; 0 when there was none. */
   readonly GetForgottenTime: Of<{ readonly bucketId: string }, number>;
@@ -376,3 +382,10 @@ export interface IndexQueries {
 
 export type RootQueryName = keyof RootQueries;
 export type IndexQueryName = keyof IndexQueries;
+
+/** A version of a key, up to which a plan has read. `serial` is set for a removed one. */
+export interface HistoryPosition {
+  readonly key: string;
+  readonly sequence: number;
+  readonly serial: number | null;
+}

@@ -1,6 +1,7 @@
 /** The audit of the settings of buckets, and the trail of the decisions of Object Lock. */
 import { indexGroupOfKey } from '@azimuth/records';
 import { indexGroupsOf, parseIndexGroup } from '@azimuth/clients';
+import { mapLimited } from '@azimuth/common';
 import type { LockDecision, LockTrailRecovery } from '@azimuth/records';
 import {
   AUDIT_SCHEDULE_NAME,
@@ -28,12 +29,12 @@ type LockFinding =
 export const AUDIT_OPERATIONS = {
   /** Without names, it audits all buckets. */
   AuditBuckets: reads({ names: z.array(text).default([]), baseline }, async (call, input) => {
-    const { names } = input;
-    for (const name of names) await bucketNamed(call, name);
+    const named = await mapLimited([...new Set(input.names)], 1, (name) => bucketNamed(call, name));
+    const chosen = named.length === 0 ? undefined : named;
     const buckets: AuditedBucket[] = [];
-    for await (const bucket of auditBuckets(call, input.baseline)) {
+    for await (const bucket of auditBuckets(call, input.baseline, chosen)) {
       call.signal.throwIfAborted();
-      if (names.length === 0 || names.includes(bucket.name)) buckets.push(bucket);
+      buckets.push(bucket);
     }
     return buckets;
   }),

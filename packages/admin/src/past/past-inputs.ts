@@ -1,5 +1,5 @@
 import { invalidArgument, StoreError } from '@azimuth/common';
-import { parseIsoDate } from '@azimuth/messages';
+import { KEY_BYTES_MAX, parseIsoDate } from '@azimuth/messages';
 import type { BucketRecord, DeletedBucket } from '@azimuth/records';
 
 import type { WithMetadata } from '../buckets/bucket-records';
@@ -9,6 +9,9 @@ import type { Fields } from '../operation';
 /** Several deleted buckets can have one name. `id` chooses among them. */
 export const BUCKET_OR_DELETED = { bucket: text, id: text.optional() };
 type Named = Fields<typeof BUCKET_OR_DELETED>;
+
+/** A key, or its beginning. */
+export const keyText = text.refine((key) => Buffer.byteLength(key) <= KEY_BYTES_MAX, 'too long');
 
 /** @throws StoreError INVALID_ARGUMENT */
 export function requireTime(time: string): number {

@@ -1,5 +1,5 @@
 /** See docs/operations/rewind.md. */
-import { refusalOfTime } from '@azimuth/bucket-rules';
+import { defaultRetentionOf, refusalOfTime } from '@azimuth/bucket-rules';
 import { addSteps, findScan, planRewind, stepsOf } from '@azimuth/clients';
 import { hasCode, invalidArgument, required, StoreError } from '@azimuth/common';
 import { isPaused } from '@azimuth/jobs';
@@ -13,11 +13,11 @@ import { followScan } from '../buckets/scan-bucket';
 import { flag, reads, text, timeLimitSeconds, writes } from '../operation';
 import type { Call, Fields } from '../operation';
 import { readHistory } from './bucket-history';
-import { BUCKET_OR_DELETED, bucketOrDeleted, requireTime } from './past-inputs';
+import { BUCKET_OR_DELETED, bucketOrDeleted, keyText, requireTime } from './past-inputs';
 
 const CANCEL_RETRY_MS = 10;
 
-const ORDER = { bucket: text, to: text, prefix: text.default('') };
+const ORDER = { bucket: text, to: text, prefix: keyText.default('') };
 
 /** A rewind that runs or has ended. The counts are keys, by their `RewindStep`. */
 type Rewind = ReturnType<typeof describe>;
@@ -38,7 +38,7 @@ export const REWIND_OPERATIONS = {
       );
       afterKey = page.lastKey;
     } while (afterKey !== null);
-    return { ...progress, exactSinceMs };
+    return { ...progress, exactSinceMs, retention: defaultRetentionOf(bucket) };
   }),
   /** Begins a rewind, or joins the running one with the same time and prefix. */
   RewindBucket: writes(

@@ -2,7 +2,7 @@
 import { windowDaysOf, windowMsOf } from '@azimuth/bucket-rules';
 import { Documents, overIndexGroups, readUsage } from '@azimuth/clients';
 import { hasCode, invalidArgument, mapLimited, required, StoreError } from '@azimuth/common';
-import { isBucketName, KEY_BYTES_MAX } from '@azimuth/messages';
+import { isBucketName } from '@azimuth/messages';
 import {
   DEFAULT_WINDOW,
   indexGroupOfKey,
@@ -23,16 +23,14 @@ import {
   bucketOrDeleted,
   deletedBucket,
   deletedBucketsNamed,
+  keyText,
 } from './past-inputs';
 
 type Listing = IndexQueries['ListKeptOfKey'];
 
 const days = z.int().min(0).max(WINDOW_DAYS_MAX);
 const UNDELETE = { ...BUCKET_OR_DELETED, as: text.optional() };
-const PURGE = {
-  ...BUCKET_OR_DELETED,
-  key: text.min(1).refine((key) => Buffer.byteLength(key) <= KEY_BYTES_MAX, 'too long'),
-};
+const PURGE = { ...BUCKET_OR_DELETED, key: keyText.min(1) };
 
 export const WINDOW_OPERATIONS = {
   /** 0 days turn the window off, and null gives the bucket the default. A shorter one needs `yes`. */

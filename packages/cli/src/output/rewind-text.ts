@@ -1,6 +1,7 @@
 import type { ResultOf, StepOf } from '@azimuth/admin';
+import { DAY_MS } from '@azimuth/bucket-rules';
 import { counted, sumOf } from '@azimuth/common';
-import type { Amount, ChangeCount, RewindProgress } from '@azimuth/records';
+import type { Amount, ChangeCount, DefaultRetention, RewindProgress } from '@azimuth/records';
 
 import { renderBytes, renderColumns, renderTime } from './table';
 
@@ -22,7 +23,18 @@ export function describePreview(preview: ResultOf<'PreviewRewind'>): string[] {
     `a rewind to ${renderTime(toMs)} would restore ${counted(restore, 'key')} (${renderBytes(restoredBytes)}) and delete ${remove}; ` +
       `${keep} need no change, and ${gone} cannot come back`,
     ...describeInexact(preview.exactSinceMs),
+    ...describeRetention(preview.retention),
     'nothing was changed',
+  ];
+}
+
+/** An attacker can set the default retention too, and nobody can undo one for compliance. */
+function describeRetention(retention: DefaultRetention | null): string[] {
+  if (retention === null) return [];
+  const days = counted(Math.round(retention.periodMs / DAY_MS), 'day');
+  const hold = retention.eventHold ? ', with an event hold' : '';
+  return [
+    `warning: restored versions get the default retention of the bucket: ${retention.mode} for ${days}${hold}`,
   ];
 }
 

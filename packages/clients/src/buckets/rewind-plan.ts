@@ -1,12 +1,14 @@
 import { mapLimited, sumOf } from '@azimuth/common';
 import { compareKeys, NAMED_BYTES_MAX, NAMED_KEYS_MAX } from '@azimuth/records';
-import type { IndexQueries, RewindProgress, RewindStep } from '@azimuth/records';
+import type { HistoryPosition, IndexQueries, RewindProgress, RewindStep } from '@azimuth/records';
 
 import type { CallOptions } from '../metadata/metadata-client';
 import { overIndexGroups } from '../view/index-groups';
 import type { IndexAccess } from './bucket-usage';
 
 const GROUPS_IN_PARALLEL = 8;
+
+type Plan = IndexQueries['PlanRewind'];
 
 /** The steps of a rewind for all keys after one key and up to another. */
 export interface RewindPage {
@@ -18,14 +20,22 @@ export interface RewindPage {
 /** Plans the next keys in all index groups. The position names no group, so it survives splits. */
 export async function planRewind(
   { metadata, view }: IndexAccess,
-  query: IndexQueries['PlanRewind']['args'],
+  query: Plan['args'],
   options: CallOptions,
 ): Promise<RewindPage> {
   const pages = await overIndexGroups(view, (groups) =>
-    mapLimited(groups, GROUPS_IN_PARALLEL, async (group) => ({
-      group,
-      ...(await metadata.queryIndex(group, 'PlanRewind', query, options)),
-    })),
+    mapLimited(groups, GROUPS_IN_PARALLEL, async (group) => {
+      for (let from: HistoryPosition | undefined; ;) {
+        const page: Plan['result'] = await metadata.queryIndex(
+          group,
+          'PlanRewind',
+          { ...query, from },
+          options,
+        );
+        if (page.steps.length > 0 || page.next === undefined) return { group, ...page };
+        from = page.next;
+      }
+    }),
   );
   const ends = pages.flatMap(({ steps, isTruncated }) => (isTruncated ? steps.slice(-1) : []));
   const lastKey = ends.map(({ key }) => key).sort(compareKeys)[0] ?? null;

@@ -16,7 +16,7 @@ const STOPS = {
 };
 
 type Job = NonNullable<ResultOf<'GetRewind'>>;
-type Progress = Omit<ResultOf<'PreviewRewind'>, 'exactSinceMs'>;
+type Progress = Omit<ResultOf<'PreviewRewind'>, 'exactSinceMs' | 'retention'>;
 
 interface RewindProps {
   readonly bucket: string;
@@ -86,6 +86,14 @@ function Preview({ bucket, folder, to }: Record<'bucket' | 'folder' | 'to', stri
               <Text size="sm">
                 They were deleted for good up to {time(data.exactSinceMs)}. Their keys get an older
                 version, or a delete marker.
+              </Text>
+            </Notice>
+          )}
+          {data.retention !== null && (
+            <Notice tone="warn" title="Restored versions will be locked.">
+              <Text size="sm">
+                They get the default retention of the bucket, in the mode {data.retention.mode}.
+                Check in its settings that nobody has made it longer.
               </Text>
             </Notice>
           )}

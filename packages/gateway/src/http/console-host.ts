@@ -25,6 +25,7 @@ export function consoleHostOf(pipeline: Pipeline, options: PipelineOptions): Con
         place.leave();
       }
     },
+    takeSlice: (request) => places.slices.take(clientOf(request).sourceIp),
     async callSts(request, form, signal) {
       const head = headOf(request);
       const { headers, query } = head;

@@ -12,6 +12,7 @@ import {
   RECOVER,
   recoveryEpochOf,
   SERIALS_PER_RECOVERY,
+  newRewind,
 } from '@azimuth/records';
 import type { Recovery } from '@azimuth/records';
 
@@ -226,6 +227,29 @@ it('root goes on with one voter, beyond the ids of the lost history, and holds d
   expect(state.get('node', NODE.nodeId)).toMatchObject({ state: 'down', recoveryEpoch: 2 });
   await run('RegisterNode', { node: STORAGE, disks: [] });
   expect(state.get('node', NODE.nodeId)).toMatchObject({ state: 'up', recoveryEpoch: 2 });
+});
+
+it('a running rewind begins again, because the index groups may lack what it has done', async () => {
+  const names = { bucket: 'photos', bucketId: BUCKET_ID };
+  const bucket = { name: names.bucket, bucketId: BUCKET_ID, owner: 'me', versioning: 'enabled' };
+  const order = newRewind(START_MS - 1, 'a');
+  const progress = { afterKey: 'am', result: { ...order, restore: 9 }, isFinished: false };
+  const commands: [string, object][] = [
+    ['CreateBucket', { ...bucket, configurations: {} }],
+    ['BeginRewind', { ...names, toMs: order.toMs, prefix: order.prefix }],
+    ['SaveBucketScan', { bucketId: BUCKET_ID, purpose: 'rewind', revision: 6, ...progress }],
+  ];
+  const entries = commands.map(([name, args], at) =>
+    entryOf(at + 5, START_MS + 5, commandOf(name, args, START_MS)),
+  );
+  await withWal((wal) => wal.write([{ group: 'root', hardState: null, snapshot: null, entries }]));
+  await recover(1);
+  const root = await RootDriver.open();
+  await replay('root', root.machine);
+
+  expect([...root.machine.commands.state.all('scan')]).toMatchObject([
+    { revision: 7, startedMs: START_MS + 5, afterKey: null, result: order },
+  ]);
 });
 
 it('T6, E4: an index group marks its lock trail, and its ids and event positions jump', async () => {

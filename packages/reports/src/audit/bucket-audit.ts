@@ -66,10 +66,11 @@ export async function readAccounts({ metadata, view }: Omit<AuditAccess, 'clock'
   };
 }
 
-/** Audits all buckets, in the order of their names. It reads settings and counters, no objects. */
+/** Audits buckets, in the order of their names. It reads settings and counters, no objects. */
 export async function* auditBuckets(
   access: AuditAccess,
   baseline: Baseline,
+  chosen: Iterable<BucketRecord> = access.view.buckets(),
 ): AsyncGenerator<AuditedBucket> {
   const { view, clock } = access;
   const { identities, accounts } = await readAccounts(access);
@@ -77,7 +78,7 @@ export async function* auditBuckets(
   const keyring = new Keyring(access);
   const targets = new Targets(access);
   const durability = await durabilityOf(access);
-  const buckets = [...view.buckets()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  const buckets = [...chosen].sort((a, b) => (a.name < b.name ? -1 : 1));
   while (buckets.length > 0) {
     const some = buckets.splice(0, BUCKETS_PER_STEP);
     const usages = await readUsage(access, some, clock.wallMs());

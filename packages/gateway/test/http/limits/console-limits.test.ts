@@ -8,12 +8,14 @@ let gateway: ClusterGateway;
 afterEach(() => gateway.close());
 
 const policy = '{"Statement":{"Effect":"Allow","Action":"*","Resource":"*"}}';
+const keys = { accessKeyId: ROOT.accessKeyId, secretKey: ROOT.secretAccessKey };
 
 it.each([
   ['POST', 'check-policy', { policy }],
   ['POST', 'download', { bucket: 'b', key: 'k' }],
   ['POST', 'share', { bucket: 'b', key: 'k', seconds: 1 }],
   ['DELETE', 'session', {}],
+  ['POST', 'session', keys],
 ])('L1: %s %s of the console counts for the limit of its account', async (method, route, input) => {
   gateway = await ClusterGateway.start({ consolePort: 0 });
   const call = (how: string, path: string, body: object, cookie = '') =>
@@ -22,7 +24,6 @@ it.each([
       headers: { cookie, 'x-azimuth-browser': 'b'.repeat(32) },
       body: JSON.stringify(body),
     });
-  const keys = { accessKeyId: ROOT.accessKeyId, secretKey: ROOT.secretAccessKey };
   const [cookie] = (await call('POST', 'session', keys)).headers.get('set-cookie')!.split(';');
   const { metadata } = gateway;
   await new Documents({ metadata, view: metadata.view }, ACCOUNT_RATE_LIMITS).update(

@@ -86,18 +86,31 @@ it('V-26: GET, HEAD, both lists and a copy show the bucket as it was', async () 
   ]);
 });
 
-it('V-26: a list passes any number of later keys, and has no empty page', async () => {
+function deleteVersion(key: string, versionId: string | null = null) {
   const { metadata } = gateway;
   const { bucketId, owner } = metadata.view.knownBucket(Bucket)!;
   const marker = {
     bucketId,
     owner,
     versioning: 'enabled',
-    versionId: null,
+    versionId,
     precondition: null,
+    tracking: { account: owner, author: 'test', hasWindow: false },
   } as const;
-  for (let number = 0; number < 2_100; number += 1)
-    await metadata.index('index-0', 'DeleteVersion', { ...marker, key: `pets/a${number}` });
+  return metadata.index('index-0', 'DeleteVersion', { ...marker, key });
+}
+
+it('V-26: a key with too many versions to pass gets a clear error', async () => {
+  const ids: (string | null)[] = [];
+  while (ids.length < 2_050) ids.unshift((await deleteVersion(Key)).versionId);
+  for (const versionId of ids) await deleteVersion(Key, versionId);
+  const past = at(await mark());
+  for (const read of [() => textOf(past), () => past.listObjectsV2({ Bucket })])
+    expect(await refusalOf(read())).toBe('InvalidRequest');
+});
+
+it('V-26: a list passes any number of later keys, and has no empty page', async () => {
+  for (let number = 0; number < 2_100; number += 1) await deleteVersion(`pets/a${number}`);
   const page = await at(then).listObjects({ Bucket, Marker: Key, Delimiter: '/' });
   expect(page).toMatchObject({ CommonPrefixes: [{ Prefix: 'pets/' }], IsTruncated: false });
 });

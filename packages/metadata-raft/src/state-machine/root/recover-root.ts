@@ -4,6 +4,7 @@ import type { RecoverArgs, Recovery } from '@azimuth/records';
 
 import { SYSTEM } from './root-room';
 import type { RootState } from './root-state';
+import { restartScans } from './scan-commands';
 
 /** More placement groups, holders of a lease or changes of the region than a lost history has. */
 const COUNTS_PER_RECOVERY = 1e6;
@@ -31,6 +32,8 @@ export function recoverRoot(
   }
   // Watchers then get the whole map. No delta leads here from the map of a lost history.
   state.put('settings', '', state.map().settings);
+
+  restartScans(state);
 
   const report = JSON.stringify(withUnfinished(state, recovery));
   state.put('document', LAST_RECOVERY, [LAST_RECOVERY, report, SYSTEM]);

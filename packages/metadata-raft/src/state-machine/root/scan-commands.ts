@@ -85,3 +85,15 @@ export function saveScan(
 export function removeScans(state: RootState, bucketId: string): void {
   for (const purpose of SCAN_PURPOSES) state.delete('scan', scanName({ bucketId, purpose }));
 }
+
+/**
+ * After a recovery, the index groups may be older than `root`, and lack what a running scan has
+ * done. So each begins again at the first key. A rewind keeps its start, and so knows its own work.
+ */
+export function restartScans(state: RootState): void {
+  for (const scan of [...state.all('scan')].filter(({ finishedMs }) => finishedMs === null)) {
+    const order = scan.purpose === 'rewind' ? (scan.result as RewindProgress) : null;
+    const result = order && newRewind(order.toMs, order.prefix);
+    state.put('scan', scanName(scan), { ...scan, afterKey: null, result });
+  }
+}

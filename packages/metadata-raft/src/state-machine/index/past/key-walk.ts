@@ -1,5 +1,5 @@
 import { StoreError } from '@azimuth/common';
-import type { ListPosition, VersionHead } from '@azimuth/records';
+import type { HistoryPosition, ListPosition, VersionHead } from '@azimuth/records';
 
 import type { CheckedRange } from '../../engine/checked-store';
 import type { BucketUsage } from '../bucket-usage';
@@ -19,11 +19,13 @@ import {
   recordKey,
 } from '../record-keys';
 import { createdMsOf, sequenceAfter } from '../versions/version-order';
-import { decodeRemoved } from './removed-versions';
+import { decodeRemoved, removedKey } from './removed-versions';
 import type { RemovedVersion } from './removed-versions';
 
 /** A query reads about so many versions, so that those of other tenants get their turns. */
 const VERSIONS_READ_MAX = 2_000;
+/** A rewind that goes on inside a key reads the newest versions again, and then so many more. */
+const RESUMED_READ_MAX = 8_000;
 
 /** A version that exists, or one that was removed. */
 export type PastVersion = RemovedVersion | { readonly head: VersionHead; readonly serial: null };
@@ -93,16 +95,29 @@ export class KeyWalk {
   }
 
   /**
-   * Reads the key that `peek` has returned, and moves past it. A rewind passes its start. It reads
-   * as many versions as the time needs, but for its start it soon assumes the current one.
+   * Reads the key that `peek` has returned, and moves past it.
    *
-   * @throws StoreError INVALID_ARGUMENT when a client's read of one key needs too many
+   * @throws StoreError INVALID_ARGUMENT when that needs too many versions
    */
-  async take(keyBytes: Buffer, timeMs: number, rewind?: { startMs: number }): Promise<KeyPast> {
+  async versionAt(keyBytes: Buffer, timeMs: number): Promise<PastVersion | null> {
+    const past = await this.take(keyBytes, { timeMs, startMs: timeMs, from: null });
+    if ('atTime' in past) return past.atTime;
+    const limit = `a read at a time passes at most ${VERSIONS_READ_MAX} versions of a key`;
+    throw new StoreError('INVALID_ARGUMENT', { limit });
+  }
+
+  /**
+   * As `versionAt`, also for the start of a rewind, for which it soon assumes the current version.
+   * After too many versions, it returns how far it came, and the walk must end. A later walk can go
+   * on `from` there, because a version that did not exist at the time never will.
+   */
+  async take(
+    keyBytes: Buffer,
+    { timeMs, startMs, from }: { timeMs: number; startMs: number; from: HistoryPosition | null },
+  ): Promise<KeyPast | HistoryPosition> {
     const key = keyBytes.toString();
     const address = encodeAddress(this.#bucketId, key);
     const current = await this.#currentOf(key, address);
-    const startMs = rewind?.startMs ?? timeMs;
     const open = new Set([timeMs, startMs]);
     const found = new Map<number, PastVersion>();
     const readMax = this.#versionsRead + VERSIONS_READ_MAX;
@@ -113,16 +128,24 @@ export class KeyWalk {
         open.delete(each);
       }
       if (this.#versionsRead === readMax) {
-        if (rewind === undefined) throw tooManyVersions();
         if (startMs !== timeMs && open.delete(startMs) && current !== null)
           found.set(startMs, { head: current.head, serial: null });
+        if (from?.key === key) this.#skipTo(address, from);
       }
       if (open.size === 0) break;
+      if (this.#versionsRead === readMax + (from?.key === key ? RESUMED_READ_MAX : 0))
+        return { key, sequence: version.head.sequence, serial: version.serial };
     }
     this.#current.skipTo(pastAddress('k', address));
     this.#removed.skipTo(pastAddress('R', address));
     const at = (ms: number): PastVersion | null => found.get(ms) ?? null;
     return { key, current: current?.head ?? null, atTime: at(timeMs), atStart: at(startMs) };
+  }
+
+  /** Of the versions with one sequence, the existing one comes first. */
+  #skipTo(address: Buffer, { sequence, serial }: HistoryPosition): void {
+    this.#older.skipTo(recordKey('v', address, invertedSequence(sequence)));
+    this.#removed.skipTo(removedKey({ address }, sequence, serial ?? Number.MAX_SAFE_INTEGER));
   }
 
   async #currentOf(key: string, address: Buffer): Promise<StoredVersion | null> {
@@ -166,9 +189,4 @@ export class KeyWalk {
 function existedAt(version: PastVersion, timeMs: number): boolean {
   const removedMs = version.serial === null ? Infinity : version.removedMs;
   return createdMsOf(version.head) <= timeMs && timeMs < removedMs;
-}
-
-function tooManyVersions(): StoreError {
-  const reason = `a key has more than ${VERSIONS_READ_MAX} versions to pass for this time`;
-  return new StoreError('INVALID_ARGUMENT', { reason });
 }

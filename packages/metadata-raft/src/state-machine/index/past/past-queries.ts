@@ -27,7 +27,7 @@ export async function getVersionAt(
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     const found = await walking(state, { ...args, prefix: args.key }, async (walk) => {
       const key = await walk.peek();
-      return key?.toString() === args.key ? (await walk.take(key, args.timeMs)).atTime : null;
+      return key?.toString() === args.key ? walk.versionAt(key, args.timeMs) : null;
     });
     if (found === null) return null;
     // Entries were applied during the walk. The head and the body must come from one state.
@@ -65,7 +65,7 @@ export function listObjectsAt(
     for (let seen = 0; seen < KEYS_SEEN_MAX && !walk.isSpent; seen += 1) {
       const keyBytes = await walk.peek();
       if (keyBytes === null) return { ...page, isTruncated: false, next };
-      const { key, atTime: version } = await walk.take(keyBytes, args.timeMs);
+      const [key, version] = [keyBytes.toString(), await walk.versionAt(keyBytes, args.timeMs)];
       if (version === null || version.head.isDeleteMarker || !isReadable(version, args.withKept)) {
         next = { key, isPrefix: false };
         continue;
@@ -85,7 +85,7 @@ export function planRewind(
   state: IndexState,
   args: Args<'PlanRewind'>,
 ): Promise<Result<'PlanRewind'>> {
-  const { afterKey, toMs, rewindMs } = args;
+  const { afterKey, toMs, rewindMs, from = null } = args;
   return walking(state, { ...args, timeMs: toMs }, async (walk) => {
     if (afterKey !== null) walk.pass({ key: afterKey, isPrefix: false });
     const steps: RewindStep[] = [];
@@ -93,7 +93,9 @@ export function planRewind(
     for (let key = await walk.peek(); key !== null; key = await walk.peek()) {
       if (steps.length === QUERY_LIMIT_MAX || pageBytes >= PAGE_BYTES_MAX || walk.isSpent)
         return { steps, isTruncated: true };
-      const step = stepOf(await walk.take(key, toMs, { startMs: rewindMs ?? toMs }), rewindMs);
+      const past = await walk.take(key, { timeMs: toMs, startMs: rewindMs ?? toMs, from });
+      if (!('atTime' in past)) return { steps, isTruncated: true, next: past };
+      const step = stepOf(past, rewindMs);
       steps.push(step);
       pageBytes += JSON.stringify(step).length;
     }

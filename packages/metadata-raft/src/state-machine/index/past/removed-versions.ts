@@ -202,7 +202,11 @@ function tombstoneOf(head: VersionHead): VersionHead {
   };
 }
 
-function removedKey({ address }: KeyAddress, sequence: number, serial: number): Buffer {
+export function removedKey(
+  { address }: Pick<KeyAddress, 'address'>,
+  sequence: number,
+  serial: number,
+): Buffer {
   return recordKey('R', address, Buffer.concat([sequence, serial].map(invertedSequence)));
 }
 
