@@ -120,11 +120,12 @@ describe('the first line of azimuth status', () => {
   it.each<[string, Partial<ClusterAnswers>, Partial<CheckedStatus>?]>([
     ['healthy: the cluster can survive the loss of any one zone; nothing to do', {}],
     [
-      'degraded: the cluster cannot survive another failure (zone b is down); start it again',
+      'degraded: the cluster cannot survive another failure (zone b is down); start it again, ' +
+        'and read what it prints if it refuses; if it is gone for good, run `azimuth zone retire b`',
       { map: makeMap('b') },
     ],
     [
-      '(the metadata node c-metadata-1 does not answer); start it',
+      '(the metadata node c-metadata-1 does not answer); start its server',
       { statuses: ALL_ANSWER.slice(0, 2) },
     ],
     ['any one zone (3 shards missing); wait for the repair', { unreadableShards: 3 }],
@@ -134,8 +135,37 @@ describe('the first line of azimuth status', () => {
       { map: null, statuses: ALL_ANSWER.slice(2) },
     ],
     ['unavailable: reads and writes fail (root has no leader)', { map: null }],
+    [
+      '(the metadata of a-metadata-1 is older than its disks); restore the newer metadata',
+      {
+        map: null,
+        metadataNodes: [voterOf('a')],
+        statuses: [{ ...makeStatus('a', 'leader', 3), isOlderThanDisks: true }],
+      },
+    ],
   ])('%s', (expected, more, faults = {}) => {
     expect(linesOf(more, faults)[0]).toContain(expected);
+  });
+
+  it('advises to start the only server, once, and names no others', () => {
+    const [first, second] = linesOf({ map: null, metadataNodes: [voterOf('a')], statuses: [] });
+    expect(first).toContain('does not answer); start its server, and read what it prints if it');
+    expect(second).not.toContain('also:');
+  });
+
+  it('advises to wait only while enough shards are left for a repair', () => {
+    const blob = { blobId: 'x', pgId: 1, profile: { k: 2, m: 1 }, sizeBytes: 9, blockBytes: 4096 };
+    const textOf = (shardIndexes: number[]): string => {
+      const repairs = { entries: [{ blob, shardIndexes }] as never, total: 1, objects: new Map() };
+      const counts = { ...OUTBOX, missingShards: shardIndexes.length };
+      return linesOf({ repairs, outboxes: [{ group: 'index-0', counts }] }).join('\n');
+    };
+    expect(textOf([1])).toContain('(1 shard missing); wait for the repair');
+    expect(textOf([1, 2])).toContain(
+      'unavailable: some data cannot be read now (too few shards are left to repair 1 blob); ' +
+        'if disks were replaced by older copies, put the newer ones back',
+    );
+    expect(textOf([1, 2])).not.toContain('wait');
   });
 
   it('raises no alarm for ONEZONE_IA groups that may have no object', () => {

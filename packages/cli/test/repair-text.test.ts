@@ -59,6 +59,13 @@ describe('what status says of repair', () => {
     ]);
   });
 
+  it('no wait for disks when too few shards are left', () => {
+    const outlook = { waitingShare: 1, blobsBeyondRepair: 4 };
+    expect(render({ shardsToDo: 8, bytesToDo: 80 * MIB }, {}, outlook)[0]).toBe(
+      'repair: 8 shards (80.0 MiB) to rebuild, but too few shards are left for 4 blobs',
+    );
+  });
+
   it('no end of what waits for disks, whatever the speed of the rest', () => {
     const work = { shardsToDo: 8, bytesToDo: 80 * MIB };
     const first = (report: Partial<RepairReport>, waitingShare: number): string | undefined =>

@@ -210,6 +210,8 @@ export interface MetadataStatus {
   /** The list in this replica of `root`, which may be out of date. */
   readonly metadataNodes: readonly MetadataNodeEntry[];
   readonly volume: VolumeStatus;
+  /** The node serves nothing, because the disks of its server have seen newer metadata. */
+  readonly isOlderThanDisks?: boolean;
   /** Only on the root leader: the last heartbeat of each storage node, with its statistics. */
   readonly storage: readonly StorageSighting[];
   /** Only on the root leader: after a node is down for this long, its slots move to other nodes. */

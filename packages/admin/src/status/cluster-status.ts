@@ -21,7 +21,7 @@ import {
 import type { MetadataAnswers } from '../metadata-answers';
 import { durabilityStatement, isOfOneZoneClass } from './durability-statement';
 import type { RepairAnswers } from './durability-statement';
-import { outagesOf, waitingShare } from './outages';
+import { blobsBeyondRepair, outagesOf, waitingShare } from './outages';
 import { summarizeScrub } from './scrub-status';
 import type { ScrubAnswer } from './scrub-status';
 
@@ -72,6 +72,7 @@ export function summarizeCluster(answers: ClusterAnswers) {
   const { map, statuses, outboxes } = answers;
   const storage = map === null ? [] : storageNodes(map, statuses);
   const metadata = metadataNodes(answers);
+  const toRepair = answers.repairs?.entries;
   const sum = (name: keyof OutboxCounts): number =>
     sumOf(outboxes.map(({ counts }) => counts?.[name] ?? 0));
   const corrupt = storage
@@ -96,7 +97,8 @@ export function summarizeCluster(answers: ClusterAnswers) {
     durability: map === null ? null : durabilityStatement({ ...answers, map }),
     backlog: {
       ...countOutboxEntries(sum),
-      waitingShare: map === null ? null : waitingShare(map, answers.repairs?.entries),
+      waitingShare: map === null ? null : waitingShare(map, toRepair),
+      blobsBeyondRepair: blobsBeyondRepair(toRepair),
     },
     outages:
       map === null ? [] : outagesOf({ map, leader: rootLeaderOf(statuses), nowMs: answers.nowMs }),
@@ -148,6 +150,9 @@ function metadataNodes({ metadataNodes: known, statuses }: MetadataAnswers) {
     state,
     mayLead,
     isReachable: statuses.some((status) => status.nodeId === nodeId),
+    isOlderThanDisks: statuses.some(
+      (status) => status.nodeId === nodeId && status.isOlderThanDisks,
+    ),
     leads: groupsLedBy(nodeId, statuses),
     volume: statuses.find((status) => status.nodeId === nodeId)?.volume ?? null,
   }));

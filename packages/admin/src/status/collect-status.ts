@@ -34,7 +34,8 @@ export async function collectStatus(cluster: ClusterAccess): Promise<ClusterStat
     map === null ? null : countUnreadableShards(cluster, map),
     map === null ? new Map<DiskId, number>() : countCorruptShards(cluster, map, statuses),
     collectRepairs(cluster, groups),
-    readRepair(cluster).catch(() => null),
+    // Without a map `root` does not serve, and the question would only wait for its timeout.
+    map === null ? null : readRepair(cluster).catch(() => null),
     mapLimited(nodesUp, PARALLEL_MAX, (node) => storage.scrubsOf(node)),
   ]);
   return summarizeCluster({

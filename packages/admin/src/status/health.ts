@@ -35,14 +35,17 @@ export interface CheckedStatus extends ClusterStatus {
 
 const PROBLEMS_MAX = 10;
 const RECOVERY = 'see docs/operations/recovery.md';
+/** A server that refuses to start says why and what to do, but only to the one who starts it. */
+const IF_REFUSED = 'and read what it prints if it refuses';
 
 export function healthOf(status: CheckedStatus): Health {
   const { durability } = status;
   const stops = stopsOf(status);
-  const outages = outagesOf(status);
-  // Missing shards are no news while their disks are out.
-  const work = stops.length + outages.length === 0 ? workOf(status) : [];
-  const problems = [...stops, ...outages, ...faultsOf(status), ...work];
+  const outages = outagesOf(status).filter(({ reason }) => reason !== stops[0]?.reason);
+  const causes = [...stops, ...outages, ...lossesOf(status)];
+  // Missing shards are no news while their disks are out, and no wait brings lost ones back.
+  const work = causes.length === 0 ? workOf(status) : [];
+  const problems = [...causes, ...faultsOf(status), ...work];
   const shown = problems.slice(0, PROBLEMS_MAX);
   if (stops.length > 0 || durability === null || durability.losses.length === 0) {
     const summary = stops.length > 0 ? 'reads and writes fail' : 'some data cannot be read now';
@@ -61,9 +64,19 @@ export function healthOf(status: CheckedStatus): Health {
 function stopsOf({ metadata, haltedGroups, clusterId, raftGroups }: CheckedStatus): Problem[] {
   const voters = metadata.filter((node) => node.state !== 'joining' && !isIndexHost(node));
   const answering = voters.filter(({ isReachable }) => isReachable).length;
+  const [only] = voters;
+  if (only !== undefined && voters.length === 1 && answering === 0) return [silenceOf(only)];
   if (2 * answering <= voters.length) {
     const reason = `no quorum: ${answering} of ${counted(voters.length, 'metadata node')} answer`;
-    return [{ reason, advice: `start the others, or ${RECOVERY}` }];
+    const advice = `start each missing server, ${IF_REFUSED}; if they are gone for good, ${RECOVERY}`;
+    return [{ reason, advice }];
+  }
+  const old = metadata.find(({ isOlderThanDisks }) => isOlderThanDisks);
+  if (old !== undefined) {
+    const advice =
+      'restore the newer metadata, or read "An old copy of a server" in ' +
+      'docs/operations/server.md before you run `azimuth server declare-lost history`';
+    return [{ reason: `the metadata of ${old.nodeId} is older than its disks`, advice }];
   }
   const halts = haltedGroups
     .filter(({ isLeaderHalted }) => isLeaderHalted)
@@ -97,12 +110,7 @@ function outagesOf({ outages, metadata, storage, damagedReplicas }: CheckedStatu
   );
   return [
     ...outages.map(outageProblem),
-    ...metadata
-      .filter(({ isReachable, zone }) => !isReachable && !isZoneOut(zone))
-      .map(({ nodeId, state }) => ({
-        reason: `the metadata node ${nodeId} does not answer`,
-        advice: `start it, or ${state === 'host' ? `run \`azimuth metadata remove ${nodeId}\`` : RECOVERY}`,
-      })),
+    ...metadata.filter(({ isReachable, zone }) => !isReachable && !isZoneOut(zone)).map(silenceOf),
     ...damagedReplicas.map(({ nodeId, group }) => ({
       reason: `${nodeId} rebuilds its replica of ${group}`,
       advice: 'wait',
@@ -121,13 +129,31 @@ function outagesOf({ outages, metadata, storage, damagedReplicas }: CheckedStatu
   ];
 }
 
+function silenceOf({ nodeId, state }: CheckedStatus['metadata'][number]): Problem {
+  const giveUp = state === 'host' ? `run \`azimuth metadata remove ${nodeId}\`` : RECOVERY;
+  return {
+    reason: `the metadata node ${nodeId} does not answer`,
+    advice: `start its server, ${IF_REFUSED}; if it is gone for good, ${giveUp}`,
+  };
+}
+
 function outageProblem({ scope, name, reason }: OutageStatus): Problem {
   const what = `${scope} ${name}`;
   if (reason === 'hold-down') return { reason: `${what} has just returned`, advice: 'wait' };
   if (reason === 'maintenance')
     return { reason: `${what} is off for maintenance`, advice: 'start it when the work is done' };
-  const giveUp = `, or give it up with \`azimuth zone retire ${name}\``;
-  return { reason: `${what} is down`, advice: `start it again${scope === 'zone' ? giveUp : ''}` };
+  const giveUp = `; if it is gone for good, run \`azimuth zone retire ${name}\``;
+  const advice = `start it again, ${IF_REFUSED}${scope === 'zone' ? giveUp : ''}`;
+  return { reason: `${what} is down`, advice };
+}
+
+function lossesOf({ backlog }: CheckedStatus): Problem[] {
+  const blobs = backlog.blobsBeyondRepair ?? 0;
+  return when(
+    blobs > 0,
+    `too few shards are left to repair ${counted(blobs, 'blob')}`,
+    `if disks were replaced by older copies, put the newer ones back; otherwise ${RECOVERY}`,
+  );
 }
 
 function faultsOf(status: CheckedStatus): Problem[] {

@@ -136,3 +136,12 @@ export function waitingShare(
   }
   return total === 0 ? 0 : waiting / total;
 }
+
+/**
+ * Counts the blobs that lack more shards than they have parity. Unlike other work that waits, they
+ * stay unreadable when all disks are online. Null when the work is unknown. Pure.
+ */
+export function blobsBeyondRepair(entries: readonly OutboxEntry[] | undefined): number | null {
+  if (entries === undefined) return null;
+  return entries.filter(({ blob, shardIndexes }) => shardIndexes.length > blob.profile.m).length;
+}

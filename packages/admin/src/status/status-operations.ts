@@ -12,7 +12,7 @@ import { slotWorkOf } from './cluster-status';
 import type { SlotWork } from './cluster-status';
 import { readRepair } from './collect-status';
 import { previewLoss } from './loss-preview';
-import { outagesOf, waitingShare } from './outages';
+import { blobsBeyondRepair, outagesOf, waitingShare } from './outages';
 import type { OutageStatus } from './outages';
 import { overviewOf } from './overview';
 import { collectRepairs } from './repair-answers';
@@ -24,6 +24,7 @@ export interface RepairOutlook {
   readonly outages: readonly OutageStatus[];
   /** See `waitingShare`. */
   readonly waitingShare: number | null;
+  readonly blobsBeyondRepair?: number | null;
   readonly slots?: SlotWork;
   /** Null when a part of the cluster does not answer. Absent when nobody has counted. */
   readonly shardsMissing?: number | null;
@@ -87,6 +88,7 @@ async function readOutlook(call: Call): Promise<RepairOutlook> {
   return {
     outages: outagesOf({ map, leader: rootLeaderOf(statuses), nowMs }),
     waitingShare: waitingShare(map, repairs?.entries),
+    blobsBeyondRepair: blobsBeyondRepair(repairs?.entries),
     slots: slotWorkOf(map),
   };
 }

@@ -26,8 +26,7 @@ export function renderRepair(
   const isBusy = report.shardsToDo > 0 || report.groupsUnverified > 0;
   const isOld = isBusy && ageMs > REPORT_OLD_MS;
   const age = isOld ? ` (reported ${renderDuration(ageMs / 1_000)} ago)` : '';
-  const work =
-    report.shardsToDo === 0 ? otherWorkOf(outlook) : workOf(report, outlook.waitingShare ?? 0);
+  const work = report.shardsToDo === 0 ? otherWorkOf(outlook) : workOf(report, outlook);
   return [
     `repair: ${work}${age}`,
     ...stuckOf(report, outlook.slots),
@@ -65,9 +64,11 @@ function stuckOf({ stuckMoves = [] }: RepairReport, slots: SlotWork | undefined)
 }
 
 /** Estimates the time only for work that can be done now. */
-function workOf(report: RepairReport, waitingPart: number): string {
+function workOf(report: RepairReport, outlook: RepairOutlook): string {
+  const [waitingPart, lost] = [outlook.waitingShare ?? 0, outlook.blobsBeyondRepair ?? 0];
   const { shardsToDo, bytesToDo, bytesPerSecond } = report;
   const what = `${counted(shardsToDo, 'shard')} (${renderBytes(bytesToDo)}) to rebuild`;
+  if (lost > 0) return `${what}, but too few shards are left for ${counted(lost, 'blob')}`;
   if (waitingPart === 1) return `${what} when their disks are back`;
   const waiting =
     waitingPart === 0

@@ -92,7 +92,8 @@ export function renderStatus(
 
 function renderEnd(status: ClusterStatus, nowMs: number): string[] {
   const { backlog, outages, slots, shardsMissing } = status;
-  const outlook = { outages, slots, shardsMissing, waitingShare: backlog.waitingShare };
+  const { waitingShare, blobsBeyondRepair } = backlog;
+  const outlook = { outages, slots, shardsMissing, waitingShare, blobsBeyondRepair };
   return [
     ...(status.clusterId === null ? [] : renderRepair(status.repair, outlook, nowMs)),
     shardsMissing === null

@@ -147,6 +147,7 @@ export class MetadataNode {
       monitor,
       control,
       volume: () => options.reserve.status(),
+      isOlderThanDisks: () => this.#history.isOlderThanDisks,
       onIntent: (request) => this.#reconciler.onIntent(request),
       onSkip: (endpoint, entry) => this.guard.skipEntry(endpoint, entry),
       onStopping: () => this.#controller.runRound(),

@@ -51,3 +51,30 @@ it('H6: marks the history of root once after an index group has committed, here 
   await guard.close();
   rmSync(dataDirectory, { recursive: true });
 });
+
+it('tells that the only voter is older than what its disks have seen', async () => {
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'azimuth-guard-'));
+  const [clock, seen] = [new VirtualClock(), new SeenHistory()];
+  seen.advance({ epochs: [], index: 20 });
+  const group = {
+    membership: () => ({ configuration: { voters: ['n1'], learners: [] } }),
+    status: () => ({ isTermApplied: true }),
+  };
+  const guard = new HistoryGuard({
+    nodeId: 'n1',
+    dataDirectory,
+    root: { commands: { history: { epochs: [], index: 10 } }, group },
+    driver: { logs: () => [] },
+    greeter: { hangUp: () => undefined },
+    seen,
+    clock,
+    logger: silentLogger,
+  } as unknown as HistoryGuardOptions);
+  guard.start();
+
+  expect(guard.isOlderThanDisks).toBe(false);
+  await clock.runUntil(1_000);
+  expect(guard.isOlderThanDisks).toBe(true);
+  await guard.close();
+  rmSync(dataDirectory, { recursive: true });
+});

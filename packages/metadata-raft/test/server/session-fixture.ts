@@ -64,6 +64,7 @@ export function serviceOptions(): Omit<SessionServiceOptions, 'indexes' | 'onCor
     logger: silentLogger,
     findings: new FindingsLog(systemClock),
     control: { heartbeatTimeoutMs: 3_000, steadyMs: 1_000, nodeGraceMs: 900_000 },
+    isOlderThanDisks: () => false,
     volume: () => ({ room: 'ample', capacityBytes: 2 ** 40, freeBytes: 2 ** 40, neededBytes: 0 }),
   };
 }

@@ -141,6 +141,10 @@ export class HistoryGuard {
     return this.#isStale || this.#isOlderThanDisks || this.#isContradicted;
   }
 
+  get isOlderThanDisks(): boolean {
+    return this.#isOlderThanDisks;
+  }
+
   /** False while this node is fenced, or has not asked the others about its past yet. */
   get isTrusted(): boolean {
     return !this.isFenced && this.#historyAtStart === null;

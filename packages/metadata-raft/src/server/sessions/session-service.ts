@@ -111,6 +111,7 @@ export interface SessionServiceOptions {
   /** See {@link ControllerOptions}. */
   readonly control: Pick<ControllerOptions, 'heartbeatTimeoutMs' | 'steadyMs' | 'nodeGraceMs'>;
   readonly volume: () => VolumeStatus;
+  readonly isOlderThanDisks: () => boolean;
   /** Handles an operator's intent for the metadata nodes, on the root leader. */
   readonly onIntent: (request: RequestOf<'intent'>) => Promise<MetadataIntentResult>;
   /** Handles an operator's request to skip an entry, on the leader of its group. */
@@ -420,8 +421,11 @@ export class SessionService {
       };
     });
     const metadataNodes = root.commands.state.metadataNodes();
-    const volume = this.#options.volume();
-    const status = { nodeId, zone, groups, metadataNodes, findings: findings.list, volume };
+    const own = {
+      volume: this.#options.volume(),
+      isOlderThanDisks: this.#options.isOlderThanDisks(),
+    };
+    const status = { nodeId, zone, groups, metadataNodes, findings: findings.list, ...own };
     if (!root.isLeader) return { ...status, storage: [] };
     const { monitor, clock, control } = this.#options;
     const { sightings } = monitor;
