@@ -130,7 +130,7 @@ step('sends a browser from the S3 endpoint to the sign-in, which refuses a wrong
 step('creates a bucket, and changes each of its settings', async () => {
   const { page } = root;
   await page.getByRole('link', { name: 'Buckets' }).click();
-  await root.sees('There is no bucket yet.');
+  await root.sees('This account has no bucket yet.');
   await root.press('Create a bucket');
   await root.submit({ Name: 'No Good' });
   await root.sees('Use 3 to 63 small letters');
@@ -481,7 +481,7 @@ step('signs in through OpenID Connect, and lets that person make a key', async (
     }),
   });
   await alice.press('Continue with single sign-on');
-  await alice.sees('There is no bucket yet.');
+  await alice.sees('This account has no bucket yet.');
   await alice.sees('alice@example.com');
   await alice.page.goto('/access-keys');
   await alice.press('Create an access key');

@@ -163,3 +163,43 @@ it('shows nothing as up or empty while no leader keeps the map', async () => {
   await root.inspect('map-unknown');
   await page.unrouteAll({ behavior: 'ignoreErrors' });
 });
+
+it('fits 60 servers with 12 disks each on one screen, and shows the troubled ones', async () => {
+  const { page } = root;
+  await page.route(/GetOverview/, async (route) => {
+    const { result } = (await (await route.fetch()).json()) as { result: ResultOf<'GetOverview'> };
+    const node = result.storage[0]!;
+    const storage = Array.from({ length: 60 }, (_node, at) => ({
+      ...node,
+      nodeId: `server-${at}`,
+      zone: 'abc'[at % 3],
+      state: at === 4 ? 'down' : 'up',
+      disks: Array.from({ length: 12 }, (_disk, slot) => ({
+        ...node.disks[0],
+        diskId: `${at}-${slot}`,
+        state: at === 9 && slot === 3 ? 'lost' : 'online',
+        intent: at === 11 && slot === 5 ? 'draining' : null,
+      })),
+    }));
+    await route.fulfill({ json: { result: { ...result, storage } } });
+  });
+  await page.goto('/overview');
+  await root.sees('down', page.getByRole('group', { name: 'Server server-4', exact: true }));
+  const lost = page.getByRole('button', { name: 'disk 9-3 · lost' });
+  expect(await lost.innerText()).toBe('×');
+  const zone = await page.getByRole('group', { name: 'Zone a' }).boundingBox();
+  expect(zone!.height).toBeLessThan(page.viewportSize()!.height);
+  await root.inspect('map-large');
+  await lost.press('Enter');
+  await page.waitForURL(/scope=disk&name=9-3/);
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+});
+
+it('tells somebody who is no operator why the game day is closed', async () => {
+  await iam.createUser({ UserName: 'guest' });
+  const key = (await iam.createAccessKey({ UserName: 'guest' })).AccessKey!;
+  const guest = await Visitor.arrive(browser, readClusterDocument(cluster.directory).console!);
+  await guest.signIn({ accessKey: key.AccessKeyId!, secretKey: key.SecretAccessKey! });
+  await guest.page.goto('/game-day');
+  await guest.sees('Only an operator of the cluster may open this view.');
+});

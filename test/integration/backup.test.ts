@@ -38,7 +38,10 @@ it('restores from its own disk, and refuses a damaged backup before it changes a
   );
   await server.process.stop('SIGKILL');
 
-  await server.azimuth('backup', 'restore', '--yes');
+  expect(JSON.parse(await server.azimuth('backup', 'restore', '--yes', '--json'))).toMatchObject({
+    plan: { server: { hasReplica: true } },
+    isDone: true,
+  });
   await server.restart();
   for (const [Key, Body] of BODIES) expect(Body.equals(await server.read(Bucket, Key))).toBe(true);
   // Until the restore is finished, the older backups may be the only ones of the lost history.

@@ -108,6 +108,9 @@ it('prints no key that the server does not use', async () => {
     'other root credentials',
   );
   expect(await server.azimuth('server', 'root-key')).toBe(OLD);
+  expect(JSON.parse(await server.azimuth('server', 'root-key', '--json'))).toEqual({
+    rootKey: OLD,
+  });
 });
 
 it('ends all sessions with the token key', async () => {

@@ -116,12 +116,29 @@ it('Q-5: lets exactly as many parallel writers in as fit, and a recount agrees',
   await soon(5_000, () => put('more'));
 });
 
+it('escapes control characters, also in a pipe; JSON keeps its values', async () => {
+  const name = 'a\u009b2J\u202eb';
+  await put(name);
+  await server.s3.putBucketLifecycleConfiguration({
+    Bucket,
+    LifecycleConfiguration: {
+      Rules: [{ ID: name, Status: 'Enabled', Filter: {}, Expiration: { Days: 1_000 } }],
+    },
+  });
+  const text = await server.azimuth('lifecycle', 'preview', Bucket);
+  const documents = await server.azimuth('lifecycle', 'preview', Bucket, '--json');
+
+  expect(text).toContain('a\\u009b2J\\u202eb');
+  expect(text + documents).not.toMatch(/[\u009b\u202e]/);
+  expect(JSON.parse(documents.split('\n')[0]!)).toMatchObject({ key: name, rule: name });
+});
+
 it('audits buckets against a baseline, on the command line and into a bucket', async () => {
   writeFileSync(
     join(server.directory, 'baseline.json'),
     JSON.stringify({ rules: [{ buckets: Bucket, versioning: 'enabled' }] }),
   );
-  const drift = 'versioning is unversioned, but the baseline says enabled';
+  const drift = 'it has no versioning, but the baseline requires versioning';
   await server.azimuth('audit', 'report', 'set', REPORTS, '--baseline', 'baseline.json');
   await expect(
     server.azimuth('audit', 'buckets', Bucket, '--baseline', 'baseline.json'),

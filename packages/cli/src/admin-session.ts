@@ -8,9 +8,8 @@ import { exitAfterOutput } from './exit';
 import { openCluster } from './open-cluster';
 import type { ClusterLocation } from './open-cluster';
 import { ProgressBar } from './output/progress-bar';
-import { visibleText } from './output/visible-text';
 
-type Lines = string | readonly string[];
+export type Lines = string | readonly string[];
 
 /** What a command makes of an operation. It prints only the parts that are named here. */
 export interface Output<Name extends OperationName> {
@@ -96,10 +95,8 @@ export class AdminSession {
     if (lines.length === 0) return;
     this.#bar.clear();
     const output = lines.join('\n');
-    // Programs read such data, and a hash may cover its exact text.
-    const shown = mustArrive && this.#context.terminal === undefined ? output : visibleText(output);
-    if (mustArrive) await this.#context.write(`${shown}\n`);
-    else this.#context.print(shown);
+    if (mustArrive) await this.#context.write(`${output}\n`);
+    else this.#context.print(output);
   }
 
   /** Null when the command has the admin identity itself. */

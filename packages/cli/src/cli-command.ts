@@ -5,7 +5,7 @@ import { invalidArgument, lookUp } from '@azimuth/common';
 import { Command, Option } from 'commander';
 
 import { AdminSession } from './admin-session';
-import type { Output } from './admin-session';
+import type { Lines, Output } from './admin-session';
 import { awsEndpointOf } from './aws-settings';
 import type { RemoteLocation } from './aws-settings';
 import type { CliContext } from './cli-context';
@@ -46,6 +46,12 @@ export class CliCommand extends Command {
 
   json(description = 'print one JSON document'): this {
     return this.option('--json', description, false);
+  }
+
+  /** As `AdminSession.show`, for a command with `json` that calls no operation. */
+  show(documents: readonly unknown[], text: () => Lines, mustArrive = false): Promise<void> {
+    const { json } = this.opts<{ json: boolean }>();
+    return new AdminSession(this.context, [], json).show(documents, text, mustArrive);
   }
 
   /** Adds an option that takes one of some words. */

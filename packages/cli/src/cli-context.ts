@@ -7,11 +7,12 @@ export interface CliContext {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Path of this program, as Node.js runs it. */
   readonly main: string;
+  /** This and `write` escape control characters. */
   readonly print: (line: string) => void;
   /**
    * Writes text whose loss matters. Resolves when the output has taken it, rejects when it cannot.
    */
   readonly write: (text: string) => Promise<void>;
-  /** Writes to standard error. Absent when that is no terminal. */
+  /** Writes to standard error, and escapes nothing. Absent when that is no terminal. */
   readonly terminal?: ((text: string) => void) | undefined;
 }

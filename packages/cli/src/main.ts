@@ -15,15 +15,17 @@ const EXIT_BY_SIGPIPE = 141;
 // continues.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
 
+// All that commands print passes here, so none can forget to escape what a tenant has chosen.
+// A pipe or a file may end in a terminal too.
 const context: CliContext = {
   clock: systemClock,
   random: systemRandom,
   env: process.env,
   main: join(__dirname, '..', 'bin', 'azimuth.js'),
-  print: (line) => process.stdout.write(`${line}\n`),
+  print: (line) => process.stdout.write(`${visibleText(line)}\n`),
   write: (text) =>
     new Promise((resolve, reject) => {
-      process.stdout.write(text, (error) => {
+      process.stdout.write(visibleText(text), (error) => {
         if (error == null) resolve();
         else reject(error);
       });

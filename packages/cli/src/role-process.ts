@@ -5,6 +5,7 @@ import type { Service } from '@azimuth/common';
 
 import type { CliContext } from './cli-context';
 import { renderError } from './output/error-text';
+import { visibleText } from './output/visible-text';
 import { describeError, logProcessEvents } from './process-events';
 import type { LogEvent } from './process-events';
 
@@ -67,7 +68,8 @@ export async function runRoleProcess(
   try {
     service = await start();
   } catch (error) {
-    if (error instanceof StoreError) process.stderr.write(`${renderError(error).join('\n')}\n`);
+    if (error instanceof StoreError)
+      process.stderr.write(`${visibleText(renderError(error).join('\n'))}\n`);
     crash('start failed', error);
   }
 }

@@ -26,7 +26,8 @@ export interface GameDayContext {
   readonly regions: RegionSwitch;
   readonly clock: Clock;
   readonly random: Random;
-  readonly print: (line: string) => void;
+  /** Prints the document for a script, or the lines for a person. */
+  readonly show: (document: object, lines: readonly string[]) => void;
 }
 
 /** The questions of a game day to the cluster. The command line answers them. */

@@ -39,7 +39,7 @@ export async function runScenarios<Cluster extends TestedCluster>(
   context: GameDayContext,
   open: (random: Random) => { cluster: Cluster; scenarios: readonly Scenario<Cluster>[] },
 ): Promise<boolean> {
-  const { inspector, clock, print } = context;
+  const { inspector, clock, show } = context;
   const seed = plan.seed ?? context.random.below(2 ** 31);
   const random = seededRandom(seed);
   const { cluster, scenarios } = open(random);
@@ -49,10 +49,10 @@ export async function runScenarios<Cluster extends TestedCluster>(
     checked: () => results.reduce((sum, { operations }) => sum + operations, 0),
     hasRun: (wanted) => results.some(({ name }) => name === wanted),
   };
-  print(
+  show({ seed, scenarios: scenarios.map(({ name }) => name), earlierResults: results.length }, [
     `${counted(scenarios.length, 'scenario')}, seed ${seed}; the report already has ` +
       counted(results.length, 'result'),
-  );
+  ]);
   for (const scenario of rounds(scenarios, plan.operations ?? null, progress)) {
     const bucket = `game-day-${seed}-${results.length}`;
     const buckets = { bucket, versionedBucket: `${bucket}-versions` };
@@ -61,7 +61,7 @@ export async function runScenarios<Cluster extends TestedCluster>(
       brokenOffResult(scenario, error),
     );
     results.push(result);
-    printResult(result, print);
+    show({ ...result, hasPassed: hasPassed(result) }, renderResult(result));
     // Write the report after each scenario, so that an interrupted run keeps its results.
     const report = { startedAt, cluster: await describe(inspector), seed, results };
     if (plan.report !== undefined) writeReport(plan.report, report);
@@ -72,7 +72,7 @@ export async function runScenarios<Cluster extends TestedCluster>(
 function supportedScenarios(
   { scenarios }: GameDayPlan,
   cluster: ClusterUnderTest,
-  { print }: GameDayContext,
+  { show }: GameDayContext,
 ): readonly Scenario[] {
   const abilities = { ...cluster.region(), hasRegions: cluster.regions().length > 1 };
   return chooseScenarios(scenarios).filter((scenario) => {
@@ -85,7 +85,7 @@ function supportedScenarios(
         hint: `start it with ${flags}`,
       });
     }
-    print(`skipped ${name}: the cluster must run with ${flags}`);
+    show({ skipped: name, flags }, [`skipped ${name}: the cluster must run with ${flags}`]);
     return false;
   });
 }
@@ -117,14 +117,14 @@ async function describe(inspector: ClusterInspector): Promise<string> {
   );
 }
 
-function printResult(result: ScenarioResult, print: GameDayContext['print']): void {
+function renderResult(result: ScenarioResult): string[] {
   const { name, operations, witnessed, outageMs, protectedAfterMs } = result;
-  print(
+  return [
     `${hasPassed(result) ? 'PASS' : 'FAIL'} ${name}: ${operations} operations checked, ` +
       `${witnessed} also in log order; reads failed for ${seconds(outageMs.read)}, writes for ` +
       `${seconds(outageMs.write)}; no shard missing ${seconds(protectedAfterMs)} after the repair`,
-  );
-  for (const problem of problemsOf(result)) print(`  ${problem}`);
+    ...problemsOf(result).map((problem) => `  ${problem}`),
+  ];
 }
 
 /** The results of an earlier run with the same report directory. */

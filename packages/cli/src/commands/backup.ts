@@ -180,7 +180,6 @@ function addVerify(command: CliCommand): void {
 }
 
 function addRestore(command: CliCommand): void {
-  const { print } = command.context;
   withServerOptions(command)
     .summary('give a stopped server the metadata of a backup')
     .description(
@@ -196,22 +195,28 @@ function addRestore(command: CliCommand): void {
     .option(...ID)
     .option(...ABOVE_EPOCH)
     .option('--yes', 'do it', false)
+    .json()
     .action(async ({ from, id, aboveEpoch, yes }: RestoreFlags) => {
       const plan = await planRestore(serverOf(command), { from, id, aboveEpoch });
-      print(`the backup ${plan.id} of the cluster ${plan.clusterId} is intact`);
-      print(`changes after ${renderTime(plan.asOfMs)} may be lost`);
-      const { name, zone, disks, asked, hasReplica } = plan.server;
-      print(
-        `this is the server ${name} in zone ${zone}, with ${disks.join(', ') || 'NO STORAGE DISK'}`,
-      );
-      print(`no metadata node answers at ${asked.join(', ')}`);
-      print('a server of this cluster that this one reaches later gives up its newer metadata');
-      if (plan.newerBackup !== null) print(`WARNING: the backup ${plan.newerBackup} is newer`);
-      if (hasReplica) print(REPLICA_WARNING);
+      // The plan comes first, because the restore may take long.
+      await command.show([], () => renderRestorePlan(plan));
       const lines = yes ? await plan.run() : ['nothing was changed; to restore it, add --yes'];
-      for (const line of lines) print(line);
+      await command.show([{ plan, isDone: yes, lines }], () => lines);
       await exitAfterOutput(yes ? 0 : 2);
     });
+}
+
+function renderRestorePlan(plan: Awaited<ReturnType<typeof planRestore>>): string[] {
+  const { name, zone, disks, asked, hasReplica } = plan.server;
+  return [
+    `the backup ${plan.id} of the cluster ${plan.clusterId} is intact`,
+    `changes after ${renderTime(plan.asOfMs)} may be lost`,
+    `this is the server ${name} in zone ${zone}, with ${disks.join(', ') || 'NO STORAGE DISK'}`,
+    `no metadata node answers at ${asked.join(', ')}`,
+    'a server of this cluster that this one reaches later gives up its newer metadata',
+    ...(plan.newerBackup === null ? [] : [`WARNING: the backup ${plan.newerBackup} is newer`]),
+    ...(hasReplica ? [REPLICA_WARNING] : []),
+  ];
 }
 
 /** Where the root key is without a cluster: in the environment, or in `--data`. */

@@ -10,7 +10,6 @@ import { exitAfterOutput } from '../exit';
 import { bytesOf, numberWhere, positive } from '../option-parsers';
 import { renderWorkload } from '../output/bench-text';
 import { ProgressBar } from '../output/progress-bar';
-import { visibleText } from '../output/visible-text';
 
 const SILENT_MS_MAX = 30_000;
 const upTo = (max: number, parse?: (text: string) => number) =>
@@ -62,7 +61,7 @@ async function bench(command: CliCommand, chosen: BenchOptions['workloads'], fla
   process.once('SIGINT', () => stop.abort()).once('SIGTERM', () => stop.abort());
   const onResult = (result: WorkloadResult): void => {
     bar.clear();
-    print(flags.json ? JSON.stringify(result) : visibleText(renderWorkload(result).join('\n')));
+    print(flags.json ? JSON.stringify(result) : renderWorkload(result).join('\n'));
     if (result.operations.some(({ errors }) => errors > 0)) process.exitCode = 2;
   };
   await runBench(new S3Session(endpoint, clock, limits), {

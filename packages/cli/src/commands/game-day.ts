@@ -10,9 +10,10 @@ import type {
 } from '@azimuth/game-day';
 import { podApi, PodFaults } from '@azimuth/kubernetes';
 import { rootCredentialsOf } from '@azimuth/server';
-import { Command, InvalidArgumentError } from 'commander';
+import { InvalidArgumentError } from 'commander';
 
 import { AdminSession } from '../admin-session';
+import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
 import { regionLocations } from '../open-cluster';
 import { positive } from '../option-parsers';
@@ -26,10 +27,11 @@ interface GameDayFlags extends Omit<GameDayPlan, 'scenarios'> {
   readonly scenario?: readonly string[];
   readonly all: boolean;
   readonly kubernetes: boolean;
+  readonly json: boolean;
 }
 
-export function gameDayCommand(context: CliContext): Command {
-  return new Command('gameday')
+export function gameDayCommand(context: CliContext): CliCommand {
+  return new CliCommand('gameday', context)
     .summary('inject faults into a test cluster and check its guarantees')
     .description(
       'Injects faults into a development cluster while clients write, read, delete and list ' +
@@ -66,10 +68,11 @@ export function gameDayCommand(context: CliContext): Command {
     .option('--seed <number>', 'seed of all random choices (default: random)', positive)
     .option('--report <dir>', 'directory for report.md, report.json and timeline.svg')
     .option('--resume', 'run only the scenarios that the report in --report lacks', false)
+    .json('print a JSON document for the start and for each scenario')
     .action((flags: GameDayFlags) => {
       const release = flags.kubernetes ? releaseOf(context) : null;
       const data = flags.kubernetes ? context.env['AZIMUTH_DATA'] : flags.data;
-      return new AdminSession(context, [{ data }]).useAndExit(async (admin) => {
+      return new AdminSession(context, [{ data }], flags.json).useAndExit(async (admin) => {
         const plan = { ...flags, scenarios: flags.all ? null : (flags.scenario ?? ['zone-kill']) };
         const tools = gameDayContext(admin, flags.data, context);
         const hasPassed = await (release === null
@@ -112,7 +115,9 @@ function gameDayContext(admin: AdminSession, data: string, context: CliContext):
       await inRegions('SwitchOver', { to, timeLimitSeconds: FAIL_BACK_SECONDS_MAX });
     },
   };
-  return { ...context, inspector, regions };
+  const show: GameDayContext['show'] = (document, lines) =>
+    void admin.show([document], () => lines);
+  return { ...context, inspector, regions, show };
 }
 
 function clientCount(text: string): number {

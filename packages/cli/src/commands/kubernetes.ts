@@ -7,6 +7,7 @@ import { Command } from 'commander';
 import * as z from 'zod';
 
 import { AdminSession } from '../admin-session';
+import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
 import { exitAfterOutput } from '../exit';
 import { positive } from '../option-parsers';
@@ -21,7 +22,7 @@ const cosiSchema = z.object({
 });
 
 export function rolloutCommand(context: CliContext): Command {
-  const command = new Command('rollout')
+  const command = new CliCommand('rollout', context)
     .summary('show or await the upgrade of a Helm release')
     .description(
       'Says whether all pods are up to date and protection is full. Exits with 2 when not. Run it ' +
@@ -29,8 +30,9 @@ export function rolloutCommand(context: CliContext): Command {
     )
     .option('--wait', 'print each step until the upgrade is done', false)
     .option('--timeout <seconds>', 'stop waiting after this time', positive, 3_600)
-    .action((flags: { readonly wait: boolean; readonly timeout: number }) =>
-      followRollout(context, flags.wait ? flags.timeout : 0),
+    .json('print a JSON document for each step')
+    .action((flags: { readonly wait: boolean; readonly timeout: number }, self: CliCommand) =>
+      followRollout(self, flags.wait ? flags.timeout : 0),
     );
   command
     .command('controller')
@@ -53,8 +55,9 @@ export function cosiCommand(context: CliContext): Command {
     });
 }
 
-async function followRollout(context: CliContext, seconds: number): Promise<never> {
-  const { clock, env, print } = context;
+async function followRollout(command: CliCommand, seconds: number): Promise<never> {
+  const { context } = command;
+  const { clock, env } = context;
   const [api, store] = [podApi(env), storeControl(context)];
   const deadlineMs = clock.monotonicMs() + 1000 * seconds;
   for (let last = ''; ;) {
@@ -62,7 +65,7 @@ async function followRollout(context: CliContext, seconds: number): Promise<neve
       if (!hasCode(error, 'UNAVAILABLE')) throw error;
       return { isDone: false, text: error.message };
     });
-    if (text !== last) print(text);
+    if (text !== last) await command.show([{ isDone, text }], () => text);
     last = text;
     if (isDone || clock.monotonicMs() >= deadlineMs) return exitAfterOutput(isDone ? 0 : 2);
     await clock.sleep(POLL_MS);

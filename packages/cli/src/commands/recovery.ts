@@ -33,7 +33,8 @@ export function addRecoverCommand(role: CliCommand): void {
       'metadata directories of other stopped servers, for the index groups that this one lacks',
     )
     .option(...ABOVE_EPOCH)
-    .option('--yes', 'carry the plan out', false);
+    .option('--yes', 'carry the plan out', false)
+    .json();
   command.action(async () => {
     const {
       data,
@@ -47,8 +48,9 @@ export function addRecoverCommand(role: CliCommand): void {
       { file, flags: { data, join }, env: context.env },
       { aboveEpoch, from },
     );
-    const end = yes ? await plan.confirm() : ['nothing has changed; to recover, add --yes'];
-    await context.write(`${[...renderRecoveryPlan(plan), '', ...end].join('\n')}\n`);
+    const lines = yes ? await plan.confirm() : ['nothing has changed; to recover, add --yes'];
+    const text = (): string[] => [...renderRecoveryPlan(plan), '', ...lines];
+    await command.show([{ plan, isDone: yes, lines }], text, true);
     await exitAfterOutput(yes ? 0 : 2);
   });
 }

@@ -14,13 +14,14 @@ import type { RunningServer } from '@azimuth/server';
 import { Command } from 'commander';
 
 import { AdminSession } from '../admin-session';
+import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
 import { prepareRoleProcess, runRoleProcess } from '../role-process';
 import { addGatewayOptions, settingsOf } from './gateway-options';
 import type { RoleFlags } from './gateway-options';
 
 export function serverCommand(context: CliContext): Command {
-  const command = new Command('server')
+  const command = new CliCommand('server', context)
     .summary('run all that one machine needs')
     .description(
       'Runs storage, gateway, metadata and background work. One server is a ' +
@@ -52,25 +53,43 @@ export function serverCommand(context: CliContext): Command {
     const flags = command.opts<RoleFlags>();
     return { file: flags.config, flags: settingsOf(flags), env: context.env };
   };
+  addSubcommands(command, sources);
+  command.addCommand(workerCommand(), { hidden: true });
+  return addGatewayOptions(command).action(({ exitWithParent }: RoleFlags) =>
+    runRoleProcess(context, () => start(context, sources()), exitWithParent),
+  );
+}
+
+function addSubcommands(command: CliCommand, sources: () => ConfigSources): void {
   command
     .command('credentials')
     .description('print the root credentials as variables for the AWS tools')
-    .action(() => context.print(exportLine(provenCredentialsOf(sources()))));
+    .json()
+    .action((_, self: CliCommand) => {
+      const credentials = provenCredentialsOf(sources());
+      return self.show([credentials], () => exportLine(credentials));
+    });
   command
     .command('root-key')
     .description(
       'print the key that encrypts the secrets in the metadata; needs the running cluster',
     )
-    .action(() =>
+    .json()
+    .action((_, self: CliCommand) =>
       // The key comes from the local settings. No operation returns it, so no API can.
-      new AdminSession(context, [{ server: sources() }]).useAndExit(async ({ cluster }) =>
-        context.print(formatRootKey(await requireRootKey(cluster))),
-      ),
+      new AdminSession(self.context, [{ server: sources() }]).useAndExit(async ({ cluster }) => {
+        const rootKey = formatRootKey(await requireRootKey(cluster));
+        await self.show([{ rootKey }], () => rootKey);
+      }),
     );
   command
     .command('cluster-secret')
     .description('print the secret that admits a server to the cluster')
-    .action(() => context.print(clusterSecretOf(sources())));
+    .json()
+    .action((_, self: CliCommand) => {
+      const clusterSecret = clusterSecretOf(sources());
+      return self.show([{ clusterSecret }], () => clusterSecret);
+    });
   command
     .command('declare-lost')
     .summary('let a stopped server start without a directory that it once had')
@@ -79,13 +98,11 @@ export function serverCommand(context: CliContext): Command {
         'Deletes no data. With the word `history`, the server accepts older metadata than it has seen.',
     )
     .argument('<directory>', 'the directory that the server has named, or `history`')
-    .action(async (lost: string) => {
-      for (const line of await declareLost(sources(), lost)) context.print(line);
+    .json()
+    .action(async (lost: string, _, self: CliCommand) => {
+      const lines = await declareLost(sources(), lost);
+      await self.show([{ lines }], () => lines);
     });
-  command.addCommand(workerCommand(), { hidden: true });
-  return addGatewayOptions(command).action(({ exitWithParent }: RoleFlags) =>
-    runRoleProcess(context, () => start(context, sources()), exitWithParent),
-  );
 }
 
 function workerCommand(): Command {

@@ -5,7 +5,6 @@ import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
 import { positive } from '../option-parsers';
 import { renderBytes, renderTime } from '../output/table';
-import { visibleText } from '../output/visible-text';
 
 export function traceCommand(context: CliContext): CliCommand {
   return new CliCommand('trace', context)
@@ -25,8 +24,7 @@ export function traceCommand(context: CliContext): CliCommand {
     .json('print a JSON document for each request')
     .calls('TraceRequests', {
       fields: { slowerThan: 'slowerThanMs', seconds: 'timeLimitSeconds' },
-      // Tenants choose the names, and a saved trace may be shown in a terminal later.
-      progress: (step) => visibleText(describeStep(step)),
+      progress: describeStep,
       mustArrive: true,
     });
 }

@@ -59,6 +59,6 @@ export function renderBucketAudit(
           `profile ${profile}; survives ${survives}; ${counted(blobsInRepair, 'blob')} in repair`,
       ),
     `${counted(buckets.length, 'bucket')}: ${SEVERITIES.map((severity) => `${of(severity).length} ${severity}`).join(', ')}`,
-    // Tenants write parts of these lines, and must not control the operator's terminal.
+    // Tenants write parts of these lines, and must not forge a line with a line end.
   ].map((line) => line.replace(/\p{Cc}/gu, '?'));
 }

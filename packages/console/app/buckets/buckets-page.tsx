@@ -90,7 +90,7 @@ export function BucketsPage() {
                 rows={found.slice(0, SHOWN_MAX)}
                 empty={
                   buckets.length === 0
-                    ? 'There is no bucket yet. Create one, and then drop files on it.'
+                    ? 'This account has no bucket yet. Create one, and then drop files on it.'
                     : 'No bucket has this in its name.'
                 }
                 columns={[
@@ -108,6 +108,10 @@ export function BucketsPage() {
           );
         }}
       </Loaded>
+      <Empty>
+        The list has only the buckets of this account. For a bucket of another account, use “Open by
+        name”.
+      </Empty>
       {isOperator && <DeletedBuckets />}
     </Page>
   );

@@ -6,11 +6,21 @@ import { useLocation } from 'wouter';
 import { isMapCurrent } from '../api/admin';
 import type { Overview } from '../api/admin';
 import { addressOf } from '../parts/address';
-import { bytes } from '../parts/format';
+import { bytes, sum } from '../parts/format';
 import { State } from '../parts/text';
 import type { Tone } from '../parts/text';
 
 type Node = Overview['storage'][number];
+
+/** With more disks, a server is one row and a disk is a square. */
+const ROOMY_DISKS_MAX = 36;
+/** Trouble does not show by colour alone. */
+const MARKS: Readonly<Record<Tone, string>> = { good: '', muted: '', warn: '!', bad: '×' };
+
+interface ServerProps {
+  readonly node: Node;
+  readonly isKnown: boolean;
+}
 
 interface ClusterMapProps {
   readonly overview: Overview;
@@ -23,6 +33,8 @@ export function ClusterMap({ overview, zoneActions }: ClusterMapProps) {
   const { zones, storage, metadata } = overview;
   const isKnown = isMapCurrent(overview);
   const open = useOpen();
+  const isCompact = sum(storage, ({ disks }) => disks.length) > ROOMY_DISKS_MAX;
+  const ServerView = isCompact ? ServerRow : ServerBox;
   return (
     <SimpleGrid cols={{ base: 1, md: Math.min(3, zones.length) }}>
       {zones.map((each) => {
@@ -35,7 +47,7 @@ export function ClusterMap({ overview, zoneActions }: ClusterMapProps) {
             key={zone}
             className="place"
             data-tone={tone}
-            gap="xs"
+            gap={isCompact ? 2 : 'xs'}
             role="group"
             aria-label={`Zone ${zone}`}
           >
@@ -51,7 +63,7 @@ export function ClusterMap({ overview, zoneActions }: ClusterMapProps) {
               .filter((node) => node.zone === zone)
               .sort((a, b) => a.nodeId.localeCompare(b.nodeId, 'en', { numeric: true }))
               .map((node) => (
-                <ServerBox key={node.nodeId} node={node} isKnown={isKnown} />
+                <ServerView key={node.nodeId} node={node} isKnown={isKnown} />
               ))}
             {metadata
               .filter((node) => node.zone === zone)
@@ -82,8 +94,8 @@ function useOpen() {
   return (scope: string, name: string): void => navigate(addressOf(path, { scope, name }));
 }
 
-function ServerBox({ node, isKnown }: { readonly node: Node; readonly isKnown: boolean }) {
-  const { nodeId, state, disks } = node;
+function ServerBox({ node, isKnown }: ServerProps) {
+  const { nodeId, state } = node;
   const open = useOpen();
   const isUp = state === 'up';
   const shown = (tone: Tone): Tone => (isKnown ? tone : 'muted');
@@ -104,26 +116,68 @@ function ServerBox({ node, isKnown }: { readonly node: Node; readonly isKnown: b
         <State tone={shown(isUp ? 'good' : 'bad')}>{isKnown ? state : 'unknown'}</State>
       </Group>
       <Group gap={6}>
-        {disks.map(({ diskId, state: own, intent, usedBytes, capacityBytes }) => {
-          const note = own === 'online' ? intent : own;
-          const tone: Tone = !isUp || own === 'lost' ? 'bad' : note === null ? 'good' : 'warn';
-          const style = {
-            '--share': `${(100 * (usedBytes ?? 0)) / (capacityBytes || 1)}%`,
-          } as CSSProperties;
-          return (
-            <UnstyledButton
-              key={diskId}
-              className="disk"
-              data-tone={shown(tone)}
-              style={style}
-              onClick={() => open('disk', diskId)}
-            >
-              disk {diskId.slice(0, 8)} · {note ?? (usedBytes === null ? '?' : bytes(usedBytes))}
-              <span className="fill" />
-            </UnstyledButton>
-          );
-        })}
+        {disksOf({ node, isKnown }).map(({ diskId, label, tone, style }) => (
+          <UnstyledButton
+            key={diskId}
+            className="disk"
+            data-tone={tone}
+            style={style}
+            onClick={() => open('disk', diskId)}
+          >
+            {label}
+            <span className="fill" />
+          </UnstyledButton>
+        ))}
       </Group>
     </Stack>
   );
+}
+
+function ServerRow({ node, isKnown }: ServerProps) {
+  const { nodeId, state } = node;
+  const open = useOpen();
+  return (
+    <Group gap={6} wrap="nowrap" role="group" aria-label={`Server ${nodeId}`}>
+      <Stack gap={0} flex="1 0 4rem" miw={0}>
+        <UnstyledButton
+          fz="xs"
+          fw={600}
+          mih={24}
+          className="name"
+          onClick={() => open('node', nodeId)}
+        >
+          {nodeId}
+        </UnstyledButton>
+        {isKnown && state !== 'up' && <State tone="bad">{state}</State>}
+      </Stack>
+      <Group gap={2}>
+        {disksOf({ node, isKnown }).map(({ diskId, label, tone, style }) => (
+          <UnstyledButton
+            key={diskId}
+            className="disk-square"
+            data-tone={tone}
+            style={style}
+            title={label}
+            aria-label={label}
+            onClick={() => open('disk', diskId)}
+          >
+            {MARKS[tone]}
+          </UnstyledButton>
+        ))}
+      </Group>
+    </Group>
+  );
+}
+
+function disksOf({ node, isKnown }: ServerProps) {
+  return node.disks.map(({ diskId, state, intent, usedBytes, capacityBytes }) => {
+    const note = state === 'online' ? intent : state;
+    const isBad = node.state !== 'up' || state === 'lost';
+    const known: Tone = isBad ? 'bad' : note === null ? 'good' : 'warn';
+    const tone: Tone = isKnown ? known : 'muted';
+    const used = usedBytes === null ? '?' : bytes(usedBytes);
+    const label = `disk ${diskId.slice(0, 8)} · ${note ?? used}`;
+    const style = { '--share': `${(100 * (usedBytes ?? 0)) / (capacityBytes || 1)}%` };
+    return { diskId, label, tone, style: style as CSSProperties };
+  });
 }

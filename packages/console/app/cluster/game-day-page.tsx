@@ -9,6 +9,7 @@ import { Chart } from '../parts/chart';
 import { AskButton } from '../parts/dialog';
 import { counted, sum } from '../parts/format';
 import { Empty, Loaded, Page, Section } from '../parts/layout';
+import { Sentence } from '../parts/text';
 import { ClusterMap } from './cluster-map';
 import { RepairFigure, Verdict } from './overview-page';
 import { WhatIf } from './what-if';
@@ -30,7 +31,13 @@ export function GameDayPage() {
           overview?.hasGameDay === true ? (
             <GameDay overview={overview} />
           ) : (
-            <Empty>Only a development cluster has this view. `npm start` runs one.</Empty>
+            <Empty>
+              {overview === null ? (
+                'Only an operator of the cluster may open this view.'
+              ) : (
+                <Sentence>Only a development cluster has this view. `npm start` runs one.</Sentence>
+              )}
+            </Empty>
           )
         }
       </Loaded>

@@ -1,14 +1,4 @@
-import {
-  Center,
-  Group,
-  Loader,
-  Paper,
-  Stack,
-  Table,
-  Text,
-  Title,
-  VisuallyHidden,
-} from '@mantine/core';
+import { Group, Loader, Paper, Stack, Table, Text, Title, VisuallyHidden } from '@mantine/core';
 import { useDocumentTitle } from '@mantine/hooks';
 import type { ReactNode } from 'react';
 
@@ -68,9 +58,10 @@ export function Loaded<Data>({ query: { data, error }, children }: LoadedProps<D
       {error !== null && <Problem error={error} />}
       {data !== undefined && children(data)}
       {data === undefined && error === null && (
-        <Center p="md">
-          <Loader size="sm" role="status" aria-label="Loading" />
-        </Center>
+        <Group p="md" gap="xs" justify="center" role="status" aria-label="Loading">
+          <Loader size="sm" aria-hidden />
+          <Empty>Loading…</Empty>
+        </Group>
       )}
     </>
   );

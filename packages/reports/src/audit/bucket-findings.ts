@@ -134,6 +134,44 @@ const MENDS: {
     ),
 };
 
+/** The words for each value of a setting. They follow "it has". */
+const PHRASES: {
+  readonly [Name in keyof Settings]: Readonly<Record<`${Settings[Name]}`, string>>;
+} = {
+  versioning: {
+    enabled: 'versioning',
+    suspended: 'suspended versioning',
+    unversioned: 'no versioning',
+  },
+  objectLock: {
+    off: 'no Object Lock',
+    enabled: 'Object Lock',
+    GOVERNANCE: 'a default retention in GOVERNANCE mode',
+    COMPLIANCE: 'a default retention in COMPLIANCE mode',
+  },
+  encryption: {
+    default: 'no encryption setting of its own',
+    'SSE-S3': 'SSE-S3',
+    'SSE-KMS': 'SSE-KMS',
+    'DSSE-KMS': 'DSSE-KMS',
+  },
+  outagePolicy: { strict: 'the strict outage policy', reduced: 'the reduced outage policy' },
+  replication: { true: 'replication', false: 'no replication' },
+  lifecycle: { true: 'lifecycle rules', false: 'no lifecycle rules' },
+  logging: { true: 'access logs', false: 'no access logs' },
+  inventory: { true: 'an inventory', false: 'no inventory' },
+  quota: { true: 'a quota', false: 'no quota' },
+  recoveryWindow: { true: 'a recovery window', false: 'no recovery window' },
+  acls: { true: 'ACLs turned on', false: 'ACLs turned off' },
+  blockPublicAccess: {
+    true: 'a full block of public access',
+    false: 'no full block of public access',
+  },
+};
+
+const phraseOf = (setting: keyof Settings, value: string | boolean): string =>
+  lookUp<string>(PHRASES[setting], String(value)) ?? String(value);
+
 type Verdict = readonly [severity: BucketFinding['severity'], problem: string, mend: string];
 
 const CHECKS: Readonly<
@@ -267,11 +305,11 @@ export function findingsOf(facts: BucketFacts, { rules }: Baseline): readonly Bu
       return false;
     const [severity, reason] =
       setting in wanted
-        ? ['high' as const, 'the baseline says']
-        : ['low' as const, 'good practice says'];
+        ? ['high' as const, 'the baseline requires']
+        : ['low' as const, 'good practice is to have'];
     return [
       severity,
-      `${setting} is ${String(actual)}, but ${reason} ${String(value)}`,
+      `it has ${phraseOf(setting, actual)}, but ${reason} ${phraseOf(setting, value)}`,
       MENDS[setting](name, value as never),
     ];
   };

@@ -1,0 +1,32 @@
+import { seededRandom, systemClock } from '@azimuth/common';
+import type { Command } from 'commander';
+
+import { createProgram } from '../src/program';
+
+/** The names of the commands that do something themselves, and have no `--json`. */
+function withoutJson(command: Command, path: readonly string[] = []): string[] {
+  // Commander has no public way to ask for the action.
+  const hasAction = Reflect.get(command, '_actionHandler') !== null;
+  const hasJson = command.options.some(({ long }) => long === '--json');
+  return [
+    ...(hasAction && !hasJson ? [path.join(' ')] : []),
+    ...command.commands.flatMap((each) => withoutJson(each, [...path, each.name()])),
+  ];
+}
+
+it('gives --json to each command, unless it runs a server or prints for a shell', () => {
+  const program = createProgram({
+    clock: systemClock,
+    random: seededRandom(1),
+    env: {},
+    main: 'azimuth',
+    print: () => undefined,
+    write: () => Promise.resolve(),
+  });
+  const servers = ['server', 'server worker', 'dev', 'backup serve', 'rollout controller', 'cosi'];
+  const roles = ['gateway', 'metadata', 'storage', 'curator', 'replication'];
+
+  expect(withoutJson(program).sort()).toEqual(
+    [...servers, ...roles, 'completion', 'completion words'].sort(),
+  );
+});
