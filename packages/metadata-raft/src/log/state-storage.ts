@@ -114,6 +114,10 @@ export class StateStorage {
     this.#sequence = sequence;
   }
 
+  sync(): Promise<void> {
+    return this.#file.sync();
+  }
+
   close(): Promise<void> {
     return this.#file.close();
   }

@@ -161,7 +161,8 @@ class Scanner {
     this.#maxIndex.set(record.group, Math.max(this.#maxIndex.get(record.group) ?? 0, record.index));
     this.#open.push([segment, record]);
     if (!record.isLastOfBatch) return;
-    this.#visitOpen();
+    // The end of a batch with a hole may yet be cut off. No entry may point into it.
+    if (this.#fault?.isProven !== false) this.#visitOpen();
     if (this.#fault === null) {
       this.#complete = {
         segmentCount: this.#segments.length,

@@ -485,14 +485,19 @@ export class Wal {
     return scan;
   }
 
+  /**
+   * A killed process may have left its last entries and its last vote in the page cache. This one
+   * will acknowledge them without writing them again, so it syncs them first.
+   */
   async #repair(scan: WalScan): Promise<void> {
+    await this.#state.sync();
     if (scan.condition === 'damaged') {
       await this.#rewrite();
-    } else if (scan.condition === 'torn') {
+    } else {
       const last = this.#segments.at(-1);
       assert(last !== undefined, 'a torn log keeps its first segment');
       last.endOffset = scan.endOffset;
-      await last.file.truncate(scan.endOffset);
+      if (scan.condition === 'torn') await last.file.truncate(scan.endOffset);
       await last.file.sync();
     }
     await this.#removeStrays();
@@ -540,7 +545,6 @@ export class Wal {
     }
     const segment = await createSegment(this.#disk, epoch, 1, 0);
     this.#chain = 0;
-    this.#batch += 1;
     for (const [name, group] of this.#groups) await this.#copyGroup(name, group, segment);
     await segment.file.sync();
     this.#epoch = epoch;
@@ -557,6 +561,8 @@ export class Wal {
       const entry = slot.entry ?? readEntry(slot, index);
       const { term } = entry;
       const target = Buffer.allocUnsafe(slot.sizeBytes);
+      // A batch of its own, or damage to a later record would look like a torn end.
+      this.#batch += 1;
       this.#chain = encodeRecord(
         target,
         0,

@@ -58,7 +58,10 @@ export class SnapshotStore {
     this.#manifests = manifests;
   }
 
-  /** Finds the manifests that can be read. Deletes nothing, so that a transfer can resume. */
+  /**
+   * Finds the manifests that can be read, and syncs them, because their writer may have been killed
+   * before it did. Deletes nothing, so that a transfer can resume.
+   */
   static async open(disk: LogDisk, random: Random): Promise<SnapshotStore> {
     const manifests: SnapshotManifest[] = [];
     const names = await disk.list();
@@ -70,10 +73,12 @@ export class SnapshotStore {
     )) {
       let manifest: SnapshotManifest | null = null;
       for (const each of [name, name + COPY].filter((copy) => names.includes(copy))) {
+        await withFile(disk, each, (file) => file.sync());
         manifest ??= await readManifest(disk, each);
       }
       if (manifest !== null && manifestName(manifest) === name) manifests.push(manifest);
     }
+    if (manifests.length > 0) await disk.syncDirectory();
     const store = new SnapshotStore(disk, random, manifests);
     store.#isRotten = names.includes(ROTTEN_MARK);
     return store;

@@ -104,6 +104,57 @@ describe('recovery of the WAL', () => {
     expect(recovered.group('root').lastIndex()).toBe(4);
   });
 
+  it('keeps no entry of a batch with a hole, also of another group (pitfall 8)', async () => {
+    const disk = new RamDisk();
+    const wal = await writeBatches(disk);
+    const [before, sizeBytes] = [contents(wal), disk.contents(SEGMENT).length];
+    await wal.write([
+      write([entry(5, 1), entry(6, 1)]),
+      write([entry(2, 1)], { group: 'index-0' }),
+    ]);
+    for (let offset = sizeBytes; offset < disk.contents(SEGMENT).length; offset += 1) {
+      const torn = disk.copy();
+      torn.flipLive(SEGMENT, offset);
+      const recovered = await open(torn);
+      expect(contents(recovered)).toEqual(before);
+      expect(recovered.group('index-0').lastIndex()).toBe(1);
+    }
+  });
+
+  it('knows damage to a log that was just rewritten after damage (pitfall 9)', async () => {
+    const disk = new RamDisk();
+    await (await writeBatches(disk)).checkpoint();
+    disk.flipLive(SEGMENT, disk.contents(SEGMENT).length - 1);
+    await open(disk);
+    const rewritten = 'wal-000002-0000000001';
+    for (let offset = 0; offset < disk.contents(rewritten).length; offset += 1) {
+      const rotten = disk.copy();
+      rotten.flipLive(rewritten, offset);
+      const { condition } = await Wal.open({ disk: rotten, whenEmpty: 'bootstrap' });
+      expect({ offset, condition }).toEqual({ offset, condition: 'damaged' });
+    }
+  });
+
+  it('makes durable what a killed process has left unsynced, before it counts (pitfall 6)', async () => {
+    const vote = { currentTerm: 2, votedFor: 'n2', repairIndex: 0, isRejoining: false };
+    for (let seed = 0; seed < 40; seed += 1) {
+      const clock = new VirtualClock();
+      const disk = new SimFileDisk(clock, seededRandom(seed));
+      const start = async (): Promise<Wal> => {
+        const opening = open(disk.mount());
+        await clock.runUntil(clock.monotonicMs() + 100);
+        return opening;
+      };
+      void (await start()).write([write([entry(1, 1)], { hardState: vote })]);
+      await clock.runUntil(clock.monotonicMs() + 0.4);
+      disk.crash('process');
+      await start();
+      disk.crash('power');
+      const log = (await start()).group('root');
+      expect([seed, log.lastIndex(), log.hardState()]).toEqual([seed, 1, vote]);
+    }
+  });
+
   it('never drops acknowledged entries in silence, whichever byte flips (pitfall 9)', async () => {
     const disk = new RamDisk();
     const wal = await writeBatches(disk);

@@ -2,6 +2,7 @@ import { Readable } from 'node:stream';
 
 import { seededRandom } from '@azimuth/common';
 import type { SnapshotFile, SnapshotManifest } from '@azimuth/records';
+import { SimFileDisk, VirtualClock } from '@azimuth/testkit';
 
 import { decodeManifest, encodeManifest } from '../../src/snapshot/manifest-file';
 import { SnapshotStore } from '../../src/snapshot/snapshot-store';
@@ -99,6 +100,24 @@ it('lists again when a compaction deletes a file before it is linked', async () 
     return listed;
   });
   expect(files.map(({ name }) => name)).toEqual(['log']);
+});
+
+it('D1: a manifest that a start has found outlasts a power cut, wherever its writer was killed', async () => {
+  for (let seed = 0; seed < 100; seed += 1) {
+    const clock = new VirtualClock();
+    const real = new SimFileDisk(clock, seededRandom(seed));
+    const start = async (): Promise<SnapshotStore> => {
+      const opening = SnapshotStore.open(real.mount(), random);
+      await clock.runUntil(clock.monotonicMs() + 100);
+      return opening;
+    };
+    void (await start()).publish({ index: 1, term: 1, configuration, files: [] });
+    await clock.runUntil(clock.monotonicMs() + seed / 10);
+    real.crash('process');
+    const { newest } = await start();
+    real.crash('power');
+    if (newest !== null) expect([seed, (await start()).newest]).toEqual([seed, newest]);
+  }
 });
 
 it('D2: keeps the files of a held snapshot, and what is not its own', async () => {
