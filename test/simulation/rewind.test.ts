@@ -175,6 +175,15 @@ describe('a key with thousands of removed versions', () => {
     await expect(story.findAt('cat', story.nowMs)).rejects.toThrow('at most 2000 versions');
     expect(await story.rewind(goodMs)).toMatchObject({ keep: 1, written: 0 });
   });
+
+  it('keeps a write that comes during the rewind', async () => {
+    const { story, goodMs } = await withRemoved((ids) => ids.reverse());
+    await story.beginRewind(goodMs);
+    story.mark();
+    await story.put('cat', 'later');
+    expect(await story.runRewind()).toMatchObject({ restore: 0, written: 1 });
+    expect(await story.find('cat')).toMatchObject({ head: { etag: 'later' } });
+  });
 });
 
 it.each([

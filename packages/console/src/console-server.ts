@@ -33,6 +33,8 @@ const SAFE_HEADERS = {
 /** The headers that reach S3. The cookie is not among them. */
 const FORWARDED =
   /^(?:accept|content-(?:length|type)|transfer-encoding|range|if-(?:none-)?match|user-agent|x-forwarded-(?:for|proto)|x-amz-.*)$/;
+/** The gateway shares its thread among the requests of these routes itself. */
+const FORWARDING_ROUTE = / call$|^GET download$/;
 /** A download is a file to save, whatever the object says about itself. */
 const AS_FILE =
   'response-cache-control=no-store&response-content-encoding=identity&response-content-type=application%2Foctet-stream';
@@ -152,18 +154,11 @@ export class ConsoleServer {
     try {
       if (route === undefined)
         throw new StoreError('NOT_FOUND', { reason: 'this is the port of the console' });
-      // The gateway shares its thread among forwarded requests itself.
-      if (!name.endsWith(' call') && name !== 'GET download') await this.#parts.takeSlice(request);
+      if (!FORWARDING_ROUTE.test(name)) await this.#parts.takeSlice(request);
       const result = await route({ request, response, query: new URLSearchParams(search) });
       if (result !== undefined) answer(response, 200, { result });
     } catch (error) {
-      const refusal = error instanceof S3Error ? invalidArgument(error.message) : error;
-      if (!(refusal instanceof StoreError)) throw error;
-      // Nobody reads the rest of the body.
-      if (!request.complete) response.setHeader('connection', 'close');
-      answer(response, statusOf(refusal), {
-        error: { code: refusal.code, detail: refusal.detail },
-      });
+      refuse(request, response, error);
     }
   }
 
@@ -410,6 +405,15 @@ function requireBrowser(request: IncomingMessage): string {
   const browser = browserOf(request);
   if (browser !== null) return browser;
   throw new StoreError('UNAUTHENTICATED', { reason: 'only the page of the console can sign in' });
+}
+
+/** @throws a bug again */
+function refuse(request: IncomingMessage, response: ServerResponse, error: unknown): void {
+  const refusal = error instanceof S3Error ? invalidArgument(error.message) : error;
+  if (!(refusal instanceof StoreError)) throw error;
+  // Nobody reads the rest of the body.
+  if (!request.complete) response.setHeader('connection', 'close');
+  answer(response, statusOf(refusal), { error: { code: refusal.code, detail: refusal.detail } });
 }
 
 function statusOf(error: StoreError): number {

@@ -26,6 +26,7 @@ describe('the paths of MinIO', () => {
     ['cluster', 200, 503, 503],
     ['cluster/read', 200, 200, 503],
     ['cluster?maintenance=true', 501, 501, 501],
+    ['cluster?maintenance=1', 501, 501, 501],
   ])('the probe %s, when well, without disks, and not ready', (probe, ...statuses) => {
     const request = `GET /minio/health/${probe}`;
     expect([

@@ -9,6 +9,7 @@ import type { IndexAccess } from './bucket-usage';
 const GROUPS_IN_PARALLEL = 8;
 
 type Plan = IndexQueries['PlanRewind'];
+type GroupPage = Plan['result'] & { readonly group: string };
 
 /** The steps of a rewind for all keys after one key and up to another. */
 export interface RewindPage {
@@ -23,25 +24,34 @@ export async function planRewind(
   query: Plan['args'],
   options: CallOptions,
 ): Promise<RewindPage> {
-  const pages = await overIndexGroups(view, (groups) =>
-    mapLimited(groups, GROUPS_IN_PARALLEL, async (group) => {
-      for (let from: HistoryPosition | undefined; ;) {
-        const page: Plan['result'] = await metadata.queryIndex(
-          group,
-          'PlanRewind',
-          { ...query, from },
-          options,
-        );
-        if (page.steps.length > 0 || page.next === undefined) return { group, ...page };
-        from = page.next;
-      }
-    }),
-  );
-  const ends = pages.flatMap(({ steps, isTruncated }) => (isTruncated ? steps.slice(-1) : []));
-  const lastKey = ends.map(({ key }) => key).sort(compareKeys)[0] ?? null;
-  const isCovered = ({ key }: RewindStep) => lastKey === null || compareKeys(key, lastKey) <= 0;
+  const plan = async (group: string, from?: HistoryPosition): Promise<GroupPage> => ({
+    group,
+    ...(await metadata.queryIndex(group, 'PlanRewind', { ...query, from }, options)),
+  });
+  const pages = await overIndexGroups(view, async (groups) => {
+    const firsts = await mapLimited(groups, GROUPS_IN_PARALLEL, (group) => plan(group));
+    // A key with a long history is read to its end only for the page that has it.
+    const end = lastKeyOf(firsts);
+    return mapLimited(firsts, GROUPS_IN_PARALLEL, async (first) => {
+      let page = first;
+      while (page.steps.length === 0 && page.next && isUpTo(page.next, end))
+        page = await plan(page.group, page.next);
+      return page;
+    });
+  });
+  const lastKey = lastKeyOf(pages);
+  const isCovered = (step: RewindStep): boolean => isUpTo(step, lastKey);
   const groups = pages.map(({ group, steps }) => ({ group, steps: steps.filter(isCovered) }));
   return { groups, lastKey };
+}
+
+function lastKeyOf(pages: readonly GroupPage[]): string | null {
+  const ends = pages.flatMap(({ steps, isTruncated }) => (isTruncated ? steps.slice(-1) : []));
+  return ends.map(({ key }) => key).sort(compareKeys)[0] ?? null;
+}
+
+function isUpTo({ key }: { readonly key: string }, lastKey: string | null): boolean {
+  return lastKey === null || compareKeys(key, lastKey) <= 0;
 }
 
 /** The steps of all groups, by key. */

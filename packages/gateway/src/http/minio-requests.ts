@@ -32,7 +32,7 @@ export function answerMinioRequest(head: RequestHead, health: GatewayHealth): S3
   const isSigned = headers.has('authorization') || [...query.keys()].some(isSignature);
   if (isSigned || (method !== 'GET' && method !== 'HEAD')) return null;
   // A 200 would tell a script that it may stop this server.
-  if (query.get('maintenance') === 'true')
+  if ((query.get('maintenance') ?? 'false') !== 'false')
     return notImplemented('Use `azimuth zone maintenance start ZONE --wait`.');
   return { status: probe(health) ? 200 : 503, headers: { 'content-length': '0' } };
 }

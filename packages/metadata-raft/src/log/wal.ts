@@ -463,6 +463,8 @@ export class Wal {
       };
     }
     this.#batchesSinceCheckpoint = 0;
+    // Without records, a start would miss the last batch, and take that for damage.
+    if (this.sizeBytes === this.#segments.length * SEGMENT_HEADER_BYTES) this.#batch = 0;
     await this.#state.save({
       epoch: this.#epoch,
       firstSegment: this.#segments[0]?.number ?? 1,
@@ -479,6 +481,7 @@ export class Wal {
     });
     this.#segments = scan.segments;
     this.#batch = Math.max(scan.lastBatch, stored.ackedBatch);
+    this.#batchesSinceCheckpoint = this.#batch - stored.ackedBatch;
     this.#chain = scan.lastCrc;
     if (scan.condition === 'damaged') this.#markDamaged(stored, scan.maxIndex);
     for (const group of this.#groups.values()) adoptLastTerm(group);

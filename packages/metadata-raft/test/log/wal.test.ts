@@ -135,6 +135,25 @@ describe('recovery of the WAL', () => {
     }
   });
 
+  it('records the batches that a start has adopted, so that their rot is known (pitfall 9)', async () => {
+    const disk = new RamDisk();
+    await (await writeBatches(disk)).abandon();
+    await (await open(disk)).close();
+    disk.flipLive(SEGMENT, disk.contents(SEGMENT).length - 1);
+    expect((await Wal.open({ disk, whenEmpty: 'bootstrap' })).condition).toBe('damaged');
+  });
+
+  it('takes a log whose records were all compacted for whole', async () => {
+    const disk = new RamDisk();
+    const wal = await open(disk);
+    await wal.write([write([entry(1, 1)])]);
+    disk.flipLive(SEGMENT, disk.contents(SEGMENT).length - 1);
+    await wal.verify(() => Promise.resolve());
+    await wal.write([write([], { snapshot: { index: 1, term: 1, configuration: MEMBERS } })]);
+    await wal.close();
+    expect((await Wal.open({ disk, whenEmpty: 'bootstrap' })).condition).toBe('whole');
+  });
+
   it('makes durable what a killed process has left unsynced, before it counts (pitfall 6)', async () => {
     const vote = { currentTerm: 2, votedFor: 'n2', repairIndex: 0, isRejoining: false };
     for (let seed = 0; seed < 40; seed += 1) {

@@ -247,9 +247,10 @@ it('a running rewind begins again, because the index groups may lack what it has
   const root = await RootDriver.open();
   await replay('root', root.machine);
 
-  expect([...root.machine.commands.state.all('scan')]).toMatchObject([
-    { revision: 7, startedMs: START_MS + 5, afterKey: null, result: order },
-  ]);
+  const [scan] = root.machine.commands.state.all('scan');
+  expect(scan).toMatchObject({ startedMs: START_MS + 5, afterKey: null, result: order });
+  // A curator that has survived cannot store its old progress.
+  expect(scan?.revision).toBeGreaterThan(7);
 });
 
 it('T6, E4: an index group marks its lock trail, and its ids and event positions jump', async () => {

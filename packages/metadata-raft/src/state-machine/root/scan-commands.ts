@@ -94,6 +94,11 @@ export function restartScans(state: RootState): void {
   for (const scan of [...state.all('scan')].filter(({ finishedMs }) => finishedMs === null)) {
     const order = scan.purpose === 'rewind' ? (scan.result as RewindProgress) : null;
     const result = order && newRewind(order.toMs, order.prefix);
-    state.put('scan', scanName(scan), { ...scan, afterKey: null, result });
+    state.put('scan', scanName(scan), {
+      ...scan,
+      revision: state.entryIndex,
+      afterKey: null,
+      result,
+    });
   }
 }

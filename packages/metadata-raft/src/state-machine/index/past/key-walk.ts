@@ -107,9 +107,9 @@ export class KeyWalk {
   }
 
   /**
-   * As `versionAt`, also for the start of a rewind, for which it soon assumes the current version.
-   * After too many versions, it returns how far it came, and the walk must end. A later walk can go
-   * on `from` there, because a version that did not exist at the time never will.
+   * As `versionAt`, also for the start of a rewind. For that, it soon assumes the current version,
+   * unless this came later. After too many versions, it returns how far it came, and the walk must
+   * end. A later walk can go on `from` there: a version that did not exist at the time never will.
    */
   async take(
     keyBytes: Buffer,
@@ -128,8 +128,9 @@ export class KeyWalk {
         open.delete(each);
       }
       if (this.#versionsRead === readMax) {
-        if (startMs !== timeMs && open.delete(startMs) && current !== null)
-          found.set(startMs, { head: current.head, serial: null });
+        const now = current && { head: current.head, serial: null };
+        if (startMs !== timeMs && open.delete(startMs) && now && existedAt(now, startMs))
+          found.set(startMs, now);
         if (from?.key === key) this.#skipTo(address, from);
       }
       if (open.size === 0) break;
