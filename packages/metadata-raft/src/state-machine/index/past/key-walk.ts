@@ -128,9 +128,7 @@ export class KeyWalk {
         open.delete(each);
       }
       if (this.#versionsRead === readMax) {
-        const now = current && { head: current.head, serial: null };
-        if (startMs !== timeMs && open.delete(startMs) && now && existedAt(now, startMs))
-          found.set(startMs, now);
+        if (startMs !== timeMs) open.delete(startMs);
         if (from?.key === key) this.#skipTo(address, from);
       }
       if (open.size === 0) break;
@@ -139,7 +137,7 @@ export class KeyWalk {
     }
     this.#current.skipTo(pastAddress('k', address));
     this.#removed.skipTo(pastAddress('R', address));
-    const at = (ms: number): PastVersion | null => found.get(ms) ?? null;
+    const at = (ms: number): PastVersion | null => found.get(ms) ?? ifExistedAt(current, ms);
     return { key, current: current?.head ?? null, atTime: at(timeMs), atStart: at(startMs) };
   }
 
@@ -190,4 +188,9 @@ export class KeyWalk {
 function existedAt(version: PastVersion, timeMs: number): boolean {
   const removedMs = version.serial === null ? Infinity : version.removedMs;
   return createdMsOf(version.head) <= timeMs && timeMs < removedMs;
+}
+
+function ifExistedAt(current: StoredVersion | null, timeMs: number): PastVersion | null {
+  const version = current && { head: current.head, serial: null };
+  return version && existedAt(version, timeMs) ? version : null;
 }
