@@ -9,6 +9,12 @@ import { VirtualClock } from '@azimuth/testkit';
 import { HistoryGuard } from '../../src/server/integrity/history-guard';
 import type { HistoryGuardOptions } from '../../src/server/integrity/history-guard';
 
+/** The group of a node that is the only voter. */
+const group = {
+  membership: () => ({ configuration: { voters: ['n1'], learners: [] } }),
+  status: () => ({ isTermApplied: true }),
+};
+
 it('H6: marks the history of root once after an index group has committed, here or on other nodes', async () => {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'azimuth-guard-'));
   const [clock, seen] = [new VirtualClock(), new SeenHistory()];
@@ -19,10 +25,6 @@ it('H6: marks the history of root once after an index group has committed, here 
   const propose = (): Promise<null> => {
     state.markIndex = commands.history.index += 1;
     return Promise.resolve(null);
-  };
-  const group = {
-    membership: () => ({ configuration: { voters: ['n1'], learners: [] } }),
-    status: () => ({ isTermApplied: true }),
   };
   const guard = new HistoryGuard({
     nodeId: 'n1',
@@ -56,10 +58,6 @@ it('tells that the only voter is older than what its disks have seen', async () 
   const dataDirectory = mkdtempSync(join(tmpdir(), 'azimuth-guard-'));
   const [clock, seen] = [new VirtualClock(), new SeenHistory()];
   seen.advance({ epochs: [], index: 20 });
-  const group = {
-    membership: () => ({ configuration: { voters: ['n1'], learners: [] } }),
-    status: () => ({ isTermApplied: true }),
-  };
   const guard = new HistoryGuard({
     nodeId: 'n1',
     dataDirectory,
