@@ -47,6 +47,8 @@ export interface BucketConfigurations {
   readonly 'replication-targets': Readonly<Record<string, ReplicationTarget>>;
   /** Set by `azimuth bucket outage-policy`. S3 has no operation for it. */
   readonly 'outage-policy': OutagePolicy;
+  /** Set from `azimuth import start` to `finish`. */
+  readonly import: true;
 }
 
 export type BucketConfigurationName = keyof BucketConfigurations;
@@ -57,4 +59,9 @@ export function bucketConfiguration<Name extends BucketConfigurationName>(
   name: Name,
 ): BucketConfigurations[Name] | null {
   return storedConfiguration(bucket, name) as BucketConfigurations[Name] | null;
+}
+
+/** True while versions of the bucket may be only in the store that it is imported from. */
+export function isImporting({ configurations }: BucketRecord): boolean {
+  return 'import' in configurations;
 }

@@ -1,3 +1,5 @@
+import { isVersionId } from '@azimuth/records';
+
 import type { Query } from './query';
 import { invalidArgument } from './s3-error';
 
@@ -24,8 +26,6 @@ export function refuseVersionId(query: Query): void {
 /** Parses a version id. `name` is the argument that errors name. */
 export function parseVersionId(text: string, name = 'versionId'): string {
   if (text === '') throw invalidArgument('Version id cannot be the empty string', name, '');
-  if (text !== NULL_VERSION && !/^[0-9A-Za-z]{32}$/.test(text)) {
-    throw invalidArgument('Invalid version id specified', name, text);
-  }
+  if (!isVersionId(text)) throw invalidArgument('Invalid version id specified', name, text);
   return text;
 }

@@ -64,7 +64,8 @@ export async function deleteVersion(
     ...trackingFor(bucket, principal, context),
   };
   const args = { ...address, versioning, versionId, owner, precondition, marker, ...actor };
-  return writeDecided(location, versionId, caller, context, (condition) =>
+  const needsVersions = versionId !== null || precondition !== null;
+  return writeDecided(location, { versionId, needsVersions }, caller, context, (condition) =>
     context.metadata.index(group, 'DeleteVersion', { ...args, ...condition }, { signal }),
   );
 }

@@ -2,14 +2,17 @@ import { VersionDecision } from '@azimuth/access';
 import type { DecisionCondition } from '@azimuth/access';
 import { hasCode } from '@azimuth/common';
 import { httpDate, S3Error } from '@azimuth/messages';
-import type { IndexQueries } from '@azimuth/records';
+import type { IndexQueries, VersionHead } from '@azimuth/records';
 
+import { sourceOf } from './import-source';
+import type { ImportSource, SourceVersion } from './import-source';
 import type { Caller, ObjectContext } from './object-context';
 import { isVersioned, objectTarget } from './object-location';
 import type { ObjectLocation } from './object-location';
 
 /** A version or a delete marker, and the location of its bytes if that was asked for. */
-export type FoundVersion = NonNullable<IndexQueries['GetVersion']['result']>;
+export type FoundVersion = NonNullable<IndexQueries['GetVersion']['result']> &
+  Partial<Pick<SourceVersion, 'read'>>;
 
 /** Selects a version of a key. */
 export interface VersionQuery {
@@ -58,14 +61,30 @@ export async function findVersion(
 }
 
 function lookUpVersion(
-  { group, address, past }: ObjectLocation,
+  location: ObjectLocation,
   { versionId, withBody = false }: VersionQuery,
   signal: AbortSignal,
-  { metadata }: ObjectContext,
-): Promise<IndexQueries['GetVersionAt']['result']> {
-  return past === undefined
-    ? metadata.queryIndex(group, 'GetVersion', { ...address, versionId, withBody }, { signal })
-    : metadata.queryIndex(group, 'GetVersionAt', { ...address, ...past, withBody }, { signal });
+  context: ObjectContext,
+): Promise<FoundVersion | null | 'gone'> {
+  const { bucket, group, address, past } = location;
+  const { metadata } = context;
+  if (past !== undefined)
+    return metadata.queryIndex(group, 'GetVersionAt', { ...address, ...past, withBody }, { signal });
+  const lookUpHere = () =>
+    metadata.queryIndex(group, 'GetVersion', { ...address, versionId, withBody }, { signal });
+  const source = sourceOf(bucket, context);
+  if (source === undefined) return lookUpHere();
+  return readThrough(lookUpHere, (here) => source.find(location, { versionId, here }, signal));
+}
+
+async function readThrough(
+  lookUpHere: () => Promise<FoundVersion | null>,
+  lookUpThere: (here: VersionHead | null) => ReturnType<ImportSource['find']>,
+): Promise<FoundVersion | null> {
+  const here = await lookUpHere();
+  if (here !== null && here.head.isImported !== true) return here;
+  // A client may have taken the key over since the first look.
+  return (await lookUpThere(here?.head ?? null)) ?? lookUpHere();
 }
 
 /** A decision that is not taken yet. It looks up the version only when a rule needs it. */
@@ -119,15 +138,21 @@ export async function requireVersion(
  * access decision with the command, so that it never changes a version that the decision did not
  * cover. When another write came first, access is decided again and the write is repeated.
  *
+ * With `needsVersions`, its effect depends on the versions that the key has. An import then brings
+ * them first.
+ *
  * @throws S3Error as `findVersion`; StoreError VERSION_CHANGED.
  */
 export async function writeDecided<Result>(
   location: ObjectLocation,
-  versionId: string | null,
+  { versionId, needsVersions }: Pick<VersionQuery, 'versionId'> & { needsVersions: boolean },
   caller: Decided,
   context: ObjectContext,
   write: (condition: DecisionCondition) => Promise<Result>,
 ): Promise<Result> {
+  const source = sourceOf(location.bucket, context);
+  if (source !== undefined && (needsVersions || 'decidedOn' in caller.decision.condition))
+    await source.fetch(location);
   for (let attempt = 1; ; attempt += 1) {
     try {
       return await write(caller.decision.condition);

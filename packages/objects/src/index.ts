@@ -14,8 +14,10 @@ export {
   writeDecided,
 } from './find-version';
 export type { FoundVersion } from './find-version';
+export { sourceOf } from './import-source';
+export type { ImportSource, SourceVersion } from './import-source';
 export { refuseMarkersOverQuota, refuseOverQuota, withinQuota } from './limits/quota';
-export { actorOf } from './lock-actor';
+export { actorOf, trackingFor } from './lock-actor';
 export { objectContextOf } from './object-context';
 export type { Caller, ObjectContext } from './object-context';
 export {

@@ -7,6 +7,7 @@ import type { Clock, Random, Siblings } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import type { ObjectKeys } from '@azimuth/encryption';
 
+import type { ImportSource } from './import-source';
 import { AccountUsage } from './limits/account-usage';
 
 /** The dependencies of all functions of this package. */
@@ -23,6 +24,8 @@ export interface ObjectContext {
   readonly accountQuotas: Documents<Quota>;
   readonly accountUsage: AccountUsage;
   readonly changePace: ChangePace;
+  /** Without it, a caller sees only what has arrived of an import. */
+  readonly importSource?: ImportSource;
 }
 
 /** Who reads or writes. The action itself is already allowed. */

@@ -19,12 +19,13 @@ const NOTE_TIMEOUT_MS = 1_000;
  */
 export async function openContent(
   location: ObjectLocation,
-  { head, body }: FoundVersion,
+  { head, body, read }: FoundVersion,
   customerKey: Buffer | null,
   caller: Caller,
   context: ObjectContext,
 ): Promise<RangeReader> {
   const dataKey = await openVersionKey(location, head, customerKey, caller, context);
+  if (read !== undefined) return read;
   const dataPath = dataKey?.over(context.dataPath) ?? context.dataPath;
   return (range, sink) =>
     range.from === range.to

@@ -51,7 +51,8 @@ export async function updateVersion(
   };
   for (let attempt = 1; ; attempt += 1) {
     try {
-      return await writeDecided(location, change.versionId, caller, context, update);
+      const target = { versionId: change.versionId, needsVersions: true };
+      return await writeDecided(location, target, caller, context, update);
     } catch (error) {
       if (!hasCode(error, 'KEY_NOT_FOUND', 'DELETE_MARKER')) throw error;
       const { head } = await requireVersion(

@@ -283,3 +283,12 @@ export type {
   RewindStep,
   Tracking,
 } from './objects/past-records';
+export {
+  IMPORT_LEASE,
+  isVersionId,
+  PROBLEM_LENGTH_MAX,
+  PROBLEMS_PER_KEY_MAX,
+  SEQUENCES_PER_MS,
+  SEQUENCES_PER_PLACE,
+} from './objects/import-records';
+export type { ImportedKey, ImportedOrigin, KeyReport, KeyState } from './objects/import-records';

@@ -5,6 +5,7 @@ import type { RepairRecord } from './cluster/repair-records';
 import type { BucketScan } from './cluster/scan-records';
 import type { Amount, MeteredUsage } from './cluster/usage-records';
 import type { EventLogFilter, EventLogSummary, VersionEvent } from './objects/event-records';
+import type { ImportedKey, KeyState } from './objects/import-records';
 import type { LockTrailEntry } from './objects/lock-records';
 import type {
   BlobOwner,
@@ -235,6 +236,16 @@ export interface IndexQueries {
   readonly ListKeptOfKey: Of<
     ObjectAddress & { readonly from: Uint8Array | null },
     { readonly versions: readonly RemovedVersionId[]; readonly next: Uint8Array | null }
+  >;
+  /** The state of each key in an import. Without an import, each is `sealed`. */
+  readonly GetKeyStates: Of<
+    { readonly bucketId: string; readonly keys: readonly string[] },
+    readonly KeyState[]
+  >;
+  /** The next keys that are sealed or have a report, from `fromKey` on. Empty at the end. */
+  readonly ListImportedKeys: Of<
+    { readonly bucketId: string; readonly fromKey: string; readonly limit: number },
+    readonly ImportedKey[]
   >;
   /**
    * Lists all versions and delete markers. A position stays valid after its version was removed

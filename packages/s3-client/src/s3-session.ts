@@ -27,6 +27,7 @@ export interface S3Call {
   readonly body?: Buffer | StreamedBody;
   /** See `sendHttp`. */
   readonly answerSink?: ByteSink;
+  readonly onAnswer?: (head: Omit<S3Answer, 'body'>) => void;
 }
 
 export interface S3SessionLimits {
@@ -69,6 +70,7 @@ export class S3Session {
       headers: { ...call.headers, ...signature },
       body: call.body ?? Buffer.alloc(0),
       answerSink: call.answerSink,
+      onAnswer: call.onAnswer,
       connection: { agent: this.#agent },
       timeoutMs: this.#silentMsMax,
       isIdleTimeout: true,

@@ -32,6 +32,8 @@ export interface HttpLimits {
   readonly ignoresAnswerBody?: boolean;
   /** Takes the body of an answer below 300 as it arrives, whatever its size. Its errors end it. */
   readonly answerSink?: ByteSink | undefined;
+  /** Gets the head of such an answer before `answerSink` gets a byte. It must not throw. */
+  readonly onAnswer?: ((head: Omit<HttpAnswer, 'body'>) => void) | undefined;
   readonly clock?: Clock;
   readonly signal?: AbortSignal | undefined;
 }
@@ -125,6 +127,7 @@ export class Exchange {
       this.#cancelTimer = this.#clock.schedule(IGNORED_BODY_MS_MAX, this.#cancel);
     }
     const sink = status < 300 ? this.#limits.answerSink : undefined;
+    if (sink !== undefined) this.#limits.onAnswer?.({ status, headers });
     const chunks: Buffer[] = [];
     let bytes = 0;
     let taking: Promise<void> | undefined;

@@ -34,7 +34,8 @@ export async function commitVersion<Result>(
   send: (args: CommitArgs) => Promise<Result>,
 ): Promise<Result> {
   const { address, bucket, key } = location;
-  const defaultRetention = defaultRetentionOf(bucket);
+  // An imported version has the retention that it had at the source.
+  const defaultRetention = draft.imported === undefined ? defaultRetentionOf(bucket) : null;
   const args = {
     ...address,
     versioning: bucket.versioning,
@@ -45,7 +46,8 @@ export async function commitVersion<Result>(
     ...(defaultRetention && { defaultRetention }),
   };
   try {
-    return await writeDecided(location, null, caller, context, (condition) =>
+    const needsVersions = precondition !== null;
+    return await writeDecided(location, { versionId: null, needsVersions }, caller, context, (condition) =>
       send({ ...args, ...condition }),
     );
   } catch (error) {

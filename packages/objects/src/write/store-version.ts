@@ -73,7 +73,8 @@ export async function storeVersion(
 
 /**
  * Applies the rules of the bucket to a new version or upload: its storage class, its encryption,
- * and the copies that other regions must get. A replica asks for no copies.
+ * and the copies that other regions must get. A replica asks for no copies. Nor does an imported
+ * version, because a rule that copies back to its source would have it imported again, without end.
  *
  * @throws as `createVersionKey`
  */
@@ -93,6 +94,7 @@ export async function prepareVersion(
     DEFAULT_STORAGE_CLASS;
   const attributes = { ...given, storageClass };
   if (encryption !== undefined) attributes.encryption = encryption;
+  if (given.imported !== undefined) return { attributes, dataKey };
   const copies = requestedCopies(bucket, { key, isDeleteMarker: false, ...attributes });
   return { attributes: Object.assign(attributes, copies), dataKey };
 }

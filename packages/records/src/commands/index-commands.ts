@@ -16,6 +16,7 @@ import {
 import type { Commands, Infer } from '../field-schemas';
 import { isBlobId } from '../objects/blob-id';
 import { REQUEST_STREAMS_MAX } from '../objects/encryption-records';
+import { PROBLEM_LENGTH_MAX, PROBLEMS_PER_KEY_MAX } from '../objects/import-records';
 import {
   ACCESS_TIERS,
   NEWER_VERSIONS_MAX,
@@ -74,7 +75,7 @@ const attributes = Object.fromEntries(
 ) as unknown as {
   readonly [Name in keyof VersionAttributes]-?: z.ZodType<Required<VersionAttributes>[Name]>;
 };
-const { owner, tags, acl, replica, replication, retention, legalHold } = attributes;
+const { owner, tags, acl, replica, replication, retention, legalHold, imported } = attributes;
 const defaultRetention = z
   .strictObject({
     mode: z.enum(RETENTION_MODES),
@@ -114,10 +115,8 @@ const draft: z.ZodType<VersionDraft> = z.strictObject({
   checksum: checksum.nullable(),
   ...attributes,
 });
-const marker: z.ZodType<Pick<VersionAttributes, 'replica' | 'replication'>> = z.strictObject({
-  replica,
-  replication,
-});
+const marker: z.ZodType<Pick<VersionAttributes, 'replica' | 'replication' | 'imported'>> =
+  z.strictObject({ replica, replication, imported });
 const lock: z.ZodType<VersionLock> = z.strictObject({ retention, legalHold });
 const etags = z.array(text).max(1_000).nullable();
 const precondition = z.strictObject({ ifMatch: etags, ifNoneMatch: etags }).nullable();
@@ -349,6 +348,42 @@ export const INDEX_ARGS = {
   PurgeVersions: z.strictObject({
     ...address,
     versions: z.array(z.strictObject(removal)).max(KEYS_PER_COMMAND_MAX),
+  }),
+  /** Lets a new bucket take imported versions. It must come before the bucket exists. */
+  OpenImport: z.strictObject({ bucketId: hexId }),
+  /** Ends the import of a bucket, and deletes what the group knows of these keys for it. */
+  CloseImport: z.strictObject({ bucketId: hexId, keys: z.array(key).max(KEYS_PER_COMMAND_MAX) }),
+  /**
+   * Gives an imported version the attributes that it has at the source now, or removes it with
+   * null. Errors: PRECONDITION_FAILED when a client has taken the version over; OBJECT_LOCKED.
+   */
+  FollowSource: z.strictObject({
+    ...address,
+    actor: actor.optional(),
+    tracking: tracking.optional(),
+    versionId: text,
+    sequence: count,
+    attributes: z
+      .strictObject({
+        headers: attributes.headers,
+        userMetadata: attributes.userMetadata,
+        tags,
+        retention,
+        legalHold,
+      })
+      .nullable(),
+  }),
+  /** Replaces the report of an import about a key. It has no effect after the import. */
+  ReportImportedKey: z.strictObject({
+    ...address,
+    report: z
+      .strictObject({
+        problems: z.array(text.refine((line) => line.length <= PROBLEM_LENGTH_MAX)).max(PROBLEMS_PER_KEY_MAX),
+        stamp: text,
+        attempts: count,
+        retryMs: count,
+      })
+      .nullable(),
   }),
   /** Completes or ends the restore of a version, if that is due by the log's time. */
   SettleRestore: z.strictObject({ ...address, versionId: text }),

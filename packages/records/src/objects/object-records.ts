@@ -83,7 +83,7 @@ export interface VersionBody {
 /** The fields of a version that HEAD and lists need. */
 export interface VersionHead extends VersionAttributes {
   readonly key: string;
-  /** `null` (the string) or 32 characters. Opaque to clients. */
+  /** `null` (the string), 32 characters, or the id that another store gave. Opaque to clients. */
   readonly versionId: string;
   /**
    * Defines the order of the versions of a key: the newest version has the greatest sequence
@@ -107,6 +107,10 @@ export interface VersionHead extends VersionAttributes {
   readonly bodyId?: number;
   /** Set for a version that a rewind made: the time at which that rewind began. */
   readonly rewindMs?: number;
+  /** True for a version that an import has brought. */
+  readonly isImported?: true;
+  /** Set with `foreignEtag`: the ETag that follows from the bytes. */
+  readonly computedEtag?: string;
 }
 
 /**
@@ -167,6 +171,8 @@ const OTHER_FIELDS = {
   uploadId: true,
   bodyId: true,
   rewindMs: true,
+  isImported: true,
+  computedEtag: true,
   initiatedMs: true,
   initiator: true,
   initiatorId: true,

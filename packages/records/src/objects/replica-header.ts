@@ -47,6 +47,7 @@ const LOCAL_FIELDS: ReadonlySet<string> = new Set([
   'restore',
   'encryption',
   'isByLifecycle',
+  'imported',
 ]);
 const SENT_FIELDS = [...Object.keys(fieldsExcept(ATTRIBUTE_CHECKS, LOCAL_FIELDS)), 'whole'];
 
@@ -73,7 +74,7 @@ export function encodeReplicaHeader(sent: SentHead, region: string, isInParts = 
     isRepair,
   };
   const attributes = { ...fieldsExcept(attributesOf(head), LOCAL_FIELDS), replica };
-  const { sizeBytes, etag, checksum, partsCount } = head;
+  const { sizeBytes, computedEtag: etag = head.etag, checksum, partsCount } = head;
   const whole = isInParts && partsCount === 0 ? { sizeBytes, etag, checksum } : undefined;
   return deflateRawSync(JSON.stringify({ ...attributes, whole })).toString('base64url');
 }

@@ -11,6 +11,8 @@ import {
 } from '../field-checks';
 import { ENCRYPTION_MODES } from './encryption-records';
 import type { VersionEncryption } from './encryption-records';
+import { isVersionId } from './import-records';
+import type { ImportedOrigin } from './import-records';
 import type { VersionTiering } from './lifecycle-records';
 import { HOLD_REGIONS_MAX, PERIOD_DAYS_MAX, PERIOD_UNITS, RETENTION_MODES } from './lock-records';
 import type { VersionLock } from './lock-records';
@@ -52,6 +54,10 @@ export interface VersionAttributes extends VersionLock, VersionTiering {
   readonly changed?: AttributeChange;
   /** True for a delete marker that lifecycle made. No other region gets it (R-7). */
   readonly isByLifecycle?: true;
+  /** Set for a draft or an upload of an import. Its version has `isImported` instead. */
+  readonly imported?: ImportedOrigin;
+  /** The ETag that another store gave to the bytes. The version shows it instead of ours. */
+  readonly foreignEtag?: string;
 }
 
 /**
@@ -126,6 +132,8 @@ export const ATTRIBUTE_CHECKS: {
   changed: (value) => value === undefined || isAttributeChange(value),
   retention: (value) => value === undefined || isRetention(value),
   legalHold: (value) => value === undefined || isLegalHold(value),
+  imported: (value) => value === undefined || isImportedOrigin(value),
+  foreignEtag: (value) => value === undefined || (isText(value) && /^[\w-]{1,128}$/.test(value)),
   // Only the state machine sets these.
   transitionedMs: (value) => value === undefined || isTime(value),
   accessTier: (value) => value === undefined || isName(value),
@@ -153,6 +161,12 @@ function isReplicaOrigin(value: unknown): boolean {
     isRepair === true &&
     [lastModifiedMs, receivedMs, completeMs, revokedMs].every(isTime)
   );
+}
+
+function isImportedOrigin(value: unknown): boolean {
+  if (!hasOnly(value, ['versionId', 'lastModifiedMs', 'sequence', 'replaces'])) return false;
+  const { versionId, lastModifiedMs, sequence, replaces = 0 } = value;
+  return isVersionId(versionId) && isTime(lastModifiedMs) && [sequence, replaces].every(isCount);
 }
 
 /** More destinations than rules are impossible (R-3). */

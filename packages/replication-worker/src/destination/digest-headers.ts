@@ -8,6 +8,8 @@ import type { VersionContent } from './destination';
 /** What the source has stored about the bytes of a version or of a part. */
 export interface Digests {
   readonly etag: string;
+  /** Set when another store has made the ETag. */
+  readonly computedEtag?: string;
   readonly checksum: Pick<StoredChecksum, 'algorithm' | 'value'> | null;
 }
 
@@ -17,7 +19,7 @@ export interface Digests {
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/checking-object-integrity.html
  */
 export function digestHeaders(
-  { etag, checksum }: Digests,
+  { etag: shown, computedEtag: etag = shown, checksum }: Digests,
   { kms }: VersionContent,
 ): Readonly<Record<string, string>> {
   const md5 = {

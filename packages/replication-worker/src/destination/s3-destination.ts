@@ -311,7 +311,7 @@ export class S3Destination implements Destination {
     const hasOwnEtag =
       usesKms(head?.encryption?.mode) ||
       String(headers?.['x-amz-server-side-encryption']).startsWith('aws:kms');
-    return hasOwnEtag || head?.etag === etag ? head : undefined;
+    return hasOwnEtag || (head?.computedEtag ?? head?.etag) === etag ? head : undefined;
   }
 
   async #headersOf({ key, versionId, signal }: Copy): Promise<RemoteAnswer['headers'] | null> {

@@ -2,6 +2,7 @@ import { StoreError } from '@azimuth/common';
 import {
   BACKUP_DOCUMENT,
   DETAILED_CONSUMER,
+  IMPORT_LEASE,
   PAUSED_JOB,
   RECOVERY,
   RECOVERY_WINDOW,
@@ -36,6 +37,9 @@ const ALLOWED: Partial<Record<Role, ReadonlySet<string>>> = {
     'CompleteUpload',
     'AbortUpload',
     'FenceBucket',
+    'OpenImport',
+    'FollowSource',
+    'ReportImportedKey',
     'ReportMissingShards',
   ]),
   replication: new Set<RootCommandName | IndexCommandName>([
@@ -111,7 +115,7 @@ function checkGatewayScope(command: string, args: unknown): void {
   const { name, consumer } = (args ?? {}) as { name?: unknown; consumer?: unknown };
   const isOthers =
     command === 'AcquireLease'
-      ? name !== REPORTS_LEASE
+      ? name !== REPORTS_LEASE && name !== IMPORT_LEASE
       : command.endsWith('EventConsumer') && !String(consumer).startsWith(DETAILED_CONSUMER);
   if (isOthers) throw new StoreError('PERMISSION_DENIED', { command, role: 'gateway' });
 }

@@ -91,6 +91,7 @@ const RANGE_QUERIES: ReadonlySet<string> = new Set<IndexQueryName>([
   'ListKeepingBuckets',
   'ListKeptVersions',
   'ListKeptOfKey',
+  'ListImportedKeys',
 ]);
 
 /** Requests about the node itself. It answers them whatever its history is. */

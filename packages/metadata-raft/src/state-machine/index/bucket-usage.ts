@@ -36,7 +36,7 @@ export interface BucketUsage {
   readonly leadMs: number;
   /** The last removal of a version of which nothing is known any more. */
   readonly forgottenMs: number;
-  /** The last arrival of a replica. Only a replica can come below a version that was removed. */
+  /** The last arrival of a replica or an imported version. No other can come below a removed one. */
   readonly replicaMs: number;
 }
 
@@ -89,6 +89,7 @@ interface UsageChange {
   readonly forgottenMs?: number;
   /** The origin of the version that is added. */
   readonly replica?: ReplicaOrigin | undefined;
+  readonly isImported?: true | undefined;
 }
 
 /**
@@ -223,7 +224,7 @@ export class BucketUsageStore {
       kept: kept === NOTHING ? usage.kept : sumAmounts([usage.kept, kept]),
       leadMs: Math.max(usage.leadMs, change.leadMs ?? 0),
       forgottenMs: Math.max(usage.forgottenMs, change.forgottenMs ?? 0),
-      replicaMs: change.replica === undefined ? usage.replicaMs : nowMs,
+      replicaMs: (change.replica ?? change.isImported) === undefined ? usage.replicaMs : nowMs,
     });
   }
 

@@ -18,6 +18,7 @@ import { updateVersion } from './commands/update-version';
 import { UPLOAD_COMMANDS } from './commands/upload-commands';
 import { VERSION_COMMANDS } from './commands/version-commands';
 import type { ExpiringRecords } from './expiring-records';
+import { IMPORT_COMMANDS } from './imports/import-commands';
 import { IndexState } from './index-state';
 import type { IndexHandlers, IndexOptions } from './index-state';
 import { LockRefusal } from './lock-trail';
@@ -34,6 +35,7 @@ const HANDLERS: IndexHandlers = {
   ...RESTORE_COMMANDS,
   ...SPLIT_COMMANDS,
   ...PAST_COMMANDS,
+  ...IMPORT_COMMANDS,
   UpdateVersion: updateVersion,
   ApplyLifecycle: applyLifecycle,
   SetEncryption: setEncryption,

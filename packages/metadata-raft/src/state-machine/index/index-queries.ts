@@ -3,13 +3,14 @@ import type { IndexQueries, IndexQueryName, UploadRecord } from '@azimuth/record
 
 import { handlerOf } from '../command-context';
 import { countScan } from './frozen-scans';
+import { keyStateOf } from './imports/import-commands';
 import { addressOf } from './index-state';
 import type { IndexState } from './index-state';
 import { idOfEntryKey, outboxRange } from './outbox';
 import { getVersionAt, listObjectsAt, planRewind } from './past/past-queries';
 import { copyBacklog } from './queries/copy-backlog';
 import { listObjects } from './queries/list-objects';
-import { listVersions } from './queries/list-versions';
+import { checkPosition, listVersions } from './queries/list-versions';
 import { nextOldBodies } from './queries/old-bodies';
 import { boundedLimit, PAGE_BYTES_MAX } from './queries/paging';
 import { decodeOutboxRecord, decodePartSummary } from './record-codec';
@@ -37,10 +38,16 @@ type Handlers = {
 const HANDLERS: Handlers = {
   GetVersion: getVersion,
   ListObjects: (state, args) => listObjects(state.records, args),
-  ListVersions: ({ records, scans }, args) =>
-    args.scanId === undefined
-      ? listVersions(records, args)
-      : scans.read(args.scanId, (range) => listVersions(records, args, range)),
+  async ListVersions(state, args) {
+    checkPosition(state, args);
+    if (args.scanId === undefined) return listVersions(state.records, args);
+    return state.scans.read(args.scanId, (range) => listVersions(state.records, args, range));
+  },
+  GetKeyStates: (state, { bucketId, keys }) =>
+    keys
+      .slice(0, boundedLimit(keys.length))
+      .map((key) => keyStateOf(state, addressOf({ bucketId, key }))),
+  ListImportedKeys: ({ imports }, args) => imports.list(args),
   GetVersionAt: getVersionAt,
   ListObjectsAt: listObjectsAt,
   PlanRewind: planRewind,

@@ -6,6 +6,7 @@ import type {
   CommitVersionResult,
   IndexCommands,
   ReplicaOrigin,
+  VersionAttributes,
   VersionBody,
   VersionDraft,
   VersionHead,
@@ -22,6 +23,8 @@ import { EventLog } from './event-log';
 import type { EventLogLimits } from './event-log';
 import { FrozenScans } from './frozen-scans';
 import { GroupFences } from './group-fences';
+import { ImportedKeys } from './imports/imported-keys';
+import { checkImportedPlace } from './imports/imported-place';
 import { LockTrail } from './lock-trail';
 import { Outbox } from './outbox';
 import { ChangeCounts } from './past/change-counts';
@@ -46,8 +49,11 @@ import type { KeyAddress } from './versions/version-store';
 type CommitArgs = IndexCommands['CommitVersion']['args'];
 
 interface NewMarker extends Pick<IndexCommands['DeleteVersion']['args'], 'versioning' | 'owner'> {
-  readonly marker?: Pick<VersionHead, 'replica' | 'replication' | 'isByLifecycle'> | undefined;
+  readonly marker?: (Origin & Pick<VersionHead, 'replication' | 'isByLifecycle'>) | undefined;
 }
+
+/** Both are absent for a version that is written here. */
+type Origin = Pick<VersionAttributes, 'replica' | 'imported'>;
 
 export type IndexHandlers = CommandHandlers<IndexState, IndexCommands>;
 
@@ -76,6 +82,7 @@ export class IndexState {
   readonly region: RegionFence;
   readonly locks: LockTrail;
   readonly scans: FrozenScans;
+  readonly imports: ImportedKeys;
 
   constructor(records: CheckedStore, counters: Counters, options: IndexOptions) {
     const { group = 'index-0', eventLimits } = options;
@@ -83,6 +90,7 @@ export class IndexState {
     this.counters = counters;
     this.slots = new OwnedSlots(records, group);
     this.scans = new FrozenScans(records);
+    this.imports = new ImportedKeys(records);
     this.versions = new VersionStore(records);
     this.uploads = new UploadStore(records, counters);
     this.deletedReplicas = new DeletedReplicas(records);
@@ -119,9 +127,9 @@ export class IndexState {
     const { draft, partsCount, uploadId, body } = version;
     if (hasLock(draft) || defaultRetention !== undefined) this.locks.requireAllowance(context);
     const isOverwrite = this.#hasTrackedObject(at, context);
-    const { identity, origin } = this.#makePlace(at, versioning, draft.replica, context);
+    const { identity, origin } = this.#makePlace(at, versioning, draft, context);
     // A replica can come again after it was removed, while its first body is still held.
-    const isTaken = draft.replica !== undefined && this.bodies.find(at, identity.sequence) !== null;
+    const isTaken = isCopy(draft) && this.bodies.find(at, identity.sequence) !== null;
     const head: VersionHead = {
       key: at.key,
       ...identity,
@@ -130,9 +138,9 @@ export class IndexState {
       etag: draft.etag,
       checksum: draft.checksum,
       partsCount,
-      ...(uploadId !== undefined && draft.replica === undefined && { uploadId }),
+      ...(uploadId !== undefined && !isCopy(draft) && { uploadId }),
       ...(typeof body === 'number' ? { bodyId: body } : isTaken && { bodyId: context.index }),
-      ...attributesOf(draft),
+      ...storedAttributes(draft),
       ...origin,
       ...(draft.retention === undefined &&
         defaultRetention && {
@@ -154,9 +162,9 @@ export class IndexState {
 
   /** Stores a delete marker and returns its id. @throws StoreError as `putVersion` */
   putMarker(at: KeyAddress, args: NewMarker, context: CommandContext): string {
-    const { versioning, owner, marker: attributes } = args;
+    const { versioning, owner, marker: attributes = {} } = args;
     const isDelete = this.#hasTrackedObject(at, context);
-    const { identity, origin } = this.#makePlace(at, versioning, attributes?.replica, context);
+    const { identity, origin } = this.#makePlace(at, versioning, attributes, context);
     const marker: VersionHead = {
       key: at.key,
       ...identity,
@@ -166,10 +174,10 @@ export class IndexState {
       checksum: null,
       partsCount: 0,
       ...plainAttributes(owner),
-      ...attributes,
+      ...withoutField(attributes, 'imported'),
       ...origin,
     };
-    this.#insertVersion(at, marker, attributes?.replica, context);
+    this.#insertVersion(at, marker, attributes.replica, context);
     if (isDelete) this.changes.add(at.bucketId, 'deletes', context);
     this.events.append('marker-created', at, marker, context);
     return identity.versionId;
@@ -190,17 +198,24 @@ export class IndexState {
     this.versions.insert(at, current, rewindMs === undefined ? head : { ...head, rewindMs });
     if (head.sequence > (current?.head.sequence ?? 0)) this.#noteKeyChange(at);
     const leadMs = timeOfSequence(head.sequence) - createdMsOf(head);
-    this.usage.add(at, { versions: 1, bytes: head.sizeBytes, replica, leadMs }, nowMs);
+    const { sizeBytes: bytes, isImported } = head;
+    this.usage.add(at, { versions: 1, bytes, replica, isImported, leadMs }, nowMs);
   }
 
   /** Makes a place for a new version. If its id is `null`, removes the version that has this id. */
   #makePlace(
     at: KeyAddress,
     versioning: VersioningState,
-    replica: ReplicaOrigin | undefined,
+    { replica, imported }: Origin,
     context: CommandContext,
   ) {
     if (replica !== undefined) return this.#placeOfReplica(at, versioning, replica, context);
+    if (imported !== undefined) {
+      checkImportedPlace(this, at, imported, { versioning, nowMs: context.nowMs });
+      this.removeVersion(at, imported.versionId, context);
+      const origin = { isImported: true } as const;
+      return { identity: withoutField(imported, 'replaces'), origin };
+    }
     const newest = this.versions.current(at)?.head;
     const { deletedMs } = this.usage.read(at.bucketId);
     const { parts, sequence } = nextOrder(at.bucketId, newest, deletedMs, context);
@@ -253,6 +268,7 @@ export class IndexState {
   /** Deletes the object of a bucket without versioning. */
   deleteObject(at: KeyAddress, context: CommandContext): void {
     const removed = this.removeVersion(at, NULL_VERSION_ID, context);
+    this.imports.seal(at, context.nowMs);
     if (removed === null) {
       this.events.notice('absent-key-deleted', at, {}, context);
       return;
@@ -299,6 +315,20 @@ export class IndexState {
     // Most buckets have no open uploads, and their writes save a read.
     if (this.usage.read(at.bucketId).uploads > 0) this.uploads.noteKeyChange(at);
   }
+}
+
+/** True for a replica, and for a version of an import. */
+export function isCopy({ replica, imported }: Origin): boolean {
+  return (replica ?? imported) !== undefined;
+}
+
+/** A foreign ETag is stored only when it differs from ours. */
+function storedAttributes(draft: VersionDraft): VersionAttributes & Partial<VersionHead> {
+  const { etag, foreignEtag = etag } = draft;
+  if (!isCopy(draft) && draft.foreignEtag === undefined) return attributesOf(draft);
+  const attributes = withoutField(attributesOf(draft), 'imported', 'foreignEtag');
+  if (foreignEtag === etag) return attributes;
+  return { ...attributes, foreignEtag, etag: foreignEtag, computedEtag: etag };
 }
 
 export function addressOf(of: { readonly bucketId: string; readonly key: string }): KeyAddress {

@@ -19,6 +19,8 @@ import { INDEX_GROUPS_MAX } from '@azimuth/placement';
  *                          `w` holds that count of changes at the start of its upload
  *   V bucket key id        the version that an upload became
  *   r bucket key id        a version of another region that was deleted here by its id
+ *   I bucket key id        the sequence of a version whose id does not tell it
+ *   O bucket key           seal and report of an import   M bucket   its import is open
  *   b blob                 blob → reference   q kind blob            its pending outbox entry
  *   o kind seq             outbox             n bucket               fence and counts
  *   e bucket seq           event log          f bucket               positions, consumers
@@ -60,6 +62,8 @@ export const ADDRESS_KINDS = [
   'V',
   'D',
   'R',
+  'I',
+  'O',
 ] as const;
 export type AddressKind = (typeof ADDRESS_KINDS)[number];
 
@@ -156,7 +160,7 @@ export function uploadOrderSuffix(initiatedMs: number, uploadId: string): Buffer
 /** A record key made of a letter and bytes that are not an address. */
 export function plainKey(
   kind:
-    'b' | 'e' | 'f' | 'g' | 'h' | 'H' | 'i' | 'j' | 'J' | 'n' | 'N' | 'o' | 'q' | 's' | 'x' | 'z',
+    'b' | 'e' | 'f' | 'g' | 'h' | 'H' | 'i' | 'j' | 'J' | 'M' | 'n' | 'N' | 'o' | 'q' | 's' | 'x' | 'z',
   rest: Buffer,
 ): Buffer {
   return Buffer.concat([Buffer.from(kind, 'latin1'), rest]);

@@ -26,7 +26,7 @@ export function acceptRepeatedCopy(
   copy: Copy,
   context: CommandContext,
 ): CommitVersionResult | null {
-  const { replica, changed, tags, acl, etag } = copy;
+  const { replica, changed, tags, acl, foreignEtag: etag = copy.etag } = copy;
   if (replica === undefined) return null;
   const { versionId } = replica;
   if (replica.isRepair !== true && state.deletedReplicas.has(at, replica))

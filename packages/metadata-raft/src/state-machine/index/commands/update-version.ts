@@ -34,7 +34,7 @@ type Args = IndexCommands['UpdateVersion']['args'];
 
 /** Changes tags, ACL, lock or the states of the copies of a version, and keeps everything else. */
 export function updateVersion(
-  { versions, usage, events, region, locks }: IndexState,
+  { versions, usage, events, region, locks, imports }: IndexState,
   args: Args,
   context: CommandContext,
 ): { readonly versionId: string } {
@@ -57,6 +57,7 @@ export function updateVersion(
   const updated = withStates(withAttributes(head, args, lock?.after, context), args.replication);
   if (updated === head) return { versionId };
   versions.replaceHead(at, version, updated);
+  if (head.isImported === true && changesAttributes(args)) imports.seal(at, context.nowMs);
   const kinds = new Set([...changesIn(args), ...copyOutcomes(head, updated)]);
   if (lock !== null) kinds.add('lock-changed');
   for (const kind of kinds) events.append(kind, at, updated, context);

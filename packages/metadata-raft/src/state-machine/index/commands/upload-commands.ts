@@ -2,7 +2,7 @@ import { StoreError } from '@azimuth/common';
 
 import { refused } from '../../command-context';
 import { checkEncryption, checkSize } from '../blob-ledger';
-import { addressOf } from '../index-state';
+import { addressOf, isCopy } from '../index-state';
 import type { IndexHandlers } from '../index-state';
 import { sizeOfParts } from '../upload-store';
 
@@ -47,7 +47,7 @@ export const UPLOAD_COMMANDS = {
     state.usage.add(at, { bytes: sizeBytes - (replaced?.sizeBytes ?? 0) }, nowMs);
     if (replaced !== null) state.blobs.release(replaced.blobs, nowMs);
     const facts = { uploadId, partNumber, sizeBytes, etag };
-    if (upload.replica === undefined) state.events.notice('part-stored', at, facts, context);
+    if (!isCopy(upload)) state.events.notice('part-stored', at, facts, context);
     return { lastModifiedMs: nowMs };
   },
 
@@ -59,7 +59,7 @@ export const UPLOAD_COMMANDS = {
     const parts = state.uploads.end(at, upload, null, nowMs);
     for (const { blobs } of parts) state.blobs.release(blobs, nowMs);
     state.usage.add(args, { uploads: -1, bytes: -sizeOfParts(parts) }, nowMs);
-    if (upload.replica === undefined)
+    if (!isCopy(upload))
       state.events.notice('upload-aborted', at, { uploadId }, context);
   },
 } satisfies Partial<IndexHandlers>;

@@ -41,7 +41,8 @@ export const VERSION_COMMANDS = {
   DeleteVersion(state, args, context) {
     const at = addressOf(args);
     state.usage.checkOpen(args.bucketId);
-    state.region.check(args.marker?.replica);
+    const { replica, imported } = args.marker ?? {};
+    state.region.check(replica);
     const { versionId } = args;
     const target = state.versions.findOrCurrent(at, versionId)?.head ?? null;
     checkDecision(args, target);
@@ -49,10 +50,13 @@ export const VERSION_COMMANDS = {
       return { versionId, isDeleteMarker: false };
     }
     if (versionId !== null) {
+      state.imports.requireRoom(at);
       const removed = state.deleteVersion(at, versionId, args.owner, context);
+      state.imports.seal(at, context.nowMs);
       return { versionId, isDeleteMarker: removed?.isDeleteMarker ?? false };
     }
-    if (args.versioning === 'unversioned' && args.marker?.replica === undefined) {
+    if (args.versioning === 'unversioned' && (replica ?? imported) === undefined) {
+      state.imports.requireRoom(at);
       state.deleteObject(at, context);
       return { versionId: null, isDeleteMarker: false };
     }

@@ -92,7 +92,7 @@ function rewindKey(
 
 /** As in a copy, the lock, the restore and the replication of the old version stay with it. */
 function draftOf(head: VersionHead): VersionDraft {
-  const { key, sizeBytes, etag, checksum } = head;
+  const { key, sizeBytes, computedEtag: etag = head.etag, checksum } = head;
   const own = ['retention', 'legalHold', 'restore', 'replica', 'replication', 'changed'] as const;
   return { key, sizeBytes, etag, checksum, ...withoutField(attributesOf(head), ...own) };
 }

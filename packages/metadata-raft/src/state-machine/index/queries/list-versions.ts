@@ -1,5 +1,5 @@
 import { StoreError } from '@azimuth/common';
-import { ListRowWriter } from '@azimuth/records';
+import { indexSlotOfKey, ListRowWriter } from '@azimuth/records';
 import type {
   IndexQueries,
   ListVersionEntry,
@@ -10,6 +10,7 @@ import type {
 import type { CheckedRange, CheckedStore } from '../../engine/checked-store';
 import type { KeyValuePair } from '../../engine/key-value-store';
 import { addressOf } from '../index-state';
+import type { IndexState } from '../index-state';
 import { allFieldsOf, decodeVersion, hasOlderVersion } from '../record-codec';
 import type { StoredVersion } from '../record-codec';
 import {
@@ -21,8 +22,8 @@ import {
   pastPrefix,
   recordKey,
 } from '../record-keys';
-import { decodeVersionId, NULL_VERSION_ID } from '../versions/version-id';
-import { endOfPlace } from '../versions/version-order';
+import { NULL_VERSION_ID } from '../versions/version-id';
+import { endOfPlace, isForeignId } from '../versions/version-order';
 import { VersionStore } from '../versions/version-store';
 import { boundedLimit, commonPrefixOf, PAGE_BYTES_MAX, startsWith } from './paging';
 import { RecordCursor } from './record-cursor';
@@ -44,7 +45,6 @@ export async function listVersions(
   frozen?: CheckedRange,
 ): Promise<Result> {
   boundedLimit(args.limit);
-  checkPosition(args.after);
   const scan = new VersionScan(records, args, frozen);
   try {
     if (args.limit > 0) while (await scan.step());
@@ -54,13 +54,15 @@ export async function listVersions(
   }
 }
 
-/** @throws StoreError INVALID_ARGUMENT */
-function checkPosition(after: VersionPosition | null): void {
-  const versionId = after?.versionId ?? null;
-  if (versionId === null || versionId === NULL_VERSION_ID) return;
-  if (decodeVersionId(versionId) === null) {
-    throw new StoreError('INVALID_ARGUMENT', { versionId });
-  }
+/**
+ * Refuses a marker whose id no version of the key can have had. Only its group can tell.
+ *
+ * @throws StoreError INVALID_ARGUMENT
+ */
+export function checkPosition({ slots, usage }: IndexState, { bucketId, after }: Args): void {
+  if (after?.versionId == null || !isForeignId(after.versionId)) return;
+  if (slots.owns(indexSlotOfKey(bucketId, after.key)) && usage.read(bucketId).replicaMs === 0)
+    throw new StoreError('INVALID_ARGUMENT', { versionId: after.versionId });
 }
 
 class VersionScan {
@@ -170,9 +172,9 @@ class VersionScan {
 
   /**
    * Returns the sequence above all remaining versions of the key. The place follows from the
-   * version id, so it marks the position even after the version was removed. For the id `null` it
-   * does not: when that version is gone, its position is unknown. The list then starts again with
-   * the first version of the key, because a repeated version is better than a missing one.
+   * version id, so it marks the position even after the version was removed. For `null` and
+   * imported ids it does not. The list then starts again with the first version of the key, because
+   * a repeated version is better than a missing one.
    */
   #markedSequence(key: Buffer, current: StoredVersion): number {
     const versionId = this.#args.after?.versionId ?? null;

@@ -1,4 +1,4 @@
-import { REPLICA_AHEAD_MS_MAX } from '@azimuth/records';
+import { isVersionId, REPLICA_AHEAD_MS_MAX, SEQUENCES_PER_MS, SEQUENCES_PER_PLACE } from '@azimuth/records';
 import type { ReplicaOrigin, VersionHead } from '@azimuth/records';
 
 import type { CommandContext } from '../../command-context';
@@ -22,9 +22,9 @@ import type { VersionIdParts } from './version-id';
  *    that arrives gets the sequence in the middle. The others go above it when their id is newer,
  *    else below it. So all regions end with the same order. Three regions always have enough
  *    sequences.
+ * O4 The id of an imported version tells nothing. Its place is that of its sequence, as for `null`.
  */
-const SEQUENCES_PER_MS = 2 ** 11;
-const SEQUENCES_PER_PLACE = 2 ** 3;
+
 /** From the middle of a place to its ends, which no version has. */
 export const HALF_PLACE = SEQUENCES_PER_PLACE / 2;
 /** September 2001. No replica is older, and no place comes near 0, which means no version. */
@@ -51,7 +51,7 @@ export function placeOf({ versionId, sequence, lastModifiedMs }: VersionIdentity
 
 /** Returns the time in ms by which a version is ordered. */
 export function orderTimeOf(head: VersionHead): number {
-  return timeOfSequence(placeOf(head));
+  return timeOfSequence(head.isImported === true ? head.sequence : placeOf(head));
 }
 
 export function timeOfSequence(sequence: number): number {
@@ -75,14 +75,23 @@ export function isOlderId(versionId: string, other: string): boolean {
 
 /** Returns the place of a replica; null when it would need an impossible time. */
 export function placeOfReplica(replica: ReplicaOrigin, nowMs: number): number | null {
-  const { versionId } = replica;
-  if (versionId !== NULL_VERSION_ID && decodeVersionId(versionId) === null) return null;
+  const { versionId, sequence, lastModifiedMs } = replica;
+  if (isForeignId(versionId) && !(isVersionId(versionId) && sequence >= SEQUENCE_MIN)) return null;
   const place = placeOf(replica);
-  const latestMs = nowMs + REPLICA_AHEAD_MS_MAX;
-  // The whole place must be timed, because the replica may get any sequence in it (O3).
-  const isTimed = place - HALF_PLACE >= SEQUENCE_MIN;
-  const isAhead = place > latestMs * SEQUENCES_PER_MS || replica.lastModifiedMs > latestMs;
-  return isTimed && !isAhead ? place : null;
+  const isAhead = lastModifiedMs > nowMs + REPLICA_AHEAD_MS_MAX;
+  return isPossiblePlace(place, nowMs) && !isAhead ? place : null;
+}
+
+/** True when a version may have the place around this sequence. */
+export function isPossiblePlace(middle: number, nowMs: number): boolean {
+  // The whole place must be timed, because a replica may get any sequence in it (O3).
+  const isTimed = middle - HALF_PLACE >= SEQUENCE_MIN;
+  return isTimed && middle <= (nowMs + REPLICA_AHEAD_MS_MAX) * SEQUENCES_PER_MS;
+}
+
+/** True for an id that another kind of store has made. */
+export function isForeignId(versionId: string): boolean {
+  return versionId !== NULL_VERSION_ID && decodeVersionId(versionId) === null;
 }
 
 /**

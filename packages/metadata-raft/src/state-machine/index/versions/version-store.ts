@@ -1,4 +1,5 @@
 import { assert, required, StoreError } from '@azimuth/common';
+import { isVersionId } from '@azimuth/records';
 import type { VersionHead } from '@azimuth/records';
 
 import type { CheckedStore } from '../../engine/checked-store';
@@ -10,7 +11,7 @@ import { LockedKeys } from './locked-keys';
 import { TieringIndex } from './tiering-index';
 import { NULL_VERSION_ID } from './version-id';
 import { VersionLandmarks } from './version-landmarks';
-import { HALF_PLACE, isOlderId, possibleSequences } from './version-order';
+import { HALF_PLACE, isForeignId, isOlderId, possibleSequences } from './version-order';
 
 /** On its way to its place, a replica passes this many newer versions before it asks for a landmark. */
 const PASSED_BEFORE_LANDMARK = 8;
@@ -34,7 +35,7 @@ export interface KeyAddress {
  *    that arrives late finds its place by landmarks, with some hundred reads at most.
  * K3 At most one version is `null`, and the current version knows its sequence (V-5, V-7).
  * K4 Every head comes and goes through `insert`, `replaceHead` and `remove`. So the counts of copies,
- *    the tiering index, the locked keys and the index of completed uploads are exact.
+ *    the tiering index, the locked keys and the indexes of uploads and imported ids are exact.
  */
 export class VersionStore {
   readonly #records: CheckedStore;
@@ -56,9 +57,7 @@ export class VersionStore {
     return content === null ? null : decodeVersion(at.key, content);
   }
 
-  /**
-   * Returns the version with this id; null when there is none, or when the id is not one of ours.
-   */
+  /** Returns the version with this id; null when there is none. */
   find(at: KeyAddress, versionId: string): StoredVersion | null {
     const current = this.current(at);
     if (current === null || current.head.versionId === versionId) return current;
@@ -66,7 +65,9 @@ export class VersionStore {
       const found = this.#older(at, sequence);
       if (found?.head.versionId === versionId) return found;
     }
-    return null;
+    if (!isVersionId(versionId)) return null;
+    const sequence = this.#records.getRecord(idKey(at.address, versionId)) as number | null;
+    return sequence === null ? null : this.#older(at, sequence);
   }
 
   /** Like `find`, but null means the current version. */
@@ -239,6 +240,10 @@ export class VersionStore {
       this.#records.put(uploadKey(address, after.uploadId), Buffer.from(after.versionId));
     if (after === null && before?.uploadId !== undefined)
       this.#records.delete(uploadKey(address, before.uploadId));
+    if (before === null && needsIdRecord(after))
+      this.#records.putRecord(idKey(address, after.versionId), after.sequence);
+    if (after === null && needsIdRecord(before))
+      this.#records.delete(idKey(address, before.versionId));
   }
 
   #older(at: KeyAddress, sequence: number): StoredVersion | null {
@@ -253,6 +258,16 @@ export class VersionStore {
   #putOlder(at: KeyAddress, version: StoredVersion): void {
     this.#records.put(olderKey(at, version.head.sequence), encodeVersion(version));
   }
+}
+
+/** O4. Another region gets an imported version as a replica. */
+function needsIdRecord(head: VersionHead | null): head is VersionHead {
+  if (head === null || head.versionId === NULL_VERSION_ID) return false;
+  return head.isImported === true || (head.replica !== undefined && isForeignId(head.versionId));
+}
+
+function idKey(address: Buffer, versionId: string): Buffer {
+  return recordKey('I', address, uploadSuffix(versionId));
 }
 
 function uploadKey(address: Buffer, uploadId: string): Buffer {

@@ -1,0 +1,97 @@
+import { StoreError } from '@azimuth/common';
+import { decodeRecord } from '@azimuth/records';
+import type { ImportedKey, IndexQueries, KeyReport } from '@azimuth/records';
+
+import type { CheckedStore } from '../../engine/checked-store';
+import { boundedLimit } from '../queries/paging';
+import {
+  bucketBytes,
+  encodeAddress,
+  keyBytesOf,
+  pastPrefix,
+  plainKey,
+  recordKey,
+} from '../record-keys';
+import type { KeyAddress } from '../versions/version-store';
+
+/** For each bucket: some ten million keys. A client can delete any number of absent keys. */
+const SEALS_BYTES_MAX = 2 ** 30;
+const BYTES_PER_SEAL = 48;
+
+type Fields = [sealedMs: number | null, report: KeyReport | null];
+
+/**
+ * Keeps the versions of an import from undoing what clients do meanwhile.
+ *
+ * I1 The imported versions of a key are below all others. So a write of a client stays on top, and
+ *    needs no record here.
+ * I2 A client that removes a version, or changes an imported one, seals the key in the same apply.
+ *    The import then neither adds, changes nor removes a version of it.
+ * I3 A closed import counts as a seal on each key, so that its records can go.
+ */
+export class ImportedKeys {
+  readonly #records: CheckedStore;
+
+  constructor(records: CheckedStore) {
+    this.#records = records;
+  }
+
+  open(bucketId: string): void {
+    if (this.#sealsBytes(bucketId) === null) this.#records.putRecord(importKey(bucketId), 0);
+  }
+
+  close(bucketId: string, keys: readonly string[]): void {
+    this.#records.delete(importKey(bucketId));
+    for (const key of keys) this.#records.delete(recordKey('O', encodeAddress(bucketId, key)));
+  }
+
+  isSealed(at: KeyAddress): boolean {
+    return this.#sealsBytes(at.bucketId) === null || this.#read(at)[0] !== null;
+  }
+
+  /** Call it before a client deletes. @throws StoreError INVALID_ARGUMENT with `detail.limit` */
+  requireRoom(at: KeyAddress): void {
+    if ((this.#sealsBytes(at.bucketId) ?? 0) < SEALS_BYTES_MAX || this.isSealed(at)) return;
+    throw new StoreError('INVALID_ARGUMENT', { limit: 'deleted keys during an import' });
+  }
+
+  seal(at: KeyAddress, nowMs: number): void {
+    if (this.isSealed(at)) return;
+    const sealsBytes = (this.#sealsBytes(at.bucketId) ?? 0) + at.address.length + BYTES_PER_SEAL;
+    this.#records.putRecord(importKey(at.bucketId), sealsBytes);
+    this.#write(at, [nowMs, this.#read(at)[1]]);
+  }
+
+  report(at: KeyAddress, report: KeyReport | null): void {
+    if (this.#sealsBytes(at.bucketId) !== null) this.#write(at, [this.#read(at)[0], report]);
+  }
+
+  async list(args: IndexQueries['ListImportedKeys']['args']): Promise<readonly ImportedKey[]> {
+    const from = recordKey('O', encodeAddress(args.bucketId, args.fromKey));
+    const to = pastPrefix(recordKey('O', bucketBytes(args.bucketId)));
+    const page = await this.#records.readPage({ from, to }, boundedLimit(args.limit));
+    return page.map(([key, content]) => {
+      const [sealedMs, report] = decodeRecord(content) as Fields;
+      const fields = { ...(sealedMs !== null && { sealedMs }), ...(report && { report }) };
+      return { key: keyBytesOf(key).toString(), ...fields };
+    });
+  }
+
+  /** Null when the bucket has no open import. */
+  #sealsBytes(bucketId: string): number | null {
+    return this.#records.getRecord(importKey(bucketId)) as number | null;
+  }
+
+  #read({ address }: KeyAddress): Fields {
+    return (this.#records.getRecord(recordKey('O', address)) ?? [null, null]) as Fields;
+  }
+
+  #write({ address }: KeyAddress, fields: Fields): void {
+    if (fields.every((field) => field === null)) this.#records.delete(recordKey('O', address));
+    else this.#records.putRecord(recordKey('O', address), fields);
+  }
+}
+
+function importKey(bucketId: string): Buffer {
+  return plainKey('M', bucketBytes(bucketId));
+}
