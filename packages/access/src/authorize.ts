@@ -67,6 +67,15 @@ export interface AccessRequest {
   readonly conditions?: Conditions | undefined;
 }
 
+/**
+ * A condition key of our own. It is true where a permission is asked for as a part of a request
+ * that other permissions decide: the tags, ACL and lock of a new object or bucket, the tags of the
+ * source of a copy, and the list of only those buckets that the caller may use. MinIO does not ask
+ * there, and a translated policy needs the key to allow this and no more.
+ */
+export const IMPLIED_KEY = 'azimuth:Implied';
+export const IMPLIED: Conditions = { [IMPLIED_KEY]: ['true'] };
+
 /** Decides whether an action is allowed. */
 export interface Authorizer {
   isAllowed(request: AccessRequest): boolean | Promise<boolean>;

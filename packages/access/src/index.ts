@@ -1,4 +1,4 @@
-export { accessOf } from './authorize';
+export { accessOf, IMPLIED, IMPLIED_KEY } from './authorize';
 export type {
   AccessRequest,
   AccessTarget,
@@ -34,7 +34,7 @@ export { parsePolicyDocument, POLICY_BYTES_MAX } from './policy/parse-policy';
 export { PolicyAuthorizer } from './policy/policy-authorizer';
 export { PolicyCache } from './policy/policy-cache';
 export type { PolicyDocument, PolicyKind, Statement } from './policy/policy-document';
-export { matchesPattern } from './policy/policy-pattern';
+export { matchesPattern, parsePattern } from './policy/policy-pattern';
 export { namesOf } from './policy/policy-principal';
 export type { PolicyPrincipal } from './policy/policy-principal';
 export { isPublicPolicy } from './policy/public-policy';

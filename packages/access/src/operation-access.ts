@@ -8,6 +8,7 @@ import {
 } from '@azimuth/messages';
 import type { RequestHead } from '@azimuth/messages';
 
+import { IMPLIED } from './authorize';
 import type { Conditions } from './authorize';
 import { requestTagConditions } from './request-tags';
 
@@ -111,7 +112,7 @@ function extraOfNewBucket(request: RequestDetail): readonly RequiredAccess[] {
     actions.push('PutBucketObjectLockConfiguration', 'PutBucketVersioning');
   }
   if (headers.has(OWNERSHIP)) actions.push('PutBucketOwnershipControls');
-  return actions.map((action) => ({ action: `s3:${action}`, on: 'bucket' as const }));
+  return actions.map((action) => ({ action: `s3:${action}`, on: 'bucket', conditions: IMPLIED }));
 }
 
 const GET_OBJECT = ['GetObject', 'GetObjectVersion'] as const;
@@ -143,7 +144,7 @@ const LISTING: OperationAccess = {
 };
 
 const BUCKETS: Entries = [
-  ['ListBuckets', onService('ListAllMyBuckets')],
+  ['ListBuckets', askedByOperation('ListAllMyBuckets')],
   ['ListDirectoryBuckets', onService('ListAllMyDirectoryBuckets')],
   ['GetAccountPublicAccessBlock', onService('GetAccountPublicAccessBlock')],
   ['PutAccountPublicAccessBlock', onService('PutAccountPublicAccessBlock')],

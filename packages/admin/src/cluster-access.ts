@@ -22,6 +22,8 @@ export interface ClusterAccess {
   readonly metadataPeers: readonly MetadataPeer[];
   /** Not verified; see `requireRootKey`. Null when the admin settings do not have it. */
   readonly rootKey: Buffer | null;
+  /** The access key of the root. Absent when the admin settings do not have it. */
+  readonly rootAccessKeyId?: string | undefined;
   /** Name of the region. Null when the admin settings do not have it. */
   readonly region: string | null;
   /** The faults that only the data directory of this server shows, one sentence for each. */

@@ -38,6 +38,7 @@ export interface ClusterLocation {
 type AdminSettings = Omit<z.infer<typeof adminConfigSchema>, 'tlsDirectory' | 'rootKey'> & {
   readonly tls: TlsMaterial;
   readonly rootKey?: Buffer | undefined;
+  readonly rootAccessKeyId?: string;
 };
 
 function adminSettings(
@@ -72,7 +73,10 @@ export function openCluster(
   location: ClusterLocation,
   { clock, random, env }: CliContext,
 ): ClusterAccess {
-  const { clusterId, tls, metadataPeers, rootKey, region } = adminSettings(location, env);
+  const { clusterId, tls, metadataPeers, rootKey, rootAccessKeyId, region } = adminSettings(
+    location,
+    env,
+  );
   const { config, data } = location;
   const sources = { clock, random, logger: silentLogger };
   const metadata = createMetadataClient({ peers: metadataPeers, tls, clusterId, ...sources });
@@ -85,6 +89,7 @@ export function openCluster(
     storage,
     metadataPeers,
     rootKey: rootKey ?? null,
+    rootAccessKeyId,
     region: region ?? null,
     serverFaults: () => (config === undefined ? serverFaultsOf(data ?? DEFAULT_DATA) : []),
     curatorUrls: () => (data === undefined ? [] : curatorUrlsOf(data)),

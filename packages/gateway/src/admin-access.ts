@@ -38,6 +38,7 @@ export function openAdminAccess(
     storage,
     metadataPeers,
     rootKey: config.rootKey ?? null,
+    rootAccessKeyId: config.accessKey,
     region: config.region,
     gameDayUrl: config.gameDayUrl,
     serverFaults: () => nodeHost.admin?.serverFaults() ?? [],

@@ -1,9 +1,14 @@
+export { changeIdentities, readIdentities } from './iam/change-identities';
 export { IAM_ACTIONS } from './iam/iam-actions';
 export { iamService } from './iam/iam-service';
 export { IdentitiesFile } from './iam/identities-file';
 export { IdentityCommitter } from './iam/identity-committer';
 export { isKmsRequest, serveKms } from './kms/kms-api';
 export { defaultKeyPolicy } from './kms/policy-actions';
+export { importMinioIdentities } from './minio/import-minio-identities';
+export { readMinioIdentities } from './minio/minio-export';
+export type { ImportNote, MinioIdentities } from './minio/minio-export';
+export { translateMinioBucketPolicy } from './minio/translate-policy';
 export { isQueryRequest, QueryApi, readForm } from './query/query-api';
 export type { QueryRequest } from './query/query-api';
 export { toQueryError } from './query/query-error';

@@ -20,12 +20,23 @@ import type { KnownCluster } from './server-state';
  */
 export function adminSettingsOf(
   sources: ConfigSources,
-): (KnownCluster & { readonly tls: TlsMaterial; readonly rootKey: Buffer }) | null {
+):
+  | (KnownCluster & {
+      readonly tls: TlsMaterial;
+      readonly rootKey: Buffer;
+      readonly rootAccessKeyId: string;
+    })
+  | null {
   const config = parseServerConfig(sources);
   const cluster = readState(config.data)?.cluster;
   if (cluster == null) return null;
   const keys = requireKeys(config);
-  return { ...cluster, tls: tlsOfRole(config.data, keys, 'admin'), rootKey: keys.rootKey };
+  return {
+    ...cluster,
+    tls: tlsOfRole(config.data, keys, 'admin'),
+    rootKey: keys.rootKey,
+    rootAccessKeyId: keys.accessKey,
+  };
 }
 
 /** Returns the lines of `status` for faults that only the server in `data` knows of. */

@@ -103,14 +103,18 @@ function holderOf(
   account: Account,
   snapshot: IdentitySnapshot,
 ): Principal | null {
-  const { accountId, userName, webIdentity, createdMs: issuedMs } = key;
+  const { accountId, userName, webIdentity, limits, createdMs: issuedMs } = key;
+  const stored = { issuedMs, transitiveTagKeys: [], isStored: true };
   if (webIdentity === undefined) {
     const user = snapshot.get('user', identityName(accountId, userName ?? ''));
-    return user && principalOfUser(account, user);
+    if (user === null || limits === undefined) return user && principalOfUser(account, user);
+    const { policies, expiresMs } = limits;
+    const session = { ...stored, policies, expiresMs: expiresMs ?? Infinity, claims: {}, tags: {} };
+    return { ...principalOfUser(account, user), session };
   }
   const { roleName, roleId, sessionName, ...rest } = webIdentity;
   const role = snapshot.get('role', identityName(accountId, roleName));
-  const session = { ...rest, issuedMs, policies: [], transitiveTagKeys: [], isStored: true };
+  const session = { ...rest, ...stored, policies: [] };
   return role?.roleId === roleId ? principalOfRole(account, role, sessionName, session) : null;
 }
 

@@ -26,7 +26,7 @@ export interface Principal {
   readonly roleName: string | null;
   /** `aws:PrincipalTag`: the tags of the user or role, and of the session. */
   readonly tags: Readonly<Record<string, string>>;
-  /** Set for temporary credentials. Null for keys that do not expire. */
+  /** Set for temporary credentials, and for stored keys that expire or have a policy. */
   readonly session: PrincipalSession | null;
   /** The key that signed the request, unless it is that of a session. */
   readonly accessKeyId?: string;
@@ -36,6 +36,7 @@ export interface Principal {
 
 export interface PrincipalSession {
   readonly issuedMs: number;
+  /** Infinity for a stored key that only has a policy. */
   readonly expiresMs: number;
   /** Policy documents that limit the session. Empty when there is no such limit. */
   readonly policies: readonly string[];
@@ -44,7 +45,7 @@ export interface PrincipalSession {
   readonly tags: Readonly<Record<string, string>>;
   /** Keys of the session tags that the next role of a chain inherits. */
   readonly transitiveTagKeys: readonly string[];
-  /** True for the access key of a web identity, which lasts for weeks. */
+  /** True for a stored access key, which lasts for weeks or longer. */
   readonly isStored?: boolean;
 }
 

@@ -94,13 +94,20 @@ function parseAuthorization(authorization: string, head: RequestHead): SignedReq
   const { timestamp, timestampMs } = requireTimestamp(head);
   return {
     mechanism: 'header',
-    scope,
+    scope: NOT_ASCII.test(credential) ? withDecodedKey(scope) : scope,
     timestamp,
     timestampMs,
     signedHeaders: parseSignedHeaders('header', signedHeaders),
     signatureHex,
     expiresSeconds: null,
   };
+}
+
+const NOT_ASCII = /[\u0080-\u00ff]/;
+
+/** A header has one character for each byte. The id of an imported key may be any UTF-8. */
+function withDecodedKey(scope: CredentialScope): CredentialScope {
+  return { ...scope, accessKeyId: Buffer.from(scope.accessKeyId, 'latin1').toString() };
 }
 
 /** Parses `Credential=…, SignedHeaders=…, Signature=…`. The order is free, and each occurs once. */

@@ -4,7 +4,7 @@ import { HELD_UNTIL_MS } from '@azimuth/bucket-rules';
 import { invalidArgument } from '@azimuth/common';
 import { keyNotFound, Keyring, lockEndOfKey } from '@azimuth/encryption';
 import type { KeyRecord } from '@azimuth/encryption';
-import { defaultKeyPolicy } from '@azimuth/identity';
+import { changeIdentities, defaultKeyPolicy } from '@azimuth/identity';
 import type { EncryptionProgress } from '@azimuth/records';
 import * as z from 'zod';
 
@@ -14,7 +14,6 @@ import { scanBucket } from '../buckets/scan-bucket';
 import { requireRootKey } from '../cluster-access';
 import { reads, text, writes } from '../operation';
 import type { Call } from '../operation';
-import { changeIdentities } from './change-identities';
 import { keyImpact } from './key-impact';
 import { resealSecrets } from './reseal-secrets';
 
@@ -74,10 +73,12 @@ export const KEY_OPERATIONS = {
   ResealSecrets: writes({}, resealSecrets),
   RotateTokenKey: writes({}, async (call) => {
     await requireRootKey(call);
-    const removed = await changeIdentities(call.metadata, ({ kind, name }) =>
-      kind === 'token-key' ? { kind, name, record: null } : null,
-    );
-    return { removed };
+    const { changes } = await changeIdentities(call.metadata, ({ identities }) => ({
+      changes: identities.flatMap(({ kind, name }) =>
+        kind === 'token-key' ? [{ kind, name, record: null }] : [],
+      ),
+    }));
+    return { removed: changes.length };
   }),
   /** `keyring` comes from a backup elsewhere. Default: that of the backup `id` on the disks. */
   RestoreKeyring: writes(

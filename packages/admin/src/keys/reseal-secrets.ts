@@ -12,6 +12,7 @@ import {
 import type { Clock } from '@azimuth/common';
 import { Keyring } from '@azimuth/encryption';
 import type { RootKey } from '@azimuth/encryption';
+import { readIdentities } from '@azimuth/identity';
 import { targetPurpose, Targets } from '@azimuth/notifications';
 import { accessKeyPurpose } from '@azimuth/records';
 import type { RootCommands } from '@azimuth/records';
@@ -19,7 +20,6 @@ import type { RootCommands } from '@azimuth/records';
 import { requireRootKey } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 import { storeTargets } from '../regions/target-operations';
-import { readIdentities } from './change-identities';
 
 /** Nodes look for a roll call once a second. */
 const ROLL_CALL_MS = 3_000;

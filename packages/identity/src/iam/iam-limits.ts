@@ -45,7 +45,8 @@ export const DOCUMENT: TextRule = {
   pattern: /^[\u0009\u000a\u000d\u0020-\u00ff]+$/,
 };
 export const ARN: TextRule = { lengthMin: 20, lengthMax: 2_048 };
-export const ACCESS_KEY_ID: TextRule = { lengthMin: 8, lengthMax: 128, pattern: /^[\w-]+$/ };
+/** Names a key that exists. One that was imported may have any id. */
+export const ACCESS_KEY_ID: TextRule = { lengthMax: 512 };
 export const VERSION_ID: TextRule = {
   lengthMax: 32,
   pattern: /^v[1-9][0-9]*(?:\.[A-Za-z0-9-]*)?$/,

@@ -15,7 +15,7 @@ import type { OwnedRecord } from './identity-place';
 /** Most changes in one command. */
 export const CHANGES_PER_COMMIT_MAX = 1_000;
 
-interface Sources {
+export interface Sources {
   readonly snapshot: IdentitySnapshot;
   readonly nowMs: number;
   readonly random: Random;
@@ -143,20 +143,26 @@ function keyRecord(
   userName: string | null,
   scope: Scope,
 ): OwnedRecord {
-  const { snapshot, accountId, rootKey } = scope;
-  const existing = snapshot.get('access-key', accessKeyId);
-  const purpose = accessKeyPurpose({ accessKeyId, accountId, userName });
-  // Each sealing gives another text, which would look like a change.
-  const isSame =
-    existing !== null && tryOpenText(rootKey, purpose, existing.sealedSecretKey) === secretKey;
-  const sealedSecretKey = isSame ? existing.sealedSecretKey : sealText(rootKey, purpose, secretKey);
+  const { snapshot, accountId } = scope;
   return {
-    ...commonFields(existing, scope),
+    ...commonFields(snapshot.get('access-key', accessKeyId), scope),
     accessKeyId,
-    sealedSecretKey,
+    sealedSecretKey: sealedSecret({ accessKeyId, accountId, userName }, secretKey, scope),
     userName,
     isActive: true,
   };
+}
+
+/** Seals a secret key, unless it is stored already. A new sealing would look like a change. */
+export function sealedSecret(
+  holder: Parameters<typeof accessKeyPurpose>[0],
+  secretKey: string,
+  { snapshot, rootKey }: Sources,
+): string {
+  const stored = snapshot.get('access-key', holder.accessKeyId)?.sealedSecretKey;
+  const purpose = accessKeyPurpose(holder);
+  const isSame = stored !== undefined && tryOpenText(rootKey, purpose, stored) === secretKey;
+  return isSame ? stored : sealText(rootKey, purpose, secretKey);
 }
 
 function userRecord(user: DeclaredAccount['users'][number], scope: Scope): OwnedRecord {

@@ -18,6 +18,8 @@ const name = z.custom<string>((value) => value !== '' && isTextUpTo(value, NAME_
 const document = z.custom<string>((value) => isTextUpTo(value, DOCUMENT_LENGTH_MAX));
 const names = z.array(name).max(LIST_LENGTH_MAX);
 const tags = dictionaryOf(text, text);
+/** Marks what `azimuth import` has created: the store that it came from, and its name there. */
+const imported = z.strictObject({ source: name, name }).optional();
 
 /** The common fields of users, groups and roles. */
 const holder = {
@@ -54,6 +56,7 @@ const account = z.strictObject({
 export type UserRecord = Infer<typeof user>;
 const user = z.strictObject({
   ...holder,
+  imported,
   userName: name,
   /** `AIDA…` */
   userId: name,
@@ -66,6 +69,7 @@ const user = z.strictObject({
 export type GroupRecord = Infer<typeof group>;
 const group = z.strictObject({
   ...holder,
+  imported,
   groupName: name,
   /** `AGPA…` */
   groupId: name,
@@ -93,6 +97,7 @@ const role = z.strictObject({
 export type PolicyRecord = Infer<typeof policy>;
 const policy = z.strictObject({
   accountId: name,
+  imported,
   policyName: name,
   /** `ANPA…` */
   policyId: name,
@@ -129,6 +134,11 @@ const accessKey = z.strictObject({
       expiresMs: count,
     })
     .optional(),
+  /** Set for a user's key that may do less than its user, as a session does. */
+  limits: z
+    .strictObject({ policies: z.array(document).max(1), expiresMs: count.nullable() })
+    .optional(),
+  imported,
   isActive: z.boolean(),
   createdMs: count,
   isDeclared: z.boolean(),

@@ -5,6 +5,7 @@ import { lookUp } from '@azimuth/common';
 import { COPY_SOURCE_HEADER, copySourceNames, parseCopySource } from '@azimuth/messages';
 import type { VersionHead, VersionLock } from '@azimuth/records';
 
+import { IMPLIED_KEY } from '../../authorize';
 import type { AccessRequest, Conditions } from '../../authorize';
 import type { VariableSource } from '../policy-pattern';
 import { OBJECT_TAG } from './condition';
@@ -96,6 +97,7 @@ const REQUEST_KEYS: readonly (readonly [string, Read])[] = [
   ['s3:delimiter', ({ request }) => listed(request, 'delimiter')],
   ['s3:max-keys', ({ request }) => listed(request, 'max-keys')],
   ['s3:if-none-match', ({ request }) => ifNoneMatchOf(request)],
+  [IMPLIED_KEY, ({ request }) => String(request.target.isNew === true)],
   ['s3:VersionId', ({ request }) => request.target.versionId],
   [
     's3:LocationConstraint',

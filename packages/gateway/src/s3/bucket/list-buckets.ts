@@ -1,14 +1,17 @@
+import { IMPLIED, NO_BUCKET } from '@azimuth/access';
 import { required } from '@azimuth/common';
 import {
   element,
   invalidArgument,
   isoDate,
   quotingElement,
+  S3Error,
   textElement,
   xmlDocument,
   xmlResponse,
 } from '@azimuth/messages';
 import type { Query } from '@azimuth/messages';
+import { bucketTarget } from '@azimuth/objects';
 import type { BucketRecord, RootQueries } from '@azimuth/records';
 
 import { decodeToken, encodeToken } from '../listing';
@@ -16,6 +19,7 @@ import type { Operation, OperationContext } from '../operation';
 import { accountElement } from '../owner-element';
 import type { S3Request } from '../request';
 
+const ACTION = 's3:ListAllMyBuckets';
 const BUCKETS_MAX = 10_000;
 /** Number of records in one query to the root group. */
 const PAGE_LENGTH = 1000;
@@ -27,7 +31,9 @@ export const listBuckets: Operation = {
   name: 'ListBuckets',
 
   async handle(request, context) {
-    const { query, principal } = request;
+    const { query, principal, access } = request;
+    const seesAll = await access.isAllowed(ACTION, NO_BUCKET);
+    if (!seesAll) await access.require(ACTION, NO_BUCKET, IMPLIED);
     const limit = parseBucketsMax(query);
     const token = query.get('continuation-token') ?? '';
     const after = token === '' ? null : decodeToken(token).key;
@@ -36,8 +42,10 @@ export const listBuckets: Operation = {
 
     const page: BucketPage =
       region === '' || region === context.region
-        ? await ownBuckets({ after, prefix, limit }, request, context)
+        ? await ownBuckets({ after, prefix, limit, seesAll }, request, context)
         : { buckets: [], isTruncated: false };
+    // As in MinIO, where this kind of listing comes from.
+    if (!seesAll && page.buckets.length === 0) throw new S3Error('AccessDenied');
     const document = xmlDocument('ListAllMyBucketsResult', [
       accountElement('Owner', principal.canonicalId, context.accounts),
       element(
@@ -73,11 +81,16 @@ function parseBucketsMax(query: Query): number {
 
 /** The buckets of the caller's account. Reads as many pages of all buckets as needed. */
 async function ownBuckets(
-  start: { readonly after: string | null; readonly prefix: string; readonly limit: number },
+  start: {
+    readonly after: string | null;
+    readonly prefix: string;
+    readonly limit: number;
+    readonly seesAll: boolean;
+  },
   request: S3Request,
   context: OperationContext,
 ): Promise<BucketPage> {
-  const { prefix, limit } = start;
+  const { prefix, limit, seesAll } = start;
   const own: BucketRecord[] = [];
   let after = start.after;
   // Read one more than the limit, to know whether more buckets follow.
@@ -85,12 +98,24 @@ async function ownBuckets(
     const args = { after, prefix, limit: PAGE_LENGTH };
     const page = await context.metadata.queryRoot('ListBuckets', args, { signal: request.signal });
     for (const bucket of page.buckets) {
-      if (bucket.owner === request.principal.canonicalId) own.push(bucket);
+      const isOwn = bucket.owner === request.principal.canonicalId;
+      if (isOwn && (seesAll || (await mayUse(bucket, request)))) own.push(bucket);
       after = bucket.name;
     }
     if (!page.isTruncated) break;
   }
   return { buckets: own.slice(0, limit), isTruncated: own.length > limit };
+}
+
+/** MinIO's rule for the buckets that a caller sees without the right to see all of them. */
+async function mayUse(bucket: BucketRecord, { access }: S3Request): Promise<boolean> {
+  const target = bucketTarget({ bucket });
+  return (
+    (await access.isAllowed('s3:ListBucket', target, {
+      's3:prefix': [''],
+      's3:delimiter': ['/'],
+    })) || access.isAllowed('s3:GetBucketLocation', target)
+  );
 }
 
 function tokenAfter(page: BucketPage): string {

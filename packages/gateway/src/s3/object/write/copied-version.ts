@@ -1,4 +1,4 @@
-import { requestTagConditions } from '@azimuth/access';
+import { IMPLIED, requestTagConditions } from '@azimuth/access';
 import { needsRestore } from '@azimuth/bucket-rules';
 import { required } from '@azimuth/common';
 import type { RangeReader } from '@azimuth/data-path';
@@ -170,7 +170,7 @@ export async function copiedTags(
   if (Object.keys(tags).length === 0) return tags;
   const versionId = location.past === undefined ? source.versionId : head.versionId;
   const from = objectTarget(location, versionId, () => Promise.resolve(head));
-  await access.require(readTagsAction(versionId), from);
+  await access.require(readTagsAction(versionId), from, IMPLIED);
   const to = newObjectTarget(destination);
   await access.require('s3:PutObjectTagging', to, requestTagConditions(tags));
   return tags;

@@ -1,0 +1,99 @@
+/**
+ * Which of MinIO's actions decide what our actions decide. MinIO has no separate rights for most
+ * operations on versions. An action of ours that is not here has no counterpart, and no translated
+ * policy allows it.
+ */
+
+/** `contents`: our action is on an object, but MinIO looks only at its bucket. */
+export type Scope = 'service' | 'bucket' | 'object' | 'contents';
+
+/** All names are without `s3:`. */
+export interface Counterpart {
+  readonly action: string;
+  readonly scope: Scope;
+  /** Each of these actions of MinIO allows ours. */
+  readonly allowedBy: readonly string[];
+  /** Each of these actions of MinIO denies ours. */
+  readonly deniedBy: readonly string[];
+}
+
+function same(scope: Scope, ...actions: readonly string[]): Counterpart[] {
+  return actions.flatMap((action) => decidedBy(action, scope, action));
+}
+
+function decidedBy(minio: string, scope: Scope, ...actions: readonly string[]): Counterpart[] {
+  return actions.map((action) => ({ action, scope, allowedBy: [minio], deniedBy: [minio] }));
+}
+
+const getAndPut = (name: string): string[] => [`Get${name}`, `Put${name}`];
+const LISTINGS = ['ListBucket', 'ListBucketVersions'];
+
+export const COUNTERPARTS: readonly Counterpart[] = [
+  ...same('service', 'ListAllMyBuckets', 'ListenNotification'),
+
+  ...same('bucket', 'CreateBucket', 'DeleteBucket', 'DeleteBucketPolicy', 'GetBucketLocation'),
+  ...same('bucket', 'GetBucketPolicyStatus', 'ListBucket', 'ListBucketMultipartUploads'),
+  ...same('bucket', 'ListenBucketNotification'),
+  ...['Notification', 'ObjectLockConfiguration', 'Policy', 'Tagging', 'Versioning'].flatMap(
+    (name) => same('bucket', ...getAndPut(`Bucket${name}`)),
+  ),
+  ...['Encryption', 'Lifecycle', 'Replication'].flatMap((name) =>
+    same('bucket', ...getAndPut(`${name}Configuration`)),
+  ),
+  { action: 'ListBucketVersions', scope: 'bucket', allowedBy: LISTINGS, deniedBy: LISTINGS },
+  ...decidedBy('GetBucketCors', 'bucket', 'GetBucketCORS'),
+  ...decidedBy('PutBucketCors', 'bucket', 'PutBucketCORS'),
+  ...decidedBy('GetBucketPolicy', 'bucket', 'GetBucketAcl', 'GetBucketLogging', 'GetBucketWebsite'),
+  ...decidedBy(
+    'GetBucketPolicy',
+    'bucket',
+    'GetAccelerateConfiguration',
+    'GetBucketRequestPayment',
+  ),
+  ...decidedBy('PutBucketPolicy', 'bucket', 'PutBucketAcl'),
+  // In MinIO, the right to set the policy is enough to make a bucket public.
+  ...decidedBy('PutBucketPolicy', 'bucket', ...getAndPut('BucketPublicAccessBlock')),
+
+  ...decidedBy('GetBucketPolicy', 'contents', 'GetObjectAcl', 'GetObjectVersionAcl'),
+  ...decidedBy('PutBucketPolicy', 'contents', 'PutObjectAcl', 'PutObjectVersionAcl'),
+
+  ...same('object', 'PutObject', 'DeleteObject', 'RestoreObject', 'BypassGovernanceRetention'),
+  ...same('object', 'AbortMultipartUpload', 'ListMultipartUploadParts'),
+  ...same('object', 'GetObjectAttributes', 'GetObjectVersionAttributes'),
+  ...same('object', ...getAndPut('ObjectRetention'), ...getAndPut('ObjectLegalHold')),
+  ...decidedBy('GetObject', 'object', 'GetObject', 'GetObjectVersion'),
+  ...['Get', 'Put', 'Delete'].flatMap((verb) =>
+    decidedBy(
+      `${verb}ObjectTagging`,
+      'object',
+      `${verb}ObjectTagging`,
+      `${verb}ObjectVersionTagging`,
+    ),
+  ),
+  {
+    action: 'DeleteObjectVersion',
+    scope: 'object',
+    allowedBy: ['DeleteObject'],
+    deniedBy: ['DeleteObject', 'DeleteObjectVersion'],
+  },
+];
+
+/** MinIO accepts these actions, but they allow nothing that another action does not allow. */
+export const IDLE_ACTIONS: readonly string[] = [
+  'GetObjectVersion',
+  'DeleteObjectVersion',
+  ...['Get', 'Put', 'Delete'].map((verb) => `${verb}ObjectVersionTagging`),
+];
+
+/**
+ * We ask for these as a part of requests for which MinIO does not ask: an upload with tags, a copy
+ * of an object with tags, and the list of the buckets that the caller may use.
+ */
+export const IMPLIED_ACTIONS: readonly string[] = [
+  'GetObjectTagging',
+  'GetObjectVersionTagging',
+  'ListAllMyBuckets',
+  'PutObjectTagging',
+];
+/** The same, for an ACL in the headers of a new bucket or object. MinIO ignores it. */
+export const IMPLIED_ACL_ACTIONS: readonly string[] = ['PutBucketAcl', 'PutObjectAcl'];

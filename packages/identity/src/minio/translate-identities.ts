@@ -1,0 +1,146 @@
+/** Decides what each identity of MinIO may do here. It does not look at our own identities. */
+import { getOrAdd } from '@azimuth/common';
+import type { AccessKeyRecord } from '@azimuth/records';
+
+import type { ImportNote, MinioIdentities, MinioServiceAccount } from './minio-export';
+import { translatePolicy } from './translate-policy';
+
+/** All names are those in MinIO. */
+export interface WantedIdentities {
+  /** The documents of each policy. */
+  readonly policies: ReadonlyMap<string, readonly string[]>;
+  /** The policies of each group. */
+  readonly groups: ReadonlyMap<string, readonly string[]>;
+  readonly users: ReadonlyMap<string, WantedUser>;
+  readonly keys: readonly WantedKey[];
+  readonly notes: readonly ImportNote[];
+}
+
+export interface WantedUser {
+  readonly policies: readonly string[];
+  readonly groups: readonly string[];
+  /** `root`: stands for MinIO's root, and may use all of S3 · `blocked`: may do nothing. */
+  readonly state: 'normal' | 'root' | 'blocked';
+}
+
+export interface WantedKey extends Pick<AccessKeyRecord, 'accessKeyId' | 'isActive' | 'limits'> {
+  readonly kind: 'user' | 'service account';
+  readonly secretKey: string;
+  readonly user: string;
+}
+
+/** For the groups of a user, and for the documents of a user or group. A record holds 1,000. */
+const ATTACHED_MAX = 500;
+const UNREADABLE = 'has fields that are unknown or malformed';
+
+type Report = (subject: string, problem: string) => void;
+
+/** @param sourceAccessKey the key that has read the export, which may tell the name of the root */
+export function translateIdentities(
+  identities: MinioIdentities,
+  sourceAccessKey: string | undefined,
+): WantedIdentities {
+  const notes = [...identities.notes];
+  const report: Report = (subject, problem) => void notes.push({ subject, problem });
+  const policies = new Map<string, readonly string[]>();
+  for (const [name, document] of identities.policies) {
+    const { documents, problems } = translatePolicy(document, 'user');
+    policies.set(name, documents);
+    // MinIO always has `consoleAdmin` and `diagnostics`. They matter only when somebody has them.
+    if (problems.length > 0 && isAttached(name, identities))
+      for (const problem of problems) report(`policy ${name}`, problem);
+  }
+  const attached: Attached = (subject, names = []) => {
+    const found = [...new Set(names)].filter((name) => {
+      if (!policies.has(name)) report(subject, `its policy ${name} does not exist in MinIO`);
+      return policies.has(name);
+    });
+    const count = found.flatMap((name) => policies.get(name) ?? []).length;
+    return names === null || count > ATTACHED_MAX ? null : found.sort();
+  };
+  const { groups, users } = holdersOf(identities, attached, report);
+  const keys: WantedKey[] = [];
+  for (const [name, user] of identities.users) {
+    if (user === null) continue;
+    const [{ secretKey }, isActive] = [user, user.status === 'enabled'];
+    keys.push({ kind: 'user', accessKeyId: name, secretKey, user: name, isActive });
+  }
+  const root = rootOf(identities, sourceAccessKey);
+  for (const [name, account] of identities.serviceAccounts) {
+    const subject = `service account ${name}`;
+    if (account === null || identities.users.has(name)) {
+      report(subject, `not imported: it belongs to a user of LDAP or OpenID, or ${UNREADABLE}`);
+    } else if (account.parent === root || identities.users.has(account.parent)) {
+      if (account.parent === root) users.set(root, { policies: [], groups: [], state: 'root' });
+      const isEnabled = identities.users.get(account.parent)?.status !== 'disabled';
+      keys.push(serviceKey(name, account, isEnabled, report));
+    } else {
+      const hint = "if that is MinIO's root, import with its credentials";
+      report(subject, `not imported: its parent ${account.parent} is not a user; ${hint}`);
+    }
+  }
+  return { policies, groups, users, keys, notes };
+}
+
+function isAttached(policy: string, { userPolicies, groupPolicies }: MinioIdentities): boolean {
+  return [...userPolicies.values(), ...groupPolicies.values()].some((names) =>
+    names?.includes(policy),
+  );
+}
+
+/** Returns the policies that exist, or null when we cannot attach all of them. */
+type Attached = (subject: string, names?: readonly string[] | null) => readonly string[] | null;
+
+function holdersOf(identities: MinioIdentities, attached: Attached, report: Report) {
+  const groups = new Map<string, readonly string[]>();
+  const groupsOf = new Map<string, string[]>();
+  /** Why the members of a group may do nothing. */
+  const blocks = new Map<string, string>();
+  for (const [name, { members, status }] of identities.groups) {
+    const policies = attached(`group ${name}`, identities.groupPolicies.get(name));
+    // MinIO takes all rights from the members of a disabled group, also their own.
+    if (status === 'disabled') blocks.set(name, `its group ${name} is disabled in MinIO`);
+    else if (status === 'unknown' || policies === null)
+      blocks.set(name, `its group ${name} has too many policies, or ${UNREADABLE}`);
+    groups.set(name, blocks.has(name) ? [] : (policies ?? []));
+    for (const member of new Set(members)) getOrAdd(groupsOf, member, () => []).push(name);
+  }
+  const users = new Map<string, WantedUser>();
+  for (const [name, user] of identities.users) {
+    const policies = attached(`user ${name}`, identities.userPolicies.get(name));
+    const ofUser = groupsOf.get(name) ?? [];
+    let [block] = ofUser.flatMap((group) => blocks.get(group) ?? []);
+    if (user === null || policies === null || ofUser.length > ATTACHED_MAX)
+      block = `it has too many policies or groups, or ${UNREADABLE}`;
+    // In MinIO, such a name would be a wildcard wherever a policy has `${aws:username}`.
+    if (/[*?]/.test(name)) block = 'its name has a wildcard';
+    if (block !== undefined) report(`user ${name}`, `may do nothing: ${block}`);
+    const state = block !== undefined || user?.status !== 'enabled' ? 'blocked' : 'normal';
+    users.set(name, { policies: policies ?? [], groups: ofUser.slice(0, ATTACHED_MAX), state });
+  }
+  return { groups, users };
+}
+
+/**
+ * The export does not name the root. A parent that is no user is not enough: it may be a former
+ * root, whose service accounts have lost their rights. But a key that has read the export works.
+ */
+function rootOf({ users, serviceAccounts }: MinioIdentities, key: string | undefined) {
+  const name = serviceAccounts.has(key ?? '') ? serviceAccounts.get(key ?? '')?.parent : key;
+  return name === undefined || users.has(name) ? undefined : name;
+}
+
+function serviceKey(
+  accessKeyId: string,
+  { parent, secretKey, isEnabled, sessionPolicy, expiresMs }: MinioServiceAccount,
+  isParentEnabled: boolean,
+  report: Report,
+): WantedKey {
+  const { documents = [], problems = [] } =
+    sessionPolicy === null ? {} : translatePolicy(sessionPolicy, 'session');
+  for (const problem of problems) report(`policy of service account ${accessKeyId}`, problem);
+  const isActive = isEnabled && isParentEnabled;
+  const key = { kind: 'service account', accessKeyId, secretKey, user: parent, isActive } as const;
+  if (sessionPolicy === null && expiresMs === null) return key;
+  return { ...key, limits: { policies: [...documents], expiresMs } };
+}
