@@ -66,6 +66,7 @@ const serviceAccount = z
       parent: ignored,
       exp: ignored,
       sessionPolicy: ignored,
+      'sessionPolicy-extracted': ignored,
       'sa-policy': z.enum(['inherited-policy', 'embedded-policy']),
     }),
     sessionPolicy: ignored,
