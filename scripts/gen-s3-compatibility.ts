@@ -80,6 +80,7 @@ const DEVIATIONS = `## Where Azimuth differs on purpose
 - **Inventories** show one moment and are sorted by key. The first one is written at once.
   ORC is refused. See [inventory](operations/inventory.md).
 - **Notifications** go to targets that an operator has created, and keep the order of each key.
+  A rule may also name MinIO's read events, which are never sent.
   See [notifications](operations/notifications.md).
 - **POST forms** hold at most 1 MiB beside their file (AWS: 20 KB before it). They take conditions
   as fields. A header of the request that asks for protection gets 501, unless it repeats a field.
@@ -110,9 +111,13 @@ const PAGE_NAMES: Readonly<Record<string, string>> = {
 };
 
 function rows(names: readonly string[]): string {
-  return names
-    .map((name) => `- [${name}](${REFERENCE}/${PAGE_NAMES[name] ?? `API_${name}`}.html)`)
-    .join('\n');
+  return names.map((name) => `- [${name}](${pageOf(name)})`).join('\n');
+}
+
+function pageOf(name: string): string {
+  // These are MinIO's.
+  if (name.startsWith('Listen')) return 'operations/bucket-events.md#listeners';
+  return `${REFERENCE}/${PAGE_NAMES[name] ?? `API_${name}`}.html`;
 }
 
 function supportedRow({ name, limitation }: Pick<Operation, 'name' | 'limitation'>): string {

@@ -10,7 +10,7 @@ import { minioClientSuite } from './minio-client-suite';
 let cluster: DevCluster;
 
 beforeAll(async () => {
-  cluster = await startDevCluster();
+  cluster = await startDevCluster({ args: ['--buckets', 'heard'] });
 }, 180_000);
 
 afterAll(() => cluster.stop());

@@ -5,7 +5,10 @@ import { buffer } from 'node:stream/consumers';
 import type { DevCluster } from '@azimuth/testkit';
 import { Client, CopyConditions } from 'minio';
 
+import { soon } from '../chaos/eventually';
+
 const BUCKET = 'minio-js';
+const DECLARED = 'heard';
 const MIB = 1024 * 1024;
 
 export function minioClientSuite(running: () => DevCluster): void {
@@ -51,6 +54,30 @@ export function minioClientSuite(running: () => DevCluster): void {
 
     await client.removeObjects(BUCKET, [...all, 'presigned']);
     expect(await names(client.listObjectsV2(BUCKET, '', true))).toEqual([]);
+  });
+
+  it('listens to the changes of a bucket that `--buckets` has made', async () => {
+    const events = ['s3:ObjectRemoved:*', 's3:ObjectCreated:*', 's3:ObjectAccessed:*'];
+    const poller = client.listenBucketNotification(DECLARED, 'new/', '', events);
+    const heard: unknown[] = [];
+    poller.on('notification', (record) => heard.push(record));
+    poller.on('error', (error) => heard.push(error));
+    const has = (eventName: string, key: string) => () => {
+      const record = { eventName, s3: { object: { key } } };
+      expect(heard.at(-1)).toMatchObject(record);
+      return Promise.resolve();
+    };
+    // The client does not tell when it has begun.
+    await soon(30_000, async () => {
+      await client.putObject(DECLARED, 'new/first', 'x');
+      await has('s3:ObjectCreated:Put', 'new/first')();
+    });
+    await client.copyObject(DECLARED, 'new/ü +1', `/${DECLARED}/new/first`, new CopyConditions());
+    await soon(30_000, has('s3:ObjectCreated:Copy', 'new/ü +1'));
+    // It closes its connection with the next line.
+    poller.stop();
+    await client.removeObject(DECLARED, 'new/ü +1');
+    await soon(30_000, has('s3:ObjectRemoved:Delete', 'new/ü +1'));
   });
 }
 

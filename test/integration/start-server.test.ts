@@ -2,12 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 
-import {
-  CreateBucketCommand,
-  GetObjectCommand,
-  PutObjectCommand,
-  S3Client,
-} from '@aws-sdk/client-s3';
+import { GetObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { startServer } from '@azimuth/server';
 
 afterEach(() => jest.useRealTimers());
@@ -16,12 +11,11 @@ it.each(['temporary', 'memory'] as const)(
   'serves S3 from %s storage and leaves nothing',
   async (storage) => {
     jest.useFakeTimers();
-    const server = await startServer({ storage, region: 'eu-west-1' });
+    const server = await startServer({ storage, region: 'eu-west-1', buckets: ['photos'] });
     jest.useRealTimers();
     try {
       const client = new S3Client({ ...server.clientConfig, maxAttempts: 1 });
       const [Bucket, Key, Body] = ['photos', 'cat', randomBytes(3_000_000)];
-      await client.send(new CreateBucketCommand({ Bucket }));
       await client.send(new PutObjectCommand({ Bucket, Key, Body }));
       const read = await client.send(new GetObjectCommand({ Bucket, Key }));
       expect(Body.equals(await read.Body!.transformToByteArray())).toBe(true);

@@ -159,6 +159,8 @@ const BUCKETS: Entries = [
   ['ListObjectsV2', LISTING],
   ['ListObjectVersions', onBucket('ListBucketVersions')],
   ['ListMultipartUploads', onBucket('ListBucketMultipartUploads')],
+  ['ListenBucketNotification', onBucket('ListenBucketNotification')],
+  ['ListenNotification', onService('ListenNotification')],
   ['CreateSession', onBucket('CreateSession')],
   ['GetBucketPolicyStatus', onBucket('GetBucketPolicyStatus')],
   ['DeleteBucketLifecycle', onBucket('PutLifecycleConfiguration')],

@@ -103,6 +103,7 @@ export type { LoggingConfiguration } from './logging';
 export {
   EVENT_BRIDGE,
   EVENT_NAMES,
+  hasEvent,
   matchesEvent,
   notificationOf,
   notificationTargetsOf,

@@ -84,7 +84,8 @@ export function rulesOverlap(one: NotificationRule, other: NotificationRule): bo
   );
 }
 
-function hasEvent({ events }: NotificationRule, name: string): boolean {
+/** @param name without `s3:` */
+export function hasEvent({ events }: Pick<NotificationRule, 'events'>, name: string): boolean {
   return events.includes(`s3:${name}`) || events.includes(`s3:${name.replace(/:.*/, ':*')}`);
 }
 

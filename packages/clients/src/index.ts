@@ -49,6 +49,7 @@ export type { DiskUsage } from './storage/measure-usage';
 export { StorageStubs } from './storage/storage-stubs';
 export { SuspectDisks } from './storage/suspect-disks';
 export { readReplicationBacklog, recoveryPointOf } from './buckets/replication-backlog';
+export { EventTails } from './buckets/event-tails';
 export { abandonedConsumersJob } from './buckets/abandoned-consumers';
 export { scanUploads } from './buckets/scan-uploads';
 export { LocalNodes } from './metadata/local-nodes';

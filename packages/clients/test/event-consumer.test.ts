@@ -7,6 +7,7 @@ import { MemoryMetadataClient, VirtualClock } from '@azimuth/testkit';
 import { EventConsumer, listEventConsumers } from '../src/buckets/event-consumer';
 import type { EventHandler } from '../src/buckets/event-consumer';
 import type { MetadataClient } from '../src/metadata/metadata-client';
+import { commit, SETTINGS } from './committed-keys';
 
 const BUCKET_ID = '00112233445566778899aabbccddeeff';
 const INDEX_GROUPS = ['index-0', 'index-1', 'index-2'];
@@ -19,17 +20,7 @@ beforeEach(async () => {
   metadata = await MemoryMetadataClient.create({
     clock: new VirtualClock(),
     random: seededRandom(1),
-    settings: {
-      clusterId: 'test',
-      region: 'eu',
-      zones: ['z1'],
-      erasureProfile: { k: 1, m: 0 },
-      replicaProfile: { k: 1, m: 0 },
-      inlineBytesMax: 8_192,
-      replicaBytesMax: 8_192,
-      blockBytes: 4_096,
-      indexGroups: INDEX_GROUPS.length,
-    },
+    settings: { ...SETTINGS, indexGroups: INDEX_GROUPS.length },
   });
 });
 
@@ -38,21 +29,7 @@ function groupOf(key: string): string {
 }
 
 async function put(key: string): Promise<void> {
-  const draft = {
-    key,
-    sizeBytes: 1,
-    etag: 'e',
-    storageClass: 'STANDARD',
-    owner: 'me',
-    headers: {},
-    userMetadata: {},
-    checksum: null,
-    tags: {},
-    acl: null,
-  };
-  const data = { inline: Buffer.from('x'), blobs: [], missing: [] };
-  const args = { bucketId: BUCKET_ID, key, versioning: 'unversioned', draft, data } as const;
-  await metadata.index(groupOf(key), 'CommitVersion', { ...args, precondition: null });
+  await commit(metadata, groupOf(key), { bucketId: BUCKET_ID, key });
 }
 
 async function remove(key: string): Promise<void> {

@@ -1,5 +1,5 @@
 import { replicationOf, windowMsOf } from '@azimuth/bucket-rules';
-import { requireRecentView } from '@azimuth/clients';
+import { abandonedConsumersJob, requireRecentView } from '@azimuth/clients';
 import { sumOf } from '@azimuth/common';
 import { lockEndOfKey } from '@azimuth/encryption';
 import {
@@ -10,7 +10,7 @@ import {
   selectBuckets,
 } from '@azimuth/jobs';
 import type { Job, Partition } from '@azimuth/jobs';
-import { OUTBOX_KIND_NAMES } from '@azimuth/records';
+import { isListenerConsumer, OUTBOX_KIND_NAMES } from '@azimuth/records';
 import type { IndexQueries } from '@azimuth/records';
 
 import { runBackups } from './backups/run-backups';
@@ -128,6 +128,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     job('findings', 5_000, (c) => reportFindings(c, findings)),
     job('buckets', 30_000, finishBucketDeletions),
     job('event-logs', 60_000, removeEventLogs),
+    listenersSweep(shared),
     scans('scans', 2_000, (c) => runningScans(c, REQUESTED_SCANS)),
     scans('encryption', 3_000, (c) => runningScans(c, ENCRYPTION_JOBS)),
     job('meters', 1_000, (c) => meterBuckets(c, unmetered)),
@@ -143,6 +144,12 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     job('count', 2_000, countOutboxes),
     job('replication-lag', 5_000, (c) => measureReplication(c, replicated())),
   ];
+}
+
+function listenersSweep(parts: Parameters<typeof abandonedConsumersJob>[0]): Job {
+  const run = abandonedConsumersJob(parts, ({ name }) => isListenerConsumer(name));
+  // A quicker retry would find a consumer twice that is still in use.
+  return { name: 'listeners', intervalMs: 30_000, retryMs: 30_000, run };
 }
 
 function runningRewinds(context: CuratorContext): Promise<readonly Partition[]> {

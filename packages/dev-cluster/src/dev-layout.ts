@@ -130,6 +130,8 @@ export interface DevGatewaySettings {
   readonly publicUrl?: string;
   readonly gameDayUrl?: string;
   readonly identitiesFile?: string | undefined;
+  /** Names with commas between them. */
+  readonly buckets?: string | undefined;
   readonly allowSignatureV2?: boolean;
   readonly refusePresignedV2?: boolean;
 }

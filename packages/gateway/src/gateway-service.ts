@@ -4,7 +4,7 @@ import { IpRanges } from '@azimuth/access';
 import { AdminApi, listGatewayJob, RequestLog } from '@azimuth/admin';
 import type { ClusterAccess } from '@azimuth/admin';
 import { ACCOUNT_RATE_LIMITS } from '@azimuth/bucket-rules';
-import { Documents, ownProcess, WATCH_AGE_MAX_MS } from '@azimuth/clients';
+import { Documents, EventTails, ownProcess, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import type { ClusterView, LeaderWatch, NodeEndpoints } from '@azimuth/clients';
 import { listenHostOf, startService } from '@azimuth/common';
 import type { Listen, Logger, Service } from '@azimuth/common';
@@ -127,6 +127,7 @@ export function startGateway(
     const jobs = new JobRunner([...(parts.admin == null ? [] : [listing]), buckets], parts);
     jobs.start();
     onClose(() => jobs.close());
+    onClose(() => pipeline.endListeners());
     onClose(keepEndingStuckRequests(pipeline, parts.clock));
     const isServing = (): boolean => !server.isDraining && !pipeline.isCutOff;
     endpoints = endpointsOf(parts, isServing, identity, buckets.pending);
@@ -247,6 +248,7 @@ function operationContextOf(
     committer,
     destinations: destinationInspector(rootKey ?? null, clock),
     targets: new Targets({ metadata, view, clock, rootKey }),
+    tails: new EventTails({ metadata, view, clock }),
     // Each request sets it in a copy. V8 copies fast only when the field exists.
     onCopySource: undefined,
     bulkDeletes: bulkDeleteSlots(),

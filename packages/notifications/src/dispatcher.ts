@@ -2,7 +2,7 @@ import { EventConsumer, indexGroupsOf, readEventLogs } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import { addTo, groupBy, isBug, Tally } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
-import { DETAILED_CONSUMER } from '@azimuth/records';
+import { DETAILED_CONSUMER, isListenerConsumer } from '@azimuth/records';
 import type { EventLogSummary, VersionEvent } from '@azimuth/records';
 
 /**
@@ -139,6 +139,7 @@ export class Dispatcher {
 
   /** True for a consumer of notifications that no subscription needs. */
   isAbandoned(bucketId: string, consumer: string): boolean {
+    if (isListenerConsumer(consumer)) return false;
     return consumer.startsWith(DETAILED_CONSUMER) && !this.#present({ bucketId, consumer });
   }
 

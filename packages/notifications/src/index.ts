@@ -1,6 +1,6 @@
 export { Dispatcher } from './dispatcher';
 export type { Subscription } from './dispatcher';
-export { testMessage } from './messages';
+export { listenerLine, namesItsEvents, testMessage } from './messages';
 export { notificationConsumer, Notifier } from './notifier';
 export { PROTOCOLS } from './brokers/connect';
 export { targetPurpose, Targets } from './targets';

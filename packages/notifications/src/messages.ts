@@ -8,6 +8,7 @@ import { createHash } from 'node:crypto';
 
 import {
   EVENT_BRIDGE,
+  hasEvent,
   isArchived,
   matchesEvent,
   notificationOf,
@@ -22,6 +23,7 @@ import type { TargetRecord } from './targets';
 
 /** The requester of changes that no client has asked for. */
 const SERVICE = 's3.amazonaws.com';
+const NOBODY = { operation: '', requestId: '', principalId: '', sourceIp: '' };
 /** The names that depend on the operation of the request. They come before the plain ones. */
 const NAMES_BY_OPERATION: Readonly<Partial<Record<VersionEventKind, Record<string, string>>>> = {
   created: {
@@ -34,6 +36,12 @@ const NAMES_BY_OPERATION: Readonly<Partial<Record<VersionEventKind, Record<strin
   'part-stored': { UploadPartCopy: 'MultipartUpload:PartCopied' },
   'absent-key-deleted': { DeleteObjects: 'ObjectRemoved:Delete' },
 };
+/** Without DeleteObjects: a thousand commands would carry its request, for the absent keys. */
+const NAMING_OPERATIONS: ReadonlySet<string> = new Set(
+  Object.values(NAMES_BY_OPERATION)
+    .flatMap((names) => Object.keys(names))
+    .filter((operation) => operation !== 'DeleteObjects'),
+);
 const PLAIN_NAMES: Readonly<Partial<Record<VersionEventKind, string>>> = {
   created: 'ObjectCreated:Put',
   'tags-changed': 'ObjectTagging:Put',
@@ -101,6 +109,41 @@ export function messageOf(
   return body && { id, key: `${bucket.name}/${key}`, body: JSON.stringify(body) };
 }
 
+/** What a listener asks for. `prefix` and `suffix` are not encoded. */
+interface ListenerFilter {
+  readonly events: readonly string[];
+  readonly prefix: string;
+  readonly suffix: string;
+}
+
+/**
+ * The line of an event for a listener; empty when its filter leaves the event out. The record is
+ * MinIO's: its name has `s3:`, and its key is not encoded. It never names who made the change,
+ * because most requests tell that only in a bucket with notification rules.
+ */
+export function listenerLine(
+  source: EventSource,
+  event: VersionEvent,
+  filter: ListenerFilter,
+): string {
+  const { details, key } = event;
+  if (details === undefined || !key.startsWith(filter.prefix) || !key.endsWith(filter.suffix))
+    return '';
+  // To the clients of MinIO, an expiry is a removal like any other.
+  const name = [eventNameOf(event, details), eventNameOf({ event: event.event }, details)].find(
+    (each) => each !== undefined && hasEvent(filter, each),
+  );
+  if (name === undefined) return '';
+  const record = s3Record({ ...source, ...event, ...details, name, id: '', request: NOBODY }, '');
+  const s3 = { ...record.s3, object: { ...record.s3.object, key } };
+  return `${JSON.stringify({ Records: [{ ...record, eventName: `s3:${name}`, s3 }] })}\n`;
+}
+
+/** True when the events of an operation have other names than those of a PUT or a DELETE. */
+export function namesItsEvents(operation: string): boolean {
+  return NAMING_OPERATIONS.has(operation);
+}
+
 /** N-4. */
 export function testMessage(bucket: string, requestId: string, nowMs: number): Message {
   const body = {
@@ -115,7 +158,10 @@ export function testMessage(bucket: string, requestId: string, nowMs: number): M
 }
 
 /** N-1, N-2, N-8. */
-function eventNameOf({ event, cause }: VersionEvent, details: EventDetails): string | undefined {
+function eventNameOf(
+  { event, cause }: Pick<VersionEvent, 'event' | 'cause'>,
+  details: EventDetails,
+): string | undefined {
   const removal = cause === 'lifecycle' ? 'LifecycleExpiration' : 'ObjectRemoved';
   switch (event) {
     case 'deleted':
@@ -154,7 +200,7 @@ function eventVersionOf(name: string): string {
   return name.startsWith('Replication') ? '2.2' : '2.3';
 }
 
-function s3Record(occurrence: Occurrence, configurationId: string): object {
+function s3Record(occurrence: Occurrence, configurationId: string) {
   const { name, bucket, request, storageClass, accessTier, restoredUntilMs = 0 } = occurrence;
   const { uploadId, partNumber } = occurrence;
   const [mode, retainUntilDate] = retentionOf(occurrence);

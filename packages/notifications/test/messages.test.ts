@@ -1,7 +1,7 @@
 import { EVENT_NAMES } from '@azimuth/bucket-rules';
 import type { VersionEvent } from '@azimuth/records';
 
-import { messageOf } from '../src/messages';
+import { listenerLine, messageOf } from '../src/messages';
 import { makeEvent, makeSource } from './make-event';
 
 const SOURCE = makeSource(...EVENT_NAMES.map((name) => `s3:${name}`));
@@ -53,4 +53,14 @@ it('gives a repeated event the same id, and the next event another one', () => {
     messageOf(SOURCE, makeEvent({}, { logIndex }), 'queue', 's3')?.id;
 
   expect(new Set([idOf(1), idOf(1), idOf(2)]).size).toBe(2);
+});
+
+it.each([
+  ['s3:LifecycleExpiration:*', 's3:LifecycleExpiration:Delete'],
+  ['s3:ObjectRemoved:*', 's3:ObjectRemoved:Delete'],
+  ['s3:ObjectCreated:*', undefined],
+])('a listener of %s hears of an expiry as %s', (asked, name) => {
+  const expiry = makeEvent({ event: 'deleted', cause: 'lifecycle' });
+  const line = listenerLine(SOURCE, expiry, { events: [asked], prefix: '', suffix: '' });
+  expect(/"eventName":"(.*?)"/.exec(line)?.[1]).toBe(name);
 });

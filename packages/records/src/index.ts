@@ -127,6 +127,8 @@ export type {
 export {
   CALL_FOR_HELP,
   DETAILED_CONSUMER,
+  isListenerConsumer,
+  LISTENER_CONSUMER,
   PAUSED_JOB,
   REPLICATION_CONSUMER,
   REPORTS_LEASE,

@@ -1,5 +1,6 @@
-import { environmentName, readSettings, StoreError } from '@azimuth/common';
+import { environmentName, parseConfig, readSettings, StoreError } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
+import * as z from 'zod';
 
 import { serverConfigSchema } from './server-config';
 
@@ -33,4 +34,16 @@ export async function checkSettingNames({ file, env = {} }: ConfigSources): Prom
   if (keys.size === 0) return [...variables];
   const reason = `unknown settings in ${file ?? ''}: ${[...keys].join(', ')}`;
   throw new StoreError('INVALID_ARGUMENT', { reason });
+}
+
+/**
+ * Checks the setting `buckets`. The gateway would do so only after the cluster is founded.
+ *
+ * @throws StoreError INVALID_ARGUMENT
+ */
+export async function checkBucketNames(sources: ConfigSources): Promise<void> {
+  const { buckets } = parseConfig(z.object({ buckets: z.unknown().optional() }), sources);
+  if (buckets === undefined) return;
+  const { gatewayConfigSchema } = await import('@azimuth/gateway');
+  parseConfig(gatewayConfigSchema.pick({ buckets: true }), sources);
 }

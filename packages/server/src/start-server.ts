@@ -22,6 +22,8 @@ export interface TestServerOptions {
   /** At least 8 and 16 characters. Default: random ones. */
   readonly accessKey?: string;
   readonly secretKey?: string;
+  /** Buckets that exist when the server is ready. */
+  readonly buckets?: readonly string[];
   /** More settings of `azimuth server`, such as `lifecycleDaySeconds` or `logLevel`. */
   readonly settings?: Readonly<Record<string, unknown>>;
 }

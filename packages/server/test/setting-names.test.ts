@@ -1,7 +1,8 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { runServer } from '../src/run-server';
 import { checkSettingNames } from '../src/setting-names';
 
 const directory = mkdtempSync(join(tmpdir(), 'azimuth-settings-'));
@@ -26,4 +27,11 @@ it('takes the settings of all roles', async () => {
 it('returns the variables of ours that no role knows', async () => {
   const env = { HOME: '', AZIMUTH_ROOT_KEY: '', AZIMUTH_ROOTKEY: '', AZIMUTH_RESERVE_BYTES: '' };
   expect(await checkSettingNames({ env })).toEqual(['AZIMUTH_ROOTKEY']);
+});
+
+it('refuses a bad bucket name before it founds a cluster', async () => {
+  const data = join(directory, 'data');
+  const sources = { flags: { data }, env: { AZIMUTH_BUCKETS: 'photos,Reports' } };
+  await expect(runServer(sources)).rejects.toThrow('buckets.1: a valid bucket name');
+  expect(existsSync(data)).toBe(false);
 });

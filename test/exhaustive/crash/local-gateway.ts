@@ -1,3 +1,4 @@
+import { EventTails } from '@azimuth/clients';
 import type { ClusterView, MetadataClient, StorageClient } from '@azimuth/clients';
 import { silentLogger, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
@@ -67,6 +68,7 @@ export class LocalGateway {
       }),
       authorizer: { isAllowed: () => true },
       targets: new Targets({ metadata, view, clock }),
+      tails: new EventTails({ metadata, view, clock }),
       bulkDeletes: bulkDeleteSlots(),
       accounts: accountDirectory(view, OWNER),
       committer: new IdentityCommitter({ metadata, view, clock }),

@@ -82,6 +82,8 @@ const BUCKET_ACTIONS = [
   'ListBucketMultipartUploads',
   'ListBucketVersions',
   'ListTagsForResource',
+  // MinIO's, for `mc watch`.
+  'ListenBucketNotification',
   'PutAccelerateConfiguration',
   'PutAnalyticsConfiguration',
   'PutBucketAbac',

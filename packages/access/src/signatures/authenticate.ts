@@ -237,7 +237,18 @@ export class Authenticator {
     requireSignedHeaders(signed, head);
     const { signingKey, principal } = this.#signingKey(scope, sessionTokenOf(mechanism, head));
     const canonical = canonicalRequest(head, signed.signedHeaders, payloadHash);
-    requireSignature(signed, canonical, { signingKey, isKeyKnown: principal !== null });
+    // mc signs the events of a listener in the order in which it sends them. They are a set, and
+    // the signature covers each of them in either order.
+    const isSignedAsSent =
+      expected.service === S3_SERVICE &&
+      isListener(head) &&
+      isSignatureOf(
+        canonicalRequest(head, signed.signedHeaders, payloadHash, 'events'),
+        signed,
+        signingKey,
+      );
+    if (!isSignedAsSent)
+      requireSignature(signed, canonical, { signingKey, isKeyKnown: principal !== null });
     return { signingKey, principal: requireCurrent(principal, scope.accessKeyId, nowMs) };
   }
 
@@ -352,21 +363,30 @@ function payloadHashOf(mechanism: AuthMechanism, head: RequestHead): string {
   throw invalidRequest('Missing required header for this request: x-amz-content-sha256');
 }
 
+/** True for MinIO's ListenBucketNotification and ListenNotification. */
+function isListener({ method, key, control, query }: RequestHead): boolean {
+  return key === null && method === 'GET' && control === null && query.has('events');
+}
+
+function isSignatureOf(canonical: string, signed: SignedRequest, signingKey: Buffer): boolean {
+  const text = stringToSign(signed.timestamp, scopeText(signed.scope), canonical);
+  return isSignature(sign(signingKey, text), signed.signatureHex);
+}
+
 function requireSignature(
   signed: SignedRequest,
   canonical: string,
   key: { readonly signingKey: Buffer; readonly isKeyKnown: boolean },
 ): void {
-  const text = stringToSign(signed.timestamp, scopeText(signed.scope), canonical);
-  if (isSignature(sign(key.signingKey, text), signed.signatureHex)) return;
+  if (isSignatureOf(canonical, signed, key.signingKey)) return;
   if (/[\u0080-\u00ff]/.test(canonical)) {
     // Node and Python send a text as ISO 8859-1, but their SDKs sign it as UTF-8, and AWS reads it
     // so. Both encodings stand for the same text, so accept either signature.
     const asUtf8 = Buffer.from(canonical, 'utf8').toString('latin1');
-    const other = stringToSign(signed.timestamp, scopeText(signed.scope), asUtf8);
-    if (isSignature(sign(key.signingKey, other), signed.signatureHex)) return;
+    if (isSignatureOf(asUtf8, signed, key.signingKey)) return;
   }
   if (!key.isKeyKnown) throw unknownKey(signed.scope.accessKeyId);
+  const text = stringToSign(signed.timestamp, scopeText(signed.scope), canonical);
   // A script in an HTML object could otherwise read the HttpOnly cookies of this host.
   const shown = canonical.replace(/^cookie:[^\n]*/gm, 'cookie:(hidden)');
   throw mismatch(signed.scope.accessKeyId, text, signed.signatureHex, {

@@ -3,18 +3,23 @@ import type { Headers, RawParameter, RequestHead } from '@azimuth/messages';
 
 const SIGNATURE_PARAMETER = 'X-Amz-Signature';
 
-/** Returns the text that a SigV4 signature covers, from the request as it arrived. */
+/**
+ * Returns the text that a SigV4 signature covers, from the request as it arrived.
+ *
+ * @param unsorted a parameter whose values stay in the order in which they came
+ */
 export function canonicalRequest(
   head: RequestHead,
   signedHeaders: readonly string[],
   payloadHash: string,
+  unsorted?: string,
 ): string {
   let headerLines = '';
   for (const name of signedHeaders) {
     headerLines += `${name}:${canonicalValue(head.receivedHeaders, name)}\n`;
   }
   const path = canonicalPercent(head.rawPath, true);
-  const query = canonicalQuery(head.rawQuery);
+  const query = canonicalQuery(head.rawQuery, unsorted);
   return `${head.method}\n${path}\n${query}\n${headerLines}\n${signedHeaders.join(';')}\n${payloadHash}`;
 }
 
@@ -22,7 +27,7 @@ export function canonicalRequest(
  * Sorts the parameters by encoded name, then by encoded value, in byte order. Leaves out the
  * signature itself.
  */
-export function canonicalQuery(parameters: readonly RawParameter[]): string {
+export function canonicalQuery(parameters: readonly RawParameter[], unsorted?: string): string {
   if (parameters.length === 0) return '';
   const encoded: [string, string][] = [];
   for (const { name, value } of parameters) {
@@ -33,6 +38,7 @@ export function canonicalQuery(parameters: readonly RawParameter[]): string {
   // Encoded text is ASCII, so UTF-16 order is byte order.
   encoded.sort(([nameA, valueA], [nameB, valueB]) => {
     if (nameA !== nameB) return nameA < nameB ? -1 : 1;
+    if (nameA === unsorted) return 0;
     return valueA < valueB ? -1 : valueA > valueB ? 1 : 0;
   });
   return encoded.map(([name, value]) => `${name}=${value}`).join('&');

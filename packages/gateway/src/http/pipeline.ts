@@ -28,11 +28,12 @@ import {
   toS3Error,
 } from '@azimuth/messages';
 import type { RequestHead, RequestNotes, S3Response } from '@azimuth/messages';
+import { namesItsEvents } from '@azimuth/notifications';
 import { REPLICA_HEADER, TAKES_REPLICAS_HEADER } from '@azimuth/records';
 import type { EventRequest } from '@azimuth/records';
 import type { ServedRequest } from '@azimuth/reports';
 
-import { chargedHeaders } from '../s3/bucket-access';
+import { charged } from '../s3/bucket-access';
 import { answerPreflight, crossOriginHeaders } from '../s3/headers/cross-origin';
 import type { Operation, OperationContext } from '../s3/operation';
 import { isRefused } from '../s3/operations';
@@ -48,18 +49,20 @@ import { formSender } from './form-sender';
 import { IgnoredHeaders } from './ignored-headers';
 import { IncomingBody } from './incoming-body';
 import type { MinimumProgress } from './incoming-body';
+import { Listeners } from './limits/listeners';
 import { RequestPlace } from './limits/request-place';
 import type { RequestPlaces } from './limits/request-place';
 import { logRequest } from './log-request';
 import { answerMinioRequest, MINIO_PATH } from './minio-requests';
 import type { GatewayHealth } from './minio-requests';
-import { concealMissing, requireOperationAccess } from './request-access';
+import { concealMissing, requireOperationAccess, requireSameAccess } from './request-access';
+import type { AccessAttempt } from './request-access';
 import { limitedSource, openRequestBody } from './request-body';
 import type { RequestIds } from './request-id';
 import type { RequestMetrics } from './request-metrics';
 import { RequestSpans } from './request-spans';
 import { clientGone, endAnswer, writeResponse } from './response-writer';
-import { routeRequest } from './router';
+import { notImplemented, routeRequest } from './router';
 import { attributedMetadata, formatPositions, witnessedMetadata } from './witnessed-metadata';
 import type { LogPosition } from './witnessed-metadata';
 
@@ -142,6 +145,7 @@ export class Pipeline {
   readonly #aborts = new WeakMap<object, AbortController>();
   readonly #places: RequestPlaces;
   readonly #ignoredHeaders: IgnoredHeaders;
+  readonly #listeners = new Listeners();
   #s3Requests = 0;
 
   constructor(options: PipelineOptions) {
@@ -176,6 +180,11 @@ export class Pipeline {
     for (const exchange of this.#inFlight.items()) {
       exchange.abort.abort(new StoreError('UNAVAILABLE', { reason: 'this gateway is stopping' }));
     }
+  }
+
+  /** Call it before a drain, which would wait for them in vain. */
+  endListeners(): void {
+    this.#listeners.close();
   }
 
   /**
@@ -345,14 +354,15 @@ export class Pipeline {
     const { method = '', url = '', rawHeaders } = request;
     const parse = (): RequestHead => parseRequestHead({ method, url, rawHeaders }, domains);
     // Also under overload, or a liveness probe would have a busy server killed.
-    const ofMinio = url.startsWith(MINIO_PATH) && answerMinioRequest(parse(), this.#options.health);
+    const belowMinio = url.startsWith(MINIO_PATH) ? parse() : null;
+    const ofMinio = belowMinio && answerMinioRequest(belowMinio, this.#options.health);
     if (ofMinio) {
       exchange.operation = 'Minio';
       return Promise.resolve(ofMinio);
     }
     // Check this before any work: under overload, a refusal must cost almost nothing.
     this.#places.shared.requireAny();
-    const head = parse();
+    const head = belowMinio ?? parse();
     const client = clientFacts(request, head.headers, trustedProxies);
     exchange.head = head;
     exchange.client = client;
@@ -381,7 +391,7 @@ export class Pipeline {
     client: ClientFacts,
     nowMs: number,
   ): Promise<S3Response> {
-    const { operations, authenticator, authorizer } = this.#options;
+    const { operations, authenticator, authorizer, domains } = this.#options;
     const { requestId, notes, place } = exchange;
     const context = this.#contextOf(exchange);
     const authenticated = await authenticator.authenticate(head, nowMs);
@@ -396,7 +406,7 @@ export class Pipeline {
     if (isForm) place.awaitSender(exchange.body, client.sourceIp);
     else place.takeFor(principal);
     if (principal.kind !== 'anonymous') await place.takeTurn(operationName);
-    const { method, query, rawQuery, headers } = head;
+    const { method, bucket, key, query, rawQuery, headers } = head;
     const { signal } = exchange.abort;
     // Known fields come first: V8 takes 3 µs for fields after a spread, and almost nothing here.
     const facts = { nowMs, headers, query, signature, ...client };
@@ -422,8 +432,8 @@ export class Pipeline {
     const s3Request: S3Request = {
       requestId,
       method,
-      bucket: head.bucket,
-      key: head.key,
+      bucket,
+      key,
       query,
       rawQuery,
       headers,
@@ -434,19 +444,29 @@ export class Pipeline {
       authenticateForm,
       sourceIp: client.sourceIp,
       isSecure: client.isSecure,
-      bucketUrl: bucketUrlOf(head, client.isSecure, this.#options.domains),
+      bucketUrl: bucketUrlOf(head, client.isSecure, domains),
       body: await prepareBody(operation, body, exchange),
       notes,
       signal,
     };
     exchange.spans?.admit();
     try {
-      const answer = await operation.handle(s3Request, attributed(context, exchange, s3Request));
-      const charged = chargedHeaders(bucketRecord, s3Request);
-      return charged === null ? answer : { ...answer, headers: { ...answer.headers, ...charged } };
+      let answer = await operation.handle(s3Request, attributed(context, exchange, s3Request));
+      if (operation.isEndless === true) answer = this.#guard(answer, exchange, attempt, s3Request);
+      return charged(answer, s3Request);
     } catch (error) {
       throw await concealMissing(error, attempt, access, bucketRecord);
     }
+  }
+
+  #guard(
+    answer: S3Response,
+    { place, abort }: Exchange,
+    attempt: AccessAttempt,
+    { bucketRecord }: S3Request,
+  ): S3Response {
+    const requireAccess = () => requireSameAccess(attempt, bucketRecord, this.#options);
+    return this.#listeners.guard(answer, { sender: place.sender, abort, requireAccess });
   }
 
   #noteIgnored(name: string, { accountId }: Principal): void {
@@ -570,14 +590,18 @@ export class Pipeline {
   }
 }
 
-/** In a bucket with notifications, the events of a request say who has sent it. */
+/**
+ * In a bucket with notifications, the events of a request say who has sent it. Any bucket may have
+ * listeners, and these need the operation where it names the event.
+ */
 function attributed(
   context: OperationContext,
   exchange: Exchange,
   { bucketRecord, requestId, sourceIp }: S3Request,
 ): OperationContext {
-  if (bucketRecord === null || notificationOf(bucketRecord) === null) return context;
   const { operation } = exchange;
+  if (bucketRecord === null) return context;
+  if (notificationOf(bucketRecord) === null && !namesItsEvents(operation)) return context;
   // The sender of a form is known only after its fields.
   const origin = (): EventRequest => ({
     operation,
@@ -590,11 +614,6 @@ function attributed(
 
 export function ignore(): void {
   // We act on the 'close' event that follows.
-}
-
-function notImplemented(operation: string, reason: string | null): S3Error {
-  const message = `This server does not implement ${operation}${reason === null ? '' : `: ${reason}`}.`;
-  return new S3Error('NotImplemented', { Operation: operation }, { message });
 }
 
 /** Limits the body to what the operation reads. A body that no operation reads is verified here. */

@@ -2,6 +2,7 @@ import { aclRuleOf, OPERATION_ACCESS, requiredAccess } from '@azimuth/access';
 import type {
   AccessRequest,
   AccessTarget,
+  Authenticator,
   Authorizer,
   Principal,
   RequestAccess,
@@ -74,6 +75,30 @@ export async function requireOperationAccess(
     await requireChance(attempt, bucketRecord, authorizer);
   }
   return { bucketRecord, decision };
+}
+
+/**
+ * Authenticates and authorizes a request again, with the present keys and policies, while its
+ * answer goes on. A signature in a header does not age. A presigned URL and a session expire.
+ *
+ * @param bucket the one that the request was first granted
+ * @throws S3Error as for a new request; NoSuchBucket also when another bucket has the name now.
+ */
+export async function requireSameAccess(
+  attempt: AccessAttempt,
+  bucket: BucketRecord | null,
+  parts: { authenticator: Authenticator; authorizer: Authorizer; context: OperationContext },
+): Promise<void> {
+  const { authenticator, authorizer, context } = parts;
+  const { head, facts } = attempt;
+  const nowMs = context.clock.wallMs();
+  const signedMs = facts.signature?.type === 'REST-HEADER' ? facts.nowMs : nowMs;
+  const { principal, signature } = await authenticator.authenticate(head, signedMs);
+  if (nowMs >= (principal.session?.expiresMs ?? Infinity)) throw new S3Error('ExpiredToken');
+  const again = { ...attempt, principal, facts: { ...facts, nowMs, signature } };
+  const { bucketRecord } = await requireOperationAccess(again, authorizer, context);
+  if (bucketRecord?.bucketId !== bucket?.bucketId)
+    throw new S3Error('NoSuchBucket', { BucketName: head.bucket ?? '' });
 }
 
 /** Returns undefined when the access is known to be allowed, without a wait. */

@@ -45,6 +45,7 @@ const BUCKET_SUBRESOURCES: Readonly<Record<string, Methods>> = {
   'default-storage-class': getPut('BucketDefaultStorageClass'),
   delete: { POST: 'DeleteObjects' },
   encryption: getPutDelete('BucketEncryption'),
+  events: { GET: 'ListenBucketNotification' },
   lifecycle: { ...getPut('BucketLifecycleConfiguration'), DELETE: 'DeleteBucketLifecycle' },
   'list-type': { GET: 'ListObjectsV2' },
   location: { GET: 'GetBucketLocation' },
@@ -140,7 +141,7 @@ function partRoutes(PUT: string, needs?: Needs): Route[] {
 
 /** All routes. When two match, the first one wins. */
 export const ROUTES: readonly Route[] = [
-  ...routesOf('service', { '': { GET: 'ListBuckets' } }),
+  ...routesOf('service', { '': { GET: 'ListBuckets' }, events: { GET: 'ListenNotification' } }),
   ...routesOf(
     'service',
     { '': { POST: 'WriteGetObjectResponse' } },
@@ -281,6 +282,11 @@ function matches(route: Route, head: RequestHead): boolean {
     (route.header === undefined || head.headers.has(route.header)) &&
     (route.parameter === undefined || head.query.has(route.parameter))
   );
+}
+
+export function notImplemented(operation: string, reason: string | null): S3Error {
+  const message = `This server does not implement ${operation}${reason === null ? '' : `: ${reason}`}.`;
+  return new S3Error('NotImplemented', { Operation: operation }, { message });
 }
 
 function methodNotAllowed(method: string, scope: Scope, routes: readonly Route[]): S3Error {

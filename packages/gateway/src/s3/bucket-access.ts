@@ -2,6 +2,7 @@ import { paysForRequests } from '@azimuth/bucket-rules';
 import { overIndexGroups } from '@azimuth/clients';
 import { mapLimited, required } from '@azimuth/common';
 import { AT_HEADER, checkKeyLength, S3Error } from '@azimuth/messages';
+import type { S3Response } from '@azimuth/messages';
 import { isOwnedBy, isVersioned, locateObject, requireWrites } from '@azimuth/objects';
 import type { ObjectLocation } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
@@ -67,7 +68,7 @@ function requirePayer(bucket: BucketRecord, { principal, headers }: S3Request): 
 }
 
 /** The `x-amz-request-charged` header, when the requester pays and does not own the bucket. */
-export function chargedHeaders(
+function chargedHeaders(
   bucket: BucketRecord | null,
   { principal }: Pick<S3Request, 'principal'>,
 ): Readonly<Record<string, string>> | null {
@@ -122,4 +123,10 @@ export function versionIdHeader(
   name = 'x-amz-version-id',
 ): Readonly<Record<string, string>> {
   return isVersioned(bucket) ? { [name]: versionId } : {};
+}
+
+/** Returns the answer with the headers that tell its requester of a charge. */
+export function charged(answer: S3Response, request: S3Request): S3Response {
+  const more = chargedHeaders(request.bucketRecord, request);
+  return more === null ? answer : { ...answer, headers: { ...answer.headers, ...more } };
 }

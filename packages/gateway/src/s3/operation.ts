@@ -1,3 +1,4 @@
+import type { EventTails } from '@azimuth/clients';
 import type { FairSemaphore } from '@azimuth/common';
 import type { IdentityCommitter } from '@azimuth/identity';
 import type { S3Response } from '@azimuth/messages';
@@ -13,6 +14,7 @@ export interface OperationContext extends DeliveryContext {
   readonly committer: IdentityCommitter;
   readonly destinations: DestinationInspector;
   readonly targets: Targets;
+  readonly tails: EventTails;
   /** Counts a copy for the rate limits of its source. @throws StoreError OVERLOADED */
   readonly onCopySource?: ((bucket: BucketRecord) => void) | undefined;
   readonly bulkDeletes: FairSemaphore;
@@ -34,6 +36,8 @@ export interface Operation {
   readonly documentBytesMax?: number;
   /** The handler reads the bytes of an object, which no limit of the pipeline cuts. */
   readonly isStreamed?: true;
+  /** The answer goes on until the client leaves. See `http/limits/listeners.ts`. */
+  readonly isEndless?: true;
   /** Accepts copies of versions from another region. All other operations refuse their header. */
   readonly takesReplicas?: true;
   /**

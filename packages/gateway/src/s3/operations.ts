@@ -3,6 +3,7 @@ import { deleteBucket } from './bucket/delete-bucket';
 import { getBucketLocation } from './bucket/get-bucket-location';
 import { headBucket } from './bucket/head-bucket';
 import { listBuckets } from './bucket/list-buckets';
+import { listenBucketNotification } from './bucket/listen-bucket-notification';
 import { CONFIGURATION_OPERATIONS } from './configuration/configurations';
 import { abortMultipartUpload } from './multipart/abort-multipart-upload';
 import { completeMultipartUpload } from './multipart/complete-multipart-upload';
@@ -76,6 +77,7 @@ const SUPPORTED: readonly Operation[] = [
   listObjects,
   listObjectsV2,
   listParts,
+  listenBucketNotification,
   postObject,
   putObject,
   putObjectAcl,
@@ -100,6 +102,7 @@ const REFUSED: Readonly<Record<string, string>> = {
   CreateSession: DIRECTORY_BUCKETS,
   GetObjectTorrent: 'AWS has retired it',
   ListDirectoryBuckets: DIRECTORY_BUCKETS,
+  ListenNotification: 'a listener must name one bucket',
   PutObjectAnnotation: ANNOTATIONS,
   RenameObject: DIRECTORY_BUCKETS,
   SelectObjectContent: 'AWS has closed it to new customers',

@@ -1,4 +1,7 @@
 import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { get } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 
 import { clusterRootPrincipal } from '@azimuth/access';
 import type { BucketConfigurationName } from '@azimuth/bucket-rules';
@@ -68,7 +71,23 @@ export class AccountGateway {
     return this.#service.close();
   }
 
-  async call(caller: Caller, { method, target, headers = {}, body = '' }: Call): Promise<Answer> {
+  call(caller: Caller, call: Call): Promise<Answer> {
+    const { method, target, body = '' } = call;
+    const headers = this.#headersOf(caller, call);
+    return send(
+      { port: this.#service.httpPort },
+      { method, target, headers, ...(body === '' ? {} : { body: Buffer.from(body) }) },
+    );
+  }
+
+  /** A GET that resolves with the head of its answer. */
+  async open(caller: Caller, target: string): Promise<IncomingMessage> {
+    const headers = this.#headersOf(caller, { method: 'GET', target });
+    const request = get(`http://127.0.0.1:${this.#service.httpPort}${target}`, { headers });
+    return ((await once(request, 'response')) as [IncomingMessage])[0];
+  }
+
+  #headersOf(caller: Caller, { method, target, headers = {}, body = '' }: Call) {
     const host = `127.0.0.1:${this.#service.httpPort}`;
     const timestamp = new Date().toISOString().replaceAll(/[-:]|\.\d+/g, '');
     const integrity = { 'content-md5': createHash('md5').update(body).digest('base64') };
@@ -78,19 +97,14 @@ export class AccountGateway {
       headers: { host, ...(body === '' ? {} : integrity), ...headers },
       payloadHash: sha256(body),
     };
-    const signed =
-      caller === 'nobody'
-        ? unsigned.headers
-        : signHeaders(unsigned, {
-            accessKeyId: KEYS[caller],
-            secretKey: caller === 'owner' ? ROOT.secretAccessKey : SECRET,
-            region: CLUSTER_REGION,
-            timestamp,
-          });
-    return send(
-      { port: this.#service.httpPort },
-      { method, target, headers: signed, ...(body === '' ? {} : { body: Buffer.from(body) }) },
-    );
+    return caller === 'nobody'
+      ? unsigned.headers
+      : signHeaders(unsigned, {
+          accessKeyId: KEYS[caller],
+          secretKey: caller === 'owner' ? ROOT.secretAccessKey : SECRET,
+          region: CLUSTER_REGION,
+          timestamp,
+        });
   }
 
   /** Calls as the owner, and fails when the call is refused. */

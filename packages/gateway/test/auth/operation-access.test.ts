@@ -375,7 +375,9 @@ const SUPPORTED = [...OPERATIONS.values()]
 const GET_PART = sample('GetPart', ['GetObject', 'GetIncompleteUpload'], ({ upload }) =>
   at('GET', `/parts?part&partNumber=1&uploadId=${upload}`),
 );
-const SAMPLES = [GET_PART, ...BUCKET_SAMPLES, ...OBJECT_SAMPLES].filter(({ operation }) =>
+/** With a wrong parameter, because its answer would not end. */
+const LISTEN = sample('ListenBucketNotification', 'ListenBucketNotification', at('GET', '?events'));
+const SAMPLES = [GET_PART, LISTEN, ...BUCKET_SAMPLES, ...OBJECT_SAMPLES].filter(({ operation }) =>
   SUPPORTED.includes(operation),
 );
 /** The sender of this operation is in the form, so it has its own tests. */
@@ -464,7 +466,7 @@ describe('operations that are not there', () => {
 
   function callOf(route: (typeof ROUTES)[number]): Call {
     const path = {
-      service: '/WriteGetObjectResponse',
+      service: route.method === 'GET' ? '/' : '/WriteGetObjectResponse',
       account: '/',
       tags: '/',
       bucket: `/${BUCKET}`,
@@ -516,6 +518,7 @@ describe('the table of permissions', () => {
     const unknown = named.map(({ action }) => action).filter((action) => !S3_ACTIONS.has(action));
     expect([...new Set(unknown)]).toEqual([
       's3:ListAllMyDirectoryBuckets',
+      's3:ListenNotification',
       's3:CreateSession',
       's3-object-lambda:WriteGetObjectResponse',
     ]);

@@ -292,7 +292,9 @@ it('N-3: returns a document that can be put again, and an empty one ends the eve
 
 it.each([
   ['Configurations overlap', [rule(), rule('ObjectCreated:Copy', 'suffix', '.jpg')]],
-  ['The event is not supported', [rule('ObjectAccessed:*')]],
+  ['overlapping prefixes', [rule(), rule().replace('aws:sqs:::queue', 'minio:sqs::_:webhook')]],
+  ['access logs have the reads', [rule('ObjectAccessed:*')]],
+  ['The event is not supported', [rule('ObjectCreated:*</Event><Event>s3:BucketCreated:*')]],
   ['either prefix or suffix', [rule(undefined, 'infix')]],
   ['The ARN could not be parsed', [rule(undefined, 'prefix', '', 'a b')]],
   ['Unable to validate', [rule()]],
@@ -300,4 +302,11 @@ it.each([
   refuses = () => true;
   expect((await at.s3.send(PUT, having(...rules))).message).toContain(message);
   expect(at.bucket().configurations).not.toHaveProperty('notification');
+});
+
+it('N-9: keeps the read events that stand beside others', async () => {
+  const events = 'ObjectCreated:*</Event><Event>s3:ObjectAccessed:*';
+  expect((await at.s3.send(PUT, having(rule(events)))).status).toBe(200);
+  const reply = await at.s3.send('GetBucketNotificationConfiguration');
+  expect(JSON.stringify(documentOf(reply))).toContain('s3:ObjectAccessed:*');
 });

@@ -1,5 +1,6 @@
 import { accountDirectory, ANONYMOUS, PolicyAuthorizer, rootOfAccount } from '@azimuth/access';
 import type { Principal, RequestAccess } from '@azimuth/access';
+import { EventTails } from '@azimuth/clients';
 import { seededRandom } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { ObjectKeys } from '@azimuth/encryption';
@@ -125,6 +126,7 @@ export class Harness {
             close: () => Promise.resolve(),
           }),
       }),
+      tails: new EventTails({ metadata, view, clock }),
       bulkDeletes: bulkDeleteSlots(),
       accounts,
       committer: new IdentityCommitter({ metadata, view, clock }),

@@ -7,6 +7,8 @@ export interface SignerOptions {
   readonly region: string;
   readonly service?: string;
   readonly timestamp: string;
+  /** Signs the parameters in their order, as mc does with those of one name. */
+  readonly isUnsorted?: boolean;
 }
 
 export interface UnsignedRequest {
@@ -37,7 +39,7 @@ function encode(text: string): string {
   );
 }
 
-function canonicalTarget(target: string): { path: string; query: string } {
+function canonicalTarget(target: string, isUnsorted = false): { path: string; query: string } {
   const [path = '', query = ''] = target.split(/\?(.*)/s);
   const pairs = query
     .split('&')
@@ -49,7 +51,7 @@ function canonicalTarget(target: string): { path: string; query: string } {
       .split('/')
       .map((segment) => encode(decodeURIComponent(segment)))
       .join('/'),
-    query: pairs.sort().join('&'),
+    query: (isUnsorted ? pairs : pairs.sort()).join('&'),
   };
 }
 
@@ -58,7 +60,7 @@ export function signatureOf(
   signedHeaders: readonly string[],
   options: SignerOptions,
 ): string {
-  const { path, query } = canonicalTarget(request.target);
+  const { path, query } = canonicalTarget(request.target, options.isUnsorted);
   const lines = signedHeaders.map((name) => `${name}:${request.headers[name] ?? ''}\n`).join('');
   const canonical = [
     request.method,

@@ -1,4 +1,4 @@
-import { OUTBOX_KIND_NAMES, VOLUME_ROOMS } from '@azimuth/records';
+import { isListenerConsumer, OUTBOX_KIND_NAMES, VOLUME_ROOMS } from '@azimuth/records';
 import type { VolumeStatus } from '@azimuth/records';
 import { Gauge, Registry } from 'prom-client';
 
@@ -158,7 +158,9 @@ const GAUGES: Readonly<Record<string, Reading>> = {
       for (const { name, commands } of node?.indexes.values() ?? []) {
         for (const { next, consumers } of commands.state.events.summaries(null, Infinity)) {
           for (const { name: consumer, position } of consumers) {
-            gauge.inc({ group: name, consumer }, next - position);
+            // Nothing waits for these, and their names keep changing.
+            if (!isListenerConsumer(consumer))
+              gauge.inc({ group: name, consumer }, next - position);
           }
         }
       }

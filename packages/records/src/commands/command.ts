@@ -35,7 +35,7 @@ export interface Command<Name extends string = string, Args = unknown> {
   readonly split?: number;
 }
 
-/** In a bucket with notifications, the gateway adds this to every command of a request. */
+/** The gateway adds this to every command of a request whose events may need it. */
 const request = z
   .strictObject({ operation: name, requestId: name, principalId: text, sourceIp: text })
   .optional();

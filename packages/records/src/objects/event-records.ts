@@ -47,6 +47,13 @@ export interface VersionEvent {
 /** While a bucket has a consumer whose name begins like this, its events have details. */
 export const DETAILED_CONSUMER = 'notify:';
 
+/** Begins the names of the consumers that the listeners of a bucket share. No target has a colon. */
+export const LISTENER_CONSUMER = `${DETAILED_CONSUMER}:listeners:`;
+
+export function isListenerConsumer(name: string): boolean {
+  return name.startsWith(LISTENER_CONSUMER);
+}
+
 /** The name of an event consumer of replication is this, followed by the destination. */
 export const REPLICATION_CONSUMER = 'replication:';
 /** The gateway with this lease runs those consumers, and writes inventories and audits. */

@@ -92,7 +92,7 @@ const LIST_ACTIONS: ReadonlySet<string> = new Set([
  * P-11: keys about the request. Without a prefix, a listing has the prefix '' and lists everything.
  */
 const REQUEST_KEYS: readonly (readonly [string, Read])[] = [
-  ['s3:prefix', ({ request }) => listed(request, 'prefix') ?? (isList(request) ? '' : null)],
+  ['s3:prefix', ({ request }) => prefixOf(request)],
   ['s3:delimiter', ({ request }) => listed(request, 'delimiter')],
   ['s3:max-keys', ({ request }) => listed(request, 'max-keys')],
   ['s3:if-none-match', ({ request }) => ifNoneMatchOf(request)],
@@ -198,6 +198,12 @@ function ifNoneMatchOf({ action, facts }: AccessRequest): string | null {
 
 function isList({ action }: AccessRequest): boolean {
   return LIST_ACTIONS.has(action);
+}
+
+/** A listener obeys the prefix too, but neither a delimiter nor a number of keys. */
+function prefixOf(request: AccessRequest): string | null {
+  const hasPrefix = isList(request) || request.action === 's3:ListenBucketNotification';
+  return hasPrefix ? (request.facts.query.get('prefix') ?? '') : null;
 }
 
 function listed(request: AccessRequest, parameter: string): string | undefined {

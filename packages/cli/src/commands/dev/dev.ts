@@ -22,7 +22,7 @@ import type {
   DevRole,
   DevShape,
 } from '@azimuth/dev-cluster';
-import { ROLES } from '@azimuth/server';
+import { checkBucketNames, ROLES } from '@azimuth/server';
 import { InvalidArgumentError, Option } from 'commander';
 
 import { AdminSession } from '../../admin-session';
@@ -52,6 +52,7 @@ interface DevFlags
   readonly httpsCertificate?: string;
   readonly httpsKey?: string;
   readonly identities?: string;
+  readonly buckets?: string;
   readonly faults: boolean;
   readonly separateRoles: boolean;
   readonly lifecycleDaySeconds?: string;
@@ -157,7 +158,7 @@ function addTestOptions(command: CliCommand): CliCommand {
     );
 }
 
-/** Options for the gateways: further endpoints, identities and signatures. */
+/** Options for the gateways: further endpoints, identities, buckets and signatures. */
 function addEndpointOptions(command: CliCommand): CliCommand {
   return command
     .option(
@@ -181,11 +182,13 @@ function addEndpointOptions(command: CliCommand): CliCommand {
       integer(1, 65_000),
     )
     .option('--identities <file>', 'JSON file with accounts and users; SIGHUP reloads it')
+    .option('--buckets <names>', 'create these buckets at the start, unless they exist: a,b')
     .option('--allow-signature-v2', 'accept Signature Version 2 in headers', false)
     .option('--refuse-presigned-v2', 'refuse Signature Version 2 in URLs and POST forms', false);
 }
 
 async function runDevCluster(flags: DevFlags, context: CliContext): Promise<void> {
+  await checkBucketNames({ flags: { buckets: flags.buckets } });
   const cluster = new DevCluster({
     ...context,
     ...flags,
@@ -237,8 +240,15 @@ function gatewaySettings(flags: DevFlags): DevGatewaySettings {
       '--https-certificate and --https-key need each other',
       'pass both or neither',
     );
-  const { allowSignatureV2, refusePresignedV2 } = flags;
-  return { httpsCertificate, httpsKey, identitiesFile, allowSignatureV2, refusePresignedV2 };
+  const { buckets, allowSignatureV2, refusePresignedV2 } = flags;
+  return {
+    httpsCertificate,
+    httpsKey,
+    identitiesFile,
+    buckets,
+    allowSignatureV2,
+    refusePresignedV2,
+  };
 }
 
 /** A cluster whose regions cannot be paired is still useful. */

@@ -31,8 +31,7 @@ export const uploadPart: Operation = {
     const location = await requireWritableObject(request, context);
     const upload = await requireUpload(location, request, context);
     requireUploader(upload, location, request);
-    if (context.allowLockWithoutDigest !== true)
-      requireDigestForLock('Put Part', expected, upload, location.bucket);
+    requireDigestForLock('Put Part', expected, upload, location.bucket, context);
     const content = headers.has(CIPHERTEXT_HEADER)
       ? { source: ciphertextOfRequest(request, expected, partNumber), algorithm: null }
       : {

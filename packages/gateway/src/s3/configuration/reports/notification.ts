@@ -41,6 +41,15 @@ const RULES_MAX = 100;
 /** Half of the consumers that the event log of a bucket can have. Replication needs the others. */
 const TARGETS_MAX = 15;
 
+const READ_EVENTS = /^s3:ObjectAccessed:(?:\*|Get|Head|GetRetention|GetLegalHold|Attributes)$/;
+const UNSUPPORTED_EVENT = 'The event is not supported for notifications';
+const OVERLAP =
+  'Configurations overlap. Configurations on the same bucket cannot share a common event type.';
+/** `mc event add --ignore-existing` looks for these words. */
+const OVERLAP_OF_MINIO =
+  'An object key name filtering rule defined with overlapping prefixes, overlapping suffixes, or ' +
+  'overlapping combinations of prefixes and suffixes for the same event types.';
+
 const FILTER = elements({
   S3Key: elements({
     FilterRule: repeated(elements({ Name: required(ANY_TEXT), Value: required(ANY_TEXT) }), 10),
@@ -113,7 +122,7 @@ function parseNotification(document: Buffer, random: Random): NotificationConfig
       );
     if (earlier.some((other) => rulesOverlap(rule, other)))
       throw invalidArgument(
-        'Configurations overlap. Configurations on the same bucket cannot share a common event type.',
+        rule.arn.startsWith('arn:minio:') ? OVERLAP_OF_MINIO : OVERLAP,
         'Event',
         rule.events.join(', '),
       );
@@ -129,9 +138,7 @@ function parseRule(
   const arn = textAt(rule, kind) ?? '';
   if (targetOfArn(arn) === null) throw invalidArgument('The ARN could not be parsed', kind, arn);
   const events = elementsAt(rule, 'Event').map(({ text }) => text);
-  const unknown = events.find((event) => !EVENT_NAMES.some((name) => event === `s3:${name}`));
-  if (unknown !== undefined)
-    throw invalidArgument('The event is not supported for notifications', 'Event', unknown);
+  requireEvents(events);
   const filter: Record<string, string | undefined> = {};
   for (const each of elementsAt(rule, 'Filter', 'S3Key', 'FilterRule')) {
     const given = textAt(each, 'Name') ?? '';
@@ -150,6 +157,22 @@ function parseRule(
     events,
     ...filter,
   };
+}
+
+/**
+ * N-9: MinIO's read events are never sent. mc asks for them by default, so they may stand beside
+ * an event that is sent. Who asks only for them would wait in vain, and gets an error.
+ *
+ * @param alsoUnsent further events to take in this way
+ * @throws S3Error InvalidArgument
+ */
+export function requireEvents(events: readonly string[], alsoUnsent: readonly string[] = []): void {
+  const sent = events.filter((event) => !READ_EVENTS.test(event) && !alsoUnsent.includes(event));
+  const unknown = sent.find((event) => !EVENT_NAMES.some((name) => event === `s3:${name}`));
+  if (unknown !== undefined) throw invalidArgument(UNSUPPORTED_EVENT, 'Event', unknown);
+  if (sent.length > 0) return;
+  const message = `${UNSUPPORTED_EVENT}. Only changes to objects make events; access logs have the reads.`;
+  throw invalidArgument(message, 'Event', events[0] ?? '');
 }
 
 function renderRule({ id, kind, arn, events, prefix, suffix }: NotificationRule): XmlFragment {

@@ -148,7 +148,8 @@ export function pastRetention(name: string, date: string): S3Error {
 }
 
 /**
- * O-14: bytes that will be locked need a digest, because nobody can remove wrong ones.
+ * O-14: bytes that will be locked need a digest, because nobody can remove wrong ones. An
+ * operator may waive that.
  *
  * @throws S3Error InvalidRequest
  */
@@ -157,7 +158,9 @@ export function requireDigestForLock(
   { contentMd5, checksum }: ExpectedDigests,
   attributes: NewVersion['attributes'],
   bucket: BucketRecord,
+  { allowLockWithoutDigest }: Pick<OperationContext, 'allowLockWithoutDigest'>,
 ): void {
+  if (allowLockWithoutDigest === true) return;
   // The parts of a replica are checked against the digests of their source.
   if (contentMd5 !== null || checksum !== null || attributes.replica !== undefined) return;
   if (!hasLock(attributes) && defaultRetentionOf(bucket) === null) return;

@@ -45,8 +45,7 @@ export const putObject: Operation = {
       algorithm: parseObjectAlgorithm(headers, expected.checksum?.algorithm),
       precondition,
     };
-    if (context.allowLockWithoutDigest !== true)
-      requireDigestForLock('Put Object', expected, version.attributes, location.bucket);
+    requireDigestForLock('Put Object', expected, version.attributes, location.bucket, context);
     const stored = await storeVersion(location, version, request, context);
     const { versionId, etag, checksum } = stored;
     return {
