@@ -14,19 +14,34 @@ function withoutJson(command: Command, path: readonly string[] = []): string[] {
   ];
 }
 
-it('gives --json to each command, unless it runs a server or prints for a shell', () => {
-  const program = createProgram({
+function makeProgram(env: Record<string, string> = {}): Command {
+  return createProgram({
     clock: systemClock,
     random: seededRandom(1),
-    env: {},
+    env,
     main: 'azimuth',
     print: () => undefined,
     write: () => Promise.resolve(),
   });
+}
+
+it('gives --json to each command, unless it runs a server or prints for a shell', () => {
+  const program = makeProgram();
   const servers = ['server', 'server worker', 'dev', 'backup serve', 'rollout controller', 'cosi'];
   const roles = ['gateway', 'metadata', 'storage', 'curator', 'replication'];
 
   expect(withoutJson(program).sort()).toEqual(
     [...servers, ...roles, 'completion', 'completion words'].sort(),
+  );
+});
+
+it.each([
+  ['its option', ['--buckets', 'photos,Reports'], { AZIMUTH_BUCKETS: 'photos' }],
+  ['its variable', [], { AZIMUTH_BUCKETS: 'photos,Reports' }],
+])('dev refuses a bad bucket name in %s before it starts', async (_where, args, env) => {
+  // No cluster can start in this directory.
+  const words = ['dev', '--data', '/dev/null/data', ...args];
+  await expect(makeProgram(env).parseAsync(words, { from: 'user' })).rejects.toThrow(
+    'buckets.1: not a valid bucket name',
   );
 });

@@ -130,8 +130,7 @@ export interface DevGatewaySettings {
   readonly publicUrl?: string;
   readonly gameDayUrl?: string;
   readonly identitiesFile?: string | undefined;
-  /** Names with commas between them. */
-  readonly buckets?: string | undefined;
+  readonly buckets?: readonly string[];
   readonly allowSignatureV2?: boolean;
   readonly refusePresignedV2?: boolean;
 }

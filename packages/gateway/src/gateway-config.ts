@@ -11,6 +11,9 @@ const domainsSchema = listOf(z.string().regex(/^[a-z0-9][a-z0-9.-]*$/));
 const addressRangesSchema = listOf(
   z.string().refine((text) => parseIpRange(text) !== null, 'an address or a CIDR range'),
 );
+const bucketNameSchema = z
+  .string()
+  .refine(isBucketName, 'not a valid bucket name (3 to 63 of a-z, 0-9, dots and hyphens)');
 
 /** Settings of a gateway. */
 export const gatewayConfigSchema = z.object({
@@ -53,7 +56,7 @@ export const gatewayConfigSchema = z.object({
   /** Lets a PUT or a part that will be locked come without a digest, as MinIO does (O-14). */
   allowLockWithoutDigest: z.boolean().default(false),
   /** Buckets of the root account that a start creates, unless they exist. */
-  buckets: listOf(z.string().refine(isBucketName, 'a valid bucket name')).default([]),
+  buckets: listOf(bucketNameSchema).default([]),
   /** File that declares accounts and users. See docs/operations/identities.md. */
   identitiesFile: z.string().min(1).optional(),
   /** Identity providers for AssumeRoleWithWebIdentity. */

@@ -25,4 +25,4 @@ export type { RunningServer } from './run-server';
 export { startServer } from './start-server';
 export type { TestServer, TestServerOptions } from './start-server';
 export { runWorker } from './workers/run-worker';
-export { checkBucketNames } from './setting-names';
+export { requireBucketNames } from './setting-names';

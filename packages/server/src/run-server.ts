@@ -29,7 +29,7 @@ import {
 } from './server-disks';
 import { ServerRoles } from './server-roles';
 import { readState, StateFile } from './server-state';
-import { checkBucketNames, checkSettingNames } from './setting-names';
+import { checkSettingNames, requireBucketNames } from './setting-names';
 import { launcherOf } from './workers/worker-process';
 import type { WorkerCommand } from './workers/worker-process';
 
@@ -59,7 +59,7 @@ export async function runServer(
   const launch =
     workerCommand && config.workers > 1 ? launcherOf(workerCommand, sources.env) : null;
   const variables = await checkSettingNames(sources);
-  await checkBucketNames(sources);
+  await requireBucketNames(sources);
   await requireFreePorts(config);
   const disks = await readDisks(diskPaths(config));
   // Without a cluster, a disk that cannot be read may be the only proof that there was one.

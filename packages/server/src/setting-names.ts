@@ -37,13 +37,13 @@ export async function checkSettingNames({ file, env = {} }: ConfigSources): Prom
 }
 
 /**
- * Checks the setting `buckets`. The gateway would do so only after the cluster is founded.
+ * Returns the setting `buckets`. The gateway would check it only after the cluster is founded.
  *
  * @throws StoreError INVALID_ARGUMENT
  */
-export async function checkBucketNames(sources: ConfigSources): Promise<void> {
+export async function requireBucketNames(sources: ConfigSources): Promise<readonly string[]> {
   const { buckets } = parseConfig(z.object({ buckets: z.unknown().optional() }), sources);
-  if (buckets === undefined) return;
+  if (buckets === undefined) return [];
   const { gatewayConfigSchema } = await import('@azimuth/gateway');
-  parseConfig(gatewayConfigSchema.pick({ buckets: true }), sources);
+  return parseConfig(gatewayConfigSchema.pick({ buckets: true }), sources).buckets;
 }

@@ -32,6 +32,6 @@ it('returns the variables of ours that no role knows', async () => {
 it('refuses a bad bucket name before it founds a cluster', async () => {
   const data = join(directory, 'data');
   const sources = { flags: { data }, env: { AZIMUTH_BUCKETS: 'photos,Reports' } };
-  await expect(runServer(sources)).rejects.toThrow('buckets.1: a valid bucket name');
+  await expect(runServer(sources)).rejects.toThrow('buckets.1: not a valid bucket name');
   expect(existsSync(data)).toBe(false);
 });

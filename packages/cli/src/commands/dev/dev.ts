@@ -22,7 +22,7 @@ import type {
   DevRole,
   DevShape,
 } from '@azimuth/dev-cluster';
-import { checkBucketNames, ROLES } from '@azimuth/server';
+import { requireBucketNames, ROLES } from '@azimuth/server';
 import { InvalidArgumentError, Option } from 'commander';
 
 import { AdminSession } from '../../admin-session';
@@ -182,20 +182,23 @@ function addEndpointOptions(command: CliCommand): CliCommand {
       integer(1, 65_000),
     )
     .option('--identities <file>', 'JSON file with accounts and users; SIGHUP reloads it')
-    .option('--buckets <names>', 'create these buckets at the start, unless they exist: a,b')
+    .option(
+      '--buckets <names>',
+      'create these buckets at the start, unless they exist: a,b (env: AZIMUTH_BUCKETS)',
+    )
     .option('--allow-signature-v2', 'accept Signature Version 2 in headers', false)
     .option('--refuse-presigned-v2', 'refuse Signature Version 2 in URLs and POST forms', false);
 }
 
 async function runDevCluster(flags: DevFlags, context: CliContext): Promise<void> {
-  await checkBucketNames({ flags: { buckets: flags.buckets } });
+  const buckets = await requireBucketNames({ flags: { buckets: flags.buckets }, env: context.env });
   const cluster = new DevCluster({
     ...context,
     ...flags,
     directory: flags.data,
     shape: flags,
     credentials: flags,
-    gateway: gatewaySettings(flags),
+    gateway: { ...gatewaySettings(flags), buckets },
     overrides: overridesOf(flags),
     runTool,
     withFaults: flags.faults,
@@ -240,15 +243,8 @@ function gatewaySettings(flags: DevFlags): DevGatewaySettings {
       '--https-certificate and --https-key need each other',
       'pass both or neither',
     );
-  const { buckets, allowSignatureV2, refusePresignedV2 } = flags;
-  return {
-    httpsCertificate,
-    httpsKey,
-    identitiesFile,
-    buckets,
-    allowSignatureV2,
-    refusePresignedV2,
-  };
+  const { allowSignatureV2, refusePresignedV2 } = flags;
+  return { httpsCertificate, httpsKey, identitiesFile, allowSignatureV2, refusePresignedV2 };
 }
 
 /** A cluster whose regions cannot be paired is still useful. */
