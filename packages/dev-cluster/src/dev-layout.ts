@@ -131,6 +131,7 @@ export interface DevGatewaySettings {
   readonly gameDayUrl?: string;
   readonly identitiesFile?: string | undefined;
   readonly buckets?: readonly string[];
+  readonly allowLockWithoutDigest?: boolean;
   readonly allowSignatureV2?: boolean;
   readonly refusePresignedV2?: boolean;
 }

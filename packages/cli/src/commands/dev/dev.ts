@@ -53,6 +53,7 @@ interface DevFlags
   readonly httpsKey?: string;
   readonly identities?: string;
   readonly buckets?: string;
+  readonly allowLockWithoutDigest?: boolean;
   readonly faults: boolean;
   readonly separateRoles: boolean;
   readonly lifecycleDaySeconds?: string;
@@ -186,6 +187,7 @@ function addEndpointOptions(command: CliCommand): CliCommand {
       '--buckets <names>',
       'create these buckets at the start, unless they exist: a,b (env: AZIMUTH_BUCKETS)',
     )
+    .option('--allow-lock-without-digest', 'take locked uploads without a digest, as MinIO does')
     .option('--allow-signature-v2', 'accept Signature Version 2 in headers', false)
     .option('--refuse-presigned-v2', 'refuse Signature Version 2 in URLs and POST forms', false);
 }
@@ -243,8 +245,9 @@ function gatewaySettings(flags: DevFlags): DevGatewaySettings {
       '--https-certificate and --https-key need each other',
       'pass both or neither',
     );
-  const { allowSignatureV2, refusePresignedV2 } = flags;
-  return { httpsCertificate, httpsKey, identitiesFile, allowSignatureV2, refusePresignedV2 };
+  const { allowLockWithoutDigest = false, allowSignatureV2, refusePresignedV2 } = flags;
+  const checks = { allowLockWithoutDigest, allowSignatureV2, refusePresignedV2 };
+  return { httpsCertificate, httpsKey, identitiesFile, ...checks };
 }
 
 /** A cluster whose regions cannot be paired is still useful. */
