@@ -68,7 +68,7 @@ function requirePayer(bucket: BucketRecord, { principal, headers }: S3Request): 
 }
 
 /** The `x-amz-request-charged` header, when the requester pays and does not own the bucket. */
-function chargedHeaders(
+export function chargedHeaders(
   bucket: BucketRecord | null,
   { principal }: Pick<S3Request, 'principal'>,
 ): Readonly<Record<string, string>> | null {
