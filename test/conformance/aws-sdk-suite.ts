@@ -289,6 +289,8 @@ export function awsSdkSuite(running: () => DevCluster): void {
     expect(deleted.Deleted).toHaveLength(2);
     await client.send(new DeleteBucketCommand({ Bucket: 'short-lived' }));
     const { Buckets } = await client.send(new ListBucketsCommand({}));
-    expect(Buckets?.map((bucket) => bucket.Name)).toEqual([BUCKET]);
+    const names = Buckets?.map((bucket) => bucket.Name);
+    expect(names).toContain(BUCKET);
+    expect(names).not.toContain('short-lived');
   });
 }

@@ -24,10 +24,9 @@ import {
   invalidRequest,
   isOwnRequest,
   parseRequestHead,
-  S3Error,
   toS3Error,
 } from '@azimuth/messages';
-import type { RequestHead, RequestNotes, S3Response } from '@azimuth/messages';
+import type { RequestHead, RequestNotes, S3Error, S3Response } from '@azimuth/messages';
 import { namesItsEvents } from '@azimuth/notifications';
 import { REPLICA_HEADER, TAKES_REPLICAS_HEADER } from '@azimuth/records';
 import type { EventRequest } from '@azimuth/records';
