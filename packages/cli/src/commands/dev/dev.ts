@@ -22,7 +22,7 @@ import type {
   DevRole,
   DevShape,
 } from '@azimuth/dev-cluster';
-import { ROLES } from '@azimuth/server';
+import { requireBucketNames, ROLES } from '@azimuth/server';
 import { InvalidArgumentError, Option } from 'commander';
 
 import { AdminSession } from '../../admin-session';
@@ -52,6 +52,8 @@ interface DevFlags
   readonly httpsCertificate?: string;
   readonly httpsKey?: string;
   readonly identities?: string;
+  readonly buckets?: string;
+  readonly allowLockWithoutDigest?: boolean;
   readonly faults: boolean;
   readonly separateRoles: boolean;
   readonly lifecycleDaySeconds?: string;
@@ -157,7 +159,7 @@ function addTestOptions(command: CliCommand): CliCommand {
     );
 }
 
-/** Options for the gateways: further endpoints, identities and signatures. */
+/** Options for the gateways: further endpoints, identities, buckets and signatures. */
 function addEndpointOptions(command: CliCommand): CliCommand {
   return command
     .option(
@@ -181,18 +183,24 @@ function addEndpointOptions(command: CliCommand): CliCommand {
       integer(1, 65_000),
     )
     .option('--identities <file>', 'JSON file with accounts and users; SIGHUP reloads it')
+    .option(
+      '--buckets <names>',
+      'create these buckets at the start, unless they exist: a,b (env: AZIMUTH_BUCKETS)',
+    )
+    .option('--allow-lock-without-digest', 'take locked uploads without a digest, as MinIO does')
     .option('--allow-signature-v2', 'accept Signature Version 2 in headers', false)
     .option('--refuse-presigned-v2', 'refuse Signature Version 2 in URLs and POST forms', false);
 }
 
 async function runDevCluster(flags: DevFlags, context: CliContext): Promise<void> {
+  const buckets = await requireBucketNames({ flags: { buckets: flags.buckets }, env: context.env });
   const cluster = new DevCluster({
     ...context,
     ...flags,
     directory: flags.data,
     shape: flags,
     credentials: flags,
-    gateway: gatewaySettings(flags),
+    gateway: { ...gatewaySettings(flags), buckets },
     overrides: overridesOf(flags),
     runTool,
     withFaults: flags.faults,
@@ -237,8 +245,9 @@ function gatewaySettings(flags: DevFlags): DevGatewaySettings {
       '--https-certificate and --https-key need each other',
       'pass both or neither',
     );
-  const { allowSignatureV2, refusePresignedV2 } = flags;
-  return { httpsCertificate, httpsKey, identitiesFile, allowSignatureV2, refusePresignedV2 };
+  const { allowLockWithoutDigest = false, allowSignatureV2, refusePresignedV2 } = flags;
+  const checks = { allowLockWithoutDigest, allowSignatureV2, refusePresignedV2 };
+  return { httpsCertificate, httpsKey, identitiesFile, ...checks };
 }
 
 /** A cluster whose regions cannot be paired is still useful. */
