@@ -101,8 +101,19 @@ export class StateStorage {
   }
 
   /** The state is durable when the promise resolves. One call at a time. */
-  async save(state: NodeState): Promise<void> {
-    const sequence = this.#sequence + 1;
+  save(state: NodeState): Promise<void> {
+    return this.#write(this.#sequence + 1, state);
+  }
+
+  /**
+   * Makes `state` durable, which `load` has just returned. It stays in its place, because the
+   * other version may be the only one on the disk.
+   */
+  saveAgain(state: NodeState): Promise<void> {
+    return this.#write(this.#sequence, state);
+  }
+
+  async #write(sequence: number, state: NodeState): Promise<void> {
     const copy = encodeCopy(sequence, state);
     const offset = (sequence % 2) * VERSION_BYTES;
     for (let index = 0; index < COPIES; index += 1) {
@@ -112,10 +123,6 @@ export class StateStorage {
     // Set this only after the sync. After a failed write, the next one must not replace the other
     // version.
     this.#sequence = sequence;
-  }
-
-  sync(): Promise<void> {
-    return this.#file.sync();
   }
 
   close(): Promise<void> {

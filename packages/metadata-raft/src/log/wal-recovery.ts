@@ -25,6 +25,8 @@ export interface WalScan {
   readonly condition: 'whole' | 'torn' | 'damaged';
   /** The end of the valid part of the last segment. Only for `torn` and `whole`. */
   readonly endOffset: number;
+  /** The batch or the segment header that ends there. Only these bytes may not be durable. */
+  readonly lastWrite: Buffer;
   readonly lastBatch: number;
   readonly lastCrc: number;
   /** The largest index that was seen for each group, also after the damage. */
@@ -81,6 +83,7 @@ class Scanner {
   #open: (readonly [WalSegment, FoundRecord])[] = [];
   /** The end of the last complete batch, and the CRC of its last record. */
   #complete = { segmentCount: 0, offset: 0, batch: 0, crc: 0 };
+  #lastWrite: Buffer = Buffer.alloc(0);
 
   constructor(visit: (segment: WalSegment, record: FoundRecord) => void) {
     this.#visit = visit;
@@ -104,6 +107,7 @@ class Scanner {
       this.#complete = { ...this.#complete, segmentCount: this.#segments.length };
       this.#complete.offset = SEGMENT_HEADER_BYTES;
       this.#complete.crc = this.#lastCrc;
+      this.#lastWrite = bytes.subarray(0, SEGMENT_HEADER_BYTES);
     }
     this.#scanRecords(segment, bytes);
   }
@@ -118,6 +122,7 @@ class Scanner {
       segments: isDamaged ? this.#segments : this.#segments.slice(0, segmentCount),
       condition: isDamaged ? 'damaged' : isTorn ? 'torn' : 'whole',
       endOffset: offset,
+      lastWrite: this.#lastWrite,
       lastBatch: isDamaged ? this.#lastBatch : batch,
       lastCrc: crc,
       maxIndex: this.#maxIndex,
@@ -136,7 +141,7 @@ class Scanner {
         if (offset === -1) return;
         continue;
       }
-      this.#found(segment, record);
+      this.#found(segment, record, bytes);
       offset += record.sizeBytes;
     }
   }
@@ -150,7 +155,7 @@ class Scanner {
     return this.#fault !== null || record.previousCrc === this.#lastCrc;
   }
 
-  #found(segment: WalSegment, record: FoundRecord): void {
+  #found(segment: WalSegment, record: FoundRecord, bytes: Buffer): void {
     // A header is synced before records are written after it.
     if (this.#fault !== null && (this.#isHeaderBad || record.batch > this.#fault.batch)) {
       this.#fault.isProven = true;
@@ -164,6 +169,7 @@ class Scanner {
     // The end of a batch with a hole may yet be cut off. No entry may point into it.
     if (this.#fault?.isProven !== false) this.#visitOpen();
     if (this.#fault === null) {
+      this.#lastWrite = bytes.subarray(this.#complete.offset, record.offset + record.sizeBytes);
       this.#complete = {
         segmentCount: this.#segments.length,
         offset: record.offset + record.sizeBytes,

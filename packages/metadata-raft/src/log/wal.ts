@@ -120,7 +120,7 @@ export class Wal {
     const { storage, state } = await StateStorage.load(options.disk);
     const wal = new Wal(options, storage, state);
     const scan = await wal.#load(state);
-    await wal.#repair(scan);
+    await wal.#repair(state, scan);
     return { wal, condition: scan.condition };
   }
 
@@ -489,18 +489,20 @@ export class Wal {
   }
 
   /**
-   * A killed process may have left its last entries and its last vote in the page cache. This one
-   * will acknowledge them without writing them again, so it syncs them first.
+   * The last entries and the last vote may be only in the page cache, and this process will
+   * acknowledge them. A sync is not enough: after a failed one, Linux keeps the pages but takes
+   * them for clean (pitfall 10). So they are written again, with the same bytes in the same place.
    */
-  async #repair(scan: WalScan): Promise<void> {
-    await this.#state.sync();
+  async #repair(stored: NodeState, scan: WalScan): Promise<void> {
+    await this.#state.saveAgain(stored);
     if (scan.condition === 'damaged') {
       await this.#rewrite();
     } else {
       const last = this.#segments.at(-1);
       assert(last !== undefined, 'a torn log keeps its first segment');
       last.endOffset = scan.endOffset;
-      if (scan.condition === 'torn') await last.file.truncate(scan.endOffset);
+      await last.file.truncate(scan.endOffset);
+      await last.file.write(scan.endOffset - scan.lastWrite.length, scan.lastWrite);
       await last.file.sync();
     }
     await this.#removeStrays();

@@ -59,8 +59,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Finds the manifests that can be read, and syncs them, because their writer may have been killed
-   * before it did. Deletes nothing, so that a transfer can resume.
+   * Finds the manifests that can be read, and syncs their names, because their writer may have been
+   * killed before it did. Deletes nothing, so that a transfer can resume.
    */
   static async open(disk: LogDisk, random: Random): Promise<SnapshotStore> {
     const manifests: SnapshotManifest[] = [];
@@ -73,7 +73,6 @@ export class SnapshotStore {
     )) {
       let manifest: SnapshotManifest | null = null;
       for (const each of [name, name + COPY].filter((copy) => names.includes(copy))) {
-        await withFile(disk, each, (file) => file.sync());
         manifest ??= await readManifest(disk, each);
       }
       if (manifest !== null && manifestName(manifest) === name) manifests.push(manifest);
@@ -262,12 +261,18 @@ export class SnapshotStore {
     return offset + data.length;
   }
 
-  /** @throws StoreError CHECKSUM_MISMATCH: the part is deleted */
+  /** @throws StoreError CHECKSUM_MISMATCH, DISK_FENCED: the part is deleted */
   async completePart(file: SnapshotFile): Promise<void> {
     const part = file.id + PART;
-    if (await this.#isIntact(part, file)) return this.#disk.rename(part, file.id);
-    await this.#disk.remove(part);
-    throw new StoreError('CHECKSUM_MISMATCH', { file: file.name, id: file.id });
+    try {
+      if (!(await this.#isIntact(part, file)))
+        throw new StoreError('CHECKSUM_MISMATCH', { file: file.name, id: file.id });
+    } catch (error) {
+      // After a failed sync, the next start would find the part intact, but only in the page cache.
+      await this.#disk.remove(part).catch(() => undefined);
+      throw error;
+    }
+    await this.#disk.rename(part, file.id);
   }
 
   /** D1. Replaces a manifest of the same index. The content of the files must be durable. */
@@ -277,16 +282,16 @@ export class SnapshotStore {
     try {
       await this.#sweeping;
       const bytes = encodeManifest(manifest);
-      const write = (target: string): Promise<void> =>
-        withFile(this.#disk, target, async (file) => {
+      for (const target of [name + COPY, name]) {
+        await withFile(this.#disk, name + PART, async (file) => {
           await file.truncate(0);
           await file.write(0, bytes);
           await file.sync();
         });
-      await write(name + PART);
-      await this.#disk.syncDirectory();
-      await write(name + COPY);
-      await this.#disk.rename(name + PART, name);
+        // The first time for the names of the files, and then for that of the copy.
+        await this.#disk.syncDirectory();
+        await this.#disk.rename(name + PART, target);
+      }
       await this.#disk.syncDirectory();
       const others = this.#manifests.filter(({ index }) => index !== manifest.index);
       this.#manifests = [...others, manifest].sort((a, b) => a.index - b.index);

@@ -303,6 +303,44 @@ describe('recovery of the WAL', () => {
     expect(wal.group('root').lastIndex()).toBe(4);
   });
 
+  it.each([
+    ['a batch', 600, write([entry(2, 1)])],
+    ['the header of a segment', 1, write([entry(2, 1)])],
+    [
+      'a vote',
+      600,
+      write([], {
+        hardState: { currentTerm: 2, votedFor: 'n2', repairIndex: 0, isRejoining: false },
+      }),
+    ],
+  ])(
+    'keeps %s that only the page cache has after a failed sync (pitfall 10)',
+    async (_, segmentBytesMax, failing) => {
+      const clock = new VirtualClock();
+      const disk = new SimFileDisk(clock, seededRandom(1));
+      const start = async (): Promise<Wal> => {
+        const opening = Wal.open({ disk: disk.mount(), whenEmpty: 'bootstrap', segmentBytesMax });
+        await clock.runUntil(clock.monotonicMs() + 100);
+        expect((await opening).condition).not.toBe('damaged');
+        return (await opening).wal;
+      };
+      const run = (work: Promise<void>) =>
+        Promise.all([work, clock.runUntil(clock.monotonicMs() + 100)]);
+      const first = await start();
+      await run(first.write([write([entry(1, 1)])]));
+      disk.isNextSyncFailing = true;
+      await run(expect(first.write([failing])).rejects.toMatchObject({ code: 'DISK_FENCED' }));
+      disk.crash('process');
+
+      const second = await start();
+      await run(second.write([write([entry(second.group('root').lastIndex() + 1, 1)])]));
+      const stateOf = (wal: Wal) => [contents(wal), wal.group('root').hardState()];
+      const acknowledged = stateOf(second);
+      disk.crash('power');
+      expect(stateOf(await start())).toEqual(acknowledged);
+    },
+  );
+
   it('frees segments once every group has a snapshot, and survives that (pitfall 25)', async () => {
     const disk = new RamDisk();
     const wal = await open(disk);

@@ -4,6 +4,7 @@ import { seededRandom } from '@azimuth/common';
 import type { SnapshotFile, SnapshotManifest } from '@azimuth/records';
 import { SimFileDisk, VirtualClock } from '@azimuth/testkit';
 
+import { IncomingSnapshot } from '../../src/snapshot/incoming-snapshot';
 import { decodeManifest, encodeManifest } from '../../src/snapshot/manifest-file';
 import { SnapshotStore } from '../../src/snapshot/snapshot-store';
 import type { StateFile } from '../../src/snapshot/state-files';
@@ -117,6 +118,42 @@ it('D1: a manifest that a start has found outlasts a power cut, wherever its wri
     const { newest } = await start();
     real.crash('power');
     if (newest !== null) expect([seed, (await start()).newest]).toEqual([seed, newest]);
+  }
+});
+
+it('D1: a snapshot that a start has found or completed outlasts a power cut, whichever sync had failed', async () => {
+  const manifest = await save(1);
+  for (let failMs = 0; failMs < 12; failMs += 0.5) {
+    const clock = new VirtualClock();
+    const real = new SimFileDisk(clock, seededRandom(1));
+    real.syncMsMin = real.syncMsMax = 1;
+    const run = async <T>(work: (store: SnapshotStore) => Promise<T>): Promise<T> => {
+      const running = SnapshotStore.open(real.mount(), random).then(work);
+      running.catch(() => undefined);
+      await clock.runUntil(clock.monotonicMs() + 100);
+      return running;
+    };
+    const receive = async (target: SnapshotStore): Promise<void> => {
+      if (target.newest !== null) return;
+      const incoming = new IncomingSnapshot(target, manifest);
+      for (let wanted = await incoming.step(null); !incoming.isComplete;) {
+        const file = manifest.files.find(({ id }) => id === wanted?.fileId);
+        const piece = wanted && { ...wanted, data: await store.read(file!, wanted.offset) };
+        wanted = await incoming.step(piece);
+      }
+      await target.publish(manifest);
+    };
+    clock.schedule(failMs, () => (real.isNextSyncFailing = true));
+    await run(receive).catch(() => undefined);
+    real.isNextSyncFailing = false;
+    real.crash('process');
+    await run(receive);
+    real.crash('power');
+    const found = await run(async (target) => [
+      target.newest,
+      await Promise.all(manifest.files.map((file) => target.isSound(file))),
+    ]);
+    expect([failMs, ...found]).toEqual([failMs, manifest, [true, true]]);
   }
 });
 
