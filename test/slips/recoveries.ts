@@ -21,7 +21,9 @@ export const RECOVERIES = new Map<string, (drill: Drill) => Promise<void>>([
   ['lost-nodes-return', (drill) => lostNodesReturn(drill, 'survivor')],
   ['lost-nodes-return-first', (drill) => lostNodesReturn(drill, 'lost')],
   ['newer-replica-turns-up', newerReplicaTurnsUp],
-  ['newer-server-turns-up', newerServerTurnsUp],
+  ['newer-server-turns-up', (drill) => newerServerTurnsUp(drill, 0)],
+  ['forgotten-epoch', (drill) => newerServerTurnsUp(drill, 1)],
+  ['two-forgotten-epochs', (drill) => newerServerTurnsUp(drill, 2)],
 ]);
 
 /** A curator with this setting deletes at once what its metadata takes for garbage. */
@@ -188,8 +190,12 @@ async function newerReplicaTurnsUp({ site, note }: Drill): Promise<void> {
   await finish(site, newer);
 }
 
-/** The same, but the server has missed the first recovery, and the other two have a quorum. */
-async function newerServerTurnsUp({ site, note }: Drill): Promise<void> {
+/**
+ * The same, but the server has missed the first recovery, and the other two have a quorum.
+ *
+ * @param forgotten how many recoveries the operator forgets at the first attempt
+ */
+async function newerServerTurnsUp({ site, note }: Drill, forgotten: number): Promise<void> {
   const survivor = site.pick(ZONES);
   const newer = site.pick(othersOf(survivor));
   const third = othersOf(survivor).filter((zone) => zone !== newer);
@@ -198,6 +204,7 @@ async function newerServerTurnsUp({ site, note }: Drill): Promise<void> {
   await site.write(newer);
   await site.stop(newer, ...third);
   await site.run(survivor, 'metadata', 'recover', '--yes');
+  if (forgotten === 2) await site.run(survivor, 'metadata', 'recover', '--yes');
   await site.start(survivor);
   await site.startAll(third, ZONES);
   const { epoch } = JSON.parse(
@@ -205,6 +212,13 @@ async function newerServerTurnsUp({ site, note }: Drill): Promise<void> {
   ) as Recovery;
 
   await site.stop(...ZONES);
+  if (forgotten > 0) {
+    await site.run(newer, 'metadata', 'recover', '--yes');
+    await site.start(newer);
+    await site.startAll(othersOf(newer), ZONES);
+    await site.waitForLog(newer, `--above-epoch ${epoch}`);
+    await site.stop(...ZONES);
+  }
   await site.run(newer, 'metadata', 'recover', '--above-epoch', `${epoch}`, '--yes');
   await site.start(newer);
   await comeBack(site, othersOf(newer));

@@ -10,6 +10,7 @@ import type { TlsMaterial } from '@azimuth/rpc';
 import { contactsOf } from './joining/first-step';
 import { HistoryFiles } from './joining/history-files';
 import { giveUpReplica, followMembership, startReplica } from './joining/metadata-membership';
+import { requireNoMissedRecovery } from './joining/missed-recovery';
 import { hasLog } from './joining/replica-directory';
 import { ServerContacts } from './joining/server-contacts';
 import { ROLES } from './roles';
@@ -129,10 +130,12 @@ export class ServerRoles {
       if (!stopped.aborted) await once(stopped, 'abort');
       return;
     }
-    nodes.waitsFor = `a quorum of the servers with the newer metadata: ${reason}`;
+    const quorum = `a quorum of the servers with the newer metadata: ${reason}`;
+    nodes.waitsFor = quorum;
     for (let round = 0; !stopped.aborted && !(await this.#rejoin(newer, stopped)); round += 1) {
       const hint = 'see "An old copy of a server" in docs/operations/server.md';
-      if (round === 0) logger.error({ reason, hint }, 'cannot rejoin: the others have no quorum');
+      if (round === 0 && nodes.waitsFor === quorum)
+        logger.error({ reason, hint }, 'cannot rejoin: the others have no quorum');
       await clock.sleep(REJOIN_PAUSE_MS, stopped).catch(() => undefined);
     }
   }
@@ -154,6 +157,7 @@ export class ServerRoles {
       const request = { since: 0, waitMs: 0, withIdentities: false };
       const answer = await client.watch(request, { timeoutMs: REJOIN_TIMEOUT_MS, signal });
       if (answer.kind !== 'full') return false;
+      await requireNoMissedRecovery(context, client);
       const metadataPeers = contactsOf(answer.map.metadataNodes);
       state.change({ cluster: { ...state.cluster, metadataPeers } });
     } catch (error) {

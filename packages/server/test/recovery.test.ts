@@ -8,6 +8,8 @@ import type { History } from '@azimuth/records';
 
 import { requireKeys } from '../src/cluster-secret';
 import { membershipStep } from '../src/joining/membership-step';
+import { requireNoMissedRecovery } from '../src/joining/missed-recovery';
+import { writeReplicaOwner } from '../src/joining/replica-directory';
 import { planRecovery } from '../src/recovery/recover-metadata';
 import { nextRecovery, requireSurvivor } from '../src/recovery/recovery-step';
 import { checkRestore, restoreMetadata } from '../src/recovery/restore-metadata';
@@ -105,6 +107,23 @@ it('the epoch goes beyond one that only the operator knows of', async () => {
     isDamaged: false,
   };
   expect(nextRecovery(await requireSurvivor(config, state, 4), [end], null).epoch).toBe(5);
+});
+
+it.each([
+  ['keeps it against an earlier recovery in the same epoch', 200, { epoch: 2, recoveredMs: 100 }, true],
+  ['keeps it against an earlier recovery in a higher epoch', 200, { epoch: 3, recoveredMs: 100 }, true],
+  ['gives it up to a later recovery', 200, { epoch: 3, recoveredMs: 300 }, false],
+  ['gives up an old copy from the same recovery', 200, { epoch: 2, recoveredMs: 200 }, false],
+  ['gives up a replica that only joined', undefined, { epoch: 3, recoveredMs: 100 }, false],
+])('a server with a recovered replica %s', async (_, recoveredMs, theirs, isKept) => {
+  touch(data(), 'metadata', 'log', 'wal-1');
+  writeReplicaOwner(data(), { clusterId: 'c', metadataId: 'a', recoveryEpoch: 2, recoveredMs });
+  const nodes = { waitsFor: null };
+  const context = { config: { data: data() }, nodes, logger: silentLogger };
+  const others = { queryRoot: () => Promise.resolve(JSON.stringify(theirs)) };
+  const check = requireNoMissedRecovery(context as never, others as never);
+  expect(await check.then(() => false).catch(() => true)).toBe(isKept);
+  expect(String(nodes.waitsFor)).toContain(isKept ? `--above-epoch ${theirs.epoch}` : 'null');
 });
 
 it('a process turns to a recovered history at any index, and never back', () => {

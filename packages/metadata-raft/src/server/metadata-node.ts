@@ -450,7 +450,7 @@ export class MetadataNode {
     const isNews = members.some(({ nodeId }) => !book.peers.some((peer) => peer.nodeId === nodeId));
     const isNewer = mapVersion > this.root.commands.state.counters.mapVersion;
     if (this.#closed.signal.aborted || !isNews || !isNewer) return;
-    if (book.follow(members, mapVersion, true)) transport.setPeers(book.peers);
+    if (book.learn(members, mapVersion, this.root.voters)) transport.setPeers(book.peers);
   }
 
   #serviceRegistration(): Registration {

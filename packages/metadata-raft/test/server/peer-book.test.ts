@@ -34,6 +34,12 @@ describe('where the other metadata nodes are', () => {
     expect(after.peers).toEqual([peer('a', 11), peer('b', 12), peer('c', 3)]);
   });
 
+  it('keeps the voters of the own log when a peer names other nodes', () => {
+    const book = new PeerBook(directory, [peer('b', 2), peer('c', 3), peer('gone', 4)]);
+    book.learn([entry('a', 1)], 5, ['b', 'c']);
+    expect(book.peers).toEqual([peer('b', 2), peer('c', 3), peer('a', 1)]);
+  });
+
   it('is in the settings while root replays the addresses of earlier starts', () => {
     const book = new PeerBook(directory, [peer('a', 31), peer('b', 32)]);
     for (const start of [1, 2]) {

@@ -14,6 +14,7 @@ import { requiredDisks } from '../server-disks';
 import { withoutReplica } from '../server-state';
 import { startNode } from '../start-node';
 import { contactsOf, peerOf } from './first-step';
+import { requireNoMissedRecovery } from './missed-recovery';
 import {
   claimDirectory,
   hasLog,
@@ -135,6 +136,7 @@ async function follow(
       return startReplica(context);
     case 'give-up':
       await nodes.stop('metadata');
+      await requireNoMissedRecovery(context, client);
       giveUpReplica(context, step.membership);
       await ensureCertificates(context);
       return follow(context, members, indexGroups, client);

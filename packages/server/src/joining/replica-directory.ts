@@ -13,6 +13,8 @@ const ownerSchema = z.object({
   metadataId: z.string(),
   /** The recovery epoch that the replica belongs to. */
   recoveryEpoch: z.number().default(0),
+  /** When that epoch began, if it began with this replica. */
+  recoveredMs: z.number().optional(),
 });
 
 /** A replica carries its id, so that the id returns with the directory after a missing mount. */

@@ -108,7 +108,8 @@ export async function beginRecovery(survivor: Survivor, recovery: Recovery): Pro
   writeState(config.data, { ...state, isRecovering: true });
   const history = await recoverReplica(replicaOf(survivor), node, recovery);
   const { clusterId } = cluster;
-  writeReplicaOwner(config.data, { clusterId, metadataId, recoveryEpoch: recovery.epoch });
+  const { epoch: recoveryEpoch, recoveredMs } = recovery;
+  writeReplicaOwner(config.data, { clusterId, metadataId, recoveryEpoch, recoveredMs });
   // From its first moment, no role of the server follows a lost node that has returned.
   for (const file of historyFiles(survivor)) await file.flush(history);
   writeState(config.data, {

@@ -54,12 +54,12 @@ export class PeerBook {
   }
 
   /**
-   * Adopts the nodes that `root` names, here or on a peer. Its last change is at `index`. Returns
-   * false when it names no nodes, is out of date, or changes nothing.
+   * Adopts the nodes that `root` names. Its last change is at `index`. Returns false when it names
+   * no nodes, is out of date, or changes nothing.
    *
    * @param isReplayed true when the change may be from before the start of this node.
    */
-  follow(nodes: readonly MetadataNodeEntry[], index: number, isReplayed: boolean): boolean {
+  follow(nodes: readonly RaftPeer[], index: number, isReplayed: boolean): boolean {
     const peers = nodes.map((node) => this.#placeOf(node, isReplayed));
     if (nodes.length === 0 || this.isAheadOf(index)) return false;
     if (JSON.stringify(peers) === JSON.stringify(this.#peers)) return false;
@@ -72,12 +72,21 @@ export class PeerBook {
     return true;
   }
 
+  /**
+   * As `follow`, for the nodes that `root` names on a peer. The `voters` of our own log stay. The
+   * peer may be on a fork that we cannot see yet, and without them we would never get a leader.
+   */
+  learn(nodes: readonly RaftPeer[], index: number, voters: readonly string[]): boolean {
+    const kept = this.#peers.filter(({ nodeId }) => voters.includes(nodeId));
+    return this.follow([...byNodeId([...kept, ...nodes]).values()], index, true);
+  }
+
   /** Returns `node` with its address in this book. */
   located(node: MetadataNodeEntry): MetadataNodeEntry {
     return { ...node, ...this.#peers.find(({ nodeId }) => nodeId === node.nodeId) };
   }
 
-  #placeOf(node: MetadataNodeEntry, isReplayed: boolean): RaftPeer {
+  #placeOf(node: RaftPeer, isReplayed: boolean): RaftPeer {
     const isOlder = this.#precedence.isOlderThanSettings(node, isReplayed);
     const { nodeId, host, port } = node;
     return (isOlder ? this.#settings.get(nodeId) : undefined) ?? { nodeId, host, port };

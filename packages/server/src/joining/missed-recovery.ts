@@ -1,0 +1,32 @@
+import { RootDocuments } from '@azimuth/clients';
+import type { MetadataClient } from '@azimuth/clients';
+import { StoreError } from '@azimuth/common';
+import { RECOVERY } from '@azimuth/records';
+
+import type { ServerContext } from '../server-context';
+import { readReplicaOwner } from './replica-directory';
+
+/**
+ * Keeps a replica whose recovery has missed an earlier one, and so took too low an epoch. The
+ * command cannot know that while the other servers are stopped. The operator has chosen this
+ * replica last, so the server does not give it up, and is not ready until the operator decides.
+ *
+ * @param others a client of the quorum that would replace the replica
+ * @throws StoreError PRECONDITION_FAILED for such a replica; the errors of the query
+ */
+export async function requireNoMissedRecovery(
+  { config, nodes, logger }: Pick<ServerContext, 'config' | 'nodes' | 'logger'>,
+  others: Pick<MetadataClient, 'root' | 'queryRoot'>,
+): Promise<void> {
+  const { recoveredMs, recoveryEpoch = 0 } = readReplicaOwner(config.data) ?? {};
+  if (recoveredMs === undefined) return;
+  const theirs = await new RootDocuments(others, RECOVERY).read('last');
+  if (theirs === null || theirs.epoch < recoveryEpoch || theirs.recoveredMs >= recoveredMs) return;
+  const reason = `its recovery has missed the one on ${theirs.server}, in epoch ${theirs.epoch}`;
+  const hint = `stop all servers, and run \`azimuth metadata recover --above-epoch ${theirs.epoch}\` on the one whose metadata is to go on`;
+  const waitsFor = `an operator: ${reason}; ${hint}`;
+  // The callers try again and again.
+  if (nodes.waitsFor !== waitsFor) logger.error({ reason, hint }, 'two recoveries compete');
+  nodes.waitsFor = waitsFor;
+  throw new StoreError('PRECONDITION_FAILED', { reason, hint });
+}
