@@ -149,6 +149,8 @@ async function twoOldCopiesRunAlone({ site }: Drill): Promise<void> {
   await site.stop(third);
   await site.start(third);
   await site.write(third);
+  // A server that is killed within a second of the writes does not know that they were committed.
+  await site.waitUntilRecorded();
   await site.stop(...ZONES);
   const undo = pair.map((zone) => site.replace(zone, 'all', snapshot));
   await site.startAll(pair);

@@ -2,12 +2,15 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { SeenHistory } from '@azimuth/clients';
+import { NO_HISTORY, SeenHistory } from '@azimuth/clients';
 import { silentLogger } from '@azimuth/common';
+import type { History } from '@azimuth/records';
 import { VirtualClock } from '@azimuth/testkit';
 
+import type { Message } from '../../src/core/message';
 import { HistoryGuard } from '../../src/server/integrity/history-guard';
 import type { HistoryGuardOptions } from '../../src/server/integrity/history-guard';
+import { CoreCluster } from '../core/core-cluster';
 
 /** The group of a node that is the only voter. */
 const group = {
@@ -75,4 +78,72 @@ it('tells that the only voter is older than what its disks have seen', async () 
   expect(guard.isOlderThanDisks).toBe(true);
   await guard.close();
   rmSync(dataDirectory, { recursive: true });
+});
+
+describe('one of three voters', () => {
+  let dataDirectory: string;
+  const guards: HistoryGuard[] = [];
+
+  beforeEach(() => {
+    dataDirectory = mkdtempSync(join(tmpdir(), 'azimuth-guard-'));
+  });
+
+  afterEach(async () => {
+    for (const guard of guards.splice(0)) await guard.close();
+    rmSync(dataDirectory, { recursive: true });
+  });
+
+  /** Starts a guard on the directory. `applied` is the history of its state. */
+  function start(applied: History, greet = () => Promise.resolve([])) {
+    const [clock, seen] = [new VirtualClock(), new SeenHistory()];
+    const configuration = { voters: ['n1', 'n2', 'n3'], learners: [] };
+    const state = { metadataNodes: () => [], counters: {} };
+    const commands = { history: applied, state };
+    const guard = new HistoryGuard({
+      nodeId: 'n1',
+      clusterId: 'ours',
+      dataDirectory,
+      root: { commands, group: { ...group, membership: () => ({ configuration }) } },
+      driver: { logs: () => [], droppedEnds: () => [] },
+      commitsElsewhere: () => 0,
+      greeter: { greet, hangUp: () => undefined },
+      seen,
+      clock,
+      logger: silentLogger,
+    } as unknown as HistoryGuardOptions);
+    guard.start();
+    guards.push(guard);
+    return { guard, clock, seen, commands };
+  }
+
+  it('H5: remembers what root had committed, although its state is rebuilt', async () => {
+    const cluster = new CoreCluster();
+    cluster.elect('n1');
+    const member = cluster.get('n1');
+    const last = member.node.logEnds().committed;
+    const history = { epochs: [{ ...last, id: 'e', startedMs: 1 }], index: last.index };
+    await start(history).guard.close();
+
+    member.restart();
+    const { guard } = start(NO_HISTORY);
+    expect(guard.greeting().history).toMatchObject(history);
+    // The leader of two old copies. Its stream was opened before its history showed the fork.
+    const term = last.term + 1;
+    const message = {
+      ...{ type: 'AppendEntries', from: 'n2', to: 'n1', term, prevLogIndex: 0, prevLogTerm: 0 },
+      entries: [{ index: last.index, term, data: new Uint8Array(0) }],
+    } as unknown as Message;
+    expect(guard.admits('root', member.node, message)).toBe(false);
+  });
+
+  it('goes on recording while a peer does not answer its greeting', async () => {
+    let answer = (): void => undefined;
+    const answers = new Promise<never[]>((resolve) => (answer = () => resolve([])));
+    const { clock, seen, commands } = start({ epochs: [], index: 10 }, () => answers);
+    await clock.runUntil(5_000);
+    commands.history = { epochs: [], index: 11 };
+    await clock.runUntil(6_000);
+    answer();
+    expect(seen.current.index).toBe(11);
+  });
 });

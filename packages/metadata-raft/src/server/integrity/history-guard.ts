@@ -78,7 +78,8 @@ export interface HistoryGuardOptions {
  *    In a group that the record has given to other hosts, it must reach most of those.
  * H4 A node that learns that it is stale answers nobody any more.
  * H5 A node never gives up a committed entry. An index group may fork while `root` stands still,
- *    which no history shows. The node then leaves Raft as in H4, and keeps its replica.
+ *    which no history shows. And `root` may fork after the greeting that opened a stream. The node
+ *    then leaves Raft as in H4, and keeps its replica.
  * H6 Within two rounds after an index group has committed, `root` gets an entry. So the history of
  *    `root` also exposes a copy that lacks only objects.
  * H7 A replica from before a recovery is stale, whatever it has and whoever agrees with it.
@@ -88,6 +89,7 @@ export class HistoryGuard {
   /** After a crash the state begins at an old snapshot. The file remembers what came after it. */
   readonly #file: HistoryFile;
   readonly #kept: History;
+  readonly #keptEnd: LogPosition;
   readonly #seenAtStart: History;
   readonly #rounds: JobRunner;
   readonly #forked = new Set<string>();
@@ -122,12 +124,17 @@ export class HistoryGuard {
     this.#file = new HistoryFile(dataDirectory, options);
     const { committed, ...kept } = this.#file.read();
     this.#kept = kept;
+    this.#keptEnd = { term: kept.epochs.at(-1)?.term ?? 0, index: kept.index };
     this.#committed = new Map(committed);
     this.#progress = new Map(this.#kept.peers);
     this.#seenAtStart = seen.current;
     seen.advance(this.#kept);
     this.#rounds = new JobRunner(
-      [{ name: 'history', intervalMs: ROUND_MS, isDelayed: true, run: () => this.#runRound() }],
+      [
+        { name: 'history', intervalMs: ROUND_MS, isDelayed: true, run: () => this.#runRound() },
+        // Apart, because a peer that hangs must not delay the record of what is committed.
+        { name: 'greetings', intervalMs: ROUND_MS, isDelayed: true, run: () => this.#greetIfDue() },
+      ],
       {
         clock,
         logger,
@@ -220,7 +227,8 @@ export class HistoryGuard {
   /** Returns whether Raft may see a message (H5). */
   admits(group: string, node: RaftNode, message: Message): boolean {
     if (this.#isContradicted) return false;
-    if (!node.contradicts(message, this.#committed.get(group) ?? NO_FLOOR)) return true;
+    const committed = group === 'root' ? this.#keptEnd : this.#committed.get(group);
+    if (!node.contradicts(message, committed ?? NO_FLOOR)) return true;
     this.#isContradicted = true;
     const hint = 'see "An old copy of a server" in docs/operations/server.md';
     const fields = { group, leader: message.from, hint };
@@ -303,7 +311,7 @@ export class HistoryGuard {
     return this.#voters().join() === this.#options.nodeId;
   }
 
-  async #runRound(): Promise<void> {
+  #runRound(): Promise<void> {
     const { root, logger } = this.#options;
     const isComplete = this.#isAlone() && root.group.status().isTermApplied;
     if (isComplete && !this.isFenced && !includes(this.#applied(), this.#seenAtStart)) {
@@ -312,10 +320,16 @@ export class HistoryGuard {
       const hint = 'restore the newer metadata, or run `azimuth server declare-lost history`';
       logger.error({ hint }, 'metadata is older than the disks of this server; not serving');
     }
-    if (this.isFenced) return;
+    if (!this.isFenced) {
     this.#publish();
     this.#file.update(this.#record());
     void this.#mark();
+}
+    return Promise.resolve();
+  }
+
+  async #greetIfDue(): Promise<void> {
+    if (this.isFenced) return;
     this.#roundCount += 1;
     this.#wasAlert ||= !this.#options.driver.isQuiet || this.#isAlone();
     const slowness = Math.max(1, Math.ceil(this.#members().length / NODES_PER_GREETING));
