@@ -110,8 +110,18 @@ it('the epoch goes beyond one that only the operator knows of', async () => {
 });
 
 it.each([
-  ['keeps it against an earlier recovery in the same epoch', 200, { epoch: 2, recoveredMs: 100 }, true],
-  ['keeps it against an earlier recovery in a higher epoch', 200, { epoch: 3, recoveredMs: 100 }, true],
+  [
+    'keeps it against an earlier recovery in the same epoch',
+    200,
+    { epoch: 2, recoveredMs: 100 },
+    true,
+  ],
+  [
+    'keeps it against an earlier recovery in a higher epoch',
+    200,
+    { epoch: 3, recoveredMs: 100 },
+    true,
+  ],
   ['gives it up to a later recovery', 200, { epoch: 3, recoveredMs: 300 }, false],
   ['gives up an old copy from the same recovery', 200, { epoch: 2, recoveredMs: 200 }, false],
   ['gives up a replica that only joined', undefined, { epoch: 3, recoveredMs: 100 }, false],

@@ -321,10 +321,10 @@ export class HistoryGuard {
       logger.error({ hint }, 'metadata is older than the disks of this server; not serving');
     }
     if (!this.isFenced) {
-    this.#publish();
-    this.#file.update(this.#record());
-    void this.#mark();
-}
+      this.#publish();
+      this.#file.update(this.#record());
+      void this.#mark();
+    }
     return Promise.resolve();
   }
 
