@@ -4,6 +4,7 @@ import { Agent, request } from 'node:http';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 
+import { repeat } from './attack';
 import type { Attack, Scene } from './attack';
 import { documentCall, sendAll } from './tenant';
 
@@ -78,6 +79,21 @@ export const FLOODS: readonly Attack[] = [
     start(target, onSent) {
       keepOpen(target, { count: 5_000, addresses: ADDRESSES.slice(0, 1), onSent }, (socket) => {
         socket.write('GET / HTTP/1.1\r\nhost: ');
+      });
+    },
+  },
+  {
+    name: 'pipelined-requests',
+    start({ port }, onSent) {
+      const requests = Buffer.from('GET / HTTP/1.1\r\nhost:x\r\n\r\n'.repeat(2_400));
+      return repeat(8, onSent, (round) => {
+        const localAddress = ADDRESSES[round % ADDRESSES.length];
+        const socket = connect({ port, host: '127.0.0.1', localAddress });
+        socket
+          .on('error', () => undefined)
+          .resume()
+          .end(requests);
+        return new Promise((resolve) => socket.once('close', resolve));
       });
     },
   },

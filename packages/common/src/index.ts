@@ -82,6 +82,7 @@ export { formatUuid } from './uuid';
 export { makeSetAside, SET_ASIDE } from './files/set-aside';
 export { startService } from './process/start-service';
 export type { OnClose } from './process/start-service';
+export { dropHttpConnection } from './http/drop-http-connection';
 export { listenAlone, listenOn, portOf } from './process/listen';
 export type { Listen } from './process/listen';
 export { NO_SIBLINGS } from './process/siblings';

@@ -1,3 +1,6 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { connect } from 'node:net';
+
 import {
   assert,
   AssertionError,
@@ -82,5 +85,24 @@ describe('startAdminServer', () => {
     expect(await status('/metrics')).toBe(200);
     expect(await status('/secrets')).toBe(404);
     await server.close();
+  });
+
+  it.each([
+    ['a host', 'host: x\r\n'],
+    ['no host', ''],
+    ['an unknown expectation', 'host: x\r\nexpect: x\r\n'],
+  ])('parses nothing behind a pipelined request with %s', async (_name, headers) => {
+    const server = await startAdminServer(
+      { registry: new Registry(), whyNotReady: () => null },
+      { host: '127.0.0.1', port: 0 },
+    );
+    const onRequest = jest.fn();
+    subscribe('http.server.request.start', onRequest);
+    const socket = connect(server.port, '127.0.0.1').on('error', () => undefined);
+    socket.resume().end(`GET /metrics HTTP/1.1\r\n${headers}\r\n`.repeat(100));
+    await new Promise((resolve) => socket.once('close', resolve));
+    unsubscribe('http.server.request.start', onRequest);
+    await server.close();
+    expect(onRequest).toHaveBeenCalledTimes(2);
   });
 });

@@ -1,9 +1,10 @@
 import { createServer } from 'node:http';
-import type { Server } from 'node:http';
+import type { RequestListener, Server } from 'node:http';
 
 import type { Registry } from 'prom-client';
 
 import { lookUp } from '../dictionary';
+import { dropHttpConnection } from '../http/drop-http-connection';
 import { listenOn, portOf } from './listen';
 
 /** What a process answers on its admin port. */
@@ -35,11 +36,14 @@ export async function startAdminServer(
     '/readyz': () => endpoints.whyNotReady(),
     ...endpoints.conditions,
   };
-  const server = createServer((request, response) => {
+  const serve: RequestListener = (request, response) => {
     const path = request.url?.split('?')[0] ?? '/';
     const document = lookUp(endpoints.documents, path);
     const condition = lookUp(conditions, path);
-    if (request.method !== 'GET') {
+    if (response.socket === null) {
+      // It is pipelined, which no monitor does. One read could ask for the metrics 2,000 times.
+      dropHttpConnection(request.socket);
+    } else if (request.method !== 'GET') {
       response.writeHead(405).end();
     } else if (path === '/metrics') {
       endpoints.registry.metrics().then(
@@ -58,7 +62,9 @@ export async function startAdminServer(
     } else {
       response.writeHead(404).end();
     }
-  });
+  };
+  // Node would itself answer requests without a host or with an unknown expectation, of any number.
+  const server = createServer({ requireHostHeader: false }, serve).on('checkExpectation', serve);
   await listenOn(server, listen);
   return { port: portOf(server), close: () => closeServer(server) };
 }

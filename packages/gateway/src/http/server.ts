@@ -6,7 +6,7 @@ import { Readable } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import type { SecureContextOptions } from 'node:tls';
 
-import { listenAlone, lookUp, WaitingRoom } from '@azimuth/common';
+import { dropHttpConnection, listenAlone, lookUp, WaitingRoom } from '@azimuth/common';
 import type { Clock, Listen } from '@azimuth/common';
 import { errorDocument, S3Error } from '@azimuth/messages';
 import type { S3ErrorCode } from '@azimuth/messages';
@@ -72,9 +72,10 @@ const SOCKET_BUFFER_BYTES = 64 * 1024;
 const HEADER_BYTES_MAX = 16 * 1024;
 /**
  * Requests of one connection that wait for their answers. Node begins each one that it reads, and
- * one read may have thousands. A client must expect a close (RFC 9112, section 9.3.2).
+ * all in one round of the event loop. apt sends 10 at a time, and S3 clients one. A client must
+ * expect a close (RFC 9112, section 9.3.2).
  */
-const PIPELINED_MAX = 128;
+const PIPELINED_MAX = 16;
 const CONNECTIONS_CHECK_MS_MAX = 5_000;
 /** How many ended connections may wait while their clients are still sending. */
 const LINGERING_MAX = 256;
@@ -99,7 +100,7 @@ export async function startGatewayServer(handler: RequestHandler, options: Serve
       if (connection === undefined || connection.isRefused) return;
       if (connection.answers.size >= PIPELINED_MAX) {
         connection.isRefused = true;
-        request.socket.destroy();
+        dropHttpConnection(request.socket);
         return;
       }
       const own = request.socket instanceof HttpConnection ? request.socket : null;

@@ -1,3 +1,4 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 
@@ -98,18 +99,26 @@ describe.each(SCHEMES)('%s', (scheme) => {
   });
 
   it.each([
-    [128, 128],
-    [129, 0],
-  ])('of %i requests that wait together, answers %i', async (count, expected) => {
-    const socket = await dial(scheme, gateway.port);
-    const get = 'GET /bucket HTTP/1.1\r\nhost: x\r\n';
-    let text = '';
-    socket.on('data', (chunk: Buffer) => (text += chunk.toString())).on('error', () => undefined);
-    socket.resume().write(`${`${get}\r\n`.repeat(count - 1)}${get}connection: close\r\n\r\n`);
-    await new Promise((resolve) => socket.once('end', resolve).once('close', resolve));
-    socket.destroy();
-    expect(text.split('HTTP/1.1 ')).toHaveLength(expected + 1);
-  });
+    [16, 16, 16],
+    [17, 17, 0],
+    [400, 17, 0],
+  ])(
+    'of %i requests that wait together, parses %i and answers %i',
+    async (count, parsed, expected) => {
+      const onRequest = jest.fn();
+      subscribe('http.server.request.start', onRequest);
+      const socket = await dial(scheme, gateway.port);
+      const get = 'GET /bucket HTTP/1.1\r\nhost: x\r\n';
+      let text = '';
+      socket.on('data', (chunk: Buffer) => (text += chunk.toString())).on('error', () => undefined);
+      socket.resume().write(`${`${get}\r\n`.repeat(count - 1)}${get}connection: close\r\n\r\n`);
+      await new Promise((resolve) => socket.once('end', resolve).once('close', resolve));
+      socket.destroy();
+      unsubscribe('http.server.request.start', onRequest);
+      expect(onRequest).toHaveBeenCalledTimes(parsed);
+      expect(text.split('HTTP/1.1 ')).toHaveLength(expected + 1);
+    },
+  );
 
   it('answers a PUT before the time-out of the head behind it', async () => {
     const socket = await dial(scheme, gateway.port);
