@@ -14,7 +14,7 @@ const EDGES = ['packages/common/src/{clock,random,config}.ts', 'packages/*/src/m
 /** The code that handles names which tenants choose. */
 const TENANT_FACING = [
   'packages/{bucket-rules,clients,curator,encryption,gateway,notifications}/src/**',
-  'packages/{access,admin,cli,identity,messages,objects,replication-worker,reports}/src/**',
+  'packages/{access,admin,cli,identity,import,messages,objects,replication-worker,reports}/src/**',
   'packages/metadata-raft/src/state-machine/**',
   'packages/records/src/{commands/**,cluster/identity-records.ts}',
 ];

@@ -12,6 +12,7 @@ import { requireMap } from './cluster-access';
 import type { ClusterAccess } from './cluster-access';
 import { EXPLAIN_OPERATIONS } from './explain/explain-operations';
 import { GATEWAY_OPERATIONS } from './gateways/gateway-operations';
+import { IMPORT_OPERATIONS } from './imports/import-operations';
 import { JOB_OPERATIONS } from './job-operations';
 import { KEY_OPERATIONS } from './keys/key-operations';
 import type { Operation } from './operation';
@@ -41,6 +42,7 @@ const TABLE = {
   ...REGION_OPERATIONS,
   ...REPLICATION_OPERATIONS,
   ...TARGET_OPERATIONS,
+  ...IMPORT_OPERATIONS,
   ...BUCKET_OPERATIONS,
   ...REWIND_OPERATIONS,
   ...WINDOW_OPERATIONS,

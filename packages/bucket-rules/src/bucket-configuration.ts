@@ -9,6 +9,7 @@ import type { LoggingConfiguration } from './logging';
 import type { NotificationConfiguration } from './notification';
 import type { ObjectLockConfiguration } from './object-lock';
 import type { ObjectOwnership } from './object-ownership';
+import { EVERYTHING_BLOCKED } from './public-access-block';
 import type { PublicAccessBlock } from './public-access-block';
 import type { Quota } from './quota';
 import type { RateLimit } from './rate-limit';
@@ -50,6 +51,12 @@ export interface BucketConfigurations {
   /** Set from `azimuth import start` to `finish`. */
   readonly import: true;
 }
+
+/** No ACLs and no public access (P-5, P-8). */
+export const DEFAULT_CONFIGURATIONS = {
+  ownership: 'BucketOwnerEnforced',
+  'public-access-block': EVERYTHING_BLOCKED,
+} as const satisfies Partial<BucketConfigurations>;
 
 export type BucketConfigurationName = keyof BucketConfigurations;
 

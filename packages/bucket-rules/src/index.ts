@@ -11,7 +11,7 @@ export {
   storedAcl,
 } from './access-control-list';
 export type { AccessControlList, AclPermission, Grant, Grantee } from './access-control-list';
-export { bucketConfiguration, isImporting } from './bucket-configuration';
+export { bucketConfiguration, DEFAULT_CONFIGURATIONS, isImporting } from './bucket-configuration';
 export type { BucketConfigurationName, BucketConfigurations } from './bucket-configuration';
 export { matchCors } from './cors';
 export type { CorsQuestion, CorsRule } from './cors';

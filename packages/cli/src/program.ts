@@ -24,6 +24,7 @@ import { explainCommand } from './commands/explain';
 import { gameDayCommand } from './commands/game-day';
 import { addGatewayOptions, settingsOf } from './commands/gateway-options';
 import type { RoleFlags } from './commands/gateway-options';
+import { importCommand } from './commands/import';
 import { jobsCommand } from './commands/jobs';
 import { encryptCommand, kmsCommand } from './commands/kms';
 import { cosiCommand, rolloutCommand } from './commands/kubernetes';
@@ -82,6 +83,7 @@ export function createProgram(context: CliContext): Command {
     recoveryCommand(context),
   );
   add('Change the cluster:', backupCommand(context));
+  add('Change the cluster:', importCommand(context));
   add(BUCKETS, bucketCommand(context), lifecycleCommand(context));
   add(BUCKETS, quotaCommand(context), rateLimitCommand(context), recoveryWindowCommand(context));
   add(BUCKETS, notificationCommand(context), inventoryCommand(context), auditCommand(context));

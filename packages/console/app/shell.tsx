@@ -14,6 +14,7 @@ import {
   Database,
   Flame,
   Gauge,
+  Import,
   KeyRound,
   LockKeyhole,
   Moon,
@@ -31,6 +32,7 @@ import { OperatorContext, useUser } from './api/session';
 import { BucketPage } from './buckets/bucket-page';
 import { BucketsPage } from './buckets/buckets-page';
 import { GameDayPage } from './cluster/game-day-page';
+import { ImportPage } from './cluster/import-page';
 import { OverviewPage, TONES } from './cluster/overview-page';
 import { Transfers } from './objects/transfers';
 import { useAsk } from './parts/dialog';
@@ -49,6 +51,7 @@ const LINKS = [
   ['/policies', 'Policies', ScrollText],
   ['/access-keys', 'Access keys', KeyRound],
   ['/kms-keys', 'KMS keys', LockKeyhole],
+  ['/import', 'Import', Import],
   ['/game-day', 'Game day', Flame],
 ] as const;
 
@@ -60,7 +63,7 @@ export function Shell() {
   const { data: overview, isError } = useOverview(path === '/overview' ? undefined : 30_000);
   const isOperator = overview != null || isError;
   const isShown = (to: string): boolean =>
-    to === '/game-day' ? overview?.hasGameDay === true : to !== '/overview' || isOperator;
+    to === '/game-day' ? overview?.hasGameDay === true : !['/overview', '/import'].includes(to) || isOperator;
   return (
     <OperatorContext value={isOperator}>
       <AppShell
@@ -117,6 +120,7 @@ export function Shell() {
             <Route path="/policies" component={PoliciesPage} />
             <Route path="/access-keys" component={AccessKeysPage} />
             <Route path="/kms-keys" component={KmsPage} />
+            <Route path="/import" component={ImportPage} />
             <Route path="/game-day" component={GameDayPage} />
             <Route>
               <Page title="There is no such page">

@@ -1,11 +1,12 @@
 import { clusterRootPrincipal } from '@azimuth/access';
+import { DEFAULT_CONFIGURATIONS } from '@azimuth/bucket-rules';
 import type { MetadataClient } from '@azimuth/clients';
 import { hasCode, StoreError } from '@azimuth/common';
 import type { Logger, Random } from '@azimuth/common';
 import type { Job } from '@azimuth/jobs';
 
 import type { GatewayConfig } from './gateway-config';
-import { DEFAULT_CONFIGURATIONS, newBucketOf } from './s3/bucket/new-bucket';
+import { newBucketOf } from './s3/bucket/new-bucket';
 
 const RETRY_MS = 250;
 /** Later runs find nothing to do. */

@@ -23,6 +23,7 @@ import { declaredBuckets } from './declared-buckets';
 import type { GatewayConfig } from './gateway-config';
 import { openIdentity } from './gateway-identity';
 import type { GatewayIdentity, IdentityParts } from './gateway-identity';
+import { startImport } from './gateway-import';
 import { consoleHostOf } from './http/console-host';
 import type { SlowReaders } from './http/connections/slow-readers';
 import { keepEndingStuckRequests } from './http/connections/stuck-requests';
@@ -91,7 +92,7 @@ export function startGateway(
     // The admin port opens last, but it must answer until the requests have drained.
     let admin: (Service & { readonly port: number }) | null = null;
     onClose(() => admin?.close());
-    const context = operationContextOf(config, parts, identity);
+    const context = startImport(operationContextOf(config, parts, identity), config, parts, onClose);
     const reports = new Reports(
       {
         context,

@@ -15,3 +15,4 @@ export { toQueryError } from './query/query-error';
 export { fetchProviderDocument } from './sts/fetch-provider-document';
 export { IdentityProviders, tokenIssuersSchema } from './sts/identity-providers';
 export { STS_ACTIONS, stsService } from './sts/sts-service';
+export type { IdentityImport } from './minio/plan-imported-identities';

@@ -22,6 +22,7 @@ export const PAUSABLE_JOBS = {
   bodies: 'moves old inline bodies from the metadata to the storage disks',
   encryption: 'encrypts versions, and wraps their keys again',
   replication: 'copies versions to other regions',
+  import: 'copies buckets from another store',
   inventories: 'writes inventories',
   backup: 'backs up the metadata onto the storage disks',
 } as const;
@@ -36,9 +37,10 @@ export function pausedJobs(access: DocumentAccess): Documents<number> {
 
 /**
  * The jobs that wait after a recovery or a restore. Older metadata takes newer shards for orphans.
- * It may also have lost a longer retention, or the end of a lifecycle rule or of a key's deletion.
+ * It may also have lost a longer retention, or the end of a lifecycle rule or of a key's deletion,
+ * or of an import.
  */
-const HELD_JOBS: readonly string[] = ['garbage', 'orphans', 'lifecycle', 'windows', 'keys'];
+const HELD_JOBS: readonly string[] = ['garbage', 'orphans', 'lifecycle', 'windows', 'keys', 'import'];
 
 /** True from a recovery or a restore until an operator has finished it. */
 export function isDeletionHeld(view: Pick<ClusterView, 'documents'>): boolean {

@@ -3,9 +3,6 @@ import { isVersionId } from '@azimuth/records';
 import type { Query } from './query';
 import { invalidArgument } from './s3-error';
 
-/** The id of a version that was written while its bucket had no versioning (V-2). */
-export const NULL_VERSION = 'null';
-
 /**
  * The `versionId` query parameter; null when absent.
  *

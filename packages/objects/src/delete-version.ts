@@ -64,8 +64,9 @@ export async function deleteVersion(
     ...trackingFor(bucket, principal, context),
   };
   const args = { ...address, versioning, versionId, owner, precondition, marker, ...actor };
-  const needsVersions = versionId !== null || precondition !== null;
-  return writeDecided(location, { versionId, needsVersions }, caller, context, (condition) =>
+  const ofCurrent = precondition === null ? 'nothing' : 'version';
+  const needs = versionId === null ? ofCurrent : 'all';
+  return writeDecided(location, { versionId, needs }, caller, context, (condition) =>
     context.metadata.index(group, 'DeleteVersion', { ...args, ...condition }, { signal }),
   );
 }

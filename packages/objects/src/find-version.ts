@@ -138,21 +138,24 @@ export async function requireVersion(
  * access decision with the command, so that it never changes a version that the decision did not
  * cover. When another write came first, access is decided again and the write is repeated.
  *
- * With `needsVersions`, its effect depends on the versions that the key has. An import then brings
- * them first.
+ * `needs` says what the effect depends on: the version that it names, or all versions of the key. An
+ * import brings them first.
  *
  * @throws S3Error as `findVersion`; StoreError VERSION_CHANGED.
  */
 export async function writeDecided<Result>(
   location: ObjectLocation,
-  { versionId, needsVersions }: Pick<VersionQuery, 'versionId'> & { needsVersions: boolean },
+  { versionId, needs }: Pick<VersionQuery, 'versionId'> & { needs: 'nothing' | 'version' | 'all' },
   caller: Decided,
   context: ObjectContext,
   write: (condition: DecisionCondition) => Promise<Result>,
 ): Promise<Result> {
   const source = sourceOf(location.bucket, context);
-  if (source !== undefined && (needsVersions || 'decidedOn' in caller.decision.condition))
-    await source.fetch(location);
+  if (source !== undefined && (needs !== 'nothing' || 'decidedOn' in caller.decision.condition)) {
+    const query = { ...location.address, versionId, withBody: false };
+    const here = await context.metadata.queryIndex(location.group, 'GetVersion', query, caller);
+    if (needs === 'all' || here === null || here.head.isImported === true) await source.fetch(location);
+  }
   for (let attempt = 1; ; attempt += 1) {
     try {
       return await write(caller.decision.condition);

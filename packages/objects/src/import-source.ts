@@ -27,7 +27,7 @@ export interface ImportSource {
     { versionId, here }: { readonly versionId: string | null; readonly here: VersionHead | null },
     signal: AbortSignal,
   ): Promise<SourceVersion | null>;
-  /** Returns a page of the source's objects, without the keys that clients have taken over. */
+  /** Returns all remaining objects, or more than `limit`, without the keys of clients. */
   list(
     bucket: BucketRecord,
     query: Omit<IndexQueries['ListObjects']['args'], 'bucketId'>,

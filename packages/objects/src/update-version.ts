@@ -51,7 +51,7 @@ export async function updateVersion(
   };
   for (let attempt = 1; ; attempt += 1) {
     try {
-      const target = { versionId: change.versionId, needsVersions: true };
+      const target = { versionId: change.versionId, needs: 'version' } as const;
       return await writeDecided(location, target, caller, context, update);
     } catch (error) {
       if (!hasCode(error, 'KEY_NOT_FOUND', 'DELETE_MARKER')) throw error;

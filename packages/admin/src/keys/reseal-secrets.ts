@@ -13,6 +13,7 @@ import type { Clock } from '@azimuth/common';
 import { Keyring } from '@azimuth/encryption';
 import type { RootKey } from '@azimuth/encryption';
 import { readIdentities } from '@azimuth/identity';
+import { ImportDocuments, SOURCE, sourceSecretPurpose } from '@azimuth/import';
 import { targetPurpose, Targets } from '@azimuth/notifications';
 import { accessKeyPurpose } from '@azimuth/records';
 import type { RootCommands } from '@azimuth/records';
@@ -82,6 +83,11 @@ async function resealAll(cluster: ClusterAccess, keyring: Keyring): Promise<numb
     );
     count += 1;
   }
+  await new ImportDocuments(cluster).sources.update(SOURCE, (source) => {
+    if (source === null) return null;
+    const sealedSecretKey = reseal(sourceSecretPurpose(source.endpoint), source.sealedSecretKey);
+    return { ...source, sealedSecretKey };
+  });
   for (const bucket of [...cluster.view.buckets()]) {
     const targets = Object.entries(replicationTargetsOf(bucket)).map(([destination, target]) => {
       const purpose = targetSecretPurpose(bucket.bucketId, destination);

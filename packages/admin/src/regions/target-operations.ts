@@ -101,7 +101,7 @@ export function storeTargets(
 }
 
 /** Returns only the origin, because S3 has no path before the name of a bucket. */
-function parseEndpoint(text: string): string {
+export function parseEndpoint(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : null;
   const isOrigin = url !== null && [url.origin, `${url.origin}/`].includes(url.href);
   if (isOrigin && ['http:', 'https:'].includes(url.protocol)) return url.origin;

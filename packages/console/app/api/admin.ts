@@ -21,31 +21,58 @@ export async function admin<Name extends OperationName>(name: Name, input: Input
   return ((await (await post(name, input)).json()) as { result: ResultOf<Name> }).result;
 }
 
+/** Yields the lines of an operation's answer. Leaving the loop cancels the operation. */
+async function* linesOf<Name extends OperationName>(name: Name, input: InputOf<Name>, signal?: AbortSignal) {
+  const { body } = await post(name, input, { accept: 'application/x-ndjson' });
+  const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
+  signal?.addEventListener('abort', () => void reader?.cancel());
+  try {
+    for (let rest = ''; ; ) {
+      const chunk = await reader?.read();
+      if (chunk?.value === undefined) return;
+      const lines = (rest + chunk.value).split('\n');
+      rest = lines.pop() ?? '';
+      for (const line of lines) {
+        const { error, ...fields } = JSON.parse(line) as {
+          progress?: StepOf<Name>[];
+          result?: ResultOf<Name>;
+          error?: WireError;
+        };
+        if (error !== undefined) throw refusalOfWire(error);
+        yield fields;
+      }
+    }
+  } finally {
+    await reader?.cancel();
+  }
+}
+
 /** The first steps of an operation. It is cancelled when there are more. */
 export async function firstSteps<Name extends OperationName>(
   name: Name,
   input: InputOf<Name>,
   count: number,
 ) {
-  const { body } = await post(name, input, { accept: 'application/x-ndjson' });
-  const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
   const steps: StepOf<Name>[] = [];
-  for (let rest = ''; steps.length <= count;) {
-    const chunk = await reader?.read();
-    if (chunk?.value === undefined) break;
-    const lines = (rest + chunk.value).split('\n');
-    rest = lines.pop() ?? '';
-    for (const line of lines) {
-      const { progress = [], error } = JSON.parse(line) as {
-        progress?: StepOf<Name>[];
-        error?: WireError;
-      };
-      if (error !== undefined) throw refusalOfWire(error);
-      steps.push(...progress);
-    }
-  }
-  await reader?.cancel();
+  for await (const { progress = [] } of linesOf(name, input))
+    if (steps.push(...progress) > count) break;
   return { steps: steps.slice(0, count), hasMore: steps.length > count };
+}
+
+/** Runs an operation to its end, and keeps its first steps. */
+export async function stepsAndResult<Name extends OperationName>(
+  name: Name,
+  input: InputOf<Name>,
+  count: number,
+  signal: AbortSignal,
+) {
+  const steps: StepOf<Name>[] = [];
+  for await (const { progress = [], result } of linesOf(name, input, signal)) {
+    if (steps.length <= count) steps.push(...progress);
+    if (result !== undefined)
+      return { result, steps: steps.slice(0, count), hasMore: steps.length > count };
+  }
+  throw new Error('The connection ended before the operation did.');
 }
 
 export function useAdmin<Name extends OperationName>(name: Name, input: InputOf<Name>) {

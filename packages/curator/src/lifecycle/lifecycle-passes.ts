@@ -1,4 +1,4 @@
-import {
+import { isImporting,
   dayMsOf,
   isMassExpiry,
   lifecycleLagSeconds,
@@ -108,6 +108,8 @@ async function advance(
 }
 
 async function needsPasses(context: CuratorContext, bucket: BucketRecord): Promise<boolean> {
+  // The source applies its own rules, and an import would bring back what ours have expired.
+  if (isImporting(bucket)) return false;
   if (lifecycleOf(bucket) !== null) return true;
   const { metadata, signal } = context;
   const { bucketId } = bucket;

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-import {
+import { isImporting,
   abandonedCopies,
   abortDateOf,
   addToProgress,
@@ -39,6 +39,7 @@ export function rulesDigest(bucket: BucketRecord): string {
   const { bucketId, versioning } = bucket;
   const copies = replicationOf(bucket)?.rules;
   const rules = [bucketId, versioning, lifecycleOf(bucket), tierRulesOf(bucket), copies];
+  if (isImporting(bucket)) rules.push('importing');
   const digest = createHash('sha256').update(JSON.stringify(rules)).digest('base64url');
   digests.set(bucket, digest);
   return digest;

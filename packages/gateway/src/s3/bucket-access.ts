@@ -1,6 +1,7 @@
-import { paysForRequests } from '@azimuth/bucket-rules';
+import { isImporting, paysForRequests } from '@azimuth/bucket-rules';
 import { overIndexGroups } from '@azimuth/clients';
 import { mapLimited, required } from '@azimuth/common';
+import { importUserAgent } from '@azimuth/import';
 import { AT_HEADER, checkKeyLength, S3Error } from '@azimuth/messages';
 import type { S3Response } from '@azimuth/messages';
 import { isOwnedBy, isVersioned, locateObject, requireWrites } from '@azimuth/objects';
@@ -51,7 +52,15 @@ export async function requireBucketNamed(
     throw new S3Error('AccessDenied');
   }
   requirePayer(bucket, request);
+  if (isImporting(bucket)) refuseOwnImport(request, context);
   return bucket;
+}
+
+/** After the name of the old store has moved to this cluster, each read would ask itself. */
+function refuseOwnImport({ headers }: S3Request, { view }: OperationContext): void {
+  if (headers.get('user-agent') !== importUserAgent(view.map().settings.clusterId)) return;
+  const message = 'The endpoint of the import leads to the cluster that imports.';
+  throw new S3Error('ServiceUnavailable', {}, { message });
 }
 
 /**

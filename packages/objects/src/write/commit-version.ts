@@ -46,8 +46,8 @@ export async function commitVersion<Result>(
     ...(defaultRetention && { defaultRetention }),
   };
   try {
-    const needsVersions = precondition !== null;
-    return await writeDecided(location, { versionId: null, needsVersions }, caller, context, (condition) =>
+    const needs = precondition === null ? 'nothing' : 'version';
+    return await writeDecided(location, { versionId: null, needs }, caller, context, (condition) =>
       send({ ...args, ...condition }),
     );
   } catch (error) {

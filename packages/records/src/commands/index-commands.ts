@@ -368,8 +368,8 @@ export const INDEX_ARGS = {
         headers: attributes.headers,
         userMetadata: attributes.userMetadata,
         tags,
-        retention,
-        legalHold,
+        retention: retention.optional(),
+        legalHold: legalHold.optional(),
       })
       .nullable(),
   }),

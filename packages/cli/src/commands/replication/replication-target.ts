@@ -1,11 +1,8 @@
-import { readFileSync } from 'node:fs';
-
 import type { InputOf } from '@azimuth/admin';
-import { invalidArgument, StoreError } from '@azimuth/common';
 
 import type { CliCommand } from '../../cli-command';
-import type { CliContext } from '../../cli-context';
 import { renderTable } from '../../output/table';
+import { readSecretKey, SECRET_KEY_FILE } from '../../secret-key';
 
 const SECRET_KEY_VARIABLE = 'AZIMUTH_TARGET_SECRET_KEY';
 
@@ -33,10 +30,10 @@ export function addTargetCommands(role: CliCommand): void {
     .requiredOption('--endpoint <url>', 'S3 endpoint of the other region')
     .requiredOption('--target-region <name>', 'name of the other region')
     .requiredOption('--access-key <key>', 'access key of a replication user in the other region')
-    .option('--secret-key-file <file>', 'file that contains only the secret key')
+    .option(...SECRET_KEY_FILE)
     .choice('--kind <kind>', kinds, ['azimuth', 's3'])
     .runs(async (admin, { targetRegion: region, secretKeyFile, ...rest }: SetValues) => {
-      const secretKey = readSecretKey(secretKeyFile, env);
+      const secretKey = readSecretKey(secretKeyFile, SECRET_KEY_VARIABLE, env);
       const done = `bucket ${rest.bucket}: rules may copy to ${rest.destination} at ${rest.endpoint}`;
       await admin.call(
         'SetReplicationTarget',
@@ -62,19 +59,4 @@ export function addTargetCommands(role: CliCommand): void {
       text: (_, { bucket, destination }) =>
         `bucket ${bucket}: the target ${destination} is removed`,
     });
-}
-
-/** Arguments are visible to every user of the machine, so the secret key never is one. */
-function readSecretKey(file: string | undefined, env: CliContext['env']): string {
-  if (file === undefined) {
-    const secretKey = env[SECRET_KEY_VARIABLE] ?? '';
-    if (secretKey !== '') return secretKey;
-    const hint = `set ${SECRET_KEY_VARIABLE}, or pass --secret-key-file FILE`;
-    throw invalidArgument('the secret key of the target is missing', hint);
-  }
-  try {
-    return readFileSync(file, 'utf8').trim();
-  } catch (error) {
-    throw new StoreError('INVALID_ARGUMENT', { reason: `cannot read ${file}` }, error);
-  }
 }

@@ -1,3 +1,4 @@
+import { isImporting } from '@azimuth/bucket-rules';
 import { hasCode } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 import { abortUpload, isVersioned, locateObject, requireFreshView } from '@azimuth/objects';
@@ -22,6 +23,10 @@ export const deleteBucket: Operation = {
   async handle(request, context) {
     await requireFreshView(context, request.signal);
     const bucket = await requireBucket(request, context);
+    if (isImporting(bucket)) {
+      const message = 'The bucket is being imported. An operator must finish the import first.';
+      throw new S3Error('InvalidBucketState', {}, { message });
+    }
     // Check first without fences, so that writers of a bucket in use do not notice this attempt.
     if (await hasObjects(bucket, request, context)) throw notEmpty(bucket, true);
 

@@ -1,6 +1,6 @@
 import type { AccountDirectory } from '@azimuth/access';
 import {
-  EVERYTHING_BLOCKED,
+  DEFAULT_CONFIGURATIONS,
   isOwnerOnly,
   isPublicAcl,
   parseObjectOwnership,
@@ -42,12 +42,6 @@ export function newBucketOf(
     ),
   } as const;
 }
-
-/** No ACLs and no public access (P-5, P-8). */
-export const DEFAULT_CONFIGURATIONS = {
-  ownership: 'BucketOwnerEnforced',
-  'public-access-block': EVERYTHING_BLOCKED,
-} as const satisfies Partial<BucketConfigurations>;
 
 /**
  * The configurations of a new bucket: the defaults, unless the request says otherwise.

@@ -14,9 +14,8 @@ import {
   decisionOn,
   findVersion,
   noSuchUpload,
-  refuseEarlyAt,
-} from '@azimuth/objects';
-import type { ObjectLocation, VersionCommit } from '@azimuth/objects';
+  refuseEarlyAt, missingChecksum, multipartChecksum, multipartEtag, PART_SIZE_BYTES_MIN } from '@azimuth/objects';
+import type { CompletedPart, ObjectLocation, VersionCommit } from '@azimuth/objects';
 import { attributesOf, encryptedSize, plainAttributes } from '@azimuth/records';
 import type {
   IndexCommands,
@@ -49,14 +48,10 @@ import { objectUrl } from '../request';
 import type { S3Request } from '../request';
 import { readDocument } from '../request-document';
 import { uploadIdOf } from '../upload-id';
-import { missingChecksum, multipartChecksum, multipartEtag } from './completion-checksum';
-import type { CompletedPart } from './completion-checksum';
 import { COMPLETION_BYTES_MAX, parseCompletion } from './completion-document';
 import type { NamedPart } from './completion-document';
 import { namesAttributes, requireOnlyRepeats } from './repeated-headers';
 
-/** Minimum size of every part except the last. */
-export const PART_SIZE_BYTES_MIN = 5 * 1024 ** 2;
 const PARTS_PAGE_LENGTH = 1000;
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_CompleteMultipartUpload.html */

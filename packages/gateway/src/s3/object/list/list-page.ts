@@ -1,6 +1,7 @@
 import { overIndexGroups } from '@azimuth/clients';
 import { mapLimited, sumOf } from '@azimuth/common';
 import { AT_HEADER } from '@azimuth/messages';
+import { sourceOf } from '@azimuth/objects';
 import { INDEX_SLOT_COUNT } from '@azimuth/placement';
 import { compareKeys, decodeListRows, decodeVersionRows } from '@azimuth/records';
 import type {
@@ -59,6 +60,8 @@ export async function listPage(
   const { prefix, delimiter, after, limit } = query;
   const common = { bucketId: bucket.bucketId, prefix, delimiter, withRows: true };
   if (past !== undefined) return listPageAt({ ...common, ...past, after, limit }, signal, context);
+  // The source comes first, so that a key which a client takes over meanwhile is in our pages.
+  const theirs = await sourceOf(bucket, context)?.list(bucket, query, signal);
   const pages = await overIndexGroups(context.view, (groups) =>
     readEnough(groups, { after, limit }, async (group, part) => {
       const args: ListArgs = { ...common, ...part };
@@ -66,7 +69,18 @@ export async function listPage(
       return page.rows === undefined ? page : { ...page, entries: decodeListRows(page.rows) };
     }),
   );
-  return mergePages(pages, limit, objectPosition);
+  return mergePages(theirs === undefined ? pages : withSource(pages, theirs), limit, objectPosition);
+}
+
+/** Of two entries for one key, the newer one stays. */
+function withSource(pages: readonly GroupPage<ListEntry>[], theirs: GroupPage<ListEntry>) {
+  const newer = new Map(theirs.entries.map((entry) => [entry.key, entry]));
+  const isKept = ({ key, lastModifiedMs }: ListEntry): boolean => {
+    if (lastModifiedMs >= (newer.get(key)?.lastModifiedMs ?? 0)) newer.delete(key);
+    return !newer.has(key);
+  };
+  const ours = pages.map((page) => ({ ...page, entries: page.entries.filter(isKept) }));
+  return [...ours, { ...theirs, entries: [...newer.values()] }];
 }
 
 function objectPosition(key: string, entry: ListEntry | null): ListPosition {

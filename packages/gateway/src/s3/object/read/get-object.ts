@@ -1,5 +1,5 @@
 import { isMonitored, needsRestore } from '@azimuth/bucket-rules';
-import { hasCode, required } from '@azimuth/common';
+import { hasCode } from '@azimuth/common';
 import type { ByteSink } from '@azimuth/common';
 import type { RangeReader } from '@azimuth/data-path';
 import { versionIdOf } from '@azimuth/messages';
@@ -75,6 +75,6 @@ export async function openBody(
   const sizeBytes = range.to - range.from;
   const write = (sink: ByteSink): Promise<void> => read(range, sink);
   // Inline bytes were loaded with the version, so their read does not wait.
-  const isLoaded = sizeBytes === 0 || required(stored, 'version body').blobs.length === 0;
+  const isLoaded = sizeBytes === 0 || stored?.blobs.length === 0;
   return { kind: 'bytes', sizeBytes, write: isLoaded ? write : await primeRead(write, signal) };
 }

@@ -70,7 +70,8 @@ export const restoreObject: Operation = {
       return context.metadata.index(location.group, 'RestoreVersion', args, { signal });
     };
     try {
-      const { isReady } = await writeDecided(location, versionId, request, context, restore);
+      const target = { versionId, needs: 'nothing' } as const;
+      const { isReady } = await writeDecided(location, target, request, context, restore);
       return { status: isReady ? 200 : 202 };
     } catch (error) {
       throw hasCode(error, 'ALREADY_EXISTS') ? new S3Error('RestoreAlreadyInProgress') : error;

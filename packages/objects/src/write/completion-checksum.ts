@@ -5,7 +5,10 @@ import { digestBytes } from '@azimuth/data-path';
 import { invalidRequest } from '@azimuth/messages';
 import type { PartRecord, StoredChecksum, UploadRecord } from '@azimuth/records';
 
-import { combineCrcs, isCrc } from '../checksums/crc-combine';
+import { combineCrcs, isCrc } from './crc-combine';
+
+/** Minimum size of every part except the last. */
+export const PART_SIZE_BYTES_MIN = 5 * 1024 ** 2;
 
 /** The fields of a stored part that the ETag and the checksum of the whole object need. */
 export type CompletedPart = Pick<PartRecord, 'partNumber' | 'sizeBytes' | 'etag' | 'checksum'>;

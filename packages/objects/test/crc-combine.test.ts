@@ -1,8 +1,8 @@
 import { digestBytes } from '@azimuth/data-path';
 import fc from 'fast-check';
 
-import { combineCrcs } from '../../../src/s3/checksums/crc-combine';
-import type { CrcAlgorithm } from '../../../src/s3/checksums/crc-combine';
+import { combineCrcs } from '../src/write/crc-combine';
+import type { CrcAlgorithm } from '../src/write/crc-combine';
 
 const ALGORITHMS: readonly CrcAlgorithm[] = ['CRC32', 'CRC32C', 'CRC64NVME'];
 

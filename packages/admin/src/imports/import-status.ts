@@ -1,0 +1,76 @@
+import type { ImportNote } from '@azimuth/identity';
+import { bucketNote, hasShrunk, ImportDocuments, importedKeys, SOURCE } from '@azimuth/import';
+import type { BucketImport } from '@azimuth/import';
+import { isPaused } from '@azimuth/jobs';
+
+import type { Call } from '../operation';
+import { blindSpotsOf } from './stated-source';
+
+const SHOWN_PROBLEMS_MAX = 100;
+/** Clients can seal millions of keys, and the status must answer at once. */
+const READ_RECORDS_MAX = 10_000;
+const SHRUNK =
+  'the source has lost many versions, so we remove none; if that is right, run `azimuth import verify --accept-deletions`';
+
+/** Null when no import runs. */
+export async function importStatus(call: Call) {
+  const documents = new ImportDocuments(call);
+  const source = await documents.sources.read(SOURCE);
+  if (source === null) return null;
+  const buckets = [...documents.buckets.all()];
+  const problems: ImportNote[] = [];
+  let hasMoreProblems = false;
+  let recordsCount = 0;
+  for await (const ofKey of problemsOf(call, buckets)) {
+    hasMoreProblems = (recordsCount += 1) > READ_RECORDS_MAX || problems.length >= SHOWN_PROBLEMS_MAX;
+    if (hasMoreProblems) break;
+    problems.push(...ofKey);
+  }
+  const { endpoint, isMinio, takesAllBuckets, bytesPerSecond } = source;
+  return {
+    ...{ endpoint, isMinio, takesAllBuckets, bytesPerSecond, problems, hasMoreProblems },
+    isPaused: isPaused(call.view, 'import', call.clock.wallMs()),
+    buckets: buckets.map(([name, record]) => summaryOf(call, name, record)),
+    notes: [...blindSpotsOf(source), ...source.notes, ...buckets.flatMap(notesOf)],
+  };
+}
+
+function summaryOf({ view }: Call, name: string, record: BucketImport) {
+  const { bucketId, running, last, failure, isClosing } = record;
+  const isMissing = !isClosing && view.knownBucket(name)?.bucketId !== bucketId;
+  const { counts = null } = last ?? running ?? {};
+  const atWork = last === null ? 'copying' : running?.depth === undefined || running.depth === 'listing' ? 'following' : 'verifying';
+  return {
+    name,
+    state: isClosing ? 'finishing' : atWork,
+    /** During the first pass, only so far. */
+    versions: counts?.versions ?? 0,
+    bytes: counts?.bytes ?? 0,
+    afterKey: running?.afterKey ?? null,
+    /** All that the source listed at this time is here, or in the report. */
+    completeAsOfMs: last?.startedMs ?? null,
+    failure: isMissing ? 'it was not created; run `azimuth import start` again' : (failure?.reason ?? null),
+  };
+}
+
+export function notesOf([name, record]: readonly [string, BucketImport]): ImportNote[] {
+  const { notes, remarks, last, peakVersions } = record;
+  const shrunk = last !== null && hasShrunk(peakVersions, last) ? [SHRUNK] : [];
+  return [...shrunk, ...notes, ...remarks].map((note) => bucketNote(name, note));
+}
+
+/** Yields the problems of each key that the index has a record of. */
+export async function* problemsOf(
+  call: Call,
+  buckets: readonly (readonly [string, BucketImport])[],
+): AsyncGenerator<readonly ImportNote[]> {
+  for (const [name, record] of buckets)
+    for await (const { key, report } of importedKeys(call, record, null, call.signal)) {
+      const problems = report?.problems.length === 0 ? ['it has not arrived yet'] : report?.problems;
+      yield (problems ?? []).map((problem) => keyNote(name, key, problem));
+    }
+}
+
+export function keyNote(bucket: string, key: string, problem: string): ImportNote {
+  return { subject: `${bucket}/${key}`, problem };
+}

@@ -1,0 +1,104 @@
+import { invalidArgument, mapLimited, sealText, sumOf, systemRandom } from '@azimuth/common';
+import type { ImportNote } from '@azimuth/identity';
+import {
+  bucketNote,
+  ImportDocuments,
+  inspectBucket,
+  listBuckets,
+  listKeys,
+  openBucket,
+  openNewBuckets,
+  planKey,
+  SOURCE,
+  sourceSecretPurpose,
+} from '@azimuth/import';
+import type { SourceRecord, SourceStore } from '@azimuth/import';
+import * as z from 'zod';
+
+import { PARALLEL_MAX, requireRootKey } from '../cluster-access';
+import { flag } from '../operation';
+import type { Call, Fields } from '../operation';
+import { keyNote } from './import-status';
+import { blindSpotsOf, connectSource, followIdentities, refusal, STATED_SOURCE, using } from './stated-source';
+
+export const START = {
+  ...STATED_SOURCE,
+  /** Null for no limit. Default: as it is. */
+  bytesPerSecond: z.int().min(64 * 1024).nullable().optional(),
+  ignoreEtags: flag,
+  /** Confirms that another endpoint is the same store. */
+  moved: flag,
+};
+
+/** Lists all that an import would copy. Each step is something that would not come along. */
+export async function planImport(call: Call<ImportNote>, stated: Fields<typeof STATED_SOURCE>) {
+  const { source, found } = await connectSource(call, stated);
+  return using(source, async () => {
+    const names = stated.buckets.length > 0 ? stated.buckets : await listBuckets(source, call.signal);
+    const identities = await followIdentities(call, source, found, true);
+    await call.report([...blindSpotsOf({ ...found, hasKeyList: false }), ...(identities?.notes ?? [])]);
+    const buckets = await mapLimited(names, PARALLEL_MAX, (name) => surveyBucket(call, source, name));
+    return { isMinio: found.isMinio, identities, buckets };
+  });
+}
+
+async function surveyBucket(call: Call<ImportNote>, source: SourceStore, name: string) {
+  const documents = new ImportDocuments(call);
+  const settings = await inspectBucket({ ...call, documents, source }, name);
+  const isLeftOut = typeof settings === 'string';
+  const survey = { name, isLeftOut, keys: 0, versions: 0, bytes: 0 };
+  await call.report((isLeftOut ? [settings] : settings.notes).map((note) => bucketNote(name, note)));
+  if (isLeftOut) return survey;
+  for await (const { key, versions } of listKeys(source, { bucket: name }, call.signal)) {
+    survey.keys += 1;
+    survey.versions += versions.length;
+    survey.bytes += sumOf(versions.map(({ sizeBytes }) => sizeBytes));
+    const { problems } = planKey({ there: versions, here: [], nowMs: call.clock.wallMs() });
+    if (problems.length > 0) await call.report(problems.map((each) => keyNote(name, key, each)));
+  }
+  return survey;
+}
+
+/**
+ * Begins an import, or changes the one that runs: its keys, its limit, or more buckets.
+ *
+ * @throws StoreError PRECONDITION_FAILED, before any change, when the source or a named bucket
+ *   cannot be read, when such a bucket exists here, and when an import from elsewhere runs
+ */
+export async function startImport(call: Call, input: Fields<typeof START>) {
+  const rootKey = await requireRootKey(call);
+  const { source, found } = await connectSource(call, input);
+  const documents = new ImportDocuments(call);
+  const opening = { ...call, documents, source, random: systemRandom };
+  const requireEach = (reasonOf: (name: string) => Promise<unknown>) =>
+    mapLimited(input.buckets, PARALLEL_MAX, async (name) => {
+      const reason = await reasonOf(name);
+      if (typeof reason === 'string') throw refusal(`the bucket ${name} cannot be imported: ${reason}`);
+    });
+  const sealedSecretKey = sealText(rootKey, sourceSecretPurpose(found.endpoint), input.secretKey);
+  const next = (before: SourceRecord | null): SourceRecord => {
+    if (before !== null && before.endpoint !== found.endpoint && !input.moved)
+      throw refusal(`an import from ${before.endpoint} runs`, 'finish it, or pass --moved if this is the same store');
+    const isAll = input.buckets.length === 0;
+    const { bytesPerSecond = before?.bytesPerSecond ?? null } = input;
+    const first = { takesAllBuckets: isAll, hasKeyList: false, finishedBuckets: [], notes: [] };
+    return {
+      ...{ ...first, ...before, ...found, sealedSecretKey, bytesPerSecond },
+      takesIdentities: input.identities ?? before?.takesIdentities ?? found.takesIdentities,
+      checksEtags: !input.ignoreEtags && before?.checksEtags !== false,
+    };
+  };
+  return using(source, async () => {
+    const wanted = next(await documents.sources.read(SOURCE));
+    if (wanted.takesAllBuckets && (await listBuckets(source, call.signal)).length === 0)
+      throw invalidArgument('the source shows no bucket to these keys');
+    await requireEach((name) => inspectBucket(opening, name));
+    await followIdentities(call, source, wanted, true);
+    await documents.sources.update(SOURCE, next);
+    await requireEach((name) => openBucket(opening, name));
+    await openNewBuckets(opening);
+    const identities = await followIdentities(call, source, wanted);
+    const { notes = [] } = (await documents.sources.read(SOURCE)) ?? {};
+    return { identities, notes: [...notes, ...(identities?.notes ?? [])] };
+  });
+}

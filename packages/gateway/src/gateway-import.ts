@@ -1,0 +1,54 @@
+import { hash } from 'node:crypto';
+
+import { assert, required } from '@azimuth/common';
+import type { Logger, OnClose } from '@azimuth/common';
+import { Importer, ReadThrough } from '@azimuth/import';
+import type { Configure } from '@azimuth/import';
+import { parseRequestHead } from '@azimuth/messages';
+
+import type { ErrorBoundary } from './http/error-boundary';
+import { limitedWarnings } from './http/limited-warnings';
+import type { OperationContext } from './s3/operation';
+import { isRefused, OPERATIONS } from './s3/operations';
+import { NO_BODY } from './s3/request';
+
+/** Starts the job of the import, and returns a context whose requests read through to its source. */
+export function startImport(
+  context: OperationContext,
+  { nodeId }: { readonly nodeId: string },
+  { logger, boundary }: { readonly logger: Logger; readonly boundary: ErrorBoundary },
+  onClose: OnClose,
+): OperationContext {
+  const importer = new Importer(context, {
+    nodeId,
+    logger: limitedWarnings(logger, context.clock),
+    configure: configureThrough(context),
+    onBug: (error) => boundary.report('background', error),
+  });
+  const importSource = new ReadThrough(context);
+  onClose(() => importer.close());
+  onClose(() => importSource.close());
+  return { ...context, importSource };
+}
+
+/** The settings of an import go through the operations of S3, so they get the same checks. */
+function configureThrough(context: OperationContext): Configure {
+  return (name, { bucket, document, caller }) => {
+    const operation = required(OPERATIONS.get(name), name);
+    assert(!isRefused(operation), 'an import uses only operations that exist');
+    const bytes = Buffer.from(document);
+    const rawHeaders = ['host', 'import', 'content-md5', hash('md5', bytes, 'base64')];
+    const request = {
+      ...parseRequestHead({ method: 'PUT', url: `/${bucket.name}`, rawHeaders }, []),
+      ...caller,
+      ...{ requestId: '', sourceIp: '', isSecure: true, bucketUrl: '', notes: {} },
+      bucketRecord: bucket,
+      authenticateForm: () => caller,
+      body: { ...NO_BODY, sizeBytes: bytes.length, source: { readInto } },
+    };
+    async function readInto(sink: (chunk: Uint8Array) => unknown): Promise<void> {
+      await sink(bytes);
+    }
+    return operation.handle(request, context);
+  };
+}

@@ -1,0 +1,256 @@
+/**
+ * Passes over one bucket. See docs/decisions/0041-import.md.
+ *
+ * P1 A pass stores its position, and all keys up to it are done. So any gateway can go on with it.
+ * P2 A pass removes a version only at its end, when it knows how much the source has. A source that
+ *    has lost a mount looks like one whose clients have deleted everything.
+ */
+import { indexGroupsOf, PageCursor, scanVersions } from '@azimuth/clients';
+import { groupBy, required, sumOf } from '@azimuth/common';
+import { locateObject } from '@azimuth/objects';
+import { compareKeys } from '@azimuth/records';
+import type { BucketRecord, ImportedKey, VersionHead } from '@azimuth/records';
+
+import type { BucketWork, ImportContext } from '../import-context';
+import { addCounts, boundedLines, NO_COUNTS, SOURCE } from '../import-documents';
+import type { BucketImport, ImportDocuments, Pass, PassCounts } from '../import-documents';
+import { planKey } from '../keys/plan-key';
+import { needsWork, recordOf, stampOf, syncKey } from '../keys/sync-key';
+import type { KeyView } from '../keys/sync-key';
+import { listKeys } from '../source/source-listing';
+import type { SourceKey } from '../source/source-listing';
+
+/** Then other buckets get the slot. */
+const TURN_MS = 5 * 60_000;
+const CHECKPOINT_MS = 5_000;
+const KEYS_IN_FLIGHT_MAX = 128;
+/** So many keys can pass one that takes long. */
+const KEYS_AHEAD_MAX = 20_000;
+const PAGE_RECORDS = 100;
+const SHRINK_VERSIONS_MAX = 100;
+const SHRINK_SHARE_MAX = 0.1;
+
+/** The work for one key. It is absent when the key is as it should be. */
+interface KeyTask {
+  readonly key: string;
+  readonly counts?: Partial<PassCounts>;
+  readonly run?: () => Promise<{ readonly counts: Partial<PassCounts> }>;
+}
+
+/** True when an operator waits for a pass that has not ended. */
+export function isRequested({ request, last }: BucketImport): boolean {
+  return request.id > (last?.id ?? 0);
+}
+
+/** P2. */
+export function hasShrunk(peakVersions: number, { counts, acceptsDeletions }: Pass): boolean {
+  const lost = acceptsDeletions ? 0 : peakVersions - counts.versions;
+  const isEmptied = counts.versions === 0 && lost > SHRINK_VERSIONS_MAX * SHRINK_SHARE_MAX;
+  return isEmptied || lost > Math.max(SHRINK_VERSIONS_MAX, SHRINK_SHARE_MAX * peakVersions);
+}
+
+/** Begins a pass or goes on with one, for some minutes. Returns the pass if it has ended. */
+export async function takeTurn(
+  work: BucketWork,
+  documents: ImportDocuments,
+  record: BucketImport,
+): Promise<Pass | null> {
+  const { bucket, context, remarks } = work;
+  const { clock } = context;
+  const untilMs = clock.monotonicMs() + TURN_MS;
+  let pass = passOf(record, clock.wallMs());
+  const save = (change: Partial<BucketImport>) =>
+    documents.change(bucket, (now) => {
+      return { ...change, failure: null, remarks: boundedLines([...now.remarks, ...remarks]) };
+    });
+  const isOver = (): boolean => {
+    const { request = record.request, isClosing } = documents.buckets.all().get(bucket.name) ?? {};
+    const source = documents.sources.all().get(SOURCE);
+    const isOtherLink = source?.sealedSecretKey !== work.link.record.sealedSecretKey;
+    return isOtherLink || clock.monotonicMs() > untilMs || request.id > record.request.id || isClosing === true;
+  };
+  const walk = (tasks: AsyncIterable<KeyTask>): Promise<boolean> =>
+    runTasks(tasks, clock, {
+      isOver,
+      onDone: (afterKey, counts) => (pass = { ...pass, afterKey, counts: addCounts(pass.counts, counts) }),
+      save: () => save({ running: pass }),
+    });
+  if (pass.phase === 'keys') {
+    if (!(await walk(keyTasks(work, pass, record.last === null)))) return null;
+    pass = { ...pass, phase: 'reports', afterKey: null };
+  }
+  const mayRemove = !hasShrunk(record.peakVersions, pass);
+  if (!(await walk(reportTasks(work, pass, { mayRemove, isEager: isRequested(record) })))) return null;
+  const peakVersions = mayRemove ? pass.counts.versions : record.peakVersions;
+  await save({ running: null, last: { ...pass, endedMs: clock.wallMs() }, peakVersions });
+  return pass;
+}
+
+/** A request replaces the running pass, except for the first, which does most of the copying. */
+function passOf(record: BucketImport, startedMs: number): Pass {
+  const { running, request, last } = record;
+  if (running !== null && (last === null || running.id === request.id)) return running;
+  const ordinary = { id: last?.id ?? 0, depth: 'listing', acceptsDeletions: false } as const;
+  const start = { startedMs, phase: 'keys', afterKey: null, counts: NO_COUNTS } as const;
+  return { ...(last !== null && isRequested(record) ? request : ordinary), ...start };
+}
+
+/** Runs the tasks side by side, and tells of them in their order (P1). True when all are done. */
+async function runTasks(
+  tasks: AsyncIterable<KeyTask>,
+  clock: ImportContext['clock'],
+  progress: {
+    isOver(): boolean;
+    onDone(key: string, counts: Partial<PassCounts>): unknown;
+    save(): Promise<void>;
+  },
+): Promise<boolean> {
+  const queue = new Set<{ readonly key: string; counts: PassCounts | null }>();
+  const failures: unknown[] = [];
+  let [inFlight, savedMs, isAtEnd] = [0, clock.monotonicMs(), false];
+  let wake = (): void => undefined;
+  const waitUntil = async (isReady: () => boolean): Promise<void> => {
+    for (;;) {
+      for (const item of queue) {
+        if (item.counts === null) break;
+        queue.delete(item);
+        progress.onDone(item.key, item.counts);
+      }
+      if (clock.monotonicMs() - savedMs > CHECKPOINT_MS) {
+        await progress.save().catch((error: unknown) => failures.push(error));
+        savedMs = clock.monotonicMs();
+      } else if (isReady()) return;
+      else await new Promise<void>((resolve) => (wake = resolve));
+    }
+  };
+  const begin = async ({ key, counts = {}, run }: KeyTask): Promise<void> => {
+    const item = { key, counts: null as PassCounts | null };
+    queue.add(item);
+    inFlight += 1;
+    try {
+      item.counts = addCounts(addCounts(NO_COUNTS, counts), (run && (await run()))?.counts ?? {});
+    } catch (error) {
+      failures.push(error);
+    }
+    inFlight -= 1;
+    wake();
+  };
+  const hasRoom = (): boolean => inFlight < KEYS_IN_FLIGHT_MAX && queue.size < KEYS_AHEAD_MAX;
+  const feed = async (): Promise<void> => {
+    for await (const task of tasks) {
+      void begin(task);
+      await waitUntil(() => hasRoom() || failures.length > 0);
+      if (failures.length > 0 || progress.isOver()) return;
+    }
+    isAtEnd = true;
+  };
+  await feed().catch((error: unknown) => failures.push(error));
+  await waitUntil(() => inFlight === 0);
+  if (failures.length > 0) throw failures[0];
+  if (!isAtEnd) await progress.save();
+  return isAtEnd;
+}
+
+async function* keyTasks(work: BucketWork, pass: Pass, isFirst: boolean): AsyncGenerator<KeyTask> {
+  const { bucket, context } = work;
+  const options = { depth: pass.depth, mayGoBack: pass.acceptsDeletions };
+  const isDeep = pass.depth !== 'listing';
+  for await (const { key, ...view } of bothSides(work, pass)) {
+    const { there, here } = view;
+    const counts = { versions: there.length, bytes: sumOf(there.map((each) => each.sizeBytes)) };
+    const isPlain = there.length === 0 || !isDeep;
+    if (isPlain && !needsWork(planKey({ ...view, nowMs: context.clock.wallMs() }))) {
+      yield { key, counts };
+      continue;
+    }
+    const run = async () => {
+      if (there.length === 0) return syncKey(work, key, options);
+      // The first pass saves a query for each key. A refusal makes it look.
+      if (isFirst && here.length === 0) return syncKey(work, key, options, view);
+      const record = await recordOf(work, locateObject(bucket, key, context));
+      // The second phase takes it up when its time has come.
+      if (record?.report?.stamp === stampOf(there)) return { counts: {} };
+      return syncKey(work, key, options, { ...view, record });
+    };
+    yield { key, counts, run };
+  }
+}
+
+async function* reportTasks(
+  work: BucketWork,
+  { afterKey, depth, acceptsDeletions }: Pass,
+  { mayRemove, isEager }: { readonly mayRemove: boolean; readonly isEager: boolean },
+): AsyncGenerator<KeyTask> {
+  const { bucket, context, caller } = work;
+  const options = { depth, mayRemove, mayGoBack: acceptsDeletions };
+  for await (const { key, report } of importedKeys(context, bucket, afterKey, caller.signal)) {
+    const isDue = report !== undefined && (isEager || report.retryMs <= context.clock.wallMs());
+    yield isDue ? { key, run: () => syncKey(work, key, options) } : { key };
+  }
+}
+
+/** Merges the keys of both sides. A key that comes out of order looks as if one side lacked it. */
+async function* bothSides(
+  work: BucketWork,
+  { afterKey, depth }: Pass,
+): AsyncGenerator<KeyView & { readonly key: string }> {
+  const { source, name, signal } = work.there;
+  const listing = { bucket: name, afterKey, byFolder: depth !== 'listing' };
+  const ours = keysHere(work, afterKey);
+  let next = await ours.next();
+  const upTo = async function* (theirs: SourceKey | null) {
+    for (; next.done !== true; next = await ours.next()) {
+      const [key, here] = next.value;
+      if (theirs !== null && compareKeys(key, theirs.key) >= 0) return;
+      yield { key, here, there: [] };
+    }
+  };
+  for await (const theirs of listKeys(source, listing, signal)) {
+    if (next.done !== true && next.value[0] !== theirs.key) yield* upTo(theirs);
+    const here = next.done !== true && next.value[0] === theirs.key ? next.value[1] : [];
+    if (here.length > 0) next = await ours.next();
+    yield { key: theirs.key, here, there: theirs.versions };
+  }
+  yield* upTo(null);
+}
+
+async function* keysHere(
+  { bucket: { bucketId }, context: { metadata, view }, caller: { signal } }: BucketWork,
+  afterKey: string | null,
+): AsyncGenerator<readonly [string, VersionHead[]], void> {
+  const pages = scanVersions(
+    { indexGroups: indexGroupsOf(view.map()), bucketId, afterKey },
+    (group, query) => metadata.queryIndex(group, 'ListVersions', query, { signal }),
+  );
+  let heads: VersionHead[] = [];
+  for await (const { versions, isKeyComplete } of pages) {
+    const all = [...heads, ...versions.map(({ head }) => required(head, 'head'))];
+    const keys = [...groupBy(all, ({ key }) => key)];
+    heads = (isKeyComplete ? undefined : keys.pop()?.[1]) ?? [];
+    yield* keys;
+  }
+}
+
+/** Yields the keys after `afterKey` that are sealed or have a report, in their order. */
+export async function* importedKeys(
+  { metadata, view }: Pick<ImportContext, 'metadata' | 'view'>,
+  { bucketId }: Pick<BucketRecord, 'bucketId'>,
+  afterKey: string | null,
+  signal: AbortSignal,
+): AsyncGenerator<ImportedKey> {
+  const cursors = indexGroupsOf(view.map()).map(
+    (group) =>
+      new PageCursor(async (after: string | null) => {
+        const query = { bucketId, fromKey: after ?? '', limit: PAGE_RECORDS };
+        const page = await metadata.queryIndex(group, 'ListImportedKeys', query, { signal });
+        const items = page.filter(({ key }) => key !== after);
+        return { items, next: items.at(-1)?.key ?? null };
+      }, afterKey),
+  );
+  for (;;) {
+    await Promise.all(cursors.filter((each) => each.needsPage).map((each) => each.fill()));
+    const [first] = cursors.flatMap(({ head }) => head?.key ?? []).sort(compareKeys);
+    if (first === undefined) return;
+    for (const cursor of cursors) yield* cursor.take(({ key }) => key === first);
+  }
+}

@@ -1,0 +1,292 @@
+/** Makes one key here what it is at the source, and reports what stays different. */
+import { createHash, hash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+
+import { lockOf } from '@azimuth/bucket-rules';
+import { listingGroupOf, overIndexGroups } from '@azimuth/clients';
+import { hasCode } from '@azimuth/common';
+import type { ByteSource } from '@azimuth/common';
+import { S3Error } from '@azimuth/messages';
+import { actorOf, locateObject, openContent, trackingFor } from '@azimuth/objects';
+import type { ObjectLocation } from '@azimuth/objects';
+import { decodeVersionRows, PROBLEMS_PER_KEY_MAX } from '@azimuth/records';
+import type { ImportedKey, KeyReport, ListVersionsResult, VersionHead, VersionPosition } from '@azimuth/records';
+
+import type { BucketWork } from '../import-context';
+import { boundedLines, NO_COUNTS } from '../import-documents';
+import type { Depth, PassCounts } from '../import-documents';
+import { listPages } from '../source/source-listing';
+import type { SourceEntry } from '../source/source-listing';
+import { SourceError } from '../source/source-store';
+import {
+  attributesIn,
+  hasOtherMarks,
+  headVersion,
+  idOf,
+  lookAtKey,
+  readVersion,
+} from '../source/source-version';
+import type { SourceAttributes } from '../source/source-version';
+import { copyVersion } from './copy-version';
+import { about, isSameVersion, planKey } from './plan-key';
+import type { KeyPlan, Pair } from './plan-key';
+
+const RETRY_MS_MIN = 10_000;
+const RETRY_MS_MAX = 24 * 3_600_000;
+const PAGE_VERSIONS = 100;
+const GONE = 'the source has deleted it, and it is still here';
+
+/** Asks the next pass to look at a key that its listing may not show. */
+export const UNSEEN: KeyReport = { problems: [], stamp: '', attempts: 0, retryMs: 0 };
+
+/** What is known of a key on both sides. */
+export interface KeyView {
+  readonly there: readonly SourceEntry[];
+  readonly here: readonly VersionHead[];
+  readonly record?: ImportedKey | undefined;
+  readonly isHidden?: boolean | undefined;
+}
+
+export interface SyncOptions {
+  readonly depth: Depth;
+  /** True removes the versions that the source has been seen to lack twice. */
+  readonly mayRemove?: boolean;
+  readonly mayGoBack?: boolean;
+}
+
+export interface KeyOutcome {
+  readonly counts: PassCounts;
+  /** True when a version that belongs here could not be copied. */
+  readonly isIncomplete: boolean;
+}
+
+/**
+ * The first attempt uses `view` when it is given. After a failure, a second one looks at both sides
+ * again, because the key may have changed meanwhile.
+ *
+ * @throws SourceError when the source is down; the errors of this cluster
+ */
+export async function syncKey(
+  work: BucketWork,
+  key: string,
+  options: SyncOptions,
+  view?: KeyView,
+): Promise<KeyOutcome> {
+  const location = locateObject(work.bucket, key, work.context);
+  const counts = { ...NO_COUNTS };
+  let attempt = new Attempt(work, location, options, counts);
+  await attempt.run(view);
+  if (attempt.hasFailed) {
+    attempt = new Attempt(work, location, options, counts);
+    await attempt.run();
+  }
+  // A source that is down must not put all its keys into the report.
+  if (attempt.hasFailed) await requireSource(work);
+  await attempt.report();
+  return { counts, isIncomplete: attempt.isIncomplete };
+}
+
+/** True when a listing alone shows that there is work, or something to report. */
+export function needsWork({ additions, removals, problems, pairs }: KeyPlan): boolean {
+  if (additions.length + removals.length + problems.length > 0) return true;
+  return pairs.some(({ entry, head }) => hasOtherMarks(entry, head));
+}
+
+export function stampOf(there: readonly SourceEntry[]): string {
+  const versions = there.map(({ versionId, etag, marks }) => [versionId, etag, marks]);
+  return hash('sha256', JSON.stringify(versions), 'base64url').slice(0, 16);
+}
+
+export async function recordOf(
+  { context, caller }: BucketWork,
+  { group, address: { bucketId, key } }: ObjectLocation,
+): Promise<ImportedKey | undefined> {
+  const query = { bucketId, fromKey: key, limit: 1 };
+  const [next] = await context.metadata.queryIndex(group, 'ListImportedKeys', query, caller);
+  return next?.key === key ? next : undefined;
+}
+
+class Attempt {
+  hasFailed = false;
+  isIncomplete = false;
+  readonly #work: BucketWork;
+  readonly #location: ObjectLocation;
+  readonly #options: SyncOptions;
+  readonly #counts: PassCounts;
+  readonly #problems: string[] = [];
+  #view: KeyView = { there: [], here: [] };
+
+  constructor(work: BucketWork, location: ObjectLocation, options: SyncOptions, counts: PassCounts) {
+    this.#work = work;
+    this.#location = location;
+    this.#options = options;
+    this.#counts = counts;
+  }
+
+  async run(given?: KeyView): Promise<void> {
+    const view = (this.#view = given ?? (await this.#look()));
+    if (this.hasFailed) return;
+    const { record, isHidden = false } = view;
+    const { sealedMs, report } = record ?? {};
+    const nowMs = this.#work.context.clock.wallMs();
+    const plan = planKey({ ...view, ...this.#options, sealedMs, nowMs });
+    this.#problems.push(...plan.problems);
+    if (isHidden && this.#work.bucket.versioning !== 'unversioned')
+      this.#problems.push('the source does not list this key, so older versions may be missing');
+    for (const addition of plan.additions) {
+      const { entry } = addition;
+      const isDone = await this.#step(entry, () => copyVersion(this.#work, this.#location, addition));
+      this.isIncomplete ||= !isDone;
+      this.#counts.copiedVersions += Number(isDone);
+      this.#counts.copiedBytes += isDone ? entry.sizeBytes : 0;
+    }
+    // Only a look at the bytes can take back what an earlier one has found.
+    const depth = (report?.attempts ?? 0) > 0 ? 'bytes' : this.#options.depth;
+    for (const pair of plan.pairs) await this.#step(pair.head, () => this.#compare(pair, depth));
+    const mayRemove = this.#options.mayRemove === true && report?.stamp === stampOf(view.there);
+    for (const head of plan.removals) await this.#step(head, () => this.#remove(head, mayRemove));
+  }
+
+  async report(): Promise<void> {
+    const { context, caller } = this.#work;
+    const { group, address } = this.#location;
+    const before = this.#view.record?.report;
+    const problems = boundedLines(this.#problems, PROBLEMS_PER_KEY_MAX);
+    if (problems.length === 0 && before === undefined) return;
+    const isWaiting = this.#problems.every((problem) => problem.endsWith(GONE));
+    const attempts = isWaiting ? 0 : (before?.attempts ?? 0) + 1;
+    const waitMs = isWaiting ? 0 : Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 4 ** (attempts - 1));
+    const retryMs = isWaiting ? 0 : Math.ceil(context.clock.wallMs() + waitMs);
+    const stamp = stampOf(this.#view.there);
+    const report = problems.length === 0 ? null : { problems, stamp, attempts, retryMs };
+    if (isDeepStrictEqual(report, before)) return;
+    await context.metadata.index(group, 'ReportImportedKey', { ...address, report }, caller);
+  }
+
+  async #look(): Promise<KeyView> {
+    const work = this.#work;
+    // Our side comes first. A version that another gateway adds meanwhile is then not in it.
+    const [here, record] = await Promise.all([
+      versionsHere(work, this.#location),
+      recordOf(work, this.#location),
+    ]);
+    try {
+      const { versions, isHidden } = await lookAtKey(work.there, this.#location.key);
+      return { there: versions, here, record, isHidden };
+    } catch (error) {
+      if (!(error instanceof SourceError)) throw error;
+      this.#problems.push(error.message);
+      this.hasFailed = this.isIncomplete = true;
+      return { there: [], here, record };
+    }
+  }
+
+  /** Returns false when the step has failed for a reason that concerns only its version. */
+  async #step(version: { versionId: string }, step: () => Promise<void>): Promise<boolean> {
+    try {
+      await step();
+      return true;
+    } catch (error) {
+      this.#problems.push(about(version, problemOf(error)));
+      this.hasFailed = true;
+      return false;
+    }
+  }
+
+  async #compare({ entry, head }: Pair, depth: Depth): Promise<void> {
+    const { there } = this.#work;
+    if (entry.isDeleteMarker || (depth === 'listing' && !hasOtherMarks(entry, head))) return;
+    const found = await headVersion(there, entry.key, idOf(entry));
+    if (found === null || !isSameVersion(found.entry, head))
+      throw new SourceError('the source lists it, but its HEAD shows another version, or none');
+    const asksForTags = !there.source.isMinio;
+    const wanted = await attributesIn(there, found, { asksForTags, here: head });
+    // What a client has changed here stays.
+    if (this.#view.record?.sealedMs === undefined && !hasAttributes(head, wanted))
+      await this.#follow(head, wanted);
+    if (depth === 'bytes') await compareBytes(this.#work, this.#location, { entry, head });
+  }
+
+  async #remove(head: VersionHead, mayRemove: boolean): Promise<void> {
+    const { there, bucket } = this.#work;
+    const versionId = bucket.versioning === 'unversioned' ? null : head.versionId;
+    // A listing may leave out what exists.
+    if ((await headVersion(there, head.key, versionId)) !== null) return;
+    if (mayRemove) await this.#follow(head, null);
+    else this.#problems.push(about(head, GONE));
+  }
+
+  async #follow({ versionId, sequence }: VersionHead, attributes: SourceAttributes | null) {
+    const { context, bucket, caller } = this.#work;
+    const { group, address } = this.#location;
+    const args = {
+      ...{ ...address, versionId, sequence, attributes },
+      ...actorOf(bucket, caller.principal, context, true),
+      ...trackingFor(bucket, caller.principal, context),
+    };
+    await context.metadata.index(group, 'FollowSource', args, caller);
+    this.#counts.changedVersions += 1;
+  }
+}
+
+/** @throws the error itself when it is not about one version */
+function problemOf(error: unknown): string {
+  if (error instanceof SourceError) return error.message;
+  if (hasCode(error, 'OBJECT_LOCKED')) return 'its lock here forbids what the source has done';
+  if (hasCode(error, 'PRECONDITION_FAILED', 'INVALID_ARGUMENT', 'UPLOAD_NOT_FOUND', 'PART_NOT_FOUND'))
+    return `it was refused here: ${error.message}`;
+  if (error instanceof S3Error && error.code === 'NoSuchUpload') return 'its upload was aborted';
+  throw error;
+}
+
+function hasAttributes(head: VersionHead, wanted: SourceAttributes): boolean {
+  const comparable = (of: SourceAttributes) => [
+    ...[of.headers, of.userMetadata, of.tags].map((each) => new Map(Object.entries(each))),
+    JSON.stringify(lockOf(of)),
+  ];
+  return isDeepStrictEqual(comparable(head), comparable(wanted));
+}
+
+async function compareBytes(work: BucketWork, location: ObjectLocation, { entry, head }: Pair) {
+  const { there, link, caller, context } = work;
+  const query = { ...location.address, versionId: head.versionId, withBody: true };
+  await link.transfer(there, entry.sizeBytes, async () => {
+    const theirs = await readVersion(there, entry, null, (body) =>
+      digestOf(link.paced(body, caller.signal)),
+    );
+    const found = await context.metadata.queryIndex(location.group, 'GetVersion', query, caller);
+    if (found?.head.sequence !== head.sequence) return;
+    const read = await openContent(location, found, null, caller, context);
+    const ours = await digestOf({ readInto: (sink) => read({ from: 0, to: head.sizeBytes }, sink) });
+    if (ours !== theirs) throw new SourceError('the source now sends other bytes than we have');
+  });
+}
+
+async function digestOf(bytes: ByteSource): Promise<string> {
+  const digest = createHash('sha256');
+  await bytes.readInto((chunk) => void digest.update(chunk));
+  return digest.digest('hex');
+}
+
+async function requireSource({ there: { source, name, signal } }: BucketWork): Promise<void> {
+  await listPages(source, { bucket: name, withVersions: true, limit: 1 }, signal).next();
+}
+
+function versionsHere(
+  { context: { metadata, view }, caller }: BucketWork,
+  { address, key }: ObjectLocation,
+): Promise<VersionHead[]> {
+  const query = { bucketId: address.bucketId, prefix: key, delimiter: '', limit: PAGE_VERSIONS };
+  return overIndexGroups(view, async () => {
+    const heads: VersionHead[] = [];
+    for (let after: VersionPosition | null = null; ; ) {
+      const args = { ...query, after, withHeads: true, withRows: true };
+      const group = listingGroupOf(address, view.map());
+      const page: ListVersionsResult = await metadata.queryIndex(group, 'ListVersions', args, caller);
+      const entries = page.rows === undefined ? page.entries : decodeVersionRows(page.rows);
+      heads.push(...entries.flatMap(({ head }) => (head?.key === key ? head : [])));
+      if (!page.isTruncated || page.next?.key !== key) return heads;
+      after = page.next;
+    }
+  });
+}

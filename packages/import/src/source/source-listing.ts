@@ -1,0 +1,236 @@
+/**
+ * Listings of the source. MinIO ends a resumed listing early without an error, so its end counts
+ * only after a second request has brought nothing new.
+ */
+import { KEY_BYTES_MAX, parseXml } from '@azimuth/messages';
+import { compareKeys } from '@azimuth/records';
+import { textOf, unquoted } from '@azimuth/s3-client';
+
+import { SourceError } from './source-store';
+import type { SourceStore } from './source-store';
+
+export const VERSIONS_PER_KEY_MAX = 100_000;
+const PAGE_ENTRIES = 1_000;
+const ENTRY = /<(Version|DeleteMarker|Contents|CommonPrefixes)>(.*?)<\/\1>/gs;
+
+/** A version or a delete marker of the source. */
+export interface SourceEntry {
+  readonly key: string;
+  readonly versionId: string;
+  readonly isLatest: boolean;
+  readonly isDeleteMarker: boolean;
+  readonly sizeBytes: number;
+  /** Without quotes; empty for a delete marker. */
+  readonly etag: string;
+  readonly lastModifiedMs: number;
+  /** Only MinIO lists these. The lock fields are as in the headers. */
+  readonly marks?: {
+    readonly tags: string;
+    readonly mode: string;
+    readonly until: string;
+    readonly hold: string;
+    readonly hasCustomerKey: boolean;
+  };
+}
+
+/** A key with its versions, newest first. Beyond `VERSIONS_PER_KEY_MAX`, only one more is there. */
+export interface SourceKey {
+  readonly key: string;
+  readonly versions: readonly SourceEntry[];
+}
+
+export interface Listing {
+  readonly bucket: string;
+  /** False lists the current objects. */
+  readonly withVersions: boolean;
+  readonly prefix?: string;
+  readonly delimiter?: string;
+  readonly afterKey?: string | null;
+  readonly limit?: number;
+}
+
+interface Marker {
+  readonly key: string;
+  readonly versionId?: string;
+}
+
+interface SourcePage {
+  readonly entries: readonly SourceEntry[];
+  readonly prefixes: readonly string[];
+  readonly next: Marker | null;
+}
+
+/** Yields all pages. An entry may come twice. */
+export async function* listPages(
+  source: SourceStore,
+  listing: Listing,
+  signal: AbortSignal,
+): AsyncGenerator<SourcePage> {
+  // MinIO's own form of a marker gives a full page where the plain key does not.
+  const after = (key: string): Marker => ({ key: source.isMinio ? `${key}[minio_cache:v2,return:]` : key });
+  let lastKey = listing.afterKey ?? '';
+  let marker: Marker | null = lastKey === '' ? null : after(lastKey);
+  for (;;) {
+    const page = await readPage(source, listing, marker, signal);
+    yield page;
+    for (const key of [page.entries.at(-1)?.key, page.prefixes.at(-1)])
+      if (key !== undefined && compareKeys(key, lastKey) > 0) lastKey = key;
+    if (page.next === null && (marker === null || !source.isMinio)) return;
+    const next = page.next ?? after(lastKey);
+    if (next.key === marker?.key && next.versionId === marker.versionId) {
+      if (page.next === null) return;
+      throw new SourceError('a listing of the source does not advance');
+    }
+    marker = next;
+  }
+}
+
+/**
+ * Yields the keys after `afterKey`. With `byFolder`, it asks for each folder in turn, which is
+ * another way through the source, and does not share the faults of a flat listing.
+ */
+export async function* listKeys(
+  source: SourceStore,
+  { byFolder = false, ...listing }: Omit<Listing, 'withVersions'> & { byFolder?: boolean },
+  signal: AbortSignal,
+): AsyncGenerator<SourceKey> {
+  const all = { ...listing, withVersions: true, delimiter: byFolder ? '/' : '' };
+  let [key, versions] = ['', new Map<string, SourceEntry>()];
+  for await (const entry of listEntries(source, all, signal)) {
+    if (entry.key === listing.afterKey) continue;
+    if (entry.key !== key && versions.size > 0) yield { key, versions: [...versions.values()] };
+    // A key begins again when the version that a marker names was deleted.
+    if (entry.key !== key || entry.isLatest) [key, versions] = [entry.key, new Map()];
+    if (versions.size <= VERSIONS_PER_KEY_MAX) versions.set(entry.versionId, entry);
+  }
+  if (versions.size > 0) yield { key, versions: [...versions.values()] };
+}
+
+async function* listEntries(
+  source: SourceStore,
+  listing: Listing,
+  signal: AbortSignal,
+): AsyncGenerator<SourceEntry> {
+  const { prefix = '', delimiter, afterKey = null } = listing;
+  const slash = delimiter === '/' ? (afterKey?.indexOf('/', prefix.length) ?? -1) : -1;
+  let folder = afterKey?.slice(0, slash + 1) ?? '';
+  if (slash >= 0) yield* listEntries(source, { ...listing, prefix: folder }, signal);
+  const rest = { ...listing, afterKey: slash >= 0 ? folder : afterKey };
+  for await (const { entries, prefixes } of listPages(source, rest, signal)) {
+    const items = [...entries, ...prefixes.map((key) => ({ key }))];
+    if (prefixes.length > 0) items.sort((a, b) => compareKeys(a.key, b.key));
+    for (const item of items) {
+      if ('versionId' in item) yield item;
+      else if (item.key.length > prefix.length && compareKeys(item.key, folder) > 0) {
+        folder = item.key;
+        yield* listEntries(source, { ...listing, prefix: folder, afterKey: null }, signal);
+      }
+    }
+  }
+}
+
+/** The names of all buckets. */
+export async function listBuckets(source: SourceStore, signal: AbortSignal): Promise<string[]> {
+  const xml = (await source.send({ bucket: '' }, signal)).body.toString();
+  requireDocument(xml, /<\/ListAllMyBucketsResult>\s*$/);
+  return [...xml.matchAll(/<Bucket>(.*?)<\/Bucket>/gs)].map(([, each = '']) => textOf(each, 'Name'));
+}
+
+async function readPage(
+  source: SourceStore,
+  listing: Listing,
+  marker: Marker | null,
+  signal: AbortSignal,
+): Promise<SourcePage> {
+  const { bucket, withVersions, prefix, delimiter, limit = PAGE_ENTRIES } = listing;
+  const ofVersions = {
+    versions: '',
+    metadata: source.isMinio ? 'true' : undefined,
+    'key-marker': marker?.key,
+    'version-id-marker': marker?.versionId,
+  };
+  const query = {
+    ...(withVersions ? ofVersions : { marker: marker?.key }),
+    ...(prefix !== '' && { prefix }),
+    ...(delimiter !== '' && { delimiter }),
+    'encoding-type': 'url',
+    'max-keys': String(limit),
+  };
+  try {
+    return parsePage((await source.send({ bucket, query }, signal)).body.toString(), source);
+  } catch (error) {
+    if (!(error instanceof SourceError)) throw error;
+    // MinIO refuses a prefix that none of its keys can have.
+    if (error.code === 'XMinioInvalidObjectName') return { entries: [], prefixes: [], next: null };
+    if (!withVersions || error.status !== 501) throw error;
+    return readPage(source, { ...listing, withVersions: false }, marker, signal);
+  }
+}
+
+function parsePage(xml: string, { isMinio }: SourceStore): SourcePage {
+  requireDocument(xml, /<\/List(?:Versions|ObjectVersions|Bucket)Result>\s*$/);
+  const isEncoded = xml.includes('<EncodingType>url<');
+  const keyIn = (text: string, name: string): string => decoded(textOf(text, name), isEncoded);
+  const [entries, prefixes] = [[] as SourceEntry[], [] as string[]];
+  for (const [, element, fields = ''] of xml.matchAll(ENTRY)) {
+    if (element === 'CommonPrefixes') prefixes.push(keyIn(fields, 'Prefix'));
+    else entries.push(parseEntry(keyIn(fields, 'Key'), element, fields, isMinio));
+  }
+  const isTruncated = textOf(xml, 'IsTruncated');
+  requireDocument(isTruncated, /^(?:true|false)$/);
+  if (isTruncated === 'false') return { entries, prefixes, next: null };
+  const key = keyIn(xml, 'NextKeyMarker') || keyIn(xml, 'NextMarker') || entries.at(-1)?.key;
+  if (key === undefined) throw new SourceError('a listing of the source does not say how to go on');
+  const versionId = textOf(xml, 'NextVersionIdMarker');
+  return { entries, prefixes, next: { key, ...(versionId !== '' && { versionId }) } };
+}
+
+function parseEntry(
+  key: string,
+  element: string | undefined,
+  fields: string,
+  isMinio: boolean,
+): SourceEntry {
+  const isDeleteMarker = element === 'DeleteMarker';
+  const size = isDeleteMarker ? '0' : textOf(fields, 'Size');
+  const lastModifiedMs = Date.parse(textOf(fields, 'LastModified'));
+  const isKey = key !== '' && Buffer.byteLength(key) <= KEY_BYTES_MAX;
+  if (!isKey || !/^\d{1,15}$/.test(size) || Number.isNaN(lastModifiedMs))
+    throw new SourceError(`the source lists a malformed entry: ${JSON.stringify(key.slice(0, 99))}`);
+  return {
+    key,
+    versionId: textOf(fields, 'VersionId') || 'null',
+    isLatest: element === 'Contents' || textOf(fields, 'IsLatest') === 'true',
+    isDeleteMarker,
+    sizeBytes: Number(size),
+    etag: isDeleteMarker ? '' : unquoted(textOf(fields, 'ETag')),
+    lastModifiedMs: Math.max(0, lastModifiedMs),
+    ...(isMinio && element === 'Version' && { marks: marksIn(fields) }),
+  };
+}
+
+function marksIn(fields: string): NonNullable<SourceEntry['marks']> {
+  const metadata = textOf(fields, 'UserMetadata').toLowerCase();
+  const lock = (name: string) => textOf(metadata, `x-amz-object-lock-${name}`).toUpperCase();
+  return {
+    tags: decoded(textOf(fields, 'UserTags'), false),
+    mode: lock('mode'),
+    until: lock('retain-until-date'),
+    hold: lock('legal-hold'),
+    hasCustomerKey: metadata.includes('<x-amz-server-side-encryption-customer-algorithm>'),
+  };
+}
+
+function decoded(text: string, isEncoded: boolean): string {
+  try {
+    const plain = text.includes('&') ? parseXml(Buffer.from(`<a>${text}</a>`)).text : text;
+    return isEncoded ? decodeURIComponent(plain.replaceAll('+', ' ')) : plain;
+  } catch {
+    throw new SourceError(`the source lists a name that is not UTF-8: ${text.slice(0, 99)}`);
+  }
+}
+
+/** A page of a proxy must not pass for an empty bucket. */
+function requireDocument(text: string, pattern: RegExp): void {
+  if (!pattern.test(text.slice(-100))) throw new SourceError('the source did not send a listing');
+}
