@@ -140,6 +140,7 @@ it('returns JSON values without secrets, and a read-only operation commits nothi
     ['ListNotificationTargets', {}],
     ['ListQuotas', {}],
     ['ListJobs', {}],
+    ['GetImportStatus', {}],
     ['ListRateLimits', {}],
     ['ReportRecovery', {}],
     ['ListRecoveryPoints', { from: 'west' }],

@@ -4,10 +4,17 @@ import { invalidArgument, lookUp, StoreError } from '@azimuth/common';
 
 import type { CliContext } from './cli-context';
 
-export const SECRET_KEY_FILE = ['--secret-key-file <file>', 'file that contains only the secret key'] as const;
+export const SECRET_KEY_FILE = [
+  '--secret-key-file <file>',
+  'file that contains only the secret key',
+] as const;
 
 /** Arguments are visible to every user of the machine, so a secret key never is one. */
-export function readSecretKey(file: string | undefined, variable: string, env: CliContext['env']): string {
+export function readSecretKey(
+  file: string | undefined,
+  variable: string,
+  env: CliContext['env'],
+): string {
   if (file === undefined) {
     const secretKey = lookUp(env, variable) ?? '';
     if (secretKey !== '') return secretKey;

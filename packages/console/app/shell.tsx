@@ -63,7 +63,9 @@ export function Shell() {
   const { data: overview, isError } = useOverview(path === '/overview' ? undefined : 30_000);
   const isOperator = overview != null || isError;
   const isShown = (to: string): boolean =>
-    to === '/game-day' ? overview?.hasGameDay === true : !['/overview', '/import'].includes(to) || isOperator;
+    to === '/game-day'
+      ? overview?.hasGameDay === true
+      : !['/overview', '/import'].includes(to) || isOperator;
   return (
     <OperatorContext value={isOperator}>
       <AppShell

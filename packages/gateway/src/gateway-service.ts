@@ -92,7 +92,12 @@ export function startGateway(
     // The admin port opens last, but it must answer until the requests have drained.
     let admin: (Service & { readonly port: number }) | null = null;
     onClose(() => admin?.close());
-    const context = startImport(operationContextOf(config, parts, identity), config, parts, onClose);
+    const context = startImport(
+      operationContextOf(config, parts, identity),
+      config,
+      parts,
+      onClose,
+    );
     const reports = new Reports(
       {
         context,

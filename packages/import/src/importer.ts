@@ -82,7 +82,13 @@ export class Importer {
     return [
       { ...each, partitions: () => this.#due('pass', (work, record) => this.#turn(work, record)) },
       { ...each, partitions: () => this.#due('settings', (work) => this.#followSettings(work)) },
-      { name: 'import', intervalMs: SETTINGS_MS, retryMs: SETTINGS_MS, isDelayed: true, run: discover },
+      {
+        name: 'import',
+        intervalMs: SETTINGS_MS,
+        retryMs: SETTINGS_MS,
+        isDelayed: true,
+        run: discover,
+      },
     ];
   }
 

@@ -8,11 +8,7 @@ export {
   openNewBuckets,
 } from './buckets/open-buckets';
 export { openSource } from './import-context';
-export {
-  ImportDocuments,
-  SOURCE,
-  sourceSecretPurpose,
-} from './import-documents';
+export { ImportDocuments, SOURCE, sourceSecretPurpose } from './import-documents';
 export type { BucketImport, PassRequest, SourceRecord } from './import-documents';
 export { Importer } from './importer';
 export { planKey } from './keys/plan-key';

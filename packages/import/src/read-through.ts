@@ -58,7 +58,8 @@ export class ReadThrough implements ImportSource {
     const find = async (work: BucketWork): Promise<SourceVersion | null> => {
       const found = await headVersion(work.there, key, versionId).catch((error: unknown) => {
         // AWS answers so to an id that is not one of its own.
-        const isUnknownId = error instanceof SourceError && error.status === 400 && error.code === '';
+        const isUnknownId =
+          error instanceof SourceError && error.status === 400 && error.code === '';
         if (isUnknownId && versionId !== null) return null;
         throw error;
       });
@@ -90,7 +91,11 @@ export class ReadThrough implements ImportSource {
       let pagesCount = 0;
       for await (const page of listPages(there.source, { ...listing, ...part }, signal)) {
         const wanted = page.entries.filter(({ key }) => isWanted(key));
-        const states = await this.#statesOf(bucket, wanted.map(({ key }) => key), signal);
+        const states = await this.#statesOf(
+          bucket,
+          wanted.map(({ key }) => key),
+          signal,
+        );
         for (const entry of wanted.filter((_, at) => states[at] === 'following'))
           entries.set(entry.key, listEntryOf(entry, bucket));
         for (const each of page.prefixes.filter(isWanted)) prefixes.add(each);

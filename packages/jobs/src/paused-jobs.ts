@@ -40,7 +40,14 @@ export function pausedJobs(access: DocumentAccess): Documents<number> {
  * It may also have lost a longer retention, or the end of a lifecycle rule or of a key's deletion,
  * or of an import.
  */
-const HELD_JOBS: readonly string[] = ['garbage', 'orphans', 'lifecycle', 'windows', 'keys', 'import'];
+const HELD_JOBS: readonly string[] = [
+  'garbage',
+  'orphans',
+  'lifecycle',
+  'windows',
+  'keys',
+  'import',
+];
 
 /** True from a recovery or a restore until an operator has finished it. */
 export function isDeletionHeld(view: Pick<ClusterView, 'documents'>): boolean {

@@ -69,7 +69,12 @@ function lookUpVersion(
   const { bucket, group, address, past } = location;
   const { metadata } = context;
   if (past !== undefined)
-    return metadata.queryIndex(group, 'GetVersionAt', { ...address, ...past, withBody }, { signal });
+    return metadata.queryIndex(
+      group,
+      'GetVersionAt',
+      { ...address, ...past, withBody },
+      { signal },
+    );
   const lookUpHere = () =>
     metadata.queryIndex(group, 'GetVersion', { ...address, versionId, withBody }, { signal });
   const source = sourceOf(bucket, context);
@@ -154,7 +159,8 @@ export async function writeDecided<Result>(
   if (source !== undefined && (needs !== 'nothing' || 'decidedOn' in caller.decision.condition)) {
     const query = { ...location.address, versionId, withBody: false };
     const here = await context.metadata.queryIndex(location.group, 'GetVersion', query, caller);
-    if (needs === 'all' || here === null || here.head.isImported === true) await source.fetch(location);
+    if (needs === 'all' || here === null || here.head.isImported === true)
+      await source.fetch(location);
   }
   for (let attempt = 1; ; attempt += 1) {
     try {

@@ -43,5 +43,10 @@ export { DEFAULT_CONTENT_TYPE, prepareVersion, storeVersion } from './write/stor
 export type { NewVersion, StoredVersion } from './write/store-version';
 export { abortUpload, isCiphertext, noSuchUpload, storePart } from './write/upload-parts';
 export type { PartIntent, StoredPart } from './write/upload-parts';
-export { missingChecksum, multipartChecksum, multipartEtag, PART_SIZE_BYTES_MIN } from './write/completion-checksum';
+export {
+  missingChecksum,
+  multipartChecksum,
+  multipartEtag,
+  PART_SIZE_BYTES_MIN,
+} from './write/completion-checksum';
 export type { CompletedPart } from './write/completion-checksum';

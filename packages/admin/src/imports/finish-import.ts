@@ -31,7 +31,14 @@ export const VERIFY = { buckets: bucketNames, bytes: flag, acceptDeletions: flag
 export const FINISH = { buckets: bucketNames, skipVerify: flag, force: flag };
 export const KEY_LIST = {
   bucket: text,
-  keys: z.array(z.string().min(1).refine((key) => Buffer.byteLength(key) <= KEY_BYTES_MAX)).max(1_000),
+  keys: z
+    .array(
+      z
+        .string()
+        .min(1)
+        .refine((key) => Buffer.byteLength(key) <= KEY_BYTES_MAX),
+    )
+    .max(1_000),
 };
 
 /** Each step is a difference between the two sides. */
@@ -62,15 +69,21 @@ export async function finishImport(call: Reporting, input: Fields<typeof FINISH>
     await settle(call, await chosenBuckets(call, input.buckets), input.skipVerify);
   } catch (error) {
     if (!input.force || !hasCode(error, 'PRECONDITION_FAILED', 'INVALID_ARGUMENT')) throw error;
-    notes.push({ subject: 'the import', problem: `it ends unchecked: ${String(error.detail['reason'])}` });
+    notes.push({
+      subject: 'the import',
+      problem: `it ends unchecked: ${String(error.detail['reason'])}`,
+    });
   }
   const isAll = input.buckets.length === 0;
   const buckets = await recordsOf(call, await chosenBuckets(call, input.buckets));
   const report = await reportOf(call, buckets, notes, isAll);
   if (report.differences > 0 && !input.force) return { ...report, isFinished: false };
-  if (isAll) await documents.sources.update(SOURCE, (now) => now && { ...now, takesAllBuckets: false });
+  if (isAll)
+    await documents.sources.update(SOURCE, (now) => now && { ...now, takesAllBuckets: false });
   for (const [name, record] of buckets) await closeBucket({ ...call, documents }, name, record);
-  const others = [...documents.buckets.all().keys()].filter((name) => !buckets.some(([each]) => each === name));
+  const others = [...documents.buckets.all().keys()].filter(
+    (name) => !buckets.some(([each]) => each === name),
+  );
   if (others.length === 0) await documents.sources.update(SOURCE, () => null);
   return { ...report, isFinished: true };
 }
@@ -102,7 +115,10 @@ async function settle(call: Reporting, names: readonly string[], skipsVerify: bo
       throw refusal(`the source is still written to: ${busy.join(', ')}`, 'stop its clients first');
     const buckets = await runPass(call, busy, { depth: 'listing', acceptsDeletions });
     busy = buckets
-      .filter(([, { last }]) => last !== null && last.counts.copiedVersions + last.counts.changedVersions > 0)
+      .filter(
+        ([, { last }]) =>
+          last !== null && last.counts.copiedVersions + last.counts.changedVersions > 0,
+      )
       .map(([name]) => name);
   }
 }
@@ -120,8 +136,13 @@ async function runPass(
       if (before === null || before.isClosing) return before;
       // A command that was interrupted and runs again must not lose days of work.
       const { request, running } = before;
-      const isSame = request.depth === wanted.depth && request.acceptsDeletions === wanted.acceptsDeletions;
-      const isJoined = isSame && wanted.depth !== 'listing' && running?.id === request.id && request.id > (before.last?.id ?? 0);
+      const isSame =
+        request.depth === wanted.depth && request.acceptsDeletions === wanted.acceptsDeletions;
+      const isJoined =
+        isSame &&
+        wanted.depth !== 'listing' &&
+        running?.id === request.id &&
+        request.id > (before.last?.id ?? 0);
       const id = isJoined ? request.id : request.id + 1;
       return { ...before, request: { id, ...wanted }, failure: null };
     });
@@ -152,7 +173,12 @@ async function followSource(call: Reporting, record: SourceRecord): Promise<Impo
 }
 
 /** A bucket that is left out is a difference too, when the report is about all buckets. */
-async function reportOf(call: Reporting, buckets: readonly Named[], notes: ImportNote[], isAll: boolean) {
+async function reportOf(
+  call: Reporting,
+  buckets: readonly Named[],
+  notes: ImportNote[],
+  isAll: boolean,
+) {
   const source = await requireSource(call);
   const leftOut = isAll ? source.notes : [];
   let differences = leftOut.length;
@@ -162,7 +188,11 @@ async function reportOf(call: Reporting, buckets: readonly Named[], notes: Impor
     if (problems.length > 0) await call.report(problems);
   }
   const sum = (name: 'versions' | 'bytes'): number =>
-    sumOf(buckets.map(([, { last }]) => (name === 'bytes' ? last?.counts.bytes : last?.counts.versions) ?? 0));
+    sumOf(
+      buckets.map(
+        ([, { last }]) => (name === 'bytes' ? last?.counts.bytes : last?.counts.versions) ?? 0,
+      ),
+    );
   return {
     ...{ buckets: buckets.length, versions: sum('versions'), bytes: sum('bytes'), differences },
     notes: [...blindSpotsOf(source), ...notes, ...buckets.flatMap(notesOf)],
@@ -192,5 +222,8 @@ async function chosenBuckets(call: Reporting, named: readonly string[]): Promise
 async function requireSource(call: Call): Promise<SourceRecord> {
   const source = await new ImportDocuments(call).sources.read(SOURCE);
   if (source !== null) return source;
-  throw new StoreError('NOT_FOUND', { reason: 'no import runs', hint: 'see `azimuth import start`' });
+  throw new StoreError('NOT_FOUND', {
+    reason: 'no import runs',
+    hint: 'see `azimuth import start`',
+  });
 }

@@ -22,7 +22,8 @@ export async function importStatus(call: Call) {
   let hasMoreProblems = false;
   let recordsCount = 0;
   for await (const ofKey of problemsOf(call, buckets)) {
-    hasMoreProblems = (recordsCount += 1) > READ_RECORDS_MAX || problems.length >= SHOWN_PROBLEMS_MAX;
+    hasMoreProblems =
+      (recordsCount += 1) > READ_RECORDS_MAX || problems.length >= SHOWN_PROBLEMS_MAX;
     if (hasMoreProblems) break;
     problems.push(...ofKey);
   }
@@ -39,7 +40,12 @@ function summaryOf({ view }: Call, name: string, record: BucketImport) {
   const { bucketId, running, last, failure, isClosing } = record;
   const isMissing = !isClosing && view.knownBucket(name)?.bucketId !== bucketId;
   const { counts = null } = last ?? running ?? {};
-  const atWork = last === null ? 'copying' : running?.depth === undefined || running.depth === 'listing' ? 'following' : 'verifying';
+  const atWork =
+    last === null
+      ? 'copying'
+      : running?.depth === undefined || running.depth === 'listing'
+        ? 'following'
+        : 'verifying';
   return {
     name,
     state: isClosing ? 'finishing' : atWork,
@@ -49,7 +55,9 @@ function summaryOf({ view }: Call, name: string, record: BucketImport) {
     afterKey: running?.afterKey ?? null,
     /** All that the source listed at this time is here, or in the report. */
     completeAsOfMs: last?.startedMs ?? null,
-    failure: isMissing ? 'it was not created; run `azimuth import start` again' : (failure?.reason ?? null),
+    failure: isMissing
+      ? 'it was not created; run `azimuth import start` again'
+      : (failure?.reason ?? null),
   };
 }
 
@@ -66,7 +74,8 @@ export async function* problemsOf(
 ): AsyncGenerator<readonly ImportNote[]> {
   for (const [name, record] of buckets)
     for await (const { key, report } of importedKeys(call, record, null, call.signal)) {
-      const problems = report?.problems.length === 0 ? ['it has not arrived yet'] : report?.problems;
+      const problems =
+        report?.problems.length === 0 ? ['it has not arrived yet'] : report?.problems;
       yield (problems ?? []).map((problem) => keyNote(name, key, problem));
     }
 }

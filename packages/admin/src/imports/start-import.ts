@@ -19,12 +19,23 @@ import { PARALLEL_MAX, requireRootKey } from '../cluster-access';
 import { flag } from '../operation';
 import type { Call, Fields } from '../operation';
 import { keyNote } from './import-status';
-import { blindSpotsOf, connectSource, followIdentities, refusal, STATED_SOURCE, using } from './stated-source';
+import {
+  blindSpotsOf,
+  connectSource,
+  followIdentities,
+  refusal,
+  STATED_SOURCE,
+  using,
+} from './stated-source';
 
 export const START = {
   ...STATED_SOURCE,
   /** Null for no limit. Default: as it is. */
-  bytesPerSecond: z.int().min(64 * 1024).nullable().optional(),
+  bytesPerSecond: z
+    .int()
+    .min(64 * 1024)
+    .nullable()
+    .optional(),
   ignoreEtags: flag,
   /** Confirms that another endpoint is the same store. */
   moved: flag,
@@ -34,10 +45,16 @@ export const START = {
 export async function planImport(call: Call<ImportNote>, stated: Fields<typeof STATED_SOURCE>) {
   const { source, found } = await connectSource(call, stated);
   return using(source, async () => {
-    const names = stated.buckets.length > 0 ? stated.buckets : await listBuckets(source, call.signal);
+    const names =
+      stated.buckets.length > 0 ? stated.buckets : await listBuckets(source, call.signal);
     const identities = await followIdentities(call, source, found, true);
-    await call.report([...blindSpotsOf({ ...found, hasKeyList: false }), ...(identities?.notes ?? [])]);
-    const buckets = await mapLimited(names, PARALLEL_MAX, (name) => surveyBucket(call, source, name));
+    await call.report([
+      ...blindSpotsOf({ ...found, hasKeyList: false }),
+      ...(identities?.notes ?? []),
+    ]);
+    const buckets = await mapLimited(names, PARALLEL_MAX, (name) =>
+      surveyBucket(call, source, name),
+    );
     return { isMinio: found.isMinio, identities, buckets };
   });
 }
@@ -47,7 +64,9 @@ async function surveyBucket(call: Call<ImportNote>, source: SourceStore, name: s
   const settings = await inspectBucket({ ...call, documents, source }, name);
   const isLeftOut = typeof settings === 'string';
   const survey = { name, isLeftOut, keys: 0, versions: 0, bytes: 0 };
-  await call.report((isLeftOut ? [settings] : settings.notes).map((note) => bucketNote(name, note)));
+  await call.report(
+    (isLeftOut ? [settings] : settings.notes).map((note) => bucketNote(name, note)),
+  );
   if (isLeftOut) return survey;
   for await (const { key, versions } of listKeys(source, { bucket: name }, call.signal)) {
     survey.keys += 1;
@@ -73,12 +92,16 @@ export async function startImport(call: Call, input: Fields<typeof START>) {
   const requireEach = (reasonOf: (name: string) => Promise<unknown>) =>
     mapLimited(input.buckets, PARALLEL_MAX, async (name) => {
       const reason = await reasonOf(name);
-      if (typeof reason === 'string') throw refusal(`the bucket ${name} cannot be imported: ${reason}`);
+      if (typeof reason === 'string')
+        throw refusal(`the bucket ${name} cannot be imported: ${reason}`);
     });
   const sealedSecretKey = sealText(rootKey, sourceSecretPurpose(found.endpoint), input.secretKey);
   const next = (before: SourceRecord | null): SourceRecord => {
     if (before !== null && before.endpoint !== found.endpoint && !input.moved)
-      throw refusal(`an import from ${before.endpoint} runs`, 'finish it, or pass --moved if this is the same store');
+      throw refusal(
+        `an import from ${before.endpoint} runs`,
+        'finish it, or pass --moved if this is the same store',
+      );
     const isAll = input.buckets.length === 0;
     const { bytesPerSecond = before?.bytesPerSecond ?? null } = input;
     const first = { takesAllBuckets: isAll, hasKeyList: false, finishedBuckets: [], notes: [] };

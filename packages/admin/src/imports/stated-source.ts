@@ -17,7 +17,10 @@ export const bucketNames = z.array(z.string().max(255)).max(1_000).default([]);
 
 export const STATED_SOURCE = {
   endpoint: text,
-  region: z.string().regex(/^[\w-]{1,64}$/).default('us-east-1'),
+  region: z
+    .string()
+    .regex(/^[\w-]{1,64}$/)
+    .default('us-east-1'),
   accessKey: z.string().regex(/^[!-~]{1,256}$/),
   secretKey: text.min(1),
   buckets: bucketNames,
@@ -31,7 +34,10 @@ export async function connectSource(call: Call, stated: Fields<typeof STATED_SOU
   const endpoint = parseEndpoint(stated.endpoint);
   const { clusterId } = call.view.map().settings;
   const open = (isMinio: boolean): SourceStore =>
-    new SourceStore({ url: endpoint, region, accessKey, secretKey, isMinio, clusterId }, call.clock);
+    new SourceStore(
+      { url: endpoint, region, accessKey, secretKey, isMinio, clusterId },
+      call.clock,
+    );
   // A proxy may replace the header `server`, but the refusal of a HEAD also has one of MinIO's own.
   const probe = { method: 'HEAD', bucket: `azimuth-${clusterId}`, key: 'probe' } as const;
   const { headers } = await using(open(false), (source) =>
@@ -45,7 +51,10 @@ export async function connectSource(call: Call, stated: Fields<typeof STATED_SOU
   if (stated.identities === true && !isMinio)
     throw invalidArgument('only the users of MinIO can be imported, and this source is no MinIO');
   const takesIdentities = isMinio && (stated.identities ?? stated.buckets.length === 0);
-  return { source: open(isMinio), found: { endpoint, region, accessKey, isMinio, takesIdentities } };
+  return {
+    source: open(isMinio),
+    found: { endpoint, region, accessKey, isMinio, takesIdentities },
+  };
 }
 
 /** Runs `work`, and closes the source. @throws StoreError PRECONDITION_FAILED when that fails */

@@ -41,20 +41,31 @@ export function importCommand(context: CliContext): CliCommand {
   withSource(command.command('plan'))
     .summary('say how much there is, and what cannot come along; it changes nothing')
     .runs((admin, values: SourceValues) =>
-      admin.call('PlanImport', sourceOf(values), { progress: describeNote, text: renderImportPlan }),
+      admin.call('PlanImport', sourceOf(values), {
+        progress: describeNote,
+        text: renderImportPlan,
+      }),
     );
   withSource(command.command('start'))
     .summary('begin to copy, or change the keys or the limit of the running import')
     .option(
       '--bandwidth <size>',
       'bytes a second, such as 50MB; 0 removes the limit',
-      numberWhere((size) => size === 0 || size >= BYTES_PER_SECOND_MIN, 'write 64KiB or more', bytesOf),
+      numberWhere(
+        (size) => size === 0 || size >= BYTES_PER_SECOND_MIN,
+        'write 64KiB or more',
+        bytesOf,
+      ),
     )
     .option('--ignore-etags', 'for a source whose ETags look like an MD5, but are none')
     .option('--moved', 'the source of the running import has this endpoint now')
     .runs((admin, { bandwidth, ...values }: SourceValues & { bandwidth?: number }) => {
       const limit = bandwidth !== undefined && { bytesPerSecond: Math.round(bandwidth) || null };
-      return admin.call('StartImport', { ...sourceOf(values), ...limit }, { text: renderImportStart });
+      return admin.call(
+        'StartImport',
+        { ...sourceOf(values), ...limit },
+        { text: renderImportStart },
+      );
     });
   command
     .command('status')
@@ -69,10 +80,14 @@ export function importCommand(context: CliContext): CliCommand {
     .option('--accept-deletions', 'follow a source that has lost much, or has gone back in time')
     .runs(async (admin, { bucket, keysFrom, ...input }: Chosen & { keysFrom?: string }) => {
       if (keysFrom !== undefined) await addKeys(admin, keysFrom);
-      await admin.call('VerifyImport', { ...input, buckets: bucket }, {
-        ...{ progress: describeNote, text: renderImportReport, mustArrive: true },
-        exitCode: ({ differences }) => Number(differences > 0),
-      });
+      await admin.call(
+        'VerifyImport',
+        { ...input, buckets: bucket },
+        {
+          ...{ progress: describeNote, text: renderImportReport, mustArrive: true },
+          exitCode: ({ differences }) => Number(differences > 0),
+        },
+      );
     });
   command
     .command('finish')
@@ -90,7 +105,9 @@ export function importCommand(context: CliContext): CliCommand {
 
 function withSource(command: CliCommand): CliCommand {
   return command
-    .description(`The secret key comes from ${SECRET_KEY_VARIABLE} or a file. The source is only read.`)
+    .description(
+      `The secret key comes from ${SECRET_KEY_VARIABLE} or a file. The source is only read.`,
+    )
     .requiredOption('--endpoint <url>', 'S3 endpoint of the source')
     .requiredOption('--access-key <key>', 'access key at the source')
     .option(...SECRET_KEY_FILE)

@@ -43,18 +43,26 @@ export function renderImportStatus(status: ResultOf<'GetImportStatus'>): string[
       STATE: ({ state }) => state,
       VERSIONS: ({ versions }) => versions,
       SIZE: ({ bytes }) => renderBytes(bytes),
-      'COMPLETE AS OF': ({ completeAsOfMs }) => (completeAsOfMs === null ? '-' : renderTime(completeAsOfMs)),
+      'COMPLETE AS OF': ({ completeAsOfMs }) =>
+        completeAsOfMs === null ? '-' : renderTime(completeAsOfMs),
     }),
-    ...buckets.flatMap(({ name, failure }) => (failure === null ? [] : `bucket ${name} waits: ${failure}`)),
+    ...buckets.flatMap(({ name, failure }) =>
+      failure === null ? [] : `bucket ${name} waits: ${failure}`,
+    ),
     ...[...notes, ...problems].map(describeNote),
     ...(status.hasMoreProblems ? ['`azimuth import verify` prints the whole report'] : []),
   ];
 }
 
-export function renderImportReport(report: ResultOf<'VerifyImport'> & { isFinished?: boolean }): string[] {
+export function renderImportReport(
+  report: ResultOf<'VerifyImport'> & { isFinished?: boolean },
+): string[] {
   const { notes, differences, isFinished } = report;
   const verdict = differences === 0 ? 'no difference' : counted(differences, 'difference');
-  const end = isFinished === true ? 'the import is finished' : 'the import goes on; --force ends it without these';
+  const end =
+    isFinished === true
+      ? 'the import is finished'
+      : 'the import goes on; --force ends it without these';
   return [
     ...notes.map((note) => `note: ${describeNote(note)}`),
     `${verdict} in ${describeAmount(report)}`,
@@ -62,12 +70,18 @@ export function renderImportReport(report: ResultOf<'VerifyImport'> & { isFinish
   ];
 }
 
-function describeAmount({ buckets, versions, bytes }: Record<'buckets' | 'versions' | 'bytes', number>): string {
+function describeAmount({
+  buckets,
+  versions,
+  bytes,
+}: Record<'buckets' | 'versions' | 'bytes', number>): string {
   return `${counted(buckets, 'bucket')} with ${counted(versions, 'version')} and ${renderBytes(bytes)}`;
 }
 
 function describeIdentities(identities: ResultOf<'StartImport'>['identities']): string[] {
   if (identities === null) return [];
   const { users, groups, serviceAccounts, policies } = identities;
-  return [`users: ${users}, groups: ${groups}, service accounts: ${serviceAccounts}, policies: ${policies}`];
+  return [
+    `users: ${users}, groups: ${groups}, service accounts: ${serviceAccounts}, policies: ${policies}`,
+  ];
 }

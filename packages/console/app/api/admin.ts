@@ -22,12 +22,16 @@ export async function admin<Name extends OperationName>(name: Name, input: Input
 }
 
 /** Yields the lines of an operation's answer. Leaving the loop cancels the operation. */
-async function* linesOf<Name extends OperationName>(name: Name, input: InputOf<Name>, signal?: AbortSignal) {
+async function* linesOf<Name extends OperationName>(
+  name: Name,
+  input: InputOf<Name>,
+  signal?: AbortSignal,
+) {
   const { body } = await post(name, input, { accept: 'application/x-ndjson' });
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
   signal?.addEventListener('abort', () => void reader?.cancel());
   try {
-    for (let rest = ''; ; ) {
+    for (let rest = ''; ;) {
       const chunk = await reader?.read();
       if (chunk?.value === undefined) return;
       const lines = (rest + chunk.value).split('\n');

@@ -99,9 +99,17 @@ function Begin() {
           fields: SOURCE_FIELDS,
           action: 'Plan',
           run: async (values, { signal }) => {
-            const plan = await stepsAndResult('PlanImport', sourceOf(values), SHOWN_NOTES_MAX, signal);
+            const plan = await stepsAndResult(
+              'PlanImport',
+              sourceOf(values),
+              SHOWN_NOTES_MAX,
+              signal,
+            );
             const taken = plan.result.buckets.filter(({ isLeftOut }) => !isLeftOut);
-            const versions = counted(sum(taken, (each) => each.versions), 'version');
+            const versions = counted(
+              sum(taken, (each) => each.versions),
+              'version',
+            );
             const amount = `${versions} and ${bytes(sum(taken, (each) => each.bytes))}`;
             const verdict = `An import would copy ${counted(taken.length, 'bucket')} with ${amount}.`;
             return <Outcome verdict={verdict} notes={plan.steps} hasMore={plan.hasMore} />;
@@ -140,7 +148,10 @@ function End() {
           action: 'Verify',
           run: async (values, { signal }) => {
             const input = { bytes: values.bytes !== '' };
-            return reportOf(await stepsAndResult('VerifyImport', input, SHOWN_NOTES_MAX, signal), '');
+            return reportOf(
+              await stepsAndResult('VerifyImport', input, SHOWN_NOTES_MAX, signal),
+              '',
+            );
           },
         }}
       />
@@ -154,7 +165,10 @@ function End() {
           run: async ({ force }, { signal }) => {
             const input = { force: force !== '' };
             const end = await stepsAndResult('FinishImport', input, SHOWN_NOTES_MAX, signal);
-            return reportOf(end, `The import ${end.result.isFinished ? 'is finished' : 'goes on'}.`);
+            return reportOf(
+              end,
+              `The import ${end.result.isFinished ? 'is finished' : 'goes on'}.`,
+            );
           },
         }}
       />

@@ -1,4 +1,5 @@
-import { isImporting,
+import {
+  isImporting,
   dayMsOf,
   isMassExpiry,
   lifecycleLagSeconds,

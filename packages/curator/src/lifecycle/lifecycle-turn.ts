@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 
-import { isImporting,
+import {
+  isImporting,
   abandonedCopies,
   abortDateOf,
   addToProgress,

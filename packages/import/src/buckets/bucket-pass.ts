@@ -67,12 +67,18 @@ export async function takeTurn(
     const { request = record.request, isClosing } = documents.buckets.all().get(bucket.name) ?? {};
     const source = documents.sources.all().get(SOURCE);
     const isOtherLink = source?.sealedSecretKey !== work.link.record.sealedSecretKey;
-    return isOtherLink || clock.monotonicMs() > untilMs || request.id > record.request.id || isClosing === true;
+    return (
+      isOtherLink ||
+      clock.monotonicMs() > untilMs ||
+      request.id > record.request.id ||
+      isClosing === true
+    );
   };
   const walk = (tasks: AsyncIterable<KeyTask>): Promise<boolean> =>
     runTasks(tasks, clock, {
       isOver,
-      onDone: (afterKey, counts) => (pass = { ...pass, afterKey, counts: addCounts(pass.counts, counts) }),
+      onDone: (afterKey, counts) =>
+        (pass = { ...pass, afterKey, counts: addCounts(pass.counts, counts) }),
       save: () => save({ running: pass }),
     });
   if (pass.phase === 'keys') {
@@ -80,7 +86,8 @@ export async function takeTurn(
     pass = { ...pass, phase: 'reports', afterKey: null };
   }
   const mayRemove = !hasShrunk(record.peakVersions, pass);
-  if (!(await walk(reportTasks(work, pass, { mayRemove, isEager: isRequested(record) })))) return null;
+  if (!(await walk(reportTasks(work, pass, { mayRemove, isEager: isRequested(record) }))))
+    return null;
   const peakVersions = mayRemove ? pass.counts.versions : record.peakVersions;
   await save({ running: null, last: { ...pass, endedMs: clock.wallMs() }, peakVersions });
   return pass;

@@ -38,7 +38,10 @@ export async function followSettings(
     if (digest !== undefined)
       settings.push(refusal === undefined ? [name, digest] : [name, digest, refusal]);
   }
-  const notes = boundedLines([...found.notes, ...settings.flatMap(([, , refusal]) => refusal ?? [])]);
+  const notes = boundedLines([
+    ...found.notes,
+    ...settings.flatMap(([, , refusal]) => refusal ?? []),
+  ]);
   await documents.change(bucket, () => ({ settings, notes, quotaBytes }));
 }
 
@@ -56,7 +59,11 @@ async function put(
     if (name === 'PublicAccessBlock')
       await changeConfiguration(bucket, 'public-access-block', EVERYTHING_BLOCKED, context);
     else if (name.startsWith('Bucket') && name !== 'BucketVersioning')
-      await configure(`Delete${name.replace('Configuration', '')}`, { bucket, document: '', caller });
+      await configure(`Delete${name.replace('Configuration', '')}`, {
+        bucket,
+        document: '',
+        caller,
+      });
     return undefined;
   }
   try {

@@ -40,7 +40,8 @@ export async function inspectBucket(
     await listPages(source, { bucket: name, withVersions: true, limit: 1 }, signal).next();
     return await readSettings(source, name, signal);
   } catch (error) {
-    if (error instanceof SourceError && error.status > 0 && error.status < 500) return error.message;
+    if (error instanceof SourceError && error.status > 0 && error.status < 500)
+      return error.message;
     throw error;
   }
 }
@@ -116,10 +117,14 @@ export async function closeBucket(
   await documents.change({ name, bucketId }, () => ({ isClosing: true }));
   await overIndexGroups(view, async (groups) => {
     for (const group of groups) {
-      for (let keys: string[] | null = []; keys !== null; ) {
+      for (let keys: string[] | null = []; keys !== null;) {
         await metadata.index(group, 'CloseImport', { bucketId, keys });
         const query = { bucketId, fromKey: keys.at(-1) ?? '', limit: KEYS_PER_COMMAND };
-        const page: readonly { key: string }[] = await metadata.queryIndex(group, 'ListImportedKeys', query);
+        const page: readonly { key: string }[] = await metadata.queryIndex(
+          group,
+          'ListImportedKeys',
+          query,
+        );
         keys = page.length === 0 ? null : page.map(({ key }) => key);
       }
     }

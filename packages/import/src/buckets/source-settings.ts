@@ -73,10 +73,16 @@ export async function readSettings(
   const policy = policyOf(await orNote('policy'), { bucket, source, notes });
   const documents = new Map<SettingName, string | null>([
     ['BucketVersioning', status === '' ? null : xml('VersioningConfiguration', 'Status', [status])],
-    ['ObjectLockConfiguration', textOf(lock ?? '', 'ObjectLockEnabled') === 'Enabled' ? lock : null],
+    [
+      'ObjectLockConfiguration',
+      textOf(lock ?? '', 'ObjectLockEnabled') === 'Enabled' ? lock : null,
+    ],
     ['BucketTagging', await orNote('tagging')],
     ['BucketWebsite', await orNote('website')],
-    ['BucketCors', await (source.isMinio ? minioCors(source, bucket, signal, notes) : orNote('cors'))],
+    [
+      'BucketCors',
+      await (source.isMinio ? minioCors(source, bucket, signal, notes) : orNote('cors')),
+    ],
     ['BucketEncryption', encryptionOf(await orNote('encryption'), notes)],
     ['BucketLifecycleConfiguration', lifecycleOf(await orNote('lifecycle'), notes)],
     // Another store may block public access for a whole account, where we cannot see it.
@@ -110,7 +116,12 @@ function policyOf(
 }
 
 /** MinIO has one setting for all buckets, which S3 does not show. */
-async function minioCors(source: SourceStore, bucket: string, signal: AbortSignal, notes: string[]) {
+async function minioCors(
+  source: SourceStore,
+  bucket: string,
+  signal: AbortSignal,
+  notes: string[],
+) {
   const call = { method: 'HEAD', bucket, headers: { origin: FOREIGN_ORIGIN } } as const;
   const { headers } = await source.send(call, signal);
   if (headerOf(headers, 'access-control-allow-origin') !== undefined) return OPEN_CORS;
@@ -128,7 +139,8 @@ function encryptionOf(document: string | null, notes: string[]): string | null {
 function lifecycleOf(document: string | null, notes: string[]): string | null {
   const rules = (document?.match(/<Rule>.*?<\/Rule>/gs) ?? []).filter((rule) => {
     const reason = whyNotFollowed(rule);
-    if (reason !== null) notes.push(`the lifecycle rule ${textOf(rule, 'ID')} is left out: ${reason}`);
+    if (reason !== null)
+      notes.push(`the lifecycle rule ${textOf(rule, 'ID')} is left out: ${reason}`);
     return reason === null;
   });
   return rules.length === 0 ? null : xml('LifecycleConfiguration', '', rules);

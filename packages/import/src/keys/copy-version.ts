@@ -55,7 +55,9 @@ export async function copyVersion(
   else if (partsCount > 0 || entry.sizeBytes > PART_BYTES_MAX)
     await copyInParts(work, location, addition, partsCount);
   else
-    await work.link.transfer(work.there, entry.sizeBytes, () => copyWhole(work, location, addition));
+    await work.link.transfer(work.there, entry.sizeBytes, () =>
+      copyWhole(work, location, addition),
+    );
 }
 
 async function putMarker(
@@ -84,7 +86,8 @@ function copyWhole(work: BucketWork, location: ObjectLocation, addition: Additio
       check(digests: ReadonlyMap<string, Buffer>) {
         if (/^[0-9a-f]{32}$/.test(entry.etag))
           requireEtag(work, entry, headers, digests.get('MD5')?.toString('hex'));
-        if (algorithm !== null) requireChecksum(checksum, digests.get(algorithm)?.toString('base64'));
+        if (algorithm !== null)
+          requireChecksum(checksum, digests.get(algorithm)?.toString('base64'));
       },
     };
     const version = await newVersionOf(work, addition, headers);
@@ -177,17 +180,20 @@ async function storeParts(
       const digests = await storePart(location, { ...part, customerKey: null }, caller, context);
       return { ...digests, partNumber, sizeBytes };
     });
-  const failure = new AbortController();
-  return mapLimited(ranges, PARTS_IN_PARALLEL, async (range, at) => {
-    failure.signal.throwIfAborted();
+  // After a failure, the running parts end first, so that the next attempt finds them.
+  const failures: unknown[] = [];
+  const parts = await mapLimited(ranges, PARTS_IN_PARALLEL, async (range, at) => {
     const copy = () => copyPart(range, at + 1);
     try {
-      return stored.get(at + 1) ?? (await link.transfer(there, range.to - range.from, copy));
+      if (failures.length > 0) return [];
+      return [stored.get(at + 1) ?? (await link.transfer(there, range.to - range.from, copy))];
     } catch (error) {
-      failure.abort(error);
-      throw error;
+      failures.push(error);
+      return [];
     }
   });
+  if (failures.length > 0) throw failures[0];
+  return parts.flat();
 }
 
 /**

@@ -71,7 +71,8 @@ export function planKey(sides: KeySides): KeyPlan {
         problems.push(about(entry, 'the source got it after a client had changed the key here'));
     } else if (sealedMs === undefined && (head === undefined || head.isImported === true)) {
       const refusal = whyNotAdded(entry, head, sides);
-      if (refusal === null) slots.push({ entry, place: 0, ...(head && { replaces: head.sequence }) });
+      if (refusal === null)
+        slots.push({ entry, place: 0, ...(head && { replaces: head.sequence }) });
       else problems.push(about(entry, refusal));
     }
   }

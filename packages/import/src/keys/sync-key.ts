@@ -10,7 +10,13 @@ import { S3Error } from '@azimuth/messages';
 import { actorOf, locateObject, openContent, trackingFor } from '@azimuth/objects';
 import type { ObjectLocation } from '@azimuth/objects';
 import { decodeVersionRows, PROBLEMS_PER_KEY_MAX } from '@azimuth/records';
-import type { ImportedKey, KeyReport, ListVersionsResult, VersionHead, VersionPosition } from '@azimuth/records';
+import type {
+  ImportedKey,
+  KeyReport,
+  ListVersionsResult,
+  VersionHead,
+  VersionPosition,
+} from '@azimuth/records';
 
 import type { BucketWork } from '../import-context';
 import { boundedLines, NO_COUNTS } from '../import-documents';
@@ -116,7 +122,12 @@ class Attempt {
   readonly #problems: string[] = [];
   #view: KeyView = { there: [], here: [] };
 
-  constructor(work: BucketWork, location: ObjectLocation, options: SyncOptions, counts: PassCounts) {
+  constructor(
+    work: BucketWork,
+    location: ObjectLocation,
+    options: SyncOptions,
+    counts: PassCounts,
+  ) {
     this.#work = work;
     this.#location = location;
     this.#options = options;
@@ -135,7 +146,9 @@ class Attempt {
       this.#problems.push('the source does not list this key, so older versions may be missing');
     for (const addition of plan.additions) {
       const { entry } = addition;
-      const isDone = await this.#step(entry, () => copyVersion(this.#work, this.#location, addition));
+      const isDone = await this.#step(entry, () =>
+        copyVersion(this.#work, this.#location, addition),
+      );
       this.isIncomplete ||= !isDone;
       this.#counts.copiedVersions += Number(isDone);
       this.#counts.copiedBytes += isDone ? entry.sizeBytes : 0;
@@ -233,7 +246,9 @@ class Attempt {
 function problemOf(error: unknown): string {
   if (error instanceof SourceError) return error.message;
   if (hasCode(error, 'OBJECT_LOCKED')) return 'its lock here forbids what the source has done';
-  if (hasCode(error, 'PRECONDITION_FAILED', 'INVALID_ARGUMENT', 'UPLOAD_NOT_FOUND', 'PART_NOT_FOUND'))
+  if (
+    hasCode(error, 'PRECONDITION_FAILED', 'INVALID_ARGUMENT', 'UPLOAD_NOT_FOUND', 'PART_NOT_FOUND')
+  )
     return `it was refused here: ${error.message}`;
   if (error instanceof S3Error && error.code === 'NoSuchUpload') return 'its upload was aborted';
   throw error;
@@ -257,7 +272,9 @@ async function compareBytes(work: BucketWork, location: ObjectLocation, { entry,
     const found = await context.metadata.queryIndex(location.group, 'GetVersion', query, caller);
     if (found?.head.sequence !== head.sequence) return;
     const read = await openContent(location, found, null, caller, context);
-    const ours = await digestOf({ readInto: (sink) => read({ from: 0, to: head.sizeBytes }, sink) });
+    const ours = await digestOf({
+      readInto: (sink) => read({ from: 0, to: head.sizeBytes }, sink),
+    });
     if (ours !== theirs) throw new SourceError('the source now sends other bytes than we have');
   });
 }
@@ -279,10 +296,15 @@ function versionsHere(
   const query = { bucketId: address.bucketId, prefix: key, delimiter: '', limit: PAGE_VERSIONS };
   return overIndexGroups(view, async () => {
     const heads: VersionHead[] = [];
-    for (let after: VersionPosition | null = null; ; ) {
+    for (let after: VersionPosition | null = null; ;) {
       const args = { ...query, after, withHeads: true, withRows: true };
       const group = listingGroupOf(address, view.map());
-      const page: ListVersionsResult = await metadata.queryIndex(group, 'ListVersions', args, caller);
+      const page: ListVersionsResult = await metadata.queryIndex(
+        group,
+        'ListVersions',
+        args,
+        caller,
+      );
       const entries = page.rows === undefined ? page.entries : decodeVersionRows(page.rows);
       heads.push(...entries.flatMap(({ head }) => (head?.key === key ? head : [])));
       if (!page.isTruncated || page.next?.key !== key) return heads;

@@ -67,7 +67,9 @@ export async function* listPages(
   signal: AbortSignal,
 ): AsyncGenerator<SourcePage> {
   // MinIO's own form of a marker gives a full page where the plain key does not.
-  const after = (key: string): Marker => ({ key: source.isMinio ? `${key}[minio_cache:v2,return:]` : key });
+  const after = (key: string): Marker => ({
+    key: source.isMinio ? `${key}[minio_cache:v2,return:]` : key,
+  });
   let lastKey = listing.afterKey ?? '';
   let marker: Marker | null = lastKey === '' ? null : after(lastKey);
   for (;;) {
@@ -133,7 +135,9 @@ async function* listEntries(
 export async function listBuckets(source: SourceStore, signal: AbortSignal): Promise<string[]> {
   const xml = (await source.send({ bucket: '' }, signal)).body.toString();
   requireDocument(xml, /<\/ListAllMyBucketsResult>\s*$/);
-  return [...xml.matchAll(/<Bucket>(.*?)<\/Bucket>/gs)].map(([, each = '']) => textOf(each, 'Name'));
+  return [...xml.matchAll(/<Bucket>(.*?)<\/Bucket>/gs)].map(([, each = '']) =>
+    textOf(each, 'Name'),
+  );
 }
 
 async function readPage(
@@ -196,7 +200,9 @@ function parseEntry(
   const lastModifiedMs = Date.parse(textOf(fields, 'LastModified'));
   const isKey = key !== '' && Buffer.byteLength(key) <= KEY_BYTES_MAX;
   if (!isKey || !/^\d{1,15}$/.test(size) || Number.isNaN(lastModifiedMs))
-    throw new SourceError(`the source lists a malformed entry: ${JSON.stringify(key.slice(0, 99))}`);
+    throw new SourceError(
+      `the source lists a malformed entry: ${JSON.stringify(key.slice(0, 99))}`,
+    );
   return {
     key,
     versionId: textOf(fields, 'VersionId') || 'null',

@@ -45,7 +45,11 @@ export class SourceStore {
   readonly #session: S3Session;
   readonly #userAgent: string;
 
-  constructor(options: SourceOptions, clock: Clock, { silentMsMax = 60_000, socketsMax = 128 } = {}) {
+  constructor(
+    options: SourceOptions,
+    clock: Clock,
+    { silentMsMax = 60_000, socketsMax = 128 } = {},
+  ) {
     this.isMinio = options.isMinio;
     this.#session = new S3Session(options, clock, { silentMsMax, socketsMax });
     this.#userAgent = importUserAgent(options.clusterId);

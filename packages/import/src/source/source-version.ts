@@ -201,7 +201,9 @@ function tagsIn(xml: string): VersionAttributes['tags'] {
   try {
     if (xml.length > TAGS_BYTES_MAX) throw new S3Error('InvalidTag');
     const tags = elementsAt(parseXml(Buffer.from(xml)), 'TagSet', 'Tag');
-    const pairs = tags.map((tag) => [textAt(tag, 'Key') ?? '', textAt(tag, 'Value') ?? ''] as const);
+    const pairs = tags.map(
+      (tag) => [textAt(tag, 'Key') ?? '', textAt(tag, 'Value') ?? ''] as const,
+    );
     return Object.fromEntries(pairs);
   } catch (error) {
     throw error instanceof S3Error ? new SourceError('its tags are malformed or too large') : error;

@@ -378,7 +378,9 @@ export const INDEX_ARGS = {
     ...address,
     report: z
       .strictObject({
-        problems: z.array(text.refine((line) => line.length <= PROBLEM_LENGTH_MAX)).max(PROBLEMS_PER_KEY_MAX),
+        problems: z
+          .array(text.refine((line) => line.length <= PROBLEM_LENGTH_MAX))
+          .max(PROBLEMS_PER_KEY_MAX),
         stamp: text,
         attempts: count,
         retryMs: count,

@@ -14,7 +14,12 @@ import {
   decisionOn,
   findVersion,
   noSuchUpload,
-  refuseEarlyAt, missingChecksum, multipartChecksum, multipartEtag, PART_SIZE_BYTES_MIN } from '@azimuth/objects';
+  refuseEarlyAt,
+  missingChecksum,
+  multipartChecksum,
+  multipartEtag,
+  PART_SIZE_BYTES_MIN,
+} from '@azimuth/objects';
 import type { CompletedPart, ObjectLocation, VersionCommit } from '@azimuth/objects';
 import { attributesOf, encryptedSize, plainAttributes } from '@azimuth/records';
 import type {

@@ -160,7 +160,23 @@ export function uploadOrderSuffix(initiatedMs: number, uploadId: string): Buffer
 /** A record key made of a letter and bytes that are not an address. */
 export function plainKey(
   kind:
-    'b' | 'e' | 'f' | 'g' | 'h' | 'H' | 'i' | 'j' | 'J' | 'M' | 'n' | 'N' | 'o' | 'q' | 's' | 'x' | 'z',
+    | 'b'
+    | 'e'
+    | 'f'
+    | 'g'
+    | 'h'
+    | 'H'
+    | 'i'
+    | 'j'
+    | 'J'
+    | 'M'
+    | 'n'
+    | 'N'
+    | 'o'
+    | 'q'
+    | 's'
+    | 'x'
+    | 'z',
   rest: Buffer,
 ): Buffer {
   return Buffer.concat([Buffer.from(kind, 'latin1'), rest]);

@@ -7,7 +7,13 @@ const CONFIGURATIONS_MAX = 4_000;
 const CONFIGURATIONS_BYTES_MAX = 4 * 1024 * 1024;
 const DOCUMENT_BYTES_MAX = 256 * 1024;
 /** Only an operator can set these. */
-const OPERATOR_CONFIGURATIONS = ['quota', 'rate-limit', 'replication-targets', 'outage-policy', 'import'];
+const OPERATOR_CONFIGURATIONS = [
+  'quota',
+  'rate-limit',
+  'replication-targets',
+  'outage-policy',
+  'import',
+];
 
 type Configurations = BucketRecord['configurations'];
 

@@ -69,7 +69,11 @@ export async function listPage(
       return page.rows === undefined ? page : { ...page, entries: decodeListRows(page.rows) };
     }),
   );
-  return mergePages(theirs === undefined ? pages : withSource(pages, theirs), limit, objectPosition);
+  return mergePages(
+    theirs === undefined ? pages : withSource(pages, theirs),
+    limit,
+    objectPosition,
+  );
 }
 
 /** Of two entries for one key, the newer one stays. */

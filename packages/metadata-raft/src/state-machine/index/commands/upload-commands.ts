@@ -59,7 +59,6 @@ export const UPLOAD_COMMANDS = {
     const parts = state.uploads.end(at, upload, null, nowMs);
     for (const { blobs } of parts) state.blobs.release(blobs, nowMs);
     state.usage.add(args, { uploads: -1, bytes: -sizeOfParts(parts) }, nowMs);
-    if (!isCopy(upload))
-      state.events.notice('upload-aborted', at, { uploadId }, context);
+    if (!isCopy(upload)) state.events.notice('upload-aborted', at, { uploadId }, context);
   },
 } satisfies Partial<IndexHandlers>;

@@ -1,4 +1,9 @@
-import { isVersionId, REPLICA_AHEAD_MS_MAX, SEQUENCES_PER_MS, SEQUENCES_PER_PLACE } from '@azimuth/records';
+import {
+  isVersionId,
+  REPLICA_AHEAD_MS_MAX,
+  SEQUENCES_PER_MS,
+  SEQUENCES_PER_PLACE,
+} from '@azimuth/records';
 import type { ReplicaOrigin, VersionHead } from '@azimuth/records';
 
 import type { CommandContext } from '../../command-context';
