@@ -1,4 +1,4 @@
-# docker build --file deploy/Dockerfile --tag azimuth:0.1.0 .
+# docker build --file deploy/Dockerfile --tag localhost/azimuth .
 # For a reproducible image, name the base by its digest and set SOURCE_DATE_EPOCH.
 ARG BASE=docker.io/library/node:26-bookworm-slim
 

@@ -7,16 +7,11 @@ set -euo pipefail
 mkdir "${1:?name a new directory}"
 target=$(realpath "$1")
 cd "$(dirname "$0")/.."
-cp -r --parents .npmrc package.json package-lock.json proto packages/cli/bin \
+cp -r --parents .npmrc LICENSE package.json package-lock.json proto packages/cli/bin \
   packages/*/package.json packages/*/dist "$target"
+scripts/sbom.sh >"$target/sbom.cdx.json"
 cd "$target"
 npm ci --omit=dev --ignore-scripts --workspace @azimuth/cli
-# The serial number and the time would make two builds of one commit differ.
-npm sbom --sbom-format cyclonedx --omit=dev --package-lock-only --workspace @azimuth/cli | node -e '
-  const sbom = JSON.parse(fs.readFileSync(0));
-  delete sbom.serialNumber;
-  delete sbom.metadata.timestamp;
-  fs.writeFileSync("sbom.cdx.json", JSON.stringify(sbom));'
 # The bytecode fits only the Node that has built it, and differs from build to build.
 rm -r packages/testkit .npmrc package-lock.json packages/cli/dist/*.bytecode
 find . -type f \( -name '*.map' -o -name '*.ts' -o -name '*.[cm]ts' \) ! -name 'main.bundle.*' -delete

@@ -19,6 +19,8 @@ install -Dm644 deploy/systemd/azimuth.service "$root/lib/systemd/system/azimuth.
 install -Dm600 deploy/systemd/azimuth.env "$root/etc/default/azimuth"
 install deploy/debian/{postinst,prerm} "$root/DEBIAN"
 echo /etc/default/azimuth >"$root/DEBIAN/conffiles"
-sed "s/@VERSION@/$(node -p 'require("./package.json").version')/; s/@ARCH@/$(dpkg --print-architecture)/" \
+# For dpkg, 1.0.0-rc.1 is newer than 1.0.0, and 1.0.0~rc.1 is older.
+version=$(node -p 'require("./package.json").version.replace("-", "~")')
+sed "s/@VERSION@/$version/; s/@ARCH@/$(dpkg --print-architecture)/" \
   deploy/debian/control >"$root/DEBIAN/control"
 dpkg-deb --root-owner-group -Zgzip --build "$root" "$output"

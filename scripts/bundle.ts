@@ -26,7 +26,7 @@ const PACKAGES = join(__dirname, '..', 'packages');
 
 // V8 would take the old bytecode for a new bundle of the same length.
 rmSync(join(PACKAGES, 'cli/dist/main.bundle.js.bytecode'), { force: true });
-buildSync({
+const program = buildSync({
   absWorkingDir: PACKAGES,
   // Each bundle lies in a `dist/`, so that paths from `__dirname` stay correct.
   entryPoints: {
@@ -50,10 +50,11 @@ buildSync({
   lineLimit: 200,
   sourcemap: true,
   sourcesContent: false,
+  metafile: true,
 });
 
 // The page of the console, with all that it needs. A gateway sends these files as they are.
-const { outputFiles } = buildSync({
+const page = buildSync({
   absWorkingDir: join(PACKAGES, 'console'),
   entryPoints: { app: './app/main.tsx', icon: './app/icon.svg' },
   loader: { '.svg': 'copy' },
@@ -62,9 +63,16 @@ const { outputFiles } = buildSync({
   minify: true,
   target: 'es2022',
   write: false,
+  metafile: true,
 });
-for (const { path, contents } of outputFiles) {
+for (const { path, contents } of page.outputFiles) {
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(`${path}.gz`, gzipSync(contents));
 }
+// The release takes from this list what its npm packages contain, and what they must install.
+mkdirSync(join(PACKAGES, '../dist'), { recursive: true });
+writeFileSync(
+  join(PACKAGES, '../dist/bundles.json'),
+  JSON.stringify({ ...program.metafile.outputs, ...page.metafile.outputs }),
+);
 execFileSync(process.execPath, [join(PACKAGES, 'cli/bin/bundle.js'), '--help']);

@@ -105,7 +105,7 @@ function refuseIgnoredEndpoint(program: Command, command: Command): void {
 }
 
 function ownVersion(): string {
-  const manifest = readFileSync(join(__dirname, '../package.json'), 'utf8');
+  const manifest = readFileSync(join(__dirname, '../../../package.json'), 'utf8');
   return (JSON.parse(manifest) as { version: string }).version;
 }
 

@@ -1,9 +1,8 @@
+/** The entry of the npm package `@azimuth/server`. It imports only Node, also for its types. */
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
-
-import type { RunningServer } from './run-server';
 
 /** Linux keeps the files of this directory in memory. */
 const MEMORY_DIRECTORY = '/dev/shm';
@@ -28,10 +27,11 @@ export interface TestServerOptions {
   readonly settings?: Readonly<Record<string, unknown>>;
 }
 
-export interface TestServer extends Pick<
-  RunningServer,
-  'endpoint' | 'region' | 'accessKey' | 'secretKey'
-> {
+export interface TestServer {
+  readonly endpoint: string;
+  readonly region: string;
+  readonly accessKey: string;
+  readonly secretKey: string;
   /** The argument for `new S3Client(…)` of the AWS SDK. */
   readonly clientConfig: {
     endpoint: string;
