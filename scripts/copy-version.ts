@@ -11,8 +11,7 @@ const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
 export const { version: VERSION } = JSON.parse(read('package.json')) as { version: string };
 
 /** The version of one of our packages, or of a dependency on one. */
-const IN_MANIFEST =
-  /(?<="name": "@?azimuth[^"]*",\s+"version": "|"@azimuth\/[^"]+": ")[^"]+(?=")/g;
+const IN_MANIFEST = /(?<="name": "@?azimuth[^"]*",\s+"version": "|"@azimuth\/[^"]+": ")[^"]+(?=")/g;
 const IN_CHART = /(?<=^(?:version|appVersion): ).+/gm;
 
 function copyVersion(isCheck: boolean): void {

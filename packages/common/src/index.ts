@@ -26,7 +26,7 @@ export { isOutOfSpace } from './files/out-of-space';
 export { collectProcessMetrics, metricsIn } from './process/metrics';
 export { seededRandom, systemRandom } from './random';
 export type { Random } from './random';
-export { requireFormat } from './files/require-format';
+export { newerRelease, requireFormat } from './files/require-format';
 export { ReserveFile } from './files/reserve-file';
 export {
   formatRootKey,

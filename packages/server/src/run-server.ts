@@ -61,6 +61,9 @@ export async function runServer(
   const variables = await checkSettingNames(sources);
   await requireBucketNames(sources);
   await requireFreePorts(config);
+  // The replica of `root` checks this too, but only after it has replayed a part of its log.
+  const { requireApplyVersion } = await import('@azimuth/metadata-raft');
+  requireApplyVersion(readState(config.data)?.applyVersion);
   const disks = await readDisks(diskPaths(config));
   // Without a cluster, a disk that cannot be read may be the only proof that there was one.
   if (disks.unread.size > 0 && readState(config.data)?.cluster == null) requireRead(disks);

@@ -42,6 +42,8 @@ const stateSchema = z.object({
   indexHosts: NODE_CONFIG_SHAPE.metadataPeers.optional(),
   /** True from the first start of its metadata node until the replica is set aside. */
   hasReplica: z.boolean(),
+  /** The apply version that all metadata nodes have reached. An older build must not start. */
+  applyVersion: z.number().optional(),
   /** The disks of the last start. */
   disks: z.array(z.object({ path: z.string(), diskId: z.string() })),
   /** The S3 address of the last start. */

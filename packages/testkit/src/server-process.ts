@@ -21,6 +21,8 @@ const WORKERS = process.env['AZIMUTH_WORKERS'] ?? '1';
 export class ServerProcess {
   readonly data: string;
   readonly port: number;
+  /** The build that the next start runs. */
+  program = PROGRAM;
   /** The end of what the server has printed. */
   output = '';
   /** The last process of each worker, by name. */
@@ -51,7 +53,7 @@ export class ServerProcess {
     const place = ['--data', this.data, '--host', '127.0.0.1', '--port', `${this.port}`];
     const child = spawn(
       process.execPath,
-      [PROGRAM, 'server', '--exit-with-parent', ...place, ...args],
+      [this.program, 'server', '--exit-with-parent', ...place, ...args],
       { env: { AZIMUTH_WORKERS: WORKERS, ...env } },
     );
     this.workers.clear();

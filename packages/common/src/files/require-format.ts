@@ -1,15 +1,25 @@
 import { StoreError } from '../store-error';
 
 /**
- * Refuses stored data of another build. Formats may change until release 1.0, and none is
- * converted.
+ * Refuses stored data whose format this build cannot read. Call it only after the checksum of the
+ * data has passed, so that damage is not taken for another format.
  *
  * @throws StoreError INVALID_ARGUMENT
  */
 export function requireFormat(what: string, found: unknown, expected: number): void {
   if (found === expected) return;
+  if (typeof found === 'number' && found > expected)
+    throw newerRelease(what, `format ${found}, and this build has ${expected}`);
   throw new StoreError('INVALID_ARGUMENT', {
     reason: `${what} was written by a build of Azimuth with another format`,
     hint: 'run that build, and copy the objects to a new cluster',
+  });
+}
+
+/** The refusal of data that only a later release may use. `how` says how that shows. */
+export function newerRelease(what: string, how: string): StoreError {
+  return new StoreError('INVALID_ARGUMENT', {
+    reason: `${what} is from a newer release of Azimuth: it has ${how}`,
+    hint: 'run that release or a later one; an upgrade cannot be undone',
   });
 }

@@ -1,4 +1,4 @@
-import { assert, StoreError } from '@azimuth/common';
+import { assert, requireFormat, StoreError } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
 import type { ConfigurationRecord, LogIndex, LogPosition, Term } from '../core/message';
@@ -38,7 +38,8 @@ export interface NodeState {
 
 export const STATE_FILE_NAME = 'raft-state';
 const NEW_FILE_NAME = 'raft-state.new';
-const FORMAT_VERSION = 1;
+/** Raise it with the format of the segments too: their checksum does not cover their version. */
+const LOG_FORMAT_VERSION = 1;
 const MAGIC = 0x415a5253; // 'AZRS'
 const HEADER_BYTES = 24;
 /** The space for one copy of one version. */
@@ -135,7 +136,7 @@ function encodeCopy(sequence: number, state: NodeState): Buffer {
   assert(HEADER_BYTES + payload.length <= COPY_BYTES, 'too many groups for the state file');
   const copy = Buffer.alloc(HEADER_BYTES + payload.length);
   copy.writeUInt32LE(MAGIC, 0);
-  copy.writeUInt16LE(FORMAT_VERSION, 8);
+  copy.writeUInt16LE(LOG_FORMAT_VERSION, 8);
   copy.writeUInt32LE(payload.length, 12);
   copy.writeBigUInt64LE(BigInt(sequence), 16);
   payload.copy(copy, HEADER_BYTES);
@@ -147,9 +148,7 @@ function decodeCopy(bytes: Buffer): { sequence: number; state: NodeState } | nul
   if (bytes.length < HEADER_BYTES || bytes.readUInt32LE(0) !== MAGIC) return null;
   const end = HEADER_BYTES + bytes.readUInt32LE(12);
   if (end > bytes.length || crc32c(bytes.subarray(8, end)) !== bytes.readUInt32LE(4)) return null;
-  if (bytes.readUInt16LE(8) !== FORMAT_VERSION) {
-    throw new StoreError('STATE_CORRUPT', { formatVersion: bytes.readUInt16LE(8) });
-  }
+  requireFormat('the Raft log', bytes.readUInt16LE(8), LOG_FORMAT_VERSION);
   return {
     sequence: Number(bytes.readBigUInt64LE(16)),
     state: JSON.parse(bytes.toString('utf8', HEADER_BYTES, end)) as NodeState,

@@ -34,14 +34,27 @@ export type CommandHandlers<State, Commands> = {
     : never;
 };
 
-/** Returns the handler of a command or query. @throws StoreError INVALID_ARGUMENT */
+/**
+ * Returns the handler of a command or query. A leader logs only commands that it knows, so an
+ * unknown one is from a newer release.
+ *
+ * @throws StoreError INVALID_ARGUMENT for an unknown query
+ */
 export function handlerOf<Handlers extends object, Name extends keyof Handlers & string>(
   handlers: Handlers,
   kind: 'command' | 'query',
   name: Name,
 ): Handlers[Name] {
-  if (!Object.hasOwn(handlers, name)) throw new StoreError('INVALID_ARGUMENT', { [kind]: name });
-  return handlers[name];
+  if (Object.hasOwn(handlers, name)) return handlers[name];
+  throw kind === 'command' ? needsUpgrade() : new StoreError('INVALID_ARGUMENT', { query: name });
+}
+
+/**
+ * Halts a replica before an entry that it cannot apply as the others do. A StoreError would be the
+ * answer to the entry, and the replica would go on with another state.
+ */
+export function needsUpgrade(): Error {
+  return new Error('the entry is from a newer release of Azimuth; upgrade this server');
 }
 
 /** The refusal of a command that the state does not allow. */

@@ -22,7 +22,7 @@ import { decodeEntry, describeFailure } from './entry-codec';
 import type { DecodedEntry } from './entry-codec';
 
 const META_KEY = Buffer.from('m');
-const FORMAT_VERSION = 8;
+const STATE_FORMAT_VERSION = 8;
 const NO_PAGE = new Uint8Array(0);
 /**
  * Version of the code that applies entries. Raise it with every change to the effect of an entry or
@@ -422,7 +422,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   #putMeta(index: number): void {
     const { high, low } = this.#records.digest;
     const meta: Meta = [
-      FORMAT_VERSION,
+      STATE_FORMAT_VERSION,
       index,
       this.#nowMs,
       high,
@@ -440,9 +440,9 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     const content = this.#records.get(META_KEY);
     const [version, index, nowMs, high, low, counters, chainVersion, openPage] =
       content === null
-        ? ([FORMAT_VERSION, 0, 0, 0, 0, [], this.applyVersion, NO_PAGE] satisfies Meta)
+        ? ([STATE_FORMAT_VERSION, 0, 0, 0, 0, [], this.applyVersion, NO_PAGE] satisfies Meta)
         : (decodeRecord(content) as Meta);
-    requireFormat('the metadata', version, FORMAT_VERSION);
+    requireFormat('the metadata', version, STATE_FORMAT_VERSION);
     this.#lastApplied = index;
     this.#visibleIndex = index;
     this.#nowMs = nowMs;

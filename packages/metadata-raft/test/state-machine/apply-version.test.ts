@@ -56,3 +56,20 @@ describe('digests of nodes that are upgraded one after the other', () => {
     expect((await open(store, APPLY_VERSION + 1)).digests).toEqual([]);
   });
 });
+
+describe('a replica that has not been upgraded', () => {
+  const raise = commandOf('RaiseApplyVersion', { applyVersion: APPLY_VERSION + 1 }, START_MS);
+  const settings = { applyVersion: APPLY_VERSION + 1 };
+
+  it.each([
+    ['a command that it does not know', { ...raise, name: 'OfTheNextRelease' }],
+    ['the end of an upgrade', raise],
+    ['the founding by a newer build', { ...raise, name: 'InitializeCluster', args: { settings } }],
+  ])('halts before %s, and does not answer it with a refusal', async (_what, command) => {
+    const machine = await open(new MemoryKeyValueStore(), APPLY_VERSION);
+    await expect(machine.apply([entryOf(1, START_MS, command)])).rejects.toMatchObject({
+      cause: { message: expect.stringContaining('upgrade this server') as string },
+    });
+    expect(machine.lastApplied()).toBe(0);
+  });
+});

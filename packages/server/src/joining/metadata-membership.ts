@@ -59,7 +59,10 @@ export async function followMembership(
       noteDown(answer.map, down);
       state.change({ disks: requiredDisks(disksAtStart, state.current.disks, answer.map) });
       const { metadataNodes } = answer.map;
-      if ('settings' in answer.map) ({ indexGroups } = answer.map.settings);
+      if ('settings' in answer.map) {
+        ({ indexGroups } = answer.map.settings);
+        state.change({ applyVersion: answer.map.settings.applyVersion });
+      }
       if (metadataNodes.length > 0) await follow(context, metadataNodes, indexGroups, client);
       if (nodes.waitsFor === WAITS_FOR_NODE) nodes.waitsFor = null;
       await reportLostHistory(context, client);

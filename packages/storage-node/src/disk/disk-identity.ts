@@ -1,4 +1,4 @@
-import { SET_ASIDE, StoreError } from '@azimuth/common';
+import { requireFormat, SET_ASIDE, StoreError } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import type { DiskId } from '@azimuth/placement';
 
@@ -66,7 +66,11 @@ export function isWrongDisk(error: unknown): error is StoreError {
   return error instanceof StoreError && error.detail['hint'] !== undefined;
 }
 
-/** Returns null for an empty disk. @throws StoreError STATE_CORRUPT */
+/**
+ * Returns null for an empty disk.
+ *
+ * @throws StoreError STATE_CORRUPT; INVALID_ARGUMENT for another format
+ */
 export async function readDiskIdentity(disk: Disk): Promise<DiskIdentity | null> {
   const bytes = await readWhole(disk, IDENTITY_PATH, IDENTITY_BYTES_MAX).catch(nullIfMissing);
   if (bytes === null) {
@@ -91,13 +95,7 @@ function decodeIdentity(bytes: Buffer): DiskIdentity {
   if (checksum !== checksumOf(fields)) {
     throw new StoreError('STATE_CORRUPT', { reason: 'disk.json does not match its checksum' });
   }
-  if (fields['formatVersion'] !== DISK_FORMAT_VERSION) {
-    throw new StoreError('STATE_CORRUPT', {
-      reason: 'disk.json has an unknown format version',
-      hint: 'start the build that wrote this disk',
-      supported: DISK_FORMAT_VERSION,
-    });
-  }
+  requireFormat('the disk', fields['formatVersion'], DISK_FORMAT_VERSION);
   return {
     diskId: String(fields['diskId']),
     clusterId: String(fields['clusterId']),

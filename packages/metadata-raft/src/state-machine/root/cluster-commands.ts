@@ -15,7 +15,8 @@ import type { ClusterSettings } from '@azimuth/placement';
 import { rootIndexOf } from '@azimuth/records';
 import type { RepairRecord } from '@azimuth/records';
 
-import { refused } from '../command-context';
+import { needsUpgrade, refused } from '../command-context';
+import { APPLY_VERSION } from '../group-state-machine';
 import { verifyAll } from './group-checks';
 import { documentCharge, SYSTEM } from './root-room';
 import type { RootHandlers } from './root-state';
@@ -30,11 +31,13 @@ export const CLUSTER_COMMANDS = {
       if (isDeepStrictEqual(existing, settings)) return;
       throw new StoreError('ALREADY_EXISTS', { clusterId: existing.clusterId });
     }
+    if ((settings.applyVersion ?? 0) > APPLY_VERSION) throw needsUpgrade();
     checkSettings(settings);
     state.put('settings', '', settings);
   },
 
   RaiseApplyVersion(state, { applyVersion }) {
+    if (applyVersion > APPLY_VERSION) throw needsUpgrade();
     const { settings } = state.map();
     if (applyVersion > (settings.applyVersion ?? 0))
       state.put('settings', '', { ...settings, applyVersion });

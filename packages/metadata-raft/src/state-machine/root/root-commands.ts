@@ -2,6 +2,7 @@ import { WatchLog } from '@azimuth/common';
 import { serialOf } from '@azimuth/records';
 import type { Command, Epoch, History, RecoverArgs, RootCommandName } from '@azimuth/records';
 
+import { requireApplyVersion } from '../require-apply-version';
 import { handlerOf } from '../command-context';
 import type { CommandContext } from '../command-context';
 import type { Counters } from '../counters';
@@ -68,6 +69,7 @@ export class RootCommandSet implements CommandSet {
 
   async load(index: number): Promise<void> {
     await this.state.load();
+    requireApplyVersion(this.state.settings()?.applyVersion);
     this.history = { epochs: this.state.epochs(), index };
   }
 

@@ -1,0 +1,69 @@
+/** The formats are frozen. When a fixture fails here, mend the code, and never the fixture. */
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { FIXTURES, FixtureServer, OWN_FIXTURE } from '../formats/fixture';
+import type { AnsweredRead } from '../formats/fixture';
+import { otherBuild } from '../formats/other-build';
+
+let server: FixtureServer;
+
+beforeEach(async () => {
+  server = await FixtureServer.create();
+});
+afterEach(() => server.remove());
+
+/** A later build may add fields to an answer. */
+async function expectAnswers(reads: readonly AnsweredRead[]): Promise<void> {
+  for (const read of reads)
+    expect({ ...read, answer: await server.answer(read) }).toMatchObject(read);
+}
+
+it.each(readdirSync(FIXTURES))(
+  'reads and writes the data directory %s, and rebuilds it from its snapshots and its log',
+  async (fixture) => {
+    const reads = server.unpack(fixture);
+    await server.start();
+    await expectAnswers(reads);
+    await server.clients().s3.putObject({ Bucket: 'clear', Key: 'new', Body: 'x'.repeat(200_000) });
+    await server.remove();
+
+    server.unpack(fixture);
+    for (const cache of ['data/metadata/state', 'data/metadata/values', 'disk-1/index'])
+      rmSync(join(server.directory, cache), { recursive: true });
+    await server.start();
+    await expectAnswers(reads);
+  },
+);
+
+it('has a fixture of this release (npm run formats:fixture)', () => {
+  expect(readdirSync(FIXTURES)).toContain(OWN_FIXTURE);
+});
+
+it('refuses newer data with a clear message, and does it no harm', async () => {
+  const reads = server.unpack(OWN_FIXTURE);
+  for (const [constant, message] of [
+    [
+      'APPLY_VERSION',
+      /the cluster is from a newer release.*apply version \d+, and this build has 0/,
+    ],
+    ['LOG_FORMAT_VERSION', /the Raft log is from a newer release.*format \d+/],
+    ['STATE_FORMAT_VERSION', /the metadata is from a newer release.*format \d+/],
+    ['DISK_FORMAT_VERSION', /the disk is from a newer release.*format \d+/],
+  ] as const) {
+    const older = otherBuild(join(server.directory, constant), constant, () => 0);
+    server.process.output = '';
+    await expect(server.start({}, older)).rejects.toThrow(message);
+  }
+  // Without the note in server.json, as on a single metadata node, the replica refuses.
+  const note = join(server.process.data, 'server.json');
+  writeFileSync(
+    note,
+    readFileSync(note, 'utf8').replace(/"applyVersion": \d+/, '"applyVersion": 0'),
+  );
+  const older = otherBuild(join(server.directory, 'older'), 'APPLY_VERSION', () => 0);
+  await expect(server.start({}, older)).rejects.toThrow(/is from a newer release/);
+
+  await server.start();
+  await expectAnswers(reads);
+});
