@@ -1,3 +1,5 @@
+import { isIP } from 'node:net';
+
 import { hasCode } from '@azimuth/common';
 
 export const BROKER_TIMEOUT_MS = 10_000;
@@ -30,6 +32,12 @@ export class MessageRefused extends Error {}
 
 export function credentialsOf(url: URL): { readonly username: string; readonly password: string } {
   return { username: decodeURIComponent(url.username), password: decodeURIComponent(url.password) };
+}
+
+/** The host of `url` if it is an IP address. TLS checks it too, but must not send it as a name. */
+export function ipAddressOf(url: URL): string | undefined {
+  const host = url.hostname.replace(/^\[|\]$/g, '');
+  return isIP(host) === 0 ? undefined : host;
 }
 
 /** Client libraries hide the useful part of an error in its cause. */

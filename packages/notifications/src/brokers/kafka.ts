@@ -1,6 +1,6 @@
 import * as z from 'zod';
 
-import { credentialsOf } from './broker';
+import { credentialsOf, ipAddressOf } from './broker';
 import type { Broker, BrokerAddress } from './broker';
 
 const mechanismSchema = z.enum(['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512']);
@@ -14,7 +14,10 @@ export async function connectKafka({ url, topic }: BrokerAddress): Promise<Broke
     bootstrapBrokers: [url.host, ...url.searchParams.getAll('broker')],
     serializers: stringSerializers,
     retries: 0,
-    ...(url.protocol === 'kafka+tls:' && { tls: {}, tlsServerName: true }),
+    ...(url.protocol === 'kafka+tls:' && {
+      tls: {},
+      tlsServerName: ipAddressOf(url) === undefined,
+    }),
     ...(url.username !== '' && { sasl: { mechanism, ...credentialsOf(url) } }),
   });
   producer.on('error', () => undefined);

@@ -1,4 +1,4 @@
-import { BROKER_TIMEOUT_MS, credentialsOf } from './broker';
+import { BROKER_TIMEOUT_MS, credentialsOf, ipAddressOf } from './broker';
 import type { Broker, BrokerAddress } from './broker';
 
 /** Publishes to JetStream. A stream must cover the subject; it drops repetitions by their id. */
@@ -8,11 +8,13 @@ export async function connectNats({ url, topic }: BrokerAddress): Promise<Broker
     import('@nats-io/jetstream'),
   ]);
   const { username, password } = credentialsOf(url);
+  // The library passes only a name to Node's check of the certificate, and no address.
+  const tls: object = { host: ipAddressOf(url) };
   const connection = await connect({
     servers: [url.host, ...url.searchParams.getAll('broker')],
     reconnect: false,
     timeout: BROKER_TIMEOUT_MS,
-    ...(url.protocol === 'nats+tls:' && { tls: {} }),
+    ...(url.protocol === 'nats+tls:' && { tls }),
     ...(password !== '' &&
       (username === '' ? { token: password } : { user: username, pass: password })),
   });
