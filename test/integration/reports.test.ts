@@ -4,7 +4,7 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { basename, join } from 'node:path';
-import { json } from 'node:stream/consumers';
+import { json, text } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 
 import { eventually, soon } from '../chaos/eventually';
@@ -165,6 +165,32 @@ it('chains audit events, so that a missing file shows', async () => {
   expect(await server.azimuth('audit', 'trail', 'verify', copy)).toContain('2 events, 0 problems');
   rmSync(join(copy, basename(keys.at(-1)!)));
   await expect(server.azimuth('audit', 'trail', 'verify', copy)).rejects.toThrow('is missing');
+});
+
+it('sends the audit trail to a webhook, whose saved bodies verify', async () => {
+  const copy = join(server.directory, 'hooked-trail');
+  mkdirSync(copy);
+  const bodies: string[] = [];
+  const webhook = createServer((request, response) => {
+    void text(request).then((body) => {
+      writeFileSync(join(copy, `${bodies.push(body)}.json`), body);
+      response.end();
+    });
+  });
+  await once(webhook.listen(0, '127.0.0.1').unref(), 'listening');
+  const url = `http://127.0.0.1:${(webhook.address() as AddressInfo).port}`;
+  await server.azimuth('notification', 'target', 'set', 'siem', '--url', url);
+  const since = new Date().toISOString();
+  await server.azimuth('audit', 'trail', 'set', '--target', 'siem', '--data-events', 'writes');
+  await put('hooked');
+  await eventually('the event', 15_000, () => bodies.join().includes('"key":"hooked"'));
+  const verify = () => server.azimuth('audit', 'trail', 'verify', copy, '--since', since);
+  expect(await verify()).toContain(' 0 problems');
+  writeFileSync(join(copy, `${bodies.length}.json`), bodies.at(-1)!.replace('hooked', 'forged'));
+  await expect(verify()).rejects.toThrow('changed');
+  await server.azimuth('audit', 'trail', 'set', '--bucket', REPORTS);
+  await server.azimuth('notification', 'target', 'remove', 'siem');
+  webhook.close();
 });
 
 it('N-5: delivers the events from before a crash in order, and keeps refused ones', async () => {

@@ -33,6 +33,7 @@ describe('generated files', () => {
 
   it.each([
     ['the erasure kernel (npm run build:kernel)', 'build-kernel.ts'],
+    ['the copies of the version (npm run version)', 'copy-version.ts'],
     ['docs/s3-compatibility.md', 'gen-s3-compatibility.ts'],
     ['the layers in ARCHITECTURE.md and the READMEs', 'gen-layers.ts'],
     ['docs/raft-pitfalls.md, with a test for each', 'gen-raft-pitfalls.ts'],

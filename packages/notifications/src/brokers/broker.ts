@@ -40,10 +40,11 @@ export function ipAddressOf(url: URL): string | undefined {
   return isIP(host) === 0 ? undefined : host;
 }
 
-/** Client libraries hide the useful part of an error in its cause. */
-export function describeFailure(error: unknown): string {
+/** Client libraries hide the useful part of an error in its causes. */
+export function describeFailure(error: unknown, causesMax = 4): string {
   if (hasCode(error, 'UNAVAILABLE')) return String(error.detail['reason']);
   if (!(error instanceof Error)) return String(error);
   const cause: unknown = error instanceof AggregateError ? error.errors[0] : error.cause;
-  return cause instanceof Error ? `${error.message}: ${cause.message}` : error.message;
+  if (!(cause instanceof Error) || causesMax === 0) return error.message;
+  return `${error.message}: ${describeFailure(cause, causesMax - 1)}`;
 }
