@@ -37,8 +37,8 @@ describe('a name in a registry', () => {
     /(?:(?:image|repository): +|Container\(['"]|FROM +)((?:[\w.-]+\/)*azimuth)\b(?![./-])|(?<![\w./-])(?<!:\/\/)((?:[\w.-]+\/)*azimuth):(?:\d+\.|latest|VERSION)|(?:docker|podman) (?:pull|run(?: +-\S+)*) +((?:[\w.-]+\/)*azimuth)\b/g;
 
   function foreignNames(text: string): string[] {
-    const isOwn = (image: string): boolean =>
-      /^(localhost|REGISTRY)\//.test(image) || text.includes(`--tag ${image}:`);
+    // Docker looks for a name without a host on Docker Hub, when the reader has not built it.
+    const isOwn = (image: string): boolean => /^(localhost|REGISTRY)\//.test(image);
     const images = [...text.matchAll(IMAGE)].map((match) => match.slice(1).join(''));
     const others = [...(text.match(PACKAGE) ?? []), ...(text.match(CHART) ?? [])];
     return [...others, ...images.filter((image) => !isOwn(image))];
