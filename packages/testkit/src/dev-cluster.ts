@@ -180,8 +180,9 @@ export async function runProgram(
   try {
     return (await promisify(execFile)(process.execPath, [PROGRAM, ...args], options)).stdout;
   } catch (error) {
-    const { stderr } = error as { readonly stderr: string };
-    throw new Error(`azimuth ${args.join(' ')}: ${stderr}`, { cause: error });
+    // A game day says on its output which check has failed.
+    const { stdout, stderr } = error as Record<'stdout' | 'stderr', string>;
+    throw new Error(`azimuth ${args.join(' ')}: ${stderr}${stdout}`, { cause: error });
   }
 }
 
