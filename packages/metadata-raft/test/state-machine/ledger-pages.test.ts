@@ -100,10 +100,10 @@ describe('pages of the ledger', () => {
 
   it('an answer larger than a page is a page', async () => {
     const driver = await IndexDriver.open();
-    const limit = { reason: 'x'.repeat(40_000) };
-    const command = commandOf(limit.reason, {}, START_MS);
+    const uploadId = 'x'.repeat(40_000);
+    const command = commandOf('AbortUpload', { bucketId: BUCKET_ID, key: 'a', uploadId }, START_MS);
     const refused = await driver.send(command);
-    expect(refused).toMatchObject({ code: 'INVALID_ARGUMENT' });
+    expect(refused).toMatchObject({ code: 'UPLOAD_NOT_FOUND', detail: { uploadId } });
     expect(driver.machine.counters.ledgerPageTail).toBe(1);
     expect(await driver.send(command)).toEqual(refused);
   });
