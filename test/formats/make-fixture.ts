@@ -6,7 +6,8 @@
  */
 import { strict as assert } from 'node:assert';
 import { randomBytes } from 'node:crypto';
-import { readdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { mapLimited } from '@azimuth/common';
@@ -125,7 +126,9 @@ async function makeFixture(server: FixtureServer): Promise<void> {
   const reads = [...(await writeClearObjects(server)), ...(await writeIdentities(server))];
   for (const group of ['root', 'index-0']) {
     const folder = join(server.process.data, 'metadata', 'snapshots', group);
-    await soon(30_000, () => Promise.resolve(assert.notEqual(readdirSync(folder).length, 0)));
+    await soon(30_000, async () => {
+      assert.notEqual((await readdir(folder)).length, 0);
+    });
   }
   await server.process.stop('SIGTERM');
 

@@ -1,6 +1,6 @@
 /**
  * Three servers go to a build with a higher apply version, one at a time and under load. The older
- * build is this one with a lower number, unless `OLDER_PROGRAM` names the `azimuth.js` of a real one.
+ * build is this one with a lower number, unless `OLDER_PROGRAM` names a real `azimuth.js`.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
