@@ -1,5 +1,6 @@
 /** The entry of the npm package `@azimuth/server`. It imports only Node, also for its types. */
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
@@ -57,6 +58,9 @@ export async function startServer(options: TestServerOptions = {}): Promise<Test
   const parent = storage === 'memory' && existsSync(MEMORY_DIRECTORY) ? MEMORY_DIRECTORY : tmpdir();
   const directory = mkdtempSync(join(parent, 'azimuth-server-'));
   const workerData = { ...settings, ...named, data: directory };
+  // Node unloads an addon with the last thread that has loaded it. The background thread of LevelDB
+  // outlives ours, and would then crash the process.
+  createRequire(THREAD)('level');
   // The flags of a test runner could load our sources or its own hooks.
   const thread = new Worker(THREAD, { workerData, execArgv: [] });
   let failure: Error | undefined;
