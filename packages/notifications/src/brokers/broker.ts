@@ -1,3 +1,5 @@
+import { isIP } from 'node:net';
+
 import { hasCode } from '@azimuth/common';
 
 export const BROKER_TIMEOUT_MS = 10_000;
@@ -32,10 +34,17 @@ export function credentialsOf(url: URL): { readonly username: string; readonly p
   return { username: decodeURIComponent(url.username), password: decodeURIComponent(url.password) };
 }
 
-/** Client libraries hide the useful part of an error in its cause. */
-export function describeFailure(error: unknown): string {
+/** The host of `url` if it is an IP address. TLS checks it too, but must not send it as a name. */
+export function ipAddressOf(url: URL): string | undefined {
+  const host = url.hostname.replace(/^\[|\]$/g, '');
+  return isIP(host) === 0 ? undefined : host;
+}
+
+/** Client libraries hide the useful part of an error in its causes. */
+export function describeFailure(error: unknown, causesMax = 4): string {
   if (hasCode(error, 'UNAVAILABLE')) return String(error.detail['reason']);
   if (!(error instanceof Error)) return String(error);
   const cause: unknown = error instanceof AggregateError ? error.errors[0] : error.cause;
-  return cause instanceof Error ? `${error.message}: ${cause.message}` : error.message;
+  if (!(cause instanceof Error) || causesMax === 0) return error.message;
+  return `${error.message}: ${describeFailure(cause, causesMax - 1)}`;
 }
