@@ -17,7 +17,7 @@ import { markdownTable, median } from './report';
 
 const WORKS = [
   { bucket: 'small', count: 10_000, sizeKib: 4 },
-  { bucket: 'large', count: 60, sizeKib: 16 * 1024 },
+  { bucket: 'large', count: 200, sizeKib: 16 * 1024 },
 ];
 const PATIENCE_MS = 600_000;
 

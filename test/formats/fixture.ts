@@ -10,6 +10,8 @@ import { dirname, join, relative } from 'node:path';
 import { IAM } from '@aws-sdk/client-iam';
 import { KMS } from '@aws-sdk/client-kms';
 import { S3 } from '@aws-sdk/client-s3';
+import { AdminClient } from '@azimuth/admin';
+import { systemClock } from '@azimuth/common';
 import { freePort, PROGRAM, ServerProcess } from '@azimuth/testkit';
 import { unzipSync, zipSync } from 'fflate';
 
@@ -63,6 +65,12 @@ export class FixtureServer {
     const endpoint = `http://${this.process.address}`;
     const settings = { endpoint, region: 'us-east-1', credentials: { ...credentials } };
     return { s3: new S3(settings), iam: new IAM(settings), kms: new KMS(settings) };
+  }
+
+  admin(): AdminClient {
+    const keys = { accessKey: ROOT.accessKeyId, secretKey: ROOT.secretAccessKey };
+    const url = `http://${this.process.address}`;
+    return new AdminClient({ url, region: 'us-east-1', ...keys }, systemClock);
   }
 
   /** Returns JSON values: the output with a body as its SHA-256, or the name of a refusal. */

@@ -13,6 +13,7 @@ import { join } from 'node:path';
 import { mapLimited } from '@azimuth/common';
 
 import { soon } from '../chaos/eventually';
+import { MINIO_ROOT, MinioServer } from '../services/minio-server';
 import { FIXTURES, FixtureServer, OWN_FIXTURE } from './fixture';
 import type { Read } from './fixture';
 
@@ -110,6 +111,24 @@ async function writeIdentities(server: FixtureServer): Promise<Read[]> {
   ];
 }
 
+/** An import that has ended leaves versions that keep the ids of their source. */
+async function writeImportedVersions(server: FixtureServer): Promise<void> {
+  const minio = await MinioServer.start();
+  try {
+    await minio.root.createBucket({ Bucket: 'imported', ObjectLockEnabledForBucket: true });
+    await minio.put('imported/k', randomBytes(100), { 'x-amz-server-side-encryption': 'aws:kms' });
+    await minio.root.deleteObject({ Bucket: 'imported', Key: 'k' });
+    await minio.put('imported/k', randomBytes(100));
+    const { accessKeyId: accessKey, secretAccessKey: secretKey } = MINIO_ROOT;
+    const admin = server.admin();
+    await admin.call('StartImport', { endpoint: minio.endpoint, accessKey, secretKey });
+    assert.ok((await admin.call('FinishImport', {})).isFinished);
+    admin.close();
+  } finally {
+    await minio.remove();
+  }
+}
+
 async function readsOfAllVersions(server: FixtureServer): Promise<Read[]> {
   const { s3 } = server.clients();
   const reads = [s3Read('listBuckets', {})];
@@ -134,6 +153,7 @@ async function makeFixture(server: FixtureServer): Promise<void> {
 
   // The rest is only in the log, behind the snapshots.
   await server.start(SMALL);
+  await writeImportedVersions(server);
   reads.push(...(await writeEncryptedVersions(server)), ...(await readsOfAllVersions(server)));
   const answered = await mapLimited(reads, 1, async (read) => ({
     ...read,

@@ -4,7 +4,7 @@ import { hash, randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import type { S3 } from '@aws-sdk/client-s3';
+import type { ListObjectVersionsOutput, S3 } from '@aws-sdk/client-s3';
 import type { ResultOf } from '@azimuth/admin';
 import { mapLimited, sumOf } from '@azimuth/common';
 
@@ -165,7 +165,11 @@ async function keepWriting(signal: AbortSignal): Promise<void> {
 async function contentsOf(s3: S3, Bucket: string): Promise<string[]> {
   const listed = [];
   for (let markers: object | null = {}; markers !== null;) {
-    const page = await s3.listObjectVersions({ Bucket, EncodingType: 'url', ...markers });
+    const page: ListObjectVersionsOutput = await s3.listObjectVersions({
+      Bucket,
+      EncodingType: 'url',
+      ...markers,
+    });
     const decoded = (key = '') => decodeURIComponent(key.replaceAll('+', ' '));
     for (const each of [...(page.Versions ?? []), ...(page.DeleteMarkers ?? [])])
       listed.push({ ...each, Key: decoded(each.Key), isMarker: !('ETag' in each) });
@@ -185,7 +189,7 @@ async function contentsOf(s3: S3, Bucket: string): Promise<string[]> {
       places.set(`${isMarker} ${Key}`, place + 1);
       const facts = [Key, place, VersionId, IsLatest, LastModified];
       if (isMarker) return JSON.stringify(facts);
-      const got = await s3.getObject({ Bucket, Key, VersionId, ChecksumMode: 'DISABLED' as never });
+      const got = await s3.getObject({ Bucket, Key, VersionId });
       const digest = hash('md5', await got.Body!.transformToByteArray());
       const tags =
         (got.TagCount ?? 0) > 0
@@ -239,7 +243,7 @@ it('refuses wrong keys, and plans without a change', async () => {
 
   const plan = await command('plan', ...minio.sourceOptions);
 
-  console.log(plan);
+  expect(plan).not.toContain('logging');
   expect(plan).toContain('bucket xn--odd: its name is not allowed here');
   expect(plan).toMatch(/bucket versioned: the lifecycle rule \w+ is left out/);
   expect(plan).toMatch(new RegExp(`plain +${OBJECTS / 4} +${OBJECTS / 4} `));
@@ -254,6 +258,7 @@ it('serves from the source what has not arrived, and keeps what clients do here'
 
   await server.s3.putObject({ Bucket, Key: 'written', Body: 'here' });
   await server.s3.deleteObject({ Bucket, Key: 'deleted' });
+  await server.azimuth('metadata', 'split');
 
   expect(await textOf(server.s3, Bucket, 'a/b')).toBe('a/b');
   expect(await server.keys(Bucket, 'de')).toEqual([]);
@@ -278,7 +283,6 @@ it('follows a source that is written to, through a kill of each side', async () 
   await reaches(0.1);
   await minio.restart();
   await reaches(0.4);
-  console.log(await command('status'));
   await server.restart({}, 'SIGKILL');
   await eventually('a pass over each bucket', WAIT_MS, async () =>
     (await status()).buckets.every(({ completeAsOfMs }) => completeAsOfMs !== null),
@@ -297,7 +301,6 @@ it('names the differences, byte for byte, and finds hidden keys on the drives', 
     command('verify', '--bytes', '--keys-from', join(directory, 'keys')),
   );
 
-  console.log(report);
   const lines = report.split('\n').filter((line) => !/^note: |looking for/.test(line));
   expect(lines.filter(Boolean)).toEqual([
     'bucket xn--odd: its name is not allowed here',

@@ -92,23 +92,9 @@ export function startGateway(
     // The admin port opens last, but it must answer until the requests have drained.
     let admin: (Service & { readonly port: number }) | null = null;
     onClose(() => admin?.close());
-    const context = startImport(
-      operationContextOf(config, parts, identity),
-      config,
-      parts,
-      onClose,
-    );
-    const reports = new Reports(
-      {
-        context,
-        nodeId: config.nodeId,
-        hostId: hostIdOf(config),
-        boundary: parts.boundary,
-        logger: limitedWarnings(logger, parts.clock),
-      },
-      config.logIntervalMs,
-      registry,
-    );
+    const own = operationContextOf(config, parts, identity);
+    const context = startImport(own, config, parts, onClose);
+    const reports = reportsOf(config, parts, context);
     onClose(() => reports.close());
     // Each joins when it has started, so that a later failure closes it.
     const servers: GatewayServer[] = [];
@@ -156,6 +142,13 @@ export function startGateway(
       },
     };
   });
+}
+
+function reportsOf(config: GatewayConfig, parts: GatewayParts, context: OperationContext): Reports {
+  const { boundary, registry } = parts;
+  const [{ nodeId }, hostId] = [config, hostIdOf(config)];
+  const logger = limitedWarnings(parts.logger, parts.clock);
+  return new Reports({ context, nodeId, hostId, boundary, logger }, config.logIntervalMs, registry);
 }
 
 function endpointsOf(

@@ -2,7 +2,6 @@
 import { Documents } from '@azimuth/clients';
 import type { DocumentAccess } from '@azimuth/clients';
 import type { ImportNote } from '@azimuth/identity';
-import type { DocumentKind } from '@azimuth/records';
 
 /** A cluster imports from one source at a time. Its document has this name. */
 export const SOURCE = 'source';
@@ -85,8 +84,8 @@ export class ImportDocuments {
   readonly buckets: Documents<BucketImport>;
 
   constructor(access: DocumentAccess) {
-    this.sources = new Documents(access, 'import' as DocumentKind<SourceRecord>);
-    this.buckets = new Documents(access, 'import-bucket' as DocumentKind<BucketImport>);
+    this.sources = new Documents(access, 'import');
+    this.buckets = new Documents(access, 'import-bucket');
   }
 
   /** Changes the record of a bucket, unless its import has ended. */

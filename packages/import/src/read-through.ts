@@ -1,5 +1,6 @@
 /** Serves from the source what has not arrived yet. See docs/decisions/0041-import.md. */
 import { DEFAULT_STORAGE_CLASS } from '@azimuth/bucket-rules';
+import { listingGroupOf, overIndexGroups } from '@azimuth/clients';
 import { FairSemaphore, groupBy, hasCode, withTimeout } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 import { locateObject } from '@azimuth/objects';
@@ -160,15 +161,18 @@ export class ReadThrough implements ImportSource {
     return this.#documents.buckets.all().get(name)?.last != null;
   }
 
-  async #statesOf(bucket: BucketRecord, keys: readonly string[], signal: AbortSignal) {
-    const context = this.#context;
-    const byGroup = groupBy(keys, (key) => locateObject(bucket, key, context).group);
-    const answers = [...byGroup].map(async ([group, own]) => {
-      const query = { bucketId: bucket.bucketId, keys: own };
-      const states = await context.metadata.queryIndex(group, 'GetKeyStates', query, { signal });
+  async #statesOf({ bucketId }: BucketRecord, keys: readonly string[], signal: AbortSignal) {
+    const { metadata, view } = this.#context;
+    const ask = async ([group, own]: readonly [string, string[]]) => {
+      const query = { bucketId, keys: own };
+      const states = await metadata.queryIndex(group, 'GetKeyStates', query, { signal });
       return own.map((key, at) => [key, states[at]] as const);
-    });
-    const states = new Map((await Promise.all(answers)).flat());
+    };
+    const groupOf = (key: string): string => listingGroupOf({ bucketId, key }, view.map());
+    const answers = await overIndexGroups(view, () =>
+      Promise.all([...groupBy(keys, groupOf)].map(ask)),
+    );
+    const states = new Map(answers.flat());
     return keys.map((key) => states.get(key));
   }
 }

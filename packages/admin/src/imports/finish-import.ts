@@ -149,7 +149,7 @@ async function runPass(
     return [name, record?.isClosing === false ? record.request.id : 0] as const;
   });
   for (const [name, id] of asked)
-    for (; ; await clock.sleep(VIEW_POLL_MS)) {
+    for (;;) {
       const record = await buckets.read(name);
       if (record === null || (record.last?.id ?? 0) >= id) break;
       if (isPaused(view, 'import', clock.wallMs()))
@@ -158,6 +158,7 @@ async function runPass(
         throw refusal(`the bucket ${name} was not created`, 'run `azimuth import start` again');
       if (record.failure !== null && record.failure.count >= FAILURES_MAX)
         throw refusal(`bucket ${name}: ${record.failure.reason}`, 'the import keeps trying');
+      await clock.sleep(VIEW_POLL_MS);
     }
   return recordsOf(call, names);
 }

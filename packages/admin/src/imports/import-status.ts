@@ -39,26 +39,23 @@ export async function importStatus(call: Call) {
 function summaryOf({ view }: Call, name: string, record: BucketImport) {
   const { bucketId, running, last, failure, isClosing } = record;
   const isMissing = !isClosing && view.knownBucket(name)?.bucketId !== bucketId;
-  const { counts = null } = last ?? running ?? {};
-  const atWork =
-    last === null
-      ? 'copying'
-      : running?.depth === undefined || running.depth === 'listing'
-        ? 'following'
-        : 'verifying';
+  // During the first pass, they count only so far.
+  const { versions, bytes } = (last ?? running)?.counts ?? { versions: 0, bytes: 0 };
   return {
-    name,
-    state: isClosing ? 'finishing' : atWork,
-    /** During the first pass, only so far. */
-    versions: counts?.versions ?? 0,
-    bytes: counts?.bytes ?? 0,
+    ...{ name, state: stateOf(record), versions, bytes },
     afterKey: running?.afterKey ?? null,
     /** All that the source listed at this time is here, or in the report. */
-    completeAsOfMs: last?.startedMs ?? null,
+    completeAsOfMs: last && last.startedMs,
     failure: isMissing
       ? 'it was not created; run `azimuth import start` again'
-      : (failure?.reason ?? null),
+      : failure && failure.reason,
   };
+}
+
+function stateOf({ isClosing, last, running }: BucketImport) {
+  if (isClosing) return 'finishing';
+  if (last === null) return 'copying';
+  return running === null || running.depth === 'listing' ? 'following' : 'verifying';
 }
 
 export function notesOf([name, record]: readonly [string, BucketImport]): ImportNote[] {

@@ -71,6 +71,11 @@ export function importCommand(context: CliContext): CliCommand {
     .command('status')
     .summary('show how far each bucket is, and what has not come along')
     .calls('GetImportStatus', { text: renderImportStatus });
+  addEndCommands(command);
+  return command;
+}
+
+function addEndCommands(command: CliCommand): void {
   command
     .command('verify')
     .summary('compare each version on both sides; exits with 1 when they differ')
@@ -100,7 +105,6 @@ export function importCommand(context: CliContext): CliCommand {
       fields: { bucket: 'buckets' },
       exitCode: ({ isFinished }) => Number(!isFinished),
     });
-  return command;
 }
 
 function withSource(command: CliCommand): CliCommand {

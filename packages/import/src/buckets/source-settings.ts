@@ -27,7 +27,8 @@ const SSE_S3 = xml('ServerSideEncryptionConfiguration', 'Rule', [
 const LEFT_OUT = [
   ['replication', /<Rule>/, 'replication rules are left out'],
   ['notification', /<Event>|<EventBridge/, 'event notifications are left out'],
-  ['logging', /<TargetBucket>[^<]/, 'access logging is left out'],
+  // MinIO has an example in a comment.
+  ['logging', /^(?!.*<!--).*<TargetBucket>[^<]/s, 'access logging is left out'],
   ['acl', /<Grant>.*<Grant>/s, 'the grants of the ACL are left out'],
 ] as const;
 

@@ -54,28 +54,12 @@ interface Slot {
  * K2 Imported versions have the order of the listing, whatever their times say.
  */
 export function planKey(sides: KeySides): KeyPlan {
-  const { there, here, sealedMs } = sides;
+  const { there, here, sealedMs = Infinity } = sides;
   const own = here.filter(({ isImported }) => isImported !== true);
-  const ownedMs = Math.min(sealedMs ?? Infinity, own.at(-1)?.lastModifiedMs ?? Infinity);
-  const byId = new Map(here.map((head) => [head.versionId, head]));
-  const echoes = new Set(own.flatMap(echoesOf));
-  const [slots, problems] = [[] as Slot[], [] as string[]];
+  const ownedMs = Math.min(sealedMs, own.at(-1)?.lastModifiedMs ?? Infinity);
+  const { slots, problems } = slotsOf(sides, ownedMs, new Set(own.flatMap(echoesOf)));
   if (there.length > VERSIONS_PER_KEY_MAX)
     problems.push(`it has more than ${VERSIONS_PER_KEY_MAX} versions; older ones are left out`);
-  for (const entry of there) {
-    const head = byId.get(entry.versionId);
-    if (head?.isImported === true && isSameVersion(entry, head)) {
-      slots.push({ entry, head, place: placeOf(head) });
-    } else if (entry.lastModifiedMs >= ownedMs) {
-      if (!echoes.has(entry.versionId) && !echoes.has(entry.etag))
-        problems.push(about(entry, 'the source got it after a client had changed the key here'));
-    } else if (sealedMs === undefined && (head === undefined || head.isImported === true)) {
-      const refusal = whyNotAdded(entry, head, sides);
-      if (refusal === null)
-        slots.push({ entry, place: 0, ...(head && { replaces: head.sequence }) });
-      else problems.push(about(entry, refusal));
-    }
-  }
   const listed = new Set(there.map(({ versionId }) => versionId));
   const removals = ownedMs < Infinity ? [] : here.filter(({ versionId }) => !listed.has(versionId));
   const pairs = slots.flatMap(({ entry, head }) => (head === undefined ? [] : { entry, head }));
@@ -83,6 +67,28 @@ export function planKey(sides: KeySides): KeyPlan {
     problems.push('the source has changed the order of its versions');
   const additions = pairs.length === slots.length ? [] : placeSlots(slots, sides, problems);
   return { additions, pairs, removals: removals.reverse(), problems };
+}
+
+/** The versions of the source that are here, or belong here (K1). */
+function slotsOf(sides: KeySides, ownedMs: number, echoes: ReadonlySet<string>) {
+  const byId = new Map(sides.here.map((head) => [head.versionId, head]));
+  const [slots, problems] = [[] as Slot[], [] as string[]];
+  for (const entry of sides.there) {
+    const head = byId.get(entry.versionId);
+    const isOwn = head !== undefined && head.isImported !== true;
+    if (head !== undefined && !isOwn && isSameVersion(entry, head)) {
+      slots.push({ entry, head, place: placeOf(head) });
+    } else if (entry.lastModifiedMs >= ownedMs) {
+      if (!echoes.has(entry.versionId) && !echoes.has(entry.etag))
+        problems.push(about(entry, 'the source got it after a client had changed the key here'));
+    } else if (sides.sealedMs === undefined && !isOwn) {
+      const refusal = whyNotAdded(entry, head, sides);
+      if (refusal === null)
+        slots.push({ entry, place: 0, ...(head && { replaces: head.sequence }) });
+      else problems.push(about(entry, refusal));
+    }
+  }
+  return { slots, problems };
 }
 
 /** A HEAD tells only whole seconds. Another `null` version with the same bytes has another time. */

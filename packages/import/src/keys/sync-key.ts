@@ -35,7 +35,7 @@ import {
 import type { SourceAttributes } from '../source/source-version';
 import { copyVersion } from './copy-version';
 import { about, isSameVersion, planKey } from './plan-key';
-import type { KeyPlan, Pair } from './plan-key';
+import type { Addition, KeyPlan, Pair } from './plan-key';
 
 const RETRY_MS_MIN = 10_000;
 const RETRY_MS_MAX = 24 * 3_600_000;
@@ -104,11 +104,13 @@ export function stampOf(there: readonly SourceEntry[]): string {
 }
 
 export async function recordOf(
-  { context, caller }: BucketWork,
-  { group, address: { bucketId, key } }: ObjectLocation,
+  { context: { metadata, view }, caller }: BucketWork,
+  { address, key }: ObjectLocation,
 ): Promise<ImportedKey | undefined> {
-  const query = { bucketId, fromKey: key, limit: 1 };
-  const [next] = await context.metadata.queryIndex(group, 'ListImportedKeys', query, caller);
+  const query = { bucketId: address.bucketId, fromKey: key, limit: 1 };
+  const [next] = await overIndexGroups(view, () =>
+    metadata.queryIndex(listingGroupOf(address, view.map()), 'ListImportedKeys', query, caller),
+  );
   return next?.key === key ? next : undefined;
 }
 
@@ -144,15 +146,7 @@ class Attempt {
     this.#problems.push(...plan.problems);
     if (isHidden && this.#work.bucket.versioning !== 'unversioned')
       this.#problems.push('the source does not list this key, so older versions may be missing');
-    for (const addition of plan.additions) {
-      const { entry } = addition;
-      const isDone = await this.#step(entry, () =>
-        copyVersion(this.#work, this.#location, addition),
-      );
-      this.isIncomplete ||= !isDone;
-      this.#counts.copiedVersions += Number(isDone);
-      this.#counts.copiedBytes += isDone ? entry.sizeBytes : 0;
-    }
+    for (const addition of plan.additions) await this.#add(addition);
     // Only a look at the bytes can take back what an earlier one has found.
     const depth = (report?.attempts ?? 0) > 0 ? 'bytes' : this.#options.depth;
     for (const pair of plan.pairs) await this.#step(pair.head, () => this.#compare(pair, depth));
@@ -204,6 +198,14 @@ class Attempt {
       this.hasFailed = true;
       return false;
     }
+  }
+
+  async #add(addition: Addition): Promise<void> {
+    const { entry } = addition;
+    if (await this.#step(entry, () => copyVersion(this.#work, this.#location, addition))) {
+      this.#counts.copiedVersions += 1;
+      this.#counts.copiedBytes += entry.sizeBytes;
+    } else this.isIncomplete = true;
   }
 
   async #compare({ entry, head }: Pair, depth: Depth): Promise<void> {

@@ -75,8 +75,7 @@ export async function* listPages(
   for (;;) {
     const page = await readPage(source, listing, marker, signal);
     yield page;
-    for (const key of [page.entries.at(-1)?.key, page.prefixes.at(-1)])
-      if (key !== undefined && compareKeys(key, lastKey) > 0) lastKey = key;
+    lastKey = greatestKey(page, lastKey);
     if (page.next === null && (marker === null || !source.isMinio)) return;
     const next = page.next ?? after(lastKey);
     if (next.key === marker?.key && next.versionId === marker.versionId) {
@@ -85,6 +84,11 @@ export async function* listPages(
     }
     marker = next;
   }
+}
+
+function greatestKey({ entries, prefixes }: SourcePage, known: string): string {
+  const keys = [entries.at(-1)?.key ?? '', prefixes.at(-1) ?? ''];
+  return keys.reduce((a, b) => (compareKeys(a, b) < 0 ? b : a), known);
 }
 
 /**
@@ -102,7 +106,8 @@ export async function* listKeys(
     if (entry.key === listing.afterKey) continue;
     if (entry.key !== key && versions.size > 0) yield { key, versions: [...versions.values()] };
     // A key begins again when the version that a marker names was deleted.
-    if (entry.key !== key || entry.isLatest) [key, versions] = [entry.key, new Map()];
+    if (entry.key !== key || entry.isLatest)
+      [key, versions] = [entry.key, new Map<string, SourceEntry>()];
     if (versions.size <= VERSIONS_PER_KEY_MAX) versions.set(entry.versionId, entry);
   }
   if (versions.size > 0) yield { key, versions: [...versions.values()] };
@@ -114,10 +119,9 @@ async function* listEntries(
   signal: AbortSignal,
 ): AsyncGenerator<SourceEntry> {
   const { prefix = '', delimiter, afterKey = null } = listing;
-  const slash = delimiter === '/' ? (afterKey?.indexOf('/', prefix.length) ?? -1) : -1;
-  let folder = afterKey?.slice(0, slash + 1) ?? '';
-  if (slash >= 0) yield* listEntries(source, { ...listing, prefix: folder }, signal);
-  const rest = { ...listing, afterKey: slash >= 0 ? folder : afterKey };
+  let folder = delimiter === '/' ? folderOf(afterKey ?? '', prefix) : '';
+  if (folder !== '') yield* listEntries(source, { ...listing, prefix: folder }, signal);
+  const rest = { ...listing, afterKey: folder || afterKey };
   for await (const { entries, prefixes } of listPages(source, rest, signal)) {
     const items = [...entries, ...prefixes.map((key) => ({ key }))];
     if (prefixes.length > 0) items.sort((a, b) => compareKeys(a.key, b.key));
@@ -129,6 +133,11 @@ async function* listEntries(
       }
     }
   }
+}
+
+/** The folder directly below `prefix` that has the key; empty when there is none. */
+function folderOf(key: string, prefix: string): string {
+  return key.slice(0, key.indexOf('/', prefix.length) + 1);
 }
 
 /** The names of all buckets. */

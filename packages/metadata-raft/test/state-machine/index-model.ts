@@ -148,6 +148,10 @@ export class IndexModel {
         return null;
       case 'ReplaceBlob':
         return this.#replaceBlob(args);
+      case 'OpenImport':
+      case 'CloseImport':
+      case 'FollowSource':
+      case 'ReportImportedKey':
       case 'FenceGroup':
       case 'FenceRegion':
       case 'ApplyLifecycle':

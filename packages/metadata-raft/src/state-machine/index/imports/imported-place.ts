@@ -1,5 +1,5 @@
 import { StoreError } from '@azimuth/common';
-import type { ImportedOrigin, VersioningState } from '@azimuth/records';
+import type { ImportedOrigin, VersionHead, VersioningState } from '@azimuth/records';
 
 import { NULL_VERSION_ID } from '../versions/version-id';
 import { isPossiblePlace } from '../versions/version-order';
@@ -25,9 +25,13 @@ export function checkImportedPlace(
   const isReplaceable = versionId === NULL_VERSION_ID && same?.isImported === true;
   if (same?.sequence !== replaces || (same !== undefined && !isReplaceable))
     throw importRefused('another version has its id');
-  const below = versions.newestBefore(at, sequence + 1)?.head;
-  const isFree = below === undefined || (below.isImported === true && below.sequence < sequence);
-  if (!isFree || !isPossiblePlace(sequence, nowMs)) throw importRefused('its place is taken');
+  if (!isFree(versions.newestBefore(at, sequence + 1)?.head, sequence, nowMs))
+    throw importRefused('its place is taken');
+}
+
+function isFree(below: VersionHead | undefined, sequence: number, nowMs: number): boolean {
+  if (!isPossiblePlace(sequence, nowMs)) return false;
+  return below === undefined || (below.isImported === true && below.sequence < sequence);
 }
 
 export function importRefused(reason: string): StoreError {
