@@ -130,6 +130,8 @@ export interface DevGatewaySettings {
   readonly publicUrl?: string;
   readonly gameDayUrl?: string;
   readonly identitiesFile?: string | undefined;
+  readonly buckets?: readonly string[];
+  readonly allowLockWithoutDigest?: boolean;
   readonly allowSignatureV2?: boolean;
   readonly refusePresignedV2?: boolean;
 }
