@@ -121,7 +121,7 @@ step('sends a browser from the S3 endpoint to the sign-in, which refuses a wrong
   await root.page.goto(cluster.endpoint);
   await root.sees('Sign in to Azimuth');
   await root.enterKeys({ ...cluster, secretKey: 'wrong' });
-  await root.sees('The access key or the secret key is wrong.');
+  await root.sees('The access key or the secret key is wrong, or has expired.');
   await root.inspect('sign-in');
   await root.signIn(cluster);
   await root.sees('The cluster can survive the loss of any one zone.');

@@ -192,14 +192,15 @@ export class ConsoleServer {
     const credential = this.#sessions.lookUp(name);
     const digestOf = (secret: string): Buffer => hash('sha256', secret, 'buffer');
     const isRight = timingSafeEqual(digestOf(secretKey), digestOf(credential?.secretKey ?? ''));
-    if (isRight && credential !== null) {
+    const expiresMs = credential?.principal.session?.expiresMs ?? Infinity;
+    if (isRight && credential !== null && this.#parts.clock.wallMs() < expiresMs) {
       await this.#parts.charge(credential.principal);
       const signedIn = this.#sessions.begin(name, credential, browser);
       return this.#describe(this.#admit(request, response, signedIn));
     }
     this.#noteFailure(request, accessKeyId);
     throw new StoreError('UNAUTHENTICATED', {
-      reason: 'the access key or the secret key is wrong',
+      reason: 'the access key or the secret key is wrong, or has expired',
     });
   }
 
