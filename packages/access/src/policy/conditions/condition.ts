@@ -1,5 +1,6 @@
 import { isDictionary } from '@azimuth/common';
 
+import { IMPLIED_KEY } from '../../authorize';
 import { listOf } from '../json-text';
 import { malformedPolicy } from '../malformed-policy';
 import { parsePattern } from '../policy-pattern';
@@ -29,6 +30,7 @@ export const OBJECT_TAG = 's3:existingobjecttag/';
 /** Prefixes for the tags that a request gives to a resource. They may be in the body. */
 const REQUEST_TAGS = ['s3:requestobjecttag', 'aws:requesttag/', 'aws:tagkeys'];
 const TARGET_KEYS: ReadonlySet<string> = new Set([
+  IMPLIED_KEY.toLowerCase(),
   's3:versionid',
   's3:resourceaccount',
   'aws:resourceaccount',
