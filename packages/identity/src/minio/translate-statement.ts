@@ -183,6 +183,10 @@ function conditionsOf(statement: Statement, action: string, use: Use): Condition
   for (const [operator, keys] of Object.entries(statement.Condition ?? {})) {
     for (const [key, values] of Object.entries(keys)) {
       const translated = translateCondition({ operator, key, values }, action);
+      if (key === 's3:versionid' && action === 'DeleteObjectVersion')
+        use.report(
+          'a condition on s3:versionid also applies to the versions in DeleteObjects, which MinIO does not look at',
+        );
       // A block has room for one condition with each operator and key.
       if (translated?.every((each) => !conditions.has(idOf(each))) === true) {
         for (const each of translated) conditions.set(idOf(each), each);
