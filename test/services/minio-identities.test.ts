@@ -18,7 +18,14 @@ import { freePort } from '@azimuth/testkit';
 import { openCluster } from '../../packages/cli/src/open-cluster';
 import { soon } from '../chaos/eventually';
 import { SingleServer } from '../integration/single-server';
-import { addBuckets, clientOf, differences, KNOWN_LOSS, outcomeOf, rightsIn } from './minio-rights';
+import {
+  addBuckets,
+  clientOf,
+  differences,
+  KNOWN_LOSSES,
+  outcomeOf,
+  rightsIn,
+} from './minio-rights';
 import type { Store } from './minio-rights';
 import { addIdentities, BUCKET_POLICY, SHARED } from './minio-users';
 import { fromConda, outputOf, Service } from './service';
@@ -84,17 +91,22 @@ async function importIdentities() {
 
 const listing = (caller: string) => outcomeOf(clientOf(azimuth.endpoint, caller).listBuckets());
 
-it('gives nobody a new right, and takes only those that the docs list', async () => {
+it('gives nobody a new right, and reports each right that it takes', async () => {
   await minio.root.putBucketPolicy({ Bucket: SHARED, Policy: BUCKET_POLICY });
   const { Policy = '' } = await minio.root.getBucketPolicy({ Bucket: SHARED });
   await server.s3.deletePublicAccessBlock({ Bucket: SHARED });
-  const { policy } = translateMinioBucketPolicy(Policy, SHARED);
+  const { policy, notes } = translateMinioBucketPolicy(Policy, SHARED);
   await server.s3.putBucketPolicy({ Bucket: SHARED, Policy: policy });
-  await importIdentities();
+  notes.push(...(await importIdentities()).notes);
 
-  const [before, after] = [await rightsIn(minio), await rightsIn(azimuth)];
+  const found = differences(await rightsIn(minio), await rightsIn(azimuth));
 
-  expect(differences(before, after).filter((line) => !KNOWN_LOSS.test(line))).toEqual([]);
+  expect(found.filter((each) => !KNOWN_LOSSES.some(({ line }) => line.test(each)))).toEqual([]);
+  const reported = notes.map(({ subject, problem }) => `${subject}: ${problem}`);
+  for (const { line, note } of KNOWN_LOSSES) {
+    expect(found).toContainEqual(expect.stringMatching(line));
+    expect(reported).toContainEqual(expect.stringMatching(note));
+  }
 }, 900_000);
 
 it('changes nothing in a second run', async () => {

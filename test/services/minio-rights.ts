@@ -155,18 +155,23 @@ export function clientOf(endpoint: string, caller: string): S3 {
     endpoint,
     region: 'us-east-1',
     maxAttempts: 1,
+    // MinIO drops a connection after a denied GET, and does not announce it.
+    requestHandler: { httpAgent: { keepAlive: false } },
     credentials: { accessKeyId, secretAccessKey: SECRET },
     ...(caller === ANONYMOUS && { signer: { sign: (request) => Promise.resolve(request) } }),
   });
 }
 
-/** `allowed`, `denied`, or the name of another error. */
+/** `allowed`, `denied`, or the name of another error. Rejects when the store has not answered. */
 export function outcomeOf(request: Promise<unknown>): Promise<string> {
   return request.then(
     (result) => (typeof result === 'string' ? `allowed ${result}` : 'allowed'),
     (error: unknown) => {
       const { name, $metadata } = error as Partial<S3ServiceException>;
-      return name === 'AccessDenied' || $metadata?.httpStatusCode === 403 ? 'denied' : `${name}`;
+      if ($metadata !== undefined && $metadata.httpStatusCode === undefined) throw error;
+      // DeleteObjects answers 200, with a code for each key.
+      const isRefused = name === 'AccessDenied' || name === 'InvalidAccessKeyId';
+      return isRefused || $metadata?.httpStatusCode === 403 ? 'denied' : `${name}`;
     },
   );
 }
@@ -194,24 +199,24 @@ export async function rightsIn(
   return rights;
 }
 
-/** Returns `CALLER: REQUEST in PLACE: BEFORE, now AFTER` for what differs. All errors count as one. */
+/** Returns `CALLER: REQUEST in PLACE: BEFORE, now AFTER` for what differs. */
 export function differences(before: Map<string, string>, after: Map<string, string>): string[] {
   return [...before]
-    .filter(([name, outcome]) =>
-      [outcome, after.get(name)].some((each) => each?.startsWith('allowed')),
-    )
     .filter(([name, outcome]) => after.get(name) !== outcome)
     .map(([name, outcome]) => `${name}: ${outcome}, now ${after.get(name)}`)
     .sort();
 }
 
-/** Matches the lines of `differences` for the lost rights that import-identities.md lists. */
-export const KNOWN_LOSS = new RegExp(
-  `^(?:${[
-    'by-group: (?:put|copy|upload)',
-    'no-list: list versions',
-    'svc.usual: delete versions?',
-    'by-absent-value: delete versions',
-    'anonymous: put with acl',
-  ].join('|')}) .*: allowed, now (?:denied|AccessControlListNotSupported)$`,
-);
+/** The lost rights: their lines in `differences`, and the notes of the import that report them. */
+export const KNOWN_LOSSES = (
+  [
+    ['by-group: (?:put|copy|upload)', /^policy by-group: .*aws:groups/],
+    ['no-list: list versions', /^policy no-list: .*listing of versions/],
+    ['svc.usual: delete versions?', /^policy of service account svc.usual: .*cannot be deleted/],
+    ['by-absent-value: delete versions', /^policy by-absent-value: .*DeleteObjects/],
+    ['anonymous: put with acl', /^policy of bucket .*x-amz-acl/],
+  ] as const
+).map(([request, note]) => ({
+  line: new RegExp(`^${request} .*: allowed, now (?:denied|AccessControlListNotSupported)$`),
+  note,
+}));
