@@ -1,19 +1,23 @@
-import { zipSync } from 'fflate';
-
-import { readMinioIdentities } from '../src';
-
-const FILES = 'policies users groups svcaccts user_mappings group_mappings stsuser_mappings';
+import { readExport, serviceAccount } from './minio-source';
 
 it.each([
   ['sessionPolicy-extracted', true],
   ['roleArn', false],
 ])('reads a service account with the claim %s: %s', (claim, isRead) => {
   const claims = { 'sa-policy': 'embedded-policy', [claim]: '{}' };
-  const svc = { parent: 'bob', secretKey: '8 chars!', status: 'on', sessionPolicy: {}, claims };
-  const files = FILES.split(' ').map((name) => {
-    const text = JSON.stringify(name === 'svcaccts' ? { svc } : {});
-    return [`iam-assets/${name}.json`, Buffer.from(text)] as const;
+  const svc = serviceAccount('bob', { sessionPolicy: {}, claims });
+  expect(readExport({ svcaccts: { svc } }).serviceAccounts.get('svc') !== null).toBe(isRead);
+});
+
+it.each([
+  ['1970-01-01T00:00:00Z', null],
+  ['0001-01-01T00:00:00Z', null],
+  [null, null],
+  ['2030-01-01T01:00:00+01:00', Date.UTC(2030, 0, 1)],
+  ['tomorrow', undefined],
+])('reads the expiry %s as %s', (expiration, expiresMs) => {
+  const { serviceAccounts } = readExport({
+    svcaccts: { svc: serviceAccount('bob', { expiration }) },
   });
-  const { serviceAccounts } = readMinioIdentities(zipSync(Object.fromEntries(files)));
-  expect(serviceAccounts.get('svc') !== null).toBe(isRead);
+  expect(serviceAccounts.get('svc')?.expiresMs).toBe(expiresMs);
 });

@@ -497,6 +497,7 @@ describe('the table of permissions', () => {
   it('leaves the asking to as few operations as can be', () => {
     const silent = [...OPERATION_ACCESS].filter(([, { required }]) => required.length === 0);
     expect(silent.map(([name]) => name)).toEqual([
+      'ListBuckets',
       'TagResource',
       'UntagResource',
       'CreateBucket',
