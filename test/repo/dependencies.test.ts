@@ -36,7 +36,7 @@ const EXPECTED: Readonly<Record<string, readonly string[]>> = {
   gateway: ['prom-client', 'zod'],
   access: ['zod'],
   admin: ['zod'],
-  identity: ['jose', 'zod'],
+  identity: ['fflate', 'jose', 'zod'],
   jobs: ['prom-client'],
   messages: [],
   objects: [],
