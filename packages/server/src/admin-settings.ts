@@ -18,9 +18,7 @@ import type { KnownCluster } from './server-state';
  *
  * @throws StoreError INVALID_ARGUMENT, UNAUTHENTICATED without the cluster secret of that server
  */
-export function adminSettingsOf(
-  sources: ConfigSources,
-):
+export function adminSettingsOf(sources: ConfigSources):
   | (KnownCluster & {
       readonly tls: TlsMaterial;
       readonly rootKey: Buffer;

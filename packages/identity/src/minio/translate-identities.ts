@@ -91,7 +91,7 @@ function isAttached(policy: string, { userPolicies, groupPolicies }: MinioIdenti
 /** Returns the policies that exist, or null when we cannot attach all of them. */
 type Attached = (subject: string, names?: readonly string[] | null) => readonly string[] | null;
 
-function holdersOf(identities: MinioIdentities, attached: Attached, report: Report) {
+function readGroups(identities: MinioIdentities, attached: Attached) {
   const groups = new Map<string, readonly string[]>();
   const groupsOf = new Map<string, string[]>();
   /** Why the members of a group may do nothing. */
@@ -105,6 +105,11 @@ function holdersOf(identities: MinioIdentities, attached: Attached, report: Repo
     groups.set(name, blocks.has(name) ? [] : (policies ?? []));
     for (const member of new Set(members)) getOrAdd(groupsOf, member, () => []).push(name);
   }
+  return { groups, groupsOf, blocks };
+}
+
+function holdersOf(identities: MinioIdentities, attached: Attached, report: Report) {
+  const { groups, groupsOf, blocks } = readGroups(identities, attached);
   const users = new Map<string, WantedUser>();
   for (const [name, user] of identities.users) {
     const policies = attached(`user ${name}`, identities.userPolicies.get(name));

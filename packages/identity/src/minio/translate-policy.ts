@@ -200,8 +200,8 @@ function render(statements: readonly Statement[], fields = {}, more: Condition[]
 }
 
 function blockOf(conditions: readonly Condition[]): object | undefined {
-  const block: Record<string, object> = {};
+  const block = new Map<string, object>();
   for (const { operator, key, values } of conditions)
-    block[operator] = { ...block[operator], [key]: values };
-  return conditions.length === 0 ? undefined : block;
+    block.set(operator, { ...block.get(operator), [key]: values });
+  return conditions.length === 0 ? undefined : Object.fromEntries(block);
 }

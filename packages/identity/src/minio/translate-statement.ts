@@ -197,12 +197,15 @@ function conditionsOf(statement: Statement, action: string, use: Use): Condition
     }
   }
   const sorted = [...conditions.values()].sort((a, b) => (idOf(a) < idOf(b) ? -1 : 1));
+  return [...sorted, ...impliedConditions(Effect, action, use)];
+}
+
+function impliedConditions(effect: Rule['effect'], action: string, use: Use): Condition[] {
   // MinIO lets anonymous callers set a retention with an upload, but never afterwards.
-  if (Effect === 'Allow' && use.kind === 'bucket' && action === 'PutObjectRetention')
-    return [...sorted, implied(true)];
+  if (effect === 'Allow' && use.kind === 'bucket' && action === 'PutObjectRetention')
+    return [implied(true)];
   const isImplied = IMPLIED_ACTIONS.includes(action) || IMPLIED_ACL_ACTIONS.includes(action);
-  if (Effect === 'Deny' && isImplied) return [...sorted, implied(false)];
-  return sorted;
+  return effect === 'Deny' && isImplied ? [implied(false)] : [];
 }
 
 export function implied(isImplied: boolean): Condition {
