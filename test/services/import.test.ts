@@ -10,7 +10,7 @@ import { mapLimited, sumOf } from '@azimuth/common';
 
 import { eventually, pause, soon } from '../chaos/eventually';
 import { SingleServer } from '../integration/single-server';
-import { addBuckets, differences, KNOWN_LOSS, rightsIn } from './minio-rights';
+import { addBuckets, differences, KNOWN_LOSSES, rightsIn } from './minio-rights';
 import { MINIO_ROOT, MinioServer } from './minio-server';
 import { addIdentities, BUCKET_POLICY, SHARED } from './minio-users';
 
@@ -353,5 +353,7 @@ it('has the settings of the buckets', async () => {
 it('lets each user do what they could do before', async () => {
   const azimuth = { endpoint: `http://${server.process.address}`, root: server.s3 };
   const [before, after] = [await rightsIn(minio), await rightsIn(azimuth)];
-  expect(differences(before, after).filter((line) => !KNOWN_LOSS.test(line))).toEqual([]);
+  expect(
+    differences(before, after).filter((each) => !KNOWN_LOSSES.some(({ line }) => line.test(each))),
+  ).toEqual([]);
 });

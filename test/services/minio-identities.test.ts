@@ -2,7 +2,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { S3 } from '@aws-sdk/client-s3';
 import { clusterRootPrincipal } from '@azimuth/access';
 import { requireRootKey } from '@azimuth/admin';
 import type { ClusterAccess } from '@azimuth/admin';
@@ -13,51 +12,38 @@ import {
   readMinioIdentities,
   translateMinioBucketPolicy,
 } from '@azimuth/identity';
-import { freePort } from '@azimuth/testkit';
 
 import { openCluster } from '../../packages/cli/src/open-cluster';
 import { soon } from '../chaos/eventually';
 import { SingleServer } from '../integration/single-server';
-import { addBuckets, clientOf, differences, KNOWN_LOSS, outcomeOf, rightsIn } from './minio-rights';
+import {
+  addBuckets,
+  clientOf,
+  differences,
+  KNOWN_LOSSES,
+  outcomeOf,
+  rightsIn,
+} from './minio-rights';
 import type { Store } from './minio-rights';
+import { MINIO_ROOT, MinioServer } from './minio-server';
 import { addIdentities, BUCKET_POLICY, SHARED } from './minio-users';
-import { fromConda, outputOf, Service } from './service';
 
-const ROOT = { accessKeyId: 'minio-root', secretAccessKey: 'minio-root-secret' };
 const WAIT_MS = 60_000;
 
-let prefix: string;
-let service: Service;
 let server: SingleServer;
 let cluster: ClusterAccess;
-let minio: Store;
+let minio: MinioServer;
 let azimuth: Store;
 
-function admin(...args: string[]): Promise<string> {
-  const { directory, port } = service;
-  const url = `http://${ROOT.accessKeyId}:${ROOT.secretAccessKey}@127.0.0.1:${port}`;
-  const env = { HOME: directory, MC_HOST_minio: url };
-  return outputOf(join(prefix, 'bin/mc'), ['admin', ...args], { cwd: directory, env });
-}
+const admin = (...args: string[]): Promise<string> => minio.mc(['admin', ...args]);
 
 beforeAll(async () => {
-  prefix = fromConda('minio-server=2025.01.20.14.49.07', 'minio-client=2025.08.13.08.35.41');
-  service = new Service(await freePort(1));
-  const address = `127.0.0.1:${service.port}`;
-  await service.start(
-    process.env['MINIO_BIN'] ?? join(prefix, 'bin/minio'),
-    ['server', 'data', '--address', address],
-    {
-      MINIO_ROOT_USER: ROOT.accessKeyId,
-      MINIO_ROOT_PASSWORD: ROOT.secretAccessKey,
-      MINIO_BROWSER: 'off',
-      MINIO_UPDATE: 'off',
-    },
-  );
-  const endpoint = `http://${address}`;
-  minio = { endpoint, root: new S3({ endpoint, region: 'us-east-1', credentials: ROOT }) };
-  await soon(WAIT_MS, () => minio.root.listBuckets());
-  await addIdentities({ admin, directory: service.directory, rootUser: ROOT.accessKeyId });
+  minio = await MinioServer.start();
+  await addIdentities({
+    admin,
+    directory: minio.service.directory,
+    rootUser: MINIO_ROOT.accessKeyId,
+  });
 
   server = await SingleServer.start();
   azimuth = { endpoint: `http://${server.process.address}`, root: server.s3 };
@@ -70,31 +56,36 @@ beforeAll(async () => {
 }, 600_000);
 afterAll(async () => {
   await cluster.close();
-  await service.remove().then(() => server.remove());
+  await minio.remove().then(() => server.remove());
 });
 
 async function importIdentities() {
   await admin('cluster', 'iam', 'export', 'minio', '--output', 'export.zip');
-  const identities = readMinioIdentities(readFileSync(join(service.directory, 'export.zip')));
+  const identities = readMinioIdentities(readFileSync(join(minio.service.directory, 'export.zip')));
   const context = { ...cluster, rootKey: await requireRootKey(cluster) };
   const { accountId } = clusterRootPrincipal(cluster.view.map().settings.clusterId);
-  const options = { accountId, dryRun: false, sourceAccessKey: ROOT.accessKeyId };
+  const options = { accountId, dryRun: false, sourceAccessKey: MINIO_ROOT.accessKeyId };
   return importMinioIdentities(context, identities, options);
 }
 
 const listing = (caller: string) => outcomeOf(clientOf(azimuth.endpoint, caller).listBuckets());
 
-it('gives nobody a new right, and takes only those that the docs list', async () => {
+it('gives nobody a new right, and reports each right that it takes', async () => {
   await minio.root.putBucketPolicy({ Bucket: SHARED, Policy: BUCKET_POLICY });
   const { Policy = '' } = await minio.root.getBucketPolicy({ Bucket: SHARED });
   await server.s3.deletePublicAccessBlock({ Bucket: SHARED });
-  const { policy } = translateMinioBucketPolicy(Policy, SHARED);
+  const { policy, notes } = translateMinioBucketPolicy(Policy, SHARED);
   await server.s3.putBucketPolicy({ Bucket: SHARED, Policy: policy });
-  await importIdentities();
+  notes.push(...(await importIdentities()).notes);
 
-  const [before, after] = [await rightsIn(minio), await rightsIn(azimuth)];
+  const found = differences(await rightsIn(minio), await rightsIn(azimuth));
 
-  expect(differences(before, after).filter((line) => !KNOWN_LOSS.test(line))).toEqual([]);
+  expect(found.filter((each) => !KNOWN_LOSSES.some(({ line }) => line.test(each)))).toEqual([]);
+  const reported = notes.map(({ subject, problem }) => `${subject}: ${problem}`);
+  for (const { line, note } of KNOWN_LOSSES) {
+    expect(found).toContainEqual(expect.stringMatching(line));
+    expect(reported).toContainEqual(expect.stringMatching(note));
+  }
 }, 900_000);
 
 it('changes nothing in a second run', async () => {

@@ -7,7 +7,7 @@ import type { Addition, KeySides } from '../src/keys/plan-key';
 import type { SourceEntry } from '../src/source/source-listing';
 
 const NOW_MS = 1.8e12;
-const idOf = (name: string): string => (name === 'null' ? name : name.padEnd(36, '-'));
+const idOf = (name: string): string => (name === 'null' ? name : name.padEnd(32, '-'));
 
 /** A version that the source got `agoMs` before now. */
 function entry(name: string, agoMs: number, more: Partial<SourceEntry> = {}): SourceEntry {

@@ -183,6 +183,10 @@ function conditionsOf(statement: Statement, action: string, use: Use): Condition
   for (const [operator, keys] of Object.entries(statement.Condition ?? {})) {
     for (const [key, values] of Object.entries(keys)) {
       const translated = translateCondition({ operator, key, values }, action);
+      if (key === 's3:versionid' && action === 'DeleteObjectVersion')
+        use.report(
+          'a condition on s3:versionid also applies to the versions in DeleteObjects, which MinIO does not look at',
+        );
       // A block has room for one condition with each operator and key.
       if (translated?.every((each) => !conditions.has(idOf(each))) === true) {
         for (const each of translated) conditions.set(idOf(each), each);
@@ -193,12 +197,15 @@ function conditionsOf(statement: Statement, action: string, use: Use): Condition
     }
   }
   const sorted = [...conditions.values()].sort((a, b) => (idOf(a) < idOf(b) ? -1 : 1));
+  return [...sorted, ...impliedConditions(Effect, action, use)];
+}
+
+function impliedConditions(effect: Rule['effect'], action: string, use: Use): Condition[] {
   // MinIO lets anonymous callers set a retention with an upload, but never afterwards.
-  if (Effect === 'Allow' && use.kind === 'bucket' && action === 'PutObjectRetention')
-    return [...sorted, implied(true)];
+  if (effect === 'Allow' && use.kind === 'bucket' && action === 'PutObjectRetention')
+    return [implied(true)];
   const isImplied = IMPLIED_ACTIONS.includes(action) || IMPLIED_ACL_ACTIONS.includes(action);
-  if (Effect === 'Deny' && isImplied) return [...sorted, implied(false)];
-  return sorted;
+  return effect === 'Deny' && isImplied ? [implied(false)] : [];
 }
 
 export function implied(isImplied: boolean): Condition {

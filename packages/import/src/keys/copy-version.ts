@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto';
 
 import { INTELLIGENT_TIERING, spreadOf, STORAGE_CLASSES } from '@azimuth/bucket-rules';
+import { listingGroupOf, overIndexGroups } from '@azimuth/clients';
 import { mapLimited, sumOf } from '@azimuth/common';
 import type { ByteRange } from '@azimuth/messages';
 import {
@@ -145,10 +146,15 @@ async function openUpload(
   const { group, address } = location;
   const name = JSON.stringify([entry.versionId, entry.etag, checksum, ranges]);
   const prefix = UPLOAD_PREFIX + hash('sha256', name).slice(0, 24);
-  const after = { key: address.key, uploadId: prefix };
-  const query = { bucketId: address.bucketId, prefix: address.key, after, limit: 1 };
-  const [begun] = (await context.metadata.queryIndex(group, 'ListUploads', query, caller)).uploads;
-  if (begun?.key === address.key && begun.uploadId.startsWith(prefix)) return begun;
+  const { metadata, view } = context;
+  const query = { bucketId: address.bucketId, prefix: address.key, after: null, limit: 100 };
+  const { uploads } = await overIndexGroups(view, () =>
+    metadata.queryIndex(listingGroupOf(address, view.map()), 'ListUploads', query, caller),
+  );
+  const begun = uploads.find(
+    ({ key, uploadId }) => key === address.key && uploadId.startsWith(prefix),
+  );
+  if (begun !== undefined) return begun;
   const upload = {
     ...address,
     ...(await prepareVersion(location, version, caller, context)).attributes,
@@ -156,7 +162,7 @@ async function openUpload(
     checksumAlgorithm: checksum?.algorithm ?? null,
     checksumType: checksum?.type ?? null,
   };
-  return context.metadata.index(group, 'CreateUpload', { upload }, caller);
+  return metadata.index(group, 'CreateUpload', { upload }, caller);
 }
 
 async function storeParts(

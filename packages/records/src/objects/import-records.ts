@@ -44,7 +44,10 @@ export interface ImportedKey {
  */
 export type KeyState = 'following' | 'written' | 'sealed';
 
-/** True for a version id of this store, or of one that we can import: MinIO, Ceph, AWS and more. */
+/** As ours, those of AWS and of Ceph; the UUIDs of MinIO; the long ones of some other stores. */
+const VERSION_ID = /^(?:null|[\w.-]{31,32}|[0-9a-f]{8}-[0-9a-f-]{27}|[\w.+/=-]{40,128})$/;
+
+/** True for a version id of this store, or of one that we can import. */
 export function isVersionId(text: unknown): text is string {
-  return typeof text === 'string' && /^(?:null|[\w.+/=-]{24,128})$/.test(text);
+  return typeof text === 'string' && VERSION_ID.test(text);
 }
