@@ -18,7 +18,7 @@ const OBJECTS = Number(process.env['IMPORT_OBJECTS'] ?? 20_000);
 const BUCKETS = ['plain', 'versioned', 'locked', 'encrypted', 'traps'];
 const HIDDEN = ['a/b', 'a/c/d'];
 const MIB = 1024 ** 2;
-const [WAIT_MS, TEST_MS] = [600_000, 1_800_000];
+const [WAIT_MS, TEST_MS] = [240_000, 1_800_000];
 const UNTIL = '2099-01-02T03:04:05.678Z';
 
 jest.setTimeout(TEST_MS);
@@ -258,7 +258,7 @@ it('serves from the source what has not arrived, and keeps what clients do here'
 
   await server.s3.putObject({ Bucket, Key: 'written', Body: 'here' });
   await server.s3.deleteObject({ Bucket, Key: 'deleted' });
-  await server.azimuth('metadata', 'split');
+  await server.azimuth('metadata', 'split', '--to', '2');
 
   expect(await textOf(server.s3, Bucket, 'a/b')).toBe('a/b');
   expect(await server.keys(Bucket, 'de')).toEqual([]);
@@ -280,15 +280,18 @@ it('follows a source that is written to, through a kill of each side', async () 
       return sumOf(buckets.map(({ versions }) => versions)) > share * OBJECTS;
     });
 
-  await reaches(0.1);
-  await minio.restart();
-  await reaches(0.4);
-  await server.restart({}, 'SIGKILL');
-  await eventually('a pass over each bucket', WAIT_MS, async () =>
-    (await status()).buckets.every(({ completeAsOfMs }) => completeAsOfMs !== null),
-  );
-  stop.abort();
-  await writing;
+  try {
+    await reaches(0.1);
+    await minio.restart();
+    await reaches(0.4);
+    await server.restart({}, 'SIGKILL');
+    await eventually('a pass over each bucket', WAIT_MS, async () =>
+      (await status()).buckets.every(({ completeAsOfMs }) => completeAsOfMs !== null),
+    );
+  } finally {
+    stop.abort();
+    await writing;
+  }
 });
 
 it('names the differences, byte for byte, and finds hidden keys on the drives', async () => {

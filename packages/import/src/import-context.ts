@@ -1,6 +1,7 @@
 import { accessOf, clusterRootPrincipal, VersionDecision } from '@azimuth/access';
 import type { Authorizer } from '@azimuth/access';
 import { objectLockOf } from '@azimuth/bucket-rules';
+import type { CallOptions } from '@azimuth/clients';
 import { FairSemaphore, openSealedText, Pace } from '@azimuth/common';
 import type { ByteSource, Clock } from '@azimuth/common';
 import type { Caller, ObjectContext } from '@azimuth/objects';
@@ -26,7 +27,8 @@ export interface ImportContext extends ObjectContext {
 export interface BucketWork {
   readonly context: ImportContext;
   readonly bucket: BucketRecord;
-  readonly caller: Caller;
+  /** Also the options of each call to the metadata. */
+  readonly caller: Caller & Pick<CallOptions, 'sender'>;
   readonly there: SourceBucket;
   readonly link: SourceLink;
   /** Collects what versions lose on their way. */
@@ -126,6 +128,7 @@ export function workOn(
   const decision = new VersionDecision(() => Promise.resolve(null));
   const hasObjectLock = objectLockOf(bucket) !== null;
   const there = { source: link.source, name: bucket.name, hasObjectLock, region, signal };
-  const caller = { principal, access, decision, signal };
+  // Its listings take turns with those of clients and operators.
+  const caller = { principal, access, decision, signal, sender: 'import' };
   return { context, bucket, caller, there, link, remarks: new Set() };
 }

@@ -222,12 +222,12 @@ async function* bothSides(
 }
 
 async function* keysHere(
-  { bucket: { bucketId }, context: { metadata, view }, caller: { signal } }: BucketWork,
+  { bucket: { bucketId }, context: { metadata, view }, caller }: BucketWork,
   afterKey: string | null,
 ): AsyncGenerator<readonly [string, VersionHead[]], void> {
   const pages = scanVersions(
     { indexGroups: indexGroupsOf(view.map()), bucketId, afterKey },
-    (group, query) => metadata.queryIndex(group, 'ListVersions', query, { signal }),
+    (group, query) => metadata.queryIndex(group, 'ListVersions', query, caller),
   );
   let heads: VersionHead[] = [];
   for await (const { versions, isKeyComplete } of pages) {

@@ -82,11 +82,12 @@ export async function syncKey(
   const counts = { ...NO_COUNTS };
   let attempt = new Attempt(work, location, options, counts);
   await attempt.run(view);
+  // A source that is down must not put all its keys into the report.
   if (attempt.hasFailed) {
+    await requireSource(work);
     attempt = new Attempt(work, location, options, counts);
     await attempt.run();
   }
-  // A source that is down must not put all its keys into the report.
   if (attempt.hasFailed) await requireSource(work);
   await attempt.report();
   return { counts, isIncomplete: attempt.isIncomplete };
