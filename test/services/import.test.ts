@@ -4,12 +4,13 @@ import { hash, randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { IAM } from '@aws-sdk/client-iam';
 import type { ListObjectVersionsOutput, S3 } from '@aws-sdk/client-s3';
 import type { ResultOf } from '@azimuth/admin';
 import { mapLimited, sumOf } from '@azimuth/common';
 
 import { eventually, pause, soon } from '../chaos/eventually';
-import { SingleServer } from '../integration/single-server';
+import { ROOT_KEYS, SingleServer } from '../integration/single-server';
 import { addBuckets, differences, KNOWN_LOSSES, rightsIn } from './minio-rights';
 import { MINIO_ROOT, MinioServer } from './minio-server';
 import { addIdentities, BUCKET_POLICY, SHARED } from './minio-users';
@@ -187,7 +188,8 @@ async function contentsOf(s3: S3, Bucket: string): Promise<string[]> {
     async ({ Key, VersionId, IsLatest, LastModified, isMarker }) => {
       const place = places.get(`${isMarker} ${Key}`) ?? 0;
       places.set(`${isMarker} ${Key}`, place + 1);
-      const facts = [Key, place, VersionId, IsLatest, LastModified];
+      // As those of AWS, our listings have whole seconds.
+      const facts = [Key, place, VersionId, IsLatest, LastModified?.toUTCString()];
       if (isMarker) return JSON.stringify(facts);
       const got = await s3.getObject({ Bucket, Key, VersionId });
       const digest = hash('md5', await got.Body!.transformToByteArray());
@@ -265,6 +267,9 @@ it('serves from the source what has not arrived, and keeps what clients do here'
   const after = await server.s3.listObjectsV2({ Bucket, StartAfter: 'logs/10000' });
   expect([after.KeyCount, after.IsTruncated]).toEqual([1_000, true]);
   await expect(textOf(server.s3, Bucket, '/a')).rejects.toThrow('does not exist');
+  const from = async (StartAfter: string) =>
+    (await server.s3.listObjectsV2({ Bucket, Prefix: 'me', StartAfter })).KeyCount;
+  expect([await from('b'), await from('z')]).toEqual([1, 0]);
   const long = 'x'.repeat(300);
   await server.s3.putObject({ Bucket, Key: long, Body: 'x', IfNoneMatch: '*' });
   await server.s3.deleteObject({ Bucket, Key: long });
@@ -310,6 +315,40 @@ it('names the differences, byte for byte, and finds hidden keys on the drives', 
     expect.stringMatching(/^traps\/lost-data: version null: the source /),
     expect.stringMatching(/^2 differences in 7 buckets/),
   ]);
+});
+
+it('brings back no key that was revoked here, unless the operator says so', async () => {
+  const [UserName, AccessKeyId] = ['usual', 'usual'];
+  const { region, accessKey: accessKeyId, secretKey: secretAccessKey } = ROOT_KEYS;
+  const endpoint = `http://${server.process.address}`;
+  const iam = new IAM({ endpoint, region, credentials: { accessKeyId, secretAccessKey } });
+  const stateOf = async () =>
+    (await iam.listAccessKeys({ UserName })).AccessKeyMetadata?.find(
+      (key) => key.AccessKeyId === AccessKeyId,
+    )?.Status;
+  expect(await command('start', ...minio.sourceOptions)).not.toContain('no longer followed');
+  await iam.updateAccessKey({ UserName, AccessKeyId, Status: 'Inactive' });
+
+  expect(await command('start', ...minio.sourceOptions)).toContain('some were changed here');
+  expect(await stateOf()).toBe('Inactive');
+
+  await command('start', ...minio.sourceOptions, '--identities');
+  expect(await stateOf()).toBe('Active');
+});
+
+it('keeps the users when the source has lost its drives', async () => {
+  const empty = await MinioServer.start();
+  try {
+    await empty.root.createBucket({ Bucket: 'plain' });
+    await server.azimuth('jobs', 'pause', 'import');
+    expect(await command('start', ...empty.sourceOptions, '--moved')).toContain(
+      'has only 0 of its',
+    );
+    await command('start', ...minio.sourceOptions, '--moved');
+    await server.azimuth('jobs', 'resume', 'import');
+  } finally {
+    await empty.remove();
+  }
 });
 
 it('ends identical', async () => {

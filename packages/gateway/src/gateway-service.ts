@@ -85,7 +85,7 @@ export function startGateway(
   parts: GatewayParts,
   nodeHost = ownProcess(),
 ): Promise<GatewayService> {
-  const { registry, logger } = parts;
+  const { logger } = parts;
   return startService(async (onClose) => {
     const identity = openIdentity(config, parts);
     onClose(() => identity.close());

@@ -115,7 +115,7 @@ export class ReadThrough implements ImportSource {
     if ((await this.#statesOf(bucket, [key], signal))[0] === 'sealed') return;
     const id = `${bucket.bucketId}/${key}`;
     const sync = async (work: BucketWork): Promise<void> => {
-      if ((await syncKey(work, key, { depth: 'listing' })).isIncomplete)
+      if ((await syncKey(work, key, { depth: 'listing', isForClient: true })).isIncomplete)
         throw new SourceError('a version of this key cannot be copied from the source');
     };
     const run = () => this.#ask(bucket, signal, sync);

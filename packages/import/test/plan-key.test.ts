@@ -79,6 +79,16 @@ it.each<
     {},
   ],
   [
+    'nor is the replica of a deleted version below it',
+    { there: [NEW, MID], here: [written(NEW)], sealedMs: MID.lastModifiedMs },
+    {},
+  ],
+  [
+    'a seal does not hide what could never come',
+    { there: [{ ...OLD, versionId: '7' }], here: [], sealedMs: NOW_MS },
+    { problem: /its id/ },
+  ],
+  [
     'a newer object replaces the copy',
     { there: [entry('null', 0)], here: [imported(NULL)] },
     { adds: ['null'] },

@@ -3,6 +3,7 @@ import { isImporting } from '@azimuth/bucket-rules';
 import { hasCode, mapLimited, StoreError, sumOf, systemRandom } from '@azimuth/common';
 import type { ImportNote } from '@azimuth/identity';
 import {
+  bucketNote,
   closeBucket,
   ImportDocuments,
   openNewBuckets,
@@ -20,8 +21,9 @@ import { listBuckets } from '../buckets/bucket-records';
 import { PARALLEL_MAX, requireRootKey, VIEW_POLL_MS } from '../cluster-access';
 import { flag, text } from '../operation';
 import type { Call, Fields } from '../operation';
+import { followIdentities } from './follow-identities';
 import { notesOf, problemsOf } from './import-status';
-import { blindSpotsOf, bucketNames, followIdentities, refusal, using } from './stated-source';
+import { blindSpotsOf, bucketNames, refusal, using } from './stated-source';
 
 const FAILURES_MAX = 3;
 const LAST_PASSES_MAX = 3;
@@ -169,7 +171,7 @@ async function followSource(call: Reporting, record: SourceRecord): Promise<Impo
   const opened = openSource(record, { ...call, rootKey: await requireRootKey(call) });
   return using(opened, async (source) => {
     await openNewBuckets({ ...call, documents, source, random: systemRandom });
-    return (await followIdentities(call, source, record))?.notes ?? [];
+    return (await followIdentities(call, source, record, 'follow'))?.notes ?? [];
   });
 }
 
@@ -181,7 +183,12 @@ async function reportOf(
   isAll: boolean,
 ) {
   const source = await requireSource(call);
-  const leftOut = isAll ? source.notes : [];
+  const unfinished = buckets
+    .filter(([, { last }]) => last === null)
+    .map(([name, { running }]) =>
+      bucketNote(name, `keys after ${JSON.stringify(running?.afterKey ?? '')} were never copied`),
+    );
+  const leftOut = [...(isAll ? source.notes : []), ...unfinished];
   let differences = leftOut.length;
   await call.report(leftOut);
   for await (const problems of problemsOf(call, buckets)) {

@@ -18,15 +18,9 @@ import * as z from 'zod';
 import { PARALLEL_MAX, requireRootKey } from '../cluster-access';
 import { flag } from '../operation';
 import type { Call, Fields } from '../operation';
+import { followIdentities } from './follow-identities';
 import { keyNote } from './import-status';
-import {
-  blindSpotsOf,
-  connectSource,
-  followIdentities,
-  refusal,
-  STATED_SOURCE,
-  using,
-} from './stated-source';
+import { blindSpotsOf, connectSource, refusal, STATED_SOURCE, using } from './stated-source';
 
 export const START = {
   ...STATED_SOURCE,
@@ -47,7 +41,7 @@ export async function planImport(call: Call<ImportNote>, stated: Fields<typeof S
   return using(source, async () => {
     const names =
       stated.buckets.length > 0 ? stated.buckets : await listBuckets(source, call.signal);
-    const identities = await followIdentities(call, source, found, true);
+    const identities = await followIdentities(call, source, found, 'dry-run');
     await call.report([
       ...blindSpotsOf({ ...found, hasKeyList: false }),
       ...(identities?.notes ?? []),
@@ -116,11 +110,12 @@ export async function startImport(call: Call, input: Fields<typeof START>) {
     if (wanted.takesAllBuckets && (await listBuckets(source, call.signal)).length === 0)
       throw invalidArgument('the source shows no bucket to these keys');
     await requireEach((name) => inspectBucket(opening, name));
-    await followIdentities(call, source, wanted, true);
+    await followIdentities(call, source, wanted, 'dry-run');
     await documents.sources.update(SOURCE, next);
     await requireEach((name) => openBucket(opening, name));
     await openNewBuckets(opening);
-    const identities = await followIdentities(call, source, wanted);
+    const mode = input.identities === true ? 'overwrite' : 'follow';
+    const identities = await followIdentities(call, source, wanted, mode);
     const { notes = [] } = (await documents.sources.read(SOURCE)) ?? {};
     return { identities, notes: [...notes, ...(identities?.notes ?? [])] };
   });

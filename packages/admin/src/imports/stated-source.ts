@@ -1,13 +1,10 @@
 /** The source as an operator names it, and what belongs to it as a whole. */
-import { clusterRootPrincipal } from '@azimuth/access';
 import { invalidArgument, StoreError } from '@azimuth/common';
-import { importMinioIdentities, readMinioIdentities } from '@azimuth/identity';
 import type { ImportNote } from '@azimuth/identity';
 import { headerOf, SourceError, SourceStore } from '@azimuth/import';
 import type { SourceRecord } from '@azimuth/import';
 import * as z from 'zod';
 
-import { requireRootKey } from '../cluster-access';
 import { text } from '../operation';
 import type { Call, Fields } from '../operation';
 import { parseEndpoint } from '../regions/target-operations';
@@ -70,29 +67,6 @@ export async function using<Result>(
   } finally {
     source.close();
   }
-}
-
-/** Makes the users of the root account those of the source. Null when the import has none. */
-export async function followIdentities(
-  call: Call,
-  source: SourceStore,
-  { takesIdentities, accessKey }: Pick<SourceRecord, 'takesIdentities' | 'accessKey'>,
-  dryRun = false,
-) {
-  if (!takesIdentities) return null;
-  const exported = await source
-    .send({ bucket: 'minio', key: 'admin/v3/export-iam' }, call.signal)
-    .catch((error: unknown) => {
-      if (!(error instanceof SourceError) || error.status !== 403) throw error;
-      const hint = 'use the keys of its root, or pass --no-identities';
-      throw invalidArgument(`the users of the source cannot be read: ${error.message}`, hint);
-    });
-  const { accountId } = clusterRootPrincipal(call.view.map().settings.clusterId);
-  return importMinioIdentities(
-    { ...call, rootKey: await requireRootKey(call) },
-    readMinioIdentities(exported.body),
-    { accountId, dryRun, sourceAccessKey: accessKey },
-  );
 }
 
 /** What no pass can see. */

@@ -167,6 +167,28 @@ story(
   true,
 );
 
+story(
+  'names a lock that the source gets for a key of a client',
+  async (s) => {
+    const Key = 'k';
+    await putAll(s.there, Key);
+    await s.start({ isPaused: true });
+    await s.here.putObjectTagging({ Bucket, Key, Tagging: { TagSet: [{ Key: 'a', Value: 'b' }] } });
+    await s.there.putObjectLegalHold({ Bucket, Key, LegalHold: { Status: 'ON' } });
+    expect(await s.verify()).toEqual([expect.stringContaining('a stronger lock at the source')]);
+  },
+  true,
+);
+
+story('lets no client add to the report, and names a copy that has never ended', async (s) => {
+  await s.start({ isPaused: true });
+  s.fault = (line, answer) => !line.includes('prefix=odd') || (answer.status = 400);
+  const removal = s.here.deleteObject({ Bucket, Key: 'odd', VersionId: 'null' });
+  expect(await refusalOf(removal)).toBe('ServiceUnavailable');
+  const { lines } = await s.call('FinishImport', { force: true });
+  expect(lines).toEqual(['bucket moving: keys after "" were never copied']);
+});
+
 story('stores no wrong or partial object, and names each one', async (s) => {
   await putAll(s.there, 'cut', 'flipped', 'good', 'longer', 'shorter', 'unreadable');
   await putParts(s.there, 'parts');

@@ -8,6 +8,7 @@ import type { SourceEntry } from '../source/source-listing';
 
 /** November 2004. The index has no places for the times before 2001. */
 const PLACE_MS_MIN = 1.1e12;
+const LATE = 'the source got it after a client had changed the key here';
 const PLACES_PER_MS = SEQUENCES_PER_MS / SEQUENCES_PER_PLACE;
 
 export interface KeySides {
@@ -37,6 +38,8 @@ export interface KeyPlan {
   readonly pairs: readonly Pair[];
   /** Imported versions that the listing lacks, oldest first. */
   readonly removals: readonly VersionHead[];
+  /** True when such versions stay, because a client has the key. */
+  readonly keepsDeleted: boolean;
   readonly problems: readonly string[];
 }
 
@@ -61,34 +64,51 @@ export function planKey(sides: KeySides): KeyPlan {
   if (there.length > VERSIONS_PER_KEY_MAX)
     problems.push(`it has more than ${VERSIONS_PER_KEY_MAX} versions; older ones are left out`);
   const listed = new Set(there.map(({ versionId }) => versionId));
-  const removals = ownedMs < Infinity ? [] : here.filter(({ versionId }) => !listed.has(versionId));
+  const gone = here.filter((head) => head.isImported === true && !listed.has(head.versionId));
+  const removals = ownedMs < Infinity ? [] : gone.reverse();
   const pairs = slots.flatMap(({ entry, head }) => (head === undefined ? [] : { entry, head }));
   if (pairs.some(({ head }, at) => head.sequence >= (pairs[at - 1]?.head.sequence ?? Infinity)))
     problems.push('the source has changed the order of its versions');
   const additions = pairs.length === slots.length ? [] : placeSlots(slots, sides, problems);
-  return { additions, pairs, removals: removals.reverse(), problems };
+  return { additions, pairs, removals, keepsDeleted: gone.length > removals.length, problems };
 }
 
 /** The versions of the source that are here, or belong here (K1). */
 function slotsOf(sides: KeySides, ownedMs: number, echoes: ReadonlySet<string>) {
   const byId = new Map(sides.here.map((head) => [head.versionId, head]));
   const [slots, problems] = [[] as Slot[], [] as string[]];
+  const isSealed = sides.sealedMs !== undefined;
+  let isBelowEcho = false;
   for (const entry of sides.there) {
     const head = byId.get(entry.versionId);
     const isOwn = head !== undefined && head.isImported !== true;
     if (head !== undefined && !isOwn && isSameVersion(entry, head)) {
       slots.push({ entry, head, place: placeOf(head) });
     } else if (entry.lastModifiedMs >= ownedMs) {
-      if (!echoes.has(entry.versionId) && !echoes.has(entry.etag))
-        problems.push(about(entry, 'the source got it after a client had changed the key here'));
-    } else if (sides.sealedMs === undefined && !isOwn) {
-      const refusal = whyNotAdded(entry, head, sides);
-      if (refusal === null)
-        slots.push({ entry, place: 0, ...(head && { replaces: head.sequence }) });
-      else problems.push(about(entry, refusal));
+      const isEcho = isEchoIn(echoes, entry);
+      // Below a replica of ours, it may be the replica of a version that a client has deleted.
+      if (!isEcho && !(isSealed && isBelowEcho)) problems.push(about(entry, LATE));
+      isBelowEcho ||= isEcho;
+    } else if (!isOwn) {
+      const { slot, refusal } = newSlot(entry, head, sides);
+      slots.push(...slot);
+      problems.push(...refusal);
     }
   }
   return { slots, problems };
+}
+
+function isEchoIn(echoes: ReadonlySet<string>, { versionId, etag }: SourceEntry): boolean {
+  return echoes.has(versionId) || echoes.has(etag);
+}
+
+/** A sealed key gets no version. But no client can have deleted one that could never come. */
+function newSlot(entry: SourceEntry, head: VersionHead | undefined, sides: KeySides) {
+  const isSealed = sides.sealedMs !== undefined;
+  const reason = isSealed && entry.versionId === 'null' ? null : whyNotAdded(entry, head, sides);
+  const slot: Slot = { entry, place: 0, ...(head && { replaces: head.sequence }) };
+  if (reason === null) return { slot: isSealed ? [] : [slot], refusal: [] };
+  return { slot: [], refusal: [about(entry, reason)] };
 }
 
 /** A HEAD tells only whole seconds. Another `null` version with the same bytes has another time. */

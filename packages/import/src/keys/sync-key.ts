@@ -2,7 +2,7 @@
 import { createHash, hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 
-import { lockOf } from '@azimuth/bucket-rules';
+import { coversRetention, isHeld, lockOf } from '@azimuth/bucket-rules';
 import { listingGroupOf, overIndexGroups } from '@azimuth/clients';
 import { hasCode } from '@azimuth/common';
 import type { ByteSource } from '@azimuth/common';
@@ -40,6 +40,9 @@ import type { Addition, KeyPlan, Pair } from './plan-key';
 const RETRY_MS_MIN = 10_000;
 const RETRY_MS_MAX = 24 * 3_600_000;
 const PAGE_VERSIONS = 100;
+const KEPT =
+  'a key that a client has changed here keeps the versions that the source deletes later';
+const BEHIND = 'it has other tags or a stronger lock at the source, but a client has the key here';
 const GONE = 'the source has deleted it, and it is still here';
 
 /** Asks the next pass to look at a key that its listing may not show. */
@@ -58,6 +61,8 @@ export interface SyncOptions {
   /** True removes the versions that the source has been seen to lack twice. */
   readonly mayRemove?: boolean;
   readonly mayGoBack?: boolean;
+  /** A client can name any key, so it must not add to the report. */
+  readonly isForClient?: boolean;
 }
 
 export interface KeyOutcome {
@@ -89,13 +94,19 @@ export async function syncKey(
     await attempt.run();
   }
   if (attempt.hasFailed) await requireSource(work);
-  await attempt.report();
+  if (options.isForClient !== true) await attempt.report();
   return { counts, isIncomplete: attempt.isIncomplete };
 }
 
 /** True when a listing alone shows that there is work, or something to report. */
-export function needsWork({ additions, removals, problems, pairs }: KeyPlan): boolean {
-  if (additions.length + removals.length + problems.length > 0) return true;
+export function needsWork({
+  additions,
+  removals,
+  keepsDeleted,
+  problems,
+  pairs,
+}: KeyPlan): boolean {
+  if (keepsDeleted || additions.length + removals.length + problems.length > 0) return true;
   return pairs.some(({ entry, head }) => hasOtherMarks(entry, head));
 }
 
@@ -140,13 +151,10 @@ class Attempt {
   async run(given?: KeyView): Promise<void> {
     const view = (this.#view = given ?? (await this.#look()));
     if (this.hasFailed) return;
-    const { record, isHidden = false } = view;
-    const { sealedMs, report } = record ?? {};
+    const { sealedMs, report } = view.record ?? {};
     const nowMs = this.#work.context.clock.wallMs();
     const plan = planKey({ ...view, ...this.#options, sealedMs, nowMs });
-    this.#problems.push(...plan.problems);
-    if (isHidden && this.#work.bucket.versioning !== 'unversioned')
-      this.#problems.push('the source does not list this key, so older versions may be missing');
+    this.#note(plan, view);
     for (const addition of plan.additions) await this.#add(addition);
     // Only a look at the bytes can take back what an earlier one has found.
     const depth = (report?.attempts ?? 0) > 0 ? 'bytes' : this.#options.depth;
@@ -201,6 +209,13 @@ class Attempt {
     }
   }
 
+  #note({ problems, keepsDeleted }: KeyPlan, { isHidden = false }: KeyView): void {
+    this.#problems.push(...problems);
+    if (isHidden && this.#work.bucket.versioning !== 'unversioned')
+      this.#problems.push('the source does not list this key, so older versions may be missing');
+    if (keepsDeleted) this.#work.remarks.add(KEPT);
+  }
+
   async #add(addition: Addition): Promise<void> {
     const { entry } = addition;
     if (await this.#step(entry, () => copyVersion(this.#work, this.#location, addition))) {
@@ -217,9 +232,9 @@ class Attempt {
       throw new SourceError('the source lists it, but its HEAD shows another version, or none');
     const asksForTags = !there.source.isMinio;
     const wanted = await attributesIn(there, found, { asksForTags, here: head });
-    // What a client has changed here stays.
-    if (this.#view.record?.sealedMs === undefined && !hasAttributes(head, wanted))
-      await this.#follow(head, wanted);
+    if (this.#view.record?.sealedMs !== undefined) {
+      if (isBehind(head, wanted)) this.#problems.push(about(head, BEHIND));
+    } else if (!hasAttributes(head, wanted)) await this.#follow(head, wanted);
     if (depth === 'bytes') await compareBytes(this.#work, this.#location, { entry, head });
   }
 
@@ -255,6 +270,12 @@ function problemOf(error: unknown): string {
     return `it was refused here: ${error.message}`;
   if (error instanceof S3Error && error.code === 'NoSuchUpload') return 'its upload was aborted';
   throw error;
+}
+
+/** Once a client has changed the version itself, only a lock that it lacks is worth a report. */
+function isBehind(head: VersionHead, wanted: SourceAttributes): boolean {
+  if (head.changed === undefined) return !hasAttributes(head, wanted);
+  return (isHeld(wanted) && !isHeld(head)) || !coversRetention(head.retention, wanted.retention);
 }
 
 function hasAttributes(head: VersionHead, wanted: SourceAttributes): boolean {

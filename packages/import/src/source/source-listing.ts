@@ -70,7 +70,8 @@ export async function* listPages(
   const after = (key: string): Marker => ({
     key: source.isMinio ? `${key}[minio_cache:v2,return:]` : key,
   });
-  let lastKey = listing.afterKey ?? '';
+  let lastKey = startOf(listing);
+  if (lastKey === null) return;
   let marker: Marker | null = lastKey === '' ? null : after(lastKey);
   for (;;) {
     const page = await readPage(source, listing, marker, signal);
@@ -84,6 +85,12 @@ export async function* listPages(
     }
     marker = next;
   }
+}
+
+/** MinIO takes no marker from outside the prefix. Null when all its keys come before the marker. */
+function startOf({ prefix = '', afterKey }: Listing): string | null {
+  if (afterKey == null || compareKeys(afterKey, prefix) < 0) return '';
+  return afterKey.startsWith(prefix) ? afterKey : null;
 }
 
 function greatestKey({ entries, prefixes }: SourcePage, known: string): string {
@@ -174,7 +181,8 @@ async function readPage(
   } catch (error) {
     if (!(error instanceof SourceError)) throw error;
     // MinIO refuses a prefix that none of its keys can have.
-    if (error.code === 'XMinioInvalidObjectName') return { entries: [], prefixes: [], next: null };
+    if (/^XMinioInvalid(?:Object|Resource)Name$/.test(error.code))
+      return { entries: [], prefixes: [], next: null };
     if (!withVersions || error.status !== 501) throw error;
     return readPage(source, { ...listing, withVersions: false }, marker, signal);
   }

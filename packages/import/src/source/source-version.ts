@@ -16,7 +16,8 @@ import type { SourceCall, SourceHeaders, SourceStore } from './source-store';
 const STORED_HEADER =
   /^(?:cache-control|content-(?:disposition|encoding|language|type)|expires|x-amz-website-redirect-location)$/;
 /** MinIO's answers to a key or an id that it cannot have. */
-const IMPOSSIBLE_NAME = /^(?:XMinioInvalidObjectName|KeyTooLongError|InvalidArgument)$/;
+const IMPOSSIBLE_NAME =
+  /^(?:XMinioInvalid(?:Object|Resource)Name|KeyTooLongError|InvalidArgument)$/;
 const METADATA_PREFIX = 'x-amz-meta-';
 const TAGS_BYTES_MAX = 16 * 1024;
 /** Most keys have few versions, and the rest of the page belongs to other keys. */
@@ -47,7 +48,7 @@ export interface SourceHead {
  * key, so we must not ask for it unless a listing has shown it.
  */
 export function isPlainKey(key: string): boolean {
-  return !/^\/|\/\/|(?:^|\/)\s*\.\.?\s*(?:\/|$)|__XLDIR__/.test(key);
+  return !/^\/|\/\/|(?:^|\/)[\s\u0085]*\.\.?[\s\u0085]*(?:\/|$)|__XLDIR__/.test(key);
 }
 
 /** Sends a HEAD. Null when the source has no such version. A `versionId` of null is the latest. */
