@@ -103,7 +103,9 @@ export class StoredBackup {
     { throttle, signal }: Pacing,
     isChosen: (name: string) => boolean = () => true,
   ): Promise<Verification> {
-    const copies = this.#found.stores.map((store) => ({ store, damagedObjects: 0 }));
+    const copies = this.#found.stores
+      .toSorted((a, b) => a.name.localeCompare(b.name))
+      .map((store) => ({ store, damagedObjects: 0 }));
     let isRestorable = true;
     for (const name of [this.#found.name, ...[...chunksOf(this.manifest)].filter(isChosen)]) {
       let isIntact = false;

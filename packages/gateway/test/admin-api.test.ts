@@ -36,10 +36,15 @@ afterAll(async () => {
   rmSync(directory, { recursive: true });
 });
 
-async function call(keys: Keys, name: OperationName, input: object): Promise<unknown> {
+async function call(
+  keys: Keys,
+  name: OperationName,
+  input: object,
+  clock = systemClock,
+): Promise<unknown> {
   const { accessKeyId: accessKey, secretAccessKey: secretKey } = keys;
   const endpoint = { url: gateway.url, region: CLUSTER_REGION, accessKey, secretKey };
-  const client = new AdminClient(endpoint, systemClock);
+  const client = new AdminClient(endpoint, clock);
   return client.call(name, input).finally(() => client.close());
 }
 
@@ -118,6 +123,17 @@ it('refuses a call without a good signature, and changes nothing', async () => {
   expect(commands).toEqual([]);
   await call(ROOT, 'PauseJob', input);
   expect(commands).toHaveLength(1);
+});
+
+it('blames a wrong clock, and not the secret key, here and in IAM', async () => {
+  const systemClockOffset = -16 * 60_000;
+  const late = { ...systemClock, wallMs: () => Date.now() + systemClockOffset };
+  const iam = new IAM({ ...gateway.settings(ROOT), systemClockOffset, maxAttempts: 1 });
+  await expect(call(ROOT, 'ListJobs', {}, late)).rejects.toThrow('the request time');
+  await expect(iam.listUsers().finally(() => iam.destroy())).rejects.toMatchObject({
+    name: 'SignatureDoesNotMatch',
+    message: expect.stringContaining('the request time') as string,
+  });
 });
 
 it('tells nobody about requests without the root key', async () => {

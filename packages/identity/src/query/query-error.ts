@@ -73,7 +73,7 @@ export function toQueryError(error: unknown): QueryError {
   if (error instanceof S3Error) {
     const code = CODE_OF_S3_ERROR.get(error.code);
     if (code !== undefined) {
-      return new QueryError(code, KEEPS_MESSAGE.has(code) ? error.message : undefined, error);
+      return new QueryError(code, KEEPS_MESSAGE.has(error.code) ? error.message : undefined, error);
     }
     return error.status >= 500
       ? new QueryError(error.status === 503 ? 'Throttling' : 'ServiceFailure', undefined, error)
@@ -103,10 +103,12 @@ const CODE_OF_S3_ERROR: ReadonlyMap<string, QueryErrorCode> = new Map([
   ['XAmzContentSHA256Mismatch', 'SignatureDoesNotMatch'],
 ]);
 
-/** For these codes, the client needs the message of the S3 error. */
-const KEEPS_MESSAGE: ReadonlySet<QueryErrorCode> = new Set([
+/** The client needs the messages of these S3 errors. */
+const KEEPS_MESSAGE: ReadonlySet<string> = new Set([
   'AccessDenied',
-  'IncompleteSignature',
-  'MalformedPolicyDocument',
+  'AuthorizationHeaderMalformed',
+  'AuthorizationQueryParametersError',
+  'MalformedPolicy',
+  'RequestTimeTooSkewed',
   'ServiceUnavailable',
 ]);
