@@ -3,10 +3,10 @@ import { mkdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 
-import { apply, CREDENTIALS, kubectl, NAMESPACE, run, until } from './release';
+import { apply, kubectl, NAMESPACE, run, until } from './release';
 
 const CACHE = process.env['AZIMUTH_TEST_CLUSTER'] ?? join(homedir(), '.cache/azimuth-kubernetes');
-const VOLUMES_PER_NODE = 10;
+const VOLUMES_PER_NODE = 16;
 
 /** A default storage class with local volumes, for the cluster that the test has built. */
 export async function createVolumes(): Promise<void> {
@@ -44,11 +44,10 @@ export async function createVolumes(): Promise<void> {
   });
 }
 
-/** A namespace that enforces restricted Pod Security, with the root credentials and a client. */
+/** A namespace that enforces restricted Pod Security, with a client. */
 export async function createNamespace(image: string): Promise<void> {
   await kubectl(`create namespace ${NAMESPACE}`);
   await kubectl(`label namespace ${NAMESPACE} pod-security.kubernetes.io/enforce=restricted`);
-  await putSecret('root', CREDENTIALS);
   const securityContext = {
     runAsNonRoot: true,
     allowPrivilegeEscalation: false,

@@ -1,61 +1,64 @@
 import { equal, match } from 'node:assert/strict';
 
-import type { S3Endpoint } from '@azimuth/s3-client';
+import { putSecret } from './fixtures';
+import { azimuth, call, helm, kubectl, Release, statusOf, until } from './release';
+import type { Keys } from './release';
 
-import { CREDENTIALS, helm, kubectl, Release, until } from './release';
-
-const EAST = { ...CREDENTIALS, region: 'us-east-1', url: 'http://azimuth:9000' };
-const WEST = { ...CREDENTIALS, region: 'eu-west-1', url: 'http://azimuth-west:9000' };
 const RULES =
   '<ReplicationConfiguration><Role/><Rule><Prefix/><Status>Enabled</Status><Destination><Bucket>arn:aws:s3:::photos</Bucket></Destination></Rule></ReplicationConfiguration>';
 
-/** Calls a method of our S3 client in the client's pod. */
-async function call<Result>(
-  endpoint: S3Endpoint,
-  method: string,
-  ...args: unknown[]
-): Promise<Result> {
-  const kind = method === 'send' ? 'S3Session' : 'Provisioner';
-  const code = `[at,args]=JSON.parse(fs.readFileSync(0));new(require('@azimuth/s3-client').${kind})(at,require('@azimuth/common').systemClock,{silentMsMax:10000}).${method}(...args).then((result)=>{console.log(JSON.stringify(result??null));process.exit()})`;
-  return JSON.parse(await kubectl(`exec -i client -- node -e ${code}`, [endpoint, args])) as Result;
-}
+const inWest = (line: string): Promise<string> =>
+  kubectl(`exec azimuth-west-zone-a-0 -- azimuth ${line}`);
+const put = (region: Release, key: string): Promise<number> =>
+  statusOf(region.endpoint, 'PUT', `/photos/${key}`);
+const arrival = (region: Release, key: string): Promise<void> =>
+  until(key, async () => (await statusOf(region.endpoint, 'GET', `/photos/${key}`)) === 200, 120);
 
-const statusOf = async (endpoint: S3Endpoint, method: string): Promise<number> =>
-  (await call<{ status: number }>(endpoint, 'send', { method, path: '/photos/cat' })).status;
-
-/** Follows docs/operations/kubernetes/lose-a-region.md. It removes the release under test. */
-export async function loseRegion({ image }: Release): Promise<string> {
-  const west = (line: string): Promise<string> =>
-    kubectl(`exec azimuth-west-zone-a-0 -- azimuth ${line}`);
-  await new Release(image, 'azimuth-west').change({
-    region: WEST.region,
-    zones: [{ name: 'zone-a', replicas: 1 }],
-    rootCredentialsSecret: 'root',
-    resources: { requests: { cpu: '10m', memory: '128Mi' } },
-  });
-  for (const region of [EAST, WEST])
-    await until(
-      'a bucket',
-      () => call(region, 'createBucket', 'photos', { isVersioned: true }),
-      120,
-    );
-  const { accessKey, secretKey } = await call<S3Endpoint>(WEST, 'createUser', {
-    name: 'east',
-    path: '/replication/',
-    bucket: 'photos',
-    actions: ['s3:*'],
-  });
-  await kubectl(
-    `exec deploy/azimuth-controller -- env AZIMUTH_TARGET_SECRET_KEY=${secretKey} azimuth replication target set photos photos --endpoint ${WEST.url} --target-region ${WEST.region} --access-key ${accessKey}`,
-  );
-  await call(EAST, 'configure', 'photos', 'replication', RULES);
-  await west('region set passive');
-  equal(await statusOf(EAST, 'PUT'), 200);
-  await until('the replica', async () => (await statusOf(WEST, 'GET')) === 200, 60);
-  equal((await statusOf(WEST, 'PUT')) >= 400, true);
+/** Follows docs/operations/kubernetes/lose-a-region.md. */
+export async function loseRegion(east: Release): Promise<string> {
+  const west = await installWest(east.image);
+  for (const { endpoint } of [east, west])
+    await until('a bucket', () => call(endpoint, 'createBucket', 'photos', { isVersioned: true }));
+  await replicate('deploy/azimuth-controller', east, west);
+  await replicate('azimuth-west-zone-a-0', west, east);
+  await inWest('region set passive');
+  equal(await put(east, 'before'), 200);
+  await arrival(west, 'before');
+  equal((await put(west, 'too-early')) >= 400, true);
 
   await helm('uninstall azimuth');
-  match(await west(`region set active --from ${EAST.region}`), /is active/);
-  equal(await statusOf(WEST, 'PUT'), 200);
-  return 'a second release had the replica, and took writes only after it became active';
+  await kubectl('wait pods --for=delete -l app.kubernetes.io/instance=azimuth --timeout=120s');
+  match(await inWest(`region set active --from ${east.endpoint.region}`), /is active/);
+  equal(await put(west, 'meanwhile'), 200);
+
+  await east.change({});
+  await until('the first region', () => azimuth('region set passive'));
+  await inWest('region set passive');
+  await arrival(east, 'meanwhile');
+  match(await azimuth('region set active'), /is active/);
+  equal(await put(east, 'after'), 200);
+  await arrival(west, 'after');
+  return 'a second release had the replica, and took writes only while it was active; the first one got them when it returned';
+}
+
+async function installWest(image: string): Promise<Release> {
+  const values = {
+    region: 'eu-west-1',
+    zones: [{ name: 'zone-a', replicas: 1 }],
+    resources: { requests: { cpu: '10m', memory: '128Mi' } },
+  };
+  const west = new Release(image, values, 'azimuth-west');
+  await putSecret('west-root', west.root);
+  await west.change({ rootCredentialsSecret: 'west-root' });
+  return west;
+}
+
+/** `pod` runs the commands of `source`. */
+async function replicate(pod: string, source: Release, { endpoint }: Release): Promise<void> {
+  const user = { name: 'copier', path: '/replication/', bucket: 'photos', actions: ['s3:*'] };
+  const { accessKey, secretKey } = await call<Keys>(endpoint, 'createUser', user);
+  await kubectl(
+    `exec ${pod} -- env AZIMUTH_TARGET_SECRET_KEY=${secretKey} azimuth replication target set photos photos --endpoint ${endpoint.url} --target-region ${endpoint.region} --access-key ${accessKey}`,
+  );
+  await call(source.endpoint, 'configure', 'photos', 'replication', RULES);
 }

@@ -8,6 +8,8 @@ import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
+import type { S3Endpoint } from '@azimuth/s3-client';
+
 import { CHART } from '../../scripts/gen-chart';
 import type { LoadResult } from './load';
 
@@ -15,11 +17,13 @@ export const NAMESPACE = 'azimuth-test';
 export const ZONES = ['zone-a', 'zone-b', 'zone-c'];
 /** Without KUBECONFIG, the test builds a cluster whose power and cables it controls. */
 export const IS_OWN_CLUSTER = process.env['KUBECONFIG'] === undefined;
-export const CREDENTIALS = {
-  accessKey: 'KUBERNETESTEST',
-  secretKey: randomBytes(20).toString('hex'),
-};
 const COMMAND_TIMEOUT_MS = 30 * 60_000;
+
+export type Keys = Pick<S3Endpoint, 'accessKey' | 'secretKey'>;
+export const newKeys = (accessKey: string): Keys => ({
+  accessKey,
+  secretKey: randomBytes(20).toString('hex'),
+});
 
 export async function run(program: string, args: readonly string[], input = ''): Promise<string> {
   const running = promisify(execFile)(program, args, {
@@ -47,6 +51,20 @@ export const azimuth = (line: string): Promise<string> =>
 export const apply = (...items: object[]): Promise<string> =>
   kubectl('apply -f -', { apiVersion: 'v1', kind: 'List', items });
 
+/** Calls a method of our S3 client in the client's pod. */
+export async function call<Result>(
+  endpoint: S3Endpoint,
+  method: string,
+  ...args: unknown[]
+): Promise<Result> {
+  const kind = method === 'send' ? 'S3Session' : 'Provisioner';
+  const code = `[at,args]=JSON.parse(fs.readFileSync(0));new(require('@azimuth/s3-client').${kind})(at,require('@azimuth/common').systemClock,{silentMsMax:10000}).${method}(...args).then((result)=>{console.log(JSON.stringify(result??null));process.exit()})`;
+  return JSON.parse(await kubectl(`exec -i client -- node -e ${code}`, [endpoint, args])) as Result;
+}
+
+export const statusOf = async (at: S3Endpoint, method: string, path: string): Promise<number> =>
+  (await call<{ status: number }>(at, 'send', { method, path })).status;
+
 export async function until(
   what: string,
   holds: () => Promise<unknown>,
@@ -68,14 +86,21 @@ export class Release {
   readonly image: string;
   /** The certificates that the clients trust. */
   trusted = '';
+  root = newKeys('KUBERNETESTEST');
   #values: object;
   readonly #name: string;
 
-  constructor(image: string, name = 'azimuth') {
+  constructor(image: string, values: object, name = 'azimuth') {
     this.#name = name;
     const [, repository, tag] = /^(.+):([^:]+)$/.exec(image)!;
     this.image = image;
-    this.#values = { image: { repository, tag } };
+    this.#values = { ...values, image: { repository, tag } };
+  }
+
+  /** The plain port of the Service, for the root. */
+  get endpoint(): S3Endpoint {
+    const { region = 'us-east-1' } = this.#values as { region?: string };
+    return { ...this.root, region, url: `http://${this.#name}:9000` };
   }
 
   /** Installs or upgrades the release with these values and all earlier ones. */
@@ -97,13 +122,9 @@ export class Release {
   /** Runs `action` while the client in zone-a works, and counts the zones that are not ready. */
   async underLoad(
     action: () => Promise<unknown>,
+    keys = this.root,
   ): Promise<LoadResult & { unreadyZonesMax: number }> {
-    const target = {
-      ...CREDENTIALS,
-      region: 'us-east-1',
-      url: 'https://azimuth:9443',
-      ca: this.trusted,
-    };
+    const target = { ...this.endpoint, ...keys, url: 'https://azimuth:9443', ca: this.trusted };
     const source = readFileSync(join(__dirname, 'load.ts'), 'utf8');
     const load = follow(
       'exec -i client -- node --input-type=module-typescript -e',

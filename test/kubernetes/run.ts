@@ -17,6 +17,7 @@ on this machine, which needs root, Debian, Go and gcc.
 
   --image NAME:TAG   an image that the nodes have; needed with KUBECONFIG
   --steps LIST       after the installation, run only the steps with these words in their names
+  --values JSON      more values of the chart, such as {"metadata":{"separate":true}}
   --report FILE      default docs/kubernetes-report.md
   --keep             leave the release and the cluster running
 `;
@@ -28,6 +29,7 @@ const { values } = parseArgs({
     help: { type: 'boolean', default: false },
     image: { type: 'string' },
     steps: { type: 'string' },
+    values: { type: 'string', default: '{}' },
     report: { type: 'string', default: join(ROOT, 'docs/kubernetes-report.md') },
     keep: { type: 'boolean', default: false },
   },
@@ -72,7 +74,10 @@ async function main(): Promise<void> {
   const chosen =
     values.steps?.split(',').flatMap((word) => namedChoices('steps', word, STEPS, containsName)) ??
     STEPS;
-  const release = new Release(values.image ?? 'localhost/azimuth:test');
+  const release = new Release(
+    values.image ?? 'localhost/azimuth:test',
+    JSON.parse(values.values) as object,
+  );
   if (IS_OWN_CLUSTER) await startCluster();
   await createNamespace(release.image);
   try {

@@ -5,8 +5,20 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 import { newCertificate, putSecret } from './fixtures';
 import { loseRegion } from './lose-region';
-import { apply, azimuth, helm, kubectl, NAMESPACE, script, until, ZONES } from './release';
-import type { Release } from './release';
+import {
+  apply,
+  azimuth,
+  call,
+  helm,
+  kubectl,
+  NAMESPACE,
+  newKeys,
+  script,
+  statusOf,
+  until,
+  ZONES,
+} from './release';
+import type { Keys, Release } from './release';
 
 const OUTAGE_MS = 20_000;
 
@@ -40,17 +52,19 @@ export const STEPS: readonly Step[] = [
   { name: 'replace the volumes of a server', run: replaceVolumes },
   { name: 'restore from volumes and secret', run: restore },
   { name: 'rotate the cluster secret and the root key', run: rotateSecret },
+  { name: 'rotate the root credentials', run: rotateRoot },
   { name: 'upgrade without the controller', run: upgradeAtOnce },
   { name: 'add a server and a zone', run: grow },
   { name: 'undo a broken upgrade, and upgrade again', run: undo },
   { name: 'scale separate gateways', run: scaleGateways },
-  { name: 'lose a region', run: loseRegion },
+  { name: 'lose a region, and go back', run: loseRegion },
 ];
 
 async function install(release: Release): Promise<string> {
   const certificate = await newCertificate('first');
   release.trusted = certificate['tls.crt'];
   await putSecret('tls', certificate);
+  await putSecret('root', release.root);
   await release.change({
     rootCredentialsSecret: 'root',
     // The game day and the other region do not know this certificate.
@@ -193,6 +207,24 @@ async function rotateSecret(release: Release): Promise<string> {
     }
   });
   return requireNoFailure(load);
+}
+
+async function rotateRoot(release: Release): Promise<string> {
+  const old = release.endpoint;
+  await call(old, 'createBucket', 'load', {});
+  const user = { name: 'application', path: '/', bucket: 'load', actions: ['s3:*'] };
+  const load = await release.underLoad(
+    async () => {
+      release.root = newKeys('KUBERNETESTEST2');
+      await putSecret('next-root', release.root);
+      await release.change({ rootCredentialsSecret: 'next-root' });
+      await release.settle();
+    },
+    await call<Keys>(old, 'createUser', user),
+  );
+  equal(await statusOf(old, 'GET', '/load'), 403);
+  equal(await statusOf(release.endpoint, 'GET', '/load'), 200);
+  return `the old pair gets 403; an IAM user made ${requireNoFailure(load)}`;
 }
 
 async function upgradeAtOnce(release: Release): Promise<string> {
