@@ -11,6 +11,7 @@ import { IAM } from '@aws-sdk/client-iam';
 import { KMS } from '@aws-sdk/client-kms';
 import { S3 } from '@aws-sdk/client-s3';
 import { AdminClient } from '@azimuth/admin';
+import type { InputOf, OperationName, ResultOf } from '@azimuth/admin';
 import { systemClock } from '@azimuth/common';
 import { freePort, PROGRAM, ServerProcess } from '@azimuth/testkit';
 import { unzipSync, zipSync } from 'fflate';
@@ -32,9 +33,9 @@ const SECRETS = {
   AZIMUTH_ROOT_KEY: createHash('sha256').update('fixture root key').digest('base64'),
 };
 
-/** A call of the AWS SDK. Without `credentials`, the root makes it. */
+/** A call of the AWS SDK or of the admin API. Without `credentials`, the root makes it. */
 export interface Read {
-  readonly service: keyof ReturnType<FixtureServer['clients']>;
+  readonly service: keyof ReturnType<FixtureServer['clients']> | 'admin';
   readonly method: string;
   readonly input: object;
   readonly credentials?: typeof ROOT;
@@ -67,14 +68,19 @@ export class FixtureServer {
     return { s3: new S3(settings), iam: new IAM(settings), kms: new KMS(settings) };
   }
 
-  admin(): AdminClient {
+  async admin<Name extends OperationName>(
+    name: Name,
+    input: InputOf<Name>,
+  ): Promise<ResultOf<Name>> {
     const keys = { accessKey: ROOT.accessKeyId, secretKey: ROOT.secretAccessKey };
     const url = `http://${this.process.address}`;
-    return new AdminClient({ url, region: 'us-east-1', ...keys }, systemClock);
+    const client = new AdminClient({ url, region: 'us-east-1', ...keys }, systemClock);
+    return client.call(name, input).finally(() => client.close());
   }
 
   /** Returns JSON values: the output with a body as its SHA-256, or the name of a refusal. */
   async answer({ service, method, input, credentials }: Read): Promise<object> {
+    if (service === 'admin') return this.admin(method as OperationName, input) as Promise<object>;
     const client = this.clients(credentials)[service];
     const call = Reflect.get(client, method) as (input: object) => Promise<{
       Body?: { transformToByteArray(): Promise<Uint8Array> };

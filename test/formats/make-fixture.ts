@@ -30,6 +30,7 @@ const FIRST_RUN = {
 const SMALL = { AZIMUTH_RESERVE_BYTES: '0' };
 
 const s3Read = (method: string, input: object): Read => ({ service: 's3', method, input });
+const adminRead = (method: string, input = {}): Read => ({ service: 'admin', method, input });
 
 /** These bodies are in clear and repeat, so that large ones cost the zip file nothing. */
 async function writeClearObjects(server: FixtureServer): Promise<Read[]> {
@@ -120,13 +121,30 @@ async function writeImportedVersions(server: FixtureServer): Promise<void> {
     await minio.root.deleteObject({ Bucket: 'imported', Key: 'k' });
     await minio.put('imported/k', randomBytes(100));
     const { accessKeyId: accessKey, secretAccessKey: secretKey } = MINIO_ROOT;
-    const admin = server.admin();
-    await admin.call('StartImport', { endpoint: minio.endpoint, accessKey, secretKey });
-    assert.ok((await admin.call('FinishImport', {})).isFinished);
-    admin.close();
+    await server.admin('StartImport', { endpoint: minio.endpoint, accessKey, secretKey });
+    assert.ok((await server.admin('FinishImport', {})).isFinished);
   } finally {
     await minio.remove();
   }
+}
+
+/** The backup comes after the split, so it has both index groups. */
+async function writeAsOperator(server: FixtureServer): Promise<Read[]> {
+  const name = 'clear';
+  await server.clients().s3.createBucket({ Bucket: 'full' });
+  await server.admin('SetQuota', { name: 'full', bytes: 0 });
+  await server.admin('SetRateLimit', { name, requestsPerSecond: 100_000 });
+  await server.admin('SetRecoveryWindow', { bucket: name, days: 7 });
+  await server.admin('SplitIndexGroups', { to: 2, wait: true });
+  const { backup } = await server.admin('CreateBackup', {});
+  // A scheduled backup would replace this one.
+  await server.admin('ConfigureBackups', { everyMinutes: 0 });
+  return [
+    s3Read('putObject', { Bucket: 'full', Key: 'refused', Body: 'x' }),
+    adminRead('ListRateLimits'),
+    adminRead('ListRecoveryWindows'),
+    adminRead('VerifyBackup', { id: backup.id }),
+  ];
 }
 
 async function readsOfAllVersions(server: FixtureServer): Promise<Read[]> {
@@ -151,8 +169,9 @@ async function makeFixture(server: FixtureServer): Promise<void> {
   }
   await server.process.stop('SIGTERM');
 
-  // The rest is only in the log, behind the snapshots.
+  // What follows the split is only in the log, behind the snapshots.
   await server.start(SMALL);
+  reads.push(...(await writeAsOperator(server)));
   await writeImportedVersions(server);
   reads.push(...(await writeEncryptedVersions(server)), ...(await readsOfAllVersions(server)));
   const answered = await mapLimited(reads, 1, async (read) => ({
@@ -161,7 +180,7 @@ async function makeFixture(server: FixtureServer): Promise<void> {
   }));
   // An error that the story does not intend would be frozen as the right answer.
   const errors = answered.flatMap(({ answer }) => ('error' in answer ? [answer.error] : []));
-  assert.deepEqual(errors, ['AccessDenied', 'AccessDenied']);
+  assert.deepEqual(errors, ['AccessDenied', 'QuotaExceeded', 'AccessDenied']);
   await server.process.stop('SIGTERM');
 
   const zip = server.pack(answered);
