@@ -222,8 +222,8 @@ async function rotateRoot(release: Release): Promise<string> {
     },
     await call<Keys>(old, 'createUser', user),
   );
-  equal(await statusOf(old, 'GET', '/load'), 403);
-  equal(await statusOf(release.endpoint, 'GET', '/load'), 200);
+  equal(await statusOf(old, 'HEAD', '/load'), 403);
+  equal(await statusOf(release.endpoint, 'HEAD', '/load'), 200);
   return `the old pair gets 403; an IAM user made ${requireNoFailure(load)}`;
 }
 
