@@ -80,7 +80,10 @@ export class FixtureServer {
 
   /** Returns JSON values: the output with a body as its SHA-256, or the name of a refusal. */
   async answer({ service, method, input, credentials }: Read): Promise<object> {
-    if (service === 'admin') return this.admin(method as OperationName, input) as Promise<object>;
+    if (service === 'admin') {
+      const result: unknown = await this.admin(method as OperationName, input);
+      return result as object;
+    }
     const client = this.clients(credentials)[service];
     const call = Reflect.get(client, method) as (input: object) => Promise<{
       Body?: { transformToByteArray(): Promise<Uint8Array> };
