@@ -45,7 +45,8 @@ const PITFALLS: readonly string[] = [
   'A jump of the wall clock fires every timer',
 ];
 
-const TEST = /\b(?:it|describe|test)(?:\.each\([^)]*\)|\.each`[^`]*`)?\(\s*(['"`])(.*?)\1/gs;
+/** The name of a test follows its function, or the end of its table. */
+const TEST = /(?:\b(?:it|describe|test)|[)`])\(\s*(['"`])(.*?)\1/gs;
 
 interface Found {
   readonly file: string;

@@ -1,7 +1,9 @@
 import { equal, match } from 'node:assert/strict';
 
+import type { ReplicationReport } from '@azimuth/admin';
+
 import { putSecret } from './fixtures';
-import { azimuth, call, helm, kubectl, Release, statusOf, until } from './release';
+import { azimuth, call, kubectl, Release, statusOf, until } from './release';
 import type { Keys } from './release';
 
 const RULES =
@@ -12,13 +14,17 @@ const inWest = (line: string): Promise<string> =>
 const put = (region: Release, key: string): Promise<number> =>
   statusOf(region.endpoint, 'PUT', `/photos/${key}`);
 const arrival = (region: Release, key: string): Promise<void> =>
-  until(key, async () => (await statusOf(region.endpoint, 'GET', `/photos/${key}`)) === 200, 120);
+  until(key, async () => (await statusOf(region.endpoint, 'GET', `/photos/${key}`)) === 200, 60);
 
 /** Follows docs/operations/kubernetes/lose-a-region.md. */
 export async function loseRegion(east: Release): Promise<string> {
   const west = await installWest(east.image);
   for (const { endpoint } of [east, west])
-    await until('a bucket', () => call(endpoint, 'createBucket', 'photos', { isVersioned: true }));
+    await until(
+      'a bucket',
+      () => call(endpoint, 'createBucket', 'photos', { isVersioned: true }),
+      120,
+    );
   await replicate('deploy/azimuth-controller', east, west);
   await replicate('azimuth-west-zone-a-0', west, east);
   await inWest('region set passive');
@@ -26,19 +32,24 @@ export async function loseRegion(east: Release): Promise<string> {
   await arrival(west, 'before');
   equal((await put(west, 'too-early')) >= 400, true);
 
-  await helm('uninstall azimuth');
-  await kubectl('wait pods --for=delete -l app.kubernetes.io/instance=azimuth --timeout=120s');
+  await east.uninstall();
   match(await inWest(`region set active --from ${east.endpoint.region}`), /is active/);
   equal(await put(west, 'meanwhile'), 200);
 
   await east.change({});
   await until('the first region', () => azimuth('region set passive'));
   await inWest('region set passive');
-  await arrival(east, 'meanwhile');
+  await until('nothing pending', isNothingPendingInWest, 120);
+  equal(await statusOf(east.endpoint, 'GET', '/photos/meanwhile'), 200);
   match(await azimuth('region set active'), /is active/);
   equal(await put(east, 'after'), 200);
   await arrival(west, 'after');
   return 'a second release had the replica, and took writes only while it was active; the first one got them when it returned';
+}
+
+async function isNothingPendingInWest(): Promise<boolean> {
+  const reports = JSON.parse(await inWest('replication status --json')) as ReplicationReport[];
+  return reports.flatMap(({ rules }) => rules).every((rule) => rule.pendingVersions === 0);
 }
 
 async function installWest(image: string): Promise<Release> {

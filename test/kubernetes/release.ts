@@ -58,7 +58,7 @@ export async function call<Result>(
   ...args: unknown[]
 ): Promise<Result> {
   const kind = method === 'send' ? 'S3Session' : 'Provisioner';
-  const code = `[at,args]=JSON.parse(fs.readFileSync(0));new(require('@azimuth/s3-client').${kind})(at,require('@azimuth/common').systemClock,{silentMsMax:10000}).${method}(...args).then((result)=>{console.log(JSON.stringify(result??null));process.exit()})`;
+  const code = `[at,args]=JSON.parse(fs.readFileSync(0));new(require('@azimuth/s3-client').${kind})(at,require('@azimuth/common').systemClock,{silentMsMax:10000}).${method}(...args).then((result)=>process.stdout.write(JSON.stringify(result??null),()=>process.exit()))`;
   return JSON.parse(await kubectl(`exec -i client -- node -e ${code}`, [endpoint, args])) as Result;
 }
 
@@ -112,6 +112,14 @@ export class Release {
       JSON.stringify(all),
     );
     this.#values = all;
+  }
+
+  /** Leaves the volumes and the secret. */
+  async uninstall(): Promise<void> {
+    await helm(`uninstall ${this.#name}`);
+    await kubectl(
+      `wait pods --for=delete -l app.kubernetes.io/instance=${this.#name} --timeout=120s`,
+    );
   }
 
   /** The pod of the controller may be replaced while the command runs in it. */

@@ -9,7 +9,6 @@ import {
   apply,
   azimuth,
   call,
-  helm,
   kubectl,
   NAMESPACE,
   newKeys,
@@ -181,8 +180,7 @@ async function replaceVolumes(release: Release): Promise<string> {
 async function restore(release: Release): Promise<string> {
   const data = JSON.parse(await kubectl('get secret azimuth -o jsonpath={.data}')) as object;
   const load = await release.underLoad(async () => {
-    await helm('uninstall azimuth');
-    await kubectl('wait pods --for=delete -l app.kubernetes.io/name=azimuth --timeout=120s');
+    await release.uninstall();
     await kubectl('delete secret azimuth');
     await apply({ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'saved' }, data });
     await release.change({ existingSecret: 'saved' });

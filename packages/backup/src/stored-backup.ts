@@ -13,7 +13,7 @@ export interface Pacing {
 }
 
 export interface FoundBackup extends BackupName {
-  /** The stores that have its manifest. */
+  /** The stores that have its manifest, in the order of their names. */
   readonly stores: readonly BackupStore[];
 }
 
@@ -35,7 +35,7 @@ export interface Verification {
 /** Lists the backups of all clusters in the stores, oldest first. It needs no key. */
 export async function findBackups(stores: readonly BackupStore[]): Promise<FoundBackup[]> {
   const holders = new Map<string, BackupStore[]>();
-  for (const store of stores) {
+  for (const store of stores.toSorted((a, b) => a.name.localeCompare(b.name))) {
     for (const { name } of backupsAmong(await store.list()))
       holders.set(name, [...(holders.get(name) ?? []), store]);
   }
@@ -103,9 +103,7 @@ export class StoredBackup {
     { throttle, signal }: Pacing,
     isChosen: (name: string) => boolean = () => true,
   ): Promise<Verification> {
-    const copies = this.#found.stores
-      .toSorted((a, b) => a.name.localeCompare(b.name))
-      .map((store) => ({ store, damagedObjects: 0 }));
+    const copies = this.#found.stores.map((store) => ({ store, damagedObjects: 0 }));
     let isRestorable = true;
     for (const name of [this.#found.name, ...[...chunksOf(this.manifest)].filter(isChosen)]) {
       let isIntact = false;

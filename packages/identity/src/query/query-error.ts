@@ -1,5 +1,6 @@
 import { isNoQuorum, StoreError } from '@azimuth/common';
 import { S3Error, toS3Error } from '@azimuth/messages';
+import type { S3ErrorCode } from '@azimuth/messages';
 
 /** Every error code that this gateway returns for IAM and STS, with status and default message. */
 export const QUERY_ERRORS = {
@@ -88,7 +89,7 @@ export function toQueryError(error: unknown): QueryError {
   return new QueryError(isTemporary ? 'Throttling' : 'ServiceFailure', undefined, error);
 }
 
-const CODE_OF_S3_ERROR: ReadonlyMap<string, QueryErrorCode> = new Map([
+const CODE_OF_S3_ERROR: ReadonlyMap<S3ErrorCode, QueryErrorCode> = new Map([
   ['AccessDenied', 'AccessDenied'],
   ['AuthorizationHeaderMalformed', 'IncompleteSignature'],
   ['AuthorizationQueryParametersError', 'IncompleteSignature'],
@@ -104,7 +105,7 @@ const CODE_OF_S3_ERROR: ReadonlyMap<string, QueryErrorCode> = new Map([
 ]);
 
 /** The client needs the messages of these S3 errors. */
-const KEEPS_MESSAGE: ReadonlySet<string> = new Set([
+const KEEPS_MESSAGE: ReadonlySet<S3ErrorCode> = new Set([
   'AccessDenied',
   'AuthorizationHeaderMalformed',
   'AuthorizationQueryParametersError',
