@@ -120,7 +120,7 @@ export function startGateway(
     jobs.start();
     onClose(() => jobs.close());
     onClose(() => pipeline.endListeners());
-    onClose(keepEndingStuckRequests(pipeline, parts.clock));
+    onClose(keepEndingStuckRequests(pipeline, servers, parts.clock));
     const isServing = (): boolean => !server.isDraining && !pipeline.isCutOff;
     endpoints = endpointsOf(parts, isServing, identity, buckets.pending);
     admin = await nodeHost.serveAdmin(endpoints, config);

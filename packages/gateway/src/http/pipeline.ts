@@ -190,11 +190,12 @@ export class Pipeline {
    * While this gateway is cut off from the metadata, ends the requests that wait, so that their
    * clients find another gateway. Writes may wait longer, because an aborted write does not tell
    * the client whether it took effect. An upload that still receives bytes does not count as
-   * waiting, so it survives the election of a leader.
+   * waiting, so it survives the election of a leader. Returns true when it has ended a request.
    */
-  endStuckRequests(): void {
-    if (!this.isCutOff) return;
+  endStuckRequests(): boolean {
+    if (!this.isCutOff) return false;
     const nowMs = this.#options.clock.monotonicMs();
+    let hasEnded = false;
     for (const exchange of this.#inFlight.items()) {
       const { request, response, abort, body, notes } = exchange;
       // Operators need an answer most of all now, and their calls have deadlines of their own.
@@ -207,7 +208,9 @@ export class Pipeline {
       const patienceMs = isRead ? STUCK_READ_MS : STUCK_WRITE_MS;
       const isStuck = nowMs - exchange.progressMs > patienceMs && !response.headersSent;
       if (isStuck) abort.abort(noQuorum());
+      hasEnded ||= isStuck;
     }
+    return hasEnded;
   }
 
   /** Serves one request. Rejects only for a bug. */

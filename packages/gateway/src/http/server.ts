@@ -149,6 +149,8 @@ export async function startGatewayServer(handler: RequestHandler, options: Serve
     beginDrain() {
       isDraining = true;
     },
+    /** Closes the connections that wait for a request. New ones are still accepted. */
+    closeIdle: () => open.closeIdle(),
     /** Applies to new connections. @throws when key and certificate do not fit. */
     setCertificate(renewed: ServerCertificate) {
       if (server instanceof TlsServer) server.setSecureContext(tlsOptions(renewed));

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { connect } from 'node:net';
 
 import { StoreError, systemClock } from '@azimuth/common';
@@ -223,12 +224,16 @@ describe('a gateway that is cut off from the metadata', () => {
       const headers = { ...signHeaders(request, signer()), connection: 'keep-alive' };
       const answer = send(cutOff, { ...head, headers });
       while (cutOff.pipeline.requestsInFlight === 0) await systemClock.sleep(5);
+      const pooled = connect(cutOff.port, '127.0.0.1');
+      pooled.write(`OPTIONS / HTTP/1.1\r\nhost: ${cutOff.host}\r\n\r\n`);
+      await once(pooled, 'data');
       nowMs += 10_000;
-      cutOff.pipeline.endStuckRequests();
       // While the view is current, an answer may still come.
-      expect(cutOff.pipeline.requestsInFlight).toBe(1);
+      expect(cutOff.pipeline.endStuckRequests()).toBe(false);
       ages = cut;
-      cutOff.pipeline.endStuckRequests();
+      expect(cutOff.pipeline.endStuckRequests()).toBe(true);
+      cutOff.server.closeIdle();
+      await once(pooled, 'close');
       const { status, headers: answered } = await answer;
       expect([status, answered['connection']]).toEqual([503, 'close']);
     } finally {

@@ -80,6 +80,11 @@ export class OpenConnections {
     await Promise.all(Array.from(this.#byPeer.values(), closeOf));
   }
 
+  /** Closes the connections that owe no answer. */
+  closeIdle(): void {
+    for (const { socket } of this.#idle) socket.destroy();
+  }
+
   beginAnswer(connection: OpenConnection, answer: ServerResponse): void {
     connection.answers.add(answer);
     this.#idle.delete(connection);

@@ -3,38 +3,60 @@ import type { Clock } from '@azimuth/common';
 
 import { keepEndingStuckRequests } from '../../../src/http/connections/stuck-requests';
 
+function start() {
+  let nowMs = 0;
+  let tick: (() => void) | null = null;
+  const clock: Clock = {
+    ...systemClock,
+    monotonicMs: () => nowMs,
+    schedule: (_delayMs, callback) => {
+      tick = callback;
+      return () => (tick = null);
+    },
+  };
+  let calls = { ends: 0, closes: 0 };
+  const pipeline = {
+    ...{ requestsInFlight: 1, isCutOff: false, hasStuck: false },
+    endStuckRequests(): boolean {
+      calls.ends += 1;
+      return this.hasStuck;
+    },
+  };
+  const stop = keepEndingStuckRequests(pipeline, [{ closeIdle: () => (calls.closes += 1) }], clock);
+  /** Counts the calls in a number of turns of the given length. */
+  const callsOf = (turns: number, turnMs = 260) => {
+    calls = { ends: 0, closes: 0 };
+    for (let turn = 0; turn < turns; turn += 1) {
+      nowMs += turnMs;
+      tick?.();
+    }
+    return calls;
+  };
+  return { pipeline, callsOf, stop };
+}
+
 describe('stuck requests', () => {
   it('are ended by a gateway that is on time, not by one that comes late itself', () => {
-    let nowMs = 0;
-    let tick: (() => void) | null = null;
-    const clock: Clock = {
-      ...systemClock,
-      monotonicMs: () => nowMs,
-      schedule: (_delayMs, callback) => {
-        tick = callback;
-        return () => (tick = null);
-      },
-    };
-    let calls = 0;
-    const stop = keepEndingStuckRequests(
-      { endStuckRequests: () => (calls += 1), requestsInFlight: 1 },
-      clock,
-    );
-    /** Counts how often requests were ended, in a number of turns of the given length. */
-    const callsOf = (turns: number, turnMs: number): number => {
-      calls = 0;
-      for (let turn = 0; turn < turns; turn += 1) {
-        nowMs += turnMs;
-        tick?.();
-      }
-      return calls;
-    };
-    expect(callsOf(4, 260)).toBe(1);
-    expect(callsOf(4, 260)).toBe(4);
-    expect(callsOf(10, 600)).toBe(0);
-    expect(callsOf(3, 260)).toBe(0);
-    expect(callsOf(2, 260)).toBe(2);
+    const { callsOf, stop } = start();
+    expect(callsOf(4).ends).toBe(1);
+    expect(callsOf(4).ends).toBe(4);
+    expect(callsOf(10, 600).ends).toBe(0);
+    expect(callsOf(3).ends).toBe(0);
+    expect(callsOf(2).ends).toBe(2);
     stop();
-    expect(tick).toBeNull();
+    expect(callsOf(4).ends).toBe(0);
+  });
+
+  it('close the idle connections once in each outage, so that pools move elsewhere (P3)', () => {
+    const { pipeline, callsOf } = start();
+    const closesWith = (isCutOff: boolean, hasStuck: boolean): number => {
+      Object.assign(pipeline, { isCutOff, hasStuck });
+      return callsOf(8).closes;
+    };
+    expect(closesWith(true, false)).toBe(0);
+    expect(closesWith(true, true)).toBe(1);
+    expect(closesWith(true, false) + closesWith(true, true)).toBe(0);
+    expect(closesWith(false, false)).toBe(0);
+    expect(closesWith(true, true)).toBe(1);
   });
 });
