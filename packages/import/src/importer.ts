@@ -1,7 +1,7 @@
 import { BEAT_MS, isBug, StoreError } from '@azimuth/common';
 import { JobRunner, Lease } from '@azimuth/jobs';
 import type { Job, JobHost, Partition } from '@azimuth/jobs';
-import { S3Error } from '@azimuth/messages';
+import { toS3Error } from '@azimuth/messages';
 import { IMPORT_LEASE } from '@azimuth/records';
 
 import { isRequested, takeTurn } from './buckets/bucket-pass';
@@ -160,7 +160,8 @@ export class Importer {
   #reasonOf(error: unknown): string {
     if (error instanceof SourceError) return boundedLines([error.message]).join();
     if (isBug(error)) this.#parts.onBug(error);
-    const what = error instanceof S3Error ? `${error.code}: ${error.message}` : String(error);
-    return boundedLines([`this cluster cannot take it: ${what}`]).join();
+    const { code, message } = toS3Error(error);
+    const what = code === 'InternalError' ? String(error) : `${code}: ${message}`;
+    return boundedLines([`this cluster cannot take it (see \`azimuth status\`): ${what}`]).join();
   }
 }

@@ -2,6 +2,7 @@
 import { DEFAULT_STORAGE_CLASS } from '@azimuth/bucket-rules';
 import { listingGroupOf, overIndexGroups } from '@azimuth/clients';
 import { FairSemaphore, groupBy, hasCode, withTimeout } from '@azimuth/common';
+import { isDeletionHeld } from '@azimuth/jobs';
 import { S3Error } from '@azimuth/messages';
 import { locateObject } from '@azimuth/objects';
 import type { ImportSource, SourceVersion } from '@azimuth/objects';
@@ -20,7 +21,7 @@ import { attributesIn, headVersion, isPlainKey, readVersion } from './source/sou
 
 /** The requests that the gateway admits are the real limit. */
 const LIMITS = { silentMsMax: 10_000, socketsMax: 4_096 };
-/** After the source has failed to answer, requests do not wait for it for this time. */
+/** After the source has failed a probe, requests do not wait for it for this time. */
 const DOWN_MS = 30_000;
 const DOWN_WITHOUT_COPY_MS = 1_000;
 const FETCHES_MAX = 32;
@@ -39,6 +40,7 @@ export class ReadThrough implements ImportSource {
   readonly #fetching = new Map<string, Promise<void>>();
   readonly #fetches = new FairSemaphore({ permits: FETCHES_MAX, waitingMax: 8 * FETCHES_MAX });
   #failedMs = -Infinity;
+  #isProbing = false;
 
   constructor(context: ImportContext) {
     this.#context = context;
@@ -142,19 +144,34 @@ export class ReadThrough implements ImportSource {
     ask: (work: BucketWork) => Promise<Result>,
     fallback?: Result,
   ): Promise<Result> {
-    const { clock } = this.#context;
+    const { clock, view } = this.#context;
+    // Restored metadata may have lost the end of the import. Our copy is then the newer one.
+    if (fallback !== undefined && isDeletionHeld(view)) return fallback;
+    let link: SourceLink | undefined;
     try {
       const record = await this.#documents.sources.find(SOURCE);
       const downMs = fallback === undefined ? DOWN_WITHOUT_COPY_MS : DOWN_MS;
       if (record === null || clock.monotonicMs() - this.#failedMs < downMs)
         throw new SourceError('the source does not answer');
-      const result = await ask(workOn(bucket, this.#links.of(record), this.#context, signal));
+      link = this.#links.of(record);
+      const result = await ask(workOn(bucket, link, this.#context, signal));
       this.#failedMs = -Infinity;
       return result;
     } catch (error) {
-      if (error instanceof SourceError && error.status === 0) this.#failedMs = clock.monotonicMs();
+      if (error instanceof SourceError && error.status === 0 && link !== undefined)
+        void this.#probe(link);
       return error instanceof SourceError && fallback !== undefined ? fallback : unavailable(error);
     }
+  }
+
+  /** A tenant can store an object whose requests fail. That must not cut others off the source. */
+  async #probe({ source }: SourceLink): Promise<void> {
+    if (this.#isProbing) return;
+    this.#isProbing = true;
+    await source.probe(this.#stop.signal).catch(() => {
+      this.#failedMs = this.#context.clock.monotonicMs();
+    });
+    this.#isProbing = false;
   }
 
   #hasPassed({ name }: BucketRecord): boolean {

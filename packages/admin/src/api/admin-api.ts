@@ -166,7 +166,7 @@ export class AdminApi {
     throw new StoreError('PERMISSION_DENIED', {
       reason: `${principal.arn} is not authorized to perform ${action}`,
       hint: isOperator
-        ? 'attach the policy AzimuthOperator or AzimuthReadOnlyOperator'
+        ? 'attach the policy AzimuthOperator, or AzimuthReadOnlyOperator for reads'
         : "only identities in the account of the cluster's root key can be operators",
     });
   }

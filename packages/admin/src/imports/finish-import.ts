@@ -47,14 +47,21 @@ export const KEY_LIST = {
 type Reporting = Call<ImportNote>;
 type Named = readonly [name: string, record: BucketImport];
 
+/** What a command finds beside the reports of single keys. Differences keep an import open. */
+interface Findings {
+  readonly notes: ImportNote[];
+  readonly differences: ImportNote[];
+}
+
 /** Has a pass compare each version with the source, and mend what it can. */
 export async function verifyImport(call: Reporting, input: Fields<typeof VERIFY>) {
   const source = await requireSource(call);
-  const notes = await followSource(call, source);
+  const found: Findings = { notes: [], differences: [] };
+  await followSource(call, source, found);
   const names = await chosenBuckets(call, input.buckets);
   const depth = input.bytes ? 'bytes' : 'headers';
-  const buckets = await runPass(call, names, { depth, acceptsDeletions: input.acceptDeletions });
-  return reportOf(call, buckets, notes, input.buckets.length === 0);
+  await runPass(call, names, { depth, acceptsDeletions: input.acceptDeletions }, found);
+  return reportOf(call, await recordsOf(call, names), found, input.buckets.length === 0);
 }
 
 /**
@@ -65,20 +72,20 @@ export async function verifyImport(call: Reporting, input: Fields<typeof VERIFY>
 export async function finishImport(call: Reporting, input: Fields<typeof FINISH>) {
   const documents = new ImportDocuments(call);
   const source = await requireSource(call);
-  let notes: ImportNote[] = [];
+  const found: Findings = { notes: [], differences: [] };
   try {
-    notes = await followSource(call, source);
-    await settle(call, await chosenBuckets(call, input.buckets), input.skipVerify);
+    await followSource(call, source, found);
+    await settle(call, await chosenBuckets(call, input.buckets), input.skipVerify, found);
   } catch (error) {
     if (!input.force || !hasCode(error, 'PRECONDITION_FAILED', 'INVALID_ARGUMENT')) throw error;
-    notes.push({
+    found.notes.push({
       subject: 'the import',
       problem: `it ends unchecked: ${String(error.detail['reason'])}`,
     });
   }
   const isAll = input.buckets.length === 0;
   const buckets = await recordsOf(call, await chosenBuckets(call, input.buckets));
-  const report = await reportOf(call, buckets, notes, isAll);
+  const report = await reportOf(call, buckets, found, isAll);
   if (report.differences > 0 && !input.force) return { ...report, isFinished: false };
   if (isAll)
     await documents.sources.update(SOURCE, (now) => now && { ...now, takesAllBuckets: false });
@@ -109,13 +116,19 @@ export async function addKeys(call: Call, { bucket, keys }: Fields<typeof KEY_LI
   return { missing: sumOf(missing), isImported: true };
 }
 
-async function settle(call: Reporting, names: readonly string[], skipsVerify: boolean) {
-  const acceptsDeletions = false;
-  if (!skipsVerify) await runPass(call, names, { depth: 'headers', acceptsDeletions });
-  for (let [busy, passes] = [names, 0]; busy.length > 0; passes += 1) {
+async function settle(
+  call: Reporting,
+  names: readonly string[],
+  skipsVerify: boolean,
+  found: Findings,
+) {
+  const pass = (some: readonly string[], depth: PassRequest['depth']) =>
+    runPass(call, some, { depth, acceptsDeletions: false }, found);
+  const verified = skipsVerify ? names : await pass(names, 'headers');
+  for (let [busy, passes] = [verified, 0]; busy.length > 0; passes += 1) {
     if (passes === LAST_PASSES_MAX)
       throw refusal(`the source is still written to: ${busy.join(', ')}`, 'stop its clients first');
-    const buckets = await runPass(call, busy, { depth: 'listing', acceptsDeletions });
+    const buckets = await recordsOf(call, await pass(busy, 'listing'));
     busy = buckets
       .filter(
         ([, { last }]) =>
@@ -125,13 +138,16 @@ async function settle(call: Reporting, names: readonly string[], skipsVerify: bo
   }
 }
 
-/** Asks the gateway that imports for a pass over each bucket, and waits for them. */
+/**
+ * Asks the gateway that imports for a pass over each bucket, and waits for them. Returns the buckets
+ * whose pass has ended. One whose pass keeps failing is a difference.
+ */
 async function runPass(
   call: Reporting,
   names: readonly string[],
   wanted: Omit<PassRequest, 'id'>,
-): Promise<Named[]> {
-  const { view, clock } = call;
+  found: Findings,
+): Promise<string[]> {
   const { buckets } = new ImportDocuments(call);
   const asked = await mapLimited(names, PARALLEL_MAX, async (name) => {
     const record = await buckets.update(name, (before) => {
@@ -150,36 +166,54 @@ async function runPass(
     });
     return [name, record?.isClosing === false ? record.request.id : 0] as const;
   });
-  for (const [name, id] of asked)
-    for (;;) {
-      const record = await buckets.read(name);
-      if (record === null || (record.last?.id ?? 0) >= id) break;
-      if (isPaused(view, 'import', clock.wallMs()))
-        throw refusal('the import is paused', 'see `azimuth jobs list`');
-      if ((await view.bucket(name))?.bucketId !== record.bucketId)
-        throw refusal(`the bucket ${name} was not created`, 'run `azimuth import start` again');
-      if (record.failure !== null && record.failure.count >= FAILURES_MAX)
-        throw refusal(`bucket ${name}: ${record.failure.reason}`, 'the import keeps trying');
-      await clock.sleep(VIEW_POLL_MS);
-    }
-  return recordsOf(call, names);
+  const passed: string[] = [];
+  for (const [name, id] of asked) {
+    const failure = await awaitPass(call, name, id);
+    const advice = `the import keeps trying; \`azimuth import finish --bucket ${name} --force\` keeps what has arrived`;
+    if (failure === null) passed.push(name);
+    else found.differences.push({ subject: `bucket ${name}`, problem: `${failure}; ${advice}` });
+  }
+  return passed;
 }
 
-/** Takes up new buckets and the changes to users. Returns what does not come along of them. */
-async function followSource(call: Reporting, record: SourceRecord): Promise<ImportNote[]> {
+/** Returns why the pass keeps failing, or null when it has ended. */
+async function awaitPass(call: Reporting, name: string, id: number): Promise<string | null> {
+  const { buckets } = new ImportDocuments(call);
+  for (;;) {
+    const record = await buckets.read(name);
+    if (record === null || (record.last?.id ?? 0) >= id) return null;
+    requireRunning(call);
+    if ((await call.view.bucket(name))?.bucketId !== record.bucketId)
+      throw refusal(`the bucket ${name} was not created`, 'run `azimuth import start` again');
+    if (record.failure !== null && record.failure.count >= FAILURES_MAX)
+      return `it was not compared: ${record.failure.reason}`;
+    await call.clock.sleep(VIEW_POLL_MS);
+  }
+}
+
+function requireRunning({ view, clock }: Reporting): void {
+  if (isPaused(view, 'import', clock.wallMs()))
+    throw refusal('the import is paused', 'see `azimuth jobs list`');
+}
+
+/** Takes up new buckets and the changes to users. */
+async function followSource(call: Reporting, record: SourceRecord, found: Findings) {
+  requireRunning(call);
   const documents = new ImportDocuments(call);
   const opened = openSource(record, { ...call, rootKey: await requireRootKey(call) });
-  return using(opened, async (source) => {
+  const identities = await using(opened, async (source) => {
     await openNewBuckets({ ...call, documents, source, random: systemRandom });
-    return (await followIdentities(call, source, record, 'follow'))?.notes ?? [];
+    return followIdentities(call, source, record, 'follow');
   });
+  found.notes.push(...(identities?.notes ?? []));
+  found.differences.push(...(identities?.differences ?? []));
 }
 
 /** A bucket that is left out is a difference too, when the report is about all buckets. */
 async function reportOf(
   call: Reporting,
   buckets: readonly Named[],
-  notes: ImportNote[],
+  found: Findings,
   isAll: boolean,
 ) {
   const source = await requireSource(call);
@@ -188,7 +222,7 @@ async function reportOf(
     .map(([name, { running }]) =>
       bucketNote(name, `keys after ${JSON.stringify(running?.afterKey ?? '')} were never copied`),
     );
-  const leftOut = [...(isAll ? source.notes : []), ...unfinished];
+  const leftOut = [...found.differences, ...(isAll ? source.notes : []), ...unfinished];
   let differences = leftOut.length;
   await call.report(leftOut);
   for await (const problems of problemsOf(call, buckets)) {
@@ -203,7 +237,7 @@ async function reportOf(
     );
   return {
     ...{ buckets: buckets.length, versions: sum('versions'), bytes: sum('bytes'), differences },
-    notes: [...blindSpotsOf(source), ...notes, ...buckets.flatMap(notesOf)],
+    notes: [...blindSpotsOf(source), ...found.notes, ...buckets.flatMap(notesOf)],
   };
 }
 

@@ -17,6 +17,11 @@ const NAMED_BUCKETS_MAX = 5;
 
 type Source = Pick<SourceRecord, 'takesIdentities' | 'accessKey' | 'identities'>;
 
+export interface FollowedIdentities extends IdentityImport {
+  /** Not empty when they were not followed. A key that the source has revoked then works here. */
+  readonly differences: readonly ImportNote[];
+}
+
 /**
  * Makes the users of the root account those of the source. Null when the import has none.
  *
@@ -27,7 +32,7 @@ export async function followIdentities(
   source: SourceStore,
   { takesIdentities, accessKey, identities: before }: Source,
   mode: 'dry-run' | 'follow' | 'overwrite',
-): Promise<IdentityImport | null> {
+): Promise<FollowedIdentities | null> {
   if (!takesIdentities) return null;
   const exported = await exportOf(call, source);
   const root = clusterRootPrincipal(call.view.map().settings.clusterId);
@@ -35,17 +40,17 @@ export async function followIdentities(
   const options = { accountId: root.accountId, sourceAccessKey: accessKey };
   const planned = await importMinioIdentities(context, exported, { ...options, dryRun: true });
   const notes = [...(await exposedBuckets(call, root.canonicalId)), ...planned.notes];
-  if (mode === 'dry-run') return { ...planned, notes };
+  if (mode === 'dry-run') return { ...planned, notes, differences: [] };
   const count = planned.users + planned.serviceAccounts;
   const reason = mode === 'follow' ? await whyNotFollowed(call, before, count) : null;
   if (reason !== null) {
-    const problem = `they are no longer followed, because ${reason}; \`azimuth import start --identities\` overwrites them with those of the source`;
-    return { ...planned, notes: [{ subject: 'the users', problem }, ...notes] };
+    const problem = `they are no longer followed, because ${reason}; \`azimuth import start --identities\` overwrites them with those of the source, and \`--no-identities\` keeps them`;
+    return { ...planned, notes, differences: [{ subject: 'the users', problem }] };
   }
   await importMinioIdentities(context, exported, { ...options, dryRun: false });
   const identities = { digest: await digestOfImported(call), count };
   await new ImportDocuments(call).sources.update(SOURCE, (now) => now && { ...now, identities });
-  return { ...planned, notes };
+  return { ...planned, notes, differences: [] };
 }
 
 async function exportOf({ signal }: Call, source: SourceStore) {
@@ -63,7 +68,9 @@ async function exportOf({ signal }: Call, source: SourceStore) {
 async function whyNotFollowed(call: Call, before: Source['identities'], count: number) {
   if (before === undefined) return null;
   if (count < before.count / 2) return `the source has only ${count} of its ${before.count} keys`;
-  return before.digest === (await digestOfImported(call)) ? null : 'some were changed here';
+  // A run takes several commands, and we cannot tell half a run from a change by an operator.
+  const isSame = before.digest === (await digestOfImported(call));
+  return isSame ? null : 'some were changed here, or an earlier run was interrupted';
 }
 
 /** Without the secrets, which a new root key seals anew. */

@@ -22,6 +22,11 @@ import { followIdentities } from './follow-identities';
 import { keyNote } from './import-status';
 import { blindSpotsOf, connectSource, refusal, STATED_SOURCE, using } from './stated-source';
 
+const ONLY_NAMED = {
+  subject: 'the import',
+  problem: 'it keeps to the buckets that were named; add others with --bucket',
+};
+
 export const START = {
   ...STATED_SOURCE,
   /** Null for no limit. Default: as it is. */
@@ -117,6 +122,8 @@ export async function startImport(call: Call, input: Fields<typeof START>) {
     const mode = input.identities === true ? 'overwrite' : 'follow';
     const identities = await followIdentities(call, source, wanted, mode);
     const { notes = [] } = (await documents.sources.read(SOURCE)) ?? {};
-    return { identities, notes: [...notes, ...(identities?.notes ?? [])] };
+    const scope = input.buckets.length === 0 && !wanted.takesAllBuckets ? [ONLY_NAMED] : [];
+    const ofUsers = [...(identities?.differences ?? []), ...(identities?.notes ?? [])];
+    return { identities, notes: [...scope, ...notes, ...ofUsers] };
   });
 }

@@ -36,13 +36,7 @@ export async function connectSource(call: Call, stated: Fields<typeof STATED_SOU
       call.clock,
     );
   // A proxy may replace the header `server`, but the refusal of a HEAD also has one of MinIO's own.
-  const probe = { method: 'HEAD', bucket: `azimuth-${clusterId}`, key: 'probe' } as const;
-  const { headers } = await using(open(false), (source) =>
-    source.send(probe, call.signal).catch((error: unknown) => {
-      if (error instanceof SourceError && error.status > 0) return error;
-      throw error;
-    }),
-  );
+  const headers = await using(open(false), (source) => source.probe(call.signal));
   const isMinio =
     'x-minio-error-code' in headers || headerOf(headers, 'server')?.startsWith('MinIO') === true;
   if (stated.identities === true && !isMinio)

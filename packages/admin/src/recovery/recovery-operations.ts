@@ -1,9 +1,11 @@
 /** What follows a recovery or a restore. See docs/operations/recovery.md. */
 import { Documents } from '@azimuth/clients';
+import { StoreError } from '@azimuth/common';
+import { ImportDocuments, SOURCE } from '@azimuth/import';
 import { isDeletionHeld } from '@azimuth/jobs';
 import { RECOVERY } from '@azimuth/records';
 
-import { reads, writes } from '../operation';
+import { flag, reads, writes } from '../operation';
 import { findLostBlobs } from './lost-blobs';
 
 export const RECOVERY_OPERATIONS = {
@@ -15,8 +17,15 @@ export const RECOVERY_OPERATIONS = {
     return { ...recovery, isDeletionHeld: isDeletionHeld(call.view), blobs };
   }),
   /** Ends the hold on deletions. The shards that only the lost history knew then become orphans. */
-  FinishRecovery: writes({}, async (call) => {
+  FinishRecovery: writes({ resumeImport: flag }, async (call, { resumeImport }) => {
     const wasHeld = isDeletionHeld(call.view);
+    const source = await new ImportDocuments(call).sources.read(SOURCE);
+    // An import that had ended would follow what was deleted at its source since then.
+    if (wasHeld && source !== null && !resumeImport)
+      throw new StoreError('PRECONDITION_FAILED', {
+        reason: `the metadata has an import from ${source.endpoint}, which would go on`,
+        hint: 'if it had ended, run `azimuth import finish --force` first; else pass --resume-import',
+      });
     await new Documents(call, RECOVERY).update('hold', () => null);
     return { wasHeld };
   }),

@@ -69,6 +69,7 @@ export function recoveryCommand(context: CliContext): CliCommand {
       'Ends the hold on deletions. The shards of the objects that were lost are then deleted, so ' +
         'a newer replica or backup that turns up later cannot bring these objects back.',
     )
+    .option('--resume-import', 'confirm that the import in the metadata had not ended', false)
     .calls('FinishRecovery', {
       text: ({ wasHeld }) => (wasHeld ? 'the cluster deletes shards again' : 'there was no hold'),
     });

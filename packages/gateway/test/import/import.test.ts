@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 
 import type { S3 } from '@aws-sdk/client-s3';
+import { DELETION_HOLD } from '@azimuth/records';
 
 import { refusalOf } from '../support/cluster-gateway';
 import { Bucket, ImportStory, keysIn, textIn } from './import-story';
@@ -268,12 +269,69 @@ story('serves what has arrived while the source is down, and can end without it'
     'ServiceUnavailable',
   ]);
   expect(await keysIn(s.here)).toEqual(['arrived']);
+  // Once a probe has failed too, reads no longer ask the source.
+  const asked = () => s.requests.filter((line) => line.endsWith('/arrived')).length;
+  for (let before = -1; before !== asked(); await textIn(s.here, 'arrived')) before = asked();
   await putAll(s.here, 'new');
   await s.here.deleteObjectTagging({ Bucket, Key: 'new' });
   await expect(s.call('FinishImport', {})).rejects.toThrow('the source does not answer');
   const { result } = await s.call('FinishImport', { force: true });
   expect(JSON.stringify(result.notes)).toContain('it ends unchecked');
   expect(await textIn(s.here, 'unknown')).toBe('NoSuchKey');
+});
+
+story('lets no broken object cut other keys off the source', async (s) => {
+  await putAll(s.there, 'broken', 'k');
+  await s.start();
+  await s.verify();
+  await s.call('PauseJob', { name: 'import' });
+  await s.there.putObject({ Bucket, Key: 'k', Body: 'new k' });
+  s.fault = (line) => !line.includes('broken');
+  expect(await textIn(s.here, 'broken')).toBe('old broken');
+  expect(await textIn(s.here, 'k')).toBe('new k');
+});
+
+story('names a bucket that the source has deleted, and still compares the others', async (s) => {
+  await s.there.createBucket({ Bucket: 'gone' });
+  await s.start();
+  await s.verify();
+  await s.there.deleteBucket({ Bucket: 'gone' });
+  await putAll(s.there, 'late');
+
+  const { result, lines } = await s.call('FinishImport', {});
+
+  expect(lines).toEqual([
+    expect.stringMatching(/^bucket gone: .*NoSuchBucket.*--bucket gone --force/),
+  ]);
+  expect(result).toMatchObject({ isFinished: false, versions: 1 });
+});
+
+story(
+  'follows nothing after a restore, until the operator says that it had not ended',
+  async (s) => {
+    await putAll(s.there, 'k');
+    await s.start();
+    await s.verify();
+    const hold = { name: DELETION_HOLD, document: '{}', expected: null };
+    await s.target.metadata.root('SetDocument', hold);
+    await expect(s.verify()).rejects.toThrow('the import is paused');
+    await s.there.putObject({ Bucket, Key: 'k', Body: 'new k' });
+    expect(await textIn(s.here, 'k')).toBe('old k');
+
+    await expect(s.call('FinishRecovery', {})).rejects.toThrow('--resume-import');
+    await s.call('FinishRecovery', { resumeImport: true });
+    expect(await s.verify()).toEqual([]);
+    expect(await textIn(s.here, 'k')).toBe('new k');
+  },
+);
+
+story('says that it keeps to named buckets, and that only ours has versioning', async (s) => {
+  await s.call('StartImport', { ...s.stated, buckets: [Bucket] });
+  const again = await s.call('StartImport', s.stated);
+  expect(JSON.stringify(again.result.notes)).toContain('add others with --bucket');
+  await s.here.putBucketVersioning({ Bucket, VersioningConfiguration: { Status: 'Enabled' } });
+  const { result } = await s.call('VerifyImport', {});
+  expect(JSON.stringify(result.notes)).toContain('versioning here, but not at the source');
 });
 
 story('refuses a start that cannot work, and changes nothing', async (s) => {

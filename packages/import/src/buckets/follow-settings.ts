@@ -38,8 +38,11 @@ export async function followSettings(
     if (digest !== undefined)
       settings.push(refusal === undefined ? [name, digest] : [name, digest, refusal]);
   }
+  const keepsMore =
+    found.documents.get('BucketVersioning') === null && bucket.versioning !== 'unversioned';
   const notes = boundedLines([
     ...found.notes,
+    ...(keepsMore ? ['it has versioning here, but not at the source'] : []),
     ...settings.flatMap(([, , refusal]) => refusal ?? []),
   ]);
   await documents.change(bucket, () => ({ settings, notes, quotaBytes }));

@@ -20,7 +20,7 @@ export interface SourceCall {
 
 /** The source is at fault, and not this cluster. */
 export class SourceError extends Error {
-  /** 0 when the source did not answer; 200 for a success that cannot be right. */
+  /** 0 without an answer that can be read; 200 for a success that cannot be right. */
   readonly status: number;
   /** The error code of S3; empty when the answer has none. */
   readonly code: string;
@@ -43,7 +43,7 @@ export interface SourceOptions extends S3Endpoint {
 export class SourceStore {
   readonly isMinio: boolean;
   readonly #session: S3Session;
-  readonly #userAgent: string;
+  readonly #clusterId: string;
 
   constructor(
     options: SourceOptions,
@@ -52,7 +52,7 @@ export class SourceStore {
   ) {
     this.isMinio = options.isMinio;
     this.#session = new S3Session(options, clock, { silentMsMax, socketsMax });
-    this.#userAgent = importUserAgent(options.clusterId);
+    this.#clusterId = options.clusterId;
   }
 
   /** Resolves for a status below 300. */
@@ -68,16 +68,27 @@ export class SourceStore {
       method,
       path: `/${encodeKey(key === undefined ? bucket : `${bucket}/${key}`)}`,
       ...(parameters.length > 0 && { query: parameters.join('&') }),
-      headers: { ...headers, 'user-agent': this.#userAgent },
+      headers: { ...headers, 'user-agent': importUserAgent(this.#clusterId) },
       ...stream,
     };
     const answer = await this.#session.send(call, signal).catch((error: unknown) => {
       if (!hasCode(error, 'UNAVAILABLE', 'TIMEOUT', 'OVERLOADED')) throw error;
       const reason = error.code === 'TIMEOUT' ? 'timed out' : (error.detail['reason'] ?? 'failed');
-      throw new SourceError(`the source does not answer: ${reason}`, { status: 0 });
+      const what = /^Parse Error/.test(`${reason}`) ? 'sent invalid HTTP' : 'does not answer';
+      throw new SourceError(`the source ${what}: ${reason}`, { status: 0 });
     });
     if (answer.status >= 300) throw refusalOf(answer);
     return answer;
+  }
+
+  /** The headers of any answer, to a request that depends on nothing that a tenant has stored. */
+  async probe(signal: AbortSignal): Promise<SourceHeaders> {
+    const call = { method: 'HEAD', bucket: `azimuth-${this.#clusterId}`, key: 'probe' } as const;
+    const { headers } = await this.send(call, signal).catch((error: unknown) => {
+      if (error instanceof SourceError && error.status > 0) return error;
+      throw error;
+    });
+    return headers;
   }
 
   /** The text of an answer; null when the source lacks the thing, or the whole feature. */
