@@ -280,6 +280,20 @@ story('serves what has arrived while the source is down, and can end without it'
   expect(await textIn(s.here, 'unknown')).toBe('NoSuchKey');
 });
 
+story('stores no other version under the ETag that was listed', async (s) => {
+  await putAll(s.there, 'k');
+  s.fault = (line, { headers }) => line !== 'GET /moving/k' || (headers.etag = '"newer"');
+  await s.call('StartImport', { ...s.stated, ignoreEtags: true });
+  expect(await s.verify()).toEqual([expect.stringContaining('changed the version')]);
+});
+
+story('asks for no key that the source may take for another one', async (s) => {
+  await s.start({ isPaused: true });
+  for (const key of ['odd//k', '/odd', 'odd__XLDIR__'])
+    expect(await textIn(s.here, key)).toBe('NoSuchKey');
+  expect(s.requests.filter((line) => line.includes('odd'))).toEqual([]);
+});
+
 story('lets no broken object cut other keys off the source', async (s) => {
   await putAll(s.there, 'broken', 'k');
   await s.start();
