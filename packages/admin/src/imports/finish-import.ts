@@ -139,7 +139,7 @@ async function settle(
 }
 
 /**
- * Asks the gateway that imports for a pass over each bucket, and waits for them. Returns the buckets
+ * Asks the gateway that imports for a pass over each bucket, and waits for them. Returns those
  * whose pass has ended. One whose pass keeps failing is a difference.
  */
 async function runPass(
