@@ -333,7 +333,7 @@ it('brings back no key that was revoked here, unless the operator says so', asyn
   expect(await stateOf()).toBe('Inactive');
   // As long as they are not followed, a key that the source revokes would go on working here.
   expect(await failureOf(command('verify', '--bucket', 'traps'))).toMatch(
-    /^the users: they are no longer followed.*^2 differences/ms,
+    /^Error: the users: they are no longer followed.*^2 differences/ms,
   );
 
   await command('start', ...minio.sourceOptions, '--identities');
