@@ -25,11 +25,15 @@ const FILES = [
 /** The entries of each file. */
 export type Export = Partial<Record<(typeof FILES)[number], object>>;
 
-export function readExport(files: Export): MinioIdentities {
+export function zipExport(files: Export): Uint8Array {
   const entries = FILES.map(
     (name) => [`iam-assets/${name}.json`, Buffer.from(JSON.stringify(files[name] ?? {}))] as const,
   );
-  return readMinioIdentities(zipSync(Object.fromEntries(entries)));
+  return zipSync(Object.fromEntries(entries));
+}
+
+export function readExport(files: Export): MinioIdentities {
+  return readMinioIdentities(zipExport(files));
 }
 
 const random = seededRandom(5);

@@ -18,8 +18,8 @@ export interface SourceRecord {
   /** True also takes the buckets that the source gets later. */
   readonly takesAllBuckets: boolean;
   readonly takesIdentities: boolean;
-  /** The imported identities after their last import, and the number of their keys. */
-  readonly identities?: { readonly digest: string; readonly count: number };
+  /** Each state in which the last run may have left the imported identities; their keys. */
+  readonly identities?: { readonly digests: readonly string[]; readonly count: number };
   readonly bytesPerSecond: number | null;
   /** False for a source whose ETags look like an MD5, but are none. */
   readonly checksEtags: boolean;

@@ -12,5 +12,5 @@ export { queryIndex } from './state-machine/index/index-queries';
 export { MemoryKeyValueStore } from './state-machine/engine/memory-key-value-store';
 export { requireApplyVersion } from './state-machine/require-apply-version';
 export { RootCommandSet } from './state-machine/root/root-commands';
-export { queryRoot } from './state-machine/root/root-queries';
+export { queryRoot, watchResult } from './state-machine/root/root-queries';
 export { openSnapshots } from './server/node-storage';

@@ -1,5 +1,11 @@
 import { IdentityTable, SuspectDisks } from '@azimuth/clients';
-import type { CallOptions, ClusterView, IdentitySnapshot, MetadataClient } from '@azimuth/clients';
+import type {
+  CallOptions,
+  ClusterView,
+  IdentitySnapshot,
+  MetadataAdministration,
+  MetadataClient,
+} from '@azimuth/clients';
 import { offAbort, onAbort, refusalError, required, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import {
@@ -11,6 +17,7 @@ import {
   queryIndex,
   queryRoot,
   RootCommandSet,
+  watchResult,
 } from '@azimuth/metadata-raft';
 import type { CommandSetFactory } from '@azimuth/metadata-raft';
 import type { ClusterMap, ClusterSettings } from '@azimuth/placement';
@@ -105,6 +112,10 @@ export class MemoryMetadataClient implements MetadataClient {
     const { machine } = this.#indexGroup(group);
     return this.#query(options, () => queryIndex(machine.commands.state, name, args));
   };
+
+  /** Answers at once, also when nothing has changed. */
+  watch: MetadataAdministration['watch'] = (request) =>
+    this.#query(undefined, () => watchResult(this.#root.machine.commands, request));
 
   heartbeat(heartbeat: NodeHeartbeat): Promise<HeartbeatResult> {
     this.#heartbeats.set(heartbeat.nodeId, heartbeat);

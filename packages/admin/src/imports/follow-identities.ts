@@ -1,10 +1,8 @@
 /** The users of a MinIO. They are followed only while that cannot undo what an operator did. */
-import { hash } from 'node:crypto';
-
 import { clusterRootPrincipal } from '@azimuth/access';
 import { isImporting } from '@azimuth/bucket-rules';
 import { invalidArgument } from '@azimuth/common';
-import { importMinioIdentities, readIdentities, readMinioIdentities } from '@azimuth/identity';
+import { importMinioIdentities, readMinioIdentities } from '@azimuth/identity';
 import type { IdentityImport, ImportNote } from '@azimuth/identity';
 import { ImportDocuments, SOURCE, SourceError } from '@azimuth/import';
 import type { SourceRecord, SourceStore } from '@azimuth/import';
@@ -15,9 +13,14 @@ import type { Call } from '../operation';
 
 const NAMED_BUCKETS_MAX = 5;
 
-type Source = Pick<SourceRecord, 'takesIdentities' | 'accessKey' | 'identities'>;
+type Source = Pick<SourceRecord, 'takesIdentities' | 'accessKey'>;
+type Announced = NonNullable<SourceRecord['identities']>;
 
-export interface FollowedIdentities extends IdentityImport {
+class NotFollowed extends Error {}
+
+export interface FollowedIdentities {
+  readonly counts: Omit<IdentityImport, 'notes'>;
+  readonly notes: readonly ImportNote[];
   /** Not empty when they were not followed. A key that the source has revoked then works here. */
   readonly differences: readonly ImportNote[];
 }
@@ -30,7 +33,7 @@ export interface FollowedIdentities extends IdentityImport {
 export async function followIdentities(
   call: Call,
   source: SourceStore,
-  { takesIdentities, accessKey, identities: before }: Source,
+  { takesIdentities, accessKey }: Source,
   mode: 'dry-run' | 'follow' | 'overwrite',
 ): Promise<FollowedIdentities | null> {
   if (!takesIdentities) return null;
@@ -38,19 +41,26 @@ export async function followIdentities(
   const root = clusterRootPrincipal(call.view.map().settings.clusterId);
   const context = { ...call, rootKey: await requireRootKey(call) };
   const options = { accountId: root.accountId, sourceAccessKey: accessKey };
-  const planned = await importMinioIdentities(context, exported, { ...options, dryRun: true });
-  const notes = [...(await exposedBuckets(call, root.canonicalId)), ...planned.notes];
-  if (mode === 'dry-run') return { ...planned, notes, differences: [] };
-  const count = planned.users + planned.serviceAccounts;
-  const reason = mode === 'follow' ? await whyNotFollowed(call, before, count) : null;
-  if (reason !== null) {
-    const problem = `they are no longer followed, because ${reason}; \`azimuth import start --identities\` overwrites them with those of the source, and \`--no-identities\` keeps them`;
-    return { ...planned, notes, differences: [{ subject: 'the users', problem }] };
+  const { notes: own, ...counts } = await importMinioIdentities(context, exported, {
+    ...options,
+    dryRun: true,
+  });
+  const notes = [...(await exposedBuckets(call, root.canonicalId)), ...own];
+  if (mode === 'dry-run') return { counts, notes, differences: [] };
+  const count = counts.users + counts.serviceAccounts;
+  const announce = (digests: readonly string[]) =>
+    new ImportDocuments(call).sources.update(SOURCE, (now) => {
+      if (mode === 'follow') requireFollowable(now?.identities, { digests, count });
+      return now && { ...now, identities: { digests, count } };
+    });
+  try {
+    await importMinioIdentities(context, exported, { ...options, dryRun: false, announce });
+    return { counts, notes, differences: [] };
+  } catch (error) {
+    if (!(error instanceof NotFollowed)) throw error;
+    const problem = `they are no longer followed, because ${error.message}; \`azimuth import start --identities\` overwrites them with those of the source, and \`--no-identities\` keeps them`;
+    return { counts, notes, differences: [{ subject: 'the users', problem }] };
   }
-  await importMinioIdentities(context, exported, { ...options, dryRun: false });
-  const identities = { digest: await digestOfImported(call), count };
-  await new ImportDocuments(call).sources.update(SOURCE, (now) => now && { ...now, identities });
-  return { ...planned, notes, differences: [] };
 }
 
 async function exportOf({ signal }: Call, source: SourceStore) {
@@ -65,20 +75,11 @@ async function exportOf({ signal }: Call, source: SourceStore) {
 }
 
 /** A revoked key must not come back, and a source without its drives must not remove all users. */
-async function whyNotFollowed(call: Call, before: Source['identities'], count: number) {
-  if (before === undefined) return null;
-  if (count < before.count / 2) return `the source has only ${count} of its ${before.count} keys`;
-  // A run takes several commands, and we cannot tell half a run from a change by an operator.
-  const isSame = before.digest === (await digestOfImported(call));
-  return isSame ? null : 'some were changed here, or an earlier run was interrupted';
-}
-
-/** Without the secrets, which a new root key seals anew. */
-async function digestOfImported({ metadata }: Call): Promise<string> {
-  const records = (await readIdentities(metadata)).identities
-    .filter(({ record }) => 'imported' in record)
-    .map(({ record }) => JSON.stringify({ ...record, sealedSecretKey: undefined }));
-  return hash('sha256', records.sort().join('\n'), 'base64url');
+function requireFollowable(before: Announced | undefined, { digests, count }: Announced): void {
+  if (before === undefined) return;
+  if (count < before.count / 2)
+    throw new NotFollowed(`the source has only ${count} of its ${before.count} keys`);
+  if (!before.digests.includes(digests[0] ?? '')) throw new NotFollowed('some were changed here');
 }
 
 async function exposedBuckets(call: Call, owner: string): Promise<ImportNote[]> {

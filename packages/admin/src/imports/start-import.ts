@@ -54,7 +54,7 @@ export async function planImport(call: Call<ImportNote>, stated: Fields<typeof S
     const buckets = await mapLimited(names, PARALLEL_MAX, (name) =>
       surveyBucket(call, source, name),
     );
-    return { isMinio: found.isMinio, identities, buckets };
+    return { isMinio: found.isMinio, identities: identities?.counts ?? null, buckets };
   });
 }
 
@@ -124,6 +124,6 @@ export async function startImport(call: Call, input: Fields<typeof START>) {
     const { notes = [] } = (await documents.sources.read(SOURCE)) ?? {};
     const scope = input.buckets.length === 0 && !wanted.takesAllBuckets ? [ONLY_NAMED] : [];
     const ofUsers = [...(identities?.differences ?? []), ...(identities?.notes ?? [])];
-    return { identities, notes: [...scope, ...notes, ...ofUsers] };
+    return { identities: identities?.counts ?? null, notes: [...scope, ...notes, ...ofUsers] };
   });
 }

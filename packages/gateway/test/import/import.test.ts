@@ -8,6 +8,8 @@ import { Bucket, ImportStory, keysIn, textIn } from './import-story';
 
 const PART_BYTES = 5 * 1024 ** 2;
 const RetainUntilDate = new Date('2099-01-01T00:00:00Z');
+/** What a restore leaves. */
+const HOLD = { name: DELETION_HOLD, document: '{}', expected: null };
 
 /** The stories wait for the beats of the job, so they run side by side. */
 function story(rule: string, tell: (story: ImportStory) => Promise<void>, hasLock = false): void {
@@ -271,7 +273,11 @@ story('serves what has arrived while the source is down, and can end without it'
   expect(await keysIn(s.here)).toEqual(['arrived']);
   // Once a probe has failed too, reads no longer ask the source.
   const asked = () => s.requests.filter((line) => line.endsWith('/arrived')).length;
-  for (let before = -1; before !== asked(); await textIn(s.here, 'arrived')) before = asked();
+  for (let [before, reads] = [-1, 0]; before !== asked(); reads += 1) {
+    expect(reads).toBeLessThan(100);
+    before = asked();
+    expect(await textIn(s.here, 'arrived')).toBe('old arrived');
+  }
   await putAll(s.here, 'new');
   await s.here.deleteObjectTagging({ Bucket, Key: 'new' });
   await expect(s.call('FinishImport', {})).rejects.toThrow('the source does not answer');
@@ -326,8 +332,7 @@ story(
     await putAll(s.there, 'k');
     await s.start();
     await s.verify();
-    const hold = { name: DELETION_HOLD, document: '{}', expected: null };
-    await s.target.metadata.root('SetDocument', hold);
+    await s.target.metadata.root('SetDocument', HOLD);
     await expect(s.verify()).rejects.toThrow('the import is paused');
     await s.there.putObject({ Bucket, Key: 'k', Body: 'new k' });
     expect(await textIn(s.here, 'k')).toBe('old k');
@@ -338,6 +343,17 @@ story(
     expect(await textIn(s.here, 'k')).toBe('new k');
   },
 );
+
+story('can be ended during the hold of a restore, and then follows no deletion', async (s) => {
+  await putAll(s.there, 'k');
+  await s.start();
+  await s.verify();
+  await s.target.metadata.root('SetDocument', HOLD);
+  await s.there.deleteObject({ Bucket, Key: 'k' });
+  expect((await s.call('FinishImport', { force: true })).result.isFinished).toBe(true);
+  await s.call('FinishRecovery', {});
+  expect(await textIn(s.here, 'k')).toBe('old k');
+});
 
 story('says that it keeps to named buckets, and that only ours has versioning', async (s) => {
   await s.call('StartImport', { ...s.stated, buckets: [Bucket] });
@@ -361,6 +377,8 @@ story('refuses a start that cannot work, and changes nothing', async (s) => {
   await starting({ identities: true }).toThrow('no MinIO');
   s.fault = (_line, answer) => Object.assign(answer, { status: 200, body: Buffer.from('<html>') });
   await starting({}).toThrow('did not send a listing');
+  s.fault = (_line, { headers }) => (headers['content-length'] = 'many');
+  await starting({}).toThrow('sent invalid HTTP');
 
   expect((await s.call('GetImportStatus', {})).result).toBeNull();
   expect((await s.here.listBuckets()).Buckets).toHaveLength(1);

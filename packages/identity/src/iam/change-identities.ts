@@ -24,11 +24,11 @@ export async function readIdentities(metadata: Pick<MetadataAdministration, 'wat
  */
 export async function changeIdentities<Plan extends { changes: readonly IdentityChange[] }>(
   metadata: Pick<MetadataAdministration, 'root' | 'watch'>,
-  plan: (map: ClusterMapDocument) => Plan,
+  plan: (map: ClusterMapDocument) => Plan | Promise<Plan>,
 ): Promise<Plan> {
   for (let conflicts = 0; ; conflicts += 1) {
     const map = await readIdentities(metadata);
-    const planned = plan(map);
+    const planned = await plan(map);
     let revision = map.identityRevision;
     try {
       for (const changes of commitsOf(planned.changes)) {
@@ -42,7 +42,8 @@ export async function changeIdentities<Plan extends { changes: readonly Identity
   }
 }
 
-function* commitsOf(changes: readonly IdentityChange[]): Generator<IdentityChange[]> {
+/** The changes of each command. */
+export function* commitsOf(changes: readonly IdentityChange[]): Generator<IdentityChange[]> {
   let [commit, length] = [[] as IdentityChange[], 0];
   for (const change of changes) {
     length += JSON.stringify(change).length;

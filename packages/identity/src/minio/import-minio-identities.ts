@@ -4,7 +4,8 @@ import type { MetadataAdministration } from '@azimuth/clients';
 import { StoreError, systemRandom } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 
-import { changeIdentities } from '../iam/change-identities';
+import { changeIdentities, commitsOf } from '../iam/change-identities';
+import { importedDigests } from './imported-digest';
 import type { MinioIdentities } from './minio-export';
 import { planImportedIdentities } from './plan-imported-identities';
 import type { IdentityImport } from './plan-imported-identities';
@@ -32,6 +33,12 @@ export interface IdentityImportOptions {
   readonly source?: string;
   /** The key that has read the export. Without it, the root's service accounts are left out. */
   readonly sourceAccessKey?: string;
+  /**
+   * A write-ahead record, which tells half a run from a change by somebody else. Before a change it
+   * gets the digest of the imported identities, followed by that after each command. At the end it
+   * gets the last one alone. It may throw to stop the run.
+   */
+  readonly announce?: (digests: readonly string[]) => Promise<unknown>;
 }
 
 /**
@@ -45,17 +52,21 @@ export interface IdentityImportOptions {
 export async function importMinioIdentities(
   { metadata, clock, rootKey, rootAccessKeyId, random = systemRandom }: IdentityImportContext,
   identities: MinioIdentities,
-  { accountId, dryRun, source = 'minio', sourceAccessKey }: IdentityImportOptions,
+  { accountId, dryRun, source = 'minio', sourceAccessKey, announce }: IdentityImportOptions,
 ): Promise<IdentityImport> {
   const wanted = translateIdentities(identities, sourceAccessKey);
   const scope = { accountId, source, rootKey, rootAccessKeyId, random, nowMs: clock.wallMs() };
-  const { result } = await changeIdentities(metadata, (map) => {
+  const { result, digests } = await changeIdentities(metadata, async (map) => {
     const snapshot = IdentityTable.of(map.identityRevision, map.identities);
     const isOfCluster = accountId === clusterRootPrincipal(map.settings.clusterId).accountId;
     if (!isOfCluster && snapshot.get('account', accountId) === null)
       throw new StoreError('NOT_FOUND', { reason: `there is no account ${accountId}` });
     const plan = planImportedIdentities(wanted, { ...scope, snapshot });
-    return dryRun ? { ...plan, changes: [] } : plan;
+    if (dryRun) return { ...plan, changes: [], digests: [] };
+    const steps = importedDigests(map.identities, commitsOf(plan.changes));
+    await announce?.(steps);
+    return { ...plan, digests: steps };
   });
+  if (digests.length > 1) await announce?.(digests.slice(-1));
   return result;
 }

@@ -44,6 +44,7 @@ export class SourceStore {
   readonly isMinio: boolean;
   readonly #session: S3Session;
   readonly #clusterId: string;
+  readonly #userAgent: string;
 
   constructor(
     options: SourceOptions,
@@ -53,6 +54,7 @@ export class SourceStore {
     this.isMinio = options.isMinio;
     this.#session = new S3Session(options, clock, { silentMsMax, socketsMax });
     this.#clusterId = options.clusterId;
+    this.#userAgent = importUserAgent(options.clusterId);
   }
 
   /** Resolves for a status below 300. */
@@ -68,13 +70,13 @@ export class SourceStore {
       method,
       path: `/${encodeKey(key === undefined ? bucket : `${bucket}/${key}`)}`,
       ...(parameters.length > 0 && { query: parameters.join('&') }),
-      headers: { ...headers, 'user-agent': importUserAgent(this.#clusterId) },
+      headers: { ...headers, 'user-agent': this.#userAgent },
       ...stream,
     };
     const answer = await this.#session.send(call, signal).catch((error: unknown) => {
       if (!hasCode(error, 'UNAVAILABLE', 'TIMEOUT', 'OVERLOADED')) throw error;
       const reason = error.code === 'TIMEOUT' ? 'timed out' : (error.detail['reason'] ?? 'failed');
-      const what = /^Parse Error/.test(`${reason}`) ? 'sent invalid HTTP' : 'does not answer';
+      const what = isInvalidHttp(error.cause) ? 'sent invalid HTTP' : 'does not answer';
       throw new SourceError(`the source ${what}: ${reason}`, { status: 0 });
     });
     if (answer.status >= 300) throw refusalOf(answer);
@@ -178,6 +180,11 @@ class AwaitedSink {
   #wrongLength(): SourceError {
     return new SourceError(`the source did not send the ${this.#sizeBytes} bytes that it named`);
   }
+}
+
+/** The codes of Node's HTTP parser begin with `HPE_`. */
+function isInvalidHttp(cause: unknown): boolean {
+  return (cause as NodeJS.ErrnoException | undefined)?.code?.startsWith('HPE_') === true;
 }
 
 /** MinIO answers 400 for a version without a retention or a legal hold. */

@@ -1,0 +1,36 @@
+import { hash } from 'node:crypto';
+
+import { isDictionary } from '@azimuth/common';
+import type { IdentityChange } from '@azimuth/records';
+
+/**
+ * Digests of the imported identities: of `present`, and then after each of `commits`. They leave
+ * out the secrets, which a new root key seals anew.
+ */
+export function importedDigests(
+  present: readonly IdentityChange[],
+  commits: Iterable<readonly IdentityChange[]>,
+): string[] {
+  const hashes = new Map<string, bigint>();
+  let digest = 0n;
+  return [present, ...commits].map((changes) => {
+    for (const { kind, name, record } of changes) {
+      const [id, next] = [`${kind}/${name}`, hashOf(record)];
+      digest ^= (hashes.get(id) ?? 0n) ^ next;
+      hashes.set(id, next);
+    }
+    return digest.toString(36);
+  });
+}
+
+function hashOf(record: IdentityChange['record']): bigint {
+  if (record === null || !('imported' in record)) return 0n;
+  const text = JSON.stringify({ ...record, sealedSecretKey: undefined }, withSortedFields);
+  return BigInt(`0x${hash('sha256', text)}`);
+}
+
+/** A stored record may have its fields in another order than the planned one. */
+function withSortedFields(_name: string, value: unknown): unknown {
+  if (!isDictionary(value)) return value;
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
+}
