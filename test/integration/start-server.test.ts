@@ -30,4 +30,6 @@ it.each(['temporary', 'memory'] as const)(
 
 it('says why it cannot start', async () => {
   await expect(startServer({ secretKey: 'short' })).rejects.toThrow('at least 16 characters');
+  await expect(startServer({ bukets: [] } as never)).rejects.toThrow('no option bukets');
+  await expect(startServer({ storage: 'tape' } as never)).rejects.toThrow('temporary or memory');
 });

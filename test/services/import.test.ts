@@ -326,14 +326,14 @@ it('brings back no key that was revoked here, unless the operator says so', asyn
     (await iam.listAccessKeys({ UserName })).AccessKeyMetadata?.find(
       (key) => key.AccessKeyId === AccessKeyId,
     )?.Status;
-  expect(await command('start', ...minio.sourceOptions)).not.toContain('no longer followed');
+  expect(await command('start', ...minio.sourceOptions)).not.toContain('not followed');
   await iam.updateAccessKey({ UserName, AccessKeyId, Status: 'Inactive' });
 
   expect(await command('start', ...minio.sourceOptions)).toContain('some were changed here');
   expect(await stateOf()).toBe('Inactive');
   // As long as they are not followed, a key that the source revokes would go on working here.
   expect(await failureOf(command('verify', '--bucket', 'traps'))).toMatch(
-    /^Error: the users: they are no longer followed.*^2 differences/ms,
+    /^Error: the users: they are not followed.*^2 differences/ms,
   );
 
   await command('start', ...minio.sourceOptions, '--identities');

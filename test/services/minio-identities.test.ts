@@ -64,7 +64,12 @@ async function importIdentities() {
   const identities = readMinioIdentities(readFileSync(join(minio.service.directory, 'export.zip')));
   const context = { ...cluster, rootKey: await requireRootKey(cluster) };
   const { accountId } = clusterRootPrincipal(cluster.view.map().settings.clusterId);
-  const options = { accountId, dryRun: false, sourceAccessKey: MINIO_ROOT.accessKeyId };
+  const options = {
+    accountId,
+    source: 'minio',
+    dryRun: false,
+    sourceAccessKey: MINIO_ROOT.accessKeyId,
+  };
   return importMinioIdentities(context, identities, options);
 }
 

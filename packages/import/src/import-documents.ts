@@ -10,6 +10,8 @@ const NOTES_MAX = 50;
 const NOTE_LENGTH_MAX = 400;
 
 export interface SourceRecord {
+  /** Marks the identities that it brings. It is the first endpoint, also after a move. */
+  readonly name: string;
   readonly endpoint: string;
   readonly region: string;
   readonly accessKey: string;
@@ -18,7 +20,7 @@ export interface SourceRecord {
   /** True also takes the buckets that the source gets later. */
   readonly takesAllBuckets: boolean;
   readonly takesIdentities: boolean;
-  /** Each state in which the last run may have left the imported identities; their keys. */
+  /** Each state in which the last run may have left the imported identities, and their number. */
   readonly identities?: { readonly digests: readonly string[]; readonly count: number };
   readonly bytesPerSecond: number | null;
   /** False for a source whose ETags look like an MD5, but are none. */

@@ -9,6 +9,7 @@ import { Worker } from 'node:worker_threads';
 const MEMORY_DIRECTORY = '/dev/shm';
 /** The built file. The path is correct from both `src/` and `dist/`. */
 const THREAD = join(__dirname, '..', 'dist', 'server-thread.bundle.js');
+const NAMED_SETTINGS = ['port', 'region', 'accessKey', 'secretKey', 'buckets'];
 
 export interface TestServerOptions {
   /**
@@ -54,7 +55,11 @@ export interface TestServer {
  * @throws Error with the reason why the server could not start
  */
 export async function startServer(options: TestServerOptions = {}): Promise<TestServer> {
-  const { storage, settings, ...named } = options;
+  const { storage = 'temporary', settings, ...named } = options;
+  const unknown = Object.keys(named).find((name) => !NAMED_SETTINGS.includes(name));
+  if (unknown !== undefined) throw new Error(`startServer has no option ${unknown}`);
+  if (!['temporary', 'memory'].includes(storage))
+    throw new Error('storage must be temporary or memory');
   const parent = storage === 'memory' && existsSync(MEMORY_DIRECTORY) ? MEMORY_DIRECTORY : tmpdir();
   const directory = mkdtempSync(join(parent, 'azimuth-server-'));
   const workerData = { ...settings, ...named, data: directory };

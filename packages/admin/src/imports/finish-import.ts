@@ -86,7 +86,8 @@ export async function finishImport(call: Reporting, input: Fields<typeof FINISH>
   const isAll = input.buckets.length === 0;
   const buckets = await recordsOf(call, await chosenBuckets(call, input.buckets));
   const report = await reportOf(call, buckets, found, isAll);
-  if (report.differences > 0 && !input.force) return { ...report, isFinished: false };
+  if (report.differences > 0 && !input.force)
+    return { ...report, isFinished: false, otherBuckets: 0 };
   if (isAll)
     await documents.sources.update(SOURCE, (now) => now && { ...now, takesAllBuckets: false });
   for (const [name, record] of buckets) await closeBucket({ ...call, documents }, name, record);
@@ -94,7 +95,7 @@ export async function finishImport(call: Reporting, input: Fields<typeof FINISH>
     (name) => !buckets.some(([each]) => each === name),
   );
   if (others.length === 0) await documents.sources.update(SOURCE, () => null);
-  return { ...report, isFinished: true };
+  return { ...report, isFinished: true, otherBuckets: others.length };
 }
 
 /** Has the next pass look at those of the keys that are not here. Returns their number. */

@@ -1,8 +1,8 @@
 /** The users of a MinIO. They are followed only while that cannot undo what an operator did. */
 import { clusterRootPrincipal } from '@azimuth/access';
 import { isImporting } from '@azimuth/bucket-rules';
-import { invalidArgument } from '@azimuth/common';
-import { importMinioIdentities, readMinioIdentities } from '@azimuth/identity';
+import { counted, invalidArgument } from '@azimuth/common';
+import { importMinioIdentities, readIdentities, readMinioIdentities } from '@azimuth/identity';
 import type { IdentityImport, ImportNote } from '@azimuth/identity';
 import { ImportDocuments, SOURCE, SourceError } from '@azimuth/import';
 import type { SourceRecord, SourceStore } from '@azimuth/import';
@@ -13,7 +13,7 @@ import type { Call } from '../operation';
 
 const NAMED_BUCKETS_MAX = 5;
 
-type Source = Pick<SourceRecord, 'takesIdentities' | 'accessKey'>;
+type Source = Pick<SourceRecord, 'name' | 'takesIdentities' | 'accessKey'>;
 type Announced = NonNullable<SourceRecord['identities']>;
 
 class NotFollowed extends Error {}
@@ -33,24 +33,28 @@ export interface FollowedIdentities {
 export async function followIdentities(
   call: Call,
   source: SourceStore,
-  { takesIdentities, accessKey }: Source,
+  { name, takesIdentities, accessKey }: Source,
   mode: 'dry-run' | 'follow' | 'overwrite',
 ): Promise<FollowedIdentities | null> {
   if (!takesIdentities) return null;
   const exported = await exportOf(call, source);
   const root = clusterRootPrincipal(call.view.map().settings.clusterId);
   const context = { ...call, rootKey: await requireRootKey(call) };
-  const options = { accountId: root.accountId, sourceAccessKey: accessKey };
+  const options = { accountId: root.accountId, source: name, sourceAccessKey: accessKey };
   const { notes: own, ...counts } = await importMinioIdentities(context, exported, {
     ...options,
     dryRun: true,
   });
   const notes = [...(await exposedBuckets(call, root.canonicalId)), ...own];
   if (mode === 'dry-run') return { counts, notes, differences: [] };
-  const count = counts.users + counts.serviceAccounts;
+  // Each user can add and remove service accounts, so they count only where the root has them all.
+  const count = counts.users || counts.serviceAccounts;
+  const hasImported = (await readIdentities(call.metadata)).identities.some(
+    ({ record }) => 'imported' in record,
+  );
   const announce = (digests: readonly string[]) =>
     new ImportDocuments(call).sources.update(SOURCE, (now) => {
-      if (mode === 'follow') requireFollowable(now?.identities, { digests, count });
+      if (mode === 'follow') requireFollowable(now?.identities, { digests, count }, hasImported);
       return now && { ...now, identities: { digests, count } };
     });
   try {
@@ -58,7 +62,9 @@ export async function followIdentities(
     return { counts, notes, differences: [] };
   } catch (error) {
     if (!(error instanceof NotFollowed)) throw error;
-    const problem = `they are no longer followed, because ${error.message}; \`azimuth import start --identities\` overwrites them with those of the source, and \`--no-identities\` keeps them`;
+    const removal =
+      counts.removedKeys > 0 ? ` and removes ${counted(counts.removedKeys, 'key')}` : '';
+    const problem = `they are not followed, because ${error.message}; \`azimuth import start --identities\` takes those of the source${removal}, and \`--no-identities\` leaves all as it is`;
     return { counts, notes, differences: [{ subject: 'the users', problem }] };
   }
 }
@@ -75,10 +81,17 @@ async function exportOf({ signal }: Call, source: SourceStore) {
 }
 
 /** A revoked key must not come back, and a source without its drives must not remove all users. */
-function requireFollowable(before: Announced | undefined, { digests, count }: Announced): void {
-  if (before === undefined) return;
+function requireFollowable(
+  before: Announced | undefined,
+  { digests, count }: Announced,
+  hasImported: boolean,
+): void {
+  if (before === undefined) {
+    if (hasImported) throw new NotFollowed('an earlier import has brought users here');
+    return;
+  }
   if (count < before.count / 2)
-    throw new NotFollowed(`the source has only ${count} of its ${before.count} keys`);
+    throw new NotFollowed(`the source has only ${count} of its ${before.count} users`);
   if (!before.digests.includes(digests[0] ?? '')) throw new NotFollowed('some were changed here');
 }
 

@@ -46,13 +46,15 @@ export async function planImport(call: Call<ImportNote>, stated: Fields<typeof S
   return using(source, async () => {
     const names =
       stated.buckets.length > 0 ? stated.buckets : await listBuckets(source, call.signal);
-    const identities = await followIdentities(call, source, found, 'dry-run');
+    const running = await new ImportDocuments(call).sources.read(SOURCE);
+    const name = running?.endpoint === found.endpoint ? running.name : found.endpoint;
+    const identities = await followIdentities(call, source, { ...found, name }, 'dry-run');
     await call.report([
       ...blindSpotsOf({ ...found, hasKeyList: false }),
       ...(identities?.notes ?? []),
     ]);
-    const buckets = await mapLimited(names, PARALLEL_MAX, (name) =>
-      surveyBucket(call, source, name),
+    const buckets = await mapLimited(names, PARALLEL_MAX, (bucket) =>
+      surveyBucket(call, source, bucket),
     );
     return { isMinio: found.isMinio, identities: identities?.counts ?? null, buckets };
   });
@@ -105,6 +107,7 @@ export async function startImport(call: Call, input: Fields<typeof START>) {
     const { bytesPerSecond = before?.bytesPerSecond ?? null } = input;
     const first = { takesAllBuckets: isAll, hasKeyList: false, finishedBuckets: [], notes: [] };
     return {
+      name: found.endpoint,
       ...{ ...first, ...before, ...found, sealedSecretKey, bytesPerSecond },
       takesIdentities: input.identities ?? before?.takesIdentities ?? found.takesIdentities,
       checksEtags: !input.ignoreEtags && before?.checksEtags !== false,
@@ -124,6 +127,7 @@ export async function startImport(call: Call, input: Fields<typeof START>) {
     const { notes = [] } = (await documents.sources.read(SOURCE)) ?? {};
     const scope = input.buckets.length === 0 && !wanted.takesAllBuckets ? [ONLY_NAMED] : [];
     const ofUsers = [...(identities?.differences ?? []), ...(identities?.notes ?? [])];
-    return { identities: identities?.counts ?? null, notes: [...scope, ...notes, ...ofUsers] };
+    const taken = identities?.differences.length === 0 ? identities.counts : null;
+    return { identities: taken, notes: [...scope, ...notes, ...ofUsers] };
   });
 }

@@ -65,11 +65,13 @@ export async function using<Result>(
 
 /** What no pass can see. */
 export function blindSpotsOf(record: Pick<SourceRecord, 'isMinio' | 'hasKeyList'>): ImportNote[] {
-  const hidden =
-    'MinIO lists no key below another object, such as a/b below a; pass the keys on its drives to `azimuth import verify --keys-from`';
-  const rights = 'users, their policies and the ACLs of objects are left out';
-  if (record.isMinio && record.hasKeyList) return [];
-  return [{ subject: 'the source', problem: record.isMinio ? hidden : rights }];
+  const advice = record.hasKeyList
+    ? 'only those of `--keys-from` were found, so make that list after the last write there'
+    : 'pass the keys on its drives to `azimuth import verify --keys-from`';
+  const problem = record.isMinio
+    ? `MinIO lists no key below another object, such as a/b below a; ${advice}`
+    : 'users, their policies and the ACLs of objects are left out';
+  return [{ subject: 'the source', problem }];
 }
 
 export function refusal(reason: string, hint?: string): StoreError {

@@ -2,6 +2,7 @@ import { open } from 'node:fs/promises';
 
 import type { InputOf } from '@azimuth/admin';
 import { counted, invalidArgument } from '@azimuth/common';
+import { KEY_BYTES_MAX } from '@azimuth/messages';
 
 import type { AdminSession } from '../admin-session';
 import { CliCommand } from '../cli-command';
@@ -17,7 +18,7 @@ import {
 import { readSecretKey, SECRET_KEY_FILE } from '../secret-key';
 
 const SECRET_KEY_VARIABLE = 'AZIMUTH_SOURCE_SECRET_KEY';
-const BUCKETS = ['--bucket <name...>', 'only these buckets (default: all)'] as const;
+const BUCKETS = ['--bucket <name...>', 'only these buckets (default: all)', withNames] as const;
 const KEYS_PER_CALL = 200;
 const BYTES_PER_SECOND_MIN = 64 * 1024;
 
@@ -122,19 +123,13 @@ function withSource(command: CliCommand): CliCommand {
 }
 
 async function addKeys(admin: AdminSession, path: string): Promise<void> {
-  const file = await open(path).catch(() => {
-    throw invalidArgument(`cannot read ${path}`);
-  });
   let [bucket, keys, known] = ['', [] as string[], 0];
   const send = async (): Promise<void> => {
     if (keys.length > 0 && (await admin.call('AddImportKeys', { bucket, keys })).isImported)
       known += keys.length;
     keys = [];
   };
-  for await (const line of file.readLines()) {
-    const [, name, key] = /^([^/]+)\/(.+)$/s.exec(line) ?? [];
-    if (name === undefined || key === undefined)
-      throw invalidArgument(`${path} has a line that is no BUCKET/KEY: ${line.slice(0, 100)}`);
+  for await (const [name, key] of keysOf(path)) {
     if (name !== bucket || keys.length === KEYS_PER_CALL) await send();
     bucket = name;
     keys.push(key);
@@ -142,4 +137,24 @@ async function addKeys(admin: AdminSession, path: string): Promise<void> {
   await send();
   if (known === 0) throw invalidArgument(`${path} has no key of a bucket that is being imported`);
   await admin.show([], () => `looking for ${counted(known, 'key')} of ${path}`);
+}
+
+async function* keysOf(path: string): AsyncGenerator<[bucket: string, key: string]> {
+  const file = await open(path).catch(() => null);
+  if (file === null || (await file.stat()).isDirectory())
+    throw invalidArgument(`cannot read ${path}`);
+  let number = 0;
+  for await (const line of file.readLines()) {
+    number += 1;
+    if (line === '') continue;
+    const [, bucket, key] = /^([^/]+)\/(.+)$/s.exec(line) ?? [];
+    if (bucket === undefined || key === undefined || Buffer.byteLength(key) > KEY_BYTES_MAX)
+      throw invalidArgument(`line ${number} of ${path} is no BUCKET/KEY: ${line.slice(0, 100)}`);
+    yield [bucket, key];
+  }
+}
+
+/** The name of a bucket has no comma. */
+function withNames(text: string, before: readonly string[] = []): string[] {
+  return [...before, ...text.split(',')];
 }

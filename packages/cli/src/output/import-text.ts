@@ -55,13 +55,15 @@ export function renderImportStatus(status: ResultOf<'GetImportStatus'>): string[
 }
 
 export function renderImportReport(
-  report: ResultOf<'VerifyImport'> & { isFinished?: boolean },
+  report: ResultOf<'VerifyImport'> & { isFinished?: boolean; otherBuckets?: number },
 ): string[] {
-  const { notes, differences, isFinished } = report;
+  const { notes, differences, isFinished, otherBuckets = 0 } = report;
   const verdict = differences === 0 ? 'no difference' : counted(differences, 'difference');
+  const rest =
+    otherBuckets > 0 ? ` for these, and goes on for ${counted(otherBuckets, 'other bucket')}` : '';
   const end =
     isFinished === true
-      ? 'the import is finished'
+      ? `the import is finished${rest}`
       : 'the import goes on; --force ends it without these';
   return [
     ...notes.map((note) => `note: ${describeNote(note)}`),
@@ -80,8 +82,11 @@ function describeAmount({
 
 function describeIdentities(identities: ResultOf<'StartImport'>['identities']): string[] {
   if (identities === null) return [];
-  const { users, groups, serviceAccounts, policies } = identities;
+  const { users, groups, serviceAccounts, policies, removedKeys } = identities;
   return [
     `users: ${users}, groups: ${groups}, service accounts: ${serviceAccounts}, policies: ${policies}`,
+    ...(removedKeys > 0
+      ? [`keys to remove here, because the source lacks them: ${removedKeys}`]
+      : []),
   ];
 }

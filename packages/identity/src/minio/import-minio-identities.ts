@@ -30,7 +30,7 @@ export interface IdentityImportOptions {
    * A name for this MinIO that stays the same from run to run; at most 512 bytes. A run removes the
    * identities of its source that the export lacks, so two sources of an account need two names.
    */
-  readonly source?: string;
+  readonly source: string;
   /** The key that has read the export. Without it, the root's service accounts are left out. */
   readonly sourceAccessKey?: string;
   /**
@@ -52,7 +52,7 @@ export interface IdentityImportOptions {
 export async function importMinioIdentities(
   { metadata, clock, rootKey, rootAccessKeyId, random = systemRandom }: IdentityImportContext,
   identities: MinioIdentities,
-  { accountId, dryRun, source = 'minio', sourceAccessKey, announce }: IdentityImportOptions,
+  { accountId, dryRun, source, sourceAccessKey, announce }: IdentityImportOptions,
 ): Promise<IdentityImport> {
   const wanted = translateIdentities(identities, sourceAccessKey);
   const scope = { accountId, source, rootKey, rootAccessKeyId, random, nowMs: clock.wallMs() };
@@ -63,7 +63,7 @@ export async function importMinioIdentities(
       throw new StoreError('NOT_FOUND', { reason: `there is no account ${accountId}` });
     const plan = planImportedIdentities(wanted, { ...scope, snapshot });
     if (dryRun) return { ...plan, changes: [], digests: [] };
-    const steps = importedDigests(map.identities, commitsOf(plan.changes));
+    const steps = importedDigests(source, map.identities, commitsOf(plan.changes));
     await announce?.(steps);
     return { ...plan, digests: steps };
   });

@@ -4,10 +4,11 @@ import { isDictionary } from '@azimuth/common';
 import type { IdentityChange } from '@azimuth/records';
 
 /**
- * Digests of the imported identities: of `present`, and then after each of `commits`. They leave
+ * Digests of the identities from `source`: of `present`, and then after each of `commits`. They leave
  * out the secrets, which a new root key seals anew.
  */
 export function importedDigests(
+  source: string,
   present: readonly IdentityChange[],
   commits: Iterable<readonly IdentityChange[]>,
 ): string[] {
@@ -15,7 +16,7 @@ export function importedDigests(
   let digest = 0n;
   return [present, ...commits].map((changes) => {
     for (const { kind, name, record } of changes) {
-      const [id, next] = [`${kind}/${name}`, hashOf(record)];
+      const [id, next] = [`${kind}/${name}`, hashOf(source, record)];
       digest ^= (hashes.get(id) ?? 0n) ^ next;
       hashes.set(id, next);
     }
@@ -23,8 +24,8 @@ export function importedDigests(
   });
 }
 
-function hashOf(record: IdentityChange['record']): bigint {
-  if (record === null || !('imported' in record)) return 0n;
+function hashOf(source: string, record: IdentityChange['record']): bigint {
+  if (record === null || !('imported' in record) || record.imported?.source !== source) return 0n;
   const text = JSON.stringify({ ...record, sealedSecretKey: undefined }, withSortedFields);
   return BigInt(`0x${hash('sha256', text)}`);
 }

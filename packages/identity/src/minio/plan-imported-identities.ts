@@ -39,6 +39,8 @@ export interface IdentityImport {
   groups: number;
   serviceAccounts: number;
   policies: number;
+  /** The keys of earlier runs that the source no longer has. */
+  removedKeys: number;
   notes: ImportNote[];
 }
 
@@ -81,6 +83,7 @@ export function planImportedIdentities(
       groups: groups.size,
       serviceAccounts: count('service account'),
       policies: arns.size,
+      removedKeys: changes.filter(({ kind, record }) => kind === 'access-key' && !record).length,
       notes: [...wanted.notes, ...plan.notes],
     },
   };
