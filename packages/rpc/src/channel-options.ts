@@ -8,7 +8,7 @@ import { RECEIVE_WINDOW_BYTES } from './receive-window';
  */
 export const MESSAGE_BYTES_MAX = 64 * 1024 * 1024;
 
-/** A connection attempt fails when its TLS handshake takes longer. The peer may be frozen. */
+/** A first connection attempt fails when its TLS handshake takes longer. The peer may be frozen. */
 export const CONNECT_TIMEOUT_MS = 2_000;
 
 /**

@@ -3,9 +3,8 @@ import type { PeerCertificate, SecureContext } from 'node:tls';
 
 import { ChannelCredentials, ServerCredentials } from '@grpc/grpc-js';
 import { StoreError } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
 
-import { CONNECT_TIMEOUT_MS } from './channel-options';
+import type { HandshakeTimer } from './handshake-timer';
 import { identityOfCertificate } from './identity';
 import type { Role, TlsMaterial } from './identity';
 import { RECEIVE_WINDOW_BYTES } from './receive-window';
@@ -71,12 +70,12 @@ type ConnectorArguments = Parameters<ChannelCredentials['_createSecureConnector'
  */
 class ImpatientCredentials extends ChannelCredentials {
   readonly #inner: ChannelCredentials;
-  readonly #clock: Clock;
+  readonly #timer: HandshakeTimer;
 
-  constructor(inner: ChannelCredentials, clock: Clock) {
+  constructor(inner: ChannelCredentials, timer: HandshakeTimer) {
     super();
     this.#inner = inner;
-    this.#clock = clock;
+    this.#timer = timer;
   }
 
   override _isSecure(): boolean {
@@ -89,18 +88,11 @@ class ImpatientCredentials extends ChannelCredentials {
 
   override _createSecureConnector(...args: ConnectorArguments): SecureConnector {
     const inner = this.#inner._createSecureConnector(...args);
-    const clock = this.#clock;
     return {
-      connect: async (socket) => {
-        const cancel = clock.schedule(CONNECT_TIMEOUT_MS, () => {
+      connect: (socket) =>
+        this.#timer.watch(inner.connect(socket), () => {
           socket.destroy(new Error('TLS handshake timed out'));
-        });
-        try {
-          return await inner.connect(socket);
-        } finally {
-          cancel();
-        }
-      },
+        }),
       waitForReady: () => inner.waitForReady(),
       getCallCredentials: () => inner.getCallCredentials(),
       destroy: () => inner.destroy(),
@@ -111,12 +103,12 @@ class ImpatientCredentials extends ChannelCredentials {
 export function clientCredentials(
   tls: TlsMaterial,
   expected: ExpectedPeer,
-  clock: Clock,
+  timer: HandshakeTimer,
 ): ChannelCredentials {
   const inner = ChannelCredentials.createFromSecureContext(secureContextOf(tls), {
     checkServerIdentity: (_host, certificate) => checkPeerIdentity(certificate, expected),
   });
-  return new ImpatientCredentials(inner, clock);
+  return new ImpatientCredentials(inner, timer);
 }
 
 /** Requires a client certificate from the private CA and at least TLS 1.3. */

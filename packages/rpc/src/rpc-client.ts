@@ -13,6 +13,7 @@ import { dialedAddress } from './address-map';
 import { CLIENT_CHANNEL_OPTIONS, KEEPALIVE_INTERVAL_MS } from './channel-options';
 import { clientCredentials } from './credentials';
 import type { ExpectedPeer } from './credentials';
+import { HandshakeTimer } from './handshake-timer';
 import type { TlsMaterial } from './identity';
 import { toStoreError } from './status';
 
@@ -35,15 +36,17 @@ export type ClientConstructor<Stub extends Client> = new (
  *
  * @param pingIntervalMs is longer for a caller with a stream that stays open, and with its own way
  *   to notice a silent peer
+ * @param timer is for a caller that makes a new stub for each attempt
  */
 export function createClient<Stub extends Client>(
   constructor: ClientConstructor<Stub>,
   peer: PeerAddress,
   clock: Clock = systemClock,
   pingIntervalMs = KEEPALIVE_INTERVAL_MS,
+  timer = new HandshakeTimer(clock),
 ): Stub {
   const { host, port } = dialedAddress(peer.tls.addressMap, peer);
-  return new constructor(`${host}:${port}`, clientCredentials(peer.tls, peer, clock), {
+  return new constructor(`${host}:${port}`, clientCredentials(peer.tls, peer, timer), {
     ...CLIENT_CHANNEL_OPTIONS,
     'grpc.keepalive_time_ms': pingIntervalMs,
   });

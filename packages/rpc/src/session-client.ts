@@ -4,8 +4,9 @@ import type { Clock, Random } from '@azimuth/common';
 import { MetadataStub } from '@azimuth/proto';
 import type { Frames, MetadataStubClient } from '@azimuth/proto';
 
-import { CONNECT_TIMEOUT_MS, KEEPALIVE_INTERVAL_MS, KEEPALIVE_TIMEOUT_MS } from './channel-options';
+import { KEEPALIVE_INTERVAL_MS, KEEPALIVE_TIMEOUT_MS } from './channel-options';
 import { FRAMES_BYTES_MAX, FrameWriter } from './frame-writer';
+import { HandshakeTimer } from './handshake-timer';
 import { createClient, grpcDeadline } from './rpc-client';
 import type { PeerAddress } from './rpc-client';
 import { toStoreError } from './status';
@@ -76,6 +77,7 @@ export class SessionClient {
   readonly #peer: PeerAddress;
   readonly #clock: Clock;
   readonly #random: Random;
+  readonly #handshakes: HandshakeTimer;
   readonly #preface: (() => Buffer) | undefined;
   readonly #inFlightCallsMax: number;
   readonly #pending = new Map<number, Pending>();
@@ -94,6 +96,7 @@ export class SessionClient {
     this.#peer = peer;
     this.#clock = options.clock ?? systemClock;
     this.#random = options.random ?? systemRandom;
+    this.#handshakes = new HandshakeTimer(this.#clock);
     this.#preface = options.preface;
     this.#inFlightCallsMax = options.inFlightCallsMax ?? IN_FLIGHT_CALLS_MAX;
   }
@@ -159,9 +162,9 @@ export class SessionClient {
   }
 
   #connect(error: StoreError | null): void {
-    const stub = createClient(MetadataStub, this.#peer, this.#clock, IDLE_MS);
+    const stub = createClient(MetadataStub, this.#peer, this.#clock, IDLE_MS, this.#handshakes);
     this.#state = { kind: 'connecting', stub, error };
-    this.#awaitReady(stub, grpcDeadline(CONNECT_TIMEOUT_MS));
+    this.#awaitReady(stub, grpcDeadline(this.#handshakes.timeoutMs));
   }
 
   /** Unlike `waitForReady`, this fails at the first unsuccessful attempt to connect. */

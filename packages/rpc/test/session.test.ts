@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { connect as connectSocket, createServer } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
+import { pipeline } from 'node:stream';
 
 import { silentLogger, systemClock } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
@@ -9,6 +10,7 @@ import type { Frames, MetadataHandlers } from '@azimuth/proto';
 
 import { FRAMES_BYTES_MAX, serveSession, SessionClient, startRpcServer } from '../src';
 import type { AuthorityMaterial, RpcServer, SessionHandler } from '../src';
+import { CONNECT_TIMEOUT_MS } from '../src/channel-options';
 import { CLUSTER_ID, makeAuthority, makeTls } from './fixtures';
 
 const TIMEOUT_MS = 5_000;
@@ -200,6 +202,19 @@ describe('SessionClient and serveSession', () => {
     for (const socket of sockets) socket.destroy();
     frozen.close();
   });
+
+  it('reaches a peer whose queue of handshakes is longer than its first patience', async () => {
+    const { port } = await serve((body) => Promise.resolve(body));
+    const busy = createServer({ pauseOnConnect: true }, (socket) => {
+      systemClock.schedule(1.25 * CONNECT_TIMEOUT_MS, () => {
+        pipeline(socket, connectSocket(port, '127.0.0.1'), socket, () => undefined);
+      });
+    });
+    await once(busy.listen(0, '127.0.0.1'), 'listening');
+    const client = await connect((busy.address() as AddressInfo).port);
+    expect((await retry(client, Buffer.from('x'))).toString()).toBe('x');
+    busy.close();
+  }, 20_000);
 
   it('pitfall 29: notices within seconds that a connected peer no longer answers', async () => {
     const server = await serve((body) => Promise.resolve(body));
