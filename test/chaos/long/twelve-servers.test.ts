@@ -3,15 +3,15 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import {
-  CreateBucketCommand,
-  DeleteObjectCommand,
-  paginateListObjectsV2,
-} from '@aws-sdk/client-s3';
+import { S3 } from '@aws-sdk/client-s3';
+import { seededRandom } from '@azimuth/common';
 import { freePort, runProgram, ServerProcess } from '@azimuth/testkit';
 
+import { ZONE_LOSS } from '../../../packages/game-day/src/scenario';
 import { pause, soon } from '../eventually';
-import { makeClient, Workload } from '../workload';
+import { Workload } from '../workload';
+import { runServerGameDay } from './server-game-day';
+import type { ServerScenario } from './server-game-day';
 
 const KEYS = { accessKey: 'twelvetest', secretKey: 'a secret for these tests' };
 const ZONES = ['a', 'b', 'c'];
@@ -36,6 +36,7 @@ const env: Record<string, string> = {
   AZIMUTH_GARBAGE_GRACE_MS: '5000',
   AZIMUTH_BACKUP_TRANQUILITY: '0',
 };
+const random = seededRandom(SEED);
 let servers: readonly ServerProcess[];
 let first: ServerProcess;
 let workload: Workload;
@@ -44,17 +45,26 @@ const zoneOf = (server: ServerProcess): string => ZONES[servers.indexOf(server) 
 const inZone = (zone: string) => servers.filter((server) => zoneOf(server) === zone);
 const serverOf = ({ port }: Node) => servers.findLast((server) => server.port <= port)!;
 const endpoint = () => ({ endpoint: `http://${first.address}`, ...KEYS });
+const s3 = () =>
+  new S3({
+    endpoint: endpoint().endpoint,
+    region: 'us-east-1',
+    forcePathStyle: true,
+    maxAttempts: 10,
+    credentials: { accessKeyId: KEYS.accessKey, secretAccessKey: KEYS.secretKey },
+  });
 const azimuth = (...args: string[]) => runProgram([...args, '--data', first.data], env);
 const kill = (some: readonly ServerProcess[]) => Promise.all(some.map((s) => s.stop('SIGKILL')));
 
-/**
- * One at a time, and most without a gateway, because twelve whole servers need more than two cores.
- */
+/** Most have no gateway, because twelve whole servers need more than two cores. */
+function startOne(server: ServerProcess): Promise<void> {
+  const roles = servers.indexOf(server) < ZONES.length ? [] : ['--roles', 'metadata,storage'];
+  const cluster = server === first ? [] : ['--join', first.address];
+  return server.start(['--zone', zoneOf(server), ...cluster, ...roles], env);
+}
+
 async function start(some: readonly ServerProcess[]): Promise<void> {
-  for (const server of some) {
-    const roles = servers.indexOf(server) < ZONES.length ? [] : ['--roles', 'metadata,storage'];
-    await server.start(['--zone', zoneOf(server), '--join', first.address, ...roles], env);
-  }
+  for (const server of some) await startOne(server);
 }
 
 let hasFailed = false;
@@ -69,7 +79,7 @@ function step(name: string, run: () => Promise<void>): void {
       await run();
       hasFailed = false;
     },
-    3 * WAIT_MS,
+    5 * WAIT_MS,
   );
 }
 
@@ -99,6 +109,52 @@ async function expectAllObjects(): Promise<void> {
   expect(workload.violations).toEqual([]);
 }
 
+/** Resolves at a random moment of the split. */
+async function beginSplit(to: number): Promise<void> {
+  await azimuth('metadata', 'split', '--to', `${to}`, '--no-wait');
+  await pause(random.below(1_500));
+}
+
+/** Resolves when further servers have been chosen for the groups. */
+async function beginMove(to: number): Promise<void> {
+  await beginSplit(to);
+  await nodesOnce((nodes) =>
+    expect(nodes.filter(({ groups }) => groups?.length).length).toBeGreaterThan(3 * (to - 1)),
+  );
+}
+
+function scenarios(): ServerScenario[] {
+  const killing = (some: readonly ServerProcess[]) => ({
+    inject: () => kill(some),
+    heal: () => Promise.all(some.map(startOne)),
+    outageMsMax: some === servers ? null : ZONE_LOSS,
+  });
+  const freezing = (some: readonly ServerProcess[]) => ({
+    inject: () => some.forEach((server) => server.signal('SIGSTOP')),
+    heal: () => some.forEach((server) => server.signal('SIGCONT')),
+    outageMsMax: ZONE_LOSS,
+  });
+  return [
+    { name: 'zone-kill in a split', prepare: () => beginSplit(2), ...killing(inZone('a')) },
+    { name: 'zone-freeze in a move', prepare: () => beginMove(3), ...freezing(inZone('b')) },
+    { name: 'power-loss in a move', prepare: () => beginMove(GROUPS), ...killing(servers) },
+    { name: 'zone-kill', prepare: () => nodesOnce(expectSpread), ...killing(inZone('c')) },
+  ];
+}
+
+async function empty(Bucket: string): Promise<void> {
+  const client = s3();
+  const { Uploads = [] } = await client.listMultipartUploads({ Bucket });
+  for (const { Key, UploadId } of Uploads)
+    await client.abortMultipartUpload({ Bucket, Key, UploadId });
+  for (;;) {
+    const { Versions = [] } = await client.listObjectVersions({ Bucket });
+    if (Versions.length === 0) return;
+    for (const { Key, VersionId } of Versions)
+      await client.deleteObject({ Bucket, Key, VersionId });
+  }
+}
+
 beforeAll(async () => {
   const port = await freePort(72);
   servers = Array.from(
@@ -106,11 +162,11 @@ beforeAll(async () => {
     (_, n) => new ServerProcess(join(directory, `${n}`), port + 6 * n),
   );
   first = servers[0]!;
-  await first.start(['--zone', 'a'], env);
+  await startOne(first);
   env['AZIMUTH_CLUSTER_SECRET'] = readFileSync(join(first.data, 'cluster-secret'), 'utf8').trim();
   await azimuth('backup', 'configure', '--every', '0');
   await start(servers.slice(1));
-  await makeClient(endpoint(), 10).send(new CreateBucketCommand({ Bucket: BUCKET }));
+  await s3().createBucket({ Bucket: BUCKET });
   workload = new Workload(endpoint(), BUCKET, SEED);
 }, WAIT_MS);
 
@@ -127,21 +183,13 @@ describe(`twelve servers (AZIMUTH_SEED=${SEED})`, () => {
     );
   });
 
-  step('groups split and get their own hosts, although a zone is killed meanwhile', async () => {
+  step("groups split and get their own hosts, under the game day's load and faults", async () => {
     workload.start(1);
     await workload.advance(30);
-    await azimuth('metadata', 'split', '--to', `${GROUPS}`, '--no-wait');
-    await nodesOnce((nodes) =>
-      expect(nodes.some((n) => n.state === 'host' && n.groups?.length)).toBe(true),
-    );
-    await kill(inZone('b'));
-    await workload.recover(performance.now());
-    await start(inZone('b'));
-    await nodesOnce(expectSpread);
-    await kill(inZone('c'));
-    await workload.recover(performance.now());
-    await start(inZone('c'));
     await workload.stop();
+    const gateways = servers.slice(0, ZONES.length);
+    expect(await runServerGameDay(gateways, env, SEED, scenarios())).toBe(true);
+    await nodesOnce(expectSpread);
     await expectAllObjects();
   });
 
@@ -180,8 +228,7 @@ describe(`twelve servers (AZIMUTH_SEED=${SEED})`, () => {
       expect(await azimuth('metadata', 'recover', '--yes', '--from', ...others)).toContain(
         'is copied from',
       );
-      await first.start([], env);
-      await start(servers.slice(1));
+      await start(servers);
       await nodesOnce(expectSpread);
       await expectAllObjects();
       await azimuth('recovery', 'finish');
@@ -203,18 +250,22 @@ describe(`twelve servers (AZIMUTH_SEED=${SEED})`, () => {
     await expectAllObjects();
   });
 
-  step('every group deletes the shards of its deleted objects', async () => {
-    const client = makeClient(endpoint(), 10);
-    for await (const { Contents = [] } of paginateListObjectsV2({ client }, { Bucket: BUCKET })) {
-      for (const { Key } of Contents)
-        await client.send(new DeleteObjectCommand({ Bucket: BUCKET, Key }));
-    }
+  step('no group takes a blob for an orphan, and no shard outlives its object', async () => {
+    // No upload is under way, so every blob is old enough to be judged.
+    await kill(servers);
+    Object.assign(env, { AZIMUTH_ORPHAN_AGE_MIN_MS: '10000', AZIMUTH_ORPHAN_INTERVAL_MS: '10000' });
+    await Promise.all(servers.map(startOne));
+    const { Buckets = [] } = await s3().listBuckets();
+    for (const { Name = '' } of Buckets) if (Name !== BUCKET) await empty(Name);
+    await pause(60_000);
+    await expectAllObjects();
+
+    await empty(BUCKET);
     await soon(WAIT_MS, async () => {
       await pause(2_000);
-      expect(await first.status()).toMatchObject({
-        shardsMissing: 0,
-        backlog: { garbageEntries: 0 },
-      });
+      const { storage, backlog } = await first.status();
+      const counts = storage.flatMap(({ disks }) => disks.map(({ shardCount }) => shardCount));
+      expect([backlog.garbageEntries, ...counts]).toEqual([0, ...counts.map(() => 0)]);
     });
   });
 });

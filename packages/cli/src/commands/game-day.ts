@@ -91,7 +91,11 @@ function releaseOf({ env, clock }: CliContext): DeployedCluster {
   };
 }
 
-function gameDayContext(admin: AdminSession, data: string, context: CliContext): GameDayContext {
+export function gameDayContext(
+  admin: AdminSession,
+  data: string,
+  context: CliContext,
+): GameDayContext {
   const { cluster } = admin;
   const inspector: ClusterInspector = {
     status: () => collectStatus(cluster),

@@ -1,0 +1,71 @@
+/** The game day's clients and checkers, for real servers whose faults a test brings about. */
+import { required, systemClock, systemRandom } from '@azimuth/common';
+import { freePort, PROGRAM } from '@azimuth/testkit';
+import type { ServerProcess } from '@azimuth/testkit';
+
+import { AdminSession } from '../../../packages/cli/src/admin-session';
+import { gameDayContext } from '../../../packages/cli/src/commands/game-day';
+import { openFrontDoor } from '../../../packages/dev-cluster/src/front-door';
+import { runScenarios } from '../../../packages/game-day/src/game-day';
+import type { Outage } from '../../../packages/game-day/src/outage';
+import { waitUntilProtected } from '../../../packages/game-day/src/tested-cluster';
+
+const PLAN = { scenarios: null, seconds: 10, clients: 8, resume: false };
+
+export interface ServerScenario {
+  readonly name: string;
+  readonly outageMsMax: Outage | null;
+  /** Runs under load, and resolves when the time for the fault has come. */
+  prepare(): Promise<unknown>;
+  inject(): unknown;
+  heal(): unknown;
+}
+
+/** Prints each result. Returns true when all promises were kept. */
+export async function runServerGameDay(
+  gateways: readonly ServerProcess[],
+  env: Readonly<Record<string, string>>,
+  seed: number,
+  scenarios: readonly ServerScenario[],
+): Promise<boolean> {
+  const [clock, host, port] = [systemClock, '127.0.0.1', await freePort(1)];
+  const { data } = required(gateways[0], 'gateway');
+  const print = (line: string): void => void process.stdout.write(`${line}\n`);
+  const write = () => Promise.resolve();
+  const cli = { clock, random: systemRandom, env, main: PROGRAM, print, write };
+  const targets = gateways.map((server) => ({
+    host,
+    port: server.port,
+    readyUrl: `http://${host}:${server.port + 4}/readyz`,
+  }));
+  const endpoint = {
+    url: `http://${host}:${port}`,
+    region: 'us-east-1',
+    accessKey: required(env['AZIMUTH_ACCESS_KEY'], 'access key'),
+    secretKey: required(env['AZIMUTH_SECRET_KEY'], 'secret key'),
+  };
+  const door = await openFrontDoor({ host, port }, targets, clock);
+  const run = (admin: AdminSession): Promise<boolean> => {
+    const context = gameDayContext(admin, data, cli);
+    let faultMs = 0;
+    return runScenarios({ ...PLAN, data, seed }, context, () => ({
+      cluster: {
+        endpoint: () => endpoint,
+        faultsSince: (sinceMs: number) => [sinceMs, Math.max(sinceMs, faultMs)],
+        waitUntilProtected: () => waitUntilProtected(context.inspector, clock),
+      },
+      scenarios: scenarios.map((scenario) => ({
+        ...{ ...scenario, story: scenario.name, needs: [] },
+        async inject() {
+          await scenario.prepare();
+          faultMs = clock.monotonicMs();
+          await scenario.inject();
+        },
+        async heal() {
+          await scenario.heal();
+        },
+      })),
+    }));
+  };
+  return new AdminSession(cli, [{ data }]).use(run).finally(() => door.close());
+}
