@@ -337,19 +337,20 @@ it('brings back no key that was revoked here, unless the operator says so', asyn
   );
 
   await command('start', ...minio.sourceOptions, '--identities');
+  expect(await stateOf()).toBe('Inactive');
+  await command('start', ...minio.sourceOptions, '--overwrite-identities');
   expect(await stateOf()).toBe('Active');
 });
 
-it('keeps the users when the source has lost its drives', async () => {
+it('moves to another name of the source, but not to another store', async () => {
   const empty = await MinioServer.start();
   try {
     await empty.root.createBucket({ Bucket: 'plain' });
-    await server.azimuth('jobs', 'pause', 'import');
-    expect(await command('start', ...empty.sourceOptions, '--moved')).toContain(
-      'has only 0 of its',
+    expect(await failureOf(command('start', ...empty.sourceOptions, '--moved'))).toContain(
+      'this is another store',
     );
-    await command('start', ...minio.sourceOptions, '--moved');
-    await server.azimuth('jobs', 'resume', 'import');
+    const alias = minio.sourceOptions.map((each) => each.replace('127.0.0.1', 'localhost'));
+    await command('start', ...alias, '--moved');
   } finally {
     await empty.remove();
   }

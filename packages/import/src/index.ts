@@ -7,6 +7,7 @@ export {
   openBucket,
   openNewBuckets,
 } from './buckets/open-buckets';
+export { isSameSource } from './buckets/same-source';
 export { openSource } from './import-context';
 export { ImportDocuments, SOURCE, sourceSecretPurpose } from './import-documents';
 export type { BucketImport, PassRequest, SourceRecord } from './import-documents';

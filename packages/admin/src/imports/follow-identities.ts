@@ -63,9 +63,9 @@ export async function followIdentities(
   } catch (error) {
     if (!(error instanceof NotFollowed)) throw error;
     const removal =
-      counts.removedKeys > 0 ? ` and removes ${counted(counts.removedKeys, 'key')}` : '';
-    const problem = `they are not followed, because ${error.message}; \`azimuth import start --identities\` takes those of the source${removal}, and \`--no-identities\` leaves all as it is`;
-    return { counts, notes, differences: [{ subject: 'the users', problem }] };
+      counts.removedKeys > 0 ? `, and removes ${counted(counts.removedKeys, 'key')}` : '';
+    const problem = `they are not followed, because ${error.message}; \`azimuth import start --overwrite-identities\` takes those of the source, also keys that were revoked here${removal}; \`--no-identities\` leaves all as it is`;
+    return { counts, notes: [], differences: [{ subject: 'the users', problem }] };
   }
 }
 
@@ -102,6 +102,6 @@ async function exposedBuckets(call: Call, owner: string): Promise<ImportNote[]> 
     .map(({ name }) => name);
   if (names.length === 0) return [];
   const some = names.slice(0, NAMED_BUCKETS_MAX).join(', ');
-  const problem = `a policy for all buckets also covers the other buckets of the root account, such as ${some}`;
+  const problem = `their policies also hold for the other buckets of the root account, by a wildcard or by name, such as ${some}`;
   return [{ subject: 'the users', problem }];
 }

@@ -4,6 +4,7 @@ import {
   bucketNote,
   ImportDocuments,
   inspectBucket,
+  isSameSource,
   listBuckets,
   listKeys,
   openBucket,
@@ -19,6 +20,7 @@ import { PARALLEL_MAX, requireRootKey } from '../cluster-access';
 import { flag } from '../operation';
 import type { Call, Fields } from '../operation';
 import { followIdentities } from './follow-identities';
+import type { FollowedIdentities } from './follow-identities';
 import { keyNote } from './import-status';
 import { blindSpotsOf, connectSource, refusal, STATED_SOURCE, using } from './stated-source';
 
@@ -26,6 +28,8 @@ const ONLY_NAMED = {
   subject: 'the import',
   problem: 'it keeps to the buckets that were named; add others with --bucket',
 };
+
+const OTHER_STORE = 'this is another store: it has none of the imported versions that we asked for';
 
 export const START = {
   ...STATED_SOURCE,
@@ -38,6 +42,8 @@ export const START = {
   ignoreEtags: flag,
   /** Confirms that another endpoint is the same store. */
   moved: flag,
+  /** Takes the users, and undoes what was changed here. */
+  overwriteIdentities: flag,
 };
 
 /** Lists all that an import would copy. Each step is something that would not come along. */
@@ -87,7 +93,8 @@ async function surveyBucket(call: Call<ImportNote>, source: SourceStore, name: s
  */
 export async function startImport(call: Call, input: Fields<typeof START>) {
   const rootKey = await requireRootKey(call);
-  const { source, found } = await connectSource(call, input);
+  const wantsIdentities = input.identities ?? (input.overwriteIdentities || undefined);
+  const { source, found } = await connectSource(call, { ...input, identities: wantsIdentities });
   const documents = new ImportDocuments(call);
   const opening = { ...call, documents, source, random: systemRandom };
   const requireEach = (reasonOf: (name: string) => Promise<unknown>) =>
@@ -109,12 +116,15 @@ export async function startImport(call: Call, input: Fields<typeof START>) {
     return {
       name: found.endpoint,
       ...{ ...first, ...before, ...found, sealedSecretKey, bytesPerSecond },
-      takesIdentities: input.identities ?? before?.takesIdentities ?? found.takesIdentities,
+      takesIdentities: wantsIdentities ?? before?.takesIdentities ?? found.takesIdentities,
       checksEtags: !input.ignoreEtags && before?.checksEtags !== false,
     };
   };
   return using(source, async () => {
-    const wanted = next(await documents.sources.read(SOURCE));
+    const running = await documents.sources.read(SOURCE);
+    const wanted = next(running);
+    if (running !== null && running.endpoint !== wanted.endpoint && !(await isSameSource(opening)))
+      throw refusal(OTHER_STORE, 'check the endpoint, or finish this import first');
     if (wanted.takesAllBuckets && (await listBuckets(source, call.signal)).length === 0)
       throw invalidArgument('the source shows no bucket to these keys');
     await requireEach((name) => inspectBucket(opening, name));
@@ -122,12 +132,16 @@ export async function startImport(call: Call, input: Fields<typeof START>) {
     await documents.sources.update(SOURCE, next);
     await requireEach((name) => openBucket(opening, name));
     await openNewBuckets(opening);
-    const mode = input.identities === true ? 'overwrite' : 'follow';
+    const mode = input.overwriteIdentities ? 'overwrite' : 'follow';
     const identities = await followIdentities(call, source, wanted, mode);
     const { notes = [] } = (await documents.sources.read(SOURCE)) ?? {};
     const scope = input.buckets.length === 0 && !wanted.takesAllBuckets ? [ONLY_NAMED] : [];
-    const ofUsers = [...(identities?.differences ?? []), ...(identities?.notes ?? [])];
-    const taken = identities?.differences.length === 0 ? identities.counts : null;
-    return { identities: taken, notes: [...scope, ...notes, ...ofUsers] };
+    return outcomeOf(identities, [...scope, ...notes]);
   });
+}
+
+function outcomeOf(users: FollowedIdentities | null, notes: readonly ImportNote[]) {
+  if (users === null) return { identities: null, notes };
+  const identities = users.differences.length === 0 ? users.counts : null;
+  return { identities, notes: [...notes, ...users.differences, ...users.notes] };
 }

@@ -54,11 +54,12 @@ export function importCommand(context: CliContext): CliCommand {
       'bytes a second, such as 50MB; 0 removes the limit',
       numberWhere(
         (size) => size === 0 || size >= BYTES_PER_SECOND_MIN,
-        'write 64KiB or more',
+        'write a size such as 50MB, of 64KiB at least',
         bytesOf,
       ),
     )
     .option('--ignore-etags', 'for a source whose ETags look like an MD5, but are none')
+    .option('--overwrite-identities', "take MinIO's users, and undo changes and revocations here")
     .option('--moved', 'the source of the running import has this endpoint now')
     .runs((admin, { bandwidth, ...values }: SourceValues & { bandwidth?: number }) => {
       const limit = bandwidth !== undefined && { bytesPerSecond: Math.round(bandwidth) || null };
@@ -123,7 +124,7 @@ function withSource(command: CliCommand): CliCommand {
 }
 
 async function addKeys(admin: AdminSession, path: string): Promise<void> {
-  let [bucket, keys, known] = ['', [] as string[], 0];
+  let [bucket, keys, known, all] = ['', [] as string[], 0, 0];
   const send = async (): Promise<void> => {
     if (keys.length > 0 && (await admin.call('AddImportKeys', { bucket, keys })).isImported)
       known += keys.length;
@@ -133,10 +134,12 @@ async function addKeys(admin: AdminSession, path: string): Promise<void> {
     if (name !== bucket || keys.length === KEYS_PER_CALL) await send();
     bucket = name;
     keys.push(key);
+    all += 1;
   }
   await send();
   if (known === 0) throw invalidArgument(`${path} has no key of a bucket that is being imported`);
-  await admin.show([], () => `looking for ${counted(known, 'key')} of ${path}`);
+  const others = all > known ? `; ${all - known} are in no bucket that is being imported` : '';
+  await admin.show([], () => `looking for ${counted(known, 'key')} of ${path}${others}`);
 }
 
 async function* keysOf(path: string): AsyncGenerator<[bucket: string, key: string]> {
@@ -156,5 +159,5 @@ async function* keysOf(path: string): AsyncGenerator<[bucket: string, key: strin
 
 /** The name of a bucket has no comma. */
 function withNames(text: string, before: readonly string[] = []): string[] {
-  return [...before, ...text.split(',')];
+  return [...before, ...(text.match(/[^,]+/g) ?? [text])];
 }

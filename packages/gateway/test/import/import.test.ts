@@ -1,8 +1,10 @@
 import { randomBytes } from 'node:crypto';
 
 import type { S3 } from '@aws-sdk/client-s3';
+import { StoreError, systemClock } from '@azimuth/common';
 import { DELETION_HOLD } from '@azimuth/records';
 
+import { CHECKPOINT_MS } from '../../../import/src/buckets/bucket-pass';
 import { refusalOf } from '../support/cluster-gateway';
 import { Bucket, ImportStory, keysIn, textIn } from './import-story';
 
@@ -392,4 +394,31 @@ story('does not ask itself when the name of the source has moved here', async (s
   await s.start({ isPaused: true });
   await s.call('StartImport', { ...s.stated, endpoint: s.target.url, moved: true });
   expect(await textIn(s.here, 'k')).toBe('ServiceUnavailable');
+});
+
+story('moves to another name of the source, but not to another store', async (s) => {
+  await putAll(s.there, 'k');
+  await s.start();
+  await s.verify();
+  const other = await ImportStory.open();
+  try {
+    await other.there.createBucket({ Bucket });
+    await other.there.putObject({ Bucket, Key: 'k', Body: 'another k' });
+    const moving = s.call('StartImport', { ...other.stated, moved: true });
+    await expect(moving).rejects.toThrow('this is another store');
+  } finally {
+    await other.close();
+  }
+  await s.call('StartImport', { ...s.stated, endpoint: s.source.url, moved: true });
+  expect(await s.verify()).toEqual([]);
+});
+
+story('says that the cluster is full, also when each attempt outlasts a checkpoint', async (s) => {
+  await s.there.putObject({ Bucket, Key: 'k', Body: randomBytes(100_000) });
+  s.target.dataPath.write = async () => {
+    await systemClock.sleep(CHECKPOINT_MS + 100);
+    throw new StoreError('DISK_FULL');
+  };
+  await s.start();
+  expect((await s.verify())[0]).toContain('this cluster cannot take it');
 });

@@ -6,6 +6,7 @@
  *    has lost a mount looks like one whose clients have deleted everything.
  */
 import { indexGroupsOf, PageCursor, scanVersions } from '@azimuth/clients';
+import type { CallOptions } from '@azimuth/clients';
 import { groupBy, required, sumOf } from '@azimuth/common';
 import { locateObject } from '@azimuth/objects';
 import { compareKeys } from '@azimuth/records';
@@ -22,7 +23,7 @@ import type { SourceKey } from '../source/source-listing';
 
 /** Then other buckets get the slot. */
 const TURN_MS = 5 * 60_000;
-const CHECKPOINT_MS = 5_000;
+export const CHECKPOINT_MS = 5_000;
 const KEYS_IN_FLIGHT_MAX = 128;
 /** So many keys can pass one that takes long. */
 const KEYS_AHEAD_MAX = 20_000;
@@ -59,10 +60,14 @@ export async function takeTurn(
   const { clock } = context;
   const untilMs = clock.monotonicMs() + TURN_MS;
   let pass = passOf(record, clock.wallMs());
+  const atStart = pass;
+  // Only progress ends a failure. A turn may take long to fail again, for example on a full disk.
   const save = (change: Partial<BucketImport>) =>
-    documents.change(bucket, (now) => {
-      return { ...change, failure: null, remarks: boundedLines([...now.remarks, ...remarks]) };
-    });
+    documents.change(bucket, (now) => ({
+      ...change,
+      failure: pass === atStart && change.last === undefined ? now.failure : null,
+      remarks: boundedLines([...now.remarks, ...remarks]),
+    }));
   const isOver = (): boolean => {
     const { request = record.request, isClosing } = documents.buckets.all().get(bucket.name) ?? {};
     const source = documents.sources.all().get(SOURCE);
@@ -203,7 +208,7 @@ async function* bothSides(
 ): AsyncGenerator<KeyView & { readonly key: string }> {
   const { source, name, signal } = work.there;
   const listing = { bucket: name, afterKey, byFolder: depth !== 'listing' };
-  const ours = keysHere(work, afterKey);
+  const ours = keysHere(work.context, work.bucket.bucketId, afterKey, work.caller);
   let next = await ours.next();
   const upTo = async function* (theirs: SourceKey | null) {
     for (; next.done !== true; next = await ours.next()) {
@@ -221,13 +226,16 @@ async function* bothSides(
   yield* upTo(null);
 }
 
-async function* keysHere(
-  { bucket: { bucketId }, context: { metadata, view }, caller }: BucketWork,
+/** Yields the keys after `afterKey` with their versions, newest first. */
+export async function* keysHere(
+  { metadata, view }: Pick<ImportContext, 'metadata' | 'view'>,
+  bucketId: string,
   afterKey: string | null,
+  options: CallOptions,
 ): AsyncGenerator<readonly [string, VersionHead[]], void> {
   const pages = scanVersions(
     { indexGroups: indexGroupsOf(view.map()), bucketId, afterKey },
-    (group, query) => metadata.queryIndex(group, 'ListVersions', query, caller),
+    (group, query) => metadata.queryIndex(group, 'ListVersions', query, options),
   );
   let heads: VersionHead[] = [];
   for await (const { versions, isKeyComplete } of pages) {

@@ -1,0 +1,37 @@
+import { isSameVersion } from '../keys/plan-key';
+import { SourceError } from '../source/source-store';
+import { headVersion } from '../source/source-version';
+import { keysHere } from './bucket-pass';
+import type { Opening } from './open-buckets';
+
+const KEYS_PER_BUCKET = 10;
+const SAMPLES_MAX = 100;
+
+/**
+ * False when the source has none of some versions that have arrived. It is then another store, and
+ * to follow it would delete what the first one has.
+ */
+export async function isSameSource(opening: Omit<Opening, 'random'>): Promise<boolean> {
+  const { documents, source, signal } = opening;
+  let samples = 0;
+  for (const [name, { bucketId }] of documents.buckets.all()) {
+    const there = { source, name, signal, hasObjectLock: false, region: '' };
+    let keys = 0;
+    for await (const [key, heads] of keysHere(opening, bucketId, null, { signal })) {
+      if ((keys += 1) > KEYS_PER_BUCKET) break;
+      const head = heads.find(({ isImported, isDeleteMarker }) => isImported && !isDeleteMarker);
+      if (head === undefined) continue;
+      const id = head.versionId === 'null' ? null : head.versionId;
+      const found = await headVersion(there, key, id).catch(unlessRefused);
+      if (found !== null && isSameVersion(found.entry, head)) return true;
+      if ((samples += 1) === SAMPLES_MAX) return false;
+    }
+  }
+  return samples === 0;
+}
+
+/** Stores answer a HEAD in a bucket that they lack in different ways. */
+function unlessRefused(error: unknown): null {
+  if (error instanceof SourceError && [400, 404].includes(error.status)) return null;
+  throw error;
+}
