@@ -79,7 +79,7 @@ function step(name: string, run: () => Promise<void>): void {
       await run();
       hasFailed = false;
     },
-    5 * WAIT_MS,
+    3 * WAIT_MS,
   );
 }
 
@@ -263,9 +263,10 @@ describe(`twelve servers (AZIMUTH_SEED=${SEED})`, () => {
     await empty(BUCKET);
     await soon(WAIT_MS, async () => {
       await pause(2_000);
-      const { storage, backlog } = await first.status();
+      const { storage, ...status } = await first.status();
+      expect(status).toMatchObject({ shardsMissing: 0, backlog: { garbageEntries: 0 } });
       const counts = storage.flatMap(({ disks }) => disks.map(({ shardCount }) => shardCount));
-      expect([backlog.garbageEntries, ...counts]).toEqual([0, ...counts.map(() => 0)]);
+      expect(counts).toEqual(counts.map(() => 0));
     });
   });
 });

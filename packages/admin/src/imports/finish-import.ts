@@ -46,22 +46,21 @@ export const KEY_LIST = {
 /** Each step is a difference between the two sides. */
 type Reporting = Call<ImportNote>;
 type Named = readonly [name: string, record: BucketImport];
-/** Why the passes over a bucket keep failing, by its name. */
-type Failures = Map<string, string>;
 
 /** What a command finds beside the reports of single keys. Differences keep an import open. */
 interface Findings {
-  readonly notes: readonly ImportNote[];
-  readonly differences: readonly ImportNote[];
+  readonly notes: ImportNote[];
+  readonly differences: ImportNote[];
 }
 
 /** Has a pass compare each version with the source, and mend what it can. */
 export async function verifyImport(call: Reporting, input: Fields<typeof VERIFY>) {
-  const ofUsers = await followSource(call, await requireSource(call));
+  const source = await requireSource(call);
+  const found: Findings = { notes: [], differences: [] };
+  await followSource(call, source, found);
   const names = await chosenBuckets(call, input.buckets);
   const depth = input.bytes ? 'bytes' : 'headers';
-  const failures = await runPass(call, names, { depth, acceptsDeletions: input.acceptDeletions });
-  const found = [ofUsers, findingsOf(failures)];
+  await runPass(call, names, { depth, acceptsDeletions: input.acceptDeletions }, found);
   return reportOf(call, await recordsOf(call, names), found, input.buckets.length === 0);
 }
 
@@ -73,15 +72,16 @@ export async function verifyImport(call: Reporting, input: Fields<typeof VERIFY>
 export async function finishImport(call: Reporting, input: Fields<typeof FINISH>) {
   const documents = new ImportDocuments(call);
   const source = await requireSource(call);
-  const found: Findings[] = [];
+  const found: Findings = { notes: [], differences: [] };
   try {
-    found.push(await followSource(call, source));
-    const names = await chosenBuckets(call, input.buckets);
-    found.push(findingsOf(await settle(call, names, input.skipVerify)));
+    await followSource(call, source, found);
+    await settle(call, await chosenBuckets(call, input.buckets), input.skipVerify, found);
   } catch (error) {
     if (!input.force || !hasCode(error, 'PRECONDITION_FAILED', 'INVALID_ARGUMENT')) throw error;
-    const problem = `it ends unchecked: ${String(error.detail['reason'])}`;
-    found.push({ notes: [{ subject: 'the import', problem }], differences: [] });
+    found.notes.push({
+      subject: 'the import',
+      problem: `it ends unchecked: ${String(error.detail['reason'])}`,
+    });
   }
   const isAll = input.buckets.length === 0;
   const buckets = await recordsOf(call, await chosenBuckets(call, input.buckets));
@@ -117,14 +117,14 @@ export async function addKeys(call: Call, { bucket, keys }: Fields<typeof KEY_LI
   return { missing: sumOf(missing), isImported: true };
 }
 
-async function settle(call: Reporting, names: readonly string[], skipsVerify: boolean) {
-  const failures: Failures = new Map();
-  /** Returns the buckets whose pass has ended. */
-  const pass = async (some: readonly string[], depth: PassRequest['depth']) => {
-    const failed = await runPass(call, some, { depth, acceptsDeletions: false });
-    for (const [name, reason] of failed) failures.set(name, reason);
-    return some.filter((name) => !failed.has(name));
-  };
+async function settle(
+  call: Reporting,
+  names: readonly string[],
+  skipsVerify: boolean,
+  found: Findings,
+) {
+  const pass = (some: readonly string[], depth: PassRequest['depth']) =>
+    runPass(call, some, { depth, acceptsDeletions: false }, found);
   const verified = skipsVerify ? names : await pass(names, 'headers');
   for (let [busy, passes] = [verified, 0]; busy.length > 0; passes += 1) {
     if (passes === LAST_PASSES_MAX)
@@ -137,15 +137,18 @@ async function settle(call: Reporting, names: readonly string[], skipsVerify: bo
       )
       .map(([name]) => name);
   }
-  return failures;
 }
 
-/** Asks the gateway that imports for a pass over each bucket, and waits for them. */
+/**
+ * Asks the gateway that imports for a pass over each bucket, and waits for them. Returns those
+ * whose pass has ended. One whose pass keeps failing is a difference.
+ */
 async function runPass(
   call: Reporting,
   names: readonly string[],
   wanted: Omit<PassRequest, 'id'>,
-): Promise<Failures> {
+  found: Findings,
+): Promise<string[]> {
   const { buckets } = new ImportDocuments(call);
   const asked = await mapLimited(names, PARALLEL_MAX, async (name) => {
     const record = await buckets.update(name, (before) => {
@@ -164,20 +167,14 @@ async function runPass(
     });
     return [name, record?.isClosing === false ? record.request.id : 0] as const;
   });
-  const failures: Failures = new Map();
+  const passed: string[] = [];
   for (const [name, id] of asked) {
     const failure = await awaitPass(call, name, id);
-    if (failure !== null) failures.set(name, failure);
+    const advice = `the import keeps trying; \`azimuth import finish --bucket ${name} --force\` keeps what has arrived`;
+    if (failure === null) passed.push(name);
+    else found.differences.push({ subject: `bucket ${name}`, problem: `${failure}; ${advice}` });
   }
-  return failures;
-}
-
-function findingsOf(failures: Failures): Findings {
-  const differences = [...failures].map(([name, failure]) => ({
-    subject: `bucket ${name}`,
-    problem: `${failure}; the import keeps trying; \`azimuth import finish --bucket ${name} --force\` keeps what has arrived`,
-  }));
-  return { notes: [], differences };
+  return passed;
 }
 
 /** Returns why the pass keeps failing, or null when it has ended. */
@@ -201,7 +198,7 @@ function requireRunning({ view, clock }: Reporting): void {
 }
 
 /** Takes up new buckets and the changes to users. */
-async function followSource(call: Reporting, record: SourceRecord): Promise<Findings> {
+async function followSource(call: Reporting, record: SourceRecord, found: Findings) {
   requireRunning(call);
   const documents = new ImportDocuments(call);
   const opened = openSource(record, { ...call, rootKey: await requireRootKey(call) });
@@ -209,14 +206,15 @@ async function followSource(call: Reporting, record: SourceRecord): Promise<Find
     await openNewBuckets({ ...call, documents, source, random: systemRandom });
     return followIdentities(call, source, record, 'follow');
   });
-  return identities ?? { notes: [], differences: [] };
+  found.notes.push(...(identities?.notes ?? []));
+  found.differences.push(...(identities?.differences ?? []));
 }
 
 /** A bucket that is left out is a difference too, when the report is about all buckets. */
 async function reportOf(
   call: Reporting,
   buckets: readonly Named[],
-  found: readonly Findings[],
+  found: Findings,
   isAll: boolean,
 ) {
   const source = await requireSource(call);
@@ -225,11 +223,7 @@ async function reportOf(
     .map(([name, { running }]) =>
       bucketNote(name, `keys after ${JSON.stringify(running?.afterKey ?? '')} were never copied`),
     );
-  const leftOut = [
-    ...found.flatMap((each) => each.differences),
-    ...(isAll ? source.notes : []),
-    ...unfinished,
-  ];
+  const leftOut = [...found.differences, ...(isAll ? source.notes : []), ...unfinished];
   let differences = leftOut.length;
   await call.report(leftOut);
   for await (const problems of problemsOf(call, buckets)) {
@@ -244,11 +238,7 @@ async function reportOf(
     );
   return {
     ...{ buckets: buckets.length, versions: sum('versions'), bytes: sum('bytes'), differences },
-    notes: [
-      ...blindSpotsOf(source),
-      ...found.flatMap((each) => each.notes),
-      ...buckets.flatMap(notesOf),
-    ],
+    notes: [...blindSpotsOf(source), ...found.notes, ...buckets.flatMap(notesOf)],
   };
 }
 
