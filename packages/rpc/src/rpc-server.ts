@@ -79,8 +79,8 @@ export async function startRpcServer(
     }
     if (closing === undefined) return admitCall(call, roles, options);
     // grpc-js keeps a connection whose TLS handshake ends after the shutdown. The peer would use it
-    // for ever, and never reach the next server on this port.
-    session?.destroy();
+    // for ever, and never reach the next server on this port. Node is still reading from it now.
+    setImmediate(() => session?.destroy());
     return new StoreError('UNAVAILABLE', { reason: 'the server is closed' });
   };
   for (const registration of registrations) {

@@ -5,13 +5,14 @@ import { connect as connectTls } from 'node:tls';
 
 import { silentLogger } from '@azimuth/common';
 import { storageService } from '@azimuth/proto';
+import { status } from '@grpc/grpc-js';
 
 import { startRpcServer, unaryHandler } from '../src';
 import { CLUSTER_ID, makeAuthority, makeTls } from './fixtures';
 
 const EMPTY_MESSAGE = Buffer.alloc(5);
 
-it('a closed server ends a connection whose handshake it had begun', async () => {
+it('a closed server refuses the call on a late connection, and only then ends it', async () => {
   const authority = await makeAuthority();
   const tls = await makeTls(authority, 'gateway');
   const calls: string[] = [];
@@ -66,6 +67,9 @@ it('a closed server ends a connection whose handshake it had begun', async () =>
   stream.on('error', () => undefined);
   stream.end(EMPTY_MESSAGE);
   stream.resume();
+  const statuses: unknown[] = [];
+  stream.on('response', (headers) => statuses.push(headers['grpc-status']));
   await once(session, 'close');
+  expect(statuses).toEqual([String(status.UNAVAILABLE)]);
   expect(calls).toEqual([]);
 });
