@@ -14,7 +14,7 @@ interface Run {
   /** Runs before each command, and may stop the run. */
   readonly before?: (command: string) => unknown;
   readonly svcaccts?: object;
-  readonly mode?: 'overwrite';
+  readonly mode?: 'overwrite' | 'dry-run';
 }
 
 async function open() {
@@ -134,6 +134,20 @@ it('keeps the users of one source when the operator adds those of another', asyn
   await revoke('bob');
   expect(await follow(['ann', 'cyd', 'dan'])).toEqual([]);
   expect(await keys()).toEqual(['ann', 'cyd', 'dan']);
+});
+
+it('says in a dry run whether the users would be followed, and changes nothing', async () => {
+  const { begin, follow, keys, revoke } = await open();
+  const before = () => Promise.reject(new Error('a dry run has sent a command'));
+  const plan = () => follow(['ann', 'bob', 'cyd'], { mode: 'dry-run', before });
+  expect(await plan()).toEqual([]);
+  await follow(['ann', 'bob']);
+  expect(await plan()).toEqual([]);
+  await revoke('bob');
+  expect(await plan()).toEqual(CHANGED_HERE);
+  await begin('second');
+  expect(await plan()).toEqual([expect.stringContaining('an earlier import')]);
+  expect(await keys()).toEqual(['ann']);
 });
 
 it('says how many keys an overwrite would remove', async () => {

@@ -28,7 +28,8 @@ export interface FollowedIdentities {
 /**
  * Makes the users of the root account those of the source. Null when the import has none.
  *
- * @param mode `overwrite` also undoes changes here, and follows a source that has lost its users
+ * @param mode `dry-run` says what `follow` would do. `overwrite` also undoes changes here, and
+ *   follows a source that has lost its users.
  */
 export async function followIdentities(
   call: Call,
@@ -46,26 +47,31 @@ export async function followIdentities(
     dryRun: true,
   });
   const notes = [...(await exposedBuckets(call, root.canonicalId)), ...own];
-  if (mode === 'dry-run') return { counts, notes, differences: [] };
   // Each user can add and remove service accounts, so they count only where the root has them all.
   const count = counts.users || counts.serviceAccounts;
-  const hasImported = (await readIdentities(call.metadata)).identities.some(
-    ({ record }) => 'imported' in record,
-  );
-  const announce = (digests: readonly string[]) =>
-    new ImportDocuments(call).sources.update(SOURCE, (now) => {
+  const { sources } = new ImportDocuments(call);
+  const running = await sources.read(SOURCE);
+  const announced = running?.name === name ? running.identities : undefined;
+  const hasImported =
+    announced !== undefined ||
+    (await readIdentities(call.metadata)).identities.some(({ record }) => 'imported' in record);
+  const dryRun = mode === 'dry-run';
+  const announce = async (digests: readonly string[]): Promise<void> => {
+    if (dryRun) return requireFollowable(announced, { digests, count }, hasImported);
+    await sources.update(SOURCE, (now) => {
       if (mode === 'follow') requireFollowable(now?.identities, { digests, count }, hasImported);
       return now && { ...now, identities: { digests, count } };
     });
+  };
   try {
-    await importMinioIdentities(context, exported, { ...options, dryRun: false, announce });
+    await importMinioIdentities(context, exported, { ...options, dryRun, announce });
     return { counts, notes, differences: [] };
   } catch (error) {
     if (!(error instanceof NotFollowed)) throw error;
     const removal =
       counts.removedKeys > 0 ? `, and removes ${counted(counts.removedKeys, 'key')}` : '';
     const problem = `they are not followed, because ${error.message}; \`azimuth import start --overwrite-identities\` takes those of the source, also keys that were revoked here${removal}; \`--no-identities\` leaves all as it is`;
-    return { counts, notes: [], differences: [{ subject: 'the users', problem }] };
+    return { counts, notes: dryRun ? notes : [], differences: [{ subject: 'the users', problem }] };
   }
 }
 

@@ -57,6 +57,7 @@ export async function planImport(call: Call<ImportNote>, stated: Fields<typeof S
     const identities = await followIdentities(call, source, { ...found, name }, 'dry-run');
     await call.report([
       ...blindSpotsOf({ ...found, hasKeyList: false }),
+      ...(identities?.differences ?? []),
       ...(identities?.notes ?? []),
     ]);
     const buckets = await mapLimited(names, PARALLEL_MAX, (bucket) =>

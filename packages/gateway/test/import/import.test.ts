@@ -400,6 +400,8 @@ story('moves to another name of the source, but not to another store', async (s)
   await putAll(s.there, 'k');
   await s.start();
   await s.verify();
+  // Keys that clients have written here say nothing about the source.
+  await putAll(s.here, ...Array.from({ length: 11 }, (_, at) => `a${at}`));
   const other = await ImportStory.open();
   try {
     await other.there.createBucket({ Bucket });

@@ -36,7 +36,7 @@ export interface IdentityImportOptions {
   /**
    * A write-ahead record, which tells half a run from a change by somebody else. Before a change it
    * gets the digest of the imported identities, followed by that after each command. At the end it
-   * gets the last one alone. It may throw to stop the run.
+   * gets the last one alone. It may throw to stop the run. A dry run calls it only the first time.
    */
   readonly announce?: (digests: readonly string[]) => Promise<unknown>;
 }
@@ -62,10 +62,9 @@ export async function importMinioIdentities(
     if (!isOfCluster && snapshot.get('account', accountId) === null)
       throw new StoreError('NOT_FOUND', { reason: `there is no account ${accountId}` });
     const plan = planImportedIdentities(wanted, { ...scope, snapshot });
-    if (dryRun) return { ...plan, changes: [], digests: [] };
     const steps = importedDigests(source, map.identities, commitsOf(plan.changes));
     await announce?.(steps);
-    return { ...plan, digests: steps };
+    return dryRun ? { ...plan, changes: [], digests: [] } : { ...plan, digests: steps };
   });
   if (digests.length > 1) await announce?.(digests.slice(-1));
   return result;

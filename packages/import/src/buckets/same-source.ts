@@ -4,7 +4,7 @@ import { headVersion } from '../source/source-version';
 import { keysHere } from './bucket-pass';
 import type { Opening } from './open-buckets';
 
-const KEYS_PER_BUCKET = 10;
+const SAMPLES_PER_BUCKET = 10;
 const SAMPLES_MAX = 100;
 
 /**
@@ -16,15 +16,15 @@ export async function isSameSource(opening: Omit<Opening, 'random'>): Promise<bo
   let samples = 0;
   for (const [name, { bucketId }] of documents.buckets.all()) {
     const there = { source, name, signal, hasObjectLock: false, region: '' };
-    let keys = 0;
+    const enough = samples + SAMPLES_PER_BUCKET;
     for await (const [key, heads] of keysHere(opening, bucketId, null, { signal })) {
-      if ((keys += 1) > KEYS_PER_BUCKET) break;
       const head = heads.find(({ isImported, isDeleteMarker }) => isImported && !isDeleteMarker);
       if (head === undefined) continue;
       const id = head.versionId === 'null' ? null : head.versionId;
       const found = await headVersion(there, key, id).catch(unlessRefused);
       if (found !== null && isSameVersion(found.entry, head)) return true;
       if ((samples += 1) === SAMPLES_MAX) return false;
+      if (samples === enough) break;
     }
   }
   return samples === 0;
