@@ -70,6 +70,7 @@ export {
   SECRET_KEY_LENGTH_MIN,
 } from './strong-credentials';
 export { isLevelCorruption } from './files/level-corruption';
+export { openLevel } from './files/open-level';
 export { syncLevel } from './files/sync-level';
 export { Tally } from './limits/tally';
 export { claimUncaught, containUncaught, throwUncaught } from './process/uncaught';

@@ -175,7 +175,8 @@ export class SimFileDisk {
         }, this.#syncMs());
       },
       read,
-      readAsync: (offset, lengthBytes) => turn(() => read(offset, lengthBytes)),
+      readInto: (offset, target) =>
+        turn(() => target.subarray(0, read(offset, target.length).copy(target))),
       close: () => Promise.resolve(),
     };
   }

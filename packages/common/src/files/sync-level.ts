@@ -11,11 +11,14 @@ const UNUSED_KEY = Buffer.from([1]);
 /**
  * Makes everything durable that was written to a LevelDB with buffers as keys. A write with `sync`
  * is not enough: it syncs only the current log file, and the data of the previous log file may not
- * be in a table yet. A compaction, also of a range without keys, first writes all data in memory to
- * a synced table. It does not report a failure, but every later write does, so a write follows.
+ * be in a table yet. A flush does not report a failure, but every later write does.
  */
 export async function syncLevel(database: object): Promise<void> {
-  const level = database as CompactingLevel;
-  await level.compactRange(NO_KEY, NO_KEY);
-  await level.del(UNUSED_KEY);
+  await flushLevel(database);
+  await (database as CompactingLevel).del(UNUSED_KEY);
+}
+
+/** A compaction, also of a range without keys, first writes all data in memory to a synced table. */
+export function flushLevel(database: object): Promise<void> {
+  return (database as CompactingLevel).compactRange(NO_KEY, NO_KEY);
 }

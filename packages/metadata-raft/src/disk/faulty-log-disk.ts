@@ -17,7 +17,7 @@ export function faultyLogDisk(disk: LogDisk, options: DiskFaultOptions): LogDisk
     write: (offset, bytes) => after('write', () => file.write(offset, bytes)),
     sync: () => after('sync', () => file.sync()),
     read: (offset, lengthBytes) => file.read(offset, lengthBytes),
-    readAsync: (offset, lengthBytes) => file.readAsync(offset, lengthBytes),
+    readInto: (offset, target) => file.readInto(offset, target),
     truncate: (sizeBytes) => file.truncate(sizeBytes),
     close: () => file.close(),
   });

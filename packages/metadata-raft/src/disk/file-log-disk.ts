@@ -133,10 +133,9 @@ class FileLogFile implements LogFile {
     return target.subarray(0, filled);
   }
 
-  async readAsync(offset: number, lengthBytes: number): Promise<Buffer> {
-    const target = Buffer.allocUnsafe(lengthBytes);
+  async readInto(offset: number, target: Buffer): Promise<Buffer> {
     let filled = 0;
-    while (filled < lengthBytes) {
+    while (filled < target.length) {
       const rest = target.subarray(filled);
       const { bytesRead } = await this.#handle.read(rest, 0, rest.length, offset + filled);
       if (bytesRead === 0) break;

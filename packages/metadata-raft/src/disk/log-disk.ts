@@ -45,8 +45,8 @@ export interface LogFile {
   sync(): Promise<void>;
   /** Reads up to `lengthBytes` from `offset`. Returns less at the end of the file. */
   read(offset: number, lengthBytes: number): Buffer;
-  /** As `read`, but the thread does not wait for the disk. */
-  readAsync(offset: number, lengthBytes: number): Promise<Buffer>;
+  /** Fills `target` without blocking the thread. Returns the part of it that the file has filled. */
+  readInto(offset: number, target: Buffer): Promise<Buffer>;
   truncate(sizeBytes: number): Promise<void>;
   close(): Promise<void>;
 }

@@ -13,6 +13,8 @@ import type { KeptFile, StateFile } from './state-files';
 
 const ID_BYTES = 12;
 const CHUNK_BYTES = 4 * 1024 * 1024;
+/** A checksum reads pieces that stay in the cache of the processor. */
+const CHECKSUM_PIECE_BYTES = 1024 * 1024;
 /** Leaves I/O threads for the log. */
 const FILES_IN_PARALLEL = 2;
 /** A compaction seldom deletes a file between the list and the link. */
@@ -23,6 +25,12 @@ const FILE_ID = /^[0-9a-f]{24}$/;
 const COPY = '.copy';
 const PART = '.part';
 const ROTTEN_MARK = 'rotten';
+
+/** The first bytes of a file. */
+type Prefix = Pick<SnapshotFile, 'sizeBytes' | 'checksum'>;
+type Pace = (bytes: number) => Promise<void>;
+
+const NO_BYTES: Prefix = { sizeBytes: 0, checksum: 0 };
 
 /** A file of the state that is linked here. The size and the checksum are those of its durable part. */
 type Link = { -readonly [Field in keyof SnapshotFile]: SnapshotFile[Field] };
@@ -318,20 +326,19 @@ export class SnapshotStore {
    */
   async read({ id, name, sizeBytes }: SnapshotFile, offset: number): Promise<Buffer> {
     const length = Math.max(0, Math.min(CHUNK_BYTES, sizeBytes - offset));
-    const chunk = await withFile(this.#disk, id, (file) => file.readAsync(offset, length));
+    const chunk = await withFile(this.#disk, id, (file) =>
+      file.readInto(offset, Buffer.allocUnsafe(length)),
+    );
     if (chunk.length < length) throw new StoreError('STATE_CORRUPT', { file: name, id });
     return chunk;
   }
 
   /** Reads a file, and compares its checksum. Awaits `pace` after each chunk. */
-  async isSound(file: SnapshotFile, pace?: (bytes: number) => Promise<void>): Promise<boolean> {
-    try {
-      for await (const chunk of this.#readVerified(file)) await pace?.(chunk.length);
-      return true;
-    } catch (error) {
-      if (hasCode(error, 'STATE_CORRUPT')) return false;
-      throw error;
-    }
+  async isSound({ id, sizeBytes, checksum }: SnapshotFile, pace?: Pace): Promise<boolean> {
+    const found = await withFile(this.#disk, id, (file) =>
+      checksumOf(file, NO_BYTES, sizeBytes, pace),
+    );
+    return found === checksum;
   }
 
   /** True when both copies of the manifest are intact. */
@@ -356,26 +363,13 @@ export class SnapshotStore {
   }
 
   async #isIntact(name: string, { sizeBytes, checksum }: SnapshotFile): Promise<boolean> {
-    const start = { sizeBytes: 0, checksum: 0 };
-    return (await this.#checksumAndSync(name, start, sizeBytes)) === checksum;
+    return (await this.#checksumAndSync(name, NO_BYTES, sizeBytes)) === checksum;
   }
 
-  /** Continues the checksum of `start` up to `sizeBytes`. Null when the file is shorter. */
-  #checksumAndSync(
-    name: string,
-    start: Pick<SnapshotFile, 'sizeBytes' | 'checksum'>,
-    sizeBytes: number,
-  ): Promise<number | null> {
+  #checksumAndSync(name: string, start: Prefix, sizeBytes: number): Promise<number | null> {
     return withFile(this.#disk, name, async (file) => {
-      if (file.sizeBytes < sizeBytes) return null;
-      let { checksum } = start;
-      for (let offset = start.sizeBytes; offset < sizeBytes; offset += CHUNK_BYTES) {
-        const length = Math.min(CHUNK_BYTES, sizeBytes - offset);
-        const chunk = await file.readAsync(offset, length);
-        if (chunk.length < length) return null;
-        checksum = crc32c(chunk, checksum);
-      }
-      await file.sync();
+      const checksum = await checksumOf(file, start, sizeBytes);
+      if (checksum !== null) await file.sync();
       return checksum;
     });
   }
@@ -408,6 +402,28 @@ export class SnapshotStore {
   }
 }
 
+/**
+ * Continues the checksum of `start` up to `sizeBytes`. Null when the file is shorter. It uses one
+ * buffer, because V8 marks its whole heap after every 64 MiB of new ones.
+ */
+async function checksumOf(
+  file: LogFile,
+  start: Prefix,
+  sizeBytes: number,
+  pace?: Pace,
+): Promise<number | null> {
+  if (file.sizeBytes < sizeBytes) return null;
+  const buffer = Buffer.allocUnsafe(Math.min(CHECKSUM_PIECE_BYTES, sizeBytes - start.sizeBytes));
+  let { checksum } = start;
+  for (let offset = start.sizeBytes; offset < sizeBytes; offset += buffer.length) {
+    const piece = buffer.subarray(0, sizeBytes - offset);
+    if ((await file.readInto(offset, piece)).length < piece.length) return null;
+    checksum = crc32c(piece, checksum);
+    await pace?.(piece.length);
+  }
+  return checksum;
+}
+
 function manifestName({ index }: SnapshotManifest): string {
   return `manifest-${String(index).padStart(16, '0')}`;
 }
@@ -418,7 +434,7 @@ function idOf(name: string): string {
 
 function readManifest(disk: LogDisk, name: string): Promise<SnapshotManifest | null> {
   return withFile(disk, name, async (file) =>
-    decodeManifest(await file.readAsync(0, file.sizeBytes)),
+    decodeManifest(await file.readInto(0, Buffer.allocUnsafe(file.sizeBytes))),
   );
 }
 

@@ -85,7 +85,8 @@ export class FailingDisk implements LogDisk {
         await file.sync();
       },
       read,
-      readAsync: (offset, lengthBytes) => Promise.resolve().then(() => read(offset, lengthBytes)),
+      readInto: (offset, target) =>
+        Promise.resolve().then(() => target.subarray(0, read(offset, target.length).copy(target))),
       truncate: async (sizeBytes) => {
         this.#count('EIO');
         await file.truncate(sizeBytes);

@@ -118,7 +118,8 @@ export class RamDisk implements LogDisk {
         return Promise.resolve();
       },
       read,
-      readAsync: (offset, lengthBytes) => Promise.resolve(read(offset, lengthBytes)),
+      readInto: (offset, target) =>
+        Promise.resolve(target.subarray(0, read(offset, target.length).copy(target))),
       truncate: (sizeBytes) => {
         const cut = Buffer.alloc(sizeBytes);
         file.bytes.copy(cut, 0, 0, sizeBytes);

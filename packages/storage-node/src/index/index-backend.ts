@@ -3,7 +3,7 @@ import { rm } from 'node:fs/promises';
 import type { AbstractLevel } from 'abstract-level';
 import { Level } from 'level';
 
-import { isLevelCorruption, StoreError, syncLevel } from '@azimuth/common';
+import { isLevelCorruption, openLevel, StoreError, syncLevel } from '@azimuth/common';
 
 import { isSystemError } from '../disk/disk';
 
@@ -56,10 +56,8 @@ export class LevelIndexBackend implements IndexBackend {
     const database = new Level<Buffer, Buffer>(this.#directory, {
       keyEncoding: 'buffer',
       valueEncoding: 'buffer',
-      writeBufferSize: 16 * 1024 * 1024,
-      cacheSize: 32 * 1024 * 1024,
     }) as IndexDatabase;
-    await database.open();
+    await openLevel(database, { writeBufferSize: 16 * 1024 * 1024, cacheSize: 32 * 1024 * 1024 });
     this.#database = database;
     return database;
   }

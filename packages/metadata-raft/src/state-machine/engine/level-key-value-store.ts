@@ -2,10 +2,16 @@ import { closeSync, existsSync, fsyncSync, mkdirSync, openSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
-import { hasCode, isLevelCorruption, StoreError, syncDirectory, syncLevel } from '@azimuth/common';
+import {
+  hasCode,
+  isLevelCorruption,
+  openLevel,
+  StoreError,
+  syncDirectory,
+  syncLevel,
+} from '@azimuth/common';
 import { Level } from 'level';
 
-import { openWithLowPriority } from './compaction-thread';
 import type {
   KeyRange,
   KeyValueOperation,
@@ -251,9 +257,7 @@ async function openDatabase(
     cacheSize: CACHE_BYTES,
     compression: true,
   };
-  await openWithLowPriority(database as CompactingLevel, () => database.open(options)).catch(
-    rethrow,
-  );
+  await openLevel(database, options).catch(rethrow);
   syncDirectory(storeDirectory);
   syncDirectory(directory);
   syncDirectory(dirname(directory));

@@ -1,30 +1,37 @@
 import { readdirSync } from 'node:fs';
 import { constants, getPriority, setPriority } from 'node:os';
 
+import { flushLevel } from './sync-level';
+
 /** A tenth of the share of another thread. With none at all, a full memory table would stop writes. */
 const NICE_STEP = 10;
 
-const NO_KEY = Buffer.from([0]);
-
-let isFirstOpen = true;
+/** The threads before the first store was opened. Null once the new one was looked for. */
+let earlierThreads: ReadonlySet<number> | null | undefined;
 
 /**
- * Opens a store. The first call also lowers the CPU priority of LevelDB's compaction thread, so
+ * Opens a LevelDB with buffers as keys, and lowers the CPU priority of its compaction thread, so
  * that a busy machine slows compactions down, and not requests. RocksDB has
  * `LowerThreadPoolCPUPriority` for this. LevelDB has no option, but it starts the one thread of a
- * process with the first compaction, and on Linux each thread has its own priority
+ * process with the first compaction of any store, and on Linux each thread has its own priority
  * (setpriority(2)). The priority stays unless exactly one thread appears.
+ *
+ * @param options those of `classic-level`, whose errors it throws
  */
-export async function openWithLowPriority(
-  database: { compactRange(from: Buffer, to: Buffer): Promise<void> },
-  open: () => Promise<void>,
+export async function openLevel(
+  database: { open(options: object): Promise<void> },
+  options: object,
 ): Promise<void> {
-  if (!isFirstOpen) return open();
-  isFirstOpen = false;
-  const before = new Set(threadIds());
-  await open();
-  await database.compactRange(NO_KEY, NO_KEY);
-  const [thread, other] = threadIds().filter((id) => !before.has(id));
+  if (earlierThreads === null) return database.open(options);
+  earlierThreads ??= new Set(threadIds());
+  await database.open(options);
+  await flushLevel(database);
+  lowerNewThread();
+}
+
+function lowerNewThread(): void {
+  const [thread, other] = threadIds().filter((id) => earlierThreads?.has(id) === false);
+  earlierThreads = null;
   if (thread === undefined || other !== undefined) return;
   try {
     setPriority(thread, Math.min(getPriority(thread) + NICE_STEP, constants.priority.PRIORITY_LOW));
