@@ -103,20 +103,27 @@ async function measureSteadiness(servers: Servers, objects: number, forMs: numbe
   const load = new Load(servers, objects);
   await pause(2 * WINDOW_MS);
   const rates: number[] = [];
+  // The client does the same for each PUT, so its cost shows how fast a shared machine is just now.
+  const costs: number[] = [];
   const backupStart = Math.floor(forMs / WINDOW_MS / 3);
   const backup = (...args: string[]): Promise<string> =>
     runProgram(['backup', ...args, '--data', servers[0].data], ROOT);
   let created: Promise<string> = Promise.resolve('');
   while (rates.length * WINDOW_MS < forMs) {
     if (rates.length === backupStart) created = backup('create').catch(String);
-    const before = load.count;
+    const [before, cpuBefore] = [load.count, process.cpuUsage()];
     await pause(WINDOW_MS);
+    const { user, system } = process.cpuUsage(cpuBefore);
     rates.push(Math.round((1_000 * (load.count - before)) / WINDOW_MS));
+    costs.push(Math.round((user + system) / (load.count - before)));
   }
+  const lowest = (values: number[]): string => (Math.min(...values) / median(values)).toFixed(2);
+  const corrected = rates.map((rate, at) => rate * (costs[at] ?? 0));
   console.log(`PUTs a second in each 10 s: ${rates.join(' ')}`);
+  console.log(`µs of the client's CPU for a PUT: ${costs.join(' ')}`);
   console.log(
-    `the lowest is ${(Math.min(...rates) / median(rates)).toFixed(2)} of the median; ` +
-      `the backup began with window ${backupStart + 1}; ${await load.stop()}`,
+    `the lowest is ${lowest(rates)} of the median, and ${lowest(corrected)} at an even speed of ` +
+      `the machine; the backup began with window ${backupStart + 1}; ${await load.stop()}`,
   );
   console.log(await created);
 }

@@ -283,7 +283,7 @@ function describeLoad({
 }: Load): string {
   equal(wrong, 0, 'an acknowledged object was missing or wrong');
   return (
-    `${requests} requests, ${retries} retries, ${failed} failed; at most ${gapSeconds.GET.toFixed(1)} s ` +
-    `between reads, ${gapSeconds.PUT.toFixed(1)} s between writes; zones unready at once: ${unreadyZonesMax}`
+    `${requests} requests, ${retries} retries, ${failed} failed; at most ${gapSeconds.GET.toFixed(2)} s ` +
+    `between reads, ${gapSeconds.PUT.toFixed(2)} s between writes; zones unready at once: ${unreadyZonesMax}`
   );
 }
