@@ -17,7 +17,7 @@ import { addIdentities, BUCKET_POLICY, SHARED } from './minio-users';
 
 const OBJECTS = Number(process.env['IMPORT_OBJECTS'] ?? 20_000);
 const BUCKETS = ['plain', 'versioned', 'locked', 'encrypted', 'traps'];
-const HIDDEN = ['a/b', 'a/c/d'];
+const HIDDEN = ['a/b', 'a/c/d', 'a/two\nlines'];
 const MIB = 1024 ** 2;
 const [WAIT_MS, TEST_MS] = [240_000, 1_800_000];
 const UNTIL = '2099-01-02T03:04:05.678Z';

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 
 import { StoreError } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
-import { encodeValue, textOf } from '@azimuth/s3-client';
+import { elementsOf, encodeValue, textOf } from '@azimuth/s3-client';
 import type { S3Answer, S3Call, S3Session } from '@azimuth/s3-client';
 
 /** Bodies are windows on random bytes, so that no store gains by compression or by repetition. */
@@ -77,8 +77,8 @@ export class BenchBucket {
       const page = await this.#page(
         this.#isVersioned ? `${prefix}&versions=` : `list-type=2&${prefix}`,
       );
-      const entries = page.match(/<(Contents|Version|DeleteMarker)>.*?<\/\1>/gs) ?? [];
-      const objects = entries
+      const objects = elementsOf(page, 'Contents', 'Version', 'DeleteMarker')
+        .map(({ content }) => content)
         .filter((entry) => textOf(entry, 'Key').startsWith(this.#prefix))
         .map(objectOf)
         .join('');

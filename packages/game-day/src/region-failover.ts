@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { required, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { RegionDocument } from '@azimuth/dev-cluster';
-import { encodeKey, S3Session, textOf } from '@azimuth/s3-client';
+import { elementsOf, encodeKey, S3Session, textOf } from '@azimuth/s3-client';
 
 import { endpointOf } from './cluster-under-test';
 import type { Scenario } from './scenario';
@@ -138,7 +138,7 @@ class DrilledRegion {
       const { status, body } = await this.#session.send({ method: 'GET', path: this.#path, query });
       if (status !== 200) throw new StoreError('UNAVAILABLE', { region: this.name, status });
       const text = body.toString();
-      for (const [version] of text.matchAll(/<(Version|DeleteMarker)>.*?<\/\1>/gs)) {
+      for (const { content: version } of elementsOf(text, 'Version', 'DeleteMarker')) {
         const names = ['Key', 'VersionId', 'ETag', 'LastModified'];
         found.push(names.map((name) => textOf(version, name)).join(' '));
       }

@@ -5,6 +5,26 @@ export function textOf(xml: string, name: string): string {
   return end < 0 ? '' : xml.slice(start + name.length + 2, end);
 }
 
+/**
+ * Returns the elements with one of these names, in their order, up to the first that is not closed.
+ * They have no attributes, and do not nest. Unlike a lazy pattern, it reads any answer only once.
+ */
+export function elementsOf(
+  xml: string,
+  ...names: readonly string[]
+): { readonly name: string; readonly content: string }[] {
+  const start = new RegExp(`<(${names.join('|')})>`, 'g');
+  const elements = [];
+  for (;;) {
+    const name = start.exec(xml)?.[1];
+    if (name === undefined) return elements;
+    const end = xml.indexOf(`</${name}>`, start.lastIndex);
+    if (end < 0) return elements;
+    elements.push({ name, content: xml.slice(start.lastIndex, end) });
+    start.lastIndex = end;
+  }
+}
+
 /** Removes the quotes of an ETag from a header or an element. */
 export function unquoted(etag: string): string {
   return etag.replace(/&quot;|&#34;|"/g, '');

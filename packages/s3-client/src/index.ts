@@ -4,7 +4,7 @@ export { S3Session } from './s3-session';
 export { encodeKey, encodeValue } from './url-encoding';
 export type { S3Answer, S3Call, S3Endpoint } from './s3-session';
 export { withTrailingChecksum } from './trailing-checksum';
-export { textOf, unquoted } from './element-text';
+export { elementsOf, textOf, unquoted } from './element-text';
 export { Provisioner } from './provisioning';
 export { parseVersionPage, versionsQuery } from './version-list';
 export type { ListedVersion, VersionPage } from './version-list';

@@ -1,4 +1,4 @@
-import { textOf, unquoted } from './element-text';
+import { elementsOf, textOf, unquoted } from './element-text';
 import { encodeValue } from './url-encoding';
 
 /** A version or a delete marker in an answer of ListObjectVersions. */
@@ -41,15 +41,12 @@ export function versionsQuery({
   ].join('&');
 }
 
-/** The elements have no attributes and, but for the owner, only text in them. */
-const VERSION = /<(Version|DeleteMarker)>(.*?)<\/\1>/gs;
-
 /** Reads an answer of ListObjectVersions. */
 export function parseVersionPage(xml: string): VersionPage {
-  const versions = [...xml.matchAll(VERSION)].map(([, element, fields = '']) => ({
+  const versions = elementsOf(xml, 'Version', 'DeleteMarker').map(({ name, content: fields }) => ({
     key: keyOf(fields, 'Key'),
     versionId: textOf(fields, 'VersionId'),
-    isDeleteMarker: element === 'DeleteMarker',
+    isDeleteMarker: name === 'DeleteMarker',
     isLatest: textOf(fields, 'IsLatest') === 'true',
     sizeBytes: Number(textOf(fields, 'Size')),
     etag: unquoted(textOf(fields, 'ETag')),

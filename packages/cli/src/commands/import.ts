@@ -1,12 +1,10 @@
-import { open } from 'node:fs/promises';
-
 import type { InputOf } from '@azimuth/admin';
 import { counted, invalidArgument } from '@azimuth/common';
-import { KEY_BYTES_MAX } from '@azimuth/messages';
 
 import type { AdminSession } from '../admin-session';
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
+import { readKeyList } from '../key-list';
 import { bytesOf, numberWhere } from '../option-parsers';
 import {
   describeNote,
@@ -83,7 +81,7 @@ function addEndCommands(command: CliCommand): void {
     .summary('compare each version on both sides; exits with 1 when they differ')
     .option(...BUCKETS)
     .option('--bytes', 'also read both sides, and compare them byte for byte')
-    .option('--keys-from <file>', 'look for these too: a BUCKET/KEY on each line')
+    .option('--keys-from <file>', 'look for these too: each BUCKET/KEY ends with NUL or a line end')
     .option('--accept-deletions', 'follow a source that has lost much, or has gone back in time')
     .runs(async (admin, { bucket, keysFrom, ...input }: Chosen & { keysFrom?: string }) => {
       if (keysFrom !== undefined) await addKeys(admin, keysFrom);
@@ -130,7 +128,7 @@ async function addKeys(admin: AdminSession, path: string): Promise<void> {
       known += keys.length;
     keys = [];
   };
-  for await (const [name, key] of keysOf(path)) {
+  for await (const [name, key] of readKeyList(path)) {
     if (name !== bucket || keys.length === KEYS_PER_CALL) await send();
     bucket = name;
     keys.push(key);
@@ -140,21 +138,6 @@ async function addKeys(admin: AdminSession, path: string): Promise<void> {
   if (known === 0) throw invalidArgument(`${path} has no key of a bucket that is being imported`);
   const others = all > known ? `; ${all - known} are in no bucket that is being imported` : '';
   await admin.show([], () => `looking for ${counted(known, 'key')} of ${path}${others}`);
-}
-
-async function* keysOf(path: string): AsyncGenerator<[bucket: string, key: string]> {
-  const file = await open(path).catch(() => null);
-  if (file === null || (await file.stat()).isDirectory())
-    throw invalidArgument(`cannot read ${path}`);
-  let number = 0;
-  for await (const line of file.readLines()) {
-    number += 1;
-    if (line === '') continue;
-    const [, bucket, key] = /^([^/]+)\/(.+)$/s.exec(line) ?? [];
-    if (bucket === undefined || key === undefined || Buffer.byteLength(key) > KEY_BYTES_MAX)
-      throw invalidArgument(`line ${number} of ${path} is no BUCKET/KEY: ${line.slice(0, 100)}`);
-    yield [bucket, key];
-  }
 }
 
 /** The name of a bucket has no comma. */

@@ -1,7 +1,7 @@
 /** Reads the settings of a bucket at the source, as documents that our operations take. */
 import { TRANSITION_CLASSES } from '@azimuth/bucket-rules';
 import { translateMinioBucketPolicy } from '@azimuth/identity';
-import { textOf } from '@azimuth/s3-client';
+import { elementsOf, textOf } from '@azimuth/s3-client';
 
 import { headerOf, SourceError } from '../source/source-store';
 import type { SourceStore } from '../source/source-store';
@@ -138,11 +138,11 @@ function encryptionOf(document: string | null, notes: string[]): string | null {
 
 /** A rule that we cannot follow completely is left out completely, so that it deletes nothing. */
 function lifecycleOf(document: string | null, notes: string[]): string | null {
-  const rules = (document?.match(/<Rule>.*?<\/Rule>/gs) ?? []).filter((rule) => {
+  const rules = elementsOf(document ?? '', 'Rule').flatMap(({ content: rule }) => {
     const reason = whyNotFollowed(rule);
     if (reason !== null)
       notes.push(`the lifecycle rule ${textOf(rule, 'ID')} is left out: ${reason}`);
-    return reason === null;
+    return reason === null ? xml('Rule', '', [rule]) : [];
   });
   return rules.length === 0 ? null : xml('LifecycleConfiguration', '', rules);
 }
@@ -150,7 +150,7 @@ function lifecycleOf(document: string | null, notes: string[]): string | null {
 function whyNotFollowed(rule: string): string | null {
   const [, own] = /<(ExpiredObjectAllVersions|DelMarkerExpiration)>/.exec(rule) ?? [];
   if (own !== undefined) return `only MinIO has ${own}`;
-  const tiers = [...rule.matchAll(/<StorageClass>(.*?)</g)].map(([, name = '']) => name);
+  const tiers = elementsOf(rule, 'StorageClass').map(({ content }) => content);
   const classes: readonly string[] = [...TRANSITION_CLASSES];
   if (tiers.some((name) => !classes.includes(name))) return 'it moves versions to a remote tier';
   const expiration = textOf(rule, 'NoncurrentVersionExpiration');

@@ -4,14 +4,15 @@
  */
 import { KEY_BYTES_MAX, parseXml } from '@azimuth/messages';
 import { compareKeys } from '@azimuth/records';
-import { textOf, unquoted } from '@azimuth/s3-client';
+import { elementsOf, textOf, unquoted } from '@azimuth/s3-client';
 
 import { SourceError } from './source-store';
-import type { SourceStore } from './source-store';
+import type { SourceCall, SourceStore } from './source-store';
 
 export const VERSIONS_PER_KEY_MAX = 100_000;
 const PAGE_ENTRIES = 1_000;
-const ENTRY = /<(Version|DeleteMarker|Contents|CommonPrefixes)>(.*?)<\/\1>/gs;
+const MARKED_PAGE_BYTES_MAX = 8 * 1024 * 1024;
+const ENTRY_NAMES = ['Version', 'DeleteMarker', 'Contents', 'CommonPrefixes'];
 
 /** A version or a delete marker of the source. */
 export interface SourceEntry {
@@ -23,7 +24,7 @@ export interface SourceEntry {
   /** Without quotes; empty for a delete marker. */
   readonly etag: string;
   readonly lastModifiedMs: number;
-  /** Only MinIO lists these. The lock fields are as in the headers. */
+  /** Only MinIO lists these, and not always. The lock fields are as in the headers. */
   readonly marks?: {
     readonly tags: string;
     readonly mode: string;
@@ -151,9 +152,7 @@ function folderOf(key: string, prefix: string): string {
 export async function listBuckets(source: SourceStore, signal: AbortSignal): Promise<string[]> {
   const xml = (await source.send({ bucket: '' }, signal)).body.toString();
   requireDocument(xml, /<\/ListAllMyBucketsResult>\s*$/);
-  return [...xml.matchAll(/<Bucket>(.*?)<\/Bucket>/gs)].map(([, each = '']) =>
-    textOf(each, 'Name'),
-  );
+  return elementsOf(xml, 'Bucket').map(({ content }) => textOf(content, 'Name'));
 }
 
 async function readPage(
@@ -165,7 +164,6 @@ async function readPage(
   const { bucket, withVersions, prefix, delimiter, limit = PAGE_ENTRIES } = listing;
   const ofVersions = {
     versions: '',
-    metadata: source.isMinio ? 'true' : undefined,
     'key-marker': marker?.key,
     'version-id-marker': marker?.versionId,
   };
@@ -177,7 +175,9 @@ async function readPage(
     'max-keys': String(limit),
   };
   try {
-    return parsePage((await source.send({ bucket, query }, signal)).body.toString(), source);
+    const page = parsePage((await source.send({ bucket, query }, signal)).body.toString());
+    if (!source.isMinio || !withVersions) return page;
+    return { ...page, entries: await withMarks(page.entries, source, { bucket, query }, signal) };
   } catch (error) {
     if (!(error instanceof SourceError)) throw error;
     // MinIO refuses a prefix that none of its keys can have.
@@ -188,14 +188,51 @@ async function readPage(
   }
 }
 
-function parsePage(xml: string, { isMinio }: SourceStore): SourcePage {
+/**
+ * Adds the marks from MinIO's listing with metadata. Tenants have written most of that answer, so
+ * it never says what exists, and it counts only when it has exactly the versions of the plain one.
+ */
+async function withMarks(
+  entries: readonly SourceEntry[],
+  source: SourceStore,
+  call: SourceCall,
+  signal: AbortSignal,
+): Promise<readonly SourceEntry[]> {
+  const count = entries.filter(({ isDeleteMarker }) => !isDeleteMarker).length;
+  if (count === 0) return entries;
+  try {
+    const query = { ...call.query, metadata: 'true' };
+    const { body } = await source.send({ ...call, query }, signal);
+    if (body.length > MARKED_PAGE_BYTES_MAX) return entries;
+    // Each start counts, so that no element can hide another.
+    const [, ...versions] = body.toString().split('<Version>', count + 2);
+    if (versions.length !== count) return entries;
+    return entries.map((entry) => {
+      if (entry.isDeleteMarker) return entry;
+      const [fields = ''] = (versions.shift() ?? '').split('</Version>', 1);
+      const { key, versionId } = parseEntry(
+        decoded(textOf(fields, 'Key'), true),
+        'Version',
+        fields,
+      );
+      if (key !== entry.key || versionId !== entry.versionId)
+        throw new SourceError('the two listings differ');
+      return { ...entry, marks: marksIn(fields) };
+    });
+  } catch (error) {
+    if (error instanceof SourceError) return entries;
+    throw error;
+  }
+}
+
+function parsePage(xml: string): SourcePage {
   requireDocument(xml, /<\/List(?:Versions|ObjectVersions|Bucket)Result>\s*$/);
   const isEncoded = xml.includes('<EncodingType>url<');
   const keyIn = (text: string, name: string): string => decoded(textOf(text, name), isEncoded);
   const [entries, prefixes] = [[] as SourceEntry[], [] as string[]];
-  for (const [, element, fields = ''] of xml.matchAll(ENTRY)) {
+  for (const { name: element, content: fields } of elementsOf(xml, ...ENTRY_NAMES)) {
     if (element === 'CommonPrefixes') prefixes.push(keyIn(fields, 'Prefix'));
-    else entries.push(parseEntry(keyIn(fields, 'Key'), element, fields, isMinio));
+    else entries.push(parseEntry(keyIn(fields, 'Key'), element, fields));
   }
   const isTruncated = textOf(xml, 'IsTruncated');
   requireDocument(isTruncated, /^(?:true|false)$/);
@@ -206,12 +243,7 @@ function parsePage(xml: string, { isMinio }: SourceStore): SourcePage {
   return { entries, prefixes, next: { key, ...(versionId !== '' && { versionId }) } };
 }
 
-function parseEntry(
-  key: string,
-  element: string | undefined,
-  fields: string,
-  isMinio: boolean,
-): SourceEntry {
+function parseEntry(key: string, element: string, fields: string): SourceEntry {
   const isDeleteMarker = element === 'DeleteMarker';
   const size = isDeleteMarker ? '0' : textOf(fields, 'Size');
   const lastModifiedMs = Date.parse(textOf(fields, 'LastModified'));
@@ -228,7 +260,6 @@ function parseEntry(
     sizeBytes: Number(size),
     etag: isDeleteMarker ? '' : unquoted(textOf(fields, 'ETag')),
     lastModifiedMs: Math.max(0, lastModifiedMs),
-    ...(isMinio && element === 'Version' && { marks: marksIn(fields) }),
   };
 }
 

@@ -1,7 +1,7 @@
 import { required } from '@azimuth/common';
 import { encryptedSize } from '@azimuth/records';
 import type { EncryptedStream, VersionHead } from '@azimuth/records';
-import { textOf, unquoted } from '@azimuth/s3-client';
+import { elementsOf, textOf, unquoted } from '@azimuth/s3-client';
 
 import type { VersionContent } from './destination';
 import type { Digests } from './digest-headers';
@@ -64,7 +64,7 @@ export function parseParts(document: string): {
   readonly parts: readonly StoredPart[];
   readonly isTruncated: boolean;
 } {
-  const parts = [...document.matchAll(/<Part>(.*?)<\/Part>/gs)].map(([, part = '']) => ({
+  const parts = elementsOf(document, 'Part').map(({ content: part }) => ({
     partNumber: Number(textOf(part, 'PartNumber')),
     sizeBytes: Number(textOf(part, 'Size')),
     etag: unquoted(textOf(part, 'ETag')),
