@@ -1,6 +1,10 @@
+import type { VersionHead } from '@azimuth/records';
+
 import { listKeys } from '../src/source/source-listing';
-import { SourceError } from '../src/source/source-store';
+import type { SourceEntry } from '../src/source/source-listing';
+import { SourceError, TOO_LONG } from '../src/source/source-store';
 import type { SourceCall, SourceStore } from '../src/source/source-store';
+import { hasOtherMarks } from '../src/source/source-version';
 
 const entry = (name: string, key: string, more = ''): string =>
   `<${name}><Key>${key}</Key><LastModified>2026-01-01T00:00:00Z</LastModified>${more}</${name}>`;
@@ -9,17 +13,18 @@ const version = (key: string, tags = ''): string =>
 const [A, MARKER, C] = [version('a', 'of=a'), entry('DeleteMarker', 'b'), version('c', 'of=c')];
 
 /** Lists a MinIO that has `a`, a marker and `c`. Its listing with metadata has `marked`, or fails. */
-async function listWith(marked: readonly string[] | null): Promise<unknown[]> {
+async function listWith(marked: readonly string[] | null, pageMax = Infinity): Promise<unknown[]> {
   const send = ({ query }: SourceCall) => {
     const entries = query?.['metadata'] === 'true' ? marked : [version('a'), MARKER, version('c')];
-    if (entries === null) return Promise.reject(new SourceError('the answer is too long'));
+    if (entries === null || Number(query?.['max-keys']) > pageMax)
+      return Promise.reject(new SourceError('too long', { code: TOO_LONG }));
     const xml = `<IsTruncated>false</IsTruncated>${entries.join('')}</ListVersionsResult>`;
     return Promise.resolve({ body: Buffer.from(xml) });
   };
   const source = { isMinio: true, send } as unknown as SourceStore;
   const found = [];
   for await (const { versions } of listKeys(source, { bucket: 'b' }, new AbortController().signal))
-    found.push(...versions.map(({ key, marks }) => marks?.tags ?? key));
+    found.push(...versions.map(({ key, marks }) => (marks === undefined ? key : marks?.tags)));
   return found;
 }
 
@@ -28,12 +33,20 @@ it('takes only the marks from the listing with metadata', async () => {
 });
 
 it.each([
-  ['has one more version', [A, version('c', 'other'), C]],
-  ['lacks a version', [A]],
-  ['has another version', [A, version('d')]],
-  ['has a version without a size', [A, entry('Version', 'c')]],
-  ['is very large', [A, version('c', 'x'.repeat(9_000_000))]],
-  ['fails', null],
-])('goes on without marks when that listing %s', async (_name, marked) => {
-  expect(await listWith(marked)).toEqual(['a', 'b', 'c']);
+  ['has twice', [A, version('c', 'other'), C]],
+  ['lacks', [A, version('d')]],
+  ['shows with too many bytes', [A, version('c', 'x'.repeat(9_000))]],
+  ['shows with too many tags', [A, version('c', 'x=1&amp;'.repeat(11))]],
+])('takes no marks for a version that this listing %s', async (_name, marked) => {
+  expect(await listWith(marked)).toEqual(['of=a', 'b', undefined]);
+});
+
+it('goes on when that listing fails, and then looks at each version', async () => {
+  expect(await listWith(null)).toEqual([undefined, 'b', undefined]);
+  expect(hasOtherMarks({ marks: null } as SourceEntry, { tags: {} } as VersionHead)).toBe(true);
+});
+
+it('asks for fewer entries while a page is too long, but not without end', async () => {
+  expect(await listWith([A, C], 2)).toEqual(['of=a', 'b', 'of=c']);
+  await expect(listWith([A, C], 0)).rejects.toThrow('too long');
 });

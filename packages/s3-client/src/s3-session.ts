@@ -27,6 +27,7 @@ export interface S3Call {
   readonly body?: Buffer | StreamedBody;
   /** See `sendHttp`. */
   readonly answerSink?: ByteSink;
+  readonly answerBytesMax?: number;
   readonly onAnswer?: (head: Omit<S3Answer, 'body'>) => void;
 }
 
@@ -71,6 +72,7 @@ export class S3Session {
       body: call.body ?? Buffer.alloc(0),
       answerSink: call.answerSink,
       onAnswer: call.onAnswer,
+      answerBytesMax: call.answerBytesMax,
       connection: { agent: this.#agent },
       timeoutMs: this.#silentMsMax,
       isIdleTimeout: true,

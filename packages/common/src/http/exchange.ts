@@ -27,7 +27,7 @@ export interface HttpLimits {
    */
   readonly isIdleTimeout?: boolean;
   /** Default: 64 MiB. */
-  readonly answerBytesMax?: number;
+  readonly answerBytesMax?: number | undefined;
   /** Resolves at the status line, with an empty body. The rest gets a moment to arrive. */
   readonly ignoresAnswerBody?: boolean;
   /** Takes the body of an answer below 300 as it arrives, whatever its size. Its errors end it. */

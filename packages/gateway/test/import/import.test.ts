@@ -357,6 +357,20 @@ story('can be ended during the hold of a restore, and then follows no deletion',
   expect(await textIn(s.here, 'k')).toBe('old k');
 });
 
+story(
+  'lets no client delete a version that the source has locked since it was copied',
+  async (s) => {
+    const { VersionId } = await s.there.putObject({ Bucket, Key: 'k', Body: 'held' });
+    await s.start();
+    await s.verify();
+    await s.there.putObjectLegalHold({ Bucket, Key: 'k', LegalHold: { Status: 'ON' } });
+    await expect(s.here.deleteObject({ Bucket, Key: 'k', VersionId })).rejects.toThrow(
+      /object lock/i,
+    );
+  },
+  true,
+);
+
 story('says that it keeps to named buckets, and that only ours has versioning', async (s) => {
   await s.call('StartImport', { ...s.stated, buckets: [Bucket] });
   const again = await s.call('StartImport', s.stated);

@@ -40,6 +40,8 @@ import type { Addition, KeyPlan, Pair } from './plan-key';
 const RETRY_MS_MIN = 10_000;
 const RETRY_MS_MAX = 24 * 3_600_000;
 const PAGE_VERSIONS = 100;
+/** A client waits for these requests. */
+const LOCK_CHECKS_MAX = 20;
 const KEPT =
   'a key that a client has changed here keeps the versions that the source deletes later';
 const BEHIND = 'it has other tags or a stronger lock at the source, but a client has the key here';
@@ -110,9 +112,17 @@ export function needsWork({
   return pairs.some(({ entry, head }) => hasOtherMarks(entry, head));
 }
 
+/** Changes when the key does. It begins with the stamp of the versions alone. */
 export function stampOf(there: readonly SourceEntry[]): string {
-  const versions = there.map(({ versionId, etag, marks }) => [versionId, etag, marks]);
-  return hash('sha256', JSON.stringify(versions), 'base64url').slice(0, 16);
+  return stampOfVersions(there) + shortDigest(there.map(({ marks }) => marks));
+}
+
+function stampOfVersions(there: readonly SourceEntry[]): string {
+  return shortDigest(there.map(({ versionId, etag }) => [versionId, etag]));
+}
+
+function shortDigest(value: unknown): string {
+  return hash('sha256', JSON.stringify(value), 'base64url').slice(0, 8);
 }
 
 export async function recordOf(
@@ -156,10 +166,10 @@ class Attempt {
     const plan = planKey({ ...view, ...this.#options, sealedMs, nowMs });
     this.#note(plan, view);
     for (const addition of plan.additions) await this.#add(addition);
-    // Only a look at the bytes can take back what an earlier one has found.
-    const depth = (report?.attempts ?? 0) > 0 ? 'bytes' : this.#options.depth;
-    for (const pair of plan.pairs) await this.#step(pair.head, () => this.#compare(pair, depth));
-    const mayRemove = this.#options.mayRemove === true && report?.stamp === stampOf(view.there);
+    for (const [at, pair] of plan.pairs.entries())
+      await this.#step(pair.head, () => this.#compare(pair, this.#depthOf(pair, at)));
+    const isSeenTwice = report?.stamp.startsWith(stampOfVersions(view.there)) === true;
+    const mayRemove = this.#options.mayRemove === true && isSeenTwice;
     for (const head of plan.removals) await this.#step(head, () => this.#remove(head, mayRemove));
   }
 
@@ -222,6 +232,15 @@ class Attempt {
       this.#counts.copiedVersions += 1;
       this.#counts.copiedBytes += entry.sizeBytes;
     } else this.isIncomplete = true;
+  }
+
+  #depthOf({ entry }: Pair, newerCount: number): Depth {
+    // Only a look at the bytes can take back what an earlier one has found.
+    if ((this.#view.record?.report?.attempts ?? 0) > 0) return 'bytes';
+    const { depth, isForClient = false } = this.#options;
+    // A client may be about to delete a version that the source has locked since it was copied.
+    const mayBeLocked = this.#work.there.hasObjectLock && entry.marks === undefined;
+    return isForClient && mayBeLocked && newerCount < LOCK_CHECKS_MAX ? 'headers' : depth;
   }
 
   async #compare({ entry, head }: Pair, depth: Depth): Promise<void> {

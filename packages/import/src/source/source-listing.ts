@@ -2,16 +2,23 @@
  * Listings of the source. MinIO ends a resumed listing early without an error, so its end counts
  * only after a second request has brought nothing new.
  */
+import { unescape } from 'node:querystring';
+
 import { KEY_BYTES_MAX, parseXml } from '@azimuth/messages';
 import { compareKeys } from '@azimuth/records';
 import { elementsOf, textOf, unquoted } from '@azimuth/s3-client';
 
-import { SourceError } from './source-store';
+import { SourceError, TOO_LONG } from './source-store';
 import type { SourceCall, SourceStore } from './source-store';
 
 export const VERSIONS_PER_KEY_MAX = 100_000;
 const PAGE_ENTRIES = 1_000;
-const MARKED_PAGE_BYTES_MAX = 8 * 1024 * 1024;
+/** Tenants of the source decide how long an entry is. A page with longer ones is asked for in parts. */
+const ENTRY_BYTES = 8 * 1024;
+const PAGE_PARTS = 8;
+/** MinIO takes a listing of one entry for the lookup of a key. */
+const SMALLEST_PAGE = { entries: 2, bytesMax: 16 * 1024 * 1024 };
+const TAGS_MAX = 10;
 const ENTRY_NAMES = ['Version', 'DeleteMarker', 'Contents', 'CommonPrefixes'];
 
 /** A version or a delete marker of the source. */
@@ -24,14 +31,17 @@ export interface SourceEntry {
   /** Without quotes; empty for a delete marker. */
   readonly etag: string;
   readonly lastModifiedMs: number;
-  /** Only MinIO lists these, and not always. The lock fields are as in the headers. */
-  readonly marks?: {
-    readonly tags: string;
-    readonly mode: string;
-    readonly until: string;
-    readonly hold: string;
-    readonly hasCustomerKey: boolean;
-  };
+  /** Only MinIO lists them. Null when it has not done so for this version. */
+  readonly marks?: Marks | null;
+}
+
+/** The lock fields are as in the headers. */
+interface Marks {
+  readonly tags: string;
+  readonly mode: string;
+  readonly until: string;
+  readonly hold: string;
+  readonly hasCustomerKey: boolean;
 }
 
 /** A key with its versions, newest first. Beyond `VERSIONS_PER_KEY_MAX`, only one more is there. */
@@ -174,12 +184,19 @@ async function readPage(
     'encoding-type': 'url',
     'max-keys': String(limit),
   };
+  const isSmallest = limit <= SMALLEST_PAGE.entries;
+  // The markers and the prefix take the room of one more entry.
+  const call = { bucket, query, answerBytesMax: (limit + 1) * ENTRY_BYTES };
   try {
-    const page = parsePage((await source.send({ bucket, query }, signal)).body.toString());
-    if (!source.isMinio || !withVersions) return page;
-    return { ...page, entries: await withMarks(page.entries, source, { bucket, query }, signal) };
+    const plain = isSmallest ? { ...call, answerBytesMax: SMALLEST_PAGE.bytesMax } : call;
+    const page = parsePage((await source.send(plain, signal)).body.toString());
+    return source.isMinio && withVersions ? await withMarks(page, source, call, signal) : page;
   } catch (error) {
     if (!(error instanceof SourceError)) throw error;
+    if (error.code === TOO_LONG && !isSmallest) {
+      const fewer = Math.max(SMALLEST_PAGE.entries, Math.floor(limit / PAGE_PARTS));
+      return readPage(source, { ...listing, limit: fewer }, marker, signal);
+    }
     // MinIO refuses a prefix that none of its keys can have.
     if (/^XMinioInvalid(?:Object|Resource)Name$/.test(error.code))
       return { entries: [], prefixes: [], next: null };
@@ -190,39 +207,34 @@ async function readPage(
 
 /**
  * Adds the marks from MinIO's listing with metadata. Tenants have written most of that answer, so
- * it never says what exists, and it counts only when it has exactly the versions of the plain one.
+ * it never says what exists, and a version gets marks only when it is there exactly once.
  */
 async function withMarks(
-  entries: readonly SourceEntry[],
+  page: SourcePage,
   source: SourceStore,
   call: SourceCall,
   signal: AbortSignal,
-): Promise<readonly SourceEntry[]> {
-  const count = entries.filter(({ isDeleteMarker }) => !isDeleteMarker).length;
-  if (count === 0) return entries;
+): Promise<SourcePage> {
+  if (page.entries.length === 0) return page;
+  const found = new Map<string, Marks | null>();
   try {
     const query = { ...call.query, metadata: 'true' };
     const { body } = await source.send({ ...call, query }, signal);
-    if (body.length > MARKED_PAGE_BYTES_MAX) return entries;
     // Each start counts, so that no element can hide another.
-    const [, ...versions] = body.toString().split('<Version>', count + 2);
-    if (versions.length !== count) return entries;
-    return entries.map((entry) => {
-      if (entry.isDeleteMarker) return entry;
-      const [fields = ''] = (versions.shift() ?? '').split('</Version>', 1);
-      const { key, versionId } = parseEntry(
-        decoded(textOf(fields, 'Key'), true),
-        'Version',
-        fields,
-      );
-      if (key !== entry.key || versionId !== entry.versionId)
-        throw new SourceError('the two listings differ');
-      return { ...entry, marks: marksIn(fields) };
-    });
+    const [, ...versions] = body.toString().split('<Version>', PAGE_ENTRIES + 2);
+    for (const fields of versions.length > PAGE_ENTRIES ? [] : versions) {
+      const key = unescape(textOf(fields.slice(0, ENTRY_BYTES), 'Key').replaceAll('+', ' '));
+      const id = `${textOf(fields, 'VersionId') || 'null'} ${key}`;
+      found.set(id, found.has(id) ? null : marksIn(fields));
+    }
   } catch (error) {
-    if (error instanceof SourceError) return entries;
-    throw error;
+    if (!(error instanceof SourceError)) throw error;
   }
+  const marked = (entry: SourceEntry): SourceEntry =>
+    entry.isDeleteMarker
+      ? entry
+      : { ...entry, marks: found.get(`${entry.versionId} ${entry.key}`) ?? null };
+  return { ...page, entries: page.entries.map(marked) };
 }
 
 function parsePage(xml: string): SourcePage {
@@ -263,11 +275,14 @@ function parseEntry(key: string, element: string, fields: string): SourceEntry {
   };
 }
 
-function marksIn(fields: string): NonNullable<SourceEntry['marks']> {
+function marksIn(rest: string): Marks | null {
+  const [fields = '', after] = rest.slice(0, ENTRY_BYTES).split('</Version>', 2);
+  const tags = textOf(fields, 'UserTags').split(/&(?:amp;)?/, TAGS_MAX + 1);
+  if (after === undefined || tags.length > TAGS_MAX) return null;
   const metadata = textOf(fields, 'UserMetadata').toLowerCase();
   const lock = (name: string) => textOf(metadata, `x-amz-object-lock-${name}`).toUpperCase();
   return {
-    tags: decoded(textOf(fields, 'UserTags'), false),
+    tags: tags.join('&'),
     mode: lock('mode'),
     until: lock('retain-until-date'),
     hold: lock('legal-hold'),

@@ -4,6 +4,8 @@ import { encodeKey, encodeValue, S3Session, textOf } from '@azimuth/s3-client';
 import type { S3Answer, S3Call, S3Endpoint } from '@azimuth/s3-client';
 
 const MESSAGE_LENGTH_MAX = 200;
+/** The code of a {@link SourceError} for an answer above its limit. */
+export const TOO_LONG = 'AnswerTooLong';
 const DONE = new StoreError('CANCELLED');
 
 export type SourceHeaders = S3Answer['headers'];
@@ -16,6 +18,7 @@ export interface SourceCall {
   /** Not encoded. Undefined values are left out. */
   readonly query?: Readonly<Record<string, string | undefined>>;
   readonly headers?: S3Call['headers'];
+  readonly answerBytesMax?: number;
 }
 
 /** The source is at fault, and not this cluster. */
@@ -59,7 +62,7 @@ export class SourceStore {
 
   /** Resolves for a status below 300. */
   async send(
-    { method = 'GET', bucket, key, query = {}, headers }: SourceCall,
+    { method = 'GET', bucket, key, query = {}, headers, ...limits }: SourceCall,
     signal: AbortSignal,
     stream?: Pick<S3Call, 'answerSink' | 'onAnswer'>,
   ): Promise<S3Answer> {
@@ -71,10 +74,13 @@ export class SourceStore {
       path: `/${encodeKey(key === undefined ? bucket : `${bucket}/${key}`)}`,
       ...(parameters.length > 0 && { query: parameters.join('&') }),
       headers: { ...headers, 'user-agent': this.#userAgent },
+      ...limits,
       ...stream,
     };
     const answer = await this.#session.send(call, signal).catch((error: unknown) => {
-      if (!hasCode(error, 'UNAVAILABLE', 'TIMEOUT', 'OVERLOADED')) throw error;
+      if (hasCode(error, 'OVERLOADED'))
+        throw new SourceError('the answer of the source is too long', { code: TOO_LONG });
+      if (!hasCode(error, 'UNAVAILABLE', 'TIMEOUT')) throw error;
       const reason = error.code === 'TIMEOUT' ? 'timed out' : (error.detail['reason'] ?? 'failed');
       const what = isInvalidHttp(error.cause) ? 'sent invalid HTTP' : 'does not answer';
       throw new SourceError(`the source ${what}: ${reason}`, { status: 0 });

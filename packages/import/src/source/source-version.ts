@@ -167,9 +167,9 @@ export async function attributesIn(
   };
 }
 
-/** True when the listing shows other tags or another lock than our copy has. */
+/** True when the listing shows other tags or another lock than our copy has, or should have told. */
 export function hasOtherMarks({ marks }: SourceEntry, head: VersionHead): boolean {
-  if (marks === undefined) return false;
+  if (marks == null) return marks === null;
   const sorted = (tags: Iterable<readonly string[]>) => JSON.stringify([...tags].sort());
   const { mode = '', untilMs = 0 } = head.retention ?? {};
   return (
