@@ -288,6 +288,33 @@ describe('requests are signed with a session of the node', () => {
     expect(server.targets).toEqual([]);
   });
 
+  it('an abort does not wait for the session key of a silent node', async () => {
+    await client.close();
+    client = makeClient({ issueSession: () => new Promise(() => undefined) });
+    const abort = new AbortController();
+    const { signal } = abort;
+    const codes = [
+      client.readShard(makeAddress(1), { offsetBytes: 0, lengthBytes: 9 }, { signal }),
+      client.openShard(makeAddress(1), makeAttributes(9), signal).write(randomBytes(9)),
+    ].map(codeOf);
+    abort.abort();
+    expect(await Promise.all(codes)).toEqual(['CANCELLED', 'CANCELLED']);
+  });
+
+  it('an abort does not wait for a connection, and leaves it to the next caller', async () => {
+    await client.close();
+    client = makeClient({ connectionsMax: 1 });
+    const writer = client.openShard(makeAddress(1), makeAttributes(2));
+    await writer.write(randomBytes(1));
+    const abort = new AbortController();
+    const waiting = codeOf(client.deleteShard(makeAddress(2), abort.signal));
+    abort.abort();
+    expect(await waiting).toBe('CANCELLED');
+    await writer.write(randomBytes(1));
+    await writer.finish();
+    await client.deleteShard(makeAddress(1));
+  });
+
   it('above the connection limit callers wait their turn', async () => {
     await client.close();
     client = makeClient({ connectionsMax: 2 });

@@ -19,7 +19,7 @@ export type { DiskAccess, DiskFaultOptions, Faults, FaultSource } from './proces
 export { createLogger, silentLogger } from './logger';
 export type { LogFields, Logger, LogLevel } from './logger';
 export { mapLimited } from './limits/map-limited';
-export { offAbort, onAbort } from './on-abort';
+export { offAbort, onAbort, unlessAborted } from './on-abort';
 export { Pace, PaceCore } from './limits/pace';
 export type { PaceCost, PaceLimits } from './limits/pace';
 export { isOutOfSpace } from './files/out-of-space';

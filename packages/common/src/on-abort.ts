@@ -1,3 +1,5 @@
+import { StoreError } from './store-error';
+
 /** All callbacks that wait for one signal. The signal itself has only one listener. */
 class Waiting {
   readonly listeners = new Set<() => void>();
@@ -39,4 +41,25 @@ export function offAbort(signal: Signal | undefined, listener: () => void): void
   // A signal of `AbortSignal.any` that still has a listener keeps its source signals in memory.
   signal.removeEventListener('abort', waiting.notify);
   signal[WAITING] = undefined;
+}
+
+/**
+ * Stops waiting for work that cannot be cancelled. A result that is there already costs nothing.
+ *
+ * @param onLate gets a result that comes after the abort
+ * @throws StoreError CANCELLED; the error of `work`
+ */
+export function unlessAborted<Result>(
+  work: Result | Promise<Result>,
+  signal: AbortSignal | undefined,
+  onLate?: (result: Result) => void,
+): Result | Promise<Result> {
+  if (signal === undefined || !(work instanceof Promise)) return work;
+  return new Promise((resolve, reject) => {
+    const cancel = (): void => reject(new StoreError('CANCELLED'));
+    onAbort(signal, cancel);
+    void work
+      .then((result) => (signal.aborted ? onLate?.(result) : resolve(result)), reject)
+      .finally(() => offAbort(signal, cancel));
+  });
 }

@@ -1,6 +1,7 @@
 import { StorageStubs } from '@azimuth/clients';
 import type { DiskUsage, ShardAddress, ShardAttributes } from '@azimuth/clients';
 import { lookUp } from '@azimuth/common';
+import { currentHostOf } from '@azimuth/placement';
 import type { DiskId, StorageNodeEntry } from '@azimuth/placement';
 import type { ListFindingsResponse, ListGroupsResponse } from '@azimuth/proto';
 import { unaryCall } from '@azimuth/rpc';
@@ -153,7 +154,7 @@ export function createStorageControl(tls: TlsMaterial, clusterId: string): Stora
           nodeId: node.nodeId,
           zone: node.zone,
           incarnation: node.incarnation,
-          host: node.host,
+          host: currentHostOf(node),
           bulkPort: node.bulkPort,
           rpcPort: node.rpcPort,
         })),

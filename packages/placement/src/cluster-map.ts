@@ -27,6 +27,8 @@ export interface StorageNodeEntry {
   readonly nodeId: NodeId;
   readonly zone: ZoneId;
   readonly host: string;
+  /** The address of this incarnation, if it has told one. See {@link currentHostOf}. */
+  readonly ip?: string | undefined;
   /** Port of the HTTP shard server. */
   readonly bulkPort: number;
   /** Port of the gRPC server (sessions, statistics, health). */
@@ -280,4 +282,12 @@ export function countSlots(groups: Iterable<PlacementGroup>): Map<DiskId, number
 
 export function shardCount(profile: Profile): number {
   return profile.k + profile.m;
+}
+
+/**
+ * Where to connect to a storage node. A pod has a new address after each start, and for up to half
+ * a minute DNS still answers with the old one, at which nobody answers.
+ */
+export function currentHostOf({ host, ip }: Pick<StorageNodeEntry, 'host' | 'ip'>): string {
+  return ip ?? host;
 }

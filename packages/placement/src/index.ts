@@ -1,4 +1,5 @@
 export {
+  currentHostOf,
   awaitsZones,
   intentKey,
   intentsOf,

@@ -1,3 +1,5 @@
+import { isIP, isIPv4 } from 'node:net';
+
 import { NODE_CONFIG_SHAPE, portSchema } from '@azimuth/common';
 import * as z from 'zod';
 
@@ -8,6 +10,15 @@ const bytes = z.coerce.number().int().min(0);
 /** Settings of a storage node. */
 export const storageConfigSchema = z.object({
   ...NODE_CONFIG_SHAPE,
+  /**
+   * For a `host` whose address changes with each start: its address now. Of a list with commas,
+   * such as the `podIPs` of Kubernetes, the first IPv4 address counts.
+   */
+  ip: z
+    .string()
+    .refine((list) => list.split(',').every((each) => isIP(each) !== 0), 'not an IP address')
+    .transform((list) => list.split(',').find(isIPv4))
+    .optional(),
   /** Port of the gRPC control service. */
   rpcPort: portSchema.default(0),
   /** Port of the HTTP shard server. */

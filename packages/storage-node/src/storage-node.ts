@@ -54,11 +54,11 @@ export function startStorageNode<Group extends DiskGroup>(
       membership?.isRegistered === true ? group.whyNotReady() : 'the leader of root to register it';
     const admin = await nodeHost.serveAdmin({ registry: group.registry, whyNotReady }, settings);
     onClose(() => admin.close());
-    const { nodeId, zone, host } = settings;
+    const { nodeId, zone, host, ip } = settings;
     const ports = { bulkPort: group.bulkPort, rpcPort: rpc.port, adminPort: admin.port };
     const started = new NodeMembership({
       ...wiring,
-      node: { nodeId, zone, host, ...ports },
+      node: { nodeId, zone, host, ...ports, ...(ip !== undefined && { ip }) },
       incarnation,
       disks: () => group.disks(),
       settings,

@@ -147,6 +147,10 @@ spec:
         {{- end }}
       {{- $hasGateway := contains "gateway" .roles }}
       {{- include "azimuth.container" (dict "root" .root "hasRootKey" $hasGateway "hasCredentials" $hasGateway) | nindent 6 }}
+        {{- if .disks }}
+        - name: AZIMUTH_IP
+          valueFrom: { fieldRef: { fieldPath: status.podIPs } }
+        {{- end }}
         {{- if not $isStatic }}
         - name: AZIMUTH_TOPOLOGY_ZONE
           valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }

@@ -1,8 +1,17 @@
 import { connect } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 
-import { assert, hasCode, offAbort, onAbort, StoreError, untilBeatMs } from '@azimuth/common';
+import {
+  assert,
+  hasCode,
+  offAbort,
+  onAbort,
+  StoreError,
+  unlessAborted,
+  untilBeatMs,
+} from '@azimuth/common';
 import type { BulkMode, Clock, Logger } from '@azimuth/common';
+import { currentHostOf } from '@azimuth/placement';
 import type { StorageNodeEntry } from '@azimuth/placement';
 import { isBlobId } from '@azimuth/records';
 import { checkPeerIdentity, dialedAddress, secureContextOf } from '@azimuth/rpc';
@@ -211,9 +220,11 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
     try {
       for (let attempt = 0; ; attempt += 1) {
         if (request.signal?.aborted === true) throw new StoreError('CANCELLED');
-        const head = await this.#headOf(request.node, request);
+        const head = await unlessAborted(this.#headOf(request.node, request), request.signal);
         const pool = this.#poolOf(request);
-        const connection = await pool.acquire(attempt > 0);
+        const connection = await unlessAborted(pool.acquire(attempt > 0), request.signal, (late) =>
+          pool.release(late),
+        );
         const isReused = connection.exchangeCount > 0;
         try {
           return await this.#run(pool, connection, head, request);
@@ -306,7 +317,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
   }
 
   #socketFactory({ node, diskId }: Destination): SocketFactory {
-    const address = { host: node.host, port: node.bulkPort };
+    const address = { host: currentHostOf(node), port: node.bulkPort };
     const { host, port } = dialedAddress(this.#options.tls.addressMap, address);
     if (this.#options.bulkMode !== 'secure') {
       return (reader: InPlaceReader) => ({

@@ -62,7 +62,11 @@ export class HttpShardWriter implements ShardWriter {
 
   async write(block: Uint8Array): Promise<void> {
     this.#throwFailure();
-    this.#opening ??= this.#open();
+    // The node may be silent, and an abort must not wait for its session key.
+    this.#opening ??= new Promise((resolve, reject) => {
+      this.#rejectWrite = reject;
+      this.#open().then(resolve, reject);
+    });
     const connection = this.#connection ?? (await this.#opening);
     this.#throwFailure();
     assert(block.length > 0 && block.length <= this.#missingBytes, 'block beyond the shard');

@@ -1,3 +1,4 @@
+import { currentHostOf } from '@azimuth/placement';
 import type { StorageNodeEntry } from '@azimuth/placement';
 import { StorageStub } from '@azimuth/proto';
 import type { StorageStubClient } from '@azimuth/proto';
@@ -17,9 +18,10 @@ export class StorageStubs {
   }
 
   of(
-    node: Pick<StorageNodeEntry, 'nodeId' | 'incarnation' | 'host' | 'rpcPort'>,
+    node: Pick<StorageNodeEntry, 'nodeId' | 'incarnation' | 'host' | 'ip' | 'rpcPort'>,
   ): StorageStubClient {
-    const { nodeId, incarnation, host, rpcPort: port } = node;
+    const { nodeId, incarnation, rpcPort: port } = node;
+    const host = currentHostOf(node);
     const key = `${nodeId} ${host}:${port} ${incarnation}`;
     if (!this.#stubs.has(key) && this.#stubs.size >= STUBS_MAX) this.close();
     const peer = { host, port, expectedRole: 'storage', expectedNodeId: nodeId } as const;

@@ -4,7 +4,7 @@ import { createMetadataClient, NO_HISTORY } from '@azimuth/clients';
 import type { MetadataAdministration, NodeRuntime } from '@azimuth/clients';
 import { CrashLoopDetector, required } from '@azimuth/common';
 import type { MetadataPeer, StoreError } from '@azimuth/common';
-import { indexGroupNames } from '@azimuth/placement';
+import { currentHostOf, indexGroupNames } from '@azimuth/placement';
 import type { ClusterSettings } from '@azimuth/placement';
 import { metadataService } from '@azimuth/proto';
 import {
@@ -165,8 +165,10 @@ export class MetadataNode {
       ...parts,
       ...control,
       monitor,
-      probe: ({ host, bulkPort: port }) =>
-        probePort(dialedAddress(options.tls.addressMap, { host, port }), PROBE_MS, clock),
+      probe: (node) => {
+        const address = { host: currentHostOf(node), port: node.bulkPort };
+        return probePort(dialedAddress(options.tls.addressMap, address), PROBE_MS, clock);
+      },
     });
   }
 

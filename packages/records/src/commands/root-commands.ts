@@ -48,6 +48,7 @@ const node = z.strictObject({
   nodeId: name,
   zone: name,
   host: name,
+  ip: z.ipv4().optional(),
   bulkPort: count,
   rpcPort: count,
   adminPort: count,
