@@ -1,6 +1,6 @@
 export {
-  currentHostOf,
   awaitsZones,
+  currentHostOf,
   intentKey,
   intentsOf,
   isDiskReadable,

@@ -12,6 +12,7 @@ import {
   systemClock,
   systemRandom,
 } from '@azimuth/common';
+import type { StorageNodeEntry } from '@azimuth/placement';
 import { StorageStub } from '@azimuth/proto';
 import type { NodeHeartbeat } from '@azimuth/records';
 import { createAuthority, createClient, issueCertificate, unaryCall } from '@azimuth/rpc';
@@ -190,6 +191,16 @@ describe('storage node', () => {
       stub.close();
     },
   );
+
+  it('is reached at the address that it registers, whatever DNS says of its name', async () => {
+    node = await start({ host: 'stale.invalid', listenHost: '127.0.0.1', ip: 'fd00::1,127.0.0.1' });
+    const [, registered] = registrations[0] as [string, { node: StorageNodeEntry }];
+    const client = clientOf('curator', 'crc');
+    const query = { diskId: diskIds()[0]!, pgId: 1, afterBlobId: null, limit: 1 };
+    expect(await client.listShards(registered.node, query)).toMatchObject({ shards: [] });
+    await client.close();
+    await expect(start({ ip: 'a-name' })).rejects.toThrow('not an IP address');
+  });
 
   it('refuses sessions and the verification of shards to other roles', async () => {
     node = await start();
