@@ -10,7 +10,7 @@ import { freePort, runProgram, ServerProcess } from '@azimuth/testkit';
 import { readState } from '../../packages/server/src/server-state';
 import { wholeNumberOption } from '../../scripts/number-option';
 import { eventually, pause } from '../chaos/eventually';
-import { markdownTable, median } from './report';
+import { markdownTable } from './report';
 import { seedObjects } from './seed-objects';
 import { BUCKET, found, Load, metricsOf, ROOT } from './seeded-server';
 import type { Work } from './seeded-server';
@@ -22,11 +22,11 @@ Seeds one server with 100,000 empty objects and one with many. In turns, it meas
 requests for random keys, and a start after kill -9. Then the large one splits under load.
 
   --objects N    default 10000000
-  --seconds N    of each of three turns; default 8
+  --seconds N    of each of six turns; default 8
   --data DIR     keeps the servers there. The next run with it does not seed them again.
 `;
 const FEW = 100_000;
-const TURNS = 3;
+const TURNS = 6;
 const IDLE_SHARE = 0.15;
 const TIMEOUT_MS = 3_600_000;
 
@@ -78,7 +78,7 @@ function ownMiB({ server }: Sized): Promise<number> {
   return Promise.resolve(Number(/^RssAnon:\s+(\d+)/m.exec(status)?.[1]) / 1024);
 }
 
-/** With the compactions that follow within two seconds. */
+/** With the compactions that follow. */
 async function cpuMicroseconds({ server, objects }: Sized, work: Work, forMs: number) {
   const cpuSeconds = () => cpuSecondsOf(server);
   await rest(server);
@@ -86,7 +86,7 @@ async function cpuMicroseconds({ server, objects }: Sized, work: Work, forMs: nu
   const load = new Load([server], objects, work);
   await pause(forMs);
   await load.stop();
-  await pause(2_000);
+  await rest(server);
   return (1e6 * ((await cpuSeconds()) - before)) / load.count;
 }
 
@@ -137,7 +137,9 @@ async function run(few: Sized, many: Sized, forMs: number): Promise<void> {
     const turns: (readonly [number, number])[] = [];
     while (turns.length < TURNS) turns.push([await measure(few), await measure(many)]);
     console.error(name, JSON.stringify(turns.map((turn) => turn.map(Math.round))));
-    const [ofFew, ofMany] = [median(turns.map(([a]) => a)), median(turns.map(([, b]) => b))];
+    // A median would leave out the one turn that pays for a compaction.
+    const mean = (side: 0 | 1): number => sumOf(turns.map((turn) => turn[side])) / TURNS;
+    const [ofFew, ofMany] = [mean(0), mean(1)];
     rows.push([name, ofFew.toFixed(0), ofMany.toFixed(0), (ofMany / ofFew).toFixed(2)]);
   }
   console.log(markdownTable(['', `${few.objects} objects`, `${many.objects}`, 'ratio'], rows));

@@ -20,7 +20,8 @@ export const systemClock: Clock = {
   wallMs: () => Date.now(),
   monotonicMs: () => performance.now(),
   schedule(delayMs, callback) {
-    const timer = setTimeout(callback, delayMs);
+    // A deadline may have passed already, and newer versions of Node warn of a negative delay.
+    const timer = setTimeout(callback, Math.max(0, delayMs));
     return () => clearTimeout(timer);
   },
   sleep(delayMs, signal) {
@@ -30,13 +31,13 @@ export const systemClock: Clock = {
         return;
       }
       const giveUp = (): void => {
-        clearTimeout(timer);
+        cancel();
         reject(signal?.reason as Error);
       };
-      const timer = setTimeout(() => {
+      const cancel = systemClock.schedule(delayMs, () => {
         offAbort(signal, giveUp);
         resolve();
-      }, delayMs);
+      });
       onAbort(signal, giveUp);
     });
   },
