@@ -27,7 +27,7 @@ export interface S3Call {
   readonly body?: Buffer | StreamedBody;
   /** See `sendHttp`. */
   readonly answerSink?: ByteSink;
-  readonly answerBytesMax?: number;
+  readonly answerBytesMax?: number | undefined;
   readonly onAnswer?: (head: Omit<S3Answer, 'body'>) => void;
 }
 

@@ -57,11 +57,12 @@ export async function followIdentities(
     (await readIdentities(call.metadata)).identities.some(({ record }) => 'imported' in record);
   const dryRun = mode === 'dry-run';
   const announce = async (digests: readonly string[]): Promise<void> => {
-    if (dryRun) return requireFollowable(announced, { digests, count }, hasImported);
-    await sources.update(SOURCE, (now) => {
-      if (mode === 'follow') requireFollowable(now?.identities, { digests, count }, hasImported);
-      return now && { ...now, identities: { digests, count } };
-    });
+    if (dryRun) requireFollowable(announced, { digests, count }, hasImported);
+    else
+      await sources.update(SOURCE, (now) => {
+        if (mode === 'follow') requireFollowable(now?.identities, { digests, count }, hasImported);
+        return now && { ...now, identities: { digests, count } };
+      });
   };
   try {
     await importMinioIdentities(context, exported, { ...options, dryRun, announce });

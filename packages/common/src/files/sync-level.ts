@@ -18,7 +18,7 @@ export async function syncLevel(database: object): Promise<void> {
   await (database as CompactingLevel).del(UNUSED_KEY);
 }
 
-/** A compaction, also of a range without keys, first writes all data in memory to a synced table. */
+/** A compaction, also of a range without keys, writes the data in memory to a synced table. */
 export function flushLevel(database: object): Promise<void> {
   return (database as CompactingLevel).compactRange(NO_KEY, NO_KEY);
 }

@@ -13,7 +13,7 @@ import type { SourceCall, SourceStore } from './source-store';
 
 export const VERSIONS_PER_KEY_MAX = 100_000;
 const PAGE_ENTRIES = 1_000;
-/** Tenants of the source decide how long an entry is. A page with longer ones is asked for in parts. */
+/** Tenants decide how long an entry is. A page with longer ones is asked for in parts. */
 const ENTRY_BYTES = 8 * 1024;
 const PAGE_PARTS = 8;
 /** MinIO takes a listing of one entry for the lookup of a key. */
@@ -171,22 +171,14 @@ async function readPage(
   marker: Marker | null,
   signal: AbortSignal,
 ): Promise<SourcePage> {
-  const { bucket, withVersions, prefix, delimiter, limit = PAGE_ENTRIES } = listing;
-  const ofVersions = {
-    versions: '',
-    'key-marker': marker?.key,
-    'version-id-marker': marker?.versionId,
-  };
-  const query = {
-    ...(withVersions ? ofVersions : { marker: marker?.key }),
-    ...(prefix !== '' && { prefix }),
-    ...(delimiter !== '' && { delimiter }),
-    'encoding-type': 'url',
-    'max-keys': String(limit),
-  };
+  const { bucket, withVersions, limit = PAGE_ENTRIES } = listing;
   const isSmallest = limit <= SMALLEST_PAGE.entries;
   // The markers and the prefix take the room of one more entry.
-  const call = { bucket, query, answerBytesMax: (limit + 1) * ENTRY_BYTES };
+  const call = {
+    bucket,
+    query: queryOf(listing, marker, limit),
+    answerBytesMax: (limit + 1) * ENTRY_BYTES,
+  };
   try {
     const plain = isSmallest ? { ...call, answerBytesMax: SMALLEST_PAGE.bytesMax } : call;
     const page = parsePage((await source.send(plain, signal)).body.toString());
@@ -203,6 +195,25 @@ async function readPage(
     if (!withVersions || error.status !== 501) throw error;
     return readPage(source, { ...listing, withVersions: false }, marker, signal);
   }
+}
+
+function queryOf(
+  { withVersions, prefix, delimiter }: Listing,
+  marker: Marker | null,
+  limit: number,
+) {
+  const ofVersions = {
+    versions: '',
+    'key-marker': marker?.key,
+    'version-id-marker': marker?.versionId,
+  };
+  return {
+    ...(withVersions ? ofVersions : { marker: marker?.key }),
+    ...(prefix !== '' && { prefix }),
+    ...(delimiter !== '' && { delimiter }),
+    'encoding-type': 'url',
+    'max-keys': String(limit),
+  };
 }
 
 /**

@@ -62,7 +62,7 @@ export class SourceStore {
 
   /** Resolves for a status below 300. */
   async send(
-    { method = 'GET', bucket, key, query = {}, headers, ...limits }: SourceCall,
+    { method = 'GET', bucket, key, query = {}, headers, answerBytesMax }: SourceCall,
     signal: AbortSignal,
     stream?: Pick<S3Call, 'answerSink' | 'onAnswer'>,
   ): Promise<S3Answer> {
@@ -74,7 +74,7 @@ export class SourceStore {
       path: `/${encodeKey(key === undefined ? bucket : `${bucket}/${key}`)}`,
       ...(parameters.length > 0 && { query: parameters.join('&') }),
       headers: { ...headers, 'user-agent': this.#userAgent },
-      ...limits,
+      answerBytesMax,
       ...stream,
     };
     const answer = await this.#session.send(call, signal).catch((error: unknown) => {

@@ -167,7 +167,7 @@ export async function attributesIn(
   };
 }
 
-/** True when the listing shows other tags or another lock than our copy has, or should have told. */
+/** True when the listing shows other tags or another lock than our copy has, or has failed. */
 export function hasOtherMarks({ marks }: SourceEntry, head: VersionHead): boolean {
   if (marks == null) return marks === null;
   const sorted = (tags: Iterable<readonly string[]>) => JSON.stringify([...tags].sort());
