@@ -46,20 +46,16 @@ export function offAbort(signal: Signal | undefined, listener: () => void): void
 /**
  * Stops waiting for work that cannot be cancelled. A result that is there already costs nothing.
  *
- * @param onLate gets a result that comes after the abort
  * @throws StoreError CANCELLED; the error of `work`
  */
 export function unlessAborted<Result>(
   work: Result | Promise<Result>,
   signal: AbortSignal | undefined,
-  onLate?: (result: Result) => void,
 ): Result | Promise<Result> {
   if (signal === undefined || !(work instanceof Promise)) return work;
   return new Promise((resolve, reject) => {
     const cancel = (): void => reject(new StoreError('CANCELLED'));
     onAbort(signal, cancel);
-    void work
-      .then((result) => (signal.aborted ? onLate?.(result) : resolve(result)), reject)
-      .finally(() => offAbort(signal, cancel));
+    void work.then(resolve, reject).finally(() => offAbort(signal, cancel));
   });
 }

@@ -1,4 +1,4 @@
-import { StoreError } from '@azimuth/common';
+import { offAbort, onAbort, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 import { ShardConnection, unavailable } from './shard-connection';
@@ -49,8 +49,15 @@ export class ConnectionPool {
     return this.#open.size > this.#idle.length;
   }
 
-  /** The most recently used idle connection, or a new one. Errors: OVERLOADED, UNAVAILABLE. */
-  acquire(isFreshRequired = false): ShardConnection | Promise<ShardConnection> {
+  /**
+   * The most recently used idle connection, or a new one.
+   *
+   * @throws StoreError OVERLOADED, UNAVAILABLE; CANCELLED when `signal` aborts during a wait
+   */
+  acquire(
+    isFreshRequired = false,
+    signal?: AbortSignal,
+  ): ShardConnection | Promise<ShardConnection> {
     if (this.#isClosed) throw unavailable('the client is closed');
     const nowMs = this.#options.clock.monotonicMs();
     this.#usedMs = nowMs;
@@ -64,9 +71,7 @@ export class ConnectionPool {
     if (this.#waiters.length >= WAITERS_MAX) {
       throw new StoreError('OVERLOADED', { waitersMax: WAITERS_MAX });
     }
-    return new Promise((resolve, reject) => {
-      this.#waiters.push({ resolve, reject, deadlineMs: nowMs + WAIT_TIMEOUT_MS });
-    });
+    return this.#wait(nowMs + WAIT_TIMEOUT_MS, signal);
   }
 
   /** Gives a connection back after its exchange. A broken connection has already left the pool. */
@@ -120,6 +125,21 @@ export class ConnectionPool {
     const error = unavailable('the client is closed');
     for (const waiter of this.#waiters.splice(0)) waiter.reject(error);
     for (const connection of [...this.#open.keys()]) connection.destroy(error);
+  }
+
+  #wait(deadlineMs: number, signal: AbortSignal | undefined): Promise<ShardConnection> {
+    let waiter: Waiter;
+    const served = new Promise<ShardConnection>((resolve, reject) => {
+      waiter = { resolve, reject, deadlineMs };
+      this.#waiters.push(waiter);
+    });
+    const cancel = (): void => {
+      const index = this.#waiters.indexOf(waiter);
+      if (index !== -1) this.#waiters.splice(index, 1);
+      waiter.reject(new StoreError('CANCELLED'));
+    };
+    onAbort(signal, cancel);
+    return served.finally(() => offAbort(signal, cancel));
   }
 
   #connect(nowMs: number): ShardConnection {

@@ -222,9 +222,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
         if (request.signal?.aborted === true) throw new StoreError('CANCELLED');
         const head = await unlessAborted(this.#headOf(request.node, request), request.signal);
         const pool = this.#poolOf(request);
-        const connection = await unlessAborted(pool.acquire(attempt > 0), request.signal, (late) =>
-          pool.release(late),
-        );
+        const connection = await pool.acquire(attempt > 0, request.signal);
         const isReused = connection.exchangeCount > 0;
         try {
           return await this.#run(pool, connection, head, request);

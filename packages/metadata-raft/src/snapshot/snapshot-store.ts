@@ -28,7 +28,7 @@ const ROTTEN_MARK = 'rotten';
 
 /** The first bytes of a file. */
 type Prefix = Pick<SnapshotFile, 'sizeBytes' | 'checksum'>;
-type Pace = (bytes: number) => Promise<void>;
+type AfterRead = (bytes: number) => Promise<void>;
 
 const NO_BYTES: Prefix = { sizeBytes: 0, checksum: 0 };
 
@@ -334,7 +334,7 @@ export class SnapshotStore {
   }
 
   /** Reads a file, and compares its checksum. Awaits `pace` after each chunk. */
-  async isSound({ id, sizeBytes, checksum }: SnapshotFile, pace?: Pace): Promise<boolean> {
+  async isSound({ id, sizeBytes, checksum }: SnapshotFile, pace?: AfterRead): Promise<boolean> {
     const found = await withFile(this.#disk, id, (file) =>
       checksumOf(file, NO_BYTES, sizeBytes, pace),
     );
@@ -410,7 +410,7 @@ async function checksumOf(
   file: LogFile,
   start: Prefix,
   sizeBytes: number,
-  pace?: Pace,
+  pace?: AfterRead,
 ): Promise<number | null> {
   if (file.sizeBytes < sizeBytes) return null;
   const buffer = Buffer.allocUnsafe(Math.min(CHECKSUM_PIECE_BYTES, sizeBytes - start.sizeBytes));
