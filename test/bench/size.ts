@@ -22,11 +22,14 @@ Seeds one server with 100,000 empty objects and one with many. In turns, it meas
 requests for random keys, and a start after kill -9. Then the large one splits under load.
 
   --objects N    default 10000000
-  --seconds N    of each of six turns; default 8
+  --seconds N    of each of six turns, and four times as many for PUT; default 8
   --data DIR     keeps the servers there. The next run with it does not seed them again.
 `;
 const FEW = 100_000;
 const TURNS = 6;
+const WRITES_BEFORE_KILL = 6_000;
+/** The turns of PUT are this much longer, so that they fill the write buffer several times. */
+const PUT_FACTOR = 4;
 const IDLE_SHARE = 0.15;
 const TIMEOUT_MS = 3_600_000;
 
@@ -95,6 +98,9 @@ async function restartMs({ server, objects }: Sized): Promise<number> {
   // Three kills in a row would count as a crash loop, after which all state is verified.
   await server.stop('SIGTERM');
   await server.start([], ROOT);
+  const writes = new Load([server], objects);
+  while (writes.count < WRITES_BEFORE_KILL) await pause(10);
+  await writes.stop();
   await server.stop('SIGKILL');
   const startedMs = performance.now();
   await server.start([], ROOT);
@@ -123,7 +129,7 @@ async function run(few: Sized, many: Sized, forMs: number): Promise<void> {
   const measures: [string, (sized: Sized) => Promise<number>][] = [
     ...(['GET', 'LIST', 'PUT'] as const).map((work): (typeof measures)[number] => [
       `${work}, µs of CPU`,
-      (sized) => cpuMicroseconds(sized, work, forMs),
+      (sized) => cpuMicroseconds(sized, work, work === 'PUT' ? PUT_FACTOR * forMs : forMs),
     ]),
     ['memory, MiB', ownMiB],
     [

@@ -1,6 +1,10 @@
 /** The short form of `npm run bench:scale`: 72 disks, and twice as many. All is seeded. */
+import { chooseWriteGroup } from '@azimuth/placement';
+
 import { newBucket } from '../../packages/metadata-raft/test/state-machine/root-fixture';
 import {
+  counting,
+  cutOffChoice,
   disksInOutage,
   doubleServers,
   rebuildOfDisk,
@@ -31,6 +35,18 @@ describe('a cluster of 72 disks', () => {
     const work = workToPlan(withLostDisk(large.map)) / workToPlan(withLostDisk(small.map));
     expect(work).toBeLessThanOrEqual(2 * 1.2);
   });
+});
+
+it('a gateway that is cut off from a zone does not rank all groups for each write', async () => {
+  const workOf = async (servers: number): Promise<number> => {
+    const { map, reads } = counting((await SimulatedCluster.found(servers)).map);
+    chooseWriteGroup(map, cutOffChoice(map));
+    const before = reads();
+    // Of 4+2, two zones hold too few shards.
+    expect(chooseWriteGroup(map, cutOffChoice(map))?.profile.k).toBe(1);
+    return reads() - before;
+  };
+  expect((await workOf(12)) / (await workOf(6))).toBeLessThan(1.4);
 });
 
 it('evens out the disks after the servers have doubled, with few moves on each disk', async () => {

@@ -101,6 +101,16 @@ describe('the watched view', () => {
     expect(since(9)).toBeNull();
   });
 
+  it('takes new settings from a delta, after which any bucket counts as changed', async () => {
+    const { view, answer } = begin();
+    await answer(full(5));
+    const settings = { ...view.map().settings, indexGroups: 2 };
+    await answer(delta(8, { settings }));
+    await answer(delta(9));
+    expect(view.map().settings).toBe(settings);
+    expect([view.changedBuckets(5), view.changedBuckets(8)]).toEqual([null, []]);
+  });
+
   it('suspects a disk until its node has restarted', async () => {
     const { view, answer } = begin();
     const nodes = (incarnation: string) => [{ nodeId: 'n', incarnation } as StorageNodeEntry];

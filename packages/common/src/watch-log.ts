@@ -18,7 +18,7 @@ export class WatchLog {
   #changes: Change[] = [];
   /** All changes after this index are known. */
   #completeAfter = 0;
-  #waiting: (() => void)[] = [];
+  #waiting = new Set<() => void>();
 
   restart(index: number): void {
     this.#changes = [];
@@ -53,15 +53,15 @@ export class WatchLog {
 
   /** Calls `callback` once, after the next change. The returned function cancels this. */
   onChange(callback: () => void): () => void {
-    this.#waiting.push(callback);
+    this.#waiting.add(callback);
     return () => {
-      this.#waiting = this.#waiting.filter((waiting) => waiting !== callback);
+      this.#waiting.delete(callback);
     };
   }
 
   wake(): void {
     const waiting = this.#waiting;
-    this.#waiting = [];
+    this.#waiting = new Set();
     for (const callback of waiting) callback();
   }
 }

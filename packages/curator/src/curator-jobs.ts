@@ -69,6 +69,7 @@ export const SHARED_JOBS: readonly string[] = [
   'restripe',
   'empty',
   'garbage',
+  'bodies',
 ];
 
 type Work<Result> = (context: CuratorContext) => Promise<Result> | Result;

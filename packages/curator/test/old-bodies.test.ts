@@ -27,7 +27,9 @@ function story(refusal?: StoreError) {
   };
   const context = { ...cluster.context(), metadata } as unknown as CuratorContext;
   const job = new OldBodies();
-  return { cluster, moves, run: () => job.move(context) };
+  const run = (owns = (_group: string) => true) =>
+    job.move({ ...context, share: { ...context.share, owns } });
+  return { cluster, moves, run };
 }
 
 it('I1: commits a body when it has a copy in each zone', async () => {
@@ -49,18 +51,23 @@ it('I1: waits while a zone is out', async () => {
   expect(moves).toHaveLength(1);
 });
 
-it.each([
-  ['OUTCOME_UNKNOWN', 2],
-  ['PRECONDITION_FAILED', 1],
-] as const)(
-  'deletes no shard after %s, and has tried %i times after an hour',
-  async (code, tries) => {
+it('leaves a group to the curator that owns it', async () => {
+  const { moves, run } = story();
+  await run((group) => group !== indexGroupOfKey(BODY, 3));
+  expect(moves).toHaveLength(0);
+  await run((group) => group === indexGroupOfKey(BODY, 3));
+  expect(moves).toHaveLength(1);
+});
+
+it.each(['OUTCOME_UNKNOWN', 'PRECONDITION_FAILED'] as const)(
+  'deletes no shard after %s, and tries a body that is still there after an hour',
+  async (code) => {
     const { cluster, moves, run } = story(new StoreError(code));
     await run();
     await run();
     expect([moves.length, cluster.shards.size]).toEqual([1, 3]);
     cluster.nowMs += REWIND_AFTER_MS;
     await run();
-    expect(moves).toHaveLength(tries);
+    expect(moves).toHaveLength(2);
   },
 );

@@ -1,4 +1,4 @@
-import { lowerBound } from '@azimuth/common';
+import { lowerBound, required } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 
 import { countSlots, isDiskWritable, isGroupWhole, leavingIntent } from './cluster-map';
@@ -70,7 +70,7 @@ export interface WriteGroupChoice {
 export function chooseWriteGroup(map: ClusterMap, choice: WriteGroupChoice): PlacementGroup | null {
   const { kind, wholeOnly = false, oneZoneFrom, excluded, random } = choice;
   const usual = usualGroups.get(map, `${kind}/${String(wholeOnly)}/${oneZoneFrom ?? ''}`, () =>
-    bestGroups(map, { kind, wholeOnly, oneZoneFrom, isSuspect: () => false }),
+    bestGroups(map, map.groups.values(), { kind, wholeOnly, oneZoneFrom, isSuspect: () => false }),
   );
   // What only this writer knows makes no group better, so a usual one that it spares is the best.
   for (let draws = 0; draws < DRAWS_MAX; draws += 1) {
@@ -79,7 +79,13 @@ export function chooseWriteGroup(map: ClusterMap, choice: WriteGroupChoice): Pla
     if (excluded?.has(group.pgId) === true) continue;
     if (!group.slots.some((diskId) => choice.isSuspect(diskId))) return group;
   }
-  return draw(bestGroups(map, choice), random);
+  return draw(bestGroups(map, sampleOf(usual.possible, random), choice), random);
+}
+
+function sampleOf(groups: readonly PlacementGroup[], random: Random): Iterable<PlacementGroup> {
+  if (groups.length <= RANKED_MAX) return groups;
+  const pick = (): PlacementGroup => required(groups[random.below(groups.length)], 'group');
+  return new Set(Array.from({ length: RANKED_MAX }, pick));
 }
 
 type Wish = Omit<WriteGroupChoice, 'random'>;
@@ -88,15 +94,23 @@ type Wish = Omit<WriteGroupChoice, 'random'>;
 interface Candidates {
   readonly groups: readonly PlacementGroup[];
   readonly ends: readonly number[] | null;
+  /** Also the worse groups that can take the write. */
+  readonly possible: readonly PlacementGroup[];
 }
 
 const usualGroups = new TopologyCache<Candidates>();
-/** After this many groups that a write must avoid, it ranks all groups by itself. */
+/** After this many groups that a write must avoid, it ranks the groups by itself. */
 const DRAWS_MAX = 16;
+/**
+ * Of more groups, it ranks a sample, because each write does this while its gateway is cut off from
+ * a zone. The sample lacks the best twentieth of the groups once in 500,000 times.
+ */
+const RANKED_MAX = 256;
 /** The usage is only an estimate. A disk says by itself when it is full. */
 const FREE_SHARE_MIN = 0.01;
 
-function bestGroups(map: ClusterMap, wish: Wish): Candidates {
+function bestGroups(map: ClusterMap, among: Iterable<PlacementGroup>, wish: Wish): Candidates {
+  const possible: PlacementGroup[] = [];
   let groups: PlacementGroup[] = [];
   let bestRank = Number.POSITIVE_INFINITY;
   const ids = [...map.disks.keys()];
@@ -104,15 +118,21 @@ function bestGroups(map: ClusterMap, wish: Wish): Candidates {
     usable: new Set(ids.filter((id) => isDiskWritable(map, id) && !wish.isSuspect(id))),
     leaving: new Set(ids.filter((id) => leavingIntent(map, id) !== null)),
   };
-  for (const group of map.groups.values()) {
+  for (const group of among) {
     if (group.state !== 'active' || wish.excluded?.has(group.pgId) === true) continue;
     const rank = writeRank(map, group, wish, disks);
-    if (rank === null || rank > bestRank) continue;
+    if (rank === null) continue;
+    possible.push(group);
+    if (rank > bestRank) continue;
     if (rank < bestRank) groups = [];
     bestRank = rank;
     groups.push(group);
   }
-  return { groups, ends: map.usage === undefined ? null : addUpRoom(map, map.usage, groups) };
+  return {
+    groups,
+    possible,
+    ends: map.usage === undefined ? null : addUpRoom(map, map.usage, groups),
+  };
 }
 
 /** A disk shares its free bytes among its slots. The slot with the least room limits a group. */

@@ -99,7 +99,14 @@ const requestSchema = z.discriminatedUnion('kind', [
   }),
   // Long poll on the root leader: answers when a change after `since` is applied, or after
   // `waitMs`. Only some roles may ask for identities, because they contain secrets.
-  z.object({ kind: z.literal('watch'), since: count, waitMs: count, withIdentities: z.boolean() }),
+  z.object({
+    kind: z.literal('watch'),
+    since: count,
+    waitMs: count,
+    withIdentities: z.boolean(),
+    /** Absent in 1.0.0, which takes the settings only from a whole map. */
+    takesSettings: z.boolean().optional(),
+  }),
   z.object({ kind: z.literal('heartbeat'), heartbeat }),
   // Every node answers from its own replica, without a quorum: see `BlobWitness`.
   z.object({ kind: z.literal('witness'), group: text, blobIds: z.array(hexId).max(1_000) }),

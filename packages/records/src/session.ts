@@ -101,6 +101,7 @@ export interface ClusterMapDocument {
 
 /** The records that have changed, and the names of those that were removed. */
 export interface ClusterMapDelta extends Omit<ClusterMapDocument, 'settings'> {
+  readonly settings?: ClusterSettings;
   readonly removedDocuments: readonly string[];
   readonly removedNodes: readonly string[];
   readonly removedDisks: readonly string[];

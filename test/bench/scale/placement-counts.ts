@@ -1,7 +1,7 @@
 /** What `npm run bench:scale` counts about placement. The tests count the same on fewer disks. */
-import { countEach, sumOf } from '@azimuth/common';
+import { countEach, seededRandom, sumOf } from '@azimuth/common';
 import { isDiskWritable } from '@azimuth/placement';
-import type { ClusterMap, DiskEntry, GroupKind } from '@azimuth/placement';
+import type { ClusterMap, DiskEntry, GroupKind, WriteGroupChoice } from '@azimuth/placement';
 
 import { planPlacement } from '../../../packages/metadata-raft/src/server/control/control-plan';
 import type { SimulatedCluster } from './simulated-cluster';
@@ -69,8 +69,20 @@ export function withLostDisk(map: ClusterMap): ClusterMap {
   return { ...map, disks: new Map(map.disks).set(disk.diskId, { ...disk, state: 'lost' }) };
 }
 
-/** Counts the fields of nodes, disks and groups that a plan reads. Every loop of it reads some. */
 export function workToPlan(map: ClusterMap): number {
+  const counted = counting(map);
+  planPlacement(counted.map, FACTS);
+  return counted.reads();
+}
+
+/** A write of a gateway that alone is cut off from zone `a`. */
+export function cutOffChoice(map: ClusterMap): WriteGroupChoice {
+  const isSuspect = (diskId: string): boolean => map.disks.get(diskId)?.zone === 'a';
+  return { kind: 'erasure', isSuspect, random: seededRandom(1) };
+}
+
+/** Counts the reads of the fields of nodes, disks and groups. Every loop over them reads some. */
+export function counting(map: ClusterMap) {
   let reads = 0;
   const get = (record: object, field: string | symbol): unknown => {
     reads += 1;
@@ -79,9 +91,8 @@ export function workToPlan(map: ClusterMap): number {
   const counted = <Key, Entry extends object>(entries: ReadonlyMap<Key, Entry>) =>
     new Map([...entries].map(([key, entry]) => [key, new Proxy<Entry>(entry, { get })]));
   const { nodes, disks, groups } = map;
-  planPlacement(
-    { ...map, nodes: counted(nodes), disks: counted(disks), groups: counted(groups) },
-    FACTS,
-  );
-  return reads;
+  return {
+    map: { ...map, nodes: counted(nodes), disks: counted(disks), groups: counted(groups) },
+    reads: () => reads,
+  };
 }

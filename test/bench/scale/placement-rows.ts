@@ -7,6 +7,7 @@ import type { ClusterMap, TopologyChange } from '@azimuth/placement';
 import { planPlacement } from '../../../packages/metadata-raft/src/server/control/control-plan';
 import { Planner } from '../../../packages/metadata-raft/src/server/control/planner';
 import {
+  cutOffChoice,
   disksInOutage,
   doubleServers,
   FACTS,
@@ -108,6 +109,10 @@ async function timesOf(map: ClusterMap, small: ClusterMap): Promise<ScaleRow[]> 
       cpuMs(() => chooseWriteGroup(map, choice), 100_000),
     ),
     figure('the first one after a change of the groups', firstChoice),
+    figure(
+      'one while its gateway is cut off from a zone',
+      cpuMs(() => chooseWriteGroup(map, cutOffChoice(map)), 1_000),
+    ),
   ];
 }
 

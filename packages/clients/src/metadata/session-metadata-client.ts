@@ -186,7 +186,7 @@ export class SessionMetadataClient implements MetadataClient {
 
   /** A long poll: answers at the next change after `since`, or after `waitMs`. */
   async watch(request: WatchRequest, options?: CallOptions): Promise<WatchResult> {
-    const asked = { kind: 'watch' as const, ...request };
+    const asked = { kind: 'watch' as const, ...request, takesSettings: true };
     const poll = { body: encodeRecord(asked), waitMs: request.waitMs };
     const body = encodeRecord({ ...asked, waitMs: 0 });
     const sent = this.#send({ group: 'root', body, poll, waitMs: 0, reissue: null }, options);

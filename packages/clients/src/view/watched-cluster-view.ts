@@ -190,6 +190,8 @@ export class WatchedClusterView implements ClosableClusterView {
       this.#map = changedMap(this.map(), result.map, result.version);
       this.#documents = changeDocuments(this.#documents, result.map);
       this.#changeBuckets(result.map, result.version);
+      // What a reader has derived from a bucket may depend on the index groups.
+      if (result.map.settings !== undefined) this.#changes.restart(result.version);
       this.#identities = this.#identities.changed(result.map);
     }
     this.#forgiveRestarted(result.map.nodes, before);
@@ -226,7 +228,7 @@ function changedMap(
   const usage = delta.usage === undefined ? map.usage : usageOf(delta.usage);
   return {
     version,
-    settings: map.settings,
+    settings: delta.settings ?? map.settings,
     nodes: changed(map.nodes, delta.nodes, ({ nodeId }) => nodeId, delta.removedNodes),
     disks: changed(map.disks, delta.disks, ({ diskId }) => diskId, delta.removedDisks),
     groups: changed(map.groups, delta.groups, ({ pgId }) => pgId, delta.removedGroups),

@@ -1,4 +1,4 @@
-import { hasCode, mapLimited, StoreError } from '@azimuth/common';
+import { getOrAdd, hasCode, mapLimited, StoreError } from '@azimuth/common';
 import { rewriteBody } from '@azimuth/data-path';
 import { awaitsZones, hasWholeGroup } from '@azimuth/placement';
 import { indexGroupOfKey, indexSlotOfKey, inlineDigest } from '@azimuth/records';
@@ -8,7 +8,7 @@ import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 
 const MOVES_AT_A_TIME = 32;
-/** After a failure, the walk through the old bodies begins anew, but not more often than this. */
+/** The walk through the old bodies then begins anew, for those that any curator failed to move. */
 export const REWIND_AFTER_MS = 3_600_000;
 
 type OldBody = IndexQueries['NextOldBodies']['result']['bodies'][number];
@@ -22,26 +22,28 @@ type OldBody = IndexQueries['NextOldBodies']['result']['bodies'][number];
  * I3 The blob spans all zones, whatever the storage class, as the metadata did.
  */
 export class OldBodies {
-  /** By index group, when its walk first passed a body that is still inline. */
-  readonly #failedMs = new Map<string, number>();
+  /** By index group. */
+  readonly #rewoundMs = new Map<string, number>();
 
-  /** The groups take turns, page by page. One that fails is left until the next run. */
+  /**
+   * The groups of this curator take turns, page by page, until all are at their end. One that fails
+   * is left until the next run.
+   */
   async move(context: CuratorContext): Promise<void> {
-    const { view, clock, logger, signal } = context;
-    const groups = new Set(indexGroups(context));
-    while (groups.size > 0) {
-      for (const group of groups) {
+    const { view, share, logger, signal } = context;
+    const failed = new Set<string>();
+    for (let hasMore = true; hasMore;) {
+      hasMore = false;
+      for (const group of indexGroups(context)) {
+        if (failed.has(group) || !share.owns(group)) continue;
         const map = view.map();
         if (!hasWholeGroup(map, 'replica', awaitsZones(map) ? 'one-zone' : 'zones')) return;
         const { isAtEnd, errors } = await this.#movePage(context, group).catch(
-          (error: unknown) => ({
-            isAtEnd: true,
-            errors: [error],
-          }),
+          (error: unknown) => ({ isAtEnd: true, errors: [error] }),
         );
-        if (isAtEnd) groups.delete(group);
+        hasMore ||= !isAtEnd;
         if (errors.length === 0) continue;
-        if (!this.#failedMs.has(group)) this.#failedMs.set(group, clock.monotonicMs());
+        if (isAtEnd) failed.add(group);
         signal.throwIfAborted();
         logger.warn({ group, count: errors.length, error: errors[0] }, 'cannot move inline bodies');
       }
@@ -50,9 +52,9 @@ export class OldBodies {
 
   async #movePage(context: CuratorContext, group: string) {
     const { metadata, clock, settings, throttle, signal } = context;
-    const failedMs = this.#failedMs.get(group) ?? Infinity;
-    const isRewound = clock.monotonicMs() - failedMs >= REWIND_AFTER_MS;
-    if (isRewound) this.#failedMs.delete(group);
+    const nowMs = clock.monotonicMs();
+    const isRewound = nowMs - getOrAdd(this.#rewoundMs, group, () => nowMs) >= REWIND_AFTER_MS;
+    if (isRewound) this.#rewoundMs.set(group, nowMs);
     const query = { keptBytes: settings.inlineBytesKept, isRewound };
     const { bodies, isAtEnd } = await metadata.queryIndex(group, 'NextOldBodies', query, {
       signal,

@@ -59,7 +59,7 @@ export async function followMembership(
       noteDown(answer.map, down);
       state.change({ disks: requiredDisks(disksAtStart, state.current.disks, answer.map) });
       const { metadataNodes } = answer.map;
-      if ('settings' in answer.map) {
+      if (answer.map.settings !== undefined) {
         ({ indexGroups } = answer.map.settings);
         state.change({ applyVersion: answer.map.settings.applyVersion });
       }

@@ -16,7 +16,6 @@ import type {
   SessionRequest,
   SessionResponse,
   VolumeStatus,
-  WatchResult,
 } from '@azimuth/records';
 import type { PeerIdentity } from '@azimuth/rpc';
 
@@ -24,7 +23,7 @@ import type { MetadataDriver } from '../../driver/metadata-driver';
 import type { IndexCommandSet } from '../../state-machine/index/index-commands';
 import { queryIndex } from '../../state-machine/index/index-queries';
 import type { RootCommandSet } from '../../state-machine/root/root-commands';
-import { queryRoot, watchResult } from '../../state-machine/root/root-queries';
+import { queryRoot } from '../../state-machine/root/root-queries';
 import type { ControllerOptions } from '../control/controller';
 import type { NodeMonitor } from '../control/node-monitor';
 import { storageSightings } from '../control/storage-sightings';
@@ -35,6 +34,8 @@ import type { IntegrityGuard } from '../integrity/integrity-guard';
 import { checkAccess } from './access-policy';
 import { HeldAnswers } from './held-answers';
 import { SnapshotLoans } from './snapshot-loans';
+import { WatchAnswers } from './watch-answers';
+import type { EncodedChanges } from './watch-answers';
 import { WatcherProgress } from './watcher-progress';
 
 const REQUESTS_MAX = 8_192;
@@ -128,6 +129,7 @@ export interface SessionServiceOptions {
 export class SessionService {
   readonly #options: SessionServiceOptions;
   readonly #watchers: WatcherProgress;
+  readonly #answers: WatchAnswers;
   readonly #held: HeldAnswers;
   readonly loans: SnapshotLoans;
   /** The requests in flight bound the queues. */
@@ -139,6 +141,7 @@ export class SessionService {
   constructor(options: SessionServiceOptions) {
     this.#options = options;
     this.#watchers = new WatcherProgress(options.clock);
+    this.#answers = new WatchAnswers(options.clock);
     this.#held = new HeldAnswers(options.clock);
     this.loans = new SnapshotLoans({
       ...options,
@@ -158,7 +161,7 @@ export class SessionService {
       checkAccess(request, peer);
       if (!DIAGNOSES.has(request.kind)) admit?.();
       // Watches wait most of their time, so they have their own limit.
-      if (request.kind === 'watch') return encodeAnswer(await this.#watchBounded(request, peer));
+      if (request.kind === 'watch') return await this.#watchBounded(request, peer);
       if (this.#requests >= REQUESTS_MAX) throw new StoreError('OVERLOADED');
       this.#requests += 1;
       try {
@@ -303,14 +306,19 @@ export class SessionService {
     return new StoreError('UNAVAILABLE', { group, reason: 'the replica is being rebuilt' });
   }
 
-  async #watchBounded(request: RequestOf<'watch'>, peer: PeerIdentity): Promise<WatchResult> {
+  async #watchBounded(request: RequestOf<'watch'>, peer: PeerIdentity): Promise<Buffer> {
     if (this.#watches >= WATCHES_MAX) throw new StoreError('OVERLOADED');
     this.#watches += 1;
     // The object identifies the session, because two processes may share a certificate.
     if (peer.role === 'gateway') this.#watchers.hear(peer, request.since);
     try {
-      const result = await this.#watch(request);
-      return { ...result, history: this.#historyEnd(), isQuiet: this.#options.driver.isQuiet };
+      const { waitedMs, ...changes } = await this.#watch(request);
+      const fields = {
+        waitedMs,
+        history: this.#historyEnd(),
+        isQuiet: this.#options.driver.isQuiet,
+      };
+      return await this.#answers.answer(changes, fields, this.#watches);
     } finally {
       this.#watches -= 1;
     }
@@ -320,7 +328,7 @@ export class SessionService {
    * Answers a watch only after a quorum has confirmed the state since the last wait. A deposed
    * leader therefore answers NOT_LEADER.
    */
-  async #watch(request: RequestOf<'watch'>): Promise<WatchResult> {
+  async #watch(request: RequestOf<'watch'>): Promise<EncodedChanges & { waitedMs: number }> {
     const { root, clock } = this.#options;
     const { since, waitMs } = request;
     const { commands } = root;
@@ -338,7 +346,7 @@ export class SessionService {
       const waitedMs = Math.floor(clock.monotonicMs() - arrivedMs);
       await root.confirm();
       root.requireReadable();
-      const result = isInitialized(commands) ? watchResult(commands, request) : null;
+      const result = isInitialized(commands) ? this.#answers.changesFor(commands, request) : null;
       const leftMs = deadlineMs - clock.monotonicMs();
       if (result !== null && (result.kind !== 'unchanged' || leftMs <= 0))
         return { ...result, waitedMs };

@@ -35,10 +35,9 @@ export function listDueChecks(
     const periodAt = (ms: number) => Math.floor(ms / periodMs + ((pgId * GOLDEN_RATIO) % 1));
     return periodAt(nowMs) > periodAt(doneMs);
   };
-  const checks = CHECK_KINDS.filter((kind) => kinds.includes(kind))
-    .flatMap((kind) => [...state.all('group')].map(({ pgId }) => checkOf(state, pgId, kind)))
-    .filter(isDue)
-    .sort((a, b) => (a.doneMs ?? 0) - (b.doneMs ?? 0));
+  const checks = [...(periodMs === null ? state.openChecks() : state.all('check'))]
+    .filter((check) => kinds.includes(check.kind) && isDue(check))
+    .sort((a, b) => (a.doneMs ?? 0) - (b.doneMs ?? 0) || a.pgId - b.pgId);
   const { verificationRequestedMs = 0 } = state.get('repair', '') ?? {};
   return { checks, verificationRequestedMs };
 }
@@ -100,7 +99,7 @@ function callFor(state: RootState, check: GroupCheck, fromMs: number): void {
   });
 }
 
-/** Without a record, everything is still to be checked. */
+/** Each group has its records from `beginChecks` on. */
 function checkOf(state: RootState, pgId: number, kind: CheckKind): GroupCheck {
   const known = state.get('check', nameOf(pgId, kind));
   return known ?? { pgId, kind, fromMs: 0, doneMs: null, revision: 0, mapVersion: 0 };

@@ -7,6 +7,7 @@ import type {
   IdentityKind,
   RootQueries,
   RootQueryName,
+  SessionRequest,
   WatchResult,
 } from '@azimuth/records';
 
@@ -116,17 +117,19 @@ function listRunningScans(
     });
 }
 
+export type WatchQuery = Omit<Extract<SessionRequest, { kind: 'watch' }>, 'kind' | 'waitMs'>;
+
 /** Returns the changes that a watcher needs after version `since`. */
 export function watchResult(
   commands: RootCommandSet,
-  { since, withIdentities }: { readonly since: number; readonly withIdentities: boolean },
+  { since, withIdentities, takesSettings = false }: WatchQuery,
 ): WatchResult {
   const { state, watchLog } = commands;
   const version = state.counters.mapVersion;
   if (since === version) return { kind: 'unchanged', version };
   // A greater version comes from another history or from an entry that is not applied here yet.
   const changed = since === 0 || since > version ? null : watchLog.since(since);
-  if (changed === null || changed.has('settings')) {
+  if (changed === null || (changed.has('settings') && !takesSettings)) {
     return { kind: 'full', version, map: fullDocument(state, withIdentities) };
   }
   return { kind: 'delta', version, map: delta(state, changed, withIdentities) };
@@ -187,6 +190,7 @@ function delta(
     intents: intents.present,
     removedIntents: intents.removed,
     regionState: state.get('region', ''),
+    ...(changed.has('settings') ? { settings: state.map().settings } : {}),
     ...(changed.has('usage') ? usageField(state) : {}),
     buckets: buckets.present,
     removedBuckets: buckets.removed,

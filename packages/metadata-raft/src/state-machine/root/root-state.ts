@@ -123,6 +123,7 @@ export class RootState {
   /** Kinds whose records in memory are not sorted by name yet. */
   readonly #unordered = new Set<RootKind>(KINDS);
   readonly #runningScans = new Set<BucketScan>();
+  readonly #openChecks = new Set<GroupCheck>();
   #map: ClusterMap | null = null;
   /** The parts of the map that have not changed, by kind. Their identity tells planners so. */
   readonly #parts = new Map<RootKind, unknown>();
@@ -170,6 +171,11 @@ export class RootState {
   /** The scans that have not finished, oldest progress first. */
   runningScans(): BucketScan[] {
     return [...this.#runningScans].sort((a, b) => a.revision - b.revision);
+  }
+
+  /** The checks that were called for and have not finished, in no order. */
+  openChecks(): Iterable<GroupCheck> {
+    return this.#openChecks;
   }
 
   /** Sorted by name. */
@@ -230,6 +236,7 @@ export class RootState {
     Object.assign(this.#mirror, Object.fromEntries(loaded));
     this.room.clear();
     this.#runningScans.clear();
+    this.#openChecks.clear();
     for (const kind of KINDS) {
       this.#unordered.add(kind);
       for (const record of this.#mirror[kind].values()) this.#count(kind, record, 1);
@@ -264,6 +271,8 @@ export class RootState {
     if (charge !== undefined) this.room.count(charge, sign);
     const scan = kind === 'scan' ? (record as BucketScan | null) : null;
     if (scan?.finishedMs === null) this.#runningScans[sign > 0 ? 'add' : 'delete'](scan);
+    const check = kind === 'check' ? (record as GroupCheck | null) : null;
+    if (check?.doneMs === null) this.#openChecks[sign > 0 ? 'add' : 'delete'](check);
   }
 
   #changed(kind: RootKind, name: string): void {
