@@ -1,8 +1,9 @@
 /** Backups of one real server. The game day `all-metadata-lost` restores three. */
 import { randomBytes } from 'node:crypto';
-import { readdirSync, truncateSync } from 'node:fs';
+import { mkdirSync, readdirSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { soon } from '../chaos/eventually';
 import { SingleServer, ROOT_KEYS } from './single-server';
 
 const Bucket = 'things';
@@ -13,6 +14,13 @@ beforeAll(async () => {
   server = await SingleServer.start({ AZIMUTH_BACKUP_TRANQUILITY: '0' });
 }, 120_000);
 afterAll(() => server.remove());
+
+/** All of them, because some belong only to an older backup. */
+function cutChunks(data: string): void {
+  const folder = join(data, 'disk/backups');
+  for (const name of readdirSync(folder).filter((each) => !each.startsWith('backup-')))
+    truncateSync(join(folder, name), 30);
+}
 
 it('restores from its own disk, and refuses a damaged backup before it changes anything', async () => {
   await server.s3.createBucket({ Bucket });
@@ -27,9 +35,22 @@ it('restores from its own disk, and refuses a damaged backup before it changes a
   expect(await server.azimuthWith(aws, 'backup', 'verify', '--from', place)).toContain(
     'can be restored',
   );
-  expect(await server.azimuth('backup', 'create')).toContain('took and verified');
-  await server.s3.deleteObject({ Bucket, Key: '300000' });
   const { data } = server.process;
+  // Its subfolder makes it look like a storage disk.
+  const nightly = join(server.directory, 'nightly');
+  mkdirSync(join(nightly, 'backups'), { recursive: true });
+  await server.azimuth('backup', 'create', '--to', nightly);
+  expect(await server.azimuth('backup', 'create')).toContain('took and verified');
+
+  await server.azimuth('jobs', 'pause', 'backup');
+  cutChunks(data);
+  await expect(server.azimuth('backup', 'verify')).rejects.toThrow();
+  expect(await server.azimuth('backup', 'list')).toContain('damaged');
+  await server.azimuth('jobs', 'resume', 'backup');
+  await soon(60_000, async () =>
+    expect(await server.azimuth('backup', 'list')).not.toContain('damaged'),
+  );
+  await server.s3.deleteObject({ Bucket, Key: '300000' });
   // A drill on an empty machine would take over the cluster.
   const drill = ['--data', join(server.directory, 'drill'), '--from', join(data, 'disk'), '--yes'];
   const secret = { AZIMUTH_CLUSTER_SECRET: `file:${join(data, 'cluster-secret')}` };
@@ -37,6 +58,15 @@ it('restores from its own disk, and refuses a damaged backup before it changes a
     'still answer',
   );
   await server.process.stop('SIGKILL');
+
+  await expect(server.azimuth('backup', 'restore', '--from', nightly)).rejects.toThrow(
+    /WARNING: the backup .* is newer/,
+  );
+  const unchanged = readdirSync(data, { recursive: true });
+  await expect(
+    server.azimuth('backup', 'restore', '--above-epoch', '200', '--yes'),
+  ).rejects.toThrow('can be recovered');
+  expect(readdirSync(data, { recursive: true })).toEqual(unchanged);
 
   expect(JSON.parse(await server.azimuth('backup', 'restore', '--yes', '--json'))).toMatchObject({
     plan: { server: { hasReplica: true } },
@@ -51,10 +81,7 @@ it('restores from its own disk, and refuses a damaged backup before it changes a
   expect(readdirSync(elsewhere).filter((name) => name.startsWith('backup-'))).toHaveLength(2);
   await server.process.stop('SIGKILL');
 
-  const folder = join(data, 'disk/backups');
-  // All of them, because some belong only to an older backup.
-  for (const name of readdirSync(folder).filter((each) => !each.startsWith('backup-')))
-    truncateSync(join(folder, name), 30);
+  cutChunks(data);
   const before = readdirSync(data, { recursive: true });
   await expect(server.azimuth('backup', 'restore', '--yes')).rejects.toThrow('is damaged');
   expect(readdirSync(data, { recursive: true })).toEqual(before);

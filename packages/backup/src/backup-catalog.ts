@@ -56,9 +56,9 @@ export interface Catalog {
   readonly served: number;
   /** The number of times that a backup was due. */
   readonly rounds: number;
-  /** True when an operator wants the next backup to read back all that it reuses. */
+  /** True when the next backup must read back all that it reuses. */
   readonly isSuspect: boolean;
-  /** Why the last backup on the storage disks has failed, or lacks a copy. */
+  /** Why the last backup on the storage disks has failed, lacks a copy, or is damaged. */
   readonly failure: { readonly timeMs: number; readonly reason: string } | null;
   /** The size of the deleted shards that are kept for backups. */
   readonly keptBytes: number;

@@ -1,4 +1,4 @@
-import { invalidArgument, StoreError } from '@azimuth/common';
+import { getOrAdd, invalidArgument, mapLimited, StoreError } from '@azimuth/common';
 import type { SnapshotFile, SnapshotManifest } from '@azimuth/records';
 import { crc32c } from '@node-rs/crc32';
 
@@ -18,6 +18,8 @@ import type { BackupStore } from './stores/backup-store';
 /** One snapshot of each group. */
 export interface Snapshots {
   readonly groups: readonly { readonly group: string; readonly snapshot: SnapshotManifest }[];
+  /** The number of nodes that have them. As many groups are read side by side. */
+  readonly lenders: number;
   /** Returns some bytes from this offset on. */
   read(group: string, fileId: SnapshotFile['id'], offsetBytes: number): Promise<Buffer>;
 }
@@ -30,7 +32,7 @@ interface Copy {
 }
 
 /**
- * Writes one backup to several stores, with one chunk in memory at a time.
+ * Writes one backup to several stores, with one chunk in memory for each lender.
  *
  * W1 The manifest is written last. So each chunk that it names was read back from its store.
  * W2 A store that fails drops out, and the others go on.
@@ -48,6 +50,8 @@ export class BackupWriter {
   #copies: Copy[] = [];
   /** The chunks of the files of the last backups, by `keyOfFile`. */
   readonly #known = new Map<string, string[]>();
+  /** The writes under way. The halves of a group that has split have equal chunks. */
+  readonly #writing = new Map<string, Promise<void>>();
 
   private constructor(key: BackupKey, pacing: Pacing) {
     this.#key = key;
@@ -73,12 +77,20 @@ export class BackupWriter {
 
   /** @throws StoreError STATE_CORRUPT for a damaged snapshot; the error of the last store */
   async write(head: Omit<BackupManifest, 'groups'>, snapshots: Snapshots): Promise<void> {
-    const groups: BackupManifest['groups'] = [];
-    for (const { group, snapshot } of snapshots.groups) {
+    const errors: unknown[] = [];
+    const { lenders } = snapshots;
+    const groups = await mapLimited(snapshots.groups, lenders, async ({ group, snapshot }) => {
       const chunks: string[][] = [];
-      for (const file of snapshot.files) chunks.push(await this.#writeFile(snapshots, group, file));
-      groups.push({ group, snapshot, chunks });
-    }
+      try {
+        for (const file of snapshot.files)
+          if (errors.length === 0) chunks.push(await this.#writeFile(snapshots, group, file));
+      } catch (error) {
+        errors.push(error);
+      }
+      return { group, snapshot, chunks };
+    });
+    // Only now, so that no write runs into the next attempt, or into the removal of chunks.
+    if (errors.length > 0) throw errors[0];
     const content = encodeManifest({ ...head, groups });
     if (content.length >= OBJECT_BYTES_MAX) throw invalidArgument('the metadata is too large');
     await this.#put(this.#key.manifestName(head.id), content);
@@ -121,7 +133,9 @@ export class BackupWriter {
         }
         checksum = crc32c(content, checksum);
         const name = this.#key.chunkName(content);
-        await this.#put(name, content);
+        await getOrAdd(this.#writing, name, () =>
+          this.#put(name, content).finally(() => this.#writing.delete(name)),
+        );
         names.push(name);
       }, signal);
     }

@@ -158,7 +158,7 @@ async function borrowFrom(
       // S4
       for (const name of indexGroupsOf(map)) await committedIndex(context, name);
       if (groups.at(-1)?.mapVersion === map.version || round === ROUNDS_MAX)
-        return { groups, read, release };
+        return { groups, lenders: asked.size, read, release };
     }
   } catch (error) {
     await release();

@@ -40,7 +40,7 @@ export class BackupStory {
 
   async backUp(
     stores: readonly BackupStore[],
-    { keys = [KEY], clusterId = CLUSTER, isSuspect = false } = {},
+    { keys = [KEY], clusterId = CLUSTER, isSuspect = false, groups = ['root'] } = {},
   ): Promise<{ id: string; writer: BackupWriter }> {
     const key = new BackupKey(keys[0]!, clusterId);
     const writer = await BackupWriter.open(stores, key, {
@@ -66,7 +66,11 @@ export class BackupStory {
         keyring: '',
       },
       {
-        groups: [{ group: 'root', snapshot: { index: 1, term: 1, configuration, files } }],
+        groups: groups.map((group) => ({
+          group,
+          snapshot: { index: 1, term: 1, configuration, files },
+        })),
+        lenders: groups.length,
         read: (_, fileId, from) => {
           const { name } = files.find((file) => file.id === fileId)!;
           this.readFiles.add(name);

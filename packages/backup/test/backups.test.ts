@@ -70,6 +70,19 @@ describe('a backup', () => {
     expect(await story.restore([story.a])).toEqual(story.content);
   });
 
+  it('writes a chunk once that several lenders have at the same time', async () => {
+    await story.backUp([fullAfter(story.a, 3)], { groups: ['root', 'index-0', 'index-1'] });
+    expect(await story.restore([story.a])).toEqual(story.content);
+  });
+
+  it('reads from its lenders side by side, and fails only when no write is under way', async () => {
+    let reads = 0;
+    story.rot = (bytes) => ((reads += 1) === 1 ? Buffer.alloc(0) : bytes);
+    const groups = ['root', 'index-0'];
+    await expect(story.backUp([story.a], { groups })).rejects.toThrow('STATE_CORRUPT');
+    expect([reads, pathsIn(story.a).length, await findBackups([story.a])]).toEqual([2, 1, []]);
+  });
+
   it('W1, W2: goes on without a store that is full, or that loses what it takes', async () => {
     const forgetful = { ...fullAfter(story.b, 0), write: () => Promise.resolve() };
     const { writer } = await story.backUp([fullAfter(story.b, 1), forgetful, story.a]);

@@ -9,7 +9,7 @@ import {
   zonesWithoutCopy,
 } from '@azimuth/backup';
 import type { DiskOpener } from '@azimuth/backup';
-import { invalidArgument, StoreError, Throttle } from '@azimuth/common';
+import { hasCode, invalidArgument, StoreError, Throttle } from '@azimuth/common';
 import { RootKey } from '@azimuth/encryption';
 import { isPaused } from '@azimuth/jobs';
 import * as z from 'zod';
@@ -55,13 +55,18 @@ export const BACKUP_OPERATIONS = {
       throw new StoreError('UNAVAILABLE', { reason: `the backup has failed: ${failure ?? ''}` });
     return { backup, isNew, failure, zonesWithoutCopy: zonesWithoutCopy(call.view.map(), backup) };
   }),
-  /** It changes nothing, but it needs the root key. Default: the newest backup. */
-  VerifyBackup: writes({ id: text.optional() }, async (call, { id }) => {
-    const backup = await openOnDisks(call, id);
+  /** Default: the newest backup. Damage makes the curator take an intact one. */
+  VerifyBackup: writes({ id: text.optional() }, async (call, input) => {
+    const { current } = new BackupCatalog(call);
+    const { id = newestOnDisks(current)?.id } = input;
+    const backup = await openOnDisks(call, id).catch(async (error: unknown) => {
+      if (hasCode(error, 'NOT_FOUND', 'STATE_CORRUPT')) await noteDamage(call, id);
+      throw error;
+    });
     const throttle = new Throttle(call.clock, BACKUP_TRANQUILITY);
     const result = await backup.verify({ throttle, signal: call.signal });
-    const { backups } = new BackupCatalog(call).current;
-    const places = backups.find((each) => each.id === result.id)?.result?.places ?? [];
+    if (result.copies.some(({ damagedObjects }) => damagedObjects > 0)) await noteDamage(call, id);
+    const places = current.backups.find((each) => each.id === id)?.result?.places ?? [];
     const found = result.copies.map(({ place }) => place);
     return { ...result, missingCopies: places.filter((place) => !found.includes(place)) };
   }),
@@ -86,6 +91,16 @@ export const BACKUP_OPERATIONS = {
     },
   ),
 };
+
+/** Later backups share chunks with a damaged one, so the next one must read back what it reuses. */
+async function noteDamage(call: Call, id: string | undefined): Promise<void> {
+  const catalog = new BackupCatalog(call);
+  const entry = catalog.current.backups.find((each) => each.id === id);
+  if (entry?.elsewhere !== null || entry.result === null) return;
+  const reason = `\`backup verify\` has found the backup ${entry.id} damaged`;
+  const failure = { timeMs: Math.floor(call.clock.wallMs()), reason };
+  await catalog.change(({ requested }) => ({ requested: requested + 1, isSuspect: true, failure }));
+}
 
 /** What `status` says about backups. The view must have the cluster map. */
 export function backupStatusOf(cluster: ClusterAccess) {

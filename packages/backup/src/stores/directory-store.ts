@@ -45,7 +45,7 @@ export class DirectoryStore implements BackupStore {
     const draft = this.#path(`${name}.${systemRandom.bytes(4).toString('hex')}`);
     return this.#run(async () => {
       if ((await stat(this.name).catch(nullIfMissing)) === null) {
-        await mkdir(this.name, { mode: 0o700 });
+        await mkdir(this.name, { mode: 0o700 }).catch(unlessExists);
         await sync(dirname(this.name));
       }
       try {
@@ -81,6 +81,11 @@ export class DirectoryStore implements BackupStore {
 function nullIfMissing(error: unknown): null {
   if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
   throw error;
+}
+
+/** Another write has created it meanwhile. */
+function unlessExists(error: unknown): void {
+  if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
 }
 
 async function sync(directory: string): Promise<void> {

@@ -214,7 +214,11 @@ function renderRestorePlan(plan: Awaited<ReturnType<typeof planRestore>>): strin
     `this is the server ${name} in zone ${zone}, with ${disks.join(', ') || 'NO STORAGE DISK'}`,
     `no metadata node answers at ${asked.join(', ')}`,
     'a server of this cluster that this one reaches later gives up its newer metadata',
-    ...(plan.newerBackup === null ? [] : [`WARNING: the backup ${plan.newerBackup} is newer`]),
+    ...(plan.newerBackup === null
+      ? []
+      : [
+          `WARNING: the backup ${plan.newerBackup} is newer; it is in the same places, or on these disks`,
+        ]),
     ...(hasReplica ? [REPLICA_WARNING] : []),
   ];
 }

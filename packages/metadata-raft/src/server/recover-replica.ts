@@ -60,7 +60,7 @@ export interface GroupEnd {
   /** The time of the last command; null when the log has none. */
   readonly timeMs: number | null;
   readonly recoveryEpoch: number;
-  /** True when the node knows that it has lost entries, or that it differs from its peers. */
+  /** True when the node has lost entries, has a rotten file, or differs from its peers. */
   readonly isDamaged: boolean;
 }
 
@@ -79,14 +79,24 @@ interface OpenDirectory {
 }
 
 /**
- * Returns the end of each group, `root` first. It changes no file.
+ * Returns the end of each group, `root` first. It reads the newest snapshots, to find rot, and
+ * changes no file.
  *
  * @throws StoreError INVALID_ARGUMENT when no directory has a group; STATE_CORRUPT
  */
 export function inspectReplica(replica: StoppedReplica): Promise<readonly GroupEnd[]> {
-  return withLogsOf([replica.directory, ...(replica.others ?? [])], (all) =>
-    newestEnds(replica, all),
-  );
+  return withLogsOf([replica.directory, ...(replica.others ?? [])], async (all) => {
+    const ends: GroupEnd[] = [];
+    for (const end of await newestEnds(replica, all))
+      ends.push({ ...end, isDamaged: end.isDamaged || (await hasRot(end.snapshots)) });
+    return ends;
+  });
+}
+
+async function hasRot(snapshots: SnapshotStore): Promise<boolean> {
+  for (const file of snapshots.newest?.files ?? [])
+    if (!(await snapshots.isSound(file).catch(() => false))) return true;
+  return snapshots.isRotten;
 }
 
 /**

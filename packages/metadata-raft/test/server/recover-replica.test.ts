@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 
 import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
 import {
@@ -15,6 +16,7 @@ import {
   newRewind,
 } from '@azimuth/records';
 import type { Recovery } from '@azimuth/records';
+import { crc32c } from '@node-rs/crc32';
 
 import {
   configurationRecord,
@@ -29,7 +31,13 @@ import type { RaftGroup } from '../../src/driver/state-machine';
 import { Wal } from '../../src/log/wal';
 import { segmentName } from '../../src/log/wal-segment';
 import { includes } from '../../src/server/integrity/history';
-import { openMachine, openSnapshotDisk, writeGroupCount } from '../../src/server/node-storage';
+import {
+  openMachine,
+  openSnapshotDisk,
+  openSnapshots,
+  snapshotDirectory,
+  writeGroupCount,
+} from '../../src/server/node-storage';
 import { inspectReplica, recoverReplica } from '../../src/server/recover-replica';
 import type { StoppedReplica } from '../../src/server/recover-replica';
 import type { CommandSet, GroupStateMachine } from '../../src/state-machine/group-state-machine';
@@ -196,6 +204,22 @@ it.each<[string, (bytes: Buffer) => Buffer, boolean]>([
     rmSync(other, { recursive: true });
   },
 );
+
+it.each<[string, (path: string) => void, boolean]>([
+  ['whole', () => undefined, false],
+  ['changed', (path) => writeFileSync(path, 'fable'), true],
+  ['missing', (path) => rmSync(path), true],
+])('a plan reads a file of a snapshot that is %s', async (_, spoil, isDamaged) => {
+  const bytes = Buffer.from('table');
+  const file = { id: 'a'.repeat(24), name: '1.ldb', sizeBytes: 5, checksum: crc32c(bytes) };
+  const configuration = configurationRecord(staticConfiguration(['x']));
+  const store = await openSnapshots(replica.directory, 'root');
+  await store.add({ index: 2, term: 1, configuration, files: [file] }, () =>
+    Readable.from([bytes]),
+  );
+  spoil(join(snapshotDirectory(replica.directory, 'root'), file.id));
+  expect((await inspectReplica(replica))[0]).toMatchObject({ isDamaged });
+});
 
 it('tells how far each group has come, and refuses a replica that lacks one', async () => {
   expect(await inspectReplica(replica)).toMatchObject([

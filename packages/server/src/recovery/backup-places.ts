@@ -65,11 +65,19 @@ export async function openPlaces(
   for (const place of places ?? diskPaths(parseServerConfig(sources))) {
     if (places !== undefined && !place.includes('://') && !existsSync(place))
       throw invalidArgument(`${place} does not exist`, 'check the path and its mount');
-    const isDisk = existsSync(join(place, BACKUP_FOLDER));
     if (place.startsWith('azimuth://')) stores.push(...(await openServed(place, sources)));
-    else stores.push(openPlace(isDisk ? join(place, BACKUP_FOLDER) : place, sources));
+    else stores.push(openPlace(place, sources));
+    const ofDisk = join(place, BACKUP_FOLDER);
+    if (existsSync(ofDisk)) stores.push(openPlace(ofDisk, sources));
   }
   return stores;
+}
+
+/** The backups of all clusters on those of the disks that can be read, oldest first. */
+export async function backupsOnDisks(paths: readonly string[]) {
+  const folders = paths.map((path) => new DirectoryStore(join(path, BACKUP_FOLDER)));
+  const found = await Promise.all(folders.map((each) => findBackups([each]).catch(() => [])));
+  return found.flat().sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
 /** Lists the backups of all clusters in these places, oldest first. It needs no key. */

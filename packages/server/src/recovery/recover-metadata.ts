@@ -1,6 +1,6 @@
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 
-import { BACKUP_FOLDER, backupTimeOf, DirectoryStore, findBackups } from '@azimuth/backup';
+import { backupTimeOf } from '@azimuth/backup';
 import { invalidArgument } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import type { GroupEnd } from '@azimuth/metadata-raft';
@@ -11,6 +11,7 @@ import { hasLog, metadataDirectory, ownerIn, readReplicaOwner } from '../joining
 import { requireCertificates } from '../server-certificates';
 import { parseServerConfig } from '../server-config';
 import { knownMetadataNodes, readState, replicaIn } from '../server-state';
+import { backupsOnDisks } from './backup-places';
 import { beginRecovery, inspect, nextRecovery, requireSurvivor } from './recovery-step';
 
 /** `root` gets an entry within a second after objects have changed, if the replica keeps up. */
@@ -29,7 +30,7 @@ export interface RecoveryPlan {
   readonly copied: readonly Pick<GroupEnd, 'group' | 'directory'>[];
   /** The groups of which a log with more entries is given up. */
   readonly rivals: readonly Pick<GroupEnd, 'group' | 'longerIn'>[];
-  /** The groups of which the survivor has lost entries, or differs from its peers. */
+  /** The groups of which the survivor has lost entries, has a damaged file, or differs from its peers. */
   readonly damagedGroups: readonly string[];
   /** True when objects may need buckets, keys or placement groups that `root` does not have yet. */
   readonly isRootBehind: boolean;
@@ -73,9 +74,8 @@ export async function planRecovery(
   const recovery = nextRecovery(survivor, ends, null);
   const members = knownMetadataNodes(state).map(({ nodeId }) => nodeId);
   const [rootMs = 0, ...indexTimes] = recovery.points.map(({ timeMs }) => timeMs);
-  const folders = state.disks.map(({ path }) => new DirectoryStore(join(path, BACKUP_FOLDER)));
   const keptMs = Math.max(...recovery.points.map(({ timeMs }) => timeMs));
-  const newer = (await findBackups(folders).catch(() => [])).findLast(
+  const newer = (await backupsOnDisks(state.disks.map(({ path }) => path))).findLast(
     ({ id, clusterId }) => clusterId === state.cluster.clusterId && backupTimeOf(id) > keptMs,
   );
   return {

@@ -35,13 +35,15 @@ export interface Survivor {
 
 /**
  * @param aboveEpoch of a recovery that the operator knows of. Stopped servers cannot tell.
- * @throws StoreError UNAVAILABLE while the server runs; PRECONDITION_FAILED; UNAUTHENTICATED
+ * @throws StoreError UNAVAILABLE while the server runs; PRECONDITION_FAILED; UNAUTHENTICATED;
+ *   INVALID_ARGUMENT when no epoch is above `aboveEpoch`
  */
 export async function requireSurvivor(
   config: ServerConfig,
   state: ClusterMember,
   aboveEpoch = 0,
 ): Promise<Survivor> {
+  requireEpoch(aboveEpoch + 1);
   await requireStopped(state);
   const answers = await askServers(config, state);
   const recoveryEpoch = Math.max(answers.recoveryEpoch, aboveEpoch);
@@ -76,8 +78,7 @@ export function nextRecovery(
   const { index, timeMs = 0 } = seen.current;
   const known = [survivor.answers, ...ends].map(({ recoveryEpoch }) => recoveryEpoch);
   const epoch = 1 + Math.max(recoveryEpochOf(seen.current), ...known);
-  if (epoch > RECOVERY_EPOCH_MAX)
-    throw invalidArgument(`a cluster can be recovered ${RECOVERY_EPOCH_MAX} times`);
+  requireEpoch(epoch);
   const unknownMs = backup?.takenMs ?? ends[0]?.timeMs ?? 0;
   const server = survivor.state.name;
   const recovery = {
@@ -133,6 +134,11 @@ export async function beginRecovery(survivor: Survivor, recovery: Recovery): Pro
 export function ownNode(config: ServerConfig, state: ServerState): MetadataPeer {
   const { host, port } = state.address ?? config;
   return { nodeId: state.metadataId, zone: state.zone, host, port: port + PORT_OFFSETS.metadata };
+}
+
+function requireEpoch(epoch: number): void {
+  if (epoch > RECOVERY_EPOCH_MAX)
+    throw invalidArgument(`a cluster can be recovered ${RECOVERY_EPOCH_MAX} times`);
 }
 
 function replicaOf({ config, state, others = [] }: Survivor) {

@@ -4,7 +4,7 @@ import type { ConfigSources } from '@azimuth/common';
 import { parseServerConfig, PORT_OFFSETS } from '../server-config';
 import { diskPaths, findDisks } from '../server-disks';
 import { readState } from '../server-state';
-import { openPlaces, rootKeyOf } from './backup-places';
+import { backupsOnDisks, openPlaces, rootKeyOf } from './backup-places';
 import { checkRestore, restoreMetadata } from './restore-metadata';
 import type { RestoringServer } from './restore-metadata';
 
@@ -14,7 +14,7 @@ export interface RestorePlan {
   readonly clusterId: string;
   /** Later changes are lost. */
   readonly asOfMs: number;
-  /** A later backup in the same places. */
+  /** A later backup in the same places, or on the disks of this server. */
   readonly newerBackup: string | null;
   readonly server: RestoringServer;
   /** Returns lines for the operator. After an error or a crash, plan and run it again. */
@@ -55,8 +55,10 @@ export async function planRestore(
   };
   const source = { cluster, servers, name: id, takenMs: asOfMs, aboveEpoch: choice.aboveEpoch };
   const run = () => restoreMetadata(sources, { ...source, fill });
-  const newer = (await findBackups(stores)).findLast(
-    (each) => each.clusterId === cluster.clusterId && each.id > id,
-  );
-  return { id, clusterId: cluster.clusterId, asOfMs, newerBackup: newer?.id ?? null, server, run };
+  const own = await backupsOnDisks(server.disks);
+  const newer = [...(await findBackups(stores)), ...own]
+    .filter((each) => each.clusterId === cluster.clusterId && each.id > id)
+    .map((each) => each.id);
+  const newerBackup = newer.sort().at(-1) ?? null;
+  return { id, clusterId: cluster.clusterId, asOfMs, newerBackup, server, run };
 }

@@ -86,10 +86,11 @@ async function restoringServer(
   const config = parseServerConfig(sources);
   const { data } = config;
   const kept = readState(data);
+  const declareLost = `\`azimuth server declare-lost ${data} --data ${data}\``;
   if (kept?.cluster != null && kept.cluster.clusterId !== clusterId) {
     throw invalidArgument(
       `the backup is of the cluster ${clusterId}, but ${data} belongs to ${kept.cluster.clusterId}`,
-      `check --data; to give up that cluster, run \`azimuth server declare-lost ${data} --data ${data}\``,
+      `check --data; to give up that cluster, run ${declareLost}`,
     );
   }
   const disks = await findDisks(diskPaths(config));
@@ -98,6 +99,12 @@ async function restoringServer(
   if (empty !== undefined)
     throw invalidArgument(`${empty} has no storage disk`, 'mount it, or leave it out of --disks');
   const [disk] = disks;
+  if (kept !== null && disk?.clusterId === clusterId && disk.nodeId !== kept.name) {
+    throw invalidArgument(
+      `the disk ${disk.path} belongs to the server ${disk.nodeId}, but ${data} to ${kept.name}`,
+      `check the mounts; if a restore without --disks has made up that name, run ${declareLost}`,
+    );
+  }
   const known = kept ?? (disk === undefined ? null : { name: disk.nodeId, zone: disk.zone });
   // The restored log is another log, so it gets a new id.
   const fresh = freshState(config, known, requireKeys(config).rootKey, systemRandom);
