@@ -24,10 +24,13 @@ Overwrites random objects with 4 KiB, from 64 clients without retries, and measu
   3. how a wiped follower catches up, while it is killed twice in its transfer.
 
   --objects N    default 2000000
-  --seconds N    of step 2; step 1 takes a third of it for each size. Default 120
+  --seconds N    of step 2; default 480
+  --alone        runs step 2 on one server, which has the machine to itself, and ends there
   --data DIR     keeps the servers there. The next run with it begins at step 2.
 `;
 const WINDOW_MS = 10_000;
+/** Of step 1, for each size. */
+const SNAPSHOTS_MS = 60_000;
 const CATCH_UP_TIMEOUT_MS = 1_800_000;
 
 type Servers = readonly [ServerProcess, ServerProcess, ServerProcess];
@@ -99,7 +102,11 @@ async function measureCatchUp([other, second, follower]: Servers, objects: numbe
   );
 }
 
-async function measureSteadiness(servers: Servers, objects: number, forMs: number): Promise<void> {
+async function measureSteadiness(
+  servers: readonly [ServerProcess, ...ServerProcess[]],
+  objects: number,
+  forMs: number,
+): Promise<void> {
   const load = new Load(servers, objects);
   await pause(2 * WINDOW_MS);
   const rates: number[] = [];
@@ -133,12 +140,8 @@ function memberOf({ data }: ServerProcess): Record<string, string> {
   return { ...ROOT, AZIMUTH_CLUSTER_SECRET: secret };
 }
 
-/** Step 1, after which the other two servers join. */
-async function grow(
-  [first, second, third]: Servers,
-  objects: number,
-  forMs: number,
-): Promise<void> {
+/** Step 1 */
+async function grow(first: ServerProcess, objects: number, forMs: number): Promise<void> {
   await found(first);
   const times: (readonly number[])[] = [];
   let from = 0;
@@ -151,14 +154,23 @@ async function grow(
   }
   const [small = [], large = []] = times;
   console.log(`ratios: ${large.map((ms, at) => (ms / (small[at] ?? 0)).toFixed(2)).join(', ')}`);
-  await second.start(['--zone', 'b', '--join', first.address], memberOf(first));
-  await third.start(['--zone', 'c', '--join', first.address], memberOf(first));
 }
 
-async function run(servers: Servers, objects: number, forMs: number): Promise<void> {
-  const [first] = servers;
-  if (!existsSync(first.data)) await grow(servers, objects, forMs / 3);
-  else await Promise.all(servers.map((server) => server.start([], memberOf(first))));
+async function run(
+  servers: Servers,
+  objects: number,
+  forMs: number,
+  isAlone: boolean,
+): Promise<void> {
+  const [first, second, third] = servers;
+  const kept = servers.filter(({ data }) => existsSync(data));
+  if (kept.length === 0) await grow(first, objects, Math.min(forMs, SNAPSHOTS_MS));
+  await Promise.all(kept.map((server) => server.start([], memberOf(first))));
+  if (isAlone) return measureSteadiness([first], objects, forMs);
+  if (kept.length < servers.length) {
+    await second.start(['--zone', 'b', '--join', first.address], memberOf(first));
+    await third.start(['--zone', 'c', '--join', first.address], memberOf(first));
+  }
   await eventually('three voters', CATCH_UP_TIMEOUT_MS, async () => {
     const { metadata } = await first.status();
     return metadata.filter(({ state }) => state === 'voter').length === 3;
@@ -172,7 +184,8 @@ async function main(): Promise<void> {
     options: {
       help: { type: 'boolean', default: false },
       objects: { type: 'string', default: '2000000' },
-      seconds: { type: 'string', default: '120' },
+      seconds: { type: 'string', default: '480' },
+      alone: { type: 'boolean', default: false },
       data: { type: 'string' },
     },
   });
@@ -187,7 +200,7 @@ async function main(): Promise<void> {
   const make = (n: number) => new ServerProcess(join(directory, `${n}`), port + 6 * n);
   const servers = [make(0), make(1), make(2)] as const;
   try {
-    await run(servers, objects, forMs);
+    await run(servers, objects, forMs, values.alone);
   } finally {
     await Promise.all(servers.map((server) => server.stop('SIGKILL')));
     if (values.data === undefined) rmSync(directory, { recursive: true, force: true });
