@@ -102,7 +102,7 @@ function mergedEntries(parts: readonly Page[]): Page['entries'] {
 
 function documentOf(parts: readonly Page[]): string {
   const contents = contentsElements(mergedEntries(parts), (key) => key, null);
-  return xmlDocument('ListBucketResult', contents);
+  return xmlDocument('ListBucketResult', [contents]);
 }
 
 /** CPU time that `action` uses in all threads of the process. */

@@ -60,7 +60,7 @@ export const listMultipartUploads: Operation = {
           optionalElement('ChecksumType', upload.checksumType),
         ]),
       ),
-      ...prefixElements(page.commonPrefixes, encode),
+      prefixElements(page.commonPrefixes, encode),
     ]);
     return xmlResponse(document, regionHeaders(context));
   },

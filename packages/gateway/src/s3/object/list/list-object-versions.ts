@@ -54,10 +54,10 @@ export const listObjectVersions: Operation = {
       delimiter === '' ? null : quotingElement('Delimiter', encode(delimiter)),
       optionalElement('EncodingType', parameters.encodingType),
       textElement('IsTruncated', next !== null),
-      ...versionElements(entries, encode, context.accounts, ({ head }) =>
+      versionElements(entries, encode, context.accounts, ({ head }) =>
         head === undefined ? null : describeReplica(head, bucket, context.region),
       ),
-      ...prefixElements(page.commonPrefixes, encode),
+      prefixElements(page.commonPrefixes, encode),
     ]);
     return xmlResponse(document, regionHeaders(context));
   },

@@ -50,8 +50,8 @@ export const listObjectsV2: Operation = {
         : quotingElement('Delimiter', encode(parameters.delimiter)),
       optionalElement('EncodingType', parameters.encodingType),
       textElement('IsTruncated', page.next !== null),
-      ...contentsElements(entries, encode, withOwner ? context.accounts : null),
-      ...prefixElements(page.commonPrefixes, encode),
+      contentsElements(entries, encode, withOwner ? context.accounts : null),
+      prefixElements(page.commonPrefixes, encode),
     ]);
     return xmlResponse(document, regionHeaders(context));
   },

@@ -38,8 +38,8 @@ export const listObjects: Operation = {
       delimiter === '' ? null : quotingElement('Delimiter', encode(delimiter)),
       optionalElement('EncodingType', parameters.encodingType),
       textElement('IsTruncated', page.next !== null),
-      ...contentsElements(entries, encode, context.accounts),
-      ...prefixElements(page.commonPrefixes, encode),
+      contentsElements(entries, encode, context.accounts),
+      prefixElements(page.commonPrefixes, encode),
     ]);
     return xmlResponse(document, regionHeaders(context));
   },

@@ -18,9 +18,10 @@ export function contentsElements(
   entries: readonly WithRestore<ListEntry>[],
   encode: Encode,
   accounts: AccountDirectory | null,
-): XmlFragment[] {
-  return entries.map((entry) => ({
-    xml:
+): XmlFragment {
+  return joined(
+    entries,
+    (entry) =>
       `<Contents><Key>${escapeXml(encode(entry.key))}</Key>` +
       `<LastModified>${isoDate(entry.lastModifiedMs)}</LastModified>` +
       `<ETag>&quot;${escapeXml(entry.etag)}&quot;</ETag>` +
@@ -30,7 +31,15 @@ export function contentsElements(
       (accounts === null ? '' : accountElement('Owner', entry.owner, accounts).xml) +
       (restoreElement(entry.restore)?.xml ?? '') +
       `<StorageClass>${escapeXml(entry.storageClass)}</StorageClass></Contents>`,
-  }));
+  );
+}
+
+/**
+ * Keeps no object for each item. When one collection finds a thousand of them alive, V8 allocates
+ * all later ones in its old generation (pretenuring), where they keep their strings alive.
+ */
+function joined<Item>(items: readonly Item[], xmlOf: (item: Item) => string): XmlFragment {
+  return { xml: items.reduce((xml, item) => xml + xmlOf(item), '') };
 }
 
 function restoreElement(restore: Restore | undefined): XmlFragment | null {
@@ -55,8 +64,8 @@ export function versionElements(
   encode: Encode,
   accounts: AccountDirectory,
   describe: (entry: ListVersionEntry) => string | null,
-): XmlFragment[] {
-  return entries.map((entry) => {
+): XmlFragment {
+  return joined(entries, (entry) => {
     const common = [
       textElement('Key', encode(entry.key)),
       textElement('VersionId', entry.versionId),
@@ -65,7 +74,7 @@ export function versionElements(
       accountElement('Owner', entry.owner, accounts),
       optionalElement('AzimuthReplica', describe(entry)),
     ];
-    if (entry.isDeleteMarker) return element('DeleteMarker', common);
+    if (entry.isDeleteMarker) return element('DeleteMarker', common).xml;
     return element('Version', [
       ...common,
       textElement('ETag', quoteEtag(entry.etag)),
@@ -74,12 +83,13 @@ export function versionElements(
       textElement('Size', entry.sizeBytes),
       textElement('StorageClass', entry.storageClass),
       restoreElement(entry.restore),
-    ]);
+    ]).xml;
   });
 }
 
-export function prefixElements(prefixes: readonly string[], encode: Encode): XmlFragment[] {
-  return prefixes.map((prefix) =>
-    element('CommonPrefixes', [textElement('Prefix', encode(prefix))]),
+export function prefixElements(prefixes: readonly string[], encode: Encode): XmlFragment {
+  return joined(
+    prefixes,
+    (prefix) => element('CommonPrefixes', [textElement('Prefix', encode(prefix))]).xml,
   );
 }
