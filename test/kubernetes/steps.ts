@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 
 import { newCertificate, putSecret } from './fixtures';
+import { recoverMetadata, restoreMetadata } from './lose-metadata';
 import { loseRegion } from './lose-region';
 import {
   apply,
@@ -50,6 +51,8 @@ export const STEPS: readonly Step[] = [
   { name: 'expand the disks', needsOwnCluster: true, run: expand },
   { name: 'replace the volumes of a server', run: replaceVolumes },
   { name: 'restore from volumes and secret', run: restore },
+  { name: 'lose the metadata of two zones, and recover', run: recoverMetadata },
+  { name: 'lose all metadata, and go back to a backup', run: restoreMetadata },
   { name: 'rotate the cluster secret and the root key', run: rotateSecret },
   { name: 'rotate the root credentials', run: rotateRoot },
   { name: 'upgrade without the controller', run: upgradeAtOnce },

@@ -15,10 +15,13 @@ import { tryRead } from './stored-backup';
 import type { Pacing } from './stored-backup';
 import type { BackupStore } from './stores/backup-store';
 
+/** Groups that are read side by side. Each has its own pauses, but all write to the same disks. */
+const STREAMS_MAX = 4;
+
 /** One snapshot of each group. */
 export interface Snapshots {
   readonly groups: readonly { readonly group: string; readonly snapshot: SnapshotManifest }[];
-  /** The number of nodes that have them. As many groups are read side by side. */
+  /** The number of nodes that have them. */
   readonly lenders: number;
   /** Returns some bytes from this offset on. */
   read(group: string, fileId: SnapshotFile['id'], offsetBytes: number): Promise<Buffer>;
@@ -32,7 +35,7 @@ interface Copy {
 }
 
 /**
- * Writes one backup to several stores, with one chunk in memory for each lender.
+ * Writes one backup to several stores, with one chunk in memory for each stream.
  *
  * W1 The manifest is written last. So each chunk that it names was read back from its store.
  * W2 A store that fails drops out, and the others go on.
@@ -78,8 +81,8 @@ export class BackupWriter {
   /** @throws StoreError STATE_CORRUPT for a damaged snapshot; the error of the last store */
   async write(head: Omit<BackupManifest, 'groups'>, snapshots: Snapshots): Promise<void> {
     const errors: unknown[] = [];
-    const { lenders } = snapshots;
-    const groups = await mapLimited(snapshots.groups, lenders, async ({ group, snapshot }) => {
+    const streams = Math.min(snapshots.lenders, STREAMS_MAX);
+    const groups = await mapLimited(snapshots.groups, streams, async ({ group, snapshot }) => {
       const chunks: string[][] = [];
       try {
         for (const file of snapshot.files)

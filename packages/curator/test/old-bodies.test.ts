@@ -3,7 +3,7 @@ import { indexGroupOfKey } from '@azimuth/records';
 import type { IndexCommands, IndexQueries } from '@azimuth/records';
 
 import type { CuratorContext } from '../src/curator-context';
-import { OldBodies, REWIND_AFTER_MS } from '../src/lifecycle/move-old-bodies';
+import { OldBodies, REWIND_AFTER_MS, REWIND_ALWAYS_MS } from '../src/lifecycle/move-old-bodies';
 import { FakeCluster } from './fake-cluster';
 
 const BODY = { bucketId: '0'.repeat(32), key: 'k', sequence: 7, inline: seededRandom(1).bytes(96) };
@@ -59,15 +59,21 @@ it('leaves a group to the curator that owns it', async () => {
   expect(moves).toHaveLength(1);
 });
 
-it.each(['OUTCOME_UNKNOWN', 'PRECONDITION_FAILED'] as const)(
-  'deletes no shard after %s, and tries a body that is still there after an hour',
-  async (code) => {
+it.each([
+  ['OUTCOME_UNKNOWN', 2],
+  ['PRECONDITION_FAILED', 1],
+] as const)(
+  'deletes no shard after %s, has tried %i times after an hour, and once more after a week',
+  async (code, tries) => {
     const { cluster, moves, run } = story(new StoreError(code));
     await run();
     await run();
     expect([moves.length, cluster.shards.size]).toEqual([1, 3]);
     cluster.nowMs += REWIND_AFTER_MS;
     await run();
-    expect(moves).toHaveLength(2);
+    expect(moves).toHaveLength(tries);
+    cluster.nowMs += REWIND_ALWAYS_MS;
+    await run();
+    expect(moves).toHaveLength(tries + 1);
   },
 );

@@ -12,6 +12,7 @@ import type { DiskOpener } from '@azimuth/backup';
 import { hasCode, invalidArgument, StoreError, Throttle } from '@azimuth/common';
 import { RootKey } from '@azimuth/encryption';
 import { isPaused } from '@azimuth/jobs';
+import { isDiskReadable } from '@azimuth/placement';
 import * as z from 'zod';
 
 import { requireRootKey, VIEW_POLL_MS } from '../cluster-access';
@@ -65,10 +66,14 @@ export const BACKUP_OPERATIONS = {
     });
     const throttle = new Throttle(call.clock, BACKUP_TRANQUILITY);
     const result = await backup.verify({ throttle, signal: call.signal });
-    if (result.copies.some(({ damagedObjects }) => damagedObjects > 0)) await noteDamage(call, id);
     const places = current.backups.find((each) => each.id === id)?.result?.places ?? [];
     const found = result.copies.map(({ place }) => place);
-    return { ...result, missingCopies: places.filter((place) => !found.includes(place)) };
+    const missingCopies = places.filter((place) => !found.includes(place));
+    const isDamaged =
+      result.copies.some(({ damagedObjects }) => damagedObjects > 0) ||
+      missingCopies.some((diskId) => isDiskReadable(call.view.map(), diskId));
+    if (isDamaged) await noteDamage(call, id);
+    return { ...result, missingCopies };
   }),
   ConfigureBackups: writes(
     {
@@ -97,7 +102,7 @@ async function noteDamage(call: Call, id: string | undefined): Promise<void> {
   const catalog = new BackupCatalog(call);
   const entry = catalog.current.backups.find((each) => each.id === id);
   if (entry?.elsewhere !== null || entry.result === null) return;
-  const reason = `\`backup verify\` has found the backup ${entry.id} damaged`;
+  const reason = `\`backup verify\` has found the backup ${entry.id} damaged or unreadable`;
   const failure = { timeMs: Math.floor(call.clock.wallMs()), reason };
   await catalog.change(({ requested }) => ({ requested: requested + 1, isSuspect: true, failure }));
 }

@@ -49,12 +49,13 @@ export async function runBackups(context: CuratorContext, sinceMs: number): Prom
   const [error] = errors;
   if (error !== undefined) context.logger.error({ error }, 'a backup has failed, or lacks a copy');
   const reason = String(error?.detail['reason'] ?? error?.message);
-  await catalog.change(({ requested, isSuspect, rounds }) => ({
-    served: before.requested,
-    rounds: rounds + 1,
-    isSuspect: isSuspect && (error !== undefined || requested > before.requested),
-    failure: error === undefined ? null : { timeMs: context.leaderNowMs(), reason },
-  }));
+  await catalog.change((now) => {
+    // This backup may have reused a chunk whose damage was found meanwhile.
+    const isSuspect = now.isSuspect && (error !== undefined || now.requested > before.requested);
+    const earlier = isSuspect ? now.failure : null;
+    const failure = error === undefined ? earlier : { timeMs: context.leaderNowMs(), reason };
+    return { served: before.requested, rounds: now.rounds + 1, isSuspect, failure };
+  });
   // What another failure has left behind lets the next attempt resume.
   if (errors.every((each) => each.code === 'DISK_FULL')) await pruneDisks(context);
 }

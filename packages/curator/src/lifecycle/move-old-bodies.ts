@@ -8,8 +8,10 @@ import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 
 const MOVES_AT_A_TIME = 32;
-/** The walk through the old bodies then begins anew, for those that any curator failed to move. */
+/** After a failure, the walk through the old bodies begins anew, but not more often than this. */
 export const REWIND_AFTER_MS = 3_600_000;
+/** For the failures of other curators. It is rare, because it reads all that can never move. */
+export const REWIND_ALWAYS_MS = 7 * 24 * 3_600_000;
 
 type OldBody = IndexQueries['NextOldBodies']['result']['bodies'][number];
 
@@ -22,39 +24,47 @@ type OldBody = IndexQueries['NextOldBodies']['result']['bodies'][number];
  * I3 The blob spans all zones, whatever the storage class, as the metadata did.
  */
 export class OldBodies {
-  /** By index group. */
-  readonly #rewoundMs = new Map<string, number>();
+  /** By index group, when its walk must begin anew. That waits for the start of a run. */
+  readonly #rewindMs = new Map<string, number>();
 
   /**
    * The groups of this curator take turns, page by page, until all are at their end. One that fails
    * is left until the next run.
    */
   async move(context: CuratorContext): Promise<void> {
-    const { view, share, logger, signal } = context;
     const failed = new Set<string>();
-    for (let hasMore = true; hasMore;) {
-      hasMore = false;
-      for (const group of indexGroups(context)) {
-        if (failed.has(group) || !share.owns(group)) continue;
-        const map = view.map();
-        if (!hasWholeGroup(map, 'replica', awaitsZones(map) ? 'one-zone' : 'zones')) return;
-        const { isAtEnd, errors } = await this.#movePage(context, group).catch(
-          (error: unknown) => ({ isAtEnd: true, errors: [error] }),
-        );
-        hasMore ||= !isAtEnd;
-        if (errors.length === 0) continue;
-        if (isAtEnd) failed.add(group);
-        signal.throwIfAborted();
-        logger.warn({ group, count: errors.length, error: errors[0] }, 'cannot move inline bodies');
-      }
-    }
+    let round = 0;
+    while (await this.#moveRound(context, failed, round)) round += 1;
   }
 
-  async #movePage(context: CuratorContext, group: string) {
+  /** Returns true when a group has more. */
+  async #moveRound(context: CuratorContext, failed: Set<string>, round: number): Promise<boolean> {
+    const { view, share, clock, logger, signal } = context;
+    let hasMore = false;
+    for (const group of indexGroups(context)) {
+      if (failed.has(group) || !share.owns(group)) continue;
+      const map = view.map();
+      if (!hasWholeGroup(map, 'replica', awaitsZones(map) ? 'one-zone' : 'zones')) return false;
+      const { isAtEnd, errors } = await this.#movePage(context, group, round).catch(
+        (error: unknown) => ({ isAtEnd: true, errors: [error] }),
+      );
+      hasMore ||= !isAtEnd;
+      if (errors.length === 0) continue;
+      if (isAtEnd) failed.add(group);
+      const soonMs = clock.monotonicMs() + REWIND_AFTER_MS;
+      this.#rewindMs.set(group, Math.min(soonMs, this.#rewindMs.get(group) ?? soonMs));
+      signal.throwIfAborted();
+      logger.warn({ group, count: errors.length, error: errors[0] }, 'cannot move inline bodies');
+    }
+    return hasMore;
+  }
+
+  async #movePage(context: CuratorContext, group: string, round: number) {
     const { metadata, clock, settings, throttle, signal } = context;
     const nowMs = clock.monotonicMs();
-    const isRewound = nowMs - getOrAdd(this.#rewoundMs, group, () => nowMs) >= REWIND_AFTER_MS;
-    if (isRewound) this.#rewoundMs.set(group, nowMs);
+    const dueMs = getOrAdd(this.#rewindMs, group, () => nowMs + REWIND_ALWAYS_MS);
+    const isRewound = round === 0 && nowMs >= dueMs;
+    if (isRewound) this.#rewindMs.delete(group);
     const query = { keptBytes: settings.inlineBytesKept, isRewound };
     const { bodies, isAtEnd } = await metadata.queryIndex(group, 'NextOldBodies', query, {
       signal,

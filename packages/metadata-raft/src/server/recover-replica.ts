@@ -60,8 +60,10 @@ export interface GroupEnd {
   /** The time of the last command; null when the log has none. */
   readonly timeMs: number | null;
   readonly recoveryEpoch: number;
-  /** True when the node has lost entries, has a rotten file, or differs from its peers. */
+  /** True when the node knows that it has lost entries, or that it differs from its peers. */
   readonly isDamaged: boolean;
+  /** True when its newest snapshot has a damaged file. */
+  readonly isRotten?: boolean;
 }
 
 interface OpenGroup extends GroupEnd {
@@ -82,15 +84,13 @@ interface OpenDirectory {
  * Returns the end of each group, `root` first. It reads the newest snapshots, to find rot, and
  * changes no file.
  *
- * @throws StoreError INVALID_ARGUMENT when no directory has a group; STATE_CORRUPT
+ * @throws StoreError INVALID_ARGUMENT when no directory has a group, or when the newest replica is
+ *   in another directory and rotten; STATE_CORRUPT
  */
 export function inspectReplica(replica: StoppedReplica): Promise<readonly GroupEnd[]> {
-  return withLogsOf([replica.directory, ...(replica.others ?? [])], async (all) => {
-    const ends: GroupEnd[] = [];
-    for (const end of await newestEnds(replica, all))
-      ends.push({ ...end, isDamaged: end.isDamaged || (await hasRot(end.snapshots)) });
-    return ends;
-  });
+  return withLogsOf([replica.directory, ...(replica.others ?? [])], (all) =>
+    newestEnds(replica, all, true),
+  );
 }
 
 async function hasRot(snapshots: SnapshotStore): Promise<boolean> {
@@ -179,16 +179,29 @@ async function withLogsOf<Result>(
 async function newestEnds(
   replica: StoppedReplica,
   all: readonly OpenDirectory[],
+  findsRot = false,
 ): Promise<OpenGroup[]> {
   const ends: OpenGroup[] = [];
-  for (const each of all) ends.push(...(await endsIn(each, replica.random)));
+  for (const each of all) {
+    // Without a log, a restore has just written and verified the snapshots.
+    const isRead = findsRot && each.wal !== null;
+    for (const end of await endsIn(each, replica.random))
+      ends.push({ ...end, isRotten: isRead && (await hasRot(end.snapshots)) });
+  }
+  const harm = (end: GroupEnd): number => Number(end.isDamaged) + Number(end.isRotten);
   const counts = all.map(({ directory }) => requireGroupCount(directory));
   const names = indexGroupNames(Math.max(replica.indexGroups, ...counts));
-  const best = ends.toSorted(
-    (a, b) => b.term - a.term || b.index - a.index || Number(a.isDamaged) - Number(b.isDamaged),
-  );
+  const best = ends.toSorted((a, b) => b.term - a.term || b.index - a.index || harm(a) - harm(b));
   const groups = [...new Set(['root', ...names, ...ends.map(({ group }) => group)])];
   const found = groups.map((group) => best.find((end) => end.group === group && end.index > 0));
+  const rotten = found.find((end) => end?.isRotten === true && end.directory !== replica.directory);
+  if (rotten !== undefined) {
+    const reason = `the snapshot of ${rotten.group} in ${rotten.directory} is damaged`;
+    throw invalidArgument(
+      reason,
+      'leave that directory out, recover on its server, or restore a backup',
+    );
+  }
   const missing = groups.filter((_, at) => found[at] === undefined);
   if (missing.length === 0) return found.map((end) => withRival(required(end, 'end'), ends));
   throw invalidArgument(
@@ -234,7 +247,7 @@ async function copyNewerGroups(
   others: readonly OpenDirectory[],
 ): Promise<void> {
   const { directory } = replica;
-  const ends = await newestEnds(replica, [{ directory, wal }, ...others]);
+  const ends = await newestEnds(replica, [{ directory, wal }, ...others], others.length > 0);
   const foreign = ends.filter((end) => end.directory !== directory);
   if (foreign.length === 0) return;
   keepCopyOfReplica({ dataDirectory: directory, clock: systemClock, logger: silentLogger });

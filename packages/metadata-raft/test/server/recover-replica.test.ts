@@ -209,17 +209,34 @@ it.each<[string, (path: string) => void, boolean]>([
   ['whole', () => undefined, false],
   ['changed', (path) => writeFileSync(path, 'fable'), true],
   ['missing', (path) => rmSync(path), true],
-])('a plan reads a file of a snapshot that is %s', async (_, spoil, isDamaged) => {
-  const bytes = Buffer.from('table');
-  const file = { id: 'a'.repeat(24), name: '1.ldb', sizeBytes: 5, checksum: crc32c(bytes) };
-  const configuration = configurationRecord(staticConfiguration(['x']));
-  const store = await openSnapshots(replica.directory, 'root');
-  await store.add({ index: 2, term: 1, configuration, files: [file] }, () =>
-    Readable.from([bytes]),
-  );
-  spoil(join(snapshotDirectory(replica.directory, 'root'), file.id));
-  expect((await inspectReplica(replica))[0]).toMatchObject({ isDamaged });
-});
+])(
+  'a plan reads a file of a snapshot that is %s, and takes a sound one',
+  async (_, spoil, isRotten) => {
+    const bytes = Buffer.from('table');
+    const file = { id: 'a'.repeat(24), name: '1.ldb', sizeBytes: 5, checksum: crc32c(bytes) };
+    const configuration = configurationRecord(staticConfiguration(['x']));
+    const store = await openSnapshots(replica.directory, 'root');
+    await store.add({ index: 2, term: 1, configuration, files: [file] }, () =>
+      Readable.from([bytes]),
+    );
+    const other = mkdtempSync(join(tmpdir(), 'azimuth-recover-'));
+    cpSync(replica.directory, other, { recursive: true });
+    spoil(join(snapshotDirectory(replica.directory, 'root'), file.id));
+    expect((await inspectReplica(replica))[0]).toMatchObject({ isRotten });
+    const [chosen] = await inspectReplica({ ...replica, others: [other] });
+    expect(chosen).toMatchObject({
+      isRotten: false,
+      directory: isRotten ? other : replica.directory,
+    });
+
+    await recover(1);
+    const fromNewer = inspectReplica({ ...replica, directory: other, others: [replica.directory] });
+    expect(await fromNewer.then(() => 'taken', String)).toContain(
+      isRotten ? 'is damaged' : 'taken',
+    );
+    rmSync(other, { recursive: true });
+  },
+);
 
 it('tells how far each group has come, and refuses a replica that lacks one', async () => {
   expect(await inspectReplica(replica)).toMatchObject([

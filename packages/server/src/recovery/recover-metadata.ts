@@ -86,9 +86,13 @@ export async function planRecovery(
     asked: survivor.answers.asked,
     rivals: ends.filter(({ longerIn }) => longerIn !== undefined),
     copied: ends.filter(({ directory }) => others.includes(directory)),
-    damagedGroups: ends.filter(({ isDamaged }) => isDamaged).map(({ group }) => group),
+    damagedGroups: ends.filter((end) => end.isDamaged || end.isRotten).map(({ group }) => group),
     isRootBehind: Math.max(...indexTimes) > rootMs + ROOT_BEHIND_MS_MAX,
-    confirm: () => beginRecovery(survivor, recovery),
+    async confirm() {
+      // Reading large snapshots takes minutes, in which a server may have started.
+      await requireSurvivor(config, state);
+      return beginRecovery(survivor, recovery);
+    },
   };
 }
 

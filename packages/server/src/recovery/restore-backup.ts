@@ -44,7 +44,7 @@ export async function planRestore(
   const servers = (['metadata', 'storage'] as const).flatMap((role) =>
     nodes[role].map(({ host, port }) => ({ host, port: port - PORT_OFFSETS[role] })),
   );
-  const server = await checkRestore(sources, { cluster, servers });
+  const server = await checkRestore(sources, { cluster, servers, aboveEpoch: choice.aboveEpoch });
   await backup.requireWhole();
   const fill = async (directory: string): Promise<void> => {
     const { openSnapshots } = await import('@azimuth/metadata-raft');

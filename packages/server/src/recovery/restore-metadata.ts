@@ -46,7 +46,7 @@ export interface RestoringServer {
  */
 export async function checkRestore(
   sources: ConfigSources,
-  source: Pick<RestoreSource, 'cluster' | 'servers'>,
+  source: Pick<RestoreSource, 'cluster' | 'servers' | 'aboveEpoch'>,
 ): Promise<RestoringServer> {
   const { config, state, answers } = await restoringServer(sources, source);
   const { name, zone, disks } = state;
