@@ -32,6 +32,11 @@ const WRITES_BEFORE_KILL = 6_000;
 const PUT_FACTOR = 4;
 const IDLE_SHARE = 0.15;
 const TIMEOUT_MS = 3_600_000;
+/**
+ * The turns of PUT write more than an index group keeps, but only the large server has keys for so
+ * many bodies. It alone would also pay for their move to the disks.
+ */
+const SETTINGS = { ...ROOT, AZIMUTH_INLINE_BYTES_KEPT: `${2 ** 40}` };
 
 interface Sized {
   readonly server: ServerProcess;
@@ -44,7 +49,7 @@ async function prepare({ server, objects }: Sized): Promise<void> {
     await server.stop('SIGTERM');
     await seedObjects(server.data, BUCKET, { from: 0, to: objects });
   }
-  await server.start([], ROOT);
+  await server.start([], SETTINGS);
   // The seeded objects outlive a kill only in a snapshot.
   const load = new Load([server], objects);
   await eventually(
@@ -97,13 +102,13 @@ async function cpuMicroseconds({ server, objects }: Sized, work: Work, forMs: nu
 async function restartMs({ server, objects }: Sized): Promise<number> {
   // Three kills in a row would count as a crash loop, after which all state is verified.
   await server.stop('SIGTERM');
-  await server.start([], ROOT);
+  await server.start([], SETTINGS);
   const writes = new Load([server], objects);
   while (writes.count < WRITES_BEFORE_KILL) await pause(10);
   await writes.stop();
   await server.stop('SIGKILL');
   const startedMs = performance.now();
-  await server.start([], ROOT);
+  await server.start([], SETTINGS);
   const load = new Load([server], objects, 'GET');
   while (load.count === 0) await pause(10);
   const tookMs = performance.now() - startedMs;
