@@ -74,7 +74,7 @@ export async function openPlaces(
 }
 
 /** The backups of all clusters on those of the disks that can be read, oldest first. */
-export async function backupsOnDisks(paths: readonly string[]) {
+export async function backupsOnDisks(paths: readonly string[]): ReturnType<typeof findBackups> {
   const folders = paths.map((path) => new DirectoryStore(join(path, BACKUP_FOLDER)));
   const found = await Promise.all(folders.map((each) => findBackups([each]).catch(() => [])));
   return found.flat().sort((a, b) => (a.id < b.id ? -1 : 1));

@@ -9,8 +9,9 @@ import { requireKeys } from '../cluster-secret';
 import { claimDirectory, hasLog, metadataDirectory, setAside } from '../joining/replica-directory';
 import { parseServerConfig } from '../server-config';
 import { diskPaths, findDisks, requireOwnDisks } from '../server-disks';
+import type { FoundDisk } from '../server-disks';
 import { freshState, readState, writeState } from '../server-state';
-import type { KnownCluster } from '../server-state';
+import type { KnownCluster, ServerState } from '../server-state';
 import { beginRecovery, inspect, nextRecovery, ownNode, requireSurvivor } from './recovery-step';
 import type { Survivor } from './recovery-step';
 
@@ -86,25 +87,13 @@ async function restoringServer(
   const config = parseServerConfig(sources);
   const { data } = config;
   const kept = readState(data);
-  const declareLost = `\`azimuth server declare-lost ${data} --data ${data}\``;
-  if (kept?.cluster != null && kept.cluster.clusterId !== clusterId) {
-    throw invalidArgument(
-      `the backup is of the cluster ${clusterId}, but ${data} belongs to ${kept.cluster.clusterId}`,
-      `check --data; to give up that cluster, run ${declareLost}`,
-    );
-  }
   const disks = await findDisks(diskPaths(config));
+  const [disk] = disks;
+  if (kept !== null) requireSameServer(data, kept, clusterId, disk);
   // The first start would format a missing mount.
   const empty = config.disks.find((path) => !disks.some((each) => each.path === resolve(path)));
   if (empty !== undefined)
     throw invalidArgument(`${empty} has no storage disk`, 'mount it, or leave it out of --disks');
-  const [disk] = disks;
-  if (kept !== null && disk?.clusterId === clusterId && disk.nodeId !== kept.name) {
-    throw invalidArgument(
-      `the disk ${disk.path} belongs to the server ${disk.nodeId}, but ${data} to ${kept.name}`,
-      `check the mounts; if a restore without --disks has made up that name, run ${declareLost}`,
-    );
-  }
   const known = kept ?? (disk === undefined ? null : { name: disk.nodeId, zone: disk.zone });
   // The restored log is another log, so it gets a new id.
   const fresh = freshState(config, known, requireKeys(config).rootKey, systemRandom);
@@ -116,4 +105,25 @@ async function restoringServer(
   const join = [...config.join, ...source.servers];
   const state = { ...fresh, address, disks: keptDisks, cluster, indexHosts: kept?.indexHosts };
   return requireSurvivor({ ...config, join }, state, source.aboveEpoch);
+}
+
+function requireSameServer(
+  data: string,
+  kept: ServerState,
+  clusterId: string,
+  disk: FoundDisk | undefined,
+): void {
+  const declareLost = `\`azimuth server declare-lost ${data} --data ${data}\``;
+  if (kept.cluster !== null && kept.cluster.clusterId !== clusterId) {
+    throw invalidArgument(
+      `the backup is of the cluster ${clusterId}, but ${data} belongs to ${kept.cluster.clusterId}`,
+      `check --data; to give up that cluster, run ${declareLost}`,
+    );
+  }
+  if (disk?.clusterId === clusterId && disk.nodeId !== kept.name) {
+    throw invalidArgument(
+      `the disk ${disk.path} belongs to the server ${disk.nodeId}, but ${data} to ${kept.name}`,
+      `check the mounts; if a restore without --disks has made up that name, run ${declareLost}`,
+    );
+  }
 }
