@@ -30,7 +30,7 @@ export interface RecoveryPlan {
   readonly copied: readonly Pick<GroupEnd, 'group' | 'directory'>[];
   /** The groups of which a log with more entries is given up. */
   readonly rivals: readonly Pick<GroupEnd, 'group' | 'longerIn'>[];
-  /** The groups of which the survivor has lost entries, has a damaged file, or differs from its peers. */
+  /** The groups of which the survivor has lost entries, has rot, or differs from its peers. */
   readonly damagedGroups: readonly string[];
   /** True when objects may need buckets, keys or placement groups that `root` does not have yet. */
   readonly isRootBehind: boolean;

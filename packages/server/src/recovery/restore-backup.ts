@@ -44,7 +44,8 @@ export async function planRestore(
   const servers = (['metadata', 'storage'] as const).flatMap((role) =>
     nodes[role].map(({ host, port }) => ({ host, port: port - PORT_OFFSETS[role] })),
   );
-  const server = await checkRestore(sources, { cluster, servers, aboveEpoch: choice.aboveEpoch });
+  const source = { cluster, servers, name: id, takenMs: asOfMs, aboveEpoch: choice.aboveEpoch };
+  const server = await checkRestore(sources, source);
   await backup.requireWhole();
   const fill = async (directory: string): Promise<void> => {
     const { openSnapshots } = await import('@azimuth/metadata-raft');
@@ -53,7 +54,6 @@ export async function planRestore(
       await store.add(snapshot, (file) => backup.read(group, file));
     }
   };
-  const source = { cluster, servers, name: id, takenMs: asOfMs, aboveEpoch: choice.aboveEpoch };
   const run = () => restoreMetadata(sources, { ...source, fill });
   const own = await backupsOnDisks(server.disks);
   const newer = [...(await findBackups(stores)), ...own]

@@ -32,6 +32,7 @@ import type { FindingsLog } from '../integrity/findings-log';
 import { integrityOf, membershipOf } from '../integrity/integrity-guard';
 import type { IntegrityGuard } from '../integrity/integrity-guard';
 import { checkAccess } from './access-policy';
+import { encodeAnswer } from './encode-answer';
 import { HeldAnswers } from './held-answers';
 import { SnapshotLoans } from './snapshot-loans';
 import { WatchAnswers } from './watch-answers';
@@ -496,8 +497,4 @@ function slotsOf(endpoint: GroupEndpoint<IndexCommandSet> | undefined) {
 
 function isInitialized(commands: RootCommandSet): boolean {
   return commands.state.settings() !== null;
-}
-
-function encodeAnswer(result: unknown): Buffer {
-  return encodeRecord({ ok: true, result } satisfies SessionResponse);
 }

@@ -2,11 +2,12 @@ import { FairSemaphore, getOrAdd } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { ClusterMap } from '@azimuth/placement';
 import { encodeRecord } from '@azimuth/records';
-import type { SessionResponse, WatchResult } from '@azimuth/records';
+import type { WatchResult } from '@azimuth/records';
 
 import type { RootCommandSet } from '../../state-machine/root/root-commands';
 import { watchResult } from '../../state-machine/root/root-queries';
 import type { WatchQuery } from '../../state-machine/root/root-queries';
+import { encodeAnswer } from './encode-answer';
 
 const KEPT_MAX = 8;
 /** What one turn of the event loop sends. */
@@ -63,7 +64,7 @@ export class WatchAnswers {
     if (watches * costBytes > TURN_BYTES)
       this.#clock.schedule(0, await this.#turn.acquire(changes.kind, costBytes));
     const result = { ...changes, ...fields, ...(map && { map: null }) };
-    const answer = encodeRecord({ ok: true, result } satisfies SessionResponse);
+    const answer = encodeAnswer(result);
     // In MessagePack, null is one byte, and a value does not depend on what is around it.
     return map === null ? answer : Buffer.concat([answer.subarray(0, -1), map]);
   }
