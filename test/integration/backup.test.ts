@@ -68,11 +68,13 @@ it('restores from its own disk, and refuses a damaged backup before it changes a
   ).rejects.toThrow('can be recovered');
   expect(readdirSync(data, { recursive: true })).toEqual(unchanged);
 
-  expect(JSON.parse(await server.azimuth('backup', 'restore', '--yes', '--json'))).toMatchObject({
-    plan: { server: { hasReplica: true } },
-    isDone: true,
-  });
+  const restored = JSON.parse(await server.azimuth('backup', 'restore', '--yes', '--json')) as {
+    plan: { id: string };
+  };
+  expect(restored).toMatchObject({ plan: { server: { hasReplica: true } }, isDone: true });
   await server.restart();
+  // The restored catalog knows this backup only as unfinished.
+  expect(await server.azimuth('backup', 'verify')).toContain(restored.plan.id);
   for (const [Key, Body] of BODIES) expect(Body.equals(await server.read(Bucket, Key))).toBe(true);
   // Until the restore is finished, the older backups may be the only ones of the lost history.
   const elsewhere = join(server.directory, 'elsewhere');

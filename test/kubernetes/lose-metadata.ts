@@ -20,7 +20,7 @@ export function restoreMetadata(release: Release): Promise<string> {
   return keepingObjects(release, async () => {
     await azimuth('backup create');
     await loseDataVolumes(ZONES);
-    await rescue('zone-a', 'backup restore --disks /disks/0/azimuth --yes');
+    await rescue('zone-a', 'backup restore --yes');
   });
 }
 

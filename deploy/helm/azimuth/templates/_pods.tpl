@@ -135,19 +135,18 @@ spec:
       args:
         - server
         - --config=/settings/settings.json
-        - --zone={{ .zone.name }}
-        - --roles={{ .roles }}
-        - --listen-host=0.0.0.0
-        {{- if $isStateful }}
-        - --name=$(POD_NAME)
-        - --host=$(POD_NAME).{{ include "azimuth.peerDomain" .root }}
-        {{- end }}
-        {{- if .disks }}
-        - --disks={{ range until .disks }}{{ if . }},{{ end }}/disks/{{ . }}/azimuth{{ end }}
-        {{- end }}
       {{- $hasGateway := contains "gateway" .roles }}
       {{- include "azimuth.container" (dict "root" .root "hasRootKey" $hasGateway "hasCredentials" $hasGateway) | nindent 6 }}
+        {{- /* Variables and not arguments, so that a command in a copy of this pod has them too. */}}
+        - { name: AZIMUTH_ZONE, value: {{ .zone.name | quote }} }
+        - { name: AZIMUTH_ROLES, value: {{ .roles | quote }} }
+        - { name: AZIMUTH_LISTEN_HOST, value: 0.0.0.0 }
+        {{- if $isStateful }}
+        - { name: AZIMUTH_NAME, value: $(POD_NAME) }
+        - { name: AZIMUTH_HOST, value: $(POD_NAME).{{ include "azimuth.peerDomain" .root }} }
+        {{- end }}
         {{- if .disks }}
+        - { name: AZIMUTH_DISKS, value: "{{ range until .disks }}{{ if . }},{{ end }}/disks/{{ . }}/azimuth{{ end }}" }
         - name: AZIMUTH_IP
           valueFrom: { fieldRef: { fieldPath: status.podIPs } }
         {{- end }}

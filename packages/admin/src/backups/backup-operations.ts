@@ -2,13 +2,14 @@
 import {
   BackupCatalog,
   BACKUPS_MAX,
+  findBackups,
   findDisks,
   keptBytesMax,
   newestOnDisks,
   StoredBackup,
   zonesWithoutCopy,
 } from '@azimuth/backup';
-import type { DiskOpener } from '@azimuth/backup';
+import type { DiskOpener, DiskStore } from '@azimuth/backup';
 import { hasCode, invalidArgument, StoreError, Throttle } from '@azimuth/common';
 import { RootKey } from '@azimuth/encryption';
 import { isPaused } from '@azimuth/jobs';
@@ -59,7 +60,7 @@ export const BACKUP_OPERATIONS = {
   /** Default: the newest backup. Damage makes the curator take an intact one. */
   VerifyBackup: writes({ id: text.optional() }, async (call, input) => {
     const { current } = new BackupCatalog(call);
-    const { id = newestOnDisks(current)?.id } = input;
+    const { id = await newestBackupId(call) } = input;
     const backup = await openOnDisks(call, id).catch(async (error: unknown) => {
       if (hasCode(error, 'NOT_FOUND', 'STATE_CORRUPT')) await noteDamage(call, id);
       throw error;
@@ -127,10 +128,25 @@ export function backupStatusOf(cluster: ClusterAccess) {
 /** Opens a backup of this cluster. Default: the newest on its storage disks. */
 export async function openOnDisks(call: Call, id: string | undefined): Promise<StoredBackup> {
   await requireRootKey(call);
-  const map = call.view.map();
-  const open: DiskOpener = (node, signal) => call.storage.backupsOf(node, call.clock, signal);
-  const disks = (await findDisks(map, open, call.signal)).filter(({ usedBytes }) => usedBytes > 0);
+  const { clusterId } = call.view.map().settings;
   // The backup may have an earlier root key, which the cluster no longer needs.
   const rootKeys = new RootKey(call, call.rootKey).opening();
-  return StoredBackup.open(disks, rootKeys, { id, clusterId: map.settings.clusterId });
+  return StoredBackup.open(await disksWithBackups(call), rootKeys, { id, clusterId });
+}
+
+/** The disks may have lost the newest backup, and a restored catalog does not know it. */
+async function newestBackupId(call: Call): Promise<string | undefined> {
+  const { clusterId } = call.view.map().settings;
+  const found = await findBackups(await disksWithBackups(call));
+  const listed = newestOnDisks(new BackupCatalog(call).current);
+  return [...found.filter((each) => each.clusterId === clusterId), listed]
+    .flatMap((each) => each?.id ?? [])
+    .sort()
+    .at(-1);
+}
+
+async function disksWithBackups(call: Call): Promise<readonly DiskStore[]> {
+  const open: DiskOpener = (node, signal) => call.storage.backupsOf(node, call.clock, signal);
+  const disks = await findDisks(call.view.map(), open, call.signal);
+  return disks.filter(({ usedBytes }) => usedBytes > 0);
 }
