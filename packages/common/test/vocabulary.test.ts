@@ -64,6 +64,18 @@ describe('mapLimited', () => {
     expect(results).toEqual([2, 4, 6, 8, 10]);
     expect(most).toBe(2);
   });
+
+  it('begins nothing after a failure, and throws it when the running tasks have ended', async () => {
+    const steps: string[] = [];
+    const mapped = mapLimited(['slow', 'failing', 'late'], 2, async (item) => {
+      if (item === 'failing') throw new Error(item);
+      await new Promise(setImmediate);
+      steps.push(item);
+      throw new Error(item);
+    });
+    await mapped.catch((error: Error) => steps.push(`threw ${error.message}`));
+    expect(steps).toEqual(['slow', 'threw failing']);
+  });
 });
 
 describe('startAdminServer', () => {

@@ -186,20 +186,10 @@ async function storeParts(
       const digests = await storePart(location, { ...part, customerKey: null }, caller, context);
       return { ...digests, partNumber, sizeBytes };
     });
-  // After a failure, the running parts end first, so that the next attempt finds them.
-  const failures: unknown[] = [];
-  const parts = await mapLimited(ranges, PARTS_IN_PARALLEL, async (range, at) => {
+  return mapLimited(ranges, PARTS_IN_PARALLEL, async (range, at) => {
     const copy = () => copyPart(range, at + 1);
-    try {
-      if (failures.length > 0) return [];
-      return [stored.get(at + 1) ?? (await link.transfer(there, range.to - range.from, copy))];
-    } catch (error) {
-      failures.push(error);
-      return [];
-    }
+    return stored.get(at + 1) ?? link.transfer(there, range.to - range.from, copy);
   });
-  if (failures.length > 0) throw failures[0];
-  return parts.flat();
 }
 
 /**

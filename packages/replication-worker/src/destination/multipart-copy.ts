@@ -75,20 +75,11 @@ function headersOf({ head, headers }: SentVersion): SentVersion['headers'] {
 /** Returns the ETags. After a failure, the parts on their way still arrive, but no others begin. */
 async function sendParts(upload: Upload, parts: readonly CopiedPart[]): Promise<readonly string[]> {
   const stored = await listParts(upload);
-  const failures: unknown[] = [];
-  const etags = await mapLimited(parts, PARTS_IN_FLIGHT_MAX, async (part) => {
+  return mapLimited(parts, PARTS_IN_FLIGHT_MAX, async (part) => {
     const earlier = stored.get(part.partNumber);
-    if (earlier !== undefined && isFinished(part, earlier)) return earlier.etag;
-    if (failures.length > 0) return '';
-    try {
-      return await sendPart(upload, part);
-    } catch (error) {
-      failures.push(error);
-      return '';
-    }
+    const isStored = earlier !== undefined && isFinished(part, earlier);
+    return isStored ? earlier.etag : sendPart(upload, part);
   });
-  if (failures.length > 0) throw failures[0];
-  return etags;
 }
 
 async function listParts(upload: Upload): Promise<ReadonlyMap<number, StoredPart>> {

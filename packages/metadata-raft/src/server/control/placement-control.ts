@@ -72,15 +72,8 @@ export class PlacementControl {
     if (!isSameHardware(input.map, root.commands.state.map())) return;
     this.#rested = plan.length === 0 ? input : null;
     // Groups are opened before those are sealed that they replace.
-    for (const commands of groupBy(plan, ({ name }) => name).values()) {
-      // The next plan must not begin while a command of this one is under way.
-      const failures: unknown[] = [];
-      await mapLimited(commands, PROPOSALS_IN_PARALLEL, async (command) => {
-        if (failures.length === 0)
-          await propose(command).catch((error: unknown) => failures.push(error));
-      });
-      if (failures.length > 0) throw failures[0];
-    }
+    for (const commands of groupBy(plan, ({ name }) => name).values())
+      await mapLimited(commands, PROPOSALS_IN_PARALLEL, (command) => propose(command));
   }
 
   /** Null while the cluster forms. */
