@@ -17,6 +17,8 @@ const CHUNK_BYTES = 4 * 1024 * 1024;
 const CHECKSUM_PIECE_BYTES = 1024 * 1024;
 /** Leaves I/O threads for the log. */
 const FILES_IN_PARALLEL = 2;
+/** The group applies nothing meanwhile, and each call waits for a turn of a busy event loop. */
+const LINKS_IN_PARALLEL = 16;
 /** A compaction seldom deletes a file between the list and the link. */
 const FREEZE_ATTEMPTS = 10;
 const MANIFEST = /^manifest-\d{16}$/;
@@ -161,8 +163,7 @@ export class SnapshotStore {
 
   async #linkAll(files: readonly StateFile[]): Promise<readonly (readonly [Link, number])[]> {
     const kept = new Map(this.newest?.files.map((file) => [file.name, file]));
-    const frozen: (readonly [Link, number])[] = [];
-    for (const file of files) {
+    const frozen = await mapLimited(files, LINKS_IN_PARALLEL, async (file) => {
       let link = this.#links.get(file.name);
       const before = link === undefined ? kept.get(file.name) : undefined;
       // After a start, the state may or may not come from the newest snapshot.
@@ -170,8 +171,8 @@ export class SnapshotStore {
       if (link === undefined || link.sizeBytes > file.sizeBytes || this.#damagedIds.has(link.id)) {
         link = await this.#link(file);
       }
-      frozen.push([link, file.sizeBytes]);
-    }
+      return [link, file.sizeBytes] as const;
+    });
     this.#links = new Map(frozen.map(([link]) => [link.name, link]));
     return frozen;
   }
