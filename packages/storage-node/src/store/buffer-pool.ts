@@ -1,22 +1,37 @@
+/** Sizes are rounded up to multiples of this, so that shards of similar sizes share buffers. */
+export const BUFFER_STEP_BYTES = 32 * 1024;
+
 /**
- * Reuses buffers of one size, because the kernel must map and zero every new buffer of this size.
- * Keeps at most `idleMax` unused buffers.
+ * Reuses large buffers. The kernel must map and zero each new one, and V8 marks its whole heap
+ * after every 64 MiB of them. It keeps the most recently used ones, up to `idleBytesMax`.
  */
 export class BufferPool {
-  readonly #sizeBytes: number;
-  readonly #idleMax: number;
+  readonly #idleBytesMax: number;
+  /** Oldest first. */
   readonly #idle: Buffer[] = [];
+  #idleBytes = 0;
 
-  constructor(sizeBytes: number, idleMax: number) {
-    this.#sizeBytes = sizeBytes;
-    this.#idleMax = idleMax;
+  constructor(idleBytesMax: number) {
+    this.#idleBytesMax = idleBytesMax;
   }
 
-  take(): Buffer {
-    return this.#idle.pop() ?? Buffer.allocUnsafeSlow(this.#sizeBytes);
+  /** Returns a buffer of at least this size, which is not cleared. */
+  take(sizeBytes: number): Buffer {
+    const roundedBytes = Math.ceil(sizeBytes / BUFFER_STEP_BYTES) * BUFFER_STEP_BYTES;
+    const at = this.#idle.findLastIndex(({ length }) => length === roundedBytes);
+    return at === -1 ? Buffer.allocUnsafeSlow(roundedBytes) : this.#remove(at);
   }
 
+  /** Takes back a buffer from `take`. Nobody may use it any more. */
   give(buffer: Buffer): void {
-    if (this.#idle.length < this.#idleMax) this.#idle.push(buffer);
+    this.#idle.push(buffer);
+    this.#idleBytes += buffer.length;
+    while (this.#idleBytes > this.#idleBytesMax) this.#remove(0);
+  }
+
+  #remove(at: number): Buffer {
+    const [buffer] = this.#idle.splice(at, 1) as [Buffer];
+    this.#idleBytes -= buffer.length;
+    return buffer;
   }
 }

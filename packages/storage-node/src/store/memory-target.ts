@@ -1,11 +1,8 @@
 import type { ShardAttributes } from '@azimuth/clients';
 
+import { BUFFER_STEP_BYTES } from './buffer-pool';
 import type { BufferPool } from './buffer-pool';
-import { READ_PIECE_BYTES } from './segment-shard-reader';
 import type { UploadTarget } from './wire-shard';
-
-/** A smaller upload would waste most of a pooled buffer, and its own buffer costs little. */
-const POOLED_BYTES_MIN = READ_PIECE_BYTES / 4;
 
 /** Collects a small shard in memory, and then stores it whole. */
 export function memoryTarget(
@@ -14,8 +11,9 @@ export function memoryTarget(
   release: () => void,
   store: (bytes: Buffer, table: Buffer, shorter?: ShardAttributes) => Promise<unknown>,
 ): UploadTarget {
-  const isPooled = sizeBytes >= POOLED_BYTES_MIN && sizeBytes <= READ_PIECE_BYTES;
-  const buffer = isPooled ? pool.take() : Buffer.allocUnsafe(sizeBytes);
+  // A smaller upload would waste most of a pooled buffer, and its own buffer costs little.
+  const isPooled = sizeBytes >= BUFFER_STEP_BYTES / 2;
+  const buffer = isPooled ? pool.take(sizeBytes) : Buffer.allocUnsafe(sizeBytes);
   const bytes = buffer.subarray(0, sizeBytes);
   let filledBytes = 0;
   return {

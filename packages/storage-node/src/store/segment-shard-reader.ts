@@ -53,7 +53,7 @@ export class SegmentShardReader implements ShardReader {
     this.lengthBytes = range.lengthBytes;
     this.#pagesEndBytes = pages.endBytes;
     this.table = pages.table;
-    this.#buffer = source.pool.take();
+    this.#buffer = source.pool.take(READ_PIECE_BYTES);
   }
 
   /**

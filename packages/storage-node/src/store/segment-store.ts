@@ -77,11 +77,11 @@ export interface SegmentStoreOptions {
 
 const FENCED_MARKER_PATH = 'fenced';
 const OPEN_FILES_MAX = 256;
-const IDLE_BUFFERS_MAX = 32;
+const IDLE_BUFFER_BYTES_MAX = 34 * 1024 * 1024;
 export const LIST_LIMIT_MAX = 10_000;
 
 /** All disks of a process share these, so that it keeps buffers for its peak and not for each disk's. */
-const pieceBuffers = new BufferPool(READ_PIECE_BYTES, IDLE_BUFFERS_MAX);
+const pieceBuffers = new BufferPool(IDLE_BUFFER_BYTES_MAX);
 const writeBuffers = new AlignedBuffers(WRITE_BYTES);
 
 /**
