@@ -234,6 +234,25 @@ describe('strays', () => {
     expect(await isThere()).toBe(false);
   });
 
+  it('of a group that was removed go when their blob is dead, but not during a hold', async () => {
+    const dead = cluster.putBlob(BYTES, 1, { isReferenced: false });
+    const live = cluster.putBlob(BYTES, 1);
+    const context = cluster.context();
+    const map = { ...cluster.map, groups: new Map() };
+    const left = async (documents = new Map<string, string>()): Promise<boolean[]> => {
+      const view = { ...context.view, map: () => map, documents: () => documents };
+      await new StraySearch().run({ ...context, view });
+      return [dead, live].map((blob) => cluster.shard('n0d0', blob, 0) !== undefined);
+    };
+    expect(await left()).toEqual([true, true]);
+    cluster.nowMs += DAY_MS + 1;
+    expect(await left(new Map([[DELETION_HOLD, 'true']]))).toEqual([true, true]);
+    cluster.testimony = () => null;
+    expect(await left()).toEqual([true, true]);
+    cluster.testimony = (_, honest) => honest;
+    expect(await left()).toEqual([false, true]);
+  });
+
   it('stay on a disk that is leaving: it goes as a whole', async () => {
     const blob = cluster.putBlob(BYTES, 1);
     drain('n0d0');

@@ -1,15 +1,17 @@
 import { isUnreferenced } from '@azimuth/clients';
+import type { Resolution } from '@azimuth/clients';
 import { required, StoreError } from '@azimuth/common';
 import { isDeletionHeld } from '@azimuth/jobs';
 import { leavingIntent } from '@azimuth/placement';
-import type { DiskId, PlacementGroup } from '@azimuth/placement';
+import type { BlobId, DiskId, PlacementGroup } from '@azimuth/placement';
 import { createdMsOfBlob } from '@azimuth/records';
 
 import { isCurrent } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
+import { resolveBlobs } from '../outbox';
 import { addressOf, readableNodeOf } from '../shards/blob-shards';
 import { disksOfGroup, lastMsOf, listGroup, readableDisks } from '../shards/group-listing';
-import type { ListedBlob } from '../shards/group-listing';
+import type { GroupSlots, ListedBlob } from '../shards/group-listing';
 import { restoreMisplacedShards, shardKey } from '../shards/stray-shards';
 import type { DiskPage } from '../shards/stray-shards';
 import { withWitnesses } from './collect-orphans';
@@ -56,12 +58,14 @@ export class StraySearch {
     const groups = new Map<number, Visit>();
     for (const pgId of await control.listGroups(node, diskId, signal)) {
       const group = view.map().groups.get(pgId);
-      if (group === undefined || disksOfGroup(group).includes(diskId)) continue;
-      const isHeld = areStraysHeld(context, group);
-      const state = [node.incarnation, isHeld, ...readableDisks(view.map(), group.slots)].join();
+      if (group !== undefined && disksOfGroup(group).includes(diskId)) continue;
+      const slots = group?.slots ?? [];
+      const isHeld = areStraysHeld(context, { pgId, slots });
+      const state = [node.incarnation, isHeld, ...readableDisks(view.map(), slots)].join();
       let visit = known?.groups.get(pgId);
       if (visit === undefined || isDue(visit, state)) {
-        await collectStrays(context, group, diskId);
+        if (group !== undefined) await collectStrays(context, group, diskId);
+        else if (!isHeld) await collectLeftovers(context, pgId, diskId);
         visit = { state, nextMs: isHeld ? Infinity : nowMs + REVISIT_MS };
       }
       groups.set(pgId, visit);
@@ -70,7 +74,7 @@ export class StraySearch {
   }
 }
 
-function areStraysHeld(context: CuratorContext, group: PlacementGroup): boolean {
+function areStraysHeld(context: CuratorContext, group: GroupSlots): boolean {
   const { view, holds } = context;
   const placedSinceMs = holds.placedSinceMs(group, context.leaderNowMs());
   return isDeletionHeld(view) || holds.keepsStrays(placedSinceMs);
@@ -99,6 +103,41 @@ export async function collectStrays(
     const page = areStraysHeld(context, group) ? await lackingInPlace(context, group, all) : all;
     await collectPage(context, group, { diskId, page });
   }
+}
+
+/**
+ * Deletes the shards of a group that the map lacks. A group is removed when the disks of its slots
+ * are empty, and other disks may still have its strays. It may also be of a history that a recovery
+ * has given up, or newer than the view. So only the shards of dead blobs go.
+ */
+async function collectLeftovers(
+  context: CuratorContext,
+  pgId: number,
+  diskId: DiskId,
+): Promise<void> {
+  const group = { pgId, slots: [] };
+  for await (const page of listGroup(context, group, [diskId])) {
+    const dead = await deadBlobs(context, page, await resolveBlobs(context, page));
+    for (const { blob, found } of dead) {
+      if (context.view.map().groups.has(pgId) || areStraysHeld(context, group)) return;
+      for (const { shardIndex } of found)
+        await deleteStray(context, diskId, blob.blobId, shardIndex);
+    }
+  }
+}
+
+/** The blobs that are too old to be committed, and that a majority of the replicas does not know. */
+function deadBlobs(
+  context: CuratorContext,
+  page: readonly ListedBlob[],
+  resolved: ReadonlyMap<string, Resolution>,
+): Promise<readonly ListedBlob[]> {
+  const old = page.filter(
+    ({ blob: { blobId } }) =>
+      isUnreferenced(resolved, blobId) &&
+      context.leaderNowMs() - createdMsOfBlob(blobId) > context.settings.orphanAgeMinMs,
+  );
+  return withWitnesses(context, old);
 }
 
 /** The blobs of a page with a shard that the disk of its slot does not list. */
@@ -130,12 +169,7 @@ async function collectPage(
   const { resolved, inPlace } = await restoreMisplacedShards(context, group, { diskId, page });
   // The copying goes on: a restored map may have slots on the disks that they have left since.
   if (areStraysHeld(context, group)) return;
-  const old = page.filter(
-    ({ blob: { blobId } }) =>
-      isUnreferenced(resolved, blobId) &&
-      context.leaderNowMs() - createdMsOfBlob(blobId) > context.settings.orphanAgeMinMs,
-  );
-  const dead = new Set((await withWitnesses(context, old)).map(({ blob }) => blob.blobId));
+  const dead = new Set((await deadBlobs(context, page, resolved)).map(({ blob }) => blob.blobId));
   const strays = page.flatMap(({ blob: { blobId }, found }) => {
     const isDead = dead.has(blobId);
     const isLive = resolved.get(blobId)?.blob.pgId === group.pgId;
@@ -150,12 +184,18 @@ async function collectPage(
     // The check is valid only for the slots at that time. If a slot of the group moves to this disk
     // meanwhile, the disk needs its shards again.
     if (!isCurrent(context, group)) return;
-    const address = addressOf(context.view.map(), diskId, blobId, shardIndex);
-    if (address === null) return;
-    await context.throttle.run(
-      () => context.storage.deleteShard(address, context.signal),
-      context.signal,
-    );
-    context.metrics.straysDeleted.inc();
+    await deleteStray(context, diskId, blobId, shardIndex);
   }
+}
+
+async function deleteStray(
+  { view, throttle, storage, metrics, signal }: CuratorContext,
+  diskId: DiskId,
+  blobId: BlobId,
+  shardIndex: number,
+): Promise<void> {
+  const address = addressOf(view.map(), diskId, blobId, shardIndex);
+  if (address === null) return;
+  await throttle.run(() => storage.deleteShard(address, signal), signal);
+  metrics.straysDeleted.inc();
 }

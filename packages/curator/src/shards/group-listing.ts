@@ -20,6 +20,9 @@ export interface BlobSpan {
 
 export const ALL_BLOBS: BlobSpan = { fromMs: 0, untilMs: BLOB_TIME_END_MS };
 
+/** Where the shards of a group belong. A group that the map lacks has no slots. */
+export type GroupSlots = Pick<PlacementGroup, 'pgId' | 'slots'>;
+
 /** A blob of a group, and the disks that list shards of it. */
 export interface ListedBlob {
   readonly blob: BlobShape;
@@ -64,7 +67,7 @@ export function isEveryBlobListed(map: ClusterMap, group: PlacementGroup, slot: 
  */
 export async function* listGroup(
   context: CuratorContext,
-  group: PlacementGroup,
+  group: GroupSlots,
   diskIds: readonly DiskId[],
   span = ALL_BLOBS,
 ): AsyncGenerator<readonly ListedBlob[]> {
@@ -106,7 +109,7 @@ export function lastMsOf(page: readonly ListedBlob[]): number {
   return createdMsOfBlob(required(page.at(-1), 'blob of a page').blob.blobId);
 }
 
-function takeBlob(group: PlacementGroup, lists: readonly DiskList[], blobId: BlobId): ListedBlob {
+function takeBlob(group: GroupSlots, lists: readonly DiskList[], blobId: BlobId): ListedBlob {
   const found: { diskId: DiskId; shardIndex: number }[] = [];
   const present = new Set<number>();
   let shape: ShardListEntry | null = null;
