@@ -246,6 +246,17 @@ describe('deleted shards', () => {
     expect(cluster.shards.size).toBe(0);
   });
 
+  it('are given up again and again without filling the catalog', async () => {
+    const { deleting, catalog, after } = await begin();
+    for (let round = 0; round < 20; round += 1) {
+      await after(5);
+      await deleting.holds.release(catalog.current.backups);
+    }
+    await after(0);
+    const minutes = catalog.current.backups.map(({ asOfMs }) => (asOfMs - START_MS) / MINUTE_MS);
+    expect(minutes).toEqual([5, 65, 100]);
+  });
+
   it('do not count twice when their index group has split', async () => {
     const { deleting, after } = await begin();
     await after(5);

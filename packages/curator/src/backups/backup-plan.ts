@@ -39,12 +39,19 @@ export function isBackupDue(
 
 /**
  * Returns the backups that stay in the catalog. The newest on the disks always does, but without a
- * schedule its shards are not kept for ever.
+ * schedule its shards are not kept for ever. When backups give up their shards, they come every few
+ * minutes. Only one of these stays for each interval, or they would fill the catalog.
  */
 export function retainedBackups(catalog: Catalog, nowMs: number): readonly BackupEntry[] {
   const { everyMinutes, keepMinutes } = catalog.settings;
   const newest = newestOnDisks(catalog);
+  let previousMs = -Infinity;
   return catalog.backups.flatMap((each) => {
+    if (each.elsewhere === null && each.result !== null) {
+      const isExtra = each.asOfMs < previousMs + everyMinutes * MINUTE_MS;
+      if (isExtra && !each.keepsShards && each !== newest) return [];
+      previousMs = each.asOfMs;
+    }
     const untilMs = each.elsewhere?.keepUntilMs ?? each.asOfMs + keepMinutes * MINUTE_MS;
     if (nowMs < untilMs) return each;
     const isLast = each === newest || (each.elsewhere === null && each.result === null);
