@@ -1,3 +1,7 @@
+import { spawn } from 'node:child_process';
+
+const EXIT_MS_MAX = 5_000;
+
 /**
  * Ends the process as soon as its pipes have taken all output; `process.exit` alone drops the rest.
  * Commands exit explicitly because a connection attempt to a node that drops packets cannot be
@@ -10,4 +14,20 @@ export async function exitAfterOutput(code = process.exitCode): Promise<never> {
   for (const stream of [process.stdout, process.stderr])
     await new Promise((resolve) => stream.write('', resolve));
   process.exit(code);
+}
+
+/**
+ * Has this process killed when its exit takes longer than `waitMs`. Node waits for its I/O threads
+ * then, and a disk that hangs never gives one back. No timer runs any more, so a child watches.
+ */
+export function limitExit(waitMs = EXIT_MS_MAX): void {
+  const watch = `process.stdin.resume().on('end', () => process.exit());
+    setTimeout(() => process.kill(${process.pid}, 'SIGKILL'), ${waitMs});`;
+  process.once('exit', () => {
+    try {
+      spawn(process.execPath, ['--eval', watch], { env: {}, stdio: ['pipe', 'ignore', 'ignore'] });
+    } catch {
+      // Without memory for a child, the exit goes on unwatched.
+    }
+  });
 }

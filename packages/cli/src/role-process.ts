@@ -4,6 +4,7 @@ import { StoreError } from '@azimuth/common';
 import type { Service } from '@azimuth/common';
 
 import type { CliContext } from './cli-context';
+import { limitExit } from './exit';
 import { renderError } from './output/error-text';
 import { visibleText } from './output/visible-text';
 import { describeError, logProcessEvents } from './process-events';
@@ -27,6 +28,7 @@ const HEAP_GROWING_PERCENT = 300;
 export function prepareRoleProcess(): void {
   setFlagsFromString(`--heap-growing-percent=${HEAP_GROWING_PERCENT}`);
   logProcessEvents(process, log, () => process.exit(1));
+  limitExit();
 }
 
 /**
