@@ -12,7 +12,8 @@ import type { PeerIdentity, TlsMaterial } from './identity';
 /**
  * Reads the identity of the node at `address` from its certificate, whatever its cluster is.
  *
- * @throws StoreError UNAVAILABLE; UNAUTHENTICATED when our authority did not issue the certificate
+ * @throws StoreError UNAVAILABLE, with `isFrozen` when the port is open but silent; UNAUTHENTICATED
+ *   when our authority did not issue the certificate
  */
 export function askIdentity(address: Address, tls: TlsMaterial): Promise<PeerIdentity> {
   return new Promise((resolve, reject) => {
@@ -24,11 +25,11 @@ export function askIdentity(address: Address, tls: TlsMaterial): Promise<PeerIde
       // The chain is verified. The caller judges the identity.
       checkServerIdentity: () => undefined,
     });
-    const fail = (code: StoreErrorCode, reason: string): void => {
+    const fail = (code: StoreErrorCode, reason: string, isFrozen = false): void => {
       socket.destroy();
-      reject(new StoreError(code, { reason }));
+      reject(new StoreError(code, isFrozen ? { reason, isFrozen } : { reason }));
     };
-    socket.once('timeout', () => fail('UNAVAILABLE', 'no answer'));
+    socket.once('timeout', () => fail('UNAVAILABLE', 'no answer', !socket.connecting));
     socket.on('error', (error: Error) => {
       const isRefused = (socket.authorizationError as Error | null) !== null;
       fail(isRefused ? 'UNAUTHENTICATED' : 'UNAVAILABLE', error.message);

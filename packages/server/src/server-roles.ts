@@ -110,6 +110,7 @@ export class ServerRoles {
         this.#histories.keep(signal),
       ]);
       if (isStopped()) return;
+      context.logger.info({}, 'restarting all roles');
       await nodes.close();
       if (this.#staleness !== null) await this.#recover(this.#staleness, stopped);
       if (isStopped()) return;

@@ -1,15 +1,20 @@
-import { existsSync, readdirSync } from 'node:fs';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readdirSync } from 'node:fs';
+import { createServer } from 'node:net';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 
 import { HistoryFile, SeenHistory } from '@azimuth/clients';
 import { seededRandom, SET_ASIDE, silentLogger, systemClock } from '@azimuth/common';
 import { TERMS_PER_RECOVERY } from '@azimuth/records';
 import type { History } from '@azimuth/records';
+import { FileDisk, openDiskIdentity } from '@azimuth/storage-node';
 
 import { requireKeys } from '../src/cluster-secret';
+import { declareLost } from '../src/declare-lost';
 import { membershipStep } from '../src/joining/membership-step';
 import { requireNoMissedRecovery } from '../src/joining/missed-recovery';
-import { writeReplicaOwner } from '../src/joining/replica-directory';
+import { setAside, writeReplicaOwner } from '../src/joining/replica-directory';
 import { planRecovery } from '../src/recovery/recover-metadata';
 import { nextRecovery, requireSurvivor } from '../src/recovery/recovery-step';
 import { checkRestore, restoreMetadata } from '../src/recovery/restore-metadata';
@@ -55,6 +60,52 @@ it('a restore refuses a disk that is not mounted, and says when it would set a r
   await expect(checkRestore(withDisk, source)).rejects.toThrow('has no storage disk');
   touch(data(), 'metadata', 'log', 'wal-1');
   expect(await checkRestore(sources(), source)).toMatchObject({ hasReplica: true, disks: [] });
+});
+
+describe('a restore with the disk of the server x in zone b', () => {
+  const source = { cluster: CLUSTER, servers: [] };
+  async function withDisk(flags = {}) {
+    const path = join(data(), 'mount');
+    mkdirSync(path);
+    const owner = { clusterId: CLUSTER.clusterId, nodeId: 'x', zone: 'b' };
+    await openDiskIdentity(new FileDisk(path), owner, seededRandom(1));
+    return { flags: { ...sources().flags, disks: [path], ...flags } };
+  }
+
+  it('refuses another zone', async () => {
+    await expect(checkRestore(await withDisk({ zone: 'q' }), source)).rejects.toThrow('--zone b');
+  });
+
+  it('works once a name that an earlier restore has made up is declared lost', async () => {
+    makeServer();
+    const settings = await withDisk();
+    await expect(checkRestore(settings, source)).rejects.toThrow('declare-lost');
+    await declareLost(sources(), data());
+    expect(await checkRestore(settings, source)).toMatchObject({
+      name: 'x',
+      zone: 'b',
+      disks: settings.flags.disks,
+    });
+  });
+});
+
+it('a replica that was set aside only in part ends up in one folder, and the next in another', () => {
+  const directory = join(data(), 'metadata');
+  touch(directory, 'log', 'wal-1');
+  const folder = setAside(directory, 1)!;
+  touch(directory, 'values', 'index-0');
+  expect(setAside(directory, 2)).toBe(folder);
+  touch(directory, 'values', 'index-0');
+  expect(setAside(directory, 3)).not.toBe(folder);
+});
+
+it('a recovery refuses while the port of a metadata node is open but silent', async () => {
+  const frozen = createServer((socket) => socket.resume()).listen(0, '127.0.0.1');
+  await once(frozen, 'listening');
+  const { config, state } = makeServer();
+  const other = { host: '127.0.0.1', port: (frozen.address() as AddressInfo).port - 1 };
+  await expect(requireSurvivor({ ...config, join: [other] }, state)).rejects.toThrow('frozen');
+  frozen.close();
 });
 
 it('a restore sets the replica aside, and the server does not start when it ends half way', async () => {
@@ -143,6 +194,13 @@ it('a process turns to a recovered history at any index, and never back', () => 
     seen.advance(history);
   expect([seen.current, seen.superseded]).toEqual([historyOf(2, 7), historyOf(1, 90)]);
   expect(seen.onRecovery).toHaveBeenCalledTimes(1);
+});
+
+it('a process keeps the time that it has seen when a newer history names none', () => {
+  const seen = new SeenHistory();
+  for (const history of [historyOf(1, 80, 5), { ...historyOf(1, 90), timeMs: undefined }])
+    seen.advance(history);
+  expect(seen.current).toEqual(historyOf(1, 90, 5));
 });
 
 it('a server gives up a replica from before a recovery, and is not retired', () => {

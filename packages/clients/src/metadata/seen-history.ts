@@ -40,7 +40,8 @@ export class SeenHistory {
     const before = this.current;
     const recoveries = recoveryEpochOf(history) - this.recoveryEpoch;
     if (recoveries < 0 || (recoveries === 0 && history.index <= before.index)) return;
-    const { epochs, index, timeMs } = history;
+    // A recovery names no time, and neither does a node of an earlier build right after its start.
+    const { epochs, index, timeMs = before.timeMs } = history;
     this.current = { epochs: epochs.slice(-1), index, timeMs };
     for (const listener of this.#listeners) listener();
     if (recoveries === 0 || before.index === 0) return;

@@ -59,7 +59,7 @@ export interface CommandSet {
   /** Removes a bounded number of expired records. */
   evict?(nowMs: number): void;
   /** Loads the state that is kept in memory. Called after open, install and reset. */
-  load(index: number): Promise<void>;
+  load(index: number, nowMs: number): Promise<void>;
   /** Called when everything up to `index` is written. */
   afterApply?(index: number): void;
   /** See `StateMachine`. */
@@ -450,7 +450,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     this.#chainVersion = chainVersion === this.applyVersion ? chainVersion : MIXED_VERSIONS;
     Object.assign(this.#counters, countersOf(counters));
     this.#ledger.load(openPage);
-    await this.commands.load(index);
+    await this.commands.load(index, nowMs);
   }
 }
 

@@ -62,12 +62,21 @@ export function setAside(directory: string, nowMs: number): string | null {
   // A replica ends with its log, so that a crash cannot leave a log without its values.
   const names = contentsOf(directory).sort((a, b) => Number(b === 'log') - Number(a === 'log'));
   if (names.length === 0) return null;
-  const folder = makeSetAside(directory, nowMs);
+  const folder = interruptedFolder(directory, names) ?? makeSetAside(directory, nowMs);
   for (const name of names) {
     renameSync(join(directory, name), join(folder, name));
     for (const each of [folder, directory]) syncDirectory(each);
   }
   return folder;
+}
+
+/** The folder into which a call that was killed has moved the log, but none of these names. */
+function interruptedFolder(directory: string, names: readonly string[]): string | null {
+  const last = contentsOf(join(directory, SET_ASIDE)).sort().at(-1);
+  if (last === undefined) return null;
+  const folder = join(directory, SET_ASIDE, last);
+  const has = (name: string): boolean => existsSync(join(folder, name));
+  return has('log') && !names.some(has) ? folder : null;
 }
 
 function contentsOf(directory: string): string[] {

@@ -17,7 +17,7 @@ const HEALTH_TIMEOUT_MS = 5_000;
 export interface ServerAnswers {
   /** The S3 addresses that were asked, as HOST:PORT. */
   readonly asked: readonly string[];
-  /** The metadata nodes of the cluster that answer, each with the address of its server. */
+  /** The metadata nodes of the cluster that answer or are frozen, each with the address of its server. */
   readonly metadataNodes: readonly string[];
   /** The highest recovery epoch that a storage node has seen. */
   readonly recoveryEpoch: number;
@@ -59,7 +59,8 @@ export async function askServers(
       identityAt(server, PORT_OFFSETS.metadata, { tls, clusterId }),
       recoveryEpochAt(server, { tls, clusterId }),
     ]);
-    return { nodes: metadata === null ? [] : [`${metadata.nodeId} at ${place}`], recoveryEpoch };
+    const node = metadata === 'frozen' ? 'a frozen process' : metadata?.nodeId;
+    return { nodes: node === undefined ? [] : [`${node} at ${place}`], recoveryEpoch };
   });
   return {
     asked: [...servers.keys()],
@@ -73,17 +74,17 @@ interface Caller {
   readonly clusterId: string;
 }
 
-/** Returns null when no node of the cluster answers. */
+/** Returns null when no node of the cluster answers. A frozen one may go on at any moment. */
 async function identityAt(
   { host, port }: Address,
   offset: number,
   { tls, clusterId }: Caller,
-): Promise<PeerIdentity | null> {
+): Promise<PeerIdentity | 'frozen' | null> {
   try {
     const identity = await askIdentity({ host, port: port + offset }, tls);
     return identity.clusterId === clusterId ? identity : null;
   } catch (error) {
-    if (hasCode(error, 'UNAVAILABLE')) return null;
+    if (hasCode(error, 'UNAVAILABLE')) return error.detail['isFrozen'] === true ? 'frozen' : null;
     const reason = `the server at ${host}:${port} has another cluster secret`;
     const hint = 'check AZIMUTH_CLUSTER_SECRET, or stop that server';
     throw new StoreError('UNAUTHENTICATED', { reason, hint }, error);
@@ -93,7 +94,7 @@ async function identityAt(
 async function recoveryEpochAt(server: Address, caller: Caller): Promise<number> {
   // `azimuth backup serve` answers there with another authority.
   const identity = await identityAt(server, PORT_OFFSETS.storage, caller).catch(() => null);
-  if (identity === null) return 0;
+  if (identity === null || identity === 'frozen') return 0;
   const rpcPort = server.port + PORT_OFFSETS.storage;
   const stubs = new StorageStubs(caller.tls, caller.clusterId);
   const stub = stubs.of({ nodeId: identity.nodeId, incarnation: '', host: server.host, rpcPort });

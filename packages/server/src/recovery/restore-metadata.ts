@@ -11,7 +11,7 @@ import { parseServerConfig } from '../server-config';
 import { diskPaths, findDisks, requireOwnDisks } from '../server-disks';
 import type { FoundDisk } from '../server-disks';
 import { freshState, readState, writeState } from '../server-state';
-import type { KnownCluster, ServerState } from '../server-state';
+import type { ClusterMember, KnownCluster } from '../server-state';
 import { beginRecovery, inspect, nextRecovery, ownNode, requireSurvivor } from './recovery-step';
 import type { Survivor } from './recovery-step';
 
@@ -86,7 +86,9 @@ async function restoringServer(
   const { clusterId, region, indexGroups } = source.cluster;
   const config = parseServerConfig(sources);
   const { data } = config;
-  const kept = readState(data);
+  const found = readState(data);
+  // After `declare-lost`, the disks know better who this server is.
+  const kept = found?.cluster == null ? null : { ...found, cluster: found.cluster };
   const disks = await findDisks(diskPaths(config));
   const [disk] = disks;
   if (kept !== null) requireSameServer(data, kept, clusterId, disk);
@@ -94,13 +96,16 @@ async function restoringServer(
   const empty = config.disks.find((path) => !disks.some((each) => each.path === resolve(path)));
   if (empty !== undefined)
     throw invalidArgument(`${empty} has no storage disk`, 'mount it, or leave it out of --disks');
-  const known = kept ?? (disk === undefined ? null : { name: disk.nodeId, zone: disk.zone });
+  const known = kept ?? (disk === undefined ? found : { name: disk.nodeId, zone: disk.zone });
   // The restored log is another log, so it gets a new id.
   const fresh = freshState(config, known, requireKeys(config).rootKey, systemRandom);
-  const metadataPeers = kept?.cluster?.metadataPeers ?? [ownNode(config, fresh)];
+  const ownZone = (disk ?? kept)?.zone ?? fresh.zone;
+  if (fresh.zone !== ownZone)
+    throw invalidArgument(`this server is in zone ${ownZone}`, `give --zone ${ownZone}`);
+  const metadataPeers = kept?.cluster.metadataPeers ?? [ownNode(config, fresh)];
   const cluster = { clusterId, region, indexGroups, metadataPeers };
   requireOwnDisks(config, { ...fresh, cluster }, disks);
-  const { address } = kept ?? fresh;
+  const { address } = found ?? fresh;
   const keptDisks = kept?.disks ?? disks.map(({ path, diskId }) => ({ path, diskId }));
   const join = [...config.join, ...source.servers];
   const state = { ...fresh, address, disks: keptDisks, cluster, indexHosts: kept?.indexHosts };
@@ -109,12 +114,12 @@ async function restoringServer(
 
 function requireSameServer(
   data: string,
-  kept: ServerState,
+  kept: ClusterMember,
   clusterId: string,
   disk: FoundDisk | undefined,
 ): void {
   const declareLost = `\`azimuth server declare-lost ${data} --data ${data}\``;
-  if (kept.cluster !== null && kept.cluster.clusterId !== clusterId) {
+  if (kept.cluster.clusterId !== clusterId) {
     throw invalidArgument(
       `the backup is of the cluster ${clusterId}, but ${data} belongs to ${kept.cluster.clusterId}`,
       `check --data; to give up that cluster, run ${declareLost}`,

@@ -67,10 +67,10 @@ export class RootCommandSet implements CommandSet {
     recoverRoot(this.state, args, nowMs);
   }
 
-  async load(index: number): Promise<void> {
+  async load(index: number, nowMs: number): Promise<void> {
     await this.state.load();
     requireApplyVersion(this.state.settings()?.applyVersion);
-    this.history = { epochs: this.state.epochs(), index };
+    this.history = { epochs: this.state.epochs(), index, timeMs: nowMs };
   }
 
   afterApply(index: number): void {
