@@ -125,15 +125,14 @@ const run = (args: string[], values = {}): string =>
       expect(network.includes('"port":9000')).toBe(!network.includes('https'));
     });
 
-    it('gives the settings of a server to a copy of its pod, which has other arguments', () => {
+    it('gives the settings of a server to a copy of its pod, but not its name', () => {
       for (const { spec } of objects.filter(({ kind }) => kind === 'StatefulSet')) {
-        const { args, env = [], volumeMounts = [] } = spec!.template!.spec.containers[0]!;
+        const { env = [], volumeMounts = [] } = spec!.template!.spec.containers[0]!;
         const valueOf = (name: string) => env.find((each) => each.name === name)?.value;
         const disks = volumeMounts
           .filter(({ mountPath }) => mountPath.startsWith('/disks/'))
           .map(({ mountPath }) => `${mountPath}/azimuth`);
-        expect(args).toEqual(['server', '--config=/settings/settings.json']);
-        expect(valueOf('AZIMUTH_HOST')).toMatch(/^\$\(POD_NAME\)\./);
+        expect(JSON.stringify(env)).not.toContain('$(POD_NAME)');
         expect(valueOf('AZIMUTH_DISKS') ?? '').toBe(disks.join());
       }
     });

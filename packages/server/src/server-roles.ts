@@ -105,7 +105,7 @@ export class ServerRoles {
     for (;;) {
       const signal = AbortSignal.any([stopped, this.#run.signal]);
       await Promise.all([
-        followMembership(context, this.#contacts.down, signal),
+        followMembership(context, this.#contacts, signal),
         this.#contacts.watch(signal, () => this.#run.abort()),
         this.#histories.keep(signal),
       ]);

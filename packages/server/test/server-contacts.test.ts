@@ -49,3 +49,34 @@ it('looks again who answers each time Raft loses a peer, and calls nobody otherw
 
   expect(warningsByRound).toEqual([0, 0, 0, 1]);
 });
+
+it('a server without roles finds the new metadata node of a restore, once its watch fails', async () => {
+  const identity = { clusterId, zone: 'a', role: 'metadata', nodeId: 'restored' } as const;
+  const authority = await createAuthority(clusterId, systemClock);
+  const tls = await issueCertificate(authority, { identity, addresses: [host] }, systemClock);
+  const peer = await startRpcServer({ tls, clusterId, host, port: 0, logger: silentLogger }, []);
+  const known = { ...identity, host, port: peer.port };
+  const [join, stop, onMoved] = [[] as object[], new AbortController(), jest.fn()];
+  const pauses = [
+    () => join.push({ host, port: peer.port - 1 }),
+    () => {
+      expect(onMoved).not.toHaveBeenCalled();
+      contacts.isOutOfTouch = true;
+    },
+    () => stop.abort(),
+  ];
+  const sleep = (): Promise<unknown> => Promise.resolve(pauses.shift()?.());
+  const context = {
+    config: { join },
+    state: { current: {}, cluster: { clusterId, metadataPeers: [{ ...known, nodeId: 'lost' }] } },
+    nodes: { local: new LocalNodes(), names: [], whyNotReady: () => null },
+    clock: { wallMs: () => systemClock.wallMs(), monotonicMs: () => 0, sleep },
+    logger: silentLogger,
+  } as unknown as ServerContext;
+  const contacts = new ServerContacts(context, tls);
+
+  await contacts.watch(stop.signal, onMoved);
+  await peer.close();
+
+  expect([onMoved.mock.calls.length, pauses.length]).toEqual([1, 1]);
+});

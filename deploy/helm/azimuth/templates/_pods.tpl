@@ -135,16 +135,16 @@ spec:
       args:
         - server
         - --config=/settings/settings.json
+        {{- if $isStateful }}
+        - --name=$(POD_NAME)
+        - --host=$(POD_NAME).{{ include "azimuth.peerDomain" .root }}
+        {{- end }}
       {{- $hasGateway := contains "gateway" .roles }}
       {{- include "azimuth.container" (dict "root" .root "hasRootKey" $hasGateway "hasCredentials" $hasGateway) | nindent 6 }}
-        {{- /* Variables and not arguments, so that a command in a copy of this pod has them too. */}}
+        {{- /* A copy of this pod for a recovery has these variables. It has another name, and no arguments. */}}
         - { name: AZIMUTH_ZONE, value: {{ .zone.name | quote }} }
         - { name: AZIMUTH_ROLES, value: {{ .roles | quote }} }
         - { name: AZIMUTH_LISTEN_HOST, value: 0.0.0.0 }
-        {{- if $isStateful }}
-        - { name: AZIMUTH_NAME, value: $(POD_NAME) }
-        - { name: AZIMUTH_HOST, value: $(POD_NAME).{{ include "azimuth.peerDomain" .root }} }
-        {{- end }}
         {{- if .disks }}
         - { name: AZIMUTH_DISKS, value: "{{ range until .disks }}{{ if . }},{{ end }}/disks/{{ . }}/azimuth{{ end }}" }
         - name: AZIMUTH_IP

@@ -95,11 +95,15 @@ function startController(context: CliContext): Service {
 
 /** Opens the cluster as soon as this pod has joined it. */
 function storeControl(context: CliContext): StoreControl {
-  const admin = new AdminSession(context, [{ data: context.env['AZIMUTH_DATA'] }]);
+  const open = () => new AdminSession(context, [{ data: context.env['AZIMUTH_DATA'] }]);
+  let admin = open();
   return {
     state: () =>
-      admin.call('GetRolloutState', {}).catch((error: unknown) => {
+      admin.call('GetRolloutState', {}).catch(async (error: unknown) => {
         if (!(error instanceof StoreError)) throw error;
+        // After a restore, all metadata nodes are new. The server of this pod finds them.
+        await admin.close();
+        admin = open();
         const gap = 'an answer of the cluster';
         return { gap, maintainedZone: null, isVacated: false, hurtZones: [] };
       }),

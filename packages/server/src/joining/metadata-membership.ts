@@ -23,6 +23,7 @@ import {
   setAside,
 } from './replica-directory';
 import { membershipStep, wantedMember } from './membership-step';
+import type { ServerContacts } from './server-contacts';
 
 const WATCH_MS = 10_000;
 const RETRY_MS = 500;
@@ -32,11 +33,11 @@ const WAITS_FOR_NODE = 'the start of its metadata node';
  * Follows the metadata nodes of the cluster until `signal` aborts. Stores their addresses for the
  * next start, and runs a metadata node on this server while the cluster wants one here.
  *
- * @param down receives the metadata ports of the servers that are down
+ * @param contacts learns which servers are down, and whether the cluster answers at all
  */
 export async function followMembership(
   context: ServerContext,
-  down: Map<string, Address>,
+  contacts: Pick<ServerContacts, 'down' | 'isOutOfTouch'>,
   signal: AbortSignal,
 ): Promise<void> {
   const { config, state, nodes, clock, logger } = context;
@@ -55,8 +56,9 @@ export async function followMembership(
     try {
       const request = { since, waitMs: WATCH_MS, withIdentities: false };
       const answer = await client.watch(request, { timeoutMs: 2 * WATCH_MS, signal });
+      contacts.isOutOfTouch = false;
       if (answer.kind === 'unchanged') continue;
-      noteDown(answer.map, down);
+      noteDown(answer.map, contacts.down);
       state.change({ disks: requiredDisks(disksAtStart, state.current.disks, answer.map) });
       const { metadataNodes } = answer.map;
       if (answer.map.settings !== undefined) {
@@ -68,6 +70,7 @@ export async function followMembership(
       await reportLostHistory(context, client);
       since = answer.version;
     } catch (error) {
+      contacts.isOutOfTouch = true;
       // The roles report a cluster that they cannot reach.
       if (!hasCode(error, 'CANCELLED', 'UNAVAILABLE', 'TIMEOUT') && String(error) !== lastProblem) {
         logger.warn({ error }, 'cannot join the metadata nodes yet; will retry');

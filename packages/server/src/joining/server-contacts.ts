@@ -26,6 +26,8 @@ const IDENTITY_KEPT_MS = 5_000;
 export class ServerContacts {
   /** The metadata ports of the servers that the cluster reports as down, by name. */
   readonly down = new Map<string, Address>();
+  /** True while the watch of `root` fails. A server without roles has no other sign of trouble. */
+  isOutOfTouch = false;
   readonly #context: ServerContext;
   readonly #tls: TlsMaterial;
   /** The metadata nodes that answer at an address of `join`, and not at their recorded one. */
@@ -95,7 +97,7 @@ export class ServerContacts {
     const { state, nodes, clock } = this.#context;
     for (let round = 0; !signal.aborted; round += 1) {
       if (round % ROUNDS_PER_GREETING === 1) await this.greetJoinListIfAlone();
-      const isReady = nodes.whyNotReady() === null;
+      const isReady = nodes.names.length > 0 ? nodes.whyNotReady() === null : !this.isOutOfTouch;
       if ((round === 0 || !isReady) && (await this.#readJoinList())) {
         onMoved();
         return;
