@@ -232,36 +232,37 @@ export class SessionService {
 
   async #answerQuery(request: RequestOf<'query'>): Promise<Buffer> {
     if (request.wantsIndex !== true) return encodeAnswer(await this.#query(request));
-    const { machine } = this.#endpoint(request.group);
-    let confirmedIndex = 0;
-    const result = await this.#query(request, () => {
-      confirmedIndex = machine.visibleIndex;
-    });
-    const logIndex = machine.visibleIndex === confirmedIndex ? confirmedIndex : null;
+    let logIndex: number | null = null;
+    const result = await this.#query(request, (index) => (logIndex = index));
     return encodeRecord({ ok: true, result, logIndex } satisfies SessionResponse);
   }
 
+  /** @param onRead gets the log index at which the result holds, unless the state has changed */
   async #query(
     { group, name, args, sender, split }: RequestOf<'query'>,
-    onConfirmed: () => void = () => undefined,
+    onRead: (logIndex: number) => void = () => undefined,
   ): Promise<unknown> {
     const { root } = this.#options;
     try {
       if (group === 'root') {
         await root.confirm();
         root.requireReadable();
-        onConfirmed();
+        onRead(root.machine.visibleIndex);
         return queryRoot(root.commands.state, name as RootQueryName, args as never);
       }
       const endpoint = this.#indexEndpoint(group);
       await endpoint.confirm();
-      onConfirmed();
+      const { commands, machine } = endpoint;
+      const { visibleIndex } = machine;
       const release = RANGE_QUERIES.has(name) ? await this.#awaitRange(sender) : null;
       try {
         endpoint.requireReadable();
         if (name === 'OpenScan') this.#held.hold(args as never);
-        const { state } = endpoint.commands;
-        return await queryIndex(state, name as IndexQueryName, args as never, split);
+        const reading = queryIndex(commands.state, name as IndexQueryName, args as never, split);
+        // Under load, each wait lets further entries in. A backup needs the index all the same.
+        const result: unknown = reading instanceof Promise ? await reading : reading;
+        if (machine.visibleIndex === visibleIndex) onRead(visibleIndex);
+        return result;
       } finally {
         release?.();
       }
