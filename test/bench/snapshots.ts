@@ -117,7 +117,13 @@ async function measureSteadiness(
     runProgram(['backup', ...args, '--data', servers[0].data], ROOT);
   let created: Promise<string> = Promise.resolve('');
   while (rates.length * WINDOW_MS < forMs) {
-    if (rates.length === backupStart) created = backup('create').catch(String);
+    if (rates.length === backupStart)
+      created = backup('create')
+        .catch((error: unknown) => {
+          process.exitCode = 1;
+          return `FAILED: ${String(error)}`;
+        })
+        .then((text) => `${text.trim()}\nthe backup ended after ${rates.length} windows`);
     const [before, cpuBefore] = [load.count, process.cpuUsage()];
     await pause(WINDOW_MS);
     const { user, system } = process.cpuUsage(cpuBefore);
