@@ -92,23 +92,26 @@ async function killWorkers({ site, load }: Stage): Promise<void> {
   }
 }
 
-/** With zone b down too, a commit needs the Raft log of zone a, and a read its other disk. */
+/**
+ * With zone b down too, a write needs the Raft log of zone a, and its other disk. Older objects
+ * then lack three of their six shards.
+ */
 async function freezeDisk({ site, load, disks }: Stage): Promise<void> {
   const { mountPoint } = disks.at(-1)!;
+  const read = (Key: string): Promise<Uint8Array> =>
+    soon(PATIENCE_MS, async () => {
+      const { Body } = await site.client('a').getObject({ Bucket: BUCKET, Key });
+      return Body!.transformToByteArray();
+    });
   execFileSync('fsfreeze', ['--freeze', mountPoint]);
   try {
     await pause(FROZEN_MS);
     await load.advance(30, PATIENCE_MS);
+    await read('large');
     await site.server('b').stop('SIGKILL');
-    await soon(PATIENCE_MS, () =>
-      site.client('a').putObject({ Bucket: BUCKET, Key: 'small', Body: 'x' }),
-    );
-    await soon(PATIENCE_MS, () =>
-      site
-        .client('a')
-        .getObject({ Bucket: BUCKET, Key: 'large' })
-        .then(({ Body }) => Body!.transformToByteArray()),
-    );
+    const [Key, Body] = ['beside', site.random.bytes(300_000)];
+    await soon(PATIENCE_MS, () => site.client('a').putObject({ Bucket: BUCKET, Key, Body }));
+    assert.ok(Body.equals(await read(Key)));
   } finally {
     execFileSync('fsfreeze', ['--unfreeze', mountPoint]);
   }

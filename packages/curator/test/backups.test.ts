@@ -1,4 +1,4 @@
-import { BackupCatalog, MINUTE_MS, newestOnDisks } from '@azimuth/backup';
+import { BackupCatalog, BACKUPS_MAX, MINUTE_MS, newestOnDisks } from '@azimuth/backup';
 import type { DiskStore } from '@azimuth/backup';
 import { seededRandom, StoreError } from '@azimuth/common';
 import { ObjectKeys } from '@azimuth/encryption';
@@ -246,15 +246,17 @@ describe('deleted shards', () => {
     expect(cluster.shards.size).toBe(0);
   });
 
-  it('are given up again and again without filling the catalog', async () => {
+  it('are given up again and again, and such backups go early only when the catalog is nearly full', async () => {
     const { deleting, catalog, after } = await begin();
-    for (let round = 0; round < 20; round += 1) {
+    await catalog.change(({ settings }) => ({ settings: { ...settings, keepMinutes: 6_000 } }));
+    const counts: number[] = [];
+    for (let round = 0; round < BACKUPS_MAX + 10; round += 1) {
       await after(5);
       await deleting.holds.release(catalog.current.backups);
+      counts.push(catalog.current.backups.length);
     }
-    await after(0);
-    const minutes = catalog.current.backups.map(({ asOfMs }) => (asOfMs - START_MS) / MINUTE_MS);
-    expect(minutes).toEqual([5, 65, 100]);
+    expect([counts[99], Math.max(...counts), counts.at(-1)]).toEqual([100, 195, 33]);
+    expect(catalog.current.failure).toBeNull();
   });
 
   it('do not count twice when their index group has split', async () => {

@@ -1,5 +1,5 @@
 import { seededRandom } from '@azimuth/common';
-import { DELETION_HOLD } from '@azimuth/records';
+import { DELETION_HOLD, PAUSED_JOB } from '@azimuth/records';
 
 import { StraySearch } from '../src/garbage/collect-strays';
 import { backfillGroup } from '../src/moves/backfill';
@@ -234,7 +234,7 @@ describe('strays', () => {
     expect(await isThere()).toBe(false);
   });
 
-  it('of a group that was removed go when their blob is dead, but not during a hold', async () => {
+  it('of a group that was removed go when their blob is dead, but not in a hold or pause', async () => {
     const dead = cluster.putBlob(BYTES, 1, { isReferenced: false });
     const live = cluster.putBlob(BYTES, 1);
     const context = cluster.context();
@@ -247,6 +247,7 @@ describe('strays', () => {
     expect(await left()).toEqual([true, true]);
     cluster.nowMs += DAY_MS + 1;
     expect(await left(new Map([[DELETION_HOLD, 'true']]))).toEqual([true, true]);
+    expect(await left(new Map([[`${PAUSED_JOB}/orphans`, '9e15']]))).toEqual([true, true]);
     cluster.testimony = () => null;
     expect(await left()).toEqual([true, true]);
     cluster.testimony = (_, honest) => honest;

@@ -1,11 +1,12 @@
 /** When backups are taken and removed. Pure. */
-import { MINUTE_MS, newestOnDisks, zonesWithoutCopy } from '@azimuth/backup';
+import { BACKUPS_MAX, MINUTE_MS, newestOnDisks, zonesWithoutCopy } from '@azimuth/backup';
 import type { BackupEntry, Catalog } from '@azimuth/backup';
 import { isDiskWritable } from '@azimuth/placement';
 import type { ClusterMap } from '@azimuth/placement';
 
 /** The wait before the first backup, after a failure, and when the newest backup is not enough. */
 const SOON_MS = 5 * MINUTE_MS;
+const CROWDED_BACKUPS = BACKUPS_MAX - 5;
 
 interface Circumstances {
   readonly map: ClusterMap;
@@ -40,15 +41,16 @@ export function isBackupDue(
 /**
  * Returns the backups that stay in the catalog. The newest on the disks always does, but without a
  * schedule its shards are not kept for ever. When backups give up their shards, they come every few
- * minutes. Only one of these stays for each interval, or they would fill the catalog.
+ * minutes. Before they fill the catalog, only one of them stays for each interval.
  */
 export function retainedBackups(catalog: Catalog, nowMs: number): readonly BackupEntry[] {
   const { everyMinutes, keepMinutes } = catalog.settings;
   const newest = newestOnDisks(catalog);
+  const isCrowded = catalog.backups.length >= CROWDED_BACKUPS;
   let previousMs = -Infinity;
   return catalog.backups.flatMap((each) => {
     if (each.elsewhere === null && each.result !== null) {
-      const isExtra = each.asOfMs < previousMs + everyMinutes * MINUTE_MS;
+      const isExtra = isCrowded && each.asOfMs < previousMs + everyMinutes * MINUTE_MS;
       if (isExtra && !each.keepsShards && each !== newest) return [];
       previousMs = each.asOfMs;
     }

@@ -1,7 +1,7 @@
 import { isUnreferenced } from '@azimuth/clients';
 import type { Resolution } from '@azimuth/clients';
 import { required, StoreError } from '@azimuth/common';
-import { isDeletionHeld } from '@azimuth/jobs';
+import { isDeletionHeld, isPaused } from '@azimuth/jobs';
 import { leavingIntent } from '@azimuth/placement';
 import type { BlobId, DiskId, PlacementGroup } from '@azimuth/placement';
 import { createdMsOfBlob } from '@azimuth/records';
@@ -60,7 +60,8 @@ export class StraySearch {
       const group = view.map().groups.get(pgId);
       if (group !== undefined && disksOfGroup(group).includes(diskId)) continue;
       const slots = group?.slots ?? [];
-      const isHeld = areStraysHeld(context, { pgId, slots });
+      const isHeld =
+        group === undefined ? areLeftoversHeld(context, pgId) : areStraysHeld(context, group);
       const state = [node.incarnation, isHeld, ...readableDisks(view.map(), slots)].join();
       let visit = known?.groups.get(pgId);
       if (visit === undefined || isDue(visit, state)) {
@@ -72,6 +73,12 @@ export class StraySearch {
     }
     this.#disks.set(diskId, { state: node.incarnation, nextMs: nowMs + ASK_INTERVAL_MS, groups });
   }
+}
+
+/** They may be the only shards of their blobs, so they wait like orphans too. */
+function areLeftoversHeld(context: CuratorContext, pgId: number): boolean {
+  const { view, clock } = context;
+  return areStraysHeld(context, { pgId, slots: [] }) || isPaused(view, 'orphans', clock.wallMs());
 }
 
 function areStraysHeld(context: CuratorContext, group: GroupSlots): boolean {
@@ -115,11 +122,14 @@ async function collectLeftovers(
   pgId: number,
   diskId: DiskId,
 ): Promise<void> {
-  const group = { pgId, slots: [] };
-  for await (const page of listGroup(context, group, [diskId])) {
-    const dead = await deadBlobs(context, page, await resolveBlobs(context, page));
-    for (const { blob, found } of dead) {
-      if (context.view.map().groups.has(pgId) || areStraysHeld(context, group)) return;
+  const { view, throttle, logger, signal } = context;
+  logger.info({ pgId, diskId }, 'collecting the shards of a placement group that the map lacks');
+  for await (const page of listGroup(context, { pgId, slots: [] }, [diskId])) {
+    const resolved = await throttle.run(() => resolveBlobs(context, page), signal);
+    for (const { blob, found } of await deadBlobs(context, page, resolved)) {
+      if (view.map().groups.has(pgId)) return;
+      // An error, so that the visit is repeated.
+      if (areLeftoversHeld(context, pgId)) throw new StoreError('UNAVAILABLE', { pgId });
       for (const { shardIndex } of found)
         await deleteStray(context, diskId, blob.blobId, shardIndex);
     }

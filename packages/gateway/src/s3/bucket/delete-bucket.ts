@@ -79,7 +79,17 @@ async function giveUp(
   context: OperationContext,
 ): Promise<void> {
   await markDeleting(bucket, { isDeleting: false, mark }, context);
-  await fence(bucket, { isFenced: false, mark }, context);
+  // Nobody tries again, so a group that fails must not keep the others fenced.
+  const args = { bucketId: bucket.bucketId, isFenced: false, mark };
+  const failures: unknown[] = [];
+  await inEachGroup(context, (group) =>
+    context.metadata.index(group, 'FenceBucket', args).catch((error: unknown) => {
+      // This one must reach `inEachGroup`, which then asks the groups after the split.
+      if (hasCode(error, 'WRONG_GROUP')) throw error;
+      failures.push(error);
+    }),
+  );
+  if (failures.length > 0) throw failures[0];
 }
 
 async function remove(
