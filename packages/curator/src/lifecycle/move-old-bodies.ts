@@ -7,8 +7,7 @@ import type { IndexQueries } from '@azimuth/records';
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 
-/** A move costs about as much as a PUT. So few leave a busy cluster nearly all its capacity. */
-const MOVES_AT_A_TIME = 8;
+const MOVES_AT_A_TIME = 32;
 /** After a failure, the walk through the old bodies begins anew, but not more often than this. */
 export const REWIND_AFTER_MS = 3_600_000;
 /** For the failures of other curators. It is rare, because it reads all that can never move. */
