@@ -2,9 +2,8 @@ import { BackupCatalog, MINUTE_MS } from '@azimuth/backup';
 import type { BackupEntry } from '@azimuth/backup';
 import type { DocumentAccess } from '@azimuth/clients';
 import { sumOf } from '@azimuth/common';
+import type { PlacementGroup } from '@azimuth/placement';
 import { createdMsOfBlob } from '@azimuth/records';
-
-import type { GroupSlots } from '../shards/group-listing';
 
 /** The clocks of the leaders of two groups differ by less than this. */
 const LEADER_SKEW_MS = MINUTE_MS;
@@ -94,7 +93,7 @@ export class BackupHolds {
   }
 
   /** Returns since when this curator has seen the group on its present disks. */
-  placedSinceMs({ pgId, slots }: GroupSlots, nowMs: number): number {
+  placedSinceMs({ pgId, slots }: Pick<PlacementGroup, 'pgId' | 'slots'>, nowMs: number): number {
     const known = this.#placements.get(pgId);
     if (known?.slots === slots.join()) return known.sinceMs;
     this.#placements.set(pgId, { slots: slots.join(), sinceMs: nowMs });

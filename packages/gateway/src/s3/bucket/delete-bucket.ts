@@ -33,7 +33,7 @@ export const deleteBucket: Operation = {
     const { mark } = await context.changePace.change(bucket, () =>
       markDeleting(bucket, { isDeleting: true }, context),
     );
-    const isEmpty = await fence(bucket, { isFenced: true, mark }, context);
+    const isEmpty = await fence(bucket, mark, context);
     if (!isEmpty) {
       await giveUp(bucket, mark, context);
       throw notEmpty(bucket, await hasObjects(bucket, request, context));
@@ -59,11 +59,11 @@ async function hasObjects(
 /** Sets or lifts the fences of all groups. Returns true when no group has a version left. */
 async function fence(
   { bucketId }: BucketRecord,
-  change: { readonly isFenced: boolean; readonly mark: number },
+  mark: number,
   context: OperationContext,
 ): Promise<boolean> {
   const answers = await inEachGroup(context, (group) =>
-    context.metadata.index(group, 'FenceBucket', { bucketId, ...change }),
+    context.metadata.index(group, 'FenceBucket', { bucketId, isFenced: true, mark }),
   );
   return answers.every((answer) => !answer.hasVersions);
 }
