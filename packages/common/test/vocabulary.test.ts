@@ -73,8 +73,8 @@ describe('mapLimited', () => {
       steps.push(item);
       throw new Error(item);
     });
-    await mapped.catch((error: Error) => steps.push(`threw ${error.message}`));
-    expect(steps).toEqual(['slow', 'threw failing']);
+    await mapped.catch((error: unknown) => steps.push(String(error)));
+    expect(steps).toEqual(['slow', 'Error: failing']);
   });
 });
 

@@ -59,9 +59,10 @@ export class StraySearch {
     for (const pgId of await control.listGroups(node, diskId, signal)) {
       const group = view.map().groups.get(pgId);
       if (group !== undefined && disksOfGroup(group).includes(diskId)) continue;
-      const slots = group?.slots ?? [];
-      const isHeld =
-        group === undefined ? areLeftoversHeld(context, pgId) : areStraysHeld(context, group);
+      const { slots, isHeld } =
+        group === undefined
+          ? { slots: [], isHeld: areLeftoversHeld(context, pgId) }
+          : { slots: group.slots, isHeld: areStraysHeld(context, group) };
       const state = [node.incarnation, isHeld, ...readableDisks(view.map(), slots)].join();
       let visit = known?.groups.get(pgId);
       if (visit === undefined || isDue(visit, state)) {

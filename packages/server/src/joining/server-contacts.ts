@@ -97,7 +97,7 @@ export class ServerContacts {
     const { state, nodes, clock } = this.#context;
     for (let round = 0; !signal.aborted; round += 1) {
       if (round % ROUNDS_PER_GREETING === 1) await this.greetJoinListIfAlone();
-      const isReady = nodes.names.length > 0 ? nodes.whyNotReady() === null : !this.isOutOfTouch;
+      const isReady = this.#isReady();
       if ((round === 0 || !isReady) && (await this.#readJoinList())) {
         onMoved();
         return;
@@ -124,6 +124,11 @@ export class ServerContacts {
       const isCalm = isReady && addresses.length === 0;
       await clock.sleep(isCalm ? untilBeatMs(clock) : ROUND_MS, signal).catch(() => undefined);
     }
+  }
+
+  #isReady(): boolean {
+    const { nodes } = this.#context;
+    return nodes.names.length > 0 ? nodes.whyNotReady() === null : !this.isOutOfTouch;
   }
 
   /** Puts the new addresses into the state. The cluster may still report the old ones. */

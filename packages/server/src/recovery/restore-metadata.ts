@@ -99,9 +99,7 @@ async function restoringServer(
   const known = kept ?? (disk === undefined ? found : { name: disk.nodeId, zone: disk.zone });
   // The restored log is another log, so it gets a new id.
   const fresh = freshState(config, known, requireKeys(config).rootKey, systemRandom);
-  const ownZone = (disk ?? kept)?.zone ?? fresh.zone;
-  if (fresh.zone !== ownZone)
-    throw invalidArgument(`this server is in zone ${ownZone}`, `give --zone ${ownZone}`);
+  requireZone(fresh.zone, disk ?? kept);
   const metadataPeers = kept?.cluster.metadataPeers ?? [ownNode(config, fresh)];
   const cluster = { clusterId, region, indexGroups, metadataPeers };
   requireOwnDisks(config, { ...fresh, cluster }, disks);
@@ -110,6 +108,11 @@ async function restoringServer(
   const join = [...config.join, ...source.servers];
   const state = { ...fresh, address, disks: keptDisks, cluster, indexHosts: kept?.indexHosts };
   return requireSurvivor({ ...config, join }, state, source.aboveEpoch);
+}
+
+function requireZone(zone: string, known: { readonly zone: string } | null): void {
+  if (known !== null && known.zone !== zone)
+    throw invalidArgument(`this server is in zone ${known.zone}`, `give --zone ${known.zone}`);
 }
 
 function requireSameServer(

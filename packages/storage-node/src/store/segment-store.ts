@@ -44,7 +44,7 @@ import { DamageReports } from './damage-reports';
 import { KeyedMutex } from './keyed-mutex';
 import { memoryTarget } from './memory-target';
 import { recoverStore } from './recover-store';
-import { isSameAttributes, READ_PIECE_BYTES, SegmentShardReader } from './segment-shard-reader';
+import { isSameAttributes, SegmentShardReader } from './segment-shard-reader';
 import type { ShardReader, ShardStoreStatistics, ShardUpload, ShardVerdict } from './shard-store';
 import { NO_ATTRIBUTES, requireValid, requireValidRange } from './shard-validity';
 import type { StoreObserver } from './store-observer';

@@ -56,7 +56,7 @@ async function hasObjects(
   return pages.some((page) => page.entries.length > 0);
 }
 
-/** Sets or lifts the fences of all groups. Returns true when no group has a version left. */
+/** Sets the fences of all groups. Returns true when no group has a version left. */
 async function fence(
   { bucketId }: BucketRecord,
   mark: number,
