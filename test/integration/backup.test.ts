@@ -73,8 +73,12 @@ it('restores from its own disk, and refuses a damaged backup before it changes a
   };
   expect(restored).toMatchObject({ plan: { server: { hasReplica: true } }, isDone: true });
   await server.restart();
-  // The restored catalog knows this backup only as unfinished.
-  expect(await server.azimuth('backup', 'verify')).toContain(restored.plan.id);
+  // The restored catalog knows this backup only as unfinished, so the server soon takes another.
+  // Either may be verified, but no older one. Ids begin with the time.
+  const verified = /the backup (\S+) can be restored/.exec(
+    await server.azimuth('backup', 'verify'),
+  );
+  expect([restored.plan.id, verified?.[1] ?? ''].sort()[0]).toBe(restored.plan.id);
   for (const [Key, Body] of BODIES) expect(Body.equals(await server.read(Bucket, Key))).toBe(true);
   // Until the restore is finished, the older backups may be the only ones of the lost history.
   const elsewhere = join(server.directory, 'elsewhere');
