@@ -8,7 +8,8 @@ import type {
 } from '@azimuth/records';
 import { VirtualClock } from '@azimuth/testkit';
 
-import type { WatchingMetadataClient, WatchRequest } from '../src/metadata/session-metadata-client';
+import type { WatchingMetadataClient } from '../src/metadata/session-metadata-client';
+import type { WatchRequest } from '../src/metadata/shared-watch';
 import { createClusterView } from '../src/view/watched-cluster-view';
 
 const EMPTY = {

@@ -18,7 +18,7 @@ export { injectDiskFault, NO_FAULTS, openFaults, steppedClock } from './process/
 export type { DiskAccess, DiskFaultOptions, Faults, FaultSource } from './process/faults';
 export { createLogger, silentLogger } from './logger';
 export type { LogFields, Logger, LogLevel } from './logger';
-export { mapLimited } from './limits/map-limited';
+export { mapLimited, tryAll } from './limits/map-limited';
 export { offAbort, onAbort, unlessAborted } from './on-abort';
 export { Pace, PaceCore } from './limits/pace';
 export type { PaceCost, PaceLimits } from './limits/pace';

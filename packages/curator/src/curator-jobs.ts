@@ -108,6 +108,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
   const conversion = new Conversion(clock);
   const reporter = new ProgressReporter();
   const strays = new StraySearch();
+  const liftedFences = new Map<string, number>();
   const sinceMs = shared.leaderNowMs();
   return [
     job('repair', 1_000, (c) => repairOutbox(c, repairs)),
@@ -127,7 +128,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     job('orphans', 60_000, (c) => findOrphans(c, candidates)),
     job('orphans', 60_000, (c) => revisitOrphans(c, candidates)),
     job('findings', 5_000, (c) => reportFindings(c, findings)),
-    job('buckets', 30_000, finishBucketDeletions),
+    job('buckets', 30_000, (c) => finishBucketDeletions(c, liftedFences)),
     job('event-logs', 60_000, removeEventLogs),
     listenersSweep(shared),
     scans('scans', 2_000, (c) => runningScans(c, REQUESTED_SCANS)),

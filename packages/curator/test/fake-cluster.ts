@@ -323,10 +323,10 @@ export class FakeCluster {
         const pieces: Buffer[] = [];
         let isAborted = false;
         return {
-          write: async (block) => {
+          write: async (...blocks) => {
             await Promise.resolve();
             this.#reach('write', address.diskId);
-            pieces.push(Buffer.from(block));
+            pieces.push(Buffer.concat(blocks));
           },
           finish: async () => {
             await Promise.resolve();

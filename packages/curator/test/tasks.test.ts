@@ -627,6 +627,29 @@ describe('scrub findings', () => {
     expect(cluster.outbox).toMatchObject([{ kind: 'repair', shardIndexes: [1] }]);
     expect(cluster.outbox[0]!.blob.blobId).toBe(blob.blobId);
   });
+
+  it('are asked of every disk but those whose recent heartbeat counts none', async () => {
+    const context = cluster.context();
+    const [damaged, silent, unheard, ...intact] = [...context.view.map().disks.keys()];
+    const heard = (ageMs: number, corruptShards: number) => (diskId: string | undefined) => ({
+      ageMs,
+      disks: [{ diskId, corruptShards }],
+    });
+    const storage = [heard(0, 1)(damaged), heard(9_000, 0)(silent), ...intact.map(heard(900, 0))];
+    const asked: string[] = [];
+    await reportFindings(
+      {
+        ...context,
+        metadata: { ...context.metadata, status: () => Promise.resolve([{ storage } as never]) },
+        control: {
+          ...context.control,
+          listFindings: (_node, diskId) => Promise.resolve(void asked.push(diskId)).then(() => []),
+        },
+      },
+      new RetrySchedule(context.clock, 600_000),
+    );
+    expect(asked).toEqual([damaged, silent, unheard]);
+  });
 });
 
 describe('abandoned bucket deletions', () => {
@@ -644,7 +667,7 @@ describe('abandoned bucket deletions', () => {
   it('are finished when the bucket is empty; uploads are aborted', async () => {
     cluster.buckets = [{ ...bucket, deletingSinceMs: cluster.nowMs - 60_001 }];
     cluster.uploads.set('index-1/b1', ['u1']);
-    await finishBucketDeletions(cluster.context());
+    await finishBucketDeletions(cluster.context(), new Map());
     expect(cluster.rootCommands).toEqual([{ name: 'RemoveBucket', args: { name: 'photos' } }]);
     expect(cluster.fenced.size).toBe(3);
     expect(cluster.uploads.size).toBe(0);
@@ -653,14 +676,28 @@ describe('abandoned bucket deletions', () => {
   it('are undone when any group still holds a version', async () => {
     cluster.buckets = [{ ...bucket, deletingSinceMs: cluster.nowMs - 60_001 }];
     cluster.bucketsWithVersions.add('index-2/b1');
-    await finishBucketDeletions(cluster.context());
+    await finishBucketDeletions(cluster.context(), new Map());
     expect(cluster.rootCommands.map(({ name }) => name)).toEqual(['MarkBucketDeleting']);
     expect(cluster.fenced.size).toBe(0);
   });
 
+  it('leave no fence when a group failed while they were given up', async () => {
+    cluster.buckets = [{ ...bucket, deletingSinceMs: null }];
+    cluster.fenced.add('index-0/b1').add('index-2/b1');
+    let fences = 0;
+    cluster.gate = (call) => {
+      if (call === 'FenceBucket' && (fences += 1) === 1) throw new StoreError('UNAVAILABLE');
+    };
+    const lifted = new Map<string, number>();
+    await expect(finishBucketDeletions(cluster.context(), lifted)).rejects.toThrow('UNAVAILABLE');
+    expect([...cluster.fenced]).toEqual(['index-0/b1']);
+    for (let run = 0; run < 2; run += 1) await finishBucketDeletions(cluster.context(), lifted);
+    expect([cluster.fenced.size, fences]).toEqual([0, 6]);
+  });
+
   it('are left to their gateway for a minute', async () => {
     cluster.buckets = [{ ...bucket, deletingSinceMs: cluster.nowMs - 60_000 }];
-    await finishBucketDeletions(cluster.context());
+    await finishBucketDeletions(cluster.context(), new Map());
     expect(cluster.rootCommands).toEqual([]);
     expect(cluster.fenced.size).toBe(0);
   });
@@ -673,7 +710,7 @@ describe('abandoned bucket deletions', () => {
       fences += 1;
       if (fences === 3) throw new StoreError('UNAVAILABLE');
     };
-    await expect(finishBucketDeletions(cluster.context())).rejects.toThrow('UNAVAILABLE');
+    await expect(finishBucketDeletions(cluster.context(), new Map())).rejects.toThrow('UNAVAILABLE');
     expect(cluster.rootCommands).toEqual([]);
   });
 });

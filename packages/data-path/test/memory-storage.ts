@@ -123,16 +123,16 @@ class MemoryShardWriter implements ShardWriter {
     this.#target = target;
   }
 
-  async write(block: Uint8Array): Promise<void> {
-    const before = Buffer.from(block);
-    this.#storage.lentBlocks.add(block);
+  async write(...blocks: Uint8Array[]): Promise<void> {
+    const before = Buffer.concat(blocks);
+    for (const block of blocks) this.#storage.lentBlocks.add(block);
     try {
       await this.#suffer();
-      if (!before.equals(block)) throw new Error('a block was changed while it was being sent');
+      if (!before.equals(Buffer.concat(blocks))) throw new Error('a block was changed while it was being sent');
       this.#blocks.push(before);
-      this.#receivedBytes += block.length;
+      this.#receivedBytes += before.length;
     } finally {
-      this.#storage.lentBlocks.delete(block);
+      for (const block of blocks) this.#storage.lentBlocks.delete(block);
     }
   }
 

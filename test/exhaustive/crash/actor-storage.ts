@@ -142,7 +142,8 @@ class LocalShardWriter implements ShardWriter {
     this.#checksums = new PageChecksums(options.attributes.shardSizeBytes);
   }
 
-  async write(block: Uint8Array): Promise<void> {
+  async write(...blocks: Uint8Array[]): Promise<void> {
+    const block = Buffer.concat(blocks);
     this.#requireOpen();
     this.#checksums.update(block);
     await this.#perform('write', (upload) => copyInto(upload, block));

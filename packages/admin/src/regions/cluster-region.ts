@@ -1,6 +1,6 @@
 import { replicationTargetsOf } from '@azimuth/bucket-rules';
 import { indexGroupsOf } from '@azimuth/clients';
-import { invalidArgument, mapLimited, sumOf } from '@azimuth/common';
+import { invalidArgument, mapLimited, sumOf, tryAll } from '@azimuth/common';
 import { regionStateOf } from '@azimuth/placement';
 import type { RegionState } from '@azimuth/placement';
 import type { BucketRecord, RuleBacklog } from '@azimuth/records';
@@ -46,7 +46,7 @@ export class ClusterRegion implements RegionAccess {
     const expectedEpoch = (await this.state())?.epoch ?? 0;
     this.#changed = await metadata.root('SetRegionMode', { mode, expectedEpoch });
     const { epoch } = this.#changed;
-    await mapLimited(indexGroupsOf(map), PARALLEL_MAX, (group) =>
+    await tryAll(indexGroupsOf(map), PARALLEL_MAX, (group) =>
       metadata.index(group, 'FenceRegion', { mode, epoch }),
     );
   }

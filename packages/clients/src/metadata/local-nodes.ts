@@ -7,6 +7,7 @@ import { SilentPeers } from '../storage/silent-peers';
 import type { StorageClient } from '../storage/storage-client';
 import { SeenHistory } from './seen-history';
 import type { MetadataSession } from './session-table';
+import { SharedWatch } from './shared-watch';
 
 /** The transfers of a storage node in this process. */
 export type LocalShards = Pick<StorageClient, 'openShard' | 'readShard'>;
@@ -27,6 +28,7 @@ export class LocalNodes {
   readonly storage = new Map<string, (caller: Role) => LocalShards>();
   readonly silentPeers = new SilentPeers();
   readonly seen = new SeenHistory();
+  readonly watch = new SharedWatch();
   /** The owner of the process sets this, if it can bring a stale metadata node back. */
   onStale: (staleness: Staleness) => void = () => undefined;
   /** Called each time a Raft stream to that address breaks or cannot be opened. */

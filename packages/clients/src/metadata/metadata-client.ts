@@ -78,8 +78,10 @@ export interface MetadataClient {
     options?: CallOptions,
   ): Promise<BlobWitnesses>;
 
-  /** One status for each reachable metadata node. */
-  status(options?: CallOptions): Promise<readonly MetadataStatus[]>;
+  /** One status for each reachable metadata node; with `isRootOnly`, for those that hold `root`. */
+  status(
+    options?: CallOptions & { readonly isRootOnly?: boolean },
+  ): Promise<readonly MetadataStatus[]>;
 
   close(): Promise<void>;
 }

@@ -37,6 +37,7 @@ import type { NodeAddress } from './node-address';
 import { SeenHistory } from './seen-history';
 import { SessionTable } from './session-table';
 import type { MetadataSession } from './session-table';
+import type { SendWatch, WatchRequest } from './shared-watch';
 
 const TIMEOUT_MS = 10_000;
 /** A leader that does not answer for this long may be dead, so another node is asked. */
@@ -73,8 +74,6 @@ export interface MetadataClientOptions {
   readonly random: Random;
   readonly logger: Logger;
 }
-
-export type WatchRequest = Omit<Extract<SessionRequest, { kind: 'watch' }>, 'kind'>;
 
 /** Called when `nodeId` answered. `groups` is null when the node refused to say who leads. */
 export type LeadersListener = (nodeId: string, groups: readonly GroupLeader[] | null) => void;
@@ -141,12 +140,13 @@ export class SessionMetadataClient implements MetadataClient {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #seen: SeenHistory | undefined;
+  readonly #local: LocalAccess | undefined;
   /** The cluster's time minus our wall clock, when a node last told us. 0 before that. */
   #clockOffsetMs = 0;
 
   constructor(
     sessions: ReadonlyMap<string, MetadataSession>,
-    options: Pick<MetadataClientOptions, 'clock' | 'random'> & {
+    options: Pick<MetadataClientOptions, 'clock' | 'random' | 'local'> & {
       /**
        * Opens sessions to nodes that are not in `sessions`. Without it only those nodes are used.
        */
@@ -159,6 +159,7 @@ export class SessionMetadataClient implements MetadataClient {
     this.#clock = options.clock;
     this.#random = options.random;
     this.#seen = options.seen;
+    this.#local = options.local;
   }
 
   root: MetadataClient['root'] = (name, args, options) =>
@@ -186,11 +187,16 @@ export class SessionMetadataClient implements MetadataClient {
 
   /** A long poll: answers at the next change after `since`, or after `waitMs`. */
   async watch(request: WatchRequest, options?: CallOptions): Promise<WatchResult> {
-    const asked = { kind: 'watch' as const, ...request, takesSettings: true };
-    const poll = { body: encodeRecord(asked), waitMs: request.waitMs };
-    const body = encodeRecord({ ...asked, waitMs: 0 });
-    const sent = this.#send({ group: 'root', body, poll, waitMs: 0, reissue: null }, options);
-    const result = (await sent) as WatchResult;
+    const send: SendWatch = (fields) => {
+      const asked = { kind: 'watch' as const, ...fields, takesSettings: true };
+      const poll = { body: encodeRecord(asked), waitMs: fields.waitMs };
+      const body = encodeRecord({ ...asked, waitMs: 0 });
+      const watch = { group: 'root', body, poll, waitMs: 0, reissue: null };
+      return this.#send(watch, options) as Promise<WatchResult>;
+    };
+    const local = this.#local;
+    const part = local?.caller.role === 'gateway' ? 'lead' : 'follow';
+    const result = await (local?.nodes.watch[part](request, send, this.#clock) ?? send(request));
     this.#seen?.advance(result.history);
     if (result.kind !== 'unchanged') this.follow(result.map.metadataNodes);
     return result;
@@ -255,9 +261,10 @@ export class SessionMetadataClient implements MetadataClient {
     return { nodeCount: hosts.length, witnesses: answers as BlobWitness[] };
   }
 
-  async status(options?: CallOptions): Promise<readonly MetadataStatus[]> {
-    return (await this.#askAll({ kind: 'status' }, options)) as MetadataStatus[];
-  }
+  status: MetadataClient['status'] = async (options) => {
+    const only = options?.isRootOnly === true ? this.#sessions.hostsOf('root') : undefined;
+    return (await this.#askAll({ kind: 'status' }, options, only)) as MetadataStatus[];
+  };
 
   /**
    * As {@link status}, for some nodes. If each node asked all, each pair would need a connection.

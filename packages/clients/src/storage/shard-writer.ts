@@ -60,7 +60,7 @@ export class HttpShardWriter implements ShardWriter {
     onAbort(options.signal, this.#cancel);
   }
 
-  async write(block: Uint8Array): Promise<void> {
+  async write(...blocks: Uint8Array[]): Promise<void> {
     this.#throwFailure();
     // The node may be silent, and an abort must not wait for its session key.
     this.#opening ??= new Promise((resolve, reject) => {
@@ -69,10 +69,12 @@ export class HttpShardWriter implements ShardWriter {
     });
     const connection = this.#connection ?? (await this.#opening);
     this.#throwFailure();
-    assert(block.length > 0 && block.length <= this.#missingBytes, 'block beyond the shard');
-    this.#checksums.update(block);
-    this.#missingBytes -= block.length;
-    const pieces: (string | Uint8Array)[] = [block];
+    for (const block of blocks) {
+      assert(block.length > 0 && block.length <= this.#missingBytes, 'block beyond the shard');
+      this.#checksums.update(block);
+      this.#missingBytes -= block.length;
+    }
+    const pieces: (string | Uint8Array)[] = blocks;
     if (this.#unsentHead !== null) pieces.unshift(this.#unsentHead);
     this.#unsentHead = null;
     if (this.#missingBytes === 0) pieces.push(this.#checksums.table());

@@ -68,10 +68,10 @@ export interface ShardCut {
  */
 export interface ShardWriter {
   /**
-   * Sends the next block. Resolves when the buffer may be reused and the connection can take more.
+   * Sends the next blocks. Resolves when they may be reused and the connection can take more.
    * Rejects when the shard has failed; all later calls reject with the same error.
    */
-  write(block: Uint8Array): Promise<void>;
+  write(...blocks: Uint8Array[]): Promise<void>;
   /**
    * Sends the page checksums. Resolves when the storage node has confirmed that the shard is
    * durable.

@@ -26,3 +26,16 @@ export async function mapLimited<T, R>(
   if (failures.length > 0) throw failures[0];
   return results;
 }
+
+/** As {@link mapLimited}, but a failure stops no other task. The first error is thrown at the end. */
+export async function tryAll<T>(
+  items: readonly T[],
+  limit: number,
+  task: (item: T, index: number) => Promise<unknown>,
+): Promise<void> {
+  const failures: unknown[] = [];
+  await mapLimited(items, limit, (item, index) =>
+    task(item, index).catch((error: unknown) => failures.push(error)),
+  );
+  if (failures.length > 0) throw failures[0];
+}

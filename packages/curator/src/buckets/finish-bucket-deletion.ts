@@ -1,3 +1,4 @@
+import { tryAll } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 
 import { indexGroups } from '../curator-context';
@@ -5,16 +6,41 @@ import type { CuratorContext } from '../curator-context';
 import { listBuckets } from './read-buckets';
 
 const UPLOAD_PAGE = 200;
+const GROUPS_AT_A_TIME = 8;
 
 /**
  * Finishes bucket deletions that a gateway has abandoned. Fences every index group again. Then it
  * removes the bucket, or lifts the fences if the bucket still contains a version. Under the fence
  * nothing is added or deleted, so a gateway that is still working comes to the same result.
+ *
+ * Whoever gives a deletion up may fail before it has lifted all fences, which would refuse writes
+ * for ever. So each curator lifts them once more.
+ *
+ * @param lifted by bucket id, the mark whose fences this curator has lifted
  */
-export async function finishBucketDeletions(context: CuratorContext): Promise<void> {
+export async function finishBucketDeletions(
+  context: CuratorContext,
+  lifted: Map<string, number>,
+): Promise<void> {
+  const gone = new Set(lifted.keys());
   for await (const bucket of listBuckets(context)) {
+    const { bucketId, deletingSinceMs, deletionMark } = bucket;
+    gone.delete(bucketId);
     if (isAbandoned(context, bucket)) await finishDeletion(context, bucket);
+    if (deletingSinceMs !== null || deletionMark === (lifted.get(bucketId) ?? 0)) continue;
+    await liftFences(context, bucket);
+    lifted.set(bucketId, deletionMark);
   }
+  for (const bucketId of gone) lifted.delete(bucketId);
+}
+
+/** The mark must be removed by now. The fences of a later mark stay. */
+function liftFences(context: CuratorContext, bucket: BucketRecord): Promise<void> {
+  const { metadata, signal } = context;
+  const fence = { bucketId: bucket.bucketId, isFenced: false, mark: bucket.deletionMark };
+  return tryAll(indexGroups(context), GROUPS_AT_A_TIME, (group) =>
+    metadata.index(group, 'FenceBucket', fence, { signal }),
+  );
 }
 
 function isAbandoned(context: CuratorContext, bucket: BucketRecord): boolean {
@@ -26,10 +52,9 @@ function isAbandoned(context: CuratorContext, bucket: BucketRecord): boolean {
 async function finishDeletion(context: CuratorContext, bucket: BucketRecord): Promise<void> {
   const { metadata, signal, logger } = context;
   const { name, bucketId } = bucket;
-  const groups = indexGroups(context);
   const contents = [];
   const mark = bucket.deletionMark;
-  for (const group of groups) {
+  for (const group of indexGroups(context)) {
     const fence = { bucketId, isFenced: true, mark };
     contents.push({ group, ...(await metadata.index(group, 'FenceBucket', fence, { signal })) });
   }
@@ -37,9 +62,7 @@ async function finishDeletion(context: CuratorContext, bucket: BucketRecord): Pr
     // Remove the mark first. Without it, nobody can remove the bucket after a fence is lifted.
     const takeBack = { name, bucketId, isDeleting: false as const, mark };
     await metadata.root('MarkBucketDeleting', takeBack, { signal });
-    for (const group of groups) {
-      await metadata.index(group, 'FenceBucket', { bucketId, isFenced: false, mark }, { signal });
-    }
+    await liftFences(context, bucket);
     logger.info({ bucket: name }, 'undid an interrupted DeleteBucket');
     return;
   }

@@ -10,6 +10,8 @@ import { shardKey } from '../shards/stray-shards';
 import type { ShardFinding } from '../storage-control';
 
 const FINDINGS_MAX = 500;
+/** An older heartbeat may be one that a deposed leader has kept. */
+const HEARTBEAT_AGE_MS_MAX = 3_000;
 
 /**
  * Turns damaged shards that storage nodes have found into repair work. Each finding is reported
@@ -21,7 +23,7 @@ export async function reportFindings(
   context: CuratorContext,
   reported: RetrySchedule,
 ): Promise<void> {
-  for (const diskId of context.view.map().disks.keys()) {
+  for (const diskId of await disksToAsk(context)) {
     const all = await findingsOf(context, diskId, FINDINGS_MAX).catch((error: unknown) => {
       context.signal.throwIfAborted();
       context.logger.warn(
@@ -34,6 +36,18 @@ export async function reportFindings(
     await reportReferenced(context, fresh);
     for (const shard of fresh) reported.postpone(shardKey(shard));
   }
+}
+
+/** Heartbeats count the findings of each disk, so one question spares a call to every disk. */
+async function disksToAsk({ metadata, view, signal }: CuratorContext): Promise<DiskId[]> {
+  const statuses = await metadata.status({ isRootOnly: true, signal });
+  const intact = new Set(
+    statuses
+      .flatMap(({ storage }) => storage)
+      .flatMap(({ ageMs, disks }) => (ageMs <= HEARTBEAT_AGE_MS_MAX ? disks : []))
+      .flatMap(({ diskId, corruptShards }) => (corruptShards === 0 ? diskId : [])),
+  );
+  return [...view.map().disks.keys()].filter((diskId) => !intact.has(diskId));
 }
 
 /** The damaged shards of the slots that a disk has, among its oldest `limit` findings. */

@@ -1,4 +1,4 @@
-import { hasCode, mapLimited } from '@azimuth/common';
+import { hasCode, tryAll } from '@azimuth/common';
 import type { PlacementGroup } from '@azimuth/placement';
 import type { CheckKind, GroupCheck } from '@azimuth/records';
 
@@ -73,15 +73,12 @@ export async function runChecks(
   parallelMax: number,
   run: (pass: CheckPass) => Promise<void>,
 ): Promise<void> {
-  const failures: unknown[] = [];
-  await mapLimited(checks, parallelMax, async (check) => {
+  await tryAll(checks, parallelMax, async (check) => {
     const { version, groups } = context.view.map();
     const group = groups.get(check.pgId);
     if (group === undefined || version < check.mapVersion || context.signal.aborted) return;
     await run(new CheckPass(context, group, check)).catch((error: unknown) => {
-      if (!hasCode(error, 'PRECONDITION_FAILED')) failures.push(error);
+      if (!hasCode(error, 'PRECONDITION_FAILED')) throw error;
     });
-  });
-  context.signal.throwIfAborted();
-  if (failures.length > 0) throw failures[0];
+  }).finally(() => context.signal.throwIfAborted());
 }

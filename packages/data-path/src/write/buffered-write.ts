@@ -9,7 +9,7 @@ import type { DataPathContext } from '../data-path-context';
 import { chooseGroup, GROUP_WAIT_MS } from './choose-group';
 import type { BlobWrite } from './choose-group';
 import { StripeWriter } from './stripe-writer';
-import type { ChosenGroup, WrittenBlob } from './stripe-writer';
+import type { ChosenGroup, Stripe, WrittenBlob } from './stripe-writer';
 
 /** Zeroes after the data, so that the last stripe of any profile can be cut from the buffer. */
 const PADDING_BYTES = SHARDS_MAX * VECTOR_BYTES;
@@ -76,12 +76,14 @@ async function attemptOnce(
     const { profile, fullStripes, blockBytes, tailBlockBytes } = writer.layout;
     let { dataOffset } = buffer;
     let parityOffset = extra ?? buffer.parityOffset;
+    const stripes: Stripe[] = [];
     for (let stripe = 0; stripe * profile.k * blockBytes < sizeBytes; stripe += 1) {
       const stripeBlockBytes = stripe < fullStripes ? blockBytes : tailBlockBytes;
-      await writer.writeStripe({ dataOffset, parityOffset, blockBytes: stripeBlockBytes });
+      stripes.push({ dataOffset, parityOffset, blockBytes: stripeBlockBytes });
       dataOffset += profile.k * stripeBlockBytes;
       parityOffset += profile.m * stripeBlockBytes;
     }
+    if (stripes.length > 0) await writer.writeStripes(stripes);
     return { blob: writer.blob, ...(await writer.finish()) };
   } catch (error) {
     writer.abort();

@@ -117,7 +117,7 @@ export class StripePipeline {
     try {
       const parityOffset = offset + this.writer.blob.profile.k * blockBytes;
       codec.memory.fill(0, offset + dataBytes, parityOffset);
-      await this.writer.writeStripe({ dataOffset: offset, parityOffset, blockBytes });
+      await this.writer.writeStripes([{ dataOffset: offset, parityOffset, blockBytes }]);
     } finally {
       writePool.free(offset);
     }

@@ -146,25 +146,23 @@ export class StripeWriter {
   }
 
   /**
-   * Encodes a stripe and sends its blocks. The memory may be reused when the promise has settled.
+   * Encodes consecutive stripes, and sends the blocks of each shard in one write. The memory may be
+   * reused when the promise has settled.
    */
-  async writeStripe(stripe: Stripe): Promise<void> {
+  async writeStripes(stripes: readonly Stripe[]): Promise<void> {
     const { k, m } = this.blob.profile;
     if (this.#failure !== null) throw this.#failure;
     const { codec } = this.#context;
-    const { dataOffset, parityOffset, blockBytes } = stripe;
-    if (k > 1 && m > 0) codec.encode({ k, m }, dataOffset, parityOffset, blockBytes);
+    for (const { dataOffset, parityOffset, blockBytes } of k > 1 && m > 0 ? stripes : [])
+      codec.encode({ k, m }, dataOffset, parityOffset, blockBytes);
     const sends: Promise<void>[] = [];
     for (const [shardIndex, writer] of this.#writers) {
-      const offset =
-        k === 1
-          ? dataOffset
-          : shardIndex < k
-            ? dataOffset + shardIndex * blockBytes
-            : parityOffset + (shardIndex - k) * blockBytes;
-      const block = codec.memory.subarray(offset, offset + blockBytes);
+      const blocks = stripes.map((stripe) => {
+        const offset = offsetOfBlock(stripe, k, shardIndex);
+        return codec.memory.subarray(offset, offset + stripe.blockBytes);
+      });
       const tail = required(this.#tails.get(shardIndex), 'tail of the shard');
-      const sent = tail.then(() => this.#send(shardIndex, writer, block));
+      const sent = tail.then(() => this.#send(shardIndex, writer, blocks));
       this.#tails.set(shardIndex, sent);
       sends.push(sent);
     }
@@ -242,10 +240,10 @@ export class StripeWriter {
   }
 
   /** Never rejects: a failed shard is dropped and the others continue. */
-  async #send(shardIndex: number, writer: ShardWriter, block: Uint8Array): Promise<void> {
+  async #send(shardIndex: number, writer: ShardWriter, blocks: Uint8Array[]): Promise<void> {
     if (!this.#writers.has(shardIndex)) return;
     try {
-      await writer.write(block);
+      await writer.write(...blocks);
       this.#progressMs[shardIndex] = this.#context.clock.monotonicMs();
     } catch (error) {
       this.#drop(shardIndex, error);
@@ -361,4 +359,13 @@ export class StripeWriter {
   #throwFailure(): void {
     if (this.#failure !== null) throw this.#failure;
   }
+}
+
+/** Copies have no parity, so all their shards are the one data block. */
+function offsetOfBlock(stripe: Stripe, k: number, shardIndex: number): number {
+  const { dataOffset, parityOffset, blockBytes } = stripe;
+  if (k === 1) return dataOffset;
+  return shardIndex < k
+    ? dataOffset + shardIndex * blockBytes
+    : parityOffset + (shardIndex - k) * blockBytes;
 }

@@ -2,6 +2,7 @@ import { hasCode, StoreError } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
 import type { DiskQueue } from '../disk/disk-queue';
+import { shardName } from '../segment/shard-id';
 import type { ShardId } from '../segment/shard-id';
 import { isLockedError, throwNamed } from './index-backend';
 import type { IndexBackend, IndexDatabase } from './index-backend';
@@ -63,6 +64,8 @@ const NOTHING = Buffer.alloc(0);
 const PAGE_KEYS = 1000;
 /** Each costs a lookup, and a listing may want only a few. */
 const GROUP_PAGE_KEYS = 128;
+/** About half a megabyte. */
+const RECENT_MAX = 1_024;
 
 /**
  * The map from shards to their places on the disk, in LevelDB. The segments are the source of truth
@@ -80,6 +83,8 @@ export class ShardIndex {
   totals = new IndexTotals();
   readonly #backend: IndexBackend;
   readonly #queue: DiskQueue;
+  /** The last lookups of `findToRead` by shard name. A change removes its shard. */
+  readonly #recent = new Map<string, ReturnType<ShardIndex['find']>>();
   #database: IndexDatabase;
   #pending: IndexChange[] = [];
   #lastBatch: Promise<void> = Promise.resolve();
@@ -113,6 +118,7 @@ export class ShardIndex {
     await this.#database.close();
     await this.#backend.destroy();
     this.totals = new IndexTotals();
+    this.#recent.clear();
     this.#database = await this.#backend.open();
   }
 
@@ -148,6 +154,22 @@ export class ShardIndex {
   }
 
   /**
+   * Like `find`, but it remembers the last entries. A large shard is read in many pieces, and each
+   * lookup changes threads twice (X2). A check of the index must use `find`.
+   */
+  findToRead(id: ShardId): ReturnType<ShardIndex['find']> {
+    const name = shardName(id);
+    const known = this.#recent.get(name);
+    if (known !== undefined) return known;
+    const lookup = this.find(id);
+    if (this.#recent.size === RECENT_MAX) this.#recent.clear();
+    this.#recent.set(name, lookup);
+    const forget = (): boolean => this.#recent.delete(name);
+    lookup.then((found) => (found === null || found === 'damaged') && forget(), forget);
+    return lookup;
+  }
+
+  /**
    * Applies changes in order and atomically. Resolves when readers see them. Changes that arrive
    * during a write of a batch share the next batch.
    */
@@ -175,6 +197,7 @@ export class ShardIndex {
     const operations = changes.flatMap(operationsOf);
     await this.#run(() => this.#database.batch(operations));
     for (const change of changes) {
+      if (this.#recent.size > 0) this.#recent.delete(shardName(idOf(change)));
       if (change.kind === 'put') this.totals.count(change.location, 1);
       else if (change.kind === 'delete') this.totals.count(change.location, -1);
     }
@@ -368,8 +391,12 @@ function removalOf(location: ShardLocation): Operation[] {
   return [{ type: 'put', key: removalKey(location), value: encodeLocation(location) }];
 }
 
+function idOf(change: IndexChange): ShardId {
+  return 'location' in change ? change.location.id : change.id;
+}
+
 function operationsOf(change: IndexChange): Operation[] {
-  const { id } = 'location' in change ? change.location : change;
+  const id = idOf(change);
   const { shard, tombstone, finding } = KEY_SPACES;
   switch (change.kind) {
     case 'put':

@@ -1,6 +1,6 @@
 import { PageChecksums } from '@azimuth/clients';
 import type { ShardSumRequest, ShardSumTerm } from '@azimuth/clients';
-import { mapLimited, StoreError } from '@azimuth/common';
+import { StoreError, tryAll } from '@azimuth/common';
 import { VECTOR_BYTES } from '@azimuth/erasure';
 import type { Codec } from '@azimuth/erasure';
 
@@ -73,15 +73,9 @@ export async function combineTerms<Term extends ShardSumTerm>(
  * Waits for all reads, even if one fails, because memory that a socket still fills must not be
  * reused. Then throws the first failure.
  */
-export async function readAll<T>(
+export function readAll<T>(
   items: readonly T[],
   read: (item: T, index: number) => Promise<void>,
 ): Promise<void> {
-  const failures: unknown[] = [];
-  await mapLimited(items, TERMS_AT_A_TIME, (item, index) =>
-    read(item, index).catch((error: unknown) => {
-      failures.push(error);
-    }),
-  );
-  if (failures.length > 0) throw failures[0];
+  return tryAll(items, TERMS_AT_A_TIME, read);
 }

@@ -12,6 +12,7 @@ import {
   offAbort,
   onAbort,
   StoreError,
+  sumOf,
   throwUncaught,
 } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
@@ -225,13 +226,16 @@ class LocalUpload extends LocalExchange implements ShardWriter {
     });
   }
 
-  async write(block: Uint8Array): Promise<void> {
-    assert(block.length <= this.#missingBytes, 'block beyond the shard');
+  async write(...blocks: Uint8Array[]): Promise<void> {
+    const sizeBytes = sumOf(blocks.map(({ length }) => length));
+    assert(sizeBytes <= this.#missingBytes, 'block beyond the shard');
     try {
       const sink = (this.#sink ??= await this.transfer.wait(this.#open()));
-      this.#checksums.update(block);
-      await this.#copy(block, sink);
-      this.#missingBytes -= block.length;
+      for (const block of blocks) {
+        this.#checksums.update(block);
+        await this.#copy(block, sink);
+      }
+      this.#missingBytes -= sizeBytes;
       if (this.#missingBytes > 0) return;
       await this.#copy(this.#checksums.table(), sink);
       this.#onReceived();

@@ -231,7 +231,7 @@ export class SegmentStore implements ScrubSource {
   async openRead(id: ShardId, range: ShardRange): Promise<ShardReader> {
     // Compaction may move the shard between the lookup and the open. Then look it up again.
     for (let attempt = 0; attempt < 3; attempt += 1) {
-      const location = await this.#locateOrFinding(id);
+      const location = this.#requireFound(id, await this.#index.findToRead(id));
       requireValidRange(range, location.attributes.shardSizeBytes);
       const opened = this.#table.acquire(segmentOf(location));
       if (opened === null) continue;
@@ -527,15 +527,15 @@ export class SegmentStore implements ScrubSource {
     return null;
   }
 
-  async #locateOrFinding(id: ShardId): Promise<ShardLocation> {
-    const location = await this.#locateOrDamaged(id);
-    if (location !== null) return location;
+  #requireFound(id: ShardId, location: ShardLocation | null | 'damaged'): ShardLocation {
+    if (location === 'damaged') void this.#damage.metEntry(id);
+    else if (location !== null) return location;
     if (this.#findings.has(id)) throw new StoreError('SHARD_CORRUPT', { ...id });
     throw new StoreError('SHARD_NOT_FOUND', { ...id });
   }
 
   async #lostFile(id: ShardId): Promise<StoreError> {
-    const location = await this.#locateOrFinding(id);
+    const location = this.#requireFound(id, await this.#index.find(id));
     const problem = 'segment file is missing';
     await this.#damage.met(location, problem);
     return new StoreError('SHARD_CORRUPT', { ...id, problem });

@@ -13,7 +13,7 @@ const UPLOADS_PAGE_LENGTH = 1000;
 /**
  * Marks the bucket, fences it in every index group, and then removes it, or lifts the fences again.
  * Behind the fences nothing can be added, so an empty bucket stays empty. When a gateway dies in
- * between, the mark stays, and the curator finishes the deletion or removes the mark.
+ * between or a group fails, the curator finishes the deletion, or lifts the fences.
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteBucket.html
  */
@@ -79,17 +79,8 @@ async function giveUp(
   context: OperationContext,
 ): Promise<void> {
   await markDeleting(bucket, { isDeleting: false, mark }, context);
-  // Nobody tries again, so a group that fails must not keep the others fenced.
   const args = { bucketId: bucket.bucketId, isFenced: false, mark };
-  const failures: unknown[] = [];
-  await inEachGroup(context, (group) =>
-    context.metadata.index(group, 'FenceBucket', args).catch((error: unknown) => {
-      // This one must reach `inEachGroup`, which then asks the groups after the split.
-      if (hasCode(error, 'WRONG_GROUP')) throw error;
-      failures.push(error);
-    }),
-  );
-  if (failures.length > 0) throw failures[0];
+  await inEachGroup(context, (group) => context.metadata.index(group, 'FenceBucket', args));
 }
 
 async function remove(
