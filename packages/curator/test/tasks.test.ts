@@ -710,7 +710,9 @@ describe('abandoned bucket deletions', () => {
       fences += 1;
       if (fences === 3) throw new StoreError('UNAVAILABLE');
     };
-    await expect(finishBucketDeletions(cluster.context(), new Map())).rejects.toThrow('UNAVAILABLE');
+    await expect(finishBucketDeletions(cluster.context(), new Map())).rejects.toThrow(
+      'UNAVAILABLE',
+    );
     expect(cluster.rootCommands).toEqual([]);
   });
 });

@@ -128,7 +128,8 @@ class MemoryShardWriter implements ShardWriter {
     for (const block of blocks) this.#storage.lentBlocks.add(block);
     try {
       await this.#suffer();
-      if (!before.equals(Buffer.concat(blocks))) throw new Error('a block was changed while it was being sent');
+      if (!before.equals(Buffer.concat(blocks)))
+        throw new Error('a block was changed while it was being sent');
       this.#blocks.push(before);
       this.#receivedBytes += before.length;
     } finally {
