@@ -77,22 +77,17 @@ type Work<Result> = (context: CuratorContext) => Promise<Result> | Result;
 /** The jobs of one term of the lease. Jobs with the same name share metrics and pauses. */
 export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Job[] {
   const { clock, share, view } = shared;
-  const contextOf = (signal: AbortSignal): CuratorContext => {
-    // Placement decisions need an up-to-date cluster map.
-    requireRecentView(view);
-    return { ...shared, signal };
-  };
   const job = (name: string, intervalMs: number, run: Work<void>): Job => ({
     name,
     intervalMs,
-    run: (signal) => run(contextOf(signal)),
+    run: (signal) => run(contextOf(shared, signal)),
   });
   const scans = (name: string, intervalMs: number, list: Work<readonly Partition[]>): Job => ({
     name,
     intervalMs,
     slots: SCAN_SLOTS,
     tranquility: SCAN_TRANQUILITY,
-    partitions: (signal) => list(contextOf(signal)),
+    partitions: (signal) => list(contextOf(shared, signal)),
   });
   const repairs = new RetrySchedule(clock, RETRY_DELAY_MS);
   const restripes = new RetrySchedule(clock, RETRY_DELAY_MS);
@@ -146,6 +141,12 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     job('count', 2_000, countOutboxes),
     job('replication-lag', 5_000, (c) => measureReplication(c, replicated())),
   ];
+}
+
+function contextOf(shared: Omit<CuratorContext, 'signal'>, signal: AbortSignal): CuratorContext {
+  // Placement decisions need an up-to-date cluster map.
+  requireRecentView(shared.view);
+  return { ...shared, signal };
 }
 
 function listenersSweep(parts: Parameters<typeof abandonedConsumersJob>[0]): Job {

@@ -1,6 +1,6 @@
 import { replicationTargetsOf } from '@azimuth/bucket-rules';
 import { indexGroupsOf } from '@azimuth/clients';
-import { invalidArgument, mapLimited, sumOf, tryAll } from '@azimuth/common';
+import { invalidArgument, sumOf, tryAll } from '@azimuth/common';
 import { regionStateOf } from '@azimuth/placement';
 import type { RegionState } from '@azimuth/placement';
 import type { BucketRecord, RuleBacklog } from '@azimuth/records';

@@ -222,11 +222,14 @@ export class ShardConnection {
   /** Parses the head. Returns the bytes after it, or null while the head is incomplete. */
   #takeHead(exchange: Exchange, bytes: Uint8Array): Uint8Array | null {
     const all =
-      this.#headBytes === null ? Buffer.from(bytes) : Buffer.concat([this.#headBytes, bytes]);
+      this.#headBytes === null
+        ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+        : Buffer.concat([this.#headBytes, bytes]);
     const end = all.indexOf(HEAD_END);
     if (end === -1) {
       if (all.length > HEAD_BYTES_MAX) throw malformed('response head too long');
-      this.#headBytes = all;
+      // The next read overwrites `bytes`.
+      this.#headBytes = Buffer.from(all);
       return null;
     }
     this.#headBytes = null;

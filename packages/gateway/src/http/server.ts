@@ -296,7 +296,9 @@ function refuseMalformed(
 ): void {
   // These bytes belong to what was refused already.
   if (connection?.isRefused === true) return;
-  if (error.code === 'ECONNRESET' || !socket.writable || connection === undefined) {
+  // Go's pool keeps spare connections. Its next request would take our timeout for its answer.
+  const isUnused = socket.bytesRead === 0;
+  if (error.code === 'ECONNRESET' || isUnused || !socket.writable || connection === undefined) {
     socket.destroy();
     return;
   }

@@ -946,6 +946,14 @@ describe('sockets', () => {
     expect(codeOf(received)).toBe('RequestTimeout');
   });
 
+  it('closes a connection that was never used without an answer (minio-go keeps spares)', async () => {
+    const strict = await startTestGateway({ headersTimeoutMs: 50 });
+    const received = await sendRaw(strict, '');
+    await strict.close();
+
+    expect(received).toHaveLength(0);
+  });
+
   it('cuts off a body that does not come', async () => {
     const strict = await startTestGateway({ minimumProgress: { windowMs: 50, bytes: 100 } });
     const head = signHeaders(

@@ -25,8 +25,8 @@ import type { ShardRequest } from './shard-request';
 /** As on the network, a disk has failed when a transfer makes no progress for this long. */
 const PROGRESS_TIMEOUT_MS = 5_000;
 
-/** Slow clients hold what is lent to them. Beyond this many buffers of a node, reads are copied. */
-export const LOANS_MAX = 32;
+/** Slow clients hold what is lent to them. Beyond this much for a node, reads are copied. */
+export const LENT_BYTES_MAX = 32 * 1024 * 1024;
 
 /** Serves one request through `exchange`. @throws StoreError */
 type Serve = (request: ShardRequest, exchange: Exchange) => Promise<void>;
@@ -38,7 +38,7 @@ type Serve = (request: ShardRequest, exchange: Exchange) => Promise<void>;
  *
  * @param loans shared by all callers of the node
  */
-export function localShards(serve: Serve, clock: Clock, loans = { count: 0 }): LocalShards {
+export function localShards(serve: Serve, clock: Clock, loans = { sizeBytes: 0 }): LocalShards {
   return {
     openShard: (address, attributes, signal) =>
       new LocalUpload(new Transfer(clock, signal), attributes.shardSizeBytes, {
@@ -156,13 +156,13 @@ class LocalExchange implements Exchange {
 class LocalDownload extends LocalExchange {
   sentBytes = 0;
   bytes: Uint8Array;
-  readonly #loans: { count: number };
+  readonly #loans: { sizeBytes: number };
   readonly #onLent: ReadShardOptions['onLent'];
 
   constructor(
     transfer: Transfer,
     target: Uint8Array,
-    loans: { count: number },
+    loans: { sizeBytes: number },
     onLent: ReadShardOptions['onLent'],
   ) {
     super(transfer);
@@ -173,11 +173,13 @@ class LocalDownload extends LocalExchange {
 
   borrow(bytes: Uint8Array, reader: Pick<ShardReader, 'lend'>): boolean {
     const loans = this.#loans;
-    if (this.#onLent === undefined || this.isCut || loans.count === LOANS_MAX) return false;
+    const { byteLength } = bytes.buffer;
+    if (this.#onLent === undefined || this.isCut) return false;
+    if (loans.sizeBytes + byteLength > LENT_BYTES_MAX) return false;
     const giveBack = reader.lend();
-    loans.count += 1;
+    loans.sizeBytes += byteLength;
     this.#onLent(() => {
-      loans.count -= 1;
+      loans.sizeBytes -= byteLength;
       giveBack();
     });
     this.bytes = bytes;

@@ -84,7 +84,7 @@ export async function startShardServer(options: ShardServerOptions): Promise<Sha
   if (options.mode === 'insecure-plain') {
     options.logger.warn({}, 'shard requests are not authenticated: for loopback benchmarks only');
   }
-  const loans = { count: 0 };
+  const loans = { sizeBytes: 0 };
   return {
     port: listener.port,
     uploads: handler.uploads,

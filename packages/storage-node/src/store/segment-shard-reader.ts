@@ -53,7 +53,9 @@ export class SegmentShardReader implements ShardReader {
     this.lengthBytes = range.lengthBytes;
     this.#pagesEndBytes = pages.endBytes;
     this.table = pages.table;
-    this.#buffer = source.pool.take(READ_PIECE_BYTES);
+    const recordBytes =
+      RECORD_HEADER_BYTES + pages.endBytes - range.offsetBytes + pages.table.byteLength;
+    this.#buffer = source.pool.take(Math.min(recordBytes, READ_PIECE_BYTES));
   }
 
   /**

@@ -1,7 +1,7 @@
 import type { ShardAddress, ShardAttributes } from '@azimuth/clients';
 import { StoreError, systemClock } from '@azimuth/common';
 
-import { LOANS_MAX, localShards } from '../../src/server/local-shards';
+import { LENT_BYTES_MAX, localShards } from '../../src/server/local-shards';
 import type { Exchange } from '../../src/server/request-connection';
 
 const ADDRESS = { diskId: 'd', blobId: 'b', shardIndex: 0 } as ShardAddress;
@@ -22,8 +22,8 @@ it('ends a read at once when its disk hangs, and never touches its memory afterw
   expect(target).toEqual(Buffer.alloc(4));
 });
 
-it('lends a limited number of buffers to readers that keep them, and copies for the others', async () => {
-  const own = Buffer.from('data');
+it('lends a limited amount of memory to readers that keep them, and copies for the others', async () => {
+  const own = Buffer.alloc(LENT_BYTES_MAX / 4, 'data').subarray(0, 4);
   const shards = localShards(async (_, exchange) => {
     if (!exchange.borrow!(own, { lend: () => () => undefined })) await exchange.send([own], true);
   }, systemClock);
@@ -34,7 +34,7 @@ it('lends a limited number of buffers to readers that keep them, and copies for 
       { offsetBytes: 0, lengthBytes: 4 },
       { onLent: (end) => loans.push(end) },
     );
-  for (let count = 0; count < LOANS_MAX; count += 1) expect(await read()).toBe(own);
+  for (let count = 0; count < 4; count += 1) expect(await read()).toBe(own);
   const copy = await read();
   expect(copy).not.toBe(own);
   expect(copy).toEqual(own);

@@ -360,6 +360,10 @@ export class HttpConnection extends Duplex {
     return this.#socket.remotePort;
   }
 
+  get bytesRead(): number {
+    return this.#socket.bytesRead;
+  }
+
   get bytesWritten(): number {
     return this.#socket.bytesWritten;
   }
@@ -457,6 +461,8 @@ export class HttpConnection extends Duplex {
   }
 
   override uncork(): void {
+    // `ServerResponse.end` sets our own count to 1. If that stayed, Node would never cork again.
+    super.uncork();
     this.#socket.uncork();
   }
 

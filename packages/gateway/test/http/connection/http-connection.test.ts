@@ -11,6 +11,7 @@ import fc from 'fast-check';
 import { Registry } from 'prom-client';
 
 import { bodyStreamOf, readIntoOwnBuffers } from '../../../src/http/connections/http-connection';
+import type { HttpConnection } from '../../../src/http/connections/http-connection';
 import { WireBody } from '../../../src/http/connections/wire-body';
 import { ErrorBoundary } from '../../../src/http/error-boundary';
 import { DEFAULT_MINIMUM_PROGRESS, IncomingBody } from '../../../src/http/incoming-body';
@@ -268,4 +269,21 @@ describe('a connection read into our own buffers', () => {
     await closed;
     expect(connection.text()).not.toMatch(/ 400 /);
   });
+});
+
+it('joins the writes of one tick in every answer of a connection, not only in the first', async () => {
+  const subject = await open();
+  const isHeldBack: boolean[] = [];
+  subject.server.removeAllListeners('request').on('request', (request, response) => {
+    response.writeHead(200, { 'content-length': 1 }).write(Buffer.from('a'));
+    isHeldBack.push((request.socket as unknown as HttpConnection).unsentBytes > 0);
+    response.end();
+  });
+  const { socket } = dial(subject);
+  for (const target of ['/1', '/2', '/3']) {
+    socket.write(head(target, { 'content-length': 0 }));
+    await once(socket, 'data');
+  }
+  socket.destroy();
+  expect(isHeldBack).toEqual([true, true, true]);
 });
