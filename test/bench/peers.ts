@@ -21,7 +21,8 @@ The servers run under the Node that runs this. It needs go, and micromamba to in
   --servers LIST   default 1,3
   --rows LIST      parts of the names of rows, such as "GET 10 MiB,HEAD,idle"; default all
   --seconds N      for each row and store, after a quarter as much to warm up; default 8
-  --stores LIST    default Azimuth,MinIO, and SeaweedFS with --outage; pip installs that
+  --stores LIST    default Azimuth,MinIO, and SeaweedFS with --outage; pip installs that.
+                   "ceiling" is a Node server that only runs the cipher, and stores nothing
   --before DIR     also measure another built checkout of Azimuth
   --outage         kill or freeze one of three servers under load, for 30 s by default
 `;

@@ -266,4 +266,16 @@ const seaweedfs: Store = {
   },
 };
 
-export const STORES: readonly Store[] = [azimuth, minio, seaweedfs];
+/** No store, but a bound for the rows that read: see `ceiling-server.ts`. */
+const ceiling: Store = {
+  name: 'ceiling',
+  start(site) {
+    const args = ['--import=tsx', join(__dirname, 'ceiling-server.ts')];
+    const machines = site.machines.map((n) => [
+      site.run(process.execPath, [...args, `${site.port(n)}`]),
+    ]);
+    return Promise.resolve({ endpoints: site.endpoints, machines });
+  },
+};
+
+export const STORES: readonly Store[] = [azimuth, minio, seaweedfs, ceiling];

@@ -2,6 +2,9 @@
  * `npm run bench:workers [-- --workers N --disks N --seconds N]` puts the same load on a server in
  * one process and on one with workers, in turns. It counts the CPU time of each thread, so it shows
  * on a small machine how the work would spread over a large one. Linux only.
+ *
+ * As a control, as many separate servers as workers share the load. They exchange no message, so
+ * they show what it costs that many processes take turns on few cores.
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -44,12 +47,15 @@ const CELLS: readonly Cell[] = [
   { operation: 'GET', sizeBytes: 4096, concurrency: 64 },
 ];
 
-interface Side {
+/** The servers that share one load. */
+type Side = readonly Loaded[];
+
+interface Loaded {
   readonly server: ServerProcess;
   readonly run: BenchRun;
 }
 
-async function start(directory: string, workers: number): Promise<Side> {
+async function start(directory: string, workers: number): Promise<Loaded> {
   const server = new ServerProcess(join(directory, 'data'), await freePort(6));
   const disks = Array.from({ length: DISKS }, (_, n) => join(directory, `disk-${n}`));
   await server.start(['--workers', `${workers}`, '--disks', disks.join()], {
@@ -65,22 +71,25 @@ async function start(directory: string, workers: number): Promise<Side> {
 }
 
 /** CPU nanoseconds by `PROCESS/THREAD`. */
-function readThreads({ run }: Side): Map<string, number> {
-  const threads = run.processes().flatMap(({ role, pid }) =>
+function readThreads(side: Side): Map<string, number> {
+  const threads = processesOf(side).flatMap(({ role, pid }) =>
     readdirSync(`/proc/${pid}/task`).map((thread) => {
-      const [nanoseconds] = readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8').split(
-        ' ',
-      );
-      return [`${role}/${thread}`, Number(nanoseconds)] as const;
+      const nanoseconds = parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'));
+      return [`${role}/${thread}`, nanoseconds] as const;
     }),
   );
   return new Map(threads);
 }
 
+function processesOf(side: Side) {
+  return side.flatMap(({ run }) => run.processes());
+}
+
 async function measure(side: Side, cell: Cell) {
   const before = readThreads(side);
-  const result = await runCell(side.run, cell, () => undefined);
-  process.stderr.write(renderFailures([result]));
+  const part = { ...cell, concurrency: Math.ceil(cell.concurrency / side.length) };
+  const results = await Promise.all(side.map(({ run }) => runCell(run, part, () => undefined)));
+  process.stderr.write(renderFailures(results));
   const used = Array.from(readThreads(side), ([name, ns]) => ({
     name,
     ns: ns - (before.get(name) ?? 0),
@@ -88,47 +97,56 @@ async function measure(side: Side, cell: Cell) {
   const total = sumOf(used.map(({ ns }) => ns));
   const busiest = used.reduce((a, b) => (b.ns > a.ns ? b : a));
   return {
-    cpuMs: total / 1e6 / result.operations,
+    cpuMs: total / 1e6 / sumOf(results.map(({ operations }) => operations)),
     share: busiest.ns / total,
     role: busiest.name.split('/')[0]!,
   };
 }
 
-async function rowOf(one: Side, many: Side, cell: Cell): Promise<string[]> {
-  await runCell({ ...one.run, secondsPerCell: WARM_UP_SECONDS / 4 }, cell, () => undefined);
-  await runCell({ ...many.run, secondsPerCell: WARM_UP_SECONDS }, cell, () => undefined);
-  const turns = [];
-  while (turns.length < TURNS)
-    turns.push([await measure(one, cell), await measure(many, cell)] as const);
+async function rowOf(sides: Record<'one' | 'many' | 'apart', Side>, cell: Cell): Promise<string[]> {
+  const all = [];
+  // The warm-up takes turns too: V8 drops the compiled code of a process that idles for long.
+  while (all.length < Math.ceil(WARM_UP_SECONDS / SECONDS) + TURNS) {
+    all.push({
+      one: await measure(sides.one, cell),
+      many: await measure(sides.many, cell),
+      apart: await measure(sides.apart, cell),
+    });
+  }
+  const turns = all.slice(-TURNS);
   const percent = (shares: number[]): string => `${Math.round(100 * median(shares))} %`;
   return [
     nameOf(cell),
-    percent(turns.map(([alone]) => alone.share)),
-    `${percent(turns.map(([, spread]) => spread.share))} (${turns.at(-1)![1].role})`,
-    median(turns.map(([alone]) => alone.cpuMs)).toFixed(2),
-    median(turns.map(([alone, spread]) => spread.cpuMs / alone.cpuMs)).toFixed(2),
+    percent(turns.map(({ one }) => one.share)),
+    `${percent(turns.map(({ many }) => many.share))} (${turns.at(-1)!.many.role})`,
+    median(turns.map(({ one }) => one.cpuMs)).toFixed(2),
+    median(turns.map(({ one, many }) => many.cpuMs / one.cpuMs)).toFixed(2),
+    median(turns.map(({ one, apart }) => apart.cpuMs / one.cpuMs)).toFixed(2),
   ];
 }
 
 async function main(): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'azimuth-workers-'));
-  const sides = [
-    await start(join(directory, 'one'), 1),
-    await start(join(directory, 'many'), WORKERS),
-  ] as const;
+  const one = [await start(join(directory, 'one'), 1)];
+  const many = [await start(join(directory, 'many'), WORKERS)];
+  const apart: Loaded[] = [];
+  while (apart.length < WORKERS) apart.push(await start(join(directory, `${apart.length}`), 1));
   const rows = [];
-  for (const cell of CELLS) rows.push(await rowOf(...sides, cell));
+  for (const cell of CELLS) rows.push(await rowOf({ one, many, apart }, cell));
   const headings = [
     'work',
     'busiest thread, one process',
     `with ${WORKERS} workers`,
     'CPU ms, one process',
     'CPU with workers, ratio',
+    `of ${WORKERS} separate servers`,
   ];
   console.log(markdownTable(headings, rows));
-  const memories = sides.map(({ run }) => Math.round(memoryBytesOf(run.processes()) / 2 ** 20));
+  const memories = [one, many].map((side) =>
+    Math.round(memoryBytesOf(processesOf(side)) / 2 ** 20),
+  );
   console.log(`\nMemory after the run: ${memories.join(' and ')} MiB`);
-  for (const { server } of sides) await server.stop('SIGKILL');
+  for (const { server } of [...one, ...many, ...apart]) await server.stop('SIGKILL');
   rmSync(directory, { recursive: true });
   process.exit(0);
 }
