@@ -374,3 +374,17 @@ describe('archives', () => {
     expect((await s3.get('a')).bytes.equals(BODY)).toBe(true);
   });
 });
+
+it('L5: a curator leaves a bucket and its lag to the owner, and takes it back', async () => {
+  const owns = jest.spyOn(story.curator.share, 'owns');
+  const lags = async () => (await story.curator.metrics.lifecycle.lagSeconds.get()).values;
+  await s3.put('a', '');
+  await story.setRules([{ current: [{ days: 3 }] }]);
+  await story.after(0);
+  await story.after(1);
+  expect(await lags()).toHaveLength(1);
+  owns.mockReturnValue(false);
+  expect([await story.after(5), await lags()]).toEqual([['a STANDARD'], []]);
+  owns.mockRestore();
+  expect(await story.after(0)).toEqual([]);
+});

@@ -70,6 +70,7 @@ export const SHARED_JOBS: readonly string[] = [
   'empty',
   'garbage',
   'bodies',
+  'lifecycle',
 ];
 
 type Work<Result> = (context: CuratorContext) => Promise<Result> | Result;

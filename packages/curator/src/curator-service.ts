@@ -126,12 +126,13 @@ function helpOf(
   return {
     isLeader: () => lease.isHeld,
     onNewShare: () => context.holds.forgetGarbage(),
-    run(term) {
+    async run(term) {
       const jobs = curatorJobs(context).filter(isShared);
-      return new JobRunner(
+      await new JobRunner(
         jobs.map((job) => onCall.watch(job)),
         host,
       ).run(term);
+      context.metrics.lifecycle.lagSeconds.reset();
     },
   };
 }

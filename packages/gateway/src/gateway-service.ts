@@ -148,7 +148,8 @@ function reportsOf(config: GatewayConfig, parts: GatewayParts, context: Operatio
   const { boundary, registry } = parts;
   const [{ nodeId }, hostId] = [config, hostIdOf(config)];
   const logger = limitedWarnings(parts.logger, parts.clock);
-  return new Reports({ context, nodeId, hostId, boundary, logger }, config.logIntervalMs, registry);
+  const options = { logIntervalMs: config.logIntervalMs, mayLead: parts.siblings.index === 0 };
+  return new Reports({ context, nodeId, hostId, boundary, logger }, options, registry);
 }
 
 function endpointsOf(

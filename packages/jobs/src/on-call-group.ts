@@ -41,7 +41,7 @@ interface Help {
   /** Runs the shared jobs until `term` aborts. */
   run(term: AbortSignal): Promise<void>;
   /** Tells that this process may own other partitions now. */
-  onNewShare(): void;
+  onNewShare?(): void;
 }
 
 /**
@@ -82,7 +82,7 @@ export class OnCallGroup {
     const wait = (): void => {
       cancel = this.#options.clock.schedule(BUSY_MS, () => {
         wait();
-        void this.#call();
+        void this.call();
       });
     };
     const watched = async (run: () => Promise<void> | void): Promise<void> => {
@@ -115,12 +115,12 @@ export class OnCallGroup {
 
   async #answer(help: Help, signal: AbortSignal): Promise<void> {
     const terms = new Terms((term) => {
-      help.onNewShare();
+      help.onNewShare?.();
       return help.run(term);
     });
     try {
       while (this.#leftMs() > 0) {
-        if (await this.#group.renew(signal)) help.onNewShare();
+        if (await this.#group.renew(signal)) help.onNewShare?.();
         this.#isJoined = true;
         terms.follow(this.#isMember() && !help.isLeader());
         await this.#options.clock.sleep(RENEW_INTERVAL_MS, signal);
@@ -136,18 +136,19 @@ export class OnCallGroup {
   }
 
   /** A call from a clock that is far ahead counts as none, because it would never end. */
-  #leftMs(): number {
-    const { clock, name } = this.#options;
-    const leftMs = (this.#calls.all().get(name) ?? 0) - clock.wallMs();
+  #leftMs(untilMs = this.#calls.all().get(this.#options.name) ?? 0): number {
+    const leftMs = untilMs - this.#options.clock.wallMs();
     return leftMs <= 2 * CALL_MS ? leftMs : 0;
   }
 
-  /** Never rejects: without help, the work only takes longer. */
-  async #call(): Promise<void> {
+  /** Calls for help. Never rejects: without help, the work only takes longer. */
+  async call(): Promise<void> {
     const { clock, logger, name } = this.#options;
-    if (this.#leftMs() > CALL_MS / 2) return;
+    const isRecent = (untilMs?: number): boolean => this.#leftMs(untilMs) > CALL_MS / 2;
+    if (isRecent()) return;
+    // Many may call before their views show the first call.
     await this.#calls
-      .update(name, () => Math.floor(clock.wallMs()) + CALL_MS)
+      .update(name, (last) => (isRecent(last ?? 0) ? last : Math.floor(clock.wallMs()) + CALL_MS))
       .catch((error: unknown) => logger.info({ error }, 'cannot call for help; will retry'));
   }
 }

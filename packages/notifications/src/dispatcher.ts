@@ -16,6 +16,11 @@ const READERS_OF_TARGET_MAX = 32;
  * subscriptions there are, the more rounds lie between two scans, so their cost stays the same.
  */
 const SCANNED_PER_ROUND = 500;
+/**
+ * A log with this many waiting events calls for help. Far fewer keep the helpers, because each
+ * change of the owner repeats some events.
+ */
+const BEHIND_EVENTS = { alone: 2_000, shared: 20 };
 /** Stands for all blocked subscriptions. Tenants choose their names, so those are no labels. */
 const BLOCKED = `${DETAILED_CONSUMER}:blocked`;
 
@@ -41,9 +46,12 @@ interface DispatcherOptions {
   readonly logger: Logger;
   /** Hears of a bug that ended the round of a reader. */
   readonly onBug: (error: Error) => void;
+  /** Hears that a target takes its events, and that other processes should send some. */
+  readonly onBehind: () => void;
 }
 
 interface Reader {
+  readonly group: string;
   readonly subscription: Subscription;
   readonly abort: AbortController;
   readonly ended: Promise<void>;
@@ -67,7 +75,7 @@ interface Place {
 const targetOf = ({ consumer, isBlocked }: Subscription): string =>
   isBlocked ? BLOCKED : consumer;
 
-/** Hands the event logs to their subscriptions (N-5). One process of a cluster runs it. */
+/** Hands the event logs to their subscriptions (N-5). Processes share that by index group. */
 export class Dispatcher {
   /** The events that wait, by consumer or `BLOCKED`, as of the last scan. */
   backlog: ReadonlyMap<string, number> = new Map();
@@ -78,6 +86,7 @@ export class Dispatcher {
   /** For each log with a backlog, the round in which it last had a reader. */
   #servedRounds = new Map<string, number>();
   #round = 0;
+  #behindEvents = Infinity;
   #scanRound = -Infinity;
   #lastSubscribed = indexSubscriptions([]);
 
@@ -88,10 +97,15 @@ export class Dispatcher {
   /**
    * Starts readers for the logs with new events. It does not wait for them. A round asks only for
    * the logs that can get a reader, so idle, blocked and stuck subscriptions are nearly free.
+   *
+   * @param owns true for the index groups of this process
    */
-  async dispatch(signal: AbortSignal): Promise<void> {
+  async dispatch(owns: (group: string) => boolean, signal: AbortSignal): Promise<void> {
     const { metadata, view } = this.#options;
-    const groups = indexGroupsOf(view.map());
+    const allGroups = indexGroupsOf(view.map());
+    const groups = allGroups.filter(owns);
+    if (allGroups.length > 1)
+      this.#behindEvents = BEHIND_EVENTS[groups.length < allGroups.length ? 'shared' : 'alone'];
     const { all, pools } = this.#subscribed();
     this.#round += 1;
     const isScan = (this.#round - this.#scanRound) * SCANNED_PER_ROUND >= all.length;
@@ -107,8 +121,10 @@ export class Dispatcher {
       ),
     );
     signal.throwIfAborted();
-    for (const { subscription, abort } of this.#readers.values())
-      if (this.#present(subscription)?.isBlocked !== subscription.isBlocked) abort.abort();
+    for (const { group, subscription, abort } of this.#readers.values()) {
+      const isChanged = this.#present(subscription)?.isBlocked !== subscription.isBlocked;
+      if (isChanged || !groups.includes(group)) abort.abort();
+    }
     const places = groups.flatMap((group, index) =>
       logs[index] == null ? [] : this.#placesIn(group, logs[index], isScan),
     );
@@ -198,7 +214,7 @@ export class Dispatcher {
         this.#readers.delete(name);
         this.#count(subscription, -1);
       });
-    this.#readers.set(name, { subscription, abort, ended });
+    this.#readers.set(name, { group, subscription, abort, ended });
     this.#servedRounds.set(name, this.#round);
   }
 
@@ -222,6 +238,7 @@ export class Dispatcher {
     signal: AbortSignal,
   ): Promise<void> {
     const cursor = await log.open(group, { signal });
+    const waiting = cursor.end - cursor.position;
     const { events, isGap } = await cursor.read({ signal });
     // After the read: older rules could drop an event that a new rule asks for.
     const subscription = this.#present(started);
@@ -232,6 +249,7 @@ export class Dispatcher {
       signal,
     );
     await cursor.advance(cursor.position, { signal });
+    if (waiting >= this.#behindEvents) this.#options.onBehind();
   }
 }
 

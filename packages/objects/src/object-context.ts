@@ -9,6 +9,7 @@ import type { ObjectKeys } from '@azimuth/encryption';
 
 import type { ImportSource } from './import-source';
 import { AccountUsage } from './limits/account-usage';
+import { QuotaAllowances } from './limits/quota-allowances';
 
 /** The dependencies of all functions of this package. */
 export interface ObjectContext {
@@ -23,6 +24,7 @@ export interface ObjectContext {
   readonly encryptByDefault: boolean;
   readonly accountQuotas: Documents<Quota>;
   readonly accountUsage: AccountUsage;
+  readonly quotaAllowances: QuotaAllowances;
   readonly changePace: ChangePace;
   /** Without it, a caller sees only what has arrived of an import. */
   readonly importSource?: ImportSource;
@@ -42,13 +44,14 @@ export interface Caller {
 
 /** Adds the limits that all callers of a process share. */
 export function objectContextOf(
-  parts: Omit<ObjectContext, 'accountQuotas' | 'accountUsage' | 'changePace'>,
+  parts: Omit<ObjectContext, 'accountQuotas' | 'accountUsage' | 'quotaAllowances' | 'changePace'>,
   siblings?: Siblings,
 ): ObjectContext {
   return {
     ...parts,
     accountQuotas: new Documents(parts, ACCOUNT_QUOTAS),
     accountUsage: new AccountUsage(parts),
+    quotaAllowances: new QuotaAllowances(parts),
     changePace: new ChangePace({ ...parts, siblings }),
   };
 }

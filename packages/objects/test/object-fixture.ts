@@ -49,6 +49,8 @@ export type Attributes = Partial<NewVersion['attributes']>;
 type Put = Partial<Omit<VersionIntent, 'attributes'>> & {
   bucket?: string;
   attributes?: Attributes;
+  /** For a write through another gateway. */
+  context?: ObjectContext;
 };
 
 /** The reference models with one bucket, on Friday, 2 January 2026 at 03:04:05. */
@@ -77,10 +79,11 @@ export class ObjectFixture {
     });
   }
 
-  static async open(): Promise<ObjectFixture> {
+  static async open(indexGroups = SETTINGS.indexGroups): Promise<ObjectFixture> {
     const [clock, random] = [new VirtualClock(), seededRandom(20_261_122)];
     await clock.runUntil(Date.UTC(2026, 0, 2, 3, 4, 5) - clock.wallMs());
-    const metadata = await MemoryMetadataClient.create({ settings: SETTINGS, clock, random });
+    const settings = { ...SETTINGS, indexGroups };
+    const metadata = await MemoryMetadataClient.create({ settings, clock, random });
     const fixture = new ObjectFixture(metadata, clock, random);
     await fixture.createBucket(BUCKET);
     return fixture;
@@ -125,7 +128,11 @@ export class ObjectFixture {
     await this.metadata.root('SetBucketVersioning', { name, bucketId, versioning });
   }
 
-  put(key: string, content: string | Uint8Array, { bucket, attributes, ...more }: Put = {}) {
+  put(
+    key: string,
+    content: string | Uint8Array,
+    { bucket, attributes, context, ...more }: Put = {},
+  ) {
     const bytes = Buffer.from(content);
     const intent: VersionIntent = {
       source: contentOf({ readInto: async (sink) => sink(bytes) }, bytes.length),
@@ -135,7 +142,7 @@ export class ObjectFixture {
       ...more,
     };
     const { location, caller } = this.#at(key, bucket);
-    return storeVersion(location, intent, caller, this.context);
+    return storeVersion(location, intent, caller, context ?? this.context);
   }
 
   async get(key: string, { bucket = BUCKET, customerKey = null as Buffer | null } = {}) {

@@ -39,7 +39,9 @@ export interface StreamSource {
 
 export interface StreamContext {
   readonly metadata: MetadataClient;
-  /** The watch of each index group. */
+  /** All index groups of the cluster. */
+  readonly indexGroups: readonly string[];
+  /** The watch of each index group whose keys this worker copies. */
   readonly logs: ReadonlyMap<string, EventLogWatch>;
   readonly contentOf: (
     bucket: string,
@@ -48,7 +50,7 @@ export interface StreamContext {
   /** Bytes of memory, and copies at a time, for all streams together. */
   readonly memory: FairSemaphore;
   readonly copies: FairSemaphore;
-  /** Most copies of one stream at a time. */
+  /** Most copies of one stream at a time, in all workers together. */
   readonly copiesMax: number;
   readonly metrics: ReplicationMetrics;
   readonly clock: Clock;
@@ -57,7 +59,8 @@ export interface StreamContext {
 }
 
 /**
- * Copies the versions of a bucket to one destination, until `close`.
+ * Copies the versions of a bucket to one destination, until `close`. Workers share that by index
+ * group. A key has one group, so its versions keep their order.
  *
  * S1 The stored position never passes an event that is not handled, so the next worker loses
  *    nothing. Two workers with the same stream only do the work twice.
@@ -77,6 +80,8 @@ export class ReplicationStream {
   readonly #cursors = new Map<string, EventCursor>();
   readonly #stored = new Map<string, number>();
   readonly #queue = new CopyQueue(EVENTS_MAX);
+  /** The part of the index groups that this worker has. */
+  readonly #share: number;
   readonly #window: CongestionWindow;
   /** Notified when the queue has become shorter. */
   readonly #room = new Wakeup();
@@ -95,11 +100,12 @@ export class ReplicationStream {
   #progress: 'stored' | 'storing' | 'outdated' = 'stored';
   #completeMs = 0;
   #revokedMs = 0;
+  #nextBacklogMs = -Infinity;
   /** Tasks whose versions are marked as overdue. */
   readonly #overdue = new WeakSet<CopyTask>();
 
   constructor(source: StreamSource, destination: Destination, context: StreamContext) {
-    const { metadata, contentOf, memory, logs } = context;
+    const { metadata, contentOf, memory, logs, indexGroups } = context;
     this.#source = source;
     this.#context = context;
     this.#copying = {
@@ -111,13 +117,10 @@ export class ReplicationStream {
       signal: this.#signal,
       recoveryPoint: () => ({ completeMs: this.#completeMs, revokedMs: this.#revokedMs }),
     };
-    this.#window = new CongestionWindow(context.copiesMax, context.random);
+    this.#share = logs.size / indexGroups.length;
+    this.#window = new CongestionWindow(Math.ceil(context.copiesMax * this.#share), context.random);
     const name = REPLICATION_CONSUMER + source.name;
-    this.#consumer = new EventConsumer(metadata, {
-      ...source,
-      name,
-      indexGroups: [...logs.keys()],
-    });
+    this.#consumer = new EventConsumer(metadata, { ...source, name, indexGroups });
   }
 
   get #signal(): AbortSignal {
@@ -393,8 +396,11 @@ export class ReplicationStream {
   }
 
   async #advanceRecoveryPoint(): Promise<void> {
-    const { metadata, logs, clock } = this.#context;
-    const bucket = { ...this.#source, indexGroups: [...logs.keys()] };
+    const { metadata, indexGroups, clock } = this.#context;
+    // The point holds for all groups. Together, the workers ask them as often as one would.
+    if (clock.monotonicMs() < this.#nextBacklogMs) return;
+    this.#nextBacklogMs = clock.monotonicMs() + PROGRESS_MS / this.#share - PROGRESS_MS;
+    const bucket = { ...this.#source, indexGroups };
     const readMs = Math.floor(clock.wallMs());
     const backlog = await readReplicationBacklog(metadata, bucket, { signal: this.#signal });
     this.#revokedMs = Math.max(this.#revokedMs, backlog.repair?.startedMs ?? 0);

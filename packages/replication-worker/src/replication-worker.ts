@@ -14,8 +14,11 @@ import type { WantedStream } from './wanted-streams';
 
 /** How often a worker looks for consumers whose rules are gone. */
 const SWEEP_MS = 60_000;
+/** Enough for all workers to get some. Each costs a watch of an index group. */
+const PARTITIONS_MIN = 128;
 
-export interface WorkerContext extends Omit<StreamContext, 'logs'>, Pick<JobHost, 'jobMetrics'> {
+export interface WorkerContext
+  extends Omit<StreamContext, 'indexGroups' | 'logs'>, Pick<JobHost, 'jobMetrics'> {
   readonly view: ClusterView;
   readonly workers: WorkerGroup;
   readonly openDestination: (wanted: WantedStream) => Destination;
@@ -24,7 +27,9 @@ export interface WorkerContext extends Omit<StreamContext, 'logs'>, Pick<JobHost
 interface RunningStream {
   readonly wanted: WantedStream;
   readonly stream: ReplicationStream;
+  /** The watches of all index groups when it began, and the groups that it follows. */
   readonly logs: StreamContext['logs'];
+  readonly groups: readonly string[];
 }
 
 /** Runs the streams that this worker owns, as rules, targets and workers come and go. */
@@ -90,7 +95,6 @@ export class ReplicationWorker {
         // A stream runs until its rule changes. The copies of all streams have a limit of their
         // own.
         slots: Infinity,
-        owner: workers,
         partitions: (signal) => this.#streams(signal),
       },
       {
@@ -120,7 +124,7 @@ export class ReplicationWorker {
     );
   }
 
-  /** Ends the streams whose rules have changed, and lists all that should run. */
+  /** Ends the streams whose rules or index groups have changed, and lists all that should run. */
   async #streams(signal: AbortSignal): Promise<readonly Partition[]> {
     const { workers } = this.#context;
     if (this.#wanted().size > 0) {
@@ -133,27 +137,43 @@ export class ReplicationWorker {
       const now = wanted.get(id);
       const isChanged = now !== undefined && now.documents !== running.wanted.documents;
       if (isChanged) this.#changed.add(id);
-      if (now === undefined || isChanged || running.logs !== this.#logs) running.stream.close();
+      const isMoved =
+        running.logs !== this.#logs ||
+        running.groups.join() !== this.#groupsOf(running.wanted).join();
+      if (now === undefined || isChanged || isMoved) running.stream.close();
     }
-    return [...wanted.values()].map((each) => ({
+    const ours = [...wanted.values()].filter((each) => this.#groupsOf(each).length > 0);
+    return ours.map((each) => ({
       id: each.id,
       account: each.source.owner,
       run: (ending) => this.#runStream(each, ending),
     }));
   }
 
+  /** The index groups in which this worker runs a stream. */
+  #groupsOf({ id, hash }: WantedStream): readonly string[] {
+    const { size } = this.#logs;
+    const lane = hash % Math.ceil(PARTITIONS_MIN / size);
+    // With one group, a worker of release 1.0.0 chooses the same owner.
+    const owns = (group: string) =>
+      this.#context.workers.owns(size === 1 ? id : `${group}/${lane}`);
+    return [...this.#logs.keys()].filter(owns);
+  }
+
   async #runStream(wanted: WantedStream, signal: AbortSignal): Promise<void> {
     const { id, source } = wanted;
     const { logger, openDestination } = this.#context;
-    const logs = this.#logs;
+    const [logs, groups] = [this.#logs, this.#groupsOf(wanted)];
+    if (groups.length === 0) return;
     const stream = new ReplicationStream(source, openDestination(wanted), {
       ...this.#context,
-      logs,
+      indexGroups: [...logs.keys()],
+      logs: new Map([...logs].filter(([group]) => groups.includes(group))),
     });
-    this.#running.set(id, { wanted, stream, logs });
+    this.#running.set(id, { wanted, stream, logs, groups });
     onAbort(signal, () => stream.close());
     const names = { bucket: source.bucket, destination: source.name };
-    logger.info(names, 'replication begins');
+    logger.info({ ...names, groups }, 'replication begins');
     try {
       // AWS never tries a FAILED version again. We do when somebody has changed something (R-11).
       await stream.run({ retriesFailed: this.#changed.delete(id) });

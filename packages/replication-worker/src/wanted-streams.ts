@@ -1,6 +1,7 @@
 import { replicationOf, replicationTargetsOf } from '@azimuth/bucket-rules';
 import type { ReplicationTarget } from '@azimuth/bucket-rules';
 import { lookUp } from '@azimuth/common';
+import { indexSlotOfKey } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
 
 import type { StreamSource } from './replication-stream';
@@ -8,6 +9,8 @@ import type { StreamSource } from './replication-stream';
 export interface WantedStream {
   /** `BUCKETID/DESTINATION` */
   readonly id: string;
+  /** A hash of the id, from 0 to 255. */
+  readonly hash: number;
   readonly source: StreamSource;
   /** Null when nobody has set the target, or somebody has removed it. */
   readonly target: ReplicationTarget | null;
@@ -29,6 +32,7 @@ export function wantedStreams(record: BucketRecord): readonly WantedStream[] {
   const destinations = new Set(rules.map(({ destination }) => destination.bucket));
   const streams = [...destinations].map((name) => ({
     id: `${bucketId}/${name}`,
+    hash: indexSlotOfKey(bucketId, name),
     source: { bucket, bucketId, owner, name, rules },
     target: lookUp(targets, name) ?? null,
     documents,

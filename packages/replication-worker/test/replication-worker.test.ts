@@ -148,14 +148,18 @@ describe('replication workers', () => {
     expect(failed.map(({ key }) => key)).toEqual(['b']);
   });
 
-  it('spreads no work twice, and takes over the streams of a dead worker within seconds', async () => {
+  it('share a bucket by index group, copy nothing twice, and replace a dead worker in seconds', async () => {
     const region = await Region.open(4);
     const processes = ['a', 'b', 'c'].map((node) => region.start(node));
     await region.pass(10);
     const busy = processes.filter(({ worker }) => worker.inFlight().length > 0);
-    expect(busy).toHaveLength(1);
+    expect(busy).toHaveLength(2);
+    for (const key of KEYS) await region.put(key);
+    await region.pass(5);
+    // A copy is a request and its answer.
+    expect(region.other.requests).toBe(2 * KEYS.length);
     busy[0]!.kill();
-    await region.put('a');
+    for (const key of KEYS) await region.put(key);
     await region.pass(10);
     await region.expectEqual();
     for (const process of processes) if (!process.isDead) process.stop();

@@ -1,8 +1,15 @@
 import { abandonedConsumersJob } from '@azimuth/clients';
 import type { Documents } from '@azimuth/clients';
 import { BEAT_MS, StoreError, withTimeout } from '@azimuth/common';
-import { createJobMetrics, JobRunner, Lease, memoized, selectBuckets } from '@azimuth/jobs';
-import type { Job, JobHost } from '@azimuth/jobs';
+import {
+  createJobMetrics,
+  JobRunner,
+  Lease,
+  memoized,
+  OnCallGroup,
+  selectBuckets,
+} from '@azimuth/jobs';
+import type { Job, JobHost, WorkShare } from '@azimuth/jobs';
 import { Dispatcher, Notifier } from '@azimuth/notifications';
 import type { Subscription } from '@azimuth/notifications';
 import { DETAILED_CONSUMER, REPORTS_LEASE } from '@azimuth/records';
@@ -30,9 +37,16 @@ const FAILURE_PAUSE_MS = 10_000;
 const AFTER_WORK_MS = 3 * SWEEP_MS;
 const LAST_FLUSH_MS = 3_000;
 
+interface ReportsOptions {
+  readonly logIntervalMs: number;
+  /** One worker of each server is enough. Each candidate for the lease asks for it all the time. */
+  readonly mayLead: boolean;
+}
+
 /**
  * The background work of a gateway. Each gateway delivers the logs of its own requests. The one
- * with the lease also sends notifications, and writes inventories and audits.
+ * with the lease also sends notifications, and writes inventories and audits. The others help with
+ * the notifications when it is behind.
  */
 export class Reports {
   readonly #reports: ReportContext;
@@ -43,12 +57,17 @@ export class Reports {
   readonly #schedules: Documents<AuditSchedule>;
   readonly #stop = new AbortController();
   readonly #flushing: Promise<unknown>;
-  readonly #leading: Promise<void>;
+  readonly #leading: Promise<unknown>;
+  readonly #onCall: OnCallGroup;
   readonly #host: JobHost;
   readonly #subscriptions: () => readonly Subscription[];
 
-  constructor(parts: Omit<ReportContext, 'count'>, logIntervalMs: number, registry: Registry) {
-    const { context, logger } = parts;
+  constructor(
+    parts: Omit<ReportContext, 'count'>,
+    { logIntervalMs, mayLead }: ReportsOptions,
+    registry: Registry,
+  ) {
+    const { context, logger, nodeId } = parts;
     const { signal } = this.#stop;
     const { reports, notifications } = registerMetrics(registry, () => this.#dispatcher.backlog);
     this.#reports = {
@@ -80,11 +99,13 @@ export class Reports {
       writeDeadLetter: (bucket, key, body) =>
         deliverToChosen(bucket, key, Buffer.from(body), context, signal),
     });
+    this.#onCall = new OnCallGroup({ ...context, logger, name: REPORTS_LEASE, nodeId });
     this.#dispatcher = new Dispatcher({
       ...context,
       logger,
       subscriptions: this.#subscriptions,
       onBug: (error) => parts.boundary.report('background', error),
+      onBehind: () => void this.#onCall.call(),
     });
     const flushes = [
       {
@@ -96,7 +117,7 @@ export class Reports {
       job('audit-trail', BEAT_MS, (running) => this.#trail.flush(running)),
     ];
     this.#flushing = new JobRunner(flushes, this.#host).run(signal);
-    this.#leading = this.#keepLease(signal);
+    this.#leading = mayLead ? this.#keepLease(signal) : Promise.resolve();
   }
 
   record(served: ServedRequest): void {
@@ -142,7 +163,7 @@ export class Reports {
   }
 
   /** A cluster without such work pays for no lease. */
-  #keepLease(signal: AbortSignal): Promise<void> {
+  #keepLease(signal: AbortSignal): Promise<unknown> {
     const { context, logger, nodeId } = this.#reports;
     const { clock, random, view } = context;
     const holder = `${nodeId}/${random.bytes(4).toString('hex')}`;
@@ -156,25 +177,37 @@ export class Reports {
     };
     const host = { ...this.#host, view };
     const lease = new Lease({ ...context, logger, name: REPORTS_LEASE, holder });
-    const lead = async (term: AbortSignal): Promise<void> => {
-      logger.info({}, 'this gateway now sends notifications and writes inventories');
-      await new JobRunner(this.#leasedJobs(), host).run(term);
+    const run = async (jobs: readonly Job[], term: AbortSignal): Promise<void> => {
+      await new JobRunner(jobs, host).run(term);
       await this.#dispatcher.stop();
     };
-    return lease.keep(lead, { ...host, isNeeded }, signal);
+    const lead = (term: AbortSignal): Promise<void> => {
+      logger.info({}, 'this gateway now sends notifications and writes inventories');
+      return run(this.#leasedJobs(), term);
+    };
+    const help = (term: AbortSignal) => run([this.#dispatchJob(this.#onCall.helperShare)], term);
+    return Promise.all([
+      lease.keep(lead, { ...host, isNeeded }, signal),
+      this.#onCall.keep({ isLeader: () => lease.isHeld, run: help }, signal),
+    ]);
+  }
+
+  #dispatchJob(share: WorkShare): Job {
+    return job('notifications', DISPATCH_MS, (signal) =>
+      this.#subscriptions().length > 0
+        ? this.#dispatcher.dispatch((group) => share.owns(group), signal)
+        : this.#dispatcher.stop(),
+    );
   }
 
   #leasedJobs(): readonly Job[] {
     const { context } = this.#reports;
-    const subscriptions = this.#subscriptions;
     const inventories = new InventorySchedule(this.#reports);
     const removeAbandoned = abandonedConsumersJob(context, ({ bucketId, name }) =>
       this.#dispatcher.isAbandoned(bucketId, name),
     );
     return [
-      job('notifications', DISPATCH_MS, (signal) =>
-        subscriptions().length > 0 ? this.#dispatcher.dispatch(signal) : this.#dispatcher.stop(),
-      ),
+      this.#dispatchJob(this.#onCall.leaderShare),
       job('abandoned-consumers', SWEEP_MS, removeAbandoned),
       job('bucket-audit', BEAT_MS, (signal) =>
         writeDueAudit(this.#schedules, this.#reports, signal),
@@ -205,7 +238,7 @@ function registerMetrics(
   const registers = [registry];
   new Gauge({
     name: 'azimuth_gateway_notification_backlog_events',
-    help: 'Events that wait for a target. Only the gateway that sends them has this.',
+    help: 'Events that wait for a target. Each gateway counts those that it sends.',
     labelNames: ['target'],
     registers,
     collect() {

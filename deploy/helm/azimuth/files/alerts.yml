@@ -215,7 +215,7 @@ groups:
   - name: azimuth-reports
     rules:
       - alert: AzimuthNotificationsBehind
-        expr: max by (target) (azimuth_gateway_notification_backlog_events) > 10000
+        expr: sum by (target) (azimuth_gateway_notification_backlog_events) > 10000
         for: 15m
         labels: { severity: warning }
         annotations:

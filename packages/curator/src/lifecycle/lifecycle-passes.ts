@@ -36,30 +36,47 @@ const TRIALS_MAX = 32;
  * L3 While the rules are young, more passes follow at doubling intervals, for owners who try them
  *    out. Only the newest rules of each account get them, so their cost has a bound.
  * L4 A pass that left actions undone is repeated, at growing intervals.
+ * L5 Curators share the buckets. A bucket stays due for all but its owner, so they can take it over.
  */
 export class LifecyclePasses {
   /** Only saves queries. */
   readonly #schedule: BucketSchedule;
   /** By account. */
   readonly #trials = new Map<string, Trials>();
+  /** The buckets whose lag this curator may export. */
+  readonly #measured = new Set<string>();
 
   constructor({ lifecycle }: CuratorMetrics) {
-    this.#schedule = new BucketSchedule(rulesDigest, (bucket) =>
-      lifecycle.lagSeconds.remove({ bucket }),
-    );
+    this.#schedule = new BucketSchedule(rulesDigest, (bucket) => {
+      this.#measured.delete(bucket);
+      lifecycle.lagSeconds.remove({ bucket });
+    });
   }
 
   /** Lists one turn for each bucket with work. */
   due(context: CuratorContext): readonly Partition[] {
-    const { view } = context;
-    return this.#schedule.due(view, context.leaderNowMs()).map(({ name, owner }) => ({
+    const { view, share, metrics } = context;
+    // The owners of 256 parts are cheap to keep, and those of all buckets are not.
+    const isOurs = ({ bucketId }: BucketRecord) => share.owns(`lifecycle/${bucketId.slice(-2)}`);
+    const due = this.#schedule.due(view, context.leaderNowMs()).filter((bucket) => {
+      if (isOurs(bucket)) return true;
+      // Our last value would keep an alert firing.
+      if (this.#measured.delete(bucket.name))
+        metrics.lifecycle.lagSeconds.remove({ bucket: bucket.name });
+      return false;
+    });
+    return due.map(({ name, owner }) => ({
       id: name,
       account: owner,
       run: async (signal) => {
         const bucket = view.knownBucket(name);
-        if (bucket === null) return;
+        if (bucket === null || !isOurs(bucket)) return;
         const trials = getOrAdd(this.#trials, bucket.owner, () => new Trials());
-        this.#schedule.postpone(bucket, await advance({ ...context, signal }, bucket, trials));
+        try {
+          this.#schedule.postpone(bucket, await advance({ ...context, signal }, bucket, trials));
+        } finally {
+          this.#measured.add(name);
+        }
       },
     }));
   }

@@ -17,7 +17,7 @@ import {
 } from '@azimuth/bucket-rules';
 import type { LifecycleAction, PlannedVersion } from '@azimuth/bucket-rules';
 import { scanUploads, WATCH_AGE_MAX_MS } from '@azimuth/clients';
-import { hasCode, lookUp, mapLimited, StoreError, TimeSlicer } from '@azimuth/common';
+import { groupBy, hasCode, lookUp, mapLimited, StoreError, TimeSlicer } from '@azimuth/common';
 import type { ScanJob } from '@azimuth/jobs';
 import { indexGroupOfKey } from '@azimuth/records';
 import type { BucketRecord, VersionHead } from '@azimuth/records';
@@ -26,6 +26,7 @@ import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 import { transitionCopy } from './transition-copy';
 
+/** For each index group. Raft commits them in one batch. */
 const ACTIONS_IN_PARALLEL = 8;
 
 export type LifecyclePurpose = 'lifecycle' | 'lifecycle-preview';
@@ -106,9 +107,20 @@ export class LifecycleTurn implements LifecycleJob {
       if (action !== null) due.push([head, action]);
     }
     // Oldest first: a version that loses its successor counts its days from a later time (L-7).
-    await mapLimited(due.reverse(), ACTIONS_IN_PARALLEL, async ([head, action]) => {
-      count(await this.#attempt(action.effect.kind, head.key, () => this.#apply(head, action)));
-    });
+    due.reverse();
+    // Transitions need the memory of this process, however many groups there are.
+    const movesBytes = due.some(([, { effect }]) => effect.kind === 'transition');
+    const queues = movesBytes ? [due] : [...groupBy(due, ([head]) => this.#groupOf(head)).values()];
+    await mapLimited(queues, queues.length, (queue) =>
+      mapLimited(queue, ACTIONS_IN_PARALLEL, async ([head, action]) => {
+        count(await this.#attempt(action.effect.kind, head.key, () => this.#apply(head, action)));
+      }),
+    );
+  }
+
+  #groupOf({ key }: VersionHead): string {
+    const { bucketId } = this.#bucket;
+    return indexGroupOfKey({ bucketId, key }, this.#context.view.map().settings.indexGroups);
   }
 
   async #apply(head: VersionHead, { effect, condition, dueMs }: LifecycleAction): Promise<void> {
@@ -133,10 +145,7 @@ export class LifecycleTurn implements LifecycleJob {
     const latest = view.knownBucket(this.#bucket.name) ?? this.#bucket;
     const tracking = trackingOf(latest, 'lifecycle', view.documents());
     const args = { ...version, ...tracking, owner, versioning, effect, condition, dueMs, data };
-    const group = indexGroupOfKey(version, this.#context.view.map().settings.indexGroups);
-    await metadata.index(group, 'ApplyLifecycle', args, {
-      signal,
-    });
+    await metadata.index(this.#groupOf(head), 'ApplyLifecycle', args, { signal });
   }
 
   /** L-9. */

@@ -48,6 +48,7 @@ beforeEach(async () => {
   });
   dispatcher = new Dispatcher({
     onBug: throwUncaught,
+    onBehind: () => undefined,
     ...parts,
     subscriptions: () =>
       [...parts.view.buckets()].flatMap((bucket) => {
@@ -60,7 +61,7 @@ beforeEach(async () => {
 
 async function pass(seconds: number): Promise<void> {
   for (let n = 0; n < seconds; n += 1) {
-    await dispatcher.dispatch(signal);
+    await dispatcher.dispatch(() => true, signal);
     await setImmediate();
     at.s3.clock.advance(1_000);
   }

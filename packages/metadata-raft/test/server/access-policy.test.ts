@@ -62,6 +62,12 @@ describe('access of peers', () => {
     );
   });
 
+  it('a gateway may help with the reports, but not with the work of other roles', () => {
+    const may = (name: string) =>
+      allowedRoles(propose('AcquireLease', { name })).includes('gateway');
+    expect(['reports/a', 'curator/a', 'replication/a'].map(may)).toEqual([true, false, false]);
+  });
+
   it.each(['RemoveGroup', 'AcquireLease', 'AdvanceEventConsumer', 'SetDiskState', 'ReplaceBlob'])(
     'a gateway may not propose %s',
     (name) => expect(allowedRoles(propose(name))).not.toContain('gateway'),

@@ -1,23 +1,18 @@
 /** See docs/decisions/0024-scans-quotas-and-reports.md. */
 import { bucketConfiguration, exceedsQuota } from '@azimuth/bucket-rules';
-import type { Quota } from '@azimuth/bucket-rules';
 import { readUsage } from '@azimuth/clients';
 import { backoffMs, hasCode } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 import { sumAmounts, sumUsages } from '@azimuth/records';
-import type { Amount, BucketRecord, MeteredUsage } from '@azimuth/records';
+import type { Amount, BucketRecord } from '@azimuth/records';
 
 import type { ObjectContext } from '../object-context';
 import type { ObjectLocation } from '../object-location';
 import { isCertainRefusal } from '../write/store-content';
+import type { Limit } from './quota-allowances';
 
 const ATTEMPTS_MAX = 8;
 const BACKOFF = { baseMs: 10, maxMs: 500 };
-
-interface Limit {
-  readonly quota: Quota;
-  readonly usage: (nowMs: number) => Promise<MeteredUsage>;
-}
 
 /**
  * Refuses a write before its body is read (G-15).
@@ -29,7 +24,9 @@ export async function refuseOverQuota(
   growth: Amount,
   context: ObjectContext,
 ): Promise<void> {
-  for (const limit of limitsOf(bucket, context)) await fits(limit, growth, context.clock.wallMs());
+  const limits = limitsOf(bucket, context);
+  if (context.quotaAllowances.covers(bucket.bucketId, growth, limits)) return;
+  for (const limit of limits) await fits(limit, growth, context.clock.wallMs());
 }
 
 /**
@@ -43,9 +40,9 @@ export async function refuseMarkersOverQuota(
   context: ObjectContext,
 ): Promise<void> {
   if (bucket.versioning === 'unversioned') return;
-  for (const { quota, usage } of limitsOf(bucket, context)) {
+  for (const { scope, quota, usage } of limitsOf(bucket, context)) {
     if (quota.versions === undefined) continue;
-    const limit = { quota: { versions: 2 * quota.versions }, usage };
+    const limit = { scope, quota: { versions: 2 * quota.versions }, usage };
     await fits(limit, { bytes: 0, versions: 1 }, context.clock.wallMs());
   }
 }
@@ -73,7 +70,8 @@ async function commitReserved<Result>(
   context: ObjectContext,
   commit: () => Promise<Result>,
 ): Promise<Result> {
-  const { metadata, clock, random } = context;
+  const { metadata, clock, random, quotaAllowances } = context;
+  if (await quotaAllowances.spend(bucketId, growth, limits)) return commit();
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     const room = { bucketId, id: random.bytes(8).toString('hex') };
     const { nowMs } = await metadata
@@ -120,10 +118,14 @@ function limitsOf(bucket: BucketRecord, context: ObjectContext): readonly Limit[
   const limits: Limit[] = [];
   if (ofBucket !== null) {
     const usage: Limit['usage'] = (nowMs) => readUsage(context, [bucket], nowMs).then(sumUsages);
-    limits.push({ quota: ofBucket, usage });
+    limits.push({ scope: 'bucket', quota: ofBucket, usage });
   }
   if (ofAccount !== undefined) {
-    limits.push({ quota: ofAccount, usage: (nowMs) => context.accountUsage.read(bucket, nowMs) });
+    limits.push({
+      scope: 'account',
+      quota: ofAccount,
+      usage: (nowMs) => context.accountUsage.read(bucket, nowMs),
+    });
   }
   return limits;
 }

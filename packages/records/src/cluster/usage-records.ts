@@ -11,6 +11,8 @@ export interface Amount {
 export interface MeteredUsage extends Amount {
   /** False until a recount has added the bytes from before the meter. */
   readonly isExact: boolean;
+  /** True when the meter has started, so that it counts each further commit. */
+  readonly isCounting: boolean;
   /** The change of `bytes` in the last seven days. */
   readonly weekBytes: number;
   /** The room that writes in progress have reserved. */
@@ -33,8 +35,12 @@ export function sumUsages(usages: readonly MeteredUsage[]): MeteredUsage {
   return {
     ...sumAmounts(usages),
     isExact: usages.every(({ isExact }) => isExact),
+    isCounting: usages.every(({ isCounting }) => isCounting),
     weekBytes: usages.reduce((sum, { weekBytes }) => sum + weekBytes, 0),
     reserved: sumAmounts(usages.map(({ reserved }) => reserved)),
     kept: sumAmounts(usages.map(({ kept }) => kept)),
   };
 }
+
+/** How long reserved room counts. Far longer than a gateway waits for a commit. */
+export const RESERVATION_MS = 60_000;

@@ -115,7 +115,7 @@ function checkGatewayScope(command: string, args: unknown): void {
   const { name, consumer } = (args ?? {}) as { name?: unknown; consumer?: unknown };
   const isOthers =
     command === 'AcquireLease'
-      ? name !== REPORTS_LEASE && name !== IMPORT_LEASE
+      ? String(name).split('/')[0] !== REPORTS_LEASE && name !== IMPORT_LEASE
       : command.endsWith('EventConsumer') && !String(consumer).startsWith(DETAILED_CONSUMER);
   if (isOthers) throw new StoreError('PERMISSION_DENIED', { command, role: 'gateway' });
 }

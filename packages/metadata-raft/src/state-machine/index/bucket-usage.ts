@@ -183,7 +183,8 @@ export class BucketUsageStore {
   metered(bucketId: string, nowMs: number): MeteredUsage {
     const usage = this.read(bucketId);
     const { versions, uploads, kept } = usage;
-    return { versions: versions + uploads, kept, ...readMeter(meterOf(usage), nowMs) };
+    const isCounting = usage.meter !== undefined;
+    return { versions: versions + uploads, kept, isCounting, ...readMeter(meterOf(usage), nowMs) };
   }
 
   /** Starts the meter if the bucket has none. */

@@ -1,12 +1,10 @@
 /** The bytes of a bucket in one index group. All functions are pure. */
 import { DAY_MS } from '@azimuth/bucket-rules';
 import { StoreError, sumOf } from '@azimuth/common';
-import { sumAmounts } from '@azimuth/records';
+import { RESERVATION_MS, sumAmounts } from '@azimuth/records';
 import type { Amount, IndexCommands, MeteredUsage } from '@azimuth/records';
 
 const WEEK_DAYS = 7;
-/** Far longer than a gateway waits for a commit. */
-const RESERVATION_MS = 60_000;
 const RESERVATIONS_MAX = 1_024;
 
 export interface Meter {
@@ -67,7 +65,7 @@ export function withReservation(
 export function readMeter(
   { bytes, revision, days, reservations }: Meter,
   nowMs: number,
-): Omit<MeteredUsage, 'versions' | 'kept'> {
+): Omit<MeteredUsage, 'versions' | 'kept' | 'isCounting'> {
   const today = Math.floor(nowMs / DAY_MS);
   return {
     bytes,
