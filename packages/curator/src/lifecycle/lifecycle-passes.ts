@@ -36,7 +36,7 @@ const TRIALS_MAX = 32;
  * L3 While the rules are young, more passes follow at doubling intervals, for owners who try them
  *    out. Only the newest rules of each account get them, so their cost has a bound.
  * L4 A pass that left actions undone is repeated, at growing intervals.
- * L5 Curators share the buckets. A bucket stays due for all but its owner, so they can take it over.
+ * L5 Curators share the buckets. A bucket stays due for all but its owner, for a takeover.
  */
 export class LifecyclePasses {
   /** Only saves queries. */

@@ -43,7 +43,7 @@ export interface BucketFacts {
     readonly survivesZone: boolean;
     readonly blobsInRepair: number;
   };
-  readonly usage: Omit<MeteredUsage, 'reserved'>;
+  readonly usage: Omit<MeteredUsage, 'reserved' | 'isCounting'>;
   readonly quota: Quota | null;
   readonly inventories: readonly (Pick<InventoryRun, 'written' | 'failure'> & {
     readonly id: string;
