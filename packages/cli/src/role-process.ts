@@ -1,5 +1,3 @@
-import { setFlagsFromString } from 'node:v8';
-
 import { StoreError } from '@azimuth/common';
 import type { Service } from '@azimuth/common';
 
@@ -9,24 +7,16 @@ import { renderError } from './output/error-text';
 import { visibleText } from './output/visible-text';
 import { describeError, logProcessEvents } from './process-events';
 import type { LogEvent } from './process-events';
+import { tuneV8 } from './tune-v8';
 
 const CLOSE_TIMEOUT_MS = 60_000;
-/**
- * How far the heap may grow before V8 marks all of it again, as a percentage of its previous size.
- *
- * V8 derives this factor from the allocation rate of objects, which does not include buffers. But
- * buffers count towards the limit. A metadata node allocates about 50 KiB of buffers for each small
- * object, so V8 marked its heap twice a second. 300 is the largest factor that V8 itself would
- * choose.
- */
-const HEAP_GROWING_PERCENT = 300;
 
 /**
  * From now on, an unhandled error ends the process at once with code 1, because a process with
  * possibly wrong state must not acknowledge any request.
  */
 export function prepareRoleProcess(): void {
-  setFlagsFromString(`--heap-growing-percent=${HEAP_GROWING_PERCENT}`);
+  tuneV8();
   logProcessEvents(process, log, () => process.exit(1));
   limitExit();
 }
