@@ -56,6 +56,7 @@ import { answerMinioRequest, MINIO_PATH } from './minio-requests';
 import type { GatewayHealth } from './minio-requests';
 import { concealMissing, requireOperationAccess, requireSameAccess } from './request-access';
 import type { AccessAttempt } from './request-access';
+import { RequestBatches } from './request-batches';
 import { limitedSource, openRequestBody } from './request-body';
 import type { RequestIds } from './request-id';
 import type { RequestMetrics } from './request-metrics';
@@ -145,6 +146,7 @@ export class Pipeline {
   readonly #places: RequestPlaces;
   readonly #ignoredHeaders: IgnoredHeaders;
   readonly #listeners = new Listeners();
+  readonly #batches = new RequestBatches();
   #s3Requests = 0;
 
   constructor(options: PipelineOptions) {
@@ -395,6 +397,7 @@ export class Pipeline {
   ): Promise<S3Response> {
     const { operations, authenticator, authorizer, domains } = this.#options;
     const { requestId, notes, place } = exchange;
+    await this.#batches.join();
     const context = this.#contextOf(exchange);
     const authenticated = await authenticator.authenticate(head, nowMs);
     const operationName = routeRequest(head);

@@ -1,0 +1,40 @@
+/** A larger batch saves little more, and its requests take their places too late for a refusal. */
+export const BATCH_REQUESTS_MAX = 32;
+
+interface Batch {
+  readonly begun: Promise<void>;
+  readonly begin: () => void;
+  size: number;
+}
+
+/**
+ * Lets the requests that arrive in one round of the event loop begin together. They then take turns
+ * at each `await`, so every step runs for all of them while its code is in the processor's caches.
+ * A request alone waits for no time, only for the end of the round.
+ *
+ * @see Larus and Parkes, "Using Cohort Scheduling to Enhance Server Performance", 2002
+ */
+export class RequestBatches {
+  #open: Batch | null = null;
+
+  /** Resolves at the end of this round, or when the batch is full. Callers keep their order. */
+  join(): Promise<void> {
+    const batch = (this.#open ??= this.#create());
+    batch.size += 1;
+    if (batch.size === BATCH_REQUESTS_MAX) batch.begin();
+    return batch.begun;
+  }
+
+  #create(): Batch {
+    let begin = (): void => undefined;
+    const begun = new Promise<void>((resolve) => {
+      const immediate = setImmediate(() => begin());
+      begin = () => {
+        clearImmediate(immediate);
+        this.#open = null;
+        resolve();
+      };
+    });
+    return { begun, begin, size: 0 };
+  }
+}
