@@ -34,8 +34,8 @@ export class PendingProposals {
     }
   }
 
-  /** Answers the proposal of `entry` with the result of `apply`. */
-  settle(entry: Entry, result: unknown): void {
+  /** Answers the proposal of `entry` with the result of `apply`, unless it has its answer. */
+  settle(entry: Pick<Entry, 'index' | 'term'>, result: unknown): void {
     const waiting = this.#inFlight.get(entry.index);
     if (waiting === undefined) return;
     this.#inFlight.delete(entry.index);

@@ -419,10 +419,11 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
   ): Promise<{ readonly results: readonly unknown[]; readonly failure: ApplyError | null }> {
     try {
       const commands = entries.map((entry) => this.#commandOf(entry));
-      return {
-        results: commands.length === 0 ? [] : await this.stateMachine.apply(commands),
-        failure: null,
-      };
+      if (commands.length === 0) return { results: [], failure: null };
+      const results = await this.stateMachine.apply(commands, (entry, result) =>
+        this.#proposals.settle(entry, result),
+      );
+      return { results, failure: null };
     } catch (error) {
       if (!(error instanceof ApplyError)) throw error;
       return { results: error.results, failure: error };

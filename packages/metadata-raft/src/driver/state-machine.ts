@@ -24,6 +24,9 @@ export interface ChildGroup {
   } | null;
 }
 
+/** Gets the final result of an entry: no later entry can roll it back. */
+export type ResultListener = (entry: CommittedEntry, result: unknown) => void;
+
 /** The state that a group replicates. The driver calls one method at a time. */
 export interface StateMachine {
   /** The index of the last applied entry. 0 for an empty state. */
@@ -32,9 +35,11 @@ export interface StateMachine {
    * Applies `entries`, which directly follow `lastApplied`. Returns one result per entry, in order.
    * A refused command is a result, not an exception. It stops after an entry that starts a child.
    *
+   * @param onResult may get a result before the state is written. The entry is durable in the log,
+   *   and a later read waits for `lastApplied`, so its proposer need not wait.
    * @throws ApplyError halts this replica of the group. Any other exception stops the node.
    */
-  apply(entries: readonly CommittedEntry[]): Promise<readonly unknown[]>;
+  apply(entries: readonly CommittedEntry[], onResult?: ResultListener): Promise<readonly unknown[]>;
   /**
    * The files that hold the state at `lastApplied`. They need not be durable.
    *

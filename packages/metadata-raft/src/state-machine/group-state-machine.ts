@@ -9,7 +9,12 @@ import type {
 } from '@azimuth/records';
 
 import { ApplyError } from '../driver/apply-error';
-import type { ChildGroup, CommittedEntry, StateMachine } from '../driver/state-machine';
+import type {
+  ChildGroup,
+  CommittedEntry,
+  ResultListener,
+  StateMachine,
+} from '../driver/state-machine';
 import type { KeptFile, StateFile } from '../snapshot/state-files';
 import type { CommandContext } from './command-context';
 import { CommandLedger } from './command-ledger';
@@ -62,6 +67,8 @@ export interface CommandSet {
   load(index: number, nowMs: number): Promise<void>;
   /** Called when everything up to `index` is written. */
   afterApply?(index: number): void;
+  /** True when answers may leave before the write, because no proposer relies on `afterApply`. */
+  readonly answersEarly?: boolean;
   /** See `StateMachine`. */
   readonly children?: readonly ChildGroup[];
 }
@@ -182,7 +189,10 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
    * @throws ApplyError; StoreError STATE_CORRUPT: the store is marked as damaged, and this replica
    *   must be opened again
    */
-  async apply(entries: readonly CommittedEntry[]): Promise<readonly (Buffer | null)[]> {
+  async apply(
+    entries: readonly CommittedEntry[],
+    onResult?: ResultListener,
+  ): Promise<readonly (Buffer | null)[]> {
     const answers: (Buffer | null)[] = [];
     const lateRefusals = new Map<number, StoreError>();
     let failure: EntryThrew | null = null;
@@ -190,7 +200,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     let rest = entries;
     do {
       try {
-        answers.push(...(await this.#applyBatch(rest, lateRefusals)));
+        answers.push(...(await this.#applyBatch(rest, lateRefusals, onResult)));
       } catch (error) {
         if (!(error instanceof EntryThrew)) throw error;
         await this.#rollBack();
@@ -241,6 +251,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   async #applyBatch(
     entries: readonly CommittedEntry[],
     refusals: ReadonlyMap<number, StoreError>,
+    onResult: ResultListener | undefined,
   ): Promise<(Buffer | null)[]> {
     const answers: (Buffer | null)[] = [];
     let index = this.#lastApplied;
@@ -266,6 +277,8 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
       }
       this.#putMeta(index);
       this.#visibleIndex = index;
+      if (this.commands.answersEarly === true)
+        answers.forEach((answer, at) => onResult?.(required(entries[at], 'entry'), answer));
       await this.#records.write();
     } catch (error) {
       throw this.#markIfCorrupt(error);

@@ -66,6 +66,15 @@ class Lonely {
   #group!: ReturnType<MetadataDriver['addGroup']>;
 
   async put(key: string, body = BODY): Promise<void> {
+    await this.propose(key, body);
+    await this.confirm();
+  }
+
+  confirm(): Promise<void> {
+    return this.#group.readIndex();
+  }
+
+  async propose(key: string, body = BODY): Promise<void> {
     const at = { bucketId: BUCKET_ID, key, versioning: 'unversioned', precondition: null };
     const args = { ...at, draft: draftOf(key, body.length, 'e'), data: inlineData(body) };
     await this.#group.propose(encodeEntry(START_MS, commandOf('CommitVersion', args, START_MS)));
@@ -115,6 +124,25 @@ describe('the log and the snapshots of a group', () => {
   });
 
   afterEach(() => node.driver.close());
+
+  it('a write is answered from the log alone, and a read waits for its state', async () => {
+    await node.start();
+    await node.put('first');
+    let fail = (_: Error): void => undefined;
+    node.base.write = () => new Promise((_, reject) => (fail = reject));
+    await node.propose('second');
+    const read = node.confirm().then(
+      () => 'answered',
+      () => 'refused',
+    );
+    await clock.sleep(50);
+    fail(new Error('the disk has failed'));
+    expect(await read).toBe('refused');
+    node.fatal.length = 0;
+    await node.cutPower();
+    await node.confirm();
+    expect(node.machine.commands.state.usage.read(BUCKET_ID).versions).toBe(2);
+  });
 
   it('the log is bounded however many objects there are', async () => {
     await node.start();

@@ -1,8 +1,9 @@
 import { StoreError } from '@azimuth/common';
 import { decodeRecord } from '@azimuth/records';
-import type { Command } from '@azimuth/records';
+import type { Command, SessionResponse } from '@azimuth/records';
 
 import { ApplyError } from '../../src/driver/apply-error';
+import type { ResultListener } from '../../src/driver/state-machine';
 import type { CommandContext } from '../../src/state-machine/command-context';
 import { MemoryKeyValueStore } from '../../src/state-machine/engine/memory-key-value-store';
 import { GroupStateMachine } from '../../src/state-machine/group-state-machine';
@@ -51,6 +52,18 @@ describe('A3: an entry that throws leaves nothing behind', () => {
     expect(error).toMatchObject({ entry: { index: 2, error: 'TypeError: a bug' }, results });
     expect(machine.digests).toEqual(sound.digests);
     expect(machine.commands.state.usage.read(BUCKET_ID).versions).toBe(1);
+  });
+
+  it.each([
+    ['a bug', new TypeError('a bug'), [true]],
+    ['a late refusal', new StoreError('PRECONDITION_FAILED'), [true, false, true]],
+  ])('tells no early result that %s then rolls back', async (_, error, expected) => {
+    const { machine } = await replicaThrowing(error);
+    const told: unknown[] = [];
+    const onResult: ResultListener = ({ index }, result) =>
+      told.push([index, (decodeRecord(result as Buffer) as SessionResponse).ok]);
+    await machine.apply(ENTRIES, onResult).catch(() => undefined);
+    expect(told).toEqual(expected.map((isOk, at) => [at + 1, isOk]));
   });
 
   it('stops before bytes that are no entry', async () => {

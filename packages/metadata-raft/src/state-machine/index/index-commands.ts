@@ -78,6 +78,7 @@ const HANDLERS: IndexHandlers = {
 
 /** The commands of an index group. */
 export class IndexCommandSet implements CommandSet {
+  readonly answersEarly = true;
   readonly state: IndexState;
   readonly #expiries: readonly ExpiringRecords[];
 
