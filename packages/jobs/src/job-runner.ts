@@ -153,7 +153,8 @@ class JobLoop {
     this.#cancelTimer();
     this.#cancelTimer = this.#host.clock.schedule(delayMs, () => {
       if (this.#mayRest()) {
-        this.#schedule(this.#delayAfter(true));
+        // A job with a shorter interval would wake the process between two beats, only to rest.
+        this.#schedule(Math.max(this.#delayAfter(true), untilBeatMs(this.#host.clock)));
         return;
       }
       if (this.#abort.signal.aborted) this.#abort = new AbortController();

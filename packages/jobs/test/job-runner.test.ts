@@ -168,3 +168,13 @@ it('runs a job once in the longer interval while the cluster is quiet, unless it
   await at.clock.runUntil(13_000);
   expect(events).toEqual(['0', '5000', '6300', '10000', '12000', '13000']);
 });
+
+it('a resting job wakes the process only on beats, however short its interval is', async () => {
+  const isQuiet = (): boolean => (note(), true);
+  const job = { name: 'j', intervalMs: 500, run: () => undefined };
+  const quiet = { isQuiet, intervalMs: 5_000 };
+  runner = new JobRunner([job], { ...at, logger: silentLogger, beatMs: 1_000, quiet });
+  runner.start();
+  await at.clock.runUntil(3_900);
+  expect(events).toEqual(['500', '1000', '2000', '3000']);
+});
