@@ -43,7 +43,11 @@ export async function startCurator(
   const { metadata, view, clock, logger, registry } = parts;
   const metrics = createCuratorMetrics(registry);
   const lease = new Lease({ metadata, clock, logger, name: 'curator', holder: config.nodeId });
-  const onCall = new OnCallGroup({ ...parts, name: 'curator', nodeId: config.nodeId });
+  const keys = new ObjectKeys(config, parts);
+  const { rootKey } = keys.kms.keyring;
+  // Transitions need the root key. Repair does not, so a curator without it may still lead.
+  const isFit = (): boolean => rootKey.isComplete || lease.isHeld;
+  const onCall = new OnCallGroup({ ...parts, name: 'curator', nodeId: config.nodeId, isFit });
   const rebuildBytes = WINDOW_BYTES * WINDOWS_PER_REBUILD;
   const shared: Omit<CuratorContext, 'signal'> = {
     ...parts,
@@ -54,7 +58,7 @@ export async function startCurator(
       zone: config.zone,
       codec: createCodec({ arenaBytes: TRANSITION_MEMORY_BYTES }),
     }),
-    keys: new ObjectKeys(config, parts),
+    keys,
     throttle: new Throttle(clock, config.tranquility),
     repairPace: new Pace(clock, {
       bytesPerSecond: config.repairBytesPerSecond,
@@ -88,7 +92,6 @@ export async function startCurator(
     for (const gauge of Object.values(metrics.backup)) gauge.remove();
     metrics.lifecycle.lagSeconds.reset();
   };
-  const { rootKey } = shared.keys.kms.keyring;
   const admin = await nodeHost.serveAdmin(
     { registry, whyNotReady: () => awaitedRootKey(rootKey) ?? awaitedView(view) },
     config,

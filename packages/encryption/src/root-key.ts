@@ -61,6 +61,11 @@ export class RootKey {
     return (this.record?.needed ?? []).filter((fingerprint) => !held.includes(fingerprint));
   }
 
+  /** False while this process lacks a key that the cluster needs. */
+  get isComplete(): boolean {
+    return this.missing().length === 0;
+  }
+
   /** All keys of the settings, for `openSealedText`. @throws StoreError KMS_UNAVAILABLE */
   opening(): Buffer {
     if (this.#keys.size > 0) return Buffer.concat([...this.#keys.values()]);
@@ -71,7 +76,7 @@ export class RootKey {
   sealing(): Buffer {
     const { record } = this;
     if (record === null) return this.opening();
-    if (this.missing().length === 0)
+    if (this.isComplete)
       return Buffer.concat(record.needed.flatMap((each) => this.#keys.get(each) ?? []));
     throw new StoreError('KMS_UNAVAILABLE', {
       reason: `the cluster needs the root key ${record.needed.join()}, but the settings give ${this.held.join() || 'none'}`,

@@ -209,7 +209,7 @@ class JobLoop {
     for (const each of due) if (!busy.has(each.id) && isOurs(each.id)) this.#begin(job, each);
   }
 
-  #begin({ slots, tranquility = 0 }: PartitionedJob, partition: Partition): void {
+  #begin({ slots, tranquility = 0, onBusy }: PartitionedJob, partition: Partition): void {
     const { clock } = this.#host;
     const { id, account } = partition;
     const abort = new AbortController();
@@ -223,10 +223,12 @@ class JobLoop {
         await clock.sleep(restMs, signal).catch(() => null);
       cancel(abort);
       this.#partitions.delete(id);
+      if (this.#partitions.size === 0) onBusy?.(false);
       gauge?.dec();
       release();
     });
     this.#partitions.set(id, { abort, ended });
+    if (this.#partitions.size === 1) onBusy?.(true);
     gauge?.inc();
   }
 

@@ -39,6 +39,8 @@ export interface PartitionedJob extends Schedule {
   readonly tranquility?: number;
   /** For a job that several processes share. Without it, this process runs all partitions. */
   readonly owner?: { owns(partitionId: string): boolean };
+  /** Hears when the first partition waits or runs, and when the last one has ended. */
+  readonly onBusy?: (isBusy: boolean) => void;
   partitions(signal: AbortSignal): Promise<readonly Partition[]> | readonly Partition[];
 }
 

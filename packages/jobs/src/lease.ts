@@ -12,6 +12,16 @@ export const RENEW_TIMEOUT_MS = 1_500;
 /** If the holder does not renew the lease for this time, other processes try to acquire it. */
 const SILENCE_MS = 1.5 * RENEW_INTERVAL_MS;
 
+/** What every process needs that asks for a lease. */
+export interface Candidate {
+  readonly metadata: MetadataClient;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly name: string;
+  /** False while this process would fail at the work. It then leaves the lease to others. */
+  readonly isFit?: () => boolean;
+}
+
 /**
  * Keeps a lease in the root group, so that only one of several processes works. This process
  * measures the lease time with its monotonic clock, starting before the request. So it stops before
@@ -24,23 +34,19 @@ export class Lease {
   readonly #logger: Logger;
   readonly #name: string;
   readonly #holder: string;
+  readonly #isFit: () => boolean;
   #validUntilMs = Number.NEGATIVE_INFINITY;
   #leaderNowMs = 0;
   /** The current lease of another holder, and the time when we first saw it. */
   #others: { readonly expiresMs: number; readonly sinceMs: number } | null = null;
 
-  constructor(options: {
-    readonly metadata: MetadataClient;
-    readonly clock: Clock;
-    readonly logger: Logger;
-    readonly name: string;
-    readonly holder: string;
-  }) {
+  constructor(options: Candidate & { readonly holder: string }) {
     this.#metadata = options.metadata;
     this.#clock = options.clock;
     this.#logger = options.logger;
     this.#name = options.name;
     this.#holder = options.holder;
+    this.#isFit = options.isFit ?? (() => true);
   }
 
   get isHeld(): boolean {
@@ -85,6 +91,10 @@ export class Lease {
    * Tries once to acquire or renew the lease. After a failure, the current lease simply expires.
    */
   async renew(signal: AbortSignal): Promise<void> {
+    if (!this.#isFit()) {
+      this.#validUntilMs = Number.NEGATIVE_INFINITY;
+      return;
+    }
     const options = { signal, timeoutMs: RENEW_TIMEOUT_MS };
     try {
       if (await this.#isKeptByAnother(options)) return;

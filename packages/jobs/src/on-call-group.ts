@@ -1,11 +1,11 @@
 import { Documents } from '@azimuth/clients';
-import type { ClusterView, MetadataClient } from '@azimuth/clients';
-import type { Clock, Logger } from '@azimuth/common';
+import type { ClusterView } from '@azimuth/clients';
 import { CALL_FOR_HELP } from '@azimuth/records';
 
-import type { Job, Partition } from './job';
+import type { Job } from './job';
 import { JobRunner } from './job-runner';
 import { RENEW_INTERVAL_MS } from './lease';
+import type { Candidate } from './lease';
 import { Terms } from './terms';
 import { WorkerGroup } from './worker-group';
 
@@ -25,13 +25,9 @@ export interface WorkShare {
   owns(partitionId: string): boolean;
 }
 
-interface OnCallOptions {
-  readonly metadata: MetadataClient;
+/** `name` is that of the leader's lease. */
+interface OnCallOptions extends Candidate {
   readonly view: ClusterView;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  /** The name of the leader's lease. */
-  readonly name: string;
   readonly nodeId: string;
 }
 
@@ -77,33 +73,25 @@ export class OnCallGroup {
 
   /** Returns the job, but such that it calls for help when it is busy. */
   watch(job: Job): Job {
-    let running = 0;
     let cancel: () => void = () => undefined;
-    const wait = (): void => {
+    const onBusy = (isBusy: boolean): void => {
+      cancel();
+      if (!isBusy) return;
       cancel = this.#options.clock.schedule(BUSY_MS, () => {
-        wait();
+        onBusy(true);
         void this.call();
       });
     };
-    const watched = async (run: () => Promise<void> | void): Promise<void> => {
-      running += 1;
-      if (running === 1) wait();
+    if ('partitions' in job) return { ...job, onBusy };
+    const run = async (signal: AbortSignal): Promise<void> => {
+      onBusy(true);
       try {
-        await run();
+        await job.run(signal);
       } finally {
-        running -= 1;
-        if (running === 0) cancel();
+        onBusy(false);
       }
     };
-    if ('run' in job) return { ...job, run: (signal) => watched(() => job.run(signal)) };
-    const watchedPart = (part: Partition): Partition => ({
-      ...part,
-      run: (signal) => watched(() => part.run(signal)),
-    });
-    return {
-      ...job,
-      partitions: async (signal) => (await job.partitions(signal)).map(watchedPart),
-    };
+    return { ...job, run };
   }
 
   /** Answers each call until `signal` aborts. */

@@ -4,6 +4,7 @@ import type { MetadataClient } from '@azimuth/clients';
 import type { Clock, Logger } from '@azimuth/common';
 
 import { Lease, RENEW_INTERVAL_MS, RENEW_TIMEOUT_MS } from './lease';
+import type { Candidate } from './lease';
 
 /** A worker whose lease was not renewed for this time is dead. Less than the time of a lease. */
 const SILENCE_MS = 2.25 * RENEW_INTERVAL_MS;
@@ -38,14 +39,8 @@ export class WorkerGroup {
   #members: readonly string[] = [];
   readonly #isOurs = new Map<string, boolean>();
 
-  constructor(options: {
-    readonly metadata: MetadataClient;
-    readonly clock: Clock;
-    readonly logger: Logger;
-    /** The name of the job. */
-    readonly name: string;
-    readonly nodeId: string;
-  }) {
+  /** `name` is that of the job. */
+  constructor(options: Candidate & { readonly nodeId: string }) {
     this.#metadata = options.metadata;
     this.#clock = options.clock;
     this.#logger = options.logger;

@@ -44,9 +44,11 @@ export async function runReplication(
     const codec = createCodec({ arenaBytes: config.bodyMemoryBytes });
     const dataPath = createDataPath({ ...clients, codec, zone });
     const mayDecrypt = openGuard({ clusterId, region, view, clock });
-    const workers = new WorkerGroup({ ...clients, name: 'replication', nodeId });
-    const bandwidth = bandwidthPace({ bytesPerSecond, periods }, clock, () => workers.size);
     const keys = new ObjectKeys(config, clients);
+    const { rootKey } = keys.kms.keyring;
+    const isFit = (): boolean => rootKey.isComplete;
+    const workers = new WorkerGroup({ ...clients, name: 'replication', nodeId, isFit });
+    const bandwidth = bandwidthPace({ bytesPerSecond, periods }, clock, () => workers.size);
     const stopped = new AbortController();
     const worker: ReplicationWorker = new ReplicationWorker(
       {
@@ -67,7 +69,6 @@ export async function runReplication(
       },
       stopped.signal,
     );
-    const { rootKey } = keys.kms.keyring;
     const admin = await nodeHost.serveAdmin(
       { registry, whyNotReady: () => awaitedRootKey(rootKey) ?? awaitedView(view) },
       config,

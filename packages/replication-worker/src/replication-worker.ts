@@ -1,6 +1,6 @@
 import { abandonedConsumersJob, indexGroupsOf } from '@azimuth/clients';
 import type { ClusterView } from '@azimuth/clients';
-import { hasCode, onAbort } from '@azimuth/common';
+import { getOrAdd, hasCode, onAbort } from '@azimuth/common';
 import { JobRunner, memoized, RENEW_INTERVAL_MS, selectBuckets } from '@azimuth/jobs';
 import type { Job, JobHost, Partition, WorkerGroup } from '@azimuth/jobs';
 import { REPLICATION_CONSUMER } from '@azimuth/records';
@@ -133,16 +133,16 @@ export class ReplicationWorker {
       if (!workers.isMember) await workers.renew(signal);
     }
     const wanted = this.#wanted();
+    const groupsOf = this.#ownedGroups();
     for (const [id, running] of this.#running) {
       const now = wanted.get(id);
       const isChanged = now !== undefined && now.documents !== running.wanted.documents;
       if (isChanged) this.#changed.add(id);
       const isMoved =
-        running.logs !== this.#logs ||
-        running.groups.join() !== this.#groupsOf(running.wanted).join();
+        running.logs !== this.#logs || running.groups.join() !== groupsOf(running.wanted).join();
       if (now === undefined || isChanged || isMoved) running.stream.close();
     }
-    const ours = [...wanted.values()].filter((each) => this.#groupsOf(each).length > 0);
+    const ours = [...wanted.values()].filter((each) => groupsOf(each).length > 0);
     return ours.map((each) => ({
       id: each.id,
       account: each.source.owner,
@@ -150,20 +150,23 @@ export class ReplicationWorker {
     }));
   }
 
-  /** The index groups in which this worker runs a stream. */
-  #groupsOf({ id, hash }: WantedStream): readonly string[] {
-    const { size } = this.#logs;
-    const lane = hash % Math.ceil(PARTITIONS_MIN / size);
+  /** Tells the index groups in which this worker runs a stream, as the workers are now. */
+  #ownedGroups(): (stream: WantedStream) => readonly string[] {
+    const { workers } = this.#context;
+    const all = [...this.#logs.keys()];
     // With one group, a worker of release 1.0.0 chooses the same owner.
-    const owns = (group: string) =>
-      this.#context.workers.owns(size === 1 ? id : `${group}/${lane}`);
-    return [...this.#logs.keys()].filter(owns);
+    if (all.length === 1) return ({ id }) => (workers.owns(id) ? all : []);
+    const lanes = new Map<number, readonly string[]>();
+    return ({ hash }) => {
+      const lane = hash % Math.ceil(PARTITIONS_MIN / all.length);
+      return getOrAdd(lanes, lane, () => all.filter((group) => workers.owns(`${group}/${lane}`)));
+    };
   }
 
   async #runStream(wanted: WantedStream, signal: AbortSignal): Promise<void> {
     const { id, source } = wanted;
     const { logger, openDestination } = this.#context;
-    const [logs, groups] = [this.#logs, this.#groupsOf(wanted)];
+    const [logs, groups] = [this.#logs, this.#ownedGroups()(wanted)];
     if (groups.length === 0) return;
     const stream = new ReplicationStream(source, openDestination(wanted), {
       ...this.#context,

@@ -149,11 +149,12 @@ class MortalProcess {
       };
     };
     const shared = { metadata, clock: withEarlyTimers(clock), random, logger: silentLogger };
+    const isFit = (): boolean => !region.unfit.has(nodeId);
     const worker: ReplicationWorker = new ReplicationWorker(
       {
         ...shared,
         view: region.view,
-        workers: new WorkerGroup({ ...shared, name: 'replication', nodeId }),
+        workers: new WorkerGroup({ ...shared, name: 'replication', nodeId, isFit }),
         openDestination: open,
         contentOf: () =>
           Promise.resolve({ parts: null, read: () => ({ readInto: () => Promise.resolve() }) }),
@@ -217,6 +218,8 @@ export class Region {
   readonly random: Random;
   readonly metadata: MemoryMetadataClient;
   readonly other: OtherRegion;
+  /** The nodes that lack the root key. */
+  readonly unfit = new Set<string>();
   #written = 0;
 
   private constructor(clock: VirtualClock, random: Random, metadata: MemoryMetadataClient) {

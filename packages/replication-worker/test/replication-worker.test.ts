@@ -46,6 +46,20 @@ describe('replication workers', () => {
     },
   );
 
+  it('leave all copies to the others while they lack the root key', async () => {
+    const region = await Region.open(1);
+    const wrong = region.start('a');
+    await region.pass(10);
+    region.unfit.add('a');
+    await region.pass(3);
+    for (const key of KEYS) await region.put(key);
+    await region.pass(10);
+    expect([wrong.worker.inFlight(), await region.statuses()]).toEqual([[], ['PENDING']]);
+    region.start('b');
+    await region.pass(30);
+    await region.expectEqual();
+  });
+
   it('R-10: keeps versions PENDING during an outage, tries little, and then copies them', async () => {
     const region = await Region.open(1);
     const { other } = region;

@@ -99,7 +99,7 @@ export class Reports {
       writeDeadLetter: (bucket, key, body) =>
         deliverToChosen(bucket, key, Buffer.from(body), context, signal),
     });
-    this.#onCall = new OnCallGroup({ ...context, logger, name: REPORTS_LEASE, nodeId });
+    this.#onCall = new OnCallGroup({ ...candidateOf(this.#reports), nodeId });
     this.#dispatcher = new Dispatcher({
       ...context,
       logger,
@@ -176,7 +176,7 @@ export class Reports {
       return clock.monotonicMs() < neededUntilMs;
     };
     const host = { ...this.#host, view };
-    const lease = new Lease({ ...context, logger, name: REPORTS_LEASE, holder });
+    const lease = new Lease({ ...candidateOf(this.#reports), holder });
     const run = async (jobs: readonly Job[], term: AbortSignal): Promise<void> => {
       await new JobRunner(jobs, host).run(term);
       await this.#dispatcher.stop();
@@ -221,6 +221,12 @@ export class Reports {
       },
     ];
   }
+}
+
+/** Without the root key, a gateway can neither open the URL of a target nor write a report. */
+function candidateOf({ context, logger }: ReportContext) {
+  const isFit = (): boolean => context.keys.kms.keyring.rootKey.isComplete;
+  return { ...context, logger, name: REPORTS_LEASE, isFit };
 }
 
 function job(

@@ -1,5 +1,6 @@
 import { indexGroupsOf, EventConsumer } from '@azimuth/clients';
 import { sealText } from '@azimuth/common';
+import { ObjectKeys } from '@azimuth/encryption';
 import { notificationConsumer, targetPurpose, Targets } from '@azimuth/notifications';
 import type { TargetRecord } from '@azimuth/notifications';
 import { TEST_ROOT_KEY } from '@azimuth/testkit';
@@ -18,7 +19,7 @@ const TARGET: TargetRecord = {
 };
 
 /** Three gateways, three index groups, and a target that needs 100 ms for a message. */
-async function openGateways() {
+async function openGateways(withWrongKey = '') {
   const { store, reports, bucket } = await openReports();
   const { metadata, view, clock, targets } = reports.context;
   await targets.records.update('queue', () => TARGET);
@@ -28,6 +29,8 @@ async function openGateways() {
     ...source,
     indexGroups: indexGroupsOf(view.map()),
   }).register();
+  const { rootKey: cluster } = store.context.keys.kms.keyring;
+  await cluster.change(() => ({ needed: cluster.held }));
   const [senders, keys] = [new Set<string>(), new Set<string>()];
   const gateways = new Map<string, Reports>();
   for (const nodeId of ['a', 'b', 'c']) {
@@ -37,8 +40,12 @@ async function openGateways() {
       keys.add(key);
     };
     const connect = () => Promise.resolve({ publish, close: () => Promise.resolve() });
-    const own = new Targets({ ...store.context, rootKey: TEST_ROOT_KEY, connect });
-    const parts = { ...reports, nodeId, context: { ...reports.context, targets: own } };
+    const rootKey = nodeId === withWrongKey ? Buffer.alloc(32, 77) : TEST_ROOT_KEY;
+    const own = {
+      targets: new Targets({ ...store.context, rootKey, connect }),
+      keys: new ObjectKeys({ rootKey }, store.context),
+    };
+    const parts = { ...reports, nodeId, context: { ...reports.context, ...own } };
     gateways.set(
       nodeId,
       new Reports(parts, { logIntervalMs: 1_000, mayLead: true }, new Registry()),
@@ -73,4 +80,11 @@ it('N-5: gateways share a backlog, lose no event when a helper ends, and then st
   await write('later', 30);
   await store.advance(5_000);
   expect([[...senders], keys.size]).toEqual([[leader], 6_330]);
+});
+
+it.each(['a', 'b', 'c'])('gateway %s with the wrong root key holds up no event', async (nodeId) => {
+  const { store, keys, write } = await openGateways(nodeId);
+  await write('many', 6_300);
+  await store.advance(60_000);
+  expect(keys.size).toBe(6_300);
 });
