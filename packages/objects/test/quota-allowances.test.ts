@@ -94,6 +94,30 @@ it.each([
   expect(await codeOf(at.put('more', 'x'))).toBe('QuotaExceeded');
 });
 
+it.each(['bucket', 'account'])(
+  'a quota of the %s that is set again holds at once',
+  async (scope) => {
+    const { name, bucketId } = at.bucket();
+    const ofBucket = { name, bucketId, configuration: 'quota' } as const;
+    const set = (quota: { bytes: number } | null) =>
+      scope === 'account'
+        ? at.context.accountQuotas.update(OWNER.canonicalId, () => quota)
+        : at.metadata.root('SetBucketConfiguration', {
+            ...ofBucket,
+            document: quota && JSON.stringify(quota),
+          });
+    await at.metadata.root('SetBucketConfiguration', { ...ofBucket, document: null });
+    await set({ bytes: QUOTA_BYTES });
+    await write(30);
+    expect((await usage()).reserved.bytes).toBeGreaterThan(30);
+    await set(null);
+    await at.put('large', Buffer.alloc(QUOTA_BYTES));
+    await set({ bytes: QUOTA_BYTES });
+    await at.advance(1_000);
+    expect(await codeOf(at.put('more', 'x'))).toBe('QuotaExceeded');
+  },
+);
+
 it('a write goes on when its question for an allowance fails, and nothing is granted', async () => {
   await write(20);
   jest.spyOn(at.metadata, 'index').mockRejectedValueOnce(new StoreError('OUTCOME_UNKNOWN'));

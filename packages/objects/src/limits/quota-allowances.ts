@@ -23,8 +23,9 @@ const NOTHING: Amount = { bytes: 0, versions: 0 };
 
 /** A quota, and what counts against it. */
 export interface Limit {
-  readonly scope: 'bucket' | 'account';
   readonly quota: Quota;
+  /** The record with the quota. One that is removed and set again is another object. */
+  readonly source: object;
   readonly usage: (nowMs: number) => Promise<MeteredUsage>;
 }
 
@@ -44,7 +45,7 @@ interface Writer {
   asked: readonly (Amount & { readonly atMs: number })[];
   /** Since the last question; null while one is under way. */
   demand: { amount: Amount; writes: number; readonly sinceMs: number } | null;
-  allowance: { left: Amount; readonly untilMs: number; readonly quotas: string } | null;
+  allowance: { left: Amount; readonly untilMs: number; readonly limits: readonly Limit[] } | null;
 }
 
 /**
@@ -74,7 +75,7 @@ export class QuotaAllowances {
     return (
       allowance != null &&
       this.#parts.clock.monotonicMs() < allowance.untilMs &&
-      allowance.quotas === quotasOf(limits) &&
+      haveSameSources(allowance.limits, limits) &&
       !exceedsQuota(allowance.left, NOTHING, growth)
     );
   }
@@ -133,7 +134,7 @@ export class QuotaAllowances {
       const room = { bucketId, id: writer.id, amount: sumAmounts(writer.asked) };
       const { nowMs } = await metadata.index(writer.group, 'ReserveRoom', room);
       if (await isFarBelow(limits, amount, nowMs))
-        writer.allowance = { left: amount, untilMs: atMs + SPENDING_MS, quotas: quotasOf(limits) };
+        writer.allowance = { left: amount, untilMs: atMs + SPENDING_MS, limits };
     } catch (error) {
       // The command may still arrive, and must not replace a later one. That gets another id.
       this.#writers.delete(bucketId);
@@ -163,8 +164,8 @@ async function isFarBelow(limits: readonly Limit[], amount: Amount, nowMs: numbe
   return true;
 }
 
-function quotasOf(limits: readonly Limit[]): string {
-  return JSON.stringify(limits.map(({ scope, quota }) => [scope, quota]));
+function haveSameSources(a: readonly Limit[], b: readonly Limit[]): boolean {
+  return a.length === b.length && a.every(({ source }, at) => source === b[at]?.source);
 }
 
 function times(factor: number, { bytes, versions }: Amount): Amount {

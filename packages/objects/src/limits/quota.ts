@@ -40,9 +40,9 @@ export async function refuseMarkersOverQuota(
   context: ObjectContext,
 ): Promise<void> {
   if (bucket.versioning === 'unversioned') return;
-  for (const { scope, quota, usage } of limitsOf(bucket, context)) {
+  for (const { quota, ...rest } of limitsOf(bucket, context)) {
     if (quota.versions === undefined) continue;
-    const limit = { scope, quota: { versions: 2 * quota.versions }, usage };
+    const limit = { quota: { versions: 2 * quota.versions }, ...rest };
     await fits(limit, { bytes: 0, versions: 1 }, context.clock.wallMs());
   }
 }
@@ -118,12 +118,12 @@ function limitsOf(bucket: BucketRecord, context: ObjectContext): readonly Limit[
   const limits: Limit[] = [];
   if (ofBucket !== null) {
     const usage: Limit['usage'] = (nowMs) => readUsage(context, [bucket], nowMs).then(sumUsages);
-    limits.push({ scope: 'bucket', quota: ofBucket, usage });
+    limits.push({ quota: ofBucket, source: bucket, usage });
   }
   if (ofAccount !== undefined) {
     limits.push({
-      scope: 'account',
       quota: ofAccount,
+      source: ofAccount,
       usage: (nowMs) => context.accountUsage.read(bucket, nowMs),
     });
   }
