@@ -1,7 +1,7 @@
 import { seededRandom, StoreError, systemClock } from '@azimuth/common';
 import type { BlobRef } from '@azimuth/records';
 
-import { finishBucketDeletions } from '../src/buckets/finish-bucket-deletion';
+import { finishBucketDeletions, LIFTS_MAX } from '../src/buckets/finish-bucket-deletion';
 import { collectGarbage } from '../src/garbage/collect-garbage';
 import { collectOrphans, OrphanCandidates } from '../src/garbage/collect-orphans';
 import { backfillGroup } from '../src/moves/backfill';
@@ -693,6 +693,25 @@ describe('abandoned bucket deletions', () => {
     expect([...cluster.fenced]).toEqual(['index-0/b1']);
     for (let run = 0; run < 2; run += 1) await finishBucketDeletions(cluster.context(), lifted);
     expect([cluster.fenced.size, fences]).toEqual([0, 6]);
+  });
+
+  it('that one account has given up by the thousand delay those of no other', async () => {
+    const givenUp = (owner: string, deletionMark: number) => ({
+      ...bucket,
+      ...{ name: `b${deletionMark}`, bucketId: `b${deletionMark}`, deletingSinceMs: null },
+      ...{ owner, deletionMark },
+    });
+    const flood = Array.from({ length: 100 }, (_, n) => givenUp('hostile', n + 2));
+    cluster.buckets = [...flood, givenUp('other', 1)];
+    const lifted = new Map<string, number>();
+    await finishBucketDeletions(cluster.context(), lifted);
+    expect([lifted.size, lifted.has('b1'), lifted.has('b101')]).toEqual([
+      LIFTS_MAX + 1,
+      true,
+      true,
+    ]);
+    await finishBucketDeletions(cluster.context(), lifted);
+    expect(lifted.size).toBe(2 * LIFTS_MAX + 1);
   });
 
   it('are left to their gateway for a minute', async () => {

@@ -1,4 +1,4 @@
-import { tryAll } from '@azimuth/common';
+import { groupBy, tryAll } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 
 import { indexGroups } from '../curator-context';
@@ -7,6 +7,8 @@ import { listBuckets } from './read-buckets';
 
 const UPLOAD_PAGE = 200;
 const GROUPS_AT_A_TIME = 8;
+/** For each account in one run. A tenant can have thousands of deletions given up. */
+export const LIFTS_MAX = 16;
 
 /**
  * Finishes bucket deletions that a gateway has abandoned. Fences every index group again. Then it
@@ -14,7 +16,7 @@ const GROUPS_AT_A_TIME = 8;
  * nothing is added or deleted, so a gateway that is still working comes to the same result.
  *
  * Whoever gives a deletion up may fail before it has lifted all fences, which would refuse writes
- * for ever. So each curator lifts them once more.
+ * for ever. So each curator lifts them once more, the newest first.
  *
  * @param lifted by bucket id, the mark whose fences this curator has lifted
  */
@@ -23,15 +25,22 @@ export async function finishBucketDeletions(
   lifted: Map<string, number>,
 ): Promise<void> {
   const gone = new Set(lifted.keys());
+  const unlifted: BucketRecord[] = [];
   for await (const bucket of listBuckets(context)) {
     const { bucketId, deletingSinceMs, deletionMark } = bucket;
     gone.delete(bucketId);
     if (isAbandoned(context, bucket)) await finishDeletion(context, bucket);
-    if (deletingSinceMs !== null || deletionMark === (lifted.get(bucketId) ?? 0)) continue;
-    await liftFences(context, bucket);
-    lifted.set(bucketId, deletionMark);
+    if (deletingSinceMs === null && deletionMark !== (lifted.get(bucketId) ?? 0))
+      unlifted.push(bucket);
   }
   for (const bucketId of gone) lifted.delete(bucketId);
+  unlifted.sort((a, b) => b.deletionMark - a.deletionMark);
+  for (const ofAccount of groupBy(unlifted, ({ owner }) => owner).values()) {
+    for (const bucket of ofAccount.slice(0, LIFTS_MAX)) {
+      await liftFences(context, bucket);
+      lifted.set(bucket.bucketId, bucket.deletionMark);
+    }
+  }
 }
 
 /** The mark must be removed by now. The fences of a later mark stay. */
