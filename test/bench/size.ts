@@ -132,9 +132,9 @@ async function measureSplit({ server, objects }: Sized): Promise<string> {
 async function run(few: Sized, many: Sized, forMs: number): Promise<void> {
   for (const sized of [few, many]) await prepare(sized);
   const measures: [string, (sized: Sized) => Promise<number>][] = [
-    ...(['GET', 'LIST', 'PUT'] as const).map((work): (typeof measures)[number] => [
+    ...(['GET', 'LIST', 'PUT', 'PUT 16 KiB'] as const).map((work): (typeof measures)[number] => [
       `${work}, µs of CPU`,
-      (sized) => cpuMicroseconds(sized, work, work === 'PUT' ? PUT_FACTOR * forMs : forMs),
+      (sized) => cpuMicroseconds(sized, work, work.startsWith('PUT') ? PUT_FACTOR * forMs : forMs),
     ]),
     ['memory, MiB', ownMiB],
     [
