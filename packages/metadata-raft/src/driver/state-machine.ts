@@ -36,7 +36,7 @@ export interface StateMachine {
    * A refused command is a result, not an exception. It stops after an entry that starts a child.
    *
    * @param onResult may get a result before the state is written. The entry is durable in the log,
-   *   and a later read waits for `lastApplied`, so its proposer need not wait.
+   *   and a read that begins afterwards waits for `lastApplied`. One that is under way may miss it.
    * @throws ApplyError halts this replica of the group. Any other exception stops the node.
    */
   apply(entries: readonly CommittedEntry[], onResult?: ResultListener): Promise<readonly unknown[]>;

@@ -251,13 +251,14 @@ export class SessionService {
         return queryRoot(root.commands.state, name as RootQueryName, args as never);
       }
       const endpoint = this.#indexEndpoint(group);
+      // Before the read index: a later write may have its answer before the scan can see it.
+      if (name === 'OpenScan') this.#held.hold(args as never);
       await endpoint.confirm();
       const { commands, machine } = endpoint;
       const { visibleIndex } = machine;
       const release = RANGE_QUERIES.has(name) ? await this.#awaitRange(sender) : null;
       try {
         endpoint.requireReadable();
-        if (name === 'OpenScan') this.#held.hold(args as never);
         const reading = queryIndex(commands.state, name as IndexQueryName, args as never, split);
         // Under load, each wait lets further entries in. A backup needs the index all the same.
         const result: unknown = reading instanceof Promise ? await reading : reading;
