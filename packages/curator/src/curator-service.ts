@@ -87,10 +87,7 @@ export async function startCurator(
     const jobs = curatorJobs(shared).map((job) => (isShared(job) ? onCall.watch(job) : job));
     await new JobRunner(jobs, host).run(term);
     metrics.isLeader.set(0);
-    // The next holder of the lease exports these. Our last values would keep an alert firing.
-    for (const gauge of Object.values(metrics.replication)) gauge.reset();
-    for (const gauge of Object.values(metrics.backup)) gauge.remove();
-    metrics.lifecycle.lagSeconds.reset();
+    forgetLeaderGauges(metrics);
   };
   const admin = await nodeHost.serveAdmin(
     { registry, whyNotReady: () => awaitedRootKey(rootKey) ?? awaitedView(view) },
@@ -108,6 +105,13 @@ export async function startCurator(
       await admin.close();
     },
   };
+}
+
+/** The next holder of the lease exports these. Our last values would keep an alert firing. */
+function forgetLeaderGauges({ replication, backup, lifecycle }: CuratorContext['metrics']): void {
+  for (const gauge of Object.values(replication)) gauge.reset();
+  for (const gauge of Object.values(backup)) gauge.remove();
+  lifecycle.lagSeconds.reset();
 }
 
 function isShared({ name }: Job): boolean {

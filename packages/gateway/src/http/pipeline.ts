@@ -386,7 +386,7 @@ export class Pipeline {
       return this.#handleQuery(exchange, head, client, nowMs);
     exchange.isS3 = true;
     this.#countS3Requests(1);
-    return this.#handleS3(exchange, head, client, nowMs);
+    return this.#batches.join().then(() => this.#handleS3(exchange, head, client, nowMs));
   }
 
   async #handleS3(
@@ -397,7 +397,6 @@ export class Pipeline {
   ): Promise<S3Response> {
     const { operations, authenticator, authorizer, domains } = this.#options;
     const { requestId, notes, place } = exchange;
-    await this.#batches.join();
     const context = this.#contextOf(exchange);
     const authenticated = await authenticator.authenticate(head, nowMs);
     const operationName = routeRequest(head);

@@ -195,12 +195,13 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   ): Promise<readonly (Buffer | null)[]> {
     const answers: (Buffer | null)[] = [];
     const lateRefusals = new Map<number, StoreError>();
+    const onEarlyResult = this.commands.answersEarly === true ? onResult : undefined;
     let failure: EntryThrew | null = null;
     let endIndex = Infinity;
     let rest = entries;
     do {
       try {
-        answers.push(...(await this.#applyBatch(rest, lateRefusals, onResult)));
+        answers.push(...(await this.#applyBatch(rest, lateRefusals, onEarlyResult)));
       } catch (error) {
         if (!(error instanceof EntryThrew)) throw error;
         await this.#rollBack();
@@ -277,8 +278,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
       }
       this.#putMeta(index);
       this.#visibleIndex = index;
-      if (this.commands.answersEarly === true)
-        answers.forEach((answer, at) => onResult?.(required(entries[at], 'entry'), answer));
+      answers.forEach((answer, at) => onResult?.(required(entries[at], 'entry'), answer));
       await this.#records.write();
     } catch (error) {
       throw this.#markIfCorrupt(error);
