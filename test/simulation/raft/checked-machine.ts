@@ -2,6 +2,7 @@ import { decodeRecord } from '@azimuth/records';
 
 import type {
   CommittedEntry,
+  ResultListener,
   StateMachine,
 } from '../../../packages/metadata-raft/src/driver/state-machine';
 import type { KeptFile, StateFile } from '../../../packages/metadata-raft/src/snapshot/state-files';
@@ -43,18 +44,20 @@ export class CheckedMachine implements StateMachine {
     return this.machine.lastApplied();
   }
 
-  async apply(entries: readonly CommittedEntry[]): Promise<readonly unknown[]> {
+  async apply(
+    entries: readonly CommittedEntry[],
+    onResult?: ResultListener,
+  ): Promise<readonly unknown[]> {
     for (const { index, term, data } of entries) {
       this.#checker.onApply(this.#group, index, term, data);
     }
-    const applied = this.machine.apply(entries);
+    const applied = this.machine.apply(entries, (entry, answer) => {
+      this.#checkAnswer(entry, answer);
+      onResult?.(entry, answer);
+    });
     this.#visibleIndex = entries.at(-1)?.index ?? this.#visibleIndex;
     const answers = await applied;
-    for (const [position, answer] of answers.entries()) {
-      if (answer === null) continue;
-      const { index } = entries[position] as CommittedEntry;
-      this.#checker.onAnswer(this.#group, index, decodeRecord(answer));
-    }
+    answers.forEach((answer, position) => this.#checkAnswer(entries[position]!, answer));
     await this.#checkState();
     return answers;
   }
@@ -80,6 +83,10 @@ export class CheckedMachine implements StateMachine {
 
   stateHash(): Promise<string> {
     return this.machine.stateHash();
+  }
+
+  #checkAnswer({ index }: CommittedEntry, answer: unknown): void {
+    if (answer !== null) this.#checker.onAnswer(this.#group, index, decodeRecord(answer as Buffer));
   }
 
   async #checkState(): Promise<void> {
