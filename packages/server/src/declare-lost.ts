@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 
 import { HISTORY_FILE_NAME, HistoryFile } from '@azimuth/clients';
 import {
+  hasCode,
   invalidArgument,
   silentLogger,
   systemClock,
@@ -16,7 +17,7 @@ import { metadataDirectory, setAside } from './joining/replica-directory';
 import { askServers, requireStopped } from './recovery/ask-servers';
 import { parseServerConfig } from './server-config';
 import type { ServerConfig } from './server-config';
-import { findDisks } from './server-disks';
+import { findDisks, readDisks } from './server-disks';
 import { LOST_MARK, readState, withoutReplica, writeState } from './server-state';
 import type { ClusterMember, ServerState } from './server-state';
 
@@ -63,8 +64,23 @@ export async function declareLost(sources: ConfigSources, lost: string): Promise
       `name one of ${known.join(', ')}`,
     );
   }
+  const lines = (await hasStrayFiles(path)) ? moved(path) : [];
   writeState(data, { ...state, disks });
-  return [`the server can start without the disk of ${path}; the cluster then rebuilds its shards`];
+  return [
+    ...lines,
+    `the server can start without the disk of ${path}; the cluster then rebuilds its shards`,
+  ];
+}
+
+/**
+ * True for files without a `disk.json`, which would stop the next start. A running server leaves
+ * some in the mount point of a disk that goes away.
+ */
+function hasStrayFiles(disk: string): Promise<boolean> {
+  return readDisks([disk]).then(
+    () => false,
+    (error: unknown) => hasCode(error, 'STATE_CORRUPT'),
+  );
 }
 
 /** Makes the server a new one. Disks that the data directory does not name stay as they are. */

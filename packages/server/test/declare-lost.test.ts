@@ -61,6 +61,16 @@ describe('declaring something lost', () => {
     expect(readState(data())).toMatchObject({ disks: [], hasReplica: true });
   });
 
+  it.each([
+    ['sets aside what a server has left in its mount point', ['fenced', 'history'], [SET_ASIDE]],
+    ['leaves a damaged disk as it is', ['disk.json', 'history'], ['disk.json', 'history']],
+  ])('for a disk, %s', async (_, names, left) => {
+    makeServer(1);
+    for (const name of names) touch(data(), 'disk', name);
+    await lose(join(data(), 'disk'));
+    expect(readdirSync(join(data(), 'disk'))).toEqual(left);
+  });
+
   it.each([1, 2])('keeps the metadata that the quorum of %i voters needs', async (voters) => {
     makeServer(voters);
     await expect(lose(join(data(), 'metadata'))).rejects.toThrow('no quorum');

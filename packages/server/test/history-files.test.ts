@@ -1,4 +1,12 @@
-import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -32,7 +40,7 @@ async function start(servers = 1) {
     config: { data },
     state: { current: { disks, hasReplica: true }, cluster, change },
     nodes: { local: new LocalNodes() },
-    logger: { error },
+    logger: { error, warn: () => undefined },
   } as unknown as ServerContext;
   const paths = disks.map(({ path }) => path);
   const files = new HistoryFiles(context, paths);
@@ -72,6 +80,17 @@ it.each([
   // Waits for a running write, and writes nothing itself.
   await file.flush(at(0));
   expect(file.read().index).toBe(recorded);
+});
+
+it('writes nothing into the mount point of a disk that has gone, nor takes the disk for old', async () => {
+  const { files } = await start();
+  await files.replace(at(5));
+  renameSync(join(data, 'd2'), join(data, 'away'));
+  mkdirSync(join(data, 'd2'));
+  await files.replace(at(6));
+  expect(readdirSync(join(data, 'd2'))).toEqual([]);
+  renameSync(join(data, 'away'), join(data, 'd2'));
+  expect(await start()).toMatchObject({ isLogged: false });
 });
 
 it('learns the history of a disk that answers late, and does not take it for an old one', async () => {

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { open, readFile, rename, writeFile } from 'node:fs/promises';
+import { access, open, readFile, rename, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 
@@ -16,6 +16,8 @@ interface HistoryFileOptions {
   readonly clusterId: string;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Nothing is written while the directory lacks this file: its mount has then gone. */
+  readonly requiredName?: string | undefined;
 }
 
 /**
@@ -80,7 +82,9 @@ export class HistoryFile {
   async #write(history: History): Promise<void> {
     const text = JSON.stringify(history);
     const draft = `${this.#path}.new`;
+    const { requiredName } = this.#options;
     try {
+      if (requiredName !== undefined) await access(join(dirname(this.#path), requiredName));
       await writeFile(draft, `${text}\n${this.#checksumOf(text)}\n`, { flush: true });
       await rename(draft, this.#path);
       const directory = await open(dirname(this.#path));

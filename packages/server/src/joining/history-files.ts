@@ -10,6 +10,7 @@ import type { ServerContext } from '../server-context';
 
 /** The server goes on without a disk that takes longer. */
 const DISK_WAIT_MS = 5_000;
+const DISK_IDENTITY = 'disk.json';
 
 /**
  * Records in the data directory and on each disk what this server has seen of the cluster's
@@ -108,10 +109,10 @@ export class HistoryFiles {
   }
 
   async #read(path: string): Promise<void> {
-    const file = this.#fileIn(path);
+    const file = this.#fileIn(path, DISK_IDENTITY);
     try {
       // A disk that is not formatted yet must stay empty.
-      await access(join(path, 'disk.json'));
+      await access(join(path, DISK_IDENTITY));
       await file.load();
     } catch {
       this.#unread.set(path, null);
@@ -126,8 +127,8 @@ export class HistoryFiles {
     await withPatience(Promise.all(work), DISK_WAIT_MS, this.#context.clock).catch(() => undefined);
   }
 
-  #fileIn(directory: string): HistoryFile {
-    const context = this.#context;
-    return new HistoryFile(directory, { ...context, clusterId: context.state.cluster.clusterId });
+  #fileIn(directory: string, requiredName?: string): HistoryFile {
+    const { clusterId } = this.#context.state.cluster;
+    return new HistoryFile(directory, { ...this.#context, clusterId, requiredName });
   }
 }

@@ -78,7 +78,7 @@ export async function readDiskIdentity(disk: Disk): Promise<DiskIdentity | null>
     if (names.length === 0) return null;
     throw new StoreError('STATE_CORRUPT', {
       reason: 'the disk has files, but no disk.json',
-      hint: 'check `diskPaths`; only an empty disk can be added',
+      hint: 'check its mount, and `diskPaths`; only an empty disk can be added',
     });
   }
   return decodeIdentity(bytes);
