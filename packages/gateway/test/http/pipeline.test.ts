@@ -1027,12 +1027,12 @@ describe('sockets', () => {
   });
 
   it('drains: a kept connection does not hold it back once its request has ended', async () => {
-    let release = (): void => undefined;
+    const releases: (() => void)[] = [];
     const draining = await startTestGateway({
       drainMs: 3_600_000,
       operations: [
         operation('GetBucketPolicy', 'none', async () => {
-          await new Promise<void>((resolve) => (release = resolve));
+          await new Promise<void>((resolve) => releases.push(resolve));
           return { status: 200 };
         }),
       ],
@@ -1043,9 +1043,9 @@ describe('sockets', () => {
       signer(),
     );
     const received = sendRaw(draining, `GET ${target} HTTP/1.1\r\n${headersOf(signed)}\r\n`);
-    await waitFor(() => draining.pipeline.requestsInFlight === 1);
+    await waitFor(() => releases.length === 1);
     const closed = draining.close();
-    release();
+    releases[0]?.();
     await closed;
 
     expect(await received).toMatch(/^HTTP\/1.1 200 /);
