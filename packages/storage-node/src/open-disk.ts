@@ -8,7 +8,7 @@ import { JobRunner } from '@azimuth/jobs';
 import { BackupDisk } from './backups/backup-disk';
 import type { OpenDisk, Opening } from './disk-keeper';
 import type { Disk } from './disk/disk';
-import { openDiskIdentity, readDiskIdentity } from './disk/disk-identity';
+import { mountedDisk, openDiskIdentity, readDiskIdentity } from './disk/disk-identity';
 import type { DiskIdentity } from './disk/disk-identity';
 import { DiskQueue } from './disk/disk-queue';
 import { FileDisk } from './disk/file-disk';
@@ -35,9 +35,10 @@ export function openDisk(path: string, parts: DiskParts, opening: Opening): Prom
   const { settings, metrics, clock, logger, faults } = parts;
   const queue = new DiskQueue();
   const files = new FileDisk(path);
-  const disk = limitedDisk(faults === null ? files : faultyDisk(files, { faults, clock }), queue);
+  const raw = limitedDisk(faults === null ? files : faultyDisk(files, { faults, clock }), queue);
   return startService(async (onClose) => {
-    const identity = await identityOf(path, disk, parts, opening);
+    const identity = await identityOf(path, raw, parts, opening);
+    const disk = mountedDisk(raw);
     const { diskId } = identity;
     const { lowSpaceBytes, diskCapacityBytes: capacityBytes } = settings;
     const backups: BackupDisk = new BackupDisk(diskId, path, async () => {

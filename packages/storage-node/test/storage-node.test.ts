@@ -1,4 +1,4 @@
-import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -250,6 +250,22 @@ describe('storage node', () => {
     await mkdir(path);
     node = await start({ usedDiskPaths: [path] });
     expect(diskIds()).toHaveLength(1);
+    expect(await readdir(path)).toEqual([]);
+  });
+
+  it('stores nothing in the mount point of a disk that goes away while it runs', async () => {
+    const path = join(root, 'disk-1');
+    node = await start({ diskPaths: [path] });
+    await rename(path, join(root, 'unmounted'));
+    await mkdir(path);
+    const [, registered] = registrations[0] as [string, { node: StorageNodeEntry }];
+    const shard = makeShard(random, { sizeBytes: 2 * MIB });
+    const address = { node: registered.node, diskId: diskIds()[0]!, ...shard.id };
+    const client = clientOf('gateway', 'crc');
+    const writer = client.openShard(address, shard.attributes);
+    await expect(writer.write(shard.bytes).then(() => writer.finish())).rejects.toThrow();
+    await client.close();
+    await node.close();
     expect(await readdir(path)).toEqual([]);
   });
 

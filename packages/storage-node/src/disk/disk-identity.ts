@@ -84,6 +84,23 @@ export async function readDiskIdentity(disk: Disk): Promise<DiskIdentity | null>
   return decodeIdentity(bytes);
 }
 
+/**
+ * A formatted disk that creates nothing while its mount is gone. Its paths then lead to another file
+ * system: that would fill up, and its shards would vanish when the mount returns. Files below the top
+ * need no check, because their directories are gone too. All fail with ENOENT.
+ */
+export function mountedDisk(disk: Disk): Disk {
+  const requireMount = async () => (await disk.open(IDENTITY_PATH, 'read')).close();
+  return {
+    ...disk,
+    open: (path, mode) =>
+      mode === 'read' || path.includes('/')
+        ? disk.open(path, mode)
+        : requireMount().then(() => disk.open(path, mode)),
+    makeDirectory: (path) => requireMount().then(() => disk.makeDirectory(path)),
+  };
+}
+
 function decodeIdentity(bytes: Buffer): DiskIdentity {
   let parsed: Partial<Record<string, unknown>>;
   try {
