@@ -1,4 +1,4 @@
-/** A larger batch saves little more, and its requests take their places too late for a refusal. */
+/** In a larger batch, requests would take their places too late for a refusal. */
 export const BATCH_REQUESTS_MAX = 32;
 
 interface Batch {
