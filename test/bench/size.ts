@@ -1,5 +1,5 @@
 /** `npm run bench:size` compares a server with many objects to one with few. Linux only. */
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -12,7 +12,7 @@ import { wholeNumberOption } from '../../scripts/number-option';
 import { eventually, pause } from '../chaos/eventually';
 import { markdownTable } from './report';
 import { seedObjects } from './seed-objects';
-import { BUCKET, found, Load, metricsOf, ROOT } from './seeded-server';
+import { ask, BUCKET, found, Load, metricsOf, ROOT } from './seeded-server';
 import type { Work } from './seeded-server';
 import { memoryBytesOf, readUsage } from './server-usage';
 
@@ -22,25 +22,31 @@ Seeds one server with 100,000 empty objects and one with many. In turns, it meas
 requests for random keys, and a start after kill -9. Then the large one splits under load.
 
   --objects N    default 10000000
-  --seconds N    of each of six turns, and four times as many for PUT; default 8
+  --seconds N    of each of six turns; default 8. Those of PUT take four times as long, and go on
+                 for one whole cycle of compactions
   --data DIR     keeps the servers there. The next run with it does not seed them again.
 `;
 const FEW = 100_000;
 const TURNS = 6;
 const WRITES_BEFORE_KILL = 6_000;
-/** The turns of PUT are this much longer, so that they fill the write buffer several times. */
 const PUT_FACTOR = 4;
 const IDLE_SHARE = 0.15;
 const TIMEOUT_MS = 3_600_000;
-/**
- * The turns of PUT write more than an index group keeps, but only the large server has keys for so
- * many bodies. It alone would also pay for their move to the disks.
- */
-const SETTINGS = { ...ROOT, AZIMUTH_INLINE_BYTES_KEPT: `${2 ** 40}` };
+const MOVES_MS = 20_000;
 
 interface Sized {
   readonly server: ServerProcess;
   readonly objects: number;
+}
+
+interface Pair {
+  readonly few: Sized;
+  readonly many: Sized;
+}
+
+interface Sum {
+  readonly total: number;
+  readonly count: number;
 }
 
 async function prepare({ server, objects }: Sized): Promise<void> {
@@ -49,7 +55,7 @@ async function prepare({ server, objects }: Sized): Promise<void> {
     await server.stop('SIGTERM');
     await seedObjects(server.data, BUCKET, { from: 0, to: objects });
   }
-  await server.start([], SETTINGS);
+  await server.start([], ROOT);
   // The seeded objects outlive a kill only in a snapshot.
   const load = new Load([server], objects);
   await eventually(
@@ -81,39 +87,87 @@ function rest(server: ServerProcess): Promise<void> {
  * Without the tables that LevelDB maps, because the kernel takes those pages back when it needs
  * them.
  */
-function ownMiB({ server }: Sized): Promise<number> {
+function ownMiB({ server }: Sized): number {
   const status = readFileSync(`/proc/${server.pid}/status`, 'utf8');
-  return Promise.resolve(Number(/^RssAnon:\s+(\d+)/m.exec(status)?.[1]) / 1024);
+  return Number(/^RssAnon:\s+(\d+)/m.exec(status)?.[1]) / 1024;
 }
 
-/** With the compactions that follow. */
-async function cpuMicroseconds({ server, objects }: Sized, work: Work, forMs: number) {
-  const cpuSeconds = () => cpuSecondsOf(server);
+/** The files of LevelDB with this ending. Each flush begins a new log. */
+function levelFiles({ server }: Sized, ending: '.log' | '.ldb'): string[] {
+  const store = join(server.data, 'metadata', 'state', 'index-0', 'store');
+  return readdirSync(store).filter((name) => name.endsWith(ending));
+}
+
+function nextFlush(sized: Sized): () => boolean {
+  const logs = levelFiles(sized, '.log');
+  return () => levelFiles(sized, '.log').some((name) => !logs.includes(name));
+}
+
+async function setMoves({ data }: ServerProcess, state: 'pause' | 'resume'): Promise<void> {
+  await runProgram(['jobs', state, 'bodies', '--data', data], ROOT);
+}
+
+/**
+ * Returns the µs of CPU with the compactions that follow, and the number of requests. Old bodies may
+ * move only meanwhile: a server that waits for its turn would use all that time for them.
+ */
+async function turn({ server, objects }: Sized, work: Work, forMs: number, isOver = () => false) {
   await rest(server);
-  const before = await cpuSeconds();
+  const before = await cpuSecondsOf(server);
   const load = new Load([server], objects, work);
-  await pause(forMs);
+  const startedMs = performance.now();
+  await setMoves(server, 'resume');
+  while (performance.now() - startedMs < forMs && !isOver()) await pause(100);
+  const tookMs = performance.now() - startedMs;
+  await setMoves(server, 'pause');
   await load.stop();
   await rest(server);
-  return (1e6 * ((await cpuSeconds()) - before)) / load.count;
+  return { total: 1e6 * ((await cpuSecondsOf(server)) - before), count: load.count, tookMs };
+}
+
+/** Reads set off the compactions that earlier writes have made due. The turns of PUT pay for those. */
+async function settle(sized: Sized): Promise<void> {
+  for (let tables = ''; tables !== String(levelFiles(sized, '.ldb'));) {
+    tables = String(levelFiles(sized, '.ldb'));
+    await turn(sized, 'GET', 5_000);
+  }
 }
 
 /** Until the first answer from the index. */
 async function restartMs({ server, objects }: Sized): Promise<number> {
   // Three kills in a row would count as a crash loop, after which all state is verified.
   await server.stop('SIGTERM');
-  await server.start([], SETTINGS);
+  await server.start([], ROOT);
   const writes = new Load([server], objects);
   while (writes.count < WRITES_BEFORE_KILL) await pause(10);
   await writes.stop();
   await server.stop('SIGKILL');
   const startedMs = performance.now();
-  await server.start([], SETTINGS);
+  await server.start([], ROOT);
   const load = new Load([server], objects, 'GET');
   while (load.count === 0) await pause(10);
   const tookMs = performance.now() - startedMs;
   await load.stop();
   return tookMs;
+}
+
+/** Only the large server has keys for more bodies than an index group keeps. */
+async function measureMoves({ server }: Sized): Promise<string> {
+  const moved = async (): Promise<number> =>
+    Number(
+      /^azimuth_curator_bodies_moved_total\S* (.*)$/m.exec(await ask(server, '/metrics'))?.[1],
+    );
+  const underLoad = await moved();
+  await setMoves(server, 'resume');
+  await pause(MOVES_MS);
+  const [before, cpuSeconds] = [await moved(), await cpuSecondsOf(server)];
+  await pause(MOVES_MS);
+  const count = (await moved()) - before;
+  const each = (1e6 * ((await cpuSecondsOf(server)) - cpuSeconds)) / count;
+  await setMoves(server, 'pause');
+  const idle =
+    count > 0 ? `${(1_000 * count) / MOVES_MS} a second, ${each.toFixed(0)} µs each` : 'none';
+  return `old bodies: ${underLoad} moved under load; without load ${idle}`;
 }
 
 async function measureSplit({ server, objects }: Sized): Promise<string> {
@@ -129,31 +183,56 @@ async function measureSplit({ server, objects }: Sized): Promise<string> {
   return `a split: the slowest PUT took ${longest} ms, and ${usual} ms before it; ${failures}`;
 }
 
-async function run(few: Sized, many: Sized, forMs: number): Promise<void> {
-  for (const sized of [few, many]) await prepare(sized);
-  const measures: [string, (sized: Sized) => Promise<number>][] = [
-    ...(['GET', 'LIST', 'PUT', 'PUT 16 KiB'] as const).map((work): (typeof measures)[number] => [
-      `${work}, µs of CPU`,
-      (sized) => cpuMicroseconds(sized, work, work.startsWith('PUT') ? PUT_FACTOR * forMs : forMs),
-    ]),
-    ['memory, MiB', ownMiB],
-    [
-      'with mapped files, MiB',
-      ({ server }) => Promise.resolve(memoryBytesOf(processesOf(server)) / 2 ** 20),
-    ],
-    ['start after kill -9, ms', restartMs],
-  ];
-  const rows: string[][] = [];
-  for (const [name, measure] of measures) {
-    const turns: (readonly [number, number])[] = [];
-    while (turns.length < TURNS) turns.push([await measure(few), await measure(many)]);
-    console.error(name, JSON.stringify(turns.map((turn) => turn.map(Math.round))));
-    // A median would leave out the one turn that pays for a compaction.
-    const mean = (side: 0 | 1): number => sumOf(turns.map((turn) => turn[side])) / TURNS;
-    const [ofFew, ofMany] = [mean(0), mean(1)];
-    rows.push([name, ofFew.toFixed(0), ofMany.toFixed(0), (ofMany / ofFew).toFixed(2)]);
+/** The mean of all turns, because a median would leave out those that pay for a compaction. */
+function rowOf(name: string, turns: readonly (readonly [few: Sum, many: Sum])[]): string[] {
+  const mean = (sums: readonly Sum[]): number =>
+    sumOf(sums.map(({ total }) => total)) / sumOf(sums.map(({ count }) => count));
+  const each = turns.map((pair) => pair.map((sum) => Math.round(mean([sum]))));
+  console.error(name, JSON.stringify(each));
+  const [few, many] = [mean(turns.map(([sum]) => sum)), mean(turns.map(([, sum]) => sum))];
+  return [name, few.toFixed(0), many.toFixed(0), (many / few).toFixed(2)];
+}
+
+async function compare(name: string, { few, many }: Pair, measure: (sized: Sized) => Promise<Sum>) {
+  const turns: [Sum, Sum][] = [];
+  while (turns.length < TURNS) turns.push([await measure(few), await measure(many)]);
+  return rowOf(name, turns);
+}
+
+/** From one flush of the large server to the next, so that it pays for one rewrite of its tables. */
+async function compareWrites(work: Work, { few, many }: Pair, forMs: number): Promise<string[]> {
+  const hasFlushed = nextFlush(many);
+  const turns: [Sum, Sum][] = [];
+  while (!hasFlushed()) {
+    const ofMany = await turn(many, work, forMs, hasFlushed);
+    turns.push([await turn(few, work, ofMany.tookMs), ofMany]);
   }
+  return rowOf(`${work}, µs of CPU`, turns);
+}
+
+async function run(pair: Pair, forMs: number): Promise<void> {
+  const { few, many } = pair;
+  const once = (total: number): Sum => ({ total, count: 1 });
+  const memory = (name: string, mibOf: (sized: Sized) => number) =>
+    rowOf(name, [[once(mibOf(few)), once(mibOf(many))]]);
+  for (const sized of [few, many]) await prepare(sized);
+  for (const sized of [few, many]) await settle(sized);
+  const rows = [
+    await compare('GET, µs of CPU', pair, (sized) => turn(sized, 'GET', forMs)),
+    await compare('LIST, µs of CPU', pair, (sized) => turn(sized, 'LIST', forMs)),
+  ];
+  // Both fill their write buffer once, which also warms them up.
+  for (const sized of [few, many]) await turn(sized, 'PUT', TIMEOUT_MS, nextFlush(sized));
+  rows.push(
+    await compareWrites('PUT', pair, PUT_FACTOR * forMs),
+    await compareWrites('PUT 16 KiB', pair, PUT_FACTOR * forMs),
+    memory('memory, MiB', ownMiB),
+    memory('with mapped files, MiB', ({ server }) => memoryBytesOf(processesOf(server)) / 2 ** 20),
+  );
+  const moves = await measureMoves(many);
+  rows.push(await compare('start after kill -9, ms', pair, (sized) => restartMs(sized).then(once)));
   console.log(markdownTable(['', `${few.objects} objects`, `${many.objects}`, 'ratio'], rows));
+  console.log(moves);
   console.log(await measureSplit(many));
 }
 
@@ -176,7 +255,7 @@ async function main(): Promise<void> {
   const few = { server: make(0), objects: FEW };
   const many = { server: make(1), objects: wholeNumberOption('objects', values.objects, FEW) };
   try {
-    await run(few, many, 1_000 * wholeNumberOption('seconds', values.seconds, 1));
+    await run({ few, many }, 1_000 * wholeNumberOption('seconds', values.seconds, 1));
   } finally {
     await Promise.all([few, many].map(({ server }) => server.stop('SIGKILL')));
     if (values.data === undefined) rmSync(directory, { recursive: true, force: true });

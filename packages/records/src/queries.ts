@@ -337,7 +337,8 @@ export interface IndexQueries {
   /**
    * The next inline bodies, oldest first, that have at least `keptBytes` of newer ones behind them.
    * The node that answers keeps the position, because each replica has its own order. It begins
-   * anew with `isRewound`, and after a start. A page may be empty before the end.
+   * anew with `isRewound`, and after a start. A page may be empty before the end. A busy node keeps
+   * more than `keptBytes` while it has room.
    */
   readonly NextOldBodies: Of<
     { readonly keptBytes: number; readonly isRewound: boolean },

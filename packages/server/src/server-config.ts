@@ -6,12 +6,13 @@ import {
   NODE_CONFIG_SHAPE,
   parseConfig,
   secretSchema,
+  usableMachine,
 } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import * as z from 'zod';
 
 import { ROLES } from './roles';
-import { defaultWorkerCount, usableMachine } from './workers/worker-count';
+import { defaultWorkerCount } from './workers/worker-count';
 
 export const DEFAULT_PORT = 9000;
 /** The ports of a server, as distances from its S3 port. */

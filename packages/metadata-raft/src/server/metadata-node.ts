@@ -2,7 +2,7 @@ import { join } from 'node:path';
 
 import { createMetadataClient, NO_HISTORY } from '@azimuth/clients';
 import type { MetadataAdministration, NodeRuntime } from '@azimuth/clients';
-import { CrashLoopDetector, required } from '@azimuth/common';
+import { CrashLoopDetector, required, ThreadLoad } from '@azimuth/common';
 import type { MetadataPeer, StoreError } from '@azimuth/common';
 import { currentHostOf, indexGroupNames } from '@azimuth/placement';
 import type { ClusterSettings } from '@azimuth/placement';
@@ -60,6 +60,7 @@ import {
   removeGroupFiles,
   writeGroupCount,
 } from './node-storage';
+import { LOAD_SAMPLE_MS } from './sessions/kept-bodies';
 import { SessionService } from './sessions/session-service';
 
 /** A node that was silent must send steady heartbeats for this long before it counts as up. */
@@ -147,6 +148,7 @@ export class MetadataNode {
       monitor,
       control,
       volume: () => options.reserve.status(),
+      load: new ThreadLoad(options.clock, LOAD_SAMPLE_MS),
       isOlderThanDisks: () => this.#history.isOlderThanDisks,
       onIntent: (request) => this.#reconciler.onIntent(request),
       onSkip: (endpoint, entry) => this.guard.skipEntry(endpoint, entry),

@@ -8,6 +8,7 @@ import {
   makeSetAside,
   StoreError,
   systemRandom,
+  usableMachine,
   writeDurably,
 } from '@azimuth/common';
 
@@ -26,13 +27,20 @@ import { GroupStateMachine } from '../state-machine/group-state-machine';
 import type { CommandSet, CommandSetFactory } from '../state-machine/group-state-machine';
 
 /**
- * Limit for all index groups together: the data that LevelDB collects before it writes a table.
- * Under random reads, each new table makes it rewrite all others (decision 27), so this is large.
+ * For all index groups together, while they are small: the data that LevelDB collects before it
+ * writes a table. See `WriteBuffer` for why this is large.
  */
 const INDEX_WRITE_BUFFER_BYTES = 64 * 1024 * 1024;
 /** Share of the volume's reserve. A start writes the collected data and needs room for it. */
 const WRITE_BUFFER_SHARE = 1 / 4;
 const WRITE_BUFFER_BYTES_MIN = 4 * 1024 * 1024;
+/**
+ * The buffer of a large group grows up to this, which a start after a crash must replay. That needs
+ * no reserve, because the volume keeps room for a second copy of the tables.
+ */
+const WRITE_BUFFER_BYTES_MAX = 256 * 1024 * 1024;
+/** For the grown buffers of all index groups together. */
+const WRITE_BUFFER_MEMORY_SHARE = 1 / 16;
 const LINK_TEST = 'link-test';
 const GROUP_FOLDERS = ['state', 'values', 'snapshots'] as const;
 /**
@@ -169,13 +177,22 @@ export async function openMachine<T extends CommandSet>(
   const onDiscard = (reason: string): void => {
     logger.warn({ group, reason }, 'the state is rebuilt from snapshot and log');
   };
-  const fittingBytes = WRITE_BUFFER_SHARE * options.reserve.reserveBytes;
-  const share = Math.floor(Math.min(INDEX_WRITE_BUFFER_BYTES, fittingBytes) / indexGroups);
-  const writeBufferBytes =
-    group === 'root' ? WRITE_BUFFER_BYTES_MIN : Math.max(WRITE_BUFFER_BYTES_MIN, share);
   const directory = stateDirectory(dataDirectory, group);
-  const level = await LevelKeyValueStore.open(directory, onDiscard, writeBufferBytes);
-  if (group === 'root') return GroupStateMachine.open(level, create, scrubPeriodMs);
+  if (group === 'root') {
+    const level = await LevelKeyValueStore.open(directory, onDiscard, WRITE_BUFFER_BYTES_MIN);
+    return GroupStateMachine.open(level, create, scrubPeriodMs);
+  }
+  const fittingBytes = WRITE_BUFFER_SHARE * options.reserve.reserveBytes;
+  const memoryBytes = WRITE_BUFFER_MEMORY_SHARE * usableMachine().memoryBytes;
+  const level = await LevelKeyValueStore.open(
+    directory,
+    onDiscard,
+    Math.max(
+      WRITE_BUFFER_BYTES_MIN,
+      Math.min(INDEX_WRITE_BUFFER_BYTES, fittingBytes) / indexGroups,
+    ),
+    Math.min(WRITE_BUFFER_BYTES_MAX, memoryBytes / indexGroups),
+  );
   const disk = await openNodeDisk(join(dataDirectory, 'values', group), options);
   const store = await SeparatedStore.open({ base: level, disk });
   return GroupStateMachine.open(store, create, scrubPeriodMs);

@@ -81,6 +81,7 @@ describe('heartbeats of storage nodes', () => {
       root: new GroupEndpoint({ ...common, name: 'root', group, machine }),
       findings: new FindingsLog(systemClock),
       control: { heartbeatTimeoutMs: 3_000, steadyMs: 1_000, nodeGraceMs: 900_000 },
+      load: { isBusy: () => false },
       isOlderThanDisks: () => false,
       volume: () => {
         throw new Error('not asked');

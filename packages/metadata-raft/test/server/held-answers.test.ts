@@ -1,12 +1,9 @@
-import { seededRandom } from '@azimuth/common';
 import { encodeRecord, SCAN_HOLD_MS } from '@azimuth/records';
 import type { Command } from '@azimuth/records';
 import type { PeerIdentity } from '@azimuth/rpc';
 import { VirtualClock } from '@azimuth/testkit';
 
-import { GroupEndpoint } from '../../src/server/group-endpoint';
 import { HeldAnswers } from '../../src/server/sessions/held-answers';
-import { SessionService } from '../../src/server/sessions/session-service';
 import {
   BUCKET_ID,
   commandOf,
@@ -14,7 +11,7 @@ import {
   IndexDriver,
   inlineData,
 } from '../state-machine/index-fixture';
-import { FOLLOWER, serviceOptions } from './session-fixture';
+import { FOLLOWER, serviceOver } from './session-fixture';
 
 it('I-4: holds the answers of one bucket until its last scan has had the time to open', async () => {
   const clock = new VirtualClock();
@@ -41,20 +38,7 @@ it('I-4: holds a write that commits while the scan waits for its read index', as
     propose: () => Promise.resolve(encodeRecord({ ok: true, result: null })),
   };
   const { machine } = await IndexDriver.open();
-  const index = new GroupEndpoint({
-    name: 'index-0',
-    group,
-    machine,
-    clock,
-    random: seededRandom(1),
-  });
-  const indexes = new Map([['index-0', index]]);
-  const service = new SessionService({
-    ...serviceOptions(),
-    clock,
-    indexes,
-    onCorrupt: () => undefined,
-  });
+  const service = serviceOver(machine, [], group, { clock });
   const send = (request: object) =>
     service.handle(encodeRecord({ group: 'index-0', ...request }), {
       role: 'gateway',

@@ -37,13 +37,15 @@ export function serviceOver(
   machine: IndexMachine,
   corrupt: string[] = [],
   group = FOLLOWER,
+  changes: Partial<SessionServiceOptions> = {},
 ): SessionService {
-  const common = { group, clock: systemClock, random: seededRandom(1) };
+  const common = { group, clock: changes.clock ?? systemClock, random: seededRandom(1) };
   const index = new GroupEndpoint({ ...common, name: 'index-0', machine });
   return new SessionService({
     ...serviceOptions(),
     indexes: new Map([['index-0', index]]),
     onCorrupt: (name) => corrupt.push(name),
+    ...changes,
   });
 }
 
@@ -64,6 +66,7 @@ export function serviceOptions(): Omit<SessionServiceOptions, 'indexes' | 'onCor
     logger: silentLogger,
     findings: new FindingsLog(systemClock),
     control: { heartbeatTimeoutMs: 3_000, steadyMs: 1_000, nodeGraceMs: 900_000 },
+    load: { isBusy: () => false },
     isOlderThanDisks: () => false,
     volume: () => ({ room: 'ample', capacityBytes: 2 ** 40, freeBytes: 2 ** 40, neededBytes: 0 }),
   };

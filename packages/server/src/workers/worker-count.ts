@@ -1,6 +1,4 @@
-import { readFileSync } from 'node:fs';
-import { availableParallelism, totalmem } from 'node:os';
-import { posix } from 'node:path';
+import type { Machine } from '@azimuth/common';
 
 const MIB = 1024 * 1024;
 /** With fewer, the messages between the processes cost more than the second core gives. */
@@ -11,67 +9,9 @@ const WORKERS_MAX = 32;
 const BASE_BYTES = 1_024 * MIB;
 const BYTES_OF_WORKER = 256 * MIB;
 
-export interface Machine {
-  readonly cores: number;
-  readonly memoryBytes: number;
-}
-
 /** One worker for each core, as far as the memory allows. 1 means a single process. Pure. */
 export function defaultWorkerCount({ cores, memoryBytes }: Machine): number {
   const fitting = (memoryBytes - BASE_BYTES) / BYTES_OF_WORKER;
   const count = Math.floor(Math.min(cores, fitting, WORKERS_MAX));
   return count < WORKERS_MIN ? 1 : count;
-}
-
-/** What this process may use. Node 20 does not count the CPU limit of a container. */
-export function usableMachine(): Machine {
-  const limits = cgroupLimits((path) => {
-    try {
-      return readFileSync(path, 'utf8');
-    } catch {
-      return '';
-    }
-  });
-  return {
-    cores: Math.min(availableParallelism(), limits.cores),
-    memoryBytes: Math.min(totalmem(), limits.memoryBytes),
-  };
-}
-
-/**
- * The lowest limits of this process's control groups and their parents; Infinity without one.
- *
- * @param read returns the text of a file; empty when it is missing
- * @see https://docs.kernel.org/admin-guide/cgroup-v2.html, and "CFS Bandwidth Control" for version 1
- */
-export function cgroupLimits(read: (path: string) => string): Machine {
-  const directories = read('/proc/self/cgroup')
-    .split('\n')
-    .flatMap((line) => {
-      const [, controllers = '', path = '/'] = line.split(':');
-      return withParents(path).map((each) => posix.join('/sys/fs/cgroup', controllers, each));
-    });
-  const lowest = (limitIn: (file: (name: string) => number[]) => number | undefined): number => {
-    const limits = directories.map((directory) =>
-      limitIn((name) => read(posix.join(directory, name)).split(' ').map(Number)),
-    );
-    // No limit reads as `max` or -1.
-    return Math.min(...limits.filter((limit): limit is number => limit !== undefined && limit > 0));
-  };
-  const ratio = ([quota = 0, period = 0]: readonly number[]): number => quota / period;
-  return {
-    cores: Math.min(
-      lowest((file) => ratio(file('cpu.max'))),
-      lowest((file) => ratio([...file('cpu.cfs_quota_us'), ...file('cpu.cfs_period_us')])),
-    ),
-    memoryBytes: Math.min(
-      lowest((file) => file('memory.max')[0]),
-      lowest((file) => file('memory.limit_in_bytes')[0]),
-    ),
-  };
-}
-
-function withParents(path: string): string[] {
-  const parent = posix.dirname(path);
-  return parent === path ? [path] : [path, ...withParents(parent)];
 }

@@ -1,7 +1,7 @@
+import { ThreadLoad } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 const SAMPLE_MS = 200;
-const BUSY_UTILIZATION_MIN = 0.9;
 /** How long a sender counts as active after its last request. */
 const ACTIVE_MS = 60_000;
 
@@ -10,17 +10,15 @@ const ACTIVE_MS = 60_000;
  * senders that wait for disks and the network, need all their requests under way at once.
  */
 export class Congestion {
+  readonly load: ThreadLoad;
   readonly #clock: Clock;
-  readonly #idleMs: () => number;
-  #sample: { readonly atMs: number; readonly idleMs: number; readonly isBusy: boolean };
   #lastSender: string | null = null;
   #changedMs = -Infinity;
 
-  /** @param idleMs how long the event loop has waited for events since its start */
-  constructor(clock: Clock, idleMs = (): number => performance.eventLoopUtilization().idle) {
+  /** @param idleMs see {@link ThreadLoad} */
+  constructor(clock: Clock, idleMs?: () => number) {
+    this.load = new ThreadLoad(clock, SAMPLE_MS, idleMs);
     this.#clock = clock;
-    this.#idleMs = idleMs;
-    this.#sample = { atMs: clock.monotonicMs(), idleMs: idleMs(), isBusy: false };
   }
 
   /** Notes a request. True when it must wait for its turn. */
@@ -33,17 +31,6 @@ export class Congestion {
 
   /** True when the thread is busy, and more than one sender is active. */
   isContended(nowMs = this.#clock.monotonicMs()): boolean {
-    return this.isBusy(nowMs) && nowMs - this.#changedMs < ACTIVE_MS;
-  }
-
-  /** True when the thread had almost no time to spare of late. */
-  isBusy(nowMs = this.#clock.monotonicMs()): boolean {
-    const last = this.#sample;
-    if (nowMs - last.atMs >= SAMPLE_MS) {
-      const idleMs = this.#idleMs();
-      const utilization = 1 - (idleMs - last.idleMs) / (nowMs - last.atMs);
-      this.#sample = { atMs: nowMs, idleMs, isBusy: utilization >= BUSY_UTILIZATION_MIN };
-    }
-    return this.#sample.isBusy;
+    return this.load.isBusy(nowMs) && nowMs - this.#changedMs < ACTIVE_MS;
   }
 }

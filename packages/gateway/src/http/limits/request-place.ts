@@ -230,7 +230,7 @@ export class RequestPlace {
     const pass: ByteSink = (chunk, hasMore) => {
       // Also for one sender alone: Node accepts only one connection in each round of its event
       // loop, so long rounds would keep a second sender out.
-      const isCongested = chunk.length >= CHUNK_IN_TURN_BYTES_MIN && congestion.isBusy();
+      const isCongested = chunk.length >= CHUNK_IN_TURN_BYTES_MIN && congestion.load.isBusy();
       const step = isCongested ? this.#places.takeStep('chunk', this.sender) : undefined;
       return step?.then(() => sink(chunk, hasMore)) ?? sink(chunk, hasMore);
     };

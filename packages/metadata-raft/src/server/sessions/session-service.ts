@@ -1,5 +1,5 @@
 import { FairSemaphore, hasCode, StoreError, untilBeatMs } from '@azimuth/common';
-import type { Clock, Logger } from '@azimuth/common';
+import type { Clock, Logger, ThreadLoad } from '@azimuth/common';
 import { INDEX_GROUPS_MAX } from '@azimuth/placement';
 import { decodeRecord, decodeRequest, encodeRecord } from '@azimuth/records';
 import type {
@@ -8,6 +8,7 @@ import type {
   GroupLeader,
   HeartbeatResult,
   History,
+  IndexQueries,
   IndexQueryName,
   MetadataIntentResult,
   MetadataStatus,
@@ -34,6 +35,7 @@ import type { IntegrityGuard } from '../integrity/integrity-guard';
 import { checkAccess } from './access-policy';
 import { encodeAnswer } from './encode-answer';
 import { HeldAnswers } from './held-answers';
+import { keptBodyBytes } from './kept-bodies';
 import { SnapshotLoans } from './snapshot-loans';
 import { WatchAnswers } from './watch-answers';
 import type { EncodedChanges } from './watch-answers';
@@ -114,6 +116,7 @@ export interface SessionServiceOptions {
   /** See {@link ControllerOptions}. */
   readonly control: Pick<ControllerOptions, 'heartbeatTimeoutMs' | 'steadyMs' | 'nodeGraceMs'>;
   readonly volume: () => VolumeStatus;
+  readonly load: Pick<ThreadLoad, 'isBusy'>;
   readonly isOlderThanDisks: () => boolean;
   /** Handles an operator's intent for the metadata nodes, on the root leader. */
   readonly onIntent: (request: RequestOf<'intent'>) => Promise<MetadataIntentResult>;
@@ -259,7 +262,8 @@ export class SessionService {
       const release = RANGE_QUERIES.has(name) ? await this.#awaitRange(sender) : null;
       try {
         endpoint.requireReadable();
-        const reading = queryIndex(commands.state, name as IndexQueryName, args as never, split);
+        const asked = name === 'NextOldBodies' ? this.#deferMoves(endpoint, args as never) : args;
+        const reading = queryIndex(commands.state, name as IndexQueryName, asked as never, split);
         // Under load, each wait lets further entries in. A backup needs the index all the same.
         const result: unknown = reading instanceof Promise ? await reading : reading;
         if (machine.visibleIndex === visibleIndex) onRead(visibleIndex);
@@ -270,6 +274,12 @@ export class SessionService {
     } catch (error) {
       throw this.#afterRead(group, error);
     }
+  }
+
+  #deferMoves({ group }: AnyEndpoint, args: IndexQueries['NextOldBodies']['args']): typeof args {
+    const { load, volume, indexes } = this.#options;
+    const node = { isBusy: load.isBusy(), volume: volume(), indexGroups: indexes.size };
+    return { ...args, keptBytes: keptBodyBytes(args.keptBytes, { ...node, room: group.room() }) };
   }
 
   /** @throws StoreError OVERLOADED */

@@ -3,6 +3,7 @@ import { rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
 import {
+  flushLevel,
   hasCode,
   isLevelCorruption,
   openLevel,
@@ -20,6 +21,8 @@ import type {
   StoreFiles,
 } from './key-value-store';
 import { createStore, isTable, LevelFiles } from './level-files';
+import { WriteBuffer } from './write-buffer';
+import type { WriteBufferLimits } from './write-buffer';
 
 const DAMAGED_MARK_NAME = 'DAMAGED';
 const BUFFER_ENCODING = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
@@ -34,6 +37,7 @@ const EVERYTHING = { from: Buffer.from([0x00]), to: Buffer.alloc(6, 0xff) };
 /** The API of classic-level that the type of `level` does not declare. */
 type CompactingLevel = Level<Buffer, Buffer> & {
   compactRange(from: Buffer, to: Buffer): Promise<void>;
+  approximateSize(from: Buffer, to: Buffer): Promise<number>;
 };
 
 /**
@@ -42,33 +46,37 @@ type CompactingLevel = Level<Buffer, Buffer> & {
  */
 export class LevelKeyValueStore implements KeyValueStore {
   readonly #directory: string;
-  readonly #writeBufferBytes: number;
+  readonly #limits: WriteBufferLimits;
   #database: Level<Buffer, Buffer>;
+  #writeBuffer: WriteBuffer;
   #levelFiles: LevelFiles;
   #compaction: 'none' | 'running' | 'done' = 'none';
   #isDamaged = false;
 
   private constructor(
     directory: string,
-    writeBufferBytes: number,
+    limits: WriteBufferLimits,
     database: Level<Buffer, Buffer>,
   ) {
     this.#directory = directory;
-    this.#writeBufferBytes = writeBufferBytes;
+    this.#limits = limits;
     this.#database = database;
+    this.#writeBuffer = writeBufferOf(database, limits);
     this.#levelFiles = new LevelFiles(join(directory, 'store'));
   }
 
   /**
    * Opens `directory`, which is created if absent. `onDiscard` receives the reason when old content
-   * was removed. LevelDB keeps up to twice `writeBufferBytes` in memory. With a larger buffer it
-   * rewrites records less often.
+   * was removed. The write buffer starts at `minBytes`, and grows with the store up to `maxBytes`.
+   * During a flush, LevelDB has two in memory.
    */
   static async open(
     directory: string,
     onDiscard: (reason: string) => void,
-    writeBufferBytes = WRITE_BUFFER_BYTES,
+    minBytes = WRITE_BUFFER_BYTES,
+    maxBytes = minBytes,
   ): Promise<LevelKeyValueStore> {
+    const limits = { minBytes, maxBytes };
     mkdirSync(directory, { recursive: true });
     if (existsSync(join(directory, DAMAGED_MARK_NAME))) {
       onDiscard('marked as damaged');
@@ -76,15 +84,15 @@ export class LevelKeyValueStore implements KeyValueStore {
     }
     let database: Level<Buffer, Buffer>;
     try {
-      database = await openDatabase(directory, writeBufferBytes);
+      database = await openDatabase(directory, limits);
     } catch (error) {
       // The store may be intact.
       if (hasCode(error, 'DISK_FULL', 'UNAVAILABLE')) throw error;
       onDiscard(String((error as Error & { cause?: unknown }).cause ?? error));
       await removeStore(directory);
-      database = await openDatabase(directory, writeBufferBytes);
+      database = await openDatabase(directory, limits);
     }
-    return new LevelKeyValueStore(directory, writeBufferBytes, database);
+    return new LevelKeyValueStore(directory, limits, database);
   }
 
   readonly files: StoreFiles = {
@@ -150,6 +158,7 @@ export class LevelKeyValueStore implements KeyValueStore {
       else batch.put(key, value);
     }
     await batch.write({ sync: false }).catch(rethrow);
+    void this.#writeBuffer.add(operations);
   }
 
   range({ from, to }: KeyRange): RangeReader {
@@ -174,7 +183,8 @@ export class LevelKeyValueStore implements KeyValueStore {
     this.#isDamaged = false;
     if (draft !== null) await rename(draft, store);
     this.#levelFiles = new LevelFiles(store);
-    this.#database = await openDatabase(this.#directory, this.#writeBufferBytes);
+    this.#database = await openDatabase(this.#directory, this.#limits);
+    this.#writeBuffer = writeBufferOf(this.#database, this.#limits);
   }
 
   /**
@@ -242,9 +252,15 @@ function rethrow(error: unknown): never {
   throw namedFailure(error);
 }
 
+function writeBufferOf(database: Level<Buffer, Buffer>, limits: WriteBufferLimits): WriteBuffer {
+  const { from, to } = EVERYTHING;
+  const sizeBytes = () => (database as CompactingLevel).approximateSize(from, to);
+  return new WriteBuffer({ sizeBytes, flush: () => flushLevel(database) }, limits);
+}
+
 async function openDatabase(
   directory: string,
-  writeBufferBytes: number,
+  limits: WriteBufferLimits,
 ): Promise<Level<Buffer, Buffer>> {
   const storeDirectory = join(directory, 'store');
   const database = new Level<Buffer, Buffer>(storeDirectory, BUFFER_ENCODING);
@@ -252,7 +268,7 @@ async function openDatabase(
   // each other, so Snappy halves them. Bodies, which are often compressed already, are in other
   // files.
   const options = {
-    writeBufferSize: writeBufferBytes,
+    writeBufferSize: WriteBuffer.backstopBytes(limits),
     maxFileSize: TABLE_BYTES,
     cacheSize: CACHE_BYTES,
     compression: true,
