@@ -1,5 +1,5 @@
 /** `npm run bench:size` compares a server with many objects to one with few. Linux only. */
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -28,7 +28,9 @@ requests for random keys, and a start after kill -9. Then the large one splits u
 `;
 const FEW = 100_000;
 const TURNS = 6;
-const WRITES_BEFORE_KILL = 6_000;
+/** About 6,000 writes. */
+const BUFFERED_BEFORE_KILL = 4 * 2 ** 20;
+const NEARLY_FULL = 0.95;
 const PUT_FACTOR = 4;
 const IDLE_SHARE = 0.15;
 const TIMEOUT_MS = 3_600_000;
@@ -95,7 +97,12 @@ function ownMiB({ server }: Sized): number {
 /** The files of LevelDB with this ending. Each flush begins a new log. */
 function levelFiles({ server }: Sized, ending: '.log' | '.ldb'): string[] {
   const store = join(server.data, 'metadata', 'state', 'index-0', 'store');
-  return readdirSync(store).filter((name) => name.endsWith(ending));
+  return readdirSync(store).flatMap((name) => (name.endsWith(ending) ? join(store, name) : []));
+}
+
+function bufferedBytes(sized: Sized): number {
+  const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+  return sumOf(levelFiles(sized, '.log').map(sizeOf));
 }
 
 function nextFlush(sized: Sized): () => boolean {
@@ -133,13 +140,25 @@ async function settle(sized: Sized): Promise<void> {
   }
 }
 
-/** Until the first answer from the index. */
-async function restartMs({ server, objects }: Sized): Promise<number> {
+/** Writes until the next flush, and returns how much the write buffer had then. */
+async function fillBuffer(sized: Sized): Promise<number> {
+  const hasFlushed = nextFlush(sized);
+  let fullBytes = 0;
+  await turn(sized, 'PUT', TIMEOUT_MS, () => {
+    fullBytes = Math.max(fullBytes, bufferedBytes(sized));
+    return hasFlushed();
+  });
+  return fullBytes;
+}
+
+/** Until the first answer from the index. The kill comes when the write buffer has `bytes`. */
+async function restartMs(sized: Sized, bytes: number): Promise<number> {
+  const { server, objects } = sized;
   // Three kills in a row would count as a crash loop, after which all state is verified.
   await server.stop('SIGTERM');
   await server.start([], ROOT);
   const writes = new Load([server], objects);
-  while (writes.count < WRITES_BEFORE_KILL) await pause(10);
+  while (bufferedBytes(sized) < bytes) await pause(100);
   await writes.stop();
   await server.stop('SIGKILL');
   const startedMs = performance.now();
@@ -221,8 +240,8 @@ async function run(pair: Pair, forMs: number): Promise<void> {
     await compare('GET, µs of CPU', pair, (sized) => turn(sized, 'GET', forMs)),
     await compare('LIST, µs of CPU', pair, (sized) => turn(sized, 'LIST', forMs)),
   ];
-  // Both fill their write buffer once, which also warms them up.
-  for (const sized of [few, many]) await turn(sized, 'PUT', TIMEOUT_MS, nextFlush(sized));
+  // This also warms them up.
+  const full = { few: await fillBuffer(few), many: await fillBuffer(many) };
   rows.push(
     await compareWrites('PUT', pair, PUT_FACTOR * forMs),
     await compareWrites('PUT 16 KiB', pair, PUT_FACTOR * forMs),
@@ -230,7 +249,13 @@ async function run(pair: Pair, forMs: number): Promise<void> {
     memory('with mapped files, MiB', ({ server }) => memoryBytesOf(processesOf(server)) / 2 ** 20),
   );
   const moves = await measureMoves(many);
-  rows.push(await compare('start after kill -9, ms', pair, (sized) => restartMs(sized).then(once)));
+  const start = (sized: Sized, bytes: number) => restartMs(sized, bytes).then(once);
+  rows.push(
+    await compare('start after kill -9, ms', pair, (sized) => start(sized, BUFFERED_BEFORE_KILL)),
+    rowOf('with full write buffers, ms', [
+      [await start(few, NEARLY_FULL * full.few), await start(many, NEARLY_FULL * full.many)],
+    ]),
+  );
   console.log(markdownTable(['', `${few.objects} objects`, `${many.objects}`, 'ratio'], rows));
   console.log(moves);
   console.log(await measureSplit(many));

@@ -14,11 +14,6 @@ export function tuneV8(): void {
     '--no-allocation-site-pretenuring',
     // Little survives a young collection, and the other cores have work of their own.
     '--no-parallel-scavenge',
-    // A request calls most functions only once, so they are slow to count as hot. The V8 of Node
-    // 20 counts otherwise, and would print an error for these flags.
-    ...(parseInt(process.versions.v8) >= 12
-      ? ['--invocation-count-for-maglev=100', '--invocation-count-for-turbofan=1000']
-      : []),
   ];
   for (const flag of flags) setFlagsFromString(flag);
 }

@@ -58,6 +58,7 @@ import {
   openSnapshotDisk,
   readGroupCount,
   removeGroupFiles,
+  removeUnclosedStates,
   writeGroupCount,
 } from './node-storage';
 import { LOAD_SAMPLE_MS } from './sessions/kept-bodies';
@@ -266,6 +267,7 @@ export class MetadataNode {
       'root',
       (records, counters) => new RootCommandSet(records, counters),
     );
+    if (!isStateWhole) await removeUnclosedStates(options);
     const book = new PeerBook(dataDirectory, options.peers);
     let node: MetadataNode | null = null;
     const gate = gateOf(() => required(node, 'node').#history);

@@ -75,6 +75,19 @@ export function markStatesDamaged({ dataDirectory, logger }: NodeStorageOptions)
   }
 }
 
+/**
+ * Deletes the state of each index group that has a snapshot. Call it after a crash, while this process
+ * has `root` open. The state would be rebuilt anyway, but only after LevelDB has replayed its log.
+ */
+export async function removeUnclosedStates(options: NodeStorageOptions): Promise<void> {
+  const { dataDirectory, logger } = options;
+  for (const group of groupsIn(dataDirectory, 'snapshots')) {
+    if (group === 'root' || (await openSnapshots(dataDirectory, group)).newest === null) continue;
+    logger.info({ group, reason: 'it was not closed' }, 'rebuilding the state of a group');
+    await rm(join(stateDirectory(dataDirectory, group), 'store'), { recursive: true, force: true });
+  }
+}
+
 /** The groups that have a directory in this folder. */
 export function groupsIn(dataDirectory: string, folder: (typeof GROUP_FOLDERS)[number]): string[] {
   const path = join(dataDirectory, folder);

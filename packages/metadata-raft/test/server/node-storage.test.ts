@@ -5,7 +5,13 @@ import { join } from 'node:path';
 import { NO_FAULTS, silentLogger, systemClock } from '@azimuth/common';
 import type { Faults } from '@azimuth/common';
 
-import { keepCopyOfReplica, openMachine } from '../../src/server/node-storage';
+import {
+  keepCopyOfReplica,
+  openMachine,
+  openSnapshots,
+  removeUnclosedStates,
+} from '../../src/server/node-storage';
+import type { NodeStorageOptions } from '../../src/server/node-storage';
 import { IndexCommandSet } from '../../src/state-machine/index/index-commands';
 import { BUCKET_ID, draftOf, IndexDriver, inlineData } from '../state-machine/index-fixture';
 import type { IndexMachine } from '../state-machine/index-fixture';
@@ -15,22 +21,22 @@ const BODY = 'x'.repeat(700);
 
 let directory: string;
 let faults: Faults;
+let options: NodeStorageOptions;
 let machine: IndexMachine;
+
+const open = () =>
+  openMachine(options, 'index-0', (records, counters) => new IndexCommandSet(records, counters));
 
 beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'azimuth-node-storage-'));
   faults = NO_FAULTS;
-  const options = {
+  options = {
     ...{ dataDirectory: directory, scrubPeriodMs: 1_000_000 },
     ...{ clock: systemClock, logger: silentLogger },
     faults: { current: () => faults, close: () => undefined },
     reserve: { reserveBytes: 0 },
   };
-  machine = await openMachine(
-    options,
-    'index-0',
-    (records, counters) => new IndexCommandSet(records, counters),
-  );
+  machine = await open();
 });
 
 afterEach(async () => {
@@ -54,6 +60,26 @@ describe('the disk of a metadata node that is told to fail', () => {
     expect(await put('before')).toMatchObject({ ok: true });
     faults = { ...NO_FAULTS, ...changes };
     await expect(put('meanwhile')).rejects.toMatchObject({ code });
+  });
+});
+
+it('after a crash, deletes a state only when a snapshot can bring it back', async () => {
+  const crash = async (): Promise<number> => {
+    await machine.close();
+    await removeUnclosedStates(options);
+    machine = await open();
+    return machine.lastApplied();
+  };
+  await put('k');
+  const snapshots = await openSnapshots(directory, 'index-0');
+  expect(await crash()).toBe(1);
+  const mark = { index: 1, term: 1, configuration: { voters: [], outgoing: null, learners: [] } };
+  const manifest = await (await snapshots.freeze(mark, () => machine.listFiles()))();
+  expect(await crash()).toBe(0);
+  await machine.restore(snapshots.filesOf(manifest));
+  const query = { bucketId: BUCKET_ID, key: 'k', versionId: null, withBody: true };
+  expect(await new IndexDriver(machine).query('GetVersion', query)).toMatchObject({
+    body: { inline: Buffer.from(BODY) },
   });
 });
 
