@@ -18,11 +18,8 @@ const KEYS = {
 export const ROOT = { AZIMUTH_ACCESS_KEY: KEYS.accessKey, AZIMUTH_SECRET_KEY: KEYS.secretKey };
 const CLIENTS = 64;
 const BODY = randomBytes(4096);
-/** Too large for the metadata, so it never has to move. */
-const BLOB = randomBytes(16_384);
 const REQUESTS = {
   PUT: (key: string): S3Call => ({ method: 'PUT', path: `/${BUCKET}/${key}`, body: BODY }),
-  'PUT 16 KiB': (key: string): S3Call => ({ ...REQUESTS.PUT(key), body: BLOB }),
   GET: (key: string): S3Call => ({ method: 'GET', path: `/${BUCKET}/${key}` }),
   LIST: (marker: string): S3Call => ({
     method: 'GET',

@@ -219,14 +219,14 @@ async function compare(name: string, { few, many }: Pair, measure: (sized: Sized
 }
 
 /** From one flush of the large server to the next, so that it pays for one rewrite of its tables. */
-async function compareWrites(work: Work, { few, many }: Pair, forMs: number): Promise<string[]> {
+async function compareWrites({ few, many }: Pair, forMs: number): Promise<string[]> {
   const hasFlushed = nextFlush(many);
   const turns: [Sum, Sum][] = [];
   while (!hasFlushed()) {
-    const ofMany = await turn(many, work, forMs, hasFlushed);
-    turns.push([await turn(few, work, ofMany.tookMs), ofMany]);
+    const ofMany = await turn(many, 'PUT', forMs, hasFlushed);
+    turns.push([await turn(few, 'PUT', ofMany.tookMs), ofMany]);
   }
-  return rowOf(`${work}, µs of CPU`, turns);
+  return rowOf('PUT, µs of CPU', turns);
 }
 
 async function run(pair: Pair, forMs: number): Promise<void> {
@@ -243,8 +243,7 @@ async function run(pair: Pair, forMs: number): Promise<void> {
   // This also warms them up.
   const full = { few: await fillBuffer(few), many: await fillBuffer(many) };
   rows.push(
-    await compareWrites('PUT', pair, PUT_FACTOR * forMs),
-    await compareWrites('PUT 16 KiB', pair, PUT_FACTOR * forMs),
+    await compareWrites(pair, PUT_FACTOR * forMs),
     memory('memory, MiB', ownMiB),
     memory('with mapped files, MiB', ({ server }) => memoryBytesOf(processesOf(server)) / 2 ** 20),
   );

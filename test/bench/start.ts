@@ -1,9 +1,9 @@
 /**
- * Measures the start of one disk against the number of its shards. The disk grows step by step. At
+ * Measures the start of one disk, and a write with its checkpoints, against the number of its shards. The disk grows step by step. At
  * each size, a new process opens it after a stop on request, writes more shards and kills itself.
  * Then another process opens it. The files are in the page cache.
  *
- * Usage: npm run bench:start -- [--shards 20000,100000,400000] [--own]
+ * Usage: npm run bench:start -- [--shards 20000,100000,400000] [--bytes 4096] [--own]
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeSync } from 'node:fs';
@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
 import { mapLimited, silentLogger, systemClock, systemRandom } from '@azimuth/common';
+import { newBlobId } from '@azimuth/records';
 import {
   FileDisk,
   LevelIndexBackend,
@@ -22,8 +23,9 @@ import {
 import { makeShard, putShard } from '@azimuth/testkit';
 
 const OWNER = { clusterId: 'c'.repeat(32), zone: 'a', nodeId: 's1' };
-const SHARD_BYTES = 4096;
 const WRITERS = 200;
+/** The maintenance runs after so many writes. */
+const ROUND_SHARDS = 2_000;
 /** Written before each kill: half of what a checkpoint may leave. */
 const TAIL_SHARDS = { shared: 10_000, own: 256 };
 
@@ -31,10 +33,12 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     shards: { type: 'string', default: '20000,100000,400000' },
+    bytes: { type: 'string', default: '4096' },
     // Gives each shard a file, as if it were above 1 MiB.
     own: { type: 'boolean', default: false },
   },
 });
+const sizeBytes = Number(values.bytes);
 const tailShards = TAIL_SHARDS[values.own ? 'own' : 'shared'];
 
 async function open(directory: string): Promise<SegmentStore> {
@@ -49,16 +53,19 @@ async function open(directory: string): Promise<SegmentStore> {
     observer: silentObserver,
     space: { lowSpaceBytes: 0, capacityBytes: null },
     segmentBytesMax: 128 * 1024 * 1024,
-    ownSegmentAboveBytes: values.own ? SHARD_BYTES - 1 : SHARD_BYTES,
+    ownSegmentAboveBytes: values.own ? sizeBytes - 1 : sizeBytes,
   });
 }
 
 async function write(store: SegmentStore, count: number): Promise<void> {
-  const shard = makeShard(systemRandom, { sizeBytes: SHARD_BYTES });
-  await mapLimited(Array.from({ length: count }), WRITERS, () => {
-    const id = { ...shard.id, blobId: systemRandom.bytes(16).toString('hex') };
-    return putShard(store, { ...shard, id });
-  });
+  const shard = makeShard(systemRandom, { sizeBytes });
+  for (let left = count; left > 0; left -= ROUND_SHARDS) {
+    if (left < count) await store.maintain();
+    await mapLimited(Array.from({ length: Math.min(left, ROUND_SHARDS) }), WRITERS, () => {
+      const blobId = newBlobId(systemRandom.below(256), Date.now(), systemRandom);
+      return putShard(store, { ...shard, id: { ...shard.id, blobId } });
+    });
+  }
 }
 
 /** Returns the milliseconds of CPU time, of all threads. */

@@ -71,7 +71,9 @@ export {
 } from './strong-credentials';
 export { isLevelCorruption } from './files/level-corruption';
 export { openLevel } from './files/open-level';
-export { flushLevel, syncLevel } from './files/sync-level';
+export { syncLevel, syncLevelLogs } from './files/sync-level';
+export { WriteBuffer } from './files/write-buffer';
+export type { WriteBufferLimits } from './files/write-buffer';
 export { Tally } from './limits/tally';
 export { claimUncaught, containUncaught, throwUncaught } from './process/uncaught';
 export { usableMachine } from './process/usable-machine';

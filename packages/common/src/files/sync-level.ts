@@ -1,3 +1,6 @@
+import { open, readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+
 /** Methods of `classic-level` that the types of `level` do not have. */
 interface CompactingLevel {
   compactRange(start: Buffer, end: Buffer): Promise<void>;
@@ -16,6 +19,25 @@ const UNUSED_KEY = Buffer.from([1]);
 export async function syncLevel(database: object): Promise<void> {
   await flushLevel(database);
   await (database as CompactingLevel).del(UNUSED_KEY);
+}
+
+/**
+ * Like {@link syncLevel}, but it makes no table, after which LevelDB would rewrite all others. It
+ * syncs all log files in `directory`. That is enough only while no write has failed, because a start
+ * skips what follows half a record.
+ *
+ * @throws the error of the system. The logs can then not be trusted, even if a second call succeeds.
+ */
+export async function syncLevelLogs(directory: string): Promise<void> {
+  const logs = (await readdir(directory)).filter((name) => name.endsWith('.log'));
+  for (const name of [...logs, '.']) {
+    const file = await open(join(directory, name)).catch((error: NodeJS.ErrnoException) => {
+      // LevelDB deletes a log when a durable table has its records.
+      if (error.code === 'ENOENT' && name !== '.') return null;
+      throw error;
+    });
+    await file?.sync().finally(() => file.close());
+  }
 }
 
 /** A compaction, also of a range without keys, writes the data in memory to a synced table. */

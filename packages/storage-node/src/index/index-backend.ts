@@ -3,9 +3,20 @@ import { rm } from 'node:fs/promises';
 import type { AbstractLevel } from 'abstract-level';
 import { Level } from 'level';
 
-import { isLevelCorruption, openLevel, StoreError, syncLevel } from '@azimuth/common';
+import {
+  isLevelCorruption,
+  openLevel,
+  StoreError,
+  syncLevel,
+  syncLevelLogs,
+  WriteBuffer,
+} from '@azimuth/common';
 
 import { isSystemError } from '../disk/disk';
+
+/** The largest takes about 300,000 shards. A start replays it. */
+const WRITE_BUFFER = { minBytes: 16 * 1024 * 1024, maxBytes: 64 * 1024 * 1024 };
+const CACHE_BYTES = 32 * 1024 * 1024;
 
 export type IndexDatabase = AbstractLevel<string | Buffer | Uint8Array, Buffer, Buffer>;
 
@@ -19,8 +30,12 @@ export interface IndexBackend {
    * another process uses it.
    */
   open(): Promise<IndexDatabase>;
-  /** Resolves when all earlier writes survive a power cut; see `syncLevel`. */
-  sync(): Promise<void>;
+  /**
+   * Resolves when all earlier writes survive a power cut.
+   *
+   * @param hasFailed true when a write or a sync has failed since the last sync
+   */
+  sync(hasFailed: boolean): Promise<void>;
   /** Deletes the database. The next `open` starts with an empty one. */
   destroy(): Promise<void>;
 }
@@ -57,13 +72,22 @@ export class LevelIndexBackend implements IndexBackend {
       keyEncoding: 'buffer',
       valueEncoding: 'buffer',
     }) as IndexDatabase;
-    await openLevel(database, { writeBufferSize: 16 * 1024 * 1024, cacheSize: 32 * 1024 * 1024 });
+    const writeBufferSize = WriteBuffer.backstopBytes(WRITE_BUFFER);
+    await openLevel(database, { writeBufferSize, cacheSize: CACHE_BYTES });
+    const buffer = WriteBuffer.of(database, WRITE_BUFFER);
+    database.on(
+      'write',
+      (operations: Parameters<WriteBuffer['add']>[0]) => void buffer.add(operations),
+    );
     this.#database = database;
     return database;
   }
 
-  async sync(): Promise<void> {
-    if (this.#database !== null) await syncLevel(this.#database);
+  async sync(hasFailed: boolean): Promise<void> {
+    const database = this.#database;
+    if (database === null) return;
+    if (hasFailed) await syncLevel(database);
+    else await syncLevelLogs(this.#directory).catch(() => syncLevel(database));
   }
 
   async destroy(): Promise<void> {

@@ -89,6 +89,8 @@ export class ShardIndex {
   #pending: IndexChange[] = [];
   #lastBatch: Promise<void> = Promise.resolve();
   #nextBatch: Promise<void> | null = null;
+  /** See `IndexBackend.sync`. */
+  #hasFailed = false;
 
   private constructor(backend: IndexBackend, database: IndexDatabase, queue: DiskQueue) {
     this.#queue = queue;
@@ -195,7 +197,7 @@ export class ShardIndex {
 
   async #write(changes: readonly IndexChange[]): Promise<void> {
     const operations = changes.flatMap(operationsOf);
-    await this.#run(() => this.#database.batch(operations));
+    await this.#run(() => this.#notingFailure(this.#database.batch(operations)));
     for (const change of changes) {
       if (this.#recent.size > 0) this.#recent.delete(shardName(idOf(change)));
       if (change.kind === 'put') this.totals.count(change.location, 1);
@@ -303,12 +305,21 @@ export class ShardIndex {
   async writeMeta(name: MetaName, content: object): Promise<void> {
     const value = Buffer.from(`0000${JSON.stringify(content)}`);
     value.writeUInt32BE(crc32c(value.subarray(4)), 0);
-    await this.#run(() => this.#database.put(metaKey(name), value));
+    await this.#run(() => this.#notingFailure(this.#database.put(metaKey(name), value)));
   }
 
   /** Resolves when all earlier changes survive a power cut. */
   async sync(): Promise<void> {
-    await this.#backend.sync().catch(throwNamed);
+    const hasFailed = this.#hasFailed;
+    this.#hasFailed = false;
+    await this.#notingFailure(this.#backend.sync(hasFailed)).catch(throwNamed);
+  }
+
+  #notingFailure(work: Promise<void>): Promise<void> {
+    return work.catch((error: unknown) => {
+      this.#hasFailed = true;
+      throw error;
+    });
   }
 
   async close(): Promise<void> {

@@ -3,14 +3,15 @@ import { rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
 import {
-  flushLevel,
   hasCode,
   isLevelCorruption,
   openLevel,
   StoreError,
   syncDirectory,
   syncLevel,
+  WriteBuffer,
 } from '@azimuth/common';
+import type { WriteBufferLimits } from '@azimuth/common';
 import { Level } from 'level';
 
 import type {
@@ -21,8 +22,6 @@ import type {
   StoreFiles,
 } from './key-value-store';
 import { createStore, isTable, LevelFiles } from './level-files';
-import { WriteBuffer } from './write-buffer';
-import type { WriteBufferLimits } from './write-buffer';
 
 const DAMAGED_MARK_NAME = 'DAMAGED';
 const BUFFER_ENCODING = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
@@ -37,7 +36,6 @@ const EVERYTHING = { from: Buffer.from([0x00]), to: Buffer.alloc(6, 0xff) };
 /** The API of classic-level that the type of `level` does not declare. */
 type CompactingLevel = Level<Buffer, Buffer> & {
   compactRange(from: Buffer, to: Buffer): Promise<void>;
-  approximateSize(from: Buffer, to: Buffer): Promise<number>;
 };
 
 /**
@@ -61,7 +59,7 @@ export class LevelKeyValueStore implements KeyValueStore {
     this.#directory = directory;
     this.#limits = limits;
     this.#database = database;
-    this.#writeBuffer = writeBufferOf(database, limits);
+    this.#writeBuffer = WriteBuffer.of(database, limits);
     this.#levelFiles = new LevelFiles(join(directory, 'store'));
   }
 
@@ -184,7 +182,7 @@ export class LevelKeyValueStore implements KeyValueStore {
     if (draft !== null) await rename(draft, store);
     this.#levelFiles = new LevelFiles(store);
     this.#database = await openDatabase(this.#directory, this.#limits);
-    this.#writeBuffer = writeBufferOf(this.#database, this.#limits);
+    this.#writeBuffer = WriteBuffer.of(this.#database, this.#limits);
   }
 
   /**
@@ -250,12 +248,6 @@ function namedFailure(error: unknown): unknown {
 
 function rethrow(error: unknown): never {
   throw namedFailure(error);
-}
-
-function writeBufferOf(database: Level<Buffer, Buffer>, limits: WriteBufferLimits): WriteBuffer {
-  const { from, to } = EVERYTHING;
-  const sizeBytes = () => (database as CompactingLevel).approximateSize(from, to);
-  return new WriteBuffer({ sizeBytes, flush: () => flushLevel(database) }, limits);
 }
 
 async function openDatabase(

@@ -1,4 +1,4 @@
-import type { KeyValueOperation } from './key-value-store';
+import { flushLevel } from './sync-level';
 
 /** The buffer grows to this share of the tables. */
 const TABLES_SHARE = 1 / 4;
@@ -6,6 +6,18 @@ const TABLES_SHARE = 1 / 4;
 const RECORD_OVERHEAD_BYTES = 32;
 /** LevelDB flushes by itself only this much later. Two flushes in a row would cost two rewrites. */
 const BACKSTOP_FACTOR = 1.25;
+const ALL_KEYS = [Buffer.from([0x00]), Buffer.alloc(6, 0xff)] as const;
+
+/** A method of `classic-level` that the types of `level` do not have. */
+interface SizedLevel {
+  approximateSize(from: Buffer, to: Buffer): Promise<number>;
+}
+
+/** A deletion has no value. */
+interface Operation {
+  readonly key: Buffer;
+  readonly value?: Buffer | null;
+}
 
 /** A write buffer has at least `minBytes`, even when `maxBytes` is less. */
 export interface WriteBufferLimits {
@@ -13,7 +25,7 @@ export interface WriteBufferLimits {
   readonly maxBytes: number;
 }
 
-export interface BufferedTables {
+interface BufferedTables {
   sizeBytes(): Promise<number>;
   /** Writes the buffer to a table. Writes go on meanwhile, into a new buffer. */
   flush(): Promise<void>;
@@ -37,13 +49,19 @@ export class WriteBuffer {
     this.#capacityBytes = limits.minBytes;
   }
 
+  /** For a LevelDB with buffers as keys. Its owner passes each write to {@link add}. */
+  static of(database: object, limits: WriteBufferLimits): WriteBuffer {
+    const sizeBytes = () => (database as SizedLevel).approximateSize(...ALL_KEYS);
+    return new WriteBuffer({ sizeBytes, flush: () => flushLevel(database) }, limits);
+  }
+
   /** The `writeBufferSize` for LevelDB, which cannot change while a store is open. */
   static backstopBytes({ minBytes, maxBytes }: WriteBufferLimits): number {
     return Math.ceil(BACKSTOP_FACTOR * Math.max(minBytes, maxBytes));
   }
 
   /** Counts a write. Resolves when a flush that it starts has ended, and never rejects. */
-  async add(operations: readonly KeyValueOperation[]): Promise<void> {
+  async add(operations: readonly Operation[]): Promise<void> {
     for (const { key, value } of operations) {
       this.#usedBytes += RECORD_OVERHEAD_BYTES + key.length + (value?.length ?? 0);
     }
