@@ -30,7 +30,7 @@ export async function seedObjects(
 ): Promise<void> {
   const options = {
     ...{ dataDirectory: join(data, 'metadata') },
-    ...{ scrubPeriodMs: Infinity, reserve: { reserveBytes: Infinity } },
+    ...{ scrubPeriodMs: Infinity, reserve: { reserveBytes: Infinity, room: 'ample' as const } },
     ...{ clock: systemClock, logger: silentLogger, faults: null },
   };
   const root = await openMachine(

@@ -14,7 +14,7 @@ import { markdownTable } from './report';
 import { seedObjects } from './seed-objects';
 import { ask, BUCKET, found, Load, metricsOf, ROOT } from './seeded-server';
 import type { Work } from './seeded-server';
-import { memoryBytesOf, readUsage } from './server-usage';
+import { readUsage } from './server-usage';
 
 const HELP = `npm run bench:size -- [options]
 
@@ -39,6 +39,8 @@ const MOVES_MS = 20_000;
 interface Sized {
   readonly server: ServerProcess;
   readonly objects: number;
+  /** The most that the turns have seen: of its own, and with mapped files. */
+  peakMiB: [own: number, all: number];
 }
 
 interface Pair {
@@ -85,13 +87,13 @@ function rest(server: ServerProcess): Promise<void> {
   });
 }
 
-/**
- * Without the tables that LevelDB maps, because the kernel takes those pages back when it needs
- * them.
- */
-function ownMiB({ server }: Sized): number {
-  const status = readFileSync(`/proc/${server.pid}/status`, 'utf8');
-  return Number(/^RssAnon:\s+(\d+)/m.exec(status)?.[1]) / 1024;
+/** The kernel takes the pages of LevelDB's mapped tables back when it needs them. */
+function noteMemory(sized: Sized): void {
+  const status = readFileSync(`/proc/${sized.server.pid}/status`, 'utf8');
+  const mib = (name: string) =>
+    Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(status)?.[1]) / 1024;
+  const [own, all] = sized.peakMiB;
+  sized.peakMiB = [Math.max(own, mib('RssAnon')), Math.max(all, mib('VmRSS'))];
 }
 
 /** The files of LevelDB with this ending. Each flush begins a new log. */
@@ -118,13 +120,17 @@ async function setMoves({ data }: ServerProcess, state: 'pause' | 'resume'): Pro
  * Returns the µs of CPU with the compactions that follow, and the number of requests. Old bodies may
  * move only meanwhile: a server that waits for its turn would use all that time for them.
  */
-async function turn({ server, objects }: Sized, work: Work, forMs: number, isOver = () => false) {
+async function turn(sized: Sized, work: Work, forMs: number, isOver = () => false) {
+  const { server, objects } = sized;
   await rest(server);
   const before = await cpuSecondsOf(server);
   const load = new Load([server], objects, work);
   const startedMs = performance.now();
   await setMoves(server, 'resume');
-  while (performance.now() - startedMs < forMs && !isOver()) await pause(100);
+  while (performance.now() - startedMs < forMs && !isOver()) {
+    await pause(100);
+    noteMemory(sized);
+  }
   const tookMs = performance.now() - startedMs;
   await setMoves(server, 'pause');
   await load.stop();
@@ -158,7 +164,8 @@ async function restartMs(sized: Sized, bytes: number): Promise<number> {
   await server.stop('SIGTERM');
   await server.start([], ROOT);
   const writes = new Load([server], objects);
-  while (bufferedBytes(sized) < bytes) await pause(100);
+  const hasFlushed = nextFlush(sized);
+  while (bufferedBytes(sized) < bytes && !hasFlushed()) await pause(100);
   await writes.stop();
   await server.stop('SIGKILL');
   const startedMs = performance.now();
@@ -178,7 +185,8 @@ async function measureMoves({ server }: Sized): Promise<string> {
     );
   const underLoad = await moved();
   await setMoves(server, 'resume');
-  await pause(MOVES_MS);
+  // The job looks for work every 30 s.
+  await pause(30_000);
   const [before, cpuSeconds] = [await moved(), await cpuSecondsOf(server)];
   await pause(MOVES_MS);
   const count = (await moved()) - before;
@@ -232,8 +240,8 @@ async function compareWrites({ few, many }: Pair, forMs: number): Promise<string
 async function run(pair: Pair, forMs: number): Promise<void> {
   const { few, many } = pair;
   const once = (total: number): Sum => ({ total, count: 1 });
-  const memory = (name: string, mibOf: (sized: Sized) => number) =>
-    rowOf(name, [[once(mibOf(few)), once(mibOf(many))]]);
+  const memory = (name: string, at: 0 | 1) =>
+    rowOf(name, [[once(few.peakMiB[at]), once(many.peakMiB[at])]]);
   for (const sized of [few, many]) await prepare(sized);
   for (const sized of [few, many]) await settle(sized);
   const rows = [
@@ -244,8 +252,8 @@ async function run(pair: Pair, forMs: number): Promise<void> {
   const full = { few: await fillBuffer(few), many: await fillBuffer(many) };
   rows.push(
     await compareWrites(pair, PUT_FACTOR * forMs),
-    memory('memory, MiB', ownMiB),
-    memory('with mapped files, MiB', ({ server }) => memoryBytesOf(processesOf(server)) / 2 ** 20),
+    memory('peak memory, MiB', 0),
+    memory('with mapped files, MiB', 1),
   );
   const moves = await measureMoves(many);
   const start = (sized: Sized, bytes: number) => restartMs(sized, bytes).then(once);
@@ -276,8 +284,9 @@ async function main(): Promise<void> {
   const directory = values.data ?? mkdtempSync(join(tmpdir(), 'azimuth-size-'));
   const port = readState(join(directory, '0'))?.address?.port ?? (await freePort(12));
   const make = (n: number) => new ServerProcess(join(directory, `${n}`), port + 6 * n);
-  const few = { server: make(0), objects: FEW };
-  const many = { server: make(1), objects: wholeNumberOption('objects', values.objects, FEW) };
+  const few: Sized = { server: make(0), objects: FEW, peakMiB: [0, 0] };
+  const objects = wholeNumberOption('objects', values.objects, FEW);
+  const many: Sized = { server: make(1), objects, peakMiB: [0, 0] };
   try {
     await run({ few, many }, 1_000 * wholeNumberOption('seconds', values.seconds, 1));
   } finally {

@@ -29,6 +29,12 @@ it.each([
   ['a small store flushes at the minimum', 0, LIMITS, 1_000],
   ['a larger one at a quarter of its tables', 20_000, LIMITS, 5_000],
   ['a huge one at the maximum', 1e12, LIMITS, 8_000],
+  [
+    'its owner may refuse a step',
+    1e12,
+    { ...LIMITS, mayGrowTo: (to: number) => to < 3_000 },
+    3_000,
+  ],
   ['with little memory, the minimum holds', 1e12, { ...LIMITS, maxBytes: 10 }, 1_000],
 ])('%s, before LevelDB would', async (_, tableBytes, limits, flushedBytes) => {
   const { bytesUntilFlush } = open(tableBytes, limits);

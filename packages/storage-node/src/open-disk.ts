@@ -2,13 +2,13 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import type { NodeRuntime } from '@azimuth/clients';
-import { CrashLoopDetector, startService, StoreError } from '@azimuth/common';
+import { CrashLoopDetector, startService } from '@azimuth/common';
 import { JobRunner } from '@azimuth/jobs';
 
 import { BackupDisk } from './backups/backup-disk';
 import type { OpenDisk, Opening } from './disk-keeper';
 import type { Disk } from './disk/disk';
-import { mountedDisk, openDiskIdentity, readDiskIdentity } from './disk/disk-identity';
+import { mountedDisk, openDiskIdentity, requireMounted } from './disk/disk-identity';
 import type { DiskIdentity } from './disk/disk-identity';
 import { DiskQueue } from './disk/disk-queue';
 import { FileDisk } from './disk/file-disk';
@@ -38,14 +38,12 @@ export function openDisk(path: string, parts: DiskParts, opening: Opening): Prom
   const raw = limitedDisk(faults === null ? files : faultyDisk(files, { faults, clock }), queue);
   return startService(async (onClose) => {
     const identity = await identityOf(path, raw, parts, opening);
-    const disk = mountedDisk(raw);
     const { diskId } = identity;
+    const disk = mountedDisk(raw, diskId);
     const { lowSpaceBytes, diskCapacityBytes: capacityBytes } = settings;
     const backups: BackupDisk = new BackupDisk(diskId, path, async () => {
       const statistics = store.statistics();
-      // Without its mount, the directory is on another file system, which backups must not fill.
-      if ((await readDiskIdentity(disk))?.diskId !== diskId)
-        throw new StoreError('DISK_UNKNOWN', { diskId });
+      await requireMounted(disk, diskId);
       const leftBytes = (capacityBytes ?? Infinity) - statistics.usedBytes - backups.usedBytes;
       const freeBytes = Math.min((await disk.freeSpace()).freeBytes, leftBytes) - lowSpaceBytes;
       return { capacityBytes: statistics.capacityBytes, freeBytes };

@@ -6,6 +6,8 @@ const TABLES_SHARE = 1 / 4;
 const RECORD_OVERHEAD_BYTES = 32;
 /** LevelDB flushes by itself only this much later. Two flushes in a row would cost two rewrites. */
 const BACKSTOP_FACTOR = 1.25;
+/** It grows in steps of this share of the minimum, so that its owner can make room bit by bit. */
+const STEP_SHARE = 1 / 16;
 const ALL_KEYS = [Buffer.from([0x00]), Buffer.alloc(6, 0xff)] as const;
 
 /** A method of `classic-level` that the types of `level` do not have. */
@@ -23,6 +25,8 @@ interface Operation {
 export interface WriteBufferLimits {
   readonly minBytes: number;
   readonly maxBytes: number;
+  /** Is asked before each step beyond `minBytes`. Default: yes. */
+  readonly mayGrowTo?: (bytes: number) => boolean;
 }
 
 interface BufferedTables {
@@ -73,13 +77,13 @@ export class WriteBuffer {
   }
 
   async #growOrFlush(): Promise<void> {
-    const { minBytes, maxBytes } = this.#limits;
-    const wantedBytes = TABLES_SHARE * (await this.#tables.sizeBytes());
-    if (this.#usedBytes < Math.min(wantedBytes, maxBytes)) {
-      this.#capacityBytes = Math.min(wantedBytes, maxBytes);
+    const { minBytes, maxBytes, mayGrowTo = () => true } = this.#limits;
+    const wantedBytes = Math.min(maxBytes, TABLES_SHARE * (await this.#tables.sizeBytes()));
+    const nextBytes = Math.min(wantedBytes, this.#usedBytes + STEP_SHARE * minBytes);
+    if (this.#usedBytes < nextBytes && mayGrowTo(nextBytes)) {
+      this.#capacityBytes = nextBytes;
       return;
     }
-    // The tables may have shrunk by the next time.
     [this.#usedBytes, this.#capacityBytes] = [0, minBytes];
     await this.#tables.flush();
   }

@@ -47,8 +47,11 @@ export interface MetadataDriverOptions extends GroupRecoveryOptions {
     readonly founded?: readonly string[];
     /** See {@link GroupHost.wantsChild}. Default: true. */
     readonly isWanted?: (group: string) => boolean;
-    /** Opens the state of a group. The owner of the driver closes it. */
-    readonly open: (group: string) => Promise<StateMachine>;
+    /**
+     * Opens the state of a group. The owner of the driver closes it. After a crash, it also gets the
+     * index at which the log starts, and may then empty a state that a snapshot will replace.
+     */
+    readonly open: (group: string, crashedLogStart?: number) => Promise<StateMachine>;
     readonly onAdded: (name: string, group: RaftGroup) => void;
   };
   readonly transport: RaftTransport;
@@ -233,7 +236,8 @@ export class MetadataDriver implements TransportReceiver {
     // The log has a child only together with its configuration.
     for (const name of new Set([...(children?.founded ?? []), ...wal.groups()])) {
       if (this.#groups.has(name) || wal.isDropped(name)) continue;
-      children?.onAdded(name, this.#add(name, await children.open(name)));
+      const logStart = this.#options.isStateWhole ? undefined : wal.group(name).snapshotIndex();
+      children?.onAdded(name, this.#add(name, await children.open(name, logStart)));
     }
     for (const group of this.#groups.values()) {
       const { name, stateMachine } = group;

@@ -58,7 +58,7 @@ import {
   openSnapshotDisk,
   readGroupCount,
   removeGroupFiles,
-  removeUnclosedStates,
+  removeUnclosedState,
   writeGroupCount,
 } from './node-storage';
 import { LOAD_SAMPLE_MS } from './sessions/kept-bodies';
@@ -184,7 +184,9 @@ export class MetadataNode {
     return new GroupEndpoint({ name, group, machine, clock: this.#time, random, onCommand });
   }
 
-  async #openIndex(group: string): Promise<Machine<IndexCommandSet>> {
+  async #openIndex(group: string, crashedLogStart?: number): Promise<Machine<IndexCommandSet>> {
+    if (crashedLogStart !== undefined)
+      await removeUnclosedState(this.#options, group, crashedLogStart);
     const { groups = this.#recordedGroups() } =
       this.root.commands.state.get('metadata', this.#options.nodeId) ?? {};
     const machine = await openMachine(
@@ -267,7 +269,6 @@ export class MetadataNode {
       'root',
       (records, counters) => new RootCommandSet(records, counters),
     );
-    if (!isStateWhole) await removeUnclosedStates(options);
     const book = new PeerBook(dataDirectory, options.peers);
     let node: MetadataNode | null = null;
     const gate = gateOf(() => required(node, 'node').#history);
@@ -284,7 +285,7 @@ export class MetadataNode {
         founded: indexGroupNames(settings.indexGroups),
         // Once `root` has a group, it says who holds it.
         isWanted: (group) => !required(node, 'node').#recordedGroups().includes(group),
-        open: (group) => required(node, 'node').#openIndex(group),
+        open: (...child) => required(node, 'node').#openIndex(...child),
         onAdded: (name, group) => required(node, 'node').#addIndex(name, group),
       },
       whenEmpty: await askPeers(options, disk),
@@ -399,7 +400,10 @@ export class MetadataNode {
   /** Closes all state machines. If one cannot be made durable, the next start rebuilds it. */
   async #closeState(): Promise<void> {
     const { dataDirectory, logger } = this.#options;
-    const closings = [this.root.machine, ...this.#machines.values()].map((each) => each.close());
+    const closings = Array.from(this.#machines.values(), (each) => each.close());
+    await Promise.allSettled(closings);
+    // Last, because its lock keeps a new process from deleting the others.
+    closings.push(this.root.machine.close());
     await Promise.allSettled(closings);
     try {
       await Promise.all(closings);

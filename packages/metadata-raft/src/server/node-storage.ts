@@ -6,12 +6,15 @@ import type { NodeRuntime } from '@azimuth/clients';
 import {
   invalidArgument,
   makeSetAside,
+  ReserveFile,
   StoreError,
   systemRandom,
   usableMachine,
   writeDurably,
 } from '@azimuth/common';
+import type { WriteBufferLimits } from '@azimuth/common';
 
+import type { LogIndex } from '../core/message';
 import { faultyLogDisk } from '../disk/faulty-log-disk';
 import { openFileLogDisk } from '../disk/file-log-disk';
 import type { LogDisk } from '../disk/log-disk';
@@ -34,13 +37,12 @@ const INDEX_WRITE_BUFFER_BYTES = 64 * 1024 * 1024;
 /** Share of the volume's reserve. A start writes the collected data and needs room for it. */
 const WRITE_BUFFER_SHARE = 1 / 4;
 const WRITE_BUFFER_BYTES_MIN = 4 * 1024 * 1024;
-/**
- * The buffer of a large group grows up to this, which a start after a crash must replay. That needs
- * no reserve, because the volume keeps room for a second copy of the tables.
- */
+/** The buffer of a large group grows up to this. A start after a crash replays it. */
 const WRITE_BUFFER_BYTES_MAX = 256 * 1024 * 1024;
-/** For the grown buffers of all index groups together. */
+/** For the grown buffers, divided by the number of groups that the node has when one opens. */
 const WRITE_BUFFER_MEMORY_SHARE = 1 / 16;
+/** That start copies the log, and writes a table from it. */
+const ROOM_PER_BUFFERED_BYTE = 1.5;
 const LINK_TEST = 'link-test';
 const GROUP_FOLDERS = ['state', 'values', 'snapshots'] as const;
 /**
@@ -52,7 +54,7 @@ export const GROUP_COUNT_FILE_NAME = 'index-groups';
 export interface NodeStorageOptions extends Pick<NodeRuntime, 'clock' | 'logger' | 'faults'> {
   readonly dataDirectory: string;
   readonly scrubPeriodMs: number;
-  readonly reserve: Pick<VolumeReserve, 'reserveBytes'>;
+  readonly reserve: Pick<VolumeReserve, 'reserveBytes' | 'room'>;
 }
 
 /** Opens a directory of this node. The disk fails when the faults of the process say so. */
@@ -76,16 +78,19 @@ export function markStatesDamaged({ dataDirectory, logger }: NodeStorageOptions)
 }
 
 /**
- * Deletes the state of each index group that has a snapshot. Call it after a crash, while this process
- * has `root` open. The state would be rebuilt anyway, but only after LevelDB has replayed its log.
+ * After a crash, deletes the state of an index group if a snapshot and the log from `logStart` on
+ * rebuild it. That would happen anyway, but only after LevelDB has replayed its own log. Call it while
+ * this process has `root` open.
  */
-export async function removeUnclosedStates(options: NodeStorageOptions): Promise<void> {
-  const { dataDirectory, logger } = options;
-  for (const group of groupsIn(dataDirectory, 'snapshots')) {
-    if (group === 'root' || (await openSnapshots(dataDirectory, group)).newest === null) continue;
-    logger.info({ group, reason: 'it was not closed' }, 'rebuilding the state of a group');
-    await rm(join(stateDirectory(dataDirectory, group), 'store'), { recursive: true, force: true });
-  }
+export async function removeUnclosedState(
+  { dataDirectory, logger }: NodeStorageOptions,
+  group: string,
+  logStart: LogIndex,
+): Promise<void> {
+  const { newest } = await openSnapshots(dataDirectory, group);
+  if (newest === null || newest.index < logStart) return;
+  logger.info({ group, reason: 'it was not closed' }, 'rebuilding the state of a group');
+  await rm(stateDirectory(dataDirectory, group), { recursive: true, force: true });
 }
 
 /** The groups that have a directory in this folder. */
@@ -195,18 +200,32 @@ export async function openMachine<T extends CommandSet>(
     const level = await LevelKeyValueStore.open(directory, onDiscard, WRITE_BUFFER_BYTES_MIN);
     return GroupStateMachine.open(level, create, scrubPeriodMs);
   }
-  const fittingBytes = WRITE_BUFFER_SHARE * options.reserve.reserveBytes;
-  const memoryBytes = WRITE_BUFFER_MEMORY_SHARE * usableMachine().memoryBytes;
-  const level = await LevelKeyValueStore.open(
-    directory,
-    onDiscard,
-    Math.max(
-      WRITE_BUFFER_BYTES_MIN,
-      Math.min(INDEX_WRITE_BUFFER_BYTES, fittingBytes) / indexGroups,
-    ),
-    Math.min(WRITE_BUFFER_BYTES_MAX, memoryBytes / indexGroups),
-  );
+  const { minBytes, ...growth } = writeBufferOf(options, directory, indexGroups);
+  const level = await LevelKeyValueStore.open(directory, onDiscard, minBytes, growth);
   const disk = await openNodeDisk(join(dataDirectory, 'values', group), options);
   const store = await SeparatedStore.open({ base: level, disk });
   return GroupStateMachine.open(store, create, scrubPeriodMs);
+}
+
+/**
+ * The reserve of the volume covers only the minimum. The room for more is held in the directory of the
+ * state, which `removeUnclosedState` deletes just before that room is needed.
+ */
+export function writeBufferOf(
+  { reserve }: NodeStorageOptions,
+  directory: string,
+  indexGroups: number,
+): WriteBufferLimits {
+  const sharedBytes = Math.min(INDEX_WRITE_BUFFER_BYTES, WRITE_BUFFER_SHARE * reserve.reserveBytes);
+  const minBytes = Math.max(WRITE_BUFFER_BYTES_MIN, sharedBytes / indexGroups);
+  const memoryBytes = WRITE_BUFFER_MEMORY_SHARE * usableMachine().memoryBytes;
+  const file = new ReserveFile(join(directory, 'reserve'));
+  const mayGrowTo = (bytes: number): boolean => {
+    const roomBytes = Math.ceil(ROOM_PER_BUFFERED_BYTE * (bytes - minBytes));
+    return (
+      file.heldBytes >= roomBytes || (reserve.room === 'ample' && file.fill(roomBytes) >= roomBytes)
+    );
+  };
+  const maxBytes = Math.min(WRITE_BUFFER_BYTES_MAX, memoryBytes / indexGroups);
+  return { minBytes, maxBytes, mayGrowTo };
 }

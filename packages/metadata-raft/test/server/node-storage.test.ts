@@ -4,12 +4,14 @@ import { join } from 'node:path';
 
 import { NO_FAULTS, silentLogger, systemClock } from '@azimuth/common';
 import type { Faults } from '@azimuth/common';
+import type { VolumeRoom } from '@azimuth/records';
 
 import {
   keepCopyOfReplica,
   openMachine,
   openSnapshots,
-  removeUnclosedStates,
+  removeUnclosedState,
+  writeBufferOf,
 } from '../../src/server/node-storage';
 import type { NodeStorageOptions } from '../../src/server/node-storage';
 import { IndexCommandSet } from '../../src/state-machine/index/index-commands';
@@ -34,7 +36,7 @@ beforeEach(async () => {
     ...{ dataDirectory: directory, scrubPeriodMs: 1_000_000 },
     ...{ clock: systemClock, logger: silentLogger },
     faults: { current: () => faults, close: () => undefined },
-    reserve: { reserveBytes: 0 },
+    reserve: { reserveBytes: 0, room: 'ample' },
   };
   machine = await open();
 });
@@ -64,9 +66,9 @@ describe('the disk of a metadata node that is told to fail', () => {
 });
 
 it('after a crash, deletes a state only when a snapshot can bring it back', async () => {
-  const crash = async (): Promise<number> => {
+  const crash = async (logStart = 1): Promise<number> => {
     await machine.close();
-    await removeUnclosedStates(options);
+    await removeUnclosedState(options, 'index-0', logStart);
     machine = await open();
     return machine.lastApplied();
   };
@@ -75,12 +77,23 @@ it('after a crash, deletes a state only when a snapshot can bring it back', asyn
   expect(await crash()).toBe(1);
   const mark = { index: 1, term: 1, configuration: { voters: [], outgoing: null, learners: [] } };
   const manifest = await (await snapshots.freeze(mark, () => machine.listFiles()))();
+  expect(await crash(2)).toBe(1);
   expect(await crash()).toBe(0);
   await machine.restore(snapshots.filesOf(manifest));
   const query = { bucketId: BUCKET_ID, key: 'k', versionId: null, withBody: true };
   expect(await new IndexDriver(machine).query('GetVersion', query)).toMatchObject({
     body: { inline: Buffer.from(BODY) },
   });
+});
+
+it('lets a write buffer grow only with the room for its replay, which a full volume keeps', () => {
+  const MIB = 2 ** 20;
+  const reserve = { reserveBytes: 0, room: 'ample' as VolumeRoom };
+  const { minBytes, mayGrowTo } = writeBufferOf({ ...options, reserve }, directory, 1);
+  expect(mayGrowTo?.(minBytes + 2 * MIB)).toBe(true);
+  reserve.room = 'short';
+  expect([1, 2, 3].map((mib) => mayGrowTo?.(minBytes + mib * MIB))).toEqual([true, true, false]);
+  expect(readFileSync(join(directory, 'reserve'))).toHaveLength(3 * MIB);
 });
 
 it('keeps the log and the votes of a replica that is dropped', () => {

@@ -350,7 +350,7 @@ it('gives the recovery to the child of a split that the survivor had not applied
     dataDirectory: replica.directory,
     faults: null,
     scrubPeriodMs: Infinity,
-    reserve: { reserveBytes: 0 },
+    reserve: { reserveBytes: 0, room: 'ample' as const },
   };
   const machines: IndexMachine[] = [];
   const open = async (group: string): Promise<IndexMachine> => {

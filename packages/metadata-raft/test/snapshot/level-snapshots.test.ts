@@ -34,7 +34,12 @@ describe('a snapshot of LevelDB and the value files', () => {
   function open(): Promise<IndexMachine> {
     const options = {
       ...{ dataDirectory: directory, settings: { indexGroups: 1 }, scrubPeriodMs: Infinity },
-      ...{ clock: systemClock, logger: silentLogger, faults: null, reserve: { reserveBytes: 0 } },
+      ...{
+        clock: systemClock,
+        logger: silentLogger,
+        faults: null,
+        reserve: { reserveBytes: 0, room: 'ample' as const },
+      },
     };
     return openMachine(
       options,

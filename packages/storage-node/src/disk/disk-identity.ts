@@ -85,19 +85,35 @@ export async function readDiskIdentity(disk: Disk): Promise<DiskIdentity | null>
 }
 
 /**
- * A formatted disk that creates nothing while its mount is gone. Its paths then lead to another file
- * system: that would fill up, and its shards would vanish when the mount returns. Files below the top
- * need no check, because their directories are gone too. All fail with ENOENT.
+ * Without its mount, the paths of a disk lead to another file system. That would fill up, and its
+ * shards would vanish when the mount returns.
+ *
+ * @throws StoreError DISK_UNKNOWN
  */
-export function mountedDisk(disk: Disk): Disk {
-  const requireMount = async () => (await disk.open(IDENTITY_PATH, 'read')).close();
+export async function requireMounted(disk: Disk, diskId: DiskId): Promise<void> {
+  const found = await readDiskIdentity(disk).catch((error: unknown) => {
+    if (error instanceof StoreError) return null;
+    throw error;
+  });
+  if (found?.diskId === diskId) return;
+  throw new StoreError('DISK_UNKNOWN', {
+    diskId,
+    reason: 'its path has no such disk; check the mount',
+  });
+}
+
+/**
+ * A disk that passes {@link requireMounted} before it creates a directory, or a file at the top. Other
+ * files are too many for that, and their directories go with the mount.
+ */
+export function mountedDisk(disk: Disk, diskId: DiskId): Disk {
   return {
     ...disk,
     open: (path, mode) =>
       mode === 'read' || path.includes('/')
         ? disk.open(path, mode)
-        : requireMount().then(() => disk.open(path, mode)),
-    makeDirectory: (path) => requireMount().then(() => disk.makeDirectory(path)),
+        : requireMounted(disk, diskId).then(() => disk.open(path, mode)),
+    makeDirectory: (path) => requireMounted(disk, diskId).then(() => disk.makeDirectory(path)),
   };
 }
 

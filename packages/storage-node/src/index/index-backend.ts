@@ -3,19 +3,13 @@ import { rm } from 'node:fs/promises';
 import type { AbstractLevel } from 'abstract-level';
 import { Level } from 'level';
 
-import {
-  isLevelCorruption,
-  openLevel,
-  StoreError,
-  syncLevel,
-  syncLevelLogs,
-  WriteBuffer,
-} from '@azimuth/common';
+import { isLevelCorruption, openLevel, StoreError, syncLevel, WriteBuffer } from '@azimuth/common';
 
 import { isSystemError } from '../disk/disk';
+import { SyncedLogs } from './synced-logs';
 
-/** The largest takes about 300,000 shards. A start replays it. */
-const WRITE_BUFFER = { minBytes: 16 * 1024 * 1024, maxBytes: 64 * 1024 * 1024 };
+/** The largest takes about 300,000 shards. A start after a crash replays it. */
+const WRITE_BUFFER = { minBytes: 4 * 1024 * 1024, maxBytes: 64 * 1024 * 1024 };
 const CACHE_BYTES = 32 * 1024 * 1024;
 
 export type IndexDatabase = AbstractLevel<string | Buffer | Uint8Array, Buffer, Buffer>;
@@ -33,9 +27,9 @@ export interface IndexBackend {
   /**
    * Resolves when all earlier writes survive a power cut.
    *
-   * @param hasFailed true when a write or a sync has failed since the last sync
+   * @param isFlushed true leaves nothing in a log. That is needed after a failed write or sync.
    */
-  sync(hasFailed: boolean): Promise<void>;
+  sync(isFlushed: boolean): Promise<void>;
   /** Deletes the database. The next `open` starts with an empty one. */
   destroy(): Promise<void>;
 }
@@ -61,13 +55,15 @@ export function throwNamed(error: unknown): never {
 
 export class LevelIndexBackend implements IndexBackend {
   readonly #directory: string;
-  #database: IndexDatabase | null = null;
+  #opened: { readonly database: IndexDatabase; readonly logs: SyncedLogs } | null = null;
 
   constructor(directory: string) {
     this.#directory = directory;
   }
 
   async open(): Promise<IndexDatabase> {
+    const logs = new SyncedLogs(this.#directory);
+    await logs.verify();
     const database = new Level<Buffer, Buffer>(this.#directory, {
       keyEncoding: 'buffer',
       valueEncoding: 'buffer',
@@ -79,15 +75,15 @@ export class LevelIndexBackend implements IndexBackend {
       'write',
       (operations: Parameters<WriteBuffer['add']>[0]) => void buffer.add(operations),
     );
-    this.#database = database;
+    this.#opened = { database, logs };
     return database;
   }
 
-  async sync(hasFailed: boolean): Promise<void> {
-    const database = this.#database;
-    if (database === null) return;
-    if (hasFailed) await syncLevel(database);
-    else await syncLevelLogs(this.#directory).catch(() => syncLevel(database));
+  async sync(isFlushed: boolean): Promise<void> {
+    if (this.#opened === null) return;
+    const { database, logs } = this.#opened;
+    if (isFlushed) await syncLevel(database);
+    else await logs.sync().catch(() => syncLevel(database));
   }
 
   async destroy(): Promise<void> {

@@ -308,11 +308,11 @@ export class ShardIndex {
     await this.#run(() => this.#notingFailure(this.#database.put(metaKey(name), value)));
   }
 
-  /** Resolves when all earlier changes survive a power cut. */
-  async sync(): Promise<void> {
-    const hasFailed = this.#hasFailed;
+  /** Resolves when all earlier changes survive a power cut. `isLast` also spares the next start a replay. */
+  async sync(isLast = false): Promise<void> {
+    const isFlushed = this.#hasFailed || isLast;
     this.#hasFailed = false;
-    await this.#notingFailure(this.#backend.sync(hasFailed)).catch(throwNamed);
+    await this.#notingFailure(this.#backend.sync(isFlushed)).catch(throwNamed);
   }
 
   #notingFailure(work: Promise<void>): Promise<void> {

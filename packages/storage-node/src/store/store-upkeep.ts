@@ -87,7 +87,7 @@ export class StoreUpkeep {
 
   /** Call it when nothing changes any more. */
   stop(): Promise<void> {
-    return this.#saveIfPossible(this.isExact);
+    return this.#saveIfPossible(this.isExact, true);
   }
 
   #records(): number {
@@ -120,16 +120,16 @@ export class StoreUpkeep {
   }
 
   /** A start or a stop must not fail for a checkpoint: the last one stays valid. */
-  async #saveIfPossible(isExact: boolean): Promise<void> {
+  async #saveIfPossible(isExact: boolean, isLast = false): Promise<void> {
     const { context, logger } = this.#access;
     if (context.health.state === 'fenced') return;
-    await this.#save(isExact).catch((error: unknown) => {
+    await this.#save(isExact, isLast).catch((error: unknown) => {
       if (hasCode(error, 'STATE_CORRUPT')) throw error;
       logger.warn({ diskId: context.diskId, error }, 'cannot write a checkpoint');
     });
   }
 
-  async #save(isExact: boolean): Promise<void> {
+  async #save(isExact: boolean, isLast = false): Promise<void> {
     const { context, index } = this.#access;
     const { table } = context;
     // K1: fix the tail first. Everything before it is in the index once the store has drained.
@@ -142,7 +142,7 @@ export class StoreUpkeep {
       .map((each) => [each.number, each.sizeBytes, each.tombstoneBytes, each.minSequence] as const);
     await this.#settle();
     await context.directorySync.run();
-    await index.sync();
+    await index.sync(isLast);
     const sequence = this.#access.sequence();
     const totals = index.totals.stored;
     const checkpoint: Checkpoint = { nextNumber, unsettled, sequence, shared, totals, isExact };

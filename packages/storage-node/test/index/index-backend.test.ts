@@ -1,4 +1,11 @@
-import { mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -23,7 +30,7 @@ describe('the index in LevelDB', () => {
     await sync(backend);
     await database.close();
     for (const name of readdirSync(directory)) {
-      if (name.endsWith('.log')) writeFileSync(join(directory, name), '');
+      if (name.endsWith('.log')) rmSync(join(directory, name));
     }
     const again = await backend.open();
     const keys = await again.keys().all();
@@ -41,12 +48,55 @@ describe('the index in LevelDB', () => {
 
   it('does not rely on a log that it cannot sync', async () => {
     const sync = async (backend: LevelIndexBackend): Promise<void> => {
-      const loop = join(directory, 'loop.log');
-      symlinkSync(loop, loop);
+      mkdirSync(join(directory, 'SYNCED.draft'));
       await backend.sync(false);
-      rmSync(loop);
     };
     expect(await keysInTables(sync)).toEqual(['a']);
+  });
+
+  const flip = (at: number) => (bytes: Buffer) => bytes.map((byte, i) => (i === at ? ~byte : byte));
+  it.each<[string, RegExp, (bytes: Buffer) => Uint8Array, string[] | 'STATE_CORRUPT']>([
+    ['keeps what an intact log has', /\.log$/, (bytes) => bytes, ['a', 'b', 'c']],
+    [
+      'accepts a log whose end was never synced',
+      /\.log$/,
+      (bytes) => bytes.subarray(0, -3),
+      ['a', 'b'],
+    ],
+    ['refuses rot in the part of the first sync', /\.log$/, flip(10), 'STATE_CORRUPT'],
+    ['refuses rot in the part of the second', /\.log$/, flip(35), 'STATE_CORRUPT'],
+    [
+      'refuses a log that has lost synced bytes',
+      /\.log$/,
+      (bytes) => bytes.subarray(0, 30),
+      'STATE_CORRUPT',
+    ],
+    ['refuses when it cannot tell', /^SYNCED$/, flip(5), 'STATE_CORRUPT'],
+  ])('G1: %s', async (_, file, change, outcome) => {
+    const backend = new LevelIndexBackend(directory);
+    const database = await backend.open();
+    for (const key of 'abc') {
+      // Each record has 24 bytes.
+      await database.put(Buffer.from(key), Buffer.from('1'));
+      if (key !== 'c') await backend.sync(false);
+    }
+    await database.close();
+    const path = join(
+      directory,
+      readdirSync(directory).find((name) => file.test(name))!,
+    );
+    writeFileSync(path, change(readFileSync(path)));
+    const found = await backend.open().then(
+      async (again) =>
+        (
+          await again
+            .keys()
+            .all()
+            .finally(() => again.close())
+        ).map(String),
+      (error: unknown) => (error as { code: string }).code,
+    );
+    expect(found).toEqual(outcome);
   });
 });
 

@@ -65,16 +65,16 @@ export class LevelKeyValueStore implements KeyValueStore {
 
   /**
    * Opens `directory`, which is created if absent. `onDiscard` receives the reason when old content
-   * was removed. The write buffer starts at `minBytes`, and grows with the store up to `maxBytes`.
+   * was removed. The write buffer starts at `minBytes`, and grows with the store if `growth` lets it.
    * During a flush, LevelDB has two in memory.
    */
   static async open(
     directory: string,
     onDiscard: (reason: string) => void,
     minBytes = WRITE_BUFFER_BYTES,
-    maxBytes = minBytes,
+    growth: Omit<WriteBufferLimits, 'minBytes'> = { maxBytes: minBytes },
   ): Promise<LevelKeyValueStore> {
-    const limits = { minBytes, maxBytes };
+    const limits = { minBytes, ...growth };
     mkdirSync(directory, { recursive: true });
     if (existsSync(join(directory, DAMAGED_MARK_NAME))) {
       onDiscard('marked as damaged');
