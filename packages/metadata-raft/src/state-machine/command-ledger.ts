@@ -117,14 +117,14 @@ export class CommandLedger {
     const { ledgerPageHead: head, ledgerPageTail: tail } = this.#counters;
     for (let page = head; page < tail; page += 1) {
       const bytes = this.#read(page);
-      for (const id of idsIn(bytes.subarray(EXPIRY_BYTES))) this.#note(hashOf(id), page);
+      for (const hash of hashesIn(bytes.subarray(EXPIRY_BYTES))) this.#note(hash, page);
       this.#closed.push({ expiresMs: bytes.readDoubleBE(0), hashes: this.#openHashes });
       this.#openHashes = [];
     }
     if (open.length > this.#open.length) this.#grow(open.length);
     this.#open.set(open);
     this.#openBytes = open.length;
-    for (const id of idsIn(this.open)) this.#note(hashOf(id), tail);
+    for (const hash of hashesIn(this.open)) this.#note(hash, tail);
   }
 
   #close(expiresMs: number): void {
@@ -191,8 +191,17 @@ function answerIn(content: Buffer, id: Buffer): Buffer | null {
   return null;
 }
 
-function* idsIn(content: Buffer): Generator<string> {
-  for (const [at] of answersIn(content)) yield content.toString('hex', at, at + ID_BYTES);
+/** As {@link hashOf}, but without a string for each id: a start reads five minutes of commands. */
+function hashesIn(content: Buffer): number[] {
+  const hashes: number[] = [];
+  for (
+    let at = 0;
+    at < content.length;
+    at += ANSWER_HEAD_BYTES + content.readUInt32BE(at + ID_BYTES)
+  ) {
+    hashes.push(content.readUInt32BE(at + ID_BYTES - 4) % 16 ** HASH_DIGITS);
+  }
+  return hashes;
 }
 
 function pageKey(page: number): Buffer {
