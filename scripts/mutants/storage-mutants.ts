@@ -107,7 +107,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a checkpoint is written before the index is durable',
     file: `${STORE}/store-upkeep.ts`,
-    find: '    await index.sync();\n',
+    find: '    await index.sync(isLast);\n',
     replace: '',
     by: [unit('storage-node/test/store/crash-points')],
   },

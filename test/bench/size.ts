@@ -117,8 +117,8 @@ async function setMoves({ data }: ServerProcess, state: 'pause' | 'resume'): Pro
 }
 
 /**
- * Returns the µs of CPU with the compactions that follow, and the number of requests. Old bodies may
- * move only meanwhile: a server that waits for its turn would use all that time for them.
+ * Returns the µs of CPU with the compactions that follow, and the number of requests. Old bodies
+ * may move only meanwhile: a server that waits for its turn would use all that time for them.
  */
 async function turn(sized: Sized, work: Work, forMs: number, isOver = () => false) {
   const { server, objects } = sized;

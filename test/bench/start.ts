@@ -1,7 +1,8 @@
 /**
- * Measures the start of one disk, and a write with its checkpoints, against the number of its shards. The disk grows step by step. At
- * each size, a new process opens it after a stop on request, writes more shards and kills itself.
- * Then another process opens it. The files are in the page cache.
+ * Measures the start of one disk, and a write with its checkpoints, against the number of its
+ * shards. The disk grows step by step. At each size, a new process opens it after a stop on
+ * request, writes more shards and kills itself. Then another process opens it. The files are in the
+ * page cache.
  *
  * Usage: npm run bench:start -- [--shards 20000,100000,400000] [--bytes 4096] [--own]
  */

@@ -48,8 +48,8 @@ export interface MetadataDriverOptions extends GroupRecoveryOptions {
     /** See {@link GroupHost.wantsChild}. Default: true. */
     readonly isWanted?: (group: string) => boolean;
     /**
-     * Opens the state of a group. The owner of the driver closes it. After a crash, it also gets the
-     * index at which the log starts, and may then empty a state that a snapshot will replace.
+     * Opens the state of a group. The owner of the driver closes it. After a crash, it also gets
+     * the index at which the log starts, and may then empty a state that a snapshot will replace.
      */
     readonly open: (group: string, crashedLogStart?: number) => Promise<StateMachine>;
     readonly onAdded: (name: string, group: RaftGroup) => void;

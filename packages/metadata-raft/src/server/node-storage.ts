@@ -79,8 +79,8 @@ export function markStatesDamaged({ dataDirectory, logger }: NodeStorageOptions)
 
 /**
  * After a crash, deletes the state of an index group if a snapshot and the log from `logStart` on
- * rebuild it. That would happen anyway, but only after LevelDB has replayed its own log. Call it while
- * this process has `root` open.
+ * rebuild it. That would happen anyway, but only after LevelDB has replayed its own log. Call it
+ * while this process has `root` open.
  */
 export async function removeUnclosedState(
   { dataDirectory, logger }: NodeStorageOptions,
@@ -208,8 +208,8 @@ export async function openMachine<T extends CommandSet>(
 }
 
 /**
- * The reserve of the volume covers only the minimum. The room for more is held in the directory of the
- * state, which `removeUnclosedState` deletes just before that room is needed.
+ * The reserve of the volume covers only the minimum. The room for more is held in the directory of
+ * the state, which `removeUnclosedState` deletes just before that room is needed.
  */
 export function writeBufferOf(
   { reserve }: NodeStorageOptions,

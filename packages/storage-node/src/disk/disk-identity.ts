@@ -103,8 +103,8 @@ export async function requireMounted(disk: Disk, diskId: DiskId): Promise<void> 
 }
 
 /**
- * A disk that passes {@link requireMounted} before it creates a directory, or a file at the top. Other
- * files are too many for that, and their directories go with the mount.
+ * A disk that passes {@link requireMounted} before it creates a directory, or a file at the top.
+ * Other files are too many for that, and their directories go with the mount.
  */
 export function mountedDisk(disk: Disk, diskId: DiskId): Disk {
   return {

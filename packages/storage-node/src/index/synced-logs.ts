@@ -17,8 +17,8 @@ type Prefix = readonly [sizeBytes: number, checksum: number];
 const NOTHING: Prefix = [0, 0];
 
 /**
- * Makes a LevelDB durable through its log files. A flush would do that too, but after each new table,
- * lookups make LevelDB rewrite all others.
+ * Makes a LevelDB durable through its log files. A flush would do that too, but after each new
+ * table, lookups make LevelDB rewrite all others.
  *
  * G1 A start of LevelDB skips damaged parts of a log in silence. So a file has the length and the
  *    checksum of what was synced, and a start compares them first.

@@ -16,7 +16,8 @@ export interface BodyKeeper {
 
 /**
  * The bytes of inline bodies that an index group keeps for now. A move costs more than the PUT did,
- * so a busy node leaves it for later, until the bodies take as much room as its volume has left. Pure.
+ * so a busy node leaves it for later, until the bodies take as much room as its volume has left.
+ * Pure.
  */
 export function keptBodyBytes(wantedBytes: number, node: BodyKeeper): number {
   if (!node.isBusy || node.room !== 'ample') return wantedBytes;

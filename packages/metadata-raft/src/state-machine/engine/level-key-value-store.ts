@@ -65,8 +65,8 @@ export class LevelKeyValueStore implements KeyValueStore {
 
   /**
    * Opens `directory`, which is created if absent. `onDiscard` receives the reason when old content
-   * was removed. The write buffer starts at `minBytes`, and grows with the store if `growth` lets it.
-   * During a flush, LevelDB has two in memory.
+   * was removed. The write buffer starts at `minBytes`, and grows with the store if `growth` lets
+   * it. During a flush, LevelDB has two in memory.
    */
   static async open(
     directory: string,
