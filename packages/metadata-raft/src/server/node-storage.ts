@@ -37,7 +37,7 @@ const INDEX_WRITE_BUFFER_BYTES = 64 * 1024 * 1024;
 /** Share of the volume's reserve. A start writes the collected data and needs room for it. */
 const WRITE_BUFFER_SHARE = 1 / 4;
 const WRITE_BUFFER_BYTES_MIN = 4 * 1024 * 1024;
-/** The buffer of a large group grows up to this. With more, its replay would double the time of a start. */
+/** The buffer of a large group grows up to this. A start after a crash replays it. */
 const WRITE_BUFFER_BYTES_MAX = 192 * 1024 * 1024;
 /** For the grown buffers, divided by the number of groups that the node has when one opens. */
 const WRITE_BUFFER_MEMORY_SHARE = 1 / 16;
