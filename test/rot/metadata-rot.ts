@@ -115,11 +115,9 @@ export class MetadataRot {
   async #start(id: string): Promise<void> {
     const root = join(this.#directory, id);
     mkdirSync(root, { recursive: true });
-    const level = await LevelKeyValueStore.open(
-      join(root, 'state', GROUP),
-      () => undefined,
-      65_536,
-    );
+    const level = await LevelKeyValueStore.open(join(root, 'state', GROUP), () => undefined, {
+      minBytes: 65_536,
+    });
     const values = await openFileLogDisk(join(root, 'values', GROUP));
     const machine = await GroupStateMachine.open(
       await SeparatedStore.open({ base: level, disk: values }),

@@ -71,7 +71,7 @@ export {
 } from './strong-credentials';
 export { isLevelCorruption } from './files/level-corruption';
 export { openLevel } from './files/open-level';
-export { levelLogs, syncLevel } from './files/sync-level';
+export { ALL_LEVEL_KEYS, levelLogs, syncLevel } from './files/sync-level';
 export { WriteBuffer } from './files/write-buffer';
 export type { WriteBufferLimits } from './files/write-buffer';
 export { Tally } from './limits/tally';

@@ -46,8 +46,9 @@ export function watchRootKey(rootKey: RootKey, options: WatchOptions): () => voi
 
 /** What a node that lacks a root key waits for; null when it has all that the cluster needs. */
 export function awaitedRootKey(rootKey: RootKey): string | null {
-  if (rootKey.isComplete) return null;
-  return `a restart with the root key ${rootKey.missing().join()}, which sealed secrets of this cluster; a rotation needs NEW,OLD until \`azimuth kms reseal\` has ended`;
+  const missing = rootKey.missing();
+  if (missing.length === 0) return null;
+  return `a restart with the root key ${missing.join()}, which sealed secrets of this cluster; a rotation needs NEW,OLD until \`azimuth kms reseal\` has ended`;
 }
 
 async function check(rootKey: RootKey, options: WatchOptions): Promise<void> {

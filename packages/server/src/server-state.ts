@@ -68,6 +68,7 @@ export type ServerState = Readonly<z.infer<typeof stateSchema>>;
 export type ClusterMember = ServerState & { readonly cluster: KnownCluster };
 
 const FORMAT = 2;
+export const STATE_FILE_NAME = 'server.json';
 const SUFFIX_BYTES = 3;
 /** A file that says: this data directory is empty because it was lost, not because of a mount. */
 export const LOST_MARK = 'declared-lost';
@@ -120,7 +121,7 @@ export function freshState(
 
 /** Reads `server.json`; null before the first start. @throws StoreError INVALID_ARGUMENT */
 export function readState(data: string): ServerState | null {
-  const file = join(data, 'server.json');
+  const file = join(data, STATE_FILE_NAME);
   if (!existsSync(file)) return null;
   const flags = readSettings(file);
   requireFormat(file, flags['format'], FORMAT);
@@ -129,7 +130,7 @@ export function readState(data: string): ServerState | null {
 
 export function writeState(data: string, state: ServerState): void {
   writeDurably(
-    join(data, 'server.json'),
+    join(data, STATE_FILE_NAME),
     `${JSON.stringify({ format: FORMAT, ...state }, null, 2)}\n`,
   );
 }

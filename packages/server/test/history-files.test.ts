@@ -23,6 +23,7 @@ let data: string;
 
 beforeEach(() => {
   data = mkdtempSync(join(tmpdir(), 'azimuth-history-'));
+  writeFileSync(join(data, 'server.json'), '');
   for (const disk of ['d1', 'd2']) {
     mkdirSync(join(data, disk));
     writeFileSync(join(data, disk, 'disk.json'), '');

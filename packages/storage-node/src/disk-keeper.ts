@@ -28,6 +28,8 @@ export interface Opening {
   readonly isFirst: boolean;
   readonly isIndexDamaged: boolean;
   readonly onIndexDamaged: () => void;
+  /** The path no longer leads to the disk. */
+  readonly onUnmounted: () => void;
 }
 
 export interface DiskKeeperOptions {
@@ -40,7 +42,8 @@ export interface DiskKeeperOptions {
 
 /**
  * Keeps one disk open, whatever the other disks do. It tries again when the disk does not open, and
- * opens it anew when its index is damaged. Meanwhile, and while it hangs, the disk is `down`.
+ * opens it anew when its index is damaged or its mount has gone. Meanwhile, and while it hangs, the
+ * disk is `down`.
  */
 export class DiskKeeper {
   /** Settles with the first attempt to open the disk. */
@@ -82,20 +85,26 @@ export class DiskKeeper {
     const stopped = this.#stop.signal;
     let isIndexDamaged = false;
     for (let isFirst = true; !stopped.aborted; isFirst = false) {
-      const damage = new AbortController();
-      const onIndexDamaged = (): void => damage.abort();
+      const [damage, unmount] = [new AbortController(), new AbortController()];
       try {
-        const disk = await this.#options.open({ isFirst, isIndexDamaged, onIndexDamaged });
+        const disk = await this.#options.open({
+          isFirst,
+          isIndexDamaged,
+          onIndexDamaged: () => damage.abort(),
+          onUnmounted: () => unmount.abort(),
+        });
         this.#last = { disk, openingId: random.bytes(8).toString('hex') };
         this.#isOpen = true;
         onOpened();
         await new Promise<void>((resolve) => {
-          for (const signal of [stopped, damage.signal]) onAbort(signal, resolve);
+          for (const signal of [stopped, damage.signal, unmount.signal]) onAbort(signal, resolve);
         });
         this.#isOpen = false;
         isIndexDamaged = damage.signal.aborted;
         if (isIndexDamaged)
           logger.error({ path }, 'shard index is damaged; opening the disk again');
+        if (unmount.signal.aborted)
+          logger.error({ path }, 'the path no longer leads to its disk; check the mount');
         await disk.close();
       } catch (error) {
         logger.error({ path, error }, 'cannot open a disk; it is down');

@@ -8,7 +8,7 @@ import { JobRunner } from '@azimuth/jobs';
 import { BackupDisk } from './backups/backup-disk';
 import type { OpenDisk, Opening } from './disk-keeper';
 import type { Disk } from './disk/disk';
-import { mountedDisk, openDiskIdentity, requireMounted } from './disk/disk-identity';
+import { isMounted, mountedDisk, openDiskIdentity, requireMounted } from './disk/disk-identity';
 import type { DiskIdentity } from './disk/disk-identity';
 import { DiskQueue } from './disk/disk-queue';
 import { FileDisk } from './disk/file-disk';
@@ -22,6 +22,7 @@ import { INDEX_CRASHES_MAX, openStoreOf } from './store/open-store';
 import type { SegmentStore, SegmentStoreOptions } from './store/segment-store';
 
 const MAINTENANCE_INTERVAL_MS = 1000;
+const MOUNT_CHECK_INTERVAL_MS = 10_000;
 
 export interface DiskParts extends Pick<NodeRuntime, 'clock' | 'random' | 'logger' | 'faults'> {
   readonly settings: StorageConfig;
@@ -63,7 +64,10 @@ export function openDisk(path: string, parts: DiskParts, opening: Opening): Prom
     const starts = new CrashLoopDetector(join(path, 'index.starts'), counting);
     onClose(() => starts.end());
     const store = await openStoreOf(options, starts, () => metrics.onIndexDiscarded(diskId));
-    onClose(() => store.close());
+    // An I/O error says nothing about the mount.
+    const isPresent = () => isMounted(limitedDisk(files, queue), diskId).catch(() => true);
+    // A checkpoint goes by paths, which may lead to another disk now.
+    onClose(async () => store.close(await isPresent()));
     const pace = {
       periodMs: settings.scrubPeriodMs,
       floorBytesPerSecond: settings.scrubFloorBytesPerSecond,
@@ -72,7 +76,10 @@ export function openDisk(path: string, parts: DiskParts, opening: Opening): Prom
     const scrubber = new Scrubber(store, { pace, disk, clock, logger });
     scrubber.start();
     onClose(() => scrubber.stop());
-    const jobs = startJobs({ store, queue, starts }, parts);
+    const checkMount = async (): Promise<void> => {
+      if (!(await isPresent())) opening.onUnmounted();
+    };
+    const jobs = startJobs({ store, queue, starts, checkMount }, parts);
     onClose(() => jobs.close());
     onClose(parts.serve({ store, backups, scrubber }));
     logger.info({ diskId, path, ...store.statistics() }, 'disk opened');
@@ -96,10 +103,15 @@ async function identityOf(
 
 /** Each disk has its own runner, so that one which hangs does not stop the others. */
 function startJobs(
-  disk: { store: SegmentStore; queue: DiskQueue; starts: CrashLoopDetector },
+  disk: {
+    store: SegmentStore;
+    queue: DiskQueue;
+    starts: CrashLoopDetector;
+    checkMount: () => Promise<void>;
+  },
   { clock, logger: nodeLogger }: DiskParts,
 ): JobRunner {
-  const { store, queue, starts } = disk;
+  const { store, queue, starts, checkMount } = disk;
   const logger = nodeLogger.child({ diskId: store.diskId });
   let isCounted = true;
   const maintain = async (): Promise<void> => {
@@ -118,6 +130,7 @@ function startJobs(
     [
       { name: 'maintenance', intervalMs, run: maintain },
       { name: 'watch', intervalMs, run: watch },
+      { name: 'mount', intervalMs: MOUNT_CHECK_INTERVAL_MS, isDelayed: true, run: checkMount },
     ],
     { clock, beatMs: intervalMs, logger },
   );

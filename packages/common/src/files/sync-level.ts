@@ -12,6 +12,8 @@ interface CompactingLevel {
 /** Sorts before all keys that are in use. */
 const NO_KEY = Buffer.from([0]);
 const UNUSED_KEY = Buffer.from([1]);
+/** The range of all keys that are in use. */
+export const ALL_LEVEL_KEYS = [NO_KEY, Buffer.alloc(6, 0xff)] as const;
 
 /**
  * Makes everything durable that was written to a LevelDB with buffers as keys. A write with `sync`

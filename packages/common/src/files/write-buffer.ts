@@ -1,4 +1,4 @@
-import { flushLevel } from './sync-level';
+import { ALL_LEVEL_KEYS, flushLevel } from './sync-level';
 
 /** The buffer grows to this share of the tables. */
 const TABLES_SHARE = 1 / 4;
@@ -8,7 +8,6 @@ const RECORD_OVERHEAD_BYTES = 32;
 const BACKSTOP_FACTOR = 1.25;
 /** It grows in steps of this share of the minimum, so that its owner can make room bit by bit. */
 const STEP_SHARE = 1 / 16;
-const ALL_KEYS = [Buffer.from([0x00]), Buffer.alloc(6, 0xff)] as const;
 
 /** A method of `classic-level` that the types of `level` do not have. */
 interface SizedLevel {
@@ -24,7 +23,8 @@ interface Operation {
 /** A write buffer has at least `minBytes`, even when `maxBytes` is less. */
 export interface WriteBufferLimits {
   readonly minBytes: number;
-  readonly maxBytes: number;
+  /** Default: it does not grow. */
+  readonly maxBytes?: number;
   /** Is asked before each step beyond `minBytes`. Default: yes. */
   readonly mayGrowTo?: (bytes: number) => boolean;
 }
@@ -55,12 +55,12 @@ export class WriteBuffer {
 
   /** For a LevelDB with buffers as keys. Its owner passes each write to {@link add}. */
   static of(database: object, limits: WriteBufferLimits): WriteBuffer {
-    const sizeBytes = () => (database as SizedLevel).approximateSize(...ALL_KEYS);
+    const sizeBytes = () => (database as SizedLevel).approximateSize(...ALL_LEVEL_KEYS);
     return new WriteBuffer({ sizeBytes, flush: () => flushLevel(database) }, limits);
   }
 
   /** The `writeBufferSize` for LevelDB, which cannot change while a store is open. */
-  static backstopBytes({ minBytes, maxBytes }: WriteBufferLimits): number {
+  static backstopBytes({ minBytes, maxBytes = minBytes }: WriteBufferLimits): number {
     return Math.ceil(BACKSTOP_FACTOR * Math.max(minBytes, maxBytes));
   }
 
@@ -77,7 +77,7 @@ export class WriteBuffer {
   }
 
   async #growOrFlush(): Promise<void> {
-    const { minBytes, maxBytes, mayGrowTo = () => true } = this.#limits;
+    const { minBytes, maxBytes = minBytes, mayGrowTo = () => true } = this.#limits;
     const wantedBytes = Math.min(maxBytes, TABLES_SHARE * (await this.#tables.sizeBytes()));
     const nextBytes = Math.min(wantedBytes, this.#usedBytes + STEP_SHARE * minBytes);
     if (this.#usedBytes < nextBytes && mayGrowTo(nextBytes)) {

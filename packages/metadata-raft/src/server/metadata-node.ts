@@ -240,6 +240,7 @@ export class MetadataNode {
     const { nodes } = options.local;
     return new HistoryGuard({
       ...options,
+      requiredName: 'log',
       root: this.root,
       driver: this.#driver,
       seen: nodes.seen,

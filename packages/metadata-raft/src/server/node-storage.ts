@@ -38,7 +38,7 @@ const INDEX_WRITE_BUFFER_BYTES = 64 * 1024 * 1024;
 const WRITE_BUFFER_SHARE = 1 / 4;
 const WRITE_BUFFER_BYTES_MIN = 4 * 1024 * 1024;
 /** The buffer of a large group grows up to this. A start after a crash replays it. */
-const WRITE_BUFFER_BYTES_MAX = 192 * 1024 * 1024;
+const WRITE_BUFFER_BYTES_MAX = 160 * 1024 * 1024;
 /** For the grown buffers, divided by the number of groups that the node has when one opens. */
 const WRITE_BUFFER_MEMORY_SHARE = 1 / 16;
 /** That start copies the log, and writes a table from it. */
@@ -197,11 +197,13 @@ export async function openMachine<T extends CommandSet>(
   };
   const directory = stateDirectory(dataDirectory, group);
   if (group === 'root') {
-    const level = await LevelKeyValueStore.open(directory, onDiscard, WRITE_BUFFER_BYTES_MIN);
+    const level = await LevelKeyValueStore.open(directory, onDiscard, {
+      minBytes: WRITE_BUFFER_BYTES_MIN,
+    });
     return GroupStateMachine.open(level, create, scrubPeriodMs);
   }
-  const { minBytes, ...growth } = writeBufferOf(options, directory, indexGroups);
-  const level = await LevelKeyValueStore.open(directory, onDiscard, minBytes, growth);
+  const limits = writeBufferOf(options, directory, indexGroups);
+  const level = await LevelKeyValueStore.open(directory, onDiscard, limits);
   const disk = await openNodeDisk(join(dataDirectory, 'values', group), options);
   const store = await SeparatedStore.open({ base: level, disk });
   return GroupStateMachine.open(store, create, scrubPeriodMs);

@@ -167,7 +167,7 @@ describe('a snapshot of LevelDB and the value files', () => {
 it('each snapshot among compactions has exactly its records, and a restore leaves it intact', async () => {
   const random = seededRandom(1);
   const open = (name: string) =>
-    LevelKeyValueStore.open(join(directory, name), () => undefined, 65_536);
+    LevelKeyValueStore.open(join(directory, name), () => undefined, { minBytes: 65_536 });
   const [source, target] = [await open('source'), await open('target')];
   const configuration = { voters: [], outgoing: null, learners: [] };
   // Long keys make the records of LevelDB's manifest cross its blocks.

@@ -7,6 +7,7 @@ import { recoveryEpochOf } from '@azimuth/records';
 import type { History } from '@azimuth/records';
 
 import type { ServerContext } from '../server-context';
+import { STATE_FILE_NAME } from '../server-state';
 
 /** The server goes on without a disk that takes longer. */
 const DISK_WAIT_MS = 5_000;
@@ -30,7 +31,7 @@ export class HistoryFiles {
   /** Gives the process the history of the data directory. */
   constructor(context: ServerContext, disks: readonly string[]) {
     this.#context = context;
-    this.#ofData = this.#fileIn(context.config.data);
+    this.#ofData = this.#fileIn(context.config.data, STATE_FILE_NAME);
     this.#unread = new Map(disks.map((path) => [resolve(path), null]));
     const ofData = this.#ofData.read();
     this.#recorded = new Map(ofData.disks);
@@ -127,7 +128,7 @@ export class HistoryFiles {
     await withPatience(Promise.all(work), DISK_WAIT_MS, this.#context.clock).catch(() => undefined);
   }
 
-  #fileIn(directory: string, requiredName?: string): HistoryFile {
+  #fileIn(directory: string, requiredName: string): HistoryFile {
     const { clusterId } = this.#context.state.cluster;
     return new HistoryFile(directory, { ...this.#context, clusterId, requiredName });
   }

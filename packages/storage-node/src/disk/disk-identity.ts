@@ -84,6 +84,15 @@ export async function readDiskIdentity(disk: Disk): Promise<DiskIdentity | null>
   return decodeIdentity(bytes);
 }
 
+/** False when the path of a disk has no intact identity, or another one. Rejects on I/O errors. */
+export async function isMounted(disk: Disk, diskId: DiskId): Promise<boolean> {
+  const found = await readDiskIdentity(disk).catch((error: unknown) => {
+    if (error instanceof StoreError) return null;
+    return nullIfMissing(error);
+  });
+  return found?.diskId === diskId;
+}
+
 /**
  * Without its mount, the paths of a disk lead to another file system. That would fill up, and its
  * shards would vanish when the mount returns.
@@ -91,11 +100,7 @@ export async function readDiskIdentity(disk: Disk): Promise<DiskIdentity | null>
  * @throws StoreError DISK_UNKNOWN
  */
 export async function requireMounted(disk: Disk, diskId: DiskId): Promise<void> {
-  const found = await readDiskIdentity(disk).catch((error: unknown) => {
-    if (error instanceof StoreError) return null;
-    throw error;
-  });
-  if (found?.diskId === diskId) return;
+  if (await isMounted(disk, diskId)) return;
   throw new StoreError('DISK_UNKNOWN', {
     diskId,
     reason: 'its path has no such disk; check the mount',

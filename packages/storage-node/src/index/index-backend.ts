@@ -14,6 +14,11 @@ const CACHE_BYTES = 32 * 1024 * 1024;
 
 export type IndexDatabase = AbstractLevel<string | Buffer | Uint8Array, Buffer, Buffer>;
 
+/** A method of `classic-level` that the types of `level` do not have. */
+interface DestroyingLevel {
+  destroy(directory: string): Promise<void>;
+}
+
 /**
  * Storage of the shard index. The index may be lost or wrong at any time, because it can be rebuilt
  * from the segments.
@@ -30,7 +35,7 @@ export interface IndexBackend {
    * @param isFlushed true leaves nothing in a log. That is needed after a failed write or sync.
    */
   sync(isFlushed: boolean): Promise<void>;
-  /** Deletes the database. The next `open` starts with an empty one. */
+  /** Deletes the database, so that the next `open` finds it empty. If locked, rejects as `open`. */
   destroy(): Promise<void>;
 }
 
@@ -87,6 +92,10 @@ export class LevelIndexBackend implements IndexBackend {
   }
 
   async destroy(): Promise<void> {
+    // Only LevelDB can take its lock. It leaves our own file, and those that damage has made.
+    await (Level as unknown as DestroyingLevel).destroy(this.#directory).catch((error: unknown) => {
+      if (isLockedError(error)) throw error;
+    });
     await rm(this.#directory, { recursive: true, force: true });
   }
 }

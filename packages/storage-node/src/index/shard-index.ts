@@ -105,13 +105,15 @@ export class ShardIndex {
    */
   static async open(backend: IndexBackend, queue: DiskQueue): Promise<ShardIndex> {
     try {
-      return new ShardIndex(backend, await backend.open(), queue);
+      const database = await backend.open().catch(async (error: unknown) => {
+        if (isLockedError(error)) throw error;
+        await backend.destroy();
+        return backend.open();
+      });
+      return new ShardIndex(backend, database, queue);
     } catch (error) {
-      if (isLockedError(error)) {
-        throw new StoreError('UNAVAILABLE', { reason: 'another process uses this disk' }, error);
-      }
-      await backend.destroy();
-      return new ShardIndex(backend, await backend.open(), queue);
+      if (!isLockedError(error)) throw error;
+      throw new StoreError('UNAVAILABLE', { reason: 'another process uses this disk' }, error);
     }
   }
 

@@ -380,14 +380,14 @@ export class SegmentStore implements ScrubSource {
   }
 
   /** Aborts uploads, waits for running operations and closes the store. */
-  async close(): Promise<void> {
+  async close(withCheckpoint = true): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
     await Promise.all([...this.#uploads].map((upload) => upload.abort()));
     while (this.#operations.size > 0) await Promise.all(this.#operations);
     await this.#maintenance;
     await this.#log.close().catch(() => undefined);
-    if (!this.#isIndexDamaged) await this.#upkeep?.stop().catch(() => undefined);
+    if (withCheckpoint && !this.#isIndexDamaged) await this.#upkeep?.stop().catch(() => undefined);
     await this.#table.close();
     await this.#index.close();
   }

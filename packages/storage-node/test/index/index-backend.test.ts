@@ -91,6 +91,17 @@ describe('the index in LevelDB', () => {
     );
     expect(found).toEqual(outcome);
   });
+
+  it('replaces a damaged index only when nobody else has it open', async () => {
+    const open = () => ShardIndex.open(new LevelIndexBackend(directory), new DiskQueue());
+    const first = await open();
+    writeFileSync(join(directory, 'SYNCED'), 'rot');
+    await expect(open()).rejects.toMatchObject({ code: 'UNAVAILABLE' });
+    expect(readdirSync(directory)).toContain('CURRENT');
+    await first.close();
+    await (await open()).close();
+    expect(readdirSync(directory)).not.toContain('SYNCED');
+  });
 });
 
 it('tells its backend of a failed write, until a sync has succeeded', async () => {

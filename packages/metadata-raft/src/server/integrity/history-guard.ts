@@ -50,6 +50,8 @@ export interface HistoryGuardOptions {
   readonly rpcPort: number;
   readonly clusterId: string;
   readonly dataDirectory: string;
+  /** See `HistoryFile`. */
+  readonly requiredName?: string;
   readonly root: GroupEndpoint<RootCommandSet>;
   readonly driver: Pick<
     MetadataDriver,

@@ -2,14 +2,13 @@ import { createReadStream } from 'node:fs';
 import { link, mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import { hasCode, isOutOfSpace, StoreError } from '@azimuth/common';
+import { hasCode, isOutOfSpace, levelLogs, StoreError } from '@azimuth/common';
 
 import { existing } from '../../disk/file-log-disk';
 import type { KeptFile, StateFile } from '../../snapshot/state-files';
 import { LevelManifest } from './level-manifest';
 
 const TABLE = /^\d+\.ldb$/;
-const LOG = /^\d+\.log$/;
 const MANIFEST = /^MANIFEST-\d+$/;
 
 export function isTable(name: string): boolean {
@@ -36,7 +35,7 @@ export class LevelFiles {
       return { name, sizeBytes, address: join(this.#store, name) };
     };
     // Before the manifest is read, because LevelDB deletes a log only after it has said so there.
-    const logs = (await readdir(this.#store)).filter((name) => LOG.test(name));
+    const logs = await levelLogs(this.#store);
     const manifestName = await this.#readManifest();
     const { sizeBytes, tables, logNumber } = this.#manifest;
     const files = [fileOf(manifestName, sizeBytes)];

@@ -3,6 +3,7 @@ import { rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
 import {
+  ALL_LEVEL_KEYS,
   hasCode,
   isLevelCorruption,
   openLevel,
@@ -31,7 +32,6 @@ const TABLE_BYTES = 16 * 1024 * 1024;
 const CACHE_BYTES = 64 * 1024 * 1024;
 const RANGE_CACHE_BYTES = 1024 * 1024;
 const RECORDS_PER_CHECK = 1_000;
-const EVERYTHING = { from: Buffer.from([0x00]), to: Buffer.alloc(6, 0xff) };
 
 /** The API of classic-level that the type of `level` does not declare. */
 type CompactingLevel = Level<Buffer, Buffer> & {
@@ -65,16 +65,13 @@ export class LevelKeyValueStore implements KeyValueStore {
 
   /**
    * Opens `directory`, which is created if absent. `onDiscard` receives the reason when old content
-   * was removed. The write buffer starts at `minBytes`, and grows with the store if `growth` lets
-   * it. During a flush, LevelDB has two in memory.
+   * was removed. During a flush, LevelDB has two write buffers in memory.
    */
   static async open(
     directory: string,
     onDiscard: (reason: string) => void,
-    minBytes = WRITE_BUFFER_BYTES,
-    growth: Omit<WriteBufferLimits, 'minBytes'> = { maxBytes: minBytes },
+    limits: WriteBufferLimits = { minBytes: WRITE_BUFFER_BYTES },
   ): Promise<LevelKeyValueStore> {
-    const limits = { minBytes, ...growth };
     mkdirSync(directory, { recursive: true });
     if (existsSync(join(directory, DAMAGED_MARK_NAME))) {
       onDiscard('marked as damaged');
@@ -195,7 +192,7 @@ export class LevelKeyValueStore implements KeyValueStore {
     if (state === 'none') {
       // A failed compaction changes nothing. The next write reports a real problem.
       void (this.#database as CompactingLevel)
-        .compactRange(EVERYTHING.from, EVERYTHING.to)
+        .compactRange(...ALL_LEVEL_KEYS)
         .catch(() => undefined)
         .then(() => (this.#compaction = 'done'));
     }

@@ -1,0 +1,80 @@
+import { cp, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
+
+import { seededRandom, silentLogger } from '@azimuth/common';
+import { VirtualClock } from '@azimuth/testkit';
+
+import { DiskKeeper } from '../src/disk-keeper';
+import { openDisk } from '../src/open-disk';
+import type { DiskParts } from '../src/open-disk';
+import { storageConfigSchema } from '../src/storage-config';
+import { createStorageMetrics } from '../src/storage-metrics';
+import { OWNER } from './store-fixture';
+
+let root: string;
+beforeEach(async () => (root = await mkdtemp(join(tmpdir(), 'azimuth-mount-'))));
+afterEach(() => rm(root, { recursive: true }));
+
+function keep(path: string, seed: number) {
+  const clock = new VirtualClock();
+  const metadataPeers = [{ nodeId: 'm', zone: OWNER.zone, host: '127.0.0.1', port: 1 }];
+  const address = { host: '127.0.0.1', rpcPort: 0, bulkPort: 0, adminPort: 0, metadataPeers };
+  const parts: DiskParts = {
+    settings: storageConfigSchema.parse({
+      ...OWNER,
+      ...address,
+      diskPaths: [path],
+      lowSpaceBytes: 0,
+    }),
+    metrics: createStorageMetrics(new Map()),
+    serve: () => () => undefined,
+    clock,
+    random: seededRandom(seed),
+    logger: silentLogger,
+    faults: null,
+  };
+  const keeper = new DiskKeeper({
+    ...parts,
+    path,
+    open: (opening) => openDisk(path, parts, opening),
+  });
+  const until = async (state: string): Promise<void> => {
+    while (keeper.report()?.statistics.state !== state) {
+      await clock.runUntil(clock.monotonicMs() + 100);
+      await setImmediate();
+    }
+  };
+  return { keeper, until };
+}
+
+it.each<[string, (path: string) => Promise<void>]>([
+  ['an empty mount point', (path) => mkdir(path)],
+  ['no directory', () => Promise.resolve()],
+])('takes a disk down while its path has %s, and opens it anew afterwards', async (_, replace) => {
+  const [path, away] = [join(root, 'disk'), join(root, 'away')];
+  const { keeper, until } = keep(path, 1);
+  await until('online');
+  const before = keeper.report();
+  await rename(path, away);
+  await replace(path);
+  await until('down');
+  // This fails unless the mount point is still empty.
+  await rename(away, path);
+  await until('online');
+  expect(keeper.report()?.diskId).toBe(before?.diskId);
+  expect(keeper.report()?.openingId).not.toBe(before?.openingId);
+  await keeper.close();
+});
+
+it('writes no last checkpoint onto another disk that has taken the path', async () => {
+  const [path, other] = [join(root, 'disk'), join(root, 'other')];
+  const [ours, theirs] = [keep(path, 1), keep(other, 2)];
+  await Promise.all([ours.keeper.firstAttempt, theirs.keeper.firstAttempt]);
+  await theirs.keeper.close();
+  await rename(path, join(root, 'away'));
+  await cp(other, path, { recursive: true });
+  await ours.keeper.close();
+  expect(await readdir(join(path, 'index'))).toEqual(await readdir(join(other, 'index')));
+});
