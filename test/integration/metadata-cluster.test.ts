@@ -113,6 +113,16 @@ describe('a metadata cluster of three nodes', () => {
     expect(page.entries).toHaveLength(6);
   }, 60_000);
 
+  it('opens no empty group when `indexGroups` is raised after the founding', async () => {
+    for (const { nodeId } of cluster.peers) await cluster.stopNode(nodeId);
+    await Promise.all(cluster.peers.map((peer) => cluster.startPeer(peer, { indexGroups: 3 })));
+    const { metadata } = await connect();
+    const groups = (await metadata.status()).flatMap((each) =>
+      each.groups.map(({ group }) => group),
+    );
+    expect(new Set(groups)).toEqual(new Set(['root', 'index-0', 'index-1']));
+  }, 30_000);
+
   it('finds everything again after a restart of all nodes', async () => {
     for (const { nodeId } of cluster.peers) await cluster.stopNode(nodeId);
     await Promise.all(cluster.peers.map(({ nodeId }) => cluster.startNode(nodeId)));

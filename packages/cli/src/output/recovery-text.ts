@@ -31,6 +31,10 @@ export function renderRecoveryPlan(plan: RecoveryPlan): string[] {
       : [
           `WARNING: the backup ${plan.newerBackup} is newer than this replica; a restore loses less`,
         ]),
+    ...plan.oldGroups.map(
+      ({ group, heardMs }) =>
+        `WARNING: ${group} is from a server that has heard nothing since ${renderTime(heardMs)}; a backup may have more of it`,
+    ),
     ...plan.rivals.map(
       ({ group, longerIn }) =>
         `WARNING: ${longerIn} has a longer log of ${group}, of an older term; see docs/operations/recovery.md`,

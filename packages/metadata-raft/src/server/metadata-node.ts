@@ -262,7 +262,7 @@ export class MetadataNode {
     starts: CrashLoopDetector,
     isStateSuspected: boolean,
   ): Promise<MetadataNode> {
-    const { dataDirectory, settings } = options;
+    const { dataDirectory } = options;
     if (isStateSuspected) markStatesDamaged(options);
     const isStateWhole = takeStateClosed(dataDirectory);
     const root = await openMachine(
@@ -283,7 +283,7 @@ export class MetadataNode {
       disk,
       openSnapshotDisk: (group) => openSnapshotDisk(options, group),
       children: {
-        founded: indexGroupNames(settings.indexGroups),
+        founded: foundedGroups(options, root.commands),
         // Once `root` has a group, it says who holds it.
         isWanted: (group) => !required(node, 'node').#recordedGroups().includes(group),
         open: (...child) => required(node, 'node').#openIndex(...child),
@@ -504,4 +504,14 @@ function gateOf(history: () => HistoryGuard): PeerGate {
 /** The entry of a member in a cluster that has no record of its metadata nodes yet. */
 function founderOf({ nodeId, zone, host, port }: MetadataPeer): MetadataNodeEntry {
   return { nodeId, zone, host, port, incarnation: null, state: 'voter', mayLead: true };
+}
+
+/** An empty group that a changed setting had opened would later pass for the child of a split. */
+function foundedGroups({ settings, logger }: MetadataNodeOptions, root: RootCommandSet): string[] {
+  const { indexGroups, foundedIndexGroups = indexGroups } = root.state.settings() ?? settings;
+  if (settings.indexGroups > indexGroups) {
+    const hint = 'run `azimuth metadata split`';
+    logger.warn({ indexGroups, hint }, 'the setting `indexGroups` counts only at the founding');
+  }
+  return indexGroupNames(Math.min(foundedIndexGroups, settings.indexGroups));
 }

@@ -59,6 +59,11 @@ export interface GroupEnd {
   readonly index: number;
   /** The time of the last command; null when the log has none. */
   readonly timeMs: number | null;
+  /**
+   * The last time that `root` has on any node with this very end of the group. Those nodes know
+   * nothing later. Null when their logs do not tell.
+   */
+  readonly heardMs?: number | null;
   readonly recoveryEpoch: number;
   /** True when the node knows that it has lost entries, or that it differs from its peers. */
   readonly isDamaged: boolean;
@@ -203,11 +208,24 @@ async function newestEnds(
     );
   }
   const missing = groups.filter((_, at) => found[at] === undefined);
-  if (missing.length === 0) return found.map((end) => withRival(required(end, 'end'), ends));
+  if (missing.length === 0)
+    return found.map((end) => withRival(withHeard(required(end, 'end'), ends), ends));
   throw invalidArgument(
     `this replica has nothing of the group ${missing.join(', ')}`,
     'add the metadata of other servers with --from, recover on another server, or restore a backup',
   );
+}
+
+function withHeard(end: OpenGroup, ends: readonly OpenGroup[]): OpenGroup {
+  const directories = ends
+    .filter(
+      ({ group, term, index }) => group === end.group && term === end.term && index === end.index,
+    )
+    .map(({ directory }) => directory);
+  const times = ends
+    .filter(({ group, directory }) => group === 'root' && directories.includes(directory))
+    .flatMap(({ timeMs }) => timeMs ?? []);
+  return { ...end, heardMs: times.length === 0 ? null : Math.max(...times) };
 }
 
 function withRival(end: OpenGroup, ends: readonly OpenGroup[]): OpenGroup {

@@ -174,6 +174,22 @@ it('takes each group from the directory in which it is newest, and names a group
   ]);
 });
 
+it('dates a group by the servers that have it, not by the newest root', async () => {
+  const other = mkdtempSync(join(tmpdir(), 'azimuth-recover-'));
+  cpSync(replica.directory, other, { recursive: true });
+  const weekLaterMs = START_MS + 7 * 86_400_000;
+  await withWal(async (wal) => {
+    const entries = [entryOf(5, weekLaterMs, commandOf('AcquireLease', {}, weekLaterMs))];
+    await wal.write([{ group: 'root', hardState: null, snapshot: null, entries }]);
+  });
+  const heard = async () =>
+    (await inspectReplica({ ...replica, others: [other] })).map(({ heardMs }) => heardMs);
+  expect(await heard()).toEqual([weekLaterMs, weekLaterMs]);
+  await withWal((wal) => wal.drop('index-0'));
+  expect(await heard()).toEqual([weekLaterMs, START_MS + 3]);
+  rmSync(other, { recursive: true });
+});
+
 function filesIn(directory: string): string[] {
   return readdirSync(directory, { recursive: true, withFileTypes: true }).map((file) => {
     const path = join(file.parentPath, file.name);

@@ -29,6 +29,7 @@ function inputOf(
   return {
     nodes,
     short: new Set(),
+    unsound: [],
     groups: [parent, root],
     settings: { indexGroups: 1 },
     versionsMax: 10,
@@ -47,6 +48,7 @@ it.each<[string, Parent, Partial<SplitPlanInput>, string | undefined]>([
     'wait',
   ],
   ['so does a volume without room', {}, { settings: WANTED, short: new Set(['m1']) }, 'wait'],
+  ['so does rot', {}, { settings: WANTED, unsound: [{ nodeId: 'm1', group: 'index-0' }] }, 'wait'],
   ['so does a sweep', { isSweeping: true }, { settings: WANTED }, 'wait'],
   ['a split is recorded in spite of all (P2)', { split: 2, isAlive: false }, {}, 'record'],
   [
@@ -59,6 +61,12 @@ it.each<[string, Parent, Partial<SplitPlanInput>, string | undefined]>([
   ['there is a last split', { versions: 11 }, { settings: { indexGroups: 64 } }, undefined],
 ])('%s', (_rule, parent, change, kind) => {
   expect(planSplit(inputOf(parent, change))?.kind).toBe(kind);
+});
+
+it('P3: gives no keys to an empty group that has the name of the child', () => {
+  const input = inputOf({}, { settings: WANTED });
+  const groups = [...input.groups, { ...input.groups[0]!, group: 'index-1' }];
+  expect(planSplit({ ...input, groups })?.kind).toBe('wait');
 });
 
 it('tells an operator what a split waits for, and that groups never merge', () => {

@@ -16,6 +16,8 @@ import { beginRecovery, inspect, nextRecovery, requireSurvivor } from './recover
 
 /** `root` gets an entry within a second after objects have changed, if the replica keeps up. */
 const ROOT_BEHIND_MS_MAX = 5_000;
+/** An operator needs some minutes to stop all servers. */
+const UNHEARD_MS_MAX = 15 * 60_000;
 
 /** What a recovery on one stopped server would do. */
 export interface RecoveryPlan {
@@ -32,6 +34,8 @@ export interface RecoveryPlan {
   readonly rivals: readonly Pick<GroupEnd, 'group' | 'longerIn'>[];
   /** The groups of which the survivor has lost entries, has rot, or differs from its peers. */
   readonly damagedGroups: readonly string[];
+  /** The groups whose replica is from a server that fell silent long before the others. */
+  readonly oldGroups: readonly { readonly group: string; readonly heardMs: number }[];
   /** True when objects may need buckets, keys or placement groups that `root` does not have yet. */
   readonly isRootBehind: boolean;
   /** A backup on the disks of this server that is newer than the replica. */
@@ -87,6 +91,9 @@ export async function planRecovery(
     rivals: ends.filter(({ longerIn }) => longerIn !== undefined),
     copied: ends.filter(({ directory }) => others.includes(directory)),
     damagedGroups: ends.filter((end) => end.isDamaged || end.isRotten).map(({ group }) => group),
+    oldGroups: ends.flatMap(({ group, heardMs }) =>
+      heardMs != null && heardMs < rootMs - UNHEARD_MS_MAX ? [{ group, heardMs }] : [],
+    ),
     isRootBehind: Math.max(...indexTimes) > rootMs + ROOT_BEHIND_MS_MAX,
     async confirm() {
       // Reading large snapshots takes minutes, in which a server may have started.

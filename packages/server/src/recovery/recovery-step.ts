@@ -89,7 +89,7 @@ export function nextRecovery(
     points: ends.map((end) => ({
       group: end.group,
       index: end.index,
-      timeMs: end.timeMs ?? unknownMs,
+      timeMs: end.timeMs ?? end.heardMs ?? unknownMs,
     })),
     lost: null,
   };

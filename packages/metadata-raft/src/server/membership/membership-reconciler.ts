@@ -54,6 +54,7 @@ export class MembershipReconciler {
   readonly #rounds: JobRunner;
   #leaders = '';
   #steadySinceMs = 0;
+  #splitWaitsFor: string | null = null;
   #silentSinceMs = new Map<string, number>();
   /** On the root leader: the sum of the commit indexes of the groups that it does not hold. */
   commitsElsewhere = 0;
@@ -175,11 +176,17 @@ export class MembershipReconciler {
     const short = new Set(
       statuses.filter(({ volume }) => volume.room !== 'ample').map(({ nodeId }) => nodeId),
     );
+    const unsound = statuses.flatMap(({ nodeId, groups }) =>
+      groups
+        .filter(({ integrity }) => integrity.isDamaged || integrity.hasRottenFile === true)
+        .map(({ group }) => ({ nodeId, group })),
+    );
     const { settings } = state.map();
     return {
       nodes: state.metadataNodes(),
       groups: viewsOf(statuses),
       short,
+      unsound,
       settings,
       versionsMax,
     };
@@ -189,6 +196,9 @@ export class MembershipReconciler {
   async #split(state: SplitPlanInput): Promise<boolean> {
     const { root, client, logger } = this.#options;
     const step = planSplit(state);
+    const reason = step?.kind === 'wait' ? step.reason : null;
+    if (reason !== null && reason !== this.#splitWaitsFor) logger.info({ reason }, 'a split waits');
+    this.#splitWaitsFor = reason;
     if (step === null || step.kind === 'wait') return false;
     const { split } = step;
     const { parent, child } = groupsOfSplit(split);
@@ -198,8 +208,9 @@ export class MembershipReconciler {
       const incarnations = state.nodes.flatMap(({ incarnation }) => incarnation ?? []);
       await client.index(parent, 'SplitGroup', { split, incarnations }, options);
     }
-    // The child answers only when a majority of its replicas has its state.
-    await client.queryIndex(child, 'ResolveBlobs', { blobIds: [] }, options);
+    // The child answers only when a majority of its replicas has its state. A group that this
+    // split has not made refuses this name.
+    await client.queryIndex(`${child}@${split}`, 'CountOutbox', {}, options);
     await root.propose('RecordSplit', { split });
     return true;
   }

@@ -12,6 +12,8 @@ export interface SplitPlanInput extends Pick<MetadataPlanInput, 'nodes' | 'short
     ClusterSettings,
     'indexGroups' | 'foundedIndexGroups' | 'wantedIndexGroups'
   >;
+  /** The replicas that are damaged or have rot. */
+  readonly unsound: readonly { readonly nodeId: string; readonly group: string }[];
   /** A group with more versions than this splits by itself. */
   readonly versionsMax: number;
 }
@@ -27,6 +29,8 @@ export type SplitStep =
  * P1 One group splits at a time, and only while all its replicas can clone it.
  * P2 A split that a group has made is always recorded. A split that `root` has recorded is always
  *    made: the survivor of a recovery may lack its entry.
+ * P3 No group splits while another has the name of its child. That one would own half of the keys,
+ *    and say that their blobs are unreferenced.
  */
 export function planSplit(input: SplitPlanInput): SplitStep | null {
   const { indexGroups, foundedIndexGroups = indexGroups, wantedIndexGroups = 0 } = input.settings;
@@ -42,8 +46,15 @@ export function planSplit(input: SplitPlanInput): SplitStep | null {
   if (parent?.slots?.split === split) return { kind: 'record', split };
   const isLarge = (parent?.slots?.versions ?? 0) > input.versionsMax;
   if (!isLarge && split > wantedIndexGroups) return null;
-  const reason = obstacleOf(input, parent);
+  const reason = strangerOf(input, split) ?? obstacleOf(input, parent);
   return reason === null ? { kind: 'split', split } : { kind: 'wait', reason };
+}
+
+/** P3. Version 1.0.0 made such a group when `indexGroups` was raised after the founding. */
+function strangerOf({ groups }: SplitPlanInput, split: number): string | null {
+  const { child } = groupsOfSplit(split);
+  const isTaken = groups.some(({ group, slots }) => group === child && slots?.split === 0);
+  return isTaken ? `an empty group ${child} exists already` : null;
 }
 
 function obstacleOf(input: SplitPlanInput, parent: GroupView | undefined): string | null {
@@ -55,6 +66,8 @@ function obstacleOf(input: SplitPlanInput, parent: GroupView | undefined): strin
   const { voters } = parent.membership;
   const behind = voters.find((nodeId) => !isCaughtUp(parent, nodeId));
   if (behind !== undefined) return `${behind} is down or behind`;
+  const unsound = input.unsound.find(({ group }) => group === parent.group);
+  if (unsound !== undefined) return `${unsound.nodeId} has a damaged replica of ${parent.group}`;
   const full = voters.find((nodeId) => short.has(nodeId));
   if (full !== undefined) return `the volume of ${full} has too little free space`;
   return parent.slots?.isSweeping === true
