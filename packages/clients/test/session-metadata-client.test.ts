@@ -97,6 +97,26 @@ describe('SessionMetadataClient', () => {
     expect(nodes.get('a')?.requests).toHaveLength(1);
   });
 
+  it('lets no request wait for an index group that has just proved to have no leader', async () => {
+    let answer: Answer = failure('NOT_LEADER');
+    const { client, clock, proposed } = connect({ a: () => gone(false), b: () => answer });
+    const waitedMs = async (): Promise<number> => {
+      const startMs = clock.nowMs;
+      await expect(fence(client)).rejects.toMatchObject({ code: 'UNAVAILABLE' });
+      return Math.round(clock.nowMs - startMs);
+    };
+    expect(await waitedMs()).toBeGreaterThan(9_000);
+    const asked = proposed().length;
+    expect([await waitedMs(), proposed().length - asked]).toEqual([0, 2]);
+    // After the return of a leader, or a long silence, a request outlasts an election again.
+    answer = OK;
+    await fence(client);
+    answer = failure('NOT_LEADER');
+    expect(await waitedMs()).toBeGreaterThan(9_000);
+    clock.nowMs += 60_000;
+    expect(await waitedMs()).toBeGreaterThan(9_000);
+  });
+
   it('F1: keeps the command id over a lost leader and an election (pitfall 26)', async () => {
     let attempts = 0;
     const { client, proposed } = connect({

@@ -1,7 +1,7 @@
 import type { ReplicationRule } from '@azimuth/bucket-rules';
 import { EventConsumer, findScan, readReplicationBacklog, recoveryPointOf } from '@azimuth/clients';
 import type { CallOptions, EventCursor, MetadataClient } from '@azimuth/clients';
-import { AssertionError, backoffMs, hasCode } from '@azimuth/common';
+import { AssertionError, backoffMs, hasCode, isNoQuorum } from '@azimuth/common';
 import type { Clock, FairSemaphore, Logger, Random } from '@azimuth/common';
 import { REPLICATION_CONSUMER } from '@azimuth/records';
 
@@ -176,10 +176,19 @@ export class ReplicationStream {
     }
   }
 
+  /** A group without a leader stops no other. `#follow` opens its log later. */
   async #openCursors(): Promise<void> {
     for (const group of this.#context.logs.keys()) {
-      this.#cursors.set(group, await this.#consumer.open(group, { signal: this.#signal }));
+      await this.#openCursor(group).catch((error: unknown) => {
+        if (!isNoQuorum(error)) throw error;
+      });
     }
+  }
+
+  async #openCursor(group: string): Promise<EventCursor> {
+    const cursor = await this.#consumer.open(group, { signal: this.#signal });
+    this.#cursors.set(group, cursor);
+    return cursor;
   }
 
   async #requestAll(): Promise<void> {
@@ -199,8 +208,8 @@ export class ReplicationStream {
   async #follow(group: string, log: EventLogWatch): Promise<void> {
     const signal = this.#signal;
     const { bucketId, name } = this.#source;
-    const cursor = this.#cursors.get(group);
-    while (cursor !== undefined && !signal.aborted) {
+    const cursor = this.#cursors.get(group) ?? (await this.#persist(() => this.#openCursor(group)));
+    while (cursor !== null && !signal.aborted) {
       if (!this.#queue.hasRoom(group)) {
         await this.#room.wait(signal);
         continue;

@@ -1,7 +1,7 @@
 import { requestedCopies } from '@azimuth/bucket-rules';
 import type { ReplicationConfiguration } from '@azimuth/bucket-rules';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
-import { FairSemaphore, seededRandom, silentLogger, StoreError } from '@azimuth/common';
+import { FairSemaphore, noQuorum, seededRandom, silentLogger, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import { WorkerGroup } from '@azimuth/jobs';
 import { indexGroupOfKey, plainAttributes } from '@azimuth/records';
@@ -134,7 +134,9 @@ class MortalProcess {
     const through =
       (name: string): Call =>
       (...args) =>
-        this.#call(() => calls[name]!(...region.withLostEvents(args)));
+        args[0] === region.leaderless
+          ? Promise.reject(noQuorum())
+          : this.#call(() => calls[name]!(...region.withLostEvents(args)));
     const names = ['root', 'queryRoot', 'index', 'queryIndex'];
     const entries = names.map((name): [string, Call] => [name, through(name)]);
     const metadata = Object.fromEntries(entries) as unknown as MetadataClient;
@@ -220,6 +222,8 @@ export class Region {
   readonly other: OtherRegion;
   /** The nodes that lack the root key. */
   readonly unfit = new Set<string>();
+  /** An index group that answers no worker. */
+  leaderless: string | null = null;
   #written = 0;
 
   private constructor(clock: VirtualClock, random: Random, metadata: MemoryMetadataClient) {

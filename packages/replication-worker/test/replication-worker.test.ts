@@ -60,6 +60,22 @@ describe('replication workers', () => {
     await region.expectEqual();
   });
 
+  it('copy from the other index groups while one has no leader', async () => {
+    const region = await Region.open(1);
+    const first = region.start('a');
+    await region.pass(10);
+    first.kill();
+    for (const key of KEYS) await region.put(key);
+    region.leaderless = 'index-0';
+    region.start('b');
+    await region.pass(30);
+    expect(region.other.copies.size).toBeGreaterThan(0);
+    expect(region.other.copies.size).toBeLessThan(KEYS.length);
+    region.leaderless = null;
+    await region.pass(90);
+    await region.expectEqual();
+  });
+
   it('R-10: keeps versions PENDING during an outage, tries little, and then copies them', async () => {
     const region = await Region.open(1);
     const { other } = region;

@@ -1,6 +1,7 @@
 import {
   backoffMs,
   hasCode,
+  isNoQuorum,
   noQuorum,
   offAbort,
   onAbort,
@@ -29,6 +30,7 @@ import { SessionClient } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
 
 import { parseIndexGroup } from '../view/index-groups';
+import { GroupOutages } from './group-outages';
 import type { LeaderTable } from './leader-table';
 import { localFirstSession } from './local-nodes';
 import type { LocalAccess } from './local-nodes';
@@ -137,6 +139,7 @@ type Verdict = 'hop' | 'retry';
 export class SessionMetadataClient implements MetadataClient {
   readonly #sessions: SessionTable;
   readonly #leaders: LeaderTable;
+  readonly #outages = new GroupOutages();
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #seen: SeenHistory | undefined;
@@ -382,12 +385,16 @@ export class SessionMetadataClient implements MetadataClient {
     attempts: Attempts,
     options: CallOptions | undefined,
   ): Promise<unknown> {
-    const deadlineMs = this.#clock.monotonicMs() + (options?.timeoutMs ?? TIMEOUT_MS);
+    const startMs = this.#clock.monotonicMs();
+    const deadlineMs = startMs + (options?.timeoutMs ?? TIMEOUT_MS);
     for (let { poll } = request; ; poll = undefined) {
       const { body, waitMs } = poll ?? request;
       const leftMs = deadlineMs - this.#clock.monotonicMs();
       if (leftMs <= 0 || options?.signal?.aborted === true) {
-        throw attempts.finalError(request.reissue !== null);
+        const error = attempts.finalError(request.reissue !== null);
+        if (isNoQuorum(error))
+          this.#outages.noteFailure(request.group, startMs, deadlineMs - leftMs);
+        throw error;
       }
       const nodeId = this.#leaders.choose(request.group, attempts.failed, () =>
         this.#candidates(request.group, attempts),
@@ -402,16 +409,17 @@ export class SessionMetadataClient implements MetadataClient {
         if (!hasCode(error, ...NODE_FAILURES)) throw error;
         this.#leaders.forget(request.group, nodeId);
         attempts.note(nodeId, error, error.detail['sent'] !== false);
-        await this.#pause(request.group, attempts, deadlineMs);
+        await this.#pause(request, attempts, deadlineMs);
         continue;
       }
       tellLogIndex(request, response, attempts, options);
+      if (isFromLeader(response)) this.#outages.noteLeader(request.group);
       if (response.ok) {
         this.#leaders.set(request.group, nodeId);
         return response.result;
       }
       const verdict = this.#judge(request, nodeId, response, attempts);
-      if (verdict === 'retry') await this.#pause(request.group, attempts, deadlineMs);
+      if (verdict === 'retry') await this.#pause(request, attempts, deadlineMs);
     }
   }
 
@@ -480,14 +488,25 @@ export class SessionMetadataClient implements MetadataClient {
     return this.#sessions.byNode().map(([nodeId]) => nodeId);
   }
 
-  async #pause(group: string, attempts: Attempts, deadlineMs: number): Promise<void> {
+  /** @throws StoreError when the group is known to have no leader */
+  async #pause({ group, reissue }: Request, attempts: Attempts, deadlineMs: number): Promise<void> {
     // Ask the next node at once while there are nodes that were not asked yet.
     if (this.#candidates(group, attempts).some((nodeId) => !attempts.failed.has(nodeId))) return;
+    const step = this.#outages.nextStep(group, this.#clock.monotonicMs());
+    if (step === 'fail') throw attempts.finalError(reissue !== null);
     attempts.failed.clear();
+    if (step === 'ask-all') {
+      attempts.rounds = ROUNDS_AMONG_HOSTS;
+      return;
+    }
     const delayMs = backoffMs(attempts.rounds / ROUNDS_PER_DOUBLING, BACKOFF, this.#random);
     attempts.rounds += 1;
     await this.#clock.sleep(Math.min(delayMs, deadlineMs - this.#clock.monotonicMs()));
   }
+}
+
+function isFromLeader(response: SessionResponse): boolean {
+  return response.ok || !['NOT_LEADER', 'UNAVAILABLE', 'OUTCOME_UNKNOWN'].includes(response.code);
 }
 
 function tellLogIndex(
