@@ -17,10 +17,10 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'a retry in another group reuses the id (seaweedfs 6445)',
     file: `${DATA_PATH}/write/buffered-write.ts`,
-    find: '  const blobId = newBlobId(indexSlot, context.clock.wallMs(), context.random);',
+    find: '  const blobId = nextBlobId(context, indexSlot);',
     replace:
       '  const known = body as { blobId?: string };\n' +
-      '  const blobId = (known.blobId ??= newBlobId(indexSlot, context.clock.wallMs(), context.random));',
+      '  const blobId = (known.blobId ??= nextBlobId(context, indexSlot));',
     by: [unit('data-path/test'), crashes('put-buffered')],
   },
   {

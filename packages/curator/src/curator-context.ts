@@ -1,6 +1,7 @@
 import type { BackupContext, DiskOpener } from '@azimuth/backup';
 import { indexGroupsOf, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import type { ClusterView, MetadataClient, StorageClient } from '@azimuth/clients';
+import { tryAll } from '@azimuth/common';
 import type { Clock, FairSemaphore, Logger, Pace, Random, Throttle } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import type { ObjectKeys } from '@azimuth/encryption';
@@ -66,6 +67,17 @@ export interface CuratorContext {
 /** All index groups of the cluster. */
 export function indexGroups(context: CuratorContext): readonly string[] {
   return indexGroupsOf(context.view.map());
+}
+
+/** One group after the other. One that fails stops no other; its error is thrown at the end. */
+export function forEachIndexGroup(
+  context: CuratorContext,
+  task: (indexGroup: string) => Promise<unknown>,
+): Promise<void> {
+  return tryAll(indexGroups(context), 1, async (indexGroup) => {
+    context.signal.throwIfAborted();
+    await task(indexGroup);
+  });
 }
 
 /** True when this curator must move the blobs and slots of the placement group. */

@@ -48,6 +48,7 @@ import { RetrySchedule } from './schedules/retry-schedule';
 
 const RETRY_DELAY_MS = 5_000;
 const FINDING_AGAIN_MS = 10 * 60_000;
+const PERIODIC_CHECKS_MS = 30_000;
 /** Scans of one job at a time. */
 const SCAN_SLOTS = 4;
 const SCAN_TRANQUILITY = 5;
@@ -94,6 +95,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
   const restripes = new RetrySchedule(clock, RETRY_DELAY_MS);
   const departures = new RetrySchedule(clock, RETRY_DELAY_MS);
   const findings = new RetrySchedule(clock, FINDING_AGAIN_MS);
+  const periodicChecks = new RetrySchedule(clock, PERIODIC_CHECKS_MS);
   const candidates = new OrphanCandidates();
   const sealed = new SealedGroups();
   const passes = new LifecyclePasses(shared.metrics);
@@ -117,7 +119,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     { ...job('usage', 120_000, reportUsage), isDelayed: true },
     job('drained', 2_000, confirmDrainedDisks),
     job('strays', 60_000, (c) => strays.run(c)),
-    { ...job('reconcile', 60_000, reconcileGroups), wakesOnChange: true },
+    { ...job('reconcile', 60_000, (c) => reconcileGroups(c, periodicChecks)), wakesOnChange: true },
     job('restripe', 2_000, (c) => restripeOutbox(c, restripes)),
     job('empty', 2_000, (c) => emptyGroups(c, departures)),
     job('garbage', 5_000, collectGarbage),

@@ -56,6 +56,7 @@ export async function startCurator(
     dataPath: createDataPath({
       ...parts,
       zone: config.zone,
+      blobTimeMs: () => Math.max(lease.leaderNowMs, onCall.leaderNowMs),
       codec: createCodec({ arenaBytes: TRANSITION_MEMORY_BYTES }),
     }),
     keys,

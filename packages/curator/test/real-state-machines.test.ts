@@ -15,6 +15,7 @@ import { collectGarbage } from '../src/garbage/collect-garbage';
 import { backfillGroup, groupsToBackfill } from '../src/moves/backfill';
 import { Conversion } from '../src/moves/convert-groups';
 import { confirmDrainedDisks } from '../src/moves/leaving-disks';
+import { reportUsage } from '../src/moves/report-usage';
 import { restripeOutbox } from '../src/moves/restripe-outbox';
 import { retireGroups, SealedGroups } from '../src/moves/retire-groups';
 import { findMissingShards } from '../src/repair/find-missing-shards';
@@ -317,6 +318,11 @@ describe('a change of the profile', () => {
     return { story, old, convert, left: () => unconvertedGroups(story.cluster.map).length };
   }
 
+  function fillDisks({ metadata }: Story, diskIds: readonly string[], share: number) {
+    const diskBytes = diskIds.map((diskId): [string, number] => [diskId, Math.floor(share * 1e12)]);
+    return metadata.root('ReportUsage', { slotBytes: [], diskBytes });
+  }
+
   it.each([
     [{ k: 5, m: 1 }, 'the loss of a zone'],
     [{ k: 16, m: 8 }, 'too few disks'],
@@ -341,6 +347,7 @@ describe('a change of the profile', () => {
     await retireGroups(story.context(), sealed);
     expect(story.metadata.view.map().groups.has(old.pgId)).toBe(true);
     await collectGarbage(story.context());
+    story.cluster.nowMs += 10 * 60_000;
     await retireGroups(story.context(), sealed);
     expect(story.metadata.view.map().groups.has(old.pgId)).toBe(false);
     expect(story.cluster.intactSlots(blob, BYTES)).toHaveLength(3);
@@ -354,15 +361,10 @@ describe('a change of the profile', () => {
   });
 
   it.each(['before it begins', 'while it lists a group'])(
-    'waits when a disk gets nearly full %s, and goes on when there is room',
+    'waits when the disks get nearly full %s, and goes on when there is room',
     async (when) => {
       const { story, old, left } = await changed();
-      const { diskId, capacityBytes } = [...story.cluster.map.disks.values()][0]!;
-      const fill = (share: number) =>
-        story.metadata.root('ReportUsage', {
-          slotBytes: [],
-          diskBytes: [[diskId, Math.floor(share * capacityBytes)]],
-        });
+      const fill = (share: number) => fillDisks(story, [...story.cluster.map.disks.keys()], share);
       const context = story.context();
       const conversion = new Conversion(context.clock);
       if (when === 'before it begins') await fill(0.96);
@@ -376,7 +378,7 @@ describe('a change of the profile', () => {
       await conversion.run(context, story.retries());
       lookUp.mockRestore();
       expect((await story.currentBlob()).blobId).toBe(old.blobId);
-      expect(conversionObstacle(context.view.map())).toContain(diskId);
+      expect(conversionObstacle(context.view.map())).toContain('over 95 % full');
 
       await fill(0.94);
       story.cluster.nowMs += 60_000;
@@ -385,6 +387,39 @@ describe('a change of the profile', () => {
       expect([(await story.currentBlob()).profile, left()]).toEqual([NARROW, 0]);
     },
   );
+
+  it('goes on beside disks that are nearly full, because only it can empty them', async () => {
+    const { story, convert, left } = await changed();
+    const { groups, disks } = story.cluster.map;
+    const { slots } = [...groups.values()].findLast(({ profile }) => profile.k === NARROW.k)!;
+    await fillDisks(
+      story,
+      [...disks.keys()].filter((diskId) => !slots.includes(diskId)),
+      0.96,
+    );
+    await convert();
+    const { pgId } = await story.currentBlob();
+    expect([new Set(groups.get(pgId)?.slots), left()]).toEqual([new Set(slots), 0]);
+  });
+
+  it('learns that a disk has room again, however little has changed', async () => {
+    const { story } = await changed();
+    await fillDisks(story, [...story.cluster.map.disks.keys()], 0.953);
+    const usageOf = () => Promise.resolve({ usedBytes: 0.946e12, pgIds: [], groupBytes: [] });
+    const context = story.context();
+    await reportUsage({ ...context, control: { usageOf } });
+    expect(conversionObstacle(context.view.map())).toBeNull();
+  });
+
+  it('does not look at old shards again each hour', async () => {
+    const { story, convert } = await changed();
+    story.cluster.nowMs += 14 * 3_600_000;
+    await convert();
+    story.cluster.nowMs += 2 * 3_600_000;
+    const lookUp = jest.spyOn(story.metadata, 'queryIndex');
+    await convert();
+    expect(lookUp).not.toHaveBeenCalled();
+  });
 
   it('converts an upload that commits after its group was done', async () => {
     const { story, old, convert } = await changed();

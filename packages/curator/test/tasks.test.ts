@@ -1,7 +1,8 @@
 import { seededRandom, StoreError, systemClock } from '@azimuth/common';
-import type { BlobRef } from '@azimuth/records';
+import type { BlobRef, OutboxKind } from '@azimuth/records';
 
 import { finishBucketDeletions, LIFTS_MAX } from '../src/buckets/finish-bucket-deletion';
+import type { CuratorContext } from '../src/curator-context';
 import { collectGarbage } from '../src/garbage/collect-garbage';
 import { collectOrphans, OrphanCandidates } from '../src/garbage/collect-orphans';
 import { backfillGroup } from '../src/moves/backfill';
@@ -290,6 +291,37 @@ describe('backfill', () => {
       expect(cluster.intactSlots(blob, LARGE_BYTES)).toEqual(ALL);
       if (isDone) break;
     }
+  });
+});
+
+describe('a rebuild that waits for another move of its group', () => {
+  it('has that move begin before the others', () => {
+    const pgIds = Array.from({ length: 20 }, (_, at) => at + 1);
+    cluster = new FakeCluster(pgIds.map((pgId) => ({ ...(pgId === 20 ? LARGE : SMALL), pgId })));
+    for (const pgId of pgIds)
+      cluster.setGroup(pgId, { backfill: { slot: 0, targetDiskId: 'n0d1' } });
+    cluster.setDisk('n5d0', 'lost');
+    expect(new Backfills().due(cluster.context())[0]?.id).toBe('20');
+  });
+});
+
+describe('an index group that does not answer', () => {
+  it.each<[OutboxKind, number, (context: CuratorContext) => Promise<void>]>([
+    ['repair', 1, (context) => repairOutbox(context, retries())],
+    ['restripe', 3, (context) => restripeOutbox(context, retries())],
+    ['garbage', 1, collectGarbage],
+  ])('does not stop the %s of another', async (kind, pgId, run) => {
+    const blob = cluster.putBlob(LARGE_BYTES, pgId, { slot: 1, isReferenced: kind !== 'garbage' });
+    const entry = cluster.addEntry(kind, blob, [0]);
+    cluster.nowMs += HOUR_MS;
+    let lists = 0;
+    cluster.gate = (call) => {
+      if (call === 'ListOutbox' && (lists += 1) === 1) throw new StoreError('UNAVAILABLE');
+    };
+    await run(cluster.context()).catch(() => undefined);
+    expect(cluster.outbox).not.toContain(entry);
+    // No verification may take the unread repairs for none.
+    expect(cluster.progress.backlog).toBeNull();
   });
 });
 
@@ -761,6 +793,18 @@ describe('reduced groups', () => {
     cluster.outbox = [];
     cluster.setNode('n2', 'down');
     expect(await retireAfter(cluster, LONG_MS)).toEqual([]);
+  });
+
+  it('cost one listed shard in minutes while they are not empty', async () => {
+    cluster.setGroup(3, { state: 'sealed' });
+    cluster.putBlob(LARGE_BYTES, 3);
+    const [sealed, calls] = [new SealedGroups(), [] as string[]];
+    cluster.gate = (call) => void calls.push(call);
+    for (const afterMs of [0, LONG_MS, 5_000, 5_000]) {
+      cluster.nowMs += afterMs;
+      await retireGroups(cluster.context(), sealed);
+    }
+    expect(calls).toEqual(['listShards']);
   });
 
   it('R2: stay when an outage took them into use between two looks', async () => {

@@ -1,7 +1,8 @@
 import type { ClusterView, StorageClient } from '@azimuth/clients';
 import type { Clock, Logger, Random } from '@azimuth/common';
 import type { Codec } from '@azimuth/erasure';
-import type { ZoneId } from '@azimuth/placement';
+import type { BlobId, ZoneId } from '@azimuth/placement';
+import { newBlobId } from '@azimuth/records';
 import type { BlobRef } from '@azimuth/records';
 
 import type { BlobDiscarder } from './blob-discarder';
@@ -17,6 +18,11 @@ export interface DataPathOptions {
    */
   readonly codec: Codec;
   readonly clock: Clock;
+  /**
+   * The time in the ids of new blobs; by default that of `clock`. Backups and the search for
+   * orphans rely on it. Signatures keep the clock of a gateway right, but not that of another role.
+   */
+  readonly blobTimeMs?: (() => number) | undefined;
   readonly random: Random;
   readonly logger: Logger;
   /** Zone of this process. Its shards are read first. */
@@ -33,4 +39,11 @@ export interface DataPathContext extends DataPathOptions {
   readonly readPool: StripePool;
   readonly discarder: BlobDiscarder;
   readonly pacing: ReadPacing;
+}
+
+export function nextBlobId(
+  { blobTimeMs, clock, random }: DataPathOptions,
+  indexSlot: number,
+): BlobId {
+  return newBlobId(indexSlot, blobTimeMs?.() ?? clock.wallMs(), random);
 }

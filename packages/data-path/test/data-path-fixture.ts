@@ -176,6 +176,7 @@ export function makeFixture(
     readonly arenaBytes?: number;
     readonly map?: ClusterMap;
     readonly onReadPressure?: () => void;
+    readonly blobTimeMs?: () => number;
   } = {},
 ): Fixture {
   const clock = new VirtualClock();
@@ -194,6 +195,7 @@ export function makeFixture(
     zone: 'a',
     onShardDamaged: (blob, shardIndex) => damaged.push(`${blob.blobId}/${shardIndex}`),
     onReadPressure: options.onReadPressure,
+    blobTimeMs: options.blobTimeMs,
   });
   const settle = async <T>(promise: Promise<T>): Promise<T> => {
     const progress = { isSettled: false };

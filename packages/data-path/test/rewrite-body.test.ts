@@ -1,3 +1,4 @@
+import { createdMsOfBlob } from '@azimuth/records';
 import type { BlobRef, VersionBody } from '@azimuth/records';
 
 import type { DataPath } from '../src/data-path';
@@ -27,6 +28,14 @@ async function archive(
   const options = { sizeBytes: bytes.length, indexSlot: 3, isCompressed: true };
   return { ...(await fixture.settle(rewriteBody(dataPath, body, options))), parts: null };
 }
+
+it.each([20_000, 5 * MIB])(
+  'dates a copy of %i bytes by the cluster, not by its own clock',
+  async (size) => {
+    const copy = await archive(makeFixture({ blobTimeMs: () => 1_234_000 }), makeBody(size));
+    expect(copy.blobs.map(({ blobId }) => createdMsOfBlob(blobId))).toEqual([1_234_000]);
+  },
+);
 
 describe('the copy of a body for an archive', () => {
   it.each([

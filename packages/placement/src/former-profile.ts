@@ -3,9 +3,9 @@ import { sumOf } from '@azimuth/common';
 import { kindOfProfile } from './choose-write-group';
 import { classProblem, mapOfClass } from './class-map';
 import { shardCount, SHARDS_PER_BLOB_MAX } from './cluster-map';
-import type { ClusterMap, DiskEntry, PlacementGroup, Profile, Usage } from './cluster-map';
+import type { ClusterMap, DiskEntry, DiskId, PlacementGroup, Profile, Usage } from './cluster-map';
 import { FILL_MAX } from './move-draft';
-import { disksInService, isDiskInService } from './place-slots';
+import { disksInService } from './place-slots';
 
 /** Above `FILL_MAX`, so that a change that was allowed can end also on uneven disks. */
 const CONVERSION_FILL_MAX = 0.95;
@@ -40,16 +40,25 @@ export function unconvertedGroups(map: ClusterMap): readonly PlacementGroup[] {
 }
 
 /**
- * Returns why the conversion must wait for room; null when it may go on. Its old shards stay until
- * they are collected, so it could take the last room from the writes of clients.
+ * True for a disk that gets no converted shards. The old ones stay until they are collected, so the
+ * conversion could take the last room from the writes of clients.
  */
-export function conversionObstacle(map: ClusterMap): string | null {
-  const { pool } = mapOfClass(map, undefined);
-  const isFull = ({ diskId, capacityBytes }: DiskEntry): boolean =>
-    (map.usage?.diskBytes.get(diskId) ?? 0) > CONVERSION_FILL_MAX * capacityBytes;
-  const full = [...map.disks.values()].find(
-    (disk) => disk.pool === pool && isFull(disk) && isDiskInService(map, disk.diskId),
-  );
+export function isTooFullToConvert({ disks, usage }: ClusterMap, diskId: DiskId): boolean {
+  const capacityBytes = disks.get(diskId)?.capacityBytes ?? Infinity;
+  return (usage?.diskBytes.get(diskId) ?? 0) > CONVERSION_FILL_MAX * capacityBytes;
+}
+
+/** Returns why the conversion must wait for room; null unless each of its targets is too full. */
+export function conversionObstacle(cluster: ClusterMap): string | null {
+  const map = mapOfClass(cluster, undefined);
+  let full: DiskEntry | undefined;
+  for (const { state, isReduced, zone, profile, slots } of map.groups.values()) {
+    if (state !== 'active' || isReduced || zone !== undefined) continue;
+    if (kindOfProfile(profile) === 'replica') continue;
+    const diskId = slots.find((each) => isTooFullToConvert(cluster, each));
+    if (diskId === undefined) return null;
+    full ??= map.disks.get(diskId);
+  }
   if (full === undefined) return null;
   return `the disk ${full.diskId} of ${full.nodeId} is over ${100 * CONVERSION_FILL_MAX} % full`;
 }

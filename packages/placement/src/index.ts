@@ -83,6 +83,7 @@ export {
   conversionObstacle,
   forecastProfile,
   isSuperseded,
+  isTooFullToConvert,
   profileChangeProblem,
   unconvertedGroups,
 } from './former-profile';

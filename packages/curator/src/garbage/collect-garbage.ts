@@ -4,7 +4,7 @@ import { isDiskReadable, isGivenUp } from '@azimuth/placement';
 import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
 import type { BlobRef, OutboxEntry } from '@azimuth/records';
 
-import { indexGroups } from '../curator-context';
+import { forEachIndexGroup, indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 import { acknowledge, isOurs, outboxPages, resolveBlobs } from '../outbox';
 import { addressOf } from '../shards/blob-shards';
@@ -20,10 +20,9 @@ const DELETIONS_IN_PARALLEL = 8;
  * repeated, which is harmless. A blob that a retained backup may name waits for that backup.
  */
 export async function collectGarbage(context: CuratorContext): Promise<void> {
-  const groups = indexGroups(context);
   // A group that has split has a new name. Its garbage must not count under both.
-  context.holds.forgetGarbage(groups);
-  for (const indexGroup of groups) await collectGroup(context, indexGroup);
+  context.holds.forgetGarbage(indexGroups(context));
+  await forEachIndexGroup(context, (indexGroup) => collectGroup(context, indexGroup));
 }
 
 async function collectGroup(context: CuratorContext, indexGroup: string): Promise<void> {

@@ -1,6 +1,6 @@
 import { mapLimited } from '@azimuth/common';
 
-import { indexGroups } from '../curator-context';
+import { forEachIndexGroup } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 
 const PAGE_VERSIONS = 500;
@@ -11,7 +11,7 @@ const PAGE_PAUSE_MS = 50;
 /** Completes the restores whose delay has passed, and ends those whose days are over (S-8). */
 export async function settleRestores(context: CuratorContext): Promise<void> {
   const { metadata, clock, signal } = context;
-  for (const group of indexGroups(context)) {
+  await forEachIndexGroup(context, async (group) => {
     const query = { nowMs: context.leaderNowMs(), limit: PAGE_VERSIONS };
     for (;;) {
       const due = await metadata.queryIndex(group, 'ListDueRestores', query, { signal });
@@ -21,5 +21,5 @@ export async function settleRestores(context: CuratorContext): Promise<void> {
       );
       await clock.sleep(PAGE_PAUSE_MS, signal);
     }
-  }
+  });
 }

@@ -1,10 +1,18 @@
-import { conversionObstacle, hasWholeGroup, isSuperseded, mapOfClass } from '@azimuth/placement';
+import {
+  conversionObstacle,
+  hasWholeGroup,
+  isSuperseded,
+  isTooFullToConvert,
+  mapOfClass,
+} from '@azimuth/placement';
+import type { PlacementGroup } from '@azimuth/placement';
 import type { Clock } from '@azimuth/common';
 
 import { isCurrent, ownsGroup } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 import { RetrySchedule } from '../schedules/retry-schedule';
-import { readableDisks } from '../shards/group-listing';
+import { ALL_BLOBS, readableDisks } from '../shards/group-listing';
+import type { BlobSpan } from '../shards/group-listing';
 import { moveBlobsOut } from './empty-groups';
 
 /** A group with a blob that cannot move is listed again after this time. */
@@ -20,6 +28,8 @@ const RECHECK_MS = 3_600_000;
 export class Conversion {
   readonly #unfinished: RetrySchedule;
   readonly #finished: RetrySchedule;
+  /** By group, when a pass began that left no blob in it. */
+  readonly #clearedMs = new Map<number, number>();
   #obstacle: string | null = null;
 
   constructor(clock: Clock) {
@@ -34,6 +44,7 @@ export class Conversion {
       .filter((group) => isSuperseded(view.map(), group))
       .sort((a, b) => Number(a.isConverted ?? false) - Number(b.isConverted ?? false));
     const mustWait = (): boolean => this.#mustWait(context);
+    const isAvoided = (diskId: string): boolean => isTooFullToConvert(view.map(), diskId);
     for (const group of superseded) {
       const { pgId, slots, isConverted = false } = group;
       const id = String(pgId);
@@ -45,8 +56,12 @@ export class Conversion {
       const readable = readableDisks(view.map(), slots);
       if (readable.length < group.profile.k) continue;
       try {
-        const left = await moveBlobsOut(context, group, { readable, retries, mustWait });
-        if (left === 0 && readable.length === slots.length && !isConverted) {
+        const startMs = context.leaderNowMs();
+        const departure = { readable, retries, mustWait, isAvoided };
+        const left = await moveBlobsOut(context, group, departure, this.#spanOf(context, group));
+        const isCleared = left === 0 && readable.length === slots.length;
+        if (isCleared) this.#clearedMs.set(pgId, startMs);
+        if (isCleared && !isConverted) {
           await metadata.root('ConfirmConverted', { pgId }, { signal });
           this.#finished.postpone(id);
         }
@@ -56,6 +71,12 @@ export class Conversion {
       }
       schedule.postpone(id);
     }
+  }
+
+  /** Backups may hold the old shards for weeks. Only young blobs can be committed after a pass. */
+  #spanOf({ settings }: CuratorContext, { pgId, isConverted }: PlacementGroup): BlobSpan {
+    const clearedMs = isConverted === true ? (this.#clearedMs.get(pgId) ?? 0) : 0;
+    return { ...ALL_BLOBS, fromMs: Math.max(0, Math.floor(clearedMs - settings.sealedAgeMinMs)) };
   }
 
   #mustWait({ view, logger }: CuratorContext): boolean {

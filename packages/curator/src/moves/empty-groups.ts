@@ -9,7 +9,7 @@ import { indexGroupOfBlob, resolveBlobs } from '../outbox';
 import type { RetrySchedule } from '../schedules/retry-schedule';
 import { fenceLateWriters } from '../shards/fence-group';
 import { listGroup, readableDisks } from '../shards/group-listing';
-import type { ListedBlob } from '../shards/group-listing';
+import type { BlobSpan, ListedBlob } from '../shards/group-listing';
 import { moveBlob, targetGroup } from '../shards/move-blob';
 
 const COPIES_IN_PARALLEL = 8;
@@ -39,8 +39,10 @@ export async function emptyGroups(context: CuratorContext, retries: RetrySchedul
 interface Departure {
   readonly readable: readonly DiskId[];
   readonly retries: RetrySchedule;
-  /** Is asked before each blob. */
+  /** Is asked before each page. */
   readonly mustWait?: () => boolean;
+  /** True for a disk that must get no copy. */
+  readonly isAvoided?: (diskId: DiskId) => boolean;
 }
 
 async function emptyGroup(
@@ -57,9 +59,10 @@ export async function moveBlobsOut(
   context: CuratorContext,
   group: PlacementGroup,
   departure: Departure,
+  span?: BlobSpan,
 ): Promise<number> {
   const outcomes = new Map<Outcome, number>();
-  for await (const page of listGroup(context, group, departure.readable)) {
+  for await (const page of listGroup(context, group, departure.readable, span)) {
     // A group takes hours, and another curator may have taken it over.
     if (!ownsGroup(context, group) || departure.mustWait?.() === true) return page.length;
     for (const outcome of await emptyPage(context, group, page, departure))
@@ -91,7 +94,7 @@ async function emptyPage(
   context: CuratorContext,
   group: PlacementGroup,
   page: readonly ListedBlob[],
-  { retries, mustWait }: Departure,
+  { retries, isAvoided }: Departure,
 ): Promise<Outcome[]> {
   const due = page.filter(({ blob }) => retries.isDue(blob.blobId));
   const resolved = await resolveBlobs(context, due);
@@ -101,8 +104,8 @@ async function emptyPage(
     if (blob === undefined) return 'left';
     if (blob.pgId !== group.pgId) return 'unreferenced';
     context.signal.throwIfAborted();
-    const target = targetGroup(context, blob, group.zone);
-    if (target === null || mustWait?.() === true) return 'left';
+    const target = targetGroup(context, blob, group.zone, isAvoided);
+    if (target === null) return 'left';
     try {
       const isMoved = await moveBlob(context, indexGroupOfBlob(context, blobId), blob, target);
       return isMoved ? 'moved' : 'left';

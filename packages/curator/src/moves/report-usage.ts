@@ -1,8 +1,9 @@
 import { measureUsage } from '@azimuth/clients';
+import { isTooFullToConvert } from '@azimuth/placement';
 
 import type { CuratorContext } from '../curator-context';
 
-/** Each report goes to all gateways, so it waits until a disk has changed by this part. */
+/** Each report goes to all gateways. It waits until a disk changes by this part, or has room again. */
 const CHANGE_MIN = 0.01;
 
 interface UsageContext {
@@ -23,7 +24,9 @@ export async function reportUsage({
   const { slotBytes, diskBytes } = await measureUsage(map, (node, diskId) =>
     control.usageOf(node, diskId, signal).catch(() => null),
   );
+  const measured = { ...map, usage: { slotBytes, diskBytes } };
   const hasChanged = [...map.disks.values()].some(({ diskId, capacityBytes }) => {
+    if (isTooFullToConvert(map, diskId) && !isTooFullToConvert(measured, diskId)) return true;
     const changeBytes = (diskBytes.get(diskId) ?? 0) - (map.usage?.diskBytes.get(diskId) ?? 0);
     return Math.abs(changeBytes) > CHANGE_MIN * capacityBytes;
   });

@@ -2,7 +2,7 @@ import { isUnreferenced } from '@azimuth/clients';
 import { mapLimited } from '@azimuth/common';
 import type { OutboxEntry } from '@azimuth/records';
 
-import { indexGroups } from '../curator-context';
+import { forEachIndexGroup } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 import { acknowledge, isOurs, outboxPages, resolveBlobs } from '../outbox';
 import type { RetrySchedule } from '../schedules/retry-schedule';
@@ -17,7 +17,7 @@ export async function restripeOutbox(
   context: CuratorContext,
   retries: RetrySchedule,
 ): Promise<void> {
-  for (const indexGroup of indexGroups(context)) {
+  await forEachIndexGroup(context, async (indexGroup) => {
     let wasFruitless = false;
     for await (const entries of outboxPages(context, indexGroup, 'restripe')) {
       if (wasFruitless) await context.clock.sleep(FRUITLESS_PAGE_PAUSE_MS, context.signal);
@@ -28,7 +28,7 @@ export async function restripeOutbox(
       await restripePage(context, indexGroup, due, retries);
       wasFruitless = ours.length > 0 && due.length === 0;
     }
-  }
+  });
 }
 
 async function restripePage(

@@ -1,3 +1,4 @@
+import { getOrAdd } from '@azimuth/common';
 import { isGivenUp, isRemovable, isToBeEmptied } from '@azimuth/placement';
 import type { PlacementGroup } from '@azimuth/placement';
 import { OUTBOX_KIND_NAMES } from '@azimuth/records';
@@ -5,8 +6,15 @@ import { OUTBOX_KIND_NAMES } from '@azimuth/records';
 import { indexGroups, isCurrent } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 import { outboxPages } from '../outbox';
+import { readableNodeOf } from '../shards/blob-shards';
 import { fenceLateWriters } from '../shards/fence-group';
-import { disksOfGroup, listGroup, readableDisks } from '../shards/group-listing';
+import { disksOfGroup, readableDisks } from '../shards/group-listing';
+
+/**
+ * A group is looked at again after this share of its least age. Thousands can wait for weeks,
+ * during a change of the profile.
+ */
+const RECHECK_SHARE = 1 / 100;
 
 /**
  * Remembers how long this curator has seen each group sealed without interruption. The view creates
@@ -15,28 +23,27 @@ import { disksOfGroup, listGroup, readableDisks } from '../shards/group-listing'
  * which only delays the removal.
  */
 export class SealedGroups {
-  readonly #since = new Map<number, { readonly group: PlacementGroup; readonly sinceMs: number }>();
+  /** By the monotonic clock. */
+  readonly #due = new Map<number, { readonly group: PlacementGroup; dueMs: number }>();
 
-  /** Groups to remove that have been sealed for long enough, by the monotonic clock. */
-  old(context: CuratorContext): readonly PlacementGroup[] {
+  /** Groups to remove that have been sealed for long enough, and were not returned just now. */
+  due(context: CuratorContext): readonly PlacementGroup[] {
     const nowMs = context.clock.monotonicMs();
     const map = context.view.map();
     const { groups } = map;
-    for (const [pgId, { group }] of this.#since) {
-      if (groups.get(pgId) !== group) this.#since.delete(pgId);
-    }
-    const retired = [...groups.values()].filter(
-      (group) => group.backfill === null && isRemovable(map, group),
-    );
-    for (const group of retired) {
-      if (!this.#since.has(group.pgId)) this.#since.set(group.pgId, { group, sinceMs: nowMs });
+    for (const [pgId, { group }] of this.#due) {
+      if (groups.get(pgId) !== group) this.#due.delete(pgId);
     }
     const { sealedAgeMinMs, leavingAgeMinMs } = context.settings;
-    return retired.filter(({ pgId, zone }) => {
-      const sealedMs = nowMs - (this.#since.get(pgId)?.sinceMs ?? nowMs);
+    return [...groups.values()].filter((group) => {
+      if (group.backfill !== null || !isRemovable(map, group)) return false;
       // A shorter time is enough for one-zone groups: a gateway never acknowledges a write to such
       // a group when it knows that the group is being emptied.
-      return sealedMs > (zone === undefined ? sealedAgeMinMs : leavingAgeMinMs);
+      const ageMinMs = group.zone === undefined ? sealedAgeMinMs : leavingAgeMinMs;
+      const entry = getOrAdd(this.#due, group.pgId, () => ({ group, dueMs: nowMs + ageMinMs }));
+      if (nowMs <= entry.dueMs) return false;
+      entry.dueMs = nowMs + RECHECK_SHARE * ageMinMs;
+      return true;
     });
   }
 }
@@ -49,13 +56,13 @@ export class SealedGroups {
  * meanwhile is kept.
  */
 export async function retireGroups(context: CuratorContext, sealed: SealedGroups): Promise<void> {
-  for (const group of sealed.old(context)) {
-    if (!(await isEmpty(context, group)) || (await isInAnOutbox(context, group.pgId))) continue;
-    if (group.zone !== undefined) {
-      await fenceLateWriters(context, group);
-      if (!(await isEmpty(context, group))) continue;
-    }
-    if (!isCurrent(context, group)) continue;
+  const empty: PlacementGroup[] = [];
+  for (const group of sealed.due(context)) if (await isEmpty(context, group)) empty.push(group);
+  if (empty.length === 0) return;
+  const inOutboxes = await groupsInOutboxes(context);
+  for (const group of empty.filter(({ pgId }) => !inOutboxes.has(pgId))) {
+    if (group.zone !== undefined) await fenceLateWriters(context, group);
+    if (!(await isEmpty(context, group)) || !isCurrent(context, group)) continue;
     await context.metadata.root('RemoveGroup', { pgId: group.pgId }, { signal: context.signal });
     context.logger.info({ pgId: group.pgId }, 'removed an empty placement group');
   }
@@ -80,17 +87,37 @@ async function isEmpty(context: CuratorContext, group: PlacementGroup): Promise<
       silent.length <= group.profile.k &&
       silent.every((diskId) => isGivenUp(map, diskId)));
   if (!isProven) return false;
-  const first = await listGroup(context, group, readable).next();
-  return first.done === true;
+  for (const diskId of readable) if (await mayHaveShards(context, group, diskId)) return false;
+  return true;
 }
 
-async function isInAnOutbox(context: CuratorContext, pgId: number): Promise<boolean> {
+/** True also for a disk that fails, so that it keeps no other group. */
+async function mayHaveShards(
+  { storage, view, logger, signal }: CuratorContext,
+  { pgId }: PlacementGroup,
+  diskId: string,
+): Promise<boolean> {
+  const node = readableNodeOf(view.map(), diskId);
+  if (node === null) return true;
+  try {
+    const query = { diskId, pgId, afterBlobId: null, limit: 1 };
+    const { shards, isTruncated } = await storage.listShards(node, query, signal);
+    return shards.length > 0 || isTruncated;
+  } catch (error) {
+    signal.throwIfAborted();
+    logger.info({ pgId, diskId, error }, 'cannot tell whether a placement group is empty');
+    return true;
+  }
+}
+
+async function groupsInOutboxes(context: CuratorContext): Promise<ReadonlySet<number>> {
+  const pgIds = new Set<number>();
   for (const indexGroup of indexGroups(context)) {
     for (const kind of OUTBOX_KIND_NAMES) {
       for await (const entries of outboxPages(context, indexGroup, kind)) {
-        if (entries.some(({ blob }) => blob.pgId === pgId)) return true;
+        for (const { blob } of entries) pgIds.add(blob.pgId);
       }
     }
   }
-  return false;
+  return pgIds;
 }

@@ -54,11 +54,15 @@ export class Backfills {
     for (const id of this.#failures.keys()) if (!ids.has(id)) this.#failures.delete(id);
     const stuck = new Set(this.stuck(context).map(({ pgId }) => pgId));
     const fresh = groups.filter((group) => !stuck.has(group.pgId) && ownsGroup(context, group));
-    const isUrgent = ({ slots, backfill }: PlacementGroup): boolean => {
-      const from = slots[backfill?.slot ?? 0] ?? '';
-      return !isDiskReadable(map, from) || map.disks.get(from)?.state === 'fenced';
-    };
-    const others = fresh.filter((group) => !isUrgent(group)).slice(0, COPIES_IN_PARALLEL);
+    const isOut = (diskId = ''): boolean =>
+      !isDiskReadable(map, diskId) || map.disks.get(diskId)?.state === 'fenced';
+    const isUrgent = ({ slots, backfill }: PlacementGroup) => isOut(slots[backfill?.slot ?? 0]);
+    // A group moves one slot at a time, so the rebuild of another one waits for such a move.
+    const isInTheWay = ({ slots }: PlacementGroup) => Number(slots.some(isOut));
+    const others = fresh
+      .filter((group) => !isUrgent(group))
+      .sort((a, b) => isInTheWay(b) - isInTheWay(a))
+      .slice(0, COPIES_IN_PARALLEL);
     return [...fresh.filter(isUrgent), ...others].map((group) => ({
       id: String(group.pgId),
       account: isUrgent(group) ? 'urgent' : 'voluntary',

@@ -1,6 +1,6 @@
 import { windowMsOf } from '@azimuth/bucket-rules';
 
-import { indexGroups } from '../curator-context';
+import { forEachIndexGroup } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 
 /** So many commands for a bucket in one round, so that a large one keeps no other waiting. */
@@ -14,7 +14,9 @@ export async function expireWindows(context: CuratorContext): Promise<void> {
   for (let hasMore = true; hasMore;) {
     await forgetBuckets(context);
     hasMore = false;
-    for (const group of indexGroups(context)) hasMore = (await expireIn(context, group)) || hasMore;
+    await forEachIndexGroup(context, async (group) => {
+      if (await expireIn(context, group)) hasMore = true;
+    });
   }
 }
 

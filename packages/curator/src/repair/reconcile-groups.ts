@@ -6,6 +6,7 @@ import { BLOB_TIME_END_MS } from '@azimuth/records';
 import type { CuratorContext } from '../curator-context';
 import { dueChecks, runChecks } from '../schedules/group-checks';
 import type { CheckPass } from '../schedules/group-checks';
+import type { RetrySchedule } from '../schedules/retry-schedule';
 import { readableNodeOf } from '../shards/blob-shards';
 import type { ShardDigest } from '../storage-control';
 import { findMissingShards } from './find-missing-shards';
@@ -19,9 +20,17 @@ const NARROWING = 8;
 /**
  * Finds missing shards in the groups of a disk that has returned, and in every group once in a
  * period. It compares digests of the slots, and lists only the spans in which they differ.
+ *
+ * @param periodic paces the search for periods that have ended. It has `root` read all checks, and
+ *   any change of a bucket wakes this job.
  */
-export async function reconcileGroups(context: CuratorContext): Promise<void> {
-  const { checks } = await dueChecks(context, ['reconcile'], context.settings.reconcileIntervalMs);
+export async function reconcileGroups(
+  context: CuratorContext,
+  periodic: RetrySchedule,
+): Promise<void> {
+  const periodMs = periodic.isDue('') ? context.settings.reconcileIntervalMs : null;
+  if (periodMs !== null) periodic.postpone('');
+  const { checks } = await dueChecks(context, ['reconcile'], periodMs);
   await runChecks(context, checks, GROUPS_IN_PARALLEL, (pass) => reconcileGroup(context, pass));
 }
 

@@ -1,10 +1,10 @@
 import { isUnreferenced } from '@azimuth/clients';
-import { groupBy, hasCode, mapLimited } from '@azimuth/common';
+import { groupBy, hasCode, isBug, mapLimited } from '@azimuth/common';
 import { isDiskWritable, isLostInZone, isToBeEmptied } from '@azimuth/placement';
 import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
 import type { OutboxEntry } from '@azimuth/records';
 
-import { indexGroups } from '../curator-context';
+import { forEachIndexGroup } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 import { acknowledge, isOurs, outboxPages, resolveBlobs } from '../outbox';
 import type { RetrySchedule } from '../schedules/retry-schedule';
@@ -47,11 +47,11 @@ export async function repairOutbox(
 ): Promise<void> {
   const { clock, view, signal } = context;
   const { version } = view.map();
-  const { fresh, failed, entries } = await readRepairs(context, retries, queueEntriesMax);
+  const { fresh, failed, entries, answered } = await readRepairs(context, retries, queueEntriesMax);
   const paidMs = clock.monotonicMs() + entries * ROUND_MS_PER_ENTRY;
   const endMs = Math.max(paidMs, clock.monotonicMs() + ROUND_MS);
   const queued = inTurns(fresh.drain(CHUNK_ENTRIES), failed.drain(RETRIES_ENTRIES));
-  for (const chunks of [queued, overflow(context, retries, fresh.droppedLevel)]) {
+  for (const chunks of [queued, overflow(context, answered, retries, fresh.droppedLevel)]) {
     for await (const chunk of chunks) {
       await repairChunk(context, chunk, retries);
       if (clock.monotonicMs() > endMs) return;
@@ -63,7 +63,10 @@ export async function repairOutbox(
     await view.waitForChange(restMs, signal);
 }
 
-/** Counts the backlog, and returns the entries that this curator can repair now. */
+/**
+ * Counts the backlog, and returns the entries that this curator can repair now. An index group that
+ * fails stops no repair in another. The backlog is then unknown, and the last one stays.
+ */
 export async function readRepairs(
   context: CuratorContext,
   retries: RetrySchedule,
@@ -75,7 +78,7 @@ export async function readRepairs(
     new RiskQueue(queueEntriesMax, ({ createdMs }) => createdMs);
   const [fresh, failed] = [makeQueue(), makeQueue()];
   let entries = 0;
-  for await (const page of repairPages(context)) {
+  const add = (page: readonly QueuedEntry[]): void => {
     entries += page.length;
     for (const entry of page) {
       const { blob, shardIndexes } = entry;
@@ -86,19 +89,30 @@ export async function readRepairs(
       if (!isOurs(context, entry) || !retries.isDue(entry.id) || !canProgress(map, entry)) continue;
       (retries.isPostponed(entry.id) ? failed : fresh).add(entry, level);
     }
+  };
+  const answered: string[] = [];
+  try {
+    await forEachIndexGroup(context, async (indexGroup) => {
+      for await (const page of repairPages(context, [indexGroup])) add(page);
+      answered.push(indexGroup);
+    });
+    context.progress.setBacklog(backlog);
+  } catch (error) {
+    if (answered.length === 0 || isBug(error) || context.signal.aborted) throw error;
+    context.logger.warn({ error }, 'cannot read the repairs of an index group; the others go on');
   }
-  context.progress.setBacklog(backlog);
-  return { fresh, failed, entries };
+  return { fresh, failed, entries, answered };
 }
 
 /** Reads the entries up to a risk level for which the queue had no room, as they are needed. */
 async function* overflow(
   context: CuratorContext,
+  indexGroups: readonly string[],
   retries: RetrySchedule,
   level: number | null,
 ): AsyncGenerator<readonly QueuedEntry[]> {
   if (level === null) return;
-  for await (const page of repairPages(context)) {
+  for await (const page of repairPages(context, indexGroups)) {
     const map = context.view.map();
     yield page.filter(
       (entry) =>
@@ -110,8 +124,11 @@ async function* overflow(
   }
 }
 
-async function* repairPages(context: CuratorContext): AsyncGenerator<readonly QueuedEntry[]> {
-  for (const indexGroup of indexGroups(context)) {
+async function* repairPages(
+  context: CuratorContext,
+  indexGroups: readonly string[],
+): AsyncGenerator<readonly QueuedEntry[]> {
+  for (const indexGroup of indexGroups) {
     for await (const page of outboxPages(context, indexGroup, 'repair'))
       yield page.map((entry) => ({ ...entry, indexGroup }));
   }

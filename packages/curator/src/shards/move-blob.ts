@@ -1,6 +1,6 @@
 import { StoreError } from '@azimuth/common';
 import { chooseWriteGroup, isGroupWhole, isReducedIn, mapOfClass } from '@azimuth/placement';
-import type { ClusterMap, GroupKind, PlacementGroup, ZoneId } from '@azimuth/placement';
+import type { ClusterMap, DiskId, GroupKind, PlacementGroup, ZoneId } from '@azimuth/placement';
 import { indexSlotOfBlob, newBlobId } from '@azimuth/records';
 import type { BlobRef } from '@azimuth/records';
 
@@ -14,11 +14,14 @@ import { copyBlob } from './blob-copy';
  * inside one zone, first in that zone. Such a group may be of either kind, because the nodes of one
  * zone often allow only copies. Returns null if there is no such group. For a blob of an interim
  * group, every whole group is an improvement.
+ *
+ * @param isAvoided true for a disk that must get no shard
  */
 export function targetGroup(
   context: CuratorContext,
   blob: BlobRef,
   oneZoneFrom?: ZoneId,
+  isAvoided: (diskId: DiskId) => boolean = () => false,
 ): PlacementGroup | null {
   const cluster = context.view.map();
   const source = cluster.groups.get(blob.pgId);
@@ -28,10 +31,10 @@ export function targetGroup(
   const group = chooseWriteGroup(map, {
     kind,
     oneZoneFrom: isInterim ? undefined : oneZoneFrom,
-    isSuspect: (diskId) => context.view.isSuspect(diskId),
+    isSuspect: (diskId) => context.view.isSuspect(diskId) || isAvoided(diskId),
     random: context.random,
   });
-  if (group === null || !isGroupWhole(map, group)) return null;
+  if (group === null || !isGroupWhole(map, group) || group.slots.some(isAvoided)) return null;
   return isInterim || !isReducedIn(group, kind) ? group : null;
 }
 

@@ -2,9 +2,9 @@ import { hasCode } from '@azimuth/common';
 import type { ByteSource } from '@azimuth/common';
 import { SHARDS_MAX, VECTOR_BYTES } from '@azimuth/erasure';
 import { stripeLayout } from '@azimuth/placement';
-import { newBlobId } from '@azimuth/records';
 
 import { readExactly } from '../body-length';
+import { nextBlobId } from '../data-path-context';
 import type { DataPathContext } from '../data-path-context';
 import { chooseGroup, GROUP_WAIT_MS } from './choose-group';
 import type { BlobWrite } from './choose-group';
@@ -70,7 +70,7 @@ async function attemptOnce(
   const needed = parityBytes(sizeBytes, chosen);
   const extra =
     needed > buffer.parityRoom ? await context.writePool.allocate(needed, signal, sender) : null;
-  const blobId = newBlobId(indexSlot, context.clock.wallMs(), context.random);
+  const blobId = nextBlobId(context, indexSlot);
   const writer = new StripeWriter(context, chosen, { blobId, sizeBytes, sender }, signal);
   try {
     const { profile, fullStripes, blockBytes, tailBlockBytes } = writer.layout;

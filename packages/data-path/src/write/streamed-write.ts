@@ -1,8 +1,8 @@
 import { hasCode, offAbort, onAbort, StoreError } from '@azimuth/common';
 import type { ByteSource } from '@azimuth/common';
-import { newBlobId } from '@azimuth/records';
 
 import { wrongLength } from '../body-length';
+import { nextBlobId } from '../data-path-context';
 import type { DataPathContext } from '../data-path-context';
 import { readBlob } from '../read-object';
 import { chooseGroup } from './choose-group';
@@ -154,7 +154,7 @@ class StreamedWrite {
   #open(chosen: ChosenGroup): StripePipeline {
     const context = this.#context;
     const { indexSlot, sizeBytes, sender, signal } = this.#options;
-    const blobId = newBlobId(indexSlot, context.clock.wallMs(), context.random);
+    const blobId = nextBlobId(context, indexSlot);
     const blob = { blobId, sizeBytes, sender };
     const writer = new StripeWriter(context, chosen, blob, signal, 'streamed');
     return new StripePipeline(context, writer, sender);
