@@ -64,8 +64,7 @@ export function openDisk(path: string, parts: DiskParts, opening: Opening): Prom
     const starts = new CrashLoopDetector(join(path, 'index.starts'), counting);
     onClose(() => starts.end());
     const store = await openStoreOf(options, starts, () => metrics.onIndexDiscarded(diskId));
-    // An I/O error says nothing about the mount.
-    const isPresent = () => isMounted(limitedDisk(files, queue), diskId).catch(() => true);
+    const isPresent = () => isMounted(limitedDisk(files, queue), diskId);
     // A checkpoint goes by paths, which may lead to another disk now.
     onClose(async () => store.close(await isPresent()));
     const pace = {

@@ -1,4 +1,4 @@
-import { cp, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
@@ -7,6 +7,8 @@ import { seededRandom, silentLogger } from '@azimuth/common';
 import { VirtualClock } from '@azimuth/testkit';
 
 import { DiskKeeper } from '../src/disk-keeper';
+import { isMounted } from '../src/disk/disk-identity';
+import { FileDisk } from '../src/disk/file-disk';
 import { openDisk } from '../src/open-disk';
 import type { DiskParts } from '../src/open-disk';
 import { storageConfigSchema } from '../src/storage-config';
@@ -19,6 +21,7 @@ afterEach(() => rm(root, { recursive: true }));
 
 function keep(path: string, seed: number) {
   const clock = new VirtualClock();
+  let isServed = false;
   const metadataPeers = [{ nodeId: 'm', zone: OWNER.zone, host: '127.0.0.1', port: 1 }];
   const address = { host: '127.0.0.1', rpcPort: 0, bulkPort: 0, adminPort: 0, metadataPeers };
   const parts: DiskParts = {
@@ -29,7 +32,10 @@ function keep(path: string, seed: number) {
       lowSpaceBytes: 0,
     }),
     metrics: createStorageMetrics(new Map()),
-    serve: () => () => undefined,
+    serve: () => {
+      isServed = true;
+      return () => void (isServed = false);
+    },
     clock,
     random: seededRandom(seed),
     logger: silentLogger,
@@ -40,8 +46,9 @@ function keep(path: string, seed: number) {
     path,
     open: (opening) => openDisk(path, parts, opening),
   });
-  const until = async (state: string): Promise<void> => {
-    while (keeper.report()?.statistics.state !== state) {
+  // The virtual clock outruns the real disk, which is then also down as one that hangs.
+  const until = async (state: 'online' | 'down'): Promise<void> => {
+    while (keeper.report()?.statistics.state !== state || isServed !== (state === 'online')) {
       await clock.runUntil(clock.monotonicMs() + 100);
       await setImmediate();
     }
@@ -60,12 +67,20 @@ it.each<[string, (path: string) => Promise<void>]>([
   await rename(path, away);
   await replace(path);
   await until('down');
-  // This fails unless the mount point is still empty.
+  await rm(path, { recursive: true, force: true });
   await rename(away, path);
   await until('online');
   expect(keeper.report()?.diskId).toBe(before?.diskId);
   expect(keeper.report()?.openingId).not.toBe(before?.openingId);
   await keeper.close();
+});
+
+it.each([
+  ['disk.json', true],
+  ['another file', false],
+])('a directory with only a rotten %s counts as mounted: %s', async (name, expected) => {
+  await writeFile(join(root, name), 'rot');
+  expect(await isMounted(new FileDisk(root), 'ours')).toBe(expected);
 });
 
 it('writes no last checkpoint onto another disk that has taken the path', async () => {

@@ -2,7 +2,7 @@ import { requireFormat, SET_ASIDE, StoreError } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import type { DiskId } from '@azimuth/placement';
 
-import { nullIfMissing, readWhole } from './disk';
+import { isSystemError, nullIfMissing, readWhole } from './disk';
 import type { Disk } from './disk';
 import { checksumOf, draftOf, encodeSealed, replaceFile } from './replace-file';
 
@@ -84,13 +84,15 @@ export async function readDiskIdentity(disk: Disk): Promise<DiskIdentity | null>
   return decodeIdentity(bytes);
 }
 
-/** False when the path of a disk has no intact identity, or another one. Rejects on I/O errors. */
-export async function isMounted(disk: Disk, diskId: DiskId): Promise<boolean> {
-  const found = await readDiskIdentity(disk).catch((error: unknown) => {
-    if (error instanceof StoreError) return null;
-    return nullIfMissing(error);
-  });
-  return found?.diskId === diskId;
+/**
+ * False when the path of a disk has no identity, or another one. One that cannot be read says
+ * nothing about the mount, and must not keep the disk from being drained.
+ */
+export function isMounted(disk: Disk, diskId: DiskId): Promise<boolean> {
+  return readDiskIdentity(disk).then(
+    (found) => found?.diskId === diskId,
+    (error: unknown) => !isWrongDisk(error) && !isSystemError(error, 'ENOENT'),
+  );
 }
 
 /**
