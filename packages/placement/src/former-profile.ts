@@ -89,8 +89,8 @@ export function forecastProfile(map: ClusterMap, erasureProfile: Profile, usage:
   const usedBytes = sumOf(disks.map(({ diskId }) => usage.diskBytes.get(diskId) ?? 0));
   const afterBytes = Math.max(0, usedBytes - oldBytes) + newBytes;
   const problems = [profileChangeProblem(map, erasureProfile) ?? []].flat();
-  if (afterBytes > usedBytes && afterBytes > FILL_MAX * capacityBytes) {
-    const percent = Math.round((100 * afterBytes) / Math.max(1, capacityBytes));
+  if (capacityBytes > 0 && afterBytes > usedBytes && afterBytes > FILL_MAX * capacityBytes) {
+    const percent = Math.round((100 * afterBytes) / capacityBytes);
     problems.push(`not enough capacity: the disks would be ${percent} % full`);
   }
   return {

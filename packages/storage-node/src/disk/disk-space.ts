@@ -45,6 +45,11 @@ export class DiskSpace {
     return this.#options.capacityBytes ?? this.#measured.capacityBytes;
   }
 
+  /** The share of the capacity that takes no new shards. */
+  get fill(): number {
+    return 1 - (this.#freeBytes() - this.#options.lowSpaceBytes) / Math.max(1, this.capacityBytes);
+  }
+
   async measure(): Promise<void> {
     this.#measured = await this.#disk.freeSpace();
     this.#reservedSinceMeasure = 0;

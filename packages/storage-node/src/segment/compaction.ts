@@ -35,8 +35,13 @@ export interface CompactionAccess {
   settle(): Promise<boolean>;
 }
 
-/** Compaction rewrites a sealed shared segment with a smaller share of live bytes than this. */
-const LIVE_RATIO_MIN = 0.5;
+/**
+ * Compaction rewrites a sealed shared segment with a smaller share of live bytes than `liveRatio`.
+ * That rises between these two fills of the disk. So dead bytes cannot fill a disk, and one with
+ * room copies no more than it frees.
+ */
+const ROOMY = { fill: 0.8, liveRatio: 0.5 };
+const FULL = { fill: 0.95, liveRatio: 0.95 };
 /**
  * Each restart seals the open segment, which may be small. Compaction merges small segments when
  * there are at least this many.
@@ -44,16 +49,25 @@ const LIVE_RATIO_MIN = 0.5;
 const SMALL_SEGMENTS_MAX = 8;
 const COPIES_AT_A_TIME = 16;
 
-/** Returns the best segment to compact, or null if no segment needs compaction. */
+/**
+ * Returns the best segment to compact, or null if no segment needs compaction.
+ *
+ * @param fill the used share of the disk
+ */
 export function chooseSegment(
   segments: readonly Segment[],
   liveBytes: ReadonlyMap<number, number>,
   segmentBytesMax: number,
+  fill: number,
 ): Segment | null {
   const sealed = segments.filter(({ kind, isSealed }) => kind === 'shared' && isSealed);
-  let [worst, worstRatio]: [Segment | null, number] = [null, LIVE_RATIO_MIN];
+  const pressure = Math.min(1, Math.max(0, (fill - ROOMY.fill) / (FULL.fill - ROOMY.fill)));
+  const liveRatio = ROOMY.liveRatio + pressure * (FULL.liveRatio - ROOMY.liveRatio);
+  let [worst, worstRatio]: [Segment | null, number] = [null, liveRatio];
   for (const segment of sealed) {
-    const keptBytes = (liveBytes.get(segment.number) ?? 0) + segment.tombstoneBytes;
+    // Without its footer, each copy of a segment of tiny records would seem worth another.
+    const { number, tombstoneBytes, footerBytes = 0 } = segment;
+    const keptBytes = (liveBytes.get(number) ?? 0) + tombstoneBytes + footerBytes;
     const ratio = keptBytes / Math.max(1, segment.sizeBytes);
     if (ratio < worstRatio) [worst, worstRatio] = [segment, ratio];
   }

@@ -11,6 +11,7 @@ import {
   encodeRecordHeader,
   encodeSegmentHeader,
   entryBytes,
+  FOOTER_ENTRY_BYTES,
   SEGMENT_HEADER_BYTES,
 } from './segment-format';
 import type { RecordEntry, RecordHead, RecordTrailer, SegmentBinding } from './segment-format';
@@ -242,6 +243,7 @@ export function newBinding(context: SegmentContext, segment: number): SegmentBin
 
 /** Updates the counters of a segment after a new record. */
 export function noteEntry(segment: Segment, entry: RecordEntry): void {
+  segment.footerBytes = (segment.footerBytes ?? 0) + FOOTER_ENTRY_BYTES;
   if (entry.kind === 'shard') {
     segment.minSequence = Math.min(segment.minSequence, entry.sequence);
   } else {

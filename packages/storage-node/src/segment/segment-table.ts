@@ -22,6 +22,8 @@ export interface Segment extends SegmentName {
   sizeBytes: number;
   /** Bytes of tombstones. A tombstone stays until no segment holds an older record of any shard. */
   tombstoneBytes: number;
+  /** Of the entries in its footer. Unknown for a segment from before the last checkpoint. */
+  footerBytes?: number;
   /**
    * Smallest sequence of all shard records in it, including dead ones. Without any: the greatest
    * safe integer.

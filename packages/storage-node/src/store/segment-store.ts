@@ -630,6 +630,7 @@ export class SegmentStore implements ScrubSource {
       damaged: ({ id, attributes }, problem) =>
         this.#damage.note({ id, pgId: attributes.pgId, problem }),
       sequence: () => this.#sequence,
+      fill: () => this.#space.fill,
       drain: () => Promise.all(this.#operations),
       compacted: (freedBytes) => observer.compacted(freedBytes),
       check: async ({ id, segment, offsetBytes }) => {

@@ -34,6 +34,8 @@ export interface UpkeepAccess extends Omit<CompactionAccess, 'index' | 'settle'>
   readonly segmentBytesMax: number;
   readonly logger: Logger;
   sequence(): number;
+  /** The used share of the disk. */
+  fill(): number;
   /** Resolves when the changes of shards that are running now have ended. */
   drain(): Promise<unknown>;
   check(location: ShardLocation): Promise<void>;
@@ -110,7 +112,13 @@ export class StoreUpkeep {
     const { recordCount } = log;
     // The totals follow a record a little later than the log counts it.
     await this.#access.drain();
-    const segment = chooseSegment(context.table.all(), index.totals.liveBytes, segmentBytesMax);
+    const fill = this.#access.fill();
+    const segment = chooseSegment(
+      context.table.all(),
+      index.totals.liveBytes,
+      segmentBytesMax,
+      fill,
+    );
     if (segment === null) {
       this.#tidyAt = recordCount;
       return;

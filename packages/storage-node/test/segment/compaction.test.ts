@@ -3,6 +3,7 @@ import { makeShard, putShard, readShard } from '@azimuth/testkit';
 import type { ShardFixture } from '@azimuth/testkit';
 
 import type { SegmentStore } from '../../src/store/segment-store';
+import { silentObserver } from '../../src/store/store-observer';
 import { openStore, simMachine } from '../store-fixture';
 
 const random = seededRandom(12);
@@ -51,6 +52,42 @@ describe('compaction', () => {
     await compactAll(store);
     expect(store.statistics().usedBytes).toBeLessThan(before / 2);
     await expectContent(store, kept, gone);
+    await store.close();
+  });
+
+  it.each([
+    ['with room leaves', 4_000_000, false],
+    ['that is nearly full frees some of', 1_080_000, true],
+  ])('on a disk %s the dead third of its segments', async (_, capacityBytes, isFreed) => {
+    const store = await openStore(simMachine(1), {
+      ...SMALL,
+      space: { lowSpaceBytes: 0, capacityBytes },
+    });
+    const shards = Array.from({ length: 99 }, () => makeShard(random, { sizeBytes: 10_000 }));
+    for (const shard of shards) await putShard(store, shard);
+    const gone = shards.filter((_, at) => at % 3 === 0);
+    for (const { id } of gone) await store.delete(id);
+    const before = store.statistics().usedBytes;
+    await compactAll(store);
+    expect(store.statistics().usedBytes < 0.95 * before).toBe(isFreed);
+    await expectContent(
+      store,
+      shards.filter((shard) => !gone.includes(shard)),
+      gone,
+    );
+    await store.close();
+  });
+
+  it('does not copy tiny shards round and round on a full disk', async () => {
+    const compacted = jest.fn();
+    const space = { lowSpaceBytes: 0, capacityBytes: 410_000 };
+    const observer = { ...silentObserver, compacted };
+    const store = await openStore(simMachine(1), { ...SMALL, space, observer });
+    for (let count = 0; count < 1_000; count += 1)
+      await putShard(store, makeShard(random, { sizeBytes: 150 }));
+    await compactAll(store);
+    expect(store.statistics().usedBytes).toBeGreaterThan(0.9 * space.capacityBytes);
+    expect(compacted).not.toHaveBeenCalled();
     await store.close();
   });
 
