@@ -1,6 +1,6 @@
 import type { MetadataNodeEntry } from '@azimuth/records';
 
-import { membershipStep, wantedMember } from '../src/joining/membership-step';
+import { isDisplaced, membershipStep, wantedMember } from '../src/joining/membership-step';
 import { serverNameOf } from '../src/server-state';
 
 /** The first letter of a name is the zone. A question mark stands for a node that is joining. */
@@ -64,4 +64,15 @@ describe('a server whose directory differs from the record of the cluster', () =
     const nodes = [...own, nodeOf('b1'), nodeOf('c1')];
     expect(membershipStep(nodes, self, { hasLog, mayJoin: true })).toEqual(step);
   });
+});
+
+it.each([
+  ['to a zone without a voter is not retired', ['a1', 'b1', 'c1?'], 'none'],
+  ['to another server of its zone is retired', ['a1?', 'b1', 'c1'], 'retired'],
+  ['to nobody is retired', ['a1', 'b1', 'c1'], 'retired'],
+])('a voter that gives its seat %s', (_, names, membership) => {
+  const [self, others] = [nodeOf('a2'), names.map((name) => nodeOf(name))];
+  const wasDisplaced = isDisplaced([{ ...self, state: 'leaving' }, ...others], self);
+  const step = membershipStep(others, self, { hasLog: true, mayJoin: true, wasDisplaced });
+  expect(step).toEqual({ kind: 'give-up', membership });
 });

@@ -261,6 +261,9 @@ describe(`twelve servers (AZIMUTH_SEED=${SEED})`, () => {
     await expectAllObjects();
 
     await empty(BUCKET);
+    // A slot may have moved since the last search for strays, and the next is due only in an hour.
+    await kill(servers);
+    await Promise.all(servers.map(startOne));
     await soon(WAIT_MS, async () => {
       await pause(2_000);
       const { storage, ...status } = await first.status();

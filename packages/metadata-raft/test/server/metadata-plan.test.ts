@@ -2,7 +2,7 @@ import type { MetadataNodeEntry } from '@azimuth/records';
 import fc from 'fast-check';
 
 import type { GroupView, MetadataPlanInput } from '../../src/server/membership/group-view';
-import { planIntent } from '../../src/server/membership/metadata-intent';
+import { planIntent, requireLeaders } from '../../src/server/membership/metadata-intent';
 import type { IntentPlan } from '../../src/server/membership/metadata-intent';
 import { planMetadata } from '../../src/server/membership/metadata-plan';
 import type { MetadataStep } from '../../src/server/membership/metadata-plan';
@@ -240,6 +240,13 @@ describe('the intent of an operator', () => {
     expect(lines.at(-1)).toBe(
       'the cluster changes from 3 to 5 voters; it can survive the loss of 2 voters',
     );
+  });
+
+  it('refuses to remove a host whose group has no leader, which could never end', () => {
+    const host = { ...nodes[0]!, nodeId: 'a2', state: 'host', groups: ['index-1'] } as const;
+    const remove = (group: string) => requireLeaders([...nodes, host], ['a2'], [{ group }]);
+    expect(reasonOf(() => remove('index-0'))).toContain('index-1 has no leader');
+    expect(() => remove('index-1')).not.toThrow();
   });
 
   it('refuses what would lose a quorum, fill one zone, or begin before the last change ended', () => {

@@ -20,13 +20,15 @@ interface OwnReplica {
   /** True for a replica from before the latest recovery. */
   readonly isSuperseded?: boolean;
   readonly mayJoin: boolean;
+  /** See {@link isDisplaced}. */
+  readonly wasDisplaced?: boolean;
 }
 
 /** Decides what a server does about its metadata node, given the cluster's record. Pure. */
 export function membershipStep(
   nodes: readonly MetadataNodeEntry[],
   self: MetadataPeer,
-  { hasLog, isSuperseded = false, mayJoin }: OwnReplica,
+  { hasLog, isSuperseded = false, mayJoin, wasDisplaced }: OwnReplica,
   indexGroups = 1,
 ): MembershipStep {
   // Unlike a node that an operator has removed, it is wanted again.
@@ -34,7 +36,8 @@ export function membershipStep(
   const entry = nodes.find(({ nodeId }) => nodeId === self.nodeId);
   const former = formerOf(nodes, self);
   if (entry === undefined) {
-    if (hasLog) return { kind: 'give-up', membership: former === undefined ? 'retired' : 'none' };
+    const isRetired = former === undefined && wasDisplaced !== true;
+    if (hasLog) return { kind: 'give-up', membership: isRetired ? 'retired' : 'none' };
     return mayJoin || former !== undefined ? offer(nodes, self, indexGroups) : { kind: 'stay' };
   }
   // An old copy from before this server had a log. The id is spent.
@@ -44,6 +47,20 @@ export function membershipStep(
     return { kind: 'ask', add: [], remove: [former.nodeId] };
   }
   return { kind: 'run', isVoter: entry.state !== 'joining' };
+}
+
+/**
+ * True while this voter gives its seat to a zone that had none. Nobody wants its server gone, so it
+ * may hold index groups afterwards.
+ */
+export function isDisplaced(members: readonly MetadataNodeEntry[], self: MetadataPeer): boolean {
+  const nodes = members.filter((node) => !isIndexHost(node));
+  const countIn = (zone: string): number => nodes.filter((node) => node.zone === zone).length;
+  return (
+    nodes.some(({ nodeId, state }) => nodeId === self.nodeId && state === 'leaving') &&
+    nodes.some(({ zone, state }) => state === 'joining' && countIn(zone) === 1) &&
+    countIn(self.zone) > 1
+  );
 }
 
 function offer(

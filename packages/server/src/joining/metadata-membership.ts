@@ -22,12 +22,18 @@ import {
   metadataDirectory,
   setAside,
 } from './replica-directory';
-import { membershipStep, wantedMember } from './membership-step';
+import { isDisplaced, membershipStep, wantedMember } from './membership-step';
 import type { ServerContacts } from './server-contacts';
 
 const WATCH_MS = 10_000;
 const RETRY_MS = 500;
 const WAITS_FOR_NODE = 'the start of its metadata node';
+
+/** What earlier answers of the watch have told. */
+interface Known {
+  indexGroups: number;
+  wasDisplaced: boolean;
+}
 
 /**
  * Follows the metadata nodes of the cluster until `signal` aborts. Stores their addresses for the
@@ -50,7 +56,7 @@ export async function followMembership(
   });
   const disksAtStart = state.current.disks;
   let since = 0;
-  let indexGroups = 1;
+  const known: Known = { indexGroups: 1, wasDisplaced: false };
   let lastProblem = '';
   while (!signal.aborted) {
     try {
@@ -62,10 +68,10 @@ export async function followMembership(
       state.change({ disks: requiredDisks(disksAtStart, state.current.disks, answer.map) });
       const { metadataNodes } = answer.map;
       if (answer.map.settings !== undefined) {
-        ({ indexGroups } = answer.map.settings);
+        known.indexGroups = answer.map.settings.indexGroups;
         state.change({ applyVersion: answer.map.settings.applyVersion });
       }
-      if (metadataNodes.length > 0) await follow(context, metadataNodes, indexGroups, client);
+      if (metadataNodes.length > 0) await follow(context, metadataNodes, known, client);
       if (nodes.waitsFor === WAITS_FOR_NODE) nodes.waitsFor = null;
       await reportLostHistory(context, client);
       since = answer.version;
@@ -114,7 +120,7 @@ export function giveUpReplica(context: ServerContext, membership: 'none' | 'reti
 async function follow(
   context: ServerContext,
   members: readonly MetadataNodeEntry[],
-  indexGroups: number,
+  known: Known,
   client: MetadataAdministration,
 ): Promise<void> {
   const { config, state, nodes } = context;
@@ -123,20 +129,24 @@ async function follow(
     cluster: { ...state.cluster, metadataPeers: contactsOf(members) },
     indexHosts: hosts.length > 0 ? hosts : undefined,
   });
+  const self = ownPeer(context);
+  const isSettled = members.some((node) => node.nodeId === self.nodeId && node.state !== 'leaving');
+  known.wasDisplaced = !isSettled && (known.wasDisplaced || isDisplaced(members, self));
   const step = membershipStep(
     members,
-    ownPeer(context),
+    self,
     {
       hasLog: hasLog(config.data),
       isSuperseded: hasSupersededReplica(config.data, nodes.local.seen.recoveryEpoch),
       mayJoin: state.current.membership !== 'retired' && config.roles.includes('metadata'),
+      wasDisplaced: known.wasDisplaced,
     },
-    indexGroups,
+    known.indexGroups,
   );
   switch (step.kind) {
     case 'run':
       state.change({ membership: step.isVoter ? 'voter' : 'joining' });
-      if (nodes.names.includes('metadata')) return offerVote(members, ownPeer(context), client);
+      if (nodes.names.includes('metadata')) return offerVote(members, self, client);
       // The cluster counts on this node, so the server is not ready while its start fails.
       nodes.waitsFor ??= WAITS_FOR_NODE;
       return startReplica(context);
@@ -145,7 +155,7 @@ async function follow(
       await requireNoMissedRecovery(context, client);
       giveUpReplica(context, step.membership);
       await ensureCertificates(context);
-      return follow(context, members, indexGroups, client);
+      return follow(context, members, known, client);
     case 'ask':
       // Another server may have been quicker. The next map tells.
       await client.intend({ ...step, kind: 'change' }, false);

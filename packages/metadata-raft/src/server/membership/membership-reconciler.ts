@@ -19,7 +19,7 @@ import type { SweepOptions } from '../splits/sweep-groups';
 import { viewsOf } from './group-view';
 import { keepReplicas } from './keep-replicas';
 import type { KeepReplicasOptions } from './keep-replicas';
-import { planIntent } from './metadata-intent';
+import { planIntent, requireLeaders } from './metadata-intent';
 import { planMetadata } from './metadata-plan';
 import type { MetadataStep } from './metadata-plan';
 
@@ -106,6 +106,7 @@ export class MembershipReconciler {
     const isOffer = intent.kind === 'change' && intent.hosts === 'if-wanted';
     if (isOffer && !intent.add.every(({ zone }) => wantsIndexHost(nodes, zone, indexGroups)))
       return { lines: [] };
+    if (intent.kind === 'change') requireLeaders(nodes, intent.remove, viewsOf(statuses));
     const alive = new Set(statuses.map(({ nodeId }) => nodeId));
     const { put, remove, lines } = planIntent(nodes, intent, alive, zones);
     const isChange = put.length + remove.length > 0;

@@ -43,6 +43,26 @@ export function planIntent(
   return { ...plan, put: plan.put.map(promote) };
 }
 
+/**
+ * An index host can give away only a group that has a leader.
+ *
+ * @param led the groups whose leader answers now
+ * @throws StoreError INVALID_ARGUMENT (`reason`)
+ */
+export function requireLeaders(
+  nodes: readonly MetadataNodeEntry[],
+  remove: readonly string[],
+  led: readonly { readonly group: string }[],
+): void {
+  for (const { nodeId, groups = [] } of nodes.filter(isIndexHost)) {
+    const stopped = groups.find((name) => !led.some(({ group }) => group === name));
+    if (stopped === undefined || !remove.includes(nodeId)) continue;
+    refuse(
+      `${stopped} has no leader, so it cannot leave ${nodeId}; start its hosts, or see "Groups on several servers" in docs/operations/recovery.md`,
+    );
+  }
+}
+
 /** Hosts come and go at any time, because a group changes its voters only when that is safe. */
 function planHostChange(
   nodes: readonly MetadataNodeEntry[],
