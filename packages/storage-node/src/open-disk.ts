@@ -64,7 +64,8 @@ export function openDisk(path: string, parts: DiskParts, opening: Opening): Prom
     const starts = new CrashLoopDetector(join(path, 'index.starts'), counting);
     onClose(() => starts.end());
     const store = await openStoreOf(options, starts, () => metrics.onIndexDiscarded(diskId));
-    const isPresent = () => isMounted(limitedDisk(files, queue), diskId);
+    // An I/O error is no reason to close the disk.
+    const isPresent = () => isMounted(limitedDisk(files, queue), diskId).catch(() => true);
     // A checkpoint goes by paths, which may lead to another disk now.
     onClose(async () => store.close(await isPresent()));
     const pace = {

@@ -7,7 +7,7 @@ import { seededRandom, silentLogger } from '@azimuth/common';
 import { VirtualClock } from '@azimuth/testkit';
 
 import { DiskKeeper } from '../src/disk-keeper';
-import { isMounted } from '../src/disk/disk-identity';
+import { isMounted, requireMounted } from '../src/disk/disk-identity';
 import { FileDisk } from '../src/disk/file-disk';
 import { openDisk } from '../src/open-disk';
 import type { DiskParts } from '../src/open-disk';
@@ -81,6 +81,11 @@ it.each([
 ])('a directory with only a rotten %s counts as mounted: %s', async (name, expected) => {
   await writeFile(join(root, name), 'rot');
   expect(await isMounted(new FileDisk(root), 'ours')).toBe(expected);
+});
+
+it('allows no new directory while an I/O error hides whether the disk is mounted', async () => {
+  await mkdir(join(root, 'disk.json'));
+  await expect(requireMounted(new FileDisk(root), 'ours')).rejects.toThrow('EISDIR');
 });
 
 it('writes no last checkpoint onto another disk that has taken the path', async () => {

@@ -85,13 +85,17 @@ export async function readDiskIdentity(disk: Disk): Promise<DiskIdentity | null>
 }
 
 /**
- * False when the path of a disk has no identity, or another one. One that cannot be read says
- * nothing about the mount, and must not keep the disk from being drained.
+ * False when the path of a disk has no identity, or another one. A damaged one says nothing about
+ * the mount, and must not keep the disk from being drained. Rejects on I/O errors.
  */
 export function isMounted(disk: Disk, diskId: DiskId): Promise<boolean> {
   return readDiskIdentity(disk).then(
     (found) => found?.diskId === diskId,
-    (error: unknown) => !isWrongDisk(error) && !isSystemError(error, 'ENOENT'),
+    (error: unknown) => {
+      if (isSystemError(error, 'ENOENT') || isWrongDisk(error)) return false;
+      if (error instanceof StoreError) return true;
+      throw error;
+    },
   );
 }
 
