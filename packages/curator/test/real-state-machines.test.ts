@@ -378,7 +378,9 @@ describe('a change of the profile', () => {
       await conversion.run(context, story.retries());
       lookUp.mockRestore();
       expect((await story.currentBlob()).blobId).toBe(old.blobId);
-      expect(conversionObstacle(context.view.map())).toContain('over 95 % full');
+      expect(conversionObstacle(context.view.map())).toMatch(
+        /^the disk n\dd\d of n\d is over 95 % full$/,
+      );
 
       await fill(0.94);
       story.cluster.nowMs += 60_000;
