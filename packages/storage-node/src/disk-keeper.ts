@@ -6,6 +6,12 @@ import type { ShardStoreStatistics } from './store/shard-store';
 
 export const REOPEN_PAUSE_MS = 30_000;
 
+const REASONS = {
+  damage: 'shard index is damaged; opening the disk again',
+  unmount: 'the path no longer leads to its disk; check the mount',
+  space: 'shard index had run out of space; opening the disk again',
+};
+
 /** What a node knows about a disk that it has had open. */
 export interface DiskReport {
   readonly path: string;
@@ -30,6 +36,8 @@ export interface Opening {
   readonly onIndexDamaged: () => void;
   /** The path no longer leads to the disk. */
   readonly onUnmounted: () => void;
+  /** The index ran out of space, and has room now. */
+  readonly onSpaceFreed: () => void;
 }
 
 export interface DiskKeeperOptions {
@@ -42,8 +50,7 @@ export interface DiskKeeperOptions {
 
 /**
  * Keeps one disk open, whatever the other disks do. It tries again when the disk does not open, and
- * opens it anew when its index is damaged or its mount has gone. Meanwhile, and while it hangs, the
- * disk is `down`.
+ * opens it anew for one of the `REASONS`. Meanwhile, and while it hangs, the disk is `down`.
  */
 export class DiskKeeper {
   /** Settles with the first attempt to open the disk. */
@@ -85,26 +92,24 @@ export class DiskKeeper {
     const stopped = this.#stop.signal;
     let isIndexDamaged = false;
     for (let isFirst = true; !stopped.aborted; isFirst = false) {
-      const [damage, unmount] = [new AbortController(), new AbortController()];
+      const reopen = new AbortController();
       try {
         const disk = await this.#options.open({
           isFirst,
           isIndexDamaged,
-          onIndexDamaged: () => damage.abort(),
-          onUnmounted: () => unmount.abort(),
+          onIndexDamaged: () => reopen.abort(REASONS.damage),
+          onUnmounted: () => reopen.abort(REASONS.unmount),
+          onSpaceFreed: () => reopen.abort(REASONS.space),
         });
         this.#last = { disk, openingId: random.bytes(8).toString('hex') };
         this.#isOpen = true;
         onOpened();
         await new Promise<void>((resolve) => {
-          for (const signal of [stopped, damage.signal, unmount.signal]) onAbort(signal, resolve);
+          for (const signal of [stopped, reopen.signal]) onAbort(signal, resolve);
         });
         this.#isOpen = false;
-        isIndexDamaged = damage.signal.aborted;
-        if (isIndexDamaged)
-          logger.error({ path }, 'shard index is damaged; opening the disk again');
-        if (unmount.signal.aborted)
-          logger.error({ path }, 'the path no longer leads to its disk; check the mount');
+        isIndexDamaged = reopen.signal.reason === REASONS.damage;
+        if (reopen.signal.aborted) logger.error({ path }, String(reopen.signal.reason));
         await disk.close();
       } catch (error) {
         logger.error({ path, error }, 'cannot open a disk; it is down');

@@ -3,6 +3,7 @@ import { listenHostOf, startService } from '@azimuth/common';
 import { startRpcServer } from '@azimuth/rpc';
 
 import type { DiskGroup, DiskWiring } from './disk-group';
+import type { DiskReport } from './disk-keeper';
 import { surveyDisks } from './disk/survey-disks';
 import { followIncarnation, NodeMembership } from './node-membership';
 import { BulkSessions, newSessionSecret } from './server/bulk-sessions';
@@ -33,7 +34,7 @@ export function startStorageNode<Group extends DiskGroup>(
   const newIncarnation = (): string => random.bytes(8).toString('hex');
   let membership: NodeMembership | null = null;
   return startService(async (onClose) => {
-    const { found, unread } = await surveyDisks(settings.diskPaths, clock);
+    const { found, unread, sharers } = await surveyDisks(settings.diskPaths, clock);
     const usedDiskPaths = [
       ...new Set([...settings.usedDiskPaths, ...found.keys(), ...unread.keys()]),
     ];
@@ -60,7 +61,7 @@ export function startStorageNode<Group extends DiskGroup>(
       ...wiring,
       node: { nodeId, zone, host, ...ports, ...(ip !== undefined && { ip }) },
       incarnation,
-      disks: () => group.disks(),
+      disks: () => group.disks().map((disk) => withOwnShare(disk, sharers, settings)),
       settings,
     });
     membership = started;
@@ -77,4 +78,16 @@ export function startStorageNode<Group extends DiskGroup>(
     };
     return { ...ports, incarnation, group, drain };
   });
+}
+
+/** Disks on one file system count an equal part of it, or the cluster would plan with room twice. */
+function withOwnShare(
+  disk: DiskReport,
+  sharers: ReadonlyMap<string, number>,
+  { diskCapacityBytes }: StorageConfig,
+): DiskReport {
+  const { path, statistics } = disk;
+  const capacityBytes =
+    diskCapacityBytes ?? Math.floor(statistics.capacityBytes / (sharers.get(path) ?? 1));
+  return { ...disk, statistics: { ...statistics, capacityBytes } };
 }

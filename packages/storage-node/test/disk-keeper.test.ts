@@ -54,3 +54,12 @@ it('rebuilds a damaged index, tries until the disk opens, and then has a new inc
   expect(openings).toMatchObject([{ isFirst: true, isIndexDamaged: false }, later, later]);
   await keeper.close();
 });
+
+it('opens a disk again with the index that it has, when that has room again', async () => {
+  const { keeper, openings, after } = keep();
+  await after(1);
+  openings[0]?.onSpaceFreed();
+  expect(await after(1)).toEqual(['online', '2']);
+  expect(openings[1]?.isIndexDamaged).toBe(false);
+  await keeper.close();
+});

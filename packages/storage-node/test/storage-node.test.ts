@@ -1,4 +1,14 @@
-import { cp, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import {
+  cp,
+  mkdir,
+  mkdtemp,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  statfs,
+  writeFile,
+} from 'node:fs/promises';
 import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -138,6 +148,13 @@ describe('storage node', () => {
     await expect(start({ diskPaths: [...diskPaths] })).rejects.toThrow(
       'are copies of the same disk',
     );
+  });
+
+  it('gives disks that share a file system an equal part of it', async () => {
+    node = await start({ diskCapacityBytes: null });
+    const { blocks, bsize } = await statfs(root);
+    const half = { capacityBytes: (blocks * bsize) / 2 };
+    expect(registrations).toMatchObject([['RegisterNode', { disks: [half, half] }]]);
   });
 
   it.each(['crc', 'secure'] as const)(

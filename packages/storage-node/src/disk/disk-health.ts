@@ -11,6 +11,7 @@ export class DiskHealth {
   readonly #onFenced: (reason: string) => void;
   #fencedReason: string | null = null;
   #isLowOnSpace = false;
+  #isSuspended = false;
 
   constructor(diskId: DiskId, onFenced: (reason: string) => void) {
     this.#diskId = diskId;
@@ -19,7 +20,16 @@ export class DiskHealth {
 
   get state(): Exclude<DiskState, 'down' | 'lost'> {
     if (this.#fencedReason !== null) return 'fenced';
-    return this.#isLowOnSpace ? 'full' : 'online';
+    return this.#isLowOnSpace || this.#isSuspended ? 'full' : 'online';
+  }
+
+  /** True when the disk takes not even deletes. */
+  get isReadOnly(): boolean {
+    return this.#fencedReason !== null || this.#isSuspended;
+  }
+
+  get isSuspended(): boolean {
+    return this.#isSuspended && this.#fencedReason === null;
   }
 
   setLowOnSpace(isLowOnSpace: boolean): void {
@@ -35,9 +45,19 @@ export class DiskHealth {
     return new StoreError('DISK_FENCED', { diskId: this.#diskId, reason }, cause);
   }
 
-  /** @throws StoreError DISK_FENCED. */
-  requireUnfenced(): void {
-    if (this.#fencedReason === null) return;
-    throw new StoreError('DISK_FENCED', { diskId: this.#diskId, reason: this.#fencedReason });
+  /**
+   * Makes the disk read-only until its store is opened again: the index had no room, so it is now
+   * behind the segments. Returns the error for all waiting callers.
+   */
+  suspend(cause: unknown): StoreError {
+    this.#isSuspended = true;
+    return new StoreError('DISK_FULL', { diskId: this.#diskId }, cause);
+  }
+
+  /** @throws StoreError DISK_FENCED · DISK_FULL. */
+  requireWritable(): void {
+    const [diskId, reason] = [this.#diskId, this.#fencedReason];
+    if (reason !== null) throw new StoreError('DISK_FENCED', { diskId, reason });
+    if (this.#isSuspended) throw new StoreError('DISK_FULL', { diskId });
   }
 }

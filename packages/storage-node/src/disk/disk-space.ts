@@ -17,8 +17,13 @@ export interface DiskSpaceOptions {
   readonly otherBytes?: () => number;
 }
 
-/** Measure the free space again after this many reserved bytes. */
-const RECHECK_AFTER_BYTES = 64 * 1024 * 1024;
+/**
+ * Measure the free space again after this many reserved bytes, or this share of the free space.
+ * Other disks may write to the same file system.
+ */
+const RECHECK_AFTER = { bytes: 64 * 1024 * 1024, share: 1 / 32 };
+/** The shares of `lowSpaceBytes` that compaction leaves, and that an index needs to open. */
+const KEPT_SHARE = { byCompaction: 1 / 4, forIndex: 1 / 8 };
 
 /**
  * Refuses a shard before its first byte when the disk has no room for it. Free space is the last
@@ -50,6 +55,18 @@ export class DiskSpace {
     return 1 - (this.#freeBytes() - this.#options.lowSpaceBytes) / Math.max(1, this.capacityBytes);
   }
 
+  /**
+   * What compaction may write. It frees space, so it may use most of the reserve, and exceed
+   * `capacityBytes`. The rest of the reserve is for deletes and the index.
+   */
+  get spareBytes(): number {
+    return this.#freeInFileSystem() - this.#options.lowSpaceBytes * KEPT_SHARE.byCompaction;
+  }
+
+  get hasRoomForIndex(): boolean {
+    return this.#freeInFileSystem() > this.#options.lowSpaceBytes * KEPT_SHARE.forIndex;
+  }
+
   async measure(): Promise<void> {
     this.#measured = await this.#disk.freeSpace();
     this.#reservedSinceMeasure = 0;
@@ -63,9 +80,7 @@ export class DiskSpace {
    * @throws StoreError DISK_FULL.
    */
   async reserve(sizeBytes: number): Promise<() => void> {
-    if (this.#reservedSinceMeasure > RECHECK_AFTER_BYTES || this.#health.state === 'full') {
-      await this.measure();
-    }
+    if (this.#isStale() || this.#health.state === 'full') await this.measure();
     const freeBytes = this.#freeBytes();
     if (freeBytes - sizeBytes < this.#options.lowSpaceBytes) {
       this.#update();
@@ -80,6 +95,14 @@ export class DiskSpace {
     };
   }
 
+  /** Takes a part of `spareBytes`. @throws StoreError DISK_FULL. */
+  async takeSpare(sizeBytes: number): Promise<void> {
+    if (this.#isStale()) await this.measure();
+    const { spareBytes } = this;
+    if (spareBytes < sizeBytes) throw new StoreError('DISK_FULL', { spareBytes, sizeBytes });
+    this.#reservedSinceMeasure += sizeBytes;
+  }
+
   /**
    * Call this when the file system reports ENOSPC, even if the last measurement showed free space.
    */
@@ -88,12 +111,20 @@ export class DiskSpace {
     this.#health.setLowOnSpace(true);
   }
 
-  #freeBytes(): number {
+  #isStale(): boolean {
+    const { bytes, share } = RECHECK_AFTER;
+    return this.#reservedSinceMeasure > Math.min(bytes, share * this.#measured.freeBytes);
+  }
+
+  #freeInFileSystem(): number {
     // Bytes written since the last measurement stay subtracted until the next one, even if their
     // shard was deleted meanwhile. So this estimate can be too low. That is the better error: a
     // client retries an early refusal on another disk, but a late refusal is a failed write.
-    const free =
-      this.#measured.freeBytes - Math.max(this.#reservedBytes, this.#reservedSinceMeasure);
+    return this.#measured.freeBytes - Math.max(this.#reservedBytes, this.#reservedSinceMeasure);
+  }
+
+  #freeBytes(): number {
+    const free = this.#freeInFileSystem();
     if (this.#options.capacityBytes === null) return free;
     const usedBytes = this.#usedBytes() + (this.#options.otherBytes?.() ?? 0);
     return Math.min(free, this.#options.capacityBytes - usedBytes - this.#reservedBytes);

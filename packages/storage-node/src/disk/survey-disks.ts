@@ -1,7 +1,7 @@
 import { readlink, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve, sep } from 'node:path';
 
-import { invalidArgument, StoreError, withPatience } from '@azimuth/common';
+import { countEach, invalidArgument, StoreError, withPatience } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 import { isSystemError, nullIfMissing } from './disk';
@@ -17,6 +17,8 @@ export interface DiskSurvey {
   readonly found: ReadonlyMap<string, DiskIdentity>;
   /** Those that fail or hang, with the error. Nobody knows what they hold. */
   readonly unread: ReadonlyMap<string, unknown>;
+  /** For each path, also an empty one: how many of the paths are on its file system. */
+  readonly sharers: ReadonlyMap<string, number>;
 }
 
 interface Place {
@@ -25,6 +27,8 @@ interface Place {
   readonly realPath: string;
   /** Exposes a bind mount. Null while the directory does not exist. */
   readonly inode: string | null;
+  /** Its file system, or the one in which it will be created. */
+  readonly device: bigint;
 }
 
 /**
@@ -61,7 +65,9 @@ export async function surveyDisks(paths: readonly string[], clock: Clock): Promi
     }
     found.set(path, identity);
   }
-  return { found, unread };
+  const counts = countEach(places.map(({ device }) => device));
+  const sharers = new Map(places.map(({ path, device }) => [path, counts.get(device) ?? 1]));
+  return { found, unread, sharers };
 }
 
 function requireDistinct(places: readonly Place[]): void {
@@ -81,7 +87,13 @@ function requireDistinct(places: readonly Place[]): void {
 async function placeOf(path: string): Promise<Place> {
   const realPath = join(await realPathOf(resolve(path)), sep);
   const found = await stat(realPath, { bigint: true }).catch(() => null);
-  return { path, realPath, inode: found && `${found.dev}:${found.ino}` };
+  const inode = found && `${found.dev}:${found.ino}`;
+  return { path, realPath, inode, device: found?.dev ?? (await deviceOf(dirname(realPath))) };
+}
+
+async function deviceOf(path: string): Promise<bigint> {
+  const found = await stat(path, { bigint: true }).catch(nullIfMissing);
+  return found?.dev ?? deviceOf(dirname(path));
 }
 
 /** Also takes a directory that the node has yet to create, and a link to one. */

@@ -1,7 +1,8 @@
 import { hasCode, mapLimited } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
-import { readAt } from '../disk/disk';
+import { isSystemError, readAt } from '../disk/disk';
+import type { DiskSpace } from '../disk/disk-space';
 import { locationOf } from '../index/index-record';
 import type { ShardLocation } from '../index/index-record';
 import type { IndexChange, ShardIndex } from '../index/shard-index';
@@ -24,6 +25,8 @@ import type { ShardId } from './shard-id';
 export interface CompactionAccess {
   readonly context: SegmentContext;
   readonly log: SegmentLog;
+  /** Makes room for a copy of this size. */
+  take(bytes: number): Promise<void>;
   /** Runs `task` while nothing else changes this shard. */
   exclusive<T>(id: ShardId, task: () => Promise<T>): Promise<T>;
   readonly index: Pick<ShardIndex, 'get' | 'getTombstone' | 'newestSequence' | 'sync'>;
@@ -49,26 +52,26 @@ const FULL = { fill: 0.95, liveRatio: 0.95 };
 const SMALL_SEGMENTS_MAX = 8;
 const COPIES_AT_A_TIME = 16;
 
-/**
- * Returns the best segment to compact, or null if no segment needs compaction.
- *
- * @param fill the used share of the disk
- */
+/** Returns the best segment to compact, or null if none needs it, or has room for its copy. */
 export function chooseSegment(
   segments: readonly Segment[],
   liveBytes: ReadonlyMap<number, number>,
   segmentBytesMax: number,
-  fill: number,
+  { fill, spareBytes }: Pick<DiskSpace, 'fill' | 'spareBytes'>,
 ): Segment | null {
-  const sealed = segments.filter(({ kind, isSealed }) => kind === 'shared' && isSealed);
+  // Without its footer, each copy of a segment of tiny records would seem worth another.
+  const keptBytes = ({ number, tombstoneBytes, footerBytes }: Segment): number =>
+    (liveBytes.get(number) ?? 0) + tombstoneBytes + footerBytes;
+  // A few tombstones may use the room that is kept for deletes.
+  const fits = (segment: Segment): boolean =>
+    keptBytes(segment) <= spareBytes ||
+    (!liveBytes.has(segment.number) && segment.tombstoneBytes <= segmentBytesMax / 128);
+  const sealed = segments.filter((each) => each.kind === 'shared' && each.isSealed && fits(each));
   const pressure = Math.min(1, Math.max(0, (fill - ROOMY.fill) / (FULL.fill - ROOMY.fill)));
   const liveRatio = ROOMY.liveRatio + pressure * (FULL.liveRatio - ROOMY.liveRatio);
   let [worst, worstRatio]: [Segment | null, number] = [null, liveRatio];
   for (const segment of sealed) {
-    // Without its footer, each copy of a segment of tiny records would seem worth another.
-    const { number, tombstoneBytes, footerBytes = 0 } = segment;
-    const keptBytes = (liveBytes.get(number) ?? 0) + tombstoneBytes + footerBytes;
-    const ratio = keptBytes / Math.max(1, segment.sizeBytes);
+    const ratio = keptBytes(segment) / Math.max(1, segment.sizeBytes);
     if (ratio < worstRatio) [worst, worstRatio] = [segment, ratio];
   }
   if (worst !== null) return worst;
@@ -78,8 +81,8 @@ export function chooseSegment(
 
 /**
  * Copies the live records out of a shared segment and removes the segment. Copies keep their
- * sequence, so two copies after a crash count as one shard. Returns the freed bytes, or 0 if a
- * damaged record prevents the removal.
+ * sequence, so two copies after a crash count as one shard. Returns the freed bytes, or 0 if
+ * damage prevents the removal.
  *
  * C1 A shard does not change while it is copied. The index entry changes only if it still points to
  *    the copied record.
@@ -93,28 +96,35 @@ export function chooseSegment(
  */
 export async function compactSegment(access: CompactionAccess, segment: Segment): Promise<number> {
   const { table, directorySync, diskId } = access.context;
-  const content = await table.withFile(segment, (file) =>
-    readSegment(file, { diskId, segment: segment.number }),
-  );
+  const content = await table
+    .withFile(segment, (file) => readSegment(file, { diskId, segment: segment.number }))
+    .catch(nullIfUnreadable);
   if (content === null || content.damages.length > 0) return 0;
-  const hasLeftovers = !(await access.settle());
-  const outcomes = await mapLimited(content.entries, COPIES_AT_A_TIME, (entry) =>
-    entry.kind === 'shard'
-      ? access.exclusive(entry.id, () => moveShard(access, segment, entry))
-      : moveTombstone(access, segment, entry, hasLeftovers),
+  const shards = content.entries.filter(({ kind }) => kind === 'shard');
+  const outcomes = await mapLimited(shards, COPIES_AT_A_TIME, (entry) =>
+    access.exclusive(entry.id, () => moveShard(access, segment, entry)),
   );
   if (outcomes.includes('damaged')) return 0;
+  // Only now, because each further attempt would copy the tombstones again.
+  const tombstones = content.entries.filter(({ kind }) => kind === 'tombstone');
+  const hasLeftovers = !(await access.settle());
+  const fates = await mapLimited(tombstones, COPIES_AT_A_TIME, (entry) =>
+    moveTombstone(access, segment, entry, hasLeftovers),
+  );
   await directorySync.run();
   await access.index.sync();
   const freedBytes = segment.sizeBytes;
   await table.remove(segment);
   table.settle(segment.number);
   // Drop tombstones last, because they mark other records of this segment as dead.
-  const dropped = content.entries.filter(
-    ({ kind }, at) => kind === 'tombstone' && outcomes[at] === 'dead',
-  );
+  const dropped = tombstones.filter((_, at) => fates[at] === 'dead');
   await mapLimited(dropped, COPIES_AT_A_TIME, (entry) => forgetTombstone(access, entry));
   return freedBytes;
+}
+
+function nullIfUnreadable(error: unknown): null {
+  if (isSystemError(error, 'EIO')) return null;
+  throw error;
 }
 
 /** Keeps the tombstone if the shard was stored and deleted again. */
@@ -147,12 +157,13 @@ async function moveShard(
   }
   const isHere = current?.segment === segment.number && current.offsetBytes === entry.offsetBytes;
   if (current === null || !isHere) return 'dead';
-  const record = await access.context.table.withFile(segment, (file) =>
-    readAt(file, entry.offsetBytes, entryBytes(entry)),
-  );
-  const problem = record === null ? 'segment is missing' : problemOf(record, current, access);
+  await access.take(entryBytes(entry));
+  const record = await access.context.table
+    .withFile(segment, (file) => readAt(file, entry.offsetBytes, entryBytes(entry)))
+    .catch(nullIfUnreadable);
+  const problem = record && problemOf(record, current, access);
   if (record === null || problem !== null) {
-    await access.damaged(current, problem ?? 'segment is missing');
+    await access.damaged(current, problem ?? 'read error');
     return 'damaged';
   }
   const body = record.subarray(RECORD_HEADER_BYTES, trailerOffset(entry.attributes.shardSizeBytes));

@@ -85,7 +85,7 @@ export class OwnSegmentWriter {
 
   /** @throws StoreError DISK_FULL · DISK_FENCED. */
   static async create(context: SegmentContext, head: RecordHead): Promise<OwnSegmentWriter> {
-    context.health.requireUnfenced();
+    context.health.requireWritable();
     const segment = { kind: 'own', number: context.table.takeNumber() } as const;
     try {
       const directorySync = await context.runs.prepare(segment.number);

@@ -46,7 +46,7 @@ export class RunDirectories {
   async removeEmpty(run: number): Promise<void> {
     const { disk, table, health } = this.#parts;
     const entry = table.get(run);
-    if (entry === null || !table.isRunClosed(run) || health.state === 'fenced') return;
+    if (entry === null || !table.isRunClosed(run) || health.isReadOnly) return;
     try {
       await disk.removeDirectory(runPath(run));
     } catch (error) {

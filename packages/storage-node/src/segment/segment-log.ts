@@ -144,7 +144,7 @@ export class SegmentLog {
   }
 
   async #writeBatch(batch: readonly QueuedAppend[]): Promise<Appended[]> {
-    this.#context.health.requireUnfenced();
+    this.#context.health.requireWritable();
     const open = await this.#openWithRoom();
     const { segment, binding } = open;
     const startBytes = segment.sizeBytes;
@@ -206,7 +206,7 @@ export class SegmentLog {
     const { segment, file } = open;
     const footer = encodeFooter(open.entries, open.binding, segment.sizeBytes);
     try {
-      this.#context.health.requireUnfenced();
+      this.#context.health.requireWritable();
       // A batch that failed for lack of space may have left bytes after the end (L3).
       await file.truncate(segment.sizeBytes);
       await writeOrFence(this.#context, file, [footer], segment.sizeBytes);
@@ -243,7 +243,7 @@ export function newBinding(context: SegmentContext, segment: number): SegmentBin
 
 /** Updates the counters of a segment after a new record. */
 export function noteEntry(segment: Segment, entry: RecordEntry): void {
-  segment.footerBytes = (segment.footerBytes ?? 0) + FOOTER_ENTRY_BYTES;
+  segment.footerBytes += FOOTER_ENTRY_BYTES;
   if (entry.kind === 'shard') {
     segment.minSequence = Math.min(segment.minSequence, entry.sequence);
   } else {

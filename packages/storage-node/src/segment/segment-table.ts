@@ -22,8 +22,8 @@ export interface Segment extends SegmentName {
   sizeBytes: number;
   /** Bytes of tombstones. A tombstone stays until no segment holds an older record of any shard. */
   tombstoneBytes: number;
-  /** Of the entries in its footer. Unknown for a segment from before the last checkpoint. */
-  footerBytes?: number;
+  /** Bytes of the entries in its footer. */
+  footerBytes: number;
   /**
    * Smallest sequence of all shard records in it, including dead ones. Without any: the greatest
    * safe integer.
@@ -35,7 +35,8 @@ export interface Segment extends SegmentName {
 
 export function newSegment(number: number, kind: SegmentKind): Segment {
   const minSequence = Number.MAX_SAFE_INTEGER;
-  return { number, kind, sizeBytes: 0, tombstoneBytes: 0, minSequence, isSealed: false };
+  const counts = { sizeBytes: 0, tombstoneBytes: 0, footerBytes: 0 };
+  return { number, kind, ...counts, minSequence, isSealed: false };
 }
 
 export function runOf(number: number): number {

@@ -18,6 +18,8 @@ export interface Checkpoint {
     sizeBytes: number,
     tombstoneBytes: number,
     minSequence: number,
+    /** 1.0.0 did not write it. */
+    footerBytes?: number,
   ])[];
   readonly totals: StoredTotals;
   readonly isExact: boolean;

@@ -140,8 +140,9 @@ class Recovery {
       } else if (row === undefined) {
         tail.push(name);
       } else {
-        const [, sizeBytes, tombstoneBytes, minSequence] = row;
-        table.add({ kind, number, sizeBytes, tombstoneBytes, minSequence, isSealed: true });
+        const [, sizeBytes, tombstoneBytes, minSequence, footerBytes = 0] = row;
+        const counts = { sizeBytes, tombstoneBytes, minSequence, footerBytes };
+        table.add({ kind, number, ...counts, isSealed: true });
       }
     }
     for (const { number } of tail) table.reserveNumber(number);
@@ -274,7 +275,7 @@ class Recovery {
   ): Promise<void> {
     const { context } = this.#options;
     if (binding === null) return;
-    context.health.requireUnfenced();
+    context.health.requireWritable();
     const endBytes = Math.max(validBytes, endOfEntries(entries));
     const footer = encodeFooter(entries, binding, endBytes);
     const file = await context.disk.open(segmentPath(segment), 'write');

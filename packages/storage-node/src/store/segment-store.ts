@@ -1,9 +1,10 @@
 import type { ShardAttributes, ShardListEntry, ShardPage, ShardRange } from '@azimuth/clients';
-import { hasCode, StoreError } from '@azimuth/common';
+import { hasCode, isOutOfSpace, StoreError } from '@azimuth/common';
 import type { Clock, Logger, Random } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
 import { AlignedBuffers } from '../disk/aligned-buffers';
+import { COPY_ROOM_PATH } from '../disk/copy-room';
 import { isSystemError } from '../disk/disk';
 import type { Disk } from '../disk/disk';
 import { DiskHealth } from '../disk/disk-health';
@@ -73,6 +74,8 @@ export interface SegmentStoreOptions {
   readonly isIndexDamaged?: boolean;
   /** The owner must then close this store, and open a new one with `isIndexDamaged`. */
   readonly onIndexDamaged?: () => void;
+  /** The index ran out of space, and has room now. The owner must open the store again. */
+  readonly onSpaceFreed?: () => void;
 }
 
 const FENCED_MARKER_PATH = 'fenced';
@@ -186,7 +189,7 @@ export class SegmentStore implements ScrubSource {
    */
   async beginPut(id: ShardId, attributes: ShardAttributes): Promise<ShardUpload> {
     requireValid(id, attributes);
-    this.#health.requireUnfenced();
+    this.#health.requireWritable();
     const [name, expected] = [shardName(id), { isAbsent: false }];
     this.#expected.set(name, expected);
     try {
@@ -259,10 +262,10 @@ export class SegmentStore implements ScrubSource {
     return (await this.#index.get(id))?.attributes ?? null;
   }
 
-  /** Deletes a shard durably. Succeeds if it does not exist. @throws StoreError DISK_FENCED. */
+  /** Deletes a shard durably. Succeeds if it is absent. @throws StoreError DISK_FENCED · DISK_FULL */
   async delete(id: ShardId): Promise<void> {
     await this.#exclusive(id, async () => {
-      this.#health.requireUnfenced();
+      this.#health.requireWritable();
       const location = await this.#locateOrDamaged(id);
       if (location === null && !this.#findings.has(id)) return;
       // Without a location, a record may still exist on the disk. The tombstone prevents a rebuild
@@ -342,6 +345,7 @@ export class SegmentStore implements ScrubSource {
     const round = this.#maintenance.then(async () => {
       if (this.#isClosed || this.#isIndexDamaged) return;
       await this.#space.measure();
+      if (this.#health.isSuspended && this.#space.hasRoomForIndex) this.#options.onSpaceFreed?.();
       await this.#upkeep?.round().catch((error: unknown) => {
         throw hasCode(error, 'STATE_CORRUPT') ? this.#indexDamaged(error) : error;
       });
@@ -394,8 +398,10 @@ export class SegmentStore implements ScrubSource {
 
   async #recover(): Promise<void> {
     const { disk, logger } = this.#options;
-    const wasFenced = (await disk.list('')).includes(FENCED_MARKER_PATH);
+    const names = await disk.list('');
+    const wasFenced = names.includes(FENCED_MARKER_PATH);
     if (wasFenced) this.#health.fence('an fsync failed in an earlier run');
+    else if (names.includes(COPY_ROOM_PATH)) await disk.unlink(COPY_ROOM_PATH);
     const result = await recoverStore({
       context: this.#context,
       index: this.#index,
@@ -623,6 +629,7 @@ export class SegmentStore implements ScrubSource {
       limits,
       context: this.#context,
       log: this.#log,
+      space: this.#space,
       exclusive: (id, task) => this.#exclusive(id, task),
       index: this.#index,
       apply: (changes) => this.#applyOrFence(changes),
@@ -630,7 +637,6 @@ export class SegmentStore implements ScrubSource {
       damaged: ({ id, attributes }, problem) =>
         this.#damage.note({ id, pgId: attributes.pgId, problem }),
       sequence: () => this.#sequence,
-      fill: () => this.#space.fill,
       drain: () => Promise.all(this.#operations),
       compacted: (freedBytes) => observer.compacted(freedBytes),
       check: async ({ id, segment, offsetBytes }) => {
@@ -641,13 +647,12 @@ export class SegmentStore implements ScrubSource {
     };
   }
 
-  /**
-   * Updates the index. If that fails, the disk is fenced, because its index is on the same disk.
-   */
+  /** Updates the index. An I/O error fences the disk, because its index is on the same disk. */
   async #applyOrFence(changes: readonly IndexChange[]): Promise<void> {
     try {
       await this.#index.apply(changes);
     } catch (error) {
+      if (isOutOfSpace(error)) throw this.#health.suspend(error);
       if (!hasCode(error, 'STATE_CORRUPT')) throw this.#health.fence('index write failed', error);
       throw this.#indexDamaged(error);
     }

@@ -1,6 +1,8 @@
-import { hasCode } from '@azimuth/common';
+import { hasCode, isOutOfSpace } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 
+import { withCopyRoom } from '../disk/copy-room';
+import type { DiskSpace } from '../disk/disk-space';
 import type { ShardLocation } from '../index/index-record';
 import { segmentOf } from '../index/index-record';
 import type { ShardIndex } from '../index/shard-index';
@@ -26,16 +28,16 @@ export const UPKEEP_LIMITS: UpkeepLimits = {
 };
 /** The keys that the audit reads in each later round of maintenance. */
 const AUDIT_KEYS = 10_000;
+const PAUSED_ROUNDS_MAX = 16;
 
 /** The parts of the store that its upkeep needs. */
-export interface UpkeepAccess extends Omit<CompactionAccess, 'index' | 'settle'> {
+export interface UpkeepAccess extends Omit<CompactionAccess, 'index' | 'settle' | 'take'> {
+  readonly space: DiskSpace;
   readonly index: ShardIndex;
   readonly limits: UpkeepLimits;
   readonly segmentBytesMax: number;
   readonly logger: Logger;
   sequence(): number;
-  /** The used share of the disk. */
-  fill(): number;
   /** Resolves when the changes of shards that are running now have ended. */
   drain(): Promise<unknown>;
   check(location: ShardLocation): Promise<void>;
@@ -52,8 +54,14 @@ export class StoreUpkeep {
   #audit: IndexAudit | null;
   /** The counts of records and segment numbers at the last checkpoint. */
   #saved = { records: 0, nextNumber: 0 };
-  /** The count of records when compaction last found nothing to do. */
-  #tidyAt = -1;
+  /** The `#circumstances` when compaction last found nothing to do. */
+  #tidyAt = '';
+  #pausedRounds = 0;
+  /**
+   * The live bytes of each segment whose compaction met damage. It waits until repair or a delete
+   * changes them, because it would keep all other segments from their turn.
+   */
+  readonly #damaged = new Map<number, number | undefined>();
 
   constructor(access: UpkeepAccess, recovery: RecoveryResult) {
     this.#access = access;
@@ -76,13 +84,13 @@ export class StoreUpkeep {
   }
 
   async round(): Promise<void> {
-    const { context, log, limits } = this.#access;
-    if (context.health.state !== 'fenced') {
+    const { context, limits } = this.#access;
+    if (!context.health.isReadOnly) {
       const isDue =
         this.#records() - this.#saved.records >= limits.tailRecords ||
         context.table.nextNumber - this.#saved.nextNumber >= limits.tailSegments;
       if (isDue) await this.#save(false);
-      if (this.isExact && this.#tidyAt !== log.recordCount) await this.#compact();
+      await this.#compactIfDue();
     }
     await this.#stepAudit(AUDIT_KEYS);
   }
@@ -100,37 +108,61 @@ export class StoreUpkeep {
     if ((await this.#audit?.step(keys)) !== true) return;
     this.#audit = null;
     const { table, health } = this.#access.context;
-    if (health.state === 'fenced') return;
+    if (health.isReadOnly) return;
     for (const segment of this.#recovery.doubtful.values()) {
       if (segment.isBlank) await table.remove(segment);
       if (segment.isBlank || segment.isSealed) table.settle(segment.number);
     }
   }
 
+  /** Changes with each record, and with the free space, of which own segments take their part. */
+  #circumstances(): string {
+    const { space, segmentBytesMax } = this.#access;
+    return `${this.#records()} ${Math.floor((16 * space.spareBytes) / segmentBytesMax)}`;
+  }
+
+  async #compactIfDue(): Promise<void> {
+    this.#pausedRounds -= 1;
+    if (!this.isExact || this.#pausedRounds > 0 || this.#tidyAt === this.#circumstances()) return;
+    try {
+      await this.#compact();
+    } catch (error) {
+      if (!hasCode(error, 'DISK_FULL') && !isOutOfSpace(error)) throw error;
+      // Other disks may have tried for the same room. They must not all try again together.
+      this.#pausedRounds = 1 + this.#access.context.random.below(PAUSED_ROUNDS_MAX);
+    }
+  }
+
   async #compact(): Promise<void> {
-    const { context, index, log, segmentBytesMax } = this.#access;
-    const { recordCount } = log;
+    const { context, index, space, segmentBytesMax, logger } = this.#access;
+    const circumstances = this.#circumstances();
     // The totals follow a record a little later than the log counts it.
     await this.#access.drain();
-    const fill = this.#access.fill();
-    const segment = chooseSegment(
-      context.table.all(),
-      index.totals.liveBytes,
-      segmentBytesMax,
-      fill,
-    );
+    const { liveBytes } = index.totals;
+    for (const [number, bytes] of this.#damaged) {
+      if (liveBytes.get(number) !== bytes) this.#damaged.delete(number);
+    }
+    const sound = context.table.all().filter(({ number }) => !this.#damaged.has(number));
+    const segment = chooseSegment(sound, liveBytes, segmentBytesMax, space);
     if (segment === null) {
-      this.#tidyAt = recordCount;
+      this.#tidyAt = circumstances;
       return;
     }
-    const access = { ...this.#access, settle: () => this.#settle() };
-    this.#access.compacted(await compactSegment(access, segment));
+    const { number } = segment;
+    // Before the attempt, because repair may replace the damaged record during it.
+    const bytes = liveBytes.get(number);
+    const freedBytes = await withCopyRoom({ ...context, space }, bytes ?? 0, (take) =>
+      compactSegment({ ...this.#access, take, settle: () => this.#settle() }, segment),
+    );
+    if (freedBytes > 0) return this.#access.compacted(freedBytes);
+    this.#damaged.set(number, bytes);
+    logger.warn({ diskId: context.diskId, segment: number }, 'cannot compact a damaged segment');
   }
 
   /** A start or a stop must not fail for a checkpoint: the last one stays valid. */
   async #saveIfPossible(isExact: boolean, isLast = false): Promise<void> {
     const { context, logger } = this.#access;
-    if (context.health.state === 'fenced') return;
+    if (context.health.isReadOnly) return;
     await this.#save(isExact, isLast).catch((error: unknown) => {
       if (hasCode(error, 'STATE_CORRUPT')) throw error;
       logger.warn({ diskId: context.diskId, error }, 'cannot write a checkpoint');
@@ -147,7 +179,10 @@ export class StoreUpkeep {
     const shared = table
       .all()
       .filter(({ kind, number }) => kind === 'shared' && table.isSettled(number))
-      .map((each) => [each.number, each.sizeBytes, each.tombstoneBytes, each.minSequence] as const);
+      .map(
+        ({ number, sizeBytes, tombstoneBytes, minSequence, footerBytes }) =>
+          [number, sizeBytes, tombstoneBytes, minSequence, footerBytes] as const,
+      );
     await this.#settle();
     await context.directorySync.run();
     await index.sync(isLast);

@@ -39,7 +39,8 @@ it.each([
 });
 
 it.each(['d1,d10', 'link,new', 'new/a,new/b'])('accepts the disks %s', async (names) => {
-  await expect(check(names)).resolves.toEqual({ found: new Map(), unread: new Map() });
+  const sharers = new Map(names.split(',').map((name) => [join(root, name), 2]));
+  await expect(check(names)).resolves.toEqual({ found: new Map(), unread: new Map(), sharers });
 });
 
 it('takes a disk that cannot be read for neither an empty nor a wrong one', async () => {

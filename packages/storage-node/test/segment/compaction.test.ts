@@ -1,22 +1,26 @@
-import { seededRandom } from '@azimuth/common';
+import { seededRandom, sumOf } from '@azimuth/common';
 import { makeShard, putShard, readShard } from '@azimuth/testkit';
 import type { ShardFixture } from '@azimuth/testkit';
 
-import type { SegmentStore } from '../../src/store/segment-store';
+import type { SegmentStore, SegmentStoreOptions } from '../../src/store/segment-store';
 import { silentObserver } from '../../src/store/store-observer';
-import { openStore, simMachine } from '../store-fixture';
+import { MIB, openStore, simMachine } from '../store-fixture';
+import type { SimMachine } from '../store-fixture';
 
 const random = seededRandom(12);
 const SMALL = { segmentBytesMax: 100_000 };
+const FIRST = 'segments/shared-000000000001.segment';
 
-async function filled(): Promise<{
-  machine: ReturnType<typeof simMachine>;
+async function filled(
+  machine = simMachine(1),
+  options: Partial<SegmentStoreOptions> = {},
+): Promise<{
+  machine: SimMachine;
   store: SegmentStore;
   kept: ShardFixture[];
   gone: ShardFixture[];
 }> {
-  const machine = simMachine(1);
-  const store = await openStore(machine, SMALL);
+  const store = await openStore(machine, { ...SMALL, ...options });
   const kept: ShardFixture[] = [];
   const gone: ShardFixture[] = [];
   for (let index = 0; index < 40; index += 1) {
@@ -82,14 +86,128 @@ describe('compaction', () => {
     const compacted = jest.fn();
     const space = { lowSpaceBytes: 0, capacityBytes: 410_000 };
     const observer = { ...silentObserver, compacted };
-    const store = await openStore(simMachine(1), { ...SMALL, space, observer });
+    const machine = simMachine(1);
+    const store = await openStore(machine, { ...SMALL, space, observer });
     for (let count = 0; count < 1_000; count += 1)
       await putShard(store, makeShard(random, { sizeBytes: 150 }));
     await compactAll(store);
     expect(store.statistics().usedBytes).toBeGreaterThan(0.9 * space.capacityBytes);
+    await store.close();
+    const reopened = await openStore(machine, { ...SMALL, space, observer });
+    await compactAll(reopened);
     expect(compacted).not.toHaveBeenCalled();
+    await reopened.close();
+  });
+
+  it('begins when large shards have filled the disk, although no record was added', async () => {
+    const options = { ...SMALL, ownSegmentAboveBytes: 20_000 };
+    const store = await openStore(simMachine(1, 2_000_000), options);
+    const shards = Array.from({ length: 30 }, () => makeShard(random, { sizeBytes: 10_000 }));
+    for (const shard of shards) await putShard(store, shard);
+    for (const { id } of shards.filter((_, at) => at % 3 === 0)) await store.delete(id);
+    await compactAll(store);
+    await putShard(store, makeShard(random, { sizeBytes: 1_550_000 }));
+    const before = store.statistics().usedBytes;
+    await compactAll(store);
+    expect(store.statistics().usedBytes).toBeLessThan(before - 50_000);
     await store.close();
   });
+
+  describe('on a file system that others fill', () => {
+    const space = { lowSpaceBytes: 200_000, capacityBytes: null };
+    const leave = async ({ disk }: SimMachine, bytes: number): Promise<void> => {
+      disk.replace('other', Buffer.alloc(0));
+      disk.replace('other', Buffer.alloc((await disk.freeSpace()).freeBytes - bytes));
+    };
+
+    it('begins no copy that needs the last quarter of the reserve, but removes dead segments', async () => {
+      const { machine, store, kept, gone } = await filled(simMachine(1, 2_000_000), { space });
+      await leave(machine, 60_000);
+      const paths = machine.disk.paths();
+      await compactAll(store);
+      expect(machine.disk.paths()).toEqual(paths);
+      const first = kept.splice(0, 3);
+      for (const { id } of first) await store.delete(id);
+      await leave(machine, 0);
+      await compactAll(store);
+      expect(machine.disk.paths()).not.toContain(FIRST);
+      await expectContent(store, kept, [...gone, ...first]);
+      await store.close();
+    });
+
+    it('gives back the room that a crash has left held', async () => {
+      const { machine, store } = await filled();
+      await store.close();
+      machine.disk.replace('copy-room', Buffer.alloc(1_000));
+      await (await openStore(machine, SMALL)).close();
+      expect(machine.disk.paths()).not.toContain('copy-room');
+    });
+  });
+
+  it('finishes on disks that share a file system with room for only one copy', async () => {
+    const machines = [1, 2, 3, 4].map((seed) => simMachine(seed));
+    const alone = machines.map(({ disk }) => disk.freeSpace.bind(disk));
+    const usedBytes = async (): Promise<number> => {
+      const spaces = await Promise.all(alone.map((measure) => measure()));
+      return sumOf(spaces.map((each) => each.capacityBytes - each.freeBytes));
+    };
+    let [capacityBytes, leastBytes] = [1024 * MIB, Infinity];
+    const stores: SegmentStore[] = [];
+    for (const [seed, machine] of machines.entries()) {
+      machine.disk.freeSpace = async () => {
+        const freeBytes = capacityBytes - (await usedBytes());
+        leastBytes = Math.min(leastBytes, freeBytes);
+        return { capacityBytes, freeBytes };
+      };
+      const space = { lowSpaceBytes: 16 * MIB, capacityBytes: null };
+      const options = { segmentBytesMax: 4 * MIB, space, random: seededRandom(seed) };
+      const store = await openStore(machine, options);
+      const shards = Array.from({ length: 17 }, () => makeShard(random, { sizeBytes: MIB / 4 }));
+      for (const shard of shards) await putShard(store, shard);
+      for (const { id } of shards.slice(0, 3)) await store.delete(id);
+      stores.push(store);
+    }
+    capacityBytes = (await usedBytes()) + 8 * MIB;
+    for (let round = 0; round < 40; round += 1) {
+      await Promise.all(stores.map((store) => store.maintain()));
+    }
+    expect(machines.filter(({ disk }) => disk.paths().includes(FIRST))).toHaveLength(0);
+    expect(leastBytes).toBeGreaterThan(0);
+    for (const store of stores) await store.close();
+  });
+
+  /** Reads of the first segment fail where `isBad` says so. */
+  const withBadSector = (isBad: (offsetBytes: number) => boolean) => (machine: SimMachine) => {
+    const open = machine.disk.open.bind(machine.disk);
+    machine.disk.open = async (path, mode) => {
+      const file = await open(path, mode);
+      const read: typeof file.read = (target, offsetBytes) =>
+        path === FIRST && isBad(offsetBytes)
+          ? Promise.reject(Object.assign(new Error('i/o error'), { code: 'EIO' }))
+          : file.read(target, offsetBytes);
+      return { ...file, read };
+    };
+  };
+
+  it.each<[string, (machine: SimMachine) => unknown]>([
+    ['a rotten record', ({ disk }) => disk.flip(FIRST, 64 + 128 + 50)],
+    ['a bad sector in a record', withBadSector((offsetBytes) => offsetBytes === 64)],
+    ['a bad sector in its header', withBadSector((offsetBytes) => offsetBytes === 0)],
+    ['no file', ({ disk }) => disk.unlink(FIRST)],
+  ])(
+    'goes on with the other segments when the emptiest has %s, and then rests',
+    async (_, harm) => {
+      const { machine, store, kept } = await filled();
+      for (const { id } of kept.splice(1, 2)) await store.delete(id);
+      await harm(machine);
+      await compactAll(store);
+      expect(machine.disk.paths().filter((path) => /00[234]\.segment/.test(path))).toEqual([]);
+      const { operationCount } = machine.disk;
+      await compactAll(store);
+      expect(machine.disk.operationCount).toBe(operationCount);
+      await store.close();
+    },
+  );
 
   it('C2: a rebuild after compaction brings no deleted shard back', async () => {
     const { machine, store, kept, gone } = await filled();
@@ -117,7 +235,7 @@ describe('compaction', () => {
     for (const shard of shortLived) await putShard(store, shard);
     for (const shard of shortLived) await store.delete(shard.id);
     await compactAll(store);
-    expect(machine.disk.paths()).toContain('segments/shared-000000000001.segment');
+    expect(machine.disk.paths()).toContain(FIRST);
     expect(machine.disk.paths()).not.toContain('segments/shared-000000000002.segment');
     await store.close();
     await machine.indexBackend.destroy();
@@ -175,7 +293,7 @@ describe('compaction', () => {
       expect((await readShard(store, shard.id)).equals(shard.bytes)).toBe(true);
     }
     for (const shard of gone) expect(await store.stat(shard.id)).toBeNull();
-    expect(machine.disk.paths()).not.toContain('segments/shared-000000000001.segment');
+    expect(machine.disk.paths()).not.toContain(FIRST);
     await store.close();
     const reopened = await openStore(machine, SMALL);
     await expectContent(reopened, kept, gone);
@@ -185,13 +303,13 @@ describe('compaction', () => {
   it('leaves a segment with a damaged record alone and reports the shard', async () => {
     const { machine, store, kept } = await filled();
     const first = kept[0] as ShardFixture;
-    machine.disk.flip('segments/shared-000000000001.segment', 64 + 128 + 50);
+    machine.disk.flip(FIRST, 64 + 128 + 50);
     await compactAll(store);
     expect(store.findings(10).map(({ id }) => id.blobId)).toEqual([first.id.blobId]);
-    expect(machine.disk.paths()).toContain('segments/shared-000000000001.segment');
+    expect(machine.disk.paths()).toContain(FIRST);
     await putShard(store, first);
     await compactAll(store);
-    expect(machine.disk.paths()).not.toContain('segments/shared-000000000001.segment');
+    expect(machine.disk.paths()).not.toContain(FIRST);
     await store.close();
   });
 });

@@ -3,7 +3,8 @@ import { makeShard, putShard, readShard } from '@azimuth/testkit';
 
 import { openDiskIdentity } from '../../src/disk/disk-identity';
 import type { SegmentStore } from '../../src/store/segment-store';
-import { MIB, openStore, OWNER, simMachine } from '../store-fixture';
+import { AS_IF_LARGE, MIB, openStore, OWNER, simMachine } from '../store-fixture';
+import type { SimMachine } from '../store-fixture';
 
 const random = seededRandom(3);
 
@@ -165,6 +166,52 @@ describe('a full disk', () => {
       await reopened.close();
     },
   );
+});
+
+describe('a failed write of the index', () => {
+  /** As classic-level 3.0.0 fails on Linux. */
+  function failIndex({ indexBackend }: SimMachine, text: string): void {
+    const error = new Error(`IO error: /disk/index/000003.log: ${text}`);
+    jest.spyOn(indexBackend.database, 'batch').mockRejectedValueOnce(error as never);
+  }
+
+  it('fences the disk after an I/O error', async () => {
+    const machine = simMachine(9);
+    const store = await openStore(machine);
+    failIndex(machine, 'Input/output error');
+    expect(await code(putShard(store, makeShard(random, { sizeBytes: 10 })))).toBe('DISK_FENCED');
+    await store.close();
+  });
+
+  it('only suspends writes when the file system is full, until there is room again', async () => {
+    const machine = simMachine(10, 8 * MIB);
+    const onSpaceFreed = jest.fn();
+    const space = { lowSpaceBytes: MIB, capacityBytes: null };
+    const store = await openStore(machine, { ...AS_IF_LARGE, space, onSpaceFreed });
+    const [kept, deleted] = [
+      makeShard(random, { sizeBytes: 9 }),
+      makeShard(random, { sizeBytes: 9 }),
+    ];
+    for (const shard of [kept, deleted]) await putShard(store, shard);
+    machine.disk.replace('other', Buffer.alloc(8 * MIB - 100_000));
+    failIndex(machine, 'No space left on device');
+    expect(await code(store.delete(deleted.id))).toBe('DISK_FULL');
+    expect(await code(store.delete(kept.id))).toBe('DISK_FULL');
+    await store.maintain();
+    expect((await readShard(store, kept.id)).equals(kept.bytes)).toBe(true);
+    expect(onSpaceFreed).not.toHaveBeenCalled();
+
+    await machine.disk.unlink('other');
+    await store.maintain();
+    expect(store.statistics().state).toBe('full');
+    expect(onSpaceFreed).toHaveBeenCalled();
+    await store.close();
+    const reopened = await openStore(machine, { space });
+    expect(reopened.statistics()).toMatchObject({ state: 'online', shardCount: 1 });
+    expect(await reopened.stat(deleted.id)).toBeNull();
+    await putShard(reopened, deleted);
+    await reopened.close();
+  });
 });
 
 describe('disk identity', () => {

@@ -6,6 +6,7 @@ import {
   ALL_LEVEL_KEYS,
   hasCode,
   isLevelCorruption,
+  isOutOfSpace,
   openLevel,
   StoreError,
   syncDirectory,
@@ -224,22 +225,19 @@ export function markStoreDamaged(directory: string): void {
   syncDirectory(directory);
 }
 
-/** LevelDB reports failures of the operating system only in the text of the error. */
-const NO_ROOM = /No space left on device|Disk quota exceeded/;
-
 /**
  * Translates errors of LevelDB. Damage that LevelDB finds is handled like damage that our own
  * checksums find. After LevelDB had no room once, it refuses all writes. It must be opened again,
  * and then still has everything that was written before.
  */
 function namedFailure(error: unknown): unknown {
-  const { message, cause } = error as Error;
+  const { cause } = error as Error;
   if (isLevelCorruption(error)) return new StoreError('STATE_CORRUPT', { store: 'level' }, error);
   if ((cause as { readonly code?: unknown } | undefined)?.code === 'LEVEL_LOCKED') {
     const reason = 'another process uses this data directory';
     return new StoreError('UNAVAILABLE', { reason }, error);
   }
-  const isFull = NO_ROOM.test(message) || (cause instanceof Error && NO_ROOM.test(cause.message));
+  const isFull = isOutOfSpace(error) || isOutOfSpace(cause);
   return isFull ? new StoreError('DISK_FULL', { store: 'level' }, error) : error;
 }
 
