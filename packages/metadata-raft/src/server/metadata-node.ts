@@ -59,6 +59,7 @@ import {
   readGroupCount,
   removeGroupFiles,
   removeUnclosedState,
+  requireOwnStates,
   writeGroupCount,
 } from './node-storage';
 import { LOAD_SAMPLE_MS } from './sessions/kept-bodies';
@@ -263,6 +264,7 @@ export class MetadataNode {
     isStateSuspected: boolean,
   ): Promise<MetadataNode> {
     const { dataDirectory } = options;
+    requireOwnStates(dataDirectory);
     if (isStateSuspected) markStatesDamaged(options);
     const isStateWhole = takeStateClosed(dataDirectory);
     const root = await openMachine(

@@ -1,6 +1,6 @@
 import { copyFileSync, existsSync, linkSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
-import { dirname, join, relative } from 'node:path';
+import { rm, writeFile } from 'node:fs/promises';
+import { basename, dirname, join, relative } from 'node:path';
 
 import type { NodeRuntime } from '@azimuth/clients';
 import {
@@ -43,6 +43,8 @@ const WRITE_BUFFER_BYTES_MAX = 160 * 1024 * 1024;
 const WRITE_BUFFER_MEMORY_SHARE = 1 / 16;
 /** That start copies the log, and writes a table from it. */
 const ROOM_PER_BUFFERED_BYTE = 1.5;
+/** An empty file, as in `state/index-1/index-1.group`. */
+const NAME_SUFFIX = '.group';
 const LINK_TEST = 'link-test';
 const GROUP_FOLDERS = ['state', 'values', 'snapshots'] as const;
 /**
@@ -98,6 +100,26 @@ export function groupsIn(dataDirectory: string, folder: (typeof GROUP_FOLDERS)[n
   const path = join(dataDirectory, folder);
   const names = existsSync(path) ? readdirSync(path) : [];
   return names.filter((name) => /^(root|index-\d+)$/.test(name));
+}
+
+/**
+ * Only its name tells a half of a split which keys it owns. With the files of the other half, a
+ * group would say that its keys do not exist, and that their blobs are unreferenced.
+ *
+ * @throws StoreError INVALID_ARGUMENT
+ */
+export function requireOwnStates(dataDirectory: string): void {
+  for (const group of groupsIn(dataDirectory, 'state')) {
+    const directory = stateDirectory(dataDirectory, group);
+    const other = readdirSync(directory).find(
+      (name) => name.endsWith(NAME_SUFFIX) && name !== group + NAME_SUFFIX,
+    );
+    if (other === undefined) continue;
+    throw invalidArgument(
+      `${directory} has the state of ${basename(other, NAME_SUFFIX)}`,
+      'give the folders in state, values and snapshots the names that they had',
+    );
+  }
 }
 
 /** Deletes the files of a replica whose log is dropped. The snapshots go last. */
@@ -204,6 +226,8 @@ export async function openMachine<T extends CommandSet>(
   }
   const limits = writeBufferOf(options, directory, indexGroups);
   const level = await LevelKeyValueStore.open(directory, onDiscard, limits);
+  // A full volume must not stop the start.
+  await writeFile(join(directory, group + NAME_SUFFIX), '').catch(() => undefined);
   const disk = await openNodeDisk(join(dataDirectory, 'values', group), options);
   const store = await SeparatedStore.open({ base: level, disk });
   return GroupStateMachine.open(store, create, scrubPeriodMs);

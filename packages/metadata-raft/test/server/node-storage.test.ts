@@ -1,4 +1,12 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -11,6 +19,7 @@ import {
   openMachine,
   openSnapshots,
   removeUnclosedState,
+  requireOwnStates,
   writeBufferOf,
 } from '../../src/server/node-storage';
 import type { NodeStorageOptions } from '../../src/server/node-storage';
@@ -108,4 +117,10 @@ it('keeps the log and the votes of a replica that is dropped', () => {
   for (const name of ['raft-state', 'segment']) {
     expect(readFileSync(join(directory, 'set-aside', folder, 'log', name), 'utf8')).toBe(name);
   }
+});
+
+it('refuses the state of one group under the name of another', () => {
+  requireOwnStates(directory);
+  cpSync(join(directory, 'state/index-0'), join(directory, 'state/index-1'), { recursive: true });
+  expect(() => requireOwnStates(directory)).toThrow('index-1 has the state of index-0');
 });
