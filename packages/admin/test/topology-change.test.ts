@@ -1,6 +1,6 @@
 import type { ClusterMap, Intent, PlacementGroup } from '@azimuth/placement';
 
-import { progressOf, resolveName } from '../src/topology/topology-change';
+import { progressOf, resolveName, warningsOf } from '../src/topology/topology-change';
 
 const PORTS = { host: 'h', bulkPort: 1, rpcPort: 2, adminPort: 3, incarnation: 'i' };
 
@@ -80,4 +80,21 @@ describe('progress of a change', () => {
     expect(() => resolveName(mapOf({}), { scope: 'disk', name: '2' })).toThrow('NOT_FOUND');
     expect(() => resolveName(mapOf({}), { scope: 'node', name: '1a' })).toThrow('NOT_FOUND');
   });
+});
+
+it.each([
+  ['node', 'n-a', 'drain', ['n-a-570e2d']],
+  ['node', 'n', 'drain', []],
+  ['zone', 'a', 'drain', ['n-a-570e2d', 'n-a-2-45a173']],
+  ['zone', 'a', 'maintenance', []],
+  ['disk', 'n-a', 'drain', []],
+] as const)('%s %s: %s warns of the metadata nodes %j', (scope, name, kind, nodeIds) => {
+  const nodes = [
+    { nodeId: 'n-a-570e2d', zone: 'a' },
+    { nodeId: 'n-a-2-45a173', zone: 'a' },
+    { nodeId: 'n-b-0a9444', zone: 'b' },
+  ];
+  expect(warningsOf(nodes, { scope, name, kind })).toEqual(
+    nodeIds.map((nodeId): unknown => expect.stringContaining(`metadata remove ${nodeId}`)),
+  );
 });

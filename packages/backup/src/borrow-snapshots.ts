@@ -4,7 +4,7 @@ import { indexGroupsOf, parseIndexGroup } from '@azimuth/clients';
 import type { ClusterView, MetadataAdministration } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
-import { BACKUP_DOCUMENT } from '@azimuth/records';
+import { BACKUP_DOCUMENT, isSound } from '@azimuth/records';
 import type { LentSnapshot, MetadataStatus, SnapshotRequest } from '@azimuth/records';
 
 import type { Snapshots } from './backup-writer';
@@ -106,10 +106,7 @@ export async function withSnapshots<Result>(
 function canLend({ nodeId, groups }: MetadataStatus, name: string): boolean {
   return groups.some(
     ({ group, integrity, membership }) =>
-      group === name &&
-      membership.voters.includes(nodeId) &&
-      !integrity.isDamaged &&
-      integrity.hasRottenFile !== true,
+      group === name && membership.voters.includes(nodeId) && isSound(integrity),
   );
 }
 

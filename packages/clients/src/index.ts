@@ -62,6 +62,7 @@ export { Documents, RootDocuments } from './view/documents';
 export type { DocumentAccess } from './view/documents';
 export { readUsage, recountUsage, startMeters } from './buckets/bucket-usage';
 export {
+  groupAfterSplit,
   indexGroupsOf,
   overIndexGroups,
   parseIndexGroup,

@@ -42,7 +42,9 @@ export {
   isChanging,
   isIndexHost,
   isStaying,
+  METADATA_ID_SUFFIX_BYTES,
   METADATA_NODES_MAX,
+  serverNameOf,
   VOTERS_WANTED,
   wantsIndexHost,
 } from './cluster/metadata-records';
@@ -256,6 +258,7 @@ export type {
   StorageSighting,
   WatchResult,
 } from './session';
+export { isSound } from './session';
 export { decodeRequest } from './session-request';
 export type {
   MetadataIntent,

@@ -132,6 +132,11 @@ export interface ReplicaIntegrity {
   readonly stateScans: readonly StateMark[];
 }
 
+/** True for a replica that others may copy, or rely on. */
+export function isSound({ isDamaged, hasRottenFile }: ReplicaIntegrity): boolean {
+  return !isDamaged && hasRottenFile !== true;
+}
+
 /** A committed log entry that a replica cannot apply. The replica has halted before it. */
 export interface FailedEntry {
   readonly index: number;

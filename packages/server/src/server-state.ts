@@ -14,6 +14,7 @@ import {
   writeDurably,
 } from '@azimuth/common';
 import type { MetadataPeer, Random } from '@azimuth/common';
+import { METADATA_ID_SUFFIX_BYTES, serverNameOf } from '@azimuth/records';
 import * as z from 'zod';
 
 import { hasLog, metadataDirectory, readReplicaOwner } from './joining/replica-directory';
@@ -69,7 +70,6 @@ export type ClusterMember = ServerState & { readonly cluster: KnownCluster };
 
 const FORMAT = 2;
 export const STATE_FILE_NAME = 'server.json';
-const SUFFIX_BYTES = 3;
 /** A file that says: this data directory is empty because it was lost, not because of a mount. */
 export const LOST_MARK = 'declared-lost';
 export const SECOND_CLUSTER = 'this server has founded a second cluster';
@@ -85,11 +85,6 @@ export function secondClusterHint(data: string): string {
 /** The voters and the index hosts, as this server last saw them. */
 export function knownMetadataNodes({ cluster, indexHosts = [] }: ServerState): MetadataPeer[] {
   return [...(cluster?.metadataPeers ?? []), ...indexHosts];
-}
-
-/** Returns the name of the server that runs a metadata node. */
-export function serverNameOf(metadataId: string): string {
-  return metadataId.slice(0, -(1 + 2 * SUFFIX_BYTES));
 }
 
 export function hashOfRootKey(rootKey: Buffer): string {
@@ -213,7 +208,7 @@ export function replicaIn(data: string, kept: ServerState): Partial<ServerState>
 }
 
 function newMetadataId(name: string, random: Random): string {
-  return `${name}-${random.bytes(SUFFIX_BYTES).toString('hex')}`;
+  return `${name}-${random.bytes(METADATA_ID_SUFFIX_BYTES).toString('hex')}`;
 }
 
 /**

@@ -1,7 +1,7 @@
+import { serverNameOf } from '@azimuth/records';
 import type { MetadataNodeEntry } from '@azimuth/records';
 
 import { isDisplaced, membershipStep, wantedMember } from '../src/joining/membership-step';
-import { serverNameOf } from '../src/server-state';
 
 /** The first letter of a name is the zone. A question mark stands for a node that is joining. */
 function nodeOf(name: string, suffix = '000000'): MetadataNodeEntry {

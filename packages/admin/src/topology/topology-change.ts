@@ -14,9 +14,12 @@ import type {
   TopologyChange,
   TopologyForecast,
 } from '@azimuth/placement';
+import { serverNameOf } from '@azimuth/records';
 
 import { IN_TIME, requireMap } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
+import { rootLeaderOf } from '../metadata-answers';
+import type { KnownMetadataNode } from '../metadata-answers';
 
 const POLL_MS = 500;
 /** Maximum attempts when other operators change the topology at the same time. */
@@ -50,15 +53,18 @@ export function resolveName(map: ClusterMap, { scope, name }: Place): string {
   });
 }
 
+type ChangeForecast = TopologyForecast & { readonly warnings: readonly string[] };
+
 /** Forecasts the effects of the change, based on the current map and disk usage. */
 export async function forecastChange(
   cluster: ClusterAccess,
   change: TopologyChange,
-): Promise<TopologyForecast> {
+): Promise<ChangeForecast> {
   const statuses = await cluster.metadata.status(IN_TIME).catch(() => []);
   const disks = statuses.flatMap(({ storage }) => storage).flatMap((node) => node.disks);
   const used = new Map(disks.map(({ diskId, usedBytes }) => [diskId, usedBytes]));
-  return forecastTopology(await requireMap(cluster), change, used);
+  const warnings = warningsOf(rootLeaderOf(statuses)?.metadataNodes ?? [], change);
+  return { ...forecastTopology(await requireMap(cluster), change, used), warnings };
 }
 
 /**
@@ -70,7 +76,7 @@ export async function forecastChange(
 export async function commitChange(
   cluster: ClusterAccess,
   change: TopologyChange,
-): Promise<TopologyForecast> {
+): Promise<ChangeForecast> {
   const own = intentKey(change.scope, change.name);
   for (let attempt = 1; ; attempt += 1) {
     const map = await requireMap(cluster);
@@ -88,6 +94,24 @@ export async function commitChange(
     }
     return forecast;
   }
+}
+
+/**
+ * A drain moves only shards. Names the metadata nodes that would go with the server or the zone,
+ * because a group stops when two of its three are gone. Pure.
+ */
+export function warningsOf(
+  metadataNodes: readonly Pick<KnownMetadataNode, 'nodeId' | 'zone'>[],
+  { scope, name, kind }: TopologyChange,
+): string[] {
+  if (kind !== 'drain' || scope === 'disk') return [];
+  return metadataNodes
+    .filter(({ nodeId, zone }) => (scope === 'zone' ? zone : serverNameOf(nodeId)) === name)
+    .map(
+      ({ nodeId }) =>
+        `a drain does not move the metadata of ${nodeId}; before you switch that off for good, ` +
+        `run \`azimuth metadata remove ${nodeId}\`, and wait until it has left \`azimuth metadata list\``,
+    );
 }
 
 /** The disks in the map that belong to the disk, node or zone. */

@@ -35,7 +35,12 @@ const REMOVAL = { ...PLACE, dryRun: flag };
 
 /** The steps of a change, in their order. */
 export type TopologyStep =
-  | { readonly committed: TopologyChange; readonly moves: number; readonly opened: number }
+  | {
+      readonly committed: TopologyChange;
+      readonly moves: number;
+      readonly opened: number;
+      readonly warnings: readonly string[];
+    }
   | LeaderMove
   | ZoneUploads
   | TopologyProgress
@@ -45,8 +50,8 @@ export const TOPOLOGY_OPERATIONS = {
   PreviewTopologyChange: reads(CHANGE, async (call, input) => {
     const change = { ...input, name: resolveName(call.view.map(), input) };
     const forecast = await forecastChange(call, change);
-    const { moves, stuck, opened, emptied, lost, meanwhile, problems } = forecast;
-    return { change, moves, stuck, opened, emptied, lost, meanwhile, problems };
+    const { moves, stuck, opened, emptied, lost, meanwhile, problems, warnings } = forecast;
+    return { change, moves, stuck, opened, emptied, lost, meanwhile, problems, warnings };
   }),
   /** Commits a change. With `wait`, it reports the progress until the change is complete. */
   ChangeTopology: writes(FOLLOWED_CHANGE, changeTopology),
@@ -80,8 +85,8 @@ async function changeTopology(call: Call<TopologyStep>, input: Fields<typeof FOL
   const name = resolveName(map, input);
   const change = { scope, name, kind };
   const before = map.intents?.get(intentKey(scope, name))?.kind;
-  const { moves, opened } = await commitChange(call, change);
-  await call.report({ committed: change, moves: moves.length, opened });
+  const { moves, opened, warnings } = await commitChange(call, change);
+  await call.report({ committed: change, moves: moves.length, opened, warnings });
   if (scope === 'zone' && (kind === 'maintenance' || kind === null))
     await call.report(await moveLeaders(call, name, { mayLead: kind === null, wait }));
   if (!wait) return;

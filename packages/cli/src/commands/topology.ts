@@ -74,13 +74,13 @@ export function topologyCommand(scope: IntentScope, context: CliContext): CliCom
 function changeTo(kind: IntentKind | null): Work {
   return (admin, { scope, name, dryRun, wait }) => {
     const input = { scope, name, kind };
-    const progress = (step: TopologyStep): string => renderStep(step, name);
+    const progress = (step: TopologyStep) => renderStep(step, name);
     if (!dryRun)
       return admin.call('ChangeTopology', { ...input, wait }, { progress, share: shareOfMove() });
     return admin.call('PreviewTopologyChange', input, {
       text: renderForecast,
-      json: ({ moves, stuck, opened, meanwhile, problems }) => [
-        { moves, stuck, opened, meanwhile, problems },
+      json: ({ moves, stuck, opened, meanwhile, problems, warnings }) => [
+        { moves, stuck, opened, meanwhile, problems, warnings },
       ],
       exitCode: ({ problems }) => (problems.length > 0 ? 2 : 0),
     });

@@ -34,10 +34,16 @@ export function renderForecast(forecast: ResultOf<'PreviewTopologyChange'>): str
         ]),
     ...(meanwhile.length === 0 ? [] : ['', 'during the move:']),
     ...meanwhile.map(({ text, groups: count }) => `  ${counted(count, 'group')}: ${text}`),
+    ...renderWarnings(forecast),
     ...(problems.length === 0
       ? []
       : ['', 'the change is refused:', ...problems.map((each) => `  ${each}`)]),
   ];
+}
+
+/** A server of 1.0.0 sends none. */
+function renderWarnings({ warnings = [] }: { readonly warnings?: readonly string[] }): string[] {
+  return warnings.map((warning) => `warning: ${warning}`);
 }
 
 function renderMoves(moves: readonly ForecastMove[]): string[] {
@@ -61,9 +67,11 @@ function renderMoves(moves: readonly ForecastMove[]): string[] {
 }
 
 /** Renders a step of the change to the disk, node or zone `name`. */
-export function renderStep(step: TopologyStep, name: string): string {
-  if ('committed' in step)
-    return `${describeChange(step.committed)}; ${counted(step.moves, 'slot')} to move`;
+export function renderStep(step: TopologyStep, name: string): string | string[] {
+  if ('committed' in step) {
+    const line = `${describeChange(step.committed)}; ${counted(step.moves, 'slot')} to move`;
+    return [line, ...renderWarnings(step)];
+  }
   if ('waitsFor' in step) return `waiting for ${step.waitsFor}`;
   if ('openUploads' in step) {
     const silent =

@@ -31,7 +31,12 @@ function withLastSplit(group: string, { settings }: Pick<ClusterMap, 'settings'>
   const split = splitsBetween(foundedIndexGroups, indexGroups).findLast((each) =>
     Object.values(groupsOfSplit(each)).includes(group),
   );
-  return split === undefined ? group : `${group}@${split}`;
+  return split === undefined ? group : groupAfterSplit(group, split);
+}
+
+/** The name in {@link indexGroupsOf} of a group whose last split is `split`. */
+export function groupAfterSplit(group: string, split: number): string {
+  return `${group}@${split}`;
 }
 
 /** Takes a name of {@link indexGroupsOf} apart. `group` is the name of the Raft group. */

@@ -146,7 +146,7 @@ function Forecast({ change, about }: { readonly change: Change; readonly about: 
     <Stack>
       {about}
       <Loaded query={query}>
-        {({ moves, meanwhile, problems, lost }) => (
+        {({ moves, meanwhile, problems, lost, warnings }) => (
           <>
             {problems.map((problem) => (
               <Notice
@@ -154,6 +154,9 @@ function Forecast({ change, about }: { readonly change: Change; readonly about: 
                 tone="bad"
                 title={<Sentence>{sentence(`this would be refused: ${problem}`)}</Sentence>}
               />
+            ))}
+            {warnings.map((warning) => (
+              <Notice key={warning} tone="warn" title={<Sentence>{sentence(warning)}</Sentence>} />
             ))}
             {lost.length > 0 && (
               <Notice

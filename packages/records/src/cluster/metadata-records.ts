@@ -36,6 +36,14 @@ export const metadataNode = metadataAddress.extend({
   mayLead: z.boolean(),
 });
 
+/** The id of a server's metadata node is the server's name, a dash, and this many random bytes. */
+export const METADATA_ID_SUFFIX_BYTES = 3;
+
+/** Returns the name of the server that runs a metadata node. Its storage node has that name. */
+export function serverNameOf(metadataId: string): string {
+  return metadataId.slice(0, -(1 + 2 * METADATA_ID_SUFFIX_BYTES));
+}
+
 type NodeState = Pick<MetadataNodeEntry, 'state'>;
 
 export function isIndexHost({ state }: NodeState): boolean {

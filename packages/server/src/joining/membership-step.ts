@@ -1,8 +1,12 @@
 import type { MetadataPeer } from '@azimuth/common';
-import { isIndexHost, isStaying, VOTERS_WANTED, wantsIndexHost } from '@azimuth/records';
+import {
+  isIndexHost,
+  isStaying,
+  serverNameOf,
+  VOTERS_WANTED,
+  wantsIndexHost,
+} from '@azimuth/records';
 import type { MetadataNodeEntry } from '@azimuth/records';
-
-import { serverNameOf } from '../server-state';
 
 export type MembershipStep =
   | { readonly kind: 'run'; readonly isVoter: boolean }
@@ -55,11 +59,10 @@ export function membershipStep(
  */
 export function isDisplaced(members: readonly MetadataNodeEntry[], self: MetadataPeer): boolean {
   const nodes = members.filter((node) => !isIndexHost(node));
-  const countIn = (zone: string): number => nodes.filter((node) => node.zone === zone).length;
   return (
     nodes.some(({ nodeId, state }) => nodeId === self.nodeId && state === 'leaving') &&
-    nodes.some(({ zone, state }) => state === 'joining' && countIn(zone) === 1) &&
-    countIn(self.zone) > 1
+    nodes.some(({ zone, state }) => state === 'joining' && countIn(nodes, zone) === 1) &&
+    countIn(nodes, self.zone) > 1
   );
 }
 
@@ -86,12 +89,11 @@ export function wantedMember(
   if (former !== undefined) return { remove: [former.nodeId] };
   const nodes = members.filter((node) => !isIndexHost(node));
   if (nodes.some(({ state }) => state !== 'voter')) return null;
-  const countIn = (zone: string): number => nodes.filter((node) => node.zone === zone).length;
-  const neighbours = countIn(self.zone);
+  const neighbours = countIn(nodes, self.zone);
   if (nodes.length < VOTERS_WANTED) {
     return neighbours === 0 || neighbours === nodes.length ? { remove: [] } : null;
   }
-  const crowded = nodes.findLast(({ zone }) => 2 * countIn(zone) >= nodes.length);
+  const crowded = nodes.findLast(({ zone }) => 2 * countIn(nodes, zone) >= nodes.length);
   return neighbours === 0 && crowded !== undefined ? { remove: [crowded.nodeId] } : null;
 }
 
@@ -106,4 +108,8 @@ function formerOf(
       node.nodeId !== self.nodeId &&
       serverNameOf(node.nodeId) === serverNameOf(self.nodeId),
   );
+}
+
+function countIn(nodes: readonly MetadataNodeEntry[], zone: string): number {
+  return nodes.filter((node) => node.zone === zone).length;
 }

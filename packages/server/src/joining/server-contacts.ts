@@ -1,7 +1,7 @@
 import { createMetadataClient } from '@azimuth/clients';
 import { hasCode, mapLimited, StoreError, untilBeatMs } from '@azimuth/common';
 import type { MetadataPeer } from '@azimuth/common';
-import { decodeRecord, encodeRecord } from '@azimuth/records';
+import { decodeRecord, encodeRecord, serverNameOf } from '@azimuth/records';
 import type { Greeting, SessionRequest } from '@azimuth/records';
 import { askIdentity, SessionClient } from '@azimuth/rpc';
 import type { Address, PeerIdentity, TlsMaterial } from '@azimuth/rpc';
@@ -10,7 +10,7 @@ import { identityOf, openIssuer } from '../server-certificates';
 import type { Issue } from '../server-certificates';
 import { PORT_OFFSETS } from '../server-config';
 import type { ServerContext } from '../server-context';
-import { knownMetadataNodes, serverNameOf } from '../server-state';
+import { knownMetadataNodes } from '../server-state';
 import { NO_CLUSTER, peerOf } from './first-step';
 import { tellStranger } from './former-cluster';
 

@@ -2,6 +2,7 @@ import { hasCode, required } from '@azimuth/common';
 import type { Clock, Logger, StoreError } from '@azimuth/common';
 import { JobRunner } from '@azimuth/jobs';
 import type { JobHost } from '@azimuth/jobs';
+import { isSound } from '@azimuth/records';
 import type { GroupMembership, MetadataStatus, ReplicaIntegrity } from '@azimuth/records';
 
 import type { LogPosition } from '../../core/message';
@@ -141,9 +142,7 @@ export class IntegrityGuard {
       if (verdict.kind !== 'agrees') {
         logger.error({ group: endpoint.name, ...verdict }, 'metadata replicas differ');
       }
-      const isOtherDamaged = [...replicas].some(
-        ([id, each]) => id !== nodeId && (each.isDamaged || each.hasRottenFile === true),
-      );
+      const isOtherDamaged = [...replicas].some(([id, each]) => id !== nodeId && !isSound(each));
       const isRotten = voters.length > 2 && rotten.includes(endpoint);
       if (!(verdict.kind === 'outvoted' || isLeftBehind || isRotten) || isOtherDamaged) continue;
       const tail = required(tails.get(endpoint.name), 'tail');

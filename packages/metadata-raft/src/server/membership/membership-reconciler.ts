@@ -1,8 +1,9 @@
+import { groupAfterSplit } from '@azimuth/clients';
 import type { MetadataAdministration } from '@azimuth/clients';
 import { hasCode, sumOf } from '@azimuth/common';
 import { JobRunner } from '@azimuth/jobs';
 import { groupsOfSplit } from '@azimuth/placement';
-import { wantsIndexHost } from '@azimuth/records';
+import { isSound, wantsIndexHost } from '@azimuth/records';
 import type {
   MetadataIntentResult,
   MetadataNodeEntry,
@@ -178,9 +179,7 @@ export class MembershipReconciler {
       statuses.filter(({ volume }) => volume.room !== 'ample').map(({ nodeId }) => nodeId),
     );
     const unsound = statuses.flatMap(({ nodeId, groups }) =>
-      groups
-        .filter(({ integrity }) => integrity.isDamaged || integrity.hasRottenFile === true)
-        .map(({ group }) => ({ nodeId, group })),
+      groups.filter(({ integrity }) => !isSound(integrity)).map(({ group }) => ({ nodeId, group })),
     );
     const { settings } = state.map();
     return {
@@ -211,7 +210,7 @@ export class MembershipReconciler {
     }
     // The child answers only when a majority of its replicas has its state. A group that this
     // split has not made refuses this name.
-    await client.queryIndex(`${child}@${split}`, 'CountOutbox', {}, options);
+    await client.queryIndex(groupAfterSplit(child, split), 'CountOutbox', {}, options);
     await root.propose('RecordSplit', { split });
     return true;
   }
