@@ -11,6 +11,7 @@ import type { Disk } from './disk/disk';
 import { isMounted, mountedDisk, openDiskIdentity, requireMounted } from './disk/disk-identity';
 import type { DiskIdentity } from './disk/disk-identity';
 import { DiskQueue } from './disk/disk-queue';
+import type { DiskSpaceOptions } from './disk/disk-space';
 import { FileDisk } from './disk/file-disk';
 import { faultyDisk, limitedDisk } from './disk/wrapped-disk';
 import { LevelIndexBackend } from './index/index-backend';
@@ -23,6 +24,7 @@ import type { SegmentStore, SegmentStoreOptions } from './store/segment-store';
 
 const MAINTENANCE_INTERVAL_MS = 1000;
 const MOUNT_CHECK_INTERVAL_MS = 10_000;
+const LOW_SPACE = { share: 1 / 1000, bytesMin: 256 * 1024 * 1024 };
 
 export interface DiskParts extends Pick<NodeRuntime, 'clock' | 'random' | 'logger' | 'faults'> {
   readonly settings: StorageConfig;
@@ -41,13 +43,14 @@ export function openDisk(path: string, parts: DiskParts, opening: Opening): Prom
     const identity = await identityOf(path, raw, parts, opening);
     const { diskId } = identity;
     const disk = mountedDisk(raw, diskId);
-    const { lowSpaceBytes, diskCapacityBytes: capacityBytes } = settings;
+    const space = await spaceOf(path, disk, settings);
     const backups: BackupDisk = new BackupDisk(diskId, path, async () => {
-      const statistics = store.statistics();
       await requireMounted(disk, diskId);
-      const leftBytes = (capacityBytes ?? Infinity) - statistics.usedBytes - backups.usedBytes;
-      const freeBytes = Math.min((await disk.freeSpace()).freeBytes, leftBytes) - lowSpaceBytes;
-      return { capacityBytes: statistics.capacityBytes, freeBytes };
+      const whole = await disk.freeSpace();
+      const usedBytes = store.statistics().usedBytes + backups.usedBytes;
+      const leftBytes = Math.min(whole.freeBytes, (space.capacityBytes ?? Infinity) - usedBytes);
+      const capacityBytes = space.capacityBytes ?? whole.capacityBytes;
+      return { capacityBytes, freeBytes: leftBytes - space.lowSpaceBytes };
     });
     const options: SegmentStoreOptions = {
       ...settings,
@@ -58,7 +61,7 @@ export function openDisk(path: string, parts: DiskParts, opening: Opening): Prom
       identity,
       indexBackend: new LevelIndexBackend(join(path, 'index')),
       observer: metrics.observerOf(diskId),
-      space: { lowSpaceBytes, capacityBytes, otherBytes: () => backups.usedBytes },
+      space: { ...space, otherBytes: () => backups.usedBytes },
     };
     const counting = { clock, logger, crashesMax: INDEX_CRASHES_MAX };
     const starts = new CrashLoopDetector(join(path, 'index.starts'), counting);
@@ -85,6 +88,18 @@ export function openDisk(path: string, parts: DiskParts, opening: Opening): Prom
     logger.info({ diskId, path, ...store.statistics() }, 'disk opened');
     return { diskId, statistics: () => store.statistics(), isHung: () => queue.isHung };
   });
+}
+
+async function spaceOf(
+  path: string,
+  disk: Disk,
+  settings: StorageConfig,
+): Promise<DiskSpaceOptions> {
+  const { diskCapacityBytes: capacityBytes, diskSharers } = settings;
+  const sizeBytes = capacityBytes ?? (await disk.freeSpace()).capacityBytes;
+  const lowSpaceBytes =
+    settings.lowSpaceBytes ?? Math.max(LOW_SPACE.bytesMin, Math.floor(LOW_SPACE.share * sizeBytes));
+  return { lowSpaceBytes, capacityBytes, sharers: diskSharers[path] ?? 1 };
 }
 
 /** A disk that has had data, or may have, is never formatted: its mount may be missing. */

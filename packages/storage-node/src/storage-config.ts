@@ -33,10 +33,15 @@ export const storageConfigSchema = z.object({
   ),
   /** Those of `diskPaths` that are never formatted. A server sets it to the disks it has seen. */
   usedDiskPaths: z.array(z.string()).default([]),
+  /** By path, how many of `diskPaths` are on its file system. The node sets it at its start. */
+  diskSharers: z.record(z.string(), z.number().int().min(1)).default({}),
   /** The pool of a disk, by its path. Other disks are in the default pool. */
   diskPools: z.record(z.string(), z.string().regex(/^(?!default$)[a-z0-9-]{1,32}$/)).default({}),
-  /** A disk with less free space than this takes no new shards. */
-  lowSpaceBytes: bytes.default(256 * MIB),
+  /**
+   * A disk with less free space than this takes no new shards. Default: a thousandth of the disk,
+   * and at least 256 MiB. Deletes need that room until compaction frees some.
+   */
+  lowSpaceBytes: bytes.nullable().default(null),
   /** Uses at most this many bytes of each disk. Default: the whole disk. */
   diskCapacityBytes: bytes.nullable().default(null),
   /** Shared segments are sealed at this size. */

@@ -3,7 +3,6 @@ import { listenHostOf, startService } from '@azimuth/common';
 import { startRpcServer } from '@azimuth/rpc';
 
 import type { DiskGroup, DiskWiring } from './disk-group';
-import type { DiskReport } from './disk-keeper';
 import { surveyDisks } from './disk/survey-disks';
 import { followIncarnation, NodeMembership } from './node-membership';
 import { BulkSessions, newSessionSecret } from './server/bulk-sessions';
@@ -39,7 +38,8 @@ export function startStorageNode<Group extends DiskGroup>(
       ...new Set([...settings.usedDiskPaths, ...found.keys(), ...unread.keys()]),
     ];
     const secret = newSessionSecret(newIncarnation(), random);
-    const group = await openDisks({ ...settings, usedDiskPaths }, { ...wiring, secret });
+    const surveyed = { usedDiskPaths, diskSharers: Object.fromEntries(sharers) };
+    const group = await openDisks({ ...settings, ...surveyed }, { ...wiring, secret });
     const incarnation = followIncarnation(secret.generation, () => group.disks(), newIncarnation);
     onClose(() => group.close());
     const control = storageRegistration({
@@ -61,7 +61,7 @@ export function startStorageNode<Group extends DiskGroup>(
       ...wiring,
       node: { nodeId, zone, host, ...ports, ...(ip !== undefined && { ip }) },
       incarnation,
-      disks: () => group.disks().map((disk) => withOwnShare(disk, sharers, settings)),
+      disks: () => group.disks(),
       settings,
     });
     membership = started;
@@ -78,16 +78,4 @@ export function startStorageNode<Group extends DiskGroup>(
     };
     return { ...ports, incarnation, group, drain };
   });
-}
-
-/** Disks on one file system count an equal part of it, or the cluster would plan with room twice. */
-function withOwnShare(
-  disk: DiskReport,
-  sharers: ReadonlyMap<string, number>,
-  { diskCapacityBytes }: StorageConfig,
-): DiskReport {
-  const { path, statistics } = disk;
-  const capacityBytes =
-    diskCapacityBytes ?? Math.floor(statistics.capacityBytes / (sharers.get(path) ?? 1));
-  return { ...disk, statistics: { ...statistics, capacityBytes } };
 }

@@ -7,6 +7,7 @@ const LEVEL_TEXT = /No space left on device|Disk quota exceeded/;
  * not hold for a failed fsync. LevelDB may refuse all later writes until it is opened again.
  */
 export function isOutOfSpace(error: unknown): boolean {
-  const { code, message } = Object(error) as { code?: unknown; message?: unknown };
+  const { code, message, cause } = Object(error) as Partial<Record<string, unknown>>;
+  if (code === 'LEVEL_DATABASE_NOT_OPEN') return isOutOfSpace(cause);
   return code === 'ENOSPC' || code === 'EDQUOT' || LEVEL_TEXT.test(String(message));
 }

@@ -146,7 +146,7 @@ function Forecast({ change, about }: { readonly change: Change; readonly about: 
     <Stack>
       {about}
       <Loaded query={query}>
-        {({ moves, meanwhile, problems, lost, warnings }) => (
+        {({ moves, meanwhile, problems, lost, warnings = [] }) => (
           <>
             {problems.map((problem) => (
               <Notice

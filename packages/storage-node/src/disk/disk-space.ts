@@ -13,6 +13,8 @@ export interface DiskSpaceOptions {
    * Limits the capacity when several disks share one file system. Null: use the whole file system.
    */
   readonly capacityBytes: number | null;
+  /** Without `capacityBytes`: the disks on this file system. Each counts an equal part of it. */
+  readonly sharers?: number;
   /** What other files than segments take of `capacityBytes`. */
   readonly otherBytes?: () => number;
 }
@@ -47,12 +49,15 @@ export class DiskSpace {
   }
 
   get capacityBytes(): number {
-    return this.#options.capacityBytes ?? this.#measured.capacityBytes;
+    const { capacityBytes, sharers = 1 } = this.#options;
+    return capacityBytes ?? Math.floor(this.#measured.capacityBytes / sharers);
   }
 
   /** The share of the capacity that takes no new shards. */
   get fill(): number {
-    return 1 - (this.#freeBytes() - this.#options.lowSpaceBytes) / Math.max(1, this.capacityBytes);
+    const { capacityBytes, lowSpaceBytes } = this.#options;
+    const wholeBytes = capacityBytes ?? this.#measured.capacityBytes;
+    return 1 - (this.#freeBytes() - lowSpaceBytes) / Math.max(1, wholeBytes);
   }
 
   /**

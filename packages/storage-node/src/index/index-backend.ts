@@ -74,7 +74,13 @@ export class LevelIndexBackend implements IndexBackend {
       valueEncoding: 'buffer',
     }) as IndexDatabase;
     const writeBufferSize = WriteBuffer.backstopBytes(WRITE_BUFFER);
-    await openLevel(database, { writeBufferSize, cacheSize: CACHE_BYTES });
+    try {
+      await openLevel(database, { writeBufferSize, cacheSize: CACHE_BYTES });
+    } catch (error) {
+      // It may have failed after it took its lock.
+      await database.close();
+      throw error;
+    }
     const buffer = WriteBuffer.of(database, WRITE_BUFFER);
     database.on(
       'write',

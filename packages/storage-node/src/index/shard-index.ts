@@ -1,4 +1,4 @@
-import { hasCode, StoreError } from '@azimuth/common';
+import { hasCode, isOutOfSpace, StoreError } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
 import type { DiskQueue } from '../disk/disk-queue';
@@ -101,12 +101,14 @@ export class ShardIndex {
   /**
    * Opens the index. If the database does not open, replaces it by an empty one without a disk id.
    *
-   * @throws StoreError UNAVAILABLE when another process has it open.
+   * @throws StoreError UNAVAILABLE when another process has it open · DISK_FULL.
    */
   static async open(backend: IndexBackend, queue: DiskQueue): Promise<ShardIndex> {
     try {
       const database = await backend.open().catch(async (error: unknown) => {
         if (isLockedError(error)) throw error;
+        // The index is intact, and a new one would need more room.
+        if (isOutOfSpace(error)) throw new StoreError('DISK_FULL', { store: 'shard index' }, error);
         await backend.destroy();
         return backend.open();
       });

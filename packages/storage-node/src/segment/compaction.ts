@@ -52,6 +52,16 @@ const FULL = { fill: 0.95, liveRatio: 0.95 };
 const SMALL_SEGMENTS_MAX = 8;
 const COPIES_AT_A_TIME = 16;
 
+/** The room that a compaction must hold. A few tombstones may use the room that deletes have. */
+export function copyBytesOf(
+  { number, tombstoneBytes }: Segment,
+  liveBytes: ReadonlyMap<number, number>,
+  segmentBytesMax: number,
+): number {
+  const bytes = liveBytes.get(number) ?? 0;
+  return bytes === 0 && tombstoneBytes <= segmentBytesMax / 128 ? 0 : bytes + tombstoneBytes;
+}
+
 /** Returns the best segment to compact, or null if none needs it, or has room for its copy. */
 export function chooseSegment(
   segments: readonly Segment[],
@@ -62,10 +72,8 @@ export function chooseSegment(
   // Without its footer, each copy of a segment of tiny records would seem worth another.
   const keptBytes = ({ number, tombstoneBytes, footerBytes }: Segment): number =>
     (liveBytes.get(number) ?? 0) + tombstoneBytes + footerBytes;
-  // A few tombstones may use the room that is kept for deletes.
   const fits = (segment: Segment): boolean =>
-    keptBytes(segment) <= spareBytes ||
-    (!liveBytes.has(segment.number) && segment.tombstoneBytes <= segmentBytesMax / 128);
+    copyBytesOf(segment, liveBytes, segmentBytesMax) <= Math.max(0, spareBytes);
   const sealed = segments.filter((each) => each.kind === 'shared' && each.isSealed && fits(each));
   const pressure = Math.min(1, Math.max(0, (fill - ROOMY.fill) / (FULL.fill - ROOMY.fill)));
   const liveRatio = ROOMY.liveRatio + pressure * (FULL.liveRatio - ROOMY.liveRatio);
@@ -188,6 +196,7 @@ async function moveTombstone(
       return isOther && other.minSequence < entry.sequence;
     });
   if (!isNeeded) return 'dead';
+  await access.take(entryBytes(entry));
   await access.log.append(entry, [], () => entry);
   return 'moved';
 }

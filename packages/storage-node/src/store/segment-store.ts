@@ -81,6 +81,7 @@ export interface SegmentStoreOptions {
 const FENCED_MARKER_PATH = 'fenced';
 const OPEN_FILES_MAX = 256;
 const IDLE_BUFFER_BYTES_MAX = 34 * 1024 * 1024;
+export const ROUNDS_BEFORE_REOPENING = 10;
 export const LIST_LIMIT_MAX = 10_000;
 
 /** All disks of a process share these, so that it keeps buffers for its peak and not for each disk's. */
@@ -120,6 +121,7 @@ export class SegmentStore implements ScrubSource {
   #upkeep: StoreUpkeep | null = null;
   #maintenance: Promise<unknown> = Promise.resolve();
   #isIndexDamaged = false;
+  #roundsWithRoom = 0;
   #isClosed = false;
 
   private constructor(options: SegmentStoreOptions, index: ShardIndex) {
@@ -345,7 +347,7 @@ export class SegmentStore implements ScrubSource {
     const round = this.#maintenance.then(async () => {
       if (this.#isClosed || this.#isIndexDamaged) return;
       await this.#space.measure();
-      if (this.#health.isSuspended && this.#space.hasRoomForIndex) this.#options.onSpaceFreed?.();
+      this.#reopenIfRoom();
       await this.#upkeep?.round().catch((error: unknown) => {
         throw hasCode(error, 'STATE_CORRUPT') ? this.#indexDamaged(error) : error;
       });
@@ -652,10 +654,25 @@ export class SegmentStore implements ScrubSource {
     try {
       await this.#index.apply(changes);
     } catch (error) {
-      if (isOutOfSpace(error)) throw this.#health.suspend(error);
+      if (isOutOfSpace(error)) throw this.#suspend(error);
       if (!hasCode(error, 'STATE_CORRUPT')) throw this.#health.fence('index write failed', error);
       throw this.#indexDamaged(error);
     }
+  }
+
+  #suspend(cause: unknown): StoreError {
+    if (!this.#health.isSuspended) {
+      const { diskId } = this;
+      this.#options.logger.error({ diskId }, 'no room for the shard index; disk is read-only');
+    }
+    return this.#health.suspend(cause);
+  }
+
+  /** It waits some rounds, because each opening makes the curator compare the disk again. */
+  #reopenIfRoom(): void {
+    if (!this.#health.isSuspended) return;
+    this.#roundsWithRoom = this.#space.hasRoomForIndex ? this.#roundsWithRoom + 1 : 0;
+    if (this.#roundsWithRoom >= ROUNDS_BEFORE_REOPENING) this.#options.onSpaceFreed?.();
   }
 
   /** Only a file of LevelDB is damaged, not the disk. The owner has the index rebuilt. */

@@ -6,7 +6,7 @@ import type { DiskSpace } from '../disk/disk-space';
 import type { ShardLocation } from '../index/index-record';
 import { segmentOf } from '../index/index-record';
 import type { ShardIndex } from '../index/shard-index';
-import { chooseSegment, compactSegment } from '../segment/compaction';
+import { chooseSegment, compactSegment, copyBytesOf } from '../segment/compaction';
 import type { CompactionAccess } from '../segment/compaction';
 import { runOf } from '../segment/segment-table';
 import type { Checkpoint } from './checkpoint';
@@ -29,6 +29,8 @@ export const UPKEEP_LIMITS: UpkeepLimits = {
 /** The keys that the audit reads in each later round of maintenance. */
 const AUDIT_KEYS = 10_000;
 const PAUSED_ROUNDS_MAX = 16;
+/** About an hour. A read error may have passed by then. */
+export const DAMAGE_ROUNDS = 3_600;
 
 /** The parts of the store that its upkeep needs. */
 export interface UpkeepAccess extends Omit<CompactionAccess, 'index' | 'settle' | 'take'> {
@@ -56,10 +58,11 @@ export class StoreUpkeep {
   #saved = { records: 0, nextNumber: 0 };
   /** The `#circumstances` when compaction last found nothing to do. */
   #tidyAt = '';
-  #pausedRounds = 0;
+  #rounds = 0;
+  #pausedUntilRound = 0;
   /**
    * The live bytes of each segment whose compaction met damage. It waits until repair or a delete
-   * changes them, because it would keep all other segments from their turn.
+   * changes them, or for `DAMAGE_ROUNDS`, because it would keep all others from their turn.
    */
   readonly #damaged = new Map<number, number | undefined>();
 
@@ -118,18 +121,21 @@ export class StoreUpkeep {
   /** Changes with each record, and with the free space, of which own segments take their part. */
   #circumstances(): string {
     const { space, segmentBytesMax } = this.#access;
-    return `${this.#records()} ${Math.floor((16 * space.spareBytes) / segmentBytesMax)}`;
+    const room = Math.min(2, space.spareBytes / segmentBytesMax);
+    return [this.#records(), space.fill.toFixed(2), room.toFixed(1), this.#damaged.size].join();
   }
 
   async #compactIfDue(): Promise<void> {
-    this.#pausedRounds -= 1;
-    if (!this.isExact || this.#pausedRounds > 0 || this.#tidyAt === this.#circumstances()) return;
+    this.#rounds += 1;
+    if (this.#rounds % DAMAGE_ROUNDS === 0) this.#damaged.clear();
+    if (!this.isExact || this.#rounds <= this.#pausedUntilRound) return;
+    if (this.#tidyAt === this.#circumstances()) return;
     try {
       await this.#compact();
     } catch (error) {
       if (!hasCode(error, 'DISK_FULL') && !isOutOfSpace(error)) throw error;
       // Other disks may have tried for the same room. They must not all try again together.
-      this.#pausedRounds = 1 + this.#access.context.random.below(PAUSED_ROUNDS_MAX);
+      this.#pausedUntilRound = this.#rounds + this.#access.context.random.below(PAUSED_ROUNDS_MAX);
     }
   }
 
@@ -151,7 +157,8 @@ export class StoreUpkeep {
     const { number } = segment;
     // Before the attempt, because repair may replace the damaged record during it.
     const bytes = liveBytes.get(number);
-    const freedBytes = await withCopyRoom({ ...context, space }, bytes ?? 0, (take) =>
+    const copyBytes = copyBytesOf(segment, liveBytes, segmentBytesMax);
+    const freedBytes = await withCopyRoom({ ...context, space }, copyBytes, (take) =>
       compactSegment({ ...this.#access, take, settle: () => this.#settle() }, segment),
     );
     if (freedBytes > 0) return this.#access.compacted(freedBytes);

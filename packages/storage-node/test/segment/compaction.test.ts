@@ -4,6 +4,7 @@ import type { ShardFixture } from '@azimuth/testkit';
 
 import type { SegmentStore, SegmentStoreOptions } from '../../src/store/segment-store';
 import { silentObserver } from '../../src/store/store-observer';
+import { DAMAGE_ROUNDS } from '../../src/store/store-upkeep';
 import { MIB, openStore, simMachine } from '../store-fixture';
 import type { SimMachine } from '../store-fixture';
 
@@ -208,6 +209,19 @@ describe('compaction', () => {
       await store.close();
     },
   );
+
+  it('tries a segment again after an hour, when a read error has passed', async () => {
+    const { machine, store } = await filled();
+    let isBad = true;
+    withBadSector(() => isBad)(machine);
+    await compactAll(store);
+    isBad = false;
+    await compactAll(store);
+    expect(machine.disk.paths()).toContain(FIRST);
+    for (let round = 0; round < DAMAGE_ROUNDS; round += 1) await store.maintain();
+    expect(machine.disk.paths()).not.toContain(FIRST);
+    await store.close();
+  });
 
   it('C2: a rebuild after compaction brings no deleted shard back', async () => {
     const { machine, store, kept, gone } = await filled();

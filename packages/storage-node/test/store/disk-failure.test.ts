@@ -2,6 +2,7 @@ import { seededRandom, StoreError } from '@azimuth/common';
 import { makeShard, putShard, readShard } from '@azimuth/testkit';
 
 import { openDiskIdentity } from '../../src/disk/disk-identity';
+import { ROUNDS_BEFORE_REOPENING } from '../../src/store/segment-store';
 import type { SegmentStore } from '../../src/store/segment-store';
 import { AS_IF_LARGE, MIB, openStore, OWNER, simMachine } from '../store-fixture';
 import type { SimMachine } from '../store-fixture';
@@ -175,6 +176,20 @@ describe('a failed write of the index', () => {
     jest.spyOn(indexBackend.database, 'batch').mockRejectedValueOnce(error as never);
   }
 
+  async function wait(store: SegmentStore): Promise<void> {
+    for (let round = 0; round < ROUNDS_BEFORE_REOPENING; round += 1) await store.maintain();
+  }
+
+  it('keeps an index that has no room to open', async () => {
+    const machine = simMachine(9);
+    const cause = new Error('IO error: /disk/index/000005.ldb: No space left on device');
+    const error = Object.assign(new Error('Database failed to open', { cause }), {
+      code: 'LEVEL_DATABASE_NOT_OPEN',
+    });
+    jest.spyOn(machine.indexBackend, 'open').mockRejectedValueOnce(error);
+    expect(await code(openStore(machine))).toBe('DISK_FULL');
+  });
+
   it('fences the disk after an I/O error', async () => {
     const machine = simMachine(9);
     const store = await openStore(machine);
@@ -197,12 +212,12 @@ describe('a failed write of the index', () => {
     failIndex(machine, 'No space left on device');
     expect(await code(store.delete(deleted.id))).toBe('DISK_FULL');
     expect(await code(store.delete(kept.id))).toBe('DISK_FULL');
-    await store.maintain();
+    await wait(store);
     expect((await readShard(store, kept.id)).equals(kept.bytes)).toBe(true);
     expect(onSpaceFreed).not.toHaveBeenCalled();
 
     await machine.disk.unlink('other');
-    await store.maintain();
+    await wait(store);
     expect(store.statistics().state).toBe('full');
     expect(onSpaceFreed).toHaveBeenCalled();
     await store.close();
