@@ -28,6 +28,7 @@ requests for random keys, and a start after kill -9. Then the large one splits u
 `;
 const FEW = 100_000;
 const TURNS = 6;
+const SLICE_MS = 1_000;
 /** About 6,000 writes. */
 const BUFFERED_BEFORE_KILL = 4 * 2 ** 20;
 const NEARLY_FULL = 0.95;
@@ -226,6 +227,37 @@ async function compare(name: string, { few, many }: Pair, measure: (sized: Sized
   return rowOf(name, turns);
 }
 
+/**
+ * The speed of a shared machine changes within seconds, so the servers alternate within a turn.
+ * What a server does in the background meanwhile counts for it.
+ */
+async function compareReads({ few, many }: Pair, work: Work, forMs: number): Promise<string[]> {
+  const restedSeconds = ({ server }: Sized) => rest(server).then(() => cpuSecondsOf(server));
+  const turns: [Sum, Sum][] = [];
+  let before = await Promise.all([restedSeconds(few), restedSeconds(many)]);
+  while (turns.length < TURNS) {
+    let [ofFew, ofMany] = [0, 0];
+    for (let ms = 0; ms < forMs; ms += SLICE_MS) {
+      ofFew += await slice(few, work);
+      ofMany += await slice(many, work);
+    }
+    const after = await Promise.all([restedSeconds(few), restedSeconds(many)]);
+    const sum = (at: 0 | 1, count: number) => ({ total: 1e6 * (after[at] - before[at]), count });
+    turns.push([sum(0, ofFew), sum(1, ofMany)]);
+    before = after;
+  }
+  return rowOf(`${work}, µs of CPU`, turns);
+}
+
+/** Returns the number of requests. */
+async function slice(sized: Sized, work: Work): Promise<number> {
+  const load = new Load([sized.server], sized.objects, work);
+  await pause(SLICE_MS);
+  noteMemory(sized);
+  await load.stop();
+  return load.count;
+}
+
 /** From one flush of the large server to the next, so that it pays for one rewrite of its tables. */
 async function compareWrites({ few, many }: Pair, forMs: number): Promise<string[]> {
   const hasFlushed = nextFlush(many);
@@ -244,10 +276,7 @@ async function run(pair: Pair, forMs: number): Promise<void> {
     rowOf(name, [[once(few.peakMiB[at]), once(many.peakMiB[at])]]);
   for (const sized of [few, many]) await prepare(sized);
   for (const sized of [few, many]) await settle(sized);
-  const rows = [
-    await compare('GET, µs of CPU', pair, (sized) => turn(sized, 'GET', forMs)),
-    await compare('LIST, µs of CPU', pair, (sized) => turn(sized, 'LIST', forMs)),
-  ];
+  const rows = [await compareReads(pair, 'GET', forMs), await compareReads(pair, 'LIST', forMs)];
   // This also warms them up.
   const full = { few: await fillBuffer(few), many: await fillBuffer(many) };
   rows.push(

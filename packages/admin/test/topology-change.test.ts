@@ -94,7 +94,6 @@ it.each([
     { nodeId: 'n-a-2-45a173', zone: 'a' },
     { nodeId: 'n-b-0a9444', zone: 'b' },
   ];
-  expect(warningsOf(nodes, { scope, name, kind })).toEqual(
-    nodeIds.map((nodeId): unknown => expect.stringContaining(`metadata remove ${nodeId}`)),
-  );
+  const warnings = warningsOf(nodes, { scope, name, kind });
+  expect(warnings.map((text) => /metadata remove ([\w-]+)/.exec(text)?.[1])).toEqual(nodeIds);
 });

@@ -53,7 +53,8 @@ export function resolveName(map: ClusterMap, { scope, name }: Place): string {
   });
 }
 
-type ChangeForecast = TopologyForecast & { readonly warnings: readonly string[] };
+/** A client must expect no `warnings`, because a server of 1.0.0 sends none. */
+type ChangeForecast = TopologyForecast & { readonly warnings?: readonly string[] };
 
 /** Forecasts the effects of the change, based on the current map and disk usage. */
 export async function forecastChange(

@@ -39,7 +39,7 @@ export type TopologyStep =
       readonly committed: TopologyChange;
       readonly moves: number;
       readonly opened: number;
-      readonly warnings: readonly string[];
+      readonly warnings?: readonly string[] | undefined;
     }
   | LeaderMove
   | ZoneUploads

@@ -41,8 +41,11 @@ export function renderForecast(forecast: ResultOf<'PreviewTopologyChange'>): str
   ];
 }
 
-/** A server of 1.0.0 sends none. */
-function renderWarnings({ warnings = [] }: { readonly warnings?: readonly string[] }): string[] {
+function renderWarnings({
+  warnings = [],
+}: {
+  readonly warnings?: readonly string[] | undefined;
+}): string[] {
   return warnings.map((warning) => `warning: ${warning}`);
 }
 

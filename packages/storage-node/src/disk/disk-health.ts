@@ -1,5 +1,12 @@
 import { StoreError } from '@azimuth/common';
+import type { Logger } from '@azimuth/common';
 import type { DiskId, DiskState } from '@azimuth/placement';
+
+import type { Disk } from './disk';
+
+export const FENCED_MARKER_PATH = 'fenced';
+/** Not at once, because each opening makes the curator compare the disk again. */
+export const ROUNDS_BEFORE_REOPENING = 10;
 
 /**
  * Tells whether a disk accepts writes. A failed fsync fences the disk permanently: the kernel may
@@ -8,14 +15,17 @@ import type { DiskId, DiskState } from '@azimuth/placement';
  */
 export class DiskHealth {
   readonly #diskId: DiskId;
-  readonly #onFenced: (reason: string) => void;
+  readonly #disk: Disk;
+  readonly #logger: Logger;
   #fencedReason: string | null = null;
   #isLowOnSpace = false;
   #isSuspended = false;
+  #roundsWithRoom = 0;
 
-  constructor(diskId: DiskId, onFenced: (reason: string) => void) {
+  constructor(diskId: DiskId, { disk, logger }: { readonly disk: Disk; readonly logger: Logger }) {
     this.#diskId = diskId;
-    this.#onFenced = onFenced;
+    this.#disk = disk;
+    this.#logger = logger;
   }
 
   get state(): Exclude<DiskState, 'down' | 'lost'> {
@@ -28,21 +38,20 @@ export class DiskHealth {
     return this.#fencedReason !== null || this.#isSuspended;
   }
 
-  get isSuspended(): boolean {
-    return this.#isSuspended && this.#fencedReason === null;
-  }
-
   setLowOnSpace(isLowOnSpace: boolean): void {
     this.#isLowOnSpace = isLowOnSpace;
   }
 
   /** Makes the disk read-only until it is replaced. Returns the error for all waiting callers. */
   fence(reason: string, cause?: unknown): StoreError {
+    const diskId = this.#diskId;
     if (this.#fencedReason === null) {
       this.#fencedReason = reason;
-      this.#onFenced(reason);
+      this.#logger.error({ diskId, reason }, 'disk fenced');
+      // This may fail, because the disk itself has just failed.
+      this.#writeMarker(reason).catch(() => undefined);
     }
-    return new StoreError('DISK_FENCED', { diskId: this.#diskId, reason }, cause);
+    return new StoreError('DISK_FENCED', { diskId, reason }, cause);
   }
 
   /**
@@ -50,8 +59,18 @@ export class DiskHealth {
    * behind the segments. Returns the error for all waiting callers.
    */
   suspend(cause: unknown): StoreError {
+    const diskId = this.#diskId;
+    if (!this.#isSuspended)
+      this.#logger.error({ diskId }, 'no room for the shard index; disk is read-only');
     this.#isSuspended = true;
-    return new StoreError('DISK_FULL', { diskId: this.#diskId }, cause);
+    return new StoreError('DISK_FULL', { diskId }, cause);
+  }
+
+  /** Call it in each round of maintenance. True when a suspended disk has had room for a while. */
+  isReopeningDue(hasRoom: boolean): boolean {
+    const isWaiting = this.#isSuspended && this.#fencedReason === null;
+    this.#roundsWithRoom = isWaiting && hasRoom ? this.#roundsWithRoom + 1 : 0;
+    return this.#roundsWithRoom >= ROUNDS_BEFORE_REOPENING;
   }
 
   /** @throws StoreError DISK_FENCED · DISK_FULL. */
@@ -59,5 +78,12 @@ export class DiskHealth {
     const [diskId, reason] = [this.#diskId, this.#fencedReason];
     if (reason !== null) throw new StoreError('DISK_FENCED', { diskId, reason });
     if (this.#isSuspended) throw new StoreError('DISK_FULL', { diskId });
+  }
+
+  /** The disk then stays fenced after a restart. */
+  async #writeMarker(reason: string): Promise<void> {
+    const file = await this.#disk.open(FENCED_MARKER_PATH, 'create');
+    await file.write([Buffer.from(`${reason}\n`)], 0);
+    await file.close();
   }
 }

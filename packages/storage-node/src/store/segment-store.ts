@@ -7,7 +7,7 @@ import { AlignedBuffers } from '../disk/aligned-buffers';
 import { COPY_ROOM_PATH } from '../disk/copy-room';
 import { isSystemError } from '../disk/disk';
 import type { Disk } from '../disk/disk';
-import { DiskHealth } from '../disk/disk-health';
+import { DiskHealth, FENCED_MARKER_PATH } from '../disk/disk-health';
 import type { DiskIdentity } from '../disk/disk-identity';
 import { DiskQueue } from '../disk/disk-queue';
 import { DiskSpace } from '../disk/disk-space';
@@ -78,10 +78,8 @@ export interface SegmentStoreOptions {
   readonly onSpaceFreed?: () => void;
 }
 
-const FENCED_MARKER_PATH = 'fenced';
 const OPEN_FILES_MAX = 256;
 const IDLE_BUFFER_BYTES_MAX = 34 * 1024 * 1024;
-export const ROUNDS_BEFORE_REOPENING = 10;
 export const LIST_LIMIT_MAX = 10_000;
 
 /** All disks of a process share these, so that it keeps buffers for its peak and not for each disk's. */
@@ -121,7 +119,6 @@ export class SegmentStore implements ScrubSource {
   #upkeep: StoreUpkeep | null = null;
   #maintenance: Promise<unknown> = Promise.resolve();
   #isIndexDamaged = false;
-  #roundsWithRoom = 0;
   #isClosed = false;
 
   private constructor(options: SegmentStoreOptions, index: ShardIndex) {
@@ -138,7 +135,7 @@ export class SegmentStore implements ScrubSource {
       exclusive: (id, task) => this.#exclusive(id, task),
       apply: (changes) => this.#applyOrFence(changes),
     });
-    this.#health = new DiskHealth(this.diskId, (reason) => this.#onFenced(reason));
+    this.#health = new DiskHealth(this.diskId, options);
     this.#table = new SegmentTable(disk, OPEN_FILES_MAX);
     this.#space = new DiskSpace(disk, this.#health, options.space, () => this.#usedBytes());
     const directorySync = new GroupSync(() => this.#syncDirectory());
@@ -347,7 +344,7 @@ export class SegmentStore implements ScrubSource {
     const round = this.#maintenance.then(async () => {
       if (this.#isClosed || this.#isIndexDamaged) return;
       await this.#space.measure();
-      this.#reopenIfRoom();
+      if (this.#health.isReopeningDue(this.#space.hasRoomForIndex)) this.#options.onSpaceFreed?.();
       await this.#upkeep?.round().catch((error: unknown) => {
         throw hasCode(error, 'STATE_CORRUPT') ? this.#indexDamaged(error) : error;
       });
@@ -654,25 +651,10 @@ export class SegmentStore implements ScrubSource {
     try {
       await this.#index.apply(changes);
     } catch (error) {
-      if (isOutOfSpace(error)) throw this.#suspend(error);
+      if (isOutOfSpace(error)) throw this.#health.suspend(error);
       if (!hasCode(error, 'STATE_CORRUPT')) throw this.#health.fence('index write failed', error);
       throw this.#indexDamaged(error);
     }
-  }
-
-  #suspend(cause: unknown): StoreError {
-    if (!this.#health.isSuspended) {
-      const { diskId } = this;
-      this.#options.logger.error({ diskId }, 'no room for the shard index; disk is read-only');
-    }
-    return this.#health.suspend(cause);
-  }
-
-  /** It waits some rounds, because each opening makes the curator compare the disk again. */
-  #reopenIfRoom(): void {
-    if (!this.#health.isSuspended) return;
-    this.#roundsWithRoom = this.#space.hasRoomForIndex ? this.#roundsWithRoom + 1 : 0;
-    if (this.#roundsWithRoom >= ROUNDS_BEFORE_REOPENING) this.#options.onSpaceFreed?.();
   }
 
   /** Only a file of LevelDB is damaged, not the disk. The owner has the index rebuilt. */
@@ -688,19 +670,5 @@ export class SegmentStore implements ScrubSource {
     } catch (error) {
       throw this.#health.fence('directory fsync failed', error);
     }
-  }
-
-  /**
-   * Writes a marker, so that the disk stays fenced after a restart. This may fail, because the disk
-   * itself has just failed.
-   */
-  #onFenced(reason: string): void {
-    this.#options.logger.error({ diskId: this.diskId, reason }, 'disk fenced');
-    const mark = async (): Promise<void> => {
-      const file = await this.#options.disk.open(FENCED_MARKER_PATH, 'create');
-      await file.write([Buffer.from(`${reason}\n`)], 0);
-      await file.close();
-    };
-    mark().catch(() => undefined);
   }
 }

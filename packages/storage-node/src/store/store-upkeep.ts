@@ -161,7 +161,8 @@ export class StoreUpkeep {
     const freedBytes = await withCopyRoom({ ...context, space }, copyBytes, (take) =>
       compactSegment({ ...this.#access, take, settle: () => this.#settle() }, segment),
     );
-    if (freedBytes > 0) return this.#access.compacted(freedBytes);
+    this.#access.compacted(freedBytes);
+    if (freedBytes > 0) return;
     this.#damaged.set(number, bytes);
     logger.warn({ diskId: context.diskId, segment: number }, 'cannot compact a damaged segment');
   }

@@ -1,8 +1,8 @@
 import { seededRandom, StoreError } from '@azimuth/common';
 import { makeShard, putShard, readShard } from '@azimuth/testkit';
 
+import { ROUNDS_BEFORE_REOPENING } from '../../src/disk/disk-health';
 import { openDiskIdentity } from '../../src/disk/disk-identity';
-import { ROUNDS_BEFORE_REOPENING } from '../../src/store/segment-store';
 import type { SegmentStore } from '../../src/store/segment-store';
 import { AS_IF_LARGE, MIB, openStore, OWNER, simMachine } from '../store-fixture';
 import type { SimMachine } from '../store-fixture';
