@@ -161,7 +161,7 @@ async function fillBuffer(sized: Sized): Promise<number> {
 /** Until the first answer from the index. The kill comes when the write buffer has `bytes`. */
 async function restartMs(sized: Sized, bytes: number): Promise<number> {
   const { server, objects } = sized;
-  // Three kills in a row would count as a crash loop, after which all state is verified.
+  // Many kills in a row would count as a crash loop, after which all state is verified.
   await server.stop('SIGTERM');
   await server.start([], ROOT);
   const writes = new Load([server], objects);

@@ -78,7 +78,7 @@ export { Tally } from './limits/tally';
 export { claimUncaught, containUncaught, throwUncaught } from './process/uncaught';
 export { usableMachine } from './process/usable-machine';
 export type { Machine } from './process/usable-machine';
-export { CrashLoopDetector } from './process/crash-loop-detector';
+export { CRASHES_MAX, CrashLoopDetector } from './process/crash-loop-detector';
 export { findFreePorts, isPortFree } from './process/free-ports';
 export { syncDirectory, writeDurably } from './files/durable-file';
 export { WatchLog } from './watch-log';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { VirtualClock } from '@azimuth/testkit';
 
 import { silentLogger } from '../src/logger';
-import { STABLE_MS, CrashLoopDetector } from '../src/process/crash-loop-detector';
+import { CRASHES_MAX, STABLE_MS, CrashLoopDetector } from '../src/process/crash-loop-detector';
 
 describe('the detection of crash loops', () => {
   let directory: string;
@@ -23,19 +23,19 @@ describe('the detection of crash loops', () => {
   });
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-  it('discards at the third start after two early crashes, and counts anew', async () => {
-    expect(await beginTimes(5)).toEqual([false, false, true, false, true]);
+  it('discards at the start after five early crashes, and counts anew', async () => {
+    expect((await beginTimes(11)).flatMap((isDue, at) => (isDue ? at + 1 : []))).toEqual([6, 11]);
   });
 
   it('counts a start until it has run for a while', async () => {
-    for (let round = 0; round < 3; round += 1) {
+    for (let round = 0; round <= CRASHES_MAX; round += 1) {
       const starts = start();
       expect(await starts.begin()).toBe(false);
       const reset = starts.resetWhenStable();
       await clock.runUntil(clock.monotonicMs() + STABLE_MS);
       await reset;
     }
-    await start().begin();
+    await beginTimes(CRASHES_MAX - 1);
     const cutShort = start();
     await cutShort.begin();
     void cutShort.resetWhenStable();
@@ -44,7 +44,7 @@ describe('the detection of crash loops', () => {
   });
 
   it('does not count a start that ended by an error or on request', async () => {
-    for (let round = 0; round < 5; round += 1) {
+    for (let round = 0; round <= CRASHES_MAX; round += 1) {
       const starts = start();
       expect(await starts.begin()).toBe(false);
       await starts.end();
@@ -53,12 +53,15 @@ describe('the detection of crash loops', () => {
   });
 
   it('never discards what another process may have open', async () => {
-    writeFileSync(join(directory, 'starts'), `${process.pid}\n${process.ppid}\n`);
+    writeFileSync(
+      join(directory, 'starts'),
+      `${process.pid}\n`.repeat(CRASHES_MAX) + process.ppid.toString(),
+    );
     expect(await start().begin()).toBe(false);
   });
 
   it('starts all the same where nothing can be written', async () => {
     mkdirSync(join(directory, 'starts'));
-    expect(await beginTimes(3)).toEqual([false, false, false]);
+    expect(await beginTimes(CRASHES_MAX + 1)).not.toContain(true);
   });
 });

@@ -19,7 +19,7 @@ import { Scrubber } from './scrubber/scrubber';
 import type { ServedDisk } from './server/storage-service';
 import type { StorageConfig } from './storage-config';
 import type { StorageMetrics } from './storage-metrics';
-import { INDEX_CRASHES_MAX, openStoreOf } from './store/open-store';
+import { openStoreOf } from './store/open-store';
 import type { SegmentStore, SegmentStoreOptions } from './store/segment-store';
 
 const MAINTENANCE_INTERVAL_MS = 1000;
@@ -63,8 +63,7 @@ export function openDisk(path: string, parts: DiskParts, opening: Opening): Prom
       observer: metrics.observerOf(diskId),
       space: { ...space, otherBytes: () => backups.usedBytes },
     };
-    const counting = { clock, logger, crashesMax: INDEX_CRASHES_MAX };
-    const starts = new CrashLoopDetector(join(path, 'index.starts'), counting);
+    const starts = new CrashLoopDetector(join(path, 'index.starts'), parts);
     onClose(() => starts.end());
     const store = await openStoreOf(options, starts, () => metrics.onIndexDiscarded(diskId));
     // An I/O error is no reason to close the disk.

@@ -5,16 +5,17 @@ import { dirname } from 'node:path';
 import type { Clock } from '../clock';
 import type { Logger } from '../logger';
 
-/** After this many early crashes in a row, the next start discards the store. */
-const CRASHES_MAX = 2;
+/**
+ * After this many early crashes in a row, the next start discards the store. The rebuild of a large
+ * one takes long, so a few kills in a row must not cause it.
+ */
+export const CRASHES_MAX = 5;
 /** Damage that LevelDB finds after the start, mostly in compaction, shows within this time. */
 export const STABLE_MS = 30_000;
 
 export interface CrashLoopDetectorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** More than the default for a store that takes long to rebuild. */
-  readonly crashesMax?: number;
 }
 
 /**
@@ -55,9 +56,8 @@ export class CrashLoopDetector {
 
   /** Counts this start durably. True when the caller must discard the store before it opens it. */
   async begin(): Promise<boolean> {
-    const { crashesMax = CRASHES_MAX } = this.#options;
     const earlier = await this.#read();
-    const isDue = earlier.length >= crashesMax && !earlier.some(isOtherAlive);
+    const isDue = earlier.length >= CRASHES_MAX && !earlier.some(isOtherAlive);
     const starts = isDue ? [process.pid] : [...earlier, process.pid];
     // A full disk must not stop a node. In that case this start is not counted.
     await this.#write(starts).catch((error: unknown) => this.#warn(error));

@@ -140,7 +140,10 @@ export class GroupRecovery {
       if (snapshot === null || isOlder) {
         throw new StoreError('STATE_CORRUPT', { group: name, snapshot: 'none' });
       }
-      if (isSuspected) await this.#requireSoundFiles(group, snapshot);
+      if (isSuspected) {
+        this.#options.logger.warn({ group: name }, 'reading the whole state; the start waits');
+        await this.#requireSoundFiles(group, snapshot);
+      }
       await stateMachine.restore(store.filesOf(snapshot));
       assert(stateMachine.lastApplied() === snapshot.index, 'the snapshot was not taken over');
       // A compaction may have copied the damage into a file whose checksum is right.

@@ -3,9 +3,6 @@ import type { CrashLoopDetector } from '@azimuth/common';
 import type { SegmentStoreOptions } from './segment-store';
 import { SegmentStore } from './segment-store';
 
-/** The rebuild of a large index takes long, so a few kills in a row must not cause it. */
-export const INDEX_CRASHES_MAX = 5;
-
 /**
  * Opens the store of a disk. After a crash loop, first deletes the index, calls `onDiscard`, and
  * rebuilds the index from the segments. The caller must end `starts`, also when this fails.

@@ -2,12 +2,18 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { seededRandom, silentLogger, systemClock, CrashLoopDetector } from '@azimuth/common';
+import {
+  CRASHES_MAX,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  CrashLoopDetector,
+} from '@azimuth/common';
 import { makeShard, putShard, VirtualClock } from '@azimuth/testkit';
 
 import { openDiskIdentity } from '../../src/disk/disk-identity';
 import type { IndexBackend } from '../../src/index/index-backend';
-import { INDEX_CRASHES_MAX, openStoreOf } from '../../src/store/open-store';
+import { openStoreOf } from '../../src/store/open-store';
 import type { SegmentStore } from '../../src/store/segment-store';
 import { silentObserver } from '../../src/store/store-observer';
 import { MIB, openStore, OWNER, simMachine } from '../store-fixture';
@@ -22,11 +28,7 @@ describe('a shard index that ends the process', () => {
   async function start(
     indexBackend: IndexBackend,
   ): Promise<{ readonly store: SegmentStore; readonly starts: CrashLoopDetector }> {
-    const shared = {
-      clock: new VirtualClock(),
-      logger: silentLogger,
-      crashesMax: INDEX_CRASHES_MAX,
-    };
+    const shared = { clock: new VirtualClock(), logger: silentLogger };
     const starts = new CrashLoopDetector(join(directory, 'index.starts'), shared);
     const options = {
       disk: machine.disk,
@@ -55,7 +57,7 @@ describe('a shard index that ends the process', () => {
     await putShard(first, shard);
     await first.close();
 
-    for (let crash = 0; crash < INDEX_CRASHES_MAX; crash += 1) {
+    for (let crash = 0; crash < CRASHES_MAX; crash += 1) {
       await new Promise<void>((onOpen) => {
         const open = () => new Promise<never>(() => onOpen());
         void start({ open, sync: () => Promise.resolve(), destroy: () => Promise.resolve() });
