@@ -17,7 +17,11 @@ export type CheckedRange = RangeReader;
 const CHECKSUM_BYTES = 4;
 const READ_SIZE = 1_000;
 
-type RecordFilter = (key: Buffer, content: Buffer) => boolean;
+interface RecordFilter {
+  passes(key: Buffer, content: Buffer): boolean;
+  /** For a record that does not pass: the next key that may, if that is worth a seek. */
+  skipFrom(key: Buffer): Buffer | null;
+}
 
 /** A hash chained over all applied changes. Replicas compare it to find out whether they agree. */
 export interface StateDigest {
@@ -128,8 +132,12 @@ export class CheckedStore {
         for (;;) {
           const pairs = await reader.next(limit);
           const all = pairs.map(([key, value]) => [key, verifiedContent(key, value)] as const);
-          const passed = filter === null ? all : all.filter((pair) => filter(...pair));
-          if (passed.length > 0 || all.length === 0) return passed;
+          const last = all.at(-1);
+          if (filter === null || last === undefined) return all;
+          const passed = all.filter((pair) => filter.passes(...pair));
+          if (passed.length > 0) return passed;
+          const target = filter.skipFrom(last[0]);
+          if (target !== null) reader.seek(target);
         }
       },
       seek: (target) => reader.seek(target),
@@ -161,7 +169,7 @@ export class CheckedStore {
   nextOldBodies(query: OldBodiesQuery): readonly KeyValuePair[] | null {
     const pairs = this.#store.nextOldBodies?.(query);
     const all = pairs?.map(([key, value]) => [key, verifiedContent(key, value)] as const);
-    return all?.filter((pair) => this.filter?.(...pair) ?? true) ?? null;
+    return all?.filter((pair) => this.filter?.passes(...pair) ?? true) ?? null;
   }
 
   /** Visits all written records of a range, in order. @throws StoreError STATE_CORRUPT */

@@ -127,6 +127,26 @@ it('answers with two groups as with one, before and after the sweep', async () =
   await fc.assert(property, { numRuns: 40 });
 });
 
+it('seeks past the versions of a key that it gave away, instead of reading them', async () => {
+  const parent = await open('index-0');
+  for (let number = 1; number <= 300; number += 1) await parent.send(put(MOVING, number));
+  await split(parent);
+  const range = parent.store.range.bind(parent.store);
+  let recordsRead = 0;
+  parent.store.range = (keys) => {
+    const reader = range(keys);
+    const next: typeof reader.next = async (limit) => {
+      const pairs = await reader.next(limit);
+      recordsRead += pairs.length;
+      return pairs;
+    };
+    return { ...reader, next };
+  };
+  const { entries } = await queryIndex(parent.state, 'ListVersions', { ...LIST, limit: 1 }, 2);
+  expect(entries).toEqual([]);
+  expect(recordsRead).toBeLessThan(150);
+});
+
 describe('a group that has split', () => {
   let [parent, child] = [] as unknown as [Group, Group];
   const before = put(MOVING);

@@ -3,7 +3,7 @@ import { groupsOfSplit, indexGroupOfSlot, splitsBetween } from '@azimuth/placeme
 
 import type { ChildGroup } from '../../../driver/state-machine';
 import type { CheckedStore } from '../../engine/checked-store';
-import { slotOfRecord } from './record-slots';
+import { pastRecordsOfKey, slotOfRecord } from './record-slots';
 
 const KEY = Buffer.from('S');
 
@@ -97,7 +97,8 @@ export class OwnedSlots {
   /** S3. Range reads see only what is written, so call this again after the write of a sweep. */
   updateFilter(): void {
     const isSweeping = this.#last?.sweepFrom != null;
-    this.#records.filter = isSweeping ? (key, content) => this.ownsRecord(key, content) : null;
+    const passes = (key: Buffer, content: Buffer): boolean => this.ownsRecord(key, content);
+    this.#records.filter = isSweeping ? { passes, skipFrom: pastRecordsOfKey } : null;
   }
 
   #adopt(last: LastSplit | null): void {

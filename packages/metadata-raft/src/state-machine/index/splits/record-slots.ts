@@ -2,7 +2,13 @@
 import { indexSlotOfBlob, indexSlotOfKey } from '@azimuth/records';
 
 import { decodeOutboxRecord } from '../record-codec';
-import { ADDRESS_KINDS, BUCKET_ID_BYTES, keyBytesOf } from '../record-keys';
+import {
+  ADDRESS_KINDS,
+  BUCKET_ID_BYTES,
+  encodeAddressPrefix,
+  keyBytesOf,
+  pastKey,
+} from '../record-keys';
 
 const ADDRESSED: ReadonlySet<string> = new Set(ADDRESS_KINDS);
 
@@ -30,6 +36,17 @@ export function slotOfRecord(key: Buffer, content: Buffer): number | null {
       // A `q` record goes with its entry of the outbox.
       return null;
   }
+}
+
+/**
+ * The end of the records that have the kind and the object key of this one, and so its slot. A key
+ * may have millions of versions. Null for a record of another form.
+ */
+export function pastRecordsOfKey(key: Buffer): Buffer | null {
+  if (!ADDRESSED.has(key.toString('latin1', 0, 1))) return null;
+  const bucketId = key.toString('hex', 1, 1 + BUCKET_ID_BYTES);
+  const position = [key.subarray(0, 1), encodeAddressPrefix(bucketId, keyBytesOf(key))];
+  return pastKey(Buffer.concat(position));
 }
 
 function slotOfAddress(key: Buffer, start: number): number {
