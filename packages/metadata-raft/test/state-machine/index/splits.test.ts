@@ -130,6 +130,10 @@ it('answers with two groups as with one, before and after the sweep', async () =
 it('seeks past the versions of a key that it gave away, instead of reading them', async () => {
   const parent = await open('index-0');
   for (let number = 1; number <= 300; number += 1) await parent.send(put(MOVING, number));
+  const later = Array.from('zyxwvuts').find(
+    (key) => indexGroupOfKey({ bucketId, key }, 2) === 'index-0',
+  )!;
+  for (const number of [1, 2, 3]) await parent.send(put(later, number));
   await split(parent);
   const range = parent.store.range.bind(parent.store);
   let recordsRead = 0;
@@ -142,9 +146,9 @@ it('seeks past the versions of a key that it gave away, instead of reading them'
     };
     return { ...reader, next };
   };
-  const { entries } = await queryIndex(parent.state, 'ListVersions', { ...LIST, limit: 1 }, 2);
-  expect(entries).toEqual([]);
-  expect(recordsRead).toBeLessThan(150);
+  const olderVersions = { from: Buffer.from('v'), to: Buffer.from('w') };
+  expect(await parent.state.records.readPage(olderVersions, 2)).toHaveLength(2);
+  expect(recordsRead).toBeLessThan(10);
 });
 
 describe('a group that has split', () => {
