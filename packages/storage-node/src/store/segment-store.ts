@@ -400,7 +400,8 @@ export class SegmentStore implements ScrubSource {
     const names = await disk.list('');
     const wasFenced = names.includes(FENCED_MARKER_PATH);
     if (wasFenced) this.#health.fence('an fsync failed in an earlier run');
-    else if (names.includes(COPY_ROOM_PATH)) await disk.unlink(COPY_ROOM_PATH);
+    else if (names.includes(COPY_ROOM_PATH))
+      await disk.unlink(COPY_ROOM_PATH).catch(() => undefined);
     const result = await recoverStore({
       context: this.#context,
       index: this.#index,
