@@ -11,8 +11,18 @@ const packr = new Packr({ ...OPTIONS, mapsAsObjects: true });
 const exactPackr = new Packr({ ...OPTIONS, mapsAsObjects: false });
 const PROTO = Buffer.from('__proto__');
 
+/**
+ * `packr` returns views of one shared buffer, which grows to four times its largest result and
+ * never shrinks. Each small result that somebody keeps would then keep megabytes.
+ */
+const SHARED = { resultBytesMax: 256 * 1024, firstBytes: 8 * 1024 };
+
+/** The result shares its memory with others. Copy it if you keep many for long. */
 export function encodeRecord(value: unknown): Buffer {
-  return packr.pack(value);
+  const bytes = packr.pack(value);
+  if (bytes.length > SHARED.resultBytesMax)
+    packr.useBuffer(Buffer.allocUnsafeSlow(SHARED.firstBytes));
+  return bytes;
 }
 
 /**

@@ -15,3 +15,11 @@ describe('the codec of records', () => {
     }
   });
 });
+
+it('lets no small result keep the memory of a large one', () => {
+  const large = Buffer.alloc(1024 * 1024, 7);
+  const [first, small] = [encodeRecord(large), encodeRecord('small')];
+  expect(small.buffer.byteLength).toBeLessThan(large.length);
+  expect(large.equals(decodeRecord(first) as Buffer)).toBe(true);
+  expect(decodeRecord(small)).toBe('small');
+});

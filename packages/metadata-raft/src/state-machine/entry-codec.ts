@@ -15,8 +15,9 @@ export interface DecodedEntry {
   readonly command: Command;
 }
 
+/** Returns a copy, because the log keeps many entries in memory. */
 export function encodeEntry(nowMs: number, command: Command): Buffer {
-  return encodeRecord([nowMs, command]);
+  return Buffer.from(encodeRecord([nowMs, command]));
 }
 
 /**

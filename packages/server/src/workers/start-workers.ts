@@ -92,6 +92,7 @@ async function startStorage(
         ...specOf(node, isReopened, {
           ...shares,
           diskPaths: disksOfWorker(settings.diskPaths, index, count),
+          diskSharers: settings.diskSharers,
           // A disk that was unmounted under a running node must not be formatted as a new one.
           usedDiskPaths: isReopened ? settings.diskPaths : settings.usedDiskPaths,
         }),
