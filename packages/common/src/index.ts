@@ -76,7 +76,7 @@ export { WriteBuffer } from './files/write-buffer';
 export type { WriteBufferLimits } from './files/write-buffer';
 export { Tally } from './limits/tally';
 export { claimUncaught, containUncaught, throwUncaught } from './process/uncaught';
-export { usableMachine } from './process/usable-machine';
+export { descriptorLimit, usableMachine } from './process/usable-machine';
 export type { Machine } from './process/usable-machine';
 export { CRASHES_MAX, CrashLoopDetector } from './process/crash-loop-detector';
 export { findFreePorts, isPortFree } from './process/free-ports';

@@ -9,17 +9,24 @@ export interface Machine {
 
 /** What this process may use. Node 20 does not count the CPU limit of a container. */
 export function usableMachine(): Machine {
-  const limits = cgroupLimits((path) => {
-    try {
-      return readFileSync(path, 'utf8');
-    } catch {
-      return '';
-    }
-  });
+  const limits = cgroupLimits(readOrEmpty);
   return {
     cores: Math.min(availableParallelism(), limits.cores),
     memoryBytes: Math.min(totalmem(), limits.memoryBytes),
   };
+}
+
+/** The lowest hard limit of the supported systems that have no `/proc`: `OPEN_MAX` of macOS. */
+const ASSUMED_DESCRIPTOR_LIMIT = 10_240;
+
+/**
+ * How many files and sockets this process may have open: the soft `RLIMIT_NOFILE`, which Node raises
+ * to the hard limit at startup.
+ *
+ * @param limits the text of `/proc/self/limits`; see proc_pid_limits(5)
+ */
+export function descriptorLimit(limits = readOrEmpty('/proc/self/limits')): number {
+  return Number(/^Max open files +(\d+)/m.exec(limits)?.[1] ?? ASSUMED_DESCRIPTOR_LIMIT);
 }
 
 /**
@@ -58,4 +65,12 @@ export function cgroupLimits(read: (path: string) => string): Machine {
 function withParents(path: string): string[] {
   const parent = posix.dirname(path);
   return parent === path ? [path] : [path, ...withParents(parent)];
+}
+
+function readOrEmpty(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return '';
+  }
 }
