@@ -267,6 +267,79 @@ describe('plan of the root leader for nodes', () => {
     expect(planAt(12_500, 'i5', 'up')).toEqual([]);
   });
 
+  describe('C7: a node that has flapped six times', () => {
+    /** Its last heartbeat came after a gap. The others are steady. */
+    function plan(
+      map: ClusterMap,
+      { flapping = ['a-1'], restartedMs = -Infinity, dead = '' } = {},
+    ) {
+      const sightings = new Map(heard(everyone(10_000)).sightings);
+      for (const [nodeId, sighting] of sightings) {
+        if (flapping.includes(nodeId))
+          sightings.set(nodeId, { ...sighting, downs: 6, lastDownMs: 0, restartedMs });
+        else if (nodeId === dead || map.nodes.get(nodeId)?.state === 'down')
+          sightings.delete(nodeId);
+      }
+      return planNodes(input({ map, sightings })).map(({ name, args }) =>
+        name === 'SetNodeState' ? `${args.nodeId} ${args.state}` : name,
+      );
+    }
+    const restarted = { restartedMs: 10_000 };
+    const group = {
+      pgId: 1,
+      profile: { k: 4, m: 2 },
+      slots: [...mapOf().disks.keys()],
+      state: 'active',
+      isReduced: false,
+      backfill: null,
+    } as const;
+    const withDisk = (map: ClusterMap, state: DiskState): ClusterMap => ({
+      ...map,
+      disks: mapOf({}, { 'disk-c-1': state }).disks,
+      groups: new Map([[1, group]]),
+    });
+    const only = (map: ClusterMap, ...ids: string[]): ClusterMap => ({
+      ...map,
+      nodes: new Map([...map.nodes].filter(([nodeId]) => ids.includes(nodeId))),
+    });
+    const maintenance = { scope: 'zone', name: 'c', kind: 'maintenance', sinceMs: 0 } as const;
+
+    it('is not marked down for a heartbeat that is late but within the time-out', () => {
+      expect(plan(mapOf())).toEqual([]);
+    });
+
+    it.each<[string, (states: Record<string, NodeState>) => ClusterMap]>([
+      ['another zone is down', (a) => mapOf({ ...a, 'c-1': 'down', 'c-2': 'down' })],
+      ['a disk of another zone is down', (a) => withDisk(mapOf(a), 'down')],
+      ['a disk of another zone is being rebuilt', (a) => withDisk(mapOf(a), 'lost')],
+      ['it is the only node', (a) => only(mapOf(a), 'a-1')],
+      ['there are two nodes', (a) => only(mapOf(a), 'a-1', 'b-1')],
+      [
+        'another zone is full',
+        (a) => mapOf({ ...a, 'a-2': 'down' }, { 'disk-c-1': 'full', 'disk-c-2': 'full' }),
+      ],
+      [
+        'another zone is in maintenance',
+        (a) => ({ ...mapOf({ ...a, 'a-2': 'down' }), intents: new Map([['zone/c', maintenance]]) }),
+      ],
+    ])('stays up after a restart, and returns with its first heartbeat, when %s', (_, make) => {
+      expect(plan(make({}), restarted)).toEqual([]);
+      expect(plan(make({ 'a-1': 'down' }))).toEqual(['a-1 up']);
+    });
+
+    it('is held down beside a lost disk that has no slots any more', () => {
+      expect(plan(mapOf({}, { 'disk-c-1': 'lost' }), restarted)).toEqual(['a-1 down']);
+    });
+
+    it('returns in the round that notices the failure of another zone', () => {
+      expect(plan(mapOf({ 'a-1': 'down' }), { dead: 'c-1' })).toEqual(['c-1 down', 'a-1 up']);
+    });
+
+    it('is not held down together with a node of another zone', () => {
+      expect(plan(mapOf(), { ...restarted, flapping: ['a-1', 'b-1'] })).toEqual(['a-1 down']);
+    });
+  });
+
   it('C3: a node that was marked down and starts anew has flapped once, not twice', () => {
     const monitor = heard({ 'a-1': [0] });
     monitor.noteDown('a-1', 3_500);

@@ -1,6 +1,6 @@
 import { spreadOf, STORAGE_CLASSES } from '@azimuth/bucket-rules';
-import { DEFAULT_GROUP_PLAN_OPTIONS, planGroups } from '@azimuth/placement';
-import type { ClusterMap, GroupPlanOptions, StorageNodeEntry } from '@azimuth/placement';
+import { DEFAULT_GROUP_PLAN_OPTIONS, isDiskWritable, planGroups } from '@azimuth/placement';
+import type { ClusterMap, GroupPlanOptions, NodeState, StorageNodeEntry } from '@azimuth/placement';
 import type { RootCommandName, RootCommands } from '@azimuth/records';
 
 import { isStopping } from './node-monitor';
@@ -41,6 +41,8 @@ const RESTARTS_FORGIVEN = 1;
 const PROBE_VALID_MS = 1_500;
 /** A node that was down this often recently gets the whole time-out. */
 const QUICK_DOWNS_MAX = 2;
+/** A write must survive the loss of a zone, so it needs writable disks in this many zones. */
+const WRITE_ZONES_MIN = 2;
 
 /**
  * Plans the commands that the root leader should propose now for nodes and disks. Pure.
@@ -54,76 +56,107 @@ const QUICK_DOWNS_MAX = 2;
  *    time on.
  * C4 A node whose process has ended is down at once. Only later heartbeats bring it back.
  * C5 A node that fails a probe while the metadata node of its zone is silent is down at once. It
- *    may only be overloaded. So this rule never takes out a second zone, nor a node that flaps.
+ *    may only be overloaded, so this rule does not apply to a node that flaps.
  * C6 A node that announces its stop is down at once, so that requests leave it while it still
- *    serves them. Not so when they have nowhere to go: in the only zone, or while another is hurt.
+ *    serves them.
+ * C7 C3, C5 and C6 take out a node that may be able to serve. They apply only while the cluster can
+ *    spare it. A hold-down ends as soon as the node is needed.
  */
 export function planNodes(input: ControlInput): PlannedCommand[] {
-  const { map, sightings, nowMs } = input;
   const commands: PlannedCommand[] = [];
-  for (const node of map.nodes.values()) {
-    const { nodeId, incarnation } = node;
-    const sighting = sightings.get(nodeId);
-    const isCurrent = sighting?.heartbeat.incarnation === incarnation;
-    const lastSeenMs = isCurrent ? sighting.lastSeenMs : -Infinity;
-    const registeredMs = input.registeredMs?.get(incarnation) ?? -Infinity;
-    const silentMs = nowMs - Math.max(lastSeenMs, registeredMs, input.listeningSinceMs);
-    const down = { nodeId, incarnation, state: 'down' } as const;
-    if (node.state === 'up') {
-      const reason = reasonToMarkDown(input, node, silentMs, isCurrent ? sighting : null);
-      if (reason !== null) commands.push({ name: 'SetNodeState', args: down, reason });
-    } else if (isCurrent && nowMs - lastSeenMs <= input.heartbeatTimeoutMs) {
-      if (lastSeenMs < sighting.lastDownMs || isStopping(sighting)) continue;
-      if (holdDownLeftMs(sighting, input.steadyMs) > 0) continue;
-      const args = { nodeId, incarnation, state: 'up' } as const;
-      commands.push({ name: 'SetNodeState', args, reason: 'steady heartbeats' });
+  // Each decision sees the earlier ones, or one round could take out two zones.
+  const nodes = new Map(input.map.nodes);
+  const planned = { ...input, map: { ...input.map, nodes } };
+  const apply = (rule: NodeRule, state: NodeState): void => {
+    for (const node of input.map.nodes.values()) {
+      const { nodeId, incarnation } = node;
+      if (node.state === state || nodes.get(nodeId) !== node) continue;
+      const sighting = input.sightings.get(nodeId);
+      const isCurrent = sighting?.heartbeat.incarnation === incarnation;
+      const reason = rule(planned, node, isCurrent ? sighting : null);
+      if (reason === null) continue;
+      nodes.set(nodeId, { ...node, state });
+      commands.push({ name: 'SetNodeState', args: { nodeId, incarnation, state }, reason });
     }
-  }
+  };
+  apply(reasonToDeclareFailed, 'down');
+  apply(reasonToMarkUp, 'up');
+  apply(reasonToAvoid, 'down');
   return [...commands, ...planDisks(input)];
 }
 
-function reasonToMarkDown(
+/** Returns why the state of a node should change, or null. */
+type NodeRule = (
   input: ControlInput,
   node: StorageNodeEntry,
-  silentMs: number,
   sighting: NodeSighting | null,
-): string | null {
-  if (input.ended?.has(node.incarnation) === true) return 'it refuses connections';
-  if (isStopping(sighting) && canBeSpared(input.map, node)) return 'it stops';
+) => string | null;
+
+/** C1, C4. */
+const reasonToDeclareFailed: NodeRule = (input, { incarnation }, sighting) => {
+  if (input.ended?.has(incarnation) === true) return 'it refuses connections';
+  const silentSinceMs = Math.max(
+    sighting?.lastSeenMs ?? -Infinity,
+    input.registeredMs?.get(incarnation) ?? -Infinity,
+    input.listeningSinceMs,
+  );
+  return input.nowMs - silentSinceMs > input.heartbeatTimeoutMs ? 'no heartbeat' : null;
+};
+
+/** C3, C7. */
+const reasonToMarkUp: NodeRule = ({ map, nowMs, heartbeatTimeoutMs, steadyMs }, node, sighting) => {
+  if (sighting === null || nowMs - sighting.lastSeenMs > heartbeatTimeoutMs) return null;
+  if (sighting.lastSeenMs < sighting.lastDownMs || isStopping(sighting)) return null;
+  if (holdDownLeftMs(sighting, steadyMs) === 0) return 'steady heartbeats';
+  return canBeSpared(map, node) ? null : 'it sends heartbeats and cannot be spared';
+};
+
+/** C7. */
+const reasonToAvoid: NodeRule = (input, node, sighting) => {
+  const reason = reasonToSuspect(input, node, sighting);
+  return reason !== null && canBeSpared(input.map, node) ? reason : null;
+};
+
+const reasonToSuspect: NodeRule = (input, node, sighting) => {
+  if (isStopping(sighting)) return 'it stops';
   if (isFrozen(input, node, sighting)) return 'it does not answer a probe';
-  if (silentMs > input.heartbeatTimeoutMs) return 'no heartbeat';
   return sighting !== null && isRestarting(input, sighting) ? 'it restarts repeatedly' : null;
-}
+};
 
 /** C5. */
 function isFrozen(
-  { probed, map, nowMs }: ControlInput,
+  { probed, nowMs }: ControlInput,
   node: StorageNodeEntry,
   sighting: NodeSighting | null,
 ): boolean {
   if (probed?.silent.has(node.incarnation) !== true) return false;
   if (nowMs - probed.startedMs > PROBE_VALID_MS) return false;
-  if (
-    sighting !== null &&
-    (sighting.lastSeenMs >= probed.startedMs || sighting.downs >= QUICK_DOWNS_MAX)
-  )
-    return false;
-  return nodesElsewhere(map, node).every(({ state }) => state === 'up');
+  if (sighting === null) return true;
+  return sighting.lastSeenMs < probed.startedMs && sighting.downs < QUICK_DOWNS_MAX;
 }
 
-/** C6. */
+/** C7: true when no other zone has a failure, and writes remain possible without the node. */
 function canBeSpared(map: ClusterMap, node: StorageNodeEntry): boolean {
-  const others = nodesElsewhere(map, node);
-  return others.length > 0 && others.every(({ state }) => state === 'up');
+  if ([...map.nodes.values()].some(({ zone, state }) => zone !== node.zone && state !== 'up'))
+    return false;
+  const failedDisks = new Set<string>();
+  const writableZones = new Set<string>();
+  for (const { diskId, nodeId, zone, state } of map.disks.values()) {
+    if (zone !== node.zone && state !== 'online' && state !== 'full') failedDisks.add(diskId);
+    if (nodeId !== node.nodeId && isDiskWritable(map, diskId)) writableZones.add(zone);
+  }
+  if (writableZones.size < WRITE_ZONES_MIN) return false;
+  // A failed disk stays in the map after its slots have been rebuilt elsewhere.
+  return (
+    failedDisks.size === 0 ||
+    ![...map.groups.values()].some(({ slots }) => slots.some((id) => failedDisks.has(id)))
+  );
 }
 
-function nodesElsewhere({ nodes }: ClusterMap, { zone }: StorageNodeEntry): StorageNodeEntry[] {
-  return [...nodes.values()].filter((other) => other.zone !== zone);
-}
-
-/** C3. */
+/** C3: true right after a repeated restart. A late heartbeat is no restart. */
 function isRestarting(input: ControlInput, sighting: NodeSighting): boolean {
-  if (sighting.downs < RESTARTS_FORGIVEN + 1) return false;
+  if (sighting.downs <= RESTARTS_FORGIVEN) return false;
+  if (input.nowMs - sighting.restartedMs > input.heartbeatTimeoutMs) return false;
   return holdDownLeftMs(sighting, input.steadyMs) > 0;
 }
 

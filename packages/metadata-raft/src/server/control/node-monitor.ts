@@ -6,6 +6,8 @@ export interface NodeSighting {
   readonly lastSeenMs: number;
   /** Start of the present series of heartbeats without a gap. */
   readonly steadySinceMs: number;
+  /** When the first heartbeat after the last restart arrived; -Infinity without a restart. */
+  readonly restartedMs: number;
   /** How often the node was marked down recently, or restarted before that happened. */
   readonly downs: number;
   readonly lastDownMs: number;
@@ -52,6 +54,7 @@ export class NodeMonitor {
       heartbeat,
       lastSeenMs: nowMs,
       steadySinceMs: isSteady ? previous.steadySinceMs : nowMs,
+      restartedMs: isRestart ? nowMs : (previous?.restartedMs ?? -Infinity),
       downs: flaps?.downs ?? 0,
       lastDownMs: flaps?.lastDownMs ?? -Infinity,
     });
