@@ -51,6 +51,8 @@ interface ShardRead {
  * R3: memory is freed only when no read can write into it any more.
  * R4: a shard is never read twice at the same time. The second read would write unverified bytes
  *     into the same memory after the first has ended and its bytes count as verified.
+ * R5: a disk that is marked down is the last resort. It is read when the others are too few or have
+ *     stalled, because its node may be held down, or be cut off from the root leader only.
  */
 export class StripeReader {
   readonly #context: DataPathContext;
@@ -76,9 +78,10 @@ export class StripeReader {
   readonly #damaged = new Set<number>();
   /** Disks whose node refused or cut the last connection. Other failures may be caused by load. */
   readonly #unreached = new Set<DiskId>();
+  /** R5: disks that were marked down and did fail. Another round would only wait for them again. */
+  readonly #confirmedDown = new Set<DiskId>();
   #candidates: ShardReader[] = [];
   #isRead = false;
-  #isHedged = false;
   #isHedgeDue = false;
   #running: Promise<void> = Promise.resolve();
   #lastError: unknown = null;
@@ -200,16 +203,17 @@ export class StripeReader {
     return chooseReaders(view.map(), group, {
       zone,
       isSuspect: (diskId) => view.isSuspect(diskId) || pacing.isSlow(diskId),
+      includesDown: true,
       random,
-    });
+    }).filter(({ isDown, diskId }) => !isDown || !this.#confirmedDown.has(diskId));
   }
 
   /** Sends small reads to disks that were slow, into separate memory. Nobody waits for them. */
   #probeSlow(readers: readonly ShardReader[]): void {
     const { pacing, storage, clock } = this.#context;
     const { blobId } = this.#window.blob;
-    for (const { diskId, node, shardIndex } of readers) {
-      if (!pacing.takeProbe(diskId)) continue;
+    for (const { diskId, node, shardIndex, isDown } of readers) {
+      if (isDown || !pacing.takeProbe(diskId)) continue;
       const startedMs = clock.monotonicMs();
       const lengthBytes = Math.min(PAGE_BYTES, this.#window.toBytes);
       storage
@@ -253,7 +257,9 @@ export class StripeReader {
     const { view, pacing } = this.#context;
     const any = this.#candidates.slice(0, Math.max(0, this.#shortfall()));
     if (blob.profile.k === 1) return any;
-    const direct = this.#candidates.filter(({ shardIndex }) => wanted.has(shardIndex));
+    const direct = this.#candidates.filter(
+      ({ shardIndex, isDown }) => !isDown && wanted.has(shardIndex),
+    );
     const isPossible = [...wanted].every(
       (shard) => this.#isAsked(shard) || direct.some(({ shardIndex }) => shardIndex === shard),
     );
@@ -285,9 +291,9 @@ export class StripeReader {
           await this.#startMore(count);
           if (!this.#canBecomeEnough()) return this.#isEnough();
         }
-        if (this.#isHedgeDue && !this.#isHedged) {
+        if (this.#isHedgeDue) {
           this.#isHedgeDue = false;
-          this.#abandonDown();
+          this.#abandonDown(isStalled);
           await this.#hedge(isStalled);
           const againMs = isStalled ? STALL_AGAIN_MS : Math.max(1, STALL_MS - delayMs);
           isStalled = true;
@@ -328,23 +334,27 @@ export class StripeReader {
   async #hedge(isStalled: boolean): Promise<void> {
     const silent = new Set([...this.#reading.values()].map(({ reader }) => reader.node.zone));
     this.#candidates.sort(
-      (a, b) => Number(silent.has(a.node.zone)) - Number(silent.has(b.node.zone)),
+      (a, b) =>
+        Number(a.isDown) - Number(b.isDown) ||
+        Number(silent.has(a.node.zone)) - Number(silent.has(b.node.zone)),
     );
     const extra = this.#window.blob.profile.k - this.#done.size;
-    const count = Math.min(extra, this.#candidates.length);
+    const usable = this.#candidates.filter(({ isDown }) => isStalled || !isDown);
+    const count = Math.min(extra, usable.length);
     if (count > 0 && !this.#context.pacing.trySpend(count, isStalled)) return;
     await this.#startMore(count);
-    this.#isHedged = this.#candidates.length === 0;
   }
 
   /**
    * Aborts reads of nodes that are marked down. A frozen node never ends a read, and the leader
-   * notices it before our time-out.
+   * notices it before our time-out. A last resort (R5) gets the whole time-out, unless this process
+   * has just seen it fail: reads of an unreachable zone must not fill the memory.
    */
-  #abandonDown(): void {
-    const map = this.#context.view.map();
+  #abandonDown(isStalled: boolean): void {
+    const { view } = this.#context;
     for (const { reader, abort } of this.#reading.values()) {
-      if (!isDiskReadable(map, reader.diskId)) abort.abort();
+      if (isDiskReadable(view.map(), reader.diskId)) continue;
+      if (!reader.isDown || (isStalled && view.isSuspect(reader.diskId))) abort.abort();
     }
   }
 
@@ -407,9 +417,10 @@ export class StripeReader {
     this.#wake?.();
   }
 
-  #onFailure({ shardIndex, diskId }: ShardReader, error: unknown): void {
+  #onFailure({ shardIndex, diskId, isDown }: ShardReader, error: unknown): void {
     const { view } = this.#context;
     this.#lastError = error;
+    if (isDown && !hasCode(error, 'OVERLOADED')) this.#confirmedDown.add(diskId);
     if (isUnreached(error)) this.#unreached.add(diskId);
     else if (!hasCode(error, 'CANCELLED')) this.#unreached.delete(diskId);
     if (isDamage(error)) {

@@ -84,14 +84,20 @@ describe('a body that may be all in one zone', () => {
 describe('a read of a body that is all in one zone', () => {
   const SIZES = [REPLICA_MAX, 1_000_000];
 
+  function kill({ view, storage }: ReturnType<typeof makeFixture>, ...nodeIds: string[]): void {
+    view.current = withDown(MAP, ...nodeIds);
+    for (const id of nodeIds) storage.faults.set(id, { kind: 'refuse', code: 'UNAVAILABLE' });
+  }
+
   it.each(SIZES)('of %i bytes says that the zone is out, whole or in ranges', async (sizeBytes) => {
     const fixture = makeFixture({ map: MAP });
     const body = bodyOf(await fixture.write(makeBody(sizeBytes), ONE_ZONE));
-    fixture.view.current = withDown(MAP, 'a0', 'a1');
+    kill(fixture, 'a0', 'a1');
     expect(await codeOf(fixture.read(body, 0, sizeBytes))).toBe('ZONE_OUT');
     expect(await codeOf(fixture.read(body, sizeBytes - 10, sizeBytes))).toBe('ZONE_OUT');
     expect(fixture.dataPath.memoryBytes().reading).toBe(0);
     fixture.view.current = MAP;
+    fixture.storage.faults.clear();
     expect((await fixture.read(body, 0, sizeBytes)).length).toBe(sizeBytes);
   });
 
@@ -107,7 +113,7 @@ describe('a read of a body that is all in one zone', () => {
   it('survives a node, and does not call damage or load the loss of a zone', async () => {
     const fixture = makeFixture({ map: MAP });
     const body = bodyOf(await fixture.write(makeBody(REPLICA_MAX), ONE_ZONE));
-    fixture.view.current = withDown(MAP, 'a0');
+    kill(fixture, 'a0');
     expect((await fixture.read(body, 0, REPLICA_MAX)).length).toBe(REPLICA_MAX);
     fixture.storage.faults.set('a1', { kind: 'refuse', code: 'OVERLOADED' });
     expect(await codeOf(fixture.read(body, 0, REPLICA_MAX))).toBe('TOO_FEW_SHARDS');
@@ -140,7 +146,7 @@ describe('a read of a body that is all in one zone', () => {
   it('goes by what a disk answered last', async () => {
     const fixture = makeFixture({ map: MAP });
     const body = bodyOf(await fixture.write(makeBody(REPLICA_MAX), ONE_ZONE));
-    fixture.view.current = withDown(MAP, 'a0');
+    kill(fixture, 'a0');
     fixture.storage.faults.set('a1', { kind: 'refuse', code: 'UNAVAILABLE' });
     const refuse = { kind: 'refuse', code: 'OVERLOADED' } as const;
     fixture.clock.schedule(100, () => fixture.storage.faults.set('a1', refuse));
@@ -150,7 +156,7 @@ describe('a read of a body that is all in one zone', () => {
   it('is about such groups only: one over the zones has too few shards', async () => {
     const fixture = makeFixture({ map: MAP });
     const body = bodyOf(await fixture.write(makeBody(1_000_000)));
-    fixture.view.current = withDown(MAP, 'a0', 'a1', 'b0', 'b1');
+    kill(fixture, 'a0', 'a1', 'b0', 'b1');
     expect(await codeOf(fixture.read(body, 0, 1_000_000))).toBe('TOO_FEW_SHARDS');
   });
 });

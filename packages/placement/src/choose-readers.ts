@@ -2,6 +2,7 @@ import type { Random } from '@azimuth/common';
 
 import { isDiskReadable } from './cluster-map';
 import type { ClusterMap, DiskId, PlacementGroup, StorageNodeEntry, ZoneId } from './cluster-map';
+import { isGivenUp } from './plan-one-zone';
 
 export interface ReaderChoice {
   /**
@@ -10,16 +11,20 @@ export interface ReaderChoice {
    */
   readonly zone: ZoneId | null;
   isSuspect(diskId: DiskId): boolean;
+  /** Also returns the shards on disks that are marked down, after all others. */
+  readonly includesDown?: boolean;
   readonly random: Random;
 }
 
-/** A shard that can be read now. */
+/** A shard to read, and where it is. */
 export interface ShardReader {
   readonly shardIndex: number;
   readonly diskId: DiskId;
   readonly node: StorageNodeEntry;
   readonly isOwnZone: boolean;
   readonly isSuspect: boolean;
+  /** The disk or its node is marked down. It may respond nevertheless. */
+  readonly isDown: boolean;
 }
 
 /**
@@ -38,14 +43,17 @@ export function chooseReaders(
   const ranked: { readonly rank: number; readonly reader: ShardReader }[] = [];
   group.slots.forEach((diskId, shardIndex) => {
     const node = map.nodes.get(map.disks.get(diskId)?.nodeId ?? '');
-    if (node === undefined || !isDiskReadable(map, diskId)) return;
+    if (node === undefined) return;
+    const isDown = !isDiskReadable(map, diskId);
+    if (isDown && (choice.includesDown !== true || isGivenUp(map, diskId))) return;
     const isOwnZone = node.zone === choice.zone;
     const isSuspect = choice.isSuspect(diskId);
     const isParity = k > 1 && shardIndex >= k;
-    const weight = (isSuspect ? 8 : 0) + (isParity ? 4 : 0) + (isOwnZone ? 0 : 2);
+    const weight =
+      (isDown ? 16 : 0) + (isSuspect ? 8 : 0) + (isParity ? 4 : 0) + (isOwnZone ? 0 : 2);
     ranked.push({
       rank: weight + choice.random.next(),
-      reader: { shardIndex, diskId, node, isOwnZone, isSuspect },
+      reader: { shardIndex, diskId, node, isOwnZone, isSuspect, isDown },
     });
   });
   ranked.sort((a, b) => a.rank - b.rank);

@@ -1,7 +1,7 @@
 import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import { hasCode, noQuorum, StoreError } from '@azimuth/common';
 import { chooseWriteGroup, hasWholeGroup, kindOfProfile, mapOfClass } from '@azimuth/placement';
-import type { ClusterMap, GroupKind, Spread, WriteGroupChoice } from '@azimuth/placement';
+import type { ClusterMap, GroupKind, Spread } from '@azimuth/placement';
 
 import type { BodyDigests } from '../checksums/checksum';
 import type { WriteOptions } from '../data-path';
@@ -12,6 +12,8 @@ import type { ChosenGroup } from './stripe-writer';
  * The time that the leader needs to notice a dead zone and to open groups in the remaining zones.
  */
 export const GROUP_WAIT_MS = 10_000;
+/** The leader marks a silent node down after 3 s. A suspect that is still up then may be healthy. */
+const SUSPECT_WAIT_MS = 4_000;
 const POLL_MS = 200;
 
 /** A body that becomes a blob. */
@@ -21,10 +23,10 @@ export interface BlobWrite extends WriteOptions {
 }
 
 /**
- * Chooses a group for a new blob, and waits while no group can take a zone-safe write. At the
- * deadline it also tries suspect disks and the groups where this body failed before, because the
- * suspicions may be wrong. A strict bucket does not wait for the end of an outage: the write is
- * refused when the map shows one.
+ * Chooses a group for a new blob, and waits while no group can take a zone-safe write. After
+ * `SUSPECT_WAIT_MS` it also tries suspect disks and the groups where this body failed before,
+ * because the suspicions may be wrong. A strict bucket does not wait for the end of an outage: the
+ * write is refused when the map shows one.
  *
  * @param excluded groups in which a write of this body has failed.
  * @param deadlineMs by the monotonic clock.
@@ -40,31 +42,27 @@ export async function chooseGroup(
   const { view, clock, random } = context;
   const { kind, signal } = request;
   const oneZoneFrom = request.spread === 'one-zone' ? context.zone : undefined;
-  const isSuspect = (diskId: string): boolean => view.isSuspect(diskId);
+  const cautious = { isSuspect: (diskId: string) => view.isSuspect(diskId), excluded };
+  const lastResort = { isSuspect: () => false };
+  const lastResortMs = Math.min(deadlineMs, clock.monotonicMs() + SUSPECT_WAIT_MS);
   const wholeOnly = request.outagePolicy === 'strict';
   for (;;) {
     if (signal?.aborted === true) throw new StoreError('CANCELLED');
     const map = freshMap(context, request);
-    if (map !== null && wholeOnly) requireWholeGroup(map, kind, request.spread);
-    const wanted = { kind, wholeOnly, oneZoneFrom, isSuspect, random };
-    const group = map === null ? null : chooseWriteGroup(map, { ...wanted, excluded });
-    if (map !== null && group !== null) return { map, group, kind, isSuspect };
-    const leftMs = deadlineMs - clock.monotonicMs();
-    if (leftMs <= 0) return lastResort(map, wanted);
-    await view.waitForChange(Math.min(POLL_MS, leftMs));
+    const nowMs = clock.monotonicMs();
+    if (map !== null) {
+      if (wholeOnly) requireWholeGroup(map, kind, request.spread);
+      for (const choice of nowMs < lastResortMs ? [cautious] : [cautious, lastResort]) {
+        const group = chooseWriteGroup(map, { kind, wholeOnly, oneZoneFrom, random, ...choice });
+        if (group !== null) return { map, group, kind, isSuspect: choice.isSuspect };
+      }
+    }
+    if (nowMs >= deadlineMs) {
+      if (map === null) throw noQuorum();
+      throw new StoreError('QUORUM_NOT_REACHED', { reason: 'no group', kind });
+    }
+    await view.waitForChange(Math.min(POLL_MS, deadlineMs - nowMs));
   }
-}
-
-function lastResort(
-  map: ClusterMap | null,
-  wanted: Omit<WriteGroupChoice, 'excluded'>,
-): ChosenGroup {
-  if (map === null) throw noQuorum();
-  const { kind } = wanted;
-  const isSuspect = (): boolean => false;
-  const group = chooseWriteGroup(map, { ...wanted, isSuspect });
-  if (group === null) throw new StoreError('QUORUM_NOT_REACHED', { reason: 'no group', kind });
-  return { map, group, kind, isSuspect };
 }
 
 /**
