@@ -72,6 +72,19 @@ export class ClusterUnderTest implements TestedCluster {
     await this.#control('node', action, names);
   }
 
+  /** Freezes a zone for `frozenMs`, and returns `thawedMs` after it runs again. */
+  async stall(zone: string, frozenMs: number, thawedMs: number): Promise<void> {
+    await this.zone('freeze', zone);
+    await this.pause(frozenMs);
+    await this.zone('thaw', zone);
+    await this.pause(thawedMs);
+  }
+
+  /** Lets the workload run for a time without a new fault. */
+  pause(durationMs: number): Promise<void> {
+    return this.#options.clock.sleep(durationMs);
+  }
+
   /** Sets faults on links. A new rule replaces the previous rule between the same two places. */
   async links(...rules: readonly PlacedRule[]): Promise<void> {
     this.#noteFault();

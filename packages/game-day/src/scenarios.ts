@@ -1,4 +1,5 @@
 import type { ClusterUnderTest } from './cluster-under-test';
+import { FLAPPING_ZONE } from './flapping-zone';
 import { LINK_SCENARIOS, NODE_FAULT_SCENARIOS } from './link-scenarios';
 import { REGION_FAILOVER } from './region-failover';
 import { ZONE_LOSS } from './scenario';
@@ -120,6 +121,7 @@ export const SCENARIOS: readonly Scenario[] = [
     outageMsMax: null,
     inject: (cluster) => cluster.zone('kill', ...cluster.zones()),
   },
+  FLAPPING_ZONE,
   REGION_FAILOVER,
   ...LINK_SCENARIOS,
   ...NODE_FAULT_SCENARIOS,

@@ -1,0 +1,40 @@
+import { required } from '@azimuth/common';
+
+import { ZONE_LOSS } from './scenario';
+import type { Scenario } from './scenario';
+
+/** Longer than the heartbeat time-out, so that the zone is marked down. */
+const STALL_MS = 4_000;
+/** Makes a gap in the heartbeats that stays within the time-out. */
+const SHORT_STALL_MS = 1_600;
+/** The first four hold-downs. The fifth is longer than any outage that P3 allows. */
+const HOLD_DOWNS_MS = [1_000, 2_000, 4_000, 8_000];
+/** Time for a thawed zone to reconnect. */
+const RECONNECT_MS = 2_500;
+
+/** A flapping zone beside a dead one: the hold-down must not take out the second zone. */
+export const FLAPPING_ZONE: Scenario = {
+  name: 'zone-flap',
+  story:
+    'A zone stalls five times. During its hold-down another zone is killed, and then it stalls again.',
+  needs: [],
+  outageMsMax: ZONE_LOSS,
+  async inject(cluster) {
+    // The root leader must survive, because only it remembers the flaps.
+    const follower = async (except?: string): Promise<string> => {
+      const leading = await cluster.leadingZone();
+      const zone = cluster.zones().find((each) => each !== leading && each !== except);
+      return required(zone, 'a zone that does not lead');
+    };
+    const flapping = await follower();
+    for (const holdDownMs of [...HOLD_DOWNS_MS, 0])
+      await cluster.stall(flapping, STALL_MS, RECONNECT_MS + holdDownMs);
+    await cluster.zone('kill', await follower(flapping));
+    await cluster.pause(ZONE_LOSS.write);
+    await cluster.stall(flapping, SHORT_STALL_MS, ZONE_LOSS.write);
+  },
+  async heal(cluster) {
+    await cluster.thawFrozen();
+    await cluster.startStopped();
+  },
+};
