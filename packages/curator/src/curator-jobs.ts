@@ -27,10 +27,12 @@ import type { CuratorContext } from './curator-context';
 import { collectGarbage } from './garbage/collect-garbage';
 import { findOrphans, OrphanCandidates, revisitOrphans } from './garbage/collect-orphans';
 import { StraySearch } from './garbage/collect-strays';
+import { PartialDeletions } from './garbage/partial-deletions';
 import { LifecyclePasses } from './lifecycle/lifecycle-passes';
 import { OldBodies } from './lifecycle/move-old-bodies';
 import { settleRestores } from './lifecycle/settle-restores';
 import { Conversion } from './moves/convert-groups';
+import { settleDeferredFences } from './moves/deferred-fences';
 import { emptyGroups } from './moves/empty-groups';
 import { confirmDrainedDisks } from './moves/leaving-disks';
 import { reportUsage } from './moves/report-usage';
@@ -97,6 +99,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
   const findings = new RetrySchedule(clock, FINDING_AGAIN_MS);
   const periodicChecks = new RetrySchedule(clock, PERIODIC_CHECKS_MS);
   const candidates = new OrphanCandidates();
+  const partial = new PartialDeletions();
   const sealed = new SealedGroups();
   const passes = new LifecyclePasses(shared.metrics);
   const unmetered = new BucketSchedule(({ bucketId }) => bucketId);
@@ -115,6 +118,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     job('progress', 2_000, (c) => reporter.report(c, backfills.stuck(c))),
     { ...scans('backfill', 500, (c) => backfills.due(c)), ...BACKFILL_BUDGET, owner: share },
     job('backfill', 10_000, (c) => backfills.retryStuck(c)),
+    job('backfill', 10_000, settleDeferredFences),
     job('convert', 5_000, (c) => conversion.run(c, departures)),
     { ...job('usage', 120_000, reportUsage), isDelayed: true },
     job('drained', 2_000, confirmDrainedDisks),
@@ -122,7 +126,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     { ...job('reconcile', 60_000, (c) => reconcileGroups(c, periodicChecks)), wakesOnChange: true },
     job('restripe', 2_000, (c) => restripeOutbox(c, restripes)),
     job('empty', 2_000, (c) => emptyGroups(c, departures)),
-    job('garbage', 5_000, collectGarbage),
+    job('garbage', 5_000, (c) => collectGarbage(c, partial)),
     job('orphans', 60_000, (c) => findOrphans(c, candidates)),
     job('orphans', 60_000, (c) => revisitOrphans(c, candidates)),
     job('findings', 5_000, (c) => reportFindings(c, findings)),

@@ -228,8 +228,8 @@ describe('deleted shards', () => {
     expect([cluster.shards.size, catalog.current.keptBytes]).toEqual([0, 0]);
   });
 
-  it.each(['the bound', 'a nearly full disk'])('give way to %s', async (cause) => {
-    const { cluster, world, catalog, after, remove } = await begin();
+  it.each(['the bound', 'a nearly full disk', 'a full disk'])('give way to %s', async (cause) => {
+    const { cluster, real, world, catalog, after, remove } = await begin();
     const blob = cluster.putBlob(BYTES, 1);
     await after(5);
     remove(blob);
@@ -239,6 +239,8 @@ describe('deleted shards', () => {
       await catalog.change(({ settings }) => ({
         settings: { ...settings, deletedPercentMax: 0.09 },
       }));
+    else if (cause === 'a full disk')
+      await real.root('SetDiskState', { diskId: 'n0d0', state: 'full' });
     else world.isFull = true;
     await after(0);
     expect(catalog.current.backups).toMatchObject([{ keepsShards: false }]);

@@ -515,10 +515,10 @@ describe('garbage', () => {
     cluster.addEntry('garbage', blob);
     cluster.nowMs += GRACE_MS;
     cluster.setNode('n0', 'down');
+    cluster.setDisk('n1d0', 'lost');
     await collectGarbage(cluster.context());
     expect(cluster.outbox).toHaveLength(1);
     cluster.setNode('n0', 'up');
-    cluster.setDisk('n1d0', 'lost');
     await collectGarbage(cluster.context());
     expect(cluster.outbox).toEqual([]);
     expect(cluster.shardsOf(blob.blobId)).toHaveLength(1);

@@ -6,6 +6,7 @@ import {
   zonesWithoutCopy,
 } from '@azimuth/backup';
 import { isDeletionHeld } from '@azimuth/jobs';
+import { isDiskReadable } from '@azimuth/placement';
 
 import type { CuratorContext } from '../curator-context';
 
@@ -48,6 +49,10 @@ export async function watchBackups(context: CuratorContext, sinceMs: number): Pr
 }
 
 async function isAnyDiskNearlyFull({ view, backups, signal }: CuratorContext): Promise<boolean> {
-  const disks = await findDisks(view.map(), backups.openDisks, signal);
+  const map = view.map();
+  // A small disk, or one with a large reserve, refuses shards before it reports being nearly full.
+  for (const { diskId, state } of map.disks.values())
+    if (state === 'full' && isDiskReadable(map, diskId)) return true;
+  const disks = await findDisks(map, backups.openDisks, signal);
   return disks.some(({ isNearlyFull }) => isNearlyFull);
 }

@@ -1,7 +1,7 @@
 import { isUnreferenced } from '@azimuth/clients';
 import { mapLimited, sumOf } from '@azimuth/common';
 import { isDiskReadable, isGivenUp } from '@azimuth/placement';
-import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
+import type { ClusterMap, DiskId, PlacementGroup } from '@azimuth/placement';
 import type { BlobRef, OutboxEntry } from '@azimuth/records';
 
 import { forEachIndexGroup, indexGroups } from '../curator-context';
@@ -9,6 +9,7 @@ import type { CuratorContext } from '../curator-context';
 import { acknowledge, isOurs, outboxPages, resolveBlobs } from '../outbox';
 import { addressOf } from '../shards/blob-shards';
 import { disksOfGroup } from '../shards/group-listing';
+import { PartialDeletions } from './partial-deletions';
 
 const DELETIONS_IN_PARALLEL = 8;
 
@@ -18,14 +19,24 @@ const DELETIONS_IN_PARALLEL = 8;
  * clock, and a linearizable read confirms it just before the deletion. An entry is acknowledged
  * only when every slot of its group has answered. After a crash in between, the deletion is
  * repeated, which is harmless. A blob that a retained backup may name waits for that backup.
+ *
+ * During an outage the reachable shards are deleted at once, and the entry waits for the others.
  */
-export async function collectGarbage(context: CuratorContext): Promise<void> {
+export async function collectGarbage(
+  context: CuratorContext,
+  partial = new PartialDeletions(),
+): Promise<void> {
+  partial.invalidate(context.view.map());
   // A group that has split has a new name. Its garbage must not count under both.
   context.holds.forgetGarbage(indexGroups(context));
-  await forEachIndexGroup(context, (indexGroup) => collectGroup(context, indexGroup));
+  await forEachIndexGroup(context, (indexGroup) => collectGroup(context, indexGroup, partial));
 }
 
-async function collectGroup(context: CuratorContext, indexGroup: string): Promise<void> {
+async function collectGroup(
+  context: CuratorContext,
+  indexGroup: string,
+  partial: PartialDeletions,
+): Promise<void> {
   const kept = context.holds.garbageOf(indexGroup);
   let keptBytes = kept.settledBytes;
   let isSettled = true;
@@ -38,7 +49,7 @@ async function collectGroup(context: CuratorContext, indexGroup: string): Promis
     const free = due.filter(
       (entry) => !held.has(entry) && (context.share.isLeader || isOurs(context, entry)),
     );
-    if ((await collectPage(context, indexGroup, free)) < free.length) isSettled = false;
+    if ((await collectPage(context, indexGroup, free, partial)) < free.length) isSettled = false;
     keptBytes += sumOf([...held].map(({ blob }) => shardBytesOf(blob)));
     kept.totalBytes = Math.max(kept.totalBytes, keptBytes);
     if (isSettled) [kept.afterId, kept.settledBytes] = [due.at(-1)?.id ?? kept.afterId, keptBytes];
@@ -57,10 +68,11 @@ async function collectPage(
   context: CuratorContext,
   indexGroup: string,
   due: readonly OutboxEntry[],
+  partial: PartialDeletions,
 ): Promise<number> {
-  const possible = due.filter(
-    (entry) => isOurs(context, entry) && canDelete(context.view.map(), entry),
-  );
+  const isWaiting = (entry: OutboxEntry): boolean =>
+    partial.has(indexGroup, entry) && unreachableDisks(context.view.map(), entry).length > 0;
+  const possible = due.filter((entry) => isOurs(context, entry) && !isWaiting(entry));
   if (possible.length === 0) return 0;
   const resolved = await resolveBlobs(context, possible);
   const deleted = await mapLimited(possible, DELETIONS_IN_PARALLEL, async (entry) => {
@@ -71,13 +83,18 @@ async function collectPage(
       );
       return null;
     }
-    const placement = context.view.map().groups.get(entry.blob.pgId);
+    const map = context.view.map();
+    const placement = map.groups.get(entry.blob.pgId);
     if (placement === undefined) return null;
     const isDeleted = await context.throttle.run(
-      () => deleteEverywhere(context, placement, entry.blob.blobId),
+      () => deleteEverywhere(context, placement, entry.blob.blobId, map),
       context.signal,
     );
-    return isDeleted ? entry : null;
+    if (!isDeleted) return null;
+    const unreachable = unreachableDisks(map, entry);
+    if (unreachable.length === 0) return entry;
+    partial.add(indexGroup, entry, unreachable);
+    return null;
   });
   const gone = deleted.filter((entry) => entry !== null);
   await acknowledge(context, indexGroup, gone);
@@ -85,14 +102,11 @@ async function collectPage(
   return gone.length;
 }
 
-/**
- * Returns false if a disk of the group is unreachable or the group is unknown. The entry then
- * waits.
- */
-function canDelete(map: ClusterMap, entry: OutboxEntry): boolean {
-  const group = map.groups.get(entry.blob.pgId);
-  const isReachable = ({ diskId }: { readonly diskId: string }) => isDiskReadable(map, diskId);
-  return group !== undefined && disksToAsk(map, group).every(isReachable);
+/** The disks that must confirm the deletion of the entry's blob, but cannot be asked now. */
+function unreachableDisks(map: ClusterMap, { blob }: OutboxEntry): readonly DiskId[] {
+  const group = map.groups.get(blob.pgId);
+  const disks = group === undefined ? [] : disksToAsk(map, group);
+  return disks.map(({ diskId }) => diskId).filter((diskId) => !isDiskReadable(map, diskId));
 }
 
 /**
@@ -111,18 +125,17 @@ function disksToAsk(
     .filter(({ diskId }) => !isGivenUp(map, diskId));
 }
 
-/** Deletes a blob's shards. Returns true if every relevant disk has confirmed it. */
+/** Deletes a blob's shards on the disks that are reachable in `map`. True if all confirmed it. */
 export async function deleteEverywhere(
   context: CuratorContext,
   group: PlacementGroup,
   blobId: string,
+  map = context.view.map(),
 ): Promise<boolean> {
-  const map = context.view.map();
   const results = await Promise.allSettled(
     disksToAsk(map, group).map(async ({ diskId, slot }) => {
       const address = addressOf(map, diskId, blobId, slot);
-      if (address === null) throw new RangeError(`disk ${diskId} is out`);
-      await context.storage.deleteShard(address, context.signal);
+      if (address !== null) await context.storage.deleteShard(address, context.signal);
     }),
   );
   return results.every(({ status }) => status === 'fulfilled');

@@ -1,10 +1,10 @@
 import { isUnreferenced } from '@azimuth/clients';
 import { inBatches, mapLimited, StoreError } from '@azimuth/common';
-import { isDiskWritable } from '@azimuth/placement';
-import type { PlacementGroup } from '@azimuth/placement';
+import { isDiskReadable, isDiskWritable } from '@azimuth/placement';
+import type { ClusterMap, DiskId, PlacementGroup } from '@azimuth/placement';
 
 import type { CuratorContext } from '../curator-context';
-import { resolveBlobs } from '../outbox';
+import { indexGroupOfBlob, resolveBlobs } from '../outbox';
 import { readableNodeOf } from '../shards/blob-shards';
 import { copyShard } from '../shards/copy-shard';
 import { fenceLateWriters } from '../shards/fence-group';
@@ -13,6 +13,7 @@ import type { ListedBlob } from '../shards/group-listing';
 import { rebuildShards } from '../shards/rebuild-shards';
 import { VERIFY_SHARDS_MAX } from '../shards/stray-shards';
 import type { ShardName } from '../storage-control';
+import { deferFence } from './deferred-fences';
 
 const REBUILDS_IN_PARALLEL = 8;
 
@@ -22,6 +23,9 @@ const REBUILDS_IN_PARALLEL = 8;
  * there. Only if a whole scan has verified every shard does the slot change its disk (R3).
  * Otherwise the slot keeps its disk and the move is retried. Shards on the target stay, and the
  * next attempt only verifies them. Returns the number of blobs whose shard the target lacks.
+ *
+ * A group with a failed disk does not wait for an unavailable index group. The blobs of that index
+ * group all count as referenced, and its fence is deferred.
  *
  * @throws StoreError UNAVAILABLE when too few slots can be listed to know all blobs of the group.
  */
@@ -39,12 +43,14 @@ export async function backfillGroup(
   if (readable.length < profile.k || !isEveryBlobListed(map, group, slot)) {
     throw new StoreError('UNAVAILABLE', { pgId, readableSlots: readable.length });
   }
-  await fenceLateWriters(context, group);
+  const isPartialAllowed = group.slots.some((diskId) => hasFailed(map, diskId));
+  const unfenced = await fenceLateWriters(context, group, { isPartialAllowed });
   let unverified = 0;
   const disks = new Set([...readable, targetDiskId]);
   for await (const page of listGroup(context, group, [...disks])) {
-    unverified += await backfillPage(context, group, { slot, targetDiskId }, page);
+    unverified += await backfillPage(context, group, { slot, targetDiskId, unfenced }, page);
   }
+  if (unverified === 0 && unfenced.size > 0) await deferFence(context, pgId);
   // The result is valid only for this move. If the slot moved elsewhere and back meanwhile, the
   // collector may have deleted the target's shards as strays.
   if (unverified > 0 || context.view.map().groups.get(pgId) !== group) {
@@ -65,12 +71,23 @@ export async function backfillGroup(
 async function backfillPage(
   context: CuratorContext,
   group: PlacementGroup,
-  move: { readonly slot: number; readonly targetDiskId: string },
+  move: {
+    readonly slot: number;
+    readonly targetDiskId: string;
+    readonly unfenced: ReadonlySet<string>;
+  },
   page: readonly ListedBlob[],
 ): Promise<number> {
-  const { slot, targetDiskId } = move;
-  const resolved = await resolveBlobs(context, page);
-  const wanted = page.filter(({ blob }) => !isUnreferenced(resolved, blob.blobId));
+  const { slot, targetDiskId, unfenced } = move;
+  const isResolvable = ({ blob }: ListedBlob): boolean =>
+    !unfenced.has(indexGroupOfBlob(context, blob.blobId));
+  const resolved = await resolveBlobs(context, page.filter(isResolvable));
+  // The remains of an aborted write cannot be rebuilt, and must not block the move.
+  const wanted = page.filter((listed) =>
+    isResolvable(listed)
+      ? !isUnreferenced(resolved, listed.blob.blobId)
+      : mayBeDecodable(context.view.map(), group, listed),
+  );
   const proven = await intactOn(
     context,
     targetDiskId,
@@ -97,6 +114,19 @@ async function backfillPage(
     }
   });
   return rebuilt.filter((isProven) => !isProven).length;
+}
+
+/** True for a disk that is unreadable or fenced, so that moving its slots is urgent. */
+export function hasFailed(map: ClusterMap, diskId: DiskId): boolean {
+  return !isDiskReadable(map, diskId) || map.disks.get(diskId)?.state === 'fenced';
+}
+
+/** False when the blob would have fewer than k shards even if all unreachable disks returned. */
+function mayBeDecodable(map: ClusterMap, group: PlacementGroup, { found }: ListedBlob): boolean {
+  const unreachable = group.slots.filter(
+    (diskId) => !isDiskReadable(map, diskId) && map.disks.get(diskId)?.state !== 'lost',
+  );
+  return found.length + unreachable.length >= group.profile.k;
 }
 
 /** Returns the blobs whose shard the disk has read and found intact. */

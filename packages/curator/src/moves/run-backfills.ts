@@ -1,13 +1,12 @@
 import { Documents } from '@azimuth/clients';
 import { mapLimited } from '@azimuth/common';
 import type { Partition } from '@azimuth/jobs';
-import { isDiskReadable } from '@azimuth/placement';
 import type { PlacementGroup } from '@azimuth/placement';
 import type { DocumentKind, StuckMove } from '@azimuth/records';
 
 import { ownsGroup } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
-import { backfillGroup, groupsToBackfill } from './backfill';
+import { backfillGroup, groupsToBackfill, hasFailed } from './backfill';
 
 /** Urgent moves get half of these: one for each slot of a lost disk. Their targets do the work. */
 export const BACKFILL_SLOTS = 160;
@@ -54,8 +53,7 @@ export class Backfills {
     for (const id of this.#failures.keys()) if (!ids.has(id)) this.#failures.delete(id);
     const stuck = new Set(this.stuck(context).map(({ pgId }) => pgId));
     const fresh = groups.filter((group) => !stuck.has(group.pgId) && ownsGroup(context, group));
-    const isOut = (diskId = ''): boolean =>
-      !isDiskReadable(map, diskId) || map.disks.get(diskId)?.state === 'fenced';
+    const isOut = (diskId = ''): boolean => hasFailed(map, diskId);
     const isUrgent = ({ slots, backfill }: PlacementGroup) => isOut(slots[backfill?.slot ?? 0]);
     // A group moves one slot at a time, so the rebuild of another one waits for such a move.
     const isInTheWay = ({ slots }: PlacementGroup) => Number(slots.some(isOut));

@@ -1,3 +1,4 @@
+import { hasCode, isBug } from '@azimuth/common';
 import type { PlacementGroup } from '@azimuth/placement';
 
 import { indexGroups } from '../curator-context';
@@ -13,15 +14,27 @@ const WATCH_SPREAD_MS = 1_000;
  * call then sees all blobs that matter. Blobs committed earlier are referenced and their shards are
  * durable. Blobs committed later report the shard of a moving slot as missing, and an emptied group
  * gets no new blobs.
+ *
+ * @param options.isPartialAllowed skips the index groups that fail, instead of throwing their error
+ * @returns the index groups that were skipped
  */
 export async function fenceLateWriters(
   context: CuratorContext,
   { pgId }: PlacementGroup,
-): Promise<void> {
+  options = { isPartialAllowed: false },
+): Promise<ReadonlySet<string>> {
   const { metadata, clock, signal } = context;
   const { version: mapVersion } = context.view.map();
   await clock.sleep(WATCH_SPREAD_MS, signal);
+  const unfenced = new Set<string>();
   for (const indexGroup of indexGroups(context)) {
-    await metadata.index(indexGroup, 'FenceGroup', { pgId, mapVersion }, { signal });
+    try {
+      await metadata.index(indexGroup, 'FenceGroup', { pgId, mapVersion }, { signal });
+    } catch (error) {
+      const isOutage = !signal.aborted && !isBug(error) && !hasCode(error, 'WRONG_GROUP');
+      if (!isOutage || !options.isPartialAllowed) throw error;
+      unfenced.add(indexGroup);
+    }
   }
+  return unfenced;
 }

@@ -1,0 +1,41 @@
+import { isDiskReadable } from '@azimuth/placement';
+import type { ClusterMap, DiskId } from '@azimuth/placement';
+import type { OutboxEntry } from '@azimuth/records';
+
+/** Enough for 50 million consecutive entries, in about 30 MiB. */
+const BITMAPS_MAX = 200_000;
+
+/**
+ * A cache of the garbage entries whose shards are left only on unreachable disks. Without it, each
+ * pass during an outage would repeat all earlier deletions before it reached new garbage. Losing an
+ * entry only repeats its deletion.
+ */
+export class PartialDeletions {
+  /** One bitmap for each 256 consecutive ids of an index group. */
+  readonly #bitmaps = new Map<string, bigint>();
+  readonly #awaited = new Set<DiskId>();
+
+  /** Empties the cache when a disk that an entry waits for has returned, or has left the map. */
+  invalidate(map: ClusterMap): void {
+    if ([...this.#awaited].every((id) => map.disks.has(id) && !isDiskReadable(map, id))) return;
+    this.#bitmaps.clear();
+    this.#awaited.clear();
+  }
+
+  add(indexGroup: string, entry: OutboxEntry, unreachable: readonly DiskId[]): void {
+    const { name, bit } = positionOf(indexGroup, entry);
+    if (this.#bitmaps.size >= BITMAPS_MAX) return;
+    this.#bitmaps.set(name, (this.#bitmaps.get(name) ?? 0n) | bit);
+    for (const diskId of unreachable) this.#awaited.add(diskId);
+  }
+
+  has(indexGroup: string, entry: OutboxEntry): boolean {
+    const { name, bit } = positionOf(indexGroup, entry);
+    return ((this.#bitmaps.get(name) ?? 0n) & bit) !== 0n;
+  }
+}
+
+/** An id ends in a hexadecimal serial number. */
+function positionOf(indexGroup: string, { id }: OutboxEntry) {
+  return { name: `${indexGroup}/${id.slice(0, -2)}`, bit: 1n << BigInt(`0x${id.slice(-2)}`) };
+}
