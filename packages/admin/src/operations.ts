@@ -15,6 +15,7 @@ import { GATEWAY_OPERATIONS } from './gateways/gateway-operations';
 import { IMPORT_OPERATIONS } from './imports/import-operations';
 import { JOB_OPERATIONS } from './job-operations';
 import { KEY_OPERATIONS } from './keys/key-operations';
+import { LOSS_OPERATIONS } from './loss/loss-operations';
 import type { Operation } from './operation';
 import { REWIND_OPERATIONS } from './past/rewind-operations';
 import { WINDOW_OPERATIONS } from './past/window-operations';
@@ -37,6 +38,7 @@ const TABLE = {
   ...TOPOLOGY_OPERATIONS,
   ...METADATA_OPERATIONS,
   ...RECOVERY_OPERATIONS,
+  ...LOSS_OPERATIONS,
   ...PROFILE_OPERATIONS,
   ...STORAGE_CLASS_OPERATIONS,
   ...REGION_OPERATIONS,

@@ -44,6 +44,7 @@ export async function makeCluster() {
       replicaBytesMax: 131_072,
       blockBytes: 65_536,
       indexGroups: 1,
+      applyVersion: 28,
     },
   });
   const { view } = metadata;

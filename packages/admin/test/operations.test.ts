@@ -143,6 +143,7 @@ it('returns JSON values without secrets, and a read-only operation commits nothi
     ['GetImportStatus', {}],
     ['ListRateLimits', {}],
     ['ReportRecovery', {}],
+    ['ListLostVersions', {}],
     ['ListRecoveryPoints', { from: 'west' }],
     ['ListRegions', {}],
     ['ListReplicationTargets', { bucket }],

@@ -30,6 +30,7 @@ import { encryptCommand, kmsCommand } from './commands/kms';
 import { cosiCommand, rolloutCommand } from './commands/kubernetes';
 import { addMetadataCommands } from './commands/metadata';
 import { planCommand } from './commands/plan';
+import { lossCommand } from './commands/loss';
 import { addRecoverCommand, recoveryCommand } from './commands/recovery';
 import { profileCommand } from './commands/profile';
 import { repairCommand } from './commands/repair';
@@ -81,6 +82,7 @@ export function createProgram(context: CliContext): Command {
     storageClassCommand(context),
     jobsCommand(context),
     recoveryCommand(context),
+    lossCommand(context),
   );
   add('Change the cluster:', backupCommand(context));
   add('Change the cluster:', importCommand(context));

@@ -5,7 +5,12 @@ export {
   requireRecentView,
   WATCH_AGE_MAX_MS,
 } from './view/cluster-view';
-export { indexGroupOfBlob, isUnreferenced, resolveBlobs } from './buckets/blob-references';
+export {
+  indexGroupOfBlob,
+  isUnreferenced,
+  needsProtection,
+  resolveBlobs,
+} from './buckets/blob-references';
 export type { Resolution } from './buckets/blob-references';
 export { EventConsumer, EventCursor, listEventConsumers } from './buckets/event-consumer';
 export type { EventHandler, EventLag } from './buckets/event-consumer';

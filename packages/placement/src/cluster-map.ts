@@ -126,6 +126,8 @@ export interface PlacementGroup {
    * permits no deletion: an upload that began before may still commit.
    */
   readonly isConverted?: true;
+  /** The disks of its slots whose loss an operator has accepted. See `isLossAccepted`. */
+  readonly acceptedLoss?: readonly DiskId[];
   /** The only class that uses this group. Absent for groups of all classes without a placement. */
   readonly storageClass?: string;
 }

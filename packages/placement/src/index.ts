@@ -75,6 +75,7 @@ export {
   planGroups,
   stateAfterBackfill,
 } from './plan-groups';
+export { isBeyondParity, isDiskGone, isLossAccepted, isVacant } from './accepted-loss';
 export { isGivenUp, isLostInZone, isToBeEmptied } from './plan-one-zone';
 export { hasSources, graceLeftMs, isUnfitTarget, pastGrace, reasonToLeave } from './plan-moves';
 export type { MoveOptions } from './plan-moves';

@@ -1,5 +1,6 @@
 import { getOrAdd } from '@azimuth/common';
 
+import { isLossAccepted } from './accepted-loss';
 import { intentKey, intentsOf, isDiskReadable, isDiskWritable, leavingIntent } from './cluster-map';
 import type {
   ClusterMap,
@@ -84,7 +85,7 @@ function countStarted(draft: MoveDraft, group: PlacementGroup, options: MoveOpti
   const { map } = draft;
   const { pgId, slots, backfill } = group;
   if (backfill === null) return;
-  if (!isDiskWritable(map, backfill.targetDiskId) || !hasSources(map, group)) return;
+  if (!isDiskWritable(map, backfill.targetDiskId) || !canMove(map, group)) return;
   const from = slots[backfill.slot] ?? '';
   if (options.stuckGroups?.has(pgId) !== true) {
     draft.count(kindOf(reasonToLeave(map, from, options)), from, backfill.targetDiskId);
@@ -97,7 +98,11 @@ function kindOf(leave: Leave | null): MoveKind {
   return leave !== null && leave.urgency < 2 ? 'urgent' : 'voluntary';
 }
 
-/** False when too few slots of the group can be read to move any of them. */
+function canMove(map: ClusterMap, group: PlacementGroup): boolean {
+  return hasSources(map, group) || isLossAccepted(map, group);
+}
+
+/** False when too few slots of the group can be read to rebuild the others. */
 export function hasSources(map: ClusterMap, { slots, profile }: PlacementGroup): boolean {
   return slots.filter((diskId) => isDiskReadable(map, diskId)).length >= profile.k;
 }
@@ -159,7 +164,7 @@ function planLeaving(
   leaving.sort((a, b) => a.urgency - b.urgency || a.group.pgId - b.group.pgId || a.slot - b.slot);
   for (const { group, slot, ...leave } of leaving) {
     const kind = kindOf(leave);
-    if (!draft.hasRoom(kind) || !hasSources(map, group)) continue;
+    if (!draft.hasRoom(kind) || !canMove(map, group)) continue;
     const floor = kind === 'urgent' ? 0 : keptNodes(map, group);
     draft.move(kind, group, slot, { floor, reason: leave.reason });
   }

@@ -133,6 +133,14 @@ export interface VersionPosition extends ListPosition {
 /** The versions of a key come newest first (V-14). */
 export type ListVersionsResult = ListPage<ListVersionEntry, VersionPosition>;
 
+/** A blob, and the version or part that references it. */
+interface BlobReference {
+  readonly blob: BlobRef;
+  readonly owner: BlobOwner;
+  /** Set when an operator has accepted its loss. */
+  readonly isLost?: true;
+}
+
 export interface RootQueries {
   readonly GetBucket: Of<{ readonly name: string }, BucketRecord | null>;
   /** Ascending by name, strictly after `after`. */
@@ -298,7 +306,25 @@ export interface IndexQueries {
   /** One answer for each blob id, in the same order; null when no record references the blob. */
   readonly ResolveBlobs: Of<
     { readonly blobIds: readonly string[] },
-    readonly ({ readonly blob: BlobRef; readonly owner: BlobOwner } | null)[]
+    readonly (BlobReference | null)[]
+  >;
+  /**
+   * Scans the referenced blobs for those in one of `pgIds` and those that are marked as lost. `next`
+   * is null on the last page; others may be empty.
+   */
+  readonly ScanBlobs: Of<
+    { readonly pgIds: readonly number[]; readonly after: string | null },
+    { readonly blobs: readonly BlobReference[]; readonly next: string | null }
+  >;
+  /** The versions that have a body. `kept` ones are in a recovery window. */
+  readonly ListBodyHolders: Of<
+    ObjectAddress & { readonly bodyId: number },
+    readonly (Pick<
+      VersionHead,
+      'versionId' | 'sizeBytes' | 'partsCount' | 'retention' | 'legalHold'
+    > & {
+      readonly state: 'current' | 'noncurrent' | 'kept';
+    })[]
   >;
   /** Oldest first, strictly after `afterId`. */
   readonly ListOutbox: Of<

@@ -3,8 +3,11 @@ import {
   hasSources,
   intentKey,
   intentsOf,
+  isBeyondParity,
   isDiskReadable,
   isGroupWhole,
+  isLossAccepted,
+  isVacant,
   TopologyCache,
 } from '@azimuth/placement';
 import type { ClusterMap, DiskId } from '@azimuth/placement';
@@ -58,8 +61,16 @@ export function slotWorkOf(map: ClusterMap | null) {
     moving: [...map.groups.values()].filter(({ backfill }) => backfill !== null).length,
     unreadable: sumOf(damaged.map(({ slots }) => slots.length)),
     /** Groups with too few readable slots to rebuild the others. */
-    groupsWithoutSources: damaged.filter(({ group }) => !hasSources(map, group)).length,
+    groupsWithoutSources: damaged.filter(
+      ({ group }) => !hasSources(map, group) && !isLossAccepted(map, group),
+    ).length,
   };
+}
+
+function countBeyondParity(map: ClusterMap): number {
+  return [...map.groups.values()].filter(
+    (group) => isBeyondParity(map, group) && !isLossAccepted(map, group) && !isVacant(map, group),
+  ).length;
 }
 
 /** False when some data cannot be read, or when a part of the cluster does not answer. */
@@ -93,12 +104,14 @@ export function summarizeCluster(answers: ClusterAnswers) {
     storage,
     placementGroups: countGroups(map),
     slots: slotWorkOf(map),
+    /** Placement groups with more disks gone than parity, until an operator accepts the loss. */
+    groupsBeyondParity: map === null ? 0 : countBeyondParity(map),
     /** The losses that all data survives now. */
     durability: map === null ? null : durabilityStatement({ ...answers, map }),
     backlog: {
       ...countOutboxEntries(sum),
       waitingShare: map === null ? null : waitingShare(map, toRepair),
-      blobsBeyondRepair: blobsBeyondRepair(toRepair),
+      blobsBeyondRepair: map === null ? null : blobsBeyondRepair(map, toRepair),
     },
     outages:
       map === null ? [] : outagesOf({ map, leader: rootLeaderOf(statuses), nowMs: answers.nowMs }),
@@ -132,9 +145,9 @@ export function unreadableSlots(map: ClusterMap) {
 const unreadable = new TopologyCache<ReturnType<typeof findUnreadableSlots>>();
 
 function findUnreadableSlots(map: ClusterMap) {
-  // An emptied interim group has no blobs, and may have no other disk that could say so.
+  // A vacant group has no blobs, and may have no other disk that could say so.
   return [...map.groups.values()]
-    .filter(({ interim }) => interim !== 'emptied')
+    .filter((group) => !isVacant(map, group))
     .map((group) => ({
       group,
       slots: group.slots.flatMap((diskId, slot) => (isDiskReadable(map, diskId) ? [] : [slot])),
@@ -251,7 +264,7 @@ function countGroups(map: ClusterMap | null) {
   const counts = { whole: 0, degraded: 0, reduced: 0 };
   if (map === null) return counts;
   for (const group of map.groups.values()) {
-    if (group.interim === 'emptied') continue;
+    if (isVacant(map, group)) continue;
     if (group.isReduced) counts.reduced += 1;
     else if (isGroupWhole(map, group) && group.backfill === null) counts.whole += 1;
     else counts.degraded += 1;

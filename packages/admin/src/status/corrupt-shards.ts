@@ -1,4 +1,4 @@
-import { isUnreferenced, resolveBlobs } from '@azimuth/clients';
+import { needsProtection, resolveBlobs } from '@azimuth/clients';
 import { mapLimited } from '@azimuth/common';
 import { isDiskReadable } from '@azimuth/placement';
 import type { ClusterMap, DiskId } from '@azimuth/placement';
@@ -40,7 +40,7 @@ export async function countCorruptShards(
         () => null,
       );
       if (resolved === null) return null;
-      const referenced = blobIds.filter((blobId) => !isUnreferenced(resolved, blobId));
+      const referenced = blobIds.filter((blobId) => needsProtection(resolved, blobId));
       return [diskId, referenced.length] as const;
     },
   );

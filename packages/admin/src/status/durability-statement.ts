@@ -4,6 +4,7 @@ import {
   describeReason,
   groupDurability,
   isDiskAtRisk,
+  isVacant,
   survivalClasses,
   survivedLosses,
   TopologyCache,
@@ -118,7 +119,7 @@ type Kind = ReturnType<typeof kindsOf>[number];
 /** The groups that may hold data, by profile, and within that by what they survive. */
 function kindsOf(map: ClusterMap, isIncluded: (pgId: number) => boolean = () => true) {
   const all = [...map.groups.values()].filter(
-    ({ pgId, interim }) => isIncluded(pgId) && interim !== 'emptied',
+    (group) => isIncluded(group.pgId) && !isVacant(map, group),
   );
   const keyOf = (group: PlacementGroup): string =>
     [group.profile.k, group.profile.m, group.isReduced, isOfOneZoneClass(group)].join();

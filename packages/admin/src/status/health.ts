@@ -42,7 +42,7 @@ export function healthOf(status: CheckedStatus): Health {
   const { durability } = status;
   const stops = stopsOf(status);
   const outages = outagesOf(status).filter(({ reason }) => reason !== stops[0]?.reason);
-  const causes = [...stops, ...outages, ...lossesOf(status)];
+  const causes = [...stops, ...lossesOf(status), ...outages];
   // Missing shards are no news while their disks are out, and no wait brings lost ones back.
   const work = causes.length === 0 ? workOf(status) : [];
   const problems = [...causes, ...faultsOf(status), ...work];
@@ -121,10 +121,10 @@ function outagesOf({ outages, metadata, storage, damagedReplicas }: CheckedStatu
         reason: `disk ${diskId.slice(0, 8)} of ${nodeId} is ${state}`,
         advice:
           state === 'full'
-            ? 'add disks, or delete objects'
+            ? 'add disks, or delete objects: their space is free after the grace period, 10 minutes by default'
             : state === 'down'
               ? `it hangs or does not open: see the log of ${nodeId}, and check its mount`
-              : `replace it, and then run \`azimuth disk remove ${diskId.slice(0, 8)}\``,
+              : `replace it, wait for the rebuild, and then run \`azimuth disk remove ${diskId.slice(0, 8)}\``,
       })),
   ];
 }
@@ -147,13 +147,21 @@ function outageProblem({ scope, name, reason }: OutageStatus): Problem {
   return { reason: `${what} is down`, advice };
 }
 
-function lossesOf({ backlog }: CheckedStatus): Problem[] {
+function lossesOf({ backlog, groupsBeyondParity: groups }: CheckedStatus): Problem[] {
   const blobs = backlog.blobsBeyondRepair ?? 0;
-  return when(
-    blobs > 0,
-    `too few shards are left to repair ${counted(blobs, 'blob')}`,
-    `if disks were replaced by older copies, put the newer ones back; otherwise ${RECOVERY}`,
-  );
+  const accept = 'otherwise run `azimuth loss list`, and then `azimuth loss accept --yes`';
+  return [
+    ...when(
+      groups > 0,
+      `${counted(groups, 'placement group')} lost more disks than the parity covers`,
+      `if one of the disks still works, put it back; ${accept}`,
+    ),
+    ...when(
+      blobs > 0 && groups === 0,
+      `too few shards are left to repair ${counted(blobs, 'blob')}`,
+      `if disks were replaced by older copies, put the newer ones back; ${accept}`,
+    ),
+  ];
 }
 
 function faultsOf(status: CheckedStatus): Problem[] {

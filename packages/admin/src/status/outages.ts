@@ -1,6 +1,7 @@
 import {
   graceLeftMs,
   intentKey,
+  isBeyondParity,
   isDiskReadable,
   isDiskWritable,
   leavingIntent,
@@ -141,7 +142,16 @@ export function waitingShare(
  * Counts the blobs that lack more shards than they have parity. Unlike other work that waits, they
  * stay unreadable when all disks are online. Null when the work is unknown. Pure.
  */
-export function blobsBeyondRepair(entries: readonly OutboxEntry[] | undefined): number | null {
+export function blobsBeyondRepair(
+  map: ClusterMap,
+  entries: readonly OutboxEntry[] | undefined,
+): number | null {
   if (entries === undefined) return null;
-  return entries.filter(({ blob, shardIndexes }) => shardIndexes.length > blob.profile.m).length;
+  return entries.filter((entry) => isBeyondRepair(map, entry)).length;
+}
+
+/** True when the shards of a repair entry and those on disks that are gone exceed the parity. */
+export function isBeyondRepair(map: ClusterMap, { blob, shardIndexes }: OutboxEntry): boolean {
+  const slots = map.groups.get(blob.pgId)?.slots ?? [];
+  return isBeyondParity(map, { slots, profile: blob.profile }, shardIndexes);
 }

@@ -88,7 +88,7 @@ async function readOutlook(call: Call): Promise<RepairOutlook> {
   return {
     outages: outagesOf({ map, leader: rootLeaderOf(statuses), nowMs }),
     waitingShare: waitingShare(map, repairs?.entries),
-    blobsBeyondRepair: blobsBeyondRepair(repairs?.entries),
+    blobsBeyondRepair: blobsBeyondRepair(map, repairs?.entries),
     slots: slotWorkOf(map),
   };
 }

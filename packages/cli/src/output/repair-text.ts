@@ -58,7 +58,9 @@ function stuckOf({ stuckMoves = [] }: RepairReport, slots: SlotWork | undefined)
   if (hidden > 0) lines.push(`  and ${counted(hidden, 'more stuck move')}`);
   const { groupsWithoutSources: count = 0 } = slots ?? {};
   if (count > 0) {
-    lines.push(`  ${counted(count, 'placement group')} cannot be rebuilt until disks return`);
+    lines.push(
+      `  ${counted(count, 'placement group')} cannot be rebuilt until disks return, or their loss is accepted`,
+    );
   }
   return lines;
 }

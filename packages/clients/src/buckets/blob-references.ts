@@ -46,3 +46,11 @@ export async function resolveBlobs(
 export function isUnreferenced(resolved: ReadonlyMap<string, Resolution>, blobId: string): boolean {
   return resolved.get(blobId) === null;
 }
+
+/** False only when the read proved that the blob is unreferenced, or that its loss was accepted. */
+export function needsProtection(
+  resolved: ReadonlyMap<string, Resolution>,
+  blobId: string,
+): boolean {
+  return !isUnreferenced(resolved, blobId) && resolved.get(blobId)?.isLost !== true;
+}

@@ -85,7 +85,7 @@ async function collectPage(
     }
     const map = context.view.map();
     const placement = map.groups.get(entry.blob.pgId);
-    if (placement === undefined) return null;
+    if (placement === undefined) return wasRemoved(map, entry.blob.pgId) ? entry : null;
     const isDeleted = await context.throttle.run(
       () => deleteEverywhere(context, placement, entry.blob.blobId, map),
       context.signal,
@@ -100,6 +100,14 @@ async function collectPage(
   await acknowledge(context, indexGroup, gone);
   context.metrics.blobsDeleted.inc({ reason: 'garbage' }, gone.length);
   return gone.length;
+}
+
+/**
+ * True when a group that the map lacks is not newer than the map. A lost blob without any shard can
+ * outlive its group.
+ */
+function wasRemoved({ groups }: ClusterMap, pgId: number): boolean {
+  return [...groups.keys()].some((other) => other > pgId);
 }
 
 /** The disks that must confirm the deletion of the entry's blob, but cannot be asked now. */

@@ -1,6 +1,12 @@
 import { isUnreferenced } from '@azimuth/clients';
 import { inBatches, mapLimited, StoreError } from '@azimuth/common';
-import { isDiskReadable, isDiskWritable } from '@azimuth/placement';
+import {
+  hasSources,
+  isDiskGone,
+  isDiskReadable,
+  isDiskWritable,
+  isLossAccepted,
+} from '@azimuth/placement';
 import type { ClusterMap, DiskId, PlacementGroup } from '@azimuth/placement';
 
 import type { CuratorContext } from '../curator-context';
@@ -11,6 +17,7 @@ import { fenceLateWriters } from '../shards/fence-group';
 import { isEveryBlobListed, listGroup, readableDisks } from '../shards/group-listing';
 import type { ListedBlob } from '../shards/group-listing';
 import { rebuildShards } from '../shards/rebuild-shards';
+import { recheckLost } from '../shards/recheck-lost';
 import { VERIFY_SHARDS_MAX } from '../shards/stray-shards';
 import type { ShardName } from '../storage-control';
 import { deferFence } from './deferred-fences';
@@ -33,14 +40,15 @@ export async function backfillGroup(
   context: CuratorContext,
   group: PlacementGroup,
 ): Promise<number> {
-  const { backfill, profile, pgId } = group;
+  const { backfill, pgId } = group;
   if (backfill === null) return 0;
   const { slot, targetDiskId } = backfill;
   const map = context.view.map();
   if (!isDiskWritable(map, targetDiskId)) throw new StoreError('UNAVAILABLE', { targetDiskId });
 
   const readable = readableDisks(map, group.slots);
-  if (readable.length < profile.k || !isEveryBlobListed(map, group, slot)) {
+  const mayMove = hasSources(map, group) || isLossAccepted(map, group);
+  if (!mayMove || !isEveryBlobListed(map, group, slot)) {
     throw new StoreError('UNAVAILABLE', { pgId, readableSlots: readable.length });
   }
   const isPartialAllowed = group.slots.some((diskId) => hasFailed(map, diskId));
@@ -94,6 +102,7 @@ async function backfillPage(
     wanted.map(({ blob: { blobId } }) => ({ blobId, shardIndex: slot })),
   );
   const missing = wanted.filter(({ blob }) => !proven.has(blob.blobId));
+  const lost = await recheckLost(context, resolved);
   const rebuilt = await mapLimited(missing, REBUILDS_IN_PARALLEL, async ({ blob, present }) => {
     const shape = resolved.get(blob.blobId)?.blob ?? blob;
     const target = { shardIndex: slot, diskId: targetDiskId };
@@ -102,6 +111,8 @@ async function backfillPage(
       // verifies both.
       const from = present.has(slot) ? (group.slots[slot] ?? null) : null;
       if (from !== null) await copyShard(context, shape, { from, target });
+      // What is left of a lost blob moves along, in case a disk returns with the rest.
+      if (lost.has(blob.blobId)) return true;
       return (await rebuildShards(context, shape, group, [target])).has(slot);
     } catch (error) {
       context.signal.throwIfAborted();
@@ -124,7 +135,7 @@ export function hasFailed(map: ClusterMap, diskId: DiskId): boolean {
 /** False when the blob would have fewer than k shards even if all unreachable disks returned. */
 function mayBeDecodable(map: ClusterMap, group: PlacementGroup, { found }: ListedBlob): boolean {
   const unreachable = group.slots.filter(
-    (diskId) => !isDiskReadable(map, diskId) && map.disks.get(diskId)?.state !== 'lost',
+    (diskId) => !isDiskReadable(map, diskId) && !isDiskGone(map, diskId),
   );
   return found.length + unreachable.length >= group.profile.k;
 }

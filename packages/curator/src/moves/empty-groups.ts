@@ -1,4 +1,4 @@
-import { isUnreferenced } from '@azimuth/clients';
+import { needsProtection } from '@azimuth/clients';
 import { addTo, mapLimited } from '@azimuth/common';
 import { isToBeEmptied } from '@azimuth/placement';
 import type { DiskId, PlacementGroup } from '@azimuth/placement';
@@ -85,7 +85,7 @@ async function confirmEmptied(context: CuratorContext, group: PlacementGroup): P
   await fenceLateWriters(context, group);
   for await (const page of listGroup(context, group, group.slots)) {
     const resolved = await resolveBlobs(context, page);
-    if (!page.every(({ blob }) => isUnreferenced(resolved, blob.blobId))) return;
+    if (page.some(({ blob }) => needsProtection(resolved, blob.blobId))) return;
   }
   await context.metadata.root('ConfirmEmptied', { pgId: group.pgId }, { signal: context.signal });
 }
@@ -99,7 +99,7 @@ async function emptyPage(
   const due = page.filter(({ blob }) => retries.isDue(blob.blobId));
   const resolved = await resolveBlobs(context, due);
   return mapLimited(page, COPIES_IN_PARALLEL, async ({ blob: { blobId } }): Promise<Outcome> => {
-    if (isUnreferenced(resolved, blobId)) return 'unreferenced';
+    if (!needsProtection(resolved, blobId)) return 'unreferenced';
     const blob = resolved.get(blobId)?.blob;
     if (blob === undefined) return 'left';
     if (blob.pgId !== group.pgId) return 'unreferenced';

@@ -10,6 +10,7 @@ import type { CheckPass } from '../schedules/group-checks';
 import { attributesOf, readableNodeOf } from '../shards/blob-shards';
 import type { BlobShape } from '../shards/blob-shards';
 import { lastMsOf, listGroup } from '../shards/group-listing';
+import { recheckLost } from '../shards/recheck-lost';
 import { reportMissing } from '../shards/report-missing';
 import type { ShardVerdict } from '../storage-control';
 import { findingsOf, reportReferenced } from './report-findings';
@@ -83,8 +84,9 @@ async function verifyGroup(context: CuratorContext, pass: CheckPass): Promise<vo
   let isIntact = true;
   for await (const page of listGroup(context, group, group.slots, span)) {
     const resolved = await resolveBlobs(context, page);
+    const lost = await recheckLost(context, resolved);
     const blobs = page
-      .filter(({ blob }) => resolved.get(blob.blobId) != null)
+      .filter(({ blob }) => resolved.get(blob.blobId) != null && !lost.has(blob.blobId))
       .map(({ blob }) => blob);
     const short = await verifyBlobs(context, group, blobs);
     const shardsMissing = await reportMissing(context, group.pgId, short, 'verify');

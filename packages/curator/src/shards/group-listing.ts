@@ -1,7 +1,7 @@
 import { PageCursor } from '@azimuth/clients';
 import type { ShardListEntry } from '@azimuth/clients';
 import { required, StoreError } from '@azimuth/common';
-import { isDiskReadable } from '@azimuth/placement';
+import { isDiskGone, isDiskReadable } from '@azimuth/placement';
 import type { BlobId, ClusterMap, DiskId, PlacementGroup } from '@azimuth/placement';
 import { ageOrderOf, BLOB_TIME_END_MS, blobIdBefore, createdMsOfBlob } from '@azimuth/records';
 
@@ -45,7 +45,7 @@ export function readableDisks(map: ClusterMap, diskIds: readonly DiskId[]): read
 
 /**
  * Tells whether `slot` may move without the risk of overlooking a blob. This is safe if the
- * readable slots list every blob that still has k shards. A lost disk has no shards left. But if k
+ * readable slots list every blob that still has k shards. A disk that is gone has none. But if k
  * or more slots are only unreachable, they could hold k shards of a blob that no other slot has.
  * The moving slot counts as one of them, because its disk may return.
  *
@@ -53,10 +53,9 @@ export function readableDisks(map: ClusterMap, diskIds: readonly DiskId[]): read
  * If its disk returns later, its shards are moved back as strays.
  */
 export function isEveryBlobListed(map: ClusterMap, group: PlacementGroup, slot: number): boolean {
-  const out = group.slots.flatMap((diskId, index) => {
-    const isLost = map.disks.get(diskId)?.state === 'lost';
-    return isLost || isDiskReadable(map, diskId) ? [] : [index];
-  });
+  const out = group.slots.flatMap((diskId, index) =>
+    isDiskGone(map, diskId) || isDiskReadable(map, diskId) ? [] : [index],
+  );
   return out.length < group.profile.k || out.every((index) => index === slot);
 }
 

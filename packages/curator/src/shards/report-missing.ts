@@ -2,19 +2,23 @@ import { groupBy, sumOf } from '@azimuth/common';
 import type { MissingShards } from '@azimuth/records';
 
 import type { CuratorContext } from '../curator-context';
-import { indexGroupOfBlob } from '../outbox';
+import { indexGroupOfBlob, resolveBlobs } from '../outbox';
+import { recheckLost } from './recheck-lost';
 
 /** The label of the metric: the job of the curator that has found them, or a storage node. */
 type MissingSource = 'reconcile' | 'verify' | 'scrub';
 
-/** Adds repair work to the index groups of the blobs. Returns the number of shards. */
+/** Adds repair work for the blobs, except for lost ones. Returns the number of shards. */
 export async function reportMissing(
   context: CuratorContext,
   pgId: number,
-  missing: readonly MissingShards[],
+  found: readonly MissingShards[],
   source: MissingSource,
 ): Promise<number> {
   const { metadata, signal } = context;
+  const blobs = found.map((blob) => ({ blob }));
+  const lost = await recheckLost(context, await resolveBlobs(context, blobs));
+  const missing = found.filter(({ blobId }) => !lost.has(blobId));
   const byGroup = groupBy(missing, ({ blobId }) => indexGroupOfBlob(context, blobId));
   for (const [indexGroup, items] of byGroup) {
     await metadata.index(indexGroup, 'ReportMissingShards', { missing: items }, { signal });

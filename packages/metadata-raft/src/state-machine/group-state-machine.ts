@@ -34,7 +34,7 @@ const NO_PAGE = new Uint8Array(0);
  * to the hash of the changes. During a rolling upgrade, only replicas of the same version are
  * compared.
  */
-export const APPLY_VERSION = 27;
+export const APPLY_VERSION = 28;
 /** Marks a digest chain whose entries were applied by more than one version. */
 const MIXED_VERSIONS = 0;
 /**

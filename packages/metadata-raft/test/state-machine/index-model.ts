@@ -152,6 +152,8 @@ export class IndexModel {
       case 'CloseImport':
       case 'FollowSource':
       case 'ReportImportedKey':
+      case 'MarkBlobsLost':
+      case 'MarkBlobsFound':
       case 'FenceGroup':
       case 'FenceRegion':
       case 'ApplyLifecycle':

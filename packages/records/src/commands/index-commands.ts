@@ -523,6 +523,13 @@ export const INDEX_ARGS = {
    */
   ReportMissingShards: z.strictObject({ missing: z.array(missing).max(10_000) }),
   /**
+   * Marks blobs as lost and drops their repair work. Their versions and remaining shards stay.
+   * Unreferenced blobs are ignored.
+   */
+  MarkBlobsLost: z.strictObject({ blobIds: z.array(blobId).max(10_000) }),
+  /** Removes that mark from blobs that are decodable again, and queues their missing shards. */
+  MarkBlobsFound: z.strictObject({ missing: z.array(missing).max(10_000) }),
+  /**
    * Compare-and-set: replaces `oldBlobId` by `blob` in the record that references it, and turns the
    * old blob into garbage. When no record references the old blob any more, the new blob becomes
    * garbage. Errors: INVALID_ARGUMENT; QUORUM_NOT_REACHED (the group is fenced).

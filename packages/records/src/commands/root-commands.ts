@@ -186,6 +186,11 @@ export const ROOT_ARGS = {
    * one does not.
    */
   FinishBackfill: slotMove,
+  /**
+   * Lets the slots of a group leave these disks although too few are left to rebuild them. Errors:
+   * NOT_FOUND; PRECONDITION_FAILED when one of the disks has returned.
+   */
+  AcceptGroupLoss: z.strictObject({ pgId: count, diskIds: z.array(name).max(SHARDS_PER_BLOB_MAX) }),
   /** A pass has moved all blobs out of a superseded group. Errors: NOT_FOUND; INVALID_ARGUMENT. */
   ConfirmConverted: z.strictObject({ pgId: count }),
   /** Replaces what the map says about the bytes of slots and disks. */

@@ -61,6 +61,8 @@ const PROPOSERS: ReadonlyMap<string, readonly Role[]> = new Map<
   ['SetErasureProfile', ['admin']],
   ['SetRecoveryWindow', ['admin']],
   ['PurgeVersions', ['admin']],
+  ['MarkBlobsLost', ['admin']],
+  ['AcceptGroupLoss', ['admin']],
   ['CommitIdentities', ['gateway', 'admin']],
   ['RegisterMetadataNode', ['metadata']],
   ['ChangeMetadataNodes', []],

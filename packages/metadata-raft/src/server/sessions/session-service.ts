@@ -95,6 +95,8 @@ const RANGE_QUERIES: ReadonlySet<string> = new Set<IndexQueryName>([
   'ListKeepingBuckets',
   'ListKeptVersions',
   'ListKeptOfKey',
+  'ScanBlobs',
+  'ListBodyHolders',
   'ListImportedKeys',
 ]);
 

@@ -6,14 +6,23 @@ import {
   indexSlotOfBlob,
   indexSlotOfKey,
 } from '@azimuth/records';
-import type { BlobOwner, BlobRef, CommittedData, VersionAttributes } from '@azimuth/records';
+import type {
+  BlobOwner,
+  BlobRef,
+  CommittedData,
+  IndexQueries,
+  MissingShards,
+  VersionAttributes,
+} from '@azimuth/records';
 
 import { refused } from '../command-context';
 import type { CheckedStore } from '../engine/checked-store';
 import type { Outbox } from './outbox';
 import { decodeBlobReference, encodeBlobReference } from './record-codec';
 import type { BlobReference } from './record-codec';
-import { plainKey } from './record-keys';
+import { pastPrefix, plainKey } from './record-keys';
+
+const SCAN_PAGE_BLOBS = 1_000;
 
 /**
  * Records which version or part references each blob.
@@ -22,6 +31,7 @@ import { plainKey } from './record-keys';
  * B2 A blob can be committed only while it is younger than BLOB_COMMIT_AGE_MAX_MS. An older blob
  *    without a reference therefore never gets one and may be collected.
  * B3 A blob that loses its reference enters the garbage outbox in the same apply.
+ * B4 A blob that is marked as lost keeps its reference, and has no work in the outboxes.
  */
 export class BlobLedger {
   readonly #records: CheckedStore;
@@ -78,6 +88,40 @@ export class BlobLedger {
   /** Sets the owner of a blob, new or moved. */
   own(blob: BlobRef, owner: BlobOwner): void {
     this.#records.put(blobKey(blob.blobId), encodeBlobReference({ blob, owner }));
+  }
+
+  /** Queues the repair of shards, unless the blob is unreferenced or lost. */
+  reportMissing({ blobId, shardIndexes }: MissingShards, nowMs: number): void {
+    const reference = this.find(blobId);
+    if (reference === null || reference.isLost === true) return;
+    this.#outbox.addRepair(reference.blob, shardIndexes, nowMs);
+  }
+
+  markLost(blobId: string): void {
+    const reference = this.find(blobId);
+    if (reference === null) return;
+    this.#records.put(blobKey(blobId), encodeBlobReference({ ...reference, isLost: true }));
+    this.#outbox.cancel(reference.blob);
+  }
+
+  markFound(missing: MissingShards, nowMs: number): void {
+    const reference = this.find(missing.blobId);
+    if (reference?.isLost !== true) return;
+    this.add({ blobs: [reference.blob], missing: [missing] }, reference.owner, nowMs);
+  }
+
+  /** The query `ScanBlobs`. */
+  async scan(
+    args: IndexQueries['ScanBlobs']['args'],
+  ): Promise<IndexQueries['ScanBlobs']['result']> {
+    const from = args.after === null ? blobKey('') : pastPrefix(blobKey(args.after));
+    const page = await this.#records.readPage({ from, to: Buffer.from('c') }, SCAN_PAGE_BLOBS);
+    const all = page.map(([, content]) => decodeBlobReference(content));
+    const pgIds = new Set(args.pgIds);
+    return {
+      blobs: all.filter(({ blob, isLost }) => isLost === true || pgIds.has(blob.pgId)),
+      next: all[SCAN_PAGE_BLOBS - 1]?.blob.blobId ?? null,
+    };
   }
 
   release(blobs: readonly BlobRef[], nowMs: number): void {

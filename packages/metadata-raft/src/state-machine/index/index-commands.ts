@@ -69,10 +69,15 @@ const HANDLERS: IndexHandlers = {
   },
 
   ReportMissingShards(state, args, { nowMs }) {
-    for (const { blobId, shardIndexes } of args.missing) {
-      const reference = state.blobs.find(blobId);
-      if (reference !== null) state.outbox.addRepair(reference.blob, shardIndexes, nowMs);
-    }
+    for (const missing of args.missing) state.blobs.reportMissing(missing, nowMs);
+  },
+
+  MarkBlobsLost(state, args) {
+    for (const blobId of args.blobIds) state.blobs.markLost(blobId);
+  },
+
+  MarkBlobsFound(state, args, { nowMs }) {
+    for (const missing of args.missing) state.blobs.markFound(missing, nowMs);
   },
 };
 

@@ -8,6 +8,7 @@ import { addressOf } from './index-state';
 import type { IndexState } from './index-state';
 import { idOfEntryKey, outboxRange } from './outbox';
 import { getVersionAt, listObjectsAt, planRewind } from './past/past-queries';
+import { listBodyHolders } from './queries/body-holders';
 import { copyBacklog } from './queries/copy-backlog';
 import { listObjects } from './queries/list-objects';
 import { checkPosition, listVersions } from './queries/list-versions';
@@ -68,6 +69,8 @@ const HANDLERS: Handlers = {
   ListParts: listParts,
   ListUploads: listUploads,
   ResolveBlobs: (state, { blobIds }) => blobIds.map((blobId) => state.blobs.find(blobId)),
+  ScanBlobs: ({ blobs }, args) => blobs.scan(args),
+  ListBodyHolders: listBodyHolders,
   ListOutbox: listOutbox,
   GetEventLog: ({ events }, { bucketId }) => events.find(bucketId),
   ListEventLogs: ({ events }, { after, limit, ...filter }) =>

@@ -50,11 +50,16 @@ export class Outbox {
   }
 
   addGarbage(blob: BlobRef, nowMs: number): void {
+    this.cancel(blob);
+    this.add('garbage', blob, nowMs);
+  }
+
+  /** Removes the pending repair and re-striping of a blob. */
+  cancel(blob: BlobRef): void {
     for (const kind of OUTBOX_KIND_NAMES) {
       const pendingId = this.#pendingId(kind, blob.blobId);
       if (pendingId !== null) this.acknowledge(pendingId);
     }
-    this.add('garbage', blob, nowMs);
   }
 
   /** Removes an entry; an unknown id is ignored. */

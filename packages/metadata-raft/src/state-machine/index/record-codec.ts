@@ -6,11 +6,11 @@ import {
   listEntryOf,
 } from '@azimuth/records';
 import type {
-  BlobOwner,
   BlobRef,
   ListEntry,
   ListFields,
   OtherFields,
+  IndexQueries,
   OutboxEntry,
   PartRecord,
   StoredChecksum,
@@ -252,26 +252,26 @@ export function decodeBody(content: Buffer): VersionBody {
 }
 
 /** A blob in use, with the version or part that uses it. */
-export interface BlobReference {
-  readonly blob: BlobRef;
-  readonly owner: BlobOwner;
-}
+export type BlobReference = NonNullable<IndexQueries['ResolveBlobs']['result'][number]>;
 
-export function encodeBlobReference({ blob, owner }: BlobReference): Buffer {
+export function encodeBlobReference({ blob, owner, isLost }: BlobReference): Buffer {
   const { bucketId, key, sequence, uploadId, partNumber } = owner;
-  return encodeRecord([blobFields(blob), bucketId, key, sequence, uploadId, partNumber]);
+  const fields = [blobFields(blob), bucketId, key, sequence, uploadId, partNumber];
+  return encodeRecord(isLost === true ? [...fields, true] : fields);
 }
 
 export function decodeBlobReference(content: Buffer): BlobReference {
-  const [blob, bucketId, key, sequence, uploadId, partNumber] = decodeRecord(content) as [
+  const [blob, bucketId, key, sequence, uploadId, partNumber, isLost] = decodeRecord(content) as [
     BlobFields,
     string,
     string,
     number | null,
     string | null,
     number | null,
+    true?,
   ];
-  return { blob: blobOfFields(blob), owner: { bucketId, key, sequence, uploadId, partNumber } };
+  const owner = { bucketId, key, sequence, uploadId, partNumber };
+  return { blob: blobOfFields(blob), owner, ...(isLost && { isLost }) };
 }
 
 /** The content of an outbox entry, without id and kind. */

@@ -53,7 +53,11 @@ export function removeChecks(state: RootState, pgId: number): void {
 
 /** Calls for a verification of every shard. */
 export function verifyAll(state: RootState): void {
-  for (const { pgId } of state.all('group')) callFor(state, checkOf(state, pgId, 'verify'), 0);
+  for (const { pgId } of state.all('group')) verifyGroup(state, pgId);
+}
+
+export function verifyGroup(state: RootState, pgId: number): void {
+  callFor(state, checkOf(state, pgId, 'verify'), 0);
 }
 
 /**

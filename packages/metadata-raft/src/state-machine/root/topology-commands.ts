@@ -1,12 +1,19 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import { StoreError } from '@azimuth/common';
-import { intentKey, isLostInZone, leavingIntent, zoneIntentProblem } from '@azimuth/placement';
+import {
+  intentKey,
+  isLostInZone,
+  isVacant,
+  leavingIntent,
+  zoneIntentProblem,
+} from '@azimuth/placement';
 import type { DiskEntry, IntentScope, StorageNodeEntry } from '@azimuth/placement';
 import type { RootCommands } from '@azimuth/records';
 
 import { refused } from '../command-context';
 import { withoutField } from '../without-field';
+import { revokeAcceptedLoss } from './group-commands';
 import type { RootHandlers, RootState } from './root-state';
 
 /** Clusters have few zones. More than this can only be a mistake. */
@@ -163,6 +170,7 @@ function registerDisks(
 ): void {
   const { nodeId, zone } = args.node;
   const present = new Set(args.disks.map(({ diskId }) => diskId));
+  revokeAcceptedLoss(state, present);
   const absent = args.hasUnopenedDisks === true ? 'down' : 'lost';
   for (const disk of [...state.all('disk')]) {
     if (disk.nodeId !== nodeId || present.has(disk.diskId) || disk.state === 'lost') continue;
@@ -206,6 +214,7 @@ function requireNoSlot(state: RootState, { diskId }: DiskEntry): void {
     const { pgId, slots, backfill } = group;
     // Nothing can be moved out of a group whose only zone is lost.
     if (isLostInZone(state.map(), group)) continue;
+    if (group.acceptedLoss?.includes(diskId) === true && isVacant(state.map(), group)) continue;
     if (slots.includes(diskId) || backfill?.targetDiskId === diskId) {
       throw refused(`group ${pgId} has a slot on disk ${diskId}`);
     }

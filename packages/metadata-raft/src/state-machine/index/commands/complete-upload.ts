@@ -30,7 +30,12 @@ export function completeUpload(state: IndexState, args: Args, context: CommandCo
   state.usage.checkOpen(args.bucketId);
   state.region.check(draft.replica);
   // A refusal can be repeated without end, so it reads only the parts that the command names.
-  const chosen = chooseParts(args.parts, (number) => state.uploads.part(at, uploadId, number));
+  const chosen = chooseParts(args.parts, (number) => {
+    const part = state.uploads.part(at, uploadId, number);
+    // The client must upload a lost part again, or we would acknowledge an unreadable object.
+    const isLost = part?.blobs.some(({ blobId }) => state.blobs.find(blobId)?.isLost === true);
+    return isLost === true ? null : part;
+  });
   const body = bodyOf(chosen, upload.whole, draft);
   const partsCount = upload.whole === undefined ? chosen.length : 0;
   const current = state.versions.current(at)?.head ?? null;

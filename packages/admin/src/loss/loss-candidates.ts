@@ -1,0 +1,46 @@
+import { resolveBlobs } from '@azimuth/clients';
+import type { Resolution } from '@azimuth/clients';
+import type { ClusterMap } from '@azimuth/placement';
+import type { IndexQueries } from '@azimuth/records';
+
+import type { Call } from '../operation';
+import { isBeyondRepair } from '../status/outages';
+
+const OUTBOX_PAGE_ENTRIES = 200;
+
+export type BlobReference = NonNullable<Resolution>;
+type Source = Pick<Call, 'metadata' | 'signal'>;
+
+/**
+ * Yields pages of the blobs of an index group that may be lost: all in the placement groups
+ * `pgIds`, those marked as lost, and those whose repair lacks sources. The metadata is the source,
+ * because no disk lists a blob that has lost all its shards.
+ */
+export async function* lossCandidates(
+  { metadata, signal }: Source,
+  map: ClusterMap,
+  indexGroup: string,
+  pgIds: readonly number[],
+): AsyncGenerator<readonly BlobReference[]> {
+  let scan: IndexQueries['ScanBlobs']['args'] = { pgIds, after: null };
+  do {
+    const page = await metadata.queryIndex(indexGroup, 'ScanBlobs', scan, { signal });
+    yield page.blobs;
+    scan = { pgIds, after: page.next };
+  } while (scan.after !== null);
+
+  let list: IndexQueries['ListOutbox']['args'] = {
+    kind: 'repair',
+    afterId: null,
+    limit: OUTBOX_PAGE_ENTRIES,
+  };
+  do {
+    const page = await metadata.queryIndex(indexGroup, 'ListOutbox', list, { signal });
+    const blobIds = page.entries
+      .filter((entry) => isBeyondRepair(map, entry) && !pgIds.includes(entry.blob.pgId))
+      .map(({ blob }) => blob.blobId);
+    const resolved = await resolveBlobs(metadata, map.settings.indexGroups, blobIds, { signal });
+    yield [...resolved.values()].filter((reference) => reference !== null);
+    list = { ...list, afterId: page.isTruncated ? (page.entries.at(-1)?.id ?? null) : null };
+  } while (list.afterId !== null);
+}

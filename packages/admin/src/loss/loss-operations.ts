@@ -1,0 +1,76 @@
+/** A loss beyond the parity. See docs/operations/data-loss.md. */
+import { indexGroupsOf } from '@azimuth/clients';
+import { mapLimited, StoreError } from '@azimuth/common';
+import { isBeyondParity, isDiskGone, isLossAccepted } from '@azimuth/placement';
+
+import { PARALLEL_MAX } from '../cluster-access';
+import { flag, reads, writes } from '../operation';
+import type { Call } from '../operation';
+import { assessBlob } from './assess-blob';
+import { lossCandidates } from './loss-candidates';
+import type { BlobReference } from './loss-candidates';
+import { versionFinder } from './lost-versions';
+import type { LostVersion } from './lost-versions';
+
+/** The first apply version that knows lost blobs. An older replica would halt at their commands. */
+const LOSS_APPLY_VERSION = 28;
+
+export const LOSS_OPERATIONS = {
+  /** Reports each lost version, accepted or not. */
+  ListLostVersions: reads({}, (call: Call<LostVersion>) => surveyLoss(call, false)),
+  /** As `ListLostVersions`. With `yes`, repair stops waiting for them. It deletes nothing. */
+  AcceptLoss: writes({ yes: flag }, (call: Call<LostVersion>, { yes }) => surveyLoss(call, yes)),
+};
+
+/**
+ * Idempotent. The groups are released last, so `status` keeps asking for a call that was cut off.
+ *
+ * @throws StoreError PRECONDITION_FAILED during an upgrade from 1.0; UNAVAILABLE when an index group
+ *   does not respond
+ */
+async function surveyLoss(call: Call<LostVersion>, isAccepting: boolean) {
+  const { metadata, storage, view, signal } = call;
+  const map = view.map();
+  if ((map.settings.applyVersion ?? 0) < LOSS_APPLY_VERSION)
+    throw new StoreError('PRECONDITION_FAILED', {
+      reason: 'a metadata node may still run an older release',
+      hint: 'upgrade and start all of them, or remove the dead ones with `azimuth metadata remove`',
+    });
+  const groups = [...map.groups.values()].filter((group) => isBeyondParity(map, group));
+  const pgIds = groups.map(({ pgId }) => pgId);
+  const versionsOf = await versionFinder(call);
+  const totals = { versions: 0, sizeBytes: 0, acceptedBefore: 0, unreachableBlobs: 0 };
+  const undecided = new Set<number>();
+  const isLost = async ({ blob, isLost: isMarked }: BlobReference): Promise<boolean> => {
+    // A scan can take hours, and a disk may return meanwhile.
+    const verdict = await assessBlob(storage, view.map(), blob);
+    if (verdict !== 'unreachable' || isMarked === true) return verdict !== 'recoverable';
+    totals.unreachableBlobs += 1;
+    undecided.add(blob.pgId);
+    return false;
+  };
+  for (const indexGroup of indexGroupsOf(map)) {
+    for await (const page of lossCandidates(call, map, indexGroup, pgIds)) {
+      const verdicts = await mapLimited(page, PARALLEL_MAX, isLost);
+      const lost = page.filter((_, index) => verdicts[index]);
+      if (lost.length === 0) continue;
+      const versions = await mapLimited(lost, PARALLEL_MAX, (each) => versionsOf(indexGroup, each));
+      await call.report(versions.flat());
+      for (const { sizeBytes, isAccepted } of versions.flat()) {
+        totals.versions += 1;
+        totals.sizeBytes += sizeBytes;
+        totals.acceptedBefore += Number(isAccepted);
+      }
+      const blobIds = lost.flatMap((each) => (each.isLost === true ? [] : each.blob.blobId));
+      if (isAccepting && blobIds.length > 0)
+        await metadata.index(indexGroup, 'MarkBlobsLost', { blobIds }, { signal });
+    }
+  }
+  const blocked = groups.filter((group) => !isLossAccepted(map, group));
+  for (const { pgId, slots } of blocked) {
+    const diskIds = slots.filter((diskId) => isDiskGone(map, diskId));
+    if (isAccepting && !undecided.has(pgId) && view.map().groups.has(pgId))
+      await metadata.root('AcceptGroupLoss', { pgId, diskIds }, { signal });
+  }
+  return { ...totals, placementGroups: blocked.length, isAccepted: isAccepting };
+}

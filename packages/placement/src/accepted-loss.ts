@@ -1,0 +1,42 @@
+/** Losses beyond the parity. Pure. See docs/decisions/0044-accepting-a-loss.md. */
+import { intentsOf, isDiskReadable } from './cluster-map';
+import type { ClusterMap, DiskId, PlacementGroup } from './cluster-map';
+
+/** True for a disk that is lost or removed, or unreachable and replaced or retired by an operator. */
+export function isDiskGone(map: ClusterMap, diskId: DiskId): boolean {
+  if (isDiskReadable(map, diskId)) return false;
+  if ((map.disks.get(diskId)?.state ?? 'lost') === 'lost') return true;
+  return intentsOf(map, diskId).some(({ kind }) => kind === 'replace' || kind === 'retire');
+}
+
+/** True when the `missing` shard indexes and the slots on disks that are gone exceed the parity. */
+export function isBeyondParity(
+  map: ClusterMap,
+  { slots, profile }: Pick<PlacementGroup, 'slots' | 'profile'>,
+  missing: readonly number[] = [],
+): boolean {
+  const gone = slots.flatMap((diskId, slot) => (isDiskGone(map, diskId) ? [slot] : []));
+  return new Set([...missing, ...gone]).size > profile.m;
+}
+
+/**
+ * True for a group beyond its parity when an operator has accepted the loss of each disk that is
+ * gone. Its slots may then move although fewer than k can be read.
+ */
+export function isLossAccepted(map: ClusterMap, group: PlacementGroup): boolean {
+  const { slots, acceptedLoss } = group;
+  if (acceptedLoss === undefined || !isBeyondParity(map, group)) return false;
+  return slots.every((diskId) => !isDiskGone(map, diskId) || acceptedLoss.includes(diskId));
+}
+
+/**
+ * True for a one-zone group that protects no data any more, because it was emptied or its loss was
+ * accepted. Its zone may never have disks for its slots again, so health reports leave it out.
+ */
+export function isVacant(map: ClusterMap, group: PlacementGroup): boolean {
+  const { interim, zone, state, backfill } = group;
+  if (interim === 'emptied') return true;
+  return (
+    zone !== undefined && state === 'sealed' && backfill === null && isLossAccepted(map, group)
+  );
+}
