@@ -1,4 +1,4 @@
-import type { ClusterStatus, Explanation } from '@azimuth/admin';
+import type { ClusterStatus, Explanation, ResultOf, StepOf } from '@azimuth/admin';
 import type { Clock, Random } from '@azimuth/common';
 import type { ClusterMap } from '@azimuth/placement';
 
@@ -37,6 +37,12 @@ export interface ClusterInspector {
   explain(object: { readonly bucket: string; readonly key: string }): Promise<Explanation>;
   /** Returns null when no root leader answers in time. */
   map(timeoutMs: number): Promise<ClusterMap | null>;
+  /** The verdict of `azimuth status`. */
+  health(): Promise<ResultOf<'GetStatus'>['health']>;
+  /** As `azimuth loss accept --yes`. Returns the versions that it lists. */
+  acceptLoss(): Promise<readonly StepOf<'AcceptLoss'>[]>;
+  /** As `azimuth disk remove`. */
+  removeDisk(diskId: string): Promise<unknown>;
   /** As `azimuth metadata split`. */
   split(order: { readonly to: number; readonly wait: boolean }): Promise<unknown>;
 }

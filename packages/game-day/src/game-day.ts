@@ -77,6 +77,10 @@ function supportedScenarios(
   const abilities = { ...cluster.region(), hasRegions: cluster.regions().length > 1 };
   return chooseScenarios(scenarios).filter((scenario) => {
     const { name } = scenario;
+    if (scenarios === null && scenario.isOptIn === true) {
+      show({ skipped: name }, [`skipped ${name}: it runs only with --scenario`]);
+      return false;
+    }
     const flags = missingFlags(scenario, abilities).join(' ');
     if (flags === '') return true;
     if (scenarios !== null) {

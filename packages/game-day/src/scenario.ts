@@ -16,6 +16,8 @@ export interface Scenario<Cluster = ClusterUnderTest> {
    */
   readonly outageMsMax: Outage | null;
   readonly needs: readonly ScenarioNeed[];
+  /** True when it fills or destroys disks. It then runs only by name, and not with `--all`. */
+  readonly isOptIn?: boolean;
   /** Roles whose nodes must leave the servers of their zones before the scenario begins. */
   readonly separates?: readonly string[];
   inject(cluster: Cluster): Promise<void>;

@@ -1,4 +1,5 @@
 import type { ClusterUnderTest } from './cluster-under-test';
+import { FULL_DISKS_IN_OUTAGE, LOSS_BEYOND_PARITY } from './exit-drills';
 import { FLAPPING_ZONE } from './flapping-zone';
 import { LINK_SCENARIOS, NODE_FAULT_SCENARIOS } from './link-scenarios';
 import { REGION_FAILOVER } from './region-failover';
@@ -123,6 +124,8 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   FLAPPING_ZONE,
   REGION_FAILOVER,
+  FULL_DISKS_IN_OUTAGE,
+  LOSS_BEYOND_PARITY,
   ...LINK_SCENARIOS,
   ...NODE_FAULT_SCENARIOS,
 ];

@@ -1,5 +1,5 @@
-import { ClusterRegion, collectStatus } from '@azimuth/admin';
-import type { InputOf, OperationName } from '@azimuth/admin';
+import { callOperation, ClusterRegion, collectStatus } from '@azimuth/admin';
+import type { InputOf, OperationName, StepOf } from '@azimuth/admin';
 import { runDeployedGameDay, runGameDay, scenarioNames } from '@azimuth/game-day';
 import type {
   ClusterInspector,
@@ -47,7 +47,7 @@ export function gameDayCommand(context: CliContext): CliCommand {
       false,
     )
     .option('--scenario <name...>', 'scenarios to run; a+b runs two at the same time')
-    .option('--all', 'run every scenario and every pair', false)
+    .option('--all', 'run every scenario and pair, except those that fill or destroy disks', false)
     .option(
       '--seconds <count>',
       'duration of the workload before, during and after each fault',
@@ -101,6 +101,18 @@ export function gameDayContext(
     status: () => collectStatus(cluster),
     explain: ({ bucket, key }) => admin.call('ExplainObject', { bucket, key }),
     map: (timeoutMs) => cluster.map(timeoutMs),
+    health: async () => (await admin.call('GetStatus', {})).health,
+    acceptLoss: async () => {
+      const lost: StepOf<'AcceptLoss'>[] = [];
+      await callOperation(
+        cluster,
+        'AcceptLoss',
+        { yes: true },
+        { onProgress: (steps) => void lost.push(...steps) },
+      );
+      return lost;
+    },
+    removeDisk: (name) => admin.call('RemoveFromTopology', { scope: 'disk', name }),
     split: (order) => admin.call('SplitIndexGroups', order),
   };
   const inRegions = <Name extends OperationName>(name: Name, input: InputOf<Name>) =>
