@@ -123,11 +123,15 @@ async function describe(inspector: ClusterInspector): Promise<string> {
 
 function renderResult(result: ScenarioResult): string[] {
   const { name, operations, witnessed, outageMs, protectedAfterMs } = result;
+  const verdict = `${hasPassed(result) ? 'PASS' : 'FAIL'} ${name}: ${operations} operations checked`;
+  const problems = problemsOf(result).map((problem) => `  ${problem}`);
+  // A scenario with a course of its own measures no outage.
+  if (result.timeline.endAt === 0) return [verdict, ...problems];
   return [
-    `${hasPassed(result) ? 'PASS' : 'FAIL'} ${name}: ${operations} operations checked, ` +
+    `${verdict}, ` +
       `${witnessed} also in log order; reads failed for ${seconds(outageMs.read)}, writes for ` +
       `${seconds(outageMs.write)}; no shard missing ${seconds(protectedAfterMs)} after the repair`,
-    ...problemsOf(result).map((problem) => `  ${problem}`),
+    ...problems,
   ];
 }
 
