@@ -147,6 +147,13 @@ describe('the first line of azimuth status', () => {
     expect(linesOf(more, faults)[0]).toContain(expected);
   });
 
+  it('advises to accept a loss beyond the parity, until that is done', () => {
+    const lost = { ...IN_ZONE_B, state: 'sealed', slots: ['removed'] } as const;
+    const lineOf = (group: PlacementGroup) => linesOf({ map: makeMap(null, [group]) })[0];
+    expect(lineOf(lost)).toContain('`azimuth loss list`, and then `azimuth loss accept --yes`');
+    expect(lineOf({ ...lost, acceptedLoss: ['removed'] })).toMatch(/^healthy/);
+  });
+
   it('advises to start the only server, once, and names no others', () => {
     const [first, second] = linesOf({ map: null, metadataNodes: [voterOf('a')], statuses: [] });
     expect(first).toContain('does not answer); start its server, and read what it prints if it');

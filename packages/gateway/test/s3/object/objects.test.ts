@@ -2,6 +2,8 @@ import { createHash } from 'node:crypto';
 
 import fc from 'fast-check';
 
+import { indexGroupOfBlob } from '@azimuth/clients';
+
 import type { Call } from '../harness';
 import { Harness, OWNER, STRANGER } from '../harness';
 
@@ -227,6 +229,17 @@ describe('PutObject and GetObject', () => {
     await harness.put('k', BODY);
     harness.dataPath.blobs.clear();
     expect(await harness.get('k')).toMatchObject({ status: 503, code: 'ServiceUnavailable' });
+  });
+
+  it('invites no retry once the loss of an object is accepted', async () => {
+    const harness = await ready();
+    await harness.put('k', BODY);
+    const blobIds = [...harness.dataPath.blobs.keys()];
+    const group = indexGroupOfBlob(blobIds[0]!, harness.metadata.view.map().settings.indexGroups);
+    await harness.metadata.index(group, 'MarkBlobsLost', { blobIds });
+    expect(await harness.get('k')).toMatchObject({ status: 200 });
+    harness.dataPath.blobs.clear();
+    expect(await harness.get('k')).toMatchObject({ status: 403, code: 'InvalidObjectState' });
   });
 });
 
