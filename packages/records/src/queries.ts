@@ -309,8 +309,8 @@ export interface IndexQueries {
     readonly (BlobReference | null)[]
   >;
   /**
-   * Scans the referenced blobs for those in one of `pgIds` and those that are marked as lost. `next`
-   * is null on the last page; others may be empty.
+   * Scans the referenced blobs for those in one of `pgIds` and those that are marked as lost.
+   * `next` is null on the last page; others may be empty.
    */
   readonly ScanBlobs: Of<
     { readonly pgIds: readonly number[]; readonly after: string | null },

@@ -25,8 +25,8 @@ export const LOSS_OPERATIONS = {
 /**
  * Idempotent. The groups are released last, so `status` keeps asking for a call that was cut off.
  *
- * @throws StoreError PRECONDITION_FAILED during an upgrade from 1.0; UNAVAILABLE when an index group
- *   does not respond
+ * @throws StoreError PRECONDITION_FAILED during an upgrade from 1.0; UNAVAILABLE when an index
+ *   group does not respond
  */
 async function surveyLoss(call: Call<LostVersion>, isAccepting: boolean) {
   const { metadata, storage, view, signal } = call;
