@@ -12,7 +12,7 @@ x-server: &server
   environment:
     AZIMUTH_CLUSTER_SECRET: ${AZIMUTH_CLUSTER_SECRET:?see the top of docker-compose.yml}
     AZIMUTH_JOIN: zone-a,zone-b,zone-c
-    AZIMUTH_LISTEN_HOST: 0.0.0.0
+    AZIMUTH_LISTEN_HOST: '::'
     # By default, each of the three would start workers for all cores of this one machine.
     AZIMUTH_WORKERS: ${AZIMUTH_WORKERS:-1}
   read_only: true

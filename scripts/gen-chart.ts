@@ -31,6 +31,7 @@ const RULES: Readonly<Record<string, object>> = {
   'disks.size': SIZE,
   'metadata.size': SIZE,
   'service.type': { enum: ['ClusterIP', 'NodePort', 'LoadBalancer'] },
+  'service.ipFamilyPolicy': { enum: ['SingleStack', 'PreferDualStack', 'RequireDualStack'] },
 };
 
 const INTRODUCTION = `# The Helm chart of Azimuth

@@ -71,6 +71,8 @@ clusterDomain: cluster.local
 service:
   # Type of the S3 Service. Its port is 9000 or, with TLS, 9443. The console has 9005.
   type: ClusterIP
+  # `SingleStack` keeps the Service to the primary IP family of a dual-stack cluster.
+  ipFamilyPolicy: PreferDualStack
   # For a load balancer.
   annotations: {}
 

@@ -26,7 +26,7 @@ export {
 export type { PrincipalIds } from './policy/bound-principals';
 export { parseBucketPolicy } from './policy/bucket-policy';
 export { conditionContext, lockConditions } from './policy/conditions/condition-keys';
-export { IpRanges, normalizedIp, parseIpRange } from './policy/conditions/ip-range';
+export { IpRanges, parseIpRange } from './policy/conditions/ip-range';
 export { decideAccess } from './policy/decide-access';
 export { IdentityPolicyIndex } from './policy/identity-policies';
 export { malformedPolicy } from './policy/malformed-policy';

@@ -1,3 +1,4 @@
+export { clientNetworkOf, formatAddress, normalizedIp, parseAddress } from './address';
 export { startAdminServer } from './process/admin-server';
 export type { AdminEndpoints } from './process/admin-server';
 export { assert, AssertionError, isBug, required, unreachable } from './assert';
@@ -56,6 +57,7 @@ export {
 } from './store-error';
 export type { ErrorDetail, StoreErrorCode } from './store-error';
 export {
+  hostSchema,
   listenHostOf,
   jsonOf,
   listOf,
@@ -88,7 +90,7 @@ export { makeSetAside, SET_ASIDE } from './files/set-aside';
 export { startService } from './process/start-service';
 export type { OnClose } from './process/start-service';
 export { dropHttpConnection } from './http/drop-http-connection';
-export { listenAlone, listenOn, portOf } from './process/listen';
+export { ALL_ADDRESSES, listenAlone, listenDualStack, listenOn, portOf } from './process/listen';
 export type { Listen } from './process/listen';
 export { NO_SIBLINGS } from './process/siblings';
 export type { Siblings, Topic } from './process/siblings';

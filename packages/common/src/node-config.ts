@@ -2,15 +2,28 @@ import { readFileSync } from 'node:fs';
 
 import * as z from 'zod';
 
+import { formatAddress, parseAddress, parseHost } from './address';
 import { parseJson } from './config';
 
 export const portSchema = z.coerce.number().int().min(0).max(65535);
+
+/** A DNS name or an IP address, in its canonical form. */
+export const hostSchema = z
+  .string()
+  .refine((text) => parseHost(text) !== null, 'a DNS name or an IP address, without port or %zone')
+  .overwrite((text) => parseHost(text) ?? text);
+
+/** `HOST:PORT` or `[IPV6]:PORT`, in its canonical form. Other text stays as it is. */
+const addressText = z.string().overwrite((text) => {
+  const address = parseAddress(text);
+  return address === null ? text : formatAddress(address);
+});
 
 /** How other processes reach a metadata node. */
 export const metadataPeerSchema = z.object({
   nodeId: z.string().min(1),
   zone: z.string().min(1),
-  host: z.string().min(1),
+  host: hostSchema,
   port: portSchema,
 });
 export type MetadataPeer = z.infer<typeof metadataPeerSchema>;
@@ -36,9 +49,9 @@ export const NODE_CONFIG_SHAPE = {
   nodeId: z.string().regex(/^[a-z0-9][a-z0-9-]{0,62}$/),
   zone: z.string().regex(/^[a-z0-9][a-z0-9-]{0,30}$/),
   /** The address or DNS name under which other nodes reach this node. */
-  host: z.string().default('127.0.0.1'),
-  /** The address to listen on. Default: `host`. */
-  listenHost: z.string().min(1).optional(),
+  host: hostSchema.default('127.0.0.1'),
+  /** The address to listen on; `::` for all, IPv4 too. Default: `host`. */
+  listenHost: hostSchema.optional(),
   adminPort: portSchema.default(0),
   /** Directory with ca.pem, node.pem and node-key.pem. Only `azimuth server` needs none. */
   tlsDirectory: z.string().min(1).optional(),
@@ -54,7 +67,12 @@ export const NODE_CONFIG_SHAPE = {
     .transform((text) => Buffer.concat(text.split(',').map((key) => Buffer.from(key, 'base64'))))
     .optional(),
   /** `host:port` of another node -> `host:port` under which this node reaches it. */
-  addressMap: z.record(z.string(), z.string().regex(/^.+:\d{1,5}$/)).default({}),
+  addressMap: z
+    .record(
+      addressText,
+      addressText.refine((text) => parseAddress(text) !== null, 'HOST:PORT'),
+    )
+    .default({}),
   /**
    * For development clusters: a file that tells this node which faults to simulate; see
    * `faults.ts`.

@@ -1,3 +1,5 @@
+import { formatAddress, parseAddress, required } from '@azimuth/common';
+
 /**
  * Maps the `host:port` in the cluster map to the `host:port` to connect to. For nodes that reach
  * others at a different address, for example behind NAT or through the links of a development
@@ -13,8 +15,6 @@ export interface Address {
 /** The address to connect to for `address`. Returns `address` when the map has no entry for it. */
 export function dialedAddress(map: AddressMap | undefined, address: Address): Address {
   const { host, port } = address;
-  const dialed = map?.[`${host}:${port}`];
-  if (dialed === undefined) return { host, port };
-  const colon = dialed.lastIndexOf(':');
-  return { host: dialed.slice(0, colon), port: Number(dialed.slice(colon + 1)) };
+  const dialed = map?.[formatAddress(address)];
+  return dialed === undefined ? { host, port } : required(parseAddress(dialed), 'mapped address');
 }

@@ -6,7 +6,14 @@ import type {
   ClientUnaryCall,
   ServiceError,
 } from '@grpc/grpc-js';
-import { offAbort, onAbort, required, StoreError, systemClock } from '@azimuth/common';
+import {
+  formatAddress,
+  offAbort,
+  onAbort,
+  required,
+  StoreError,
+  systemClock,
+} from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 import { dialedAddress } from './address-map';
@@ -45,8 +52,8 @@ export function createClient<Stub extends Client>(
   pingIntervalMs = KEEPALIVE_INTERVAL_MS,
   timer = new HandshakeTimer(clock),
 ): Stub {
-  const { host, port } = dialedAddress(peer.tls.addressMap, peer);
-  return new constructor(`${host}:${port}`, clientCredentials(peer.tls, peer, timer), {
+  const target = formatAddress(dialedAddress(peer.tls.addressMap, peer));
+  return new constructor(target, clientCredentials(peer.tls, peer, timer), {
     ...CLIENT_CHANNEL_OPTIONS,
     'grpc.keepalive_time_ms': pingIntervalMs,
   });

@@ -1,6 +1,14 @@
 import type { Http2Session } from 'node:http2';
+import { promisify } from 'node:util';
 
-import { assert, required, StoreError, systemClock } from '@azimuth/common';
+import {
+  assert,
+  formatAddress,
+  listenDualStack,
+  required,
+  StoreError,
+  systemClock,
+} from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import { Server } from '@grpc/grpc-js';
 import type {
@@ -86,13 +94,7 @@ export async function startRpcServer(
   for (const registration of registrations) {
     server.addService(registration.service, guardAll(registration, admit));
   }
-  const port = await new Promise<number>((resolve, reject) => {
-    const address = `${options.host}:${options.port}`;
-    server.bindAsync(address, new MutualTlsServerCredentials(options.tls), (error, bound) => {
-      if (error === null) resolve(bound);
-      else reject(new StoreError('UNAVAILABLE', { reason: `cannot listen on ${address}` }, error));
-    });
-  });
+  const port = await bind(server, options);
   return {
     port,
     close: () => {
@@ -112,6 +114,18 @@ export async function startRpcServer(
       return closing;
     },
   };
+}
+
+/** Resolves with the bound port. @throws StoreError UNAVAILABLE */
+function bind(server: Server, options: ServerOptions): Promise<number> {
+  const { port, tls } = options;
+  const bindAsync = promisify(server.bindAsync.bind(server));
+  return listenDualStack(options.host, (host) =>
+    bindAsync(formatAddress({ host, port }), new MutualTlsServerCredentials(tls)),
+  ).catch((error: unknown) => {
+    const reason = `cannot listen on ${formatAddress(options)}`;
+    throw new StoreError('UNAVAILABLE', { reason }, error);
+  });
 }
 
 function guardAll(

@@ -1,5 +1,5 @@
 import { connectivityState, Metadata } from '@grpc/grpc-js';
-import { backoffMs, StoreError, systemClock, systemRandom } from '@azimuth/common';
+import { backoffMs, formatAddress, StoreError, systemClock, systemRandom } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import { MetadataStub } from '@azimuth/proto';
 import type { Frames, MetadataStubClient } from '@azimuth/proto';
@@ -308,6 +308,6 @@ export class SessionClient {
   }
 
   #address(): string {
-    return `${this.#peer.host}:${this.#peer.port}`;
+    return formatAddress(this.#peer);
   }
 }

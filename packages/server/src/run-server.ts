@@ -2,6 +2,7 @@ import { mkdirSync } from 'node:fs';
 
 import {
   createLogger,
+  formatAddress,
   isPortFree,
   startAdminServer,
   startService,
@@ -96,7 +97,7 @@ export async function runServer(
       return running;
     });
     return {
-      endpoint: `http://${config.host}:${config.port}`,
+      endpoint: `http://${formatAddress(config)}`,
       region: state.cluster.region,
       accessKey: keys.accessKey,
       secretKey: keys.secretKey,
@@ -127,7 +128,7 @@ async function requireFreePorts({ listenHost, port }: ServerConfig): Promise<voi
   for (const offset of Object.values(PORT_OFFSETS)) {
     if (await isPortFree(listenHost, port + offset)) continue;
     throw new StoreError('UNAVAILABLE', {
-      reason: `cannot listen on ${listenHost}:${port + offset}`,
+      reason: `cannot listen on ${formatAddress({ host: listenHost, port: port + offset })}`,
       hint: `a server needs the ports ${port} to ${port + PORT_OFFSETS.console}; see --port and --host`,
     });
   }

@@ -1,9 +1,13 @@
+import { isIPv4, isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 
 import {
+  ALL_ADDRESSES,
+  hostSchema,
   invalidArgument,
   listOf,
   NODE_CONFIG_SHAPE,
+  parseAddress,
   parseConfig,
   secretSchema,
   usableMachine,
@@ -25,6 +29,9 @@ export const PORT_OFFSETS = {
   console: 5,
 } as const;
 
+/** RFC 3927 and RFC 4291, 2.5.6. */
+const LINK_LOCAL = /^(169\.254\.|fe80:)/;
+
 const firstPort = z.coerce
   .number()
   .int()
@@ -32,12 +39,8 @@ const firstPort = z.coerce
   .max(65_535 - PORT_OFFSETS.console);
 const address = z
   .string()
-  .regex(/^[\w.-]+(:\d+)?$/, 'HOST or HOST:PORT')
-  .transform((text): unknown => ({
-    host: text.split(':')[0],
-    port: text.split(':')[1] ?? DEFAULT_PORT,
-  }))
-  .pipe(z.object({ host: z.string(), port: firstPort }));
+  .transform((text): unknown => parseAddress(text, DEFAULT_PORT))
+  .pipe(z.object({ host: z.string(), port: firstPort }, 'HOST or HOST:PORT or [IPV6]:PORT'));
 const profile = z
   .string()
   .regex(/^\d+\+\d+$/, 'data shards + parity shards, as in 4+2')
@@ -67,7 +70,7 @@ export const serverConfigSchema = z.object({
   rootKey: NODE_CONFIG_SHAPE.rootKey,
   accessKey: z.string().optional(),
   secretKey: z.string().optional(),
-  host: z.string().min(1).optional(),
+  host: hostSchema.optional(),
   listenHost: NODE_CONFIG_SHAPE.listenHost,
   port: firstPort.default(DEFAULT_PORT),
   disks: listOf(z.string().min(1)).default([]),
@@ -101,15 +104,33 @@ export function parseServerConfig(sources: ConfigSources): ServerConfig {
   }
   return {
     ...config,
-    host: config.host ?? addressOfMachine(),
-    listenHost: config.listenHost ?? config.host ?? '0.0.0.0',
+    host:
+      config.host ??
+      chooseHost(
+        config,
+        Object.values(networkInterfaces()).flatMap((each) => each ?? []),
+      ),
+    listenHost: config.listenHost ?? config.host ?? ALL_ADDRESSES,
     workers: config.workers ?? defaultWorkerCount(usableMachine()),
   };
 }
 
-function addressOfMachine(): string {
-  const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
-  return (
-    addresses.find(({ family, internal }) => family === 'IPv4' && !internal)?.address ?? '127.0.0.1'
-  );
+/**
+ * Chooses the address that a server without `host` advertises: its first IPv4 address, or its first
+ * routable IPv6 address when it joins over IPv6 or has no routable IPv4 address.
+ */
+export function chooseHost(
+  {
+    listenHost = ALL_ADDRESSES,
+    join,
+  }: Pick<z.infer<typeof serverConfigSchema>, 'listenHost' | 'join'>,
+  interfaces: readonly { readonly address: string; readonly internal: boolean }[],
+): string {
+  const isDualStack = listenHost === ALL_ADDRESSES;
+  if (!isDualStack && isIPv6(listenHost)) return listenHost;
+  const external = interfaces.filter(({ internal }) => !internal).map((each) => each.address);
+  const routable = external.filter((each) => !LINK_LOCAL.test(each));
+  const prefersIpv6 = !routable.some(isIPv4) || join.some(({ host }) => isIPv6(host));
+  const ipv6 = isDualStack && prefersIpv6 ? routable.find(isIPv6) : undefined;
+  return ipv6 ?? external.find(isIPv4) ?? '127.0.0.1';
 }

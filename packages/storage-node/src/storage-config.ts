@@ -12,12 +12,12 @@ export const storageConfigSchema = z.object({
   ...NODE_CONFIG_SHAPE,
   /**
    * For a `host` whose address changes with each start: its address now. Of a list with commas,
-   * such as the `podIPs` of Kubernetes, the first IPv4 address counts.
+   * such as the `podIPs` of Kubernetes, the first IPv4 address counts, or else the first.
    */
   ip: z
     .string()
     .refine((list) => list.split(',').every((each) => isIP(each) !== 0), 'not an IP address')
-    .transform((list) => list.split(',').find(isIPv4))
+    .transform((list) => list.split(',').find(isIPv4) ?? list.split(',')[0])
     .optional(),
   /** Port of the gRPC control service. */
   rpcPort: portSchema.default(0),

@@ -1,3 +1,5 @@
+import { isIPv6 } from 'node:net';
+
 import type { MetadataClient } from '@azimuth/clients';
 import { listenHostOf, startService } from '@azimuth/common';
 import { startRpcServer } from '@azimuth/rpc';
@@ -55,7 +57,9 @@ export function startStorageNode<Group extends DiskGroup>(
       membership?.isRegistered === true ? group.whyNotReady() : 'the leader of root to register it';
     const admin = await nodeHost.serveAdmin({ registry: group.registry, whyNotReady }, settings);
     onClose(() => admin.close());
-    const { nodeId, zone, host, ip } = settings;
+    const { nodeId, zone, host } = settings;
+    // Peers cannot use an IPv6 address of a node that listens on IPv4 only.
+    const ip = isIPv6(settings.ip ?? '') && !isIPv6(address.host) ? undefined : settings.ip;
     const ports = { bulkPort: group.bulkPort, rpcPort: rpc.port, adminPort: admin.port };
     const started = new NodeMembership({
       ...wiring,

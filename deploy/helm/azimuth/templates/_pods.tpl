@@ -144,7 +144,7 @@ spec:
         {{- /* A copy of this pod for a recovery has these variables. It has another name, and no arguments. */}}
         - { name: AZIMUTH_ZONE, value: {{ .zone.name | quote }} }
         - { name: AZIMUTH_ROLES, value: {{ .roles | quote }} }
-        - { name: AZIMUTH_LISTEN_HOST, value: 0.0.0.0 }
+        - { name: AZIMUTH_LISTEN_HOST, value: "::" }
         {{- if .disks }}
         - { name: AZIMUTH_DISKS, value: "{{ range until .disks }}{{ if . }},{{ end }}/disks/{{ . }}/azimuth{{ end }}" }
         - name: AZIMUTH_IP

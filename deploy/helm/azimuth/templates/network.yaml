@@ -5,6 +5,7 @@ metadata:
   annotations: {{ toJson .Values.service.annotations }}
 spec:
   type: {{ .Values.service.type }}
+  ipFamilyPolicy: {{ .Values.service.ipFamilyPolicy }}
   # Kubernetes needs a minute to notice a dead zone. Clients that stay in their zone do not wait.
   {{- if semverCompare ">=1.34.0-0" .Capabilities.KubeVersion.Version }}
   trafficDistribution: PreferSameZone

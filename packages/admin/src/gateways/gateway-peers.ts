@@ -5,6 +5,7 @@
 import { Documents } from '@azimuth/clients';
 import type { DocumentAccess } from '@azimuth/clients';
 import {
+  formatAddress,
   getOrAdd,
   mapLimited,
   sealText,
@@ -111,7 +112,7 @@ async function ask(
   if (rootKey === null) return null;
   const nonce = systemRandom.bytes(16).toString('hex');
   const envelope: Envelope = { question, nonce, timeMs: clock.wallMs() };
-  const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}${PEER_PATH}`;
+  const url = `http://${formatAddress({ host, port })}${PEER_PATH}`;
   const answer = await sendHttp(url, {
     method: 'POST',
     // Without a dot, it is never the host of a bucket.

@@ -1,5 +1,5 @@
 /** The metadata nodes. These operations must work while a Raft group has no leader. */
-import { invalidArgument, StoreError } from '@azimuth/common';
+import { hostSchema, invalidArgument, StoreError } from '@azimuth/common';
 import { INDEX_GROUPS_MAX } from '@azimuth/placement';
 import { isChanging } from '@azimuth/records';
 import * as z from 'zod';
@@ -25,7 +25,9 @@ const SETTLE_MS = 500;
 
 const port = z.int().min(1).max(65_535);
 const MEMBERS = {
-  add: z.array(z.strictObject({ nodeId: text, zone: text, host: text, port })).default([]),
+  add: z
+    .array(z.strictObject({ nodeId: text, zone: text, host: text.pipe(hostSchema), port }))
+    .default([]),
   remove: z.array(text).default([]),
   /** True to add nodes that hold only a share of the index groups, and do not vote in `root`. */
   indexHost: flag,

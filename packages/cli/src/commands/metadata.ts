@@ -1,4 +1,5 @@
 import type { InputOf, ResultOf } from '@azimuth/admin';
+import { formatAddress, parseAddress } from '@azimuth/common';
 import type { MetadataNodeAddress } from '@azimuth/records';
 import { InvalidArgumentError } from 'commander';
 
@@ -13,7 +14,7 @@ interface ReplaceValues extends Pick<Change, 'dryRun' | 'wait'> {
   readonly node: string;
   readonly with: string;
   readonly zone: string;
-  readonly address: ReturnType<typeof parseAddress>;
+  readonly address: ReturnType<typeof requireAddress>;
 }
 
 const CHANGE: Output<'ChangeMetadataNodes'> = {
@@ -56,7 +57,7 @@ export function addMetadataCommands(role: CliCommand): void {
     .requiredOption(
       '--address <host:port>',
       'address of the new node, with its rpcPort',
-      parseAddress,
+      requireAddress,
     )
     .runs((admin, { node, with: nodeId, zone, address, ...switches }: ReplaceValues) => {
       const change = { add: [{ nodeId, zone, ...address }], remove: [node], ...switches };
@@ -108,7 +109,7 @@ function renderNodes(nodes: ResultOf<'ListMetadataNodes'>): string[] {
   return renderColumns(nodes, {
     NODE: ({ nodeId }) => nodeId,
     ZONE: ({ zone }) => zone,
-    ADDRESS: ({ host, port }) => `${host}:${port}`,
+    ADDRESS: formatAddress,
     STATE: ({ state }) => state,
     ANSWERS: ({ isReachable }) => (isReachable ? 'yes' : 'no'),
     'MAY LEAD': ({ mayLead }) => (mayLead ? 'yes' : 'no'),
@@ -132,14 +133,11 @@ function collectNode(
 ): readonly MetadataNodeAddress[] {
   const [, nodeId = '', zone = '', address = ''] = /^([^=]+)=([^@]+)@(.+)$/.exec(text) ?? [];
   if (nodeId === '') throw new InvalidArgumentError('write name=zone@host:port');
-  return [...previous, { nodeId, zone, ...parseAddress(address) }];
+  return [...previous, { nodeId, zone, ...requireAddress(address) }];
 }
 
-function parseAddress(text: string): { host: string; port: number } {
-  const colon = text.lastIndexOf(':');
-  const port = Number(text.slice(colon + 1));
-  if (colon < 1 || !Number.isInteger(port) || port < 1 || port > 65_535) {
-    throw new InvalidArgumentError('write host:port');
-  }
-  return { host: text.slice(0, colon), port };
+function requireAddress(text: string): { host: string; port: number } {
+  const address = parseAddress(text);
+  if (address === null) throw new InvalidArgumentError('write host:port or [IPv6]:port');
+  return address;
 }

@@ -3,6 +3,7 @@ import { connect as connectTls } from 'node:tls';
 
 import {
   assert,
+  formatAddress,
   hasCode,
   offAbort,
   onAbort,
@@ -277,8 +278,9 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
   }
 
   #headOf(node: StorageNodeEntry, request: SignedRequest): string | Promise<string> {
+    const host = formatAddress({ host: node.host, port: node.bulkPort });
     const start =
-      `${request.method} ${request.target} HTTP/1.1\r\nhost: ${node.host}:${node.bulkPort}\r\n` +
+      `${request.method} ${request.target} HTTP/1.1\r\nhost: ${host}\r\n` +
       `content-length: ${request.contentLength}\r\n` +
       (node.recoveryEpoch === undefined ? '' : `x-azimuth-recovery: ${node.recoveryEpoch}\r\n`);
     if (this.#options.bulkMode !== 'crc') return `${start}\r\n`;

@@ -1,3 +1,4 @@
+import { clientNetworkOf } from '../address';
 import type { Clock } from '../clock';
 import { countEach } from '../collections';
 
@@ -33,7 +34,7 @@ export class WaitingRoom {
   enter(sendAway: () => void, address = ''): () => void {
     const { placesMax, stayMsMax, clock } = this.#options;
     const guest = {
-      address,
+      address: clientNetworkOf(address),
       sendAway: (): void => {
         leave();
         sendAway();

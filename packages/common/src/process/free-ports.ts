@@ -3,6 +3,7 @@ import type { Server } from 'node:net';
 
 import type { Random } from '../random';
 import { StoreError } from '../store-error';
+import { listenOn } from './listen';
 
 /**
  * Below the ephemeral port range of Linux, so that outgoing connections cannot take these ports.
@@ -62,9 +63,9 @@ async function claim(first: number, count: number, search: PortSearch): Promise<
 }
 
 function listen(host: string, port: number): Promise<Server | null> {
-  return new Promise((resolve) => {
-    const server = createServer((socket) => socket.destroy());
-    server.once('error', () => resolve(null));
-    server.listen(port, host, () => resolve(server));
-  });
+  const server = createServer((socket) => socket.destroy());
+  return listenOn(server, { host, port }).then(
+    () => server,
+    () => null,
+  );
 }

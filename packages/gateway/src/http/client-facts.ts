@@ -1,8 +1,9 @@
 import type { IncomingMessage } from 'node:http';
 import type { TLSSocket } from 'node:tls';
 
-import { normalizedIp, parseIpRange } from '@azimuth/access';
+import { parseIpRange } from '@azimuth/access';
 import type { IpRanges, RequestFacts } from '@azimuth/access';
+import { normalizedIp } from '@azimuth/common';
 import type { Headers } from '@azimuth/messages';
 
 /** Where a request comes from, and whether the connection is secure. */

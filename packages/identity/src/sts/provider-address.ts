@@ -1,6 +1,7 @@
 import { isIPv4 } from 'node:net';
 
-import { IpRanges, normalizedIp } from '@azimuth/access';
+import { IpRanges } from '@azimuth/access';
+import { normalizedIp } from '@azimuth/common';
 
 /**
  * The addresses that an account's identity provider may have. Administrators of accounts register

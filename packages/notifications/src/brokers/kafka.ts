@@ -1,8 +1,10 @@
+import { parseAddress } from '@azimuth/common';
 import * as z from 'zod';
 
 import { credentialsOf, ipAddressOf } from './broker';
 import type { Broker, BrokerAddress } from './broker';
 
+const DEFAULT_PORT = 9092;
 const mechanismSchema = z.enum(['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512']);
 
 /** The key of a message selects its partition. All in-sync replicas confirm it. */
@@ -11,7 +13,10 @@ export async function connectKafka({ url, topic }: BrokerAddress): Promise<Broke
   const mechanism = mechanismSchema.parse(url.searchParams.get('mechanism') ?? 'PLAIN');
   const producer = new Producer({
     clientId: 'azimuth',
-    bootstrapBrokers: [url.host, ...url.searchParams.getAll('broker')],
+    // The library splits a string at its first colon, which breaks an IPv6 address.
+    bootstrapBrokers: [url.host, ...url.searchParams.getAll('broker')].flatMap(
+      (text) => parseAddress(text, DEFAULT_PORT) ?? [],
+    ),
     serializers: stringSerializers,
     retries: 0,
     ...(url.protocol === 'kafka+tls:' && {

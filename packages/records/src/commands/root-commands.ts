@@ -48,7 +48,7 @@ const node = z.strictObject({
   nodeId: name,
   zone: name,
   host: name,
-  ip: z.ipv4().optional(),
+  ip: z.union([z.ipv4(), z.ipv6()]).optional(),
   bulkPort: count,
   rpcPort: count,
   adminPort: count,

@@ -1,5 +1,5 @@
 import { createMetadataClient } from '@azimuth/clients';
-import { hasCode, invalidArgument, StoreError } from '@azimuth/common';
+import { formatAddress, hasCode, invalidArgument, StoreError } from '@azimuth/common';
 import type { MetadataPeer } from '@azimuth/common';
 import type { ClusterMapDocument } from '@azimuth/records';
 import { askIdentity, startRpcServer } from '@azimuth/rpc';
@@ -58,7 +58,7 @@ async function greet(server: Address, tls: TlsMaterial): Promise<Greeting | null
     return { ...(await askIdentity(address, tls)), ...address };
   } catch (error) {
     if (hasCode(error, 'UNAVAILABLE')) return null;
-    const reason = `the server at ${server.host}:${server.port} has another cluster secret`;
+    const reason = `the server at ${formatAddress(server)} has another cluster secret`;
     throw new StoreError('UNAUTHENTICATED', { reason }, error);
   }
 }

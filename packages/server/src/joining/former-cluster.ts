@@ -5,7 +5,7 @@
  */
 import { createHmac } from 'node:crypto';
 
-import { sendHttp } from '@azimuth/common';
+import { formatAddress, sendHttp } from '@azimuth/common';
 import type { AdminEndpoints } from '@azimuth/common';
 import type { Address } from '@azimuth/rpc';
 
@@ -31,7 +31,7 @@ export function formerClusterRoute(context: ServerContext): AdminEndpoints['cond
 export async function tellStranger(context: ServerContext, { host, port }: Address): Promise<void> {
   if (context.config.secretKey === undefined) return;
   const adminPort = port - PORT_OFFSETS.metadata + PORT_OFFSETS.admin;
-  const url = `http://${host}:${adminPort}${pathOf(context)}`;
+  const url = `http://${formatAddress({ host, port: adminPort })}${pathOf(context)}`;
   await sendHttp(url, { timeoutMs: CALL_TIMEOUT_MS, answerBytesMax: 0 }).catch(() => undefined);
 }
 

@@ -1,5 +1,5 @@
 import { createMetadataClient } from '@azimuth/clients';
-import { hasCode, mapLimited, StoreError, untilBeatMs } from '@azimuth/common';
+import { formatAddress, hasCode, mapLimited, StoreError, untilBeatMs } from '@azimuth/common';
 import type { MetadataPeer } from '@azimuth/common';
 import { decodeRecord, encodeRecord, serverNameOf } from '@azimuth/records';
 import type { Greeting, SessionRequest } from '@azimuth/records';
@@ -44,9 +44,9 @@ export class ServerContacts {
     this.#tls = tls;
     // The cluster needs seconds to report a server as down, and a wiped one is back before that.
     context.nodes.local.onUnreachable = (address) => {
-      this.#unreachable.set(keyOf(address), address);
+      this.#unreachable.set(formatAddress(address), address);
       // Another process may answer there now.
-      this.#identities.delete(keyOf(address));
+      this.#identities.delete(formatAddress(address));
     };
   }
 
@@ -70,7 +70,7 @@ export class ServerContacts {
       );
       if (!isTwin) continue;
       throw new StoreError('ALREADY_EXISTS', {
-        reason: `the server ${name} is running at ${host}:${port}; ${config.data} is a copy of it`,
+        reason: `the server ${name} is running at ${formatAddress({ host, port })}; ${config.data} is a copy of it`,
         hint: 'stop one of the two; an additional server needs an empty directory and --join',
       });
     }
@@ -112,7 +112,7 @@ export class ServerContacts {
         ...(isReady ? [] : state.cluster.metadataPeers),
       ];
       this.#unreachable.clear();
-      const addresses = [...new Map(suspects.map((each) => [keyOf(each), each])).values()];
+      const addresses = [...new Map(suspects.map((each) => [formatAddress(each), each])).values()];
       // On a busy machine this takes longer than a wiped server listens, so it cannot wait for one.
       if (isReady && addresses.length > 0) await this.#openIssuer();
       const movedCount = this.#moved.size;
@@ -265,7 +265,7 @@ export class ServerContacts {
     { host, port }: Address,
     onStranger?: () => Promise<void>,
   ): Promise<PeerIdentity | null> {
-    const [key, askedMs] = [keyOf({ host, port }), this.#context.clock.monotonicMs()];
+    const [key, askedMs] = [formatAddress({ host, port }), this.#context.clock.monotonicMs()];
     const kept = this.#identities.get(key);
     if (kept !== undefined && askedMs - kept.askedMs < IDENTITY_KEPT_MS) return kept.identity;
     try {
@@ -282,15 +282,11 @@ export class ServerContacts {
   }
 
   #warnOnce(problem: string, place: Address): void {
-    const address = keyOf(place);
+    const address = formatAddress(place);
     if (this.#warnings.has(problem + address)) return;
     this.#warnings.add(problem + address);
     this.#context.logger.warn({ address }, `${problem} this address`);
   }
-}
-
-function keyOf({ host, port }: Address): string {
-  return `${host}:${port}`;
 }
 
 function greetingIn(answer: Buffer | undefined): Greeting | null {

@@ -1,6 +1,13 @@
 /** What a command on the files of a stopped server asks the network first. */
 import { StorageStubs } from '@azimuth/clients';
-import { hasCode, isPortFree, mapLimited, StoreError, systemClock } from '@azimuth/common';
+import {
+  formatAddress,
+  hasCode,
+  isPortFree,
+  mapLimited,
+  StoreError,
+  systemClock,
+} from '@azimuth/common';
 import { askIdentity, unaryCall } from '@azimuth/rpc';
 import type { Address, PeerIdentity, TlsMaterial } from '@azimuth/rpc';
 
@@ -53,7 +60,7 @@ export async function askServers(
     ...config.join,
     ...(address === null ? [] : [address]),
   ];
-  const servers = new Map(known.map((server) => [`${server.host}:${server.port}`, server]));
+  const servers = new Map(known.map((server) => [formatAddress(server), server]));
   const answers = await mapLimited([...servers], SERVERS_IN_PARALLEL, async ([place, server]) => {
     const [metadata, recoveryEpoch] = await Promise.all([
       identityAt(server, PORT_OFFSETS.metadata, { tls, clusterId }),
@@ -85,7 +92,7 @@ async function identityAt(
     return identity.clusterId === clusterId ? identity : null;
   } catch (error) {
     if (hasCode(error, 'UNAVAILABLE')) return error.detail['isFrozen'] === true ? 'frozen' : null;
-    const reason = `the server at ${host}:${port} has another cluster secret`;
+    const reason = `the server at ${formatAddress({ host, port })} has another cluster secret`;
     const hint = 'check AZIMUTH_CLUSTER_SECRET, or stop that server';
     throw new StoreError('UNAUTHENTICATED', { reason, hint }, error);
   }

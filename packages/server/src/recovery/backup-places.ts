@@ -14,7 +14,9 @@ import {
 import type { BackupStore, Verification } from '@azimuth/backup';
 import {
   createLogger,
+  formatAddress,
   invalidArgument,
+  parseAddress,
   splitRootKey,
   StoreError,
   systemClock,
@@ -124,16 +126,16 @@ export async function serveBackups(sources: ConfigSources): Promise<Service> {
   const server = await startRpcServer({ ...listen, tls, clusterId: NO_CLUSTER, logger }, [
     backupRegistration(new Map(disks)),
   ]);
-  logger.info({ from: `azimuth://${config.host}:${config.port}` }, 'serving backups');
+  logger.info({ from: `azimuth://${formatAddress(config)}` }, 'serving backups');
   return server;
 }
 
 async function openServed(place: string, sources: ConfigSources): Promise<BackupStore[]> {
-  const [, host, port = DEFAULT_PORT] = /^azimuth:\/\/([\w.-]+)(?::(\d{1,5}))?$/.exec(place) ?? [];
-  if (host === undefined) throw invalidArgument(`${place} is not azimuth://HOST[:PORT]`);
+  const server = parseAddress(place.replace(/^azimuth:\/\//, ''), DEFAULT_PORT);
+  if (server === null) throw invalidArgument(`${place} is not azimuth://HOST[:PORT]`);
   const stub = createClient(StorageStub, {
-    host,
-    port: Number(port) + PORT_OFFSETS.storage,
+    host: server.host,
+    port: server.port + PORT_OFFSETS.storage,
     tls: await tlsOfRootKey(rootKeyOf(sources), 'admin'),
     clusterId: NO_CLUSTER,
     expectedRole: 'storage',

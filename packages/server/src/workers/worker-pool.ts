@@ -2,7 +2,7 @@ import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
 
 import type { LocalNodes, NodeEndpoints } from '@azimuth/clients';
-import { getOrAdd, listenAlone, withTimeout } from '@azimuth/common';
+import { clientNetworkOf, getOrAdd, listenAlone, withTimeout } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 import type { Address } from '@azimuth/rpc';
 
@@ -176,12 +176,14 @@ export class WorkerPool implements NodeEndpoints {
     const { route, logger } = this.#options;
     const server = createServer({ pauseOnConnect: true, noDelay: true }, (socket) => {
       socket.on('error', () => socket.destroy());
+      const client = clientNetworkOf(socket.remoteAddress);
       if (route !== undefined) route(socket);
-      else
-        this.dispatch({ socket, nth, address: socket.remoteAddress ?? '', firstBytes: NO_BYTES });
+      else this.dispatch({ socket, nth, address: client, firstBytes: NO_BYTES });
     });
     // Such as EMFILE. The next connection may find a descriptor.
-    server.on('error', (error) => logger.warn({ ...address, error }, 'cannot accept connections'));
+    server.on('error', (error) => {
+      if (server.listening) logger.warn({ ...address, error }, 'cannot accept connections');
+    });
     return { server, port: listenAlone(server, address) };
   }
 

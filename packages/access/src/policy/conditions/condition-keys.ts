@@ -1,7 +1,7 @@
 import { DAY_MS, isHeld, activeEventHold, periodMsOf, retainUntilMs } from '@azimuth/bucket-rules';
 import { EVENT_HOLD, EVENT_HOLD_PERIOD, LOCK_UNTIL, periodsIn } from '@azimuth/messages';
 import { PERIOD_DAYS_MAX } from '@azimuth/records';
-import { lookUp } from '@azimuth/common';
+import { lookUp, normalizedIp } from '@azimuth/common';
 import { COPY_SOURCE_HEADER, copySourceNames, parseCopySource } from '@azimuth/messages';
 import type { VersionHead, VersionLock } from '@azimuth/records';
 
@@ -9,7 +9,6 @@ import { IMPLIED_KEY } from '../../authorize';
 import type { AccessRequest, Conditions } from '../../authorize';
 import type { VariableSource } from '../policy-pattern';
 import { OBJECT_TAG } from './condition';
-import { normalizedIp } from './ip-range';
 
 /** All data that conditions and variables of policies can use. */
 export interface ConditionSources {

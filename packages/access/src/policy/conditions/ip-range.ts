@@ -1,4 +1,6 @@
-import { BlockList, isIP, isIPv4, SocketAddress } from 'node:net';
+import { BlockList, isIP, SocketAddress } from 'node:net';
+
+import { normalizedIp } from '@azimuth/common';
 
 type Family = 'ipv4' | 'ipv6';
 
@@ -10,7 +12,6 @@ export interface IpRange {
 }
 
 const FAMILY_BITS = { ipv4: 32, ipv6: 128 } as const;
-const MAPPED_PREFIX = '::ffff:';
 
 /** Parses `203.0.113.0/24`, `2001:db8::/32`, or one address. Returns null when it is malformed. */
 export function parseIpRange(text: string): IpRange | null {
@@ -58,14 +59,6 @@ function socketAddressOf(text: string): SocketAddress | null {
   const socketAddress = new SocketAddress({ address, family });
   parsed.set(text, socketAddress);
   return socketAddress;
-}
-
-/** Converts `::ffff:192.0.2.1`, as a dual-stack socket shows it, to the IPv4 address. */
-export function normalizedIp(address: string): string {
-  const mapped = address.toLowerCase().startsWith(MAPPED_PREFIX)
-    ? address.slice(MAPPED_PREFIX.length)
-    : '';
-  return isIPv4(mapped) ? mapped : address;
 }
 
 function familyOf(address: string): Family | null {

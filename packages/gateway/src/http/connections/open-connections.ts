@@ -1,9 +1,8 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
-import { normalizedIp, parseIpRange } from '@azimuth/access';
 import type { IpRanges } from '@azimuth/access';
-import { Tally } from '@azimuth/common';
+import { clientNetworkOf, normalizedIp, Tally } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 
 export interface ConnectionLimits {
@@ -155,8 +154,5 @@ function peerOf({ remoteAddress = '', remotePort = 0 }: Peer): string {
 /** Returns the address of a proxy or of IPv4, or the IPv6 network of 64 bits of one customer. */
 function sourceOf(remoteAddress: string, trustedProxies: IpRanges): string {
   const address = normalizedIp(remoteAddress);
-  if (parseIpRange(address)?.family !== 'ipv6' || trustedProxies.has(address)) return address;
-  const [front = [], back = []] = address.split('::').map((side) => side.match(/[^:]+/g) ?? []);
-  const zeros = Array<string>(8 - front.length - back.length).fill('0');
-  return `${[...front, ...zeros, ...back].slice(0, 4).join(':')}::/64`;
+  return trustedProxies.has(address) ? address : clientNetworkOf(address);
 }
