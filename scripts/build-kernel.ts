@@ -1,69 +1,69 @@
 /**
- * Compiles kernel/kernel.ts of each package to WASM and writes it as base64 to its
- * src/gen/kernel-wasm.ts. With `--check` it writes nothing, and fails when the
+ * Compiles each kernel/NAME.ts to WASM and writes it as base64 to src/gen/NAME-wasm.ts of its
+ * package. With `--check` it writes nothing, and fails when the
  * checked-in file does not match the source. A checksum in that file, over the source, the
  * compiler and the result, saves the compilation while none of them has changed.
  */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-const PACKAGES = ['packages/erasure', 'packages/data-path'];
+/** CRC-64 is a module of its own: a processor without SIMD rejects any module that contains some. */
+const SOURCES = [
+  'packages/erasure/kernel/kernel.ts',
+  'packages/data-path/kernel/md5.ts',
+  'packages/data-path/kernel/crc64.ts',
+];
 const LINE_CHARACTERS = 96;
 const OPTIONS = ['-O3', '--noAssert', '--enable', 'simd', '--runtime', 'stub', '--importMemory'];
 const COMPILER_MANIFEST = require.resolve('assemblyscript/package.json');
 const CHECKSUM_LINE = /^\/\/ sha256 \w+\n/m;
 
-function compile(directory: string): Buffer {
+function compile(source: string): Buffer {
   const scratch = mkdtempSync(path.join(tmpdir(), 'azimuth-kernel-'));
   try {
     const wasmPath = path.join(scratch, 'kernel.wasm');
     const compiler = path.join(path.dirname(COMPILER_MANIFEST), 'bin/asc.js');
-    execFileSync(
-      process.execPath,
-      [compiler, `${directory}/kernel/kernel.ts`, ...OPTIONS, '-o', wasmPath],
-      { stdio: ['ignore', 'inherit', 'inherit'] },
-    );
+    execFileSync(process.execPath, [compiler, source, ...OPTIONS, '-o', wasmPath], {
+      stdio: ['ignore', 'inherit', 'inherit'],
+    });
     return readFileSync(wasmPath);
   } finally {
     rmSync(scratch, { recursive: true });
   }
 }
 
-function render(wasm: Buffer): string {
+function render(name: string, wasm: Buffer): string {
   const base64 = wasm.toString('base64');
   const lines: string[] = [];
   for (let at = 0; at < base64.length; at += LINE_CHARACTERS) {
     lines.push(`  '${base64.slice(at, at + LINE_CHARACTERS)}'`);
   }
   return [
-    '// Generated from kernel/kernel.ts by `npm run build:kernel`. Do not edit.',
+    `// Generated from kernel/${name}.ts by \`npm run build:kernel\`. Do not edit.`,
     'export const KERNEL_WASM_BASE64 =',
     `${lines.join(' +\n')};`,
     '',
   ].join('\n');
 }
 
-function withChecksum(directory: string, generated: string): string {
+function withChecksum(source: string, generated: string): string {
   const { version } = JSON.parse(readFileSync(COMPILER_MANIFEST, 'utf8')) as { version: string };
-  const folder = path.join(directory, 'kernel');
-  const sources = readdirSync(folder)
-    .sort()
-    .map((name) => readFileSync(path.join(folder, name), 'utf8'));
-  const inputs = JSON.stringify([version, OPTIONS, sources, generated]);
+  const inputs = JSON.stringify([version, OPTIONS, readFileSync(source, 'utf8'), generated]);
   return `${generated}// sha256 ${createHash('sha256').update(inputs).digest('hex')}\n`;
 }
 
-for (const directory of PACKAGES) {
-  const target = `${directory}/src/gen/kernel-wasm.ts`;
+for (const source of SOURCES) {
+  const name = path.basename(source, '.ts');
+  const target = path.join(source, `../../src/gen/${name}-wasm.ts`);
   if (!process.argv.includes('--check')) {
-    writeFileSync(target, withChecksum(directory, render(compile(directory))));
+    writeFileSync(target, withChecksum(source, render(name, compile(source))));
     continue;
   }
   const found = readFileSync(target, 'utf8');
-  if (found !== withChecksum(directory, found.replace(CHECKSUM_LINE, ''))) {
+  if (found !== withChecksum(source, found.replace(CHECKSUM_LINE, ''))) {
     console.error(`${target} is stale: run \`npm run build:kernel\``);
     process.exitCode = 1;
   }

@@ -9,8 +9,8 @@ import { gzipSync } from 'node:zlib';
 
 import { buildSync } from 'esbuild';
 
-/** Native modules find their binaries by their own path. */
-const NATIVE = ['@node-rs/crc32', 'level', 'koffi', 'msgpackr-extract'];
+/** These modules find their binaries by their own path. */
+const NATIVE = ['@node-rs/crc32', 'level', 'koffi', 'msgpackr-extract', 'reed-solomon-erasure'];
 /** Most servers never load these, so they should not parse them either. */
 const RARELY_USED = [
   '@aws-sdk/*',

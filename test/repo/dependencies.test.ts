@@ -31,7 +31,7 @@ const EXPECTED: Readonly<Record<string, readonly string[]>> = {
   server: ['birpc', 'prom-client', 'zod'],
   'data-path': ['@node-rs/crc32', 'hash-wasm'],
   'dev-cluster': [],
-  erasure: [],
+  erasure: ['reed-solomon-erasure'],
   'game-day': [],
   gateway: ['prom-client', 'zod'],
   access: ['zod'],

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { ownProcess } from '@azimuth/clients';
 import { invalidArgument } from '@azimuth/common';
 import type { Service } from '@azimuth/common';
-import { checkSettingNames, ROLES, startRole } from '@azimuth/server';
+import { checkProcessor, checkSettingNames, ROLES, startRole } from '@azimuth/server';
 import type { NodeRole } from '@azimuth/server';
 import { Command } from 'commander';
 
@@ -130,6 +130,7 @@ function roleCommand(role: NodeRole, context: CliContext): Command {
     const start = async (): Promise<Service> => {
       await checkSettingNames({ file: config });
       const sources = { file: config, flags: settingsOf(flags), env: context.env };
+      checkProcessor();
       return startRole(role, sources, ownProcess());
     };
     return runRoleProcess(context, start, exitWithParent);

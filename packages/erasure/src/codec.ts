@@ -1,27 +1,18 @@
 import { Arena } from './arena';
-import { CombinationCache } from './combination-cache';
-import type { Combination } from './combination-cache';
 import { checkProfile, SHARDS_MAX } from './encoding-matrix';
 import type { ErasureProfile } from './encoding-matrix';
-import { NIBBLE_TABLE_BYTES } from './galois-field';
-import { instantiateKernel, WASM_PAGE_BYTES } from './kernel';
-import type { Kernel } from './kernel';
+import type { Kernel, ShardBlock } from './kernel';
+import { PortableKernel } from './portable-kernel';
+import { SimdKernel } from './simd-kernel';
+import { HAS_SIMD, WASM_PAGE_BYTES } from './wasm';
 
 /** Every block length is a multiple of this size, which is one SIMD vector. */
 export const VECTOR_BYTES = 16;
 
 /** A shard to compute, and the offset for its block. */
-export interface ReconstructionTarget {
-  readonly shardIndex: number;
-  readonly offset: number;
-}
+export type ReconstructionTarget = ShardBlock;
 
-/** The memory below the arena has the current coefficient tables and the two address lists. */
-const TABLES_OFFSET = 1024;
-/** k · m is greatest for 16+16. */
-const TABLES_BYTES = (SHARDS_MAX / 2) ** 2 * NIBBLE_TABLE_BYTES;
-const SOURCES_OFFSET = TABLES_OFFSET + TABLES_BYTES;
-const TARGETS_OFFSET = SOURCES_OFFSET + SHARDS_MAX * 4;
+/** The memory below the arena belongs to the kernel. */
 const ARENA_OFFSET = WASM_PAGE_BYTES;
 
 /**
@@ -37,16 +28,11 @@ export class Codec {
   readonly memory: Uint8Array;
   readonly arena: Arena;
   readonly #kernel: Kernel;
-  readonly #addresses: Uint32Array;
-  readonly #combinations = new CombinationCache();
-  /** The combination whose tables are in memory now. Most calls use the same one again. */
-  #loaded: Combination | null = null;
 
   constructor(kernel: Kernel, arena: Arena) {
     this.#kernel = kernel;
     this.memory = kernel.memory;
     this.arena = arena;
-    this.#addresses = new Uint32Array(kernel.memory.buffer, 0, ARENA_OFFSET / 4);
   }
 
   /**
@@ -70,9 +56,9 @@ export class Codec {
    */
   encodeBlocks(profile: ErasureProfile, blocks: readonly number[], blockBytes: number): void {
     this.#checkBlocks(profile, blocks, blockBytes);
-    const { k, m } = profile;
-    const combination = this.#combinations.get(profile, contiguous(k, 0, 1), contiguous(m, k, 1));
-    this.#run(combination, blocks, blocks.slice(k), blockBytes);
+    const shards = blocks.map((offset, shardIndex) => ({ shardIndex, offset }));
+    const { k } = profile;
+    this.#kernel.computeShards(profile, shards.slice(0, k), shards.slice(k), blockBytes);
   }
 
   /**
@@ -96,13 +82,7 @@ export class Codec {
       }
       this.#checkRange(offset, blockBytes);
     });
-    const combination = this.#combinations.get(
-      profile,
-      sources,
-      ordered.map(({ shardIndex }) => shardIndex),
-    );
-    const targetOffsets = ordered.map(({ offset }) => offset);
-    this.#run(combination, blocks, targetOffsets, blockBytes);
+    this.#kernel.computeShards(profile, sources, ordered, blockBytes);
   }
 
   /**
@@ -122,33 +102,7 @@ export class Codec {
     }
     checkLength(blockBytes);
     for (const offset of [...sourceOffsets, targetOffset]) this.#checkRange(offset, blockBytes);
-    const combination = this.#combinations.ofCoefficients(coefficients);
-    this.#run(combination, sourceOffsets, [targetOffset], blockBytes);
-  }
-
-  #run(
-    combination: Combination,
-    blocks: readonly (number | null)[],
-    targets: readonly number[],
-    blockBytes: number,
-  ): void {
-    if (this.#loaded !== combination) {
-      this.memory.set(combination.tables, TABLES_OFFSET);
-      this.#loaded = combination;
-    }
-    const { sources } = combination;
-    sources.forEach((source, index) => {
-      this.#addresses[SOURCES_OFFSET / 4 + index] = blocks[source] as number;
-    });
-    this.#addresses.set(targets, TARGETS_OFFSET / 4);
-    this.#kernel.combine(
-      TABLES_OFFSET,
-      sources.length,
-      targets.length,
-      SOURCES_OFFSET,
-      TARGETS_OFFSET,
-      blockBytes,
-    );
+    this.#kernel.combine(coefficients, sourceOffsets, targetOffset, blockBytes);
   }
 
   #checkBlocks(
@@ -172,10 +126,17 @@ export class Codec {
   }
 }
 
-/** Creates a codec with `arenaBytes` (rounded up to 64 KiB) for blocks. */
-export function createCodec(options: { readonly arenaBytes: number }): Codec {
+/**
+ * Creates a codec with `arenaBytes` (rounded up to 64 KiB) for blocks. By default it uses the SIMD
+ * kernel where the processor supports it.
+ */
+export function createCodec(options: {
+  readonly arenaBytes: number;
+  readonly usesSimd?: boolean;
+}): Codec {
   const arenaPages = Math.ceil(options.arenaBytes / WASM_PAGE_BYTES);
-  const kernel = instantiateKernel(arenaPages + ARENA_OFFSET / WASM_PAGE_BYTES);
+  const pages = arenaPages + ARENA_OFFSET / WASM_PAGE_BYTES;
+  const kernel = (options.usesSimd ?? HAS_SIMD) ? new SimdKernel(pages) : new PortableKernel(pages);
   return new Codec(kernel, new Arena(ARENA_OFFSET, arenaPages * WASM_PAGE_BYTES));
 }
 
@@ -193,10 +154,11 @@ function contiguous(count: number, offset: number, strideBytes: number): number[
  * Returns the first k present blocks. Data shards come first, so this needs the fewest
  * multiplications.
  */
-function firstPresent(blocks: readonly (number | null)[], k: number): number[] {
-  const present: number[] = [];
+function firstPresent(blocks: readonly (number | null)[], k: number): ShardBlock[] {
+  const present: ShardBlock[] = [];
   for (let index = 0; index < blocks.length && present.length < k; index += 1) {
-    if (blocks[index] !== null) present.push(index);
+    const offset = blocks[index];
+    if (typeof offset === 'number') present.push({ shardIndex: index, offset });
   }
   if (present.length < k) throw new RangeError(`${present.length} of ${k} blocks are present`);
   return present;

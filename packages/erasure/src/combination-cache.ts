@@ -6,8 +6,6 @@ import type { Matrix } from './matrix';
 
 /** The shards to compute from k others, with the tables for the kernel. */
 export interface Combination {
-  /** Shard indexes ascending; k of them. */
-  readonly sources: readonly number[];
   /** For each target, for each source: two 16-byte nibble tables. */
   readonly tables: Uint8Array;
 }
@@ -36,7 +34,6 @@ export class CombinationCache {
   /** Returns a combination with one target: the sum of `coefficients[i]` · source i. */
   ofCoefficients(coefficients: Uint8Array): Combination {
     return this.#remember(coefficients.join(), () => ({
-      sources: [...coefficients.keys()],
       tables: tablesOf([coefficients]),
     }));
   }
@@ -95,7 +92,7 @@ function makeCombination(
 ): Combination {
   const decode = invertMatrix(sources.map((source) => matrix[source] as Uint8Array));
   const rows = targets.map((target) => multiplyRow(matrix[target] as Uint8Array, decode));
-  return { sources, tables: tablesOf(rows) };
+  return { tables: tablesOf(rows) };
 }
 
 function tablesOf(rows: Matrix): Uint8Array {

@@ -5,4 +5,5 @@ export { coefficientsOf } from './combination-cache';
 export { SHARDS_MAX } from './encoding-matrix';
 export type { ErasureProfile } from './encoding-matrix';
 export { encodeShards, reconstructShards } from './shard-codec';
-export { instantiateWasm } from './kernel';
+export { passesSelfTest } from './self-test';
+export { HAS_SIMD, instantiateWasm } from './wasm';

@@ -26,3 +26,4 @@ export { startServer } from './start-server';
 export type { TestServer, TestServerOptions } from './start-server';
 export { runWorker } from './workers/run-worker';
 export { requireBucketNames } from './setting-names';
+export { checkProcessor } from './check-processor';

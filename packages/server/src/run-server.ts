@@ -13,6 +13,7 @@ import {
 import type { ConfigSources, Service } from '@azimuth/common';
 
 import { adoptRootKey } from './adopt-root-key';
+import { checkProcessor } from './check-processor';
 import { createSecret, hasStoredSecret, refuseExposedSecret, requireKeys } from './cluster-secret';
 import { findCluster } from './joining/find-cluster';
 import { formerClusterRoute } from './joining/former-cluster';
@@ -72,6 +73,7 @@ export async function runServer(
   const isNewSecret = config.clusterSecret.length === 0 && !hasStoredSecret(config.data);
   const context = { ...openContext(sources, config), launch, disks };
   const { keys, state, nodes, logger } = context;
+  checkProcessor(logger);
   if (variables.length > 0) logger.warn({ variables }, 'ignoring unknown environment variables');
   requireOwnDisks(config, state.current, disks.found, disks.unread);
   const endpoints = nodes.endpoints();

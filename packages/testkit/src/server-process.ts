@@ -23,6 +23,8 @@ export class ServerProcess {
   readonly port: number;
   /** The build that the next start runs. */
   program = PROGRAM;
+  /** Options of Node for the next start. Workers inherit them. */
+  nodeOptions: readonly string[] = [];
   /** The end of what the server has printed. */
   output = '';
   /** The last process of each worker, by name. */
@@ -53,7 +55,7 @@ export class ServerProcess {
     const place = ['--data', this.data, '--host', '127.0.0.1', '--port', `${this.port}`];
     const child = spawn(
       process.execPath,
-      [this.program, 'server', '--exit-with-parent', ...place, ...args],
+      [...this.nodeOptions, this.program, 'server', '--exit-with-parent', ...place, ...args],
       { env: { AZIMUTH_WORKERS: WORKERS, ...env } },
     );
     this.workers.clear();

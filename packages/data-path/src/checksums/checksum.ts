@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 
 import { required } from '@azimuth/common';
+import { HAS_SIMD } from '@azimuth/erasure';
 import type { ChecksumAlgorithm } from '@azimuth/records';
 import { crc32, crc32c } from '@node-rs/crc32';
 
@@ -50,7 +51,8 @@ export class BodyDigests {
 }
 
 const OPENERS: Record<ChecksumAlgorithm, (sizeBytes: number) => Digest | Promise<Digest>> = {
-  MD5: (sizeBytes) => (sizeBytes < LANE_BYTES_MIN ? hashDigest('md5') : largeMd5Digest()),
+  MD5: (sizeBytes) =>
+    sizeBytes < LANE_BYTES_MIN || !HAS_SIMD ? hashDigest('md5') : largeMd5Digest(),
   SHA1: () => hashDigest('sha1'),
   SHA256: () => hashDigest('sha256'),
   SHA512: () => hashDigest('sha512'),

@@ -1,6 +1,6 @@
 import { instantiateWasm } from '@azimuth/erasure';
 
-import { KERNEL_WASM_BASE64 } from '../gen/kernel-wasm';
+import { KERNEL_WASM_BASE64 } from '../gen/crc64-wasm';
 
 /** The tables fill the first half of one page of memory, and the input the second half. */
 const INPUT_OFFSET = 32 * 1024;

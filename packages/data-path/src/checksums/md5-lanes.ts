@@ -1,7 +1,7 @@
 import { required } from '@azimuth/common';
 import { instantiateWasm } from '@azimuth/erasure';
 
-import { KERNEL_WASM_BASE64 } from '../gen/kernel-wasm';
+import { KERNEL_WASM_BASE64 } from '../gen/md5-wasm';
 
 const BLOCK_BYTES = 64;
 /** Room for a megabyte of each lane. */

@@ -2,6 +2,7 @@ import { createLogger, NODE_CONFIG_SHAPE, parseConfig, startAdminServer } from '
 import type { ConfigSources, Service } from '@azimuth/common';
 import * as z from 'zod';
 
+import { checkProcessor } from '../check-processor';
 import { NodeSet } from '../node-set';
 import { ROLES, startRole } from '../roles';
 
@@ -23,6 +24,7 @@ export async function runListedNodes(
   env: ConfigSources['env'] = {},
 ): Promise<Service> {
   const { host, adminPort, nodes: listed } = parseConfig(listSchema, { file });
+  checkProcessor();
   const nodes = new NodeSet();
   const admin = await startAdminServer(nodes.endpoints(), { host, port: adminPort });
   for (const role of ROLES) {
