@@ -90,7 +90,7 @@ export { makeSetAside, SET_ASIDE } from './files/set-aside';
 export { startService } from './process/start-service';
 export type { OnClose } from './process/start-service';
 export { dropHttpConnection } from './http/drop-http-connection';
-export { ALL_ADDRESSES, listenAlone, listenDualStack, listenOn, portOf } from './process/listen';
+export { ALL_ADDRESSES, bindableHost, listenAlone, listenOn, portOf } from './process/listen';
 export type { Listen } from './process/listen';
 export { NO_SIBLINGS } from './process/siblings';
 export type { Siblings, Topic } from './process/siblings';

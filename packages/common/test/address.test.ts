@@ -1,7 +1,11 @@
+import { connect, createServer } from 'node:net';
+import { text as readText } from 'node:stream/consumers';
+
 import {
+  bindableHost,
   clientNetworkOf,
   formatAddress,
-  listenDualStack,
+  listenAlone,
   NODE_CONFIG_SHAPE,
   parseAddress,
 } from '../src/index';
@@ -37,13 +41,13 @@ describe('an address', () => {
   });
 });
 
-it.each([
-  ['::', 'EAFNOSUPPORT', '0.0.0.0'],
-  ['::', 'EADDRINUSE', 'an error'],
-  ['::1', 'EAFNOSUPPORT', 'an error'],
-])('listening on %s with %s ends in %s', async (wanted, code, expected) => {
-  const bound = listenDualStack(wanted, (host) =>
-    host === wanted ? Promise.reject(new Error(`listen ${code}`)) : Promise.resolve(host),
-  );
-  expect(await bound.catch(() => 'an error')).toBe(expected);
+it('a server on all addresses accepts IPv4, with or without IPv6 on the machine', async () => {
+  const server = createServer((socket) => socket.end(clientNetworkOf(socket.remoteAddress)));
+  const port = await listenAlone(server, { host: '::', port: 0 });
+  try {
+    expect(server.address()).toMatchObject({ address: await bindableHost('::') });
+    expect(await readText(connect(port, '127.0.0.1'))).toBe('127.0.0.1');
+  } finally {
+    server.close();
+  }
 });

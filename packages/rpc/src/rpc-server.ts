@@ -1,10 +1,9 @@
 import type { Http2Session } from 'node:http2';
-import { promisify } from 'node:util';
 
 import {
   assert,
+  bindableHost,
   formatAddress,
-  listenDualStack,
   required,
   StoreError,
   systemClock,
@@ -94,7 +93,13 @@ export async function startRpcServer(
   for (const registration of registrations) {
     server.addService(registration.service, guardAll(registration, admit));
   }
-  const port = await bind(server, options);
+  const address = formatAddress({ host: await bindableHost(options.host), port: options.port });
+  const port = await new Promise<number>((resolve, reject) => {
+    server.bindAsync(address, new MutualTlsServerCredentials(options.tls), (error, bound) => {
+      if (error === null) resolve(bound);
+      else reject(new StoreError('UNAVAILABLE', { reason: `cannot listen on ${address}` }, error));
+    });
+  });
   return {
     port,
     close: () => {
@@ -114,18 +119,6 @@ export async function startRpcServer(
       return closing;
     },
   };
-}
-
-/** Resolves with the bound port. @throws StoreError UNAVAILABLE */
-function bind(server: Server, options: ServerOptions): Promise<number> {
-  const { port, tls } = options;
-  const bindAsync = promisify(server.bindAsync.bind(server));
-  return listenDualStack(options.host, (host) =>
-    bindAsync(formatAddress({ host, port }), new MutualTlsServerCredentials(tls)),
-  ).catch((error: unknown) => {
-    const reason = `cannot listen on ${formatAddress(options)}`;
-    throw new StoreError('UNAVAILABLE', { reason }, error);
-  });
 }
 
 function guardAll(

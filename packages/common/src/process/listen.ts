@@ -1,35 +1,27 @@
+import { createServer } from 'node:net';
 import type { AddressInfo, ListenOptions, Server } from 'node:net';
 
 /** The listen address that stands for all IPv6 and IPv4 addresses of the machine. */
 export const ALL_ADDRESSES = '::';
 
-/**
- * Calls `listen` with `host`. For {@link ALL_ADDRESSES} on a machine without IPv6, it calls it
- * again for all IPv4 addresses.
- */
-export async function listenDualStack<Host extends string | undefined, Result>(
-  host: Host,
-  listen: (host: Host | '0.0.0.0') => Promise<Result>,
-): Promise<Result> {
-  try {
-    return await listen(host);
-  } catch (error) {
-    // grpc-js has the error code only in its message.
-    const lacksIpv6 = /EAFNOSUPPORT|EPROTONOSUPPORT|EADDRNOTAVAIL/.test(String(error));
-    if (host !== ALL_ADDRESSES || !lacksIpv6) throw error;
-    return listen('0.0.0.0');
-  }
+/** Resolves when the server listens. Rejects with the socket error, such as `EADDRINUSE`. */
+export function listenOn(server: Server, { host, port, path }: ListenOptions): Promise<void> {
+  // Without a host, Node binds `::`, or `0.0.0.0` on a machine without IPv6.
+  const address = host === ALL_ADDRESSES ? { port } : { host, port };
+  return new Promise((resolve, reject) => {
+    server.once('error', reject);
+    server.listen(path === undefined ? address : { path }, resolve);
+  });
 }
 
-/** Resolves when the server listens. Rejects with the socket error, such as `EADDRINUSE`. */
-export function listenOn(server: Server, options: ListenOptions): Promise<void> {
-  const { port, path } = options;
-  const listen = (host: string | undefined): Promise<void> =>
-    new Promise((resolve, reject) => {
-      server.once('error', reject);
-      server.listen(path === undefined ? { host, port } : { path }, resolve);
-    });
-  return listenDualStack(options.host, listen);
+/** Returns the host that {@link listenOn} would bind, for a library that opens its own socket. */
+export async function bindableHost(host: string): Promise<string> {
+  if (host !== ALL_ADDRESSES) return host;
+  const probe = createServer();
+  await listenOn(probe, { host, port: 0 });
+  const { address } = probe.address() as AddressInfo;
+  probe.close();
+  return address;
 }
 
 /** The port of a server that listens. */

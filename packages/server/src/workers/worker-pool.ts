@@ -181,9 +181,7 @@ export class WorkerPool implements NodeEndpoints {
       else this.dispatch({ socket, nth, address: client, firstBytes: NO_BYTES });
     });
     // Such as EMFILE. The next connection may find a descriptor.
-    server.on('error', (error) => {
-      if (server.listening) logger.warn({ ...address, error }, 'cannot accept connections');
-    });
+    server.on('error', (error) => logger.warn({ ...address, error }, 'cannot accept connections'));
     return { server, port: listenAlone(server, address) };
   }
 
