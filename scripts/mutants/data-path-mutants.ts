@@ -68,8 +68,8 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'a disk that is out is read first',
     file: 'packages/placement/src/choose-readers.ts',
-    find: '    if (node === undefined || !isDiskReadable(map, diskId)) return;',
-    replace: '    if (node === undefined) return;',
+    find: '    const isDown = !isDiskReadable(map, diskId);',
+    replace: '    const isDown = false;',
     by: [unit('placement/test')],
   },
   {
