@@ -21,3 +21,4 @@ export type { OpenDisks } from './storage-node';
 export { storageConfigSchema } from './storage-config';
 export { BackupDisk } from './backups/backup-disk';
 export { backupRegistration } from './backups/backup-service';
+export type { SurveyedDisks } from './storage-config';

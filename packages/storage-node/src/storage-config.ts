@@ -43,7 +43,7 @@ export const storageConfigSchema = z.object({
    */
   lowSpaceBytes: bytes.nullable().default(null),
   /** Uses at most this many bytes of each disk. Default: the whole disk. */
-  diskCapacityBytes: bytes.nullable().default(null),
+  diskCapacityBytes: bytes.min(1).nullable().default(null),
   /** Shared segments are sealed at this size. */
   segmentBytesMax: bytes.min(MIB).default(128 * MIB),
   /** Larger shards get their own segment. The default leaves room for the tags of 1 MiB. */
@@ -81,3 +81,6 @@ export const storageConfigSchema = z.object({
 });
 
 export type StorageConfig = Readonly<z.infer<typeof storageConfigSchema>>;
+
+/** The settings that describe what a node has found on its disks at startup. */
+export type SurveyedDisks = Pick<StorageConfig, 'diskPaths' | 'usedDiskPaths' | 'diskSharers'>;

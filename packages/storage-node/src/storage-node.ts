@@ -9,7 +9,7 @@ import { surveyDisks } from './disk/survey-disks';
 import { followIncarnation, NodeMembership } from './node-membership';
 import { BulkSessions, newSessionSecret } from './server/bulk-sessions';
 import { storageRegistration } from './server/storage-service';
-import type { StorageConfig } from './storage-config';
+import type { StorageConfig, SurveyedDisks } from './storage-config';
 
 export interface StorageNodeWiring extends Omit<DiskWiring, 'secret'> {
   readonly metadata: Pick<MetadataClient, 'root' | 'heartbeat'>;
@@ -40,7 +40,11 @@ export function startStorageNode<Group extends DiskGroup>(
       ...new Set([...settings.usedDiskPaths, ...found.keys(), ...unread.keys()]),
     ];
     const secret = newSessionSecret(newIncarnation(), random);
-    const surveyed = { usedDiskPaths, diskSharers: Object.fromEntries(sharers) };
+    const surveyed: SurveyedDisks = {
+      diskPaths: settings.diskPaths,
+      usedDiskPaths,
+      diskSharers: Object.fromEntries(sharers),
+    };
     const group = await openDisks({ ...settings, ...surveyed }, { ...wiring, secret });
     const incarnation = followIncarnation(secret.generation, () => group.disks(), newIncarnation);
     onClose(() => group.close());

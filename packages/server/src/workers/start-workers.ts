@@ -15,7 +15,7 @@ import { diskPaths } from '../server-disks';
 import { openDisksInWorkers } from './disk-workers';
 import {
   DISK_LIMITS,
-  disksOfWorker,
+  diskSettingsOfWorker,
   divideLimits,
   GATEWAY_LIMITS,
   splitWorkers,
@@ -91,10 +91,7 @@ async function startStorage(
       specOf: (index, isReopened) => ({
         ...specOf(node, isReopened, {
           ...shares,
-          diskPaths: disksOfWorker(settings.diskPaths, index, count),
-          diskSharers: settings.diskSharers,
-          // A disk that was unmounted under a running node must not be formatted as a new one.
-          usedDiskPaths: isReopened ? settings.diskPaths : settings.usedDiskPaths,
+          ...diskSettingsOfWorker(settings, { index, count, isReopened }),
         }),
         sessionSecret: secret,
       }),

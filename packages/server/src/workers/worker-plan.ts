@@ -1,4 +1,6 @@
 /** How a server divides its disks and its limits among workers. Pure. */
+import type { SurveyedDisks } from '@azimuth/storage-node';
+
 const MIB = 1024 * 1024;
 /** Storage does about a third of the work for large objects. */
 const DISK_WORKERS_SHARE = 1 / 3;
@@ -56,6 +58,19 @@ export function divideLimits<Name extends string>(
   const count = Math.max(1, Math.min(wanted, ...totals.map(({ countMax }) => countMax)));
   const shares = totals.map(({ name, total }) => [name, Math.floor(total / count)] as const);
   return { count, shares: Object.fromEntries(shares) };
+}
+
+/** The disk settings of one worker. It cannot survey them itself, as it has only some disks. */
+export function diskSettingsOfWorker(
+  { diskPaths, diskSharers, usedDiskPaths }: SurveyedDisks,
+  { index, count, isReopened }: { index: number; count: number; isReopened: boolean },
+): SurveyedDisks {
+  return {
+    diskPaths: disksOfWorker(diskPaths, index, count),
+    diskSharers,
+    // A disk that was unmounted under a running node must not be formatted as a new one.
+    usedDiskPaths: isReopened ? diskPaths : usedDiskPaths,
+  };
 }
 
 /** Deals the disks out in turn. */

@@ -1,4 +1,5 @@
 import {
+  diskSettingsOfWorker,
   disksOfWorker,
   divideLimits,
   GATEWAY_LIMITS,
@@ -50,3 +51,16 @@ it.each([
   const plan = divideLimits(wanted, GATEWAY_LIMITS, { ...DEFAULTS, ...given }, Object.keys(given));
   expect(plan).toMatchObject({ count, shares });
 });
+
+it.each([
+  [false, ['/a']],
+  [true, ['/a', '/b']],
+])(
+  'tells a worker that its disk shares a file system (reopened: %s)',
+  (isReopened, usedDiskPaths) => {
+    const diskSharers = { '/a': 2, '/b': 2 };
+    const all = { diskPaths: ['/a', '/b'], usedDiskPaths: ['/a'], diskSharers };
+    const own = diskSettingsOfWorker(all, { index: 1, count: 2, isReopened });
+    expect(own).toEqual({ diskPaths: ['/b'], diskSharers, usedDiskPaths });
+  },
+);

@@ -60,6 +60,12 @@ export function nullIfMissing(error: unknown): null {
   throw error;
 }
 
+/** For `catch`: returns null after a media error, and throws every other error. */
+export function nullIfUnreadable(error: unknown): null {
+  if (isSystemError(error, 'EIO')) return null;
+  throw error;
+}
+
 /** Reads up to `lengthBytes`: fewer only at the end of the file. */
 export async function readAt(
   file: Pick<DiskFile, 'read'>,

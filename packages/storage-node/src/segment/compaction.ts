@@ -1,7 +1,7 @@
 import { hasCode, mapLimited } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
-import { isSystemError, readAt } from '../disk/disk';
+import { nullIfUnreadable, readAt } from '../disk/disk';
 import type { DiskSpace } from '../disk/disk-space';
 import { locationOf } from '../index/index-record';
 import type { ShardLocation } from '../index/index-record';
@@ -128,11 +128,6 @@ export async function compactSegment(access: CompactionAccess, segment: Segment)
   const dropped = tombstones.filter((_, at) => fates[at] === 'dead');
   await mapLimited(dropped, COPIES_AT_A_TIME, (entry) => forgetTombstone(access, entry));
   return freedBytes;
-}
-
-function nullIfUnreadable(error: unknown): null {
-  if (isSystemError(error, 'EIO')) return null;
-  throw error;
 }
 
 /** Keeps the tombstone if the shard was stored and deleted again. */

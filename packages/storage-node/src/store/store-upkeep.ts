@@ -129,9 +129,10 @@ export class StoreUpkeep {
     this.#rounds += 1;
     if (this.#rounds % DAMAGE_ROUNDS === 0) this.#damaged.clear();
     if (!this.isExact || this.#rounds <= this.#pausedUntilRound) return;
-    if (this.#tidyAt === this.#circumstances()) return;
+    const circumstances = this.#circumstances();
+    if (this.#tidyAt === circumstances) return;
     try {
-      await this.#compact();
+      await this.#compact(circumstances);
     } catch (error) {
       if (!hasCode(error, 'DISK_FULL') && !isOutOfSpace(error)) throw error;
       // Other disks may have tried for the same room. They must not all try again together.
@@ -139,9 +140,8 @@ export class StoreUpkeep {
     }
   }
 
-  async #compact(): Promise<void> {
+  async #compact(circumstances: string): Promise<void> {
     const { context, index, space, segmentBytesMax, logger } = this.#access;
-    const circumstances = this.#circumstances();
     // The totals follow a record a little later than the log counts it.
     await this.#access.drain();
     const { liveBytes } = index.totals;

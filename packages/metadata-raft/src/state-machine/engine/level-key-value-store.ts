@@ -237,8 +237,7 @@ function namedFailure(error: unknown): unknown {
     const reason = 'another process uses this data directory';
     return new StoreError('UNAVAILABLE', { reason }, error);
   }
-  const isFull = isOutOfSpace(error) || isOutOfSpace(cause);
-  return isFull ? new StoreError('DISK_FULL', { store: 'level' }, error) : error;
+  return isOutOfSpace(error) ? new StoreError('DISK_FULL', { store: 'level' }, error) : error;
 }
 
 function rethrow(error: unknown): never {
