@@ -164,7 +164,7 @@ async function makeFixture(server: FixtureServer): Promise<void> {
   for (const group of ['root', 'index-0']) {
     const folder = join(server.process.data, 'metadata', 'snapshots', group);
     await soon(30_000, async () => {
-      assert.notEqual((await readdir(folder)).length, 0);
+      assert.ok((await readdir(folder)).some((name) => !name.endsWith('.group')));
     });
   }
   await server.process.stop('SIGTERM');

@@ -31,7 +31,7 @@ test('after each kind of stop, the snapshot and the log alone restore every obje
     await server.process.stop(signal);
   }
   const metadata = join(server.process.data, 'metadata');
-  expect(readdirSync(join(metadata, 'snapshots', 'index-0'))).not.toEqual([]);
+  expect(readdirSync(join(metadata, 'snapshots', 'index-0')).length).toBeGreaterThan(1);
   for (const name of ['state', 'values']) rmSync(join(metadata, name), { recursive: true });
   await start();
   const read = async (Key: string) => (await server.read(Bucket, Key)).toString();

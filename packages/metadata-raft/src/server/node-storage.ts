@@ -109,8 +109,11 @@ export function groupsIn(dataDirectory: string, folder: (typeof GROUP_FOLDERS)[n
  * @throws StoreError INVALID_ARGUMENT
  */
 export function requireOwnStates(dataDirectory: string): void {
-  for (const group of groupsIn(dataDirectory, 'state')) {
-    const directory = stateDirectory(dataDirectory, group);
+  const directories = (['state', 'snapshots'] as const).flatMap((folder) =>
+    groupsIn(dataDirectory, folder).map((group) => join(dataDirectory, folder, group)),
+  );
+  for (const directory of directories) {
+    const group = basename(directory);
     const other = readdirSync(directory).find(
       (name) => name.endsWith(NAME_SUFFIX) && name !== group + NAME_SUFFIX,
     );
@@ -120,6 +123,11 @@ export function requireOwnStates(dataDirectory: string): void {
       'give the folders in state, values and snapshots the names that they had',
     );
   }
+}
+
+/** Writes the file that `requireOwnStates` checks. A full volume must not stop the startup. */
+async function labelDirectory(directory: string, group: string): Promise<void> {
+  await writeFile(join(directory, group + NAME_SUFFIX), '').catch(() => undefined);
 }
 
 /** Deletes the files of a replica whose log is dropped. The snapshots go last. */
@@ -185,6 +193,7 @@ export async function openSnapshotDisk(
     );
   }
   await disk.remove(LINK_TEST);
+  await labelDirectory(snapshotDirectory(dataDirectory, group), group);
   return disk;
 }
 
@@ -226,8 +235,7 @@ export async function openMachine<T extends CommandSet>(
   }
   const limits = writeBufferOf(options, directory, indexGroups);
   const level = await LevelKeyValueStore.open(directory, onDiscard, limits);
-  // A full volume must not stop the start.
-  await writeFile(join(directory, group + NAME_SUFFIX), '').catch(() => undefined);
+  await labelDirectory(directory, group);
   const disk = await openNodeDisk(join(dataDirectory, 'values', group), options);
   const store = await SeparatedStore.open({ base: level, disk });
   return GroupStateMachine.open(store, create, scrubPeriodMs);

@@ -17,6 +17,7 @@ import type { VolumeRoom } from '@azimuth/records';
 import {
   keepCopyOfReplica,
   openMachine,
+  openSnapshotDisk,
   openSnapshots,
   removeUnclosedState,
   requireOwnStates,
@@ -119,8 +120,11 @@ it('keeps the log and the votes of a replica that is dropped', () => {
   }
 });
 
-it('refuses the state of one group under the name of another', () => {
+it.each(['state', 'snapshots'])('refuses the %s of another group', async (folder) => {
+  await openSnapshotDisk(options, 'index-0');
   requireOwnStates(directory);
-  cpSync(join(directory, 'state/index-0'), join(directory, 'state/index-1'), { recursive: true });
+  cpSync(join(directory, folder, 'index-0'), join(directory, folder, 'index-1'), {
+    recursive: true,
+  });
   expect(() => requireOwnStates(directory)).toThrow('index-1 has the state of index-0');
 });
