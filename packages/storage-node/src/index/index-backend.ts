@@ -76,6 +76,7 @@ export class LevelIndexBackend implements IndexBackend {
     const writeBufferSize = WriteBuffer.backstopBytes(WRITE_BUFFER);
     try {
       await openLevel(database, { writeBufferSize, cacheSize: CACHE_BYTES });
+      await logs.verifyReplay();
     } catch (error) {
       // It may have failed after it took its lock.
       await database.close();

@@ -1,5 +1,5 @@
 import { createReadStream } from 'node:fs';
-import { open } from 'node:fs/promises';
+import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { levelLogs, StoreError } from '@azimuth/common';
@@ -10,6 +10,8 @@ import { FileDisk } from '../disk/file-disk';
 import { encodeSealed, readSealed, replaceFile } from '../disk/replace-file';
 
 const SYNCED_PATH = 'SYNCED';
+/** What `DBImpl::RecoverLogFile` of LevelDB 1.20 logs when it skips data. */
+const SKIPPED = { log: 'Ignoring error', records: '(ignoring error)' };
 
 /** The first bytes of a log file. */
 type Prefix = readonly [sizeBytes: number, checksum: number];
@@ -46,6 +48,20 @@ export class SyncedLogs {
       const found = await this.#extend(name, NOTHING, prefix[0]).catch(nullIfMissing);
       if (found !== null && String(found) !== String(prefix)) throw damaged(name);
     }
+  }
+
+  /**
+   * Covers what `verify` cannot see: a log that LevelDB failed to open, and corruption when the
+   * checksums are missing. LevelDB admits to both only in its info log. Call it after LevelDB opens.
+   *
+   * @throws StoreError STATE_CORRUPT
+   */
+  async verifyReplay(): Promise<void> {
+    const info =
+      (await readFile(join(this.#directory, 'LOG'), 'latin1').catch(nullIfMissing)) ?? '';
+    const isVerified = (await this.#disk.list('')).includes(SYNCED_PATH);
+    if (info.includes(SKIPPED.log) || (!isVerified && info.includes(SKIPPED.records)))
+      throw damaged('log');
   }
 
   /** Resolves when all earlier writes survive a power cut. One call at a time. See G2. */

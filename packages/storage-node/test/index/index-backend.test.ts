@@ -1,4 +1,12 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -90,6 +98,36 @@ describe('the index in LevelDB', () => {
       (error: unknown) => (error as { code: string }).code,
     );
     expect(found).toEqual(outcome);
+  });
+
+  it.each<[string, (log: string) => void]>([
+    [
+      'is corrupt, without its checksums',
+      (log) => {
+        rmSync(join(directory, 'SYNCED'));
+        writeFileSync(log, flip(10)(readFileSync(log)));
+      },
+    ],
+    [
+      'LevelDB could not open',
+      (log) => {
+        rmSync(log);
+        symlinkSync('nowhere', log);
+      },
+    ],
+  ])('G1: refuses a log that %s', async (_, harm) => {
+    const backend = new LevelIndexBackend(directory);
+    const database = await backend.open();
+    await database.put(Buffer.from('a'), Buffer.from('1'));
+    await backend.sync(false);
+    await database.close();
+    harm(
+      join(
+        directory,
+        readdirSync(directory).find((name) => name.endsWith('.log'))!,
+      ),
+    );
+    await expect(backend.open()).rejects.toMatchObject({ code: 'STATE_CORRUPT' });
   });
 
   it('replaces a damaged index only when nobody else has it open', async () => {
