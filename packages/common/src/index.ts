@@ -23,6 +23,12 @@ export { mapLimited, tryAll } from './limits/map-limited';
 export { offAbort, onAbort, unlessAborted } from './on-abort';
 export { Pace, PaceCore } from './limits/pace';
 export type { PaceCost, PaceLimits } from './limits/pace';
+export { readLevelPage } from './files/read-level-page';
+export {
+  hasSpareDescriptors,
+  isResourceExhaustion,
+  waitForDescriptors,
+} from './process/resource-exhaustion';
 export { isOutOfSpace } from './files/out-of-space';
 export { collectProcessMetrics, metricsIn } from './process/metrics';
 export { seededRandom, systemRandom } from './random';

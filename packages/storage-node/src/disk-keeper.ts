@@ -9,7 +9,7 @@ export const REOPEN_PAUSE_MS = 30_000;
 const REASONS = {
   damage: 'shard index is damaged; opening the disk again',
   unmount: 'the path no longer leads to its disk; check the mount',
-  space: 'shard index had run out of space; opening the disk again',
+  space: 'shard index had run out of space or descriptors; opening the disk again',
 };
 
 /** What a node knows about a disk that it has had open. */
@@ -36,7 +36,7 @@ export interface Opening {
   readonly onIndexDamaged: () => void;
   /** The path no longer leads to the disk. */
   readonly onUnmounted: () => void;
-  /** The index ran out of space, and has room now. */
+  /** The index has space and descriptors again. */
   readonly onSpaceFreed: () => void;
 }
 

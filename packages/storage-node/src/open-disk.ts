@@ -2,7 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import type { NodeRuntime } from '@azimuth/clients';
-import { CrashLoopDetector, startService } from '@azimuth/common';
+import { CrashLoopDetector, descriptorLimit, startService } from '@azimuth/common';
 import { JobRunner } from '@azimuth/jobs';
 
 import { BackupDisk } from './backups/backup-disk';
@@ -16,6 +16,7 @@ import { FileDisk } from './disk/file-disk';
 import { faultyDisk, limitedDisk } from './disk/wrapped-disk';
 import { LevelIndexBackend } from './index/index-backend';
 import { Scrubber } from './scrubber/scrubber';
+import { openFilesMaxOf } from './segment/segment-table';
 import type { ServedDisk } from './server/storage-service';
 import type { StorageConfig } from './storage-config';
 import type { StorageMetrics } from './storage-metrics';
@@ -59,6 +60,7 @@ export function openDisk(path: string, parts: DiskParts, opening: Opening): Prom
       disk,
       queue,
       identity,
+      openFilesMax: openFilesMaxOf(descriptorLimit(), settings.diskPaths.length),
       indexBackend: new LevelIndexBackend(join(path, 'index')),
       observer: metrics.observerOf(diskId),
       space: { ...space, otherBytes: () => backups.usedBytes },

@@ -9,7 +9,8 @@ export function listenOn(server: Server, { host, port, path }: ListenOptions): P
   // Without a host, Node binds `::`, or `0.0.0.0` on a machine without IPv6.
   const address = host === ALL_ADDRESSES ? { port } : { host, port };
   return new Promise((resolve, reject) => {
-    server.once('error', reject);
+    // It stays, because a failed accept (EMFILE) must not crash the process.
+    server.on('error', reject);
     server.listen(path === undefined ? address : { path }, resolve);
   });
 }

@@ -1,4 +1,4 @@
-import { StoreError } from '@azimuth/common';
+import { isResourceExhaustion, StoreError } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import type { DiskId, DiskState } from '@azimuth/placement';
 
@@ -7,6 +7,7 @@ import type { Disk } from './disk';
 export const FENCED_MARKER_PATH = 'fenced';
 /** Not at once, because each opening makes the curator compare the disk again. */
 export const ROUNDS_BEFORE_REOPENING = 10;
+const EXHAUSTED = 'the process has run out of file descriptors or memory';
 
 /**
  * Tells whether a disk accepts writes. A failed fsync fences the disk permanently: the kernel may
@@ -38,8 +39,18 @@ export class DiskHealth {
     return this.#fencedReason !== null || this.#isSuspended;
   }
 
+  get isSuspended(): boolean {
+    return this.#isSuspended;
+  }
+
   setLowOnSpace(isLowOnSpace: boolean): void {
     this.#isLowOnSpace = isLowOnSpace;
+  }
+
+  /** As `fence`, but resource exhaustion only fails the operation. Not for the fsync of a file. */
+  fenceUnlessExhausted(reason: string, cause: unknown): StoreError {
+    if (!isResourceExhaustion(cause)) return this.fence(reason, cause);
+    return new StoreError('OVERLOADED', { diskId: this.#diskId, reason: EXHAUSTED }, cause);
   }
 
   /** Makes the disk read-only until it is replaced. Returns the error for all waiting callers. */
@@ -55,15 +66,16 @@ export class DiskHealth {
   }
 
   /**
-   * Makes the disk read-only until its store is opened again: the index had no room, so it is now
-   * behind the segments. Returns the error for all waiting callers.
+   * Makes the disk read-only until its store is opened again. The index lacked space, descriptors or
+   * memory: it may be behind the segments, and LevelDB may refuse all further writes. Returns the
+   * error for all waiting callers.
    */
   suspend(cause: unknown): StoreError {
     const diskId = this.#diskId;
-    if (!this.#isSuspended)
-      this.#logger.error({ diskId }, 'no room for the shard index; disk is read-only');
+    const reason = isResourceExhaustion(cause) ? EXHAUSTED : 'no room for the shard index';
+    if (!this.#isSuspended) this.#logger.error({ diskId }, `${reason}; disk is read-only`);
     this.#isSuspended = true;
-    return new StoreError('DISK_FULL', { diskId }, cause);
+    return new StoreError('DISK_FULL', { diskId, reason }, cause);
   }
 
   /** Call it in each round of maintenance. True when a suspended disk has had room for a while. */

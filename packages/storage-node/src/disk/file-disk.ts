@@ -113,6 +113,7 @@ class OpenFile implements DiskFile {
    * descriptor covers both.
    */
   #direct: number | null;
+  #isClosed = false;
 
   constructor(descriptor: number, direct: number | null) {
     this.#descriptor = descriptor;
@@ -177,6 +178,9 @@ class OpenFile implements DiskFile {
   }
 
   async close(): Promise<void> {
+    // A second close would hit whichever file or socket has this number by then.
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     const direct = this.#direct;
     this.#direct = null;
     if (direct !== null) await closeDescriptor(direct);

@@ -39,10 +39,7 @@ export interface IndexBackend {
   destroy(): Promise<void>;
 }
 
-/**
- * True if another process uses the index. This is the only open error that must not cause a
- * rebuild.
- */
+/** True if another process uses the index. That must not cause a rebuild. */
 export function isLockedError(error: unknown): boolean {
   let current = error;
   while (typeof current === 'object' && current !== null) {

@@ -1,4 +1,10 @@
-import { hasCode, isOutOfSpace, StoreError } from '@azimuth/common';
+import {
+  hasCode,
+  isOutOfSpace,
+  isResourceExhaustion,
+  readLevelPage,
+  StoreError,
+} from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
 import type { DiskQueue } from '../disk/disk-queue';
@@ -106,7 +112,7 @@ export class ShardIndex {
   static async open(backend: IndexBackend, queue: DiskQueue): Promise<ShardIndex> {
     try {
       const database = await backend.open().catch(async (error: unknown) => {
-        if (isLockedError(error)) throw error;
+        if (isLockedError(error) || isResourceExhaustion(error)) throw error;
         // The index is intact, and a new one would need more room.
         if (isOutOfSpace(error)) throw new StoreError('DISK_FULL', { store: 'shard index' }, error);
         await backend.destroy();
@@ -266,7 +272,7 @@ export class ShardIndex {
     const { lt } = spaceRange(KEY_SPACES.group);
     for (;;) {
       const gte = groupKey((pgIds.at(-1) ?? 0) + 1, { blobId: '0'.repeat(32), shardIndex: 0 });
-      const [key] = await this.#run(() => this.#database.keys({ gte, lt, limit: 1 }).all());
+      const [[key] = []] = await this.#run(() => readLevelPage(this.#database, { gte, lt }, 1));
       if (key === undefined) return pgIds;
       pgIds.push(pgIdOfKey(key));
     }
@@ -357,15 +363,14 @@ export class ShardIndex {
   }
 
   async *#pages(range: KeyRange, keys: number): AsyncGenerator<[Buffer, Buffer][]> {
-    const iterator = this.#database.iterator(range);
-    try {
-      for (;;) {
-        const batch = await this.#run(() => iterator.nextv(keys));
-        if (batch.length === 0) return;
-        yield batch;
-      }
-    } finally {
-      await iterator.close();
+    const { gte: _gte, ...end } = range;
+    for (let rest = range; ;) {
+      const options = { ...rest, highWaterMarkBytes: 1024 * 1024 };
+      const page = await this.#run(() => readLevelPage(this.#database, options, keys));
+      const [last] = page.at(-1) ?? [];
+      if (last === undefined) return;
+      yield page;
+      rest = { ...end, gt: last };
     }
   }
 }

@@ -1,3 +1,4 @@
+import { isResourceExhaustion } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 
 import type { Disk } from '../disk/disk';
@@ -140,7 +141,7 @@ export class Scrubber {
       if (this.#isStopping()) throw error;
       logger.error({ diskId, segment, error }, 'cannot scrub a segment');
       await this.#sleep(FAILURE_PAUSE_MS);
-      return false;
+      return isResourceExhaustion(error) && this.#scrubSegment(scrub, segment);
     }
   }
 
@@ -212,6 +213,7 @@ export class Scrubber {
     try {
       return await loadPosition(this.#options.disk);
     } catch (error) {
+      if (isResourceExhaustion(error)) throw error;
       const { diskId } = this.#source;
       this.#options.logger.warn({ diskId, error }, 'cannot read the scrub position');
       return null;

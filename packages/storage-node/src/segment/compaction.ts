@@ -113,13 +113,13 @@ export async function compactSegment(access: CompactionAccess, segment: Segment)
     access.exclusive(entry.id, () => moveShard(access, segment, entry)),
   );
   if (outcomes.includes('damaged')) return 0;
+  await directorySync.run();
   // Only now, because each further attempt would copy the tombstones again.
   const tombstones = content.entries.filter(({ kind }) => kind === 'tombstone');
   const hasLeftovers = !(await access.settle());
   const fates = await mapLimited(tombstones, COPIES_AT_A_TIME, (entry) =>
     moveTombstone(access, segment, entry, hasLeftovers),
   );
-  await directorySync.run();
   await access.index.sync();
   const freedBytes = segment.sizeBytes;
   await table.remove(segment);

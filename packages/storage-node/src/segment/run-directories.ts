@@ -31,14 +31,14 @@ export class RunDirectories {
     return this.#newest.names;
   }
 
-  /** @throws StoreError DISK_FENCED */
+  /** @throws StoreError DISK_FENCED · OVERLOADED */
   async sync(run: number): Promise<void> {
     const { disk, table, health } = this.#parts;
     try {
       await disk.syncDirectory(runPath(run));
     } catch (error) {
       if (isSystemError(error, 'ENOENT') && table.isRunClosed(run)) return;
-      throw health.fence('directory fsync failed', error);
+      throw health.fenceUnlessExhausted('directory fsync failed', error);
     }
   }
 

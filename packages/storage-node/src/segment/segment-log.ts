@@ -214,7 +214,7 @@ export class SegmentLog {
       this.#context.table.resize(segment, segment.sizeBytes + footer.byteLength);
       this.#context.table.settle(segment.number);
     } catch (error) {
-      if (!hasCode(error, 'DISK_FULL', 'DISK_FENCED')) throw error;
+      if (!hasCode(error, 'DISK_FULL', 'DISK_FENCED', 'OVERLOADED')) throw error;
     } finally {
       segment.isSealed = true;
       await file.close();
@@ -251,7 +251,7 @@ export function noteEntry(segment: Segment, entry: RecordEntry): void {
   }
 }
 
-/** Writes the buffers. ENOSPC and EDQUOT become DISK_FULL; every other failure fences the disk. */
+/** Writes the buffers. ENOSPC and EDQUOT become DISK_FULL; an I/O error fences the disk. */
 export async function writeOrFence(
   context: SegmentContext,
   file: DiskFile,
@@ -265,7 +265,7 @@ export async function writeOrFence(
       context.onNoSpace();
       throw new StoreError('DISK_FULL', { diskId: context.diskId }, error);
     }
-    throw context.health.fence('write failed', error);
+    throw context.health.fenceUnlessExhausted('write failed', error);
   }
 }
 

@@ -66,6 +66,18 @@ function parseNames(names: readonly string[], pattern: RegExp): SegmentName[] {
   });
 }
 
+const OPEN_FILES_MAX = 256;
+/**
+ * LevelDB maps its first 1,000 tables without descriptors, and caps the rest at a fifth of the limit
+ * for the whole process (`env_posix.cc`). With this share, all cached files take at most a quarter.
+ */
+const DESCRIPTOR_SHARE = 1 / 20;
+
+/** How many idle segment files each disk may keep open, in a process with `diskCount` disks. */
+export function openFilesMaxOf(descriptorLimit: number, diskCount: number): number {
+  return Math.min(OPEN_FILES_MAX, Math.floor((DESCRIPTOR_SHARE * descriptorLimit) / diskCount));
+}
+
 interface OpenSegmentFile {
   readonly file: Promise<DiskFile>;
   users: number;
@@ -89,7 +101,7 @@ export class SegmentTable {
   #nextNumber = 1;
   #usedBytes = 0;
 
-  constructor(disk: Disk, openFilesMax: number) {
+  constructor(disk: Disk, openFilesMax = OPEN_FILES_MAX) {
     this.#disk = disk;
     this.#openFilesMax = openFilesMax;
   }
@@ -210,6 +222,7 @@ export class SegmentTable {
         isHeld = false;
         held.users -= 1;
         if (held.isDropped && held.users === 0) closeQuietly(held);
+        else this.#closeIdle();
       },
     };
   }

@@ -17,6 +17,7 @@ import {
 } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
+import { statusOf } from './shard-error';
 import type { ShardId } from '../segment/shard-id';
 import type { BodySink, ShardReader } from '../store/shard-store';
 import type { AnswerFields, Exchange } from './request-connection';
@@ -108,7 +109,8 @@ class Transfer {
     // The caller would take a broken invariant of this node for a failed disk, and go on.
     if (error instanceof AssertionError) throwUncaught(error);
     if (this.failure !== null) return;
-    this.failure = error instanceof StoreError ? error : new StoreError('INTERNAL', {}, error);
+    this.failure =
+      error instanceof StoreError ? error : new StoreError(statusOf(error).code, {}, error);
     this.end();
     this.#endWait(this.failure);
     this.onFailure(this.failure);

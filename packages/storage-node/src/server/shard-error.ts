@@ -1,5 +1,5 @@
 import type { StoreErrorCode } from '@azimuth/common';
-import { StoreError } from '@azimuth/common';
+import { isResourceExhaustion, StoreError } from '@azimuth/common';
 
 const STATUS_OF: Partial<Record<StoreErrorCode, number>> = {
   CHECKSUM_MISMATCH: 400,
@@ -25,6 +25,7 @@ export function statusOf(error: unknown): {
   readonly status: number;
   readonly code: StoreErrorCode;
 } {
+  if (isResourceExhaustion(error)) return { status: 503, code: 'OVERLOADED' };
   if (!(error instanceof StoreError)) return { status: 500, code: 'INTERNAL' };
   return { status: STATUS_OF[error.code] ?? 500, code: error.code };
 }

@@ -1,5 +1,11 @@
 import type { ShardAttributes, ShardListEntry, ShardPage, ShardRange } from '@azimuth/clients';
-import { hasCode, isOutOfSpace, StoreError } from '@azimuth/common';
+import {
+  hasCode,
+  hasSpareDescriptors,
+  isOutOfSpace,
+  isResourceExhaustion,
+  StoreError,
+} from '@azimuth/common';
 import type { Clock, Logger, Random } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
@@ -69,16 +75,17 @@ export interface SegmentStoreOptions {
   readonly ownSegmentAboveBytes: number;
   /** The queue of `disk`, if it has one. The index shares it. */
   readonly queue?: DiskQueue;
+  /** Limit of the cached descriptors of segments. */
+  readonly openFilesMax?: number;
   readonly upkeep?: UpkeepLimits;
   /** True rebuilds the index from all segments. */
   readonly isIndexDamaged?: boolean;
   /** The owner must then close this store, and open a new one with `isIndexDamaged`. */
   readonly onIndexDamaged?: () => void;
-  /** The index ran out of space, and has room now. The owner must open the store again. */
+  /** The index has space and descriptors again. The owner must open the store again. */
   readonly onSpaceFreed?: () => void;
 }
 
-const OPEN_FILES_MAX = 256;
 const IDLE_BUFFER_BYTES_MAX = 34 * 1024 * 1024;
 export const LIST_LIMIT_MAX = 10_000;
 
@@ -136,7 +143,7 @@ export class SegmentStore implements ScrubSource {
       apply: (changes) => this.#applyOrFence(changes),
     });
     this.#health = new DiskHealth(this.diskId, options);
-    this.#table = new SegmentTable(disk, OPEN_FILES_MAX);
+    this.#table = new SegmentTable(disk, options.openFilesMax);
     this.#space = new DiskSpace(disk, this.#health, options.space, () => this.#usedBytes());
     const directorySync = new GroupSync(() => this.#syncDirectory());
     const parts = { disk, table: this.#table, health: this.#health, directorySync };
@@ -161,7 +168,9 @@ export class SegmentStore implements ScrubSource {
    */
   static async open(options: SegmentStoreOptions): Promise<SegmentStore> {
     await options.disk.makeDirectory(SEGMENT_DIRECTORY);
-    await options.disk.syncDirectory('').catch(() => undefined);
+    await options.disk.syncDirectory('').catch((error: unknown) => {
+      if (isResourceExhaustion(error)) throw error;
+    });
     const index = await ShardIndex.open(options.indexBackend, options.queue ?? new DiskQueue());
     try {
       const store = new SegmentStore(options, index);
@@ -344,8 +353,15 @@ export class SegmentStore implements ScrubSource {
     const round = this.#maintenance.then(async () => {
       if (this.#isClosed || this.#isIndexDamaged) return;
       await this.#space.measure();
-      if (this.#health.isReopeningDue(this.#space.hasRoomForIndex)) this.#options.onSpaceFreed?.();
+      if (this.#health.isSuspended) {
+        const canReopen = this.#space.hasRoomForIndex && hasSpareDescriptors();
+        if (this.#health.isReopeningDue(canReopen)) this.#options.onSpaceFreed?.();
+        return;
+      }
       await this.#upkeep?.round().catch((error: unknown) => {
+        // LevelDB keeps such an error, and the scan of the audit has ended early.
+        if (isSystemError(error, 'LEVEL_IO_ERROR') && isResourceExhaustion(error))
+          throw this.#health.suspend(error);
         throw hasCode(error, 'STATE_CORRUPT') ? this.#indexDamaged(error) : error;
       });
     });
@@ -652,7 +668,7 @@ export class SegmentStore implements ScrubSource {
     try {
       await this.#index.apply(changes);
     } catch (error) {
-      if (isOutOfSpace(error)) throw this.#health.suspend(error);
+      if (isOutOfSpace(error) || isResourceExhaustion(error)) throw this.#health.suspend(error);
       if (!hasCode(error, 'STATE_CORRUPT')) throw this.#health.fence('index write failed', error);
       throw this.#indexDamaged(error);
     }
@@ -669,7 +685,7 @@ export class SegmentStore implements ScrubSource {
     try {
       await this.#options.disk.syncDirectory(SEGMENT_DIRECTORY);
     } catch (error) {
-      throw this.#health.fence('directory fsync failed', error);
+      throw this.#health.fenceUnlessExhausted('directory fsync failed', error);
     }
   }
 }
