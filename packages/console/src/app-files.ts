@@ -25,7 +25,11 @@ export class AppFiles {
       return;
     }
     const { zipped, etag } = await getOrAdd(this.#files, path, async () => {
-      const bytes = await readFile(join(DIRECTORY, `${path}.gz`));
+      const bytes = await readFile(join(DIRECTORY, `${path}.gz`)).catch((error: unknown) => {
+        // The failure may be transient, such as EMFILE.
+        this.#files.delete(path);
+        throw error;
+      });
       // The trailer of gzip has the checksum and the length.
       return { zipped: bytes, etag: `W/"${bytes.subarray(-8).toString('hex')}"` };
     });

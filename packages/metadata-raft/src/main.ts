@@ -1,6 +1,13 @@
 import { ownProcess, runNode } from '@azimuth/clients';
 import type { NodeRuntime } from '@azimuth/clients';
-import { hasCode, listenHostOf, parseConfig, systemClock } from '@azimuth/common';
+import {
+  hasCode,
+  isResourceExhaustion,
+  listenHostOf,
+  parseConfig,
+  systemClock,
+  waitForDescriptors,
+} from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
 
 import { openFileVolume } from './disk/file-volume';
@@ -14,6 +21,7 @@ import { MetadataNode } from './server/metadata-node';
 import type { MetadataNodeOptions } from './server/metadata-node';
 
 const WAITS_FOR_LEADERS = 'a leader of every Raft group, which takes most of the metadata nodes';
+const REOPEN_PAUSE_MS = 1_000;
 
 /** Runs a metadata node until `close` is called. */
 export async function runMetadata(
@@ -26,15 +34,12 @@ export async function runMetadata(
 async function startMetadata(config: MetadataConfig, runtime: NodeRuntime): Promise<object> {
   const { nodeHost, faults, logger, onClose } = runtime;
   let node: MetadataNode | null = null;
-  let isClosing = false;
+  const closing = new AbortController();
 
   const onFatal = (error: unknown): void => {
-    if (isClosing) return;
+    if (closing.signal.aborted) return;
     logger.error({ error }, 'metadata node failed');
-    // Continue after these errors. Damaged data has been marked, so the reopened node rebuilds it.
-    // Data without room was not written. After any other error, end the process before it
-    // acknowledges data that it cannot keep.
-    if (!hasCode(error, 'STATE_CORRUPT', 'LOG_CORRUPT', 'DISK_FULL')) process.exit(1);
+    if (!isRecoverable(error)) process.exit(1);
     setImmediate(() => {
       void restart();
     });
@@ -63,8 +68,7 @@ async function startMetadata(config: MetadataConfig, runtime: NodeRuntime): Prom
       node = null;
       await failed?.close();
       await reserve.waitForRoom();
-      node = await MetadataNode.start(options);
-      logger.warn({}, 'metadata node was opened again');
+      node = await reopen(options, closing.signal);
     } catch (error) {
       logger.error({ error }, 'cannot reopen the metadata node');
       process.exit(1);
@@ -89,9 +93,39 @@ async function startMetadata(config: MetadataConfig, runtime: NodeRuntime): Prom
     config,
   );
   onClose(() => {
-    isClosing = true;
+    closing.abort();
     return admin.close();
   });
   logger.info({ rpcPort: node.rpcPort, adminPort: admin.port }, 'metadata node is running');
   return {};
+}
+
+/**
+ * True when the node may be reopened in this process. Corrupt data has been marked, and is rebuilt.
+ * Data that lacked space, descriptors or memory was not acknowledged. After any other error, the
+ * process must exit before it acknowledges data that it cannot keep.
+ */
+function isRecoverable(error: unknown): boolean {
+  return hasCode(error, 'STATE_CORRUPT', 'LOG_CORRUPT', 'DISK_FULL') || isResourceExhaustion(error);
+}
+
+/** Starts the node as soon as the process has the resources. Null when `signal` aborts first. */
+async function reopen(
+  options: MetadataNodeOptions,
+  signal: AbortSignal,
+): Promise<MetadataNode | null> {
+  const { clock, logger } = options;
+  for (;;) {
+    await waitForDescriptors(clock, signal);
+    if (signal.aborted) return null;
+    try {
+      const node = await MetadataNode.start(options);
+      logger.warn({}, 'metadata node was opened again');
+      return node;
+    } catch (error) {
+      if (!isResourceExhaustion(error)) throw error;
+      logger.error({ error }, 'cannot reopen the metadata node; will retry');
+      await clock.sleep(REOPEN_PAUSE_MS, signal).catch(() => undefined);
+    }
+  }
 }

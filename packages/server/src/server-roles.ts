@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 
 import { createMetadataClient, LocalNodes } from '@azimuth/clients';
 import type { Staleness } from '@azimuth/clients';
-import { StoreError } from '@azimuth/common';
+import { StoreError, waitForDescriptors } from '@azimuth/common';
 import type { Greeting } from '@azimuth/records';
 import type { TlsMaterial } from '@azimuth/rpc';
 
@@ -112,6 +112,7 @@ export class ServerRoles {
       if (isStopped()) return;
       context.logger.info({}, 'restarting all roles');
       await nodes.close();
+      await waitForDescriptors(context.clock, stopped);
       if (this.#staleness !== null) await this.#recover(this.#staleness, stopped);
       if (isStopped()) return;
       [this.#run, this.#staleness] = [new AbortController(), null];

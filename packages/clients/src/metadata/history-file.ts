@@ -4,6 +4,7 @@ import { access, open, readFile, rename, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 
+import { isResourceExhaustion } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 import type { History } from '@azimuth/records';
 
@@ -42,7 +43,8 @@ export class HistoryFile {
   read(): History {
     try {
       return this.#parse(readFileSync(this.#path, 'utf8'));
-    } catch {
+    } catch (error) {
+      if (isResourceExhaustion(error)) throw error;
       return NO_HISTORY;
     }
   }
@@ -72,7 +74,8 @@ export class HistoryFile {
   /** Writes `history` now. Logs a failure, and never rejects. */
   async flush(history: History): Promise<void> {
     while (this.#writing !== null) await this.#writing;
-    if (history.index === 0 || isDeepStrictEqual(history, this.#written)) return;
+    const isStored = this.durable === this.#written && isDeepStrictEqual(history, this.#written);
+    if (history.index === 0 || isStored) return;
     this.#written = history;
     this.#writtenMs = this.#options.clock.monotonicMs();
     await (this.#writing = this.#write(history));

@@ -423,7 +423,7 @@ export class MetadataDriver implements TransportReceiver {
    */
   async close(): Promise<void> {
     if (this.#state === 'closed') return;
-    const wasFailed = this.#state === 'failed';
+    const wasFailed = this.#state !== 'running';
     this.#state = 'closed';
     this.#ticker.stop();
     await this.#options.transport.close();

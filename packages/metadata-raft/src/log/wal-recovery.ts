@@ -57,7 +57,10 @@ export async function scanWal(
   const files: LogFile[] = [];
   for (const number of numbers) {
     const name = segmentName(state.epoch, number);
-    const file = await disk.open(name);
+    const file = await disk.open(name).catch(async (error: unknown) => {
+      await Promise.allSettled(files.map((each) => each.close()));
+      throw error;
+    });
     files.push(file);
     scanner.scan({ number, name, file, endOffset: file.sizeBytes, liveEntries: 0 });
   }

@@ -1,4 +1,4 @@
-import { assert, hasCode, StoreError } from '@azimuth/common';
+import { assert, hasCode, isResourceExhaustion, StoreError } from '@azimuth/common';
 
 import type { ConfigurationRecord, Entry, LogIndex, LogPosition, Term } from '../core/message';
 import type { HardState } from '../core/ready';
@@ -119,9 +119,14 @@ export class Wal {
       return { wal: await Wal.#create(options), condition: 'created' };
     const { storage, state } = await StateStorage.load(options.disk);
     const wal = new Wal(options, storage, state);
-    const scan = await wal.#load(state);
-    await wal.#repair(state, scan);
-    return { wal, condition: scan.condition };
+    try {
+      const scan = await wal.#load(state);
+      await wal.#repair(state, scan);
+      return { wal, condition: scan.condition };
+    } catch (error) {
+      await wal.abandon().catch(() => undefined);
+      throw error;
+    }
   }
 
   /**
@@ -236,8 +241,11 @@ export class Wal {
     const reasons = results.flatMap((result) =>
       result.status === 'rejected' ? [result.reason as Error] : [],
     );
-    // Report another failure before DISK_FULL, because more room would not solve it.
-    const reason = reasons.find((one) => !hasCode(one, 'DISK_FULL')) ?? reasons[0];
+    // Report the gravest failure, because the remedy for a lesser one would not solve it.
+    const reason =
+      reasons.find((one) => !hasCode(one, 'DISK_FULL') && !isResourceExhaustion(one)) ??
+      reasons.find(isResourceExhaustion) ??
+      reasons[0];
     if (reason !== undefined) throw reason;
     if (!isCompacted) return;
     // Replace a damaged segment now, so that it can be deleted.

@@ -2,8 +2,8 @@ import { join } from 'node:path';
 
 import { createMetadataClient, NO_HISTORY } from '@azimuth/clients';
 import type { MetadataAdministration, NodeRuntime } from '@azimuth/clients';
-import { CrashLoopDetector, required, ThreadLoad } from '@azimuth/common';
-import type { MetadataPeer, StoreError } from '@azimuth/common';
+import { CrashLoopDetector, required, startService, ThreadLoad } from '@azimuth/common';
+import type { MetadataPeer, OnClose, StoreError } from '@azimuth/common';
 import { currentHostOf, indexGroupNames } from '@azimuth/placement';
 import type { ClusterSettings } from '@azimuth/placement';
 import { metadataService } from '@azimuth/proto';
@@ -79,8 +79,8 @@ export interface MetadataNodeOptions extends MetadataConfig, NodeRuntime {
   /** The reserve of the volume with `dataDirectory`. */
   readonly reserve: VolumeReserve;
   /**
-   * Called at most once, when the node must stop. After STATE_CORRUPT, LOG_CORRUPT or DISK_FULL, a
-   * new node can be started over the same directory.
+   * Called at most once, when the node must stop. After STATE_CORRUPT, LOG_CORRUPT, DISK_FULL or
+   * resource exhaustion, a new node can be started over the same directory.
    */
   readonly onFatal: (error: unknown) => void;
 }
@@ -253,15 +253,22 @@ export class MetadataNode {
     });
   }
 
+  /** A failed startup releases its locks and files, so that the process may try again. */
   static start(options: MetadataNodeOptions): Promise<MetadataNode> {
     const starts = new CrashLoopDetector(join(options.dataDirectory, 'state.starts'), options);
-    return starts.guard((isCrashLoop) => MetadataNode.#open(options, starts, isCrashLoop));
+    return starts.guard(async (isCrashLoop) => {
+      const { node } = await startService(async (onFailure) => ({
+        node: await MetadataNode.#open(options, starts, isCrashLoop, onFailure),
+      }));
+      return node;
+    });
   }
 
   static async #open(
     options: MetadataNodeOptions,
     starts: CrashLoopDetector,
     isStateSuspected: boolean,
+    onFailure: OnClose,
   ): Promise<MetadataNode> {
     const { dataDirectory } = options;
     requireOwnStates(dataDirectory);
@@ -272,12 +279,14 @@ export class MetadataNode {
       'root',
       (records, counters) => new RootCommandSet(records, counters),
     );
-    const book = new PeerBook(dataDirectory, options.peers);
     let node: MetadataNode | null = null;
+    onFailure(() => (node === null ? root.close().catch(() => undefined) : node.#closeState()));
+    const book = new PeerBook(dataDirectory, options.peers);
     const gate = gateOf(() => required(node, 'node').#history);
     const onUnreachable = (peer: Address): void => options.local.nodes.onUnreachable(peer);
     const transport = createRpcTransport({ ...options, gate, onUnreachable, peers: book.peers });
     const client = createMetadataClient({ ...options, peers: book.peers });
+    onFailure(() => Promise.all([transport.close(), client.close()]));
     const disk = await openNodeDisk(join(dataDirectory, 'log'), options);
     const driver = new MetadataDriver({
       ...options,
@@ -308,6 +317,7 @@ export class MetadataNode {
       },
       onFatal: (error) => node?.fail(error),
     });
+    onFailure(() => driver.close());
     const network = { book, transport, client };
     node = new MetadataNode(options, driver, network, root, starts);
     await driver.start();
@@ -334,7 +344,7 @@ export class MetadataNode {
     this.#controller.start();
     this.guard.start();
     this.#reconciler.start();
-    this.#followPeers();
+    this.#failOnError(() => this.#followPeers());
     const { incarnation } = this.#driver;
     // With `rejoin`, an operator lets the node keep its name although its log was lost.
     const isRejoining = this.#options.whenEmpty === 'rejoin';
@@ -410,7 +420,8 @@ export class MetadataNode {
     await Promise.allSettled(closings);
     try {
       await Promise.all(closings);
-      markStateClosed(dataDirectory);
+      // After a failed startup, some states may not have been recovered yet.
+      if (this.#server !== null) markStateClosed(dataDirectory);
     } catch (error) {
       logger.warn({ error }, 'state could not be made durable; the next start rebuilds it');
     }
@@ -463,7 +474,17 @@ export class MetadataNode {
     const isNews = members.some(({ nodeId }) => !book.peers.some((peer) => peer.nodeId === nodeId));
     const isNewer = mapVersion > this.root.commands.state.counters.mapVersion;
     if (this.#closed.signal.aborted || !isNews || !isNewer) return;
-    if (book.learn(members, mapVersion, this.root.voters)) transport.setPeers(book.peers);
+    this.#failOnError(() => {
+      if (book.learn(members, mapVersion, this.root.voters)) transport.setPeers(book.peers);
+    });
+  }
+
+  #failOnError(write: () => void): void {
+    try {
+      write();
+    } catch (error) {
+      this.fail(error);
+    }
   }
 
   #serviceRegistration(): Registration {

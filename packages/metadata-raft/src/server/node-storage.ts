@@ -5,6 +5,7 @@ import { basename, dirname, join, relative } from 'node:path';
 import type { NodeRuntime } from '@azimuth/clients';
 import {
   invalidArgument,
+  isResourceExhaustion,
   makeSetAside,
   ReserveFile,
   StoreError,
@@ -21,6 +22,7 @@ import type { LogDisk } from '../disk/log-disk';
 import type { VolumeReserve } from '../disk/volume-reserve';
 import { STATE_FILE_NAME } from '../log/state-storage';
 import { SnapshotStore } from '../snapshot/snapshot-store';
+import type { KeyValueStore } from '../state-machine/engine/key-value-store';
 import {
   LevelKeyValueStore,
   markStoreDamaged,
@@ -186,7 +188,7 @@ export async function openSnapshotDisk(
   try {
     await disk.link(join(stateDirectory(dataDirectory, group), 'store', 'CURRENT'), LINK_TEST);
   } catch (error) {
-    if (error instanceof StoreError) throw error;
+    if (error instanceof StoreError || isResourceExhaustion(error)) throw error;
     throw invalidArgument(
       `cannot make hard links in ${dataDirectory}: ${String((error as NodeJS.ErrnoException).code)}`,
       'put all of this directory on one file system that has them, such as ext4 or XFS',
@@ -227,18 +229,22 @@ export async function openMachine<T extends CommandSet>(
     logger.warn({ group, reason }, 'the state is rebuilt from snapshot and log');
   };
   const directory = stateDirectory(dataDirectory, group);
-  if (group === 'root') {
-    const level = await LevelKeyValueStore.open(directory, onDiscard, {
-      minBytes: WRITE_BUFFER_BYTES_MIN,
-    });
-    return GroupStateMachine.open(level, create, scrubPeriodMs);
+  const isRoot = group === 'root';
+  const limits = isRoot
+    ? { minBytes: WRITE_BUFFER_BYTES_MIN }
+    : writeBufferOf(options, directory, indexGroups);
+  let store: KeyValueStore = await LevelKeyValueStore.open(directory, onDiscard, limits);
+  try {
+    if (!isRoot) {
+      await labelDirectory(directory, group);
+      const disk = await openNodeDisk(join(dataDirectory, 'values', group), options);
+      store = await SeparatedStore.open({ base: store, disk });
+    }
+    return await GroupStateMachine.open(store, create, scrubPeriodMs);
+  } catch (error) {
+    await store.close().catch(() => undefined);
+    throw error;
   }
-  const limits = writeBufferOf(options, directory, indexGroups);
-  const level = await LevelKeyValueStore.open(directory, onDiscard, limits);
-  await labelDirectory(directory, group);
-  const disk = await openNodeDisk(join(dataDirectory, 'values', group), options);
-  const store = await SeparatedStore.open({ base: level, disk });
-  return GroupStateMachine.open(store, create, scrubPeriodMs);
 }
 
 /**

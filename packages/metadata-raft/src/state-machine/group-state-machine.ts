@@ -1,4 +1,12 @@
-import { assert, hasCode, required, requireFormat, StoreError, sumOf } from '@azimuth/common';
+import {
+  assert,
+  hasCode,
+  isResourceExhaustion,
+  required,
+  requireFormat,
+  StoreError,
+  sumOf,
+} from '@azimuth/common';
 import { decodeRecord, encodeRecord, RECOVER, serialOf } from '@azimuth/records';
 import type {
   Command,
@@ -271,7 +279,8 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
           this.#enter(entry, decoded);
           answers.push(decoded && this.#applyCommand(entry, decoded, refusals.get(index)));
         } catch (error) {
-          throw hasCode(error, 'STATE_CORRUPT') ? error : new EntryThrew(entry, error);
+          const isLocalFault = hasCode(error, 'STATE_CORRUPT') || isResourceExhaustion(error);
+          throw isLocalFault ? error : new EntryThrew(entry, error);
         }
         if (index % ENTRIES_PER_DIGEST === 0) this.#noteDigest(index);
         if (this.#isSplitAt(index)) break;

@@ -66,6 +66,12 @@ describe('A3: an entry that throws leaves nothing behind', () => {
     expect(told).toEqual(expected.map((isOk, at) => [at + 1, isOk]));
   });
 
+  it('does not blame the entry when the process has run out of descriptors', async () => {
+    const error = new Error('IO error: /state/000005.ldb: Too many open files');
+    const { machine } = await replicaThrowing(error);
+    await expect(machine.apply(ENTRIES)).rejects.toBe(error);
+  });
+
   it('stops before bytes that are no entry', async () => {
     const { machine } = await IndexDriver.open();
     await expect(

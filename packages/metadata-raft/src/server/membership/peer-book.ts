@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { SettingsPrecedence } from '@azimuth/clients';
-import { writeDurably } from '@azimuth/common';
+import { isResourceExhaustion, writeDurably } from '@azimuth/common';
 import type { MetadataNodeEntry } from '@azimuth/records';
 
 import type { RaftPeer } from '../../transport/rpc-transport';
@@ -101,7 +101,8 @@ function readKept(path: string): Kept {
   try {
     const { index, peers } = JSON.parse(readFileSync(path, 'utf8')) as Kept;
     return { index, peers: [...peers] };
-  } catch {
+  } catch (error) {
+    if (isResourceExhaustion(error)) throw error;
     return { index: 0, peers: [] };
   }
 }

@@ -1,4 +1,10 @@
-import { FairSemaphore, hasCode, StoreError, untilBeatMs } from '@azimuth/common';
+import {
+  FairSemaphore,
+  hasCode,
+  isResourceExhaustion,
+  StoreError,
+  untilBeatMs,
+} from '@azimuth/common';
 import type { Clock, Logger, ThreadLoad } from '@azimuth/common';
 import { INDEX_GROUPS_MAX } from '@azimuth/placement';
 import { decodeRecord, decodeRequest, encodeRecord } from '@azimuth/records';
@@ -497,7 +503,8 @@ export class SessionService {
       return encodeRecord({ ok: false, code, detail } satisfies SessionResponse);
     }
     this.#options.logger.error({ error }, 'request failed with an internal error');
-    return encodeRecord({ ok: false, code: 'INTERNAL', detail: {} } satisfies SessionResponse);
+    const code = isResourceExhaustion(error) ? 'UNAVAILABLE' : 'INTERNAL';
+    return encodeRecord({ ok: false, code, detail: {} } satisfies SessionResponse);
   }
 }
 

@@ -7,7 +7,9 @@ import {
   hasCode,
   isLevelCorruption,
   isOutOfSpace,
+  isResourceExhaustion,
   openLevel,
+  readLevelPage,
   StoreError,
   syncDirectory,
   syncLevel,
@@ -83,7 +85,7 @@ export class LevelKeyValueStore implements KeyValueStore {
       database = await openDatabase(directory, limits);
     } catch (error) {
       // The store may be intact.
-      if (hasCode(error, 'DISK_FULL', 'UNAVAILABLE')) throw error;
+      if (hasCode(error, 'DISK_FULL', 'UNAVAILABLE') || isResourceExhaustion(error)) throw error;
       onDiscard(String((error as Error & { cause?: unknown }).cause ?? error));
       await removeStore(directory);
       database = await openDatabase(directory, limits);
@@ -101,7 +103,7 @@ export class LevelKeyValueStore implements KeyValueStore {
         await this.#replace(draft);
       } catch (error) {
         await this.clear();
-        if (hasCode(error, 'DISK_FULL')) throw error;
+        if (hasCode(error, 'DISK_FULL') || isResourceExhaustion(error)) throw error;
         throw new StoreError('STATE_CORRUPT', { store: 'level' }, error);
       }
     },
@@ -118,11 +120,11 @@ export class LevelKeyValueStore implements KeyValueStore {
     const database = this.#database;
     const snapshot = database.snapshot();
     const options = { snapshot, fillCache: false, highWaterMarkBytes: RANGE_CACHE_BYTES };
-    const iterator = database.iterator(options);
     try {
-      for (;;) {
-        const pairs = await iterator.nextv(RECORDS_PER_CHECK);
+      for (let start = {}; ;) {
+        const pairs = await readLevelPage(database, { ...options, ...start }, RECORDS_PER_CHECK);
         if (pairs.length === 0) return;
+        start = { gt: pairs.at(-1)?.[0] };
         const found = await database.getMany(
           pairs.map(([key]) => key),
           options,
@@ -134,7 +136,6 @@ export class LevelKeyValueStore implements KeyValueStore {
           });
       }
     } finally {
-      await iterator.close();
       await snapshot.close();
     }
   }
@@ -158,12 +159,19 @@ export class LevelKeyValueStore implements KeyValueStore {
   }
 
   range({ from, to }: KeyRange): RangeReader {
-    const options = { gte: from, lt: to, highWaterMarkBytes: RANGE_CACHE_BYTES };
-    const iterator = this.#database.iterator<Buffer, Buffer>({ ...options, ...BUFFER_ENCODING });
+    const database = this.#database;
+    const snapshot = database.snapshot();
+    let start: object = { gte: from };
     return {
-      next: (limit) => iterator.nextv(limit).catch(rethrow),
-      seek: (target) => iterator.seek(target),
-      close: () => iterator.close(),
+      next: async (limit) => {
+        const options = { ...start, lt: to, snapshot, highWaterMarkBytes: RANGE_CACHE_BYTES };
+        const page = await readLevelPage(database, options, limit).catch(rethrow);
+        const [last] = page.at(-1) ?? [];
+        if (last !== undefined) start = { gt: last };
+        return page;
+      },
+      seek: (target) => void (start = { gte: target }),
+      close: () => snapshot.close(),
     };
   }
 
@@ -202,12 +210,18 @@ export class LevelKeyValueStore implements KeyValueStore {
 
   markDamaged(): void {
     this.#isDamaged = true;
-    markStoreDamaged(this.#directory);
+    try {
+      markStoreDamaged(this.#directory);
+    } catch (error) {
+      // `close` tries again. If that fails too, the store counts as not closed, and is rebuilt.
+      if (!isResourceExhaustion(error)) throw error;
+    }
   }
 
   async close(): Promise<void> {
     try {
-      if (!this.#isDamaged) await syncLevel(this.#database);
+      if (this.#isDamaged) markStoreDamaged(this.#directory);
+      else await syncLevel(this.#database);
     } catch (error) {
       throw namedFailure(error);
     } finally {
@@ -259,10 +273,16 @@ async function openDatabase(
     cacheSize: CACHE_BYTES,
     compression: true,
   };
-  await openLevel(database, options).catch(rethrow);
-  syncDirectory(storeDirectory);
-  syncDirectory(directory);
-  syncDirectory(dirname(directory));
+  try {
+    await openLevel(database, options);
+    syncDirectory(storeDirectory);
+    syncDirectory(directory);
+    syncDirectory(dirname(directory));
+  } catch (error) {
+    // Its lock would keep the next attempt out.
+    await database.close();
+    rethrow(error);
+  }
   return database;
 }
 

@@ -90,7 +90,12 @@ export class SeparatedStore implements KeyValueStore {
   static async open(options: SeparatedStoreOptions): Promise<SeparatedStore> {
     const files = await ValueFiles.open(options.disk, options.fileBytesMax);
     const store = new SeparatedStore(options, files);
-    if (!(await store.#load())) await store.clear();
+    try {
+      if (!(await store.#load())) await store.clear();
+    } catch (error) {
+      await files.close().catch(() => undefined);
+      throw error;
+    }
     return store;
   }
 

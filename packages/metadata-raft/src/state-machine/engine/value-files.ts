@@ -68,7 +68,11 @@ export class ValueFiles {
     const files = new Map<number, ValueFile>();
     const numbers = (await disk.list()).map(parseName).filter((number) => number !== null);
     for (const number of numbers.sort((a, b) => a - b)) {
-      files.set(number, newFile(number, await disk.open(fileName(number))));
+      const opened = await disk.open(fileName(number)).catch(async (error: unknown) => {
+        await Promise.allSettled(Array.from(files.values(), ({ file }) => file.close()));
+        throw error;
+      });
+      files.set(number, newFile(number, opened));
     }
     return new ValueFiles(disk, fileBytesMax, files);
   }
