@@ -1,9 +1,12 @@
 import type { Http2Session } from 'node:http2';
+import { createServer } from 'node:net';
 
 import {
   assert,
-  bindableHost,
   formatAddress,
+  listenAlone,
+  PreAuthConnections,
+  preAuthLimit,
   required,
   StoreError,
   systemClock,
@@ -79,26 +82,30 @@ export async function startRpcServer(
   const server = new Server(SERVER_CHANNEL_OPTIONS);
   let closing: Promise<void> | undefined;
   const sessions = new Set<Http2Session>();
+  const preAuth = new PreAuthConnections(preAuthLimit('control'), systemClock);
   const admit = (call: AnyCall, roles: readonly Role[]): StoreError | null => {
     const session = sessionOf(call);
     if (session !== undefined && !sessions.has(session)) {
       sessions.add(session.once('close', () => sessions.delete(session)));
+      if (!session.destroyed) preAuth.release(session.socket);
     }
     if (closing === undefined) return admitCall(call, roles, options);
-    // grpc-js keeps a connection whose TLS handshake ends after the shutdown. The peer would use it
-    // for ever, and never reach the next server on this port. Node is still reading from it now.
+    // The peer must reconnect to reach the next server on this port. Node is still reading now.
     setImmediate(() => session?.destroy());
     return new StoreError('UNAVAILABLE', { reason: 'the server is closed' });
   };
   for (const registration of registrations) {
     server.addService(registration.service, guardAll(registration, admit));
   }
-  const address = formatAddress({ host: await bindableHost(options.host), port: options.port });
-  const port = await new Promise<number>((resolve, reject) => {
-    server.bindAsync(address, new MutualTlsServerCredentials(options.tls), (error, bound) => {
-      if (error === null) resolve(bound);
-      else reject(new StoreError('UNAVAILABLE', { reason: `cannot listen on ${address}` }, error));
-    });
+  // With its own listener, grpc-js would accept any number of connections that never authenticate.
+  const injector = server.createConnectionInjector(new MutualTlsServerCredentials(options.tls));
+  const listener = createServer((socket) => {
+    preAuth.add(socket);
+    injector.injectConnection(socket);
+  });
+  const port = await listenAlone(listener, options).catch((error: unknown) => {
+    const address = formatAddress(options);
+    throw new StoreError('UNAVAILABLE', { reason: `cannot listen on ${address}` }, error);
   });
   return {
     port,
@@ -110,7 +117,8 @@ export async function startRpcServer(
           for (const session of sessions) session.destroy();
           resolve();
         });
-        server.tryShutdown(() => {
+        preAuth.close();
+        listener.close(() => {
           cancel();
           resolve();
         });

@@ -3,8 +3,10 @@ import type { RequestListener, Server } from 'node:http';
 
 import type { Registry } from 'prom-client';
 
+import { systemClock } from '../clock';
 import { lookUp } from '../dictionary';
 import { dropHttpConnection } from '../http/drop-http-connection';
+import { PreAuthConnections, preAuthLimit } from '../limits/pre-auth-connections';
 import { listenOn, portOf } from './listen';
 
 /** What a process answers on its admin port. */
@@ -36,7 +38,10 @@ export async function startAdminServer(
     '/readyz': () => endpoints.whyNotReady(),
     ...endpoints.conditions,
   };
+  // Nobody authenticates on this port, so all its connections count.
+  const connections = new PreAuthConnections(preAuthLimit('control'), systemClock);
   const serve: RequestListener = (request, response) => {
+    if (!request.socket.destroyed) connections.renew(request.socket);
     const path = request.url?.split('?')[0] ?? '/';
     const document = lookUp(endpoints.documents, path);
     const condition = lookUp(conditions, path);
@@ -65,6 +70,7 @@ export async function startAdminServer(
   };
   // Node would itself answer requests without a host or with an unknown expectation, of any number.
   const server = createServer({ requireHostHeader: false }, serve).on('checkExpectation', serve);
+  server.on('connection', (socket) => connections.add(socket));
   await listenOn(server, listen);
   return { port: portOf(server), close: () => closeServer(server) };
 }

@@ -1,4 +1,3 @@
-import { createServer } from 'node:net';
 import type { AddressInfo, ListenOptions, Server } from 'node:net';
 
 /** The listen address that stands for all IPv6 and IPv4 addresses of the machine. */
@@ -13,16 +12,6 @@ export function listenOn(server: Server, { host, port, path }: ListenOptions): P
     server.on('error', reject);
     server.listen(path === undefined ? address : { path }, resolve);
   });
-}
-
-/** Returns the host that {@link listenOn} would bind, for a library that opens its own socket. */
-export async function bindableHost(host: string): Promise<string> {
-  if (host !== ALL_ADDRESSES) return host;
-  const probe = createServer();
-  await listenOn(probe, { host, port: 0 });
-  const { address } = probe.address() as AddressInfo;
-  probe.close();
-  return address;
 }
 
 /** The port of a server that listens. */

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 
-import { offAbort, onAbort, StoreError, WaitingRoom } from '@azimuth/common';
+import { offAbort, onAbort, preAuthLimit, StoreError, WaitingRoom } from '@azimuth/common';
 import type { DiskGroup, DiskMethod } from '@azimuth/storage-node';
 
 import type { Worker } from './worker';
@@ -8,7 +8,7 @@ import { WorkerPool } from './worker-pool';
 import type { WorkerPoolOptions } from './worker-pool';
 
 /** For the connections that have not named their disk yet. */
-const UNNAMED = { placesMax: 1_024, stayMsMax: 10_000 };
+const UNNAMED_TIMEOUT_MS = 10_000;
 
 let lastCallId = 0;
 
@@ -18,7 +18,11 @@ export async function openDisksInWorkers(
   bulkPort: number,
 ): Promise<DiskGroup> {
   const { joinDiskCalls, readDiskId } = await import('@azimuth/storage-node');
-  const unnamed = new WaitingRoom({ ...UNNAMED, clock: options.clock });
+  const unnamed = new WaitingRoom({
+    placesMax: preAuthLimit('shards'),
+    stayMsMax: UNNAMED_TIMEOUT_MS,
+    clock: options.clock,
+  });
   const route = async (accepted: Socket): Promise<void> => {
     if (pool.workers.some(({ health }) => health === null)) {
       accepted.destroy();

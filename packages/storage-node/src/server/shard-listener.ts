@@ -3,7 +3,14 @@ import type { Server, Socket } from 'node:net';
 import { createServer as createSecureServer } from 'node:tls';
 
 import type { InPlaceReader } from '@azimuth/clients';
-import { BEAT_MS, listenAlone, untilBeatMs, WaitingRoom } from '@azimuth/common';
+import {
+  BEAT_MS,
+  listenAlone,
+  PreAuthConnections,
+  preAuthLimit,
+  untilBeatMs,
+  WaitingRoom,
+} from '@azimuth/common';
 import type { BulkMode, Clock, Listen } from '@azimuth/common';
 import { identityOfCertificate } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
@@ -32,7 +39,7 @@ const HANDSHAKE_TIMEOUT_MS = 10_000;
  */
 const CONNECTIONS_MAX = 4096;
 /** For those that have not sent a valid request yet. Their own deadlines end them sooner. */
-const STRANGERS = { placesMax: CONNECTIONS_MAX / 4, stayMsMax: 3_600_000 };
+const STRANGER_TIMEOUT_MS = 3_600_000;
 
 /** Accepts connections of the shard protocol and closes those that make no progress. */
 export class ShardListener {
@@ -48,7 +55,11 @@ export class ShardListener {
 
   private constructor(options: ShardListenerOptions) {
     this.#options = options;
-    this.#strangers = new WaitingRoom({ ...STRANGERS, clock: options.clock });
+    this.#strangers = new WaitingRoom({
+      placesMax: preAuthLimit('shards'),
+      stayMsMax: STRANGER_TIMEOUT_MS,
+      clock: options.clock,
+    });
     this.#server = options.mode === 'secure' ? this.#secureServer() : this.#plainServer();
     this.#server.on('connection', (socket) => {
       // Ignore errors of a socket that does not belong to a connection yet.
@@ -89,7 +100,8 @@ export class ShardListener {
   }
 
   #secureServer(): Server {
-    const { tls } = this.#options;
+    const { tls, clock } = this.#options;
+    const handshakes = new PreAuthConnections(preAuthLimit('shards'), clock);
     const server = createSecureServer(
       {
         ca: tls.caPem,
@@ -101,11 +113,13 @@ export class ShardListener {
         handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
       },
       (socket) => {
+        handshakes.release(socket);
         // Read the certificate once: it cannot change during a connection.
         const identity = identityOfCertificate(socket.getPeerCertificate());
         this.#open(socket, { identity }, () => ({ socket, isInPlace: false }));
       },
     );
+    server.on('connection', (socket: Socket) => handshakes.add(socket));
     server.on('tlsClientError', (_error, socket) => socket.destroy());
     return server;
   }

@@ -1,0 +1,68 @@
+import type { Socket } from 'node:net';
+
+import type { Clock } from '../clock';
+import { descriptorLimit } from '../process/usable-machine';
+import { WaitingRoom } from './waiting-room';
+
+/** A server has three control ports and one shard port, to which peers connect in bursts. */
+const DESCRIPTOR_SHARE = { control: 1 / 64, shards: 1 / 16 };
+const CONNECTIONS = { min: 16, max: 1_024 };
+const TIMEOUT_MS = 60_000;
+
+/** How many unauthenticated connections an internal port may hold. */
+export function preAuthLimit(
+  port: keyof typeof DESCRIPTOR_SHARE,
+  descriptors = descriptorLimit(),
+): number {
+  const share = Math.floor(DESCRIPTOR_SHARE[port] * descriptors);
+  return Math.max(CONNECTIONS.min, Math.min(CONNECTIONS.max, share));
+}
+
+/**
+ * Bounds the unauthenticated connections of a port, in number and in time. Above the limit, the
+ * address with the most connections loses its oldest, so a flood cannot lock out a peer.
+ */
+export class PreAuthConnections {
+  readonly #queue: WaitingRoom;
+  /** By endpoints, because Node does not link a TLS socket to the TCP socket below it. */
+  readonly #releases = new Map<string, () => void>();
+
+  constructor(limit: number, clock: Clock) {
+    this.#queue = new WaitingRoom({ placesMax: limit, stayMsMax: TIMEOUT_MS, clock });
+  }
+
+  /** Counts a socket that was just accepted, until it closes or is released. */
+  add(socket: Socket): void {
+    const key = endpointsOf(socket);
+    socket.once('close', () => this.#release(key));
+    this.renew(socket);
+  }
+
+  /** Treats an added socket as the newest one, and restarts its timeout. */
+  renew(socket: Socket): void {
+    this.release(socket);
+    this.#releases.set(
+      endpointsOf(socket),
+      this.#queue.enter(() => socket.destroy(), socket.remoteAddress),
+    );
+  }
+
+  /** Stops counting an authenticated connection. Also takes the TLS socket that wraps it. */
+  release(socket: Socket): void {
+    this.#release(endpointsOf(socket));
+  }
+
+  /** Closes all connections that are still counted. */
+  close(): void {
+    this.#queue.clear();
+  }
+
+  #release(key: string): void {
+    this.#releases.get(key)?.();
+    this.#releases.delete(key);
+  }
+}
+
+function endpointsOf({ localAddress, remoteAddress, remotePort }: Socket): string {
+  return [localAddress, remoteAddress, remotePort].join();
+}
