@@ -179,7 +179,16 @@ async function missingMounts(drill: Drill): Promise<void> {
   for (const zone of pair) {
     const undo = site.replace(zone, part, null);
     const command = `declare-lost ${site.path(zone, part)} `;
-    await assert.rejects(site.start(zone, ZONES), (error) => String(error).includes(command));
+    if (part === 'disk') {
+      // It may lack a quorum, and so never get ready.
+      const started = site.start(zone, ZONES).catch(() => undefined);
+      await site.waitForLog(zone, 'cannot open a disk; it is down');
+      await site.stop(zone);
+      await started;
+      assert.ok(!existsSync(join(site.path(zone, part), 'disk.json')));
+    } else {
+      await assert.rejects(site.start(zone, ZONES), (error) => String(error).includes(command));
+    }
     undo();
   }
   await site.startAll([...new Set([...stopped, ...pair])]);

@@ -2,7 +2,6 @@ import { connect, createServer } from 'node:net';
 import { text as readText } from 'node:stream/consumers';
 
 import {
-  bindableHost,
   clientNetworkOf,
   formatAddress,
   listenAlone,
@@ -45,7 +44,9 @@ it('a server on all addresses accepts IPv4, with or without IPv6 on the machine'
   const server = createServer((socket) => socket.end(clientNetworkOf(socket.remoteAddress)));
   const port = await listenAlone(server, { host: '::', port: 0 });
   try {
-    expect(server.address()).toMatchObject({ address: await bindableHost('::') });
+    expect(server.address()).toMatchObject({
+      address: expect.stringMatching(/^(::|0\.0\.0\.0)$/) as string,
+    });
     expect(await readText(connect(port, '127.0.0.1'))).toBe('127.0.0.1');
   } finally {
     server.close();

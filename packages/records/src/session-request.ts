@@ -55,6 +55,8 @@ const heartbeat = z.object({
   nodeId: text,
   incarnation: text,
   disks: z.array(diskStatistics).max(1_000),
+  /** The directories of the disks that are down. Some have not opened, and so have no id. */
+  downPaths: z.array(z.string().max(4_096)).max(1_000).optional(),
   /** The last heartbeat of a process. The leader answers when it has acted on it. */
   isStopping: z.boolean().optional(),
 });

@@ -28,6 +28,7 @@ import {
   requireDataDirectory,
   requireOwnDisks,
   requireRead,
+  withUnmounted,
 } from './server-disks';
 import { ServerRoles } from './server-roles';
 import { readState, StateFile } from './server-state';
@@ -66,7 +67,8 @@ export async function runServer(
   // The replica of `root` checks this too, but only after it has replayed a part of its log.
   const { requireApplyVersion } = await import('@azimuth/metadata-raft');
   requireApplyVersion(readState(config.data)?.applyVersion);
-  const disks = await readDisks(diskPaths(config));
+  const paths = diskPaths(config);
+  const disks = withUnmounted(await readDisks(paths), paths, readState(config.data));
   // Without a cluster, a disk that cannot be read may be the only proof that there was one.
   if (disks.unread.size > 0 && readState(config.data)?.cluster == null) requireRead(disks);
   requireDataDirectory(config.data, disks.found);

@@ -18,7 +18,7 @@ export function diskPaths({ data, disks, roles }: ServerConfig): readonly string
 
 export interface ServerDisks {
   readonly found: readonly FoundDisk[];
-  /** The errors of the disks that fail or hang, by absolute path. */
+  /** The errors of the disks that fail, hang or are not mounted, by absolute path. */
   readonly unread: ReadonlyMap<string, unknown>;
 }
 
@@ -69,6 +69,41 @@ export function requireDataDirectory(data: string, [disk]: readonly FoundDisk[])
 }
 
 /**
+ * Counts the empty mount points of missing disks as unreadable. Such a disk may be dead, or only
+ * not mounted. Either way it is `down`, and its directory is never formatted. Pure.
+ */
+export function withUnmounted(
+  disks: ServerDisks,
+  paths: readonly string[],
+  kept: Pick<ServerState, 'cluster' | 'disks'> | null,
+): ServerDisks {
+  const { found, unread } = disks;
+  if (kept?.cluster == null) return disks;
+  // Without any disk or peer, nothing could expose an old copy of the metadata.
+  if (found.length === 0 && kept.cluster.metadataPeers.length < 2) return disks;
+  const vacant = paths
+    .map((path) => resolve(path))
+    .filter((path) => !found.some((disk) => disk.path === path));
+  const missing = missingDisks(kept.disks, found).map(({ path }) => path);
+  // When disks have changed places, any empty directory may be the mount point of a missing one.
+  const isInPlace =
+    new Set(missing.filter((path) => vacant.includes(path))).size === missing.length;
+  const error = new StoreError('UNAVAILABLE', {
+    reason: 'the directory is empty; check its mount',
+  });
+  const unmounted = (isInPlace ? missing : vacant).map((path) => [path, error] as const);
+  return { found, unread: new Map([...unmounted, ...unread]) };
+}
+
+/** The recorded disks that a survey has not found at any path. */
+export function missingDisks(
+  kept: ServerState['disks'],
+  found: readonly FoundDisk[],
+): ServerState['disks'] {
+  return kept.filter(({ diskId }) => !found.some((disk) => disk.diskId === diskId));
+}
+
+/**
  * Checks that the server has all its disks and no others. A disk is
  * known by its id, so the disks of one server may change places. A disk that cannot be read is not
  * missing: it is down. Pure.
@@ -90,15 +125,14 @@ export function requireOwnDisks(
       'check the mounts and --disks; to be that server again, give its --name and --join',
     );
   }
-  const missing = kept.disks.find(
-    ({ path, diskId }) => !unread.has(path) && !found.some((disk) => disk.diskId === diskId),
-  );
-  if (missing === undefined) return;
+  const absent = missingDisks(kept.disks, found);
+  const missing = absent.find(({ path }) => !unread.has(path));
+  if (missing === undefined || absent.length <= unread.size) return;
   refuseMissing(data, missing.path, `the disk ${missing.diskId} is missing from ${missing.path}`);
 }
 
 /**
- * Returns the disks without which the server must not start, after a change of the map. A disk may
+ * Returns the disks that the server expects at its next startup, after a change of the map. A disk may
  * be missing while an operator is taking it away, but not after that was cancelled. Pure.
  */
 export function requiredDisks(

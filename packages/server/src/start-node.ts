@@ -11,7 +11,7 @@ import { identityOf, tlsOfRole } from './server-certificates';
 import { PORT_OFFSETS } from './server-config';
 import { ownPeer } from './server-context';
 import type { ServerContext } from './server-context';
-import { diskPaths } from './server-disks';
+import { diskPaths, missingDisks } from './server-disks';
 import { startInWorkers } from './workers/start-workers';
 
 /** Starts the node of one role, in this process or in workers. */
@@ -91,6 +91,8 @@ function roleSettings(context: ServerContext, role: NodeRole): object {
   }
 }
 
-function isUsed({ disks }: ServerContext, path: string): boolean {
-  return disks.unread.has(path) || disks.found.some((disk) => disk.path === path);
+function isUsed({ disks: { found, unread }, state }: ServerContext, path: string): boolean {
+  // The roles may restart, so this includes the disks that were formatted since the survey.
+  const known = [...found, ...missingDisks(state.current.disks, found)];
+  return unread.has(path) || known.some((disk) => disk.path === path);
 }

@@ -1,6 +1,6 @@
 import type { ClusterMapDelta } from '@azimuth/records';
 
-import { requiredDisks, requireOwnDisks } from '../src/server-disks';
+import { requiredDisks, requireOwnDisks, withUnmounted } from '../src/server-disks';
 import type { FoundDisk } from '../src/server-disks';
 
 const cluster = { clusterId: 'ours', region: 'r', indexGroups: 1, metadataPeers: [] };
@@ -33,6 +33,37 @@ it('starts with a disk that cannot be read, but not with another that is missing
   const unread = (...paths: string[]) => new Map(paths.map((path) => [path, new Error('EIO')]));
   expect(() => requireOwnDisks(config, kept, [], unread('/m1', '/m2'))).not.toThrow();
   expect(() => requireOwnDisks(config, kept, [], unread('/m1'))).toThrow('d2 is missing');
+});
+
+describe('an empty mount point', () => {
+  /** Returns the paths that are down, and so are not formatted. */
+  function start(paths: string, d1At: string | null, servers = 1): string {
+    const peer = { nodeId: 'n', zone: 'a', host: 'h', port: 1 };
+    const metadataPeers = Array.from({ length: servers }, () => peer);
+    const kept = { name: 'me', cluster: { ...cluster, metadataPeers }, disks };
+    const d1 = { clusterId: 'ours', zone: 'a', nodeId: 'me', diskId: 'd1' };
+    const found = d1At === null ? [] : [{ ...d1, path: d1At }];
+    const { unread } = withUnmounted({ found, unread: new Map() }, paths.split(','), kept);
+    requireOwnDisks({ data: '/data', join: [] }, kept, found, unread);
+    return [...unread.keys()].join();
+  }
+
+  it.each([
+    ['beside a new disk', '/m1,/m2,/new', '/m1', '/m2'],
+    ['after the disks have changed places', '/m1,/m2,/new', '/m2', '/m1,/new'],
+    ['under a new name', '/n1,/n2', '/n1', '/n2'],
+  ])('is down %s', (_, paths, d1At, down) => {
+    expect(start(paths, d1At)).toBe(down);
+  });
+
+  it('stops a server only when it has neither a disk nor a peer', () => {
+    expect(start('/m1,/m2', null, 3)).toBe('/m1,/m2');
+    expect(() => start('/m1,/m2', null)).toThrow('d1 is missing');
+  });
+
+  it('must stay in the list until its disk is declared lost', () => {
+    expect(() => start('/m1', '/m1')).toThrow('declare-lost /m2');
+  });
 });
 
 const delta = { removedGroups: [], removedIntents: [], removedDisks: [] };

@@ -126,11 +126,18 @@ export class NodeMembership {
   }
 
   #report(): NodeHeartbeat {
-    const { node, incarnation } = this.#options;
-    const disks = this.#options
-      .disks()
-      .map(({ diskId, statistics }) => ({ diskId, ...statistics }));
-    return { nodeId: node.nodeId, incarnation: incarnation(), disks };
+    const { node, incarnation, settings } = this.#options;
+    const reports = this.#options.disks();
+    const disks = reports.map(({ diskId, statistics }) => ({ diskId, ...statistics }));
+    const downPaths = settings.diskPaths.filter(
+      (path) => !reports.some((disk) => disk.path === path && disk.statistics.state !== 'down'),
+    );
+    return {
+      nodeId: node.nodeId,
+      incarnation: incarnation(),
+      disks,
+      ...(downPaths.length > 0 && { downPaths }),
+    };
   }
 
   async #run(): Promise<void> {

@@ -12,7 +12,7 @@ import {
 } from '@azimuth/placement';
 import type { ClusterMap, DiskId } from '@azimuth/placement';
 import { countOutboxEntries } from '@azimuth/records';
-import type { IndexQueries, MetadataStatus, RepairRecord } from '@azimuth/records';
+import type { IndexQueries, MetadataStatus, NodeHeartbeat, RepairRecord } from '@azimuth/records';
 
 import {
   groupsLedBy,
@@ -179,6 +179,8 @@ function storageNodes(map: ClusterMap, statuses: readonly MetadataStatus[]) {
     nodeId: node.nodeId,
     zone: node.zone,
     state: node.state,
+    /** The directories of its disks that are down, if it has reported any. */
+    ...downPathsOf(heard.get(node.nodeId)),
     disks: [...map.disks.values()]
       .filter((disk) => disk.nodeId === node.nodeId)
       .map((disk) => {
@@ -203,6 +205,10 @@ function storageNodes(map: ClusterMap, statuses: readonly MetadataStatus[]) {
         };
       }),
   }));
+}
+
+function downPathsOf({ downPaths }: Partial<NodeHeartbeat> = {}): Pick<NodeHeartbeat, 'downPaths'> {
+  return downPaths === undefined ? {} : { downPaths };
 }
 
 function zoneStatuses(

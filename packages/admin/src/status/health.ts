@@ -123,10 +123,20 @@ function outagesOf({ outages, metadata, storage, damagedReplicas }: CheckedStatu
           state === 'full'
             ? 'add disks, or delete objects: their space is free after the grace period, 10 minutes by default'
             : state === 'down'
-              ? `it hangs or does not open: see the log of ${nodeId}, and check its mount`
+              ? downDiskAdvice(nodeId, storage)
               : `replace it, wait for the rebuild, and then run \`azimuth disk remove ${diskId.slice(0, 8)}\``,
       })),
   ];
+}
+
+function downDiskAdvice(nodeId: string, storage: CheckedStatus['storage']): string {
+  const paths = storage.find((node) => node.nodeId === nodeId)?.downPaths ?? [];
+  const mount = paths.length === 0 ? 'its mount' : `the mount of ${paths.join(', ')}`;
+  const command = `azimuth server declare-lost ${paths.length === 1 ? paths.join() : 'PATH'}`;
+  return (
+    `it hangs or does not open: see the log of ${nodeId}, and check ${mount}; if it is dead, ` +
+    `stop that server, run \`${command}\` there, and start it with a new disk or without that path`
+  );
 }
 
 function silenceOf({ nodeId, state }: CheckedStatus['metadata'][number]): Problem {
