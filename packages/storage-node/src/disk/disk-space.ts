@@ -26,6 +26,8 @@ export interface DiskSpaceOptions {
 const RECHECK_AFTER = { bytes: 64 * 1024 * 1024, share: 1 / 32 };
 /** The shares of `lowSpaceBytes` that compaction leaves, and that an index needs to open. */
 const KEPT_SHARE = { byCompaction: 1 / 4, forIndex: 1 / 8 };
+/** A segment and a margin. In a small reserve less, or a disk would be critical before it is full. */
+const CRITICAL_SHARE = { ofSegment: 2, ofReserve: 5 / 8 };
 
 /**
  * Refuses a shard before its first byte when the disk has no room for it. Free space is the last
@@ -66,6 +68,21 @@ export class DiskSpace {
    */
   get spareBytes(): number {
     return this.#freeInFileSystem() - this.#options.lowSpaceBytes * KEPT_SHARE.byCompaction;
+  }
+
+  /** True when so much of the reserve is gone that the copy of a segment will soon not fit. */
+  isCritical(segmentBytesMax: number): boolean {
+    const { ofSegment, ofReserve } = CRITICAL_SHARE;
+    return (
+      this.spareBytes <
+      Math.min(ofSegment * segmentBytesMax, ofReserve * this.#options.lowSpaceBytes)
+    );
+  }
+
+  /** Counts a write that needs no reservation. */
+  async charge(sizeBytes: number): Promise<void> {
+    this.#reservedSinceMeasure += sizeBytes;
+    if (this.#isStale()) await this.measure();
   }
 
   get hasRoomForIndex(): boolean {

@@ -1,4 +1,4 @@
-import { hasCode, mapLimited } from '@azimuth/common';
+import { hasCode, mapLimited, sumOf } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
 import { nullIfUnreadable, readAt } from '../disk/disk';
@@ -11,11 +11,15 @@ import {
   decodeRecordHeader,
   decodeRecordTrailer,
   entryBytes,
+  FOOTER_ENTRY_BYTES,
+  FOOTER_TAIL_BYTES,
   RECORD_HEADER_BYTES,
   saltOfRecordHeader,
+  SEGMENT_HEADER_BYTES,
   trailerOffset,
 } from './segment-format';
 import type { RecordEntry } from './segment-format';
+import { SEGMENT_RECORDS_MAX } from './segment-log';
 import type { SegmentContext, SegmentLog } from './segment-log';
 import { readSegment } from './segment-scan';
 import type { Segment } from './segment-table';
@@ -62,13 +66,20 @@ export function copyBytesOf(
   return bytes === 0 && tombstoneBytes <= segmentBytesMax / 128 ? 0 : bytes + tombstoneBytes;
 }
 
-/** Returns the best segment to compact, or null if none needs it, or has room for its copy. */
+/**
+ * Returns the best segment to compact, or null if none needs it, or has room for its copy.
+ *
+ * @param segments ascending by number
+ * @param canDropTombstones false while a corrupt segment or a file that cannot be removed pins them
+ */
 export function chooseSegment(
   segments: readonly Segment[],
   liveBytes: ReadonlyMap<number, number>,
   segmentBytesMax: number,
-  { fill, spareBytes }: Pick<DiskSpace, 'fill' | 'spareBytes'>,
+  space: Pick<DiskSpace, 'fill' | 'spareBytes' | 'isCritical'>,
+  canDropTombstones: boolean,
 ): Segment | null {
+  const { fill, spareBytes } = space;
   // Without its footer, each copy of a segment of tiny records would seem worth another.
   const keptBytes = ({ number, tombstoneBytes, footerBytes }: Segment): number =>
     (liveBytes.get(number) ?? 0) + tombstoneBytes + footerBytes;
@@ -76,14 +87,29 @@ export function chooseSegment(
     copyBytesOf(segment, liveBytes, segmentBytesMax) <= Math.max(0, spareBytes);
   const sealed = segments.filter((each) => each.kind === 'shared' && each.isSealed && fits(each));
   const pressure = Math.min(1, Math.max(0, (fill - ROOMY.fill) / (FULL.fill - ROOMY.fill)));
-  const liveRatio = ROOMY.liveRatio + pressure * (FULL.liveRatio - ROOMY.liveRatio);
+  // Deletes wait for compaction when space is critical, so then any gain is worth a copy.
+  const liveRatio = space.isCritical(segmentBytesMax)
+    ? 1
+    : ROOMY.liveRatio + pressure * (FULL.liveRatio - ROOMY.liveRatio);
   let [worst, worstRatio]: [Segment | null, number] = [null, liveRatio];
   for (const segment of sealed) {
-    const ratio = keptBytes(segment) / Math.max(1, segment.sizeBytes);
+    const ratio =
+      keptBytes(segment) /
+      Math.max(1, segment.sizeBytes - SEGMENT_HEADER_BYTES - FOOTER_TAIL_BYTES);
     if (ratio < worstRatio) [worst, worstRatio] = [segment, ratio];
   }
   if (worst !== null) return worst;
-  const small = sealed.filter(({ sizeBytes }) => sizeBytes < segmentBytesMax / 8);
+  // Tombstones can go only after the segments before them (C2), so those are rewritten in order.
+  const oldest = segments.find(({ kind }) => kind === 'shared');
+  if (canDropTombstones && pressure > 0 && oldest !== undefined && oldest === sealed[0]) {
+    const tombstoneBytes = sumOf(sealed.map((each) => each.tombstoneBytes));
+    const allBytes = sumOf(segments.map((each) => each.sizeBytes));
+    if (tombstoneBytes > (1 - Math.min(liveRatio, FULL.liveRatio)) * allBytes) return oldest;
+  }
+  const small = sealed.filter(
+    ({ sizeBytes, footerBytes }) =>
+      sizeBytes < segmentBytesMax / 8 && footerBytes / FOOTER_ENTRY_BYTES < SEGMENT_RECORDS_MAX / 8,
+  );
   return small.length >= SMALL_SEGMENTS_MAX ? (small[0] ?? null) : null;
 }
 
@@ -94,9 +120,9 @@ export function chooseSegment(
  *
  * C1 A shard does not change while it is copied. The index entry changes only if it still points to
  *    the copied record.
- * C2 A tombstone is dropped only when no segment holds an older record of any shard, and the
+ * C2 A tombstone is dropped only when no earlier segment holds an older record of any shard, and the
  *    removal of all files of deleted shards is durable. Otherwise a rebuild of the index would
- *    restore the deleted shard.
+ *    restore the deleted shard. A later segment cannot hold it, because dead records are not copied.
  * C3 The segment is removed only after all copies and the changed index are durable. Otherwise an
  *    old index could return after a crash and point to removed records.
  * C4 A record is dead only if the index has a newer record or a tombstone of its shard. If the
@@ -187,8 +213,8 @@ async function moveTombstone(
   const isNeeded =
     hasLeftovers ||
     access.context.table.all().some((other) => {
-      const isOther = other.number !== segment.number && other.kind === 'shared';
-      return isOther && other.minSequence < entry.sequence;
+      const isEarlier = other.number < segment.number && other.kind === 'shared';
+      return isEarlier && other.minSequence < entry.sequence;
     });
   if (!isNeeded) return 'dead';
   await access.take(entryBytes(entry));

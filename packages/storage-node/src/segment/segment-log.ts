@@ -61,6 +61,11 @@ interface OpenSegment {
 }
 
 const BATCH_BYTES_MAX = 8 * 1024 * 1024;
+/**
+ * A segment is also sealed at this many records. A copy of a record takes space in a footer and in
+ * the index too, and for one compaction that must fit into the reserve of a full disk.
+ */
+export const SEGMENT_RECORDS_MAX = 65_536;
 
 /**
  * The shared segment for small records: shards up to `OWN_SEGMENT_ABOVE_BYTES`, tombstones and
@@ -169,7 +174,11 @@ export class SegmentLog {
   }
 
   async #openWithRoom(): Promise<OpenSegment> {
-    if (this.#open !== null && this.#open.segment.sizeBytes < this.#segmentBytesMax) {
+    if (
+      this.#open !== null &&
+      this.#open.segment.sizeBytes < this.#segmentBytesMax &&
+      this.#open.entries.length < SEGMENT_RECORDS_MAX
+    ) {
       return this.#open;
     }
     const full = this.#open;

@@ -276,6 +276,7 @@ export class SegmentStore implements ScrubSource {
       this.#health.requireWritable();
       const location = await this.#locateOrDamaged(id);
       if (location === null && !this.#findings.has(id)) return;
+      if (location?.segmentKind === 'shared') await this.#upkeep?.admitDelete();
       // Without a location, a record may still exist on the disk. The tombstone prevents a rebuild
       // from restoring it.
       const attributes = { ...(location?.attributes ?? NO_ATTRIBUTES), shardSizeBytes: 0 };

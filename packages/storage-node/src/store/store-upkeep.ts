@@ -1,4 +1,4 @@
-import { hasCode, isOutOfSpace } from '@azimuth/common';
+import { hasCode, isOutOfSpace, StoreError } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 
 import { withCopyRoom } from '../disk/copy-room';
@@ -31,6 +31,10 @@ const AUDIT_KEYS = 10_000;
 const PAUSED_ROUNDS_MAX = 16;
 /** About an hour. A read error may have passed by then. */
 export const DAMAGE_ROUNDS = 3_600;
+/** The space that a delete takes: its tombstone, a footer entry, and the changes of the index. */
+const DELETE_BYTES = 512;
+/** What deletes may take of critical space before compaction catches up, as a share of a segment. */
+const DELETE_BURST_SHARE = 1 / 32;
 
 /** The parts of the store that its upkeep needs. */
 export interface UpkeepAccess extends Omit<CompactionAccess, 'index' | 'settle' | 'take'> {
@@ -58,6 +62,10 @@ export class StoreUpkeep {
   #saved = { records: 0, nextNumber: 0 };
   /** The `#circumstances` when compaction last found nothing to do. */
   #tidyAt = '';
+  /** What deletes have taken of critical space since compaction last caught up. */
+  #burstBytes = 0;
+  /** True when the file of a deleted shard could not be removed. */
+  #hasLeftovers = false;
   #rounds = 0;
   #pausedUntilRound = 0;
   /**
@@ -98,6 +106,26 @@ export class StoreUpkeep {
     await this.#stepAudit(AUDIT_KEYS);
   }
 
+  /**
+   * Backpressure for deletes from shared segments. They take space and only compaction frees it, so
+   * they must not use up what compaction needs for its copy. It may run beside the other methods.
+   *
+   * @throws StoreError DISK_FULL until compaction has caught up
+   */
+  async admitDelete(): Promise<void> {
+    const { space, segmentBytesMax, context } = this.#access;
+    if (space.isCritical(segmentBytesMax)) {
+      if (this.#burstBytes >= DELETE_BURST_SHARE * segmentBytesMax) {
+        throw new StoreError('DISK_FULL', {
+          diskId: context.diskId,
+          reason: 'deletes wait for compaction',
+        });
+      }
+      this.#burstBytes += DELETE_BYTES;
+    }
+    await space.charge(DELETE_BYTES);
+  }
+
   /** Call it when nothing changes any more. */
   stop(): Promise<void> {
     return this.#saveIfPossible(this.isExact, true);
@@ -126,11 +154,13 @@ export class StoreUpkeep {
   }
 
   async #compactIfDue(): Promise<void> {
+    const { space, segmentBytesMax } = this.#access;
+    if (!space.isCritical(segmentBytesMax)) this.#burstBytes = 0;
     this.#rounds += 1;
     if (this.#rounds % DAMAGE_ROUNDS === 0) this.#damaged.clear();
     if (!this.isExact || this.#rounds <= this.#pausedUntilRound) return;
     const circumstances = this.#circumstances();
-    if (this.#tidyAt === circumstances) return;
+    if (this.#tidyAt === circumstances && this.#burstBytes === 0) return;
     try {
       await this.#compact(circumstances);
     } catch (error) {
@@ -149,9 +179,11 @@ export class StoreUpkeep {
       if (liveBytes.get(number) !== bytes) this.#damaged.delete(number);
     }
     const sound = context.table.all().filter(({ number }) => !this.#damaged.has(number));
-    const segment = chooseSegment(sound, liveBytes, segmentBytesMax, space);
+    const canDropTombstones = this.#damaged.size === 0 && !this.#hasLeftovers;
+    const segment = chooseSegment(sound, liveBytes, segmentBytesMax, space, canDropTombstones);
     if (segment === null) {
       this.#tidyAt = circumstances;
+      this.#burstBytes = 0;
       return;
     }
     const { number } = segment;
@@ -224,6 +256,7 @@ export class StoreUpkeep {
       await context.runs.sync(run);
     }
     await this.#access.apply(removed.map((location) => ({ kind: 'removed', location })));
+    this.#hasLeftovers = !isClean;
     return isClean;
   }
 }

@@ -1,4 +1,4 @@
-import { seededRandom, sumOf } from '@azimuth/common';
+import { hasCode, seededRandom, sumOf } from '@azimuth/common';
 import { makeShard, putShard, readShard } from '@azimuth/testkit';
 import type { ShardFixture } from '@azimuth/testkit';
 
@@ -99,6 +99,52 @@ describe('compaction', () => {
     expect(compacted).not.toHaveBeenCalled();
     await reopened.close();
   });
+
+  it.each([1, 150])(
+    'frees a disk full of %i-byte shards under scattered deletes',
+    async (sizeBytes) => {
+      const machine = simMachine(1, 200_000);
+      const options = {
+        segmentBytesMax: 10_000,
+        space: { lowSpaceBytes: 30_000, capacityBytes: null },
+      };
+      const store = await openStore(machine, options);
+      const succeeds = (work: Promise<unknown>): Promise<boolean> =>
+        work.then(
+          () => true,
+          (error: unknown) => {
+            if (hasCode(error, 'DISK_FULL')) return false;
+            throw error;
+          },
+        );
+      const kept: ShardFixture[] = [];
+      for (;;) {
+        const shard = makeShard(random, { sizeBytes });
+        if (!(await succeeds(putShard(store, shard)))) break;
+        kept.splice(random.below(kept.length + 1), 0, shard);
+      }
+      const gone = kept.splice(0, kept.length / 2);
+      let rounds = 0;
+      // Compaction runs only when a delete is refused, as if deletes were far faster.
+      for (const { id } of gone) {
+        while (!(await succeeds(store.delete(id)))) {
+          expect((rounds += 1)).toBeLessThan(1_000);
+          await store.maintain();
+        }
+        expect((await machine.disk.freeSpace()).freeBytes).toBeGreaterThan(options.segmentBytesMax);
+      }
+      for (let round = 0; round < 60; round += 1) await store.maintain();
+      expect(store.statistics().state).toBe('online');
+      const { operationCount } = machine.disk;
+      await compactAll(store);
+      expect(machine.disk.operationCount).toBe(operationCount);
+      await store.close();
+      await machine.indexBackend.destroy();
+      const rebuilt = await openStore(machine, options);
+      await expectContent(rebuilt, kept, gone);
+      await rebuilt.close();
+    },
+  );
 
   it('begins when large shards have filled the disk, although no record was added', async () => {
     const options = { ...SMALL, ownSegmentAboveBytes: 20_000 };
