@@ -16,10 +16,10 @@ export interface SimFault {
   readonly atOperation: number;
   /**
    * `crash`: the operation is executed partly, and all later ones fail until `powerLoss` or `kill`.
-   * `EIO` and `ENOSPC`: the operation fails. After a failed sync, the covered writes never become
+   * Any other kind: the operation fails. After a failed sync, the covered writes never become
    * durable.
    */
-  readonly kind: 'crash' | 'EIO' | 'ENOSPC';
+  readonly kind: 'crash' | 'EIO' | 'ENOSPC' | 'EMFILE' | 'ENOMEM';
   /** Counts only operations of this kind. Default: all. */
   readonly of?: SimOperation;
 }

@@ -69,6 +69,31 @@ describe('failed fsync', () => {
   });
 });
 
+describe.each([5_000, MIB + 5_000])('resource exhaustion (%i bytes)', (sizeBytes) => {
+  it.each([
+    ['EMFILE', 'create'],
+    ['EMFILE', 'syncDirectory'],
+    ['ENOMEM', 'write'],
+  ] as const)('%s at any %s fails only that request', async (kind, of) => {
+    for (const atOperation of [1, 2]) {
+      const machine = simMachine(3);
+      const store = await openStore(machine);
+      const shard = makeShard(random, { sizeBytes });
+      machine.disk.inject({ atOperation, kind, of });
+      await code(putShard(store, shard));
+      machine.disk.inject();
+      expect(store.statistics().state).toBe('online');
+      await putShard(store, shard);
+      machine.disk.inject({ atOperation: 1, kind: 'crash' });
+      await store.close();
+      machine.powerLoss();
+      const reopened = await openStore(machine);
+      expect((await readShard(reopened, shard.id)).equals(shard.bytes)).toBe(true);
+      await reopened.close();
+    }
+  });
+});
+
 describe('group commit', () => {
   it('makes many small shards durable with one fsync', async () => {
     const machine = simMachine(4);
@@ -188,6 +213,27 @@ describe('a failed write of the index', () => {
     });
     jest.spyOn(machine.indexBackend, 'open').mockRejectedValueOnce(error);
     expect(await code(openStore(machine))).toBe('DISK_FULL');
+  });
+
+  it('reopens and keeps an index that has run out of descriptors', async () => {
+    const machine = simMachine(9);
+    const onSpaceFreed = jest.fn();
+    const store = await openStore(machine, { onSpaceFreed });
+    failIndex(machine, 'Too many open files');
+    await expect(putShard(store, makeShard(random, { sizeBytes: 10 }))).rejects.toThrow(
+      'descriptors',
+    );
+    await wait(store);
+    expect(onSpaceFreed).toHaveBeenCalled();
+    await store.close();
+    const error = new Error('not open', {
+      cause: new Error('IO error: /LOCK: Too many open files'),
+    });
+    jest.spyOn(machine.indexBackend, 'open').mockRejectedValueOnce(error);
+    await expect(openStore(machine)).rejects.toBe(error);
+    const reopened = await openStore(machine);
+    expect(reopened.statistics().state).toBe('online');
+    await reopened.close();
   });
 
   it('fences the disk after an I/O error', async () => {
