@@ -74,6 +74,13 @@ export class ConnectionQueue {
     this.#offer();
   }
 
+  /** Gives up an offered connection whose descriptor has not reached the worker. */
+  abandon(id: number): void {
+    if (this.#offered?.id !== id) return;
+    this.accept(id);
+    this.noteClosed(id);
+  }
+
   noteClosed(id: number): void {
     const address = this.#addresses.get(id);
     if (address !== undefined) this.load.add(address, -1);

@@ -149,9 +149,9 @@ export class Worker implements Channel<WorkerCalls> {
     this.#silentMs = 0;
     let [isAsked, offeredId] = [false, this.connections.offeredId];
     const poll = (pausedMs: number): void => {
-      const isStuck = offeredId !== null && offeredId === this.connections.offeredId;
+      const stuckId = offeredId === this.connections.offeredId ? offeredId : null;
       offeredId = this.connections.offeredId;
-      this.#silentMs = isAsked || isStuck ? this.#silentMs + pausedMs : 0;
+      this.#silentMs = isAsked || stuckId !== null ? this.#silentMs + pausedMs : 0;
       if (this.isRunning && this.#silentMs >= STALLED_MS) this.#options.onAway();
       if (this.#silentMs >= (this.isRunning ? HUNG_MS : START_HUNG_MS)) {
         logger.error({ worker, pid: process.pid }, 'a worker does not answer; killing it');
@@ -162,7 +162,9 @@ export class Worker implements Channel<WorkerCalls> {
         isAsked = false;
         // While a worker starts, it knows nothing of its disks yet.
         if (this.isRunning) this.health = health;
-        if (!isStuck) this.#silentMs = 0;
+        this.#silentMs = 0;
+        // Messages keep their order, so Node has dropped the offer: the worker had no descriptor.
+        if (stuckId !== null) this.connections.abandon(stuckId);
       };
       if (!isAsked) process.call('health').then(answered, () => undefined);
       isAsked = true;

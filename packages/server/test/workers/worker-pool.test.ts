@@ -152,6 +152,15 @@ it('keeps connections until the only gateway has been replaced', async () => {
   expect(new Set(launched[1]!.sockets)).toEqual(new Set(sockets));
 });
 
+it('goes on with a worker that had no descriptor for one connection', async () => {
+  const pool = await startPool('gateway', 1);
+  jest.spyOn(launched[0]!, 'handOver').mockReturnValueOnce();
+  const sockets = connect(pool, 'client', 2);
+  await pass(2 * HUNG_MS);
+  expect(launched).toHaveLength(1);
+  expect(launched[0]!.sockets).toEqual(sockets.slice(1));
+});
+
 it('passes over a gateway that hangs, and later replaces it', async () => {
   const pool = await startPool('gateway', 2);
   launched[0]!.isFrozen = true;
