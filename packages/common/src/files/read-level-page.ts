@@ -11,7 +11,7 @@ interface IterableLevel {
 const NATIVE_LIMIT_OFFSET = 2 ** 32;
 
 /**
- * Reads the first entries of a range from a LevelDB: `count`, or fewer at the end of the range or at
+ * Reads the first entries of a range from a LevelDB: `limit`, or fewer at the end of the range or at
  * `highWaterMarkBytes`.
  *
  * An iterator of LevelDB skips a table that it cannot open or read, and `classic-level` reports that
@@ -23,16 +23,16 @@ const NATIVE_LIMIT_OFFSET = 2 ** 32;
 export async function readLevelPage(
   database: IterableLevel,
   options: object,
-  count: number,
-): Promise<Entry[]> {
-  const limit = Math.min(count, 2 ** 30);
+  limit: number,
+): Promise<{ entries: Entry[]; isLast: boolean }> {
   const iterator = database.iterator({ ...options, limit: NATIVE_LIMIT_OFFSET + limit });
   try {
     const page = await iterator.nextv(limit + 1);
     // Only a database without native code, such as `memory-level`, exceeds the limit.
-    if (page.length > limit) return page.slice(0, limit);
+    if (page.length > limit) return { entries: page.slice(0, limit), isLast: false };
     const hasEnded = (await iterator.nextv(1)).length === 0;
-    return hasEnded ? page : await readLevelPage(database, options, page.length);
+    if (hasEnded) return { entries: page, isLast: page.length < limit };
+    return await readLevelPage(database, options, page.length);
   } finally {
     await iterator.close();
   }

@@ -272,7 +272,8 @@ export class ShardIndex {
     const { lt } = spaceRange(KEY_SPACES.group);
     for (;;) {
       const gte = groupKey((pgIds.at(-1) ?? 0) + 1, { blobId: '0'.repeat(32), shardIndex: 0 });
-      const [[key] = []] = await this.#run(() => readLevelPage(this.#database, { gte, lt }, 1));
+      const { entries } = await this.#run(() => readLevelPage(this.#database, { gte, lt }, 1));
+      const [key] = entries[0] ?? [];
       if (key === undefined) return pgIds;
       pgIds.push(pgIdOfKey(key));
     }
@@ -367,9 +368,10 @@ export class ShardIndex {
     for (let rest = range; ;) {
       const options = { ...rest, highWaterMarkBytes: 1024 * 1024 };
       const page = await this.#run(() => readLevelPage(this.#database, options, keys));
-      const [last] = page.at(-1) ?? [];
+      const [last] = page.entries.at(-1) ?? [];
       if (last === undefined) return;
-      yield page;
+      yield page.entries;
+      if (page.isLast) return;
       rest = { ...end, gt: last };
     }
   }

@@ -122,7 +122,11 @@ export class LevelKeyValueStore implements KeyValueStore {
     const options = { snapshot, fillCache: false, highWaterMarkBytes: RANGE_CACHE_BYTES };
     try {
       for (let start = {}; ;) {
-        const pairs = await readLevelPage(database, { ...options, ...start }, RECORDS_PER_CHECK);
+        const { entries: pairs } = await readLevelPage(
+          database,
+          { ...options, ...start },
+          RECORDS_PER_CHECK,
+        );
         if (pairs.length === 0) return;
         start = { gt: pairs.at(-1)?.[0] };
         const found = await database.getMany(
@@ -161,14 +165,14 @@ export class LevelKeyValueStore implements KeyValueStore {
   range({ from, to }: KeyRange): RangeReader {
     const database = this.#database;
     const snapshot = database.snapshot();
-    let start: object = { gte: from };
+    let start: object | null = { gte: from };
     return {
       next: async (limit) => {
+        if (start === null) return [];
         const options = { ...start, lt: to, snapshot, highWaterMarkBytes: RANGE_CACHE_BYTES };
-        const page = await readLevelPage(database, options, limit).catch(rethrow);
-        const [last] = page.at(-1) ?? [];
-        if (last !== undefined) start = { gt: last };
-        return page;
+        const { entries, isLast } = await readLevelPage(database, options, limit).catch(rethrow);
+        start = isLast ? null : { gt: entries.at(-1)?.[0] };
+        return entries;
       },
       seek: (target) => void (start = { gte: target }),
       close: () => snapshot.close(),
