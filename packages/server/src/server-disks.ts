@@ -132,8 +132,8 @@ export function requireOwnDisks(
 }
 
 /**
- * Returns the disks that the server expects at its next startup, after a change of the map. A disk may
- * be missing while an operator is taking it away, but not after that was cancelled. Pure.
+ * Returns the disks that the server expects at its next startup, after a change of the map. A disk
+ * may be missing while an operator is taking it away, but not after that was cancelled. Pure.
  */
 export function requiredDisks(
   atStart: ServerState['disks'],

@@ -11,12 +11,12 @@ interface IterableLevel {
 const NATIVE_LIMIT_OFFSET = 2 ** 32;
 
 /**
- * Reads the first entries of a range from a LevelDB: `limit`, or fewer at the end of the range or at
- * `highWaterMarkBytes`.
+ * Reads the first entries of a range from a LevelDB: `limit`, or fewer at the end of the range or
+ * at `highWaterMarkBytes`.
  *
- * An iterator of LevelDB skips a table that it cannot open or read, and `classic-level` reports that
- * only when the iterator ends. Until then, keys are missing and deleted keys are back. So each page
- * gets an iterator of its own, which runs to its end.
+ * An iterator of LevelDB skips a table that it cannot open or read, and `classic-level` reports
+ * that only when the iterator ends. Until then, keys are missing and deleted keys are back. So each
+ * page gets an iterator of its own, which runs to its end.
  *
  * @param options those of an iterator of `classic-level`, whose errors it throws
  */

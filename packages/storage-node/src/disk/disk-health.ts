@@ -66,9 +66,9 @@ export class DiskHealth {
   }
 
   /**
-   * Makes the disk read-only until its store is opened again. The index lacked space, descriptors or
-   * memory: it may be behind the segments, and LevelDB may refuse all further writes. Returns the
-   * error for all waiting callers.
+   * Makes the disk read-only until its store is opened again. The index lacked space, descriptors
+   * or memory: it may be behind the segments, and LevelDB may refuse all further writes. Returns
+   * the error for all waiting callers.
    */
   suspend(cause: unknown): StoreError {
     const diskId = this.#diskId;

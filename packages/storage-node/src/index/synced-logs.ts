@@ -52,7 +52,8 @@ export class SyncedLogs {
 
   /**
    * Covers what `verify` cannot see: a log that LevelDB failed to open, and corruption when the
-   * checksums are missing. LevelDB admits to both only in its info log. Call it after LevelDB opens.
+   * checksums are missing. LevelDB admits to both only in its info log. Call it after LevelDB
+   * opens.
    *
    * @throws StoreError STATE_CORRUPT
    */

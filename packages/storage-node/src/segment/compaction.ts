@@ -120,9 +120,10 @@ export function chooseSegment(
  *
  * C1 A shard does not change while it is copied. The index entry changes only if it still points to
  *    the copied record.
- * C2 A tombstone is dropped only when no earlier segment holds an older record of any shard, and the
- *    removal of all files of deleted shards is durable. Otherwise a rebuild of the index would
- *    restore the deleted shard. A later segment cannot hold it, because dead records are not copied.
+ * C2 A tombstone is dropped only when no earlier segment holds an older record of any shard, and
+ *    the removal of all files of deleted shards is durable. Otherwise a rebuild of the index would
+ *    restore the deleted shard. A later segment cannot hold it, because dead records are not
+ *    copied.
  * C3 The segment is removed only after all copies and the changed index are durable. Otherwise an
  *    old index could return after a crash and point to removed records.
  * C4 A record is dead only if the index has a newer record or a tombstone of its shard. If the

@@ -68,8 +68,9 @@ function parseNames(names: readonly string[], pattern: RegExp): SegmentName[] {
 
 const OPEN_FILES_MAX = 256;
 /**
- * LevelDB maps its first 1,000 tables without descriptors, and caps the rest at a fifth of the limit
- * for the whole process (`env_posix.cc`). With this share, all cached files take at most a quarter.
+ * LevelDB maps its first 1,000 tables without descriptors, and caps the rest at a fifth of the
+ * limit for the whole process (`env_posix.cc`). With this share, all cached files take at most a
+ * quarter.
  */
 const DESCRIPTOR_SHARE = 1 / 20;
 
