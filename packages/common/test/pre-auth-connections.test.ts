@@ -16,7 +16,7 @@ it('a flood displaces only itself, and an authenticated connection stays', async
   accept('peer', 1);
   for (const port of [2, 3, 4, 5]) accept('flood', port);
   expect(closed).toEqual([2, 3]);
-  connections.release({ remoteAddress: 'peer', remotePort: 1 } as Socket);
+  connections.release({ remoteAddress: 'peer', remotePort: 1 } as unknown as Socket);
   await clock.runUntil(61_000);
   expect(closed).toEqual([2, 3, 4, 5]);
 });

@@ -279,8 +279,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
           this.#enter(entry, decoded);
           answers.push(decoded && this.#applyCommand(entry, decoded, refusals.get(index)));
         } catch (error) {
-          const isLocalFault = hasCode(error, 'STATE_CORRUPT') || isResourceExhaustion(error);
-          throw isLocalFault ? error : new EntryThrew(entry, error);
+          throw isLocalFault(error) ? error : new EntryThrew(entry, error);
         }
         if (index % ENTRIES_PER_DIGEST === 0) this.#noteDigest(index);
         if (this.#isSplitAt(index)) break;
@@ -489,4 +488,9 @@ class EntryThrew extends Error {
 function refusalOf(error: StoreError): Buffer {
   const response: SessionResponse = { ok: false, code: error.code, detail: error.detail };
   return encodeRecord(response);
+}
+
+/** True for a failure of this replica, for which the entry is not to blame. */
+function isLocalFault(error: unknown): boolean {
+  return hasCode(error, 'STATE_CORRUPT') || isResourceExhaustion(error);
 }

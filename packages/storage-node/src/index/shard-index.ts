@@ -364,7 +364,6 @@ export class ShardIndex {
   }
 
   async *#pages(range: KeyRange, keys: number): AsyncGenerator<[Buffer, Buffer][]> {
-    const { gte: _gte, ...end } = range;
     for (let rest = range; ;) {
       const options = { ...rest, highWaterMarkBytes: 1024 * 1024 };
       const page = await this.#run(() => readLevelPage(this.#database, options, keys));
@@ -372,7 +371,8 @@ export class ShardIndex {
       if (last === undefined) return;
       yield page.entries;
       if (page.isLast) return;
-      rest = { ...end, gt: last };
+      rest = { ...range, gt: last };
+      delete rest.gte;
     }
   }
 }

@@ -6,20 +6,15 @@ import {
   isResourceExhaustion,
   StoreError,
 } from '@azimuth/common';
-import type { Clock, Logger, Random } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
 import { AlignedBuffers } from '../disk/aligned-buffers';
 import { COPY_ROOM_PATH } from '../disk/copy-room';
 import { isSystemError } from '../disk/disk';
-import type { Disk } from '../disk/disk';
 import { DiskHealth, FENCED_MARKER_PATH } from '../disk/disk-health';
-import type { DiskIdentity } from '../disk/disk-identity';
 import { DiskQueue } from '../disk/disk-queue';
 import { DiskSpace } from '../disk/disk-space';
-import type { DiskSpaceOptions } from '../disk/disk-space';
 import { GroupSync } from '../disk/group-sync';
-import type { IndexBackend } from '../index/index-backend';
 import { locationOf, segmentOf } from '../index/index-record';
 import type { ShardLocation } from '../index/index-record';
 import { ShardIndex } from '../index/shard-index';
@@ -54,37 +49,13 @@ import { recoverStore } from './recover-store';
 import { isSameAttributes, SegmentShardReader } from './segment-shard-reader';
 import type { ShardReader, ShardStoreStatistics, ShardUpload, ShardVerdict } from './shard-store';
 import { NO_ATTRIBUTES, requireValid, requireValidRange } from './shard-validity';
-import type { StoreObserver } from './store-observer';
+import type { SegmentStoreOptions } from './store-options';
 import { StoreUpkeep, UPKEEP_LIMITS } from './store-upkeep';
-import type { UpkeepAccess, UpkeepLimits } from './store-upkeep';
+import type { UpkeepAccess } from './store-upkeep';
 import { WireShardUpload } from './wire-shard';
 import type { UploadTarget } from './wire-shard';
 
-export interface SegmentStoreOptions {
-  readonly disk: Disk;
-  readonly identity: DiskIdentity;
-  readonly indexBackend: IndexBackend;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
-  readonly observer: StoreObserver;
-  readonly space: DiskSpaceOptions;
-  /** A shared segment is sealed when it reaches this size. */
-  readonly segmentBytesMax: number;
-  /** Larger shards get their own segment. */
-  readonly ownSegmentAboveBytes: number;
-  /** The queue of `disk`, if it has one. The index shares it. */
-  readonly queue?: DiskQueue;
-  /** Limit of the cached descriptors of segments. */
-  readonly openFilesMax?: number;
-  readonly upkeep?: UpkeepLimits;
-  /** True rebuilds the index from all segments. */
-  readonly isIndexDamaged?: boolean;
-  /** The owner must then close this store, and open a new one with `isIndexDamaged`. */
-  readonly onIndexDamaged?: () => void;
-  /** The index has space and descriptors again. The owner must open the store again. */
-  readonly onSpaceFreed?: () => void;
-}
+export type { SegmentStoreOptions };
 
 const IDLE_BUFFER_BYTES_MAX = 34 * 1024 * 1024;
 export const LIST_LIMIT_MAX = 10_000;
