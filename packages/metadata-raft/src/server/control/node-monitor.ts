@@ -39,24 +39,23 @@ export class NodeMonitor {
 
   hear(heartbeat: NodeHeartbeat, nowMs: number): void {
     const previous = this.#sightings.get(heartbeat.nodeId);
-    if (previous === undefined && this.#sightings.size >= SIGHTINGS_MAX) return;
-    const isRestart =
-      previous !== undefined && previous.heartbeat.incarnation !== heartbeat.incarnation;
+    const heard = { heartbeat, lastSeenMs: nowMs, steadySinceMs: nowMs };
+    if (previous === undefined) {
+      const first = { ...heard, restartedMs: -Infinity, downs: 0, lastDownMs: -Infinity };
+      if (this.#sightings.size < SIGHTINGS_MAX) this.#sightings.set(heartbeat.nodeId, first);
+      return;
+    }
+    const isRestart = previous.heartbeat.incarnation !== heartbeat.incarnation;
     // If the node was marked down after its last heartbeat, that has been counted already.
-    const isCounted = previous !== undefined && previous.lastDownMs > previous.lastSeenMs;
+    const isCounted = previous.lastDownMs > previous.lastSeenMs;
     const flaps =
       isRestart && !isCounted && !isStopping(previous) ? countDown(previous, nowMs) : previous;
-    const isSteady =
-      previous !== undefined &&
-      previous.heartbeat.incarnation === heartbeat.incarnation &&
-      nowMs - previous.lastSeenMs <= this.#gapMs;
+    const isSteady = !isRestart && nowMs - previous.lastSeenMs <= this.#gapMs;
     this.#sightings.set(heartbeat.nodeId, {
-      heartbeat,
-      lastSeenMs: nowMs,
+      ...flaps,
+      ...heard,
       steadySinceMs: isSteady ? previous.steadySinceMs : nowMs,
-      restartedMs: isRestart ? nowMs : (previous?.restartedMs ?? -Infinity),
-      downs: flaps?.downs ?? 0,
-      lastDownMs: flaps?.lastDownMs ?? -Infinity,
+      restartedMs: isRestart ? nowMs : previous.restartedMs,
     });
   }
 
