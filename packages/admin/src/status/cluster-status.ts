@@ -67,7 +67,8 @@ export function slotWorkOf(map: ClusterMap | null) {
   };
 }
 
-function countBeyondParity(map: ClusterMap): number {
+function countBeyondParity(map: ClusterMap | null): number {
+  if (map === null) return 0;
   return [...map.groups.values()].filter(
     (group) => isBeyondParity(map, group) && !isLossAccepted(map, group) && !isVacant(map, group),
   ).length;
@@ -105,13 +106,13 @@ export function summarizeCluster(answers: ClusterAnswers) {
     placementGroups: countGroups(map),
     slots: slotWorkOf(map),
     /** Placement groups with more disks gone than parity, until an operator accepts the loss. */
-    groupsBeyondParity: map === null ? 0 : countBeyondParity(map),
+    groupsBeyondParity: countBeyondParity(map),
     /** The losses that all data survives now. */
     durability: map === null ? null : durabilityStatement({ ...answers, map }),
     backlog: {
       ...countOutboxEntries(sum),
       waitingShare: map === null ? null : waitingShare(map, toRepair),
-      blobsBeyondRepair: map === null ? null : blobsBeyondRepair(map, toRepair),
+      blobsBeyondRepair: blobsBeyondRepair(map, toRepair),
     },
     outages:
       map === null ? [] : outagesOf({ map, leader: rootLeaderOf(statuses), nowMs: answers.nowMs }),

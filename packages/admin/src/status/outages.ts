@@ -143,10 +143,10 @@ export function waitingShare(
  * stay unreadable when all disks are online. Null when the work is unknown. Pure.
  */
 export function blobsBeyondRepair(
-  map: ClusterMap,
+  map: ClusterMap | null,
   entries: readonly OutboxEntry[] | undefined,
 ): number | null {
-  if (entries === undefined) return null;
+  if (map === null || entries === undefined) return null;
   return entries.filter((entry) => isBeyondRepair(map, entry)).length;
 }
 
